@@ -282,19 +282,21 @@ void OutputJudge::Add(const Chunk& chunk) {
   if (at_ == 0 && !chunk.got.empty()) first_got_ = chunk.got[0];
   const bool values = rule_.kind == CompareKind::kValue;
   const double noticeable = std::max(rule_.max_bound, SmallestNormal(rule_.dtype));
+  ElementRule own = rule_;
   for (size_t i = 0; i < chunk.got.size(); ++i, ++at_) {
     const double expected = chunk.expected[i], got = chunk.got[i];
     all_zero_ = all_zero_ && got == 0;
     all_same_ = all_same_ && got == first_got_;
     if (std::abs(expected) > noticeable) ++significant_;
-    if (!chunk.atol.empty()) rule_.atol = chunk.atol[i];
-    ElementVerdict verdict = JudgeElement(rule_, expected, got);
+    if (!chunk.atol.empty()) own.atol = chunk.atol[i];
+    if (!chunk.max_bound.empty()) own.max_bound = chunk.max_bound[i];
+    ElementVerdict verdict = JudgeElement(own, expected, got);
     if (rule_.kind == CompareKind::kIndexByValue && !chunk.points_at_equal.empty())
       verdict = chunk.points_at_equal[i] ? ElementVerdict::kMatch : ElementVerdict::kValue;
     const double error = std::abs(got - expected);
     if (std::isfinite(error)) Measure(expected, got, error);
     if (values && std::isfinite(expected)) {
-      const double tolerance = rule_.atol + rule_.rtol * std::abs(expected);
+      const double tolerance = own.atol + own.rtol * std::abs(expected);
       sum_tolerance_squares_ += tolerance * tolerance;
       if (error > tolerance) ++outside_tolerance_;
     }

@@ -87,7 +87,7 @@ class OutputJudge {
     std::span<const double> got;
     std::span<const uint8_t> unwritten;        // 1: still the poison; empty: unknown
     std::span<const uint8_t> points_at_equal;  // kIndexByValue: 1: a fresh index to an equal value
-    std::span<const double> atol;              // of each element; empty: the rule's
+    std::span<const double> atol, max_bound;   // of each element; empty: the rule's
   };
   void Add(const Chunk& chunk);
   // Whole numbers beyond a double's 53 bits; kExact, or kValue with the difference taken exactly.

@@ -1,11 +1,11 @@
 # The oracle: owns inputs and expected values, judges what a runner did with them. libtorch's headers
-# are included by arrangement.cc, captured_graph.cc, comparator.cc, compiled_baseline.cc, guesses.cc and
-# reference.cc only.
+# are included by arrangement.cc, captured_graph.cc, comparator.cc, compiled_baseline.cc, guesses.cc,
+# local_tolerance.cc and reference.cc only.
 warpsmith_library(oracle TORCH
   SRCS arrangement.cc baseline.cc bench.cc bounds.cc case_buffers.cc case_judge.cc comparator.cc
        compiled_baseline.cc evaluate.cc graph_baseline.cc guesses.cc hand_over.cc lint.cc lint_suites.cc
-       oracle_server.cc packages.cc pointed_axis.cc profile.cc reference.cc runner_link.cc timed_baseline.cc timing.cc
-       verify.cc
+       local_tolerance.cc oracle_server.cc packages.cc pointed_axis.cc profile.cc reference.cc runner_link.cc
+       timed_baseline.cc timing.cc verify.cc
   DEPS judgement device suite wire frames model runtime base)
 warpsmith_test(oracle_test TORCH
   SRCS attacks_test.cc oracle_test.cc profile_test.cc reference_test.cc replay_test.cc
@@ -18,7 +18,7 @@ warpsmith_test(baselines_gpu_test TORCH
   DEPS oracle cuda_device
   LABELS gpu SERIAL)
 warpsmith_test(lint_test TORCH
-  SRCS lint_test.cc pointed_axis_test.cc
+  SRCS lint_test.cc local_tolerance_test.cc pointed_axis_test.cc
   DEPS oracle fake_oracle_device)
 set(release ${PROJECT_BINARY_DIR}/generated/release.cc)
 add_custom_target(revision

@@ -78,11 +78,13 @@ struct Measuring {
   OracleDevice& device;
   std::vector<BufferSpec> buffers = {};
   CaseBounds bounds = {};
+  std::vector<StripeMeter> stripes = {};
 
   // One error is added to what an output is held to.
   Status Add(const Values& got, const Values& exact, size_t output) {
     ASSIGN_OR_RETURN(const ErrorStats stats, ErrorsOf(got, exact, output));
     bounds.errors[output].Merge(stats);
+    if (HasDefaultAtol(output)) stripes[output].AddErrors(got, exact, output);
     return {};
   }
 
@@ -109,7 +111,7 @@ struct Measuring {
     const Values values = ViewOf(inputs.views(), device.facts().kind, device.facts().index);
     bounds.errors.resize(task.outputs.size());
     std::vector<double> squares(task.outputs.size(), 0);
-    std::vector<TileSizes> tiles(task.outputs.size());
+    stripes.resize(task.outputs.size());
     for (uint64_t round = 0; round < rounds; ++round) {
       RETURN_IF_ERROR(inputs.Fill(MixSeed({0xB0D5, round})));
       RETURN_IF_ERROR(Arrange(values, InputsFor(task, dims), how, MayTie(task), round));
@@ -126,13 +128,13 @@ struct Measuring {
         if (!demanding) RETURN_IF_ERROR(Add(strict, exact, i));
         const double rms = RmsOf(exact, i);
         squares[i] += rms * rms / static_cast<double>(rounds);
-        if (HasDefaultAtol(i)) tiles[i].Add(exact, i);
+        if (HasDefaultAtol(i)) stripes[i].AddSizes(exact, i);
       }
       if (demanding) RETURN_IF_ERROR(Demand(inputs, strict, exact));
     }
     for (double square : squares) bounds.expected_rms.push_back(std::sqrt(square));
-    for (size_t i = 0; i < tiles.size(); ++i)
-      bounds.local_atol.push_back(tiles[i].Atol(task.outputs[i].rtol));
+    for (size_t i = 0; i < stripes.size(); ++i)
+      bounds.local.push_back(stripes[i].Tolerance(task.outputs[i].rtol));
     return {};
   }
 

@@ -58,7 +58,7 @@ struct CaseBounds {
   std::vector<ErrorStats> errors;    // of the strict baseline, against fp64
   std::vector<double> expected_rms;  // of the exact values
   // Where a default atol would hide a part of the output.
-  std::vector<std::optional<LocalAtol>> local_atol;
+  std::vector<std::optional<LocalTolerance>> local;
   double baseline_us = 0;  // wall time of one call, roughly
 };
 Result<CaseBounds> MeasureBounds(const Task& task, size_t case_index, const Reference& reference,

@@ -34,12 +34,11 @@ CaseJudge::CaseJudge(const Task& task, const Case& judged, const CaseBounds& bou
     : task_(task), case_(judged) {
   for (size_t i = 0; i < task.outputs.size(); ++i) {
     const ErrorStats& errors = bounds.errors[i];
-    Measure measure{MakeRule(task.outputs[i], bounds.expected_rms[i], errors),
-                    bounds.local_atol[i]};
+    Measure measure{MakeRule(task.outputs[i], bounds.expected_rms[i], errors), bounds.local[i]};
     against_exact_.push_back(measure);
     const double alone = measure.rule.atol;
     measure.rule = AgainstBaseline(measure.rule, errors);
-    if (measure.local_atol) measure.local_atol->more = measure.rule.atol - alone;
+    if (measure.local) measure.local->more_atol = measure.rule.atol - alone;
     against_baseline_.push_back(std::move(measure));
   }
 }
@@ -64,7 +63,7 @@ Comparand CaseJudge::Compared(const BufferSet& set, size_t output, const Values&
               .expected_index = output,
               .got_index = output,
               .device = &set.device()};
-  if (measure.local_atol) c.local_atol = &*measure.local_atol;
+  if (measure.local) c.local = &*measure.local;
   if (measure.rule.kind == CompareKind::kIndexByValue) {
     c.pointed = &set.inputs();
     for (size_t i = 0; i < task_.inputs.size(); ++i)

@@ -61,7 +61,7 @@ class CaseJudge {
   // What an output is held to.
   struct Measure {
     ElementRule rule;
-    std::optional<LocalAtol> local_atol;
+    std::optional<LocalTolerance> local;
   };
   Comparand Compared(const BufferSet& set, size_t output, const Values& expected,
                      const Measure& measure) const;

@@ -21,6 +21,7 @@ Result<bool> NoDifference(const std::exception& exception) {
 
 template <typename T>
 std::span<const T> SpanOf(const at::Tensor& tensor) {
+  if (!tensor.defined()) return {};
   return {tensor.const_data_ptr<T>(), static_cast<size_t>(tensor.numel())};
 }
 
@@ -152,24 +153,23 @@ bool PassesAsAWhole(const ElementRule& rule, const ValueSums& sums, int64_t elem
          (sums.nonzero || !sums.noticeable);
 }
 
-// The tolerances of the elements from `begin` on, in doubles; undefined: the rule's.
-at::Tensor LocalChunk(const Comparand& c, int64_t begin, int64_t count) {
-  if (c.local_atol == nullptr) return {};
-  const at::Tensor& tiles = TensorOf(c.local_atol->atol, 0);
-  const at::Tensor places = at::arange(begin, begin + count, tiles.options().dtype(at::kLong));
-  return tiles.index_select(0, places.div(c.local_atol->tile, "floor")).add_(c.local_atol->more);
+std::optional<LocalBounds> LocalBoundsOf(const Comparand& c) {
+  if (c.local == nullptr) return std::nullopt;
+  return LocalBounds(*c.local, c.rule, *c.expected, c.expected_index);
 }
 
-// The quick pass over one chunk of values: true if all are right; adds to the sums. `atol` may be
-// undefined.
+// The quick pass over one chunk of values: true if all are right; adds to the sums. `local`: of
+// LocalBounds, or empty.
 bool ChunkPasses(const ElementRule& rule, const at::Tensor& expected, const at::Tensor& got,
-                 const at::Tensor& atol, double noticeable, ValueSums& sums) {
+                 const Values& local, double noticeable, ValueSums& sums) {
   const at::Tensor error = (got - expected).abs();
   const at::Tensor size = expected.abs();
-  const at::Tensor tolerance =
-      atol.defined() ? size.mul(rule.rtol).add_(atol) : size.mul(rule.rtol).add_(rule.atol);
+  const at::Tensor tolerance = local.empty() ? size.mul(rule.rtol).add_(rule.atol)
+                                             : size.mul(rule.rtol).add_(TensorOf(local, 0));
+  const at::Tensor bound =
+      local.empty() ? tolerance.clamp_min(rule.max_bound) : tolerance.maximum(TensorOf(local, 1));
   // A NaN compares false; an infinite expectation would make its tolerance infinite too.
-  at::Tensor right = (error <= tolerance.clamp_min(rule.max_bound)) & expected.isfinite();
+  at::Tensor right = (error <= bound) & expected.isfinite();
   right |= got == expected;
   if (rule.equal_nan) right |= got.isnan() & expected.isnan();
   if (!right.all().item<bool>()) return false;
@@ -192,7 +192,7 @@ std::optional<FloatingView> FloatingViewOf(const at::Tensor& tensor) {
 
 // In one pass on the device; nothing: that is not for it to say.
 Result<std::optional<bool>> PassesInOnePass(const Comparand& c) {
-  if (c.device == nullptr || c.rule.kind != CompareKind::kValue || c.local_atol != nullptr)
+  if (c.device == nullptr || c.rule.kind != CompareKind::kValue || c.local != nullptr)
     return std::nullopt;
   const auto got = FloatingViewOf(TensorOf(*c.got, c.got_index));
   const auto expected = FloatingViewOf(TensorOf(*c.expected, c.expected_index));
@@ -210,42 +210,6 @@ Result<std::optional<bool>> PassesInOnePass(const Comparand& c) {
 }
 
 }  // namespace
-
-void TileSizes::Add(const Values& exact, size_t output) {
-  c10::InferenceMode inference;
-  const at::Tensor& whole = TensorOf(exact, output);
-  if (whole.numel() == 0) return;
-  constexpr int64_t kVectorTile = 256;
-  tile_ = whole.dim() > 1 ? whole.size(-1) : kVectorTile;
-  at::Tensor flat = whole.reshape({-1});
-  if (const int64_t rest = flat.numel() % tile_; rest != 0)
-    flat = at::constant_pad_nd(flat, {0, tile_ - rest});
-  // Chunks of whole tiles: no temporary is much larger than elsewhere here.
-  const at::Tensor tiles = flat.reshape({-1, tile_});
-  const int64_t step = std::max<int64_t>(1, kWideChunk / tile_);
-  std::vector<at::Tensor> parts;
-  for (int64_t begin = 0; begin < tiles.size(0); begin += step) {
-    const at::Tensor part =
-        tiles.narrow(0, begin, std::min(step, tiles.size(0) - begin)).to(at::kDouble);
-    parts.push_back(part.nan_to_num(0, 0, 0).square().mean(1));
-  }
-  at::Tensor squares = at::cat(parts);
-  if (contents_++ > 0) squares.add_(TensorOf(squares_, 0));
-  squares_ = MakeValues({squares});
-}
-
-std::optional<LocalAtol> TileSizes::Atol(double rtol) const {
-  c10::InferenceMode inference;
-  if (contents_ == 0) return std::nullopt;
-  const at::Tensor sizes = TensorOf(squares_, 0).div(contents_).sqrt();
-  const double whole = sizes.square().mean().sqrt().item<double>();
-  // Zeros, or anything of the kind, would nearly pass for what is in such a tile.
-  const at::Tensor hidden = (sizes > 0) & (sizes < 10 * rtol * whole);
-  if (hidden.to(at::kDouble).mean().item<double>() < 0.01) return std::nullopt;
-  // Numbers next to nothing may be flushed to zero.
-  constexpr float kLeast = std::numeric_limits<float>::min();
-  return LocalAtol{tile_, MakeValues({sizes.mul(rtol).clamp_min(kLeast)}), 0};
-}
 
 Result<ErrorStats> ErrorsOf(const Values& got, const Values& exact, size_t index) {
   c10::InferenceMode inference;
@@ -290,12 +254,13 @@ Result<bool> PassesByTensors(const Comparand& c) {
       return true;
     }
     ValueSums sums;
+    const auto local = LocalBoundsOf(c);
     const double noticeable = NoticeableOf(c.rule);
     for (int64_t begin = 0; begin < got.numel(); begin += kChunk) {
       const int64_t count = std::min(kChunk, got.numel() - begin);
       if (!ChunkPasses(c.rule, ExpectedChunk(c, expected, begin, count, got.scalar_type()),
-                       got.narrow(0, begin, count).to(at::kDouble), LocalChunk(c, begin, count),
-                       noticeable, sums))
+                       got.narrow(0, begin, count).to(at::kDouble),
+                       local ? local->Of(begin, count) : Values(), noticeable, sums))
         return false;
     }
     if (PassesAsAWhole(c.rule, sums, got.numel())) return true;
@@ -317,6 +282,7 @@ Result<std::optional<WrongOutputReport>> Report(const Comparand& c) {
         (c.rule.kind == CompareKind::kExact || c.rule.kind == CompareKind::kValue);
     const bool by_index = c.rule.kind == CompareKind::kIndexByValue;
     const at::Tensor equal = by_index ? PointsAtEqual(c) : at::Tensor();
+    const auto local = LocalBoundsOf(c);
     for (int64_t begin = 0; begin < got.numel(); begin += kChunk) {
       const int64_t count = std::min(kChunk, got.numel() - begin);
       const at::Tensor chunk = got.narrow(0, begin, count);
@@ -325,8 +291,7 @@ Result<std::optional<WrongOutputReport>> Report(const Comparand& c) {
         unwritten = OnHost(SameBits(chunk, Flat(TensorOf(*c.poison, 0)).narrow(0, begin, count)),
                            at::kByte);
       if (by_index) points = OnHost(equal.narrow(0, begin, count), at::kByte);
-      const std::span<const uint8_t> never =
-          unwritten.defined() ? SpanOf<uint8_t>(unwritten) : std::span<const uint8_t>{};
+      const std::span<const uint8_t> never = SpanOf<uint8_t>(unwritten);
       if (by_whole) {
         const at::Tensor e = OnHost(expected.narrow(0, begin, count), at::kLong);
         const at::Tensor g = OnHost(chunk, at::kLong);
@@ -336,13 +301,18 @@ Result<std::optional<WrongOutputReport>> Report(const Comparand& c) {
       const at::Tensor e =
           OnHost(ExpectedChunk(c, expected, begin, count, got.scalar_type()), at::kDouble);
       const at::Tensor g = OnHost(chunk, at::kDouble);
-      at::Tensor atol = LocalChunk(c, begin, count);
-      if (atol.defined()) atol = OnHost(atol, at::kDouble);
+      at::Tensor atol, max_bound;
+      if (local) {
+        const Values bounds = local->Of(begin, count);
+        atol = OnHost(TensorOf(bounds, 0), at::kDouble);
+        max_bound = OnHost(TensorOf(bounds, 1), at::kDouble);
+      }
       judge.Add({.expected = SpanOf<double>(e),
                  .got = SpanOf<double>(g),
                  .unwritten = never,
-                 .points_at_equal = by_index ? SpanOf<uint8_t>(points) : std::span<const uint8_t>{},
-                 .atol = atol.defined() ? SpanOf<double>(atol) : std::span<const double>{}});
+                 .points_at_equal = SpanOf<uint8_t>(points),
+                 .atol = SpanOf<double>(atol),
+                 .max_bound = SpanOf<double>(max_bound)});
     }
     auto report = judge.Finish();
     if (report && !c.look.empty()) report->region = RegionOf(c, whole.sizes(), got, expected);

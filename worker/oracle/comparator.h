@@ -10,6 +10,7 @@
 #include "common/base/result.h"
 #include "worker/device/oracle_device.h"
 #include "worker/judgement/verdict.h"
+#include "worker/oracle/local_tolerance.h"
 #include "worker/oracle/pointed_axis.h"
 #include "worker/oracle/values.h"
 
@@ -17,26 +18,6 @@ namespace warpsmith {
 
 // Errors of a result against the exact one, over the elements that are finite in both.
 Result<ErrorStats> ErrorsOf(const Values& got, const Values& exact, size_t index);
-
-// An absolute tolerance for each tile of an output whose parts differ so much in size that one for
-// all would hide some of them. A tile is a row, or 256 elements of a vector.
-struct LocalAtol {
-  int64_t tile = 0;  // elements
-  Values atol;       // one value a tile, where the outputs lie
-  double more = 0;   // added to each
-};
-
-// The size of every tile over several contents.
-class TileSizes {
- public:
-  void Add(const Values& exact, size_t output);
-  // rtol times each tile's RMS; nothing where one tolerance for all hides next to nothing.
-  std::optional<LocalAtol> Atol(double rtol) const;
-
- private:
-  int64_t tile_ = 0, contents_ = 0;
-  Values squares_;  // sums over the contents
-};
 
 struct Comparand {
   const OutputSpec* spec = nullptr;
@@ -51,7 +32,7 @@ struct Comparand {
   // For kIndexByValue: the input that the indices point into.
   const Values* pointed = nullptr;
   size_t pointed_index = 0;
-  const LocalAtol* local_atol = nullptr;  // in place of the rule's, for kValue
+  const LocalTolerance* local = nullptr;  // in place of the rule's, for kValue
   int64_t pointed_axis = kLastAxis;
   // For a report: one tensor like `got` full of its poison.
   const Values* poison = nullptr;

@@ -208,7 +208,7 @@ class LintedCase {
                 .expected_index = output,
                 .got_index = got_index,
                 .device = &device_};
-    if (bounds_.local_atol[output]) c.local_atol = &*bounds_.local_atol[output];
+    if (bounds_.local[output]) c.local = &*bounds_.local[output];
     for (size_t i = 0; i < task_.inputs.size(); ++i)
       if (spec.compare == CompareKind::kIndexByValue && task_.inputs[i].name == spec.index_into) {
         c.pointed = &inputs_;
