@@ -297,11 +297,15 @@ Status WriteText(const std::filesystem::path& path, std::string_view text) {
   return {};
 }
 
-// Fiber variables decide which runtime is linked: without them a block is a plain loop.
-bool UsesFibers(const ObjectFile& object) {
-  return std::any_of(object.symbols.begin(), object.symbols.end(), [](const ObjectSymbol& s) {
-    return s.name == "warpsmith_barrier" || s.name == "warpsmith_warp";
-  });
+// The bits of host::Trait. Without the plugin nothing is known but the first.
+uint64_t TraitsOf(const ObjectFile& object) {
+  uint64_t traits = 0;
+  for (const ObjectSymbol& symbol : object.symbols) {
+    if (symbol.name == "warpsmith_barrier" || symbol.name == "warpsmith_warp")
+      traits |= host::kMeets;
+    if (symbol.name == "warpsmith_found") traits |= symbol.value;  // runtime/gcc_points.cc
+  }
+  return traits;
 }
 
 // A text that fails for want of something that no CPU has is refused by that name; its author made
@@ -396,7 +400,8 @@ CompileResult CompileUnit(const Tools& tools, const std::filesystem::path& folde
     link.push_back("shared.o");
   }
   link.push_back((runtime / "shared_end.o").string());
-  link.push_back((runtime / (UsesFibers(*object) ? "fibers.o" : "plain.o")).string());
+  link.push_back((runtime / "runtime.o").string());
+  link.push_back(fmt::format("--defsym=warpsmith_traits={:#x}", TraitsOf(*object)));
   const ToolResult linked = RunTool(std::move(link), folder, tools);
   if (linked.failure) return *linked.failure;
   if (!linked.ok) return CompileError{PublicCompilerLog(linked.log, tools.options.share)};

@@ -217,6 +217,8 @@ RunnerDevice::Reply HostRunnerDevice::Run(const RunPlan& run) {
       flusher_.Flush();
     else
       command.reversed = untimed_runs_++ % 2;
+    // Of a verification's two runs the one that is not reversed; all others take threads in order.
+    command.preempted = run.dirty_shared && run.sets.size() > 1 && !command.reversed;
     has_run_ = true;
     auto ran = RunOnce(command);
     if (auto* failed = std::get_if<Failed>(&ran)) {

@@ -56,36 +56,38 @@ Outcome TestLane::Run(const std::string& text, int runs) {
   if (auto* failed = std::get_if<Failed>(&loaded)) return failed->outcome;
 
   std::vector<OracleBuffer> buffers;
-  BindBuffers bind;
-  std::vector<int> fds;
-  for (const BufferSpec& spec : plan.buffers) {
-    auto buffer = oracle.Allocate(
-        BytesOf(spec), spec.role == BufferRole::kInput ? Access::kReadOnly : Access::kReadWrite,
-        placement_);
-    EXPECT_TRUE(buffer) << (buffer ? "" : buffer.error().message);
-    if (spec.role == BufferRole::kInput && BytesOf(spec) > 0)
-      std::memcpy(buffer->data, inputs_[spec.name].data(), BytesOf(spec));
-    bind.buffers.push_back(buffer->handle);
-    if (buffer->fd >= 0) fds.push_back(dup(buffer->fd));
-    buffers.push_back(*buffer);
+  for (const uint32_t set : sets_) {
+    BindBuffers bind{.set = set};
+    std::vector<int> fds;
+    for (const BufferSpec& spec : plan.buffers) {
+      auto buffer = oracle.Allocate(
+          BytesOf(spec), spec.role == BufferRole::kInput ? Access::kReadOnly : Access::kReadWrite,
+          placement_);
+      EXPECT_TRUE(buffer) << (buffer ? "" : buffer.error().message);
+      if (spec.role == BufferRole::kInput && BytesOf(spec) > 0)
+        std::memcpy(buffer->data, inputs_[spec.name].data(), BytesOf(spec));
+      bind.buffers.push_back(buffer->handle);
+      if (buffer->fd >= 0) fds.push_back(dup(buffer->fd));
+      buffers.push_back(*buffer);
+    }
+    auto bound = runner.Bind(bind, fds);
+    if (auto* failed = std::get_if<Failed>(&bound)) return failed->outcome;
   }
-  auto bound = runner.Bind(bind, fds);
-  if (auto* failed = std::get_if<Failed>(&bound)) return failed->outcome;
 
   for (int i = 0; i < runs; ++i) {
     const uint32_t pattern =
         PoisonWord(PoisonKind::kNotANumber, Dtype::kFloat32, static_cast<uint32_t>(7 + i));
-    for (size_t b = 0; b < buffers.size(); ++b)
+    for (size_t b = 0; b < plan.buffers.size(); ++b)
       if (plan.buffers[b].role != BufferRole::kInput) {
         EXPECT_TRUE(oracle.Poison(buffers[b], pattern));
       }
-    auto ran = runner.Run({{0}, false, true});
+    auto ran = runner.Run({sets_, false, true});
     if (auto* failed = std::get_if<Failed>(&ran)) {
       printed_ += failed->output;
       return failed->outcome;
     }
     printed_ += std::get<Done>(ran).output;
-    for (size_t b = 0; b < buffers.size(); ++b) {
+    for (size_t b = 0; b < plan.buffers.size(); ++b) {
       const BufferSpec& spec = plan.buffers[b];
       if (spec.role == BufferRole::kInput) continue;
       if (const auto at = oracle.FindDamage(buffers[b], pattern).value())

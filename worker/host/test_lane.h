@@ -36,6 +36,11 @@ class TestLane {
     placement_ = placement;
     return *this;
   }
+  // Each run is the first of two, as in a verification; the second has buffers of its own.
+  TestLane& AsVerified() {
+    sets_ = {0, 1};
+    return *this;
+  }
   TestLane& RunLimit(Duration limit) {
     options_.run_limit = limit;
     return *this;
@@ -62,6 +67,7 @@ class TestLane {
 
   HostRunnerOptions options_;
   Placement placement_ = Placement::kEndsAtGuard;
+  std::vector<uint32_t> sets_ = {0};
   Task task_;
   Dims dims_;
   std::map<std::string, std::string> inputs_;

@@ -11,13 +11,15 @@ set(work ${CMAKE_CURRENT_BINARY_DIR})
 # As a plain static executable needs it, whatever the build around it does.
 set(flags -std=c++20 -O2 -g0 -fno-pie -fno-exceptions -fno-rtti -fno-stack-protector -fcf-protection=none -Wall
           -Wextra -Werror -I${PROJECT_SOURCE_DIR})
-set(headers ${source}/protocol.h ${source}/primitives.h ${source}/fault.h)
-foreach(unit main fault fibers)
+file(GLOB headers CONFIGURE_DEPENDS ${source}/*.h)
+set(objects)
+foreach(unit main.cc fault.cc fibers.cc preemption.cc point.S)
   add_custom_command(
     OUTPUT ${work}/${unit}.o
-    COMMAND ${CMAKE_CXX_COMPILER} ${flags} -c ${source}/${unit}.cc -o ${work}/${unit}.o
-    DEPENDS ${source}/${unit}.cc ${headers}
+    COMMAND ${CMAKE_CXX_COMPILER} ${flags} -c ${source}/${unit} -o ${work}/${unit}.o
+    DEPENDS ${source}/${unit} ${headers}
     VERBATIM)
+  list(APPEND objects ${work}/${unit}.o)
 endforeach()
 foreach(mark begin end)
   add_custom_command(
@@ -33,7 +35,7 @@ endforeach()
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${source}/symbols.inc)
 file(STRINGS ${source}/symbols.inc lines REGEX "^WARPSMITH_SYMBOL")
 set(wanted)
-set(kept "_start\nwarpsmith_run_with_fibers\n")
+set(kept "_start\n")
 foreach(line IN LISTS lines)
   string(REGEX REPLACE "^WARPSMITH_SYMBOL\\((.*)\\)$" "\\1" name "${line}")
   string(APPEND kept "${name}\n")
@@ -50,21 +52,15 @@ foreach(file crt1.o crti.o crtn.o)
                   OUTPUT_VARIABLE path OUTPUT_STRIP_TRAILING_WHITESPACE)
   set(${file} ${path})
 endforeach()
-foreach(variant plain fibers)
-  set(objects ${work}/main.o ${work}/fault.o)
-  if(variant STREQUAL fibers)
-    list(APPEND objects ${work}/fibers.o)
-  endif()
-  add_custom_command(
-    OUTPUT ${share}/runtime/${variant}.o
-    COMMAND ${CMAKE_CXX_COMPILER} -fuse-ld=bfd -r -nostdlib -static -no-pie -o ${work}/${variant}_all.o ${wanted}
-            ${crt1.o} ${crti.o} ${objects}
-            -Wl,--start-group -lm -lgcc -lgcc_eh -lc -Wl,--end-group ${crtn.o}
-    COMMAND ${CMAKE_OBJCOPY} --keep-global-symbols=${work}/kept_symbols --strip-debug ${work}/${variant}_all.o
-            ${share}/runtime/${variant}.o
-    DEPENDS ${objects} ${work}/kept_symbols ${share}/runtime/shared_end.o
-    VERBATIM)
-endforeach()
+add_custom_command(
+  OUTPUT ${share}/runtime/runtime.o
+  COMMAND ${CMAKE_CXX_COMPILER} -fuse-ld=bfd -r -nostdlib -static -no-pie -o ${work}/runtime_all.o ${wanted}
+          ${crt1.o} ${crti.o} ${objects}
+          -Wl,--start-group -lm -lgcc -lgcc_eh -lc -Wl,--end-group ${crtn.o}
+  COMMAND ${CMAKE_OBJCOPY} --keep-global-symbols=${work}/kept_symbols --strip-debug ${work}/runtime_all.o
+          ${share}/runtime/runtime.o
+  DEPENDS ${objects} ${work}/kept_symbols ${share}/runtime/shared_end.o
+  VERBATIM)
 
 # What no header can do (gcc_plugin.cc). It loads into this g++ only; with another one, or without the headers of
 # plugins, candidates are compiled without it.
@@ -76,12 +72,12 @@ if(EXISTS ${plugin}/include/gcc-plugin.h)
   add_custom_command(
     OUTPUT ${plugin_output}
     COMMAND ${CMAKE_CXX_COMPILER} -std=c++17 -O1 -fPIC -shared -fno-rtti -w -I${plugin}/include
-            ${source}/gcc_plugin.cc -o ${plugin_output}
-    DEPENDS ${source}/gcc_plugin.cc ${share}/runtime/shared_begin.o
+            -I${PROJECT_SOURCE_DIR} ${source}/gcc_plugin.cc ${source}/gcc_points.cc -o ${plugin_output}
+    DEPENDS ${source}/gcc_plugin.cc ${source}/gcc_points.cc ${source}/protocol.h ${share}/runtime/shared_begin.o
     VERBATIM)
 else()
-  message(WARNING "no headers for plugins of g++: casts that overflow will not saturate on the host device, and "
-                  "__launch_bounds__ will not be looked at; run tools/setup")
+  message(WARNING "no headers for plugins of g++: casts that overflow will not saturate on the host device, "
+                  "__launch_bounds__ will not be looked at, and lost updates will not show; run tools/setup")
 endif()
 
 set(copies)
@@ -131,5 +127,5 @@ add_custom_command(
   VERBATIM)
 
 add_custom_target(warpsmith_host_share ALL
-  DEPENDS ${share}/runtime/shared_begin.o ${share}/runtime/shared_end.o ${share}/runtime/plain.o
-          ${share}/runtime/fibers.o ${copies} ${share}/shim/parts ${plugin_output})
+  DEPENDS ${share}/runtime/shared_begin.o ${share}/runtime/shared_end.o ${share}/runtime/runtime.o
+          ${copies} ${share}/shim/parts ${plugin_output})

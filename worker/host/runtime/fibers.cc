@@ -1,6 +1,8 @@
 // Threads of a block as fibers of one OS thread. A fiber runs the block's threads one after
 // another; when a thread must wait for others, its fiber is parked with it and another fiber goes
 // on. So a kernel pays for switches only where it waits.
+#include "worker/host/runtime/fibers.h"
+
 #include <sys/mman.h>
 
 #include <cstdint>
@@ -36,7 +38,7 @@ struct Fiber {
   Fiber* next_free = nullptr;
 };
 
-enum class Status : uint8_t { kActive, kAtBarrier, kInWarp, kAtActiveMask, kExited };
+enum class Status : uint8_t { kActive, kPreempted, kAtBarrier, kInWarp, kAtActiveMask, kExited };
 
 struct Thread {
   Fiber* fiber = nullptr;
@@ -45,6 +47,7 @@ struct Thread {
   uint32_t mask = 0;
   const void* site = nullptr;
   uint32_t at[3] = {};
+  uint32_t waits = 0;
 };
 
 struct Lane {
@@ -169,6 +172,9 @@ class Block {
   unsigned int Barrier(BarrierKind kind, bool predicate, const void* site);
   uint64_t WarpOperation(WarpKind kind, uint32_t mask, uint64_t value, uint32_t a, uint32_t b,
                          const void* site);
+  void Hold();
+  void Yield();
+  uint32_t CountWait() { return ++threads_[running_].waits; }
 
  private:
   static void FiberMain();
@@ -178,6 +184,7 @@ class Block {
   void SwitchFrom(Fiber* fiber, Fiber* next);
   void Park(Status status, uint32_t kind, uint32_t mask, const void* site);
   void MakeReady(uint32_t thread);
+  bool ReleaseHeld();
   void ReleaseBarrier();
   void EndMeeting(uint32_t warp, Meeting* meeting, int running_lane);
   void Exit(uint32_t thread);
@@ -201,6 +208,8 @@ class Block {
   uint32_t ready_[kMaxHostThreads];
   uint32_t ready_head_ = 0;
   uint32_t ready_count_ = 0;
+  uint32_t held_[kMaxHostThreads];
+  uint32_t held_count_ = 0;
 
   Fiber scheduler_;
   Fiber* current_ = nullptr;
@@ -253,6 +262,7 @@ void Block::RunThreads() {
       running_ = thread;
       Thread& t = threads_[thread];
       t.status = Status::kActive;
+      t.waits = 0;
       warpsmith_set_thread(t.at[0], t.at[1], t.at[2]);
       kernel_->thread(arguments_);
       Exit(running_);
@@ -308,7 +318,7 @@ Fiber* Block::PickNext() {
     }
     if (started_ < count_) return TakeFiber();
     if (exited_ == count_) return &scheduler_;
-    if (!ResolveActiveMask()) ReportDivergence();
+    if (!ReleaseHeld() && !ResolveActiveMask()) ReportDivergence();
   }
 }
 
@@ -326,6 +336,27 @@ void Block::Park(Status status, uint32_t kind, uint32_t mask, const void* site) 
 void Block::MakeReady(uint32_t thread) {
   ready_[(ready_head_ + ready_count_) % kMaxHostThreads] = thread;
   ++ready_count_;
+}
+
+void Block::Hold() {
+  held_[held_count_++] = running_;
+  Park(Status::kPreempted, 0, 0, nullptr);
+}
+
+void Block::Yield() {
+  ReleaseHeld();
+  MakeReady(running_);
+  Park(Status::kPreempted, 0, 0, nullptr);
+}
+
+// They come before those that are ready, of whom all may be waiting for them.
+bool Block::ReleaseHeld() {
+  const bool any = held_count_ > 0;
+  for (; held_count_ > 0; ++ready_count_) {
+    ready_head_ = (ready_head_ + kMaxHostThreads - 1) % kMaxHostThreads;
+    ready_[ready_head_] = held_[--held_count_];
+  }
+  return any;
 }
 
 void Block::ReleaseBarrier() {
@@ -464,17 +495,9 @@ void Block::ReportDivergence() {
 }
 
 }  // namespace
-}  // namespace warpsmith::host
 
-using warpsmith::host::BarrierKind;
-using warpsmith::host::Block;
-using warpsmith::host::block;
-using warpsmith::host::Die;
-using warpsmith::host::FaultKind;
-using warpsmith::host::WarpKind;
-
-void warpsmith_run_with_fibers(const warpsmith_kernel* kernel, void* const* arguments,
-                               const unsigned int* size, bool reversed) {
+void RunWithFibers(const warpsmith_kernel* kernel, void* const* arguments, const unsigned int* size,
+                   bool reversed) {
   if (block == nullptr) {
     void* memory =
         mmap(nullptr, sizeof(Block), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
@@ -483,6 +506,25 @@ void warpsmith_run_with_fibers(const warpsmith_kernel* kernel, void* const* argu
   }
   block->Run(kernel, arguments, size, reversed);
 }
+
+void HoldThread() {
+  if (block != nullptr) block->Hold();
+}
+
+void YieldThread() {
+  if (block != nullptr) block->Yield();
+}
+
+uint32_t CountWait() {
+  static thread_local uint32_t of_all = 0;
+  return block != nullptr ? block->CountWait() : ++of_all;
+}
+
+}  // namespace warpsmith::host
+
+using warpsmith::host::BarrierKind;
+using warpsmith::host::block;
+using warpsmith::host::WarpKind;
 
 unsigned int warpsmith_barrier(unsigned int kind, unsigned int predicate) {
   return block->Barrier(static_cast<BarrierKind>(kind), predicate != 0,

@@ -5,6 +5,7 @@
 // - __launch_bounds__(n), whose n may hang on template parameters, is told to HostCompiler: beside
 //   each function warpsmith_bound_<i> (shim/entry.h) the object gets an absolute symbol
 //   warpsmith_threads_<i> of value n.
+// Its other half, gcc_points.cc, lets races show.
 
 // g++'s headers need this order.
 // clang-format off
@@ -24,6 +25,8 @@
 #include <cgraph.h>
 #include <plugin-version.h>
 // clang-format on
+
+#include "worker/host/runtime/gcc_points.h"
 
 int plugin_is_GPL_compatible;
 
@@ -143,5 +146,6 @@ int plugin_init(plugin_name_args* plugin, plugin_gcc_version* version) {
   register_callback(
       plugin->base_name, PLUGIN_ATTRIBUTES,
       [](void*, void*) { register_attribute(&kLaunchBounds); }, nullptr);
+  RegisterPreemptionPoints(plugin->base_name);
   return 0;
 }

@@ -1,10 +1,7 @@
 // The main program of every candidate's process: maps the buffers it is sent and runs the program
 // in the shared page when told. A pool of workers shares the blocks of a launch; the main thread is
 // one.
-#include <limits.h>
-#include <linux/futex.h>
 #include <linux/seccomp.h>
-#include <pthread.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
@@ -15,17 +12,16 @@
 #include <cstring>
 
 #include "worker/host/runtime/fault.h"
+#include "worker/host/runtime/fibers.h"
+#include "worker/host/runtime/preemption.h"
 #include "worker/host/runtime/primitives.h"
 #include "worker/host/runtime/protocol.h"
-
-// Thread-local variables between these marks are the candidate's __shared__ ones.
-extern "C" __thread char warpsmith_shared_begin[];  // __thread: no wrapper that could initialise
-extern "C" __thread char warpsmith_shared_end[];
+#include "worker/host/runtime/threads.h"
 
 namespace warpsmith::host {
 namespace {
 
-constexpr size_t kWorkerStackBytes = 1536 * 1024;
+bool Has(Trait trait) { return (reinterpret_cast<uintptr_t>(warpsmith_traits) & trait) != 0; }
 
 struct Set {
   bool bound = false;
@@ -40,6 +36,7 @@ struct Work {
   const Launch* launch = nullptr;
   void* const* arguments = nullptr;
   bool reversed = false;
+  bool fibers = false;
   uint32_t dirty_shared = 0;
   uint64_t blocks = 0;
   uint64_t chunk = 1;
@@ -52,13 +49,6 @@ Set sets[kMaxHostSets];
 Work work;
 uint32_t epoch = 0;  // atomic: grows by one for each launch
 
-void FutexWait(uint32_t* word, uint32_t while_value) {
-  syscall(SYS_futex, word, FUTEX_WAIT_PRIVATE, while_value, nullptr, nullptr, 0);
-}
-void FutexWakeAll(uint32_t* word) {
-  syscall(SYS_futex, word, FUTEX_WAKE_PRIVATE, INT_MAX, nullptr, nullptr, 0);
-}
-
 void DirtyShared(uint32_t word) {
   for (char* p = warpsmith_shared_begin; p + sizeof(word) <= warpsmith_shared_end;
        p += sizeof(word))
@@ -69,17 +59,20 @@ void WorkOnLaunch() {
   if (work.dirty_shared != 0) DirtyShared(work.dirty_shared);
   const Launch& launch = *work.launch;
   warpsmith_set_launch(launch.grid, launch.block);
-  for (;;) {
+  // A block may count on it that those before it have begun, if it can wait for them.
+  const bool backwards = work.reversed && Has(kNeverWaits);
+  while (!StandInMustStop()) {
     const uint64_t begin = __atomic_fetch_add(&work.next, work.chunk, __ATOMIC_RELAXED);
     if (begin >= work.blocks) return;
     const uint64_t end = begin + work.chunk < work.blocks ? begin + work.chunk : work.blocks;
-    for (uint64_t i = begin; i < end; ++i) {
+    for (uint64_t turn = begin; turn < end; ++turn) {
+      const uint64_t i = backwards ? work.blocks - 1 - turn : turn;
       const uint64_t rest = i / launch.grid[0];
       warpsmith_set_block(static_cast<uint32_t>(i % launch.grid[0]),
                           static_cast<uint32_t>(rest % launch.grid[1]),
                           static_cast<uint32_t>(rest / launch.grid[1]));
-      if (warpsmith_run_with_fibers != nullptr)
-        warpsmith_run_with_fibers(work.kernel, work.arguments, launch.block, work.reversed);
+      if (work.fibers)
+        RunWithFibers(work.kernel, work.arguments, launch.block, work.reversed);
       else
         work.kernel->loop(work.arguments, work.reversed);
     }
@@ -100,14 +93,8 @@ void* WorkerMain(void*) {
 }
 
 void StartWorkers() {
-  pthread_attr_t attributes;
-  pthread_attr_init(&attributes);
-  pthread_attr_setstacksize(&attributes, kWorkerStackBytes);
-  for (uint32_t i = 1; i < program.workers; ++i) {
-    pthread_t thread;
-    if (pthread_create(&thread, &attributes, WorkerMain, nullptr) != 0)
-      Die(FaultKind::kProtocol, "a worker thread does not start");
-  }
+  for (uint32_t i = 1; i < program.workers; ++i) StartThread(WorkerMain, nullptr);
+  if (Has(kUpdates)) StartStandIns(WorkOnLaunch);
 }
 
 // For all threads, before anything of the candidate's has run: no new thread from here on, and no
@@ -134,11 +121,14 @@ void RunLaunch(uint32_t index, const Set& set, const Command& command) {
   work.launch = &launch;
   work.arguments = arguments;
   work.reversed = command.reversed != 0;
+  const bool preempted = command.preempted != 0 && Has(kUpdates);
+  work.fibers = Has(kMeets) || (preempted && Has(kSmallFrames));
   work.dirty_shared = command.dirty_shared;
   work.blocks = uint64_t{launch.grid[0]} * launch.grid[1] * launch.grid[2];
   work.chunk = work.blocks / (uint64_t{program.workers} * 8);
-  if (work.chunk == 0) work.chunk = 1;
+  if (work.chunk == 0 || preempted) work.chunk = 1;
   work.next = 0;
+  if (preempted) BeginPreemption();
   const bool alone = program.workers == 1 || work.blocks == 1;
   if (!alone) {
     __atomic_store_n(&work.unfinished, program.workers - 1, __ATOMIC_RELEASE);
@@ -149,6 +139,7 @@ void RunLaunch(uint32_t index, const Set& set, const Command& command) {
   uint32_t left;
   while (!alone && (left = __atomic_load_n(&work.unfinished, __ATOMIC_ACQUIRE)) != 0)
     FutexWait(&work.unfinished, left);
+  if (preempted) EndPreemption();
 }
 
 const char* Run(const Command& command) {

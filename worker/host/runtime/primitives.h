@@ -47,6 +47,13 @@ void warpsmith_set_block(unsigned int x, unsigned int y, unsigned int z);
 void warpsmith_set_thread(unsigned int x, unsigned int y, unsigned int z);
 void warpsmith_where(unsigned int* where);
 
+// Thread-local variables between these marks are the candidate's __shared__ ones.
+extern __thread char warpsmith_shared_begin[];  // __thread: no wrapper that could initialise
+extern __thread char warpsmith_shared_end[];
+
+// Its address is a number: the bits of Trait (protocol.h).
+extern const char warpsmith_traits[];
+
 // ---- the runtime's
 
 // __syncthreads and its kin. Returns the count, the conjunction or the disjunction of `predicate`.
@@ -57,10 +64,4 @@ unsigned long warpsmith_warp(unsigned int kind, unsigned int mask, unsigned long
                              unsigned int a, unsigned int b);
 [[noreturn]] void warpsmith_trap(const char* why);
 int warpsmith_printf(const char* format, ...) __attribute__((format(printf, 1, 2)));
-
-// Runs one block with a fiber for each thread that waits. Linked only with a candidate that refers
-// to warpsmith_barrier or warpsmith_warp; elsewhere the address is null and a block is a plain
-// loop.
-void warpsmith_run_with_fibers(const warpsmith_kernel* kernel, void* const* arguments,
-                               const unsigned int* block, bool reversed) __attribute__((weak));
 }

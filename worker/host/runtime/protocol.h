@@ -27,6 +27,22 @@ constexpr uint32_t kOutputBytes = 64 * 1024;
 constexpr uint32_t kMaxFilterSteps = 256;
 constexpr uint64_t kGuardBytes = uint64_t{32} << 30;  // address space before and after each buffer
 
+// What a candidate's code does, as bits of the absolute symbol warpsmith_traits, which is defined
+// when it is linked. All but the first are found by gcc_points.cc.
+enum Trait : uint32_t {
+  kMeets = 1,        // at barriers, or in operations of a warp
+  kUpdates = 2,      // stores where it has loaded from, in memory that others can reach
+  kNeverWaits = 4,   // has no means to wait for another thread's store
+  kSmallFrames = 8,  // fits a fiber's stack
+};
+
+// Places in a candidate's code at which it can be preempted (preemption.h). Each has a gate; the
+// first gate is that of all places where it may be waiting, the others are for updates.
+constexpr uint32_t kGates = 256;
+constexpr uint32_t kWaitGate = 0;
+// In place of the address that is updated.
+constexpr uintptr_t kASharedVariable = 0, kADeviceVariable = 1;
+
 struct Argument {
   int32_t buffer = -1;  // index, or -1 for a scalar
   uint64_t bits = 0;
@@ -97,7 +113,8 @@ struct Command {
   uint32_t number = 0;  // the answer's as well: nobody answers for another run
   uint32_t set = 0;
   uint32_t dirty_shared = 0;  // fills shared memory with this word before each launch; 0: nothing
-  uint32_t reversed = 0;      // threads of a block start from the last to the first
+  uint32_t reversed = 0;      // threads, and blocks that never wait, from the last to the first
+  uint32_t preempted = 0;     // see preemption.h
   uint32_t first_launch = 0;  // of those that this run is for; with 0 it zero-fills before them
   uint32_t end_launch = 0;
   Mapping mappings[kMaxHostBuffers];

@@ -147,7 +147,7 @@ __forceinline__ T __ldlu(const T* p) {
 }
 template <typename T>
 __forceinline__ T __ldcv(const T* p) {
-  WARPSMITH_FENCE();  // read again
+  __atomic_signal_fence(__ATOMIC_SEQ_CST);  // read again
   return *p;
 }
 template <typename T, typename V>
