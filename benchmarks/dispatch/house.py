@@ -42,7 +42,7 @@ def house(programs, disk, *options, sync_ms=0):
     `sync_ms` more."""
     programs = pathlib.Path(programs).resolve()
     with tempfile.TemporaryDirectory(dir=disk) as name:
-        folder = pathlib.Path(name)
+        folder = pathlib.Path(name).resolve()
         subprocess.run([programs / "warpsmith", "keys", "create", folder / "keys"], check=True,
                        stdout=subprocess.DEVNULL)
         environment = os.environ | {"WARPSMITH_LOG": "error"}

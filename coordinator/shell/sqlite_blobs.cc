@@ -39,6 +39,7 @@ Result<int64_t> BlobOf(Database& db, std::string_view bytes) {
 Status WriteRecord(Database& db, uint64_t job, int64_t place, const std::string& record) {
   ASSIGN_OR_RETURN(const std::vector<Leaf> leaves, LeavesOf(record, kLeastBlobBytes));
   std::string rest;  // the record without its leaves
+  rest.reserve(std::min(record.size(), kLeastBlobBytes) + kChecksumBytes);
   size_t copied = 0;
   for (const Leaf& leaf : leaves) {
     rest.append(record, copied, leaf.at - copied);

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "common/model/reward.h"
+#include "common/model/outcome.h"
 #include "common/wire/codec.h"
 #include "coordinator/shell/sqlite_blobs.h"
 #include "coordinator/shell/sqlite_deletion.h"
@@ -128,11 +128,7 @@ Status Write(Database& db, const TrajectoryAccepted& record) {
 }
 
 Status Write(Database& db, const EvaluationAccepted& record) {
-  const Outcome& outcome = record.evaluation.outcome;
-  RETURN_IF_ERROR(WriteRecord(db, record.job.value(), record.index, Encode(record.evaluation)));
-  return db.Run(kInsertEvaluation, std::nullopt, record.job.value(), record.index,
-                record.evaluation.task.value(), OutcomeName(outcome), SpeedupOf(outcome), 0.0, 0,
-                kRewardVersion, 0);
+  return WriteRecord(db, record.job.value(), record.index, Encode(record.evaluation));
 }
 
 Status Write(Database& db, const KernelConfirmed& record) { return WriteKernel(db, record.board); }
@@ -300,7 +296,7 @@ Status ReadList(Database& db, int64_t task_row, std::map<int64_t, TaskPtr>& task
     job.added.task = task = std::make_shared<const NumberedTask>(NumberedTask{0, std::move(read)});
   }
   return db.Each(
-      "SELECT place FROM evaluations WHERE job = ? AND place IS NOT NULL ORDER BY place",
+      "SELECT place FROM records WHERE job = ? AND place >= 0 ORDER BY place",
       [&](const Row& row) -> Status {
         job.judged.push_back(static_cast<uint32_t>(row.Int(0)));
         return {};

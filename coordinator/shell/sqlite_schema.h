@@ -8,7 +8,7 @@ namespace warpsmith {
 
 // Raised with every change of a table. A file of an earlier format is brought to this one when it
 // is opened (kMigrations), one of a later format is refused; neither is ever misread.
-constexpr int kSchemaVersion = 8;
+constexpr int kSchemaVersion = 9;
 
 // Ids and places are 64-bit integers; states and fates are the numbers of their enums; payload,
 // spec and evaluation are wire-encoded records. `ord` is the order of acceptance.
@@ -51,9 +51,8 @@ CREATE TABLE trajectories (
 CREATE UNIQUE INDEX trajectories_stream ON trajectories (run, publish_seq)
   WHERE publish_seq IS NOT NULL;
 
--- One row a judged candidate, whose record is that of its job and place: of a run (run, turn,
--- reward, step) or of a list. Only runs of release 0.1 have candidate and evaluation here, and no
--- place.
+-- One row a judged candidate of a run, whose record is that of its job and place. Only runs of
+-- release 0.1 have candidate and evaluation here, and no place. Results of lists are records alone.
 CREATE TABLE evaluations (
   ord INTEGER PRIMARY KEY, run INTEGER, job INTEGER NOT NULL, place INTEGER, task TEXT NOT NULL,
   outcome TEXT NOT NULL, speedup REAL NOT NULL, reward REAL NOT NULL, step INTEGER NOT NULL,
@@ -92,7 +91,7 @@ END;
 CREATE TRIGGER record_gone AFTER DELETE ON records BEGIN
   DELETE FROM leaves WHERE record = old.record;
 END;
-CREATE UNIQUE INDEX jobs_of_episode ON jobs (run, grp, episode);
+CREATE UNIQUE INDEX jobs_of_episode ON jobs (run, grp, episode) WHERE run IS NOT NULL;
 )sql";
 
 // Bodies and results of lists become records; each episode that a live group lacks becomes a job.
@@ -195,6 +194,13 @@ ALTER TABLE runs ADD COLUMN cost REAL NOT NULL DEFAULT 0;
 ALTER TABLE runs ADD COLUMN calls INTEGER NOT NULL DEFAULT 0;
 )sql";
 
+// Lists are in nothing that is asked of runs only.
+constexpr const char* kWithoutLists = R"sql(
+DELETE FROM evaluations WHERE run IS NULL;
+DROP INDEX jobs_of_episode;
+CREATE UNIQUE INDEX jobs_of_episode ON jobs (run, grp, episode) WHERE run IS NOT NULL;
+)sql";
+
 // What brings a file from the format of its place, counted from 1, to the next one.
 constexpr std::initializer_list<const char*> kMigrations[] = {
     // Every reward had the first formula.
@@ -205,6 +211,7 @@ constexpr std::initializer_list<const char*> kMigrations[] = {
     {kLeaderboardTable},
     {kSpendingColumns},
     {kHistoryIndex},
+    {kWithoutLists},
 };
 static_assert(std::size(kMigrations) == kSchemaVersion - 1);
 

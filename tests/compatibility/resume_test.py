@@ -123,7 +123,7 @@ def resume(program, release, folder):
         check_ended_runs(system, expected["runs"])
         system.stop()
         for job in interrupted["evaluation_jobs"]:
-            assert rows(house, "SELECT COUNT(*) FROM evaluations WHERE job = ?", job) == [(1,)], job
+            assert rows(house, "SELECT COUNT(*) FROM records WHERE job = ? AND place >= 0", job) == [(1,)], job
         assert rows(house, identity, run, interrupted["accepted"]) == before, "other trajectories are there"
         check_training_went_on(house, run, interrupted["version"])
     except BaseException:
