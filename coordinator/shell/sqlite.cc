@@ -1,9 +1,12 @@
 #include "coordinator/shell/sqlite.h"
 
+#include <utility>
+
 namespace warpsmith {
 namespace {
 
 constexpr int kBusyTimeoutMs = 5000;
+constexpr int kCheckpointPages = 1000;  // as SQLite's own
 
 struct Trouble {
   ErrorCode kind;
@@ -62,6 +65,18 @@ Status Database::Execute(const std::string& sql) {
   const int code = sqlite3_exec(handle_, sql.c_str(), nullptr, nullptr, nullptr);
   if (code != SQLITE_OK) return Failure(code);
   return {};
+}
+
+void Database::DeferCheckpoints() {
+  const auto committed = [](void* pages, sqlite3*, const char*, int now) {
+    *static_cast<int*>(pages) = now;
+    return SQLITE_OK;
+  };
+  sqlite3_wal_hook(handle_, committed, &log_pages_);
+}
+
+void Database::CheckpointIfDue() {
+  if (std::exchange(log_pages_, 0) >= kCheckpointPages) sqlite3_wal_checkpoint(handle_, nullptr);
 }
 
 Result<sqlite3_stmt*> Database::Prepare(const char* sql) {

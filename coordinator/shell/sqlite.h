@@ -71,6 +71,13 @@ class Database {
     return Finish(statement, each);
   }
 
+  // From now on no commit copies the write-ahead log into the file: who waits for a commit does not
+  // wait for that too. The owner calls CheckpointIfDue between transactions.
+  void DeferCheckpoints();
+  // One that fails, or that a reader holds up, loses nothing and is due again after the next
+  // commit.
+  void CheckpointIfDue();
+
  private:
   explicit Database(std::string path) : path_(std::move(path)) {}
   Result<sqlite3_stmt*> Prepare(const char* sql);
@@ -106,6 +113,7 @@ class Database {
 
   std::string path_;
   sqlite3* handle_ = nullptr;
+  int log_pages_ = 0;  // after the last commit
   std::map<std::string, sqlite3_stmt*, std::less<>> statements_;
 };
 

@@ -187,6 +187,7 @@ void SqliteStore::WriteLoop() {
   std::deque<StoreRecords> taken;
   bool committed = false;  // what is taken, but it is not known yet into which file
   bool healthy = true;
+  database_->DeferCheckpoints();
   for (;;) {
     {
       std::unique_lock lock(mutex_);
@@ -220,10 +221,9 @@ void SqliteStore::WriteLoop() {
     committed = false;
     if (!healthy) listener_.health({true, ""});
     healthy = true;
-    if (taken.empty()) continue;
-    const uint64_t last = taken.back().batch;
+    if (!taken.empty()) listener_.stored(Stored{taken.back().batch});
     taken.clear();
-    listener_.stored(Stored{last});
+    database_->CheckpointIfDue();
   }
 }
 

@@ -43,5 +43,14 @@ TEST_F(SqliteTest, EachTroubleHasItsOwnAdvice) {
   Says(Open()->Execute("SELECT * FROM t"), ErrorCode::kCorrupt, "warpsmith restore");
 }
 
+TEST_F(SqliteTest, ACheckpointThatIsDeferredComesWhenItsOwnerSaysSo) {
+  ASSERT_TRUE(database->Execute("PRAGMA journal_mode = WAL; CREATE TABLE t (x)"));
+  database->DeferCheckpoints();
+  ASSERT_TRUE(database->Execute("INSERT INTO t VALUES (zeroblob(5000000))"));
+  EXPECT_LT(std::filesystem::file_size(path), 100'000u);
+  database->CheckpointIfDue();
+  EXPECT_GT(std::filesystem::file_size(path), 5'000'000u);
+}
+
 }  // namespace
 }  // namespace warpsmith
