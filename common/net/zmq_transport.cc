@@ -1,6 +1,7 @@
 #include "common/net/zmq_transport.h"
 
 #include <fmt/format.h>
+#include <poll.h>
 #include <signal.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
@@ -8,6 +9,7 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <climits>
 #include <cstring>
 #include <thread>
 #include <vector>
@@ -305,6 +307,23 @@ struct ZmqTransport::Socket {
     return next_look - now;
   }
 
+  // Right after Take has found nothing: only then does a socket's descriptor tell of what is new
+  // (ZMQ_FD in zmq_getsockopt(3)). zmq_poll, which may be called at any time, takes a dozen system
+  // calls for it.
+  void Sleep(Duration longest) {
+    pollfd items[] = {{socket.get(zmq::sockopt::fd), POLLIN, 0},
+                      {wake.get(), POLLIN, 0},
+                      {monitor.get(zmq::sockopt::fd), POLLIN, 0}};
+    const int64_t ms = std::chrono::ceil<std::chrono::milliseconds>(longest).count();
+    sleeps = true;
+    const bool looked = !woken && ::poll(items, std::size(items),
+                                         static_cast<int>(std::min<int64_t>(ms, INT_MAX))) >= 0;
+    sleeps = false;
+    if (!looked) return;
+    if (eventfd_t count; items[1].revents != 0) ::eventfd_read(wake.get(), &count);
+    counted = items[2].revents != 0 ? TimePoint{} : std::chrono::steady_clock::now();
+  }
+
   bool is_router;
   std::optional<ClientKeys> client_keys;  // of a dealer
   std::string endpoint;                   // that it connects to
@@ -317,7 +336,8 @@ struct ZmqTransport::Socket {
   zmq::socket_t socket;
   zmq::socket_t monitor;
   UniqueFd wake{::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
-  std::atomic<bool> woken = false;  // and no Receive has ended for it yet
+  std::atomic<bool> woken = false;   // and no Receive has ended for it yet
+  std::atomic<bool> sleeps = false;  // else `woken` is looked at before it does
   TransportCounters counters;
 };
 
@@ -357,20 +377,9 @@ std::optional<Envelope> ZmqTransport::Receive(Duration timeout) {
       const Duration look = socket_->LookAround(now);
       if (auto envelope = socket_->Take()) return envelope;
 
-      const Duration left = std::max(deadline - now, Duration{});
-      zmq::pollitem_t items[] = {{socket_->socket.handle(), 0, ZMQ_POLLIN, 0},
-                                 {nullptr, socket_->wake.get(), ZMQ_POLLIN, 0},
-                                 {socket_->monitor.handle(), 0, ZMQ_POLLIN, 0}};
-      zmq::poll(items, 3, std::chrono::ceil<std::chrono::milliseconds>(std::min(left, look)));
-      if (items[2].revents) socket_->CountEvents(std::chrono::steady_clock::now());
-      if (items[1].revents) {
-        uint64_t count;
-        [[maybe_unused]] const ssize_t n = ::read(socket_->wake.get(), &count, sizeof count);
-        socket_->woken.exchange(false);
-        return std::nullopt;
-      }
       // Also while strangers come and go all the time.
-      if (left == Duration{} && !items[0].revents) return std::nullopt;
+      if (socket_->woken.exchange(false) || now >= deadline) return std::nullopt;
+      socket_->Sleep(std::min(deadline - now, look));
     } catch (const zmq::error_t& error) {
       CHECK(error.num() == EINTR, error.what());  // anything else: a socket used wrongly
     }
@@ -378,9 +387,7 @@ std::optional<Envelope> ZmqTransport::Receive(Duration timeout) {
 }
 
 void ZmqTransport::Wake() {
-  if (socket_->woken.exchange(true)) return;
-  const uint64_t one = 1;
-  [[maybe_unused]] const ssize_t n = ::write(socket_->wake.get(), &one, sizeof one);
+  if (!socket_->woken.exchange(true) && socket_->sleeps) ::eventfd_write(socket_->wake.get(), 1);
 }
 
 std::string ZmqTransport::endpoint() const {

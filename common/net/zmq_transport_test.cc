@@ -291,6 +291,27 @@ TEST(ZmqTransport, WakeEndsAReceiveThatWaitsOrTheNextOne) {
   EXPECT_LT(std::chrono::steady_clock::now() - start, kPatience);
 }
 
+TEST(ZmqTransport, NothingIsMissedByWhoIsJustFallingAsleep) {
+  constexpr int kRounds = 3000;
+  auto coordinator = Coordinator();
+  auto worker = Worker(*coordinator, "w1");
+  ASSERT_TRUE(SayUntilHeard(*worker, {"", "here"}));
+  ASSERT_TRUE(coordinator->Receive(kPatience));
+  std::atomic<int> heard = 0;
+  const auto start = std::chrono::steady_clock::now();
+  std::jthread other([&] {
+    for (int i = 0; i < kRounds; ++i) {
+      while (heard < i) std::this_thread::yield();
+      i % 3 == 0 ? (void)coordinator->Send({"w1", "news"}) : worker->Wake();
+    }
+  });
+  for (int i = 0; i < kRounds; ++i) {
+    EXPECT_EQ(worker->Receive(kPatience).has_value(), i % 3 == 0);
+    ++heard;
+  }
+  EXPECT_LT(std::chrono::steady_clock::now() - start, kPatience) << "one waited to its end";
+}
+
 TEST(ZmqTransport, AReceiveOfNothingEnds) { EXPECT_FALSE(Coordinator()->Receive(milliseconds(3))); }
 
 TEST(ZmqTransport, AWorkerFindsACoordinatorThatStartsLaterAndOneThatStartsAgain) {
