@@ -27,7 +27,7 @@ if(WARPSMITH_TORCH)
 endif()
 
 warpsmith_program(dispatch_load
-  SRCS dispatch/dispatch_load.cc DEPS benchmark_fixtures worker_shell net wire runtime fmt::fmt)
+  SRCS dispatch/dispatch_load.cc DEPS benchmark_fixtures worker_shell net wire runtime fmt::fmt warpsmith::allocator)
 
 warpsmith_program(fleet
   SRCS page/fleet.cc DEPS worker_shell policy_shell policy_grammar simulated net runtime fmt::fmt)

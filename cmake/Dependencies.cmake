@@ -20,6 +20,13 @@ pkg_check_modules(prometheus REQUIRED IMPORTED_TARGET prometheus-cpp-core)
 pkg_check_modules(zstd REQUIRED IMPORTED_TARGET libzstd)
 pkg_check_modules(seccomp REQUIRED IMPORTED_TARGET libseccomp)
 
+# For programs whose threads free what others have allocated, message by message. Sanitizers bring their own.
+add_library(warpsmith::allocator INTERFACE IMPORTED)
+if(NOT WARPSMITH_SANITIZE)
+  find_library(WARPSMITH_MIMALLOC mimalloc REQUIRED)
+  target_link_libraries(warpsmith::allocator INTERFACE ${WARPSMITH_MIMALLOC})
+endif()
+
 include(Cuda)
 if(WARPSMITH_TORCH)
   include(Torch)

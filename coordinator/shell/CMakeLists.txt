@@ -7,7 +7,7 @@ warpsmith_test(coordinator_store_test THREADED SRCS sqlite_lists_test.cc sqlite_
 warpsmith_library(coordinator_shell
   SRCS config.cc loop.cc metrics.cc process.cc stream_publisher.cc
   DEPS coordinator_store metrics net queue)
-warpsmith_program(warpsmith-coordinator SRCS main.cc DEPS coordinator_shell)
+warpsmith_program(warpsmith-coordinator SRCS main.cc DEPS coordinator_shell warpsmith::allocator)
 warpsmith_test(coordinator_shell_test THREADED
   SRCS config_test.cc loop_test.cc metrics_test.cc stream_publisher_test.cc
   DEPS coordinator_shell private_redis)
