@@ -231,7 +231,7 @@ class House {
     ++world_.tally.counts["steps"];
     std::vector<Event> events = std::exchange(events_, {});
     const double before = ThreadSeconds();
-    Effects effects = core_.Step(world_.clockwork.now(), std::move(events));
+    Effects effects = core_.Step(world_.clockwork.now(), events);
     const auto deadline = core_.NextDeadline();
     world_.tally.core_s += ThreadSeconds() - before;
     for (Effect& effect : effects) std::visit([&](auto& what) { Do(what); }, effect);

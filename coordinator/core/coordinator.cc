@@ -81,16 +81,12 @@ Coordinator::Coordinator(CoordinatorSettings settings, Snapshot snapshot, TimePo
   }
 }
 
-Effects Coordinator::Step(TimePoint now, Event event) {
-  std::vector<Event> events;
-  events.push_back(std::move(event));
-  return Step(now, std::move(events));
-}
+Effects Coordinator::Step(TimePoint now, Event event) { return Step(now, std::span(&event, 1)); }
 
-Effects Coordinator::Step(TimePoint now, std::vector<Event> events) {
+Effects Coordinator::Step(TimePoint now, std::span<Event> events) {
   now_ = now;
   effects_.clear();
-  records_.reserve(events.size());  // they are large, and most events bring one
+  records_.reserve(2 * events.size());  // they are large, and most events bring one or two
   for (Event& event : events) std::visit([&](auto& what) { On(now, what); }, event);
   CloseDevices(now);
   Dispatch(now);
@@ -161,6 +157,7 @@ void Coordinator::On(TimePoint now, TimePassed&) {
       Job& job = *jobs_.Find(lost);
       leaving ? HandBack(now, job) : FailAttempt(now, job, "worker lost: silent");
     }
+    for (const Credit credit : kCredits) roomy_[credit].erase(id);
     workers_.Remove(id);
   }
   silence_due_ = workers_.NextDeadline();
@@ -386,7 +383,7 @@ void Coordinator::EndRun(TimePoint now, TrainingRun& run, RunState state,
 
 // ---- effects and durability
 
-void Coordinator::Perform(TimePoint now, AfterStored action) {
+void Coordinator::Perform(TimePoint now, AfterStored&& action) {
   if (auto* effect = std::get_if<Effect>(&action)) {
     Emit(std::move(*effect));
   } else if (auto* grant = std::get_if<GrantStored>(&action)) {

@@ -33,6 +33,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <variant>
 #include <vector>
@@ -58,8 +59,8 @@ class Coordinator {
   Coordinator(CoordinatorSettings settings, Snapshot snapshot, TimePoint now);
 
   // All that has happened since the last one, in order: jobs are given out once, and what is to be
-  // stored is one batch.
-  Effects Step(TimePoint now, std::vector<Event> events);
+  // stored is one batch. The events are moved from.
+  Effects Step(TimePoint now, std::span<Event> events);
   Effects Step(TimePoint now, Event event);
   // Nothing: nothing is due.
   std::optional<TimePoint> NextDeadline() const;
@@ -312,17 +313,27 @@ class Coordinator {
   // Results that came faster than the store can write: what comes now stays with its worker.
   bool TooMuchUnstored() const { return unstored_bytes_ >= settings_.max_unstored_bytes; }
 
-  // Effects and durability.
-  void Emit(Effect effect) { effects_.push_back(std::move(effect)); }
-  void Put(Record record) { records_.push_back(std::move(record)); }
-  void PutResult(Record record, size_t bytes) {
-    Put(std::move(record));
+  // Effects and durability. All three are large, so each is made where it stays.
+  template <typename E>
+  void Emit(E&& effect) {
+    effects_.emplace_back(std::forward<E>(effect));
+  }
+  template <typename R>
+  void Put(R&& record) {
+    records_.emplace_back(std::forward<R>(record));
+  }
+  template <typename R>
+  void PutResult(R&& record, size_t bytes) {
+    Put(std::forward<R>(record));
     record_bytes_ += bytes;
     unstored_bytes_ += bytes;
   }
   // Once everything put so far is durable; at once when it is already.
-  void Durably(AfterStored action) { after_.push_back(std::move(action)); }
-  void Perform(TimePoint now, AfterStored action);
+  template <typename A>
+  void Durably(A&& action) {
+    after_.emplace_back(std::forward<A>(action));
+  }
+  void Perform(TimePoint now, AfterStored&& action);
   void Flush(TimePoint now);
   using Fields = std::vector<std::pair<std::string, std::string>>;
   void Say(std::string event, Fields fields) {

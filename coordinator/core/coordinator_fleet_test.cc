@@ -374,7 +374,7 @@ TEST_F(FleetTest, ResultsInARowAreAcknowledgedTogetherAndNoneBetweenThem) {
     for (const uint32_t index : {0, 1, 2, 4})
       together.push_back(
           WorkerSaid{worker, EvaluationResult{id, job.fence, index, Record(job, Rejected{})}});
-    Effects effects = core->Step(now, std::move(together));
+    Effects effects = core->Step(now, together);
     ASSERT_EQ(effects.size(), 1u) << "nothing is said before they are stored";
     pending.push_back(std::get<StoreRecords>(effects[0]));
     StoreCatchesUp();

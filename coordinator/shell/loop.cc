@@ -44,17 +44,14 @@ CoordinatorLoop::CoordinatorLoop(CoordinatorSettings settings, Snapshot snapshot
 
 void CoordinatorLoop::Run(const std::function<bool()>& stop) {
   while (!stop()) {
-    TakeInbox();
     const auto deadline = core_.NextDeadline();
     Duration wait = kLongestWait;
-    if (!events_.empty())
-      wait = Duration{};  // the inbox's: its wake-up is spent
-    else if (deadline)
-      wait = std::clamp(*deadline - parts_.clock.Now(), Duration{}, kLongestWait);
+    if (deadline) wait = std::clamp(*deadline - parts_.clock.Now(), Duration{}, kLongestWait);
     taken_bytes_ = 0;
     bool more = TakeMessage(wait);
     for (int i = 1; more && i < kMessagesARound && taken_bytes_ < kBytesARound; ++i)
       more = TakeMessage(Duration{});
+    TakeInbox();
     Step();
     strangers_.Look(parts_.clock.Now(), parts_.transport.counters());
     // After a long sleep of ours, what others said meanwhile comes before what they seem to owe.
@@ -106,9 +103,9 @@ bool CoordinatorLoop::TakeMessage(Duration wait) {
     return true;
   }
   if (auto* worker = std::get_if<WorkerMessage>(&*message)) {
-    events_.push_back(WorkerSaid{WorkerId(std::move(peer)), std::move(*worker)});
+    events_.emplace_back(WorkerSaid{WorkerId(std::move(peer)), std::move(*worker)});
   } else if (auto* learner = std::get_if<LearnerMessage>(&*message)) {
-    events_.push_back(LearnerSaid{std::move(peer), std::move(*learner)});
+    events_.emplace_back(LearnerSaid{std::move(peer), std::move(*learner)});
   } else if (auto* client = std::get_if<ClientCall>(&*message)) {
     if (envelope->sender && envelope->sender->role != Role::kOperator &&
         IsForOperators(client->request)) {
@@ -119,7 +116,7 @@ bool CoordinatorLoop::TakeMessage(Duration wait) {
                                                               "WARPSMITH_KEYS"}});
       return true;
     }
-    events_.push_back(ClientAsked{ClientId(std::move(peer)), std::move(*client)});
+    events_.emplace_back(ClientAsked{ClientId(std::move(peer)), std::move(*client)});
   } else {
     LogWarn("message_unrecognized", {{"peer", peer}});
   }
@@ -131,10 +128,11 @@ void CoordinatorLoop::Step() {
   const TimePoint now = parts_.clock.Now();
   if (parts_.metrics)
     for (const Event& event : events_) parts_.metrics->See(now, event);
-  for (Effect& effect : core_.Step(now, std::exchange(events_, {}))) {
+  for (Effect& effect : core_.Step(now, std::span(events_))) {
     if (parts_.metrics) parts_.metrics->See(now, effect);
     std::visit([&](auto& what) { Do(what); }, effect);
   }
+  events_.clear();
 }
 
 void CoordinatorLoop::Do(SendWorker& effect) {

@@ -69,7 +69,8 @@ void SimWorker::StepNow() {
       for (uint32_t index = ack->index; index <= ack->index + ack->following; ++index)
         said_.erase({ack->job, index});
   }
-  for (WorkerEffect& effect : core_->Step(world_.clockwork.now(), std::exchange(events_, {}))) {
+  std::vector<WorkerEvent> events = std::exchange(events_, {});
+  for (WorkerEffect& effect : core_->Step(world_.clockwork.now(), events)) {
     if (!up()) return;
     std::visit([&](auto& what) { Do(what); }, effect);
   }

@@ -183,7 +183,8 @@ void World::Step(Event event) {
 
 void World::StepNow() {
   invariants_.BeforeStep(*core_, clockwork_.now(), untold_);
-  Effects effects = core_->Step(clockwork_.now(), std::exchange(untold_, {}));
+  Effects effects = core_->Step(clockwork_.now(), untold_);
+  untold_.clear();
   invariants_.AfterStep(*core_, clockwork_.now(), effects);
   for (Effect& effect : effects) std::visit([&](auto& what) { Do(what); }, effect);
   if (core_ != nullptr) alarm_.Set(core_->NextDeadline());

@@ -43,7 +43,7 @@ std::vector<CoordinatorToWorker> EarlierCoordinator::Grant(const AssignJob& gran
   return messages;
 }
 
-std::vector<CoordinatorToWorker> EarlierCoordinator::Heard(CoordinatorToWorker message) {
+std::vector<CoordinatorToWorker> EarlierCoordinator::Heard(CoordinatorToWorker&& message) {
   std::vector<CoordinatorToWorker> messages;
   if (auto* welcome = std::get_if<WelcomeWorker>(&message)) {
     earlier_ = IsRelease01(welcome->protocol);
@@ -98,7 +98,7 @@ WorkerMessage EarlierCoordinator::Whole(const StepsDone& last) {
   return TrajectoryResult{GroupOf(last.job), last.fence, std::move(trajectory)};
 }
 
-std::vector<WorkerMessage> EarlierCoordinator::Said(WorkerMessage message) {
+bool EarlierCoordinator::Say(WorkerMessage& message) {
   if (auto* offer = std::get_if<RegisterWorker>(&message)) {
     std::set<JobId> named;
     std::vector<HeldLease> held;
@@ -115,14 +115,14 @@ std::vector<WorkerMessage> EarlierCoordinator::Said(WorkerMessage message) {
     SayAsRelease01(result->evaluation);
   } else if (const auto* done = std::get_if<StepsDone>(&message); done && IsEpisode(done->job)) {
     const auto group = groups_.find(GroupOf(done->job));
-    if (group == groups_.end()) return {};
+    if (group == groups_.end()) return false;
     std::vector<Step>& steps = group->second.steps[EpisodeOf(done->job)];
     steps.resize(std::min<size_t>(steps.size(), done->first));
     steps.insert(steps.end(), done->steps.begin(), done->steps.end());
-    if (!done->ended) return {};
-    return {Whole(*done)};
+    if (!done->ended) return false;
+    message = Whole(*done);
   }
-  return {std::move(message)};
+  return true;
 }
 
 }  // namespace warpsmith

@@ -18,8 +18,9 @@ class EarlierCoordinator {
   // The coordinator that spoke last is of release 0.1.
   bool is_earlier() const { return earlier_; }
 
-  std::vector<CoordinatorToWorker> Heard(CoordinatorToWorker message);
-  std::vector<WorkerMessage> Said(WorkerMessage message);
+  std::vector<CoordinatorToWorker> Heard(CoordinatorToWorker&& message);
+  // Makes of the message what is to be sent. False: nothing is.
+  bool Say(WorkerMessage& message);
 
  private:
   struct Group {

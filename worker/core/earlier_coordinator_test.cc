@@ -11,6 +11,10 @@ class Earlier : public ::testing::Test {
  protected:
   Earlier() { link_.Heard(WelcomeWorker{.epoch = 1}); }
 
+  std::vector<WorkerMessage> Said(WorkerMessage message) {
+    if (!link_.Say(message)) return {};
+    return {message};
+  }
   static AssignJob Grant() {
     RolloutJob job{.run = RunId(3), .group = GroupId(kGroup), .policy = "grammar"};
     job.task.id = TaskId("s/t");
@@ -47,9 +51,9 @@ TEST_F(Earlier, AGroupIsAJobAnEpisodeOfOneTask) {
 
 TEST_F(Earlier, AnEpisodeIsReportedWholeInTheWordsOfItsRelease) {
   const std::vector<AssignJob> jobs = Grants();
-  EXPECT_TRUE(link_.Said(Done(jobs[1], 0, false)).empty());
-  EXPECT_TRUE(link_.Said(Done(jobs[1], 0, false)).empty()) << "said again";
-  const std::vector<WorkerMessage> said = link_.Said(Done(jobs[1], 2, true));
+  EXPECT_TRUE(Said(Done(jobs[1], 0, false)).empty());
+  EXPECT_TRUE(Said(Done(jobs[1], 0, false)).empty()) << "said again";
+  const std::vector<WorkerMessage> said = Said(Done(jobs[1], 2, true));
   ASSERT_EQ(said.size(), 1u);
   const auto& result = std::get<TrajectoryResult>(said[0]);
   EXPECT_EQ(result.job, JobId(8));
@@ -62,7 +66,7 @@ TEST_F(Earlier, AnEpisodeIsReportedWholeInTheWordsOfItsRelease) {
 
 TEST_F(Earlier, ItsAcknowledgementIsThatOfAllSteps) {
   const std::vector<AssignJob> jobs = Grants();
-  link_.Said(Done(jobs[1], 0, true));
+  Said(Done(jobs[1], 0, true));
   const AckTrajectory ack{.id = {RunId(3), GroupId(kGroup), 2}};
   const std::vector<CoordinatorToWorker> heard = link_.Heard(ack);
   ASSERT_EQ(heard.size(), 1u);
@@ -76,7 +80,7 @@ TEST_F(Earlier, AfterASeparationTheGroupIsOfferedOnceAndItsEpisodesAreTakenBack)
   const std::vector<AssignJob> jobs = Grants();
   RegisterWorker offer;
   for (const AssignJob& job : jobs) offer.held.push_back({job.job, job.fence, 0});
-  const auto said = std::get<RegisterWorker>(link_.Said(offer).at(0));
+  const auto said = std::get<RegisterWorker>(Said(offer).at(0));
   ASSERT_EQ(said.held.size(), 1u);
   EXPECT_EQ(said.held[0].job, JobId(8));
   const auto heard =
@@ -100,7 +104,7 @@ TEST_F(Earlier, WithACoordinatorOfThisReleaseNothingChanges) {
   const AssignJob grant{.job = JobId(8), .body = EpisodeJob{}, .task = 5};
   EXPECT_EQ(std::get<AssignJob>(link_.Heard(grant).at(0)), grant);
   const StepsDone done{.job = JobId(8), .ended = true};
-  EXPECT_EQ(std::get<StepsDone>(link_.Said(done).at(0)), done);
+  EXPECT_EQ(std::get<StepsDone>(Said(done).at(0)), done);
 }
 
 }  // namespace

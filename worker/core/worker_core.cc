@@ -67,12 +67,11 @@ void WorkerCore::Impl::End(int status, std::string why) {
   effects.push_back(Exit{status, std::move(why)});
 }
 
-void WorkerCore::Impl::Send(WorkerMessage message) {
-  for (WorkerMessage& said : earlier.Said(std::move(message)))
-    effects.push_back(SendMessage{std::move(said)});
+void WorkerCore::Impl::Send(WorkerMessage&& message) {
+  if (earlier.Say(message)) effects.emplace_back(SendMessage{std::move(message)});
 }
 
-void WorkerCore::Impl::On(Heard event) {
+void WorkerCore::Impl::On(Heard&& event) {
   link.Heard(now);
   for (CoordinatorToWorker& message : earlier.Heard(std::move(event.message)))
     std::visit([&](auto& what) { On(std::move(what)); }, message);
@@ -170,9 +169,10 @@ WorkerCore::WorkerCore(WorkerCoreOptions options)
     : impl_(std::make_unique<Impl>(std::move(options))) {}
 WorkerCore::~WorkerCore() = default;
 
-WorkerEffects WorkerCore::Step(TimePoint now, std::vector<WorkerEvent> events) {
+WorkerEffects WorkerCore::Step(TimePoint now, std::span<WorkerEvent> events) {
   CHECK(now >= impl_->now, "time does not go back");
   impl_->now = now;
+  impl_->effects.reserve(2 * events.size());  // they are large: a result, and the next evaluation
   for (WorkerEvent& event : events)
     if (!impl_->ended) std::visit([&](auto& e) { impl_->On(std::move(e)); }, event);
   if (!impl_->ended) impl_->Poll();
@@ -180,9 +180,7 @@ WorkerEffects WorkerCore::Step(TimePoint now, std::vector<WorkerEvent> events) {
 }
 
 WorkerEffects WorkerCore::Step(TimePoint now, WorkerEvent event) {
-  std::vector<WorkerEvent> events;
-  events.push_back(std::move(event));
-  return Step(now, std::move(events));
+  return Step(now, std::span(&event, 1));
 }
 
 std::optional<TimePoint> WorkerCore::NextDeadline() const { return impl_->NextDeadline(); }

@@ -43,6 +43,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <variant>
 #include <vector>
@@ -170,8 +171,8 @@ class WorkerCore {
   WorkerCore& operator=(const WorkerCore&) = delete;
 
   // All that has happened since the last one, in order: what is due is looked for once, so that a
-  // job costs no more where many are held and much happens.
-  WorkerEffects Step(TimePoint now, std::vector<WorkerEvent> events);
+  // job costs no more where many are held and much happens. The events are moved from.
+  WorkerEffects Step(TimePoint now, std::span<WorkerEvent> events);
   WorkerEffects Step(TimePoint now, WorkerEvent event);
   // Nothing: nothing is due.
   std::optional<TimePoint> NextDeadline() const;

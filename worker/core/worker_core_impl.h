@@ -69,7 +69,7 @@ struct WorkerCore::Impl {
 
   // ---- small verbs
 
-  void Send(WorkerMessage message);
+  void Send(WorkerMessage&& message);
   void Ask(ToPolicy question) { effects.push_back(AskPolicy{std::move(question), policy_life}); }
   void Say(std::string event, std::vector<std::pair<std::string, std::string>> fields);
   void SayJob(const char* event, const WorkerJob& job, const std::string& why = {});
@@ -84,7 +84,7 @@ struct WorkerCore::Impl {
 
   void On(const Started&) { BeginRegistering(); }
   void On(const TimePassed&) {}
-  void On(Heard event);
+  void On(Heard&& event);
   void On(const DrainRequested& event) { BeginDrain(event.grace); }
   void On(GpusRead event) { gpus = std::move(event.gpus); }
   void On(GpusLost event);
@@ -112,7 +112,7 @@ struct WorkerCore::Impl {
 
   // ---- jobs and results: worker_core_jobs.cc
 
-  void On(AssignJob assign);
+  void On(AssignJob&& assign);
   void On(const CancelJob& cancel);
   void On(const Leave& leave);
   void On(TaskGiven given);
@@ -148,9 +148,9 @@ struct WorkerCore::Impl {
 
   // ---- evaluations: worker_core_lanes.cc
 
-  void On(Evaluated event);
-  void EpisodeEvaluated(WorkerJob& job, EpisodeWork& work, Evaluated event);
-  void CandidateEvaluated(WorkerJob& job, size_t index, Evaluated event);
+  void On(Evaluated&& event);
+  void EpisodeEvaluated(WorkerJob& job, EpisodeWork& work, Evaluated&& event);
+  void CandidateEvaluated(WorkerJob& job, size_t index, Evaluated&& event);
   // The job is lost to its device. A worker that loses job after job must not go on drawing them.
   void DeviceGone(WorkerJob& job, const std::string& label);
   void Start(WorkerJob& job, size_t index);

@@ -14,7 +14,7 @@ constexpr size_t kTasksHeld = 256;
 
 }  // namespace
 
-void WorkerCore::Impl::On(AssignJob assign) {
+void WorkerCore::Impl::On(AssignJob&& assign) {
   // Before it is welcomed again the worker cannot know whether this grant still stands, and one of
   // an earlier life that was long on its way does not: its lease ends, and the job goes out again.
   if (!link.registered() || assign.fence.epoch < link.epoch()) return;
@@ -258,7 +258,7 @@ void WorkerCore::Impl::FlushResults() {
     unsettled += job.unsettled;
   }
   if (!link.registered()) return;
-  for (EvaluationResult& result : spool.Due(now)) Send(std::move(result));
+  for (const EvaluationResult& result : spool.Due(now)) Send(result);
 }
 
 void WorkerCore::Impl::FlushSteps(WorkerJob& job) {

@@ -25,10 +25,10 @@ void WorkerCore::Impl::Start(WorkerJob& job, size_t index) {
     effect.failed_on = list.job.failed_on;
     effect.profile = list.job.profile;
   }
-  effects.push_back(std::move(effect));
+  effects.emplace_back(std::move(effect));
 }
 
-void WorkerCore::Impl::On(Evaluated event) {
+void WorkerCore::Impl::On(Evaluated&& event) {
   const auto open = lanes.Answered(now, event.id);
   if (!open || !open->job) return;  // of work that was dropped
   WorkerJob& job = *Find(*open->job);
@@ -42,7 +42,7 @@ void WorkerCore::Impl::On(Evaluated event) {
   }
 }
 
-void WorkerCore::Impl::EpisodeEvaluated(WorkerJob& job, EpisodeWork& work, Evaluated event) {
+void WorkerCore::Impl::EpisodeEvaluated(WorkerJob& job, EpisodeWork& work, Evaluated&& event) {
   const std::string label = OutcomeLabel(event.evaluation.outcome);
   warpsmith::Step next;
   switch (work.episode.Evaluated(std::move(event.evaluation), next)) {
@@ -54,7 +54,7 @@ void WorkerCore::Impl::EpisodeEvaluated(WorkerJob& job, EpisodeWork& work, Evalu
   Add(job, work, {std::move(next)});
 }
 
-void WorkerCore::Impl::CandidateEvaluated(WorkerJob& job, size_t index, Evaluated event) {
+void WorkerCore::Impl::CandidateEvaluated(WorkerJob& job, size_t index, Evaluated&& event) {
   auto& work = std::get<EvaluationWork>(job.work);
   if (const auto* trouble = std::get_if<Infrastructure>(&event.evaluation.outcome)) {
     if (++work.tries[index] < 2) return job.ready.push_front(index);

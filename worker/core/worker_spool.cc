@@ -44,9 +44,9 @@ bool ResultSpool::HoldsVerdict(const ResultKey& key) {
   return false;
 }
 
-void ResultSpool::Add(EvaluationResult result) {
+void ResultSpool::Add(EvaluationResult&& result) {
   const ResultKey key{result.job, result.index};
-  if (entries_.try_emplace(key, Entry{std::move(result), {}, resend_after_}).second)
+  if (entries_.try_emplace(key, std::move(result), resend_after_).second)
     schedule_.insert({TimePoint{}, key});
 }
 
@@ -71,8 +71,8 @@ void ResultSpool::SendAllAgain(TimePoint now) {
   paused_until_ = {};
 }
 
-std::vector<EvaluationResult> ResultSpool::Due(TimePoint now) {
-  std::vector<EvaluationResult> due;
+std::vector<std::reference_wrapper<const EvaluationResult>> ResultSpool::Due(TimePoint now) {
+  std::vector<std::reference_wrapper<const EvaluationResult>> due;
   size_t again = 0;
   while (!schedule_.empty() && schedule_.begin()->first <= now) {
     auto& entry = *entries_.find(schedule_.begin()->second);

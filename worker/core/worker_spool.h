@@ -2,6 +2,7 @@
 // to their job, sent again with growing delays. Pure.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -28,7 +29,7 @@ class ResultSpool {
   bool Has(JobId job) const;
 
   // Keeps it; due at once. A second result of the same key is dropped: the first one wins.
-  void Add(EvaluationResult result);
+  void Add(EvaluationResult&& result);
   // False: it was not here.
   bool Acknowledge(const ResultKey& key);
   // The job goes on under another fence, and its results with it.
@@ -37,12 +38,14 @@ class ResultSpool {
   void SendAllAgain(TimePoint now);
 
   // Those due: all that were never sent, and a burst of the others, the longest due first. Each is
-  // due again after a delay that doubles up to eight times.
-  std::vector<EvaluationResult> Due(TimePoint now);
+  // due again after a delay that doubles up to eight times. They stay in here.
+  std::vector<std::reference_wrapper<const EvaluationResult>> Due(TimePoint now);
   std::optional<TimePoint> NextDue() const;
 
  private:
   struct Entry {
+    Entry(EvaluationResult&& kept, Duration first_delay)
+        : result(std::move(kept)), delay(first_delay) {}
     EvaluationResult result;
     TimePoint due{};  // the clock's first moment: it was never sent
     Duration delay;

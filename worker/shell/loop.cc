@@ -30,8 +30,7 @@ class Loop {
         Hear(*envelope);
         wait = Duration::zero();
       }
-      while (std::optional<WorkerEvent> event = parts_.inbox.Next())
-        events_.push_back(*std::move(event));
+      parts_.inbox.TakeInto(events_);
       if (!draining_ && parts_.stop_requested()) {
         draining_ = true;
         events_.push_back(DrainRequested{parts_.drain_grace});
@@ -55,7 +54,7 @@ class Loop {
     Result<FromCoordinator> message = Decode<FromCoordinator>(envelope.bytes);
     auto* mine = message ? std::get_if<CoordinatorToWorker>(&*message) : nullptr;
     if (mine) {
-      events_.push_back(Heard{std::move(*mine)});
+      events_.emplace_back(Heard{std::move(*mine)});
     } else {
       LogWarn("message_dropped", {{"why", message ? "not for a worker" : message.error().message}});
     }
@@ -65,18 +64,19 @@ class Loop {
     const TimePoint now = Now();
     if (parts_.metrics)
       for (const WorkerEvent& event : events_) parts_.metrics->See(now, event);
-    for (WorkerEffect& effect : core_.Step(now, std::exchange(events_, {}))) {
+    for (WorkerEffect& effect : core_.Step(now, std::span(events_))) {
       if (parts_.metrics) parts_.metrics->See(now, effect);
       std::visit([&](auto& e) { Do(std::move(e)); }, effect);
     }
+    events_.clear();
     if (parts_.metrics) parts_.metrics->Turned(now, core_);
   }
 
-  void Do(SendMessage effect) {
+  void Do(SendMessage&& effect) {
     // What cannot be sent now is lost: the core repeats what matters.
     (void)parts_.transport.Send({"", Encode(ToCoordinator(std::move(effect.message)))});
   }
-  void Do(Evaluate effect) {
+  void Do(Evaluate&& effect) {
     parts_.evaluator.Submit({.task = std::move(effect.task),
                              .candidate = std::move(effect.candidate),
                              .depth = effect.depth,
@@ -86,7 +86,7 @@ class Loop {
                              .profile = effect.profile,
                              .compile_only = effect.compile_only,
                              .look = std::move(effect.look)},
-                            [&inbox = parts_.inbox, id = effect.id](Evaluation evaluation) {
+                            [&inbox = parts_.inbox, id = effect.id](Evaluation&& evaluation) {
                               inbox.Tell(Evaluated{id, std::move(evaluation), WallClockMs()});
                             });
   }
@@ -105,8 +105,18 @@ class Loop {
 }  // namespace
 
 void WorkerInbox::Tell(WorkerEvent event) {
-  events_.TryPush(std::move(event));
+  {
+    const std::scoped_lock lock(mutex_);
+    events_.push_back(std::move(event));
+  }
   transport_.Wake();
+}
+
+void WorkerInbox::TakeInto(std::vector<WorkerEvent>& events) {
+  const std::scoped_lock lock(mutex_);
+  if (events.empty()) return events.swap(events_);
+  std::ranges::move(events_, std::back_inserter(events));
+  events_.clear();
 }
 
 Exit RunWorker(WorkerCoreOptions options, const WorkerParts& parts) {

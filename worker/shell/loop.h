@@ -3,10 +3,11 @@
 #pragma once
 
 #include <functional>
+#include <mutex>
 #include <string>
+#include <vector>
 
 #include "common/net/transport.h"
-#include "common/runtime/bounded_queue.h"
 #include "worker/core/worker_core.h"
 #include "worker/device/evaluator.h"
 #include "worker/shell/metrics.h"
@@ -16,13 +17,15 @@ namespace warpsmith {
 // Where other threads leave events for the loop. Thread-safe; never blocks.
 class WorkerInbox {
  public:
-  explicit WorkerInbox(Transport& transport) : transport_(transport), events_(1 << 20) {}
+  explicit WorkerInbox(Transport& transport) : transport_(transport) {}
   void Tell(WorkerEvent event);
-  std::optional<WorkerEvent> Next() { return events_.TryPop(); }
+  // Appends all that was told.
+  void TakeInto(std::vector<WorkerEvent>& events);
 
  private:
   Transport& transport_;
-  BoundedQueue<WorkerEvent> events_;
+  std::mutex mutex_;
+  std::vector<WorkerEvent> events_;  // bounded by what the core has asked for
 };
 
 // The parts that the loop drives; they outlive it.
