@@ -56,7 +56,6 @@ Result<std::vector<Leaf>> LeavesOf(std::string_view record, size_t least_bytes) 
   if (record.size() < kHeader || record.size() % sizeof(capnp::word) != 0 ||
       reinterpret_cast<uintptr_t>(words) % alignof(capnp::word) != 0)
     return Fail(ErrorCode::kCorrupt, "no encoded record");
-  if (record.size() < least_bytes) return std::vector<Leaf>();
   Walk walk(record, least_bytes);
   try {
     const size_t count = (record.size() - kHeader) / sizeof(capnp::word);

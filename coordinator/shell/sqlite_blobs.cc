@@ -8,6 +8,7 @@
 #include "common/runtime/log.h"
 #include "common/runtime/sha256.h"
 #include "common/wire/leaves.h"
+#include "common/wire/packed.h"
 
 namespace warpsmith {
 namespace {
@@ -37,19 +38,21 @@ Result<int64_t> BlobOf(Database& db, std::string_view bytes) {
 }  // namespace
 
 Status WriteRecord(Database& db, uint64_t job, int64_t place, const std::string& record) {
+  const auto insert = [&](std::string payload) {
+    payload += ChecksumOf(record);
+    return db.Insert("INSERT INTO records (job, place, size, payload) VALUES (?, ?, ?, ?)", job,
+                     place, uint64_t{record.size()}, Blob{payload});
+  };
+  if (record.size() <= kLeastBlobBytes) return insert(Pack(record)).map([](int64_t) {});
   ASSIGN_OR_RETURN(const std::vector<Leaf> leaves, LeavesOf(record, kLeastBlobBytes));
   std::string rest;  // the record without its leaves
-  rest.reserve(std::min(record.size(), kLeastBlobBytes) + kChecksumBytes);
   size_t copied = 0;
   for (const Leaf& leaf : leaves) {
     rest.append(record, copied, leaf.at - copied);
     copied = leaf.at + leaf.bytes.size();
   }
   rest.append(record, copied);
-  rest += ChecksumOf(record);
-  ASSIGN_OR_RETURN(const int64_t number,
-                   db.Insert("INSERT INTO records (job, place, size, payload) VALUES (?, ?, ?, ?)",
-                             job, place, uint64_t{record.size()}, Blob{rest}));
+  ASSIGN_OR_RETURN(const int64_t number, insert(std::move(rest)));
   for (const Leaf& leaf : leaves) {
     ASSIGN_OR_RETURN(const int64_t blob, BlobOf(db, leaf.bytes));
     RETURN_IF_ERROR(db.Run("INSERT INTO leaves VALUES (?, ?, ?)", number, uint64_t{leaf.at}, blob));
@@ -78,6 +81,12 @@ Result<std::string> ReadRecord(Database& db, uint64_t job, int64_t place) {
                             "backup",
                             job, place));
   };
+  if (IsPacked(rest)) {
+    std::string_view left = rest;
+    Result<std::string> whole = Unpack(left, kLeastBlobBytes);
+    if (!whole || whole->size() != size || left != ChecksumOf(*whole)) return broken();
+    return whole;
+  }
   size_t copied = 0;  // of `rest`
   // Whether that is possible: a bit may have flipped in any of these numbers.
   const auto copy_up_to = [&](uint64_t end) {

@@ -1,6 +1,7 @@
 // Encoded records in the store. What in them is long (sources, logs, tokens) is kept once in
 // `blobs`, compressed, whatever the number of records that hold it, and goes with the last of them:
-// the tables' triggers see to that. The caller holds the transaction.
+// the tables' triggers see to that. A record too short for any such part is packed. The caller
+// holds the transaction.
 #pragma once
 
 #include <cstddef>
