@@ -1,7 +1,9 @@
 #include "coordinator/shell/store_identity.h"
 
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 
 #include <algorithm>
 #include <chrono>
@@ -13,10 +15,13 @@
 namespace warpsmith {
 namespace {
 
+// Its times are not asked for: once somebody has seen them, Linux (6.13 on) gives the next write a
+// finer one, and each commit of the store would write to the file system's journal as well.
 std::optional<std::pair<dev_t, ino_t>> FileAt(const std::filesystem::path& path) {
-  struct stat status {};
-  if (stat(path.c_str(), &status) != 0) return std::nullopt;
-  return std::pair{status.st_dev, status.st_ino};
+  struct statx status {};
+  if (statx(AT_FDCWD, path.c_str(), 0, STATX_INO, &status) != 0) return std::nullopt;
+  return std::pair<dev_t, ino_t>{makedev(status.stx_dev_major, status.stx_dev_minor),
+                                 status.stx_ino};
 }
 
 std::filesystem::path PathIn(const std::filesystem::path& directory) {
