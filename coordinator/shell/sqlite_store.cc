@@ -14,6 +14,14 @@
 namespace warpsmith {
 namespace {
 
+constexpr size_t kRecordsAtOnce = 1024;  // beside which a sync is little
+
+size_t RecordsIn(const std::deque<StoreRecords>& batches) {
+  size_t records = 0;
+  for (const StoreRecords& batch : batches) records += batch.records.size();
+  return records;
+}
+
 class SqliteReader : public StreamReader {
  public:
   explicit SqliteReader(std::unique_ptr<Database> database) : database_(std::move(database)) {}
@@ -197,9 +205,12 @@ void SqliteStore::WriteLoop() {
         wake_.wait_for(lock, options_.retry, [&] { return stopping_; });
       }
       if (stopping_ && (batches_.empty() || !healthy)) return;
-      if (!committed) {
-        std::move(batches_.begin(), batches_.end(), std::back_inserter(taken));
-        batches_.clear();
+      // Not all of a flood: while the rest is written, those who were answered go on working.
+      const size_t most = std::max(kRecordsAtOnce, RecordsIn(batches_) / 2);
+      for (size_t records = 0; !committed && !batches_.empty() && records < most;
+           batches_.pop_front()) {
+        records += batches_.front().records.size();
+        taken.push_back(std::move(batches_.front()));
       }
     }
     Status status = files_.Check();

@@ -1,5 +1,5 @@
 // The store on disk: one SQLite file, WAL, synchronous=FULL. A thread of its own writes; one
-// transaction holds every batch that came while the last one was written, so that a sync is shared
+// transaction holds the batches that came while the last one was written, so that a sync is shared
 // by many. Another thread answers queries beside it. A full disk keeps what was given and tries
 // again; the file is locked against a second coordinator. A store that vanished, or is another one
 // than before, is noticed at the start and with each commit, and nothing is acknowledged then.
