@@ -133,8 +133,6 @@ Result<Snapshot> SqliteStore::BeginEpoch() {
   RETURN_IF_ERROR(database_->Run("UPDATE meta SET value = max(value, ?) + 1 WHERE key = 'epoch'",
                                  epoch_before_));
   ASSIGN_OR_RETURN(Snapshot snapshot, ReadSnapshot(*database_));
-  RETURN_IF_ERROR(
-      database_->Execute("PRAGMA cache_size = -32768"));  // nothing is read twice before
   RETURN_IF_ERROR(database_->Each("SELECT key, value FROM meta", [&](const Row& row) -> Status {
     if (row.Text(0) == "epoch") snapshot.epoch = row.Id(1);
     if (row.Text(0) == "cluster") snapshot.cluster = row.Text(1);
