@@ -241,6 +241,7 @@ void WorkerCore::Impl::PollJobs() {
       job.moved = false;
       job.progress_at = now + options.progress_interval;
       job.renew_at = now + RenewInterval();
+      if (job.Finished() && !job.episode()) continue;  // its last result says as much
       Send(Progress{id, job.fence, job.evaluations});
     }
   }

@@ -441,12 +441,15 @@ TEST_F(WorkerStory, AnEvaluationThatStaysInfrastructureIsReportedAsThat) {
 
 TEST_F(WorkerStory, ProgressIsBounded) {
   Welcome();
-  Assign(5, EvaluationJob{.candidates = std::vector<std::string>(16, "text")});
+  Assign(5, EvaluationJob{.candidates = std::vector<std::string>(17, "text")});
   for (int i = 0; i < 16; ++i) Judge(CorrectAt(2));
   EXPECT_EQ(Sent<Progress>().size(), 1u);
   Pass(1s);
   ASSERT_EQ(Sent<Progress>().size(), 2u);
   EXPECT_EQ(Sent<Progress>()[1].evaluations, 16u);
+  Judge(CorrectAt(2));
+  Pass(1s);
+  EXPECT_EQ(Sent<Progress>().size(), 2u) << "the last result says it all";
 }
 
 // The first evaluation of a task can take longer than a lease: the oracle looks at the task first.
