@@ -1,8 +1,9 @@
 """Counts the bytes that pass between the programs of a test, holds them up, and looks at memory."""
-import os
+import ctypes
 import pathlib
 import socket
 import threading
+import time
 
 
 class Meter:
@@ -63,5 +64,6 @@ def peak_memory(pid):
 
 def cpu_ms(pid):
     """What a process has had of all cores so far."""
-    fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-    return round((int(fields[11]) + int(fields[12])) * 1000 / os.sysconf("SC_CLK_TCK"))
+    clock = ctypes.c_int()
+    assert ctypes.CDLL(None).clock_getcpuclockid(pid, ctypes.byref(clock)) == 0, f"process {pid} is gone"
+    return round(1000 * time.clock_gettime(clock.value))
