@@ -4,13 +4,15 @@
 //   weights_transfer serve FILE ANNOUNCEMENT    publishes FILE until it is ended; how to pull it is
 //                                               in the file ANNOUNCEMENT once it can be
 //   weights_transfer pull ANNOUNCEMENT FOLDER   a worker: pulls into FOLDER, says {"seconds": ...}
-//   weights_transfer raw BYTES                  from one process to another, says {"seconds": ...}
+//   weights_transfer raw BYTES [FILE]           from one process to another, which keeps them in
+//                                               FILE or nowhere; says {"seconds": ...}
 #include <arpa/inet.h>
 #include <fmt/format.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <fstream>
 #include <future>
 #include <string>
 #include <thread>
@@ -75,7 +77,8 @@ Status Pull(const std::string& announcement, const std::string& folder) {
   return {};
 }
 
-Status Raw(uint64_t size) {
+Status Raw(uint64_t size, const std::string& kept_in) {
+  std::ofstream file(kept_in, std::ios::binary);
   const UniqueFd listener(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
   sockaddr_in address{};
   address.sin_family = AF_INET;
@@ -102,6 +105,7 @@ Status Raw(uint64_t size) {
   for (uint64_t got = 0; got < size;) {
     const ssize_t n = ::recv(in.get(), block.data(), block.size(), 0);
     CHECK(n > 0, "the stream goes on");
+    CHECK(kept_in.empty() || file.write(block.data(), n).good(), "the disk has room");
     got += static_cast<uint64_t>(n);
   }
   Say(begun);
@@ -112,10 +116,11 @@ Status Raw(uint64_t size) {
 Status Do(const std::vector<std::string>& words) {
   if (words.size() == 3 && words[0] == "serve") return Serve(words[1], words[2]);
   if (words.size() == 3 && words[0] == "pull") return Pull(words[1], words[2]);
-  if (words.size() == 2 && words[0] == "raw" && ParseWhole<uint64_t>(words[1]))
-    return Raw(*ParseWhole<uint64_t>(words[1]));
+  if ((words.size() == 2 || words.size() == 3) && words[0] == "raw" &&
+      ParseWhole<uint64_t>(words[1]))
+    return Raw(*ParseWhole<uint64_t>(words[1]), words.size() == 3 ? words[2] : "");
   return Fail(ErrorCode::kInvalidInput,
-              "serve FILE ANNOUNCEMENT | pull ANNOUNCEMENT FOLDER | raw BYTES");
+              "serve FILE ANNOUNCEMENT | pull ANNOUNCEMENT FOLDER | raw BYTES [FILE]");
 }
 
 }  // namespace
