@@ -15,11 +15,11 @@ Result<FileDigests> DigestFile(const std::filesystem::path& path, uint32_t chunk
                 "read " + path.string() + ": " + std::strerror(errno));
   FileDigests digests;
   Sha256 whole;
-  std::string chunk(chunk_bytes, '\0');
+  std::string chunk(chunk_bytes > 0 ? chunk_bytes : 1 << 18, '\0');
   while (file.read(chunk.data(), static_cast<std::streamsize>(chunk.size())) || file.gcount() > 0) {
     const std::string_view read(chunk.data(), static_cast<size_t>(file.gcount()));
     whole.Update(read);
-    digests.chunks.push_back(Sha256Hex(read));
+    if (chunk_bytes > 0) digests.chunks.push_back(Sha256Hex(read));
     digests.size_bytes += read.size();
   }
   if (file.bad())

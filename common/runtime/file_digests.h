@@ -17,8 +17,9 @@ struct FileDigests {
   std::vector<std::string> chunks;  // of each chunk; the last may be a short one
 };
 
-// Holds one chunk in memory. kNotFound; else kInternal.
-Result<FileDigests> DigestFile(const std::filesystem::path& path, uint32_t chunk_bytes);
+// Holds one chunk in memory; without `chunk_bytes` only the whole is digested. kNotFound; else
+// kInternal.
+Result<FileDigests> DigestFile(const std::filesystem::path& path, uint32_t chunk_bytes = 0);
 
 // Of all the chunks' digests, one after the other: as good as one of the whole for who has checked
 // every chunk.

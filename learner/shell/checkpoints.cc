@@ -134,7 +134,7 @@ Result<Checkpoint> CheckpointFolder::Check(const PolicyVersion& version) const {
   } catch (const std::exception& error) {
     return Fail(ErrorCode::kCorrupt, path.string() + ": " + error.what());
   }
-  ASSIGN_OR_RETURN(FileDigests weights, DigestFile(WeightsPath(version), kChunkBytes));
+  ASSIGN_OR_RETURN(FileDigests weights, DigestFile(WeightsPath(version)));
   if (checkpoint.version != version || weights.size_bytes != checkpoint.size_bytes ||
       weights.sha256 != checkpoint.sha256)
     return Fail(ErrorCode::kCorrupt,
@@ -162,7 +162,7 @@ Status CheckpointFolder::Write(Checkpoint checkpoint,
   const fs::path temporary = Path(version, ".safetensors.tmp");
   const auto write = [&]() -> Status {
     RETURN_IF_ERROR(save(temporary));
-    ASSIGN_OR_RETURN(FileDigests weights, DigestFile(temporary, kChunkBytes));
+    ASSIGN_OR_RETURN(FileDigests weights, DigestFile(temporary));
     checkpoint.sha256 = weights.sha256;
     checkpoint.size_bytes = weights.size_bytes;
     RETURN_IF_ERROR(CommitFile(temporary, WeightsPath(version)));

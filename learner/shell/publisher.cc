@@ -62,9 +62,9 @@ void Publisher::Serve(std::stop_token stop) {
     }
     const auto* chunk = std::get_if<ChunkRequest>(&*request);
     if (chunk == nullptr) continue;  // of a later release, or of nobody's
-    const std::string answer = Encode(AnswerChunkRequest(weights_, *chunk));
+    const Envelope answer{envelope->peer, Encode(AnswerChunkRequest(weights_, *chunk))};
     // A worker that is gone, or slow, asks again when it is back.
-    if (router_->Send({envelope->peer, answer})) Pace(stop, answer.size());
+    if (router_->Send(answer)) Pace(stop, answer.bytes.size());
   }
 }
 

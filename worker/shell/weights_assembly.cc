@@ -112,7 +112,7 @@ Status WeightsAssembly::Finish(const fs::path& to) {
   bool same = !announcement_.chunks_sha256.empty() &&
               DigestOfChunks(digests_) == announcement_.chunks_sha256;
   if (announcement_.chunks_sha256.empty()) {  // of a learner of release 0.1
-    ASSIGN_OR_RETURN(const FileDigests whole, DigestFile(path_, announcement_.chunk_bytes));
+    ASSIGN_OR_RETURN(const FileDigests whole, DigestFile(path_));
     same = whole.sha256 == announcement_.sha256;
   }
   if (!same) return Fail(ErrorCode::kCorrupt, "the weights do not match their digest");
