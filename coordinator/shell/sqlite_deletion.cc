@@ -1,5 +1,6 @@
 #include "coordinator/shell/sqlite_deletion.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <vector>
@@ -22,12 +23,14 @@ constexpr const char* kPieces[] = {
     "DELETE FROM checkpoints WHERE run = ? RETURNING 1",
 };
 
-// With all that refers to it. Long texts go by triggers.
-Status DeleteJob(Database& db, uint64_t job) {
-  RETURN_IF_ERROR(db.Run("DELETE FROM records WHERE job = ?", job));
-  RETURN_IF_ERROR(db.Run("DELETE FROM evaluations WHERE job = ? AND place IS NOT NULL", job));
-  RETURN_IF_ERROR(db.Run("DELETE FROM failed_attempts WHERE job = ?", job));
-  return db.Run("DELETE FROM jobs WHERE job = ?", job);
+// From `first` to `last`, with all that refers to them. Long texts go by triggers.
+Status DeleteJobs(Database& db, uint64_t first, uint64_t last) {
+  for (const char* sql : {"DELETE FROM records WHERE job BETWEEN ? AND ?",
+                          "DELETE FROM evaluations WHERE job BETWEEN ? AND ? AND place IS NOT NULL",
+                          "DELETE FROM failed_attempts WHERE job BETWEEN ? AND ?",
+                          "DELETE FROM jobs WHERE job BETWEEN ? AND ?"})
+    RETURN_IF_ERROR(db.Run(sql, first, last));
+  return {};
 }
 
 // What is deleted may have had the highest number, which must not be given again.
@@ -51,9 +54,14 @@ Status DeleteRunRow(Database& db, uint64_t run) {
   return db.Run("DELETE FROM runs WHERE run = ?", run);
 }
 
-Status DeleteList(Database& db, uint64_t job) {
-  RETURN_IF_ERROR(KeepHighest(db, "last_job", job));
-  return DeleteJob(db, job);
+Status DeleteLists(Database& db, std::vector<JobId> jobs) {
+  if (jobs.empty()) return {};
+  std::ranges::sort(jobs);  // most have numbers in a row
+  for (size_t first = 0, last = 0; first < jobs.size(); first = ++last) {
+    while (last + 1 < jobs.size() && jobs[last + 1].value() == jobs[last].value() + 1) ++last;
+    RETURN_IF_ERROR(DeleteJobs(db, jobs[first].value(), jobs[last].value()));
+  }
+  return KeepHighest(db, "last_job", jobs.back().value());
 }
 
 Result<bool> DeleteLeftovers(Database& db) {
@@ -73,7 +81,7 @@ Result<bool> DeleteLeftovers(Database& db) {
         return {};
       },
       *run));
-  for (const uint64_t job : jobs) RETURN_IF_ERROR(DeleteJob(db, job));
+  for (const uint64_t job : jobs) RETURN_IF_ERROR(DeleteJobs(db, job, job));
   if (!jobs.empty()) return true;
   for (const char* piece : kPieces) {
     bool some = false;

@@ -5,13 +5,14 @@
 
 #include <cstdint>
 
+#include "coordinator/core/record.h"
 #include "coordinator/shell/sqlite.h"
 
 namespace warpsmith {
 
 Status DeleteRunRow(Database& database, uint64_t run);
-// A list of candidates, with its results.
-Status DeleteList(Database& database, uint64_t job);
+// Lists of candidates, with their results.
+Status DeleteLists(Database& database, std::vector<JobId> jobs);
 // One piece of what is left of deleted runs. Whether there may be more.
 Result<bool> DeleteLeftovers(Database& database);
 

@@ -39,10 +39,7 @@ Status Write(Database& db, const RunDeleted& record) {
   return DeleteRunRow(db, record.run.value());
 }
 
-Status Write(Database& db, const ListsDeleted& record) {
-  for (const JobId job : record.jobs) RETURN_IF_ERROR(DeleteList(db, job.value()));
-  return {};
-}
+Status Write(Database& db, const ListsDeleted& record) { return DeleteLists(db, record.jobs); }
 
 Status Write(Database& db, TaskRows& tasks, const JobAdded& record) {
   if (const auto* episode = std::get_if<EpisodePlan>(&record.plan)) {
