@@ -17,7 +17,8 @@ namespace {
 
 constexpr size_t kMaxKeyBytes = 256;
 constexpr size_t kMaxCandidates = 4096;
-constexpr size_t kListsAtOnce = 64;  // deleted together
+constexpr size_t kListsAtOnce = 64;       // deleted together, at least
+constexpr size_t kMostListsAtOnce = 512;  // more than end in one step
 
 Status CheckKey(const std::string& key) {
   if (key.empty() || key.size() > kMaxKeyBytes)
@@ -124,7 +125,7 @@ void Submissions::Ended(JobId list) {
 std::vector<JobId> Submissions::ForgetOldLists(size_t keep) {
   std::vector<JobId> old;
   if (ended_.size() < keep + kListsAtOnce) return old;
-  for (size_t i = 0; i < kListsAtOnce; ++i) {
+  while (ended_.size() > keep && old.size() < kMostListsAtOnce) {
     const auto list = lists_.find(ended_.front());
     ended_.pop_front();
     old.push_back(list->first);

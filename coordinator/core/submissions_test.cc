@@ -102,5 +102,19 @@ TEST(Submissions, AKeyNamesOneRunForEver) {
   EXPECT_FALSE(submissions.FindJob("k").has_value());
 }
 
+TEST(Submissions, OldListsGoAsFastAsNewOnesEnd) {
+  Submissions submissions;
+  uint64_t ended = 0, forgotten = 0;
+  for (int step = 0; step < 10; ++step) {
+    for (int i = 0; i < 256; ++i) {
+      ++ended;
+      submissions.Remember(std::to_string(ended), JobId(ended));
+      submissions.Ended(JobId(ended));
+    }
+    forgotten += submissions.ForgetOldLists(100).size();
+  }
+  EXPECT_EQ(ended - forgotten, 100u);
+}
+
 }  // namespace
 }  // namespace warpsmith
