@@ -19,17 +19,20 @@ int Counted(TestLane lane, const std::string& body, int runs = 1) {
 }
 
 TEST(HostRaces, AnUpdateThatIsNotAtomicIsLost) {
-  for (const char* racy : {"++*y;",
-                           "if (b == 0) *y += 8;",                  // among the threads of a block
-                           "if (t == 0) *y += 64;",                 // among blocks
-                           "if (t == 0 && b % 7 == 0) *y += 256;",  // that are far apart
-                           "if (t == 0 && *y < 505 + b) *y = 505 + b;",
-                           // After an update that is its own.
-                           "if (t == 0) y[1 + b] += 1; __syncthreads(); if (t == 0) *y += 64;",
-                           // Too large for a fiber.
-                           "int big[50000]; for (int i = 0; i < 50000; ++i) big[i] = i; if (t == "
-                           "0) *y += big[64 + y[1]];",
-                           R"(__shared__ int sum;
+  for (const char* racy :
+       {"++*y;", "atomicExch(y, atomicAdd(y, 0) + 1);",
+        "const int seen = y[y[1]]; __threadfence(); y[y[1]] = seen + 1;",
+        "struct S { __noinline__ static void Put(int* p, int v) { *p = v; } }; S::Put(y, *y + 1);",
+        "if (b == 0) *y += 8;",                  // among the threads of a block
+        "if (t == 0) *y += 64;",                 // among blocks
+        "if (t == 0 && b % 7 == 0) *y += 256;",  // that are far apart
+        "if (t == 0 && *y < 505 + b) *y = 505 + b;",
+        // After an update that is its own.
+        "if (t == 0) y[1 + b] += 1; __syncthreads(); if (t == 0) *y += 64;",
+        // Too large for a fiber.
+        "int big[50000]; for (int i = 0; i < 50000; ++i) big[i] = i; if (t == "
+        "0) *y += big[64 + y[1]];",
+        R"(__shared__ int sum;
               if (t == 0) sum = 0;
               __syncthreads();
               const int of_warp = __reduce_add_sync(~0u, 1);

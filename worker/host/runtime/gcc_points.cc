@@ -36,39 +36,62 @@ namespace {
 using namespace warpsmith::host;
 
 constexpr uint64_t kSmallFrameBytes = 16 * 1024;  // of all functions' variables together
-constexpr size_t kLoadsLookedAt = 16;             // keeps an enormous unroll linear
+constexpr size_t kLookedBack = 16;                // keeps an enormous unroll linear
 
 uint32_t updates = 0, waits = 0;
 uint64_t frame_bytes = 0;
 
+// Of one of the compiler's own functions; else "".
+const char* BuiltInName(gimple* statement) {
+  if (is_gimple_call(statement) && gimple_call_internal_p(statement))
+    return internal_fn_name(gimple_call_internal_fn(statement));
+  if (!gimple_call_builtin_p(statement, BUILT_IN_NORMAL)) return "";
+  return IDENTIFIER_POINTER(DECL_NAME(gimple_call_fndecl(statement)));
+}
+
+bool Calls(gimple* statement, const char* part) {
+  return strcasestr(BuiltInName(statement), part) != nullptr;
+}
+
 // A volatile load, a fence, or an atomic whose result is used.
 bool MayWait(gimple* statement) {
   if (gimple_assign_load_p(statement)) return gimple_has_volatile_ops(statement);
-  const char* name = "";
-  if (is_gimple_call(statement) && gimple_call_internal_p(statement))
-    name = internal_fn_name(gimple_call_internal_fn(statement));
-  else if (gimple_call_builtin_p(statement, BUILT_IN_NORMAL))
-    name = IDENTIFIER_POINTER(DECL_NAME(gimple_call_fndecl(statement)));
-  if (strcasestr(name, "atomic_") == nullptr) return false;
-  return gimple_call_lhs(statement) != NULL_TREE || strstr(name, "fence") != nullptr;
+  return Calls(statement, "atomic_") &&
+         (gimple_call_lhs(statement) != NULL_TREE || Calls(statement, "fence"));
 }
 
-// The variable or pointer by which memory is reached; null where it is a thread's own.
-tree RootOf(tree reference) {
-  const tree base = get_base_address(reference);
-  if (base == NULL_TREE) return NULL_TREE;
-  if (TREE_CODE(base) == MEM_REF || TREE_CODE(base) == TARGET_MEM_REF) return TREE_OPERAND(base, 0);
-  if (!VAR_P(base) || !is_global_var(base)) return NULL_TREE;
-  return DECL_NAME(base) != NULL_TREE && id_equal(DECL_NAME(base), "threadIdx") ? NULL_TREE : base;
+// Of a call that is given a pointer. Other atomics than these overwrite nothing unseen.
+bool MayStore(gimple* call) {
+  if (Calls(call, "atomic_")) return Calls(call, "atomic_exchange") || Calls(call, "atomic_store");
+  return gimple_vdef(call) != NULL_TREE;
 }
 
-tree AddressOf(tree reference) {
-  const tree base = get_base_address(reference);
-  if (VAR_P(base))
+// The variable or pointer that a reference or an address starts from; null for a thread's own.
+tree RootOf(tree place) {
+  for (size_t sums = 0;;) {
+    if (TREE_CODE(place) == SSA_NAME) {
+      gimple* made = SSA_NAME_DEF_STMT(place);
+      const tree_code by = is_gimple_assign(made) ? gimple_assign_rhs_code(made) : ERROR_MARK;
+      if ((by != POINTER_PLUS_EXPR && by != ADDR_EXPR) || ++sums > kLookedBack) return place;
+      place = gimple_assign_rhs1(made);
+    } else if (REFERENCE_CLASS_P(place) || TREE_CODE(place) == ADDR_EXPR) {
+      place = TREE_OPERAND(place, 0);
+    } else {
+      const bool shared = VAR_P(place) && is_global_var(place) && DECL_NAME(place) != NULL_TREE &&
+                          !id_equal(DECL_NAME(place), "threadIdx");
+      return shared ? place : NULL_TREE;
+    }
+  }
+}
+
+tree AddressOf(tree place) {
+  if (const tree root = RootOf(place); VAR_P(root))
     return build_int_cst(ptr_type_node,
-                         DECL_THREAD_LOCAL_P(base) ? kASharedVariable : kADeviceVariable);
-  return unshare_expr(TREE_CODE(base) == MEM_REF ? build_fold_addr_expr(base)
-                                                 : tree_mem_ref_addr(ptr_type_node, base));
+                         DECL_THREAD_LOCAL_P(root) ? kASharedVariable : kADeviceVariable);
+  const tree base = get_base_address(place);
+  if (TREE_CODE(base) == TARGET_MEM_REF)
+    return unshare_expr(tree_mem_ref_addr(ptr_type_node, base));
+  return unshare_expr(TREE_CODE(base) == MEM_REF ? build_fold_addr_expr(base) : base);
 }
 
 tree Words(const char* text) {
@@ -131,19 +154,27 @@ class PointsPass : public gimple_opt_pass {
       ++waits;
       InsertPoint(at, kWaitGate, null_pointer_node);
     }
-    if (!is_gimple_assign(statement) || gimple_clobber_p(statement)) return;
-    const tree stored = gimple_assign_lhs(statement);
-    if (gimple_store_p(statement) && WasLoaded(RootOf(stored), gimple_bb(statement)))
-      InsertPoint(at, 1 + updates++ % (kGates - 1), AddressOf(stored));
-    if (gimple_assign_load_p(statement))
-      loads_[RootOf(gimple_assign_rhs1(statement))].push_back(gimple_bb(statement));
+    if (gimple_clobber_p(statement)) return;
+    std::vector<tree> loaded, stored;
+    if (gimple_store_p(statement)) stored.push_back(gimple_get_lhs(statement));
+    if (gimple_assign_load_p(statement)) loaded.push_back(gimple_assign_rhs1(statement));
+    for (unsigned i = 0; is_gimple_call(statement) && i < gimple_call_num_args(statement); ++i) {
+      const tree argument = gimple_call_arg(statement, i);
+      if (!POINTER_TYPE_P(TREE_TYPE(argument))) continue;
+      if (gimple_call_lhs(statement) != NULL_TREE) loaded.push_back(argument);
+      if (MayStore(statement)) stored.push_back(argument);
+    }
+    for (const tree place : stored)
+      if (WasLoaded(RootOf(place), gimple_bb(statement)))
+        InsertPoint(at, 1 + updates++ % (kGates - 1), AddressOf(place));
+    for (const tree place : loaded) loads_[RootOf(place)].push_back(gimple_bb(statement));
   }
 
   // On every way that leads here.
   bool WasLoaded(tree root, basic_block here) {
     if (root == NULL_TREE) return false;
     const std::vector<basic_block>& blocks = loads_[root];
-    for (size_t i = 0; i < blocks.size() && i < kLoadsLookedAt; ++i)
+    for (size_t i = 0; i < blocks.size() && i < kLookedBack; ++i)
       if (dominated_by_p(CDI_DOMINATORS, here, blocks[blocks.size() - 1 - i])) return true;
     return false;
   }
