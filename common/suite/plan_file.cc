@@ -73,7 +73,7 @@ void ReadLet(const YamlNode& node, Plan* plan, YamlProblems* problems) {
       continue;
     }
     auto expression = ReadExpression(value, "let: " + key.text, problems);
-    if (expression) plan->let.emplace_back(key.text, std::move(*expression));
+    if (expression) plan->let.push_back({key.text, std::move(*expression)});
   }
 }
 

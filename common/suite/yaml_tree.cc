@@ -110,7 +110,7 @@ class TreeBuilder : public YAML::EventHandler {
     } else {
       const auto [known, added] = frame.keys.emplace(frame.key->text, frame.key->place);
       if (added)
-        frame.node.entries.emplace_back(std::move(*frame.key), std::move(node));
+        frame.node.entries.push_back({std::move(*frame.key), std::move(node)});
       else
         problems_->AddTwice(
             *frame.key, known->second,

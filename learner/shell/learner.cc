@@ -277,7 +277,7 @@ void Learner::Register() {
       .directory = std::filesystem::absolute(options_.directory, ignored).string()};
   for (const auto& [id, run] : runs_) {
     if (!run->intake) continue;
-    std::erase_if(registration.runs, [&](const auto& state) { return state.run == id; });
+    std::erase_if(registration.runs, [own = id](const auto& state) { return state.run == own; });
     registration.runs.push_back({id, run->durable_watermark, run->intake->line().current()});
   }
   Say(registration);

@@ -1,7 +1,6 @@
 #include "learner/shell/metrics.h"
 
 #include <algorithm>
-#include <ranges>
 
 #include "common/model/trajectory.h"
 
@@ -20,7 +19,7 @@ void LearnerMetrics::Turned(TimePoint now, bool registered,
     if (turned_ != TimePoint{}) spent_[state] += now - turned_;
   turned_ = now;
   std::erase_if(last_, [&](const auto& entry) {
-    return !std::ranges::count(std::views::keys(runs), entry.first);
+    return std::ranges::none_of(runs, [&](const auto& run) { return run.first == entry.first; });
   });
   server_.Turned([&](MetricSheet& sheet) -> std::string {
     sheet.Add("warpsmith_learner_registered", registered);
@@ -29,8 +28,9 @@ void LearnerMetrics::Turned(TimePoint now, bool registered,
     for (const auto& [state, time] : spent_)
       sheet.Add("warpsmith_learner_run_seconds_total", std::chrono::duration<double>(time).count(),
                 {{"state", std::string(state)}});
-    for (const auto& [run, step] :
-         std::views::reverse(last_) | std::views::take(kMostLabelValues)) {
+    size_t shown = 0;
+    for (auto it = last_.rbegin(); it != last_.rend() && shown++ < kMostLabelValues; ++it) {
+      const auto& [run, step] = *it;
       const MetricSheet::Labels of{{"run", std::to_string(run.value())}};
       sheet.Add("warpsmith_learner_mean_reward", step.mean_reward, of);
       sheet.Add("warpsmith_learner_pass_rate", step.pass_rate, of);
