@@ -83,9 +83,7 @@ void* WorkerMain(void*) {
   GiveSignalStack();
   uint32_t seen = 0;
   for (;;) {
-    uint32_t now;
-    while ((now = __atomic_load_n(&epoch, __ATOMIC_ACQUIRE)) == seen) FutexWait(&epoch, seen);
-    seen = now;
+    seen = AwaitOtherThan(&epoch, seen);
     WorkOnLaunch();
     if (__atomic_sub_fetch(&work.unfinished, 1, __ATOMIC_ACQ_REL) == 0)
       FutexWakeAll(&work.unfinished);
@@ -136,9 +134,8 @@ void RunLaunch(uint32_t index, const Set& set, const Command& command) {
     FutexWakeAll(&epoch);
   }
   WorkOnLaunch();
-  uint32_t left;
-  while (!alone && (left = __atomic_load_n(&work.unfinished, __ATOMIC_ACQUIRE)) != 0)
-    FutexWait(&work.unfinished, left);
+  for (uint32_t left = alone ? 0 : program.workers - 1; left != 0;)
+    left = AwaitOtherThan(&work.unfinished, left);
   if (preempted) EndPreemption();
 }
 

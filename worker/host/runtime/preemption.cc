@@ -37,9 +37,6 @@ thread_local bool is_stand_in = false;
 void Set(uint32_t* word, uint32_t value) {
   if (__atomic_exchange_n(word, value, __ATOMIC_SEQ_CST) != value) FutexWakeAll(word);
 }
-void AwaitOtherThan(uint32_t* word, uint32_t value) {
-  while (__atomic_load_n(word, __ATOMIC_SEQ_CST) == value) FutexWait(word, value);
-}
 
 void* StandInMain(void* argument) {
   StandIn& me = *static_cast<StandIn*>(argument);

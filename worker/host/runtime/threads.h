@@ -13,8 +13,12 @@
 
 namespace warpsmith::host {
 
-inline void FutexWait(uint32_t* word, uint32_t while_value) {
-  syscall(SYS_futex, word, FUTEX_WAIT_PRIVATE, while_value, nullptr, nullptr, 0);
+// Sleeps while an atomic word is `value`; gives what it is then.
+inline uint32_t AwaitOtherThan(uint32_t* word, uint32_t value) {
+  uint32_t now;
+  while ((now = __atomic_load_n(word, __ATOMIC_SEQ_CST)) == value)
+    syscall(SYS_futex, word, FUTEX_WAIT_PRIVATE, value, nullptr, nullptr, 0);
+  return now;
 }
 inline void FutexWakeAll(uint32_t* word) {
   syscall(SYS_futex, word, FUTEX_WAKE_PRIVATE, INT_MAX, nullptr, nullptr, 0);
