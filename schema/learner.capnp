@@ -156,6 +156,7 @@ struct ChunkRequest {
   version @1 :PolicyVersion;
   offset @2 :UInt64;
   bytes @3 :UInt32;
+  xxh128 @4 :Bool;  # the chunk is to have this checksum, in place of its SHA-256
 }
 
 struct Chunk {
@@ -163,7 +164,8 @@ struct Chunk {
   version @1 :PolicyVersion;
   offset @2 :UInt64;
   bytes @3 :Data;
-  sha256 @4 :Text;  # of the bytes, hex
+  sha256 @4 :Text;  # of the bytes, hex: this or the next, as was asked for
+  xxh128 @5 :Text;
 }
 
 struct ChunkGone {

@@ -210,9 +210,10 @@ struct WeightsAnnouncement {
   sizeBytes @3 :UInt64;
   chunkBytes @4 :UInt32;
   sha256 @5 :Text;  # of the whole, hex
-  chunksSha256 @6 :Text;
-  # Of the digests of its chunks, in hex, one after the other: who has checked each chunk need not
-  # read the whole again. Empty (release 0.1): not said.
+  chunksSha256 @6 :Text $Record.retired;
+  checksumsSha256 @7 :Text;
+  # Of the `xxh128` of its chunks, one after the other: who has checked each chunk need not read the
+  # whole again. Empty (release 0.1): chunks have a SHA-256 only.
 }
 
 struct HeartbeatReply {

@@ -4,6 +4,7 @@
 #include <cstring>
 #include <fstream>
 
+#include "common/runtime/checksum.h"
 #include "common/runtime/sha256.h"
 
 namespace warpsmith {
@@ -19,7 +20,7 @@ Result<FileDigests> DigestFile(const std::filesystem::path& path, uint32_t chunk
   while (file.read(chunk.data(), static_cast<std::streamsize>(chunk.size())) || file.gcount() > 0) {
     const std::string_view read(chunk.data(), static_cast<size_t>(file.gcount()));
     whole.Update(read);
-    if (chunk_bytes > 0) digests.chunks.push_back(Sha256Hex(read));
+    if (chunk_bytes > 0) digests.chunks.push_back(Xxh128Hex(read));
     digests.size_bytes += read.size();
   }
   if (file.bad())

@@ -14,15 +14,15 @@ namespace warpsmith {
 struct FileDigests {
   uint64_t size_bytes = 0;
   std::string sha256;               // of the whole, in hex
-  std::vector<std::string> chunks;  // of each chunk; the last may be a short one
+  std::vector<std::string> chunks;  // Xxh128Hex of each chunk; the last may be a short one
 };
 
 // Holds one chunk in memory; without `chunk_bytes` only the whole is digested. kNotFound; else
 // kInternal.
 Result<FileDigests> DigestFile(const std::filesystem::path& path, uint32_t chunk_bytes = 0);
 
-// Of all the chunks' digests, one after the other: as good as one of the whole for who has checked
-// every chunk.
+// SHA-256 of all the chunks' checksums, one after the other: who has checked every chunk knows by
+// it that they are those of this file, in their order.
 std::string DigestOfChunks(const std::vector<std::string>& chunks);
 
 }  // namespace warpsmith

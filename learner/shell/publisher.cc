@@ -8,6 +8,7 @@
 #include <mutex>
 
 #include "common/runtime/allocator.h"
+#include "common/runtime/checksum.h"
 #include "common/runtime/log.h"
 #include "common/runtime/sha256.h"
 #include "common/runtime/stranger_log.h"
@@ -26,12 +27,16 @@ WeightsReply AnswerChunkRequest(const WeightsTable& weights, const ChunkRequest&
                             static_cast<off_t>(request.offset));
   if (n < 0) return gone;
   chunk.bytes.resize(static_cast<size_t>(n));  // empty beyond the end
+  if (!request.xxh128) {                       // who asks so checks the whole afterwards
+    chunk.sha256 = Sha256Hex(chunk.bytes);
+    return chunk;
+  }
   // Of what was checkpointed, not of what is read here: a worker notices a disk that spoils it.
   const uint64_t index = request.offset / kChunkBytes;
   const bool whole =
       request.offset % kChunkBytes == 0 && index < found->chunk_digests.size() &&
       (chunk.bytes.size() == kChunkBytes || index + 1 == found->chunk_digests.size());
-  chunk.sha256 = whole ? found->chunk_digests[index] : Sha256Hex(chunk.bytes);
+  chunk.xxh128 = whole ? found->chunk_digests[index] : Xxh128Hex(chunk.bytes);
   return chunk;
 }
 

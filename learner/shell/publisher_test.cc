@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "common/net/zmq_transport.h"
+#include "common/runtime/checksum.h"
 #include "common/runtime/file_digests.h"
 #include "common/runtime/files.h"
 #include "common/runtime/sha256.h"
@@ -55,9 +56,14 @@ TEST_F(PublisherTest, ADiskThatSpoilsAFileIsNoticedByWhoPulls) {
   const int file = ::open(Path().c_str(), O_WRONLY | O_CLOEXEC);
   ASSERT_EQ(::pwrite(file, "xy", 2, 10), 2);
   ::close(file);
+  const auto chunk = std::get<Chunk>(Answer({RunId(1), {2, 3}, 0, kChunkBytes, true}));
+  EXPECT_EQ(chunk.xxh128, digests_[0]);
+  EXPECT_NE(chunk.xxh128, Xxh128Hex(chunk.bytes));
+}
+
+TEST_F(PublisherTest, AWorkerOfRelease01GetsASha256) {
   const auto chunk = std::get<Chunk>(Answer({RunId(1), {2, 3}, 0, kChunkBytes}));
-  EXPECT_EQ(chunk.sha256, digests_[0]);
-  EXPECT_NE(chunk.sha256, Sha256Hex(chunk.bytes));
+  EXPECT_EQ(chunk.sha256, Sha256Hex(weights_.substr(0, kChunkBytes)));
 }
 
 TEST_F(PublisherTest, ARateIsKept) {
@@ -93,14 +99,14 @@ TEST_F(PublisherTest, WorkersPullWholeWeightsInChunksThatCheck) {
   std::string pulled;
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(60);
   while (pulled.size() < weights_.size() && std::chrono::steady_clock::now() < deadline) {
-    const ChunkRequest request{RunId(1), {2, 3}, pulled.size(), kChunkBytes};
+    const ChunkRequest request{RunId(1), {2, 3}, pulled.size(), kChunkBytes, true};
     (void)worker->Send({"", Encode(WeightsRequest(request))});
     const auto envelope = worker->Receive(std::chrono::milliseconds(200));
     if (!envelope) continue;  // not connected yet
     const auto reply = Decode<WeightsReply>(envelope->bytes);
     ASSERT_TRUE(reply) << reply.error().message;
     const auto& chunk = std::get<Chunk>(*reply);
-    ASSERT_EQ(chunk.sha256, Sha256Hex(chunk.bytes));
+    ASSERT_EQ(chunk.xxh128, Xxh128Hex(chunk.bytes));
     if (chunk.offset == pulled.size()) pulled += chunk.bytes;
   }
   EXPECT_EQ(pulled, weights_);

@@ -8,6 +8,7 @@
 #include <cstring>
 #include <system_error>
 
+#include "common/runtime/checksum.h"
 #include "common/runtime/file_digests.h"
 #include "common/runtime/sha256.h"
 
@@ -52,7 +53,8 @@ WeightsAssembly::~WeightsAssembly() {
 bool WeightsAssembly::GoOn(const WeightsAnnouncement& announcement) {
   if (announcement.run != announcement_.run || announcement.sha256 != announcement_.sha256 ||
       announcement.size_bytes != announcement_.size_bytes ||
-      announcement.chunk_bytes != announcement_.chunk_bytes)
+      announcement.chunk_bytes != announcement_.chunk_bytes ||
+      announcement.checksums_sha256 != announcement_.checksums_sha256)
     return false;
   announcement_ = announcement;
   for (auto& [offset, ask] : asked_) ask = {};
@@ -75,7 +77,8 @@ std::vector<ChunkRequest> WeightsAssembly::Due(TimePoint now, Duration repeat) {
     // and more copies.
     if (ask.when == TimePoint::min() ||
         now - std::max(ask.when, moved_) >= repeat * (1 << std::min(ask.repeated, kMostDoublings)))
-      due.push_back({announcement_.run, announcement_.version, offset, SizeAt(offset)});
+      due.push_back(
+          {announcement_.run, announcement_.version, offset, SizeAt(offset), by_checksums()});
   }
   return due;
 }
@@ -89,7 +92,9 @@ Result<bool> WeightsAssembly::Take(TimePoint now, const Chunk& chunk) {
   if (chunk.run != announcement_.run || chunk.version != announcement_.version) return false;
   const auto found = asked_.find(chunk.offset);
   if (found == asked_.end()) return false;
-  if (chunk.bytes.size() != SizeAt(chunk.offset) || Sha256Hex(chunk.bytes) != chunk.sha256)
+  const bool sound = by_checksums() ? Xxh128Hex(chunk.bytes) == chunk.xxh128
+                                    : Sha256Hex(chunk.bytes) == chunk.sha256;
+  if (!sound || chunk.bytes.size() != SizeAt(chunk.offset))
     return Fail(ErrorCode::kCorrupt, "a chunk does not match its digest");
   for (size_t written = 0; written < chunk.bytes.size();) {
     const ssize_t n =
@@ -99,7 +104,7 @@ Result<bool> WeightsAssembly::Take(TimePoint now, const Chunk& chunk) {
     if (n < 0) return FileError(path_);
     written += static_cast<size_t>(n);
   }
-  digests_[chunk.offset / announcement_.chunk_bytes] = chunk.sha256;
+  digests_[chunk.offset / announcement_.chunk_bytes] = chunk.xxh128;
   const uint64_t order = found->second.order;
   asked_.erase(found);
   for (auto& [offset, ask] : asked_)
@@ -109,9 +114,8 @@ Result<bool> WeightsAssembly::Take(TimePoint now, const Chunk& chunk) {
 }
 
 Status WeightsAssembly::Finish(const fs::path& to) {
-  bool same = !announcement_.chunks_sha256.empty() &&
-              DigestOfChunks(digests_) == announcement_.chunks_sha256;
-  if (announcement_.chunks_sha256.empty()) {  // of a learner of release 0.1
+  bool same = DigestOfChunks(digests_) == announcement_.checksums_sha256;
+  if (!by_checksums()) {
     ASSIGN_OR_RETURN(const FileDigests whole, DigestFile(path_));
     same = whole.sha256 == announcement_.sha256;
   }

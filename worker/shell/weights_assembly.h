@@ -49,6 +49,8 @@ class WeightsAssembly {
   WeightsAssembly(WeightsAnnouncement announcement, std::filesystem::path path, size_t window,
                   UniqueFd file);
   uint32_t SizeAt(uint64_t offset) const;
+  // Not where the learner, or the coordinator that passed its word on, is of release 0.1.
+  bool by_checksums() const { return !announcement_.checksums_sha256.empty(); }
 
   WeightsAnnouncement announcement_;
   const std::filesystem::path path_;

@@ -86,14 +86,17 @@ TEST_F(Puller, KeepsTheRunsPulledLast) {
 TEST_F(Puller, RefusesAChunkThatWasSpoilt) {
   Learner learner(folder_.path(), 50'000);
   WeightsPuller puller(Options(), Tell());
+  for (size_t pulls = 1; pulls <= 2; ++pulls) {
+    learner.of_release_01 = pulls == 2;
+    puller.Pull(learner.Announce(1));
+    learner.Serve([&] { return Events() == pulls; },
+                  [](Chunk& chunk) {
+                    if (chunk.offset == 8192) chunk.bytes[5] ^= 1;
+                  });
+    EXPECT_NE(Last<WeightsPullFailed>().why.find("a chunk does not match"), std::string::npos);
+  }
   puller.Pull(learner.Announce(1));
-  learner.Serve([&] { return Events() == 1; },
-                [](Chunk& chunk) {
-                  if (chunk.offset == 8192) chunk.bytes[5] ^= 1;
-                });
-  EXPECT_NE(Last<WeightsPullFailed>().why.find("digest"), std::string::npos);
-  puller.Pull(learner.Announce(1));
-  learner.Serve([&] { return Events() == 2; });
+  learner.Serve([&] { return Events() == 3; });
   EXPECT_EQ(Last<WeightsPulled>().version.step, 1u);
 }
 
@@ -103,7 +106,8 @@ TEST_F(Puller, RefusesAWholeThatIsNotWhatWasAnnounced) {
   for (size_t pulls = 1; pulls <= 2; ++pulls) {
     learner.of_release_01 = pulls == 2;
     auto announcement = learner.Announce(pulls);
-    (learner.of_release_01 ? announcement.sha256 : announcement.chunks_sha256) = Sha256Hex("other");
+    (learner.of_release_01 ? announcement.sha256 : announcement.checksums_sha256) =
+        Sha256Hex("other");
     puller.Pull(announcement);
     learner.Serve([&] { return Events() == pulls; });
     EXPECT_NE(Last<WeightsPullFailed>().why.find("digest"), std::string::npos);

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "common/net/zmq_transport.h"
+#include "common/runtime/checksum.h"
 #include "common/runtime/file_digests.h"
 #include "common/runtime/sha256.h"
 #include "common/wire/codec.h"
@@ -28,12 +29,12 @@ struct Learner {
             .size_bytes = weights.size(),
             .chunk_bytes = 4096,
             .sha256 = Sha256Hex(weights),
-            .chunks_sha256 = of_release_01 ? "" : DigestOfChunks(Digests())};
+            .checksums_sha256 = of_release_01 ? "" : DigestOfChunks(Digests())};
   }
   std::vector<std::string> Digests() const {
     std::vector<std::string> digests;
     for (size_t at = 0; at < weights.size(); at += 4096)
-      digests.push_back(Sha256Hex(weights.substr(at, 4096)));
+      digests.push_back(Xxh128Hex(weights.substr(at, 4096)));
     return digests;
   }
   // Serves chunks until `done`; `change` may spoil one.
@@ -48,7 +49,10 @@ struct Learner {
                   .version = request.version,
                   .offset = request.offset,
                   .bytes = weights.substr(request.offset, request.bytes)};
-      chunk.sha256 = Sha256Hex(chunk.bytes);
+      if (request.xxh128 && !of_release_01)
+        chunk.xxh128 = Xxh128Hex(chunk.bytes);
+      else
+        chunk.sha256 = Sha256Hex(chunk.bytes);
       if (change) change(chunk);
       (void)router->Send({envelope->peer, Encode(WeightsReply(chunk))});
     }
