@@ -125,7 +125,7 @@ class Watched : public Transport {
  public:
   Watched(std::unique_ptr<Transport> inner, const std::atomic<Stopwatch*>& watch)
       : inner_(std::move(inner)), watch_(watch) {}
-  Status Send(const Envelope& envelope) override { return inner_->Send(envelope); }
+  Status Send(Envelope envelope) override { return inner_->Send(std::move(envelope)); }
   std::optional<Envelope> Receive(Duration timeout) override {
     auto envelope = inner_->Receive(timeout);
     if (!envelope) return envelope;

@@ -31,7 +31,7 @@ class Transport {
   virtual ~Transport() = default;
 
   // Never blocks. kUnavailable: the peer is away, or takes no more now; kInvalidInput: too long.
-  virtual Status Send(const Envelope& envelope) = 0;
+  virtual Status Send(Envelope envelope) = 0;
 
   // The next message, or nothing after `timeout` or a Wake. Messages over the size limit never come
   // out: their connection is closed and counted.

@@ -28,7 +28,8 @@ constexpr int kHandshakeMs = 5000;
 // Messages a peer. What is sent is bounded by credits and by what is acknowledged, so that no
 // honest conversation comes near: a grant that is refused here costs its job an attempt.
 constexpr int kMostToSend = 1 << 16;
-constexpr int kMostReceived = 1000;  // then TCP slows the other side down
+constexpr int kMostReceived = 1000;            // then TCP slows the other side down
+constexpr size_t kLeastHandedOver = 64 << 10;  // bytes
 constexpr char kMonitor[] = "inproc://monitor";
 // How often a router looks at what its connections hold.
 constexpr Duration kLook = std::chrono::milliseconds(50);
@@ -98,6 +99,15 @@ Status CheckKeys(std::initializer_list<std::string> keys) {
                   "this program's key file, or peers.toml beside it, holds a broken key: copy both "
                   "anew from where `warpsmith keys` made them");
   return {};
+}
+
+// Many bytes are handed over, few are copied: that takes one allocation less.
+zmq::message_t MessageOf(std::string bytes) {
+  if (bytes.size() < kLeastHandedOver) return zmq::message_t(bytes.data(), bytes.size());
+  auto* kept = new std::string(std::move(bytes));
+  return zmq::message_t(
+      kept->data(), kept->size(), [](void*, void* own) { delete static_cast<std::string*>(own); },
+      kept);
 }
 
 std::string PrefixOf(const std::string& name) { return name + "/"; }
@@ -344,7 +354,7 @@ struct ZmqTransport::Socket {
 ZmqTransport::ZmqTransport(std::unique_ptr<Socket> socket) : socket_(std::move(socket)) {}
 ZmqTransport::~ZmqTransport() = default;
 
-Status ZmqTransport::Send(const Envelope& envelope) {
+Status ZmqTransport::Send(Envelope envelope) {
   CHECK(socket_->is_router != envelope.peer.empty(),
         "a router names the receiver, a dealer does not");
   if (envelope.bytes.size() > static_cast<size_t>(kMaxMessageBytes))
@@ -357,7 +367,7 @@ Status ZmqTransport::Send(const Envelope& envelope) {
                                          zmq::send_flags::sndmore | zmq::send_flags::dontwait);
       if (!routed) return Fail(ErrorCode::kUnavailable, "the peer takes nothing more now");
     }
-    if (!socket_->socket.send(zmq::buffer(envelope.bytes), zmq::send_flags::dontwait))
+    if (!socket_->socket.send(MessageOf(std::move(envelope.bytes)), zmq::send_flags::dontwait))
       return Fail(ErrorCode::kUnavailable, "the peer is not connected, or takes nothing more now");
     return {};
   } catch (const zmq::error_t& error) {

@@ -25,7 +25,7 @@ constexpr int64_t kMaxMessageBytes = 64 << 20;
 class ZmqTransport : public Transport {
  public:
   ~ZmqTransport() override;
-  Status Send(const Envelope& envelope) override;
+  Status Send(Envelope envelope) override;
   std::optional<Envelope> Receive(Duration timeout) override;
   void Wake() override;
 

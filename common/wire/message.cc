@@ -16,17 +16,24 @@ struct Header {
 };
 static_assert(sizeof(Header) == sizeof(capnp::word));
 
+struct Appender : kj::OutputStream {
+  using kj::OutputStream::write;
+  void write(const void* from, size_t size) override {
+    bytes.append(static_cast<const char*>(from), size);
+  }
+  std::string bytes;
+};
+
 }  // namespace
 
 std::string EncodeFrame(uint16_t kind, capnp::MessageBuilder& builder) {
   const Header header{.kind = kind};
-  std::string bytes(
-      sizeof header + capnp::computeSerializedSizeInWords(builder) * sizeof(capnp::word), '\0');
-  std::memcpy(bytes.data(), &header, sizeof header);
-  kj::ArrayOutputStream out(kj::arrayPtr(reinterpret_cast<kj::byte*>(bytes.data()) + sizeof header,
-                                         bytes.size() - sizeof header));
+  Appender out;
+  out.bytes.reserve(sizeof header +
+                    capnp::computeSerializedSizeInWords(builder) * sizeof(capnp::word));
+  out.write(&header, sizeof header);
   capnp::writeMessage(out, builder);
-  return bytes;
+  return std::move(out.bytes);
 }
 
 kj::ArrayPtr<capnp::word> FirstSegment() {

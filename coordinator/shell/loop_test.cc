@@ -21,7 +21,7 @@ using testing::HasSubstr;
 // Everything that was sent lies in `sent`; nothing waits.
 class FakeTransport : public Transport {
  public:
-  Status Send(const Envelope& envelope) override {
+  Status Send(Envelope envelope) override {
     if (away.contains(envelope.peer)) return Fail(ErrorCode::kUnavailable, "not connected");
     if (envelope.bytes.size() > most_bytes) return Fail(ErrorCode::kInvalidInput, "over the limit");
     sent.push_back(envelope);

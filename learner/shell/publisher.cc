@@ -67,9 +67,10 @@ void Publisher::Serve(std::stop_token stop) {
     }
     const auto* chunk = std::get_if<ChunkRequest>(&*request);
     if (chunk == nullptr) continue;  // of a later release, or of nobody's
-    const Envelope answer{envelope->peer, Encode(AnswerChunkRequest(weights_, *chunk))};
+    std::string answer = Encode(AnswerChunkRequest(weights_, *chunk));
+    const size_t bytes = answer.size();
     // A worker that is gone, or slow, asks again when it is back.
-    if (router_->Send(answer)) Pace(stop, answer.bytes.size());
+    if (router_->Send({envelope->peer, std::move(answer)})) Pace(stop, bytes);
   }
 }
 

@@ -21,7 +21,7 @@ namespace warpsmith {
 // The learner's end of a network; a test holds the other one.
 class FakeNetwork : public Transport {
  public:
-  Status Send(const Envelope& envelope) override {
+  Status Send(Envelope envelope) override {
     if (sends_left == 0) return Fail(ErrorCode::kUnavailable, "the network is cut");
     if (sends_left > 0) --sends_left;
     auto message = Decode<ToCoordinator>(envelope.bytes);

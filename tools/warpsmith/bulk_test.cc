@@ -23,7 +23,7 @@ std::string Line(const std::string& task, const std::string& candidate) {
 // A coordinator that judges every list when it is asked for the second time.
 class Judge : public Transport {
  public:
-  Status Send(const Envelope& envelope) override {
+  Status Send(Envelope envelope) override {
     if (away-- > 0) return Fail(ErrorCode::kUnavailable, "away");
     const auto message = Decode<ToCoordinator>(envelope.bytes);
     const auto& call = std::get<ClientCall>(*message);

@@ -23,7 +23,7 @@ class Network : public Transport {
   using Answer = std::function<std::vector<ClientAnswer>(const ClientCall&)>;
   explicit Network(Answer answer) : answer_(std::move(answer)) {}
 
-  Status Send(const Envelope& envelope) override {
+  Status Send(Envelope envelope) override {
     if (away-- > 0) return Fail(ErrorCode::kUnavailable, "not connected yet");
     auto message = Decode<ToCoordinator>(envelope.bytes);
     EXPECT_TRUE(message);
