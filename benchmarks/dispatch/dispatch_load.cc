@@ -268,7 +268,7 @@ int Main(int argc, char** argv) {
                    .inbox = inbox,
                    .evaluator = idler,
                    .ask_policy = [](AskPolicy) {},
-                   .pull_weights = [](WeightsAnnouncement) {},
+                   .pull_weights = [](PullWeights) {},
                    .stop_requested = [&] { return stop.load(); }});
       });
     }

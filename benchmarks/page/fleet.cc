@@ -48,7 +48,7 @@ void Work(int number, Transport& transport, uint32_t capacity, Duration delay,
                    if (heard) heard = policy.Work();
                    if (!heard) LogError("policy", {{"why", heard.error().message}});
                  },
-             .pull_weights = [](WeightsAnnouncement) {},
+             .pull_weights = [](PullWeights) {},
              .stop_requested = [&] { return signals.requested(); }});
 }
 

@@ -1,11 +1,14 @@
 // Weights from a learner's publisher to workers' pullers, each a process of its own, and one raw
 // TCP stream to compare with.
 //
-//   weights_transfer serve FILE ANNOUNCEMENT    publishes FILE until it is ended; how to pull it is
-//                                               in the file ANNOUNCEMENT once it can be
-//   weights_transfer pull ANNOUNCEMENT FOLDER   a worker: pulls into FOLDER, says {"seconds": ...}
-//   weights_transfer raw BYTES [FILE]           from one process to another, which keeps them in
-//                                               FILE or nowhere; says {"seconds": ...}
+//   weights_transfer serve FILE STEP   publishes FILE until it is ended; how to pull it is in
+//                                      FILE.announcement once it can be
+//   weights_transfer pull FOLDER       a worker: for each such file that a line of its input names
+//                                      it pulls into FOLDER, and says the path
+//   weights_transfer raw BYTES [FILE]  from one process to another, which keeps them in FILE or
+//                                      nowhere; says the seconds
+//
+// The first two encrypt where WARPSMITH_KEYS names their key.
 #include <arpa/inet.h>
 #include <fmt/format.h>
 #include <sys/socket.h>
@@ -13,7 +16,7 @@
 #include <unistd.h>
 
 #include <fstream>
-#include <future>
+#include <iostream>
 #include <string>
 #include <thread>
 
@@ -23,6 +26,7 @@
 #include "common/net/zmq_transport.h"
 #include "common/runtime/file_digests.h"
 #include "common/runtime/files.h"
+#include "common/runtime/keyring.h"
 #include "common/runtime/log.h"
 #include "common/runtime/signals.h"
 #include "common/wire/codec.h"
@@ -33,47 +37,55 @@
 namespace warpsmith {
 namespace {
 
-constexpr PolicyVersion kVersion{1, 1};
-
 TimePoint Now() { return std::chrono::steady_clock::now(); }
 
-void Say(TimePoint begun) {
-  const double seconds = std::chrono::duration<double>(Now() - begun).count();
-  fmt::print("{{\"seconds\": {:.4f}}}\n", seconds);
+Result<std::optional<Keyring>> KeysOf(Role role) {
+  const char* file = std::getenv("WARPSMITH_KEYS");
+  return OpenKeyring(file == nullptr ? "" : file, role);
 }
 
-Status Serve(const std::string& file, const std::string& announcement) {
+Status Serve(const std::string& file, PolicyVersion version) {
   StopSignals signals;
+  ASSIGN_OR_RETURN(const auto keyring, KeysOf(Role::kLearner));
+  std::optional<ServerKeys> keys;
+  if (keyring) keys = keyring->Serve({Role::kWorker});
   ASSIGN_OR_RETURN(FileDigests digests, DigestFile(file, kChunkBytes));
-  ASSIGN_OR_RETURN(auto router, RouterTransport::Bind("tcp://127.0.0.1:*"));
+  ASSIGN_OR_RETURN(auto router, RouterTransport::Bind("tcp://127.0.0.1:*", keys));
   const WeightsAnnouncement announced{RunId(1),
-                                      kVersion,
+                                      version,
                                       router->endpoint(),
                                       digests.size_bytes,
                                       kChunkBytes,
                                       digests.sha256,
                                       DigestOfChunks(digests.chunks)};
   WeightsTable table;
-  table.Put(RunId(1), kVersion, file, std::move(digests.chunks));
+  table.Put(RunId(1), version, file, std::move(digests.chunks));
   const Publisher publisher(std::move(router), table);
-  RETURN_IF_ERROR(
-      WriteFileAtomically(announcement, Encode(ToCoordinator(LearnerMessage(announced)))));
+  RETURN_IF_ERROR(WriteFileAtomically(file + ".announcement",
+                                      Encode(ToCoordinator(LearnerMessage(announced)))));
   while (!signals.requested()) std::this_thread::sleep_for(std::chrono::milliseconds(20));
   return {};
 }
 
-Status Pull(const std::string& announcement, const std::string& folder) {
-  ASSIGN_OR_RETURN(const std::string bytes, ReadFile(announcement));
-  ASSIGN_OR_RETURN(const auto message, Decode<ToCoordinator>(bytes));
-  std::promise<WorkerEvent> ended;
-  WeightsPuller puller({.directory = folder},
-                       [&](WorkerEvent event) { ended.set_value(std::move(event)); });
-  const TimePoint begun = Now();
-  puller.Pull(std::get<WeightsAnnouncement>(std::get<LearnerMessage>(message)));
-  const WorkerEvent event = ended.get_future().get();
-  if (const auto* failed = std::get_if<WeightsPullFailed>(&event))
-    return Fail(ErrorCode::kInternal, failed->why);
-  Say(begun);
+Status Pull(const std::string& folder) {
+  ASSIGN_OR_RETURN(const auto keyring, KeysOf(Role::kWorker));
+  WeightsPuller::Options options{.directory = folder};
+  if (keyring) {
+    ASSIGN_OR_RETURN(options.keys, keyring->ConnectTo(Role::kLearner));
+  }
+  BoundedQueue<WorkerEvent> ended(1);
+  WeightsPuller puller(options, [&](WorkerEvent event) { ended.Push(std::move(event)); });
+  std::string newest, spare;  // as the worker's core keeps them
+  for (std::string announcement; std::getline(std::cin, announcement);) {
+    ASSIGN_OR_RETURN(const std::string bytes, ReadFile(announcement));
+    ASSIGN_OR_RETURN(const auto message, Decode<ToCoordinator>(bytes));
+    puller.Pull({std::get<WeightsAnnouncement>(std::get<LearnerMessage>(message)), spare});
+    const WorkerEvent event = *ended.Pop();
+    if (const auto* failed = std::get_if<WeightsPullFailed>(&event))
+      return Fail(ErrorCode::kInternal, failed->why);
+    spare = std::exchange(newest, std::get<WeightsPulled>(event).path);
+    std::cout << newest << std::endl;
+  }
   return {};
 }
 
@@ -108,19 +120,19 @@ Status Raw(uint64_t size, const std::string& kept_in) {
     CHECK(kept_in.empty() || file.write(block.data(), n).good(), "the disk has room");
     got += static_cast<uint64_t>(n);
   }
-  Say(begun);
+  fmt::print("{:.4f}\n", std::chrono::duration<double>(Now() - begun).count());
   ::waitpid(sender, nullptr, 0);
   return {};
 }
 
 Status Do(const std::vector<std::string>& words) {
-  if (words.size() == 3 && words[0] == "serve") return Serve(words[1], words[2]);
-  if (words.size() == 3 && words[0] == "pull") return Pull(words[1], words[2]);
+  if (words.size() == 3 && words[0] == "serve" && ParseWhole<uint64_t>(words[2]))
+    return Serve(words[1], {1, *ParseWhole<uint64_t>(words[2])});
+  if (words.size() == 2 && words[0] == "pull") return Pull(words[1]);
   if ((words.size() == 2 || words.size() == 3) && words[0] == "raw" &&
       ParseWhole<uint64_t>(words[1]))
     return Raw(*ParseWhole<uint64_t>(words[1]), words.size() == 3 ? words[2] : "");
-  return Fail(ErrorCode::kInvalidInput,
-              "serve FILE ANNOUNCEMENT | pull ANNOUNCEMENT FOLDER | raw BYTES [FILE]");
+  return Fail(ErrorCode::kInvalidInput, "serve FILE STEP | pull FOLDER | raw BYTES [FILE]");
 }
 
 }  // namespace

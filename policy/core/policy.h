@@ -41,7 +41,7 @@ class Policy {
   virtual void Work() {}
 
   // Takes weights from a safetensors file; later moves carry `version`. On error the old weights
-  // stay.
+  // stay. The file is not to be mapped or read afterwards: later weights are written over it.
   virtual Status Load(const std::string& path, PolicyVersion version) = 0;
 };
 

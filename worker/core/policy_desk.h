@@ -27,7 +27,7 @@ class PolicyDesk {
   // The job is gone; a late answer to its question is nobody's.
   void Forget(JobId job);
 
-  bool loading() const { return load_.has_value(); }
+  const std::optional<LoadWeights>& loading() const { return load_; }
   bool idle() const { return moves_.empty() && !load_; }
   // Since when a question of the job, or a load of its run's weights, stands.
   std::optional<TimePoint> Since(JobId job, RunId run) const;

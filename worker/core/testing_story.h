@@ -40,7 +40,7 @@ class WorkerStory : public ::testing::Test {
                               std::holds_alternative<LoadWeights>(ask->message);
         (question ? asked_ : told_).push_back(std::move(ask->message));
       }
-      if (auto* pull = std::get_if<PullWeights>(&effect)) pulls_.push_back(pull->announcement);
+      if (auto* pull = std::get_if<PullWeights>(&effect)) pulls_.push_back(*pull);
       if (auto* exit = std::get_if<Exit>(&effect)) exit_ = *exit;
     }
   }
@@ -151,7 +151,7 @@ class WorkerStory : public ::testing::Test {
   std::deque<ToPolicy> asked_;  // questions that wait for an answer
   std::deque<ToPolicy> told_;   // everything else that the policy heard
   uint64_t epoch_ = 1;          // of the coordinator that welcomed it
-  std::deque<WeightsAnnouncement> pulls_;
+  std::deque<PullWeights> pulls_;
   std::optional<Exit> exit_;
 };
 

@@ -122,7 +122,8 @@ void WorkerCore::Impl::Poll() {
   PollPolicy();
   PollLanes();
   while (std::optional<WeightsAnnouncement> next = weights.NextPull(now)) {
-    effects.push_back(PullWeights{*std::move(next)});
+    std::string spare = weights.TakeSpare(next->run, desk.loading());
+    effects.push_back(PullWeights{*std::move(next), std::move(spare)});
   }
   FlushResults();
   PollDrain();

@@ -150,6 +150,7 @@ struct AskPolicy {
 };
 struct PullWeights {
   WeightsAnnouncement announcement;
+  std::string spare = {};  // a file of earlier weights that nobody reads any more; empty: none
   bool operator==(const PullWeights&) const = default;
 };
 // The worker has nothing left to do. 0: as asked; 2: the coordinator refused it; 3: its devices are

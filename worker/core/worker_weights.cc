@@ -1,6 +1,7 @@
 #include "worker/core/worker_weights.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "common/model/trajectory.h"
 
@@ -43,7 +44,7 @@ bool WeightsBook::Pulled(RunId run, PolicyVersion version, std::string path) {
   entry.pulling = false;
   if (version <= entry.pulled || version <= entry.refused) return false;
   entry.pulled = version;
-  entry.path = std::move(path);
+  entry.path_before = std::exchange(entry.path, std::move(path));
   return entry.policy.kind.empty();
 }
 
@@ -147,6 +148,11 @@ std::optional<WeightsAnnouncement> WeightsBook::NextPull(TimePoint now) {
     return entry.announced;
   }
   return std::nullopt;
+}
+
+std::string WeightsBook::TakeSpare(RunId run, const std::optional<LoadWeights>& loading) {
+  std::string& before = runs_.at(run).path_before;
+  return loading && loading->path == before ? "" : std::exchange(before, {});
 }
 
 std::optional<LoadWeights> WeightsBook::NextLoad() const {

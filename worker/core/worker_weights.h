@@ -47,6 +47,9 @@ class WeightsBook {
 
   // The next weights to pull; marks them as being pulled.
   std::optional<WeightsAnnouncement> NextPull(TimePoint now);
+  // The file before the run's newest, once, to be written over: no later load names it. Empty:
+  // there is none, or the policy is `loading` it still.
+  std::string TakeSpare(RunId run, const std::optional<LoadWeights>& loading);
   // The next to load, with id 0.
   std::optional<LoadWeights> NextLoad() const;
   std::optional<TimePoint> NextDeadline() const;
@@ -57,6 +60,7 @@ class WeightsBook {
     WeightsAnnouncement announced;
     PolicyVersion pulled;
     std::string path;
+    std::string path_before;
     PolicyVersion loaded;
     PolicyVersion refused;
     std::string refused_why;

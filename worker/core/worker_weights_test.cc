@@ -127,6 +127,21 @@ TEST_F(WorkerStory, LoadsWhileEpisodesRunAndNeverGoesBack) {
   EXPECT_EQ(Sent<WeightsInUse>().back().version, (PolicyVersion{1, 6})) << "told once more";
 }
 
+TEST_F(WorkerStory, WeightsGoOverThoseBeforeTheLastUnlessThePolicyStillReadsThem) {
+  Welcome();
+  Assign(5, Rollout(0, 4));
+  const auto spare_for = [&](uint64_t step) {
+    Hear(Version(step));
+    Happens(WeightsPulled{RunId(3), {1, step}, "/w/" + std::to_string(step)});
+    return pulls_.back().spare;
+  };
+  EXPECT_EQ(spare_for(1), "");
+  EXPECT_EQ(spare_for(2), "") << "a fresh policy would need the first";
+  ASSERT_EQ(std::get<LoadWeights>(asked_.back()).path, "/w/1");
+  EXPECT_EQ(spare_for(3), "");
+  EXPECT_EQ(spare_for(4), "/w/2");
+}
+
 TEST_F(WorkerStory, AFreshPolicyIsGivenItsWeightsAgain) {
   Welcome();
   EpisodeJob job = Rollout(0, 4);

@@ -91,7 +91,7 @@ class Loop {
                             });
   }
   void Do(AskPolicy effect) { parts_.ask_policy(std::move(effect)); }
-  void Do(PullWeights effect) { parts_.pull_weights(std::move(effect.announcement)); }
+  void Do(PullWeights effect) { parts_.pull_weights(std::move(effect)); }
   void Do(const LogLine& effect) { Log(effect); }
   void Do(Exit effect) { exit_ = std::move(effect); }
 

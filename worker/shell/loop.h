@@ -34,7 +34,7 @@ struct WorkerParts {
   WorkerInbox& inbox;
   Evaluator& evaluator;
   std::function<void(AskPolicy)> ask_policy;
-  std::function<void(WeightsAnnouncement)> pull_weights;
+  std::function<void(PullWeights)> pull_weights;
   std::function<bool()> stop_requested;  // looked at after each wake
   Duration drain_grace{};
   WorkerMetrics* metrics = nullptr;  // null: nobody asks for any

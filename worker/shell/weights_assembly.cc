@@ -30,7 +30,7 @@ tl::unexpected<Error> FileError(const fs::path& path) {
 
 Result<std::unique_ptr<WeightsAssembly>> WeightsAssembly::Make(WeightsAnnouncement announcement,
                                                                fs::path path, size_t window) {
-  UniqueFd file(::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644));
+  UniqueFd file(::open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0644));
   if (!file.valid()) return FileError(path);
   return std::unique_ptr<WeightsAssembly>(
       new WeightsAssembly(std::move(announcement), std::move(path), window, std::move(file)));
@@ -114,6 +114,8 @@ Result<bool> WeightsAssembly::Take(TimePoint now, const Chunk& chunk) {
 }
 
 Status WeightsAssembly::Finish(const fs::path& to) {
+  if (::ftruncate(file_.get(), static_cast<off_t>(announcement_.size_bytes)) != 0)
+    return FileError(path_);
   bool same = DigestOfChunks(digests_) == announcement_.checksums_sha256;
   if (!by_checksums()) {
     ASSIGN_OR_RETURN(const FileDigests whole, DigestFile(path_));

@@ -17,8 +17,8 @@ namespace warpsmith {
 
 class WeightsAssembly {
  public:
-  // Writes to `path`, and removes it in the end unless Finish has moved it. `window`: chunks asked
-  // for at once.
+  // Writes to `path`, over what is there, and removes it in the end unless Finish has moved it.
+  // `window`: chunks asked for at once.
   static Result<std::unique_ptr<WeightsAssembly>> Make(WeightsAnnouncement announcement,
                                                        std::filesystem::path path, size_t window);
   ~WeightsAssembly();

@@ -6,7 +6,6 @@
 
 #include "common/model/trajectory.h"
 #include "common/net/zmq_transport.h"
-#include "common/runtime/allocator.h"
 #include "common/runtime/files.h"
 #include "common/wire/codec.h"
 #include "schema/learner.h"
@@ -40,26 +39,26 @@ WeightsPuller::~WeightsPuller() {
   thread_.join();
 }
 
-void WeightsPuller::Pull(WeightsAnnouncement announcement) { pulls_.Push(std::move(announcement)); }
+void WeightsPuller::Pull(PullWeights pull) { pulls_.Push(std::move(pull)); }
 
 void WeightsPuller::Run() {
-  KeepFreedMemory();
   std::error_code ignored;
   fs::remove_all(options_.directory, ignored);
-  while (std::optional<WeightsAnnouncement> next = pulls_.Pop()) {
+  while (std::optional<PullWeights> pull = pulls_.Pop()) {
     if (stopping_) break;
-    Result<fs::path> file = Fetch(*next);
+    const WeightsAnnouncement& next = pull->announcement;
+    Result<fs::path> file = Fetch(*pull);
     if (file) {
-      last_[next->run] = {*next, *file};
+      last_[next.run] = {next, *file};
       Prune(*file);
-      tell_(WeightsPulled{next->run, next->version, file->string()});
+      tell_(WeightsPulled{next.run, next.version, file->string()});
     } else {
       transport_.reset();  // the next pull begins with a fresh connection
       const ErrorCode code = file.error().code;
       if (code == ErrorCode::kCorrupt || code == ErrorCode::kExhausted ||
           code == ErrorCode::kInternal)
-        unfinished_.erase(next->run);
-      tell_(WeightsPullFailed{next->run, next->version, file.error().message});
+        unfinished_.erase(next.run);
+      tell_(WeightsPullFailed{next.run, next.version, file.error().message});
     }
   }
 }
@@ -72,7 +71,8 @@ Status WeightsPuller::Connect(const std::string& endpoint) {
   return {};
 }
 
-Result<fs::path> WeightsPuller::Fetch(const WeightsAnnouncement& announcement) {
+Result<fs::path> WeightsPuller::Fetch(const PullWeights& pull) {
+  const WeightsAnnouncement& announcement = pull.announcement;
   if (announcement.size_bytes == 0 || announcement.chunk_bytes < kLeastChunk ||
       announcement.chunk_bytes > kMostChunk ||
       announcement.size_bytes / announcement.chunk_bytes > kMostChunks) {
@@ -83,7 +83,7 @@ Result<fs::path> WeightsPuller::Fetch(const WeightsAnnouncement& announcement) {
   RETURN_IF_ERROR(MakeDirectories(path.parent_path()));
   if (TakeFromLast(announcement, path)) return path;
   RETURN_IF_ERROR(Connect(announcement.endpoint));
-  ASSIGN_OR_RETURN(WeightsAssembly * assembly, AssemblyOf(announcement, path));
+  ASSIGN_OR_RETURN(WeightsAssembly * assembly, AssemblyOf(pull, path));
   RETURN_IF_ERROR(PullRest(announcement, *assembly));
   RETURN_IF_ERROR(assembly->Finish(path));
   unfinished_.erase(announcement.run);
@@ -103,8 +103,8 @@ bool WeightsPuller::TakeFromLast(const WeightsAnnouncement& announcement, const 
   return !error;
 }
 
-Result<WeightsAssembly*> WeightsPuller::AssemblyOf(const WeightsAnnouncement& announcement,
-                                                   const fs::path& path) {
+Result<WeightsAssembly*> WeightsPuller::AssemblyOf(const PullWeights& pull, const fs::path& path) {
+  const WeightsAnnouncement& announcement = pull.announcement;
   const auto found = unfinished_.find(announcement.run);
   if (found != unfinished_.end()) {
     if (found->second->GoOn(announcement)) return found->second.get();
@@ -112,8 +112,11 @@ Result<WeightsAssembly*> WeightsPuller::AssemblyOf(const WeightsAnnouncement& an
   }
   // They take room on the disk, and the oldest run is the likeliest to have ended.
   if (unfinished_.size() >= kMostUnfinished) unfinished_.erase(unfinished_.begin());
-  ASSIGN_OR_RETURN(auto made,
-                   WeightsAssembly::Make(announcement, path.string() + ".part", options_.window));
+  const fs::path part = path.string() + ".part";
+  // With a second name it is the newest weights too.
+  if (std::error_code none; fs::hard_link_count(pull.spare, none) == 1)
+    fs::rename(pull.spare, part, none);
+  ASSIGN_OR_RETURN(auto made, WeightsAssembly::Make(announcement, part, options_.window));
   return (unfinished_[announcement.run] = std::move(made)).get();
 }
 

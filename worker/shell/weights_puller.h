@@ -35,16 +35,17 @@ class WeightsPuller {
   WeightsPuller(Options options, std::function<void(WorkerEvent)> tell);
   ~WeightsPuller();
 
-  void Pull(WeightsAnnouncement announcement);  // thread-safe
+  // Its spare file is written over: a run takes room for two, and no fresh pages, which cost more
+  // than the network. Thread-safe.
+  void Pull(PullWeights pull);
 
  private:
   void Run();
-  Result<std::filesystem::path> Fetch(const WeightsAnnouncement& announcement);
+  Result<std::filesystem::path> Fetch(const PullWeights& pull);
   // Whether the run's last weights are the same bytes under another version, and are at `path` now.
   bool TakeFromLast(const WeightsAnnouncement& announcement, const std::filesystem::path& path);
   // What has come of these weights, or nothing yet.
-  Result<WeightsAssembly*> AssemblyOf(const WeightsAnnouncement& announcement,
-                                      const std::filesystem::path& path);
+  Result<WeightsAssembly*> AssemblyOf(const PullWeights& pull, const std::filesystem::path& path);
   Status PullRest(const WeightsAnnouncement& announcement, WeightsAssembly& assembly);
   Status Connect(const std::string& endpoint);
   // Keeps the run's newest two files (the older one may be loading at this moment), and the folders
@@ -53,7 +54,7 @@ class WeightsPuller {
 
   const Options options_;
   const std::function<void(WorkerEvent)> tell_;
-  BoundedQueue<WeightsAnnouncement> pulls_;
+  BoundedQueue<PullWeights> pulls_;
   std::atomic<bool> stopping_ = false;
   std::string endpoint_;
   std::unique_ptr<Transport> transport_;

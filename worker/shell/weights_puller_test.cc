@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <fstream>
 #include <mutex>
 #include <set>
 #include <thread>
@@ -56,13 +57,36 @@ TEST_F(Puller, FetchesAnOddSizeAndKeepsTheNewestTwo) {
   for (uint64_t step = 1; step <= 4; ++step) {
     learner.weights[step] ^= 1;
     learner.of_release_01 = step == 1;
-    puller.Pull(learner.Announce(step));
+    puller.Pull({learner.Announce(step)});
     learner.Serve([&] { return Events() == step; });
     auto pulled = Last<WeightsPulled>();
     EXPECT_EQ(pulled.version.step, step);
     EXPECT_EQ(*ReadFile(pulled.path), learner.weights);
   }
   EXPECT_EQ(learner.served, 4 * 25);
+  EXPECT_EQ(Files("run-3"), 2u);
+}
+
+TEST_F(Puller, WritesOverASpareFileOfAnySizeButNeverOverTheNewestWeights) {
+  Learner learner(folder_.path(), 50'000);
+  WeightsPuller puller(Options(), Tell());
+  const auto pull = [&](const std::string& weights, const std::string& spare) {
+    const size_t step = Events() + 1;
+    learner.weights = weights;
+    puller.Pull({learner.Announce(step), spare});
+    learner.Serve([&] { return Events() == step; });
+    EXPECT_EQ(*ReadFile(Last<WeightsPulled>().path), weights);
+    return Last<WeightsPulled>().path;
+  };
+  const std::string first = pull(std::string(9'000, 'a'), ""), second = pull("b", "");
+  std::ifstream same_file(first);
+  const std::string third = pull("c", first);
+  EXPECT_EQ(same_file.get(), 'c');
+  const std::string linked = pull("c", second);
+  pull("d", third);
+  EXPECT_EQ(*ReadFile(linked), "c");
+  pull(std::string(9'000, 'e'), linked);
+  pull("f", first);  // which is long gone
   EXPECT_EQ(Files("run-3"), 2u);
 }
 
@@ -75,7 +99,7 @@ TEST_F(Puller, KeepsTheRunsPulledLast) {
   for (uint64_t run : {1, 2, 1, 3}) {
     auto announcement = learner.Announce(++pulls);
     announcement.run = RunId(run);
-    puller.Pull(announcement);
+    puller.Pull({announcement});
     learner.Serve([&] { return Events() == pulls; });
   }
   EXPECT_EQ(Files("run-1"), 2u);
@@ -88,14 +112,14 @@ TEST_F(Puller, RefusesAChunkThatWasSpoilt) {
   WeightsPuller puller(Options(), Tell());
   for (size_t pulls = 1; pulls <= 2; ++pulls) {
     learner.of_release_01 = pulls == 2;
-    puller.Pull(learner.Announce(1));
+    puller.Pull({learner.Announce(1)});
     learner.Serve([&] { return Events() == pulls; },
                   [](Chunk& chunk) {
                     if (chunk.offset == 8192) chunk.bytes[5] ^= 1;
                   });
     EXPECT_NE(Last<WeightsPullFailed>().why.find("a chunk does not match"), std::string::npos);
   }
-  puller.Pull(learner.Announce(1));
+  puller.Pull({learner.Announce(1)});
   learner.Serve([&] { return Events() == 3; });
   EXPECT_EQ(Last<WeightsPulled>().version.step, 1u);
 }
@@ -108,7 +132,7 @@ TEST_F(Puller, RefusesAWholeThatIsNotWhatWasAnnounced) {
     auto announcement = learner.Announce(pulls);
     (learner.of_release_01 ? announcement.sha256 : announcement.checksums_sha256) =
         Sha256Hex("other");
-    puller.Pull(announcement);
+    puller.Pull({announcement});
     learner.Serve([&] { return Events() == pulls; });
     EXPECT_NE(Last<WeightsPullFailed>().why.find("digest"), std::string::npos);
     EXPECT_EQ(Files("run-3"), 0u) << "nothing half is left";
@@ -125,7 +149,7 @@ TEST_F(Puller, GoesOnWhereALearnerDiedWithTheOneThatHasTheSameWeights) {
   {
     Learner learner(folder_.path(), 100'000);
     weights = learner.weights;
-    puller.Pull(learner.Announce(1));
+    puller.Pull({learner.Announce(1)});
     learner.Serve([&] { return learner.served == 15; });
   }
   const TimePoint end = SystemClock().Now() + kPatience;
@@ -134,14 +158,14 @@ TEST_F(Puller, GoesOnWhereALearnerDiedWithTheOneThatHasTheSameWeights) {
   Learner learner(folder_.path(), 100'000);
   auto announcement = learner.Announce(1);
   announcement.version = {2, 1};
-  puller.Pull(announcement);
+  puller.Pull({announcement});
   learner.Serve([&] { return Events() == 2; });
   EXPECT_EQ(*ReadFile(Last<WeightsPulled>().path), weights);
   EXPECT_LE(learner.served, 15) << "of 25 chunks 10 had come";
 
   const int served = learner.served;
   announcement.version = {3, 1};  // and once more
-  puller.Pull(announcement);
+  puller.Pull({announcement});
   learner.Serve([&] { return Events() == 3; });
   EXPECT_EQ(*ReadFile(Last<WeightsPulled>().path), weights);
   EXPECT_EQ(learner.served, served) << "they are here already";
@@ -150,7 +174,7 @@ TEST_F(Puller, GoesOnWhereALearnerDiedWithTheOneThatHasTheSameWeights) {
 TEST_F(Puller, AsksAgainForChunksThatWereLost) {
   Learner learner(folder_.path(), 50'000);
   WeightsPuller puller(Options(), Tell());
-  puller.Pull(learner.Announce(1));
+  puller.Pull({learner.Announce(1)});
   std::set<uint64_t> lost;
   learner.Serve([&] { return Events() == 1; },
                 [&](Chunk& chunk) {
@@ -162,13 +186,13 @@ TEST_F(Puller, AsksAgainForChunksThatWereLost) {
 TEST_F(Puller, GivesUpOnASilentLearnerAndOnImpossibleSizes) {
   Learner learner(folder_.path(), 50'000);
   WeightsPuller puller(Options(), Tell());
-  puller.Pull(learner.Announce(1));
+  puller.Pull({learner.Announce(1)});
   TimePoint end = SystemClock().Now() + kPatience;
   while (Events() < 1 && SystemClock().Now() < end) std::this_thread::sleep_for(20ms);
   EXPECT_NE(Last<WeightsPullFailed>().why.find("silent"), std::string::npos);
   auto announcement = learner.Announce(2);
   announcement.chunk_bytes = 0;
-  puller.Pull(announcement);
+  puller.Pull({announcement});
   while (Events() < 2 && SystemClock().Now() < end) std::this_thread::sleep_for(20ms);
   EXPECT_NE(Last<WeightsPullFailed>().why.find("sizes"), std::string::npos);
 }

@@ -158,7 +158,7 @@ Result<Exit> RunWorkerProcess(const WorkerConfig& config, StopSignals& signals) 
                  .inbox = inbox,
                  .evaluator = *evaluator,
                  .ask_policy = [&](AskPolicy question) { child->Ask(std::move(question)); },
-                 .pull_weights = [&](WeightsAnnouncement a) { puller.Pull(std::move(a)); },
+                 .pull_weights = [&](PullWeights pull) { puller.Pull(std::move(pull)); },
                  .stop_requested = [&] { return signals.requested(); },
                  .drain_grace = config.drain_grace,
                  .metrics = metrics ? &*metrics : nullptr});
