@@ -112,6 +112,21 @@ Result<std::string> ReadRecord(Database& db, uint64_t job, int64_t place) {
   return record;
 }
 
+Status DeleteRecord(Database& db, uint64_t job, int64_t place) {
+  RETURN_IF_ERROR(db.Run(
+      "DELETE FROM leaves WHERE record = (SELECT record FROM records WHERE job = ? AND place = ?)",
+      job, place));
+  return db.Run("DELETE FROM records WHERE job = ? AND place = ?", job, place);
+}
+
+Status DeleteRecords(Database& db, uint64_t first, uint64_t last) {
+  RETURN_IF_ERROR(
+      db.Run("DELETE FROM leaves WHERE record IN (SELECT record FROM records CROSS JOIN leaves "
+             "USING (record) WHERE job BETWEEN ? AND ?)",
+             first, last));
+  return db.Run("DELETE FROM records WHERE job BETWEEN ? AND ?", first, last);
+}
+
 Status UnlessBroken(const Status& read) {
   if (read || read.error().code != ErrorCode::kCorrupt) return read;
   LogWarn("record_left_out", {{"why", read.error().message}});

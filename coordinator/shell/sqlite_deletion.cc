@@ -5,6 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "coordinator/shell/sqlite_blobs.h"
+
 namespace warpsmith {
 namespace {
 
@@ -23,12 +25,20 @@ constexpr const char* kPieces[] = {
     "DELETE FROM checkpoints WHERE run = ? RETURNING 1",
 };
 
-// From `first` to `last`, with all that refers to them. Long texts go by triggers.
+// Of those that no other list has.
+constexpr const char* kTasks =
+    "DELETE FROM tasks WHERE task IN (SELECT list_task FROM jobs WHERE job BETWEEN ?1 AND ?2) "
+    "AND NOT EXISTS (SELECT 1 FROM jobs WHERE list_task = tasks.task AND job < ?1) "
+    "AND NOT EXISTS (SELECT 1 FROM jobs WHERE list_task = tasks.task AND job > ?2)";
+
+// From `first` to `last`, with all that refers to them. Not by triggers, which run a program for
+// each row.
 Status DeleteJobs(Database& db, uint64_t first, uint64_t last) {
-  for (const char* sql : {"DELETE FROM records WHERE job BETWEEN ? AND ?",
-                          "DELETE FROM evaluations WHERE job BETWEEN ? AND ? AND place IS NOT NULL",
-                          "DELETE FROM failed_attempts WHERE job BETWEEN ? AND ?",
-                          "DELETE FROM jobs WHERE job BETWEEN ? AND ?"})
+  RETURN_IF_ERROR(DeleteRecords(db, first, last));
+  for (const char* sql :
+       {kTasks, "DELETE FROM evaluations WHERE job BETWEEN ? AND ? AND place IS NOT NULL",
+        "DELETE FROM failed_attempts WHERE job BETWEEN ? AND ?",
+        "DELETE FROM jobs WHERE job BETWEEN ? AND ?"})
     RETURN_IF_ERROR(db.Run(sql, first, last));
   return {};
 }

@@ -9,7 +9,7 @@ namespace {
 
 TEST(DeleteLists, WhatLiesBetweenThemStays) {
   const auto db = *Database::Open(":memory:", false);
-  ASSERT_TRUE(db->Execute(std::string(kSchema) + kRecordTables + kOperatorTables));
+  ASSERT_TRUE(db->Execute(std::string(kSchema) + kRecordTables + kTaskTable + kOperatorTables));
   for (int job = 1; job <= 8; ++job)
     ASSERT_TRUE(db->Run("INSERT INTO records VALUES (NULL, ?, 0, 0, '')", job));
   ASSERT_TRUE(DeleteLists(*db, {JobId(7), JobId(2), JobId(5), JobId(3)}));

@@ -42,7 +42,7 @@ Status WriteKernel(Database& db, const Board& board) {
       continue;
     }
     RETURN_IF_ERROR(db.Run("DELETE FROM kernels WHERE kernel = ?", rows[i]));
-    RETURN_IF_ERROR(db.Run("DELETE FROM records WHERE job = ? AND place = ?", kNoJob, rows[i]));
+    RETURN_IF_ERROR(DeleteRecord(db, kNoJob, rows[i]));
   }
   if (!stays) return {};
   int64_t row = 0;

@@ -88,9 +88,6 @@ CREATE TRIGGER leaf_gone AFTER DELETE ON leaves
   WHEN NOT EXISTS (SELECT 1 FROM leaves WHERE blob = old.blob) BEGIN
   DELETE FROM blobs WHERE blob = old.blob;
 END;
-CREATE TRIGGER record_gone AFTER DELETE ON records BEGIN
-  DELETE FROM leaves WHERE record = old.record;
-END;
 CREATE UNIQUE INDEX jobs_of_episode ON jobs (run, grp, episode) WHERE run IS NOT NULL;
 )sql";
 
@@ -146,11 +143,6 @@ constexpr const char* kTaskTable = R"sql(
 CREATE TABLE tasks (
   task INTEGER PRIMARY KEY, digest TEXT NOT NULL UNIQUE, payload BLOB NOT NULL);
 CREATE INDEX jobs_of_task ON jobs (list_task) WHERE list_task IS NOT NULL;
-CREATE TRIGGER task_gone AFTER DELETE ON jobs
-  WHEN old.list_task IS NOT NULL
-    AND NOT EXISTS (SELECT 1 FROM jobs WHERE list_task = old.list_task) BEGIN
-  DELETE FROM tasks WHERE task = old.list_task;
-END;
 )sql";
 
 // How attempts failed, and what gets no new work. Likewise.

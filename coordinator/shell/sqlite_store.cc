@@ -86,9 +86,10 @@ Status SqliteStore::CheckIdentity(const StoreIdentity& before) {
 
 Status SqliteStore::Prepare() {
   Database& db = *database_;
+  // Debian's SQLite would write each page that becomes free twice more, to zero it.
   RETURN_IF_ERROR(
       db.Execute("PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL;"
-                 "PRAGMA foreign_keys = ON"));
+                 "PRAGMA secure_delete = OFF"));
   ASSIGN_OR_RETURN(const int64_t version, ReadInt(db, "PRAGMA user_version"));
   if (version == kSchemaVersion) return {};
   if (version > kSchemaVersion || version < 0)

@@ -617,9 +617,11 @@ TEST_F(SqliteStoreTest, ALongTextIsKeptOnceAndGoesWithTheLastThatHoldsIt) {
   EXPECT_EQ(Number("SELECT count(*) FROM leaves WHERE blob = 1"), 4);
   EXPECT_LT(Number("SELECT sum(length(payload)) FROM records WHERE job >= 10"), 8000);
   EXPECT_EQ(ReadPage(Id(10), 0).steps, image.Steps({Id(10), 0}, 9).steps);
-  Number("DELETE FROM records WHERE job = 10");
+  Put({ListsDeleted{{JobId(10)}}});
+  AwaitStored();
   EXPECT_EQ(Number("SELECT count(*) FROM blobs"), 1);
-  Number("DELETE FROM records WHERE job = 11");
+  Put({ListsDeleted{{JobId(11)}}});
+  AwaitStored();
   EXPECT_EQ(Number("SELECT count(*) FROM blobs"), 0);
 }
 
