@@ -7,11 +7,11 @@ warpsmith_test(coordinator_store_test THREADED
   DEPS coordinator_store)
 
 warpsmith_library(coordinator_shell
-  SRCS config.cc loop.cc metrics.cc process.cc stream_publisher.cc
+  SRCS config.cc inbox.cc loop.cc metrics.cc port.cc process.cc stream_publisher.cc
   DEPS coordinator_store metrics net queue)
 warpsmith_program(warpsmith-coordinator SRCS main.cc DEPS coordinator_shell warpsmith::allocator)
 warpsmith_test(coordinator_shell_test THREADED
-  SRCS config_test.cc loop_test.cc metrics_test.cc stream_publisher_test.cc
+  SRCS config_test.cc inbox_test.cc loop_test.cc metrics_test.cc stream_publisher_test.cc
   DEPS coordinator_shell private_redis)
 warpsmith_test(coordinator_process_test THREADED
   SRCS process_test.cc

@@ -1,12 +1,12 @@
-// What other threads have for the coordinator's loop. Thread-safe; never blocks the sender.
+// What other threads have for the coordinator's loop. Thread-safe.
 #pragma once
 
+#include <condition_variable>
 #include <functional>
 #include <mutex>
-#include <utility>
-#include <variant>
 #include <vector>
 
+#include "common/base/clock.h"
 #include "coordinator/core/event.h"
 #include "coordinator/shell/job_store.h"
 
@@ -14,48 +14,33 @@ namespace warpsmith {
 
 class CoordinatorInbox {
  public:
-  // An answer goes out as it is; an event goes to the core first.
-  using Item = std::variant<Event, AnswerClient, SendWorker, SendLearner>;
+  struct Mail {
+    std::vector<Event> events;  // for the core
+    Effects answers;            // go out as they are, once the core has heard those
+  };
 
-  // `wake` ends the loop's wait; thread-safe.
-  explicit CoordinatorInbox(std::function<void()> wake) : wake_(std::move(wake)) {}
+  // Neither blocks: what store and publisher tell is bounded by what they were asked.
+  void Post(Event event);
+  void Post(Effect answer);
+  // What peers said, which nothing else bounds: waits until the loop has taken the round before.
+  // Leaves `round` empty.
+  void PostRound(std::vector<Event>& round);
 
-  void Post(Item item) {
-    {
-      std::lock_guard lock(mutex_);
-      items_.push_back(std::move(item));
-    }
-    wake_();
-  }
-  std::vector<Item> Take() {
-    std::lock_guard lock(mutex_);
-    return std::exchange(items_, {});
-  }
+  // All that is there, as soon as anything is; nothing after `patience` or Close. `mail` comes
+  // empty, and its memory is used again.
+  void Take(Mail& mail, Duration patience);
+  // Nobody waits any more.
+  void Close();
 
-  StoreListener ListenToStore() {
-    return {[this](Stored stored) { Post(Event(stored)); },
-            [this](StoreHealth health) { Post(Event(std::move(health))); },
-            [this](const ClientId& client, ClientAnswer answer) {
-              if (client.value().empty())
-                Post(Event(StoreAnswered{std::move(answer)}));
-              else
-                Post(AnswerClient{client, std::move(answer)});
-            },
-            [this](const StepsReader& reader, StepsPage page) {
-              if (const auto* worker = std::get_if<WorkerId>(&reader))
-                Post(SendWorker{*worker, std::move(page)});
-              else
-                Post(SendLearner{std::get<std::string>(reader), std::move(page)});
-            }};
-  }
-  std::function<void(RedisHealth)> ListenToPublisher() {
-    return [this](RedisHealth health) { Post(Event(std::move(health))); };
-  }
+  StoreListener ListenToStore();
+  std::function<void(RedisHealth)> ListenToPublisher();
 
  private:
-  std::function<void()> wake_;
   std::mutex mutex_;
-  std::vector<Item> items_;
+  std::condition_variable came_, taken_;
+  Mail mail_;
+  bool holds_round_ = false;
+  bool closed_ = false;
 };
 
 }  // namespace warpsmith

@@ -1,4 +1,5 @@
-// The loop with a transport of the test's own: what peers send, and what they get.
+// Loop and port, in turns on one thread, with a transport of the test's own: what peers send, and
+// what they get.
 #include "coordinator/shell/loop.h"
 
 #include <gmock/gmock.h>
@@ -27,20 +28,17 @@ class FakeTransport : public Transport {
     sent.push_back(envelope);
     return {};
   }
-  std::optional<Envelope> Receive(Duration wait) override {
-    if (incoming.empty()) {
-      if (wait > Duration{}) sent_before_each_wait.push_back(sent.size());
-      return std::nullopt;
-    }
+  std::optional<Envelope> Receive(Duration) override {
+    if (incoming.empty()) return std::nullopt;
     Envelope envelope = std::move(incoming.front());
     incoming.pop_front();
     return envelope;
   }
-  void Wake() override {}
+  void Wake() override { ++wakes; }
 
+  int wakes = 0;
   std::deque<Envelope> incoming;
   std::vector<Envelope> sent;
-  std::vector<size_t> sent_before_each_wait;
   std::set<std::string> away;
   size_t most_bytes = SIZE_MAX;
 };
@@ -51,12 +49,14 @@ class LoopTest : public testing::Test {
     auto snapshot = store.BeginEpoch();
     store.Start(inbox.ListenToStore());
     loop.emplace(CoordinatorSettings{}, std::move(*snapshot),
-                 CoordinatorParts{transport, store, publisher, inbox, clock});
+                 CoordinatorParts{port, store, publisher, inbox, clock});
   }
   // Until nothing more comes in.
   void Turn() {
-    int rounds = 0;
-    loop->Run([&] { return transport.incoming.empty() && ++rounds > 4; });
+    for (int rounds = 0; !transport.incoming.empty() || ++rounds <= 6;) {
+      port.Turn({});
+      loop->Turn({});
+    }
   }
   void Comes(const std::string& peer, const ToCoordinator& message) {
     transport.incoming.push_back({peer, Encode(message)});
@@ -81,7 +81,8 @@ class LoopTest : public testing::Test {
   ManualClock clock;
   FakeTransport transport;
   MemoryStore store{"c"};
-  CoordinatorInbox inbox{[] {}};
+  CoordinatorInbox inbox;
+  CoordinatorPort port{transport, inbox, clock};
   StreamPublisher publisher{std::make_unique<MemoryQueue>(std::make_shared<MemoryBroker>()),
                             std::move(*store.OpenReader()), inbox.ListenToPublisher()};
   std::optional<CoordinatorLoop> loop;
@@ -96,7 +97,7 @@ TEST_F(LoopTest, HostileBytesAreCountedAndDroppedAndWorkGoesOn) {
   transport.incoming.push_back({"cut", cut});
   Comes("anna", WorkerMessage(Offer()));
   Turn();
-  EXPECT_EQ(loop->corrupt_messages(), 4u);
+  EXPECT_EQ(port.counters().corrupt, 4u);
   const auto sent = SentTo("anna");
   ASSERT_EQ(sent.size(), 1u);
   EXPECT_TRUE(std::holds_alternative<WelcomeWorker>(std::get<CoordinatorToWorker>(sent[0])));
@@ -149,7 +150,7 @@ TEST_F(LoopTest, APeerOfAnotherReleaseIsAnsweredInAWayThatItsCodecExplains) {
   foreign[4] = 99;  // the format version
   transport.incoming.push_back({"client", foreign});
   Turn();
-  EXPECT_EQ(loop->corrupt_messages(), 1u);
+  EXPECT_EQ(port.counters().corrupt, 1u);
   const auto sent = SentTo("client");
   ASSERT_EQ(sent.size(), 1u);
   const auto& refused = std::get<Refused>(std::get<CoordinatorToWorker>(sent[0]));
@@ -168,12 +169,26 @@ TEST_F(LoopTest, AnAnswerOverTheSizeLimitIsReplacedByOneThatSaysSo) {
   EXPECT_THAT(std::get<RequestFailed>(answer.reply).why, HasSubstr("too large"));
 }
 
-TEST_F(LoopTest, WhatTheStoreHasSaidIsActedOnBeforeAnyWait) {
+TEST_F(LoopTest, ThePortIsWokenForWhatTheStoreHasSaidAndNotForLess) {
   Comes("client", ClientCall{1, SubmitRun{"key", RandomSpec()}});
+  port.Turn({});
+  loop->Turn({});
+  EXPECT_EQ(transport.wakes, 0) << "it is not stored yet";
+  loop->Turn({});
+  EXPECT_GT(transport.wakes, 0);
+  port.Turn({});
+  EXPECT_EQ(SentTo("client").size(), 1u);
+}
+
+TEST_F(LoopTest, WhatGoesToOnePeerGoesInARowAndInItsOrder) {
+  for (uint64_t id = 0; id < 40; ++id)
+    Comes(id % 2 ? "anna" : "bert", ClientCall{id, GetCluster{}});
   Turn();
-  ASSERT_EQ(SentTo("client").size(), 1u);
-  ASSERT_FALSE(transport.sent_before_each_wait.empty());
-  EXPECT_EQ(transport.sent_before_each_wait[0], 1u);
+  EXPECT_TRUE(std::ranges::is_sorted(transport.sent, {}, &Envelope::peer));
+  const auto answers = SentTo("bert");
+  ASSERT_EQ(answers.size(), 20u);
+  for (size_t i = 0; i < answers.size(); ++i)
+    EXPECT_EQ(std::get<ClientAnswer>(answers[i]).id, 2 * i);
 }
 
 // Whatever a candidate did, its word arrives: no status is another's, and none ends anything.
@@ -270,7 +285,7 @@ TEST_F(LoopTest, TenTimesTheJobsAreCountedInTheSameSeries) {
   fresh.epoch = 1;
   CoordinatorMetrics metrics(server, fresh, "store.sqlite", clock.Now());
   loop.emplace(CoordinatorSettings{}, fresh,
-               CoordinatorParts{transport, store, publisher, inbox, clock, &metrics});
+               CoordinatorParts{port, store, publisher, inbox, clock, &metrics});
   const Task task = SmallSuite().tasks[0];
   RegisterWorker offer = Offer();
   offer.credits = 1000;
@@ -334,7 +349,9 @@ TEST_F(LoopTest, AfterASleepMessagesAreHeardBeforeDeadlinesAreLookedAt) {
   Comes("anna", WorkerMessage(Offer()));
   Turn();
   clock.Advance(std::chrono::minutes(10));  // SIGSTOP, a suspended machine
+  for (int i = 0; i < 1000; ++i) Comes("others", WorkerMessage(Heartbeat{}));
   Comes("anna", WorkerMessage(Heartbeat{}));
+  loop->Turn({});  // it wakes first
   Turn();
   Comes("client", ClientCall{1, GetCluster{}});
   Turn();
@@ -342,6 +359,21 @@ TEST_F(LoopTest, AfterASleepMessagesAreHeardBeforeDeadlinesAreLookedAt) {
       std::get<ClusterStatus>(std::get<ClientAnswer>(SentTo("client").at(0)).reply);
   ASSERT_EQ(cluster.workers.size(), 1u);
   EXPECT_EQ(cluster.workers[0].state, "alive");
+}
+
+TEST_F(LoopTest, AFloodThatNeverEndsPutsNoDeadlineOffForEver) {
+  Comes("anna", WorkerMessage(Offer()));
+  Turn();
+  clock.Advance(std::chrono::minutes(10));
+  for (int i = 0; i < 2000; ++i) Comes("others", WorkerMessage(Heartbeat{}));
+  Comes("client", ClientCall{1, GetCluster{}});
+  loop->Turn({});
+  port.Turn({});
+  loop->Turn({});
+  clock.Advance(std::chrono::seconds(2));
+  Turn();
+  const auto answer = std::get<ClientAnswer>(SentTo("client").at(0));
+  EXPECT_TRUE(std::get<ClusterStatus>(answer.reply).workers.empty());
 }
 
 }  // namespace

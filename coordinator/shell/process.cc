@@ -1,8 +1,11 @@
 #include "coordinator/shell/process.h"
 
+#include <pthread.h>
+
 #include <filesystem>
 #include <memory>
 #include <system_error>
+#include <thread>
 
 #include "common/net/zmq_transport.h"
 #include "common/queue/redis_queue.h"
@@ -13,12 +16,16 @@
 #include "coordinator/shell/sqlite_store.h"
 
 namespace warpsmith {
+namespace {
+
+constexpr Duration kLongestWait = std::chrono::seconds(1);
+
+}  // namespace
 
 Status RunCoordinator(const CoordinatorConfig& config, StopSignals& signals) {
   const std::filesystem::path directory = config.directory;
-  // Both outlive the threads that use them: the store's, the publisher's and the signals'.
-  std::shared_ptr<RouterTransport> transport;
-  CoordinatorInbox inbox([&transport] { transport->Wake(); });
+  // It outlives the threads that use it: the store's, the publisher's and the signals'.
+  const auto inbox = std::make_shared<CoordinatorInbox>();
 
   ASSIGN_OR_RETURN(const auto server, MetricsServer::Start(config.metrics, "coordinator"));
   ASSIGN_OR_RETURN(auto store, SqliteStore::Open(directory, {}));
@@ -37,7 +44,7 @@ Status RunCoordinator(const CoordinatorConfig& config, StopSignals& signals) {
   std::optional<ServerKeys> keys;
   if (keyring)
     keys = keyring->Serve({Role::kWorker, Role::kLearner, Role::kClient, Role::kOperator});
-  ASSIGN_OR_RETURN(transport, RouterTransport::Bind(config.listen, std::move(keys)));
+  ASSIGN_OR_RETURN(const auto transport, RouterTransport::Bind(config.listen, std::move(keys)));
 
   SystemClock clock;
   CoordinatorSettings settings = config.settings;
@@ -47,17 +54,22 @@ Status RunCoordinator(const CoordinatorConfig& config, StopSignals& signals) {
   std::optional<CoordinatorMetrics> metrics;
   if (server) metrics.emplace(*server, snapshot, directory / "store.sqlite", settings.started);
 
-  StreamPublisher publisher(std::move(queue), std::move(reader), inbox.ListenToPublisher());
-  CoordinatorLoop loop(
-      std::move(settings), std::move(snapshot),
-      {*transport, *store, publisher, inbox, clock, metrics ? &*metrics : nullptr});
-  store->Start(inbox.ListenToStore());
-  signals.Watch([transport] { transport->Wake(); });
+  StreamPublisher publisher(std::move(queue), std::move(reader), inbox->ListenToPublisher());
+  CoordinatorPort port(*transport, *inbox, clock);
+  CoordinatorLoop loop(std::move(settings), std::move(snapshot),
+                       {port, *store, publisher, *inbox, clock, metrics ? &*metrics : nullptr});
+  store->Start(inbox->ListenToStore());
+  signals.Watch([inbox] { inbox->Close(); });
 
   RETURN_IF_ERROR(WriteFileAtomically(directory / "address", transport->endpoint()));
   LogInfo("listening",
           {{"address", transport->endpoint()}, {"directory", config.directory}, {"epoch", epoch}});
-  loop.Run([&signals] { return signals.requested(); });
+  const std::jthread port_thread([&](std::stop_token stop) {
+    pthread_setname_np(pthread_self(), "port");
+    const std::stop_callback wake(stop, [&] { transport->Wake(); });
+    while (!stop.stop_requested()) port.Turn(kLongestWait);
+  });
+  while (!signals.requested()) loop.Turn(kLongestWait);
   // The store's last batches become durable here; their acknowledgements are asked for again.
   store.reset();
   LogInfo("stopped", {{"epoch", epoch}});

@@ -1,0 +1,181 @@
+#include "coordinator/shell/port.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/runtime/log.h"
+#include "common/wire/codec.h"
+
+namespace warpsmith {
+namespace {
+
+// So long a deadline waits for messages that came before it.
+constexpr Duration kLatestDeadline = std::chrono::seconds(1);
+constexpr int kMessagesARound = 256;
+constexpr size_t kBytesARound = 16 << 20;  // and the message that goes beyond
+
+// Whether what was said is for the sender's role to say. Without keys all peers are of this
+// machine.
+bool MaySay(const std::optional<PeerIdentity>& sender, const ToCoordinator& message) {
+  if (!sender) return true;
+  if (std::holds_alternative<WorkerMessage>(message)) return sender->role == Role::kWorker;
+  if (std::holds_alternative<LearnerMessage>(message)) return sender->role == Role::kLearner;
+  if (std::holds_alternative<ClientCall>(message)) return MayActAs(sender->role, Role::kClient);
+  return true;  // what nobody knows is dropped anyway
+}
+
+// What changes the work of others.
+bool IsForOperators(const ClientRequest& request) {
+  return std::holds_alternative<PauseRun>(request) ||
+         std::holds_alternative<SetPriority>(request) ||
+         std::holds_alternative<SetQuota>(request) || std::holds_alternative<DeleteRun>(request) ||
+         std::holds_alternative<CancelSuite>(request) ||
+         std::holds_alternative<RestartRun>(request) ||
+         std::holds_alternative<DrainWorker>(request) ||
+         std::holds_alternative<CordonWorker>(request);
+}
+
+// Null: it is no message.
+const std::string* ReceiverOf(const Effect& effect) {
+  if (const auto* send = std::get_if<SendWorker>(&effect)) return &send->worker.value();
+  if (const auto* send = std::get_if<SendLearner>(&effect)) return &send->peer;
+  if (const auto* send = std::get_if<AnswerClient>(&effect)) return &send->client.value();
+  return nullptr;
+}
+
+}  // namespace
+
+void CoordinatorPort::Send(Effects effects) {
+  if (std::ranges::none_of(effects, ReceiverOf)) return;
+  {
+    const std::scoped_lock lock(mutex_);
+    outbox_.push_back(std::move(effects));
+  }
+  transport_.Wake();
+}
+
+void CoordinatorPort::AskTime() {
+  {
+    const std::scoped_lock lock(mutex_);
+    time_asked_ = true;
+  }
+  transport_.Wake();
+}
+
+PortCounters CoordinatorPort::counters() const {
+  const std::scoped_lock lock(mutex_);
+  return counters_;
+}
+
+void CoordinatorPort::Turn(Duration patience) {
+  std::vector<Effects> given;
+  {
+    const std::scoped_lock lock(mutex_);
+    given.swap(outbox_);
+    if (std::exchange(time_asked_, false) && !time_owed_) time_owed_ = clock_.Now();
+    counters_ = {transport_.counters(), corrupt_};
+  }
+  SendAll(given);
+
+  if (time_owed_ || !round_.empty()) patience = {};
+  bool more = true;
+  for (size_t messages = 0, bytes = 0; more && messages < kMessagesARound && bytes < kBytesARound;
+       ++messages) {
+    std::optional<Envelope> envelope = transport_.Receive(std::exchange(patience, {}));
+    more = envelope.has_value();
+    if (!more) break;
+    bytes += envelope->bytes.size();
+    Hear(*envelope);
+  }
+  const TimePoint now = clock_.Now();
+  if (time_owed_ && (!more || now - *time_owed_ >= kLatestDeadline)) {
+    time_owed_.reset();
+    round_.emplace_back(TimePassed{});
+  }
+  if (!round_.empty()) inbox_.PostRound(round_);
+  strangers_.Look(now, transport_.counters());
+}
+
+// ---- out
+
+void CoordinatorPort::SendAll(std::vector<Effects>& given) {
+  std::vector<std::pair<std::string_view, Effect*>> messages;
+  for (Effects& effects : given)
+    for (Effect& effect : effects)
+      if (const std::string* peer = ReceiverOf(effect)) messages.emplace_back(*peer, &effect);
+  // What goes to one peer in a row takes one system call there and here.
+  std::ranges::stable_sort(messages, {}, [](const auto& message) { return message.first; });
+  for (const auto& [peer, effect] : messages)
+    std::visit([&](auto& what) { Deliver(what); }, *effect);
+}
+
+void CoordinatorPort::Deliver(SendWorker& effect) {
+  (void)Deliver(effect.worker.value(), std::move(effect.message));
+}
+
+void CoordinatorPort::Deliver(SendLearner& effect) {
+  const Status sent = Deliver(effect.peer, std::move(effect.message));
+  if (!sent && sent.error().code == ErrorCode::kUnavailable)
+    round_.emplace_back(LearnerGone{effect.peer});
+}
+
+void CoordinatorPort::Deliver(AnswerClient& effect) {
+  const uint64_t id = effect.answer.id;
+  const Status sent = Deliver(effect.client.value(), std::move(effect.answer));
+  // Too large: who asks is not left waiting for an answer that never comes.
+  if (!sent && sent.error().code == ErrorCode::kInvalidInput)
+    (void)Deliver(
+        effect.client.value(),
+        ClientAnswer{id, RequestFailed{ToString(ErrorCode::kExhausted),
+                                       "the answer is too large to send: " + sent.error().message +
+                                           "; the coordinator's store.sqlite holds it"}});
+}
+
+Status CoordinatorPort::Deliver(const std::string& peer, const FromCoordinator& message) {
+  // A peer that is away misses it: whatever matters is asked for, or sent, again.
+  const Status sent = transport_.Send({peer, Encode(message)});
+  if (!sent)
+    Log(sent.error().code == ErrorCode::kUnavailable ? LogLevel::kDebug : LogLevel::kWarn,
+        "send_failed", {{"peer", peer}, {"why", sent.error().message}});
+  return sent;
+}
+
+// ---- in
+
+void CoordinatorPort::Hear(Envelope& envelope) {
+  auto message = Decode<ToCoordinator>(envelope.bytes);
+  if (!message) return Drop(envelope, message.error());
+  std::string& peer = envelope.peer;
+  if (!MaySay(envelope.sender, *message))
+    return LogWarn("message_refused", {{"peer", peer}, {"role", ToString(envelope.sender->role)}});
+  if (auto* worker = std::get_if<WorkerMessage>(&*message)) {
+    round_.emplace_back(WorkerSaid{WorkerId(std::move(peer)), std::move(*worker)});
+  } else if (auto* learner = std::get_if<LearnerMessage>(&*message)) {
+    round_.emplace_back(LearnerSaid{std::move(peer), std::move(*learner)});
+  } else if (auto* client = std::get_if<ClientCall>(&*message); client == nullptr) {
+    LogWarn("message_unrecognized", {{"peer", peer}});
+  } else if (envelope.sender && envelope.sender->role != Role::kOperator &&
+             IsForOperators(client->request)) {
+    LogWarn("request_refused", {{"peer", peer}, {"role", ToString(envelope.sender->role)}});
+    (void)Deliver(peer, ClientAnswer{client->id, RequestFailed{ToString(ErrorCode::kInvalidInput),
+                                                               "only an operator may do this: name "
+                                                               "an operator's key in "
+                                                               "WARPSMITH_KEYS"}});
+  } else {
+    round_.emplace_back(ClientAsked{ClientId(std::move(peer)), std::move(*client)});
+  }
+}
+
+void CoordinatorPort::Drop(const Envelope& envelope, const Error& error) {
+  const TimePoint now = clock_.Now();
+  if (++corrupt_ == 1 || now - corrupt_logged_ >= std::chrono::seconds(1)) {
+    LogWarn("message_dropped",
+            {{"peer", envelope.peer}, {"why", error.message}, {"dropped", corrupt_}});
+    corrupt_logged_ = now;
+  }
+  // It cannot read this, but its codec reads which version we speak, and tells its people.
+  if (IsOfAnotherFormat(envelope.bytes))
+    (void)Deliver(envelope.peer, CoordinatorToWorker(Refused{error.message}));
+}
+
+}  // namespace warpsmith
