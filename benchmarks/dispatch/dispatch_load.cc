@@ -205,12 +205,16 @@ void SubmitAll(const Settings& settings, DeviceKind device, Transport& client, S
   const std::string key = MakeRoutingId("load");
   const TimePoint began = Now();
   size_t sent = 0, answered = 0;  // candidates
+  // Until the next list is due; at a rate they come evenly.
+  const auto until_next = [&]() -> Duration {
+    if (sent == watch.jobs() || sent - answered >= kMostUnanswered) return std::chrono::seconds(1);
+    if (settings.rate <= 0) return {};
+    const std::chrono::duration<double> due(static_cast<double>(sent) / settings.rate);
+    return std::max(began + std::chrono::duration_cast<Duration>(due) - Now(), Duration::zero());
+  };
   while (answered < watch.jobs()) {
     const size_t size = std::min(settings.list, watch.jobs() - sent);
-    const bool due = settings.rate <= 0 ||
-                     std::chrono::duration<double>(Now() - began).count() * settings.rate >=
-                         static_cast<double>(sent);
-    if (sent < watch.jobs() && sent - answered < kMostUnanswered && due) {
+    if (until_next() == Duration::zero()) {
       EvaluationJob job{.task = task};
       for (size_t number = sent; number < sent + size; ++number) {
         job.candidates.push_back(std::to_string(number) + " ");
@@ -221,9 +225,8 @@ void SubmitAll(const Settings& settings, DeviceKind device, Transport& client, S
           sent, SubmitEvaluation{key + std::to_string(sent), std::move(job), ToString(device)}};
       if (client.Send({"", Encode(ToCoordinator(call))})) sent += size;
     }
-    const bool idle = !due || sent == watch.jobs() || sent - answered >= kMostUnanswered;
-    while (const auto first =
-               Answered(client, idle ? std::chrono::microseconds(200) : Duration::zero())) {
+    for (Duration patience = until_next();
+         const auto first = Answered(client, std::exchange(patience, {}));) {
       // The call's id is its first candidate.
       for (size_t i = *first; i < std::min(*first + settings.list, watch.jobs()); ++i) {
         watch.Accepted(i);

@@ -9,7 +9,6 @@
 #include <unistd.h>
 
 #include <atomic>
-#include <climits>
 #include <cstring>
 #include <thread>
 #include <vector>
@@ -324,10 +323,10 @@ struct ZmqTransport::Socket {
     pollfd items[] = {{socket.get(zmq::sockopt::fd), POLLIN, 0},
                       {wake.get(), POLLIN, 0},
                       {monitor.get(zmq::sockopt::fd), POLLIN, 0}};
-    const int64_t ms = std::chrono::ceil<std::chrono::milliseconds>(longest).count();
+    const auto seconds = std::chrono::floor<std::chrono::seconds>(longest);
+    const timespec limit{seconds.count(), std::chrono::nanoseconds(longest - seconds).count()};
     sleeps = true;
-    const bool looked = !woken && ::poll(items, std::size(items),
-                                         static_cast<int>(std::min<int64_t>(ms, INT_MAX))) >= 0;
+    const bool looked = !woken && ::ppoll(items, std::size(items), &limit, nullptr) >= 0;
     sleeps = false;
     if (!looked) return;
     if (eventfd_t count; items[1].revents != 0) ::eventfd_read(wake.get(), &count);
