@@ -301,16 +301,6 @@ Status ReadList(Database& db, int64_t task_row, std::map<int64_t, TaskPtr>& task
       job.added.job.value());
 }
 
-// Ever used, also by what is deleted.
-Status ReadHighest(Database& db, const char* of_table, const char* key, uint64_t& highest) {
-  const auto take = [&](const Row& row) -> Status {
-    highest = std::max(highest, row.Id(0));
-    return {};
-  };
-  RETURN_IF_ERROR(db.Each(of_table, take));
-  return db.Each("SELECT value FROM meta WHERE key = ?", take, key);
-}
-
 // Without what is left of deleted runs.
 constexpr const char* kCountJobs =
     "SELECT state, count(*) FROM jobs WHERE coalesce(run, finalist_of) IS NULL "
@@ -374,10 +364,9 @@ Status ReadJobs(Database& db, Snapshot& snapshot) {
 
 Result<Snapshot> ReadAll(Database& database) {
   Snapshot snapshot;
-  RETURN_IF_ERROR(
-      ReadHighest(database, "SELECT max(run) FROM runs", "last_run", snapshot.last_run));
-  RETURN_IF_ERROR(
-      ReadHighest(database, "SELECT max(job) FROM jobs", "last_job", snapshot.last_job));
+  ASSIGN_OR_RETURN(const HighestNumbers highest, ReadHighest(database));
+  snapshot.last_run = highest.run;
+  snapshot.last_job = highest.job;
   RETURN_IF_ERROR(ReadRuns(database, snapshot));
   RETURN_IF_ERROR(ReadJobs(database, snapshot));
   RETURN_IF_ERROR(
@@ -411,6 +400,18 @@ Status WriteRecords(Database& database, TaskRows& tasks, const std::vector<Recor
   };
   for (const Record& record : records) RETURN_IF_ERROR(std::visit(write, record));
   return {};
+}
+
+Result<HighestNumbers> ReadHighest(Database& database) {
+  HighestNumbers highest;
+  RETURN_IF_ERROR(database.Each(
+      "SELECT (SELECT max(run) FROM runs), (SELECT value FROM meta WHERE key = 'last_run'), "
+      "(SELECT max(job) FROM jobs), (SELECT value FROM meta WHERE key = 'last_job')",
+      [&](const Row& row) -> Status {
+        highest = {std::max(row.Id(0), row.Id(1)), std::max(row.Id(2), row.Id(3))};
+        return {};
+      }));
+  return highest;
 }
 
 Result<Snapshot> ReadSnapshot(Database& database) {

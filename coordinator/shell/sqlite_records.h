@@ -11,6 +11,13 @@ namespace warpsmith {
 
 Status WriteRecords(Database& database, TaskRows& tasks, const std::vector<Record>& records);
 
+// The highest numbers that were ever used, also by what is deleted. Of a file of any format.
+struct HighestNumbers {
+  uint64_t run = 0;
+  uint64_t job = 0;
+};
+Result<HighestNumbers> ReadHighest(Database& database);
+
 // Everything but the epoch and the cluster's name.
 Result<Snapshot> ReadSnapshot(Database& database);
 

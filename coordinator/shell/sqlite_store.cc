@@ -68,19 +68,19 @@ Result<std::unique_ptr<SqliteStore>> SqliteStore::Open(const std::filesystem::pa
 }
 
 Status SqliteStore::CheckIdentity(const StoreIdentity& before) {
-  std::string cluster;
-  RETURN_IF_ERROR(database_->Each("SELECT value FROM meta WHERE key = 'cluster'",
-                                  [&](const Row& row) -> Status {
-                                    cluster = row.Text(0);
-                                    return {};
-                                  }));
-  if (before.cluster != cluster)
+  ASSIGN_OR_RETURN(const StoreMeta meta, ReadStoreMeta(*database_));
+  if (meta.identity.cluster != before.cluster)
     return Fail(
         ErrorCode::kCorrupt,
         fmt::format("{}: is the store of cluster {}, and the one of {} belongs here: put that "
                     "back, or take the other with `warpsmith restore`",
-                    path_.string(), cluster, before.cluster));
-  epoch_before_ = before.epoch;
+                    path_.string(), meta.identity.cluster, before.cluster));
+  if (meta.backup || meta.identity.epoch < before.epoch)
+    return Fail(ErrorCode::kCorrupt,
+                fmt::format("{0}: is an older copy of the store that was here, or has lost {0}-wal: "
+                            "put back what was here; to go on without what came since, "
+                            "`warpsmith restore {0} --directory {1}`",
+                            path_.string(), path_.parent_path().string()));
   return {};
 }
 
@@ -130,15 +130,14 @@ SqliteStore::~SqliteStore() {
 }
 
 Result<Snapshot> SqliteStore::BeginEpoch() {
-  RETURN_IF_ERROR(database_->Run("UPDATE meta SET value = max(value, ?) + 1 WHERE key = 'epoch'",
-                                 epoch_before_));
+  RETURN_IF_ERROR(database_->Run("UPDATE meta SET value = value + 1 WHERE key = 'epoch'"));
+  // Where no store was before, a backup is one from now on.
+  RETURN_IF_ERROR(database_->Run("DELETE FROM meta WHERE key = 'backup'"));
+  ASSIGN_OR_RETURN(const StoreMeta meta, ReadStoreMeta(*database_));
   ASSIGN_OR_RETURN(Snapshot snapshot, ReadSnapshot(*database_));
-  RETURN_IF_ERROR(database_->Each("SELECT key, value FROM meta", [&](const Row& row) -> Status {
-    if (row.Text(0) == "epoch") snapshot.epoch = row.Id(1);
-    if (row.Text(0) == "cluster") snapshot.cluster = row.Text(1);
-    return {};
-  }));
-  RETURN_IF_ERROR(WriteStoreIdentity(path_.parent_path(), {snapshot.cluster, snapshot.epoch}));
+  snapshot.epoch = meta.identity.epoch;
+  snapshot.cluster = meta.identity.cluster;
+  RETURN_IF_ERROR(WriteStoreIdentity(path_.parent_path(), meta.identity));
   files_ = FilesInPlace(path_);
   return snapshot;
 }

@@ -30,7 +30,7 @@ class SqliteStore : public JobStore {
   };
 
   // `directory` holds (or gets) store.sqlite. kExhausted: another coordinator uses it; kCorrupt:
-  // the file is damaged, gone, another cluster's, or of a later release.
+  // the file is damaged, gone, another cluster's, an older copy, or of a later release.
   static Result<std::unique_ptr<SqliteStore>> Open(const std::filesystem::path& directory,
                                                    Options options);
   // Finishes what was given, unless the disk is full.
@@ -63,7 +63,6 @@ class SqliteStore : public JobStore {
   std::unique_ptr<Database> database_;  // the writer's
   TaskRows tasks_;                      // likewise
   bool leftovers_ = true;               // of deleted runs, perhaps
-  uint64_t epoch_before_ = 0;           // the newest that anybody had here
   FilesInPlace files_;
   StoreListener listener_;
   std::atomic<int64_t> limit_bytes_ = 0;

@@ -11,6 +11,7 @@
 #include "common/runtime/sha256.h"
 #include "coordinator/shell/sqlite.h"
 #include "coordinator/shell/sqlite_blobs.h"
+#include "coordinator/shell/sqlite_records.h"
 #include "coordinator/shell/sqlite_schema.h"
 #include "coordinator/shell/store_identity.h"
 
@@ -24,6 +25,9 @@ constexpr const char* kStore = "store.sqlite";
 constexpr const char* kParts[] = {"", "-wal", "-shm"};
 constexpr int64_t kFirstWithRecords = 3;  // format
 constexpr int64_t kFirstWithTasks = 5;
+// Numbers that a restore leaves out: a store that is lost may have given them since its backup, and
+// who still asks for one must not be told of another's job.
+constexpr HighestNumbers kLeftOut = {.run = 100'000, .job = 1'000'000'000};
 
 Status Exists(const fs::path& file) {
   std::error_code none;
@@ -39,17 +43,6 @@ struct Unfinished {
     fs::remove(path, ignored);
   }
 };
-
-Result<StoreIdentity> IdentityOf(const fs::path& file) {
-  ASSIGN_OR_RETURN(const auto database, Database::Open(file.string(), true));
-  StoreIdentity identity;
-  RETURN_IF_ERROR(database->Each("SELECT key, value FROM meta", [&](const Row& row) -> Status {
-    if (row.Text(0) == "epoch") identity.epoch = row.Id(1);
-    if (row.Text(0) == "cluster") identity.cluster = row.Text(1);
-    return {};
-  }));
-  return identity;
-}
 
 Result<int64_t> FormatOf(Database& database, const fs::path& file) {
   int64_t format = 0;
@@ -72,6 +65,36 @@ Status CopyStore(const fs::path& store, const fs::path& to) {
     RETURN_IF_ERROR(database->Run("VACUUM INTO ?", to.string()));
   }
   return CheckStore(to);
+}
+
+Status MarkAsBackup(const fs::path& copy) {
+  ASSIGN_OR_RETURN(const auto database, Database::Open(copy.string(), false));
+  return database->Run("INSERT OR REPLACE INTO meta VALUES ('backup', 1)");
+}
+
+Result<HighestNumbers> HighestOf(const fs::path& store) {
+  RETURN_IF_ERROR(Exists(store));
+  ASSIGN_OR_RETURN(const auto database, Database::Open(store.string(), true));
+  return ReadHighest(*database);
+}
+
+// Makes a copy the successor of whatever is or was in the folder.
+Result<StoreIdentity> Succeed(const fs::path& copy, const fs::path& directory) {
+  ASSIGN_OR_RETURN(const auto database, Database::Open(copy.string(), false));
+  ASSIGN_OR_RETURN(StoreMeta meta, ReadStoreMeta(*database));
+  // Grants of epochs that the backup does not know may still be out there, also of another folder.
+  uint64_t& epoch = meta.identity.epoch;
+  epoch = std::max(epoch, EpochBeforeTheFirst());
+  const auto before = ReadStoreIdentity(directory);
+  if (before && *before) epoch = std::max(epoch, (*before)->epoch);
+  ASSIGN_OR_RETURN(const HighestNumbers own, ReadHighest(*database));
+  const HighestNumbers replaced = HighestOf(directory / kStore).value_or(own);
+  RETURN_IF_ERROR(database->Run(
+      "INSERT OR REPLACE INTO meta VALUES ('epoch', ?), ('last_run', ?), ('last_job', ?)", epoch,
+      std::max(own.run, replaced.run) + kLeftOut.run,
+      std::max(own.job, replaced.job) + kLeftOut.job));
+  RETURN_IF_ERROR(database->Run("DELETE FROM meta WHERE key = 'backup'"));
+  return meta.identity;
 }
 
 // Moves a store out of the way, to where nothing is lost for it.
@@ -135,6 +158,7 @@ Status BackUpStore(const fs::path& directory, const fs::path& to) {
   if (to.has_parent_path()) RETURN_IF_ERROR(MakeDirectories(to.parent_path()));
   const Unfinished copy{to.string() + ".part"};
   RETURN_IF_ERROR(CopyStore(store, copy.path));
+  RETURN_IF_ERROR(MarkAsBackup(copy.path));
   return CommitFile(copy.path, to);
 }
 
@@ -142,14 +166,10 @@ Result<fs::path> RestoreStore(const fs::path& backup, const fs::path& directory)
   RETURN_IF_ERROR(CheckStore(backup));
   RETURN_IF_ERROR(MakeDirectories(directory));
   ASSIGN_OR_RETURN(const UniqueFd lock, LockDirectory(directory, "coordinator"));
-  ASSIGN_OR_RETURN(StoreIdentity identity, IdentityOf(backup));
   const fs::path store = directory / kStore;
   const Unfinished copy{store.string() + ".part"};
   RETURN_IF_ERROR(CopyStore(backup, copy.path));
-  // Grants of epochs that the backup does not know may still be out there, also of another folder.
-  identity.epoch = std::max(identity.epoch, EpochBeforeTheFirst());
-  const auto before = ReadStoreIdentity(directory);
-  if (before && *before) identity.epoch = std::max(identity.epoch, (*before)->epoch);
+  ASSIGN_OR_RETURN(const StoreIdentity identity, Succeed(copy.path, directory));
   ASSIGN_OR_RETURN(const fs::path aside, PutAside(store));
   RETURN_IF_ERROR(CommitFile(copy.path, store));
   RETURN_IF_ERROR(WriteStoreIdentity(directory, identity));

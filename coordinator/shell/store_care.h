@@ -16,8 +16,9 @@ Status CheckStore(const std::filesystem::path& file);
 // coordinator need not stop, and is not held up. kInvalidInput: `to` is there already.
 Status BackUpStore(const std::filesystem::path& directory, const std::filesystem::path& to);
 
-// A checked copy takes the store's place. Gives where that is now which was there: a name beside it
-// that nothing had; empty: nothing was there. kExhausted: a coordinator uses the folder.
+// A checked copy takes the store's place, and goes on above its epochs and its numbers of runs and
+// jobs. Gives where that is now which was there: a name beside it that nothing had; empty: nothing
+// was there. kExhausted: a coordinator uses the folder.
 Result<std::filesystem::path> RestoreStore(const std::filesystem::path& backup,
                                            const std::filesystem::path& directory);
 

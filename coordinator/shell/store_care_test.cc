@@ -33,6 +33,14 @@ class StoreCareTest : public testing::Test {
     store->Write({job, std::move(records)});
   }
 
+  std::string WhyRefused() {
+    const auto opened = SqliteStore::Open(home.path(), {});
+    return opened ? "" : opened.error().message;
+  }
+  static void Copy(const std::filesystem::path& from, const std::filesystem::path& to) {
+    std::filesystem::copy_file(from, to, std::filesystem::copy_options::overwrite_existing);
+  }
+
   static int64_t JobsIn(const std::filesystem::path& directory) {
     int64_t jobs = 0;
     const auto database = *Database::Open((directory / "store.sqlite").string(), true);
@@ -44,6 +52,7 @@ class StoreCareTest : public testing::Test {
   }
 
   TempDirectory home = *TempDirectory::Make("store_care");
+  std::filesystem::path file = home.path() / "store.sqlite";
   std::filesystem::path backup = home.path() / "backups" / "monday.sqlite";
   std::unique_ptr<SqliteStore> store;
 };
@@ -69,6 +78,54 @@ TEST_F(StoreCareTest, ABackupMadeWhileTheStoreIsUsedTakesItsPlaceLater) {
   EXPECT_EQ(first.cluster, cluster);
   EXPECT_GT(first.epoch, both.epoch) << "what was granted since the backup is not granted again";
   EXPECT_TRUE(CheckStore(home.path() / "store.sqlite.replaced")) << "nothing is thrown away";
+}
+
+TEST_F(StoreCareTest, AStoreThatLostItsLogIsRefusedUntilItIsRestored) {
+  Open();
+  PutJob(1);
+  store.reset();
+  const uint64_t epoch = Open().epoch;
+  PutJob(2);
+  const auto without_log = home.path() / "without_log";
+  Copy(file, without_log);
+  store.reset();
+  Copy(without_log, file);
+  EXPECT_THAT(WhyRefused(), HasSubstr("older copy"));
+  EXPECT_THAT(WhyRefused(), HasSubstr("warpsmith restore " + file.string())) << "and again";
+  ASSERT_TRUE(RestoreStore(file, home.path()));
+  const Snapshot restored = Open();
+  EXPECT_EQ(restored.jobs.size(), 1u);
+  EXPECT_GT(restored.epoch, epoch);
+}
+
+TEST_F(StoreCareTest, ABackupThatIsCopiedOverTheStoreIsRefusedThoughItsEpochIsTheNewest) {
+  Open();
+  ASSERT_TRUE(BackUpStore(home.path(), backup));
+  PutJob(1);
+  store.reset();
+  Copy(backup, file);
+  EXPECT_THAT(WhyRefused(), HasSubstr("older copy"));
+  std::filesystem::remove(home.path() / "store.identity");
+  Open();
+  store.reset();
+  EXPECT_EQ(WhyRefused(), "") << "where nothing was before it has become the store";
+}
+
+TEST_F(StoreCareTest, NumbersThatWereGivenSinceABackupAreNotGivenAgain) {
+  Open();
+  ASSERT_TRUE(BackUpStore(home.path(), backup));
+  for (const uint64_t job : {1, 2}) PutJob(job);
+  store.reset();
+  std::filesystem::remove(file);  // nobody can tell which those were
+  ASSERT_TRUE(RestoreStore(backup, home.path()));
+  const Snapshot restored = Open();
+  EXPECT_GE(restored.last_run, 1u);
+  EXPECT_GE(restored.last_job, 2u);
+  store.reset();
+  ASSERT_TRUE(RestoreStore(backup, home.path()));
+  const Snapshot again = Open();
+  EXPECT_GT(again.last_run, restored.last_run);
+  EXPECT_GT(again.last_job, restored.last_job);
 }
 
 TEST_F(StoreCareTest, HoweverOftenOneRestoresNoStoreIsLost) {
@@ -128,7 +185,6 @@ TEST_F(StoreCareTest, DamageIsFoundAndNeverRestored) {
   Open();
   PutJob(1);
   store.reset();
-  const auto file = home.path() / "store.sqlite";
   ASSERT_TRUE(CheckStore(file));
   std::string bytes = *ReadFile(file);
   const size_t at = bytes.find("small/add");  // in a record

@@ -47,6 +47,17 @@ Status WriteStoreIdentity(const std::filesystem::path& directory, const StoreIde
                              fmt::format("{} {}\n", identity.cluster, identity.epoch));
 }
 
+Result<StoreMeta> ReadStoreMeta(Database& database) {
+  StoreMeta meta;
+  RETURN_IF_ERROR(database.Each("SELECT key, value FROM meta", [&](const Row& row) -> Status {
+    if (row.Text(0) == "epoch") meta.identity.epoch = row.Id(1);
+    if (row.Text(0) == "cluster") meta.identity.cluster = row.Text(1);
+    if (row.Text(0) == "backup") meta.backup = true;
+    return {};
+  }));
+  return meta;
+}
+
 uint64_t EpochBeforeTheFirst() {
   using std::chrono::minutes;
   constexpr auto k2026 = std::chrono::sys_days(std::chrono::year(2026) / 1 / 1);

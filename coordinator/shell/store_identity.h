@@ -13,17 +13,25 @@
 #include <vector>
 
 #include "common/base/result.h"
+#include "coordinator/shell/sqlite.h"
 
 namespace warpsmith {
 
 // Kept beside store.sqlite in `store.identity`.
 struct StoreIdentity {
   std::string cluster;  // as in the store
-  uint64_t epoch = 0;   // the newest that was ever used here: a restored backup goes on above it
+  uint64_t epoch = 0;   // the newest that was used here; the store has it first
 };
 // Nothing: no store was here before. kCorrupt.
 Result<std::optional<StoreIdentity>> ReadStoreIdentity(const std::filesystem::path& directory);
 Status WriteStoreIdentity(const std::filesystem::path& directory, const StoreIdentity& identity);
+
+// What a store says of itself.
+struct StoreMeta {
+  StoreIdentity identity;
+  bool backup = false;  // until it is restored: its epoch alone may still be the newest
+};
+Result<StoreMeta> ReadStoreMeta(Database& database);
 
 // The epoch before the first one of a new store: above those of any store that this one may follow
 // without knowing, for it counts minutes, and nobody restarts a coordinator more often.
