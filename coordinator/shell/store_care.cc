@@ -4,8 +4,6 @@
 
 #include <algorithm>
 #include <system_error>
-#include <utility>
-#include <vector>
 
 #include "common/runtime/files.h"
 #include "common/runtime/sha256.h"
@@ -127,24 +125,25 @@ Status CheckStore(const fs::path& file) {
     if (row.Text(0) != "ok") problems += "\n  " + row.Text(0);
     return {};
   }));
-  std::vector<std::pair<uint64_t, int64_t>> records;
+  size_t broken = 0;
+  const auto damaged = [&](const std::string& what) {
+    if (++broken <= 10) problems += "\n  " + what;
+  };
+  // Each is read inside the statement that lists it, and so as of one moment: what a coordinator
+  // deletes meanwhile is not missing.
   if (format >= kFirstWithRecords)
     RETURN_IF_ERROR(database->Each("SELECT job, place FROM records", [&](const Row& row) -> Status {
-      records.emplace_back(row.Id(0), row.Int(1));
+      if (!ReadRecord(*database, row.Id(0), row.Int(1)))
+        damaged(fmt::format("the record of job {}, place {}", row.Id(0), row.Int(1)));
       return {};
     }));
   if (format >= kFirstWithTasks)
     RETURN_IF_ERROR(
         database->Each("SELECT task, digest, payload FROM tasks", [&](const Row& row) -> Status {
-          if (Sha256Hex(row.Text(2)) != row.Text(1))
-            problems += fmt::format("\n  task {}", row.Int(0));
+          if (Sha256Hex(row.Text(2)) != row.Text(1)) damaged(fmt::format("task {}", row.Int(0)));
           return {};
         }));
-  size_t broken = 0;
-  for (const auto& [job, place] : records)
-    if (!ReadRecord(*database, job, place) && ++broken <= 10)
-      problems += fmt::format("\n  the record of job {}, place {}", job, place);
-  if (broken > 10) problems += fmt::format("\n  and {} records more", broken - 10);
+  if (broken > 10) problems += fmt::format("\n  and {} more", broken - 10);
   if (problems.empty()) return {};
   return Fail(ErrorCode::kCorrupt, file.string() + " is damaged; restore a backup:" + problems);
 }

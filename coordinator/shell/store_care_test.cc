@@ -8,6 +8,7 @@
 #include "common/runtime/files.h"
 #include "coordinator/core/testing.h"
 #include "coordinator/shell/sqlite_store.h"
+#include "coordinator/shell/testing_sqlite.h"
 
 namespace warpsmith {
 namespace {
@@ -179,6 +180,18 @@ TEST_F(StoreCareTest, AnotherFileThanAStoreIsRefused) {
   }
   const Status refused = CheckStore(home.path() / "mine.sqlite");
   EXPECT_EQ(refused.error().code, ErrorCode::kInvalidInput) << refused.error().message;
+}
+
+TEST_F(StoreCareTest, WhatIsDeletedWhileAStoreIsCheckedIsNoDamage) {
+  Open();
+  for (uint64_t job = 1; job <= 10; ++job) PutJob(job);
+  store.reset();
+  const auto coordinator = *Database::Open(file.string(), false);
+  const SqliteWatch watch([&](int) {
+    EXPECT_TRUE(coordinator->Run("DELETE FROM records WHERE record = (SELECT max(record) FROM records)"));
+  });
+  const Status checked = CheckStore(file);
+  EXPECT_TRUE(checked) << checked.error().message;
 }
 
 TEST_F(StoreCareTest, DamageIsFoundAndNeverRestored) {
