@@ -28,6 +28,7 @@ struct StreamPart {
   bool in_turns = false;  // as release 0.1 reads them
 };
 // One of them: its place and the encoded Trajectory, whose steps are left out where they are large.
+// For one that is damaged there stands one without any steps, which its learner drops.
 struct StreamEntry {
   uint64_t publish_seq = 0;
   std::string payload;

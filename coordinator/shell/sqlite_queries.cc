@@ -9,6 +9,8 @@
 #include "coordinator/shell/sqlite_blobs.h"
 #include "coordinator/shell/sqlite_leaderboard.h"
 #include "coordinator/shell/sqlite_lists.h"
+#include "coordinator/shell/sqlite_payloads.h"
+#include "coordinator/shell/sqlite_runs.h"
 
 namespace warpsmith {
 namespace {
@@ -95,19 +97,6 @@ Status ChooseBest(Database& db, RunId run, std::vector<Finalist> finalists, Best
       run.value(), best.number);
 }
 
-// Empty: there is no such run.
-Result<RunSpec> SpecOf(Database& db, RunId run) {
-  RunSpec spec;
-  RETURN_IF_ERROR(db.Each(
-      "SELECT spec FROM runs WHERE run = ?",
-      [&](const Row& row) -> Status {
-        ASSIGN_OR_RETURN(spec, Decode<RunSpec>(row.Text(0)));
-        return {};
-      },
-      run.value()));
-  return spec;
-}
-
 Result<ClientReply> Best(Database& db, RunId run) {
   std::map<std::string, BestRow> rows;
   RETURN_IF_ERROR(db.Each(
@@ -120,7 +109,9 @@ Result<ClientReply> Best(Database& db, RunId run) {
       },
       run.value()));
   ASSIGN_OR_RETURN(auto finalists, FinalistsOf(db, run));
-  ASSIGN_OR_RETURN(const RunSpec spec, SpecOf(db, run));
+  RunSpec spec;  // for the starters alone
+  RETURN_IF_ERROR(
+      UnlessBroken(ReadSpec(db, run).map([&](RunSpec read) { spec = std::move(read); })));
   BestTable table{run, {}};
   for (auto& [task, best] : rows) {
     if (const Task* of = FindTask(spec, best.task)) best.starter = of->starter;
@@ -150,15 +141,14 @@ Result<ClientReply> HistoryOf(Database& db, const GetHistory& ask, const RunStat
       status.run.value(), status.run.value(), ask.first,
       ask.count == 0 ? int64_t{-1} : static_cast<int64_t>(ask.count)));
   if (ask.first > 0) return history;
+  const auto add = [&](const Row& row) -> Status {
+    ASSIGN_OR_RETURN(const auto checkpoint, ReadPayload<CheckpointDurable>(row, "a checkpoint"));
+    history.steps.push_back(checkpoint.report);
+    return {};
+  };
   RETURN_IF_ERROR(db.Each(
-      "SELECT payload FROM checkpoints WHERE run = ? ORDER BY incarnation, step",
-      [&](const Row& row) -> Status {
-        ASSIGN_OR_RETURN(const CheckpointDurable checkpoint,
-                         Decode<CheckpointDurable>(row.Text(0)));
-        history.steps.push_back(checkpoint.report);
-        return {};
-      },
-      status.run.value()));
+      "SELECT payload, checksum, run FROM checkpoints WHERE run = ? ORDER BY incarnation, step",
+      [&](const Row& row) { return UnlessBroken(add(row)); }, status.run.value()));
   return history;
 }
 
@@ -180,7 +170,7 @@ Result<ClientReply> EvaluationOf(Database& db, const GetEvaluation& ask) {
       },
       ask.run.value(), ask.number - 1));
   if (task.value().empty()) return NoEvaluation(ask);
-  ASSIGN_OR_RETURN(const RunSpec spec, SpecOf(db, ask.run));
+  ASSIGN_OR_RETURN(const RunSpec spec, ReadSpec(db, ask.run));
   if (const Task* of = FindTask(spec, task)) found.task = *of;
   return found;
 }
@@ -277,10 +267,13 @@ Result<StepsPage> StepsOf(Database& db, const AskSteps& ask) {
 
 namespace {
 
-// What goes into the stream: an episode that is small has its steps inside.
-Result<std::string> PayloadOf(Database& db, std::string stored, uint64_t job, bool in_turns) {
-  ASSIGN_OR_RETURN(Trajectory trajectory, Decode<Trajectory>(stored));
-  if (!trajectory.left_out) return stored;  // of release 0.1
+// What goes into the stream, from the columns payload, checksum, run, job: an episode that is small
+// has its steps inside.
+Result<std::string> PayloadOf(Database& db, const Row& stored, bool in_turns) {
+  const uint64_t job = stored.Id(3);
+  ASSIGN_OR_RETURN(Trajectory trajectory,
+                   ReadPayload<Trajectory>(stored, "the trajectory of job " + stored.Text(3)));
+  if (!trajectory.left_out) return stored.Text(0);  // of release 0.1
   uint64_t bytes = 0;
   RETURN_IF_ERROR(db.Each(
       "SELECT sum(size) FROM records WHERE job = ?",
@@ -289,12 +282,12 @@ Result<std::string> PayloadOf(Database& db, std::string stored, uint64_t job, bo
         return {};
       },
       job));
-  if (bytes > kInlineBytes && !in_turns) return stored;
+  if (bytes > kInlineBytes && !in_turns) return stored.Text(0);
   for (uint32_t place = 0; place < trajectory.left_out->steps; ++place) {
     Result<Step> step = ReadStep(db, job, place);
     // One that is damaged must not hold up the stream: its learner asks for what is left out, hears
     // that there is nothing, and goes on without.
-    if (!step && step.error().code == ErrorCode::kCorrupt && !in_turns) return stored;
+    if (!step && step.error().code == ErrorCode::kCorrupt && !in_turns) return stored.Text(0);
     if (!step) return tl::unexpected(step.error());
     trajectory.steps.push_back(std::move(*step));
   }
@@ -308,17 +301,21 @@ Result<std::string> PayloadOf(Database& db, std::string stored, uint64_t job, bo
 Result<std::vector<StreamEntry>> ReadStream(Database& db, const StreamPart& part) {
   std::vector<StreamEntry> entries;
   size_t bytes = 0;
-  RETURN_IF_ERROR(db.Each(
-      "SELECT publish_seq, payload, job FROM trajectories WHERE run = ? AND publish_seq >= ? "
-      "ORDER BY publish_seq LIMIT ?",
-      [&](const Row& row) -> Status {
-        if (!entries.empty() && bytes > kPageBytes) return {};
-        ASSIGN_OR_RETURN(std::string payload, PayloadOf(db, row.Text(1), row.Id(2), part.in_turns));
-        bytes += payload.size();
-        entries.push_back({row.Id(0), std::move(payload)});
-        return {};
-      },
-      part.run.value(), part.from, uint64_t{part.limit}));
+  const auto add = [&](const Row& row) -> Status {
+    if (!entries.empty() && bytes > kPageBytes) return {};
+    Result<std::string> payload = PayloadOf(db, row, part.in_turns);
+    if (!payload) {
+      RETURN_IF_ERROR(UnlessBroken(tl::unexpected(payload.error())));
+      payload = Encode(Trajectory{.id = {.run = part.run}});
+    }
+    bytes += payload->size();
+    entries.push_back({row.Id(4), *std::move(payload)});
+    return {};
+  };
+  RETURN_IF_ERROR(
+      db.Each("SELECT payload, checksum, run, job, publish_seq FROM trajectories "
+              "WHERE run = ? AND publish_seq >= ? ORDER BY publish_seq LIMIT ?",
+              add, part.run.value(), part.from, uint64_t{part.limit}));
   return entries;
 }
 

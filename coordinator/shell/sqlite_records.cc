@@ -7,6 +7,8 @@
 #include "coordinator/shell/sqlite_blobs.h"
 #include "coordinator/shell/sqlite_deletion.h"
 #include "coordinator/shell/sqlite_leaderboard.h"
+#include "coordinator/shell/sqlite_payloads.h"
+#include "coordinator/shell/sqlite_runs.h"
 
 namespace warpsmith {
 namespace {
@@ -15,8 +17,10 @@ int Number(auto value) { return static_cast<int>(value); }
 
 Status Write(Database& db, const RunAdded& record) {
   const std::string spec = Encode(record.spec);
-  return db.Run("INSERT INTO runs VALUES (?, ?, ?, ?, ?, 0, 'auto', 0, 0, 0, '', 0, 0, 0, 0, 0)",
-                record.run.value(), record.key, record.spec.name, Blob{spec}, record.started_at_ms);
+  RETURN_IF_ERROR(db.Run("INSERT INTO specs VALUES (?, ?, ?)", record.run.value(),
+                         PayloadChecksum(spec), Blob{spec}));
+  return db.Run("INSERT INTO runs VALUES (?, ?, ?, ?, 0, 'auto', 0, 0, 0, '', 0, 0, 0, 0, 0)",
+                record.run.value(), record.key, record.spec.name, record.started_at_ms);
 }
 
 Status Write(Database& db, const RunChanged& record) {
@@ -118,10 +122,10 @@ Status Write(Database& db, const TrajectoryAccepted& record) {
   const std::string payload = Encode(trajectory);
   return db.Run(
       "INSERT INTO trajectories (run, grp, episode, job, publish_seq, oldest_incarnation, "
-      "oldest_step, rewarded, payload) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)",
+      "oldest_step, rewarded, payload, checksum) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
       trajectory.id.run.value(), trajectory.id.group.value(), trajectory.id.episode,
       record.job.value(), record.publish_seq, episode.oldest.incarnation, episode.oldest.step,
-      episode.rewarded, Blob{payload});
+      episode.rewarded, Blob{payload}, PayloadChecksum(payload));
 }
 
 Status Write(Database& db, const EvaluationAccepted& record) {
@@ -147,8 +151,8 @@ Status Write(Database& db, const LineForked& record) {
 Status Write(Database& db, const CheckpointRecorded& record) {
   const CheckpointDurable& checkpoint = record.checkpoint;
   const std::string payload = Encode(checkpoint);
-  return db.Run("INSERT OR IGNORE INTO checkpoints VALUES (?, ?, ?, ?)", checkpoint.run.value(),
-                checkpoint.version.incarnation, checkpoint.version.step, Blob{payload});
+  return db.Run("INSERT OR IGNORE INTO checkpoints VALUES (?, ?, ?, ?, ?)", checkpoint.run.value(),
+                checkpoint.version.incarnation, checkpoint.version.step, Blob{payload}, PayloadChecksum(payload));
 }
 
 Status Write(Database& db, const TrajectoryConsumed& record) {
@@ -165,117 +169,6 @@ Status Write(Database& db, const ConsumptionUndone& record) {
       "UPDATE trajectories SET consumed = 0, fate = NULL, trained_at_incarnation = NULL, "
       "trained_at_step = NULL WHERE run = ? AND publish_seq = ?",
       record.run.value(), record.publish_seq);
-}
-
-Status ReadLedger(Database& db, RunSnapshot& run) {
-  return db.Each(
-      "SELECT grp, oldest_incarnation, oldest_step, rewarded, consumed, fate, "
-      "trained_at_incarnation, trained_at_step, publish_seq FROM trajectories "
-      "WHERE run = ? AND publish_seq IS NOT NULL ORDER BY publish_seq",
-      [&](const Row& row) -> Status {
-        if (row.Id(8) != run.ledger.size())
-          return Fail(ErrorCode::kCorrupt, "the stream of run " +
-                                               std::to_string(run.added.run.value()) +
-                                               " has a gap: restore the store from a backup");
-        LedgerEntry entry;
-        entry.group = GroupId(row.Id(0));
-        entry.oldest = {row.Id(1), row.Id(2)};
-        entry.rewarded = row.Int(3) != 0;
-        entry.consumed = row.Int(4) != 0;
-        if (!row.Null(5)) entry.fate = static_cast<Fate>(row.Int(5));
-        if (entry.consumed) entry.by = {row.Id(6), row.Id(7)};
-        run.ledger.push_back(entry);
-        return {};
-      },
-      run.added.run.value());
-}
-
-Status ReadCounters(Database& db, RunSnapshot& run) {
-  const uint64_t id = run.added.run.value();
-  RunCounters& counters = run.counters;
-  RETURN_IF_ERROR(db.Each(
-      "SELECT outcome, count(*) FROM evaluations WHERE run = ? GROUP BY outcome",
-      [&](const Row& row) -> Status {
-        const std::string outcome = row.Text(0);
-        counters.finished_evaluations += row.Int(1);
-        if (outcome == OutcomeName(Correct{})) counters.correct_evaluations = row.Int(1);
-        if (outcome == OutcomeName(Infrastructure{}))
-          counters.infrastructure_evaluations = row.Int(1);
-        return {};
-      },
-      id));
-  RETURN_IF_ERROR(db.Each(
-      "SELECT speedup, task FROM evaluations WHERE run = ? AND outcome = 'correct' AND speedup > 0 "
-      "ORDER BY speedup DESC, ord LIMIT 1",
-      [&](const Row& row) -> Status {
-        counters.best_speedup = row.Real(0);
-        counters.best_task = TaskId(row.Text(1));
-        return {};
-      },
-      id));
-  RETURN_IF_ERROR(db.Each(
-      "SELECT count(*) FROM trajectories WHERE run = ?",
-      [&](const Row& row) -> Status {
-        counters.trajectories = row.Int(0);
-        return {};
-      },
-      id));
-  return db.Each(
-      "SELECT coalesce(sum(masked_evaluations), 0) FROM jobs WHERE run = ?",
-      [&](const Row& row) -> Status {
-        counters.masked_evaluations = row.Int(0);
-        return {};
-      },
-      id);
-}
-
-Status ReadLine(Database& db, RunSnapshot& run) {
-  const uint64_t id = run.added.run.value();
-  RETURN_IF_ERROR(db.Each(
-      "SELECT incarnation, from_incarnation, from_step FROM forks WHERE run = ? "
-      "ORDER BY incarnation",
-      [&](const Row& row) -> Status {
-        run.forks.push_back({run.added.run, {row.Id(1), row.Id(2)}, row.Id(0)});
-        return {};
-      },
-      id));
-  return db.Each(
-      "SELECT incarnation, step FROM checkpoints WHERE run = ? ORDER BY incarnation, step",
-      [&](const Row& row) -> Status {
-        run.checkpoints.push_back({row.Id(0), row.Id(1)});
-        return {};
-      },
-      id);
-}
-
-Status ReadRuns(Database& db, Snapshot& snapshot) {
-  RETURN_IF_ERROR(db.Each(
-      "SELECT run, key, spec, started_at_ms, state, device, admitted_evaluations, next_group, "
-      "ended_at_ms, problem, priority, paused, tokens, cost, calls FROM runs ORDER BY run",
-      [&](const Row& row) -> Status {
-        RunSnapshot run;
-        const RunId id(row.Id(0));
-        ASSIGN_OR_RETURN(RunSpec spec, Decode<RunSpec>(row.Text(2)));
-        run.added = {id, row.Text(1), std::move(spec), row.Int(3)};
-        run.changed = {id,
-                       static_cast<RunState>(row.Int(4)),
-                       row.Text(5),
-                       row.Int(6),
-                       row.Id(7),
-                       row.Int(8),
-                       row.Text(9),
-                       static_cast<Priority>(row.Int(10)),
-                       row.Int(11) != 0,
-                       {row.Int(12), row.Real(13), row.Int(14)}};
-        snapshot.runs.push_back(std::move(run));
-        return {};
-      }));
-  for (RunSnapshot& run : snapshot.runs) {
-    RETURN_IF_ERROR(ReadLedger(db, run));
-    RETURN_IF_ERROR(ReadCounters(db, run));
-    RETURN_IF_ERROR(ReadLine(db, run));
-  }
-  return {};
 }
 
 // A task without a row is in the body. `tasks`: those that are known by now.

@@ -8,15 +8,15 @@ namespace warpsmith {
 
 // Raised with every change of a table. A file of an earlier format is brought to this one when it
 // is opened (kMigrations), one of a later format is refused; neither is ever misread.
-constexpr int kSchemaVersion = 9;
+constexpr int kSchemaVersion = 10;
 
-// Ids and places are 64-bit integers; states and fates are the numbers of their enums; payload,
-// spec and evaluation are wire-encoded records. `ord` is the order of acceptance.
+// Ids and places are 64-bit integers; states and fates are the numbers of their enums; payload
+// and evaluation are wire-encoded records. `ord` is the order of acceptance.
 constexpr const char* kSchema = R"sql(
 CREATE TABLE meta (key TEXT PRIMARY KEY, value) WITHOUT ROWID;
 
 CREATE TABLE runs (
-  run INTEGER PRIMARY KEY, key TEXT NOT NULL UNIQUE, name TEXT NOT NULL, spec BLOB NOT NULL,
+  run INTEGER PRIMARY KEY, key TEXT NOT NULL UNIQUE, name TEXT NOT NULL,
   started_at_ms INTEGER NOT NULL, state INTEGER NOT NULL, device TEXT NOT NULL,
   admitted_evaluations INTEGER NOT NULL, next_group INTEGER NOT NULL, ended_at_ms INTEGER NOT NULL,
   problem TEXT NOT NULL, priority INTEGER NOT NULL DEFAULT 0, paused INTEGER NOT NULL DEFAULT 0,
@@ -46,7 +46,7 @@ CREATE TABLE trajectories (
   job INTEGER NOT NULL, publish_seq INTEGER, oldest_incarnation INTEGER NOT NULL,
   oldest_step INTEGER NOT NULL, rewarded INTEGER NOT NULL,
   consumed INTEGER NOT NULL DEFAULT 0, fate INTEGER, trained_at_incarnation INTEGER,
-  trained_at_step INTEGER, payload BLOB NOT NULL,
+  trained_at_step INTEGER, payload BLOB NOT NULL, checksum TEXT,
   UNIQUE (run, grp, episode));
 CREATE UNIQUE INDEX trajectories_stream ON trajectories (run, publish_seq)
   WHERE publish_seq IS NOT NULL;
@@ -68,7 +68,7 @@ CREATE TABLE forks (
   from_step INTEGER NOT NULL, PRIMARY KEY (run, incarnation)) WITHOUT ROWID;
 CREATE TABLE checkpoints (
   run INTEGER NOT NULL, incarnation INTEGER NOT NULL, step INTEGER NOT NULL, payload BLOB NOT NULL,
-  PRIMARY KEY (run, incarnation, step)) WITHOUT ROWID;
+  checksum TEXT, PRIMARY KEY (run, incarnation, step)) WITHOUT ROWID;
 )sql";
 
 // Encoded records by their job and place (sqlite_blobs.h), and the long texts and lists in them,
@@ -180,6 +180,14 @@ constexpr const char* kHistoryIndex = R"sql(
 CREATE INDEX evaluations_in_order ON evaluations (run) WHERE run IS NOT NULL;
 )sql";
 
+// Specs are large, and stand apart from the row that changes with each group. Likewise.
+constexpr const char* kSpecTable = R"sql(
+CREATE TABLE specs (run INTEGER PRIMARY KEY, checksum TEXT, payload BLOB NOT NULL);
+CREATE TRIGGER spec_gone AFTER DELETE ON runs BEGIN
+  DELETE FROM specs WHERE run = old.run;
+END;
+)sql";
+
 constexpr const char* kClaimColumns = R"sql(
 ALTER TABLE runs ADD COLUMN priority INTEGER NOT NULL DEFAULT 0;
 ALTER TABLE runs ADD COLUMN paused INTEGER NOT NULL DEFAULT 0;
@@ -201,6 +209,13 @@ DROP INDEX jobs_of_episode;
 CREATE UNIQUE INDEX jobs_of_episode ON jobs (run, grp, episode) WHERE run IS NOT NULL;
 )sql";
 
+constexpr const char* kToChecksums = R"sql(
+INSERT INTO specs (run, payload) SELECT run, spec FROM runs;
+ALTER TABLE runs DROP COLUMN spec;
+ALTER TABLE trajectories ADD COLUMN checksum TEXT;
+ALTER TABLE checkpoints ADD COLUMN checksum TEXT;
+)sql";
+
 // What brings a file from the format of its place, counted from 1, to the next one.
 constexpr std::initializer_list<const char*> kMigrations[] = {
     // Every reward had the first formula.
@@ -212,6 +227,7 @@ constexpr std::initializer_list<const char*> kMigrations[] = {
     {kSpendingColumns},
     {kHistoryIndex},
     {kWithoutLists},
+    {kSpecTable, kToChecksums},
 };
 static_assert(std::size(kMigrations) == kSchemaVersion - 1);
 

@@ -113,6 +113,7 @@ Status SqliteStore::Prepare() {
   RETURN_IF_ERROR(db.Execute(kOperatorTables));
   RETURN_IF_ERROR(db.Execute(kLeaderboardTable));
   RETURN_IF_ERROR(db.Execute(kHistoryIndex));
+  RETURN_IF_ERROR(db.Execute(kSpecTable));
   RETURN_IF_ERROR(db.Run("INSERT INTO meta VALUES ('epoch', ?)", EpochBeforeTheFirst()));
   RETURN_IF_ERROR(db.Run("INSERT INTO meta VALUES ('cluster', ?)",
                          fmt::format("{:012x}", SecretSeed() & 0xffffffffffff)));

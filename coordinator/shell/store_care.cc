@@ -9,6 +9,7 @@
 #include "common/runtime/sha256.h"
 #include "coordinator/shell/sqlite.h"
 #include "coordinator/shell/sqlite_blobs.h"
+#include "coordinator/shell/sqlite_payloads.h"
 #include "coordinator/shell/sqlite_records.h"
 #include "coordinator/shell/sqlite_schema.h"
 #include "coordinator/shell/store_identity.h"
@@ -23,6 +24,7 @@ constexpr const char* kStore = "store.sqlite";
 constexpr const char* kParts[] = {"", "-wal", "-shm"};
 constexpr int64_t kFirstWithRecords = 3;  // format
 constexpr int64_t kFirstWithTasks = 5;
+constexpr int64_t kFirstWithChecksums = 10;
 // Numbers that a restore leaves out: a store that is lost may have given them since its backup, and
 // who still asks for one must not be told of another's job.
 constexpr HighestNumbers kLeftOut = {.run = 100'000, .job = 1'000'000'000};
@@ -52,6 +54,16 @@ Result<int64_t> FormatOf(Database& database, const fs::path& file) {
   return Fail(
       ErrorCode::kInvalidInput,
       fmt::format("{} is no coordinator's store, or one of a later release", file.string()));
+}
+
+template <typename Message>
+Status CheckPayloads(Database& database, const std::string& table, const auto& damaged) {
+  const std::string sql = "SELECT payload, checksum, run FROM " + table;
+  return database.Each(sql.c_str(), [&](const Row& row) -> Status {
+    if (!ReadPayload<Message>(row, table))
+      damaged(fmt::format("one of the {} of run {}", table, row.Id(2)));
+    return {};
+  });
 }
 
 // One whole file of `store` and the log beside it; then reads all of that.
@@ -143,6 +155,11 @@ Status CheckStore(const fs::path& file) {
           if (Sha256Hex(row.Text(2)) != row.Text(1)) damaged(fmt::format("task {}", row.Int(0)));
           return {};
         }));
+  if (format >= kFirstWithChecksums) {
+    RETURN_IF_ERROR(CheckPayloads<RunSpec>(*database, "specs", damaged));
+    RETURN_IF_ERROR(CheckPayloads<Trajectory>(*database, "trajectories", damaged));
+    RETURN_IF_ERROR(CheckPayloads<CheckpointDurable>(*database, "checkpoints", damaged));
+  }
   if (broken > 10) problems += fmt::format("\n  and {} more", broken - 10);
   if (problems.empty()) return {};
   return Fail(ErrorCode::kCorrupt, file.string() + " is damaged; restore a backup:" + problems);

@@ -1,6 +1,7 @@
 #include "coordinator/shell/stream_publisher.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "common/runtime/log.h"
 
@@ -66,8 +67,12 @@ void StreamPublisher::Apply(OpenStream& command) {
   Stream& stream = streams_[command.run];
   if (!stream.name.empty() && stream.name != command.stream) drops_.insert(stream.name);
   drops_.erase(command.stream);
-  stream = {command.stream,   command.base, command.end, command.base, 0,
-            command.in_turns, {},           Now()};
+  stream = {.name = command.stream,
+            .base = command.base,
+            .end = command.end,
+            .next = command.base,
+            .in_turns = command.in_turns,
+            .moved = Now()};
 }
 
 void StreamPublisher::Apply(ExtendStream& command) {
@@ -119,6 +124,19 @@ void StreamPublisher::BeginAgain(RunId run, Stream& stream, const Error& why) {
   stream.trimmed = 0;
 }
 
+std::vector<StreamEntry> StreamPublisher::ReadNext(RunId run, Stream& stream) {
+  const size_t limit = std::min<uint64_t>(options_.batch, stream.end - stream.next);
+  auto entries = reader_->Read({run, stream.next, limit, stream.in_turns});
+  const bool said = std::exchange(stream.unread, !entries || entries->empty());
+  if (!stream.unread) return *std::move(entries);
+  if (!said)
+    LogError("stream_not_read",
+             {{"run", run},
+              {"publish_seq", stream.next},
+              {"why", entries ? "the store lacks this trajectory" : entries.error().message}});
+  return {};
+}
+
 Status StreamPublisher::Serve(RunId run, Stream& stream) {
   if (Now() - stream.checked >= options_.check || !healthy_) {
     ASSIGN_OR_RETURN(const uint64_t held, queue_->End(stream.name));
@@ -135,10 +153,8 @@ Status StreamPublisher::Serve(RunId run, Stream& stream) {
     stream.moved = Now();
   }
   while (stream.next < stream.end) {
-    const size_t limit = std::min<uint64_t>(options_.batch, stream.end - stream.next);
-    ASSIGN_OR_RETURN(auto entries, reader_->Read({run, stream.next, limit, stream.in_turns}));
-    if (entries.empty())
-      return Fail(ErrorCode::kCorrupt, "the store lacks a trajectory to publish");
+    std::vector<StreamEntry> entries = ReadNext(run, stream);
+    if (entries.empty()) break;
     std::vector<QueuedTrajectory> batch;
     for (StreamEntry& entry : entries)
       batch.push_back({"", entry.publish_seq, std::move(entry.payload)});

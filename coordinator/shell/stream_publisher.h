@@ -12,6 +12,7 @@
 #include <string>
 #include <thread>
 #include <variant>
+#include <vector>
 
 #include "common/queue/trajectory_queue.h"
 #include "common/runtime/bounded_queue.h"
@@ -53,6 +54,7 @@ class StreamPublisher {
     uint64_t next = 0;  // everything below was published
     uint64_t trimmed = 0;
     bool in_turns = false;
+    bool unread = false;  // the store failed at `next`, and that was said
     Time checked{};
     Time moved{};  // when `base` or `end` last changed
   };
@@ -64,6 +66,9 @@ class StreamPublisher {
   void Apply(CloseStream& command);
   Status Work();
   Status Serve(RunId run, Stream& stream);
+  // Nothing where the store cannot give them. That is no trouble of Redis, and holds no other run
+  // up: it is logged, and tried again with each turn.
+  std::vector<StreamEntry> ReadNext(RunId run, Stream& stream);
   // A stream that the server refuses, such as a key of another type in its place: it goes, and is
   // filled again. It holds no other run up.
   void BeginAgain(RunId run, Stream& stream, const Error& why);

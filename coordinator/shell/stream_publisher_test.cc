@@ -117,6 +117,17 @@ TEST_F(StreamPublisherTest, RedisAwayIsNoticedAlsoWhenThereIsNothingToPublish) {
   AwaitHealth(true);
 }
 
+TEST_F(StreamPublisherTest, AStreamThatTheStoreCannotGiveHoldsUpNoOtherAndIsNoFaultOfRedis) {
+  const RunId later(2);
+  store.Write({2, {RunAdded{later, "later", GrammarSpec(), 0}}});
+  Put({later, GroupId(0), 0});
+  publisher->Do(OpenStream{kRun, "lacking", 0, 1});
+  publisher->Do(OpenStream{later, "s", 0, 1});
+  EXPECT_EQ(Read("s", 1).size(), 1u);
+  publisher.reset();
+  EXPECT_TRUE(health.ok) << health.problem;
+}
+
 TEST_F(StreamPublisherTest, AFullRedisIsWaitedFor) {
   publisher->Do(OpenStream{kRun, "s", 0, 0});
   broker->SetFull(true);

@@ -1,0 +1,134 @@
+#include "coordinator/shell/sqlite_runs.h"
+
+#include "common/model/outcome.h"
+#include "coordinator/shell/sqlite_payloads.h"
+
+namespace warpsmith {
+namespace {
+
+Status ReadLedger(Database& db, RunSnapshot& run) {
+  return db.Each(
+      "SELECT grp, oldest_incarnation, oldest_step, rewarded, consumed, fate, "
+      "trained_at_incarnation, trained_at_step, publish_seq FROM trajectories "
+      "WHERE run = ? AND publish_seq IS NOT NULL ORDER BY publish_seq",
+      [&](const Row& row) -> Status {
+        if (row.Id(8) != run.ledger.size())
+          return Fail(ErrorCode::kCorrupt, "the stream of run " +
+                                               std::to_string(run.added.run.value()) +
+                                               " has a gap: restore the store from a backup");
+        LedgerEntry entry;
+        entry.group = GroupId(row.Id(0));
+        entry.oldest = {row.Id(1), row.Id(2)};
+        entry.rewarded = row.Int(3) != 0;
+        entry.consumed = row.Int(4) != 0;
+        if (!row.Null(5)) entry.fate = static_cast<Fate>(row.Int(5));
+        if (entry.consumed) entry.by = {row.Id(6), row.Id(7)};
+        run.ledger.push_back(entry);
+        return {};
+      },
+      run.added.run.value());
+}
+
+Status ReadCounters(Database& db, RunSnapshot& run) {
+  const uint64_t id = run.added.run.value();
+  RunCounters& counters = run.counters;
+  RETURN_IF_ERROR(db.Each(
+      "SELECT outcome, count(*) FROM evaluations WHERE run = ? GROUP BY outcome",
+      [&](const Row& row) -> Status {
+        const std::string outcome = row.Text(0);
+        counters.finished_evaluations += row.Int(1);
+        if (outcome == OutcomeName(Correct{})) counters.correct_evaluations = row.Int(1);
+        if (outcome == OutcomeName(Infrastructure{}))
+          counters.infrastructure_evaluations = row.Int(1);
+        return {};
+      },
+      id));
+  RETURN_IF_ERROR(db.Each(
+      "SELECT speedup, task FROM evaluations WHERE run = ? AND outcome = 'correct' AND speedup > 0 "
+      "ORDER BY speedup DESC, ord LIMIT 1",
+      [&](const Row& row) -> Status {
+        counters.best_speedup = row.Real(0);
+        counters.best_task = TaskId(row.Text(1));
+        return {};
+      },
+      id));
+  RETURN_IF_ERROR(db.Each(
+      "SELECT count(*) FROM trajectories WHERE run = ?",
+      [&](const Row& row) -> Status {
+        counters.trajectories = row.Int(0);
+        return {};
+      },
+      id));
+  return db.Each(
+      "SELECT coalesce(sum(masked_evaluations), 0) FROM jobs WHERE run = ?",
+      [&](const Row& row) -> Status {
+        counters.masked_evaluations = row.Int(0);
+        return {};
+      },
+      id);
+}
+
+Status ReadLine(Database& db, RunSnapshot& run) {
+  const uint64_t id = run.added.run.value();
+  RETURN_IF_ERROR(db.Each(
+      "SELECT incarnation, from_incarnation, from_step FROM forks WHERE run = ? "
+      "ORDER BY incarnation",
+      [&](const Row& row) -> Status {
+        run.forks.push_back({run.added.run, {row.Id(1), row.Id(2)}, row.Id(0)});
+        return {};
+      },
+      id));
+  return db.Each(
+      "SELECT incarnation, step FROM checkpoints WHERE run = ? ORDER BY incarnation, step",
+      [&](const Row& row) -> Status {
+        run.checkpoints.push_back({row.Id(0), row.Id(1)});
+        return {};
+      },
+      id);
+}
+
+}  // namespace
+
+Result<RunSpec> ReadSpec(Database& db, RunId run) {
+  RunSpec spec;
+  RETURN_IF_ERROR(db.Each(
+      "SELECT payload, checksum, run FROM specs WHERE run = ?",
+      [&](const Row& row) -> Status {
+        ASSIGN_OR_RETURN(spec, ReadPayload<RunSpec>(row, "the spec"));
+        return {};
+      },
+      run.value()));
+  return spec;
+}
+
+Status ReadRuns(Database& db, Snapshot& snapshot) {
+  RETURN_IF_ERROR(db.Each(
+      "SELECT run, key, started_at_ms, state, device, admitted_evaluations, next_group, "
+      "ended_at_ms, problem, priority, paused, tokens, cost, calls FROM runs ORDER BY run",
+      [&](const Row& row) -> Status {
+        RunSnapshot run;
+        const RunId id(row.Id(0));
+        run.added = {id, row.Text(1), {}, row.Int(2)};
+        run.changed = {id,
+                       static_cast<RunState>(row.Int(3)),
+                       row.Text(4),
+                       row.Int(5),
+                       row.Id(6),
+                       row.Int(7),
+                       row.Text(8),
+                       static_cast<Priority>(row.Int(9)),
+                       row.Int(10) != 0,
+                       {row.Int(11), row.Real(12), row.Int(13)}};
+        snapshot.runs.push_back(std::move(run));
+        return {};
+      }));
+  for (RunSnapshot& run : snapshot.runs) {
+    ASSIGN_OR_RETURN(run.added.spec, ReadSpec(db, run.added.run));
+    RETURN_IF_ERROR(ReadLedger(db, run));
+    RETURN_IF_ERROR(ReadCounters(db, run));
+    RETURN_IF_ERROR(ReadLine(db, run));
+  }
+  return {};
+}
+
+}  // namespace warpsmith

@@ -1,0 +1,133 @@
+// Runs in the store on disk: what is damaged of them, and what those that have ended cost a start.
+#include <gmock/gmock.h>
+
+#include "common/runtime/files.h"
+#include "common/wire/codec.h"
+#include "coordinator/core/store_image.h"
+#include "coordinator/core/testing.h"
+#include "coordinator/shell/sqlite_queries.h"
+#include "coordinator/shell/sqlite_store.h"
+#include "coordinator/shell/store_care.h"
+
+namespace warpsmith {
+namespace {
+
+using testing::HasSubstr;
+
+class StoredRunsTest : public testing::Test {
+ protected:
+  // In one life of a store.
+  void Write(std::vector<Record> records) {
+    image.Apply(records);
+    const auto store = *SqliteStore::Open(home.path(), {});
+    ASSERT_TRUE(store->BeginEpoch());
+    store->Start({[](Stored) {}, [](StoreHealth health) { ADD_FAILURE() << health.problem; }});
+    store->Write({1, std::move(records)});
+  }
+  // With so many episodes of one turn, each consumed by a checkpoint of its own.
+  void PutRun(RunId run, uint64_t episodes) {
+    const TaskId task("small/add");
+    std::vector<Record> records{RunAdded{run, std::to_string(run.value()), GrammarSpec(), 17},
+                                LineForked{run, {}, 1}};
+    for (uint64_t seq = 0; seq < episodes; ++seq) {
+      const JobId job(++last_job);
+      const TrajectoryId id{run, GroupId(seq), 0};
+      const Steps steps = MakeTurns(task, static_cast<int>(seq), 1);
+      Trajectory trajectory{.id = id, .task = task, .left_out = EpisodeSummary{}};
+      for (const Step& step : steps) Count(step, *trajectory.left_out);
+      const PolicyVersion version{1, seq + 1};
+      records.insert(
+          records.end(),
+          {JobAdded{job, EpisodePlan{id, task, 1}}, StepsAccepted{job, id, task, {}, steps},
+           TrajectoryAccepted{job, seq, trajectory}, JobChanged{job, JobState::kFinished},
+           CheckpointRecorded{{.run = run, .version = version, .report = {.step = seq + 1}}},
+           TrajectoryConsumed{run, seq, static_cast<Fate>(seq % 3), version}});
+    }
+    Write(std::move(records));
+  }
+  Result<Snapshot> Start() { return (*SqliteStore::Open(home.path(), {}))->BeginEpoch(); }
+
+  std::unique_ptr<Database> Connect() { return *Database::Open(file.string(), false); }
+  // In a table's first row, and so that it is a record still.
+  void FlipABit(const std::string& table) {
+    const auto db = Connect();
+    std::string payload;
+    ASSERT_TRUE(db->Each(("SELECT payload FROM " + table + " LIMIT 1").c_str(),
+                         [&](const Row& row) -> Status {
+                           payload = row.Text(0);
+                           return {};
+                         }));
+    std::string flipped = payload;
+    const size_t task = payload.find("small/add");
+    flipped[task == std::string::npos ? payload.size() - 1 : task] ^= 1;
+    ASSERT_TRUE(db->Run(("UPDATE " + table + " SET payload = ? WHERE payload = ?").c_str(),
+                        Blob{flipped}, Blob{payload}));
+  }
+  std::string Damage() {
+    const Status checked = CheckStore(file);
+    return checked ? "" : checked.error().message;
+  }
+  Result<ClientReply> Ask(ClientRequest request) {
+    return AnswerQuery(*Connect(), {ClientId("c"), {1, std::move(request)}, {.run = kFirst}});
+  }
+  // For each place of the stream, whether a learner gets anything to train on.
+  std::vector<bool> Usable(bool in_turns) {
+    std::vector<bool> usable;
+    const auto entries = ReadStream(*Connect(), {kFirst, 0, 10, in_turns});
+    for (const StreamEntry& entry : entries.value_or(std::vector<StreamEntry>())) {
+      const Trajectory trajectory = *Decode<Trajectory>(entry.payload);
+      usable.push_back(!trajectory.steps.empty() || !trajectory.turns.empty());
+    }
+    return usable;
+  }
+
+  const RunId kFirst{1};
+  TempDirectory home = *TempDirectory::Make("stored_runs");
+  std::filesystem::path file = home.path() / "store.sqlite";
+  StoreImage image{"model"};
+  uint64_t last_job = 0;
+};
+
+TEST_F(StoredRunsTest, ADamagedTrajectoryIsFoundAndHoldsUpNoStream) {
+  PutRun(kFirst, 2);
+  FlipABit("trajectories");
+  EXPECT_THAT(Damage(), HasSubstr("trajectories of run 1"));
+  for (const bool in_turns : {false, true}) EXPECT_EQ(Usable(in_turns), (std::vector{false, true}));
+}
+
+TEST_F(StoredRunsTest, ADamagedStepHoldsUpNoLearnerOfRelease01) {
+  PutRun(kFirst, 2);
+  ASSERT_TRUE(Connect()->Execute("UPDATE records SET payload = x'00' WHERE job = 1"));
+  EXPECT_EQ(Usable(true), (std::vector{false, true}));
+}
+
+TEST_F(StoredRunsTest, ADamagedCheckpointIsFoundAndHidesNoOther) {
+  PutRun(kFirst, 2);
+  FlipABit("checkpoints");
+  EXPECT_THAT(Damage(), HasSubstr("checkpoints of run 1"));
+  EXPECT_EQ(std::get<History>(*Ask(GetHistory{kFirst})).steps.size(), 1u);
+}
+
+TEST_F(StoredRunsTest, NoRunGoesOnFromADamagedSpec) {
+  PutRun(kFirst, 2);
+  FlipABit("specs");
+  EXPECT_THAT(Damage(), HasSubstr("specs of run 1"));
+  EXPECT_TRUE(Ask(GetBest{kFirst})) << "a coordinator that has it in memory can end the run";
+  const auto started = Start();
+  ASSERT_FALSE(started);
+  EXPECT_THAT(started.error().message, HasSubstr("the spec of run 1 is damaged"));
+}
+
+TEST_F(StoredRunsTest, RowsOfEarlierFormatsHaveNoChecksumAndMustStillBeRecords) {
+  PutRun(kFirst, 2);
+  for (const std::string table : {"specs", "trajectories", "checkpoints"})
+    ASSERT_TRUE(Connect()->Execute("UPDATE " + table + " SET checksum = NULL"));
+  EXPECT_EQ(Damage(), "");
+  EXPECT_TRUE(Start());
+  ASSERT_TRUE(Connect()->Execute("UPDATE trajectories SET payload = x'00' WHERE job = 2"));
+  EXPECT_THAT(Damage(), HasSubstr("trajectories of run 1"));
+  EXPECT_EQ(Usable(false), (std::vector{true, false}));
+}
+
+}  // namespace
+}  // namespace warpsmith
