@@ -204,7 +204,8 @@ void Coordinator::OnLearner(TimePoint now, CheckpointDurable& message) {
   // It is said until it is acknowledged, and must not pile up while the store cannot write.
   if (!store_.ok) return;
   const std::string peer = learner_.peer();
-  TrainingRun* run = FindRun(message.run);
+  const auto live = live_.find(message.run);
+  TrainingRun* run = live == live_.end() ? nullptr : live->second;
   if (const Status can_be = run == nullptr ? Status() : CheckVersion(*run, message.version);
       !can_be) {
     Warn("learner_refused", {{"peer", peer}, {"why", can_be.error().message}});
@@ -212,9 +213,11 @@ void Coordinator::OnLearner(TimePoint now, CheckpointDurable& message) {
     return;
   }
   Durably(SendLearner{peer, AckCheckpoint{message.run, message.version}});
-  if (run == nullptr || !run->live()) Durably(SendLearner{peer, ForgetRun{message.run}});
-  if (run == nullptr) return;
-  if (run->live()) learner_.Confirm(message.run);
+  if (run == nullptr) {  // what a run has ended with stays
+    Durably(SendLearner{peer, ForgetRun{message.run}});
+    return;
+  }
+  learner_.Confirm(message.run);
   const int64_t errors = run->ledger.errors();
   const auto marks = run->ledger.Consume(message);
   if (run->ledger.errors() != errors)

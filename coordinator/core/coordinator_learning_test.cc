@@ -491,6 +491,24 @@ TEST_F(LearningTest, ARefusalOfALearnerThatWasReplacedFailsNothing) {
   EXPECT_EQ(StatusOf(run).state, RunState::kRunning);
 }
 
+TEST_F(LearningTest, ARunThatHasEndedKeepsNoLedgerAndTellsTheSameForGood) {
+  Work();
+  LearnerSays("lena", CheckpointDurable(Checkpoint(run, {1, 1}, {}, Places(0, 8))));
+  const auto ended = std::get<RunStatus>(Ask(CancelRun{run}));
+  EXPECT_EQ(ended.trajectories_trained, 8);
+  EXPECT_EQ(ended.version, (PolicyVersion{1, 1}));
+  EXPECT_EQ(core->runs().at(run).ledger.entries().capacity(), 0u);
+  done.clear();
+  LearnerSays("lena", CheckpointDurable(Checkpoint(run, {1, 2}, {1, 1}, Places(8, 16))));
+  EXPECT_EQ(LearnerHeard<AckCheckpoint>("lena").size(), 1u) << "a step that was under way";
+  EXPECT_EQ(LearnerHeard<ForgetRun>("lena").size(), 1u);
+  EXPECT_EQ(StatusOf(run), ended);
+  Restart();
+  EXPECT_EQ(StatusOf(run), ended);
+  EXPECT_EQ(core->runs().at(run).ledger.entries().capacity(), 0u);
+  EXPECT_EQ(core->conservation_error(), 0);
+}
+
 TEST_F(LearningTest, ALearnerIsToldToForgetARunThatHasEnded) {
   Ask(CancelRun{run});
   LearnerHeard<ForgetRun>("lena");

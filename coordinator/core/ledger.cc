@@ -68,6 +68,12 @@ Ledger::Resumed Ledger::Resume(RunId run, const TrainingWatermark& watermark,
   return resumed;
 }
 
+void Ledger::Forget() {
+  const int64_t errors = errors_;
+  *this = Ledger();
+  errors_ = errors;
+}
+
 int64_t Ledger::Usable(const VersionLine& line, int staleness, const LiveGroups& live) const {
   std::map<GroupId, int64_t> usable;
   for (uint64_t seq : unconsumed_) {
@@ -79,6 +85,20 @@ int64_t Ledger::Usable(const VersionLine& line, int staleness, const LiveGroups&
   for (const auto& [group, count] : usable)
     if (count > 1 || live.contains(group)) sum += count;
   return sum;
+}
+
+VersionLine LineOf(const RunSnapshot& run) {
+  VersionLine line;
+  for (const LineForked& fork : run.forks) {
+    line.Fork(fork.from, fork.incarnation);
+    for (const PolicyVersion& version : run.checkpoints) line.Advance(version);
+  }
+  return line;
+}
+
+TrainingSummary Summarize(const Ledger& ledger, const VersionLine& line) {
+  return {ledger.consumed(), ledger.count(Fate::kTrained), ledger.count(Fate::kStale),
+          line.newest()};
 }
 
 }  // namespace warpsmith

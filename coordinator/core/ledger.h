@@ -38,6 +38,9 @@ class Ledger {
   };
   Resumed Resume(RunId run, const TrainingWatermark& watermark, const PolicyVersion& version);
 
+  // Its run has ended: nothing is kept but the errors.
+  void Forget();
+
   uint64_t end() const { return entries_.size(); }
   // Everything below is consumed.
   uint64_t base() const { return unconsumed_.empty() ? end() : *unconsumed_.begin(); }
@@ -60,5 +63,8 @@ class Ledger {
   int64_t counts_[3] = {0, 0, 0};
   int64_t errors_ = 0;
 };
+
+VersionLine LineOf(const RunSnapshot& run);
+TrainingSummary Summarize(const Ledger& ledger, const VersionLine& line);
 
 }  // namespace warpsmith

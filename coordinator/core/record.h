@@ -62,6 +62,8 @@ struct RunAdded {
   int64_t started_at_ms = 0;
   bool operator==(const RunAdded&) const = default;
 };
+// With the first one that ends the run its episodes, its ledger and its line are final: no record
+// about them follows.
 struct RunChanged {
   RunId run;
   RunState state = RunState::kRunning;
@@ -73,6 +75,7 @@ struct RunChanged {
   Priority priority = Priority::kNormal;
   bool paused = false;
   Spending spent = {};
+  bool live() const { return state == RunState::kRunning || state == RunState::kFinishing; }
   bool operator==(const RunChanged&) const = default;
 };
 // Gone with all that came of it; its number is never given again.
@@ -219,10 +222,22 @@ struct RunCounters {
 
 void CountEvaluation(RunCounters& counters, const TaskId& task, const Outcome& outcome);
 
+// What people are told of a run's ledger and line.
+struct TrainingSummary {
+  int64_t consumed = 0;
+  int64_t trained = 0;
+  int64_t stale = 0;
+  PolicyVersion newest;
+  bool operator==(const TrainingSummary&) const = default;
+};
+
+// Of a run that has ended it is small whatever the run did: its spec has no suites, and `training`
+// stands for its ledger, forks and checkpoints.
 struct RunSnapshot {
   RunAdded added;
   RunChanged changed;
   RunCounters counters;
+  TrainingSummary training;
   std::vector<LedgerEntry> ledger;         // by publish_seq
   std::vector<LineForked> forks;           // by incarnation
   std::vector<PolicyVersion> checkpoints;  // ascending

@@ -25,16 +25,12 @@ TrainingRun::TrainingRun(RunAdded added) : added_(std::move(added)) {
 
 TrainingRun::TrainingRun(RunSnapshot snapshot)
     : ledger(std::move(snapshot.ledger)),
+      line(LineOf(snapshot)),
       added_(std::move(snapshot.added)),
       changed_(std::move(snapshot.changed)),
       kinds_(KindsWithTasks()),
-      counters_(std::move(snapshot.counters)) {
-  if (!live()) ForgetTasks();
-  for (const LineForked& fork : snapshot.forks) {
-    line.Fork(fork.from, fork.incarnation);
-    for (const PolicyVersion& version : snapshot.checkpoints) line.Advance(version);
-  }
-}
+      counters_(std::move(snapshot.counters)),
+      training_(snapshot.training) {}
 
 std::vector<const Task*> TrainingRun::TrainTasks(DeviceKind kind) const {
   std::vector<const Task*> tasks = AllTasks(spec());
@@ -162,15 +158,16 @@ void TrainingRun::GiveUp(GroupId group, int64_t masked_evaluations) {
 }
 
 void TrainingRun::SetState(RunState state, int64_t ended_at_ms, const std::string& problem) {
+  CHECK(live(), "a run ends once");
   changed_.state = state;
   changed_.ended_at_ms = ended_at_ms;
   if (!problem.empty()) changed_.problem = problem;
-  if (!live()) ForgetTasks();
-}
-
-void TrainingRun::ForgetTasks() {
+  if (live()) return;
+  // These can be large, and are in the store.
+  training_ = Summarize(ledger, line);
+  ledger.Forget();
   held.clear();
-  added_.spec.suites = {};
+  added_.spec.suites = std::vector<Suite>();
 }
 
 void TrainingRun::Note(const std::string& what) {
@@ -193,10 +190,11 @@ RunStatus TrainingRun::Status() const {
   status.infrastructure_evaluations =
       counters_.infrastructure_evaluations + counters_.masked_evaluations;
   status.trajectories_accepted = counters_.trajectories;
-  status.trajectories_consumed = ledger.consumed();
-  status.trajectories_trained = ledger.count(Fate::kTrained);
-  status.trajectories_stale = ledger.count(Fate::kStale);
-  status.version = line.newest();
+  const TrainingSummary training = live() ? Summarize(ledger, line) : training_;
+  status.trajectories_consumed = training.consumed;
+  status.trajectories_trained = training.trained;
+  status.trajectories_stale = training.stale;
+  status.version = training.newest;
   status.best_speedup = counters_.best_speedup;
   status.best_task = counters_.best_task;
   status.started_at_ms = added_.started_at_ms;

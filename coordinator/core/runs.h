@@ -52,7 +52,7 @@ class TrainingRun {
   const RunSpec& spec() const { return added_.spec; }    // once it has ended without its suites
   bool learns() const { return Learns(spec()); }
   RunState state() const { return changed_.state; }
-  bool live() const { return state() == RunState::kRunning || state() == RunState::kFinishing; }
+  bool live() const { return changed_.live(); }
   // Nothing while "auto".
   std::optional<DeviceKind> device() const { return ParseWord<DeviceKind>(changed_.device); }
   // The kinds of device that may judge it, the best first.
@@ -103,7 +103,7 @@ class TrainingRun {
   // Everything but what only the whole coordinator knows (jobs, why it waits).
   RunStatus Status() const;
 
-  Ledger ledger;
+  Ledger ledger;  // while it lives
   VersionLine line;
   Finals finals;
   std::set<TaskPtr> held;  // tasks of its jobs: while it lives they keep their numbers
@@ -112,12 +112,12 @@ class TrainingRun {
   std::vector<const Task*> TrainTasks(DeviceKind kind) const;
   std::vector<DeviceKind> KindsWithTasks() const;
   void EpisodeEnded(GroupId group);
-  void ForgetTasks();  // they can be large, and are in the store
 
   RunAdded added_;
   RunChanged changed_;
   std::vector<DeviceKind> kinds_;
   RunCounters counters_;
+  TrainingSummary training_;  // once it has ended
   int64_t running_episodes_ = 0;
   LiveGroups live_groups_;
 };

@@ -6,11 +6,18 @@
 #include "common/base/check.h"
 #include "coordinator/core/finalists.h"
 #include "coordinator/core/leaderboard.h"
+#include "coordinator/core/ledger.h"
 
 namespace warpsmith {
 
 void StoreImage::Apply(const std::vector<Record>& records) {
   for (const Record& record : records) std::visit([&](const auto& what) { On(what); }, record);
+}
+
+StoreImage::StoredRun& StoreImage::Live(RunId id) {
+  StoredRun& run = runs_.at(id);
+  CHECK(run.changed.live(), "what a run has ended with stays");
+  return run;
 }
 
 void StoreImage::On(const RunAdded& record) {
@@ -46,14 +53,14 @@ void StoreImage::On(const JobAdded& record) {
   job.changed.job = record.job;
   last_job_ = std::max(last_job_, record.job);
   if (const auto* episode = std::get_if<EpisodePlan>(&record.plan))
-    CHECK(runs_.at(episode->id.run).episodes.emplace(episode->id, record.job).second,
+    CHECK(Live(episode->id.run).episodes.emplace(episode->id, record.job).second,
           "an episode is one job");
 }
 
 void StoreImage::On(const JobChanged& record) {
   StoredJob& job = jobs_.at(record.job);
   if (const auto* episode = std::get_if<EpisodePlan>(&job.added.plan))
-    runs_.at(episode->id.run).masked += record.masked_evaluations - job.changed.masked_evaluations;
+    Live(episode->id.run).masked += record.masked_evaluations - job.changed.masked_evaluations;
   job.changed = record;
 }
 
@@ -69,7 +76,7 @@ void StoreImage::On(const CordonChanged& record) {
 void StoreImage::On(const StepsAccepted& record) {
   StoredJob& job = jobs_.at(record.job);
   CHECK(record.before == job.done, "steps are accepted once, in order");
-  StoredRun& run = runs_.at(record.id.run);
+  StoredRun& run = Live(record.id.run);
   for (const Step& step : record.steps) {
     if (std::holds_alternative<Judged>(step))
       run.evaluations.emplace_back(record.job, static_cast<uint32_t>(job.steps.size()));
@@ -80,7 +87,7 @@ void StoreImage::On(const StepsAccepted& record) {
 
 void StoreImage::On(const TrajectoryAccepted& record) {
   const TrajectoryId& id = record.trajectory.id;
-  StoredRun& run = runs_.at(id.run);
+  StoredRun& run = Live(id.run);
   CHECK(run.trajectories.emplace(id, record).second, "an episode ends once");
   if (!record.publish_seq) return;
   CHECK(*record.publish_seq == run.stream.size(), "a stream has no gap");
@@ -118,24 +125,36 @@ void StoreImage::On(const LearnerTookOver& record) {
     if (learner.incarnation == record.incarnation) learner.took_over = true;
 }
 
-void StoreImage::On(const LineForked& record) { runs_.at(record.run).forks.push_back(record); }
+void StoreImage::On(const LineForked& record) { Live(record.run).forks.push_back(record); }
 
 void StoreImage::On(const CheckpointRecorded& record) {
-  runs_.at(record.checkpoint.run).checkpoints.emplace(record.checkpoint.version, record.checkpoint);
+  Live(record.checkpoint.run).checkpoints.emplace(record.checkpoint.version, record.checkpoint);
 }
 
 void StoreImage::On(const TrajectoryConsumed& record) {
-  LedgerEntry& entry = runs_.at(record.run).ledger.at(record.publish_seq);
+  LedgerEntry& entry = Live(record.run).ledger.at(record.publish_seq);
   entry.consumed = true;
   entry.fate = record.fate;
   entry.by = record.by;
 }
 
 void StoreImage::On(const ConsumptionUndone& record) {
-  LedgerEntry& entry = runs_.at(record.run).ledger.at(record.publish_seq);
+  LedgerEntry& entry = Live(record.run).ledger.at(record.publish_seq);
   entry.consumed = false;
   entry.fate.reset();
   entry.by = {};
+}
+
+RunSnapshot StoreImage::SnapshotOf(const StoredRun& run) const {
+  RunSnapshot row{run.added, run.changed, {}, {}, run.ledger, run.forks, {}};
+  for (const RunEvaluation& evaluation : EvaluationsOf(run))
+    CountEvaluation(row.counters, evaluation.plan.task, evaluation.turn.judged->evaluation.outcome);
+  row.counters.trajectories = static_cast<int64_t>(run.trajectories.size());
+  row.counters.masked_evaluations = run.masked;
+  for (const auto& [version, checkpoint] : run.checkpoints) row.checkpoints.push_back(version);
+  if (run.changed.live()) return row;
+  row.added.spec.suites.clear();
+  return {row.added, row.changed, row.counters, Summarize(Ledger(row.ledger), LineOf(row))};
 }
 
 Snapshot StoreImage::BeginEpoch() {
@@ -147,16 +166,7 @@ Snapshot StoreImage::BeginEpoch() {
   snapshot.last_job = last_job_.value();
   snapshot.quotas = quotas_;
   for (const auto& [what, cordon] : cordons_) snapshot.cordons.push_back(cordon);
-  for (const auto& [id, run] : runs_) {
-    RunSnapshot row{run.added, run.changed, {}, run.ledger, run.forks, {}};
-    for (const RunEvaluation& evaluation : EvaluationsOf(run))
-      CountEvaluation(row.counters, evaluation.plan.task,
-                      evaluation.turn.judged->evaluation.outcome);
-    row.counters.trajectories = static_cast<int64_t>(run.trajectories.size());
-    row.counters.masked_evaluations = run.masked;
-    for (const auto& [version, checkpoint] : run.checkpoints) row.checkpoints.push_back(version);
-    snapshot.runs.push_back(std::move(row));
-  }
+  for (const auto& [id, run] : runs_) snapshot.runs.push_back(SnapshotOf(run));
   for (const auto& [id, job] : jobs_) {
     ++snapshot.counts.submitted;
     const auto* list = std::get_if<EvaluationPlan>(&job.added.plan);

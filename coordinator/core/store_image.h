@@ -20,13 +20,16 @@ class StoreImage {
  public:
   explicit StoreImage(std::string cluster) : cluster_(std::move(cluster)) {}
 
-  // A batch, whole. CHECKs what no store may ever be given: a result twice, a gap in a stream.
+  // A batch, whole. CHECKs what no store may ever be given: a result twice, a gap in a stream,
+  // more of a run that has ended.
   void Apply(const std::vector<Record>& records);
   // The next coordinator's life begins.
   Snapshot BeginEpoch();
 
   // Trajectories of a run's stream from a place on, in order, with their steps.
   std::vector<TrajectoryAccepted> Stream(RunId run, uint64_t from, size_t limit) const;
+  // Also of a run that has ended.
+  const std::vector<LedgerEntry>& LedgerOf(RunId run) const { return runs_.at(run).ledger; }
   // An episode's steps, ended or not.
   StepsPage Steps(const AskSteps& ask, size_t limit) const;
   // GetBest, GetHistory, GetEvaluation, AskSteps, GetJob, GetLeaderboard.
@@ -60,6 +63,8 @@ class StoreImage {
     int32_t number = 0;  // of the turn in its episode
   };
   std::vector<RunEvaluation> EvaluationsOf(const StoredRun& run) const;
+  StoredRun& Live(RunId run);
+  RunSnapshot SnapshotOf(const StoredRun& run) const;
 
   void On(const RunAdded& record);
   void On(const RunChanged& record);

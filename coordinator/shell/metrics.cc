@@ -57,8 +57,7 @@ CoordinatorMetrics::CoordinatorMetrics(MetricsServer& server, const Snapshot& kn
   for (const JobSnapshot& job : known.jobs) On(now, job.added);
   for (const RunSnapshot& run : known.runs)
     for (uint64_t place = 0; place < run.ledger.size(); ++place)
-      if (run.changed.ended_at_ms == 0 && !run.ledger[place].consumed)
-        unconsumed_[{run.added.run, place}] = now;
+      if (!run.ledger[place].consumed) unconsumed_[{run.added.run, place}] = now;
   transitions_.clear();  // those were of the life before
 }
 

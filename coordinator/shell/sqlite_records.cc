@@ -24,13 +24,14 @@ Status Write(Database& db, const RunAdded& record) {
 }
 
 Status Write(Database& db, const RunChanged& record) {
-  return db.Run(
+  RETURN_IF_ERROR(db.Run(
       "UPDATE runs SET state = ?, device = ?, admitted_evaluations = ?, next_group = ?, "
       "ended_at_ms = ?, problem = ?, priority = ?, paused = ?, tokens = ?, cost = ?, calls = ? "
       "WHERE run = ?",
       Number(record.state), record.device, record.admitted_evaluations, record.next_group,
       record.ended_at_ms, record.problem, Number(record.priority), record.paused,
-      record.spent.tokens, record.spent.cost, record.spent.calls, record.run.value());
+      record.spent.tokens, record.spent.cost, record.spent.calls, record.run.value()));
+  return record.live() ? Status() : UnlessBroken(SumUpRun(db, record.run));
 }
 
 Status Write(Database& db, const TenantChanged& record) {
@@ -152,7 +153,8 @@ Status Write(Database& db, const CheckpointRecorded& record) {
   const CheckpointDurable& checkpoint = record.checkpoint;
   const std::string payload = Encode(checkpoint);
   return db.Run("INSERT OR IGNORE INTO checkpoints VALUES (?, ?, ?, ?, ?)", checkpoint.run.value(),
-                checkpoint.version.incarnation, checkpoint.version.step, Blob{payload}, PayloadChecksum(payload));
+                checkpoint.version.incarnation, checkpoint.version.step, Blob{payload},
+                PayloadChecksum(payload));
 }
 
 Status Write(Database& db, const TrajectoryConsumed& record) {
@@ -194,11 +196,6 @@ Status ReadList(Database& db, int64_t task_row, std::map<int64_t, TaskPtr>& task
       job.added.job.value());
 }
 
-// Without what is left of deleted runs.
-constexpr const char* kCountJobs =
-    "SELECT state, count(*) FROM jobs WHERE coalesce(run, finalist_of) IS NULL "
-    "OR coalesce(run, finalist_of) IN (SELECT run FROM runs) GROUP BY state";
-
 Status ReadJobs(Database& db, Snapshot& snapshot) {
   std::vector<int64_t> rows;  // of the tasks of lists, in the order of the jobs
   RETURN_IF_ERROR(db.Each(
@@ -238,21 +235,29 @@ Status ReadJobs(Database& db, Snapshot& snapshot) {
   for (size_t i = 0; i < rows.size(); ++i)
     if (std::holds_alternative<EvaluationPlan>(snapshot.jobs[i].added.plan))
       RETURN_IF_ERROR(ReadList(db, rows[i], tasks, snapshot.jobs[i]));
-  RETURN_IF_ERROR(
-      db.Each("SELECT key, job FROM jobs WHERE key IS NOT NULL", [&](const Row& row) -> Status {
-        snapshot.evaluation_keys[row.Text(0)] = JobId(row.Id(1));
-        return {};
-      }));
-  return db.Each(kCountJobs, [&](const Row& row) -> Status {
-    snapshot.counts.submitted += row.Int(1);
-    switch (static_cast<JobState>(row.Int(0))) {
-      case JobState::kQueued: snapshot.counts.queued = row.Int(1); break;
-      case JobState::kLeased: snapshot.counts.leased = row.Int(1); break;
-      case JobState::kFinished: snapshot.counts.finished = row.Int(1); break;
-      case JobState::kCancelled: snapshot.counts.cancelled = row.Int(1); break;
-    }
+  return db.Each("SELECT key, job FROM jobs WHERE key >= ''", [&](const Row& row) -> Status {
+    snapshot.evaluation_keys.emplace_hint(snapshot.evaluation_keys.end(), row.Text(0), row.Id(1));
     return {};
   });
+}
+
+// To the episodes that have ended, which come with their runs. `key >= ''` keeps SQLite to the
+// index of keys, and what is left of deleted runs is not counted.
+Status CountJobs(Database& db, Snapshot& snapshot) {
+  JobCounts& counts = snapshot.counts;
+  RETURN_IF_ERROR(
+      db.Each("SELECT sum(state = 2), sum(state = 3) FROM jobs WHERE job IN ("
+              "SELECT job FROM jobs WHERE key >= '' UNION ALL "
+              "SELECT job FROM jobs WHERE finalist_of IN (SELECT run FROM runs))",
+              [&](const Row& row) -> Status {
+                counts.finished += row.Int(0);
+                counts.cancelled += row.Int(1);
+                return {};
+              }));
+  for (const JobSnapshot& job : snapshot.jobs)
+    ++(job.changed.state == JobState::kQueued ? counts.queued : counts.leased);
+  counts.submitted = counts.queued + counts.leased + counts.finished + counts.cancelled;
+  return {};
 }
 
 Result<Snapshot> ReadAll(Database& database) {
@@ -262,6 +267,7 @@ Result<Snapshot> ReadAll(Database& database) {
   snapshot.last_job = highest.job;
   RETURN_IF_ERROR(ReadRuns(database, snapshot));
   RETURN_IF_ERROR(ReadJobs(database, snapshot));
+  RETURN_IF_ERROR(CountJobs(database, snapshot));
   RETURN_IF_ERROR(
       database.Each("SELECT incarnation, peer, took_over FROM learners ORDER BY incarnation",
                     [&](const Row& row) -> Status {

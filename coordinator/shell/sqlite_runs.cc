@@ -1,6 +1,7 @@
 #include "coordinator/shell/sqlite_runs.h"
 
 #include "common/model/outcome.h"
+#include "coordinator/core/ledger.h"
 #include "coordinator/shell/sqlite_payloads.h"
 
 namespace warpsmith {
@@ -29,20 +30,19 @@ Status ReadLedger(Database& db, RunSnapshot& run) {
       run.added.run.value());
 }
 
-Status ReadCounters(Database& db, RunSnapshot& run) {
+// `jobs`: gets its episodes that have ended.
+Status ReadCounters(Database& db, RunSnapshot& run, JobCounts& jobs) {
   const uint64_t id = run.added.run.value();
   RunCounters& counters = run.counters;
   RETURN_IF_ERROR(db.Each(
-      "SELECT outcome, count(*) FROM evaluations WHERE run = ? GROUP BY outcome",
+      "SELECT count(*), sum(outcome = ?), sum(outcome = ?) FROM evaluations WHERE run = ?",
       [&](const Row& row) -> Status {
-        const std::string outcome = row.Text(0);
-        counters.finished_evaluations += row.Int(1);
-        if (outcome == OutcomeName(Correct{})) counters.correct_evaluations = row.Int(1);
-        if (outcome == OutcomeName(Infrastructure{}))
-          counters.infrastructure_evaluations = row.Int(1);
+        counters.finished_evaluations = row.Int(0);
+        counters.correct_evaluations = row.Int(1);
+        counters.infrastructure_evaluations = row.Int(2);
         return {};
       },
-      id));
+      OutcomeName(Correct{}), OutcomeName(Infrastructure{}), id));
   RETURN_IF_ERROR(db.Each(
       "SELECT speedup, task FROM evaluations WHERE run = ? AND outcome = 'correct' AND speedup > 0 "
       "ORDER BY speedup DESC, ord LIMIT 1",
@@ -60,9 +60,11 @@ Status ReadCounters(Database& db, RunSnapshot& run) {
       },
       id));
   return db.Each(
-      "SELECT coalesce(sum(masked_evaluations), 0) FROM jobs WHERE run = ?",
+      "SELECT sum(masked_evaluations), sum(state = 2), sum(state = 3) FROM jobs WHERE run = ?",
       [&](const Row& row) -> Status {
         counters.masked_evaluations = row.Int(0);
+        jobs.finished += row.Int(1);
+        jobs.cancelled += row.Int(2);
         return {};
       },
       id);
@@ -87,7 +89,68 @@ Status ReadLine(Database& db, RunSnapshot& run) {
       id);
 }
 
+Status ReadLiveRun(Database& db, RunSnapshot& run, JobCounts& jobs) {
+  ASSIGN_OR_RETURN(run.added.spec, ReadSpec(db, run.added.run));
+  RETURN_IF_ERROR(ReadLedger(db, run));
+  RETURN_IF_ERROR(ReadCounters(db, run, jobs));
+  return ReadLine(db, run);
+}
+
+Status WriteSummary(Database& db, RunId id) {
+  ASSIGN_OR_RETURN(RunSpec spec, ReadSpec(db, id));
+  spec.suites.clear();
+  const std::string payload = Encode(spec);
+  RunSnapshot run{.added = {.run = id}};
+  JobCounts jobs;
+  RETURN_IF_ERROR(ReadCounters(db, run, jobs));
+  RETURN_IF_ERROR(ReadLine(db, run));
+  const RunCounters& counters = run.counters;
+  const PolicyVersion newest = LineOf(run).newest();
+  return db.Run(
+      "INSERT OR REPLACE INTO summaries SELECT ?1, ?, ?, ?, ?, ?, ?, ?, ?, ?, total(consumed), "
+      "total(fate = ?), total(fate = ?), ?, ?, ?, ? FROM trajectories "
+      "WHERE run = ?1 AND publish_seq IS NOT NULL",
+      id.value(), PayloadChecksum(payload), Blob{payload}, counters.finished_evaluations,
+      counters.correct_evaluations, counters.infrastructure_evaluations,
+      counters.masked_evaluations, counters.trajectories, counters.best_speedup,
+      counters.best_task.value(), static_cast<int>(Fate::kTrained), static_cast<int>(Fate::kStale),
+      newest.incarnation, newest.step, jobs.finished, jobs.cancelled);
+}
+
+// kCorrupt also where there is none.
+Status ReadSummary(Database& db, RunSnapshot& run, JobCounts& jobs) {
+  Status found = Fail(ErrorCode::kCorrupt, "a run that has ended has no summary");
+  RETURN_IF_ERROR(db.Each(
+      "SELECT payload, checksum, run, evaluations, correct, infrastructure, masked, trajectories, "
+      "best_speedup, best_task, consumed, trained, stale, incarnation, step, finished, cancelled "
+      "FROM summaries WHERE run = ?",
+      [&](const Row& row) -> Status {
+        ASSIGN_OR_RETURN(run.added.spec, ReadPayload<RunSpec>(row, "the summary"));
+        run.counters = {row.Int(3), row.Int(4),  row.Int(5),         row.Int(6),
+                        row.Int(7), row.Real(8), TaskId(row.Text(9))};
+        run.training = {row.Int(10), row.Int(11), row.Int(12), {row.Id(13), row.Id(14)}};
+        jobs.finished += row.Int(15);
+        jobs.cancelled += row.Int(16);
+        return found = Status();
+      },
+      run.added.run.value()));
+  return found;
+}
+
+Status ReadEndedRun(Database& db, RunSnapshot& run, JobCounts& jobs) {
+  const Status read = ReadSummary(db, run, jobs);
+  if (read || read.error().code != ErrorCode::kCorrupt) return read;
+  RETURN_IF_ERROR(WriteSummary(db, run.added.run));
+  return ReadSummary(db, run, jobs);
+}
+
 }  // namespace
+
+Status SumUpRun(Database& db, RunId run) {
+  RunSnapshot known{.added = {.run = run}};
+  JobCounts jobs;
+  return ReadEndedRun(db, known, jobs);
+}
 
 Result<RunSpec> ReadSpec(Database& db, RunId run) {
   RunSpec spec;
@@ -102,32 +165,29 @@ Result<RunSpec> ReadSpec(Database& db, RunId run) {
 }
 
 Status ReadRuns(Database& db, Snapshot& snapshot) {
-  RETURN_IF_ERROR(db.Each(
-      "SELECT run, key, started_at_ms, state, device, admitted_evaluations, next_group, "
-      "ended_at_ms, problem, priority, paused, tokens, cost, calls FROM runs ORDER BY run",
-      [&](const Row& row) -> Status {
-        RunSnapshot run;
-        const RunId id(row.Id(0));
-        run.added = {id, row.Text(1), {}, row.Int(2)};
-        run.changed = {id,
-                       static_cast<RunState>(row.Int(3)),
-                       row.Text(4),
-                       row.Int(5),
-                       row.Id(6),
-                       row.Int(7),
-                       row.Text(8),
-                       static_cast<Priority>(row.Int(9)),
-                       row.Int(10) != 0,
-                       {row.Int(11), row.Real(12), row.Int(13)}};
-        snapshot.runs.push_back(std::move(run));
-        return {};
-      }));
-  for (RunSnapshot& run : snapshot.runs) {
-    ASSIGN_OR_RETURN(run.added.spec, ReadSpec(db, run.added.run));
-    RETURN_IF_ERROR(ReadLedger(db, run));
-    RETURN_IF_ERROR(ReadCounters(db, run));
-    RETURN_IF_ERROR(ReadLine(db, run));
-  }
+  RETURN_IF_ERROR(
+      db.Each("SELECT run, key, started_at_ms, state, device, admitted_evaluations, next_group, "
+              "ended_at_ms, problem, priority, paused, tokens, cost, calls FROM runs ORDER BY run",
+              [&](const Row& row) -> Status {
+                RunSnapshot run;
+                const RunId id(row.Id(0));
+                run.added = {id, row.Text(1), {}, row.Int(2)};
+                run.changed = {id,
+                               static_cast<RunState>(row.Int(3)),
+                               row.Text(4),
+                               row.Int(5),
+                               row.Id(6),
+                               row.Int(7),
+                               row.Text(8),
+                               static_cast<Priority>(row.Int(9)),
+                               row.Int(10) != 0,
+                               {row.Int(11), row.Real(12), row.Int(13)}};
+                snapshot.runs.push_back(std::move(run));
+                return {};
+              }));
+  for (RunSnapshot& run : snapshot.runs)
+    RETURN_IF_ERROR(run.changed.live() ? ReadLiveRun(db, run, snapshot.counts)
+                                       : ReadEndedRun(db, run, snapshot.counts));
   return {};
 }
 

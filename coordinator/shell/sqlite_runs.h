@@ -1,4 +1,5 @@
-// Runs out of the tables. The caller holds the transaction.
+// Runs out of the tables. One that lives is added up from its rows at each start; one that has
+// ended once, so that history costs a start nothing. The caller holds the transaction.
 #pragma once
 
 #include "coordinator/core/record.h"
@@ -9,7 +10,11 @@ namespace warpsmith {
 // With its suites. Empty: there is no such run.
 Result<RunSpec> ReadSpec(Database& database, RunId run);
 
-// Adds the runs to a snapshot.
+// Writes the summary of a run that has ended, unless that is done.
+Status SumUpRun(Database& database, RunId run);
+
+// Adds the runs to a snapshot, and counts those of their episodes that have ended. A summary that
+// is missing or damaged is written now.
 Status ReadRuns(Database& database, Snapshot& snapshot);
 
 }  // namespace warpsmith

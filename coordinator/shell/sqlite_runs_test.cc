@@ -8,6 +8,7 @@
 #include "coordinator/shell/sqlite_queries.h"
 #include "coordinator/shell/sqlite_store.h"
 #include "coordinator/shell/store_care.h"
+#include "coordinator/shell/testing_sqlite.h"
 
 namespace warpsmith {
 namespace {
@@ -45,7 +46,28 @@ class StoredRunsTest : public testing::Test {
     }
     Write(std::move(records));
   }
+  // With one episode that was given up and one that is cancelled.
+  void End(RunId run) {
+    for (const uint32_t episode : {1, 2}) {
+      const JobId job(++last_job);
+      Write({JobAdded{job, EpisodePlan{{run, GroupId(0), episode}, TaskId("small/add"), 1}},
+             episode == 1 ? JobChanged{job, JobState::kFinished, 3, 3, 1}
+                          : JobChanged{job, JobState::kCancelled}});
+    }
+    Write({RunChanged{.run = run, .state = RunState::kCancelled, .ended_at_ms = 99}});
+  }
   Result<Snapshot> Start() { return (*SqliteStore::Open(home.path(), {}))->BeginEpoch(); }
+  // Gives the instructions that SQLite took.
+  int64_t StartAgreesWithTheModel() {
+    int64_t all = 0;
+    const SqliteWatch watch([&](int instructions) { all += instructions; });
+    const Snapshot snapshot = Start().value_or(Snapshot{});
+    Snapshot expected = image.BeginEpoch();
+    expected.epoch = snapshot.epoch;
+    expected.cluster = snapshot.cluster;
+    EXPECT_EQ(snapshot, expected);
+    return all;
+  }
 
   std::unique_ptr<Database> Connect() { return *Database::Open(file.string(), false); }
   // In a table's first row, and so that it is a record still.
@@ -127,6 +149,47 @@ TEST_F(StoredRunsTest, RowsOfEarlierFormatsHaveNoChecksumAndMustStillBeRecords) 
   ASSERT_TRUE(Connect()->Execute("UPDATE trajectories SET payload = x'00' WHERE job = 2"));
   EXPECT_THAT(Damage(), HasSubstr("trajectories of run 1"));
   EXPECT_EQ(Usable(false), (std::vector{true, false}));
+}
+
+TEST_F(StoredRunsTest, WhatARunHasDoneCostsAStartNothingOnceItHasEnded) {
+  PutRun(kFirst, 5);
+  End(kFirst);
+  const int64_t with_five = StartAgreesWithTheModel();
+  PutRun(RunId(2), 1000);
+  EXPECT_GT(StartAgreesWithTheModel(), with_five + 1000) << "while it lives";
+  End(RunId(2));
+  EXPECT_LT(StartAgreesWithTheModel(), with_five + 500) << "not one instruction an episode";
+  const RunSnapshot run = Start()->runs.at(1);
+  EXPECT_TRUE(run.ledger.empty() && run.checkpoints.empty() && run.added.spec.suites.empty());
+  EXPECT_EQ(run.training, (TrainingSummary{1000, 334, 333, {1, 1000}}));
+}
+
+TEST_F(StoredRunsTest, ASummaryThatIsDamagedOrWasNeverWrittenIsMadeAtTheStart) {
+  PutRun(kFirst, 5);
+  End(kFirst);
+  const int64_t usual = StartAgreesWithTheModel();
+  FlipABit("summaries");
+  EXPECT_THAT(Damage(), HasSubstr("summaries of run 1"));
+  StartAgreesWithTheModel();
+  ASSERT_TRUE(Connect()->Execute("DELETE FROM summaries"));
+  StartAgreesWithTheModel();
+  EXPECT_EQ(StartAgreesWithTheModel(), usual) << "once";
+}
+
+TEST_F(StoredRunsTest, AFinalistThatOutlivesItsRunIsCountedAndAllGoesWithTheRun) {
+  PutRun(kFirst, 5);
+  const JobId finalist(++last_job);
+  Write({JobAdded{finalist, EvaluationPlan{.body = {.candidates = {"a"}, .finalist_of = kFirst}},
+                  std::make_shared<const NumberedTask>()}});
+  End(kFirst);
+  StartAgreesWithTheModel();
+  Write({JobChanged{finalist, JobState::kFinished},
+         RunChanged{.run = kFirst, .state = RunState::kCancelled, .problem = "it was wrong"}});
+  StartAgreesWithTheModel();
+  Write({RunDeleted{kFirst}});
+  StartAgreesWithTheModel();
+  EXPECT_TRUE(Connect()->Each("SELECT run FROM specs UNION SELECT run FROM summaries",
+                              [](const Row&) { return Fail(ErrorCode::kInternal, "is left"); }));
 }
 
 }  // namespace

@@ -188,6 +188,21 @@ CREATE TRIGGER spec_gone AFTER DELETE ON runs BEGIN
 END;
 )sql";
 
+// All that a start reads of a run that has ended, beside its row (sqlite_runs.h). `payload` is its
+// spec without the suites; `finished` and `cancelled` count its episodes. Likewise.
+constexpr const char* kSummaryTable = R"sql(
+CREATE TABLE summaries (
+  run INTEGER PRIMARY KEY, checksum TEXT NOT NULL, payload BLOB NOT NULL,
+  evaluations INTEGER NOT NULL, correct INTEGER NOT NULL, infrastructure INTEGER NOT NULL,
+  masked INTEGER NOT NULL, trajectories INTEGER NOT NULL, best_speedup REAL NOT NULL,
+  best_task TEXT NOT NULL, consumed INTEGER NOT NULL, trained INTEGER NOT NULL,
+  stale INTEGER NOT NULL, incarnation INTEGER NOT NULL, step INTEGER NOT NULL,
+  finished INTEGER NOT NULL, cancelled INTEGER NOT NULL);
+CREATE TRIGGER summary_gone AFTER DELETE ON runs BEGIN
+  DELETE FROM summaries WHERE run = old.run;
+END;
+)sql";
+
 constexpr const char* kClaimColumns = R"sql(
 ALTER TABLE runs ADD COLUMN priority INTEGER NOT NULL DEFAULT 0;
 ALTER TABLE runs ADD COLUMN paused INTEGER NOT NULL DEFAULT 0;
@@ -227,7 +242,7 @@ constexpr std::initializer_list<const char*> kMigrations[] = {
     {kSpendingColumns},
     {kHistoryIndex},
     {kWithoutLists},
-    {kSpecTable, kToChecksums},
+    {kSpecTable, kToChecksums, kSummaryTable},
 };
 static_assert(std::size(kMigrations) == kSchemaVersion - 1);
 

@@ -76,11 +76,12 @@ Status SqliteStore::CheckIdentity(const StoreIdentity& before) {
                     "back, or take the other with `warpsmith restore`",
                     path_.string(), meta.identity.cluster, before.cluster));
   if (meta.backup || meta.identity.epoch < before.epoch)
-    return Fail(ErrorCode::kCorrupt,
-                fmt::format("{0}: is an older copy of the store that was here, or has lost {0}-wal: "
-                            "put back what was here; to go on without what came since, "
-                            "`warpsmith restore {0} --directory {1}`",
-                            path_.string(), path_.parent_path().string()));
+    return Fail(
+        ErrorCode::kCorrupt,
+        fmt::format("{0}: is an older copy of the store that was here, or has lost {0}-wal: "
+                    "put back what was here; to go on without what came since, "
+                    "`warpsmith restore {0} --directory {1}`",
+                    path_.string(), path_.parent_path().string()));
   return {};
 }
 
@@ -114,6 +115,7 @@ Status SqliteStore::Prepare() {
   RETURN_IF_ERROR(db.Execute(kLeaderboardTable));
   RETURN_IF_ERROR(db.Execute(kHistoryIndex));
   RETURN_IF_ERROR(db.Execute(kSpecTable));
+  RETURN_IF_ERROR(db.Execute(kSummaryTable));
   RETURN_IF_ERROR(db.Run("INSERT INTO meta VALUES ('epoch', ?)", EpochBeforeTheFirst()));
   RETURN_IF_ERROR(db.Run("INSERT INTO meta VALUES ('cluster', ?)",
                          fmt::format("{:012x}", SecretSeed() & 0xffffffffffff)));

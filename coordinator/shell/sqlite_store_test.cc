@@ -216,7 +216,7 @@ TEST_F(SqliteStoreTest, WhatIsLeftOfADeletedRunIsDeletedAfterARestart) {
   store.reset();  // nobody goes on with it
   EXPECT_TRUE((*Database::Open((directory.path() / "store.sqlite").string(), false))
                   ->Execute("INSERT INTO meta VALUES ('deleted_run_1', 1), ('last_run', 1);"
-                            "DELETE FROM runs"));
+                            "DELETE FROM runs; UPDATE jobs SET state = 3 WHERE job = 3"));
   image.Apply({RunDeleted{RunId(1)}});
   Open();
   EXPECT_TRUE(snapshot.runs.empty());

@@ -157,6 +157,7 @@ Status CheckStore(const fs::path& file) {
         }));
   if (format >= kFirstWithChecksums) {
     RETURN_IF_ERROR(CheckPayloads<RunSpec>(*database, "specs", damaged));
+    RETURN_IF_ERROR(CheckPayloads<RunSpec>(*database, "summaries", damaged));
     RETURN_IF_ERROR(CheckPayloads<Trajectory>(*database, "trajectories", damaged));
     RETURN_IF_ERROR(CheckPayloads<CheckpointDurable>(*database, "checkpoints", damaged));
   }

@@ -188,7 +188,8 @@ TEST_F(StoreCareTest, WhatIsDeletedWhileAStoreIsCheckedIsNoDamage) {
   store.reset();
   const auto coordinator = *Database::Open(file.string(), false);
   const SqliteWatch watch([&](int) {
-    EXPECT_TRUE(coordinator->Run("DELETE FROM records WHERE record = (SELECT max(record) FROM records)"));
+    EXPECT_TRUE(
+        coordinator->Run("DELETE FROM records WHERE record = (SELECT max(record) FROM records)"));
   });
   const Status checked = CheckStore(file);
   EXPECT_TRUE(checked) << checked.error().message;

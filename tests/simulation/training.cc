@@ -22,9 +22,10 @@ void World::CheckTraining() {
     if (spent != run.changed.spent)
       invariants_.Broken(name + "it has not spent what its steps cost");
     if (!Learns(run.added.spec)) continue;
+    const std::vector<LedgerEntry>& ledger = disk_.image.LedgerOf(run.added.run);
     const auto disk = learner_.disk().find(run.added.run);
     if (disk == learner_.disk().end()) {
-      if (!run.ledger.empty()) invariants_.Broken(name + "trained by nobody");
+      if (!ledger.empty()) invariants_.Broken(name + "trained by nobody");
       continue;
     }
     // Along the line of the final weights, back to its start.
@@ -52,8 +53,8 @@ void World::CheckTraining() {
     };
     const auto staleness = static_cast<uint64_t>(run.added.spec.algorithm.staleness);
     std::map<GroupId, std::pair<int, int>> groups;  // episodes with a reward, and the dropped ones
-    for (uint64_t seq = 0; seq < run.ledger.size(); ++seq) {
-      const LedgerEntry& entry = run.ledger[seq];
+    for (uint64_t seq = 0; seq < ledger.size(); ++seq) {
+      const LedgerEntry& entry = ledger[seq];
       const auto told = line.find(seq);
       if (told == line.end() || !entry.consumed)
         invariants_.Broken(name + "place " + std::to_string(seq) + " was never consumed");
@@ -72,8 +73,7 @@ void World::CheckTraining() {
       if (members.first > 1 && members.first == members.second)
         invariants_.Broken(name + "of group " + std::to_string(group.value()) +
                            " nothing was trained, though it has rewards to compare");
-    if (line.size() > run.ledger.size())
-      invariants_.Broken(name + "more was consumed than accepted");
+    if (line.size() > ledger.size()) invariants_.Broken(name + "more was consumed than accepted");
   }
 }
 
