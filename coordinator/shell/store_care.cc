@@ -4,13 +4,13 @@
 
 #include <algorithm>
 #include <system_error>
-#include <utility>
-#include <vector>
 
 #include "common/runtime/files.h"
 #include "common/runtime/sha256.h"
 #include "coordinator/shell/sqlite.h"
 #include "coordinator/shell/sqlite_blobs.h"
+#include "coordinator/shell/sqlite_payloads.h"
+#include "coordinator/shell/sqlite_records.h"
 #include "coordinator/shell/sqlite_schema.h"
 #include "coordinator/shell/store_identity.h"
 
@@ -24,6 +24,10 @@ constexpr const char* kStore = "store.sqlite";
 constexpr const char* kParts[] = {"", "-wal", "-shm"};
 constexpr int64_t kFirstWithRecords = 3;  // format
 constexpr int64_t kFirstWithTasks = 5;
+constexpr int64_t kFirstWithChecksums = 10;
+// Numbers that a restore leaves out: a store that is lost may have given them since its backup, and
+// who still asks for one must not be told of another's job.
+constexpr HighestNumbers kLeftOut = {.run = 100'000, .job = 1'000'000'000};
 
 Status Exists(const fs::path& file) {
   std::error_code none;
@@ -40,17 +44,6 @@ struct Unfinished {
   }
 };
 
-Result<StoreIdentity> IdentityOf(const fs::path& file) {
-  ASSIGN_OR_RETURN(const auto database, Database::Open(file.string(), true));
-  StoreIdentity identity;
-  RETURN_IF_ERROR(database->Each("SELECT key, value FROM meta", [&](const Row& row) -> Status {
-    if (row.Text(0) == "epoch") identity.epoch = row.Id(1);
-    if (row.Text(0) == "cluster") identity.cluster = row.Text(1);
-    return {};
-  }));
-  return identity;
-}
-
 Result<int64_t> FormatOf(Database& database, const fs::path& file) {
   int64_t format = 0;
   RETURN_IF_ERROR(database.Each("PRAGMA user_version", [&](const Row& row) -> Status {
@@ -63,6 +56,16 @@ Result<int64_t> FormatOf(Database& database, const fs::path& file) {
       fmt::format("{} is no coordinator's store, or one of a later release", file.string()));
 }
 
+template <typename Message>
+Status CheckPayloads(Database& database, const std::string& table, const auto& damaged) {
+  const std::string sql = "SELECT payload, checksum, run FROM " + table;
+  return database.Each(sql.c_str(), [&](const Row& row) -> Status {
+    if (!ReadPayload<Message>(row, table))
+      damaged(fmt::format("one of the {} of run {}", table, row.Id(2)));
+    return {};
+  });
+}
+
 // One whole file of `store` and the log beside it; then reads all of that.
 Status CopyStore(const fs::path& store, const fs::path& to) {
   std::error_code none;
@@ -72,6 +75,36 @@ Status CopyStore(const fs::path& store, const fs::path& to) {
     RETURN_IF_ERROR(database->Run("VACUUM INTO ?", to.string()));
   }
   return CheckStore(to);
+}
+
+Status MarkAsBackup(const fs::path& copy) {
+  ASSIGN_OR_RETURN(const auto database, Database::Open(copy.string(), false));
+  return database->Run("INSERT OR REPLACE INTO meta VALUES ('backup', 1)");
+}
+
+Result<HighestNumbers> HighestOf(const fs::path& store) {
+  RETURN_IF_ERROR(Exists(store));
+  ASSIGN_OR_RETURN(const auto database, Database::Open(store.string(), true));
+  return ReadHighest(*database);
+}
+
+// Makes a copy the successor of whatever is or was in the folder.
+Result<StoreIdentity> Succeed(const fs::path& copy, const fs::path& directory) {
+  ASSIGN_OR_RETURN(const auto database, Database::Open(copy.string(), false));
+  ASSIGN_OR_RETURN(StoreMeta meta, ReadStoreMeta(*database));
+  // Grants of epochs that the backup does not know may still be out there, also of another folder.
+  uint64_t& epoch = meta.identity.epoch;
+  epoch = std::max(epoch, EpochBeforeTheFirst());
+  const auto before = ReadStoreIdentity(directory);
+  if (before && *before) epoch = std::max(epoch, (*before)->epoch);
+  ASSIGN_OR_RETURN(const HighestNumbers own, ReadHighest(*database));
+  const HighestNumbers replaced = HighestOf(directory / kStore).value_or(own);
+  RETURN_IF_ERROR(database->Run(
+      "INSERT OR REPLACE INTO meta VALUES ('epoch', ?), ('last_run', ?), ('last_job', ?)", epoch,
+      std::max(own.run, replaced.run) + kLeftOut.run,
+      std::max(own.job, replaced.job) + kLeftOut.job));
+  RETURN_IF_ERROR(database->Run("DELETE FROM meta WHERE key = 'backup'"));
+  return meta.identity;
 }
 
 // Moves a store out of the way, to where nothing is lost for it.
@@ -104,24 +137,31 @@ Status CheckStore(const fs::path& file) {
     if (row.Text(0) != "ok") problems += "\n  " + row.Text(0);
     return {};
   }));
-  std::vector<std::pair<uint64_t, int64_t>> records;
+  size_t broken = 0;
+  const auto damaged = [&](const std::string& what) {
+    if (++broken <= 10) problems += "\n  " + what;
+  };
+  // Each is read inside the statement that lists it, and so as of one moment: what a coordinator
+  // deletes meanwhile is not missing.
   if (format >= kFirstWithRecords)
     RETURN_IF_ERROR(database->Each("SELECT job, place FROM records", [&](const Row& row) -> Status {
-      records.emplace_back(row.Id(0), row.Int(1));
+      if (!ReadRecord(*database, row.Id(0), row.Int(1)))
+        damaged(fmt::format("the record of job {}, place {}", row.Id(0), row.Int(1)));
       return {};
     }));
   if (format >= kFirstWithTasks)
     RETURN_IF_ERROR(
         database->Each("SELECT task, digest, payload FROM tasks", [&](const Row& row) -> Status {
-          if (Sha256Hex(row.Text(2)) != row.Text(1))
-            problems += fmt::format("\n  task {}", row.Int(0));
+          if (Sha256Hex(row.Text(2)) != row.Text(1)) damaged(fmt::format("task {}", row.Int(0)));
           return {};
         }));
-  size_t broken = 0;
-  for (const auto& [job, place] : records)
-    if (!ReadRecord(*database, job, place) && ++broken <= 10)
-      problems += fmt::format("\n  the record of job {}, place {}", job, place);
-  if (broken > 10) problems += fmt::format("\n  and {} records more", broken - 10);
+  if (format >= kFirstWithChecksums) {
+    RETURN_IF_ERROR(CheckPayloads<RunSpec>(*database, "specs", damaged));
+    RETURN_IF_ERROR(CheckPayloads<RunSpec>(*database, "summaries", damaged));
+    RETURN_IF_ERROR(CheckPayloads<Trajectory>(*database, "trajectories", damaged));
+    RETURN_IF_ERROR(CheckPayloads<CheckpointDurable>(*database, "checkpoints", damaged));
+  }
+  if (broken > 10) problems += fmt::format("\n  and {} more", broken - 10);
   if (problems.empty()) return {};
   return Fail(ErrorCode::kCorrupt, file.string() + " is damaged; restore a backup:" + problems);
 }
@@ -135,6 +175,7 @@ Status BackUpStore(const fs::path& directory, const fs::path& to) {
   if (to.has_parent_path()) RETURN_IF_ERROR(MakeDirectories(to.parent_path()));
   const Unfinished copy{to.string() + ".part"};
   RETURN_IF_ERROR(CopyStore(store, copy.path));
+  RETURN_IF_ERROR(MarkAsBackup(copy.path));
   return CommitFile(copy.path, to);
 }
 
@@ -142,14 +183,10 @@ Result<fs::path> RestoreStore(const fs::path& backup, const fs::path& directory)
   RETURN_IF_ERROR(CheckStore(backup));
   RETURN_IF_ERROR(MakeDirectories(directory));
   ASSIGN_OR_RETURN(const UniqueFd lock, LockDirectory(directory, "coordinator"));
-  ASSIGN_OR_RETURN(StoreIdentity identity, IdentityOf(backup));
   const fs::path store = directory / kStore;
   const Unfinished copy{store.string() + ".part"};
   RETURN_IF_ERROR(CopyStore(backup, copy.path));
-  // Grants of epochs that the backup does not know may still be out there, also of another folder.
-  identity.epoch = std::max(identity.epoch, EpochBeforeTheFirst());
-  const auto before = ReadStoreIdentity(directory);
-  if (before && *before) identity.epoch = std::max(identity.epoch, (*before)->epoch);
+  ASSIGN_OR_RETURN(const StoreIdentity identity, Succeed(copy.path, directory));
   ASSIGN_OR_RETURN(const fs::path aside, PutAside(store));
   RETURN_IF_ERROR(CommitFile(copy.path, store));
   RETURN_IF_ERROR(WriteStoreIdentity(directory, identity));
