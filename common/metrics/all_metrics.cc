@@ -52,11 +52,13 @@ constexpr MetricDescription kAll[] = {
     {"warpsmith_worker_stage_seconds", kHistogram, "Stages of evaluations."},
     {"warpsmith_worker_policy_seconds", kHistogram, "From a question to the policy to its answer."},
     {"warpsmith_worker_weights_pull_seconds", kHistogram, "From an announcement to the file."},
+    {"warpsmith_worker_unsent_total", kCounter, "Messages that could not go out."},
 
     {"warpsmith_learner_registered", kGauge, "Whether the coordinator has taken this learner."},
     {"warpsmith_learner_step_seconds", kHistogram, "Training steps."},
     {"warpsmith_learner_run_seconds_total", kCounter, "Time that runs have spent in each state."},
     {"warpsmith_learner_staleness_steps", kHistogram, "Age of what was trained on, in steps."},
+    {"warpsmith_learner_unsent_total", kCounter, "Messages that could not go out."},
     {"warpsmith_learner_mean_reward", kGauge, "Of the last step."},
     {"warpsmith_learner_pass_rate", kGauge, "Correct ones of the rewarded evaluations."},
     {"warpsmith_learner_mean_speedup", kGauge, "Of the correct evaluations."},

@@ -24,6 +24,8 @@ struct TransportCounters {
   uint64_t failed_handshakes = 0;  // strangers; for who connects: it is taken for one
   uint64_t malformed = 0;          // messages of other than one part, or under another's name
   uint64_t turned_away = 0;        // over the limits of connections, or of what they hold
+  uint64_t unsent_full = 0;        // messages that Send refused: too much waits for their peer
+  uint64_t unsent_away = 0;        // ... or it is not connected
 };
 
 class Transport {
@@ -40,7 +42,7 @@ class Transport {
   // Ends a Receive that waits now, or the next one. Thread-safe.
   virtual void Wake() = 0;
 
-  // As of the last Receive.
+  // As of the last Send or Receive.
   virtual TransportCounters counters() const { return {}; }
 };
 

@@ -25,11 +25,7 @@ namespace {
 
 constexpr int kLingerMs = 300;
 constexpr int kHandshakeMs = 5000;
-// Messages a peer. What is sent is bounded by credits and by what is acknowledged, so that no
-// honest conversation comes near: a grant that is refused here costs its job an attempt.
-constexpr int kMostToSend = 1 << 16;
-constexpr int kMostReceived = 1000;            // then TCP slows the other side down
-constexpr size_t kLeastHandedOver = 64 << 10;  // bytes
+constexpr int kMostReceived = 1000;  // messages a peer; then TCP slows the other side down
 constexpr char kMonitor[] = "inproc://monitor";
 // How often a router looks at what its connections hold.
 constexpr Duration kLook = std::chrono::milliseconds(50);
@@ -38,7 +34,7 @@ void SetCommonOptions(zmq::socket_t& socket) {
   socket.set(zmq::sockopt::linger, kLingerMs);
   socket.set(zmq::sockopt::maxmsgsize, kMaxMessageBytes);
   socket.set(zmq::sockopt::handshake_ivl, kHandshakeMs);
-  socket.set(zmq::sockopt::sndhwm, kMostToSend);
+  socket.set(zmq::sockopt::sndhwm, 0);  // bounded by bytes instead
   socket.set(zmq::sockopt::rcvhwm, kMostReceived);
   socket.set(zmq::sockopt::immediate, true);
   // A pulled cable is noticed by ZeroMQ's own heartbeats, and by TCP's.
@@ -101,13 +97,19 @@ Status CheckKeys(std::initializer_list<std::string> keys) {
   return {};
 }
 
-// Many bytes are handed over, few are copied: that takes one allocation less.
-zmq::message_t MessageOf(std::string bytes) {
-  if (bytes.size() < kLeastHandedOver) return zmq::message_t(bytes.data(), bytes.size());
-  auto* kept = new std::string(std::move(bytes));
+// What the backlog follows is handed over, and counts until libzmq lets go of it. The rest is small
+// and copied: that takes one allocation less.
+zmq::message_t MessageOf(Envelope&& envelope, SendBacklog& backlog) {
+  const size_t weight = backlog.Weigh(envelope.bytes.size());
+  if (weight == 0) return zmq::message_t(envelope.bytes.data(), envelope.bytes.size());
+  struct Kept {
+    SendBacklog::Entry entry;
+    std::string bytes;
+  };
+  auto* kept = new Kept{{backlog, std::move(envelope.peer), weight}, std::move(envelope.bytes)};
   return zmq::message_t(
-      kept->data(), kept->size(), [](void*, void* own) { delete static_cast<std::string*>(own); },
-      kept);
+      kept->bytes.data(), kept->bytes.size(),
+      [](void*, void* own) { delete static_cast<Kept*>(own); }, kept);
 }
 
 std::string PrefixOf(const std::string& name) { return name + "/"; }
@@ -201,9 +203,10 @@ bool IsOfThisMachine(const std::string& endpoint) {
 }
 
 struct ZmqTransport::Socket {
-  explicit Socket(zmq::socket_type type, ConnectionLimits limits = {})
+  explicit Socket(zmq::socket_type type, ConnectionLimits limits = {}, BacklogLimits unsent = {})
       : is_router(type == zmq::socket_type::router),
         guard(limits),
+        backlog(unsent),
         socket(context, type),
         monitor(context, ZMQ_PAIR) {
     CHECK(wake.valid(), "a transport starts with descriptors to spare");
@@ -282,6 +285,20 @@ struct ZmqTransport::Socket {
     if (cut_off) TryNextServerKey();
   }
 
+  // False: the peer is not connected.
+  bool Put(Envelope&& envelope) {
+    try {
+      if (is_router && !socket.send(zmq::buffer(envelope.peer),
+                                    zmq::send_flags::sndmore | zmq::send_flags::dontwait))
+        return false;
+    } catch (const zmq::error_t& error) {
+      if (error.num() == EHOSTUNREACH) return false;
+      throw;
+    }
+    return socket.send(MessageOf(std::move(envelope), backlog), zmq::send_flags::dontwait)
+        .has_value();
+  }
+
   // The next message that is here already and has the form of ours.
   std::optional<Envelope> Take() {
     zmq::message_t part;
@@ -339,6 +356,7 @@ struct ZmqTransport::Socket {
   std::string endpoint;                   // that it connects to
   bool connected = false;                 // as far as events tell
   ConnectionGuard guard;
+  SendBacklog backlog;  // outlives the context, whose threads let go of messages
   TimePoint next_look{};
   TimePoint counted{};  // events, last
   zmq::context_t context{1};
@@ -361,18 +379,15 @@ Status ZmqTransport::Send(Envelope envelope) {
     return Fail(ErrorCode::kInvalidInput,
                 fmt::format("a message of {} bytes is over the limit of {}", envelope.bytes.size(),
                             kMaxMessageBytes));
+  if (!socket_->backlog.HasRoom(envelope.peer, envelope.bytes.size())) {
+    ++socket_->counters.unsent_full;
+    return Fail(ErrorCode::kUnavailable, "the peer takes nothing more now");
+  }
   try {
-    if (socket_->is_router) {
-      auto routed = socket_->socket.send(zmq::buffer(envelope.peer),
-                                         zmq::send_flags::sndmore | zmq::send_flags::dontwait);
-      if (!routed) return Fail(ErrorCode::kUnavailable, "the peer takes nothing more now");
-    }
-    if (!socket_->socket.send(MessageOf(std::move(envelope.bytes)), zmq::send_flags::dontwait))
-      return Fail(ErrorCode::kUnavailable, "the peer is not connected, or takes nothing more now");
-    return {};
+    if (socket_->Put(std::move(envelope))) return {};
+    ++socket_->counters.unsent_away;
+    return Fail(ErrorCode::kUnavailable, "the peer is not connected");
   } catch (const zmq::error_t& error) {
-    if (error.num() == EHOSTUNREACH)
-      return Fail(ErrorCode::kUnavailable, "the peer is not connected");
     return Fail(ErrorCode::kInternal, fmt::format("zmq_send: {}", error.what()));
   }
 }
@@ -412,7 +427,8 @@ TransportCounters ZmqTransport::counters() const {
 
 Result<std::unique_ptr<RouterTransport>> RouterTransport::Bind(const std::string& endpoint,
                                                                std::optional<ServerKeys> keys,
-                                                               ConnectionLimits limits) {
+                                                               ConnectionLimits limits,
+                                                               BacklogLimits backlog) {
   RETURN_IF_ERROR(CheckPort(endpoint));
   if (!keys && !IsOfThisMachine(endpoint)) return NeedsKeys(endpoint);
   if (keys) RETURN_IF_ERROR(CheckKeys({keys->own.secret_key}));
@@ -421,7 +437,7 @@ Result<std::unique_ptr<RouterTransport>> RouterTransport::Bind(const std::string
       errno = EADDRINUSE;
       return zmq::error_t();
     }());
-  auto socket = std::make_unique<Socket>(zmq::socket_type::router, limits);
+  auto socket = std::make_unique<Socket>(zmq::socket_type::router, limits, backlog);
   try {
     // A peer that comes back on a new connection takes over from its old one, which may hang for
     // long.

@@ -2,11 +2,12 @@
 // connects (worker, learner, client). Endpoints are "tcp://host:port" or "ipc:///path". One thread
 // owns each object; Wake may be called from any.
 //
-// A message that the peer's queue does not take at once is refused, never parked: conversations
-// repeat what matters. Bytes that are no ZeroMQ, half greetings and messages over 64 MiB cost their
-// own connection only, and are counted. So does holding too much of what is no whole message yet,
-// or was not taken (connection_guard.h). Noise that happens to look like ZeroMQ's first protocol
-// comes out as a message of a peer that nobody knows, for the codec to refuse.
+// A message for a peer that is away, or for which too much waits (send_backlog.h), is refused and
+// counted, never parked: conversations repeat what matters. Bytes that are no ZeroMQ, half
+// greetings and messages over 64 MiB cost their own connection only, and are counted. So does
+// holding too much of what is no whole message yet, or was not taken (connection_guard.h). Noise
+// that happens to look like ZeroMQ's first protocol comes out as a message of a peer that nobody
+// knows, for the codec to refuse.
 //
 // With keys every byte is encrypted, both sides prove who they are, and a peer's routing id begins
 // with the name of its key and ends with a secret, so that nobody speaks as another or hears what
@@ -16,6 +17,7 @@
 #include <memory>
 
 #include "common/net/connection_guard.h"
+#include "common/net/send_backlog.h"
 #include "common/net/transport.h"
 
 namespace warpsmith {
@@ -47,7 +49,8 @@ class RouterTransport : public ZmqTransport {
   // Without keys also any address that other machines can reach.
   static Result<std::unique_ptr<RouterTransport>> Bind(const std::string& endpoint,
                                                        std::optional<ServerKeys> keys = {},
-                                                       ConnectionLimits limits = {});
+                                                       ConnectionLimits limits = {},
+                                                       BacklogLimits backlog = {});
 
  private:
   using ZmqTransport::ZmqTransport;

@@ -144,6 +144,10 @@ TEST(ZmqTransport, SendingToNobodyIsUnavailableAtOnce) {
   EXPECT_EQ(coordinator->Send({"w9", "x"}).error().code, ErrorCode::kUnavailable);
   auto lonely = DealerTransport::Connect("tcp://127.0.0.1:1", "w1");
   EXPECT_EQ((*lonely)->Send({"", "x"}).error().code, ErrorCode::kUnavailable);
+  for (const TransportCounters& counters : {coordinator->counters(), (*lonely)->counters()}) {
+    EXPECT_EQ(counters.unsent_away, 1u);
+    EXPECT_EQ(counters.unsent_full, 0u);
+  }
 }
 
 TEST(ZmqTransport, AWorkerThatWentAwayIsUnavailable) {
@@ -267,15 +271,47 @@ TEST(ZmqTransport, AMessageOverTheLimitIsNotSent) {
 }
 
 TEST(ZmqTransport, APeerThatReadsNothingIsRefusedMoreInsteadOfFillingMemory) {
-  auto coordinator = Coordinator();
-  auto worker = Worker(*coordinator, "w1");
-  ExpectConversation(*coordinator, *worker, "w1");
-  const std::string bytes(16 << 10, 'x');
-  int sent = 0;
-  Status status;
-  while (sent < 100'000 && (status = coordinator->Send({"w1", bytes}))) ++sent;
-  ASSERT_FALSE(status) << sent;
-  EXPECT_EQ(status.error().code, ErrorCode::kUnavailable);
+  for (const size_t bytes : {1 << 10, 64 << 10}) {
+    auto router = *RouterTransport::Bind("tcp://127.0.0.1:*", {}, {}, {.of_one = 4 << 20});
+    auto deaf = Worker(*router, "w1"), other = Worker(*router, "w2");
+    ExpectConversation(*router, *deaf, "w1");
+    // Its side takes a thousand, and the kernel some megabytes.
+    const size_t most = 1000 + (128 << 20) / bytes;
+    size_t sent = 0;
+    Status status;
+    while (sent < most && (status = router->Send({"w1", std::string(bytes, 'x')}))) ++sent;
+    ASSERT_FALSE(status) << bytes;
+    EXPECT_EQ(status.error().code, ErrorCode::kUnavailable);
+    EXPECT_EQ(router->counters().unsent_full, 1u);
+    EXPECT_EQ(router->counters().unsent_away, 0u);
+    ExpectConversation(*router, *other, "w2");
+    for (; sent > 0; --sent) ASSERT_TRUE(deaf->Receive(kPatience));
+    ExpectConversation(*router, *deaf, "w1", "it reads again");
+  }
+}
+
+TEST(ZmqTransport, WhatWaitedForAPeerGoesWithIt) {
+  auto router = *RouterTransport::Bind("tcp://127.0.0.1:*", {}, {}, {.of_all = 16 << 20});
+  auto worker = Worker(*router, "w2");
+  ExpectConversation(*router, *worker, "w2");
+  {
+    Stranger deaf(router->endpoint());
+    deaf.Say(
+        std::string("\x03\0w1\x02\0x", 7));  // its name and a message, in ZeroMQ's first protocol
+    ASSERT_TRUE(router->Receive(kPatience));
+    while (router->Send({"w1", std::string(kMaxMessageBytes, 'x')})) {
+    }
+    EXPECT_FALSE(router->Send({"w2", std::string(1 << 20, 'x')}));
+    ExpectConversation(*router, *worker, "w2", "small ones pass");
+  }
+  const auto deadline = std::chrono::steady_clock::now() + kPatience;
+  while (!router->Send({"w2", std::string(kMaxMessageBytes, 'x')})) {
+    ASSERT_LT(std::chrono::steady_clock::now(), deadline);
+    router->Receive(milliseconds(5));
+  }
+  const auto largest = worker->Receive(kPatience);
+  ASSERT_TRUE(largest);
+  EXPECT_EQ(std::ssize(largest->bytes), kMaxMessageBytes);
 }
 
 TEST(ZmqTransport, WakeEndsAReceiveThatWaitsOrTheNextOne) {
@@ -484,7 +520,7 @@ TEST(ZmqTransport, NothingIsSaidToOtherMachinesInPlainText) {
 }
 
 TEST(ZmqTransport, APeerThatIsBusyMissesNothingOfWhatItAskedFor) {
-  constexpr int kGrants = 20000;
+  constexpr int kGrants = 100'000;
   auto coordinator = Coordinator();
   const auto worker = Worker(*coordinator, "w1");
   ExpectConversation(*coordinator, *worker, "w1");

@@ -28,6 +28,11 @@ void LearnerMetrics::Turned(TimePoint now, bool registered,
     for (const auto& [state, time] : spent_)
       sheet.Add("warpsmith_learner_run_seconds_total", std::chrono::duration<double>(time).count(),
                 {{"state", std::string(state)}});
+    for (const auto& [to, counters] : sockets_) {
+      constexpr std::string_view kUnsent = "warpsmith_learner_unsent_total";
+      sheet.Add(kUnsent, counters().unsent_full, {{"to", to}, {"reason", "full"}});
+      sheet.Add(kUnsent, counters().unsent_away, {{"to", to}, {"reason", "away"}});
+    }
     size_t shown = 0;
     for (auto it = last_.rbegin(); it != last_.rend() && shown++ < kMostLabelValues; ++it) {
       const auto& [run, step] = *it;

@@ -1,12 +1,14 @@
 // What the learner tells Prometheus (docs/metrics.md).
 #pragma once
 
+#include <functional>
 #include <map>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "common/metrics/server.h"
+#include "common/net/transport.h"
 #include "learner/shell/run_trainer.h"
 
 namespace warpsmith {
@@ -16,6 +18,10 @@ class LearnerMetrics {
  public:
   explicit LearnerMetrics(MetricsServer& server) : server_(server) {}
 
+  // A socket, and who is at its other end.
+  void Watch(const std::string& to, std::function<TransportCounters()> counters) {
+    sockets_[to] = std::move(counters);
+  }
   // A durable checkpoint holds what came of the job.
   void Trained(const StepJob& job, const CheckpointDurable& report);
   // `runs`: those that are there, and what each does now.
@@ -24,6 +30,7 @@ class LearnerMetrics {
 
  private:
   MetricsServer& server_;
+  std::map<std::string, std::function<TransportCounters()>> sockets_;
   Timings steps_;
   prometheus::Histogram staleness_{
       prometheus::Histogram::BucketBoundaries{0, 1, 2, 4, 8, 16, 32, 64}};

@@ -5,6 +5,7 @@
 #include "common/runtime/files.h"
 #include "common/runtime/keyring.h"
 #include "common/runtime/log.h"
+#include "common/runtime/unsent_log.h"
 #include "learner/shell/learner.h"
 #include "learner/shell/publisher.h"
 #include "learner/shell/weights_address.h"
@@ -15,6 +16,8 @@ namespace {
 
 // How long a turn waits for a message: the queue is looked at this often.
 constexpr Duration kTurn = std::chrono::milliseconds(20);
+// Several times what a worker asks for at once.
+constexpr BacklogLimits kChunksUnsent{.of_one = 32 << 20};
 
 }  // namespace
 
@@ -83,7 +86,7 @@ Status RunLearnerProcess(const LearnerConfig& config, StopSignals& signals,
                    RouterTransport::Bind(config.weights_endpoint.empty()
                                              ? DefaultWeightsEndpoint(config.coordinator)
                                              : config.weights_endpoint,
-                                         std::move(to_workers)));
+                                         std::move(to_workers), {}, kChunksUnsent));
   std::string address = config.weights_address;
   if (address.empty()) {
     ASSIGN_OR_RETURN(address, WeightsAddress(config.coordinator, router->endpoint()));
@@ -99,6 +102,10 @@ Status RunLearnerProcess(const LearnerConfig& config, StopSignals& signals,
   WeightsTable weights;
   Publisher publisher(std::move(router), weights,
                       static_cast<uint64_t>(config.weights_mb_s) * 1'000'000);
+  if (metrics) {
+    metrics->Watch("coordinator", [&] { return transport->counters(); });
+    metrics->Watch("workers", [&] { return publisher.counters(); });
+  }
   const SystemClock clock;
   const auto make_queue =
       [&](const std::string& redis) -> Result<std::unique_ptr<TrajectoryQueue>> {
@@ -118,7 +125,11 @@ Status RunLearnerProcess(const LearnerConfig& config, StopSignals& signals,
       *transport, clock, weights, make_queue, std::move(make_trainer),
       [&](std::function<void()> work) { training.Run(std::move(work)); },
       [&](std::function<void()> work) { asking.Run(std::move(work)); });
-  while (!signals.requested()) RETURN_IF_ERROR(learner.Turn(kTurn));
+  UnsentLog unsent("coordinator");
+  while (!signals.requested()) {
+    RETURN_IF_ERROR(learner.Turn(kTurn));
+    unsent.Look(clock.Now(), transport->counters());
+  }
   LogInfo("stopping");
   return {};
 }

@@ -12,6 +12,7 @@
 #include "common/runtime/log.h"
 #include "common/runtime/sha256.h"
 #include "common/runtime/stranger_log.h"
+#include "common/runtime/unsent_log.h"
 #include "common/wire/codec.h"
 
 namespace warpsmith {
@@ -52,13 +53,25 @@ Publisher::~Publisher() {
   router_->Wake();
 }
 
+TransportCounters Publisher::counters() const {
+  const std::scoped_lock lock(mutex_);
+  return counters_;
+}
+
 void Publisher::Serve(std::stop_token stop) {
   pthread_setname_np(pthread_self(), "publisher");
   StrangerLog strangers;
+  UnsentLog unsent("workers");
   KeepFreedMemory();
   while (!stop.stop_requested()) {
+    const TimePoint now = std::chrono::steady_clock::now();
+    strangers.Look(now, router_->counters());
+    unsent.Look(now, router_->counters());
+    {
+      const std::scoped_lock lock(mutex_);
+      counters_ = router_->counters();
+    }
     const auto envelope = router_->Receive(std::chrono::seconds(10));
-    strangers.Look(std::chrono::steady_clock::now(), router_->counters());
     if (!envelope) continue;
     const auto request = Decode<WeightsRequest>(envelope->bytes);
     if (!request) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <memory>
+#include <mutex>
 #include <string>
 #include <thread>
 
@@ -23,6 +24,9 @@ class Publisher {
             uint64_t most_per_second = 0);
   ~Publisher();
 
+  // Of its socket. Thread-safe.
+  TransportCounters counters() const;
+
  private:
   void Serve(std::stop_token stop);
   // Until the rate allows the next chunk.
@@ -32,6 +36,8 @@ class Publisher {
   const WeightsTable& weights_;
   const uint64_t most_per_second_;
   TimePoint free_at_{};
+  mutable std::mutex mutex_;  // of counters_
+  TransportCounters counters_;
   std::jthread thread_;
 };
 

@@ -112,6 +112,19 @@ TEST_F(PublisherTest, WorkersPullWholeWeightsInChunksThatCheck) {
   EXPECT_EQ(pulled, weights_);
 }
 
+TEST_F(PublisherTest, WhoAsksAndNeverReadsIsNotAnsweredForEver) {
+  auto router = *RouterTransport::Bind("tcp://127.0.0.1:*", {}, {}, {.of_one = 1 << 20});
+  auto worker = *DealerTransport::Connect(router->endpoint(), "w1");
+  Publisher publisher(std::move(router), table_);
+  const std::string request = Encode(WeightsRequest(ChunkRequest{RunId(1), {2, 3}, 0, 16 << 10}));
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(60);
+  for (int asked = 0; asked < 5000 && std::chrono::steady_clock::now() < deadline;)
+    asked += worker->Send({"", request}).has_value();
+  while (publisher.counters().unsent_full == 0 && std::chrono::steady_clock::now() < deadline)
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  EXPECT_GT(publisher.counters().unsent_full, 0u);
+}
+
 TEST_F(PublisherTest, RubbishDisturbsNobody) {
   auto router = RouterTransport::Bind("tcp://127.0.0.1:*");
   const std::string endpoint = (*router)->endpoint();

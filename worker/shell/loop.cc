@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "common/runtime/log.h"
+#include "common/runtime/unsent_log.h"
 #include "common/wire/codec.h"
 #include "schema/coordinator.h"
 
@@ -69,11 +70,13 @@ class Loop {
       std::visit([&](auto& e) { Do(std::move(e)); }, effect);
     }
     events_.clear();
-    if (parts_.metrics) parts_.metrics->Turned(now, core_);
+    const TransportCounters link = parts_.transport.counters();
+    unsent_.Look(now, link);
+    if (parts_.metrics) parts_.metrics->Turned(now, core_, link);
   }
 
   void Do(SendMessage&& effect) {
-    // What cannot be sent now is lost: the core repeats what matters.
+    // What cannot be sent now is counted and lost: the core repeats what matters.
     (void)parts_.transport.Send({"", Encode(ToCoordinator(std::move(effect.message)))});
   }
   void Do(Evaluate&& effect) {
@@ -98,6 +101,7 @@ class Loop {
   const WorkerParts& parts_;
   WorkerCore core_;
   std::vector<WorkerEvent> events_;  // since the last step
+  UnsentLog unsent_{"coordinator"};
   bool draining_ = false;
   std::optional<Exit> exit_;
 };

@@ -56,7 +56,7 @@ void WorkerMetrics::See(TimePoint now, const WorkerEffect& effect) {
   }
 }
 
-void WorkerMetrics::Turned(TimePoint now, const WorkerCore& core) {
+void WorkerMetrics::Turned(TimePoint now, const WorkerCore& core, const TransportCounters& link) {
   if (core.spooled() == 0) confirmed_ = now;
   server_.Turned([&](MetricSheet& sheet) -> std::string {
     sheet.Add("warpsmith_worker_registered", core.registered());
@@ -74,6 +74,8 @@ void WorkerMetrics::Turned(TimePoint now, const WorkerCore& core) {
       sheet.Add("warpsmith_worker_stage_seconds", times, {{"stage", ToString(stage)}});
     sheet.Add("warpsmith_worker_policy_seconds", answers_);
     sheet.Add("warpsmith_worker_weights_pull_seconds", pulled_);
+    sheet.Add("warpsmith_worker_unsent_total", link.unsent_full, {{"reason", "full"}});
+    sheet.Add("warpsmith_worker_unsent_total", link.unsent_away, {{"reason", "away"}});
     return core.registered() ? gpus_lost_ : "it is not registered with a coordinator";
   });
 }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/metrics/server.h"
+#include "common/net/transport.h"
 #include "worker/core/worker_core.h"
 
 namespace warpsmith {
@@ -18,7 +19,7 @@ class WorkerMetrics {
 
   void See(TimePoint now, const WorkerEvent& event);    // before the core hears of it
   void See(TimePoint now, const WorkerEffect& effect);  // before it is done
-  void Turned(TimePoint now, const WorkerCore& core);
+  void Turned(TimePoint now, const WorkerCore& core, const TransportCounters& link);
 
  private:
   void Count(const Evaluation& evaluation);

@@ -22,7 +22,7 @@ class WorkerMetricsTest : public testing::Test {
   }
   std::string Told() {
     clock.Advance(seconds(1));
-    metrics.Turned(clock.Now(), core);
+    metrics.Turned(clock.Now(), core, link);
     return server.Text();
   }
 
@@ -30,6 +30,7 @@ class WorkerMetricsTest : public testing::Test {
   MetricsServer server{"worker", clock};
   WorkerMetrics metrics{server};
   WorkerCore core{WorkerCoreOptions{}};
+  TransportCounters link;
   uint64_t evaluations = 0;
 };
 
@@ -75,6 +76,8 @@ TEST_F(WorkerMetricsTest, WhatThePolicyNeverAnsweredHasNoTime) {
 
 TEST_F(WorkerMetricsTest, AWorkerWithoutACoordinatorSaysSo) {
   EXPECT_THAT(Told(), HasSubstr("warpsmith_worker_registered 0\n"));
+  link.unsent_away = 3;
+  EXPECT_THAT(Told(), HasSubstr("warpsmith_worker_unsent_total{reason=\"away\"} 3\n"));
 }
 
 }  // namespace
