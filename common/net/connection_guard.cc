@@ -2,6 +2,7 @@
 
 #include <arpa/inet.h>
 #include <linux/tcp.h>
+#include <netdb.h>
 #include <netinet/in.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
@@ -11,6 +12,7 @@
 #include <algorithm>
 #include <cmath>
 #include <cstdlib>
+#include <utility>
 
 #include "common/base/unique_fd.h"
 
@@ -31,6 +33,17 @@ uint64_t ReceivedOn(int fd) {
 ino_t SocketOf(int fd) {
   struct stat about {};
   return ::fstat(fd, &about) == 0 && S_ISSOCK(about.st_mode) ? about.st_ino : 0;
+}
+
+// Empty: it has gone already.
+std::string AddressAtTheOtherEnd(int fd) {
+  sockaddr_storage address{};
+  socklen_t size = sizeof address;
+  char text[NI_MAXHOST] = "";
+  if (::getpeername(fd, reinterpret_cast<sockaddr*>(&address), &size) == 0)
+    ::getnameinfo(reinterpret_cast<sockaddr*>(&address), size, text, sizeof text, nullptr, 0,
+                  NI_NUMERICHOST);
+  return text;
 }
 
 }  // namespace
@@ -58,25 +71,51 @@ bool ConnectionGuard::IsOurs(int fd) const {
 
 void ConnectionGuard::Accepted(int fd, TimePoint now) {
   if (port_ == 0 || !IsOurs(fd)) return;
-  connections_[fd] = {.socket = SocketOf(fd), .delivered = kBeforeMessages, .looked = now};
+  Disconnected(fd);
+  const Connection& connection = connections_[fd] = {.socket = SocketOf(fd),
+                                                     .address = AddressAtTheOtherEnd(fd),
+                                                     .number = ++accepted_,
+                                                     .delivered = kBeforeMessages,
+                                                     .looked = now};
+  crowds_[connection.address][connection.number] = fd;
   if (connections_.size() <= limits_.connections) return;
-  std::erase_if(connections_, [](const auto& entry) {
-    return SocketOf(entry.first) != entry.second.socket;  // closed, and the word is on its way
-  });
-  if (connections_.size() > limits_.connections) TurnAway(fd);
+  if (const int other = OldestOfTheLargestCrowd(); other != fd) return TurnAway(other);
+  // All others have been heard. One may be closed, and the word on its way.
+  const auto closed = std::ranges::find_if(
+      connections_, [](const auto& entry) { return SocketOf(entry.first) != entry.second.socket; });
+  TurnAway(closed == connections_.end() ? fd : closed->first);
+}
+
+void ConnectionGuard::Disconnected(int fd) {
+  const auto gone = connections_.extract(fd);
+  if (gone && !gone.mapped().heard) LeaveCrowd(gone.mapped());
 }
 
 void ConnectionGuard::Delivered(int fd, size_t bytes) {
-  const auto connection = connections_.find(fd);
-  if (connection != connections_.end()) connection->second.delivered += bytes + kAroundMessage;
+  const auto found = connections_.find(fd);
+  if (found == connections_.end()) return;
+  found->second.delivered += bytes + kAroundMessage;
+  if (!std::exchange(found->second.heard, true)) LeaveCrowd(found->second);
+}
+
+int ConnectionGuard::OldestOfTheLargestCrowd() const {
+  const auto largest = std::ranges::max_element(crowds_, {}, [](const auto& crowd) {
+    return std::pair(crowd.second.size(), ~crowd.second.begin()->first);  // of equals the older
+  });
+  return largest->second.begin()->second;
+}
+
+void ConnectionGuard::LeaveCrowd(const Connection& connection) {
+  const auto crowd = crowds_.find(connection.address);
+  crowd->second.erase(connection.number);
+  if (crowd->second.empty()) crowds_.erase(crowd);
 }
 
 void ConnectionGuard::TurnAway(int fd) {
   // Of its own, so that it stays the same one from the look to the deed.
   const UniqueFd same(::dup(fd));
-  const auto connection = connections_.find(fd);
-  const bool is_it = same.valid() && SocketOf(same.get()) == connection->second.socket;
-  connections_.erase(connection);
+  const bool is_it = same.valid() && SocketOf(same.get()) == connections_.at(fd).socket;
+  Disconnected(fd);
   if (!is_it) return;
   ::shutdown(same.get(), SHUT_RDWR);  // libzmq sees its end, and forgets what it had of it
   ++turned_away_;

@@ -1,8 +1,10 @@
 // What the connections of a listening TCP socket hold: how many they are, and how many bytes came
 // in that made no whole message yet, or one that nobody has taken. libzmq bounds neither: a peer
 // that sends the better part of a message and stops keeps it in memory for as long as it likes.
-// Who has most is disconnected when all hold too much. Peers on a Unix socket are programs of the
-// same user's machine and only counted. One thread owns it.
+// Who has most is disconnected when all hold too much. When they are too many, one goes that has
+// never delivered a message, the oldest of the address that has most of those: so strangers, who
+// cannot deliver any where keys are asked for, push out each other. Peers on a Unix socket are
+// programs of the same user's machine and only counted. One thread owns it.
 #pragma once
 
 #include <sys/types.h>
@@ -29,7 +31,7 @@ class ConnectionGuard {
 
   // Descriptors are libzmq's, and may be closed or another's by the time that one hears of them.
   void Accepted(int fd, TimePoint now);
-  void Disconnected(int fd) { connections_.erase(fd); }
+  void Disconnected(int fd);
   // A message of so many bytes was taken.
   void Delivered(int fd, size_t bytes);
   // Looks at what is held, and disconnects who has most until it is little enough.
@@ -42,16 +44,24 @@ class ConnectionGuard {
  private:
   struct Connection {
     ino_t socket = 0;
+    std::string address = {};  // of the other end
+    uint64_t number = 0;       // in the order of coming
+    bool heard = false;
     uint64_t delivered = 0;
     uint64_t held = 0;
     TimePoint looked{};
   };
+  int OldestOfTheLargestCrowd() const;
+  void LeaveCrowd(const Connection& connection);
   void TurnAway(int fd);
   bool IsOurs(int fd) const;
 
   ConnectionLimits limits_;
   int port_ = 0;  // 0: none of TCP
   std::map<int, Connection> connections_;
+  // Those that were never heard: by address and number, their descriptors. No crowd is empty.
+  std::map<std::string, std::map<uint64_t, int>> crowds_;
+  uint64_t accepted_ = 0;
   size_t held_ = 0;
   uint64_t turned_away_ = 0;
 };

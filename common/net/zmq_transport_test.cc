@@ -69,9 +69,12 @@ void ExpectConversation(RouterTransport& coordinator, DealerTransport& worker,
 // A TCP client that speaks no ZeroMQ.
 class Stranger {
  public:
-  explicit Stranger(const std::string& endpoint) : fd_(::socket(AF_INET, SOCK_STREAM, 0)) {
+  explicit Stranger(const std::string& endpoint, const char* from = "127.0.0.1")
+      : fd_(::socket(AF_INET, SOCK_STREAM, 0)) {
     sockaddr_in address{};
     address.sin_family = AF_INET;
+    address.sin_addr.s_addr = ::inet_addr(from);
+    EXPECT_EQ(::bind(fd_, reinterpret_cast<sockaddr*>(&address), sizeof address), 0);
     address.sin_port =
         htons(static_cast<uint16_t>(std::stoi(endpoint.substr(endpoint.rfind(':') + 1))));
     address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
@@ -225,20 +228,41 @@ TEST(ZmqTransport, WhatIsTakenIsNotHeld) {
   EXPECT_EQ(router->counters().turned_away, 0u);
 }
 
-TEST(ZmqTransport, SoManyConnectionsAndNoMore) {
-  auto router = *RouterTransport::Bind("tcp://127.0.0.1:*", {}, {.connections = 3});
-  auto worker = Worker(*router, "w1");
-  ExpectConversation(*router, *worker, "w1");
-  Stranger second(router->endpoint()), third(router->endpoint());
+void AwaitConnections(RouterTransport& router, uint64_t count) {
   const auto deadline = std::chrono::steady_clock::now() + kPatience;
-  while (router->counters().connections < 3 && std::chrono::steady_clock::now() < deadline)
-    router->Receive(milliseconds(2));
-  Stranger fourth(router->endpoint());
-  while (!fourth.IsClosed() && std::chrono::steady_clock::now() < deadline)
-    router->Receive(milliseconds(2));
-  EXPECT_TRUE(fourth.IsClosed());
+  while (router.counters().connections < count && std::chrono::steady_clock::now() < deadline)
+    router.Receive(milliseconds(2));
+}
+
+TEST(ZmqTransport, SoManyConnectionsAndNoMore) {
+  auto router = *RouterTransport::Bind("tcp://127.0.0.1:*", {}, {.connections = 2});
+  auto first = Worker(*router, "w1"), second = Worker(*router, "w2");
+  AwaitConnections(*router, 2);
+  ExpectConversation(*router, *first, "w1");
+  ExpectConversation(*router, *second, "w2");
+  Stranger third(router->endpoint());
+  AwaitConnections(*router, 3);
+  EXPECT_TRUE(third.IsClosed());
+  ExpectConversation(*router, *first, "w1");
+  ExpectConversation(*router, *second, "w2");
   EXPECT_EQ(router->counters().turned_away, 1u);
-  ExpectConversation(*router, *worker, "w1");
+}
+
+TEST(ZmqTransport, WhoTakesAllConnectionsAndSaysNothingLocksNobodyOut) {
+  auto router = *RouterTransport::Bind("tcp://127.0.0.1:*", {}, {.connections = 6});
+  auto early = Worker(*router, "w1");
+  AwaitConnections(*router, 1);
+  ExpectConversation(*router, *early, "w1");
+  Stranger slow(router->endpoint(), "127.0.0.2");
+  std::deque<Stranger> crowd;
+  for (int i = 0; i < 20; ++i) crowd.emplace_back(router->endpoint()).Say("\xff");
+  auto late = Worker(*router, "w2");  // from the crowd's own address
+  AwaitConnections(*router, 23);
+  EXPECT_EQ(router->counters().turned_away, 17u);
+  EXPECT_TRUE(crowd.front().IsClosed());
+  EXPECT_FALSE(slow.IsClosed());
+  ExpectConversation(*router, *late, "w2");
+  ExpectConversation(*router, *early, "w1");
 }
 
 // A program of this machine that means another socket.
