@@ -1,6 +1,9 @@
 #include "coordinator/shell/stream_publisher.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
+#include <utility>
 
 #include "common/runtime/log.h"
 
@@ -48,18 +51,36 @@ void StreamPublisher::Loop() {
 }
 
 void StreamPublisher::Tell(const Status& status) {
-  const bool changed = healthy_ != status.has_value();
+  const bool full = !status && status.error().code == ErrorCode::kExhausted;
+  full_since_ = full ? std::optional(full_since_.value_or(Now())) : std::nullopt;
+  // A server that cannot write its disk refuses in the same way.
+  const bool stuck =
+      full && room_.saves && !streams_.empty() && Now() - *full_since_ >= options_.stalled;
+  if (stuck && !stuck_) LogWarn("redis_stays_full", {{"why", WhyStuck()}});
+  const bool changed = healthy_ != status.has_value() || stuck_ != stuck;
   healthy_ = status.has_value();
+  stuck_ = stuck;
   const bool due = Now() - told_ >= options_.tell;
   if (!changed && !due) return;
   told_ = Now();
   // One that is full still says so; one that is away has no answer, and is not waited for again.
-  if (status || status.error().code == ErrorCode::kExhausted)
-    room_ = queue_->Room().value_or(room_);
+  if (status || full) room_ = queue_->Room().value_or(room_);
   std::map<RunId, uint64_t> published;
   for (const auto& [run, stream] : streams_) published[run] = stream.next;
-  health_({healthy_, status ? "" : status.error().message, room_.used, room_.limit, room_.saves,
-           std::move(published)});
+  std::string problem = status ? "" : status.error().message;
+  if (stuck) problem = WhyStuck();
+  health_(
+      {healthy_, std::move(problem), room_.used, room_.limit, room_.saves, std::move(published)});
+}
+
+std::string StreamPublisher::WhyStuck() const {
+  uint64_t held = 0;
+  for (const auto& [run, stream] : streams_) held += stream.next - stream.base;
+  return fmt::format(
+      "it is full with {} episodes, and the learner consumes none: unless that is away or in a "
+      "long step, a batch needs more than fits. Raise Redis' maxmemory (now {} MB), or cancel the "
+      "run and give it a smaller batch_episodes",
+      held, room_.limit >> 20);
 }
 
 void StreamPublisher::Apply(OpenStream& command) {
@@ -99,12 +120,15 @@ Status StreamPublisher::Work() {
     drops_.erase(drops_.begin());
   }
   Status refused;
-  for (auto& [run, stream] : streams_) {
-    Status served = Serve(run, stream);
-    if (served) continue;
-    if (served.error().code != ErrorCode::kInternal) return served;
-    BeginAgain(run, stream, served.error());
-    refused = std::move(served);
+  // All are trimmed first: that alone makes room in a server that is full.
+  for (const auto step : {&StreamPublisher::Trim, &StreamPublisher::Serve}) {
+    for (auto& [run, stream] : streams_) {
+      Status done = (this->*step)(run, stream);
+      if (done) continue;
+      if (done.error().code != ErrorCode::kInternal) return done;
+      BeginAgain(run, stream, done.error());
+      refused = std::move(done);
+    }
   }
   if (!refused) return refused;
   // With nothing to publish nobody else would notice that Redis is away.
@@ -117,6 +141,14 @@ void StreamPublisher::BeginAgain(RunId run, Stream& stream, const Error& why) {
   (void)queue_->Drop(stream.name);  // what it refuses too is said above, again and again
   stream.next = stream.base;
   stream.trimmed = 0;
+}
+
+Status StreamPublisher::Trim(RunId, Stream& stream) {
+  if (stream.trimmed >= stream.base) return {};
+  RETURN_IF_ERROR(queue_->Trim(stream.name, stream.base));
+  stream.trimmed = stream.base;
+  full_since_.reset();
+  return {};
 }
 
 Status StreamPublisher::Serve(RunId run, Stream& stream) {
@@ -145,10 +177,6 @@ Status StreamPublisher::Serve(RunId run, Stream& stream) {
     const uint64_t next = batch.back().publish_seq + 1;
     RETURN_IF_ERROR(queue_->Publish(stream.name, batch));
     stream.next = next;
-  }
-  if (stream.trimmed < stream.base) {
-    RETURN_IF_ERROR(queue_->Trim(stream.name, stream.base));
-    stream.trimmed = stream.base;
   }
   return {};
 }

@@ -8,6 +8,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <thread>
@@ -63,12 +64,14 @@ class StreamPublisher {
   void Apply(TrimStream& command);
   void Apply(CloseStream& command);
   Status Work();
+  Status Trim(RunId run, Stream& stream);
   Status Serve(RunId run, Stream& stream);
   // A stream that the server refuses, such as a key of another type in its place: it goes, and is
   // filled again. It holds no other run up.
   void BeginAgain(RunId run, Stream& stream, const Error& why);
   Duration NextWait() const;
   void Tell(const Status& status);
+  std::string WhyStuck() const;
 
   std::unique_ptr<TrajectoryQueue> queue_;
   std::unique_ptr<StreamReader> reader_;
@@ -81,7 +84,9 @@ class StreamPublisher {
   std::map<RunId, Stream> streams_;
   std::set<std::string> drops_;  // streams that nobody needs any more
   bool healthy_ = true;
-  QueueRoom room_;  // when it was last asked
+  std::optional<Time> full_since_;  // and nothing was consumed meanwhile
+  bool stuck_ = false;              // that is longer ago than `stalled`
+  QueueRoom room_;                  // when it was last asked
   Duration backoff_{};
   Time retry_at_{};
   Time told_{};

@@ -220,6 +220,27 @@ TEST_F(RealRedisTest, AServerThatIsFullTakesTheRestWhenThereIsRoom) {
   ExpectAll({4, 5});
 }
 
+TEST_F(RealRedisTest, WhatIsConsumedGoesAlsoWhileTheServerIsFull) {
+  redis->Command({"CONFIG", "SET", "maxmemory", "1"});
+  Accept(2);
+  AwaitHealth(false);
+  publisher->Do(TrimStream{kRun, 3});
+  const auto end = std::chrono::steady_clock::now() + kPatience;
+  while (redis->Command({"XLEN", "s"}) != "1" && std::chrono::steady_clock::now() < end)
+    std::this_thread::sleep_for(milliseconds(1));
+  EXPECT_EQ(redis->Command({"XLEN", "s"}), "1");
+}
+
+TEST_F(RealRedisTest, AServerTooSmallForABatchSaysSo) {
+  redis->Command({"CONFIG", "SET", "maxmemory", "1"});
+  Accept(2);
+  std::unique_lock lock(mutex);
+  ASSERT_TRUE(changed.wait_for(lock, kPatience, [&] {
+    return health.problem.find("a batch needs more than fits") != std::string::npos;
+  }));
+  EXPECT_NE(health.problem.find("with 4 episodes"), std::string::npos) << health.problem;
+}
+
 TEST_F(RealRedisTest, AKeyOfAnotherTypeInTheStreamsPlaceIsReplaced) {
   redis->Command({"DEL", "s"});
   redis->Command({"SET", "s", "somebody's text"});
