@@ -575,7 +575,7 @@ spec:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
-          args: [redis-server, --bind, 0.0.0.0, --save, "", --appendonly, "no", --requirepass, $(REDISCLI_AUTH)]
+          args: [redis-server, --bind, 0.0.0.0, --save, "", --appendonly, "no", --maxmemory, 1536mb, --requirepass, $(REDISCLI_AUTH)]
           env:
             - name: REDISCLI_AUTH
               valueFrom: {secretKeyRef: {name: warpsmith-keys, key: redis-password}}

@@ -28,6 +28,8 @@ redis:
   passwordSecret: ""
   # a Secret with the `ca.crt` of who vouches for a tls: server; empty: the system's authorities
   caSecret: ""
+  # of the one that is started here: with so much it is full, and runs wait for their learner; below its limit of memory
+  maxmemory: 1536mb
   # of the one that is started here
   resources:
     requests: {cpu: 100m, memory: 256Mi}

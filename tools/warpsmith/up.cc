@@ -1,6 +1,7 @@
 // warpsmith up: everything on one machine: a private Redis on a Unix socket, coordinator, workers,
 // learner and the gateway for HTTP, kept alive until Ctrl-C.
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <atomic>
@@ -102,11 +103,14 @@ class House {
   }
 
   // Nothing is saved: Redis is transport, and the coordinator publishes again what it lost.
+  // With a quarter of the machine's memory it is full, and runs wait for their learner.
   SubprocessOptions RedisOptions() const {
-    return WithLog("redis", {redis_program_, "--port", "0", "--unixsocket", redis_socket_.string(),
-                             "--unixsocketperm", "700", "--save", "", "--appendonly", "no",
-                             "--maxmemory-policy", "noeviction", "--daemonize", "no", "--dir",
-                             (directory_ / "redis").string()});
+    const int64_t most = ::sysconf(_SC_PHYS_PAGES) / 4 * ::sysconf(_SC_PAGESIZE);
+    return WithLog("redis",
+                   {redis_program_, "--port", "0", "--unixsocket", redis_socket_.string(),
+                    "--unixsocketperm", "700", "--save", "", "--appendonly", "no", "--maxmemory",
+                    std::to_string(most), "--maxmemory-policy", "noeviction", "--daemonize", "no",
+                    "--dir", (directory_ / "redis").string()});
   }
 
   // What one of them proves to the others who it is with; said also where it is nothing, for

@@ -114,6 +114,9 @@ def test(folder):
         run = subprocess.Popen([WARPSMITH, "run", "random.yaml"], cwd=folder, stdout=subprocess.PIPE,
                                text=True)
         await_("the run to begin", lambda: "random" in warpsmith(folder, "status"))
+        told = subprocess.run(["redis-cli", "-s", next(folder.rglob("redis.sock")), "CONFIG", "GET", "maxmemory"],
+                              capture_output=True, text=True, check=True)
+        assert int(told.stdout.split()[1]) > 0, "its Redis has a limit"
         # Frozen, it cannot end the run before everybody has had their turn.
         worker = next(c for c in children(house.pid) if "warpsmith-worker" in command_of(c))
         os.kill(worker, signal.SIGSTOP)

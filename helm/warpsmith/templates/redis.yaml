@@ -29,7 +29,7 @@ spec:
       containers:
         - name: redis
           {{- include "warpsmith.container" (list . "redis") | nindent 10 }}
-          args: [redis-server, --bind, 0.0.0.0, --save, "", --appendonly, "no", --requirepass, $(REDISCLI_AUTH)]
+          args: [redis-server, --bind, 0.0.0.0, --save, "", --appendonly, "no", --maxmemory, {{ .Values.redis.maxmemory }}, --requirepass, $(REDISCLI_AUTH)]
           env:
             - name: REDISCLI_AUTH
               valueFrom: {secretKeyRef: {name: {{ include "warpsmith.secret" . }}, key: redis-password}}
