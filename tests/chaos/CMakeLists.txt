@@ -2,7 +2,14 @@
 add_library(disturb MODULE disturb.cc)
 target_link_libraries(disturb PRIVATE ${CMAKE_DL_LIBS})
 set_target_properties(disturb PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+add_test(NAME Chaos.ADeletedStoreIsNoticedAndRestored
+  COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/deleted_store.py $<TARGET_FILE_DIR:warpsmith>)
+set_tests_properties(Chaos.ADeletedStoreIsNoticedAndRestored PROPERTIES LABELS chaos TIMEOUT 400 RUN_SERIAL TRUE)
 if(WARPSMITH_TORCH)
+  add_test(NAME Chaos.NothingIsLostInPartitions
+    COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/partitions.py $<TARGET_FILE_DIR:warpsmith>)
+  set_tests_properties(Chaos.NothingIsLostInPartitions PROPERTIES
+    LABELS chaos TIMEOUT 400 SKIP_RETURN_CODE 77 RUN_SERIAL TRUE)
   set(run ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/run --bin $<TARGET_FILE_DIR:warpsmith>)
   add_test(NAME Chaos.NothingIsLost COMMAND ${run} --faults 20)
   set_tests_properties(Chaos.NothingIsLost PROPERTIES LABELS chaos TIMEOUT 400 RUN_SERIAL TRUE)

@@ -9,8 +9,9 @@ import signal
 import struct
 import subprocess
 
+from work import LEASE_S
+
 WORKERS = [f"worker-{i}" for i in range(4)]
-LEASE_S = 3
 ALL = ("coordinator", "learner", "redis", "worker")
 
 

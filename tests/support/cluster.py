@@ -25,12 +25,14 @@ class Cluster:
         for name, text in settings.items():
             (house / f"{name}.toml").write_text(text)
         self.redis = house / "redis.sock"
+        self.redis_address = f"unix:{self.redis}"
         self.start_redis()
 
-    def start_redis(self):
+    def start_redis(self, *more):
+        """`more`: words for its command line."""
         self.redis.unlink(missing_ok=True)
         self.run("redis", [shutil.which("redis-server"), "--port", "0", "--unixsocket", str(self.redis),
-                           "--save", "", "--appendonly", "no", "--dir", str(self.house / "redis")])
+                           "--save", "", "--appendonly", "no", "--dir", str(self.house / "redis"), *more])
         await_("Redis", self.redis.exists)
 
     def run(self, name, words, environment=None):
@@ -47,7 +49,7 @@ class Cluster:
         self.run(name, [
             str(binaries / f"warpsmith-{program}"), "--directory", str(self.house / name),
             "--config", str(self.house / f"{program}.toml"),
-            *{"coordinator": ["--listen", self.address, "--redis", f"unix:{self.redis}"],
+            *{"coordinator": ["--listen", self.address, "--redis", self.redis_address],
               "worker": ["--coordinator", address, "--device", "simulated"],
               "learner": ["--coordinator", address]}[program]], environment)
         if name == "coordinator" and self.address.endswith("*"):
