@@ -69,9 +69,12 @@ void ExpectConversation(RouterTransport& coordinator, DealerTransport& worker,
 // A TCP client that speaks no ZeroMQ.
 class Stranger {
  public:
-  explicit Stranger(const std::string& endpoint) : fd_(::socket(AF_INET, SOCK_STREAM, 0)) {
+  explicit Stranger(const std::string& endpoint, const char* from = "127.0.0.1")
+      : fd_(::socket(AF_INET, SOCK_STREAM, 0)) {
     sockaddr_in address{};
     address.sin_family = AF_INET;
+    address.sin_addr.s_addr = ::inet_addr(from);
+    EXPECT_EQ(::bind(fd_, reinterpret_cast<sockaddr*>(&address), sizeof address), 0);
     address.sin_port =
         htons(static_cast<uint16_t>(std::stoi(endpoint.substr(endpoint.rfind(':') + 1))));
     address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
@@ -144,6 +147,10 @@ TEST(ZmqTransport, SendingToNobodyIsUnavailableAtOnce) {
   EXPECT_EQ(coordinator->Send({"w9", "x"}).error().code, ErrorCode::kUnavailable);
   auto lonely = DealerTransport::Connect("tcp://127.0.0.1:1", "w1");
   EXPECT_EQ((*lonely)->Send({"", "x"}).error().code, ErrorCode::kUnavailable);
+  for (const TransportCounters& counters : {coordinator->counters(), (*lonely)->counters()}) {
+    EXPECT_EQ(counters.unsent_away, 1u);
+    EXPECT_EQ(counters.unsent_full, 0u);
+  }
 }
 
 TEST(ZmqTransport, AWorkerThatWentAwayIsUnavailable) {
@@ -221,20 +228,41 @@ TEST(ZmqTransport, WhatIsTakenIsNotHeld) {
   EXPECT_EQ(router->counters().turned_away, 0u);
 }
 
-TEST(ZmqTransport, SoManyConnectionsAndNoMore) {
-  auto router = *RouterTransport::Bind("tcp://127.0.0.1:*", {}, {.connections = 3});
-  auto worker = Worker(*router, "w1");
-  ExpectConversation(*router, *worker, "w1");
-  Stranger second(router->endpoint()), third(router->endpoint());
+void AwaitConnections(RouterTransport& router, uint64_t count) {
   const auto deadline = std::chrono::steady_clock::now() + kPatience;
-  while (router->counters().connections < 3 && std::chrono::steady_clock::now() < deadline)
-    router->Receive(milliseconds(2));
-  Stranger fourth(router->endpoint());
-  while (!fourth.IsClosed() && std::chrono::steady_clock::now() < deadline)
-    router->Receive(milliseconds(2));
-  EXPECT_TRUE(fourth.IsClosed());
+  while (router.counters().connections < count && std::chrono::steady_clock::now() < deadline)
+    router.Receive(milliseconds(2));
+}
+
+TEST(ZmqTransport, SoManyConnectionsAndNoMore) {
+  auto router = *RouterTransport::Bind("tcp://127.0.0.1:*", {}, {.connections = 2});
+  auto first = Worker(*router, "w1"), second = Worker(*router, "w2");
+  AwaitConnections(*router, 2);
+  ExpectConversation(*router, *first, "w1");
+  ExpectConversation(*router, *second, "w2");
+  Stranger third(router->endpoint());
+  AwaitConnections(*router, 3);
+  EXPECT_TRUE(third.IsClosed());
+  ExpectConversation(*router, *first, "w1");
+  ExpectConversation(*router, *second, "w2");
   EXPECT_EQ(router->counters().turned_away, 1u);
-  ExpectConversation(*router, *worker, "w1");
+}
+
+TEST(ZmqTransport, WhoTakesAllConnectionsAndSaysNothingLocksNobodyOut) {
+  auto router = *RouterTransport::Bind("tcp://127.0.0.1:*", {}, {.connections = 6});
+  auto early = Worker(*router, "w1");
+  AwaitConnections(*router, 1);
+  ExpectConversation(*router, *early, "w1");
+  Stranger slow(router->endpoint(), "127.0.0.2");
+  std::deque<Stranger> crowd;
+  for (int i = 0; i < 20; ++i) crowd.emplace_back(router->endpoint()).Say("\xff");
+  auto late = Worker(*router, "w2");  // from the crowd's own address
+  AwaitConnections(*router, 23);
+  EXPECT_EQ(router->counters().turned_away, 17u);
+  EXPECT_TRUE(crowd.front().IsClosed());
+  EXPECT_FALSE(slow.IsClosed());
+  ExpectConversation(*router, *late, "w2");
+  ExpectConversation(*router, *early, "w1");
 }
 
 // A program of this machine that means another socket.
@@ -267,15 +295,47 @@ TEST(ZmqTransport, AMessageOverTheLimitIsNotSent) {
 }
 
 TEST(ZmqTransport, APeerThatReadsNothingIsRefusedMoreInsteadOfFillingMemory) {
-  auto coordinator = Coordinator();
-  auto worker = Worker(*coordinator, "w1");
-  ExpectConversation(*coordinator, *worker, "w1");
-  const std::string bytes(16 << 10, 'x');
-  int sent = 0;
-  Status status;
-  while (sent < 100'000 && (status = coordinator->Send({"w1", bytes}))) ++sent;
-  ASSERT_FALSE(status) << sent;
-  EXPECT_EQ(status.error().code, ErrorCode::kUnavailable);
+  for (const size_t bytes : {1 << 10, 64 << 10}) {
+    auto router = *RouterTransport::Bind("tcp://127.0.0.1:*", {}, {}, {.of_one = 4 << 20});
+    auto deaf = Worker(*router, "w1"), other = Worker(*router, "w2");
+    ExpectConversation(*router, *deaf, "w1");
+    // Its side takes a thousand, and the kernel some megabytes.
+    const size_t most = 1000 + (128 << 20) / bytes;
+    size_t sent = 0;
+    Status status;
+    while (sent < most && (status = router->Send({"w1", std::string(bytes, 'x')}))) ++sent;
+    ASSERT_FALSE(status) << bytes;
+    EXPECT_EQ(status.error().code, ErrorCode::kUnavailable);
+    EXPECT_EQ(router->counters().unsent_full, 1u);
+    EXPECT_EQ(router->counters().unsent_away, 0u);
+    ExpectConversation(*router, *other, "w2");
+    for (; sent > 0; --sent) ASSERT_TRUE(deaf->Receive(kPatience));
+    ExpectConversation(*router, *deaf, "w1", "it reads again");
+  }
+}
+
+TEST(ZmqTransport, WhatWaitedForAPeerGoesWithIt) {
+  auto router = *RouterTransport::Bind("tcp://127.0.0.1:*", {}, {}, {.of_all = 16 << 20});
+  auto worker = Worker(*router, "w2");
+  ExpectConversation(*router, *worker, "w2");
+  {
+    Stranger deaf(router->endpoint());
+    deaf.Say(
+        std::string("\x03\0w1\x02\0x", 7));  // its name and a message, in ZeroMQ's first protocol
+    ASSERT_TRUE(router->Receive(kPatience));
+    while (router->Send({"w1", std::string(kMaxMessageBytes, 'x')})) {
+    }
+    EXPECT_FALSE(router->Send({"w2", std::string(1 << 20, 'x')}));
+    ExpectConversation(*router, *worker, "w2", "small ones pass");
+  }
+  const auto deadline = std::chrono::steady_clock::now() + kPatience;
+  while (!router->Send({"w2", std::string(kMaxMessageBytes, 'x')})) {
+    ASSERT_LT(std::chrono::steady_clock::now(), deadline);
+    router->Receive(milliseconds(5));
+  }
+  const auto largest = worker->Receive(kPatience);
+  ASSERT_TRUE(largest);
+  EXPECT_EQ(std::ssize(largest->bytes), kMaxMessageBytes);
 }
 
 TEST(ZmqTransport, WakeEndsAReceiveThatWaitsOrTheNextOne) {
@@ -484,7 +544,7 @@ TEST(ZmqTransport, NothingIsSaidToOtherMachinesInPlainText) {
 }
 
 TEST(ZmqTransport, APeerThatIsBusyMissesNothingOfWhatItAskedFor) {
-  constexpr int kGrants = 20000;
+  constexpr int kGrants = 100'000;
   auto coordinator = Coordinator();
   const auto worker = Worker(*coordinator, "w1");
   ExpectConversation(*coordinator, *worker, "w1");
