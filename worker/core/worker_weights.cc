@@ -151,8 +151,9 @@ std::optional<WeightsAnnouncement> WeightsBook::NextPull(TimePoint now) {
 }
 
 std::string WeightsBook::TakeSpare(RunId run, const std::optional<LoadWeights>& loading) {
-  std::string& before = runs_.at(run).path_before;
-  return loading && loading->path == before ? "" : std::exchange(before, {});
+  Entry& entry = runs_.at(run);
+  if (loading && loading->run == run && loading->path != entry.path) return "";
+  return std::exchange(entry.path_before, {});
 }
 
 std::optional<LoadWeights> WeightsBook::NextLoad() const {

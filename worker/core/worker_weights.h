@@ -48,7 +48,8 @@ class WeightsBook {
   // The next weights to pull; marks them as being pulled.
   std::optional<WeightsAnnouncement> NextPull(TimePoint now);
   // The file before the run's newest, once, to be written over: no later load names it. Empty:
-  // there is none, or the policy is `loading` it still.
+  // there is none, or the policy is `loading` earlier weights of the run still, which may be the
+  // same file under another name.
   std::string TakeSpare(RunId run, const std::optional<LoadWeights>& loading);
   // The next to load, with id 0.
   std::optional<LoadWeights> NextLoad() const;

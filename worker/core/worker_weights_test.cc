@@ -139,7 +139,10 @@ TEST_F(WorkerStory, WeightsGoOverThoseBeforeTheLastUnlessThePolicyStillReadsThem
   EXPECT_EQ(spare_for(2), "") << "a fresh policy would need the first";
   ASSERT_EQ(std::get<LoadWeights>(asked_.back()).path, "/w/1");
   EXPECT_EQ(spare_for(3), "");
-  EXPECT_EQ(spare_for(4), "/w/2");
+  EXPECT_EQ(spare_for(4), "") << "the second may be a link to the first";
+  Happens(PolicyReplied{WeightsLoaded{.id = std::get<LoadWeights>(asked_.back()).id}});
+  ASSERT_EQ(std::get<LoadWeights>(asked_.back()).path, "/w/4");
+  EXPECT_EQ(spare_for(5), "/w/3");
 }
 
 TEST_F(WorkerStory, AFreshPolicyIsGivenItsWeightsAgain) {
