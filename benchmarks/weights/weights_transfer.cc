@@ -74,7 +74,9 @@ Status Pull(const std::string& folder) {
     ASSIGN_OR_RETURN(options.keys, keyring->ConnectTo(Role::kLearner));
   }
   BoundedQueue<WorkerEvent> ended(1);
-  WeightsPuller puller(options, [&](WorkerEvent event) { ended.Push(std::move(event)); });
+  WeightsPuller puller(options, [&](WorkerEvent event) {
+    if (!std::holds_alternative<WeightsComing>(event)) ended.Push(std::move(event));
+  });
   std::string newest, spare;  // as the worker's core keeps them
   for (std::string announcement; std::getline(std::cin, announcement);) {
     ASSIGN_OR_RETURN(const std::string bytes, ReadFile(announcement));

@@ -10,6 +10,7 @@ namespace {
 
 // What the real supervisor allows, to the scale of this world's leases.
 constexpr Duration kLongestAnswer = std::chrono::seconds(20);
+constexpr Duration kPullReport = std::chrono::seconds(1);
 
 }  // namespace
 
@@ -184,12 +185,15 @@ void SimWorker::Answer(const AskMove& question) {
 }
 
 void SimWorker::Do(PullWeights& effect) {
-  Later(milliseconds(5), milliseconds(400), [this, what = std::move(effect.announcement)] {
-    if (world_.can_pull(what))
-      Step(WeightsPulled{what.run, what.version, "weights"});
-    else
-      Step(WeightsPullFailed{what.run, what.version, "the learner is away"});
-  });
+  for (Duration at = kPullReport; at <= world_.pull; at += kPullReport)
+    Later(at, at, [this] { Step(WeightsComing{}); });
+  Later(world_.pull + milliseconds(5), world_.pull + milliseconds(400),
+        [this, what = std::move(effect.announcement)] {
+          if (world_.can_pull(what))
+            Step(WeightsPulled{what.run, what.version, "weights"});
+          else
+            Step(WeightsPullFailed{what.run, what.version, "the learner is away"});
+        });
 }
 
 void SimWorker::Do(Exit&) {

@@ -27,6 +27,7 @@ struct WorkerWorld {
   // Whether the learner still serves this version.
   std::function<bool(const WeightsAnnouncement&)> can_pull;
   Duration evaluation{};  // what each takes besides
+  Duration pull{};        // likewise
 };
 
 class SimWorker {

@@ -36,6 +36,7 @@ struct SimulationOptions {
   FaultOptions faults;
   NetworkOptions network;
   Duration evaluation{};        // what each takes besides; the lease is 4 s
+  Duration pull{};              // of weights, likewise
   bool a_device_hangs = false;  // of one worker: it answers nothing, ever
   bool poison = false;  // a candidate of each list ends the worker that judges it, also once healed
   Duration chaos = std::chrono::seconds(60);     // simulated

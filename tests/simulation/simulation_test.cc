@@ -43,7 +43,7 @@ TEST(Simulation, WithoutFaultsEverythingEndsSoonAfterItsStart) {
   EXPECT_LT(result.simulated_s, 240);  // with an operator who caps and pauses
 }
 
-TEST(Simulation, EvaluationsThatOutlastALeaseCostNoAttempt) {
+void CostsNoAttempt(Duration SimulationOptions::*what, Duration takes) {
   for (uint64_t seed : {1, 2, 3, 4, 5, 6}) {
     SimulationOptions options;
     options.seed = seed;
@@ -51,11 +51,19 @@ TEST(Simulation, EvaluationsThatOutlastALeaseCostNoAttempt) {
     // A grant that is lost costs its attempt, or that comes before the worker is welcome.
     options.network.loss = options.network.slow = 0;
     options.network.delay_high = options.network.delay_low + std::chrono::nanoseconds(1);
-    options.evaluation = std::chrono::seconds(6);
+    options.*what = takes;
     const SimulationResult result = Simulate(options);
     EXPECT_EQ(result.leases_lost, 0u) << "seed " << seed;
     EXPECT_GT(result.trajectories, 0u) << "seed " << seed;
   }
+}
+
+TEST(Simulation, EvaluationsThatOutlastALeaseCostNoAttempt) {
+  CostsNoAttempt(&SimulationOptions::evaluation, std::chrono::seconds(6));
+}
+
+TEST(Simulation, PullsOfWeightsThatOutlastALeaseCostNoAttempt) {
+  CostsNoAttempt(&SimulationOptions::pull, std::chrono::seconds(10));
 }
 
 TEST(Simulation, OnlyThePoisonousCandidatesAreGivenUpThoughTheyEndWorkersWithAllThatTheyHold) {

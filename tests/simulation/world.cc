@@ -32,7 +32,8 @@ World::World(SimulationOptions options)
                       });
                     },
                     [this](const WeightsAnnouncement& what) { return learner_.Serves(what); },
-                    options.evaluation},
+                    options.evaluation,
+                    options.pull},
       learner_world_{clockwork_,
                      random_,
                      invariants_,

@@ -32,6 +32,8 @@
 //  - a job's lease is renewed when something moves, and while an evaluation or a question of its
 //    stands under the supervisor's limits, which are longer than a lease; not for longer than those
 //    limits allow, so that a lane or a policy that hangs loses its jobs;
+//  - so is the lease of a job that waits for weights, while chunks of them, or of those that are
+//    pulled before them, come;
 //  - after a lease time without a word from the coordinator it fences itself: unfinished jobs are
 //    dropped, finished results are kept, and offered when it registers again;
 //  - a worker that drains begins no evaluation and no move: what is under way ends, its results and
@@ -97,7 +99,8 @@ struct PolicyReplied {  // answers AskPolicy
 struct PolicyLost {  // a fresh child is there, unloaded
   std::string why;
 };
-struct WeightsPulled {  // answers PullWeights
+struct WeightsComing {};  // now and then, while chunks of a long pull come
+struct WeightsPulled {    // answers PullWeights
   RunId run;
   PolicyVersion version;
   std::string path;  // stays until a newer one is in use
@@ -120,7 +123,7 @@ struct GpusLost {
 };
 
 using WorkerEvent =
-    std::variant<Started, Heard, Evaluated, PolicyReplied, PolicyLost, WeightsPulled,
+    std::variant<Started, Heard, Evaluated, PolicyReplied, PolicyLost, WeightsComing, WeightsPulled,
                  WeightsPullFailed, DrainRequested, GpusRead, GpusLost, TimePassed>;
 
 // ---- effects
@@ -150,7 +153,7 @@ struct AskPolicy {
 };
 struct PullWeights {
   WeightsAnnouncement announcement;
-  std::string spare = {};  // a file of earlier weights that nobody reads any more; empty: none
+  std::string spare = {};  // earlier weights that nobody reads any more; empty: none
   bool operator==(const PullWeights&) const = default;
 };
 // The worker has nothing left to do. 0: as asked; 2: the coordinator refused it; 3: its devices are

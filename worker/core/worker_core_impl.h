@@ -161,6 +161,7 @@ struct WorkerCore::Impl {
   void On(PolicyReplied event);
   void On(const PolicyLost& event);
   void On(const WeightsAnnouncement& announcement);
+  void On(const WeightsComing&);
   void On(const WeightsPulled& event);
   void On(const WeightsPullFailed& event);
   void On(StepsPage page);

@@ -235,6 +235,13 @@ void WorkerCore::Impl::On(const WeightsAnnouncement& announcement) {
   }
 }
 
+void WorkerCore::Impl::On(const WeightsComing&) {
+  for (const JobId id : under_way) {
+    const EpisodeWork* work = jobs.at(id).episode();
+    if (work && weights.WaitsForPull(work->job.id.run, work->job.min_version)) Moved(*Find(id));
+  }
+}
+
 void WorkerCore::Impl::On(const WeightsPulled& event) {
   if (weights.Pulled(event.run, event.version, event.path)) {
     Send(WeightsInUse{event.run, event.version});

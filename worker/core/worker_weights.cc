@@ -104,6 +104,11 @@ PolicyVersion WeightsBook::loaded(RunId run) const {
   return it == runs_.end() ? PolicyVersion{} : it->second.loaded;
 }
 
+bool WeightsBook::WaitsForPull(RunId run, PolicyVersion wanted) const {
+  auto it = runs_.find(run);
+  return it != runs_.end() && it->second.pulling && it->second.loaded < wanted;
+}
+
 std::vector<WeightsInUse> WeightsBook::InUse() const {
   std::vector<WeightsInUse> in_use;
   for (const auto& [run, entry] : runs_) {

@@ -37,6 +37,8 @@ class WeightsBook {
   void Unloaded(RunId run);
 
   PolicyVersion loaded(RunId run) const;
+  // Whether the policy lacks `wanted`, and a pull of the run has been asked for and not answered.
+  bool WaitsForPull(RunId run, PolicyVersion wanted) const;
   // What the coordinator may count on: one a run that has any.
   std::vector<WeightsInUse> InUse() const;
   // And what it may not: the newest version of each run that was refused.

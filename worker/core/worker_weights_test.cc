@@ -97,6 +97,36 @@ TEST_F(WorkerStory, WaitsForTheWeightsThatAJobNeeds) {
   EXPECT_EQ(evaluate_.size(), 1u);
 }
 
+TEST_F(WorkerStory, AWaitForWeightsRenewsTheLeaseWhileChunksComeAndNoLonger) {
+  Welcome();
+  EpisodeJob job = Rollout(0, 1);
+  job.min_version = {1, 5};
+  Assign(5, job);
+  job.id.run = RunId(4);  // nobody has announced weights of it
+  Assign(6, job);
+  Hear(Version(5));
+  for (size_t told = 1; told <= 30; ++told) {
+    Happens(WeightsComing{});
+    PassInTouch(1s);
+    ASSERT_EQ(Sent<Progress>().size(), told);
+    EXPECT_EQ(Sent<Progress>().back().job, JobId(5));
+  }
+  sent_.clear();
+  for (int pulls = 0; pulls < 3; ++pulls) {
+    PassInTouch(20s);
+    Happens(WeightsPullFailed{RunId(3), {1, 5}, "the learner is silent"});
+  }
+  EXPECT_TRUE(Sent<Progress>().empty()) << "another worker may reach the learner";
+}
+
+TEST_F(WorkerStory, APullRenewsNoLeaseOfAJobThatHasItsWeights) {
+  Welcome();
+  Assign(5, Rollout(0, 1));
+  Hear(Version(5));
+  Happens(WeightsComing{});
+  EXPECT_TRUE(Sent<Progress>().empty());
+}
+
 TEST_F(WorkerStory, WeightsOnDiskCountBeforeTheFirstJobTellsThePolicy) {
   Welcome();
   Hear(Version(5));

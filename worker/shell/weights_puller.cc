@@ -121,7 +121,7 @@ Result<WeightsAssembly*> WeightsPuller::AssemblyOf(const PullWeights& pull, cons
 }
 
 Status WeightsPuller::PullRest(const WeightsAnnouncement& announcement, WeightsAssembly& assembly) {
-  TimePoint last_chunk = Now();
+  TimePoint last_chunk = Now(), reported = last_chunk;
   while (!assembly.complete()) {
     if (stopping_) return Fail(ErrorCode::kUnavailable, "the worker stops");
     if (Now() - last_chunk > options_.silence) {
@@ -145,7 +145,11 @@ Status WeightsPuller::PullRest(const WeightsAnnouncement& announcement, WeightsA
     const auto* chunk = std::get_if<Chunk>(&*reply);
     if (!chunk) continue;
     ASSIGN_OR_RETURN(const bool taken, assembly.Take(Now(), *chunk));
-    if (taken) last_chunk = Now();
+    if (!taken) continue;
+    last_chunk = Now();
+    if (last_chunk - reported < options_.report) continue;
+    tell_(WeightsComing{});
+    reported = last_chunk;
   }
   return {};
 }

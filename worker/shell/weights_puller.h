@@ -28,10 +28,12 @@ class WeightsPuller {
     size_t window = 16;                           // chunks asked for at once
     Duration repeat = std::chrono::seconds(2);    // nothing came for so long: asked for again
     Duration silence = std::chrono::seconds(20);  // no chunk for so long: the pull fails
+    Duration report = std::chrono::seconds(1);    // before each WeightsComing
     size_t runs_kept = 64;                        // files of runs pulled for longer ago are removed
   };
 
-  // `tell` gets WeightsPulled or WeightsPullFailed for each Pull, on this object's thread.
+  // `tell` gets WeightsPulled or WeightsPullFailed for each Pull, and WeightsComing before that, on
+  // this object's thread.
   WeightsPuller(Options options, std::function<void(WorkerEvent)> tell);
   ~WeightsPuller();
 

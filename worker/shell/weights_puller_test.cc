@@ -27,7 +27,10 @@ class Puller : public ::testing::Test {
   std::function<void(WorkerEvent)> Tell() {
     return [this](WorkerEvent event) {
       std::lock_guard lock(mutex_);
-      events_.push_back(std::move(event));
+      if (std::holds_alternative<WeightsComing>(event))
+        ++coming_;
+      else
+        events_.push_back(std::move(event));
     };
   }
   size_t Events() {
@@ -45,6 +48,7 @@ class Puller : public ::testing::Test {
   }
 
   TempDirectory folder_;
+  std::atomic<int> coming_ = 0;
   std::mutex mutex_;
   std::vector<WorkerEvent> events_;
 };
@@ -88,6 +92,19 @@ TEST_F(Puller, WritesOverASpareFileOfAnySizeButNeverOverTheNewestWeights) {
   pull(std::string(9'000, 'e'), linked);
   pull("f", first);  // which is long gone
   EXPECT_EQ(Files("run-3"), 2u);
+}
+
+TEST_F(Puller, SaysThatWeightsAreComingOnlyWhenChunksCome) {
+  Learner learner(folder_.path(), 50'000);
+  auto options = Options();
+  options.report = {};
+  WeightsPuller puller(options, Tell());
+  puller.Pull({learner.Announce(1)});
+  learner.Serve([&] { return Events() == 1; }, [](Chunk& chunk) { chunk.run = RunId(99); });
+  EXPECT_EQ(coming_, 0);
+  puller.Pull({learner.Announce(1)});
+  learner.Serve([&] { return Events() == 2; });
+  EXPECT_EQ(coming_, 13);
 }
 
 TEST_F(Puller, KeepsTheRunsPulledLast) {
