@@ -202,6 +202,11 @@ struct Leave {
   grace @0 :Int64 $Record.type("Duration");  # until all is handed back; 0: the worker's own setting
 }
 
+struct WeightsFile {
+  name @0 :Text;  # in the folder of the weights
+  sizeBytes @1 :UInt64;
+}
+
 struct WeightsAnnouncement {
   # New weights can be pulled. Small, and repeated.
   run @0 :UInt64 $Record.type("RunId");
@@ -214,6 +219,9 @@ struct WeightsAnnouncement {
   checksumsSha256 @7 :Text;
   # Of the `xxh128` of its chunks, one after the other: who has checked each chunk need not read the
   # whole again. Empty (release 0.1): chunks have a SHA-256 only.
+  files @8 :List(WeightsFile);
+  # Of weights in shards, by name; sizes, chunks and digests are of all of them, end to end. Empty:
+  # the weights are one file.
 }
 
 struct HeartbeatReply {

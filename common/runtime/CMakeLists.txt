@@ -1,12 +1,12 @@
 warpsmith_library(runtime
   SRCS allocator.cc checksum.cc child_flags.cc compression.cc config.cc file_cache.cc
-       file_digests.cc files.cc install.cc keyring.cc log.cc
+       file_digests.cc files.cc install.cc joined_files.cc keyring.cc log.cc
        sha256.cc signals.cc subprocess.cc
   DEPS base model fmt::fmt spdlog::spdlog OpenSSL::Crypto PkgConfig::zstd)
 target_include_directories(warpsmith_runtime SYSTEM PRIVATE ${xxhash_INCLUDE_DIRS})
 target_compile_definitions(warpsmith_runtime
   PRIVATE WARPSMITH_BUILD_CUDA_ROOT="${WARPSMITH_CUDA_ROOT}")
 warpsmith_test(runtime_test THREADED
-  SRCS checksum_test.cc child_flags_test.cc config_test.cc file_cache_test.cc files_test.cc keyring_test.cc
-       log_test.cc signals_test.cc subprocess_test.cc
+  SRCS checksum_test.cc child_flags_test.cc config_test.cc file_cache_test.cc files_test.cc joined_files_test.cc
+       keyring_test.cc log_test.cc signals_test.cc subprocess_test.cc
   DEPS runtime)
