@@ -248,7 +248,7 @@ struct CloseEpisode {
 }
 
 struct LoadWeights {
-  # Weights of a run's policy, as a safetensors file that stays until the reply.
+  # Weights of a run's policy, as a safetensors file or a folder of shards.
   id @0 :UInt64;
   run @1 :UInt64 $Record.type("RunId");
   policy @2 :Text $Record.retired;

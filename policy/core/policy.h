@@ -40,8 +40,9 @@ class Policy {
   // No more questions wait just now. Who computes here and now answers all that are open, together.
   virtual void Work() {}
 
-  // Takes weights from a safetensors file; later moves carry `version`. On error the old weights
-  // stay. The file is not to be mapped or read afterwards: later weights are written over it.
+  // Takes weights from a safetensors file, or a folder of shards; later moves carry `version`. On
+  // error the old weights stay. No file is to be mapped or read afterwards: later weights are
+  // written over it.
   virtual Status Load(const std::string& path, PolicyVersion version) = 0;
 };
 

@@ -2,13 +2,17 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <bit>
 #include <cmath>
 #include <cstring>
 #include <nlohmann/json.hpp>
 #include <optional>
+#include <set>
+#include <utility>
 
 #include "common/runtime/files.h"
+#include "common/runtime/joined_files.h"
 
 namespace warpsmith {
 namespace {
@@ -22,6 +26,8 @@ constexpr size_t kLengthBytes = 8;
 // Ours have a few KiB; parsing takes a multiple of a header's size.
 constexpr uint64_t kMaxHeaderBytes = 1 << 20;
 constexpr uint64_t kMaxTensorFileBytes = 1ull << 40;  // what workers pull at most
+constexpr const char* kIndexName = "model.safetensors.index.json";
+constexpr uint64_t kMaxIndexBytes = 16 << 20;
 
 tl::unexpected<Error> Corrupt(const std::string& what) {
   return Fail(ErrorCode::kCorrupt, "safetensors: " + what);
@@ -64,6 +70,48 @@ std::vector<float> ValuesOf(std::string_view bytes, FilePrecision precision) {
   else
     for (size_t i = 0; i < values.size(); ++i) bytes.copy(into + 4 * i + 2, 2, 2 * i);
   return values;
+}
+
+// Only among the folder's files: a name in an index leads nowhere else.
+Result<std::string> ReadNamed(const JoinedFiles& folder, const std::string& name, uint64_t most) {
+  uint64_t offset = 0;
+  for (const WeightsFile& file : folder.files()) {
+    if (file.name == name && file.size_bytes <= most) return folder.Read(offset, file.size_bytes);
+    offset += file.size_bytes;
+  }
+  return Corrupt(fmt::format("`{}` is missing, or too large", name));
+}
+
+Result<TensorFile> ReadShards(const JoinedFiles& folder) {
+  ASSIGN_OR_RETURN(const std::string text, ReadNamed(folder, kIndexName, kMaxIndexBytes));
+  const Json index = Json::parse(text, nullptr, /*allow_exceptions=*/false);
+  const auto places = index.find("weight_map");
+  if (places == index.end() || !places->is_object()) return Corrupt("an index without weight_map");
+  std::map<std::string, std::set<std::string>> shards;  // their tensors
+  for (const auto& [tensor, shard] : places->items()) {
+    if (!shard.is_string()) return Corrupt(fmt::format("the index has no file for `{}`", tensor));
+    shards[shard.get<std::string>()].insert(tensor);
+  }
+  TensorFile whole;
+  for (const auto& [name, tensors] : shards) {
+    ASSIGN_OR_RETURN(const std::string bytes, ReadNamed(folder, name, kMaxTensorFileBytes));
+    auto shard = DecodeTensors(bytes);
+    if (!shard) return Wrap(shard.error(), name);
+    const auto same = [](const auto& there, const auto& named) { return there.first == named; };
+    if (!std::equal(shard->tensors.begin(), shard->tensors.end(), tensors.begin(), tensors.end(),
+                    same))
+      return Corrupt(fmt::format("`{}` has other tensors than the index says", name));
+    if (whole.tensors.empty()) whole.metadata = shard->metadata;
+    if (whole.metadata != shard->metadata)
+      return Corrupt(fmt::format("`{}` is a shard of other weights", name));
+    whole.tensors.merge(shard->tensors);
+  }
+  return whole;
+}
+
+Result<TensorFile> ReadOneFile(const JoinedFiles& file) {
+  ASSIGN_OR_RETURN(const std::string bytes, file.Read(0, kMaxTensorFileBytes));
+  return DecodeTensors(bytes);
 }
 
 }  // namespace
@@ -142,14 +190,41 @@ Result<TensorFile> DecodeTensors(std::string_view bytes) {
 }
 
 Result<TensorFile> ReadTensors(const std::filesystem::path& path) {
-  ASSIGN_OR_RETURN(const std::string bytes, ReadFile(path, kMaxTensorFileBytes));
-  auto file = DecodeTensors(bytes);
+  ASSIGN_OR_RETURN(const JoinedFiles joined, JoinedFiles::Open(path));
+  auto file = joined.files().empty() ? ReadOneFile(joined) : ReadShards(joined);
   if (!file) return Wrap(file.error(), path.string());
   return file;
 }
 
 Status WriteTensors(const std::filesystem::path& path, const TensorFile& file) {
   return WriteFileAtomically(path, EncodeTensors(file));
+}
+
+Status ExportTensors(const std::filesystem::path& path, TensorFile file,
+                     const ExportOptions& options) {
+  std::vector<TensorFile> shards = {{file.metadata}};
+  uint64_t total = 0, in_last = 0;
+  for (auto& [name, tensor] : file.tensors) {
+    const uint64_t bytes = tensor.values.size() * BytesOf(options.precision);
+    if (in_last > 0 && in_last + bytes > options.shard_bytes) {
+      shards.push_back({file.metadata});
+      in_last = 0;
+    }
+    shards.back().tensors[name] = std::move(tensor);
+    in_last += bytes;
+    total += bytes;
+  }
+  const auto write = [&](const std::filesystem::path& to, const TensorFile& shard) {
+    return WriteFileAtomically(to, EncodeTensors(shard, options.precision), Sync::kNo);
+  };
+  if (shards.size() == 1) return write(path, shards[0]);
+  Json index = {{"metadata", {{"total_size", total}}}};
+  for (size_t i = 0; i < shards.size(); ++i) {
+    const std::string name = fmt::format("model-{:05}-of-{:05}.safetensors", i + 1, shards.size());
+    for (const auto& [tensor, values] : shards[i].tensors) index["weight_map"][tensor] = name;
+    RETURN_IF_ERROR(write(path / name, std::exchange(shards[i], {})));
+  }
+  return WriteFileAtomically(path / kIndexName, index.dump(2) + "\n", Sync::kNo);
 }
 
 }  // namespace warpsmith

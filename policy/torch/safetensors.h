@@ -5,6 +5,10 @@
 //   {"__metadata__": {"key": "text", ...},
 //    "trunk.weight": {"dtype": "F32", "shape": [64, 231], "data_offsets": [begin, end]}, ...}
 //
+// Large weights are shards, laid out as Hugging Face does: a folder of such files,
+// model-00001-of-00003.safetensors and so on, each with whole tensors and all of the metadata, and
+// model.safetensors.index.json, which says where each tensor is.
+//
 // Files are checked in full: they may be torn, or written by somebody else. Thread-safe.
 #pragma once
 
@@ -42,10 +46,20 @@ std::string EncodeTensors(const TensorFile& file,
 // kCorrupt says what is wrong.
 Result<TensorFile> DecodeTensors(std::string_view bytes);
 
-// Of any size that memory holds beside its tensors. kNotFound, kCorrupt, and what
-// common/runtime/files.h says.
+// A file, or a folder of shards, of which one at a time is in memory beside the tensors. What is
+// removed meanwhile is read to its end. kCorrupt, and what common/runtime/joined_files.h says.
 Result<TensorFile> ReadTensors(const std::filesystem::path& path);
 // Whole or not at all.
 Status WriteTensors(const std::filesystem::path& path, const TensorFile& file);
+
+struct ExportOptions {
+  FilePrecision precision = FilePrecision::kFloat32;
+  uint64_t shard_bytes = UINT64_MAX;  // of values; a larger tensor is a shard by itself
+};
+
+// One file where one shard holds all, else a folder, a shard at a time; at a `path` where nothing
+// is yet. Does not wait for the disk, and may leave some shards when it fails.
+Status ExportTensors(const std::filesystem::path& path, TensorFile file,
+                     const ExportOptions& options);
 
 }  // namespace warpsmith

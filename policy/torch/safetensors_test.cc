@@ -102,6 +102,49 @@ TEST(Safetensors, ComesBackAsItWas) {
   EXPECT_EQ(length % 8, 0u);
 }
 
+TEST(Safetensors, RefusesShardsThatAreNotWhatTheirIndexSays) {
+  const auto temp = TempDirectory::Make("safetensors");
+  const auto folder = temp->path() / "shards";
+  const TensorFile a{.tensors = {{"a", {.values = {1}}}}};
+  ASSERT_TRUE(WriteTensors(temp->path() / "outside", a));
+  ASSERT_TRUE(WriteTensors(folder / "1", a));
+  ASSERT_TRUE(WriteTensors(folder / "2", {{{"step", "8"}}, {{"b", {.values = {1}}}}}));
+  ASSERT_TRUE(WriteFileAtomically(folder / "torn", "short"));
+  EXPECT_THAT(ReadTensors(folder).error().message, HasSubstr("index.json` is missing"));
+  const auto problem = [&](const std::string& index) {
+    EXPECT_TRUE(WriteFileAtomically(folder / "model.safetensors.index.json", index));
+    const auto file = ReadTensors(folder);
+    return file ? "none" : file.error().message;
+  };
+  EXPECT_THAT(problem("[1"), HasSubstr("without weight_map"));
+  EXPECT_THAT(problem(R"({"weight_map": {"a": 1}})"), HasSubstr("no file for `a`"));
+  EXPECT_THAT(problem(R"({"weight_map": {"a": "../outside"}})"), HasSubstr("is missing"));
+  EXPECT_THAT(problem(R"({"weight_map": {"a": "torn"}})"), HasSubstr("torn: "));
+  EXPECT_THAT(problem(R"({"weight_map": {"a": "1", "c": "1"}})"), HasSubstr("other tensors"));
+  EXPECT_THAT(problem(R"({"weight_map": {"a": "1", "b": "2"}})"), HasSubstr("other weights"));
+  EXPECT_EQ(problem(R"({"weight_map": {"a": "1"}})"), "none");
+}
+
+TEST(Safetensors, AboveTheLimitTheyAreShardsAsHuggingFaceHasThem) {
+  const auto temp = TempDirectory::Make("safetensors");
+  ASSERT_TRUE(ExportTensors(temp->path() / "one", Small(), {.shard_bytes = 28}));
+  EXPECT_EQ(ReadFile(temp->path() / "one").value(), EncodeTensors(Small()));
+  const auto folder = temp->path() / "two";
+  ASSERT_TRUE(ExportTensors(folder, Small(), {.shard_bytes = 8}));  // less than the first tensor
+  EXPECT_EQ(ReadTensors(folder).value(), Small());
+  EXPECT_EQ(ReadFile(folder / "model.safetensors.index.json").value(), R"({
+  "metadata": {
+    "total_size": 28
+  },
+  "weight_map": {
+    "a.weight": "model-00001-of-00002.safetensors",
+    "b": "model-00002-of-00002.safetensors",
+    "empty": "model-00002-of-00002.safetensors"
+  }
+}
+)");
+}
+
 TEST(Safetensors, BFloat16IsTheNearestWithTiesToEven) {
   const auto through = [](float value) {
     const TensorFile file{.tensors = {{"a", {.shape = {2}, .values = {7, value}}}}};
