@@ -48,7 +48,7 @@ set_tests_properties(benchmark.scaling PROPERTIES LABELS benchmark)
 warpsmith_program(weights_transfer
   SRCS weights/weights_transfer.cc DEPS learner_shell weights_puller net wire runtime fmt::fmt warpsmith::allocator)
 add_test(NAME benchmark.weights
-         COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/weights/run --mib 8 --workers 3
+         COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/weights/run --mib 8 --shard-mib 3 --workers 3
                  --bin $<TARGET_FILE_DIR:weights_transfer>)
 set_tests_properties(benchmark.weights PROPERTIES TIMEOUT 300 LABELS benchmark)
 

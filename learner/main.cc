@@ -13,25 +13,28 @@ namespace warpsmith {
 namespace {
 
 // Who trains which kind of policy: an entry for each that learns (common/model/policy_kind.h).
-Result<TrainerPort> GrammarTrainer(const RunSpec& spec, FilePrecision precision) {
+Result<TrainerPort> GrammarTrainer(const RunSpec& spec, const LearnerConfig& config) {
   ASSIGN_OR_RETURN(Trainer made, Trainer::Init(spec, spec.seed));
   auto trainer = std::make_shared<Trainer>(std::move(made));
+  const ExportOptions options{
+      .precision = config.weights_bf16 ? FilePrecision::kBFloat16 : FilePrecision::kFloat32,
+      .shard_bytes = static_cast<uint64_t>(config.weights_shard_kib) << 10};
   return TrainerPort{
       .step = [trainer](std::span<const Trajectory> batch) { return trainer->Step(batch).report; },
       .load = [trainer](const std::string& path) { return trainer->Load(path); },
       .save = [trainer](const std::string& path) { return trainer->Save(path); },
-      .publish = [=](const std::string& path) { return trainer->Export(path, precision); }};
+      .publish = [=](const std::string& path) { return trainer->Export(path, options); }};
 }
 
-const std::map<std::string, Result<TrainerPort> (*)(const RunSpec&, FilePrecision)> kTrainers = {
-    {"grammar", GrammarTrainer}};
+const std::map<std::string, Result<TrainerPort> (*)(const RunSpec&, const LearnerConfig&)>
+    kTrainers = {{"grammar", GrammarTrainer}};
 
-Result<TrainerPort> TrainerFor(const RunSpec& spec, FilePrecision precision) {
+Result<TrainerPort> TrainerFor(const RunSpec& spec, const LearnerConfig& config) {
   const auto found = kTrainers.find(spec.policy);
   if (found == kTrainers.end())
     return Fail(ErrorCode::kInvalidInput,
                 "this learner trains no policy of kind `" + spec.policy + "`");
-  return found->second(spec, precision);
+  return found->second(spec, config);
 }
 
 }  // namespace
@@ -48,10 +51,8 @@ int main(int argc, char** argv) {
   }
   if (*action == ConfigAction::kPrinted) return 0;
   StopSignals signals;
-  const FilePrecision precision =
-      config.weights_bf16 ? FilePrecision::kBFloat16 : FilePrecision::kFloat32;
   const Status ended = RunLearnerProcess(
-      config, signals, [&](const RunSpec& spec) { return TrainerFor(spec, precision); });
+      config, signals, [&](const RunSpec& spec) { return TrainerFor(spec, config); });
   if (ended) return 0;
   LogError("failed", {{"why", ended.error().message}});
   return ExitStatus(ended.error().code);

@@ -1,8 +1,8 @@
 // Weights from a learner's publisher to workers' pullers, each a process of its own, and one raw
 // TCP stream to compare with.
 //
-//   weights_transfer serve FILE STEP   publishes FILE until it is ended; how to pull it is in
-//                                      FILE.announcement once it can be
+//   weights_transfer serve FILE STEP   publishes FILE, or a folder of shards, until it is ended;
+//                                      how to pull it is in FILE.announcement once it can be
 //   weights_transfer pull FOLDER       a worker: for each such file that a line of its input names
 //                                      it pulls into FOLDER, and says the path
 //   weights_transfer raw BYTES [FILE]  from one process to another, which keeps them in FILE or
@@ -24,7 +24,6 @@
 #include "common/base/parse.h"
 #include "common/base/unique_fd.h"
 #include "common/net/zmq_transport.h"
-#include "common/runtime/file_digests.h"
 #include "common/runtime/files.h"
 #include "common/runtime/keyring.h"
 #include "common/runtime/log.h"
@@ -49,17 +48,12 @@ Status Serve(const std::string& file, PolicyVersion version) {
   ASSIGN_OR_RETURN(const auto keyring, KeysOf(Role::kLearner));
   std::optional<ServerKeys> keys;
   if (keyring) keys = keyring->Serve({Role::kWorker});
-  ASSIGN_OR_RETURN(FileDigests digests, DigestFile(file, kChunkBytes));
+  ASSIGN_OR_RETURN(const auto weights, PublishedWeights::Open(file));
   ASSIGN_OR_RETURN(auto router, RouterTransport::Bind("tcp://127.0.0.1:*", keys));
-  const WeightsAnnouncement announced{RunId(1),
-                                      version,
-                                      router->endpoint(),
-                                      digests.size_bytes,
-                                      kChunkBytes,
-                                      digests.sha256,
-                                      DigestOfChunks(digests.chunks)};
-  WeightsTable table;
-  table.Put(RunId(1), version, file, std::move(digests.chunks));
+  const WeightsAnnouncement announced = weights->Announce(RunId(1), version, router->endpoint());
+  const SystemClock clock;
+  WeightsTable table(clock);
+  table.Put(RunId(1), version, weights);
   const Publisher publisher(std::move(router), table);
   RETURN_IF_ERROR(WriteFileAtomically(file + ".announcement",
                                       Encode(ToCoordinator(LearnerMessage(announced)))));

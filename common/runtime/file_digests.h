@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "common/base/result.h"
+#include "common/runtime/joined_files.h"
 
 namespace warpsmith {
 
@@ -17,9 +18,10 @@ struct FileDigests {
   std::vector<std::string> chunks;  // Xxh128Hex of each chunk; the last may be a short one
 };
 
-// Holds one chunk in memory; without `chunk_bytes` only the whole is digested. kNotFound; else
+// Hold one chunk in memory; without `chunk_bytes` only the whole is digested. kNotFound; else
 // kInternal.
-Result<FileDigests> DigestFile(const std::filesystem::path& path, uint32_t chunk_bytes = 0);
+Result<FileDigests> DigestFiles(const JoinedFiles& files, uint32_t chunk_bytes = 0);
+Result<FileDigests> DigestFile(const std::filesystem::path& path);
 
 // SHA-256 of all the chunks' checksums, one after the other: who has checked every chunk knows by
 // it that they are those of this file, in their order.

@@ -1,6 +1,6 @@
 warpsmith_library(learner_shell
   SRCS checkpoints.cc learner.cc metrics.cc process.cc publisher.cc run_intake.cc run_trainer.cc
-       weights_address.cc work_thread.cc
+       weights_address.cc weights_table.cc work_thread.cc
   DEPS learner_core metrics runtime net queue wire nlohmann_json::nlohmann_json)
 warpsmith_test(learner_shell_test THREADED
   SRCS checkpoints_test.cc learner_test.cc process_test.cc publisher_test.cc

@@ -11,7 +11,6 @@
 #include "common/runtime/file_digests.h"
 #include "common/runtime/files.h"
 #include "common/wire/codec.h"
-#include "learner/shell/weights_table.h"
 
 namespace warpsmith {
 namespace {
@@ -229,7 +228,7 @@ void CheckpointFolder::Prune(size_t keep) {
 
 void CheckpointFolder::RemovePublished() const {
   std::error_code ignored;
-  fs::remove(PublishedPath(), ignored);
+  fs::remove_all(PublishedPath(), ignored);
 }
 
 Status CheckpointFolder::MarkFinished() {

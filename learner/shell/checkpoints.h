@@ -2,7 +2,8 @@
 //   <version>.safetensors   weights and optimiser, as the trainer wrote them
 //   <version>.report        the CheckpointDurable for the coordinator, until it is acknowledged
 //   <version>.json          the manifest; written last: a checkpoint exists when its manifest does
-//   published.safetensors   what workers pull of the newest; made anew at each start
+//   published               what workers pull of the newest, a file or a folder of shards; made
+//                           anew at each start
 //   finished                the run has ended: whoever finds a run of this number again finds
 //                           another
 // A version is written "incarnation.step". A crash at any byte leaves the checkpoints before it
@@ -67,7 +68,7 @@ class CheckpointFolder {
   Status SetAside();
 
   std::filesystem::path WeightsPath(const PolicyVersion& version) const;
-  std::filesystem::path PublishedPath() const { return folder_ / "published.safetensors"; }
+  std::filesystem::path PublishedPath() const { return folder_ / "published"; }
   const std::filesystem::path& path() const { return folder_; }
 
  private:

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "common/model/earlier_release.h"
-#include "common/runtime/file_digests.h"
 #include "common/runtime/log.h"
 #include "common/wire/codec.h"
 #include "learner/core/steps_fetch.h"
@@ -362,12 +361,11 @@ void Learner::OnOpened(Run& run, Result<OpenedRun> opened) {
   Offer(run, checkpoint, opened->published);
 }
 
-void Learner::Offer(Run& run, const Checkpoint& checkpoint, const FileDigests& published) {
-  weights_.Put(checkpoint.run, checkpoint.version, run.trainer->folder().PublishedPath(),
-               published.chunks);
-  run.announcement = WeightsAnnouncement{
-      checkpoint.run, checkpoint.version, options_.weights_endpoint,       published.size_bytes,
-      kChunkBytes,    published.sha256,   DigestOfChunks(published.chunks)};
+void Learner::Offer(Run& run, const Checkpoint& checkpoint,
+                    std::shared_ptr<const PublishedWeights> published) {
+  run.announcement =
+      published->Announce(checkpoint.run, checkpoint.version, options_.weights_endpoint);
+  weights_.Put(checkpoint.run, checkpoint.version, std::move(published));
   run.next_announcement = {};
   run.durable_watermark = checkpoint.watermark;
 }

@@ -92,7 +92,8 @@ class Learner {
   void StartStep(Run& run);
   void OnOpened(Run& run, Result<OpenedRun> opened);
   void OnSaved(Run& run, Result<SavedStep> saved);
-  void Offer(Run& run, const Checkpoint& checkpoint, const FileDigests& published);
+  void Offer(Run& run, const Checkpoint& checkpoint,
+             std::shared_ptr<const PublishedWeights> published);
   // Runs `work` on the executor and then what it returns on this thread, if the run is still there.
   void Submit(Run& run, std::function<Work(RunTrainer&)> work);
   std::filesystem::path FolderOf(RunId run) const;

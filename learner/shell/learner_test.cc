@@ -113,7 +113,7 @@ TEST_F(LearnerTest, TheFirstWeightsAreAnnouncedBeforeAnythingIsTrained) {
   EXPECT_EQ(announced[0].version, (PolicyVersion{1, 0}));
   EXPECT_EQ(announced[0].size_bytes, std::string("start\n").size());
   EXPECT_EQ(WeightsOf({1, 0}), "start\n");
-  EXPECT_TRUE(weights.Find(run, {1, 0}));
+  EXPECT_TRUE(weights.Ask(run, {1, 0}));
 }
 
 TEST_F(LearnerTest, ABatchBecomesACheckpointThenAnAnnouncementThenAReport) {
@@ -253,7 +253,7 @@ TEST_F(LearnerTest, AClosedRunEndsWithASmallerBatchAndIsForgotten) {
   heard.clear();
   ASSERT_TRUE(Passes());
   EXPECT_THAT(Heard<RunTrained>(), IsEmpty());
-  EXPECT_FALSE(weights.Find(run, {1, 2}));
+  EXPECT_FALSE(weights.Ask(run, {1, 2}));
   LearnerStarts();
   ASSERT_TRUE(Passes());
   EXPECT_THAT(registered.runs, IsEmpty());

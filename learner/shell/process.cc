@@ -42,6 +42,11 @@ Result<ConfigAction> LoadConfig(int argc, const char* const* argv, LearnerConfig
   table.Add("weights_bf16", &config->weights_bf16,
             {.purpose = "workers pull bfloat16, half the bytes; checkpoints stay float32. Not for "
                         "workers of release 0.1"});
+  table.Add("weights_shard_kib", &config->weights_shard_kib,
+            {.purpose = "larger weights are published in files of up to so many KiB, which workers "
+                        "of release 0.1 refuse",
+             .least = 1,
+             .most = 1 << 30});
   table.Add("keys", &config->keys,
             {.purpose = "this program's key file, of `warpsmith keys`; without it only programs of "
                         "this machine are talked to",
@@ -96,10 +101,10 @@ Status RunLearnerProcess(const LearnerConfig& config, StopSignals& signals,
                       {"weights", address},
                       {"learner", id}});
 
-  WeightsTable weights;
+  const SystemClock clock;
+  WeightsTable weights(clock);
   Publisher publisher(std::move(router), weights,
                       static_cast<uint64_t>(config.weights_mb_s) * 1'000'000);
-  const SystemClock clock;
   const auto make_queue =
       [&](const std::string& redis) -> Result<std::unique_ptr<TrajectoryQueue>> {
     return RedisQueue::Make({.address = redis,

@@ -1,7 +1,6 @@
 #include "learner/shell/publisher.h"
 
 #include <pthread.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <condition_variable>
@@ -16,31 +15,28 @@
 
 namespace warpsmith {
 
-WeightsReply AnswerChunkRequest(const WeightsTable& weights, const ChunkRequest& request) {
+WeightsReply AnswerChunkRequest(WeightsTable& weights, const ChunkRequest& request) {
   const ChunkGone gone{request.run, request.version};
-  const auto found = weights.Find(request.run, request.version);
-  if (!found || !found->file.valid()) return gone;
+  const auto found = weights.Ask(request.run, request.version);
+  if (!found) return gone;
+  auto bytes = found->content.Read(request.offset, std::min(request.bytes, kChunkBytes));
+  if (!bytes) return gone;
 
-  Chunk chunk{.run = request.run, .version = request.version, .offset = request.offset};
-  chunk.bytes.resize(std::min(request.bytes, kChunkBytes));
-  const ssize_t n = ::pread(found->file.get(), chunk.bytes.data(), chunk.bytes.size(),
-                            static_cast<off_t>(request.offset));
-  if (n < 0) return gone;
-  chunk.bytes.resize(static_cast<size_t>(n));  // empty beyond the end
-  if (!request.xxh128) {                       // who asks so checks the whole afterwards
+  Chunk chunk{request.run, request.version, request.offset, std::move(*bytes)};
+  if (!request.xxh128) {  // who asks so checks the whole afterwards
     chunk.sha256 = Sha256Hex(chunk.bytes);
     return chunk;
   }
-  // Of what was checkpointed, not of what is read here: a worker notices a disk that spoils it.
+  // Of what was published, not of what is read here: a worker notices a disk that spoils it.
+  const std::vector<std::string>& digests = found->digests.chunks;
   const uint64_t index = request.offset / kChunkBytes;
-  const bool whole =
-      request.offset % kChunkBytes == 0 && index < found->chunk_digests.size() &&
-      (chunk.bytes.size() == kChunkBytes || index + 1 == found->chunk_digests.size());
-  chunk.xxh128 = whole ? found->chunk_digests[index] : Xxh128Hex(chunk.bytes);
+  const bool whole = request.offset % kChunkBytes == 0 && index < digests.size() &&
+                     (chunk.bytes.size() == kChunkBytes || index + 1 == digests.size());
+  chunk.xxh128 = whole ? digests[index] : Xxh128Hex(chunk.bytes);
   return chunk;
 }
 
-Publisher::Publisher(std::unique_ptr<Transport> router, const WeightsTable& weights,
+Publisher::Publisher(std::unique_ptr<Transport> router, WeightsTable& weights,
                      uint64_t most_per_second)
     : router_(std::move(router)),
       weights_(weights),
@@ -67,11 +63,23 @@ void Publisher::Serve(std::stop_token stop) {
     }
     const auto* chunk = std::get_if<ChunkRequest>(&*request);
     if (chunk == nullptr) continue;  // of a later release, or of nobody's
+    if (!chunk->xxh128 && !warned_) WarnOfRelease01(*chunk);
     std::string answer = Encode(AnswerChunkRequest(weights_, *chunk));
     const size_t bytes = answer.size();
     // A worker that is gone, or slow, asks again when it is back.
     if (router_->Send({envelope->peer, std::move(answer)})) Pace(stop, bytes);
   }
+}
+
+void Publisher::WarnOfRelease01(const ChunkRequest& request) {
+  const auto found = weights_.Ask(request.run, request.version);
+  if (!found || found->content.files().empty()) return;
+  warned_ = true;
+  LogWarn("shards_not_understood",
+          {{"run", request.run},
+           {"why",
+            "a worker, or its coordinator, is of release 0.1, and the worker will refuse weights "
+            "in several files: upgrade it, or raise --weights-shard-kib"}});
 }
 
 void Publisher::Pace(const std::stop_token& stop, size_t bytes_sent) {

@@ -14,24 +14,26 @@
 namespace warpsmith {
 
 // The answer to one request: the chunk, at most kChunkBytes of it, or that it is gone.
-WeightsReply AnswerChunkRequest(const WeightsTable& weights, const ChunkRequest& request);
+WeightsReply AnswerChunkRequest(WeightsTable& weights, const ChunkRequest& request);
 
 class Publisher {
  public:
   // `weights` must outlive it. `most_per_second`: bytes to all workers together; 0: no limit.
-  Publisher(std::unique_ptr<Transport> router, const WeightsTable& weights,
-            uint64_t most_per_second = 0);
+  Publisher(std::unique_ptr<Transport> router, WeightsTable& weights, uint64_t most_per_second = 0);
   ~Publisher();
 
  private:
   void Serve(std::stop_token stop);
+  // Once: who asks in the words of release 0.1 takes all shards for one file, and refuses that.
+  void WarnOfRelease01(const ChunkRequest& request);
   // Until the rate allows the next chunk.
   void Pace(const std::stop_token& stop, size_t bytes_sent);
 
   std::unique_ptr<Transport> router_;
-  const WeightsTable& weights_;
+  WeightsTable& weights_;
   const uint64_t most_per_second_;
   TimePoint free_at_{};
+  bool warned_ = false;
   std::jthread thread_;
 };
 

@@ -6,7 +6,6 @@
 
 #include "common/net/zmq_transport.h"
 #include "common/runtime/checksum.h"
-#include "common/runtime/file_digests.h"
 #include "common/runtime/files.h"
 #include "common/runtime/sha256.h"
 #include "common/wire/codec.h"
@@ -19,16 +18,23 @@ class PublisherTest : public testing::Test {
   PublisherTest() {
     for (size_t i = 0; i < 2'500'000; ++i) weights_ += static_cast<char>(i * 31 >> 3);
     EXPECT_TRUE(WriteFileAtomically(Path(), weights_));
-    digests_ = DigestFile(Path(), kChunkBytes)->chunks;
-    table_.Put(RunId(1), {2, 3}, Path(), digests_);
+    table_.Put(RunId(1), {2, step_}, *PublishedWeights::Open(Path()));
+  }
+  void TheLearnerSteps(size_t steps = 1) {
+    EXPECT_TRUE(WriteFileAtomically(Path(), "newer", Sync::kNo));
+    for (; steps > 0; --steps) table_.Put(RunId(1), {2, ++step_}, *PublishedWeights::Open(Path()));
+  }
+  bool GetsAChunkOf(uint64_t step) {
+    return std::holds_alternative<Chunk>(Answer({RunId(1), {2, step}, 0, 1}));
   }
   std::filesystem::path Path() { return folder_.path() / "2.3.safetensors"; }
   WeightsReply Answer(ChunkRequest request) { return AnswerChunkRequest(table_, request); }
 
   TempDirectory folder_ = *TempDirectory::Make("publisher-test");
-  WeightsTable table_;
+  ManualClock clock_;
+  WeightsTable table_{clock_};
+  uint64_t step_ = 3;
   std::string weights_;
-  std::vector<std::string> digests_;
 };
 
 TEST_F(PublisherTest, WhatIsNotKeptIsGone) {
@@ -40,16 +46,37 @@ TEST_F(PublisherTest, WhatIsNotKeptIsGone) {
   EXPECT_FALSE(is_gone(RunId(1), {2, 3}));
 }
 
-TEST_F(PublisherTest, WhoIsHalfThroughAnOldVersionCanEnd) {
-  std::filesystem::remove(Path());  // by the newest checkpoint
-  const auto answer = Answer({RunId(1), {2, 3}, 2 * kChunkBytes, kChunkBytes});
-  ASSERT_TRUE(std::holds_alternative<Chunk>(answer));
-  EXPECT_EQ(std::get<Chunk>(answer).bytes, weights_.substr(2 * kChunkBytes, kChunkBytes));
-  for (uint64_t step = 4; step <= 6; ++step) {
-    ASSERT_TRUE(WriteFileAtomically(Path(), "newer"));
-    table_.Put(RunId(1), {2, step}, Path(), {});
+TEST_F(PublisherTest, WhoIsHalfThroughAnOldVersionCanEndHoweverManyStepsItTakes) {
+  for (uint64_t offset = 0; offset < weights_.size(); offset += kChunkBytes) {
+    const auto answer = Answer({RunId(1), {2, 3}, offset, kChunkBytes});
+    ASSERT_TRUE(std::holds_alternative<Chunk>(answer));
+    EXPECT_EQ(std::get<Chunk>(answer).bytes, weights_.substr(offset, kChunkBytes));
+    clock_.Advance(WeightsTable::kUnasked / 2);
+    TheLearnerSteps();
   }
-  EXPECT_TRUE(std::holds_alternative<ChunkGone>(Answer({RunId(1), {2, 3}, 0, 1})));
+  EXPECT_FALSE(GetsAChunkOf(step_ - WeightsTable::kNewest)) << "nobody was pulling it";
+  clock_.Advance(WeightsTable::kUnasked);
+  TheLearnerSteps();
+  EXPECT_FALSE(GetsAChunkOf(3));
+  EXPECT_TRUE(GetsAChunkOf(step_ + 1 - WeightsTable::kNewest));
+}
+
+TEST_F(PublisherTest, WhoAsksForEverKeepsNoVersionForEver) {
+  TheLearnerSteps(WeightsTable::kNewest - 1);
+  clock_.Advance(WeightsTable::kLongest);
+  EXPECT_TRUE(GetsAChunkOf(3));
+  TheLearnerSteps();
+  EXPECT_FALSE(GetsAChunkOf(3));
+}
+
+TEST_F(PublisherTest, OfManyVersionsThatArePulledThoseBegunFirstStay) {
+  for (int i = 0; i < 20; ++i) {
+    EXPECT_TRUE(GetsAChunkOf(step_));
+    TheLearnerSteps();
+  }
+  for (uint64_t step = 3; step <= step_; ++step)
+    EXPECT_EQ(GetsAChunkOf(step),
+              step < 3 + WeightsTable::kOlder || step + WeightsTable::kNewest > step_);
 }
 
 TEST_F(PublisherTest, ADiskThatSpoilsAFileIsNoticedByWhoPulls) {
@@ -57,7 +84,7 @@ TEST_F(PublisherTest, ADiskThatSpoilsAFileIsNoticedByWhoPulls) {
   ASSERT_EQ(::pwrite(file, "xy", 2, 10), 2);
   ::close(file);
   const auto chunk = std::get<Chunk>(Answer({RunId(1), {2, 3}, 0, kChunkBytes, true}));
-  EXPECT_EQ(chunk.xxh128, digests_[0]);
+  EXPECT_EQ(chunk.xxh128, Xxh128Hex(weights_.substr(0, kChunkBytes)));
   EXPECT_NE(chunk.xxh128, Xxh128Hex(chunk.bytes));
 }
 
@@ -86,7 +113,7 @@ TEST_F(PublisherTest, ARateIsKept) {
 TEST_F(PublisherTest, AnOffsetBeyondTheEndIsAnEmptyChunkAndAHugeOneHarmless) {
   EXPECT_TRUE(std::get<Chunk>(Answer({RunId(1), {2, 3}, weights_.size(), 100})).bytes.empty());
   const auto huge = Answer({RunId(1), {2, 3}, ~uint64_t{0}, ~uint32_t{0}});
-  EXPECT_TRUE(std::holds_alternative<ChunkGone>(huge));
+  EXPECT_TRUE(std::get<Chunk>(huge).bytes.empty());
 }
 
 TEST_F(PublisherTest, WorkersPullWholeWeightsInChunksThatCheck) {

@@ -5,7 +5,6 @@
 #include "common/runtime/log.h"
 #include "common/runtime/sha256.h"
 #include "common/wire/meaning.h"
-#include "learner/shell/weights_table.h"
 
 namespace warpsmith {
 namespace {
@@ -16,9 +15,11 @@ tl::unexpected<Error> OfFiles(Error error) {
   return tl::unexpected(std::move(error));
 }
 
-Result<FileDigests> WriteForWorkers(const TrainerPort& trainer, const CheckpointFolder& folder) {
+Result<std::shared_ptr<const PublishedWeights>> WriteForWorkers(const TrainerPort& trainer,
+                                                                const CheckpointFolder& folder) {
+  folder.RemovePublished();  // who serves the last has them open
   RETURN_IF_ERROR(trainer.publish(folder.PublishedPath()));
-  return DigestFile(folder.PublishedPath(), kChunkBytes);
+  return PublishedWeights::Open(folder.PublishedPath());
 }
 
 }  // namespace
@@ -88,7 +89,6 @@ Result<OpenedRun> RunTrainer::Open() {
     }
   }
   folder.Prune(keep_);  // the disk may be nearly full
-  folder.RemovePublished();
   auto published = WriteForWorkers(trainer, folder);
   if (!published) return OfFiles(published.error());
   folder_ = std::move(folder);
@@ -115,7 +115,7 @@ Result<SavedStep> RunTrainer::Step(const StepJob& job) {
                               .watermark = job.watermark,
                               .spec_digest = spec_digest_};
   // First, so that nothing can fail once the checkpoint exists. Nobody hears of them before that.
-  ASSIGN_OR_RETURN(FileDigests published, WriteForWorkers(*trainer_, *folder_));
+  ASSIGN_OR_RETURN(auto published, WriteForWorkers(*trainer_, *folder_));
   RETURN_IF_ERROR(folder_->Write(checkpoint, trainer_->save, report));
   trained_.reset();
   folder_->Prune(keep_);

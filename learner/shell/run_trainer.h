@@ -4,14 +4,15 @@
 
 #include <filesystem>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
 #include <vector>
 
-#include "common/runtime/file_digests.h"
 #include "learner/core/batches.h"
 #include "learner/shell/checkpoints.h"
+#include "learner/shell/weights_table.h"
 #include "schema/learner.h"
 
 namespace warpsmith {
@@ -21,7 +22,7 @@ struct TrainerPort {
   std::function<StepReport(std::span<const Trajectory>)> step;
   std::function<Status(const std::string& path)> load;
   std::function<Status(const std::string& path)> save;
-  // What workers need. As a new file: the one that it replaces is still being pulled.
+  // What workers need. A file, or a folder of files, where nothing is yet.
   std::function<Status(const std::string& path)> publish;
 };
 using MakeTrainer = std::function<Result<TrainerPort>(const RunSpec&)>;
@@ -29,7 +30,7 @@ using MakeTrainer = std::function<Result<TrainerPort>(const RunSpec&)>;
 struct OpenedRun {
   Checkpoint checkpoint;                          // durable: where the run goes on
   std::vector<CheckpointDurable> unacknowledged;  // told again, of this and of earlier lives
-  FileDigests published;  // of the folder's PublishedPath, until the next step
+  std::shared_ptr<const PublishedWeights> published;
 };
 
 struct StepJob {
@@ -42,7 +43,7 @@ struct StepJob {
 struct SavedStep {
   Checkpoint checkpoint;
   CheckpointDurable report;
-  FileDigests published;  // likewise
+  std::shared_ptr<const PublishedWeights> published;
 };
 
 class RunTrainer {

@@ -212,7 +212,7 @@ class LearnerStory {
   TempDirectory folder;
   RunSpec spec;
   ManualClock clock;
-  WeightsTable weights;
+  WeightsTable weights{clock};
   std::shared_ptr<MemoryBroker> broker = std::make_shared<MemoryBroker>();
   std::function<std::unique_ptr<TrajectoryQueue>()> make_queue = [this] {
     return std::make_unique<MemoryQueue>(broker);

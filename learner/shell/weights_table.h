@@ -1,57 +1,58 @@
 // Which weights can be pulled: written by the loop, read by the publisher's thread. Thread-safe.
 #pragma once
 
-#include <fcntl.h>
-
 #include <filesystem>
 #include <map>
 #include <memory>
 #include <mutex>
 #include <string>
-#include <vector>
 
-#include "common/base/unique_fd.h"
+#include "common/base/clock.h"
 #include "common/model/trajectory.h"
+#include "common/runtime/file_digests.h"
+#include "common/runtime/joined_files.h"
 
 namespace warpsmith {
 
 constexpr uint32_t kChunkBytes = 256 << 10;
 
-// A version's file, read where a worker asks and never as a whole.
+// A version's file or shards, read where a worker asks and never as a whole.
 struct PublishedWeights {
-  UniqueFd file;  // keeps what is removed from its folder
-  std::vector<std::string> chunk_digests;
+  // Reads all of it once. Errors: common/runtime/joined_files.h.
+  static Result<std::shared_ptr<const PublishedWeights>> Open(const std::filesystem::path& path);
+  WeightsAnnouncement Announce(RunId run, PolicyVersion version, std::string endpoint) const;
+
+  JoinedFiles content;
+  FileDigests digests;
 };
 
+// A run's newest versions are kept, and older ones for as long as they are being pulled: a few, so
+// that the disk is not filled, and not for ever.
 class WeightsTable {
  public:
-  // Earlier versions of the run stay for workers that are in the middle of one, the last two of
-  // them.
-  void Put(RunId run, PolicyVersion version, const std::filesystem::path& path,
-           std::vector<std::string> chunk_digests) {
-    auto weights = std::make_shared<const PublishedWeights>(PublishedWeights{
-        UniqueFd(::open(path.c_str(), O_RDONLY | O_CLOEXEC)), std::move(chunk_digests)});
-    std::lock_guard lock(mutex_);
-    auto& versions = runs_[run];
-    versions[version] = std::move(weights);
-    while (versions.size() > 3) versions.erase(versions.begin());
-  }
-  void Drop(RunId run) {
-    std::lock_guard lock(mutex_);
-    runs_.erase(run);
-  }
-  // Null: not kept.
-  std::shared_ptr<const PublishedWeights> Find(RunId run, PolicyVersion version) const {
-    std::lock_guard lock(mutex_);
-    const auto versions = runs_.find(run);
-    if (versions == runs_.end()) return nullptr;
-    const auto found = versions->second.find(version);
-    return found == versions->second.end() ? nullptr : found->second;
-  }
+  static constexpr size_t kNewest = 3;
+  static constexpr size_t kOlder = 4;
+  static constexpr Duration kUnasked = std::chrono::minutes(1);  // then nobody pulls it any more
+  static constexpr Duration kLongest = std::chrono::hours(3);    // since it was put
+
+  explicit WeightsTable(const Clock& clock) : clock_(clock) {}
+
+  // Lets go of the run's older versions that need not stay.
+  void Put(RunId run, PolicyVersion version, std::shared_ptr<const PublishedWeights> weights);
+  void Drop(RunId run);
+  // It is being pulled. Null: not kept.
+  std::shared_ptr<const PublishedWeights> Ask(RunId run, PolicyVersion version);
 
  private:
-  mutable std::mutex mutex_;
-  std::map<RunId, std::map<PolicyVersion, std::shared_ptr<const PublishedWeights>>> runs_;
+  struct Kept {
+    std::shared_ptr<const PublishedWeights> weights;
+    TimePoint since{};
+    TimePoint wanted_until = TimePoint::min();
+  };
+
+  const Clock& clock_;
+  std::mutex mutex_;
+  std::map<RunId, std::map<PolicyVersion, Kept>> runs_;
 };
 
 }  // namespace warpsmith

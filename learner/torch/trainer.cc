@@ -12,7 +12,6 @@
 #include "common/base/random.h"
 #include "common/model/outcome.h"
 #include "common/model/run_check.h"
-#include "common/runtime/files.h"
 #include "learner/core/advantages.h"
 #include "learner/core/ppo.h"
 #include "policy/grammar/families.h"
@@ -341,8 +340,8 @@ Status Trainer::Save(const std::string& path) const {
   return WriteTensors(path, file);
 }
 
-Status Trainer::Export(const std::string& path, FilePrecision precision) const {
-  return WriteFileAtomically(path, EncodeTensors(impl_->network.Save(), precision), Sync::kNo);
+Status Trainer::Export(const std::string& path, const ExportOptions& options) const {
+  return ExportTensors(path, impl_->network.Save(), options);
 }
 
 Status Trainer::Load(const std::string& path) {

@@ -48,9 +48,8 @@ class Trainer {
   // One safetensors file that Load and every policy (policy/torch/grammar_policy.h) can read: whole
   // and durable, or not there. kExhausted: the disk is full.
   Status Save(const std::string& path) const;
-  // What a policy needs of that: no optimiser. Replaces the file whole, without waiting for the
-  // disk.
-  Status Export(const std::string& path, FilePrecision precision) const;
+  // What a policy needs of that: no optimiser. As ExportTensors writes it.
+  Status Export(const std::string& path, const ExportOptions& options) const;
 
   uint64_t steps() const;
 

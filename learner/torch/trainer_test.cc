@@ -400,8 +400,10 @@ TEST_F(TrainerTest, WorkersGetThePolicyAloneAndInBFloat16HalfOfThat) {
   Trainer trainer = MustInit(Spec({ToyTask()}), 3, kToyFamilies);
   for (uint64_t step = 0; step < 3; ++step) trainer.Step(Play(trainer, step, 4));
   ASSERT_TRUE(trainer.Save(Path("checkpoint")));
-  ASSERT_TRUE(trainer.Export(Path("whole"), FilePrecision::kFloat32));
-  ASSERT_TRUE(trainer.Export(Path("half"), FilePrecision::kBFloat16));
+  ASSERT_TRUE(trainer.Export(Path("whole"), {}));
+  ASSERT_TRUE(trainer.Export(Path("half"), {.precision = FilePrecision::kBFloat16}));
+  ASSERT_TRUE(trainer.Export(Path("shards"), {.shard_bytes = 4096}));
+  EXPECT_TRUE(std::filesystem::is_directory(Path("shards")));
   const auto size = [&](const char* name) {
     return static_cast<double>(std::filesystem::file_size(Path(name)));
   };
@@ -418,6 +420,7 @@ TEST_F(TrainerTest, WorkersGetThePolicyAloneAndInBFloat16HalfOfThat) {
     return policy.Act(one).at(0).log_probs;
   };
   EXPECT_EQ(log_probs("whole"), log_probs("checkpoint"));
+  EXPECT_EQ(log_probs("shards"), log_probs("checkpoint"));
   EXPECT_THAT(log_probs("half"), testing::Pointwise(testing::FloatNear(0.02f), log_probs("whole")));
 }
 

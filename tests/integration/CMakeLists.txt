@@ -71,6 +71,10 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
   set_tests_properties(Documents.WorkAsWritten PROPERTIES LABELS integration TIMEOUT 300 ${cache})
 endif()
 
+# From a learner's files to a policy's tensors.
+warpsmith_test(weights_test THREADED
+  SRCS weights_test.cc DEPS learner_shell weights_puller safetensors LABELS integration)
+
 # What the grammar writes, compiled and run.
 warpsmith_test(grammar_texts_test
   SRCS grammar_texts_test.cc

@@ -1,11 +1,6 @@
 #include "worker/shell/weights_assembly.h"
 
-#include <fcntl.h>
-#include <unistd.h>
-
 #include <algorithm>
-#include <cerrno>
-#include <cstring>
 #include <system_error>
 
 #include "common/runtime/checksum.h"
@@ -19,40 +14,40 @@ namespace fs = std::filesystem;
 
 constexpr int kMostDoublings = 5;  // of the time until a chunk is asked for again
 
-tl::unexpected<Error> FileError(const fs::path& path) {
-  const ErrorCode code =
-      errno == ENOSPC || errno == EDQUOT ? ErrorCode::kExhausted : ErrorCode::kInternal;
-  return Fail(code, "write " + path.string() + ": " + std::strerror(errno) +
-                        (code == ErrorCode::kExhausted ? "; free some space for the weights" : ""));
-}
-
 }  // namespace
+
+bool SameWeights(const WeightsAnnouncement& a, const WeightsAnnouncement& b) {
+  return a.sha256 == b.sha256 && a.size_bytes == b.size_bytes && a.files == b.files;
+}
 
 Result<std::unique_ptr<WeightsAssembly>> WeightsAssembly::Make(WeightsAnnouncement announcement,
                                                                fs::path path, size_t window) {
-  UniqueFd file(::open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0644));
-  if (!file.valid()) return FileError(path);
+  auto files = JoinedFiles::Create(path, announcement.files, announcement.size_bytes);
+  if (!files) {
+    std::error_code ignored;
+    fs::remove_all(path, ignored);
+    return tl::unexpected(files.error());
+  }
   return std::unique_ptr<WeightsAssembly>(
-      new WeightsAssembly(std::move(announcement), std::move(path), window, std::move(file)));
+      new WeightsAssembly(std::move(announcement), std::move(path), window, std::move(*files)));
 }
 
 WeightsAssembly::WeightsAssembly(WeightsAnnouncement announcement, fs::path path, size_t window,
-                                 UniqueFd file)
+                                 JoinedFiles files)
     : announcement_(std::move(announcement)),
       path_(std::move(path)),
       window_(window),
-      file_(std::move(file)),
+      files_(std::move(files)),
       digests_((announcement_.size_bytes + announcement_.chunk_bytes - 1) /
                announcement_.chunk_bytes) {}
 
 WeightsAssembly::~WeightsAssembly() {
   std::error_code ignored;
-  fs::remove(path_, ignored);
+  fs::remove_all(path_, ignored);
 }
 
 bool WeightsAssembly::GoOn(const WeightsAnnouncement& announcement) {
-  if (announcement.run != announcement_.run || announcement.sha256 != announcement_.sha256 ||
-      announcement.size_bytes != announcement_.size_bytes ||
+  if (announcement.run != announcement_.run || !SameWeights(announcement, announcement_) ||
       announcement.chunk_bytes != announcement_.chunk_bytes ||
       announcement.checksums_sha256 != announcement_.checksums_sha256)
     return false;
@@ -96,14 +91,7 @@ Result<bool> WeightsAssembly::Take(TimePoint now, const Chunk& chunk) {
                                     : Sha256Hex(chunk.bytes) == chunk.sha256;
   if (!sound || chunk.bytes.size() != SizeAt(chunk.offset))
     return Fail(ErrorCode::kCorrupt, "a chunk does not match its digest");
-  for (size_t written = 0; written < chunk.bytes.size();) {
-    const ssize_t n =
-        ::pwrite(file_.get(), chunk.bytes.data() + written, chunk.bytes.size() - written,
-                 static_cast<off_t>(chunk.offset + written));
-    if (n < 0 && errno == EINTR) continue;
-    if (n < 0) return FileError(path_);
-    written += static_cast<size_t>(n);
-  }
+  RETURN_IF_ERROR(files_.Write(chunk.offset, chunk.bytes));
   digests_[chunk.offset / announcement_.chunk_bytes] = chunk.xxh128;
   const uint64_t order = found->second.order;
   asked_.erase(found);
@@ -114,8 +102,6 @@ Result<bool> WeightsAssembly::Take(TimePoint now, const Chunk& chunk) {
 }
 
 Status WeightsAssembly::Finish(const fs::path& to) {
-  if (::ftruncate(file_.get(), static_cast<off_t>(announcement_.size_bytes)) != 0)
-    return FileError(path_);
   bool same = DigestOfChunks(digests_) == announcement_.checksums_sha256;
   if (!by_checksums()) {
     ASSIGN_OR_RETURN(const FileDigests whole, DigestFile(path_));
@@ -124,6 +110,7 @@ Status WeightsAssembly::Finish(const fs::path& to) {
   if (!same) return Fail(ErrorCode::kCorrupt, "the weights do not match their digest");
   // Not synced: a worker that starts again pulls its weights anew.
   std::error_code error;
+  fs::remove_all(to, error);  // a copy that the policy did not take
   fs::rename(path_, to, error);
   if (error) return Fail(ErrorCode::kInternal, "rename " + path_.string() + ": " + error.message());
   return {};

@@ -1,4 +1,4 @@
-// Weights on their way into a file: which chunks to ask the learner for, and what has come. It
+// Weights on their way into their file or files: which chunks to ask for, and what has come. It
 // outlives a connection and a learner: one that starts again has the same bytes under another
 // version, and the pull goes on where it was. Owned by one thread.
 #pragma once
@@ -10,15 +10,18 @@
 
 #include "common/base/clock.h"
 #include "common/base/result.h"
-#include "common/base/unique_fd.h"
+#include "common/runtime/joined_files.h"
 #include "schema/learner.h"
 
 namespace warpsmith {
 
+// Whatever their versions, and wherever they are served.
+bool SameWeights(const WeightsAnnouncement& a, const WeightsAnnouncement& b);
+
 class WeightsAssembly {
  public:
   // Writes to `path`, over what is there, and removes it in the end unless Finish has moved it.
-  // `window`: chunks asked for at once.
+  // `window`: chunks asked for at once. kCorrupt: such files cannot be.
   static Result<std::unique_ptr<WeightsAssembly>> Make(WeightsAnnouncement announcement,
                                                        std::filesystem::path path, size_t window);
   ~WeightsAssembly();
@@ -47,7 +50,7 @@ class WeightsAssembly {
     int repeated = 0;
   };
   WeightsAssembly(WeightsAnnouncement announcement, std::filesystem::path path, size_t window,
-                  UniqueFd file);
+                  JoinedFiles files);
   uint32_t SizeAt(uint64_t offset) const;
   // Not where the learner, or the coordinator that passed its word on, is of release 0.1.
   bool by_checksums() const { return !announcement_.checksums_sha256.empty(); }
@@ -55,7 +58,7 @@ class WeightsAssembly {
   WeightsAnnouncement announcement_;
   const std::filesystem::path path_;
   const size_t window_;
-  UniqueFd file_;
+  JoinedFiles files_;
   uint64_t next_ = 0;              // everything below was asked for
   std::map<uint64_t, Ask> asked_;  // by offset; what has not come
   uint64_t asks_ = 0;

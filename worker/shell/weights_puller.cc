@@ -78,8 +78,9 @@ Result<fs::path> WeightsPuller::Fetch(const PullWeights& pull) {
       announcement.size_bytes / announcement.chunk_bytes > kMostChunks) {
     return Fail(ErrorCode::kCorrupt, "an announcement with impossible sizes");
   }
-  const fs::path path = options_.directory / ("run-" + std::to_string(announcement.run.value())) /
-                        (ToString(announcement.version) + ".safetensors");
+  const fs::path path =
+      options_.directory / ("run-" + std::to_string(announcement.run.value())) /
+      (ToString(announcement.version) + (announcement.files.empty() ? ".safetensors" : ""));
   RETURN_IF_ERROR(MakeDirectories(path.parent_path()));
   if (TakeFromLast(announcement, path)) return path;
   RETURN_IF_ERROR(Connect(announcement.endpoint));
@@ -95,11 +96,10 @@ bool WeightsPuller::TakeFromLast(const WeightsAnnouncement& announcement, const 
   if (last == last_.end()) return false;
   // The same version is asked for again because something was wrong with this copy.
   const WeightsAnnouncement& held = last->second.announcement;
-  if (held.version == announcement.version || held.sha256 != announcement.sha256 ||
-      held.size_bytes != announcement.size_bytes)
-    return false;
+  if (held.version == announcement.version || !SameWeights(held, announcement)) return false;
   std::error_code error;
-  fs::create_hard_link(last->second.path, path, error);
+  fs::copy(last->second.path, path,
+           fs::copy_options::recursive | fs::copy_options::create_hard_links, error);
   return !error;
 }
 
@@ -113,9 +113,8 @@ Result<WeightsAssembly*> WeightsPuller::AssemblyOf(const PullWeights& pull, cons
   // They take room on the disk, and the oldest run is the likeliest to have ended.
   if (unfinished_.size() >= kMostUnfinished) unfinished_.erase(unfinished_.begin());
   const fs::path part = path.string() + ".part";
-  // With a second name it is the newest weights too.
-  if (std::error_code none; fs::hard_link_count(pull.spare, none) == 1)
-    fs::rename(pull.spare, part, none);
+  std::error_code no_spare;
+  fs::rename(pull.spare, part, no_spare);
   ASSIGN_OR_RETURN(auto made, WeightsAssembly::Make(announcement, part, options_.window));
   return (unfinished_[announcement.run] = std::move(made)).get();
 }

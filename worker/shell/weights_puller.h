@@ -1,7 +1,7 @@
 // Fetches announced weights from the learner, chunk by chunk with a window, checks each chunk and
-// the whole, and leaves them as a file. A pull that failed goes on later where it was; weights that
-// are here already under an earlier version are not pulled again. Its own thread owns the
-// connection and the folder.
+// the whole, and leaves them as a file or a folder of shards. A pull that failed goes on later
+// where it was; weights that are here already under an earlier version are not pulled again. Its
+// own thread owns the connection and the folder.
 #pragma once
 
 #include <atomic>
@@ -37,7 +37,7 @@ class WeightsPuller {
   WeightsPuller(Options options, std::function<void(WorkerEvent)> tell);
   ~WeightsPuller();
 
-  // Its spare file is written over: a run takes room for two, and no fresh pages, which cost more
+  // Its spare is written over: a run takes room for two, and no fresh pages, which cost more
   // than the network. Thread-safe.
   void Pull(PullWeights pull);
 
@@ -50,8 +50,8 @@ class WeightsPuller {
   Result<WeightsAssembly*> AssemblyOf(const PullWeights& pull, const std::filesystem::path& path);
   Status PullRest(const WeightsAnnouncement& announcement, WeightsAssembly& assembly);
   Status Connect(const std::string& endpoint);
-  // Keeps the run's newest two files (the older one may be loading at this moment), and the folders
-  // of so many runs.
+  // Keeps the run's newest two versions (the older one may be loading at this moment), and the
+  // folders of so many runs.
   void Prune(const std::filesystem::path& newest);
 
   const Options options_;

@@ -188,6 +188,26 @@ TEST_F(Puller, GoesOnWhereALearnerDiedWithTheOneThatHasTheSameWeights) {
   EXPECT_EQ(learner.served, served) << "they are here already";
 }
 
+TEST_F(Puller, GoesOnInTheMiddleOfAShard) {
+  Learner learner(folder_.path(), 100'000);
+  auto options = Options();
+  options.repeat = kPatience;
+  WeightsPuller puller(options, Tell());
+  auto announcement = learner.Announce(1);
+  announcement.files = {{"a", 30'000}, {"b", 70'000}};
+  puller.Pull({announcement});
+  learner.Serve([&] { return Events() == 1; },
+                [](Chunk& chunk) {
+                  if (chunk.offset >= 10 * 4096) chunk.run = RunId(99);  // as good as lost
+                });
+  learner.served = 0;
+  puller.Pull({announcement});
+  learner.Serve([&] { return Events() == 2; });
+  EXPECT_EQ(learner.served, 15) << "of 25 chunks 10 had come";
+  const std::string path = Last<WeightsPulled>().path;
+  EXPECT_EQ(*ReadFile(path + "/a") + *ReadFile(path + "/b"), learner.weights);
+}
+
 TEST_F(Puller, AsksAgainForChunksThatWereLost) {
   Learner learner(folder_.path(), 50'000);
   WeightsPuller puller(Options(), Tell());
