@@ -104,6 +104,11 @@ PolicyVersion WeightsBook::loaded(RunId run) const {
   return it == runs_.end() ? PolicyVersion{} : it->second.loaded;
 }
 
+bool WeightsBook::WaitsForPull(RunId run, PolicyVersion wanted) const {
+  auto it = runs_.find(run);
+  return it != runs_.end() && it->second.pulling && it->second.loaded < wanted;
+}
+
 std::vector<WeightsInUse> WeightsBook::InUse() const {
   std::vector<WeightsInUse> in_use;
   for (const auto& [run, entry] : runs_) {
@@ -151,8 +156,9 @@ std::optional<WeightsAnnouncement> WeightsBook::NextPull(TimePoint now) {
 }
 
 std::string WeightsBook::TakeSpare(RunId run, const std::optional<LoadWeights>& loading) {
-  std::string& before = runs_.at(run).path_before;
-  return loading && loading->path == before ? "" : std::exchange(before, {});
+  Entry& entry = runs_.at(run);
+  if (loading && loading->run == run && loading->path != entry.path) return "";
+  return std::exchange(entry.path_before, {});
 }
 
 std::optional<LoadWeights> WeightsBook::NextLoad() const {

@@ -37,6 +37,8 @@ class WeightsBook {
   void Unloaded(RunId run);
 
   PolicyVersion loaded(RunId run) const;
+  // Whether the policy lacks `wanted`, and a pull of the run has been asked for and not answered.
+  bool WaitsForPull(RunId run, PolicyVersion wanted) const;
   // What the coordinator may count on: one a run that has any.
   std::vector<WeightsInUse> InUse() const;
   // And what it may not: the newest version of each run that was refused.
@@ -48,7 +50,8 @@ class WeightsBook {
   // The next weights to pull; marks them as being pulled.
   std::optional<WeightsAnnouncement> NextPull(TimePoint now);
   // The file before the run's newest, once, to be written over: no later load names it. Empty:
-  // there is none, or the policy is `loading` it still.
+  // there is none, or the policy is `loading` earlier weights of the run still, which may be the
+  // same file under another name.
   std::string TakeSpare(RunId run, const std::optional<LoadWeights>& loading);
   // The next to load, with id 0.
   std::optional<LoadWeights> NextLoad() const;

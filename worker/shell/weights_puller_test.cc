@@ -27,7 +27,10 @@ class Puller : public ::testing::Test {
   std::function<void(WorkerEvent)> Tell() {
     return [this](WorkerEvent event) {
       std::lock_guard lock(mutex_);
-      events_.push_back(std::move(event));
+      if (std::holds_alternative<WeightsComing>(event))
+        ++coming_;
+      else
+        events_.push_back(std::move(event));
     };
   }
   size_t Events() {
@@ -45,6 +48,7 @@ class Puller : public ::testing::Test {
   }
 
   TempDirectory folder_;
+  std::atomic<int> coming_ = 0;
   std::mutex mutex_;
   std::vector<WorkerEvent> events_;
 };
@@ -88,6 +92,19 @@ TEST_F(Puller, WritesOverASpareFileOfAnySizeButNeverOverTheNewestWeights) {
   pull(std::string(9'000, 'e'), linked);
   pull("f", first);  // which is long gone
   EXPECT_EQ(Files("run-3"), 2u);
+}
+
+TEST_F(Puller, SaysThatWeightsAreComingOnlyWhenChunksCome) {
+  Learner learner(folder_.path(), 50'000);
+  auto options = Options();
+  options.report = {};
+  WeightsPuller puller(options, Tell());
+  puller.Pull({learner.Announce(1)});
+  learner.Serve([&] { return Events() == 1; }, [](Chunk& chunk) { chunk.run = RunId(99); });
+  EXPECT_EQ(coming_, 0);
+  puller.Pull({learner.Announce(1)});
+  learner.Serve([&] { return Events() == 2; });
+  EXPECT_EQ(coming_, 13);
 }
 
 TEST_F(Puller, KeepsTheRunsPulledLast) {
@@ -169,6 +186,26 @@ TEST_F(Puller, GoesOnWhereALearnerDiedWithTheOneThatHasTheSameWeights) {
   learner.Serve([&] { return Events() == 3; });
   EXPECT_EQ(*ReadFile(Last<WeightsPulled>().path), weights);
   EXPECT_EQ(learner.served, served) << "they are here already";
+}
+
+TEST_F(Puller, GoesOnInTheMiddleOfAShard) {
+  Learner learner(folder_.path(), 100'000);
+  auto options = Options();
+  options.repeat = kPatience;
+  WeightsPuller puller(options, Tell());
+  auto announcement = learner.Announce(1);
+  announcement.files = {{"a", 30'000}, {"b", 70'000}};
+  puller.Pull({announcement});
+  learner.Serve([&] { return Events() == 1; },
+                [](Chunk& chunk) {
+                  if (chunk.offset >= 10 * 4096) chunk.run = RunId(99);  // as good as lost
+                });
+  learner.served = 0;
+  puller.Pull({announcement});
+  learner.Serve([&] { return Events() == 2; });
+  EXPECT_EQ(learner.served, 15) << "of 25 chunks 10 had come";
+  const std::string path = Last<WeightsPulled>().path;
+  EXPECT_EQ(*ReadFile(path + "/a") + *ReadFile(path + "/b"), learner.weights);
 }
 
 TEST_F(Puller, AsksAgainForChunksThatWereLost) {
