@@ -223,6 +223,12 @@ ALTER TABLE trajectories ADD COLUMN checksum TEXT;
 ALTER TABLE checkpoints ADD COLUMN checksum TEXT;
 )sql";
 
+// Formats before 10 had them; sqlite_deletion.cc does their work.
+constexpr const char* kWithoutTriggers = R"sql(
+DROP TRIGGER IF EXISTS record_gone;
+DROP TRIGGER IF EXISTS task_gone;
+)sql";
+
 // What brings a file from the format of its place, counted from 1, to the next one.
 constexpr std::initializer_list<const char*> kMigrations[] = {
     // Every reward had the first formula.
@@ -234,7 +240,7 @@ constexpr std::initializer_list<const char*> kMigrations[] = {
     {kSpendingColumns},
     {kHistoryIndex},
     {kWithoutLists},
-    {kSpecTable, kToChecksums, kSummaryTable},
+    {kSpecTable, kToChecksums, kSummaryTable, kWithoutTriggers},
 };
 static_assert(std::size(kMigrations) == kSchemaVersion - 1);
 
