@@ -156,14 +156,16 @@ struct ChunkRequest {
   version @1 :PolicyVersion;
   offset @2 :UInt64;
   bytes @3 :UInt32;
-  xxh128 @4 :Bool;  # the chunk is to have this checksum, in place of its SHA-256
+  xxh128 @4 :Bool;
+  # The chunk is to have this checksum in place of its SHA-256, and its bytes are to come as the
+  # message's attachment, a second frame.
 }
 
 struct Chunk {
   run @0 :UInt64 $Record.type("RunId");
   version @1 :PolicyVersion;
   offset @2 :UInt64;
-  bytes @3 :Data;
+  bytes @3 :Data;  # empty where they are attached
   sha256 @4 :Text;  # of the bytes, hex: this or the next, as was asked for
   xxh128 @5 :Text;
 }

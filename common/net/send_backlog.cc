@@ -8,7 +8,7 @@ namespace {
 
 constexpr size_t kInAQueue = 192;  // what libzmq keeps for a message beside its bytes
 constexpr size_t kLeastWeight = 64 << 10;
-constexpr size_t kForEverybody = 512 << 10;  // a chunk of weights fits
+constexpr size_t kForEverybody = 1536 << 10;  // a chunk of weights fits
 
 }  // namespace
 

@@ -40,8 +40,8 @@ TEST_F(SendBacklogTest, SmallMessagesCountThoughFewAreFollowed) {
 
 TEST_F(SendBacklogTest, WhereAllHaveTooMuchWhoReadsStillGetsALittle) {
   EXPECT_EQ(Fill("deaf", kMebibyte) + Fill("deaf too", kMebibyte), 100 * kMebibyte);
-  EXPECT_FALSE(backlog.HasRoom("other", kMebibyte));
-  EXPECT_EQ(Fill("other", 300'000), 300'000u);
+  EXPECT_FALSE(backlog.HasRoom("other", 2 * kMebibyte));
+  EXPECT_EQ(Fill("other", kMebibyte), kMebibyte);
   entries.clear();
   EXPECT_TRUE(backlog.HasRoom("deaf", 64 * kMebibyte));
 }

@@ -9,6 +9,7 @@
 #include "common/base/clock.h"
 #include "common/base/peers.h"
 #include "common/base/result.h"
+#include "common/base/shared_bytes.h"
 
 namespace warpsmith {
 
@@ -16,13 +17,15 @@ struct Envelope {
   std::string peer;   // routing id: of the sender, or of the receiver; empty on a dealer's side
   std::string bytes;  // one whole message
   std::optional<PeerIdentity> sender = {};  // as its key proves; nothing: nobody asked for one
+  // Travels beside `bytes` and is copied at neither end; from a router to a dealer only.
+  SharedBytes attachment = {};
 };
 
 struct TransportCounters {
   uint64_t connections = 0;  // made or accepted since the start
   uint64_t disconnections = 0;
   uint64_t failed_handshakes = 0;  // strangers; for who connects: it is taken for one
-  uint64_t malformed = 0;          // messages of other than one part, or under another's name
+  uint64_t malformed = 0;          // messages of too many parts, or under another's name
   uint64_t turned_away = 0;        // over the limits of connections, or of what they hold
   uint64_t unsent_full = 0;        // messages that Send refused: too much waits for their peer
   uint64_t unsent_away = 0;        // ... or it is not connected

@@ -97,18 +97,24 @@ Status CheckKeys(std::initializer_list<std::string> keys) {
 }
 
 // What the backlog follows is handed over, and counts until libzmq lets go of it. The rest is small
-// and copied: that takes one allocation less.
-zmq::message_t MessageOf(Envelope&& envelope, SendBacklog& backlog) {
-  const size_t weight = backlog.Weigh(envelope.bytes.size());
-  if (weight == 0) return zmq::message_t(envelope.bytes.data(), envelope.bytes.size());
+// and copied: that takes allocations less. `keep` gives the same bytes for good.
+zmq::message_t MessageOf(std::string_view bytes, const std::string& peer, SendBacklog& backlog,
+                         const auto& keep) {
+  const size_t weight = backlog.Weigh(bytes.size());
+  if (weight == 0) return zmq::message_t(bytes.data(), bytes.size());
   struct Kept {
     SendBacklog::Entry entry;
-    std::string bytes;
+    SharedBytes bytes;
   };
-  auto* kept = new Kept{{backlog, std::move(envelope.peer), weight}, std::move(envelope.bytes)};
+  auto* kept = new Kept{{backlog, peer, weight}, keep()};
   return zmq::message_t(
-      kept->bytes.data(), kept->bytes.size(),
+      const_cast<char*>(kept->bytes.view.data()), kept->bytes.view.size(),
       [](void*, void* own) { delete static_cast<Kept*>(own); }, kept);
+}
+
+SharedBytes BytesOf(zmq::message_t&& message) {
+  auto kept = std::make_shared<const zmq::message_t>(std::move(message));
+  return {kept->to_string_view(), std::move(kept)};
 }
 
 std::string PrefixOf(const std::string& name) { return name + "/"; }
@@ -294,8 +300,16 @@ struct ZmqTransport::Socket {
       if (error.num() == EHOSTUNREACH) return false;
       throw;
     }
-    return socket.send(MessageOf(std::move(envelope), backlog), zmq::send_flags::dontwait)
-        .has_value();
+    const auto put = [&](std::string_view bytes, bool more, const auto& keep) {
+      const auto flags = more ? zmq::send_flags::sndmore : zmq::send_flags::none;
+      return socket
+          .send(MessageOf(bytes, envelope.peer, backlog, keep), flags | zmq::send_flags::dontwait)
+          .has_value();
+    };
+    const SharedBytes& attachment = envelope.attachment;
+    const bool two = !attachment.view.empty();
+    return put(envelope.bytes, two, [&] { return SharedBytes::Of(std::move(envelope.bytes)); }) &&
+           (!two || put(attachment.view, false, [&] { return attachment; }));
   }
 
   // The next message that is here already and has the form of ours.
@@ -308,12 +322,17 @@ struct ZmqTransport::Socket {
         envelope.peer = part.to_string();
         well_formed = part.more() && socket.recv(part, zmq::recv_flags::dontwait);
       }
-      well_formed = well_formed && !part.more();
       envelope.bytes = part.to_string();
       if (is_router) guard.Delivered(::zmq_msg_get(part.handle(), ZMQ_SRCFD), part.size());
       envelope.sender = IdentityFrom(part);
       if (envelope.sender)
         well_formed = well_formed && envelope.peer.starts_with(PrefixOf(envelope.sender->name));
+      if (!is_router && part.more() && socket.recv(part, zmq::recv_flags::dontwait) &&
+          !part.more()) {
+        envelope.attachment = BytesOf(std::move(part));
+        return envelope;
+      }
+      well_formed = well_formed && !part.more();
       while (part.more() && socket.recv(part, zmq::recv_flags::dontwait)) {
       }
       if (well_formed) return envelope;
@@ -374,11 +393,13 @@ ZmqTransport::~ZmqTransport() = default;
 Status ZmqTransport::Send(Envelope envelope) {
   CHECK(socket_->is_router != envelope.peer.empty(),
         "a router names the receiver, a dealer does not");
-  if (envelope.bytes.size() > static_cast<size_t>(kMaxMessageBytes))
-    return Fail(ErrorCode::kInvalidInput,
-                fmt::format("a message of {} bytes is over the limit of {}", envelope.bytes.size(),
-                            kMaxMessageBytes));
-  if (!socket_->backlog.HasRoom(envelope.peer, envelope.bytes.size())) {
+  CHECK(socket_->is_router || envelope.attachment.view.empty(), "a dealer attaches nothing");
+  const size_t bytes = envelope.bytes.size() + envelope.attachment.view.size();
+  if (bytes > static_cast<size_t>(kMaxMessageBytes))
+    return Fail(
+        ErrorCode::kInvalidInput,
+        fmt::format("a message of {} bytes is over the limit of {}", bytes, kMaxMessageBytes));
+  if (!socket_->backlog.HasRoom(envelope.peer, bytes)) {
     ++socket_->counters.unsent_full;
     return Fail(ErrorCode::kUnavailable, "the peer takes nothing more now");
   }

@@ -325,7 +325,7 @@ TEST(ZmqTransport, WhatWaitedForAPeerGoesWithIt) {
     ASSERT_TRUE(router->Receive(kPatience));
     while (router->Send({"w1", std::string(kMaxMessageBytes, 'x')})) {
     }
-    EXPECT_FALSE(router->Send({"w2", std::string(1 << 20, 'x')}));
+    EXPECT_FALSE(router->Send({"w2", std::string(2 << 20, 'x')}));
     ExpectConversation(*router, *worker, "w2", "small ones pass");
   }
   const auto deadline = std::chrono::steady_clock::now() + kPatience;
@@ -336,6 +336,24 @@ TEST(ZmqTransport, WhatWaitedForAPeerGoesWithIt) {
   const auto largest = worker->Receive(kPatience);
   ASSERT_TRUE(largest);
   EXPECT_EQ(std::ssize(largest->bytes), kMaxMessageBytes);
+}
+
+TEST(ZmqTransport, AnAttachmentComesWithItsMessageAndIsLetGoOfThen) {
+  auto coordinator = Coordinator();
+  auto worker = Worker(*coordinator, "w");
+  ExpectConversation(*coordinator, *worker, "w");
+  std::weak_ptr<const void> kept;
+  for (const size_t size : {0, 1, 3'000'000}) {
+    Envelope envelope{"w", "head", {}, SharedBytes::Of(std::string(size, 'a'))};
+    kept = envelope.attachment.keeper;
+    ASSERT_TRUE(coordinator->Send(std::move(envelope)));
+    const auto heard = worker->Receive(kPatience);
+    ASSERT_TRUE(heard);
+    EXPECT_EQ(heard->bytes, "head");
+    EXPECT_EQ(heard->attachment.view, std::string(size, 'a'));
+  }
+  coordinator.reset();
+  EXPECT_TRUE(kept.expired());
 }
 
 TEST(ZmqTransport, WakeEndsAReceiveThatWaitsOrTheNextOne) {

@@ -1,5 +1,5 @@
 warpsmith_library(runtime
-  SRCS allocator.cc checksum.cc child_flags.cc compression.cc config.cc file_cache.cc
+  SRCS checksum.cc child_flags.cc compression.cc config.cc file_cache.cc
        file_digests.cc files.cc install.cc joined_files.cc keyring.cc log.cc
        sha256.cc signals.cc subprocess.cc
   DEPS base model fmt::fmt spdlog::spdlog OpenSSL::Crypto PkgConfig::zstd)

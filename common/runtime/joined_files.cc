@@ -1,6 +1,7 @@
 #include "common/runtime/joined_files.h"
 
 #include <fcntl.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -39,6 +40,19 @@ bool CanBeJoined(const std::vector<WeightsFile>& files, uint64_t size_bytes) {
     size_bytes -= file.size_bytes;
   }
   return size_bytes == 0 && files.size() <= kMostJoinedFiles;
+}
+
+std::shared_ptr<char> MapToRead(int fd, size_t bytes) {
+  void* const at = ::mmap(nullptr, bytes, PROT_READ, MAP_SHARED, fd, 0);
+  if (at == MAP_FAILED) return nullptr;
+  return {static_cast<char*>(at), [bytes](char* pages) { ::munmap(pages, bytes); }};
+}
+
+// False where a look at them would be SIGBUS: the file was cut, or its disk fails. Before
+// Linux 5.14 always.
+bool BringIn(char* mapped, uint64_t offset, uint64_t bytes) {
+  const uint64_t before = offset % static_cast<uint64_t>(::getpagesize());
+  return ::madvise(mapped + offset - before, before + bytes, MADV_POPULATE_READ) == 0;
 }
 
 Result<std::vector<std::string>> SortedNamesIn(const fs::path& folder) {
@@ -99,8 +113,9 @@ Status JoinedFiles::AddToRead(const fs::path& path) {
   UniqueFd fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
   struct stat status;
   if (!fd.valid() || ::fstat(fd.get(), &status) != 0) return PartError("open", path, errno);
-  const uint64_t begin = size_bytes();
-  parts_.push_back({path, std::move(fd), begin, begin + static_cast<uint64_t>(status.st_size)});
+  const uint64_t begin = size_bytes(), bytes = static_cast<uint64_t>(status.st_size);
+  auto mapped = MapToRead(fd.get(), bytes);
+  parts_.push_back({path, std::move(fd), begin, begin + bytes, std::move(mapped)});
   return {};
 }
 
@@ -135,6 +150,14 @@ Result<std::string> JoinedFiles::Read(uint64_t offset, uint64_t bytes) const {
   std::string read(std::min(bytes, size_bytes() - std::min(offset, size_bytes())), '\0');
   RETURN_IF_ERROR(Transfer("read", ::pread, offset, read.data(), read.size()));
   return read;
+}
+
+Result<SharedBytes> JoinedFiles::Share(uint64_t offset, uint64_t bytes) const {
+  const auto part = std::ranges::upper_bound(parts_, offset, {}, &Part::end);
+  if (part != parts_.end() && part->mapped && bytes <= part->end - offset &&
+      BringIn(part->mapped.get(), offset - part->begin, bytes))
+    return SharedBytes{{part->mapped.get() + (offset - part->begin), bytes}, part->mapped};
+  return Read(offset, bytes).map(SharedBytes::Of);
 }
 
 Status JoinedFiles::Write(uint64_t offset, std::string_view bytes) const {

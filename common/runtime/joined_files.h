@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "common/base/result.h"
+#include "common/base/shared_bytes.h"
 #include "common/base/unique_fd.h"
 #include "schema/worker.h"
 
@@ -33,6 +34,9 @@ class JoinedFiles {
 
   // Fewer at the end, none beyond it.
   Result<std::string> Read(uint64_t offset, uint64_t bytes) const;
+  // The same, but where it can be the file's own pages and no copy: of files that nobody writes.
+  // They outlive this object.
+  Result<SharedBytes> Share(uint64_t offset, uint64_t bytes) const;
   // Within its size.
   Status Write(uint64_t offset, std::string_view bytes) const;
 
@@ -41,6 +45,7 @@ class JoinedFiles {
     std::filesystem::path path;
     UniqueFd fd;
     uint64_t begin = 0, end = 0;
+    std::shared_ptr<char> mapped = {};  // all of it, or null
   };
   Status AddToRead(const std::filesystem::path& path);
   Status AddToWrite(const std::filesystem::path& path, uint64_t bytes);

@@ -46,6 +46,22 @@ TEST_F(Joined, AStrangersFilesAreRefusedBeforeAnythingIsMade) {
   EXPECT_TRUE(std::filesystem::is_empty(folder_.path()));
 }
 
+TEST_F(Joined, WhatIsSharedIsWhatIsReadAndOutlivesItsFiles) {
+  Make({{"a", 3}, {"b", 0}, {"c", 4}}, "1234567");
+  SharedBytes kept;
+  {
+    const auto opened = JoinedFiles::Open(path_);
+    for (uint64_t offset = 0; offset < 9; ++offset)
+      for (uint64_t bytes = 0; bytes < 9; ++bytes)
+        EXPECT_EQ(opened->Share(offset, bytes)->view, *opened->Read(offset, bytes));
+    kept = *opened->Share(4, 2);
+    std::filesystem::resize_file(path_ / "a", 0);
+    EXPECT_FALSE(opened->Share(0, 2));
+  }
+  std::filesystem::remove_all(path_);
+  EXPECT_EQ(kept.view, "56");
+}
+
 TEST_F(Joined, AFileThatWasCutIsAnErrorAndOneThatWasRemovedIsNone) {
   EXPECT_EQ(JoinedFiles::Open(path_).error().code, ErrorCode::kNotFound);
   Make({{"a", 2}, {"b", 0}, {"c", 1}, {"d", 3}}, "012345");

@@ -6,7 +6,6 @@
 #include <condition_variable>
 #include <mutex>
 
-#include "common/runtime/allocator.h"
 #include "common/runtime/checksum.h"
 #include "common/runtime/log.h"
 #include "common/runtime/sha256.h"
@@ -16,25 +15,27 @@
 
 namespace warpsmith {
 
-WeightsReply AnswerChunkRequest(WeightsTable& weights, const ChunkRequest& request) {
+ChunkAnswer AnswerChunkRequest(WeightsTable& weights, const ChunkRequest& request) {
   const ChunkGone gone{request.run, request.version};
   const auto found = weights.Ask(request.run, request.version);
-  if (!found) return gone;
-  auto bytes = found->content.Read(request.offset, std::min(request.bytes, kChunkBytes));
-  if (!bytes) return gone;
+  if (!found) return {gone};
+  auto shared = found->content.Share(request.offset, std::min(request.bytes, kChunkBytes));
+  if (!shared) return {gone};
+  const std::string_view bytes = shared->view;
 
-  Chunk chunk{request.run, request.version, request.offset, std::move(*bytes)};
+  Chunk chunk{request.run, request.version, request.offset};
   if (!request.xxh128) {  // who asks so checks the whole afterwards
-    chunk.sha256 = Sha256Hex(chunk.bytes);
-    return chunk;
+    chunk.bytes = bytes;
+    chunk.sha256 = Sha256Hex(bytes);
+    return {std::move(chunk)};
   }
   // Of what was published, not of what is read here: a worker notices a disk that spoils it.
   const std::vector<std::string>& digests = found->digests.chunks;
   const uint64_t index = request.offset / kChunkBytes;
   const bool whole = request.offset % kChunkBytes == 0 && index < digests.size() &&
-                     (chunk.bytes.size() == kChunkBytes || index + 1 == digests.size());
-  chunk.xxh128 = whole ? digests[index] : Xxh128Hex(chunk.bytes);
-  return chunk;
+                     (bytes.size() == kChunkBytes || index + 1 == digests.size());
+  chunk.xxh128 = whole ? digests[index] : Xxh128Hex(bytes);
+  return {std::move(chunk), *std::move(shared)};
 }
 
 Publisher::Publisher(std::unique_ptr<Transport> router, WeightsTable& weights,
@@ -58,7 +59,6 @@ void Publisher::Serve(std::stop_token stop) {
   pthread_setname_np(pthread_self(), "publisher");
   StrangerLog strangers;
   UnsentLog unsent("workers");
-  KeepFreedMemory();
   while (!stop.stop_requested()) {
     const TimePoint now = std::chrono::steady_clock::now();
     strangers.Look(now, router_->counters());
@@ -77,10 +77,11 @@ void Publisher::Serve(std::stop_token stop) {
     const auto* chunk = std::get_if<ChunkRequest>(&*request);
     if (chunk == nullptr) continue;  // of a later release, or of nobody's
     if (!chunk->xxh128 && !warned_) WarnOfRelease01(*chunk);
-    std::string answer = Encode(AnswerChunkRequest(weights_, *chunk));
-    const size_t bytes = answer.size();
+    auto [reply, attachment] = AnswerChunkRequest(weights_, *chunk);
+    Envelope answer{envelope->peer, Encode(reply), {}, std::move(attachment)};
+    const size_t bytes = answer.bytes.size() + answer.attachment.view.size();
     // A worker that is gone, or slow, asks again when it is back.
-    if (router_->Send({envelope->peer, std::move(answer)})) Pace(stop, bytes);
+    if (router_->Send(std::move(answer))) Pace(stop, bytes);
   }
 }
 

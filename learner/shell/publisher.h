@@ -14,8 +14,13 @@
 
 namespace warpsmith {
 
+struct ChunkAnswer {
+  WeightsReply reply;
+  SharedBytes attachment = {};  // the chunk's bytes, unless it is for release 0.1 and holds them
+};
+
 // The answer to one request: the chunk, at most kChunkBytes of it, or that it is gone.
-WeightsReply AnswerChunkRequest(WeightsTable& weights, const ChunkRequest& request);
+ChunkAnswer AnswerChunkRequest(WeightsTable& weights, const ChunkRequest& request);
 
 class Publisher {
  public:

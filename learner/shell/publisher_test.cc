@@ -16,7 +16,8 @@ namespace {
 class PublisherTest : public testing::Test {
  protected:
   PublisherTest() {
-    for (size_t i = 0; i < 2'500'000; ++i) weights_ += static_cast<char>(i * 31 >> 3);
+    for (size_t i = 0; i < 9 * kChunkBytes + 140'000; ++i)
+      weights_ += static_cast<char>(i * 31 >> 3);
     EXPECT_TRUE(WriteFileAtomically(Path(), weights_));
     table_.Put(RunId(1), {2, step_}, *PublishedWeights::Open(Path()));
   }
@@ -28,7 +29,7 @@ class PublisherTest : public testing::Test {
     return std::holds_alternative<Chunk>(Answer({RunId(1), {2, step}, 0, 1}));
   }
   std::filesystem::path Path() { return folder_.path() / "2.3.safetensors"; }
-  WeightsReply Answer(ChunkRequest request) { return AnswerChunkRequest(table_, request); }
+  WeightsReply Answer(ChunkRequest request) { return AnswerChunkRequest(table_, request).reply; }
 
   TempDirectory folder_ = *TempDirectory::Make("publisher-test");
   ManualClock clock_;
@@ -83,9 +84,11 @@ TEST_F(PublisherTest, ADiskThatSpoilsAFileIsNoticedByWhoPulls) {
   const int file = ::open(Path().c_str(), O_WRONLY | O_CLOEXEC);
   ASSERT_EQ(::pwrite(file, "xy", 2, 10), 2);
   ::close(file);
-  const auto chunk = std::get<Chunk>(Answer({RunId(1), {2, 3}, 0, kChunkBytes, true}));
+  const auto answer = AnswerChunkRequest(table_, {RunId(1), {2, 3}, 0, kChunkBytes, true});
+  const auto& chunk = std::get<Chunk>(answer.reply);
+  ASSERT_EQ(answer.attachment.view.size(), kChunkBytes);
   EXPECT_EQ(chunk.xxh128, Xxh128Hex(weights_.substr(0, kChunkBytes)));
-  EXPECT_NE(chunk.xxh128, Xxh128Hex(chunk.bytes));
+  EXPECT_NE(chunk.xxh128, Xxh128Hex(answer.attachment.view));
 }
 
 TEST_F(PublisherTest, AWorkerOfRelease01GetsASha256) {
@@ -133,8 +136,8 @@ TEST_F(PublisherTest, WorkersPullWholeWeightsInChunksThatCheck) {
     const auto reply = Decode<WeightsReply>(envelope->bytes);
     ASSERT_TRUE(reply) << reply.error().message;
     const auto& chunk = std::get<Chunk>(*reply);
-    ASSERT_EQ(chunk.xxh128, Xxh128Hex(chunk.bytes));
-    if (chunk.offset == pulled.size()) pulled += chunk.bytes;
+    ASSERT_EQ(chunk.xxh128, Xxh128Hex(envelope->attachment.view));
+    if (chunk.offset == pulled.size()) pulled += envelope->attachment.view;
   }
   EXPECT_EQ(pulled, weights_);
 }

@@ -14,7 +14,7 @@
 
 namespace warpsmith {
 
-constexpr uint32_t kChunkBytes = 256 << 10;
+constexpr uint32_t kChunkBytes = 1 << 20;
 
 // A version's file or shards, read where a worker asks and never as a whole.
 struct PublishedWeights {

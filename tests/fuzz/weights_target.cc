@@ -28,9 +28,10 @@ void Try(std::string_view bytes) {
   const auto request = Decode<WeightsRequest>(bytes);
   const auto* wanted = request ? std::get_if<ChunkRequest>(&*request) : nullptr;
   if (wanted == nullptr) return;
-  const WeightsReply reply = AnswerChunkRequest(served.table, *wanted);
+  const auto [reply, attachment] = AnswerChunkRequest(served.table, *wanted);
   if (const auto* chunk = std::get_if<Chunk>(&reply))
-    CHECK(chunk->bytes.size() <= wanted->bytes, "no more than was asked for");
+    CHECK(chunk->bytes.size() + attachment.view.size() <= wanted->bytes,
+          "no more than was asked for");
 }
 
 }  // namespace

@@ -83,15 +83,16 @@ void WeightsAssembly::Asked(const ChunkRequest& request, TimePoint now) {
   ask = {now, ++asks_, ask.when == TimePoint::min() ? 0 : ask.repeated + 1};
 }
 
-Result<bool> WeightsAssembly::Take(TimePoint now, const Chunk& chunk) {
+Result<bool> WeightsAssembly::Take(TimePoint now, const Chunk& chunk, std::string_view attachment) {
   if (chunk.run != announcement_.run || chunk.version != announcement_.version) return false;
   const auto found = asked_.find(chunk.offset);
   if (found == asked_.end()) return false;
-  const bool sound = by_checksums() ? Xxh128Hex(chunk.bytes) == chunk.xxh128
-                                    : Sha256Hex(chunk.bytes) == chunk.sha256;
-  if (!sound || chunk.bytes.size() != SizeAt(chunk.offset))
+  const std::string_view bytes = by_checksums() ? attachment : chunk.bytes;
+  const bool sound =
+      by_checksums() ? Xxh128Hex(bytes) == chunk.xxh128 : Sha256Hex(bytes) == chunk.sha256;
+  if (!sound || bytes.size() != SizeAt(chunk.offset))
     return Fail(ErrorCode::kCorrupt, "a chunk does not match its digest");
-  RETURN_IF_ERROR(files_.Write(chunk.offset, chunk.bytes));
+  RETURN_IF_ERROR(files_.Write(chunk.offset, bytes));
   digests_[chunk.offset / announcement_.chunk_bytes] = chunk.xxh128;
   const uint64_t order = found->second.order;
   asked_.erase(found);

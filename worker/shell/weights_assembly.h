@@ -35,9 +35,9 @@ class WeightsAssembly {
   // has come for `repeat`.
   std::vector<ChunkRequest> Due(TimePoint now, Duration repeat);
   void Asked(const ChunkRequest& request, TimePoint now);
-  // False: not one that was asked for (a late copy, or another version's). kCorrupt: it is not what
-  // its digest says; kExhausted: the disk is full.
-  Result<bool> Take(TimePoint now, const Chunk& chunk);
+  // `attachment`: of the chunk's message. False: not one that was asked for (a late copy, or
+  // another version's). kCorrupt: it is not what its digest says; kExhausted: the disk is full.
+  Result<bool> Take(TimePoint now, const Chunk& chunk, std::string_view attachment);
   bool complete() const { return asked_.empty() && next_ >= announcement_.size_bytes; }
 
   // Checks the whole and moves it. kCorrupt: it is not what was announced.

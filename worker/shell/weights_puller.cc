@@ -143,7 +143,7 @@ Status WeightsPuller::PullRest(const WeightsAnnouncement& announcement, WeightsA
     }
     const auto* chunk = std::get_if<Chunk>(&*reply);
     if (!chunk) continue;
-    ASSIGN_OR_RETURN(const bool taken, assembly.Take(Now(), *chunk));
+    ASSIGN_OR_RETURN(const bool taken, assembly.Take(Now(), *chunk, envelope->attachment.view));
     if (!taken) continue;
     last_chunk = Now();
     if (last_chunk - reported < options_.report) continue;

@@ -25,7 +25,7 @@ class WeightsPuller {
   struct Options {
     std::filesystem::path directory;              // emptied at start: weights are pulled anew
     std::optional<ClientKeys> keys = {};          // to the learner
-    size_t window = 16;                           // chunks asked for at once
+    size_t window = 2;                            // chunks asked for at once
     Duration repeat = std::chrono::seconds(2);    // nothing came for so long: asked for again
     Duration silence = std::chrono::seconds(20);  // no chunk for so long: the pull fails
     Duration report = std::chrono::seconds(1);    // before each WeightsComing

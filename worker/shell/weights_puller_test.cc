@@ -22,7 +22,7 @@ class Puller : public ::testing::Test {
  protected:
   void SetUp() override { folder_ = std::move(*TempDirectory::Make("puller-test")); }
   WeightsPuller::Options Options() {
-    return {.directory = folder_.path() / "weights", .repeat = 200ms, .silence = 2s};
+    return {.directory = folder_.path() / "weights", .window = 16, .repeat = 200ms, .silence = 2s};
   }
   std::function<void(WorkerEvent)> Tell() {
     return [this](WorkerEvent event) {

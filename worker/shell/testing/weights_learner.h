@@ -54,7 +54,9 @@ struct Learner {
       else
         chunk.sha256 = Sha256Hex(chunk.bytes);
       if (change) change(chunk);
-      (void)router->Send({envelope->peer, Encode(WeightsReply(chunk))});
+      const auto attachment =
+          SharedBytes::Of(chunk.sha256.empty() ? std::exchange(chunk.bytes, {}) : "");
+      (void)router->Send({envelope->peer, Encode(WeightsReply(chunk)), {}, attachment});
     }
   }
   std::unique_ptr<RouterTransport> router;
