@@ -77,7 +77,7 @@ Coordinator::Coordinator(CoordinatorSettings settings, Snapshot snapshot, TimePo
     const Job& job = *jobs_.Find(id);
     if (!job.holder.value().empty()) leases_.Remember(job.id, job.holder);
     if (job.state == JobState::kLeased)
-      leases_.Unconfirmed(job.id, Fence{epoch_, job.attempt}, now);
+      leases_.Unconfirmed(job.id, Fence{epoch_, job.attempt}, job.holder, now);
   }
 }
 

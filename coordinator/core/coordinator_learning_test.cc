@@ -66,6 +66,7 @@ TEST_F(LearningTest, ALearnerOfAnotherProtocolVersionIsRefusedWithWhatToDoAndRep
 }
 
 TEST_F(LearningTest, TrajectoriesArePublishedInOrderOnceDurable) {
+  Assigned(kAnna);  // it gives that one back, and gets it again
   Registers(kAnna, 4);
   const auto jobs = Heard<AssignJob>(kAnna);
   ASSERT_EQ(jobs.size(), 4u);

@@ -44,14 +44,43 @@ TEST_F(CoordinatorTest, AnAdoptionWhoseWordWasLostIsTheSameWhenTheWorkerRegister
   EXPECT_TRUE(Heard<WelcomeWorker>(kAnna).at(0).adopted.empty()) << "a fence that was never given";
 }
 
+TEST_F(CoordinatorTest, WhatAWorkerNoLongerHoldsAfterARestartIsFreeAtOnce) {
+  Registers(kAnna, 2);
+  Registers(kBert);
+  Submit(Episodes(3));
+  const auto annas = Heard<AssignJob>(kAnna);
+  const AssignJob berts = Assigned(kBert);
+  Restart();
+  Registers(kAnna, 3, {{annas.at(0).job, annas.at(0).fence}});
+  EXPECT_EQ(Assigned(kAnna).job, annas.at(1).job);
+  EXPECT_EQ(core->jobs().Find(annas.at(1).job)->failures, 0u);
+  EXPECT_FALSE(core->leases().Find(berts.job)->confirmed()) << "bert may still come";
+}
+
+TEST_F(CoordinatorTest, WhatAWorkerDroppedWhileTheCoordinatorSleptIsFreeAtOnce) {
+  Registers(kAnna);
+  Submit(Episodes(1));
+  const AssignJob job = Assigned(kAnna);
+  now += 2 * settings.lease;
+  Says(kAnna, Turns(job, 1));  // has waited in the socket
+  Registers(kAnna);
+  EXPECT_EQ(std::get<EpisodeJob>(Assigned(kAnna).body).done.steps, 2u);
+}
+
+TEST_F(CoordinatorTest, AGrantThatWaitsForTheStoreOutlastsARegistration) {
+  Submit(Episodes(1));
+  store_works = false;
+  Registers(kAnna);
+  Registers(kAnna);
+  StoreCatchesUp();
+  EXPECT_EQ(Assigned(kAnna).fence.attempt, 1u);
+}
+
 TEST_F(CoordinatorTest, WhatAWorkerNoLongerHoldsWhenItRegistersIsFreeAtOnce) {
   Registers(kAnna);
   Submit(Episodes(1));
   const AssignJob job = Assigned(kAnna);
-  Registers(kAnna);
-  EXPECT_TRUE(Heard<AssignJob>(kAnna).empty()) << "the grant may have crossed the registration";
-  Pass(settings.heartbeat + seconds(1));
-  Registers(kAnna);  // after a word was long in coming, it dropped its work
+  Registers(kAnna);  // the welcome was lost, and so it dropped the grant
   const AssignJob again = Assigned(kAnna);
   EXPECT_EQ(again.job, job.job);
   EXPECT_GT(again.fence, job.fence);

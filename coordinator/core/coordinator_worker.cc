@@ -87,19 +87,18 @@ void Coordinator::OnRegister(TimePoint now, const WorkerId& id, RegisterWorker o
     if (run->learns()) AnnounceTo(now, worker, run_id);
 }
 
-// A worker that registers drops what is not adopted: nobody need wait for those leases to end, and
-// it is no failure of the jobs. A grant that is younger than a heartbeat may have crossed an older
-// registration on its way; that one it keeps.
+// A worker that registers drops what is not adopted, and every grant that comes before its welcome:
+// nobody need wait for those leases to end, and it is no failure of the jobs. Where a grant has
+// crossed an older copy of the registration, the next one's fence replaces it.
 void Coordinator::TakeBack(TimePoint now, const WorkerId& id,
                            const std::vector<HeldLease>& adopted) {
-  for (const JobId job_id : leases_.Of(id)) {
-    const Lease& lease = *leases_.Find(job_id);
-    const auto is_it = [&](const HeldLease& held) { return held.job == job_id; };
-    const bool young =
-        !lease.begun || now < lease.total_deadline - settings_.job_deadline + settings_.heartbeat;
-    if (young || std::ranges::any_of(adopted, is_it)) continue;
-    Say("lease_given_back", {{"job", std::to_string(job_id.value())}, {"worker", id.value()}});
-    HandBack(now, *jobs_.Find(job_id));
+  std::set<JobId> dropped = leases_.TakeUnconfirmed(id);
+  for (const JobId job : leases_.Of(id))
+    if (leases_.Find(job)->begun) dropped.insert(job);  // the others are sent after the welcome
+  for (const HeldLease& held : adopted) dropped.erase(held.job);
+  for (const JobId job : dropped) {
+    Say("lease_given_back", {{"job", std::to_string(job.value())}, {"worker", id.value()}});
+    HandBack(now, *jobs_.Find(job));
   }
 }
 

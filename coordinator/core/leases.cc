@@ -36,11 +36,22 @@ void LeaseTable::Begin(JobId job, Fence fence, TimePoint now) {
   Clock(found->second, now + lease_);
 }
 
-void LeaseTable::Unconfirmed(JobId job, Fence fence, TimePoint now) {
+void LeaseTable::Unconfirmed(JobId job, Fence fence, const WorkerId& holder, TimePoint now) {
   const auto [place, fresh] = leases_.emplace(job, Lease{job, fence, WorkerId{}, 0, false, {}, {}});
   CHECK(fresh, "a job has at most one lease");
   place->second.total_deadline = now + lease_;
   Clock(place->second, now + lease_);
+  awaited_[holder].insert(job);
+}
+
+std::set<JobId> LeaseTable::TakeUnconfirmed(const WorkerId& holder) {
+  auto awaited = awaited_.extract(holder);
+  if (!awaited) return {};
+  std::erase_if(awaited.mapped(), [&](JobId job) {
+    const Lease* lease = Find(job);
+    return lease == nullptr || lease->confirmed();
+  });
+  return std::move(awaited.mapped());
 }
 
 bool LeaseTable::Renew(JobId job, Fence fence, const WorkerId& worker, TimePoint now) {

@@ -40,7 +40,9 @@ class LeaseTable {
   // Starts the clock of this very grant, if it still stands.
   void Begin(JobId job, Fence fence, TimePoint now);
   // For one lease time, its worker may report.
-  void Unconfirmed(JobId job, Fence fence, TimePoint now);
+  void Unconfirmed(JobId job, Fence fence, const WorkerId& holder, TimePoint now);
+  // Those that still wait for this worker. They are named once.
+  std::set<JobId> TakeUnconfirmed(const WorkerId& holder);
   // False: this attempt holds no lease with this worker.
   bool Renew(JobId job, Fence fence, const WorkerId& worker, TimePoint now);
   // Its attempt has come forward: the total deadline counts from now on.
@@ -76,8 +78,9 @@ class LeaseTable {
   Duration lease_;
   Duration job_deadline_;
   std::map<JobId, Lease> leases_;
-  std::map<WorkerId, Held> by_worker_;        // none that holds nothing
-  std::map<JobId, std::set<WorkerId>> past_;  // leases that ended before their job
+  std::map<WorkerId, Held> by_worker_;           // none that holds nothing
+  std::map<JobId, std::set<WorkerId>> past_;     // leases that ended before their job
+  std::map<WorkerId, std::set<JobId>> awaited_;  // unconfirmed at the start, by who held them
   std::set<std::pair<TimePoint, JobId>> deadlines_;
 };
 

@@ -52,7 +52,7 @@ TEST_F(LeasesTest, AnOlderGrantsClockDoesNotStartANewerOnes) {
 }
 
 TEST_F(LeasesTest, UnconfirmedLeasesExpireAfterOneLeaseTimeAndBelongToNobody) {
-  leases.Unconfirmed(job, fence, now);
+  leases.Unconfirmed(job, fence, anna, now);
   EXPECT_FALSE(leases.Find(job)->confirmed());
   EXPECT_TRUE(leases.Of(WorkerId("")).empty());
   EXPECT_EQ(leases.Expired(now + seconds(10)).size(), 1u);

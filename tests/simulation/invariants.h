@@ -85,6 +85,7 @@ class Invariants {
   bool time_passed_ = false;
   bool quota_changes_ = false;
   std::set<JobId> may_end_;
+  std::set<JobId> must_end_;
   std::set<JobId> may_renew_;
   // Evaluations that were once said to have ended in infrastructure: acknowledged, never stored.
   std::set<std::pair<JobId, uint32_t>> unjudged_;

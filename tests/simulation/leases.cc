@@ -28,6 +28,7 @@ void Invariants::BeforeStep(const Coordinator& core, TimePoint now,
   for (const auto& [id, worker] : core.workers().all())
     if (worker.leaving) leaving_.insert(id);
   may_end_.clear();
+  must_end_.clear();
   may_renew_.clear();
   time_passed_ = all_may_end_ = quota_changes_ = false;
   only_replaced_ = true;
@@ -48,6 +49,7 @@ void Invariants::BeforeStep(const Coordinator& core, TimePoint now,
     if (const auto* asked = std::get_if<ClientAsked>(&event))
       quota_changes_ |= std::holds_alternative<SetQuota>(asked->call.request);
   }
+  if (events.size() > 1) must_end_.clear();  // a later registration may hold it after all
 }
 
 void Invariants::Rights(const Coordinator& core, const WorkerSaid& event) {
@@ -62,7 +64,12 @@ void Invariants::Rights(const Coordinator& core, const WorkerSaid& event) {
     if (in_force(job, fence)) may_renew_.insert(job);
   };
   if (const auto* offer = std::get_if<RegisterWorker>(&event.message)) {
-    for (const JobId job : core.leases().Of(event.worker)) may_end_.insert(job);  // if not held
+    for (const auto& [job, lease] : leases_) {
+      if (core.jobs().Find(job)->holder != event.worker) continue;
+      may_end_.insert(job);
+      if (lease.begun && std::ranges::count(offer->held, job, &HeldLease::job) == 0)
+        must_end_.insert(job);
+    }
     for (const HeldLease& held : offer->held) {
       const Lease* lease = core.leases().Find(held.job);
       if (lease == nullptr || held.fence.attempt != lease->fence.attempt) continue;
@@ -103,6 +110,8 @@ void Invariants::LeasesMovedByRight(const Coordinator& core, TimePoint now) {
     else if (before.begun && lease->expires != before.expires)
       Check(may_renew_.contains(job),
             name + "only what its own worker says of this attempt renews a lease");
+    Check(lease == nullptr || lease->fence != before.fence || !must_end_.contains(job),
+          name + "a worker that registers without a job gives its lease back at once");
   }
   const auto next = core.NextDeadline();
   for (const auto& [job, lease] : LeasesOf(core)) {

@@ -155,6 +155,7 @@ void SimWorker::Do(AskPolicy& effect) {
     episodes_.erase(close->episode);
   } else if (const auto* ask = std::get_if<AskMove>(&effect.message)) {
     world_.invariants.Begins(id_, world_.clockwork.now() - heard_, lease_);
+    episodes_.at(ask->episode).asked = ask->id;
     Later(milliseconds(2), milliseconds(50), [this, ask = *ask, life = policy_life_] {
       if (life == policy_life_) Answer(ask);
     });
@@ -167,8 +168,8 @@ void SimWorker::Answer(const AskMove& question) {
     return Step(PolicyLost{"pretended"});
   }
   const auto found = episodes_.find(question.episode);
-  if (found == episodes_.end()) return;  // closed meanwhile
-  auto& [run, task, chain] = found->second;
+  if (found == episodes_.end() || found->second.asked != question.id) return;  // closed meanwhile
+  auto& [run, task, chain, asked] = found->second;
   Generation move{.ids = {1}, .log_probs = {-0.5F}, .mask = {1}, .versions = {{0, weights_[run]}}};
   move.spent.tokens = 1;
   const double mood = world_.random.Uniform();

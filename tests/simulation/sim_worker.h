@@ -83,6 +83,7 @@ class SimWorker {
     RunId run;
     TaskId task;
     Chain chain;
+    uint64_t asked = 0;  // the question that is open
   };
   std::map<uint64_t, Episode> episodes_;
   Alarm alarm_;
