@@ -73,6 +73,8 @@ class Coordinator {
   const Shares& shares() const { return shares_; }
   bool learner_alive(TimePoint now) const { return learner_.alive(now); }
   uint64_t epoch() const { return epoch_; }
+  // Messages with steps or results that stayed with their workers, since too much was not stored.
+  uint64_t results_deferred() const { return results_deferred_; }
   // Jobs that are in no state, and trajectories reported consumed in two ways. Must be 0.
   int64_t conservation_error() const;
   ClusterStatus Cluster(TimePoint now) const;
@@ -104,6 +106,7 @@ class Coordinator {
 
   // Events. Each handler group has a file: coordinator_{worker,learner,client,...}.cc.
   void On(TimePoint now, WorkerSaid& event);
+  void On(TimePoint now, GrantUnsent& event);
   void On(TimePoint now, LearnerSaid& event);
   void On(TimePoint now, LearnerGone& event);
   void On(TimePoint now, ClientAsked& event);
@@ -312,6 +315,8 @@ class Coordinator {
   std::string WhyNoAdmission() const;
   // Results that came faster than the store can write: what comes now stays with its worker.
   bool TooMuchUnstored() const { return unstored_bytes_ >= settings_.max_unstored_bytes; }
+  // The same, of a message that has come: it is counted.
+  bool Defers();
 
   // Effects and durability. All three are large, so each is made where it stays.
   template <typename E>
@@ -395,6 +400,7 @@ class Coordinator {
   };
   std::deque<Waiting> waiting_;
   size_t unstored_bytes_ = 0;  // of results in all of these, and in this step's
+  uint64_t results_deferred_ = 0;
 
   // So that a step costs no more where there are many workers: those that may have room, all others
   // hold what they want; and a time before which none can be silent for too long.

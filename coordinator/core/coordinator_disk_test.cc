@@ -102,6 +102,7 @@ TEST_F(DiskTest, WhatComesFasterThanTheDiskWritesStaysWithItsWorker) {
   StoreCatchesUp();
   EXPECT_EQ(Heard<AckEvaluation>(kAnna).size(), 1u);
   EXPECT_TRUE(Heard<AckSteps>(kAnna).empty());
+  EXPECT_EQ(core->results_deferred(), 2u);
   Says(kAnna, EvaluationResult{list.job, list.fence, 1, large});  // as it does without an answer
   Finishes(kAnna, episode);
   EXPECT_EQ(Heard<AckEvaluation>(kAnna).size(), 1u);

@@ -35,8 +35,17 @@ void Coordinator::On(TimePoint now, WorkerSaid& event) {
     Emit(SendWorker{event.worker, Unknown{}});
     return;
   }
-  worker->heard = now;
+  worker->Heard(now);
   std::visit([&](auto& message) { OnWorker(now, *worker, message); }, event.message);
+}
+
+void Coordinator::On(TimePoint now, GrantUnsent& event) {
+  const Lease* lease = leases_.Find(event.job);
+  if (lease == nullptr || lease->worker != event.worker || lease->fence != event.fence) return;
+  Say("grant_unsent",
+      {{"job", std::to_string(event.job.value())}, {"worker", event.worker.value()}});
+  workers_.Find(event.worker)->unreachable = true;
+  HandBack(now, *jobs_.Find(event.job));
 }
 
 // Of a later release, and nothing that this one's peers must say.
@@ -179,13 +188,18 @@ void Coordinator::OnWorker(TimePoint now, Worker& worker, AskSteps& message) {
 
 void Coordinator::OnWorker(TimePoint now, Worker& worker, EvaluationResult& message) {
   leases_.Renew(message.job, message.fence, worker.id, now);
-  if (TooMuchUnstored()) return;  // its worker keeps it, and says it again
+  if (Defers()) return;  // its worker keeps it, and says it again
   const AckEvaluation ack{message.job, message.index};
   Take(now, worker, message);
   if (JoinsTheLast(worker, ack)) return;
   const size_t place = after_.size();
   Acknowledge(worker.id, ack);
   if (place < after_.size()) last_ack_[ack.job] = place;
+}
+
+bool Coordinator::Defers() {
+  results_deferred_ += TooMuchUnstored();
+  return TooMuchUnstored();
 }
 
 // Results of a list that follow each other and go into one batch are acknowledged by one message.
@@ -222,7 +236,7 @@ std::optional<AckSteps> Coordinator::Take(TimePoint now, Worker& worker, StepsDo
       Emit(SendWorker{worker.id, CancelJob{job->id, message.fence}});
     return std::nullopt;
   }
-  if (!store_.ok || TooMuchUnstored()) return std::nullopt;  // its worker says them again
+  if (!store_.ok || Defers()) return std::nullopt;  // its worker says them again
   const uint32_t first = job->done.steps;
   if (message.first > first) return AckSteps{job->id, first, false};  // some were lost on the way
   steps.erase(steps.begin(), steps.begin() + std::min<int64_t>(first - message.first,

@@ -42,5 +42,42 @@ TEST_F(DispatchTest, WhoHasBeenGivenLessCatchesUp) {
   EXPECT_EQ(Heard<AssignJob>(kBert).size(), 4u);
 }
 
+TEST_F(DispatchTest, AGrantThatCouldNotBeSentCostsNothingAndItsWorkerWaitsUntilItIsHeard) {
+  Registers(kAnna);
+  SubmitList(1);
+  const AssignJob first = Assigned(kAnna);
+  Do(GrantUnsent{kAnna, first.job, first.fence});
+  EXPECT_TRUE(Heard<AssignJob>(kAnna).empty());
+  EXPECT_EQ(core->WaitsOf(now, *core->jobs().Find(first.job)).at(0).reason, WaitReason::kSilent);
+  Says(kAnna, Heartbeat{});
+  const AssignJob second = Assigned(kAnna);
+  Registers(kBert);
+  Do(GrantUnsent{kAnna, first.job, first.fence});
+  EXPECT_TRUE(Heard<AssignJob>(kBert).empty()) << "of an attempt that is over";
+  Do(GrantUnsent{kAnna, second.job, second.fence});
+  EXPECT_EQ(Assigned(kBert).job, first.job);
+  EXPECT_EQ(core->jobs().Find(first.job)->failures, 0u);
+}
+
+TEST_F(DispatchTest, AWorkerThatWantsAThousandJobsGetsThemAllThroughAShortQueue) {
+  constexpr size_t kQueue = 300;
+  for (int i = 0; i < 1000; ++i) SubmitList(i);
+  Registers(kAnna, 1000);
+  EXPECT_EQ(core->jobs().counts().leased, 1000);
+  std::set<JobId> held;
+  for (int turn = 0; turn < 4; ++turn) {
+    const auto grants = Heard<AssignJob>(kAnna);
+    for (size_t i = 0; i < grants.size(); ++i) {
+      if (i < kQueue)
+        held.insert(grants[i].job);
+      else
+        Do(GrantUnsent{kAnna, grants[i].job, grants[i].fence});
+    }
+    Says(kAnna, Heartbeat{});
+  }
+  EXPECT_EQ(held.size(), 1000u);
+  EXPECT_EQ(core->workers().all().at(kAnna).failures, 0);
+}
+
 }  // namespace
 }  // namespace warpsmith

@@ -20,6 +20,12 @@ struct WorkerSaid {
   WorkerId worker;
   WorkerMessage message;
 };
+// The socket did not take this AssignJob: the worker is not connected, or its queue is full.
+struct GrantUnsent {
+  WorkerId worker;
+  JobId job;
+  Fence fence;
+};
 struct LearnerSaid {
   std::string peer;  // routing id, unique for one process of a learner
   LearnerMessage message;
@@ -56,8 +62,8 @@ struct StoreAnswered {
 };
 // TimePassed comes after the messages that came first: a coordinator that was asleep does not take
 // its own silence for that of others.
-using Event = std::variant<WorkerSaid, LearnerSaid, LearnerGone, ClientAsked, Stored, StoreHealth,
-                           RedisHealth, StoreAnswered, TimePassed>;
+using Event = std::variant<WorkerSaid, GrantUnsent, LearnerSaid, LearnerGone, ClientAsked, Stored,
+                           StoreHealth, RedisHealth, StoreAnswered, TimePassed>;
 
 // ---- effects, to be done in this order
 

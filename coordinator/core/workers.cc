@@ -102,7 +102,7 @@ Worker& WorkerTable::Register(const WorkerId& id, RegisterWorker offer, uint32_t
   worker.id = id;
   worker.offer = std::move(offer);
   worker.protocol = protocol;
-  worker.heard = now;
+  worker.Heard(now);
   return worker;
 }
 

@@ -1,6 +1,6 @@
 // The workers that are registered now: what they offer, whether they are heard, and which weights
-// they run. A worker is alive, then torpid (silent for a while: no new work), then dead (forgotten;
-// its work moves).
+// they run. A worker is alive, then torpid (silent for a while, or out of reach: no new work), then
+// dead (forgotten; its work moves).
 #pragma once
 
 #include <functional>
@@ -32,6 +32,7 @@ struct Worker {
   RegisterWorker offer;
   uint32_t protocol = kNewestProtocol;  // that both speak
   TimePoint heard{};
+  bool unreachable = false;             // since then a grant could not be sent to it
   bool leaving = false;                 // it gets nothing more ...
   std::optional<Leave> asked_to_leave;  // ... and has not said yet that it knows
   int64_t results = 0;
@@ -45,6 +46,10 @@ struct Worker {
   std::vector<uint64_t> warm;                 // tasks granted last (TaskShelf), the newest first
   std::map<int32_t, GpuState> gpus;           // by device, as its last heartbeat told
 
+  void Heard(TimePoint now) {
+    heard = now;
+    unreachable = false;
+  }
   // What people call it; the same in each of its lives.
   const std::string& place() const { return offer.place.empty() ? offer.name : offer.place; }
   // Jobs of a class that it may hold at once.
@@ -91,7 +96,9 @@ class WorkerTable {
   // The run has ended: what workers said of it is of no more use.
   void ForgetRun(RunId run);
 
-  bool torpid(const Worker& worker, TimePoint now) const { return now - worker.heard >= torpid_; }
+  bool torpid(const Worker& worker, TimePoint now) const {
+    return worker.unreachable || now - worker.heard >= torpid_;
+  }
   std::vector<WorkerId> Dead(TimePoint now) const;
   std::optional<TimePoint> NextDeadline() const;
 

@@ -29,6 +29,7 @@ void Attempts::Restarted(const Coordinator& core, TimePoint now) {
   stories_.clear();
   heard_.clear();
   leaving_.clear();
+  unreachable_.clear();
   deserted_.reset();
   const auto add = [&](RunId run) {
     for (const JobId id : core.jobs().OfRun(run)) {
@@ -56,9 +57,14 @@ void Attempts::BeforeStep(const Coordinator& core, TimePoint now,
     // An episode that waited for its run to go on is waited for anew.
     if (const auto* asked = std::get_if<ClientAsked>(&event); asked != nullptr && deserted_)
       if (std::holds_alternative<PauseRun>(asked->call.request)) deserted_ = now;
+    if (const auto* unsent = std::get_if<GrantUnsent>(&event); unsent && events.size() == 1)
+      if (const Lease* lease = core.leases().Find(unsent->job);
+          lease && lease->fence == unsent->fence)
+        unreachable_.insert(unsent->worker);
     const auto* said = std::get_if<WorkerSaid>(&event);
     if (said == nullptr) continue;
     heard_[said->worker] = now;
+    unreachable_.erase(said->worker);
     const auto* offer = std::get_if<RegisterWorker>(&said->message);
     if (offer != nullptr) known.insert(said->worker);
     if (std::holds_alternative<Leaving>(said->message) && known.contains(said->worker))
@@ -186,6 +192,8 @@ void Attempts::Granted(const Coordinator& core, TimePoint now, const JobChanged&
   check_(now >= story.not_before, name + "a retry waits, longer each time");
   check_(now - HeardOf(worker.id) < settings_.torpid,
          name + "a worker that is silent for a while gets no new work");
+  check_(!unreachable_.contains(worker.id),
+         name + "a worker that a grant did not reach gets no other until it is heard");
   check_(!leaving_.contains(worker.id), name + "a worker that leaves gets no new work");
   check_(core.leases().Count(worker.id, lease->credit) <= worker.credits(lease->credit),
          name + "no worker holds more than it wants");
@@ -235,7 +243,7 @@ void Attempts::CheckSilence(const Coordinator& core, TimePoint now) {
 }
 
 bool Attempts::Able(const Worker& worker, TimePoint now) const {
-  return !worker.leaving && !leaving_.contains(worker.id) &&
+  return !worker.leaving && !worker.unreachable && !leaving_.contains(worker.id) &&
          now - HeardOf(worker.id) < settings_.torpid &&
          worker.Has({.kind = DeviceKind::kSimulated});  // not cordoned
 }

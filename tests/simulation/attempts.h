@@ -56,6 +56,7 @@ class Attempts {
   std::map<JobId, Story> stories_;  // of jobs that have not ended
   std::map<WorkerId, TimePoint> heard_;
   std::set<WorkerId> leaving_;
+  std::set<WorkerId> unreachable_;
   std::optional<TimePoint> deserted_;  // since when there is no worker
   std::map<RunId, int> passed_over_;   // how often in a row, while they had nothing
   // Of this step.

@@ -46,6 +46,13 @@ void Invariants::BeforeStep(const Coordinator& core, TimePoint now,
         std::holds_alternative<LearnerSaid>(event))
       all_may_end_ = true;
     if (const auto* said = std::get_if<WorkerSaid>(&event)) Rights(core, *said);
+    if (const auto* unsent = std::get_if<GrantUnsent>(&event)) {
+      const auto lease = leases_.find(unsent->job);
+      if (lease != leases_.end() && lease->second.fence == unsent->fence) {
+        may_end_.insert(unsent->job);
+        must_end_.insert(unsent->job);
+      }
+    }
     if (const auto* asked = std::get_if<ClientAsked>(&event))
       quota_changes_ |= std::holds_alternative<SetQuota>(asked->call.request);
   }
@@ -111,7 +118,7 @@ void Invariants::LeasesMovedByRight(const Coordinator& core, TimePoint now) {
       Check(may_renew_.contains(job),
             name + "only what its own worker says of this attempt renews a lease");
     Check(lease == nullptr || lease->fence != before.fence || !must_end_.contains(job),
-          name + "a worker that registers without a job gives its lease back at once");
+          name + "a lease ends at once where its worker is known not to have the job");
   }
   const auto next = core.NextDeadline();
   for (const auto& [job, lease] : LeasesOf(core)) {

@@ -27,11 +27,13 @@ class Network {
   Network(Clockwork& clockwork, Random& random, NetworkOptions options)
       : clockwork_(clockwork), random_(random), options_(options) {}
 
-  // To or from `host`; `deliver` runs when it arrives, if it does.
-  void Carry(const std::string& host, const std::function<void()>& deliver) {
-    if (cut_.contains(host)) return;
-    if (random_.Chance(options_.loss)) return;
+  // To or from `host`; `deliver` runs when it arrives, if it does. False: the sender knows
+  // that it will not, for the queue is full, or it has noticed that the host is cut off.
+  bool Carry(const std::string& host, const std::function<void()>& deliver) {
+    if (cut_.contains(host)) return random_.Chance(0.5);
+    if (random_.Chance(options_.loss)) return true;
     int& queued = queued_[host];
+    if (queued >= options_.queue) return false;
     const int copies = random_.Chance(options_.duplication) ? 2 : 1;
     for (int i = 0; i < copies && queued < options_.queue; ++i) {
       ++queued;
@@ -40,6 +42,7 @@ class Network {
         deliver();
       });
     }
+    return true;
   }
   void Cut(const std::string& host) { cut_.insert(host); }
   void Mend(const std::string& host) { cut_.erase(host); }

@@ -193,9 +193,15 @@ void World::StepNow() {
 void World::Do(SendWorker& effect) {
   for (const auto& worker : workers_) {
     if (!effect.worker.value().starts_with(worker->host() + "-")) continue;
-    network_.Carry(worker->host(), [worker = worker.get(), effect] {
+    const bool taken = network_.Carry(worker->host(), [worker = worker.get(), effect] {
       worker->Hear(effect.worker, effect.message);
     });
+    const auto* grant = std::get_if<AssignJob>(&effect.message);
+    if (taken || grant == nullptr) continue;
+    clockwork_.After(
+        {}, [this, life = life_, unsent = GrantUnsent{effect.worker, grant->job, grant->fence}] {
+          if (life == life_) ToCoordinator(unsent);
+        });
   }
   if (imp_ != nullptr && effect.worker.value().starts_with(imp_->host()))
     network_.Carry(imp_->host(), [this, effect] { imp_->Hear(effect.worker, effect.message); });
