@@ -124,6 +124,7 @@ int64_t Coordinator::conservation_error() const {
 
 void Coordinator::On(TimePoint now, Stored& event) {
   CHECK(event.batch <= last_batch_, "only a batch that was given can be stored");
+  stored_at_ = now;
   while (!waiting_.empty() && waiting_.front().batch <= event.batch) {
     std::vector<AfterStored> actions = std::move(waiting_.front().actions);
     unstored_bytes_ -= waiting_.front().bytes;

@@ -215,7 +215,7 @@ class Coordinator {
   std::optional<ClientReply> QueryRun(TimePoint now, const ClientAsked& asked, RunId run);
   void AskStore(QueryStore query);
   RunStatus StatusOf(TimePoint now, const TrainingRun& run) const;
-  // For who only looks, and is answered at once while the store cannot write: an end that is not
+  // For who only looks, and is answered at once while the store lags: an end that is not
   // durable yet is still to come.
   RunStatus StatusToTell(TimePoint now, const TrainingRun& run) const;
 
@@ -311,6 +311,10 @@ class Coordinator {
   void SendGrant(TimePoint now, const GrantStored& grant);
   EpisodeJob BodyOf(const Job& job, const EpisodePlan& plan) const;
   static EvaluationJob BodyOf(const Job& job, const EvaluationPlan& plan);
+  // It cannot write, or is late: people who only look are answered without waiting for it.
+  bool StoreLags() const;
+  // It cannot write, or has not for long: changes are refused. Behind a flood it lags, but moves.
+  bool StoreStands() const;
   // Empty: new work may be admitted and granted.
   std::string WhyNoAdmission() const;
   // Results that came faster than the store can write: what comes now stays with its worker.
@@ -399,6 +403,7 @@ class Coordinator {
     std::vector<AfterStored> actions;
   };
   std::deque<Waiting> waiting_;
+  TimePoint stored_at_{};      // of the last one that became durable
   size_t unstored_bytes_ = 0;  // of results in all of these, and in this step's
   uint64_t results_deferred_ = 0;
 

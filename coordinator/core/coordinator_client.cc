@@ -28,8 +28,8 @@ void Coordinator::On(TimePoint now, ClientAsked& event) {
   if (!reply) return;
   AnswerClient answer{event.client, ClientAnswer{event.call.id, std::move(*reply)}};
   // Also what is only read waits for what was put before, so that nobody sees a thing that can
-  // vanish; but a store that cannot write must not keep people from learning that.
-  if (!store_.ok && PromisesNothing(event.call.request, answer.answer.reply))
+  // vanish; but a store that lags must not keep people from learning that.
+  if (StoreLags() && PromisesNothing(event.call.request, answer.answer.reply))
     Emit(std::move(answer));
   else
     Durably(std::move(answer));
@@ -39,7 +39,7 @@ std::optional<ClientReply> Coordinator::AnswerTo(TimePoint now, const ClientAske
                                                  const SubmitRun& submission) {
   if (const auto known = submissions_.FindRun(submission.key)) return RunAccepted{*known};
   if (const Status checked = CheckSubmission(submission); !checked) return Failed(checked.error());
-  if (!store_.ok) return Failed({ErrorCode::kExhausted, WhyNoAdmission()});
+  if (StoreStands()) return Failed({ErrorCode::kExhausted, WhyNoAdmission()});
   const size_t bytes = WeightOf(submission.spec);
   if (const Status room = room_.Check(asked.client, bytes, submission.spec.claim.needs); !room)
     return Failed(room.error());
@@ -65,7 +65,7 @@ std::optional<ClientReply> Coordinator::AnswerTo(TimePoint now, const ClientAske
                                                  SubmitEvaluation& submission) {
   if (const auto known = submissions_.FindJob(submission.key)) return JobAccepted{*known};
   if (const Status checked = CheckSubmission(submission); !checked) return Failed(checked.error());
-  if (!store_.ok) return Failed({ErrorCode::kExhausted, WhyNoAdmission()});
+  if (StoreStands()) return Failed({ErrorCode::kExhausted, WhyNoAdmission()});
   const size_t bytes = WeightOf(submission.job);
   if (const Status room = room_.Check(asked.client, bytes, submission.job.claim.needs); !room)
     return Failed(room.error());
@@ -103,7 +103,7 @@ std::optional<ClientReply> Coordinator::AnswerTo(TimePoint now, const ClientAske
   TrainingRun* run = FindRun(request.run);
   if (run == nullptr) return NoRun(request.run);
   if (!run->live()) return StatusOf(now, *run);
-  if (!store_.ok) return Failed({ErrorCode::kExhausted, WhyNoAdmission()});
+  if (StoreStands()) return Failed({ErrorCode::kExhausted, WhyNoAdmission()});
   AbandonRun(now, *run, RunState::kCancelled, "");
   return StatusOf(now, *run);
 }
@@ -122,7 +122,7 @@ std::optional<ClientReply> Coordinator::AnswerTo(TimePoint now, const ClientAske
                                                  std::to_string(run.value()) + ": end that with " +
                                                  "`warpsmith cancel " +
                                                  std::to_string(run.value()) + "`"});
-  if (!store_.ok) return Failed({ErrorCode::kExhausted, WhyNoAdmission()});
+  if (StoreStands()) return Failed({ErrorCode::kExhausted, WhyNoAdmission()});
   CancelList(now, *job, "somebody cancelled it");
   return JobStatus{.job = job->id, .state = ToString(job->state), .problem = job->problem};
 }
@@ -133,7 +133,7 @@ std::optional<ClientReply> Coordinator::AnswerTo(TimePoint now, const ClientAske
   if (run == nullptr) return NoRun(request.run);
   if (const std::string why = WhyKept(*run); !why.empty())
     return Failed({ErrorCode::kInvalidInput, why});
-  if (!store_.ok) return Failed({ErrorCode::kExhausted, WhyNoAdmission()});
+  if (StoreStands()) return Failed({ErrorCode::kExhausted, WhyNoAdmission()});
   RunStatus last = StatusOf(now, *run);
   Delete(*run);
   return last;
@@ -145,7 +145,7 @@ std::optional<ClientReply> Coordinator::AnswerTo(TimePoint now, const ClientAske
   if (run == nullptr) return NoRun(request.run);
   if (!run->live())
     return Failed({ErrorCode::kInvalidInput, "the run has ended: submit it again to train anew"});
-  if (!store_.ok) return Failed({ErrorCode::kExhausted, WhyNoAdmission()});
+  if (StoreStands()) return Failed({ErrorCode::kExhausted, WhyNoAdmission()});
   const auto* talk = learner_.FindTalk(run->id());
   if (talk == nullptr || !talk->lost) {
     // A repeated request finds it done.
@@ -179,8 +179,8 @@ std::optional<ClientReply> Coordinator::AnswerTo(TimePoint now, const ClientAske
                                                  const GetJob& request) {
   QueryStore query{asked.client, asked.call, {}, "", ""};
   if (const Job* job = jobs_.Find(request.job)) {
-    // While the store cannot write it answers at once, without the results that came last.
-    const bool ends = job->ended() && !store_.ok;
+    // While the store lags it answers at once, without the results that came last.
+    const bool ends = job->ended() && StoreLags();
     query.job_state = ToString(ends ? JobState::kLeased : job->state);
     query.job_waits = WaitsOf(now, *job);
     // Why it waits is of more use than what went wrong before.
@@ -236,12 +236,12 @@ std::optional<ClientReply> Coordinator::QueryRun(TimePoint now, const ClientAske
 }
 
 void Coordinator::AskStore(QueryStore query) {
-  // After what was put before, so that people find their own changes. A store that cannot write now
+  // After what was put before, so that people find their own changes. A store that lags
   // still knows what is durable, which is all that it tells.
-  if (store_.ok)
-    Durably(std::move(query));
-  else
+  if (StoreLags())
     Emit(std::move(query));
+  else
+    Durably(std::move(query));
 }
 
 RunStatus Coordinator::StatusOf(TimePoint now, const TrainingRun& run) const {
@@ -257,7 +257,7 @@ RunStatus Coordinator::StatusOf(TimePoint now, const TrainingRun& run) const {
 
 RunStatus Coordinator::StatusToTell(TimePoint now, const TrainingRun& run) const {
   RunStatus status = StatusOf(now, run);
-  if (store_.ok || !ending_.contains(run.id())) return status;
+  if (!StoreLags() || !ending_.contains(run.id())) return status;
   status.state = RunState::kFinishing;
   status.problem = "its end is not stored yet: " + WhyNoAdmission();
   return status;

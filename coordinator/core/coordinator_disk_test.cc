@@ -86,6 +86,48 @@ TEST_F(DiskTest, NothingNewIsGrantedWhileTheDiskTakesTooLong) {
   EXPECT_EQ(Heard<AssignJob>(kAnna).size(), 2u);
 }
 
+TEST_F(DiskTest, WhileTheDiskStallsPeopleAreToldSoAndOfNoEndThatIsNotStored) {
+  Registers(kAnna);
+  const JobId id = SubmitList({"a"});
+  const RunId run = Submit(RandomSpec());
+  store_works = false;
+  Judges(kAnna, Assigned(kAnna), 0);
+  Do(ClientAsked{ClientId("other"), {7, CancelRun{run}}});
+  now += settings.max_unstored_age;
+  Done<AnswerClient>();
+  EXPECT_THAT(std::get<ClusterStatus>(Ask(GetCluster{})).problem, HasSubstr("too slow"));
+  EXPECT_EQ(StatusOf(run).state, RunState::kFinishing);
+  const auto status = std::get<JobStatus>(Ask(GetJob{.job = id, .once_ended = true}));
+  EXPECT_EQ(status.state, "leased");
+  EXPECT_THAT(status.problem, HasSubstr("too slow"));
+  Do(ClientAsked{ClientId("client"), {1, GetJob{.job = id}}});
+  EXPECT_EQ(Done<QueryStore>().at(0).job_state, "leased");
+}
+
+TEST_F(DiskTest, ADiskThatWritesNothingForLongIsGivenNoMore) {
+  store_works = false;
+  Sends("first");
+  now += settings.max_store_silence;
+  Sends("second");
+  const auto refused = std::get<RequestFailed>(Done<AnswerClient>().at(0).answer.reply);
+  EXPECT_EQ(refused.code, ToString(ErrorCode::kExhausted));
+  EXPECT_THAT(refused.why, HasSubstr("too slow"));
+  EXPECT_EQ(core->jobs().counts().submitted, 1);
+  StoreCatchesUp();
+  SubmitList({"a"}, "second");
+  EXPECT_EQ(core->jobs().counts().submitted, 2);
+}
+
+TEST_F(DiskTest, AFloodIsTakenHoweverFarBehindTheDiskIsWhileItWrites) {
+  store_works = false;
+  for (uint64_t second = 1; second <= 30; ++second) {
+    for (uint64_t i = 0; i < 3; ++i) Sends(std::to_string(3 * second + i));
+    now += seconds(1);
+    Do(Stored{second});  // one batch of three
+  }
+  EXPECT_EQ(core->jobs().counts().submitted, 90);
+}
+
 TEST_F(DiskTest, WhatComesFasterThanTheDiskWritesStaysWithItsWorker) {
   settings.max_unstored_bytes = 10'000;
   Restart();

@@ -27,7 +27,7 @@ void Coordinator::TellToLeave(const Worker& worker) {
 std::optional<ClientReply> Coordinator::AnswerTo(TimePoint now, const ClientAsked&,
                                                  const CordonWorker& request) {
   const Result<Worker*> named = workers_.Named(request.worker);
-  if (!named && request.lift && store_.ok && cordons_.Find(request.worker) != nullptr) {
+  if (!named && request.lift && !StoreStands() && cordons_.Find(request.worker) != nullptr) {
     Cordoned(cordons_.Lift(request.worker));
     return WorkerStatus{.state = "gone", .place = request.worker};
   }
@@ -38,7 +38,7 @@ std::optional<ClientReply> Coordinator::AnswerTo(TimePoint now, const ClientAske
     return Failed({ErrorCode::kNotFound, worker.place() + " has no device " +
                                              std::to_string(request.device) + "; it has " +
                                              std::to_string(devices) + ", counted from 0"});
-  if (!store_.ok) return Failed({ErrorCode::kExhausted, WhyNoAdmission()});
+  if (StoreStands()) return Failed({ErrorCode::kExhausted, WhyNoAdmission()});
   const std::string what = request.device < 0 ? worker.place() : worker.DeviceKey(request.device);
   if (!request.lift) {
     Cordoned(cordons_.Close(what, request.why.empty() ? "by hand" : request.why, WallMs(now)));

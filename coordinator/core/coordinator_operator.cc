@@ -12,7 +12,7 @@ std::optional<ClientReply> Coordinator::ChangeRun(TimePoint now, RunId id,
   TrainingRun* run = FindRun(id);
   if (run == nullptr) return NoRun(id);
   if (!run->live()) return StatusOf(now, *run);
-  if (!store_.ok) return Failed({ErrorCode::kExhausted, WhyNoAdmission()});
+  if (StoreStands()) return Failed({ErrorCode::kExhausted, WhyNoAdmission()});
   change(*run);
   Put(run->Change());
   jobs_.Touch(id);
@@ -59,7 +59,7 @@ std::optional<ClientReply> Coordinator::AnswerTo(TimePoint, const ClientAsked&,
                                                  std::to_string(quota.minimum) + " and a cap of " +
                                                  std::to_string(quota.cap) +
                                                  ": give a minimum from 0 to the cap"});
-  if (!store_.ok) return Failed({ErrorCode::kExhausted, WhyNoAdmission()});
+  if (StoreStands()) return Failed({ErrorCode::kExhausted, WhyNoAdmission()});
   if (quota != shares_.QuotaOf(tenant)) {
     shares_.SetQuota(tenant, quota);
     Put(TenantChanged{tenant, quota});
@@ -75,7 +75,7 @@ std::optional<ClientReply> Coordinator::AnswerTo(TimePoint, const ClientAsked&,
 
 std::optional<ClientReply> Coordinator::AnswerTo(TimePoint now, const ClientAsked&,
                                                  const CancelSuite& request) {
-  if (!store_.ok) return Failed({ErrorCode::kExhausted, WhyNoAdmission()});
+  if (StoreStands()) return Failed({ErrorCode::kExhausted, WhyNoAdmission()});
   SuiteCancelled cancelled;
   for (const auto& [id, run] : std::map(live_)) {
     if (std::ranges::count(run->spec().suites, request.suite, &Suite::name) == 0) continue;

@@ -24,11 +24,19 @@ constexpr size_t kFewQueues = 1024;
 
 }  // namespace
 
+bool Coordinator::StoreLags() const {
+  return !store_.ok ||
+         (!waiting_.empty() && now_ - waiting_.front().since >= settings_.max_unstored_age);
+}
+
+bool Coordinator::StoreStands() const {
+  return !store_.ok || (StoreLags() && now_ - std::max(waiting_.front().since, stored_at_) >=
+                                           settings_.max_store_silence);
+}
+
 std::string Coordinator::WhyNoAdmission() const {
   if (!store_.ok) return "the store cannot write: " + store_.problem;
-  const bool late =
-      !waiting_.empty() && now_ - waiting_.front().since >= settings_.max_unstored_age;
-  if (late || TooMuchUnstored()) return "the store's disk is too slow for what comes";
+  if (StoreLags() || TooMuchUnstored()) return "the store's disk is too slow for what comes";
   return "";
 }
 

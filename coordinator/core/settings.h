@@ -37,8 +37,11 @@ struct CoordinatorSettings {
   size_t max_submitted_bytes = size_t{1} << 30;  // of submissions that have not ended
   // Of results that are not on disk yet: beyond it workers keep theirs.
   size_t max_unstored_bytes = size_t{256} << 20;
-  // While the store takes longer to write, nothing new is granted.
+  // While the store takes longer to write, nothing new is granted, and who only looks does not
+  // wait.
   Duration max_unstored_age = std::chrono::seconds(2);
+  // When it has written nothing at all for so long, it is given nothing that clients bring.
+  Duration max_store_silence = std::chrono::seconds(5);
 };
 
 }  // namespace warpsmith

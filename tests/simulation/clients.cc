@@ -152,7 +152,8 @@ void World::Answered(const std::string& client, const ClientReply& reply) {
   }
   for (size_t i = 0; i < submissions_.size(); ++i) {
     Submission& submission = submissions_[i];
-    submission.goes_on |= client == submission.key + " goes on";
+    submission.goes_on |=
+        client == submission.key + " goes on" && std::holds_alternative<RunStatus>(reply);
     if (submission.key != client) continue;
     if (std::holds_alternative<RunStatus>(reply)) submission.cancelled = true;
     const auto* run = std::get_if<RunAccepted>(&reply);

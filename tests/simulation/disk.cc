@@ -54,13 +54,14 @@ void Disk::Begin() {
   busy_ = true;
   const size_t batches = waiting_.size();  // one transaction for all that is there
   const Duration sync = std::chrono::microseconds(500 + random_.Below(10'000));
-  clockwork_.After(sync, [this, batches, life = life_] {
-    if (life != life_) return;
-    busy_ = false;
-    if (full_) return;  // it filled up meanwhile: tried again when there is room
-    Commit(batches);
-    if (!waiting_.empty()) Begin();
-  });
+  clockwork_.After(std::max(sync, stalled_until_ - clockwork_.now()),
+                   [this, batches, life = life_] {
+                     if (life != life_) return;
+                     busy_ = false;
+                     if (full_) return;  // it filled up meanwhile: tried again when there is room
+                     Commit(batches);
+                     if (!waiting_.empty()) Begin();
+                   });
 }
 
 void Disk::Commit(size_t batches) {

@@ -49,6 +49,8 @@ class Disk {
 
   void Write(StoreRecords batch);
   void Full(bool full);
+  // No transaction that begins in this time ends before it is over.
+  void Stall(Duration time) { stalled_until_ = clockwork_.now() + time; }
   // The process is gone; a last transaction may just have made it.
   void Crash();
   // Whom to tell; set by each life of the coordinator.
@@ -67,6 +69,7 @@ class Disk {
   std::deque<StoreRecords> waiting_;
   bool busy_ = false;
   bool full_ = false;
+  TimePoint stalled_until_{};
   uint64_t life_ = 0;
 };
 

@@ -79,6 +79,10 @@ void World::PartitionFault() {
 }
 
 void World::DiskFault() {
+  if (random_.Chance(0.3)) {
+    Tell("-- disk stalls");
+    return disk_.Stall(milliseconds(200 + random_.Below(8000)));
+  }
   Tell("-- disk full");
   disk_.Full(true);
   clockwork_.After(milliseconds(200 + random_.Below(6000)), [this] { disk_.Full(false); });

@@ -41,6 +41,7 @@ void Invariants::AfterStep(const Coordinator& core, TimePoint now, const Effects
     Promised(core, effect);
     const auto* store = std::get_if<StoreRecords>(&effect);
     if (store == nullptr) continue;
+    unstored_[store->batch] = now;
     for (const Record& record : store->records) {
       Check(!only_replaced_ || !(std::holds_alternative<CheckpointRecorded>(record) ||
                                  std::holds_alternative<TrajectoryConsumed>(record)),
@@ -58,6 +59,7 @@ void Invariants::AfterStep(const Coordinator& core, TimePoint now, const Effects
       if (episode != nullptr) Admitted(core, core.runs().at(episode->id.run));
     }
   }
+  Check(!owes_status_, "a store that is full or late keeps nobody from learning that");
   for (const auto& [id, run] : core.runs()) {
     Check(run.Status().admitted_evaluations <= run.spec().budget_evaluations,
           "a budget is never overdrawn");
@@ -185,8 +187,10 @@ void Invariants::Promised(const Coordinator& core, const Effect& effect) {
     if (const auto* job = std::get_if<JobAccepted>(&answer->answer.reply))
       Check(durable.jobs.contains(job->job), "a job is accepted only when it is durable");
     if (const auto* run = std::get_if<RunStatus>(&answer->answer.reply)) Told(*run);
-    if (const auto* cluster = std::get_if<ClusterStatus>(&answer->answer.reply))
+    if (const auto* cluster = std::get_if<ClusterStatus>(&answer->answer.reply)) {
       for (const RunStatus& run : cluster->runs) Told(run);
+      if (!cluster->problem.empty()) owes_status_ = false;
+    }
   }
   if (const auto* extend = std::get_if<ExtendStream>(&effect))
     Check(disk_.image.Stream(extend->run, extend->end - 1, 1).size() == 1,

@@ -20,10 +20,12 @@ class Invariants {
  public:
   Invariants(const Disk& disk, const CoordinatorSettings& settings)
       : disk_(disk),
+        settings_(settings),
         attempts_(settings, [this](bool holds, const std::string& what) { Check(holds, what); }) {}
 
   void Restarted(const Coordinator& core, TimePoint now) {
     store_ok_ = true;
+    unstored_.clear();
     attempts_.Restarted(core, now);
   }
   // Around each step: what the events may do to leases is known before it.
@@ -74,11 +76,14 @@ class Invariants {
   void Rights(const Coordinator& core, const WorkerSaid& event);
 
   const Disk& disk_;
+  const CoordinatorSettings& settings_;
+  std::map<uint64_t, TimePoint> unstored_;  // batches, and when they were given
   // Of this step.
   Leases leases_;               // before it
   std::set<WorkerId> leaving_;  // before it
   bool store_ok_ = true;        // after it
-  bool store_writes_ = true;    // throughout
+  bool store_writes_ = true;    // throughout, and in time
+  bool owes_status_ = false;    // somebody asks while it does not
   bool learner_spoke_ = false;
   bool only_replaced_ = false;  // learners speak in it, and nobody else
   bool all_may_end_ = false;

@@ -33,10 +33,17 @@ void Invariants::BeforeStep(const Coordinator& core, TimePoint now,
   time_passed_ = all_may_end_ = quota_changes_ = false;
   only_replaced_ = true;
   learner_spoke_ = false;
-  store_writes_ = store_ok_;
+  const auto writes = [&] {
+    return store_ok_ &&
+           (unstored_.empty() || now - unstored_.begin()->second < settings_.max_unstored_age);
+  };
+  store_writes_ = writes();
+  owes_status_ = false;
   for (const Event& event : events) {
     if (const auto* health = std::get_if<StoreHealth>(&event)) store_ok_ = health->ok;
-    store_writes_ &= store_ok_;
+    if (const auto* stored = std::get_if<Stored>(&event))
+      unstored_.erase(unstored_.begin(), unstored_.upper_bound(stored->batch));
+    store_writes_ &= writes();
     const auto* learner = std::get_if<LearnerSaid>(&event);
     learner_spoke_ |= learner != nullptr;
     only_replaced_ &= learner != nullptr && disk_.durable.IsReplaced(learner->peer);
@@ -53,8 +60,10 @@ void Invariants::BeforeStep(const Coordinator& core, TimePoint now,
         must_end_.insert(unsent->job);
       }
     }
-    if (const auto* asked = std::get_if<ClientAsked>(&event))
+    if (const auto* asked = std::get_if<ClientAsked>(&event)) {
       quota_changes_ |= std::holds_alternative<SetQuota>(asked->call.request);
+      owes_status_ |= std::holds_alternative<GetCluster>(asked->call.request) && !writes();
+    }
   }
   if (events.size() > 1) must_end_.clear();  // a later registration may hold it after all
 }

@@ -20,7 +20,7 @@ struct FaultOptions {
   Duration device_sick = std::chrono::seconds(6);
   Duration learner_crash = std::chrono::seconds(12);
   Duration partition = std::chrono::seconds(6);
-  Duration disk_full = std::chrono::seconds(30);
+  Duration disk_full = std::chrono::seconds(25);  // or stalled
   Duration redis_away = std::chrono::seconds(25);
   Duration redis_wipe = std::chrono::seconds(12);
   Duration drain = std::chrono::seconds(15);

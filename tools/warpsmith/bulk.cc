@@ -115,6 +115,7 @@ Status Bulk::Send() {
     List& list = packed_.front();
     const auto accepted = client_.Ask<JobAccepted>(RequestFor(list), kAnswer);
     if (!accepted && Passes(accepted.error())) {
+      answered_ = true;
       send_at_ = std::chrono::steady_clock::now() + kAgain;
       return {};
     }
@@ -156,7 +157,7 @@ Result<bool> Bulk::Collect() {
 
 bool Bulk::Passes(const Error& error) {
   const bool passes =
-      answered_ && (error.code == ErrorCode::kUnavailable || error.code == ErrorCode::kExhausted);
+      error.code == ErrorCode::kExhausted || (answered_ && error.code == ErrorCode::kUnavailable);
   if (passes && std::exchange(noticed_, error.message) != error.message)
     world_.notice("waiting: " + error.message);
   return passes;

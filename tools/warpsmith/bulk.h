@@ -63,7 +63,8 @@ class Bulk {
   Status Tell(const List& list, const JobStatus& status);
   Status Refuse(const BulkItem& item, const std::string& why,
                 ErrorCode code = ErrorCode::kInvalidInput);
-  // Whether it is tried again: the coordinator starts anew, its disk or a quota is full.
+  // Whether it is tried again: the coordinator starts anew, its disk is full or slow, a quota used
+  // up.
   bool Passes(const Error& error);
   Error Interrupted();
   // Its lists that go on all the same.

@@ -171,6 +171,12 @@ TEST_F(BulkTest, WhatIsJudgedIsToldWhileAQuotaIsUsedUp) {
   EXPECT_EQ(results.size(), 20u);
 }
 
+TEST_F(BulkTest, ACoordinatorThatTakesNothingJustNowIsWaitedForFromTheFirstListOn) {
+  quota = 0;
+  EXPECT_TRUE(Run(Line("a", "fine")));
+  EXPECT_EQ(summary, "1 candidates, 1 correct");
+}
+
 TEST_F(BulkTest, OfManyTasksManyListsAreUnderWay) {
   std::string lines;
   for (int i = 0; i < 100; ++i) lines += Line(i % 2 ? "a" : "b", "fine " + std::to_string(i));
