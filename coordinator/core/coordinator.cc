@@ -158,7 +158,7 @@ void Coordinator::On(TimePoint now, TimePassed&) {
       Job& job = *jobs_.Find(lost);
       leaving ? HandBack(now, job) : FailAttempt(now, job, "worker lost: silent");
     }
-    for (const Credit credit : kCredits) roomy_[credit].erase(id);
+    vacancies_.Remove(*workers_.Find(id));
     workers_.Remove(id);
   }
   silence_due_ = workers_.NextDeadline();
@@ -213,7 +213,7 @@ void Coordinator::CancelLease(const Job& job) {
 
 void Coordinator::EndLease(JobId job) {
   if (const Lease* lease = leases_.Find(job); lease != nullptr && lease->confirmed())
-    roomy_[lease->credit].insert(lease->worker);
+    vacancies_.Changed(*workers_.Find(lease->worker));
   leases_.Release(job);
 }
 

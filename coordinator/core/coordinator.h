@@ -48,6 +48,7 @@
 #include "coordinator/core/shares.h"
 #include "coordinator/core/submission_room.h"
 #include "coordinator/core/submissions.h"
+#include "coordinator/core/vacancies.h"
 #include "coordinator/core/workers.h"
 
 namespace warpsmith {
@@ -73,6 +74,8 @@ class Coordinator {
   const Shares& shares() const { return shares_; }
   bool learner_alive(TimePoint now) const { return learner_.alive(now); }
   uint64_t epoch() const { return epoch_; }
+  // How often a job was sought for a worker: what dispatch costs.
+  uint64_t looks() const { return looks_; }
   // Messages with steps or results that stayed with their workers, since too much was not stored.
   uint64_t results_deferred() const { return results_deferred_; }
   // Jobs that are in no state, and trajectories reported consumed in two ways. Must be 0.
@@ -239,6 +242,8 @@ class Coordinator {
   void DeviceJudged(TimePoint now, const Worker& worker, int32_t device, const Outcome& outcome);
   void Cordoned(std::optional<CordonChanged> change);
   void CloseDevices(TimePoint now);
+  // False: nothing of it is cordoned.
+  bool CloseDevices(TimePoint now, Worker& worker);
 
   // A run's best candidates, judged again (coordinator_finalists.cc).
   // Whether all are through; asks the store who is next where nobody is under way.
@@ -292,7 +297,7 @@ class Coordinator {
   void Rank();                              // what has changed since the last time
   bool HasRoom(const Worker& worker, Credit credit) const;
   bool HasUrgentRoom(const Worker& worker, const Job& job) const;  // and the job may take it
-  bool AssignOne(TimePoint now, Worker& worker, Credit credit);
+  Vacancies::Look AssignOne(TimePoint now, Worker& worker, Credit credit);
   Shares::Answer AssignFromRun(TimePoint now, Worker& worker, TrainingRun& run);
   Shares::Answer AssignEvaluation(TimePoint now, Worker& worker, const JobQueue& queue,
                                   Credit credit);
@@ -370,6 +375,7 @@ class Coordinator {
   Shares shares_;
   LeaseTable leases_;
   WorkerTable workers_;
+  Vacancies vacancies_;  // of workers_
   Cordons cordons_;
   LearnerSession learner_;
   Submissions submissions_;
@@ -381,7 +387,7 @@ class Coordinator {
   std::set<RunId> ending_;                            // their end is not durable yet
   uint64_t last_run_ = 0;
   size_t sweep_queues_at_ = 0;
-  std::set<WorkerId> cordoned_;  // workers with a cordon ...
+  std::set<WorkerId> cordoned_;  // workers that may have a cordon ...
   bool cordons_changed_ = true;  // ... but they are to be looked for anew
 
   StoreHealth store_;
@@ -406,10 +412,10 @@ class Coordinator {
   TimePoint stored_at_{};      // of the last one that became durable
   size_t unstored_bytes_ = 0;  // of results in all of these, and in this step's
   uint64_t results_deferred_ = 0;
+  uint64_t looks_ = 0;
 
-  // So that a step costs no more where there are many workers: those that may have room, all others
-  // hold what they want; and a time before which none can be silent for too long.
-  std::map<Credit, std::set<WorkerId>> roomy_;
+  // So that a step costs no more where there are many workers: a time before which none can be
+  // silent for too long.
   std::optional<TimePoint> silence_due_;
 };
 

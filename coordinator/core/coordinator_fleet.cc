@@ -76,28 +76,28 @@ void Coordinator::DeviceJudged(TimePoint now, const Worker& worker, int32_t devi
 }
 
 void Coordinator::CloseDevices(TimePoint now) {
-  if (std::exchange(cordons_changed_, false)) {
-    cordoned_.clear();
-    for (auto& [id, worker] : workers_.all()) {
-      worker.closed.clear();
-      if (!cordons_.empty() &&
-          worker.IsAnyOf([&](const std::string& what) { return cordons_.Find(what) != nullptr; }))
-        cordoned_.insert(id);
-    }
+  if (std::exchange(cordons_changed_, false))
+    for (const auto& [id, worker] : workers_.all()) cordoned_.insert(id);
+  std::erase_if(cordoned_, [&](const WorkerId& id) {
+    Worker* worker = workers_.Find(id);
+    return worker == nullptr || !CloseDevices(now, *worker);
+  });
+}
+
+bool Coordinator::CloseDevices(TimePoint now, Worker& worker) {
+  const auto cordoned = [&](const std::string& what) { return cordons_.Find(what) != nullptr; };
+  const auto& load = leases_.Load(worker.id);
+  std::set<int32_t> closed;
+  for (int32_t i = 0; i < static_cast<int32_t>(worker.offer.devices.size()); ++i) {
+    const std::string key = worker.DeviceKey(i);
+    const bool proves = cordons_.MayTry(key, now) && !load.contains(i);
+    if (cordoned(worker.place()) || (cordoned(key) && !proves)) closed.insert(i);
   }
-  for (const WorkerId& id : cordoned_) {
-    Worker* const found = workers_.Find(id);
-    if (found == nullptr) continue;
-    Worker& worker = *found;
-    worker.closed.clear();
-    const bool whole = cordons_.Find(worker.place()) != nullptr;
-    const auto load = leases_.Load(id);
-    for (int32_t i = 0; i < static_cast<int32_t>(worker.offer.devices.size()); ++i) {
-      const std::string key = worker.DeviceKey(i);
-      const bool proves = cordons_.MayTry(key, now) && !load.contains(i);
-      if (whole || (cordons_.Find(key) != nullptr && !proves)) worker.closed.insert(i);
-    }
+  if (closed != worker.closed) {
+    worker.closed = std::move(closed);
+    vacancies_.Sort(worker);
   }
+  return worker.IsAnyOf(cordoned);
 }
 
 WorkerStatus Coordinator::StatusOf(TimePoint now, const Worker& worker) const {

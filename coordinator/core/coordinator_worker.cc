@@ -35,6 +35,7 @@ void Coordinator::On(TimePoint now, WorkerSaid& event) {
     Emit(SendWorker{event.worker, Unknown{}});
     return;
   }
+  if (workers_.torpid(*worker, now)) vacancies_.Changed(*worker);
   worker->Heard(now);
   std::visit([&](auto& message) { OnWorker(now, *worker, message); }, event.message);
 }
@@ -84,14 +85,14 @@ void Coordinator::OnRegister(TimePoint now, const WorkerId& id, RegisterWorker o
   if (workers_.Find(id) == nullptr)
     Say("worker_registered", {{"worker", id.value()}, {"name", offer.name}});
   Worker& worker = workers_.Register(id, std::move(offer), *protocol, now);
-  for (const Credit credit : kCredits) roomy_[credit].insert(id);
+  vacancies_.Sort(worker);
   if (!silence_due_) silence_due_ = now + settings_.dead;
   WelcomeWorker welcome{epoch_, settings_.heartbeat, settings_.lease, {}, *protocol};
   for (const HeldLease& held : worker.offer.held)
     if (auto adopted = Adopt(now, id, held)) welcome.adopted.push_back(*adopted);
   TakeBack(now, id, welcome.adopted);
   Emit(SendWorker{id, std::move(welcome)});
-  cordons_changed_ = true;  // it may have some
+  cordoned_.insert(id);
   for (const auto& [run_id, run] : live_)
     if (run->learns()) AnnounceTo(now, worker, run_id);
 }

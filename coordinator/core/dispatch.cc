@@ -2,8 +2,6 @@
 // in it the oldest job that this worker may try, or one near it whose task the worker has at hand.
 // A run's queue grows by a group only when somebody is there to take it.
 #include <algorithm>
-#include <queue>
-#include <tuple>
 
 #include "common/base/check.h"
 #include "common/base/random.h"
@@ -56,41 +54,28 @@ bool Coordinator::HasUrgentRoom(const Worker& worker, const Job& job) const {
 }
 
 void Coordinator::Fill(TimePoint now, Credit credit) {
-  // Whoever holds the fewest jobs a device is next, since it begins a new one soonest.
-  struct Room {
-    double load = 0;
-    size_t place = 0;  // decides between equals
-    Worker* worker = nullptr;
-    bool operator<(const Room& other) const {
-      return std::tie(other.load, other.place) < std::tie(load, place);
-    }
+  const auto has_work = [&] {
+    Rank();
+    return shares_.HasWork(credit);
   };
-  std::priority_queue<Room> room;
-  const auto add = [&](Worker& worker, size_t place) {
-    if (!HasRoom(worker, credit)) return false;
-    const size_t held = leases_.Count(worker.id);
+  const auto listens = [&](const Worker& worker) {
+    return !worker.leaving && !workers_.torpid(worker, now);
+  };
+  // Whoever holds the fewest jobs a device is next, since it begins a new one soonest.
+  const auto load = [&](const Worker& worker) -> std::optional<double> {
+    if (!listens(worker) || !HasRoom(worker, credit)) return std::nullopt;
     const size_t closed = std::min(worker.closed.size(), worker.offer.devices.size());
     const size_t devices = std::max<size_t>(worker.offer.devices.size() - closed, 1);
-    if (!worker.leaving && !workers_.torpid(worker, now))
-      room.push({static_cast<double>(held) / static_cast<double>(devices), place, &worker});
-    return true;
+    return static_cast<double>(leases_.Count(worker.id)) / static_cast<double>(devices);
   };
-  Rank();
-  for (bool assigned = true; assigned && shares_.HasWork(credit);) {
-    assigned = false;
-    size_t place = 0;
-    std::erase_if(roomy_[credit], [&](const WorkerId& id) {
-      Worker* worker = workers_.Find(id);
-      return worker == nullptr || !add(*worker, place++);
-    });
-    while (!room.empty()) {
-      const Room next = room.top();
-      room.pop();
-      if (!shares_.HasWork(credit) || !AssignOne(now, *next.worker, credit)) continue;
-      assigned = true;
-      add(*next.worker, next.place);
-    }
-  }
+  const auto look = [&](Worker& worker) {
+    if (!has_work()) return Vacancies::Look::kAllGiven;
+    ++looks_;
+    return listens(worker) ? AssignOne(now, worker, credit) : Vacancies::Look::kPassed;
+  };
+  // What one has taken may have opened something for those who were passed over.
+  for (bool took = true; took && has_work();)
+    took = vacancies_.Round(credit, std::cref(load), std::cref(look));
 }
 
 // Queues that have changed since the last time take their new places.
@@ -116,21 +101,26 @@ void Coordinator::Rank() {
   sweep_queues_at_ = 2 * jobs_.queues() + kFewQueues;
 }
 
-bool Coordinator::AssignOne(TimePoint now, Worker& worker, Credit credit) {
-  Rank();
+Vacancies::Look Coordinator::AssignOne(TimePoint now, Worker& worker, Credit credit) {
+  // The same for all workers of a sort.
   const auto takes = [&](const Needs& needs) {
     if (needs.policy.empty()) return KindFor(needs, worker).has_value();
-    if (!worker.Can(needs.policy)) return false;
-    const auto kind = needs.kinds.size() == 1
-                          ? needs.kinds.front()
-                          : workers_.FirstKind(needs.policy, needs.kinds, needs.filter);
+    if (!worker.Can(needs.policy) || !KindFor(needs, worker)) return false;
+    if (needs.kinds.size() == 1) return true;
+    const auto kind = workers_.FirstKind(needs.policy, needs.kinds, needs.filter);
     return kind && worker.Has(needs.Wish(*kind));
   };
-  return shares_.Serve(credit, takes, [&](uint64_t number) {
+  bool for_another = false;
+  const auto offer = [&](uint64_t number) {
     const JobQueue& queue = jobs_.QueueAt(number);
-    return queue.key.kinds.empty() ? AssignFromRun(now, worker, runs_.at(queue.key.run))
-                                   : AssignEvaluation(now, worker, queue, credit);
-  });
+    const auto answer = queue.key.kinds.empty()
+                            ? AssignFromRun(now, worker, runs_.at(queue.key.run))
+                            : AssignEvaluation(now, worker, queue, credit);
+    for_another |= answer == Shares::Answer::kNotHere;
+    return answer;
+  };
+  if (shares_.Serve(credit, std::cref(takes), std::cref(offer))) return Vacancies::Look::kTook;
+  return for_another ? Vacancies::Look::kPassed : Vacancies::Look::kWrongSort;
 }
 
 // Its own, or else the best one of the fleet that its tasks have train cases for.
@@ -279,6 +269,7 @@ void Coordinator::Grant(TimePoint now, Job& job, Worker& worker, const DeviceWis
   jobs_.Lease(job);
   const Fence fence{epoch_, job.attempt};
   leases_.Grant(job.id, fence, worker.id, *device, credit);
+  vacancies_.Changed(worker);
   worker.Warmed(job.task->number);
   job.holder = worker.id;
   // What waited for its turn until now has all of its time before it; a later attempt that of one.
@@ -287,7 +278,7 @@ void Coordinator::Grant(TimePoint now, Job& job, Worker& worker, const DeviceWis
                                ? now + settings_.group_deadline
                                : std::max(*job.deadline, now + settings_.job_deadline));
   // A device that has to prove itself gets one at a time.
-  if (cordons_.Find(worker.DeviceKey(*device)) != nullptr) worker.closed.insert(*device);
+  if (cordons_.Find(worker.DeviceKey(*device)) != nullptr) CloseDevices(now, worker);
   Put(job.Change());
   // The lease's clock starts when the grant is sent: a slow store costs nobody an attempt.
   Durably(GrantStored{job.id, fence});

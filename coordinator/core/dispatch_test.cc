@@ -6,14 +6,25 @@ namespace {
 
 class DispatchTest : public CoordinatorTest {
  protected:
-  void SubmitList(int number) {
-    EvaluationJob body{.task = SmallSuite().tasks[0], .candidates = {"a"}};
+  void SubmitList(int number, DeviceFilter needs = {}) {
+    EvaluationJob body{
+        .task = SmallSuite().tasks[0], .candidates = {"a"}, .claim = {.needs = needs}};
     Ask(SubmitEvaluation{std::to_string(number), std::move(body), "auto", {}});
   }
   void RegistersWith(const WorkerId& worker, size_t devices) {
     RegisterWorker offer{.name = worker.value(), .capacity = 32};
     offer.devices.assign(devices, DeviceFacts{.kind = DeviceKind::kHost});
+    for (size_t i = 0; i < devices; ++i) offer.devices[i].uuid = offer.name + std::to_string(i);
     Do(WorkerSaid{worker, offer});
+  }
+  void AThousandRegister() {
+    for (int i = 0; i < 1000; ++i) RegistersWith(WorkerId("idle-" + std::to_string(i)), 1);
+  }
+  // That a hundred lists cost, one a step.
+  uint64_t LooksFor(const DeviceFilter& needs) {
+    const uint64_t before = core->looks();
+    for (int i = 100; i < 200; ++i) SubmitList(i, needs);
+    return core->looks() - before;
   }
 };
 
@@ -40,6 +51,44 @@ TEST_F(DispatchTest, WhoHasBeenGivenLessCatchesUp) {
   for (int i = 6; i < 10; ++i) SubmitList(i);
   EXPECT_EQ(Heard<AssignJob>(kAnna).size(), 6u);
   EXPECT_EQ(Heard<AssignJob>(kBert).size(), 4u);
+}
+
+TEST_F(DispatchTest, AJobIsOneLookHoweverManyWorkersHaveRoom) {
+  AThousandRegister();
+  EXPECT_EQ(LooksFor({}), 100u);
+}
+
+TEST_F(DispatchTest, AListThatNobodyCanTakeCostsALookASortNotAWorker) {
+  AThousandRegister();
+  SubmitList(0, {.devices = 2});
+  EXPECT_LE(LooksFor({}), 400u);
+  EXPECT_EQ(core->jobs().counts().leased, 100);
+  RegistersWith(kAnna, 2);
+  EXPECT_EQ(Heard<AssignJob>(kAnna).size(), 1u);
+}
+
+TEST_F(DispatchTest, IdleWorkersOfAnotherSortDoNotStandInTheWayOfABusyOne) {
+  AThousandRegister();
+  RegistersWith(kAnna, 2);
+  EXPECT_LE(LooksFor({.devices = 2}), 300u);
+  EXPECT_EQ(Heard<AssignJob>(kAnna).size(), 32u);
+}
+
+TEST_F(DispatchTest, SilentWorkersAreLookedAtOnceUntilTheyAreHeardAgain) {
+  AThousandRegister();
+  SubmitList(0);
+  now += settings.torpid;
+  EXPECT_LE(LooksFor({}), 1000u);
+  Says(WorkerId("idle-7"), Heartbeat{});
+  EXPECT_EQ(Heard<AssignJob>(WorkerId("idle-7")).size(), 32u);
+}
+
+TEST_F(DispatchTest, ACordonedWorkerDoesNotSpeakForOthersWithTheSameDevices) {
+  RegistersWith(kAnna, 1);
+  RegistersWith(kBert, 1);
+  Ask(CordonWorker{.worker = "anna"});
+  SubmitList(0);
+  EXPECT_EQ(Heard<AssignJob>(kBert).size(), 1u);
 }
 
 TEST_F(DispatchTest, AGrantThatCouldNotBeSentCostsNothingAndItsWorkerWaitsUntilItIsHeard) {
