@@ -1,7 +1,6 @@
 #include "coordinator/core/shares.h"
 
 #include <algorithm>
-#include <tuple>
 #include <utility>
 
 namespace warpsmith {
@@ -19,14 +18,47 @@ double Share(int64_t leased, uint32_t weight) {
   return static_cast<double>(leased) / std::max(weight, 1u);
 }
 
+// Several ordered sets, read as one. What was read may be taken out of its set.
+template <typename T>
+class Merged {
+ public:
+  void Add(const std::set<T>& set) {
+    if (!set.empty()) rests_.emplace_back(set.begin(), set.end());
+  }
+  // Null: that was all.
+  const T* Next() {
+    if (rests_.empty()) return nullptr;
+    const auto first = std::ranges::min_element(
+        rests_, std::less<T>(), [](const auto& rest) -> const T& { return *rest.first; });
+    const T* next = &*first->first++;
+    if (first->first == first->second) rests_.erase(first);
+    return next;
+  }
+
+ private:
+  using Iterator = typename std::set<T>::const_iterator;
+  std::vector<std::pair<Iterator, Iterator>> rests_;
+};
+
 }  // namespace
 
 Shares::Place Shares::PlaceOf(uint64_t number, const Entry& entry) {
   return {Share(entry.queue.leased, entry.queue.claim.weight), entry.served, number};
 }
 
+Shares::Tenant& Shares::TenantNamed(const std::string& name) {
+  auto& [kept_name, tenant] = *tenants_.try_emplace(name).first;
+  tenant.name = kept_name;
+  return tenant;
+}
+
+void Shares::Changed(Tenant& tenant) {
+  if (!std::exchange(tenant.changed, true)) changed_.push_back(&tenant);
+}
+
 void Shares::Insert(uint64_t number, Entry& entry) {
-  entry.tenant = &tenants_[TenantOf(entry.queue.claim)];
+  entry.tenant = &TenantNamed(TenantOf(entry.queue.claim));
+  Changed(*entry.tenant);
   entry.level = &entry.tenant->levels[RankOf(entry.queue.claim.priority)];
   entry.tenant->leased += entry.queue.leased;
   entry.level->leased += entry.queue.leased;
@@ -36,6 +68,7 @@ void Shares::Insert(uint64_t number, Entry& entry) {
 }
 
 void Shares::Remove(uint64_t number, Entry& entry) {
+  Changed(*entry.tenant);
   entry.tenant->leased -= entry.queue.leased;
   entry.level->leased -= entry.queue.leased;
   --entry.tenant->queues;
@@ -56,9 +89,16 @@ void Shares::Forget(uint64_t number) {
   const auto entry = queues_.find(number);
   if (entry == queues_.end()) return;
   Remove(number, entry->second);
+  Relist();  // nothing may point to a tenant that goes
   const auto tenant = tenants_.find(TenantOf(entry->second.queue.claim));
   if (tenant->second.queues == 0 && tenant->second.quota == Quota{}) tenants_.erase(tenant);
   queues_.erase(entry);
+}
+
+void Shares::SetQuota(const std::string& name, const Quota& quota) {
+  Tenant& tenant = TenantNamed(name);
+  tenant.quota = quota;
+  Changed(tenant);
 }
 
 Quota Shares::QuotaOf(const std::string& tenant) const {
@@ -78,43 +118,56 @@ std::vector<TenantStatus> Shares::Tenants() const {
   return tenants;
 }
 
-bool Shares::Offers(const Tenant& tenant, size_t rank, Credit credit) {
-  const auto& open = tenant.levels[rank].open;
-  if (open.empty()) return false;
-  if (credit == Credit::kCommon) return true;
-  // Lists need no policy, and so come first. The last place under a cap is given in turn, or urgent
-  // lists could keep the tenant's other work out for ever.
-  return rank == RankOf(Priority::kHigh) && open.begin()->first.policy.empty() &&
-         tenant.leased + 1 < tenant.quota.cap;
+void Shares::Relist() {
+  for (Tenant* tenant : changed_) {
+    tenant->changed = false;
+    Unlist(*tenant);
+    List(*tenant);
+  }
+  changed_.clear();
 }
 
-std::vector<Shares::Turn> Shares::Turns(Credit credit) {
-  const bool even = credit == Credit::kCommon && (common_serves_ + 1) % kEvenTurn == 0;
-  std::vector<Turn> turns;
-  for (auto& [name, tenant] : tenants_) {
-    if (tenant.leased >= tenant.quota.cap) continue;
-    const uint32_t weight = tenant.quota.weight;
-    for (size_t rank = 0; rank < kClasses; ++rank) {
-      Level& level = tenant.levels[rank];
-      if (!Offers(tenant, rank, credit)) continue;
-      if (even)
-        turns.push_back({false, 0, Share(level.leased, weight), level.served, &level});
-      else
-        turns.push_back({tenant.leased >= tenant.quota.minimum, rank, Share(tenant.leased, weight),
-                         tenant.served, &level});
+void Shares::Unlist(Tenant& tenant) {
+  for (const auto& [needs, order, turn] : tenant.listed) {
+    needs->second[order].erase(turn);
+    urgent_turns_ -= order == kUrgent;
+    if (needs->second[kUsual].empty()) turns_.erase(needs);
+  }
+  tenant.listed.clear();
+}
+
+void Shares::List(Tenant& tenant) {
+  if (tenant.leased >= tenant.quota.cap) return;
+  const uint32_t weight = tenant.quota.weight;
+  for (size_t rank = 0; rank < kClasses; ++rank) {
+    Level& level = tenant.levels[rank];
+    const Turn usual{tenant.leased >= tenant.quota.minimum,
+                     rank,
+                     Share(tenant.leased, weight),
+                     tenant.served,
+                     {tenant.name, rank},
+                     &level};
+    const Turn even{false, 0, Share(level.leased, weight), level.served, usual.whose, &level};
+    for (const auto& [needs, places] : level.open) {
+      const auto turns = turns_.try_emplace(needs).first;
+      const auto list = [&](Order order, const Turn& turn) {
+        tenant.listed.push_back({turns, order, turns->second[order].insert(turn).first});
+        urgent_turns_ += order == kUrgent;
+      };
+      // Only lists need no policy. The last place under a cap is given in turn, or urgent lists
+      // could keep the tenant's other work out for ever.
+      if (rank == RankOf(Priority::kHigh) && needs.policy.empty() &&
+          tenant.leased + 1 < tenant.quota.cap)
+        list(kUrgent, usual);
+      list(kEven, even);
+      list(kUsual, usual);  // last, for with it the entry of its needs may go
     }
   }
-  std::ranges::stable_sort(turns, {}, [](const Turn& turn) {
-    return std::tuple(turn.served_later, turn.rank, turn.share, turn.served);
-  });
-  return turns;
 }
 
-bool Shares::HasWork(Credit credit) const {
-  for (const auto& [name, tenant] : tenants_)
-    for (size_t rank = 0; rank < kClasses; ++rank)
-      if (tenant.leased < tenant.quota.cap && Offers(tenant, rank, credit)) return true;
-  return false;
+bool Shares::HasWork(Credit credit) {
+  Relist();
+  return credit == Credit::kCommon ? !turns_.empty() : urgent_turns_ > 0;
 }
 
 bool Shares::Serve(Credit credit, const std::function<bool(const Needs&)>& takes,
@@ -122,8 +175,17 @@ bool Shares::Serve(Credit credit, const std::function<bool(const Needs&)>& takes
   const auto may_take = [&](const Needs& needs) {
     return (credit == Credit::kCommon || needs.policy.empty()) && takes(needs);
   };
-  for (const Turn& turn : Turns(credit)) {
-    if (!ServeFrom(*turn.level, may_take, offer)) continue;
+  const bool even = (common_serves_ + 1) % kEvenTurn == 0;
+  const Order order = credit == Credit::kUrgent ? kUrgent : even ? kEven : kUsual;
+  Relist();
+  Merged<Turn> turns;
+  for (const auto& [needs, orders] : turns_)
+    if (may_take(needs)) turns.Add(orders[order]);
+  const Level* last = nullptr;  // it comes once for each of its needs
+  while (const Turn* turn = turns.Next()) {
+    if (std::exchange(last, turn->level) == turn->level ||
+        !ServeFrom(*turn->level, may_take, offer))
+      continue;
     common_serves_ += credit == Credit::kCommon;
     return true;
   }
@@ -133,14 +195,11 @@ bool Shares::Serve(Credit credit, const std::function<bool(const Needs&)>& takes
 bool Shares::ServeFrom(Level& level, const std::function<bool(const Needs&)>& takes,
                        const std::function<Answer(uint64_t)>& offer) {
   // The open queues of all needs that the worker meets, as one.
-  std::vector<std::pair<std::set<Place>::iterator, std::set<Place>::iterator>> heads;
-  for (auto& [needs, places] : level.open)
-    if (takes(needs)) heads.emplace_back(places.begin(), places.end());
-  while (!heads.empty()) {
-    const auto first = std::ranges::min_element(
-        heads, {}, [](const auto& head) -> const Place& { return *head.first; });
-    const uint64_t number = (first->first++)->number;
-    if (first->first == first->second) heads.erase(first);
+  Merged<Place> open;
+  for (const auto& [needs, places] : level.open)
+    if (takes(needs)) open.Add(places);
+  while (const Place* place = open.Next()) {
+    const uint64_t number = place->number;
     Entry& entry = queues_.at(number);
     switch (offer(number)) {
       case Answer::kNotHere: break;

@@ -7,7 +7,7 @@
 // so that a flood of better placed work slows the rest down and never stops it.
 //
 // Only queues that have something to give are looked at, and those with the same needs at once:
-// what no worker can take costs one look, however much of it waits.
+// what no worker can take costs one look, however much of it waits, and of however many tenants.
 #pragma once
 
 #include <array>
@@ -17,6 +17,9 @@
 #include <map>
 #include <set>
 #include <string>
+#include <string_view>
+#include <tuple>
+#include <utility>
 #include <vector>
 
 #include "common/model/claim.h"
@@ -53,7 +56,7 @@ class Shares {
   // It will not be Set again. Of a tenant without queues only a quota is remembered.
   void Forget(uint64_t number);
 
-  void SetQuota(const std::string& tenant, const Quota& quota) { tenants_[tenant].quota = quota; }
+  void SetQuota(const std::string& tenant, const Quota& quota);
   Quota QuotaOf(const std::string& tenant) const;
   int64_t LeasedOf(const std::string& tenant) const;
   bool AtCap(const std::string& tenant) const { return LeasedOf(tenant) >= QuotaOf(tenant).cap; }
@@ -69,7 +72,7 @@ class Shares {
     kNothing,  // it has nothing: it is closed until it is Set again
   };
   // Whether any queue may have something to give for such a credit: else nobody need ask.
-  bool HasWork(Credit credit) const;
+  bool HasWork(Credit credit);
   // Offers queues in order until a job is taken; false: none was. `offer` changes no queue here.
   bool Serve(Credit credit, const std::function<bool(const Needs&)>& takes,
              const std::function<Answer(uint64_t)>& offer);
@@ -89,12 +92,35 @@ class Shares {
     uint64_t served = 0;
     std::map<Needs, std::set<Place>> open;  // no set is empty
   };
+  struct Turn {
+    bool served_later = false;
+    size_t rank = 0;
+    double share = 0;
+    uint64_t served = 0;
+    std::pair<std::string_view, size_t> whose;  // tenant and class: decides between equals
+    Level* level = nullptr;
+    bool operator<(const Turn& other) const {
+      return std::tie(served_later, rank, share, served, whose) <
+             std::tie(other.served_later, other.rank, other.share, other.served, other.whose);
+    }
+  };
+  enum Order { kUsual, kEven, kUrgent, kOrders };
+  // The levels that may give something now, by what it needs; none without a usual turn.
+  using Turns = std::map<Needs, std::array<std::set<Turn>, kOrders>>;
+  struct Listed {
+    Turns::iterator needs;
+    Order order;
+    std::set<Turn>::iterator turn;
+  };
   struct Tenant {
+    std::string_view name;
     Quota quota;
     int64_t leased = 0;
     uint64_t served = 0;
     size_t queues = 0;
     std::array<Level, kClasses> levels;
+    std::vector<Listed> listed;  // in turns_ ...
+    bool changed = false;        // ... as it was before
   };
   struct Entry {
     Queue queue;
@@ -102,24 +128,24 @@ class Shares {
     Tenant* tenant = nullptr;
     Level* level = nullptr;
   };
-  struct Turn {
-    bool served_later = false;
-    size_t rank = 0;
-    double share = 0;
-    uint64_t served = 0;
-    Level* level = nullptr;
-  };
 
-  static bool Offers(const Tenant& tenant, size_t rank, Credit credit);
   static Place PlaceOf(uint64_t number, const Entry& entry);
   void Insert(uint64_t number, Entry& entry);
   void Remove(uint64_t number, Entry& entry);
-  std::vector<Turn> Turns(Credit credit);
+  Tenant& TenantNamed(const std::string& name);
+  void Changed(Tenant& tenant);
+  // Tenants that have changed take their new turns.
+  void Relist();
+  void Unlist(Tenant& tenant);
+  void List(Tenant& tenant);
   bool ServeFrom(Level& level, const std::function<bool(const Needs&)>& takes,
                  const std::function<Answer(uint64_t)>& offer);
 
   std::map<uint64_t, Entry> queues_;
   std::map<std::string, Tenant> tenants_;
+  std::vector<Tenant*> changed_;
+  Turns turns_;
+  size_t urgent_turns_ = 0;
   uint64_t serves_ = 0;
   uint64_t common_serves_ = 0;  // of which every 16th is even
 };

@@ -22,7 +22,11 @@ class SharesTest : public testing::Test {
   uint64_t Next() {
     uint64_t taken = 0;
     shares.Serve(
-        Credit::kCommon, [&](const Needs& needs) { return needs.policy != "absent"; },
+        Credit::kCommon,
+        [&](const Needs& needs) {
+          ++weighed;
+          return needs.policy != "absent";
+        },
         [&](uint64_t number) {
           ++asked;
           if (refuses.contains(number)) return refuses[number];
@@ -46,7 +50,8 @@ class SharesTest : public testing::Test {
   Shares shares;
   std::map<uint64_t, Shares::Queue> queues;
   std::map<uint64_t, Answer> refuses;
-  int asked = 0;
+  int weighed = 0;  // needs
+  int asked = 0;    // queues
 };
 
 TEST_F(SharesTest, EqualsTakeTurns) {
@@ -126,6 +131,14 @@ TEST_F(SharesTest, WhatNoWorkerCanTakeIsOneLookHoweverMuchOfItWaits) {
   Opens(3001, {});
   EXPECT_EQ(Next(), 3001u);
   EXPECT_EQ(asked, 1);
+}
+
+TEST_F(SharesTest, AJobCostsTheSameHoweverManyTenantsWait) {
+  for (uint64_t number = 1; number <= 2000; ++number)
+    Opens(number, {.tenant = std::to_string(number)}, {.policy = number <= 1000 ? "absent" : ""});
+  EXPECT_EQ(Next(), 1001u);
+  EXPECT_EQ(Next(), 1002u);
+  EXPECT_LE(weighed, 6);
 }
 
 TEST_F(SharesTest, AQueueThatHasNothingIsAskedAgainOnlyWhenSomethingHasChanged) {
