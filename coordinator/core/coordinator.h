@@ -43,6 +43,7 @@
 #include "coordinator/core/jobs.h"
 #include "coordinator/core/learner.h"
 #include "coordinator/core/leases.h"
+#include "coordinator/core/repeats.h"
 #include "coordinator/core/runs.h"
 #include "coordinator/core/settings.h"
 #include "coordinator/core/shares.h"
@@ -380,6 +381,7 @@ class Coordinator {
   LearnerSession learner_;
   Submissions submissions_;
   SubmissionRoom room_;
+  Repeats repeats_;
   std::map<RunId, TrainingRun> runs_;
   std::map<RunId, TrainingRun*> live_;  // of runs_
   TimePoint look_at_runs_{};            // whether something is to be said again of those

@@ -23,9 +23,11 @@ RequestFailed Coordinator::NoRun(RunId run) {
 
 void Coordinator::On(TimePoint now, ClientAsked& event) {
   Rank();  // what is told of tenants is true now
-  auto reply =
-      std::visit([&](auto& request) { return AnswerTo(now, event, request); }, event.call.request);
+  const auto anew = [&](auto& request) { return AnswerTo(now, event, request); };
+  const ClientReply* before = repeats_.Find(event);
+  auto reply = before != nullptr ? std::optional(*before) : std::visit(anew, event.call.request);
   if (!reply) return;
+  repeats_.Remember(event, *reply);
   AnswerClient answer{event.client, ClientAnswer{event.call.id, std::move(*reply)}};
   // Also what is only read waits for what was put before, so that nobody sees a thing that can
   // vanish; but a store that lags must not keep people from learning that.

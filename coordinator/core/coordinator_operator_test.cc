@@ -27,6 +27,12 @@ class OperatorTest : public CoordinatorTest {
   void Take() {
     for (AssignJob& job : Heard<AssignJob>(kAnna)) held.push_back(std::move(job));
   }
+  // An earlier call, as a client says it that has heard no answer.
+  ClientReply AsksAgain(uint64_t call, ClientRequest request) {
+    Done<AnswerClient>();
+    Do(ClientAsked{ClientId("client"), {call, std::move(request)}});
+    return Done<AnswerClient>().at(0).answer.reply;
+  }
   int64_t LeasedOf(RunId run) const { return core->jobs().LeasedOf(run); }
   int64_t LeasedOf(const char* tenant) const { return core->shares().LeasedOf(tenant); }
 
@@ -235,6 +241,37 @@ TEST_F(OperatorTest, WhatCannotBeIsRefusedWithWhatToWrite) {
   RunSpec spec = Episodes(1);
   spec.claim.tenant = "a b";
   EXPECT_THAT(why(SubmitRun{"bad", spec}), HasSubstr("tenant: write"));
+}
+
+TEST_F(OperatorTest, ACancelThatIsSaidAgainSparesWhatCameSince) {
+  Submits("before");
+  const ClientReply first = Ask(CancelSuite{"small"});
+  const uint64_t call = calls;
+  const RunId since = Submits("since");
+  EXPECT_EQ(AsksAgain(call, CancelSuite{"small"}), first);
+  EXPECT_EQ(StatusOf(since).state, RunState::kRunning);
+  Do(ClientAsked{ClientId("other"), {call, CancelSuite{"small"}}});
+  EXPECT_EQ(StatusOf(since).state, RunState::kCancelled) << "another's call of the same number";
+}
+
+TEST_F(OperatorTest, ADeletionThatIsSaidAgainIsAnsweredAsBeforeUntilManyOthersHaveCome) {
+  const RunId run = Submits("old");
+  Ask(CancelRun{run});
+  const ClientReply first = Ask(DeleteRun{run});
+  const uint64_t call = calls;
+  EXPECT_EQ(AsksAgain(call, DeleteRun{run}), first);
+  for (size_t i = 0; i < Repeats::kMost; ++i) Ask(CancelSuite{"none"});
+  EXPECT_TRUE(std::holds_alternative<RequestFailed>(AsksAgain(call, DeleteRun{run})));
+}
+
+TEST_F(OperatorTest, AQuotaThatIsSaidAgainIsNotFilledAnew) {
+  const SetQuota quota{.tenant = "vision", .evaluations = 10};
+  Ask(quota);
+  const uint64_t call = calls;
+  Registers(kAnna);
+  Submits("spends", {.tenant = "vision"});
+  AsksAgain(call, quota);
+  EXPECT_EQ(core->shares().QuotaOf("vision").evaluations, 2);
 }
 
 }  // namespace

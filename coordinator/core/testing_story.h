@@ -112,7 +112,7 @@ class CoordinatorTest : public testing::Test {
     return std::get<RunAccepted>(reply).run;
   }
   ClientReply Ask(ClientRequest request) {
-    Do(ClientAsked{ClientId("client"), {1, std::move(request)}});
+    Do(ClientAsked{ClientId("client"), {++calls, std::move(request)}});
     for (auto effect = done.rbegin(); effect != done.rend(); ++effect)
       if (auto* answer = std::get_if<AnswerClient>(&*effect)) return answer->answer.reply;
     ADD_FAILURE() << "no answer";
@@ -216,7 +216,8 @@ class CoordinatorTest : public testing::Test {
   std::optional<Coordinator> core;
   bool store_works = true;
   bool judges_again = false;
-  std::string learner;  // that joined last
+  uint64_t calls = 100;  // above those that stories number by hand
+  std::string learner;   // that joined last
   std::vector<StoreRecords> pending;
   Effects done;
 };

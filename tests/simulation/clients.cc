@@ -91,8 +91,8 @@ void World::PlanSubmissions() {
 }
 
 void World::Ask(const std::string& client, ClientRequest request) {
-  network_.Carry("client", [this, client, request = std::move(request)] {
-    ToCoordinator(ClientAsked{ClientId(client), {1, request}});
+  network_.Carry("client", [this, client, call = ClientCall{++calls_, std::move(request)}] {
+    ToCoordinator(ClientAsked{ClientId(client), call});
   });
 }
 

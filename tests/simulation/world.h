@@ -133,6 +133,7 @@ class World {
 
   std::vector<Submission> submissions_;
   std::vector<EvaluationSubmission> evaluations_;
+  uint64_t calls_ = 0;
   bool chaos_ = true;
 };
 

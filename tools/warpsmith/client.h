@@ -1,5 +1,6 @@
-// A client of the coordinator: one request, one answer, repeated until it comes. Requests that
-// change something carry a key, so that repeating them is harmless. Thread-compatible.
+// A client of the coordinator: one request, one answer, repeated until it comes. That is harmless:
+// a submission carries a key, and the coordinator knows other changes by their number.
+// Thread-compatible.
 #pragma once
 
 #include <memory>
