@@ -60,7 +60,7 @@ Result<int> Bulk::Judge(BulkReader& reader) {
     RETURN_IF_ERROR(Send());
     ASSIGN_OR_RETURN(const bool ended, Collect());
     if (!ended && !(reader.done() && held_ == 0) && world_.stopped(kLook))
-      return tl::unexpected(Interrupted());
+      return tl::unexpected(Stop("interrupted"));
   }
   return exit_;
 }
@@ -144,12 +144,18 @@ Result<bool> Bulk::Collect() {
     if (!status && Passes(status.error())) return ended;
     if (!status) return tl::unexpected(status.error());
     if (status->state != "finished" && status->state != "cancelled") {
-      ++i;
+      sent_[i++].seen_under_way = true;
       continue;
     }
-    RETURN_IF_ERROR(Tell(sent_[i], *status));
-    held_ -= sent_[i].items.size();
+    const List list = std::move(sent_[i]);
     sent_.erase(sent_.begin() + static_cast<std::ptrdiff_t>(i));
+    held_ -= list.items.size();
+    RETURN_IF_ERROR(Tell(list, *status));
+    // Under a name a list may be of an earlier call, and it was that call which somebody ended.
+    if (status->state == "cancelled" && (options_.name.empty() || list.seen_under_way))
+      return tl::unexpected(
+          Stop(fmt::format("nothing more is submitted, since job {} has ended ({})",
+                           list.job.value(), status->problem)));
     ended = true;
   }
   return ended;
@@ -163,15 +169,15 @@ bool Bulk::Passes(const Error& error) {
   return passes;
 }
 
-Error Bulk::Interrupted() {
+Error Bulk::Stop(const std::string& why) {
   if (!options_.name.empty())
     return {ErrorCode::kUnavailable,
-            "interrupted; what is under way goes on, and the same call takes it up"};
+            why + "; what is under way goes on, and the same call takes it up"};
   const size_t left = CancelSent(/*tell=*/true);
   return {ErrorCode::kUnavailable,
-          left == 0 ? "interrupted: what was under way is cancelled"
-                    : fmt::format("interrupted, but {} lists go on: `warpsmith status` names them",
-                                  left)};
+          left == 0
+              ? why + ": what was under way is cancelled"
+              : fmt::format("{}, but {} lists go on: `warpsmith status` names them", why, left)};
 }
 
 size_t Bulk::CancelSent(bool tell) {

@@ -39,7 +39,8 @@ class Bulk {
   Bulk(Client& client, std::vector<Task> tasks, BulkOptions options, World world);
 
   // The exit status: 0 each has a verdict; 2 some could not be read; 4 some have none. An error
-  // ends it, and cancels what is under way where it has no name.
+  // ends it, as does a list of it that somebody cancels, and cancels what is under way where it has
+  // no name.
   Result<int> Run(BulkInput input);
   std::string Summary() const;
 
@@ -50,6 +51,7 @@ class Bulk {
     size_t bytes = 0;
     std::string key = {};  // of what has no name: the same when it is sent again
     JobId job = {};
+    bool seen_under_way = false;
   };
   Result<int> Judge(BulkReader& reader);
   Status Take(BulkItem item);
@@ -66,7 +68,8 @@ class Bulk {
   // Whether it is tried again: the coordinator starts anew, its disk is full or slow, a quota used
   // up.
   bool Passes(const Error& error);
-  Error Interrupted();
+  // Before all is judged.
+  Error Stop(const std::string& why);
   // Its lists that go on all the same.
   size_t CancelSent(bool tell);
 

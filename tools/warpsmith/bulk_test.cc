@@ -52,7 +52,12 @@ class Judge : public Transport {
   ClientReply Answer(const GetJob& request) {
     const SubmitEvaluation& list = lists.at(request.job);
     EXPECT_TRUE(request.once_ended);
-    if (!asked.insert(request.job).second) {
+    const bool again = !asked.insert(request.job).second;
+    const std::string& first = list.job.candidates.at(0);
+    if (first == "cancelled long ago" || (again && first == "cancelled"))
+      return JobStatus{
+          .job = request.job, .state = "cancelled", .problem = "its suite was cancelled"};
+    if (again) {
       JobStatus status{.job = request.job, .state = "finished", .problem = "given up"};
       for (const std::string& text : list.job.candidates) {
         Evaluation evaluation{.task = list.job.task.id, .outcome = Correct{}};
@@ -227,6 +232,19 @@ TEST_F(BulkTest, AnInterruptCancelsWhatIsUnderWayUnlessItHasAName) {
   EXPECT_EQ(judge->cancelled, 1);
   EXPECT_THAT(Run(Line("a", "fine"), {.name = "nightly"}).error().message, HasSubstr("goes on"));
   EXPECT_EQ(judge->cancelled, 0);
+}
+
+TEST_F(BulkTest, WhenSomebodyCancelsAListNothingMoreIsSubmitted) {
+  std::string rest;
+  for (int i = 0; i < 100; ++i) rest += Line("a", "fine " + std::to_string(i));
+  for (const char* name : {"", "nightly"}) {
+    const auto status = Run(Line("a", "cancelled") + rest, {.name = name, .list = 1, .at_once = 4});
+    ASSERT_FALSE(status);
+    EXPECT_THAT(status.error().message, HasSubstr("its suite was cancelled"));
+    EXPECT_LE(judge->lists.size(), 4u);
+  }
+  EXPECT_TRUE(Run(Line("a", "cancelled long ago") + rest, {.name = "nightly", .list = 1}));
+  EXPECT_EQ(summary, "101 candidates, 100 correct, 1 no result") << "the same call takes it up";
 }
 
 }  // namespace
