@@ -1,8 +1,8 @@
 warpsmith_library(coordinator_core
   SRCS coordinator.cc coordinator_client.cc coordinator_finalists.cc coordinator_fleet.cc
        coordinator_learner.cc coordinator_operator.cc coordinator_retention.cc coordinator_trust.cc
-       coordinator_waits.cc coordinator_worker.cc cordons.cc dispatch.cc finalists.cc jobs.cc
-       leaderboard.cc learner.cc leases.cc ledger.cc record.cc repeats.cc runs.cc shares.cc
+       coordinator_waits.cc coordinator_worker.cc cordons.cc dispatch.cc drains.cc finalists.cc
+       jobs.cc leaderboard.cc learner.cc leases.cc ledger.cc record.cc repeats.cc runs.cc shares.cc
        store_image.cc submission_room.cc submissions.cc task_shelf.cc vacancies.cc version_line.cc
        workers.cc
   DEPS base model fmt::fmt)

@@ -30,7 +30,8 @@ Coordinator::Coordinator(CoordinatorSettings settings, Snapshot snapshot, TimePo
   learner_.Restore(snapshot.learners);
   last_run_ = snapshot.last_run;
   for (const auto& [tenant, quota] : snapshot.quotas) shares_.SetQuota(tenant, quota);
-  for (const CordonChanged& cordon : snapshot.cordons) cordons_.Restore(cordon, now);
+  for (const CordonChanged& cordon : snapshot.cordons)
+    if (!drains_.Restore(cordon)) cordons_.Restore(cordon, now);
   for (RunSnapshot& run : snapshot.runs) {
     const RunId id = run.added.run;
     submissions_.Remember(run.added.key, id);
@@ -195,6 +196,8 @@ void Coordinator::On(TimePoint now, TimePassed&) {
     SettleRun(now, run);
   }
   for (CordonChanged& cordon : cordons_.ForgetOld(now)) Cordoned(std::move(cordon));
+  for (CordonChanged& drain : drains_.ForgetBefore(WallMs(now - settings_.cordon.forget)))
+    Put(std::move(drain));
 }
 
 // ---- ends of things

@@ -39,6 +39,7 @@
 #include <vector>
 
 #include "common/base/result.h"
+#include "coordinator/core/drains.h"
 #include "coordinator/core/event.h"
 #include "coordinator/core/jobs.h"
 #include "coordinator/core/learner.h"
@@ -237,7 +238,8 @@ class Coordinator {
   void TellLists(TimePoint now, ClusterStatus& status) const;
 
   // Workers and devices that get nothing new (coordinator_fleet.cc).
-  void TellToLeave(const Worker& worker);
+  // Where it is drained, and does not know yet.
+  void TellToLeave(Worker& worker);
   // What became of an attempt or a candidate on a device.
   void DeviceLost(TimePoint now, const Worker& worker, int32_t device, const std::string& why);
   void DeviceJudged(TimePoint now, const Worker& worker, int32_t device, const Outcome& outcome);
@@ -378,6 +380,7 @@ class Coordinator {
   WorkerTable workers_;
   Vacancies vacancies_;  // of workers_
   Cordons cordons_;
+  Drains drains_;
   LearnerSession learner_;
   Submissions submissions_;
   SubmissionRoom room_;

@@ -10,8 +10,7 @@ constexpr size_t kMostLists = 20;  // in the status of a cluster
 
 bool PromisesNothing(const ClientRequest& request, const ClientReply& reply) {
   return std::holds_alternative<GetCluster>(request) || std::holds_alternative<GetRun>(request) ||
-         std::holds_alternative<GetJob>(request) || std::holds_alternative<DrainWorker>(request) ||
-         std::holds_alternative<RequestFailed>(reply);
+         std::holds_alternative<GetJob>(request) || std::holds_alternative<RequestFailed>(reply);
 }
 
 }  // namespace

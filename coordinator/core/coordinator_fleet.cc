@@ -10,18 +10,21 @@ std::optional<ClientReply> Coordinator::AnswerTo(TimePoint now, const ClientAske
   const Result<Worker*> named = workers_.Named(request.worker);
   if (!named) return Failed(named.error());
   Worker& worker = **named;
+  if (StoreStands()) return Failed({ErrorCode::kExhausted, WhyNoAdmission()});
   if (!worker.leaving) Say("worker_drained", {{"worker", worker.id.value()}});
-  worker.leaving = true;
-  // Again, because somebody is in more of a hurry than before. Release 0.1 cannot be asked: it gets
-  // nothing more, and ends what it has.
-  if (!IsRelease01(worker.protocol)) worker.asked_to_leave = Leave{request.grace};
+  // Also where it leaves already: somebody is in more of a hurry than before.
+  Put(drains_.Ask(worker.id, Leave{request.grace}, WallMs(now)));
   TellToLeave(worker);
   return StatusOf(now, worker);
 }
 
-// And again with each of its heartbeats, until it says that it knows.
-void Coordinator::TellToLeave(const Worker& worker) {
-  if (worker.asked_to_leave) Emit(SendWorker{worker.id, *worker.asked_to_leave});
+// With each of its registrations and heartbeats, until it says that it knows. Release 0.1 cannot be
+// asked: it gets nothing more, and ends what it has.
+void Coordinator::TellToLeave(Worker& worker) {
+  const Leave* leave = drains_.Find(worker.id);
+  if (leave == nullptr) return;
+  worker.leaving = true;
+  if (!IsRelease01(worker.protocol)) Emit(SendWorker{worker.id, *leave});
 }
 
 std::optional<ClientReply> Coordinator::AnswerTo(TimePoint now, const ClientAsked&,

@@ -229,6 +229,30 @@ TEST_F(FleetTest, ADrainedWorkerIsToldUntilItSaysSoAndWhatItHandsBackGoesOnWitho
   EXPECT_EQ(core->jobs().Find(jobs[1].job)->failures, 0u);
 }
 
+TEST_F(FleetTest, ADrainThatItsWorkerHasNotHeardOutlastsItsSilenceAndARestart) {
+  Registers(kAnna);
+  Ask(DrainWorker{"anna", seconds(9)});
+  SubmitList({"a"});
+  Pass(settings.dead);
+  for (const bool restarts : {false, true}) {
+    if (restarts) Restart();
+    EXPECT_TRUE(Cluster().workers.empty());
+    Heard<Leave>(kAnna);
+    Registers(kAnna);
+    EXPECT_EQ(Heard<Leave>(kAnna).at(0).grace, seconds(9));
+    EXPECT_TRUE(Heard<AssignJob>(kAnna).empty());
+  }
+  Says(kAnna, Leaving{});
+  EXPECT_TRUE(image.BeginEpoch().cordons.empty());
+}
+
+TEST_F(FleetTest, TheDrainOfAWorkerThatNeverCameBackIsForgotten) {
+  Registers(kAnna);
+  Ask(DrainWorker{.worker = "anna"});
+  Pass(settings.cordon.forget + seconds(1));
+  EXPECT_TRUE(image.BeginEpoch().cordons.empty());
+}
+
 TEST_F(FleetTest, WhoIsInMoreOfAHurryDrainsAgain) {
   Registers(kAnna);
   Ask(DrainWorker{"anna", seconds(7200)});

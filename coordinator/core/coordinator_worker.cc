@@ -92,6 +92,7 @@ void Coordinator::OnRegister(TimePoint now, const WorkerId& id, RegisterWorker o
     if (auto adopted = Adopt(now, id, held)) welcome.adopted.push_back(*adopted);
   TakeBack(now, id, welcome.adopted);
   Emit(SendWorker{id, std::move(welcome)});
+  TellToLeave(worker);
   cordoned_.insert(id);
   for (const auto& [run_id, run] : live_)
     if (run->learns()) AnnounceTo(now, worker, run_id);
@@ -447,7 +448,7 @@ bool Coordinator::AllRefuse(const TrainingRun& run) const {
 void Coordinator::OnWorker(TimePoint, Worker& worker, Leaving&) {
   if (!worker.leaving) Say("worker_leaving", {{"worker", worker.id.value()}});
   worker.leaving = true;
-  worker.asked_to_leave.reset();
+  if (auto settled = drains_.Settle(worker.id)) Put(*std::move(settled));
 }
 
 void Coordinator::AnnounceTo(TimePoint now, Worker& worker, RunId run) {

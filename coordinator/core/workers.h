@@ -32,9 +32,8 @@ struct Worker {
   RegisterWorker offer;
   uint32_t protocol = kNewestProtocol;  // that both speak
   TimePoint heard{};
-  bool unreachable = false;             // since then a grant could not be sent to it
-  bool leaving = false;                 // it gets nothing more ...
-  std::optional<Leave> asked_to_leave;  // ... and has not said yet that it knows
+  bool unreachable = false;  // since then a grant could not be sent to it
+  bool leaving = false;      // it gets nothing more
   int64_t results = 0;
   int64_t failures = 0;                       // attempts that it lost
   std::set<int32_t> closed;                   // devices that get nothing new now: they are cordoned
