@@ -169,6 +169,7 @@ void Coordinator::On(TimePoint now, TimePassed&) {
       HandBack(now, job);  // nobody came back for it; that says nothing about the job
       continue;
     }
+    if (MovesWithItsLane(now, lease)) continue;
     const bool total = lease.total_deadline <= now;
     TellCancelled(lease);
     FailAttempt(now, job,
@@ -198,6 +199,18 @@ void Coordinator::On(TimePoint now, TimePassed&) {
   for (CordonChanged& cordon : cordons_.ForgetOld(now)) Cordoned(std::move(cordon));
   for (CordonChanged& drain : drains_.ForgetBefore(WallMs(now - settings_.cordon.forget)))
     Put(std::move(drain));
+}
+
+// A list takes turns with the other jobs of its lane, so its time counts from what the lane brought
+// last, for whichever of them. That is looked at only when its time seems to be over.
+bool Coordinator::MovesWithItsLane(TimePoint now, const Lease& lease) {
+  const auto& moved = workers_.Find(lease.worker)->moved;
+  const auto last = moved.find(lease.device_index);
+  if (jobs_.Find(lease.job)->evaluation() == nullptr || lease.expires <= now ||
+      last == moved.end() || last->second + settings_.job_deadline <= now)
+    return false;
+  leases_.Extend(lease.job, last->second);
+  return true;
 }
 
 // ---- ends of things

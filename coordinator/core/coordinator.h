@@ -120,6 +120,8 @@ class Coordinator {
   void On(TimePoint now, RedisHealth& event);
   void On(TimePoint now, StoreAnswered& event);
   void On(TimePoint now, TimePassed& event);
+  // Of a lease that is due. True: it goes on, with a later total deadline.
+  bool MovesWithItsLane(TimePoint now, const Lease& lease);
 
   // From workers.
   // The newest protocol that both speak. kInvalidInput says which releases go together.

@@ -204,6 +204,28 @@ TEST_F(FleetTest, TwoJobsThatMayBePoisonousAreNeverWithOneWorker) {
 
 // ---- workers that leave
 
+TEST_F(FleetTest, AListsTimeRunsOnlyWhileItsLaneBringsNothing) {
+  settings.job_deadline = seconds(10);
+  Restart();
+  Registers(kAnna, 2);
+  SubmitList(std::vector<std::string>(10, "a"));
+  const AssignJob moves = Assigned(kAnna);
+  SubmitList({"b"}, "auto", {}, "behind");
+  const AssignJob waits = Assigned(kAnna);
+  const auto goes_on = [&] {
+    Pass(seconds(3));
+    for (const AssignJob& job : {moves, waits}) Says(kAnna, Progress{job.job, job.fence, 0});
+  };
+  for (uint32_t index = 0; index < 9; ++index) {
+    goes_on();
+    Judges(kAnna, moves, index);
+  }
+  for (int i = 0; i < 3; ++i) goes_on();
+  EXPECT_EQ(Cluster().workers.at(0).failures, 0);
+  goes_on();
+  EXPECT_EQ(Cluster().workers.at(0).failures, 2) << "a word of progress alone is not enough";
+}
+
 TEST_F(FleetTest, ADrainedWorkerIsToldUntilItSaysSoAndWhatItHandsBackGoesOnWithoutBlame) {
   Registers(kAnna, 2);
   Submit(Episodes(2));

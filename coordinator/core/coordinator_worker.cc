@@ -270,6 +270,7 @@ std::optional<AckSteps> Coordinator::Take(TimePoint now, Worker& worker, StepsDo
     jobs_.SetDeadline(*job, now + settings_.group_deadline);
     const EpisodePlan& plan = *job->episode();
     const int32_t device = leases_.Find(job->id)->device_index;
+    worker.moved[device] = now;
     for (const auto& step : steps)
       if (const auto* judged = std::get_if<Judged>(&step)) {
         DeviceJudged(now, worker, device, judged->evaluation.outcome);
@@ -334,6 +335,7 @@ void Coordinator::Take(TimePoint now, Worker& worker, EvaluationResult& message)
     return;
   }
   ++worker.results;
+  if (holds) worker.moved[lease->device_index] = now;
   FinalistJudged(*job, message.evaluation);
   TellLeaderboard(now, *job, message);
   const size_t bytes = WeightOf(message.evaluation);

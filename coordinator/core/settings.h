@@ -22,8 +22,9 @@ struct CoordinatorSettings {
   Duration lease = std::chrono::seconds(30);     // a job without progress for so long moves
   Duration torpid = std::chrono::seconds(6);     // silence after which a worker gets no new work
   Duration dead = std::chrono::seconds(30);      // silence after which its work moves
-  Duration job_deadline = std::chrono::minutes(30);  // of one attempt, from its grant or last step
-  Duration group_deadline = std::chrono::hours(2);   // of an episode, from its start or last step
+  // Of one attempt: from its grant or last step; of a list, from the last that its lane brought.
+  Duration job_deadline = std::chrono::minutes(30);
+  Duration group_deadline = std::chrono::hours(2);  // of an episode, from its start or last step
   uint32_t max_failures = 5;  // attempts in a row that brought nothing, then given up
   Duration retry_base = std::chrono::milliseconds(500);  // back-off: base * 2^(failures - 1) ...
   Duration retry_cap = std::chrono::seconds(30);         // ... and never more

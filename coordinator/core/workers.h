@@ -43,7 +43,8 @@ struct Worker {
   std::map<RunId, WeightsRefused> refused;    // newest version that its policy does not take
   std::map<RunId, std::string> cannot_write;  // a task that its policy refuses: why
   std::vector<uint64_t> warm;                 // tasks granted last (TaskShelf), the newest first
-  std::map<int32_t, GpuState> gpus;           // by device, as its last heartbeat told
+  std::map<int32_t, TimePoint> moved;  // by device: when a step or a result of it was last taken
+  std::map<int32_t, GpuState> gpus;    // by device, as its last heartbeat told
 
   void Heard(TimePoint now) {
     heard = now;

@@ -30,6 +30,11 @@ size_t LaneBoard::Load(int lane) const {
       open_.begin(), open_.end(), [&](const auto& item) { return item.second.lane == lane; }));
 }
 
+TimePoint LaneBoard::moved(int lane) const {
+  const auto found = moved_.find(lane);
+  return found == moved_.end() ? TimePoint{} : found->second;
+}
+
 bool LaneBoard::Has(JobId job) const {
   return std::any_of(open_.begin(), open_.end(),
                      [&](const auto& item) { return item.second.job == job; });

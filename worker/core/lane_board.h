@@ -29,8 +29,8 @@ class LaneBoard {
   // Evaluations that the lane has.
   size_t Load(int lane) const;
   bool Has(JobId job) const;
-  // When the lane gave its last answer, or since when it is busy. Only of a lane that is busy.
-  TimePoint moved(int lane) const { return moved_.at(lane); }
+  // When the lane gave its last answer, or since when it is busy.
+  TimePoint moved(int lane) const;
 
   // The job is in line for its lane for as long as it has something ready.
   void LineUp(const WorkerJob& job);

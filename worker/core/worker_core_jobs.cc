@@ -229,8 +229,11 @@ void WorkerCore::Impl::FailHopeless() {
 void WorkerCore::Impl::PollJobs() {
   std::vector<JobId> late;
   for (const JobId id : agenda.touched()) {
-    const WorkerJob& job = jobs.at(id);
-    if (now >= job.deadline && !job.Finished()) late.push_back(id);
+    WorkerJob& job = jobs.at(id);
+    if (now < job.deadline || job.Finished()) continue;
+    // A list takes turns with the others at its lane: while that answers, it is not late.
+    if (!job.episode() && job.task) job.deadline = lanes.moved(job.device_index) + job.longest;
+    if (now >= job.deadline) late.push_back(id);
   }
   for (JobId id : late) FailJob(id, InfrastructureKind::kInternal, "its total deadline passed");
   FailHopeless();

@@ -350,6 +350,19 @@ TEST_F(WorkerStory, AJobPastItsTotalDeadlineFails) {
   EXPECT_NE(Sent<JobFailed>()[0].detail.find("deadline"), std::string::npos);
 }
 
+TEST_F(WorkerStory, AListsTimeRunsOnlyWhileItsLaneAnswersNothing) {
+  Welcome();
+  for (uint64_t id = 1; id <= 8; ++id) Assign(id, EvaluationJob{.candidates = {"a", "b"}});
+  for (int i = 0; i < 15; ++i) {
+    PassInTouch(300s);
+    Judge(CorrectAt(2));
+  }
+  EXPECT_TRUE(Sent<JobFailed>().empty());
+  PassInTouch(1000s);
+  ASSERT_EQ(Sent<JobFailed>().size(), 1u);
+  EXPECT_NE(Sent<JobFailed>()[0].detail.find("deadline"), std::string::npos);
+}
+
 TEST_F(WorkerStory, RefusesWhatItCannotDo) {
   Welcome();
   EpisodeJob job = Rollout(0, 1);

@@ -34,7 +34,8 @@ struct WorkerJob {
   JobId id;
   Fence fence;
   int device_index = 0;
-  Duration longest{};  // until the deadline, from the grant or the last step on
+  Duration longest{};  // until the deadline, from the grant, the last step, or a list's lane's last
+                       // answer on
   TimePoint deadline;
   uint64_t task_number = 0;  // the coordinator's
   TaskPtr task;              // null: on its way
