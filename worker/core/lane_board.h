@@ -34,14 +34,16 @@ class LaneBoard {
 
   // The job is in line for its lane for as long as it has something ready.
   void LineUp(const WorkerJob& job);
-  // Whose turn it is at a lane: the first in line after the one that was served last. Null: none
-  // is.
+  // Whose turn it is at a lane: the first in line after the one that was served last. A round ends
+  // with the newest job that was there when it began, or a stream of new ones would keep it from
+  // ending. Null: nobody's.
   WorkerJob* Next(int lane, std::map<JobId, WorkerJob>& jobs);
 
  private:
   std::map<uint64_t, OpenEvaluation> open_;
   std::map<int, std::set<JobId>> lines_;  // Next clears out those that no longer wait
   std::map<int, JobId> last_started_;
+  std::map<int, JobId> last_of_round_;
   std::map<int, TimePoint> moved_;
 };
 

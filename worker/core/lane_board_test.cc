@@ -38,6 +38,24 @@ TEST(LaneBoard, ServesJobsInTurn) {
   EXPECT_EQ(board.Next(0, jobs), nullptr);
 }
 
+TEST(LaneBoard, AStreamOfNewJobsDoesNotKeepAnOldOneWaiting) {
+  LaneBoard board;
+  auto jobs = JobsOf({1});
+  board.LineUp(jobs[JobId(1)]);
+  int turns = 0;
+  for (int id = 2; id <= 20; ++id) {
+    jobs.merge(JobsOf({id}));
+    board.LineUp(jobs[JobId(id)]);
+    WorkerJob& job = *board.Next(0, jobs);
+    board.Started({}, static_cast<uint64_t>(id), {job.id, 0, 0});
+    if (job.id == JobId(1))
+      ++turns;
+    else
+      job.ready.clear();
+  }
+  EXPECT_GT(turns, 2);
+}
+
 TEST(LaneBoard, ALaneStaysBusyWithWorkWhoseJobIsGone) {
   LaneBoard board;
   board.Started({}, 7, {JobId(1), 4, 0});
