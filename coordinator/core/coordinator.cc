@@ -30,7 +30,8 @@ Coordinator::Coordinator(CoordinatorSettings settings, Snapshot snapshot, TimePo
   learner_.Restore(snapshot.learners);
   last_run_ = snapshot.last_run;
   for (const auto& [tenant, quota] : snapshot.quotas) shares_.SetQuota(tenant, quota);
-  for (const CordonChanged& cordon : snapshot.cordons) cordons_.Restore(cordon, now);
+  for (const CordonChanged& cordon : snapshot.cordons)
+    if (!drains_.Restore(cordon)) cordons_.Restore(cordon, now);
   for (RunSnapshot& run : snapshot.runs) {
     const RunId id = run.added.run;
     submissions_.Remember(run.added.key, id);
@@ -77,7 +78,7 @@ Coordinator::Coordinator(CoordinatorSettings settings, Snapshot snapshot, TimePo
     const Job& job = *jobs_.Find(id);
     if (!job.holder.value().empty()) leases_.Remember(job.id, job.holder);
     if (job.state == JobState::kLeased)
-      leases_.Unconfirmed(job.id, Fence{epoch_, job.attempt}, now);
+      leases_.Unconfirmed(job.id, Fence{epoch_, job.attempt}, job.holder, now);
   }
 }
 
@@ -124,6 +125,7 @@ int64_t Coordinator::conservation_error() const {
 
 void Coordinator::On(TimePoint now, Stored& event) {
   CHECK(event.batch <= last_batch_, "only a batch that was given can be stored");
+  stored_at_ = now;
   while (!waiting_.empty() && waiting_.front().batch <= event.batch) {
     std::vector<AfterStored> actions = std::move(waiting_.front().actions);
     unstored_bytes_ -= waiting_.front().bytes;
@@ -157,7 +159,7 @@ void Coordinator::On(TimePoint now, TimePassed&) {
       Job& job = *jobs_.Find(lost);
       leaving ? HandBack(now, job) : FailAttempt(now, job, "worker lost: silent");
     }
-    for (const Credit credit : kCredits) roomy_[credit].erase(id);
+    vacancies_.Remove(*workers_.Find(id));
     workers_.Remove(id);
   }
   silence_due_ = workers_.NextDeadline();
@@ -167,6 +169,7 @@ void Coordinator::On(TimePoint now, TimePassed&) {
       HandBack(now, job);  // nobody came back for it; that says nothing about the job
       continue;
     }
+    if (MovesWithItsLane(now, lease)) continue;
     const bool total = lease.total_deadline <= now;
     TellCancelled(lease);
     FailAttempt(now, job,
@@ -194,6 +197,20 @@ void Coordinator::On(TimePoint now, TimePassed&) {
     SettleRun(now, run);
   }
   for (CordonChanged& cordon : cordons_.ForgetOld(now)) Cordoned(std::move(cordon));
+  for (CordonChanged& drain : drains_.ForgetBefore(WallMs(now - settings_.cordon.forget)))
+    Put(std::move(drain));
+}
+
+// A list takes turns with the other jobs of its lane, so its time counts from what the lane brought
+// last, for whichever of them. That is looked at only when its time seems to be over.
+bool Coordinator::MovesWithItsLane(TimePoint now, const Lease& lease) {
+  const auto& moved = workers_.Find(lease.worker)->moved;
+  const auto last = moved.find(lease.device_index);
+  if (jobs_.Find(lease.job)->evaluation() == nullptr || lease.expires <= now ||
+      last == moved.end() || last->second + settings_.job_deadline <= now)
+    return false;
+  leases_.Extend(lease.job, last->second);
+  return true;
 }
 
 // ---- ends of things
@@ -212,7 +229,7 @@ void Coordinator::CancelLease(const Job& job) {
 
 void Coordinator::EndLease(JobId job) {
   if (const Lease* lease = leases_.Find(job); lease != nullptr && lease->confirmed())
-    roomy_[lease->credit].insert(lease->worker);
+    vacancies_.Changed(*workers_.Find(lease->worker));
   leases_.Release(job);
 }
 

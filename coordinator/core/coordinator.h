@@ -39,15 +39,18 @@
 #include <vector>
 
 #include "common/base/result.h"
+#include "coordinator/core/drains.h"
 #include "coordinator/core/event.h"
 #include "coordinator/core/jobs.h"
 #include "coordinator/core/learner.h"
 #include "coordinator/core/leases.h"
+#include "coordinator/core/repeats.h"
 #include "coordinator/core/runs.h"
 #include "coordinator/core/settings.h"
 #include "coordinator/core/shares.h"
 #include "coordinator/core/submission_room.h"
 #include "coordinator/core/submissions.h"
+#include "coordinator/core/vacancies.h"
 #include "coordinator/core/workers.h"
 
 namespace warpsmith {
@@ -73,6 +76,10 @@ class Coordinator {
   const Shares& shares() const { return shares_; }
   bool learner_alive(TimePoint now) const { return learner_.alive(now); }
   uint64_t epoch() const { return epoch_; }
+  // How often a job was sought for a worker: what dispatch costs.
+  uint64_t looks() const { return looks_; }
+  // Messages with steps or results that stayed with their workers, since too much was not stored.
+  uint64_t results_deferred() const { return results_deferred_; }
   // Jobs that are in no state, and trajectories reported consumed in two ways. Must be 0.
   int64_t conservation_error() const;
   ClusterStatus Cluster(TimePoint now) const;
@@ -104,6 +111,7 @@ class Coordinator {
 
   // Events. Each handler group has a file: coordinator_{worker,learner,client,...}.cc.
   void On(TimePoint now, WorkerSaid& event);
+  void On(TimePoint now, GrantUnsent& event);
   void On(TimePoint now, LearnerSaid& event);
   void On(TimePoint now, LearnerGone& event);
   void On(TimePoint now, ClientAsked& event);
@@ -112,6 +120,8 @@ class Coordinator {
   void On(TimePoint now, RedisHealth& event);
   void On(TimePoint now, StoreAnswered& event);
   void On(TimePoint now, TimePassed& event);
+  // Of a lease that is due. True: it goes on, with a later total deadline.
+  bool MovesWithItsLane(TimePoint now, const Lease& lease);
 
   // From workers.
   // The newest protocol that both speak. kInvalidInput says which releases go together.
@@ -212,7 +222,7 @@ class Coordinator {
   std::optional<ClientReply> QueryRun(TimePoint now, const ClientAsked& asked, RunId run);
   void AskStore(QueryStore query);
   RunStatus StatusOf(TimePoint now, const TrainingRun& run) const;
-  // For who only looks, and is answered at once while the store cannot write: an end that is not
+  // For who only looks, and is answered at once while the store lags: an end that is not
   // durable yet is still to come.
   RunStatus StatusToTell(TimePoint now, const TrainingRun& run) const;
 
@@ -230,12 +240,15 @@ class Coordinator {
   void TellLists(TimePoint now, ClusterStatus& status) const;
 
   // Workers and devices that get nothing new (coordinator_fleet.cc).
-  void TellToLeave(const Worker& worker);
+  // Where it is drained, and does not know yet.
+  void TellToLeave(Worker& worker);
   // What became of an attempt or a candidate on a device.
   void DeviceLost(TimePoint now, const Worker& worker, int32_t device, const std::string& why);
   void DeviceJudged(TimePoint now, const Worker& worker, int32_t device, const Outcome& outcome);
   void Cordoned(std::optional<CordonChanged> change);
   void CloseDevices(TimePoint now);
+  // False: nothing of it is cordoned.
+  bool CloseDevices(TimePoint now, Worker& worker);
 
   // A run's best candidates, judged again (coordinator_finalists.cc).
   // Whether all are through; asks the store who is next where nobody is under way.
@@ -289,7 +302,7 @@ class Coordinator {
   void Rank();                              // what has changed since the last time
   bool HasRoom(const Worker& worker, Credit credit) const;
   bool HasUrgentRoom(const Worker& worker, const Job& job) const;  // and the job may take it
-  bool AssignOne(TimePoint now, Worker& worker, Credit credit);
+  Vacancies::Look AssignOne(TimePoint now, Worker& worker, Credit credit);
   Shares::Answer AssignFromRun(TimePoint now, Worker& worker, TrainingRun& run);
   Shares::Answer AssignEvaluation(TimePoint now, Worker& worker, const JobQueue& queue,
                                   Credit credit);
@@ -308,10 +321,16 @@ class Coordinator {
   void SendGrant(TimePoint now, const GrantStored& grant);
   EpisodeJob BodyOf(const Job& job, const EpisodePlan& plan) const;
   static EvaluationJob BodyOf(const Job& job, const EvaluationPlan& plan);
+  // It cannot write, or is late: people who only look are answered without waiting for it.
+  bool StoreLags() const;
+  // It cannot write, or has not for long: changes are refused. Behind a flood it lags, but moves.
+  bool StoreStands() const;
   // Empty: new work may be admitted and granted.
   std::string WhyNoAdmission() const;
   // Results that came faster than the store can write: what comes now stays with its worker.
   bool TooMuchUnstored() const { return unstored_bytes_ >= settings_.max_unstored_bytes; }
+  // The same, of a message that has come: it is counted.
+  bool Defers();
 
   // Effects and durability. All three are large, so each is made where it stays.
   template <typename E>
@@ -361,10 +380,13 @@ class Coordinator {
   Shares shares_;
   LeaseTable leases_;
   WorkerTable workers_;
+  Vacancies vacancies_;  // of workers_
   Cordons cordons_;
+  Drains drains_;
   LearnerSession learner_;
   Submissions submissions_;
   SubmissionRoom room_;
+  Repeats repeats_;
   std::map<RunId, TrainingRun> runs_;
   std::map<RunId, TrainingRun*> live_;  // of runs_
   TimePoint look_at_runs_{};            // whether something is to be said again of those
@@ -372,7 +394,7 @@ class Coordinator {
   std::set<RunId> ending_;                            // their end is not durable yet
   uint64_t last_run_ = 0;
   size_t sweep_queues_at_ = 0;
-  std::set<WorkerId> cordoned_;  // workers with a cordon ...
+  std::set<WorkerId> cordoned_;  // workers that may have a cordon ...
   bool cordons_changed_ = true;  // ... but they are to be looked for anew
 
   StoreHealth store_;
@@ -394,11 +416,13 @@ class Coordinator {
     std::vector<AfterStored> actions;
   };
   std::deque<Waiting> waiting_;
+  TimePoint stored_at_{};      // of the last one that became durable
   size_t unstored_bytes_ = 0;  // of results in all of these, and in this step's
+  uint64_t results_deferred_ = 0;
+  uint64_t looks_ = 0;
 
-  // So that a step costs no more where there are many workers: those that may have room, all others
-  // hold what they want; and a time before which none can be silent for too long.
-  std::map<Credit, std::set<WorkerId>> roomy_;
+  // So that a step costs no more where there are many workers: a time before which none can be
+  // silent for too long.
   std::optional<TimePoint> silence_due_;
 };
 

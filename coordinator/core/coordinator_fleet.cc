@@ -10,24 +10,27 @@ std::optional<ClientReply> Coordinator::AnswerTo(TimePoint now, const ClientAske
   const Result<Worker*> named = workers_.Named(request.worker);
   if (!named) return Failed(named.error());
   Worker& worker = **named;
+  if (StoreStands()) return Failed({ErrorCode::kExhausted, WhyNoAdmission()});
   if (!worker.leaving) Say("worker_drained", {{"worker", worker.id.value()}});
-  worker.leaving = true;
-  // Again, because somebody is in more of a hurry than before. Release 0.1 cannot be asked: it gets
-  // nothing more, and ends what it has.
-  if (!IsRelease01(worker.protocol)) worker.asked_to_leave = Leave{request.grace};
+  // Also where it leaves already: somebody is in more of a hurry than before.
+  Put(drains_.Ask(worker.id, Leave{request.grace}, WallMs(now)));
   TellToLeave(worker);
   return StatusOf(now, worker);
 }
 
-// And again with each of its heartbeats, until it says that it knows.
-void Coordinator::TellToLeave(const Worker& worker) {
-  if (worker.asked_to_leave) Emit(SendWorker{worker.id, *worker.asked_to_leave});
+// With each of its registrations and heartbeats, until it says that it knows. Release 0.1 cannot be
+// asked: it gets nothing more, and ends what it has.
+void Coordinator::TellToLeave(Worker& worker) {
+  const Leave* leave = drains_.Find(worker.id);
+  if (leave == nullptr) return;
+  worker.leaving = true;
+  if (!IsRelease01(worker.protocol)) Emit(SendWorker{worker.id, *leave});
 }
 
 std::optional<ClientReply> Coordinator::AnswerTo(TimePoint now, const ClientAsked&,
                                                  const CordonWorker& request) {
   const Result<Worker*> named = workers_.Named(request.worker);
-  if (!named && request.lift && store_.ok && cordons_.Find(request.worker) != nullptr) {
+  if (!named && request.lift && !StoreStands() && cordons_.Find(request.worker) != nullptr) {
     Cordoned(cordons_.Lift(request.worker));
     return WorkerStatus{.state = "gone", .place = request.worker};
   }
@@ -38,7 +41,7 @@ std::optional<ClientReply> Coordinator::AnswerTo(TimePoint now, const ClientAske
     return Failed({ErrorCode::kNotFound, worker.place() + " has no device " +
                                              std::to_string(request.device) + "; it has " +
                                              std::to_string(devices) + ", counted from 0"});
-  if (!store_.ok) return Failed({ErrorCode::kExhausted, WhyNoAdmission()});
+  if (StoreStands()) return Failed({ErrorCode::kExhausted, WhyNoAdmission()});
   const std::string what = request.device < 0 ? worker.place() : worker.DeviceKey(request.device);
   if (!request.lift) {
     Cordoned(cordons_.Close(what, request.why.empty() ? "by hand" : request.why, WallMs(now)));
@@ -76,28 +79,28 @@ void Coordinator::DeviceJudged(TimePoint now, const Worker& worker, int32_t devi
 }
 
 void Coordinator::CloseDevices(TimePoint now) {
-  if (std::exchange(cordons_changed_, false)) {
-    cordoned_.clear();
-    for (auto& [id, worker] : workers_.all()) {
-      worker.closed.clear();
-      if (!cordons_.empty() &&
-          worker.IsAnyOf([&](const std::string& what) { return cordons_.Find(what) != nullptr; }))
-        cordoned_.insert(id);
-    }
+  if (std::exchange(cordons_changed_, false))
+    for (const auto& [id, worker] : workers_.all()) cordoned_.insert(id);
+  std::erase_if(cordoned_, [&](const WorkerId& id) {
+    Worker* worker = workers_.Find(id);
+    return worker == nullptr || !CloseDevices(now, *worker);
+  });
+}
+
+bool Coordinator::CloseDevices(TimePoint now, Worker& worker) {
+  const auto cordoned = [&](const std::string& what) { return cordons_.Find(what) != nullptr; };
+  const auto& load = leases_.Load(worker.id);
+  std::set<int32_t> closed;
+  for (int32_t i = 0; i < static_cast<int32_t>(worker.offer.devices.size()); ++i) {
+    const std::string key = worker.DeviceKey(i);
+    const bool proves = cordons_.MayTry(key, now) && !load.contains(i);
+    if (cordoned(worker.place()) || (cordoned(key) && !proves)) closed.insert(i);
   }
-  for (const WorkerId& id : cordoned_) {
-    Worker* const found = workers_.Find(id);
-    if (found == nullptr) continue;
-    Worker& worker = *found;
-    worker.closed.clear();
-    const bool whole = cordons_.Find(worker.place()) != nullptr;
-    const auto load = leases_.Load(id);
-    for (int32_t i = 0; i < static_cast<int32_t>(worker.offer.devices.size()); ++i) {
-      const std::string key = worker.DeviceKey(i);
-      const bool proves = cordons_.MayTry(key, now) && !load.contains(i);
-      if (whole || (cordons_.Find(key) != nullptr && !proves)) worker.closed.insert(i);
-    }
+  if (closed != worker.closed) {
+    worker.closed = std::move(closed);
+    vacancies_.Sort(worker);
   }
+  return worker.IsAnyOf(cordoned);
 }
 
 WorkerStatus Coordinator::StatusOf(TimePoint now, const Worker& worker) const {

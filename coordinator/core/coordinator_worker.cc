@@ -35,8 +35,18 @@ void Coordinator::On(TimePoint now, WorkerSaid& event) {
     Emit(SendWorker{event.worker, Unknown{}});
     return;
   }
-  worker->heard = now;
+  if (workers_.torpid(*worker, now)) vacancies_.Changed(*worker);
+  worker->Heard(now);
   std::visit([&](auto& message) { OnWorker(now, *worker, message); }, event.message);
+}
+
+void Coordinator::On(TimePoint now, GrantUnsent& event) {
+  const Lease* lease = leases_.Find(event.job);
+  if (lease == nullptr || lease->worker != event.worker || lease->fence != event.fence) return;
+  Say("grant_unsent",
+      {{"job", std::to_string(event.job.value())}, {"worker", event.worker.value()}});
+  workers_.Find(event.worker)->unreachable = true;
+  HandBack(now, *jobs_.Find(event.job));
 }
 
 // Of a later release, and nothing that this one's peers must say.
@@ -75,31 +85,31 @@ void Coordinator::OnRegister(TimePoint now, const WorkerId& id, RegisterWorker o
   if (workers_.Find(id) == nullptr)
     Say("worker_registered", {{"worker", id.value()}, {"name", offer.name}});
   Worker& worker = workers_.Register(id, std::move(offer), *protocol, now);
-  for (const Credit credit : kCredits) roomy_[credit].insert(id);
+  vacancies_.Sort(worker);
   if (!silence_due_) silence_due_ = now + settings_.dead;
   WelcomeWorker welcome{epoch_, settings_.heartbeat, settings_.lease, {}, *protocol};
   for (const HeldLease& held : worker.offer.held)
     if (auto adopted = Adopt(now, id, held)) welcome.adopted.push_back(*adopted);
   TakeBack(now, id, welcome.adopted);
   Emit(SendWorker{id, std::move(welcome)});
-  cordons_changed_ = true;  // it may have some
+  TellToLeave(worker);
+  cordoned_.insert(id);
   for (const auto& [run_id, run] : live_)
     if (run->learns()) AnnounceTo(now, worker, run_id);
 }
 
-// A worker that registers drops what is not adopted: nobody need wait for those leases to end, and
-// it is no failure of the jobs. A grant that is younger than a heartbeat may have crossed an older
-// registration on its way; that one it keeps.
+// A worker that registers drops what is not adopted, and every grant that comes before its welcome:
+// nobody need wait for those leases to end, and it is no failure of the jobs. Where a grant has
+// crossed an older copy of the registration, the next one's fence replaces it.
 void Coordinator::TakeBack(TimePoint now, const WorkerId& id,
                            const std::vector<HeldLease>& adopted) {
-  for (const JobId job_id : leases_.Of(id)) {
-    const Lease& lease = *leases_.Find(job_id);
-    const auto is_it = [&](const HeldLease& held) { return held.job == job_id; };
-    const bool young =
-        !lease.begun || now < lease.total_deadline - settings_.job_deadline + settings_.heartbeat;
-    if (young || std::ranges::any_of(adopted, is_it)) continue;
-    Say("lease_given_back", {{"job", std::to_string(job_id.value())}, {"worker", id.value()}});
-    HandBack(now, *jobs_.Find(job_id));
+  std::set<JobId> dropped = leases_.TakeUnconfirmed(id);
+  for (const JobId job : leases_.Of(id))
+    if (leases_.Find(job)->begun) dropped.insert(job);  // the others are sent after the welcome
+  for (const HeldLease& held : adopted) dropped.erase(held.job);
+  for (const JobId job : dropped) {
+    Say("lease_given_back", {{"job", std::to_string(job.value())}, {"worker", id.value()}});
+    HandBack(now, *jobs_.Find(job));
   }
 }
 
@@ -180,13 +190,18 @@ void Coordinator::OnWorker(TimePoint now, Worker& worker, AskSteps& message) {
 
 void Coordinator::OnWorker(TimePoint now, Worker& worker, EvaluationResult& message) {
   leases_.Renew(message.job, message.fence, worker.id, now);
-  if (TooMuchUnstored()) return;  // its worker keeps it, and says it again
+  if (Defers()) return;  // its worker keeps it, and says it again
   const AckEvaluation ack{message.job, message.index};
   Take(now, worker, message);
   if (JoinsTheLast(worker, ack)) return;
   const size_t place = after_.size();
   Acknowledge(worker.id, ack);
   if (place < after_.size()) last_ack_[ack.job] = place;
+}
+
+bool Coordinator::Defers() {
+  results_deferred_ += TooMuchUnstored();
+  return TooMuchUnstored();
 }
 
 // Results of a list that follow each other and go into one batch are acknowledged by one message.
@@ -223,7 +238,7 @@ std::optional<AckSteps> Coordinator::Take(TimePoint now, Worker& worker, StepsDo
       Emit(SendWorker{worker.id, CancelJob{job->id, message.fence}});
     return std::nullopt;
   }
-  if (!store_.ok || TooMuchUnstored()) return std::nullopt;  // its worker says them again
+  if (!store_.ok || Defers()) return std::nullopt;  // its worker says them again
   const uint32_t first = job->done.steps;
   if (message.first > first) return AckSteps{job->id, first, false};  // some were lost on the way
   steps.erase(steps.begin(), steps.begin() + std::min<int64_t>(first - message.first,
@@ -255,6 +270,7 @@ std::optional<AckSteps> Coordinator::Take(TimePoint now, Worker& worker, StepsDo
     jobs_.SetDeadline(*job, now + settings_.group_deadline);
     const EpisodePlan& plan = *job->episode();
     const int32_t device = leases_.Find(job->id)->device_index;
+    worker.moved[device] = now;
     for (const auto& step : steps)
       if (const auto* judged = std::get_if<Judged>(&step)) {
         DeviceJudged(now, worker, device, judged->evaluation.outcome);
@@ -319,6 +335,7 @@ void Coordinator::Take(TimePoint now, Worker& worker, EvaluationResult& message)
     return;
   }
   ++worker.results;
+  if (holds) worker.moved[lease->device_index] = now;
   FinalistJudged(*job, message.evaluation);
   TellLeaderboard(now, *job, message);
   const size_t bytes = WeightOf(message.evaluation);
@@ -433,7 +450,7 @@ bool Coordinator::AllRefuse(const TrainingRun& run) const {
 void Coordinator::OnWorker(TimePoint, Worker& worker, Leaving&) {
   if (!worker.leaving) Say("worker_leaving", {{"worker", worker.id.value()}});
   worker.leaving = true;
-  worker.asked_to_leave.reset();
+  if (auto settled = drains_.Settle(worker.id)) Put(*std::move(settled));
 }
 
 void Coordinator::AnnounceTo(TimePoint now, Worker& worker, RunId run) {

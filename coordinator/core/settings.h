@@ -22,8 +22,9 @@ struct CoordinatorSettings {
   Duration lease = std::chrono::seconds(30);     // a job without progress for so long moves
   Duration torpid = std::chrono::seconds(6);     // silence after which a worker gets no new work
   Duration dead = std::chrono::seconds(30);      // silence after which its work moves
-  Duration job_deadline = std::chrono::minutes(30);  // of one attempt, from its grant or last step
-  Duration group_deadline = std::chrono::hours(2);   // of an episode, from its start or last step
+  // Of one attempt: from its grant or last step; of a list, from the last that its lane brought.
+  Duration job_deadline = std::chrono::minutes(30);
+  Duration group_deadline = std::chrono::hours(2);  // of an episode, from its start or last step
   uint32_t max_failures = 5;  // attempts in a row that brought nothing, then given up
   Duration retry_base = std::chrono::milliseconds(500);  // back-off: base * 2^(failures - 1) ...
   Duration retry_cap = std::chrono::seconds(30);         // ... and never more
@@ -37,8 +38,11 @@ struct CoordinatorSettings {
   size_t max_submitted_bytes = size_t{1} << 30;  // of submissions that have not ended
   // Of results that are not on disk yet: beyond it workers keep theirs.
   size_t max_unstored_bytes = size_t{256} << 20;
-  // While the store takes longer to write, nothing new is granted.
+  // While the store takes longer to write, nothing new is granted, and who only looks does not
+  // wait.
   Duration max_unstored_age = std::chrono::seconds(2);
+  // When it has written nothing at all for so long, it is given nothing that clients bring.
+  Duration max_store_silence = std::chrono::seconds(5);
 };
 
 }  // namespace warpsmith

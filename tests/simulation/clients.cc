@@ -91,8 +91,8 @@ void World::PlanSubmissions() {
 }
 
 void World::Ask(const std::string& client, ClientRequest request) {
-  network_.Carry("client", [this, client, request = std::move(request)] {
-    ToCoordinator(ClientAsked{ClientId(client), {1, request}});
+  network_.Carry("client", [this, client, call = ClientCall{++calls_, std::move(request)}] {
+    ToCoordinator(ClientAsked{ClientId(client), call});
   });
 }
 
@@ -152,7 +152,8 @@ void World::Answered(const std::string& client, const ClientReply& reply) {
   }
   for (size_t i = 0; i < submissions_.size(); ++i) {
     Submission& submission = submissions_[i];
-    submission.goes_on |= client == submission.key + " goes on";
+    submission.goes_on |=
+        client == submission.key + " goes on" && std::holds_alternative<RunStatus>(reply);
     if (submission.key != client) continue;
     if (std::holds_alternative<RunStatus>(reply)) submission.cancelled = true;
     const auto* run = std::get_if<RunAccepted>(&reply);

@@ -28,14 +28,22 @@ void Invariants::BeforeStep(const Coordinator& core, TimePoint now,
   for (const auto& [id, worker] : core.workers().all())
     if (worker.leaving) leaving_.insert(id);
   may_end_.clear();
+  must_end_.clear();
   may_renew_.clear();
   time_passed_ = all_may_end_ = quota_changes_ = false;
   only_replaced_ = true;
   learner_spoke_ = false;
-  store_writes_ = store_ok_;
+  const auto writes = [&] {
+    return store_ok_ &&
+           (unstored_.empty() || now - unstored_.begin()->second < settings_.max_unstored_age);
+  };
+  store_writes_ = writes();
+  owes_status_ = false;
   for (const Event& event : events) {
     if (const auto* health = std::get_if<StoreHealth>(&event)) store_ok_ = health->ok;
-    store_writes_ &= store_ok_;
+    if (const auto* stored = std::get_if<Stored>(&event))
+      unstored_.erase(unstored_.begin(), unstored_.upper_bound(stored->batch));
+    store_writes_ &= writes();
     const auto* learner = std::get_if<LearnerSaid>(&event);
     learner_spoke_ |= learner != nullptr;
     only_replaced_ &= learner != nullptr && disk_.durable.IsReplaced(learner->peer);
@@ -45,9 +53,19 @@ void Invariants::BeforeStep(const Coordinator& core, TimePoint now,
         std::holds_alternative<LearnerSaid>(event))
       all_may_end_ = true;
     if (const auto* said = std::get_if<WorkerSaid>(&event)) Rights(core, *said);
-    if (const auto* asked = std::get_if<ClientAsked>(&event))
+    if (const auto* unsent = std::get_if<GrantUnsent>(&event)) {
+      const auto lease = leases_.find(unsent->job);
+      if (lease != leases_.end() && lease->second.fence == unsent->fence) {
+        may_end_.insert(unsent->job);
+        must_end_.insert(unsent->job);
+      }
+    }
+    if (const auto* asked = std::get_if<ClientAsked>(&event)) {
       quota_changes_ |= std::holds_alternative<SetQuota>(asked->call.request);
+      owes_status_ |= std::holds_alternative<GetCluster>(asked->call.request) && !writes();
+    }
   }
+  if (events.size() > 1) must_end_.clear();  // a later registration may hold it after all
 }
 
 void Invariants::Rights(const Coordinator& core, const WorkerSaid& event) {
@@ -62,7 +80,12 @@ void Invariants::Rights(const Coordinator& core, const WorkerSaid& event) {
     if (in_force(job, fence)) may_renew_.insert(job);
   };
   if (const auto* offer = std::get_if<RegisterWorker>(&event.message)) {
-    for (const JobId job : core.leases().Of(event.worker)) may_end_.insert(job);  // if not held
+    for (const auto& [job, lease] : leases_) {
+      if (core.jobs().Find(job)->holder != event.worker) continue;
+      may_end_.insert(job);
+      if (lease.begun && std::ranges::count(offer->held, job, &HeldLease::job) == 0)
+        must_end_.insert(job);
+    }
     for (const HeldLease& held : offer->held) {
       const Lease* lease = core.leases().Find(held.job);
       if (lease == nullptr || held.fence.attempt != lease->fence.attempt) continue;
@@ -103,6 +126,8 @@ void Invariants::LeasesMovedByRight(const Coordinator& core, TimePoint now) {
     else if (before.begun && lease->expires != before.expires)
       Check(may_renew_.contains(job),
             name + "only what its own worker says of this attempt renews a lease");
+    Check(lease == nullptr || lease->fence != before.fence || !must_end_.contains(job),
+          name + "a lease ends at once where its worker is known not to have the job");
   }
   const auto next = core.NextDeadline();
   for (const auto& [job, lease] : LeasesOf(core)) {

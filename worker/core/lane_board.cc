@@ -30,6 +30,11 @@ size_t LaneBoard::Load(int lane) const {
       open_.begin(), open_.end(), [&](const auto& item) { return item.second.lane == lane; }));
 }
 
+TimePoint LaneBoard::moved(int lane) const {
+  const auto found = moved_.find(lane);
+  return found == moved_.end() ? TimePoint{} : found->second;
+}
+
 bool LaneBoard::Has(JobId job) const {
   return std::any_of(open_.begin(), open_.end(),
                      [&](const auto& item) { return item.second.job == job; });
@@ -42,7 +47,10 @@ void LaneBoard::LineUp(const WorkerJob& job) {
 WorkerJob* LaneBoard::Next(int lane, std::map<JobId, WorkerJob>& jobs) {
   std::set<JobId>& line = lines_[lane];
   for (auto it = line.upper_bound(last_started_[lane]); !line.empty(); it = line.erase(it)) {
-    if (it == line.end()) it = line.begin();
+    if (it == line.end() || *it > last_of_round_[lane]) {
+      it = line.begin();
+      last_of_round_[lane] = *line.rbegin();
+    }
     const auto job = jobs.find(*it);
     if (job != jobs.end() && job->second.WaitsFor(lane)) return &job->second;
   }
