@@ -2,23 +2,45 @@
 
 #include <gmock/gmock.h>
 
+#include "common/wire/codec.h"
+#include "coordinator/shell/sqlite_blobs.h"
 #include "coordinator/shell/sqlite_schema.h"
 
 namespace warpsmith {
 namespace {
 
-TEST(DeleteLists, WhatLiesBetweenThemStays) {
-  const auto db = *Database::Open(":memory:", false);
-  ASSERT_TRUE(db->Execute(std::string(kSchema) + kRecordTables + kTaskTable + kOperatorTables));
-  for (int job = 1; job <= 8; ++job)
-    ASSERT_TRUE(db->Run("INSERT INTO records VALUES (NULL, ?, 0, 0, '')", job));
+class Deletion : public testing::Test {
+ protected:
+  Deletion() {
+    EXPECT_TRUE(db->Execute(std::string(kSchema) + kRecordTables + kTaskTable + kOperatorTables));
+  }
+  std::vector<int64_t> Column(const char* sql) {
+    std::vector<int64_t> found;
+    EXPECT_TRUE(db->Each(sql, [&](const Row& row) -> Status {
+      found.push_back(row.Int(0));
+      return {};
+    }));
+    return found;
+  }
+
+  const std::unique_ptr<Database> db = *Database::Open(":memory:", false);
+};
+
+TEST_F(Deletion, WhatLiesBetweenListsStays) {
+  for (int job = 1; job <= 8; ++job) ASSERT_TRUE(WriteRecord(*db, job, 0, Encode(Evaluation{})));
   ASSERT_TRUE(DeleteLists(*db, {JobId(7), JobId(2), JobId(5), JobId(3)}));
-  std::vector<int64_t> left;
-  ASSERT_TRUE(db->Each("SELECT job FROM records ORDER BY job", [&](const Row& row) -> Status {
-    left.push_back(row.Int(0));
-    return {};
-  }));
-  EXPECT_THAT(left, testing::ElementsAre(1, 4, 6, 8));
+  EXPECT_THAT(Column("SELECT job FROM records ORDER BY job"), testing::ElementsAre(1, 4, 6, 8));
+}
+
+TEST_F(Deletion, ALongTextGoesWithTheLastThatHoldsIt) {
+  const std::string record = Encode(Evaluation{.log = std::string(10'000, 'x')});
+  for (int job = 1; job <= 3; ++job) ASSERT_TRUE(WriteRecord(*db, job, 0, record));
+  ASSERT_TRUE(DeleteLists(*db, {JobId(1)}));
+  ASSERT_TRUE(DeleteRecord(*db, 3, 0));
+  EXPECT_EQ(ReadRecord(*db, 2, 0), record);
+  EXPECT_EQ(Column("SELECT blob FROM blobs").size(), 1u);
+  ASSERT_TRUE(DeleteLists(*db, {JobId(2)}));
+  EXPECT_THAT(Column("SELECT blob FROM blobs"), testing::IsEmpty());
 }
 
 }  // namespace

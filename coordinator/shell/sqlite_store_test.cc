@@ -602,7 +602,7 @@ TEST_F(SqliteStoreTest, StepsOfALargeEpisodeAreReadPageByPage) {
   EXPECT_TRUE(ReadPage(Id(99), 0).steps.empty());
 }
 
-TEST_F(SqliteStoreTest, ALongTextIsKeptOnceAndGoesWithTheLastThatHoldsIt) {
+TEST_F(SqliteStoreTest, ALongTextIsKeptOnce) {
   PutAnything();
   const std::string source(10'000, 'x');
   for (uint64_t job : {10, 11}) {
@@ -617,12 +617,6 @@ TEST_F(SqliteStoreTest, ALongTextIsKeptOnceAndGoesWithTheLastThatHoldsIt) {
   EXPECT_EQ(Number("SELECT count(*) FROM leaves WHERE blob = 1"), 4);
   EXPECT_LT(Number("SELECT sum(length(payload)) FROM records WHERE job >= 10"), 8000);
   EXPECT_EQ(ReadPage(Id(10), 0).steps, image.Steps({Id(10), 0}, 9).steps);
-  Put({ListsDeleted{{JobId(10)}}});
-  AwaitStored();
-  EXPECT_EQ(Number("SELECT count(*) FROM blobs"), 1);
-  Put({ListsDeleted{{JobId(11)}}});
-  AwaitStored();
-  EXPECT_EQ(Number("SELECT count(*) FROM blobs"), 0);
 }
 
 TEST_F(SqliteStoreTest, ABitThatFlippedOnTheDiskIsNoticed) {
