@@ -17,8 +17,7 @@
 namespace warpsmith {
 
 struct BacklogLimits {
-  // More than all submissions that a coordinator holds, for one worker may be granted all of them,
-  // and a grant that is refused costs its job an attempt.
+  // More than all submissions that a coordinator holds, for one worker may be granted all of them.
   size_t of_one = 1280ull << 20;
   size_t of_all = 2048ull << 20;
 };

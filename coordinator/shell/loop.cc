@@ -25,7 +25,8 @@ void CoordinatorLoop::Turn(Duration patience) {
   // Behind the step: an answer never overtakes what was stored before it.
   parts_.port.Send(std::exchange(mail_.answers, {}));
   // With a port that hangs it is no sign of life.
-  if (parts_.metrics && !time_asked_) parts_.metrics->Turned(parts_.clock.Now(), core_);
+  if (parts_.metrics && !time_asked_)
+    parts_.metrics->Turned(parts_.clock.Now(), core_, parts_.port.counters());
 }
 
 void CoordinatorLoop::Step() {

@@ -330,6 +330,20 @@ TEST_F(LoopTest, APeerThatIsAwayMissesItsMessageAndNobodyElseDoes) {
   EXPECT_EQ(SentTo("bert").size(), 1u);
 }
 
+TEST_F(LoopTest, AGrantThatCannotGoOutGoesToAnotherAtOnce) {
+  Comes("anna", WorkerMessage(Offer()));
+  Turn();
+  transport.away = {"anna"};
+  Comes("client",
+        ClientCall{1, SubmitEvaluation{
+                          "e", {.task = SmallSuite().tasks[0], .candidates = {"a"}}, "auto"}});
+  Turn();
+  Comes("bert", WorkerMessage(Offer()));
+  Turn();
+  EXPECT_TRUE(
+      std::holds_alternative<AssignJob>(std::get<CoordinatorToWorker>(SentTo("bert").back())));
+}
+
 TEST_F(LoopTest, ALearnerTakesOverAtOnceFromOneThatIsNoLongerConnected) {
   Comes("lena", LearnerMessage(RegisterLearner{}));
   Comes("lena", LearnerMessage(Heartbeat{}));

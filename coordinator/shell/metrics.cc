@@ -157,8 +157,16 @@ void CoordinatorMetrics::On(TimePoint, const RunChanged& record) {
                     unconsumed_.upper_bound({record.run, UINT64_MAX}));
 }
 
-void CoordinatorMetrics::Turned(TimePoint now, const Coordinator& core) {
-  server_.Turned([&](MetricSheet& sheet) { return Tell(now, core, sheet); });
+void CoordinatorMetrics::Turned(TimePoint now, const Coordinator& core, const PortCounters& port) {
+  server_.Turned([&](MetricSheet& sheet) {
+    const TransportCounters& link = port.transport;
+    sheet.Add("warpsmith_messages_unsent_total", link.unsent_full, {{"reason", "full"}});
+    sheet.Add("warpsmith_messages_unsent_total", link.unsent_away, {{"reason", "away"}});
+    sheet.Add("warpsmith_messages_dropped_total", port.corrupt + link.malformed);
+    sheet.Add("warpsmith_connections_refused_total", link.failed_handshakes + link.turned_away);
+    sheet.Add("warpsmith_results_deferred_total", core.results_deferred());
+    return Tell(now, core, sheet);
+  });
 }
 
 std::string CoordinatorMetrics::Tell(TimePoint now, const Coordinator& core,

@@ -13,6 +13,7 @@
 
 #include "common/metrics/server.h"
 #include "coordinator/core/coordinator.h"
+#include "coordinator/shell/port.h"
 
 namespace warpsmith {
 
@@ -25,7 +26,7 @@ class CoordinatorMetrics {
 
   void See(TimePoint now, const Event& event);    // before the core hears of it
   void See(TimePoint now, const Effect& effect);  // before it is done
-  void Turned(TimePoint now, const Coordinator& core);
+  void Turned(TimePoint now, const Coordinator& core, const PortCounters& port);
 
  private:
   struct Job {

@@ -25,7 +25,7 @@ class CoordinatorMetricsTest : public testing::Test {
   }
   std::string Told() {
     clock.Advance(seconds(1));
-    metrics.Turned(clock.Now(), core);
+    metrics.Turned(clock.Now(), core, port);
     return server.Text();
   }
 
@@ -33,8 +33,17 @@ class CoordinatorMetricsTest : public testing::Test {
   MetricsServer server{"coordinator", clock};
   CoordinatorMetrics metrics{server, Snapshot{.epoch = 1}, "store.sqlite", clock.Now()};
   Coordinator core{CoordinatorSettings{}, Snapshot{.epoch = 1}, clock.Now()};
+  PortCounters port;
   uint64_t batches = 0;
 };
+
+TEST_F(CoordinatorMetricsTest, WhatIsNotSentOrNotTakenIsCounted) {
+  port = {{.failed_handshakes = 1, .malformed = 2, .turned_away = 4, .unsent_full = 8}, 16};
+  const std::string told = Told();
+  EXPECT_THAT(told, HasSubstr("\nwarpsmith_messages_unsent_total{reason=\"full\"} 8\n"));
+  EXPECT_THAT(told, HasSubstr("\nwarpsmith_messages_dropped_total 18\n"));
+  EXPECT_THAT(told, HasSubstr("\nwarpsmith_connections_refused_total 5\n"));
+}
 
 TEST_F(CoordinatorMetricsTest, AStoreThatCannotBeWrittenIsToldWithItsReason) {
   EXPECT_THAT(Told(), HasSubstr("\nwarpsmith_store_up 1\n"));

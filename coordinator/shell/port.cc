@@ -78,22 +78,23 @@ void CoordinatorPort::Turn(Duration patience) {
   SendAll(given);
 
   if (time_owed_ || !round_.empty()) patience = {};
-  bool more = true;
-  for (size_t messages = 0, bytes = 0; more && messages < kMessagesARound && bytes < kBytesARound;
+  bool drained = false;
+  for (size_t messages = 0, bytes = 0; messages < kMessagesARound && bytes < kBytesARound;
        ++messages) {
     std::optional<Envelope> envelope = transport_.Receive(std::exchange(patience, {}));
-    more = envelope.has_value();
-    if (!more) break;
+    drained = !envelope;
+    if (drained) break;
     bytes += envelope->bytes.size();
     Hear(*envelope);
   }
   const TimePoint now = clock_.Now();
-  if (time_owed_ && (!more || now - *time_owed_ >= kLatestDeadline)) {
+  if (time_owed_ && (drained || now - *time_owed_ >= kLatestDeadline)) {
     time_owed_.reset();
     round_.emplace_back(TimePassed{});
   }
   if (!round_.empty()) inbox_.PostRound(round_);
   strangers_.Look(now, transport_.counters());
+  unsent_.Look(now, transport_.counters());
 }
 
 // ---- out
@@ -110,7 +111,12 @@ void CoordinatorPort::SendAll(std::vector<Effects>& given) {
 }
 
 void CoordinatorPort::Deliver(SendWorker& effect) {
-  (void)Deliver(effect.worker.value(), std::move(effect.message));
+  std::optional<GrantUnsent> grant;
+  if (const auto* assign = std::get_if<AssignJob>(&effect.message))
+    grant = {effect.worker, assign->job, assign->fence};
+  const Status sent = Deliver(effect.worker.value(), std::move(effect.message));
+  if (grant && !sent && sent.error().code == ErrorCode::kUnavailable)
+    round_.emplace_back(*std::move(grant));
 }
 
 void CoordinatorPort::Deliver(SendLearner& effect) {

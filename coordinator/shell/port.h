@@ -13,6 +13,7 @@
 #include "common/base/clock.h"
 #include "common/net/transport.h"
 #include "common/runtime/stranger_log.h"
+#include "common/runtime/unsent_log.h"
 #include "coordinator/shell/inbox.h"
 #include "schema/coordinator.h"
 
@@ -57,6 +58,7 @@ class CoordinatorPort {
   std::vector<Event> round_;
   std::optional<TimePoint> time_owed_;  // since when
   StrangerLog strangers_;
+  UnsentLog unsent_{"peers"};
   uint64_t corrupt_ = 0;
   TimePoint corrupt_logged_{};
 

@@ -168,7 +168,10 @@ void SqliteStore::Query(QueryStore query) {
                                                 "too many questions at once: ask again"}});
 }
 
-void SqliteStore::Read(ReadSteps query) { (void)queries_.TryPush(std::move(query)); }
+void SqliteStore::Read(ReadSteps query) {
+  if (!queries_.TryPush(std::move(query)))  // it is asked for again
+    LogWarn("steps_not_read", {{"why", "too many questions at once"}});
+}
 
 Result<std::unique_ptr<StreamReader>> SqliteStore::OpenReader() {
   ASSIGN_OR_RETURN(auto database, Database::Open(path_.string(), true));
