@@ -1,9 +1,11 @@
 """Tasks that do nothing, as each of these dispatchers' documentation does many small ones.
 
     peers.py ray|dask|hyperqueue JOBS
+    peers.py hq JOBS PROGRAM
 """
 import json
 import os
+import subprocess
 import sys
 import time
 
@@ -81,5 +83,32 @@ def hyperqueue(jobs):
         report(rate, [run(1) for _ in range(50)])
 
 
+def hq(jobs, program):
+    """HyperQueue's own command: one array of tasks with an entry each, a worker with as many places as ours. Its journal is
+    written, and synced every 30 s; tasks have no results."""
+    command = [program, "--server-dir", "server"]
+
+    def call(*words):
+        return subprocess.run([*command, *words], stdout=subprocess.DEVNULL, timeout=600, check=False).returncode == 0
+
+    def run(count):
+        with open("entries", "wb") as entries:
+            entries.write((PAYLOAD + b"\n") * count)
+        began = time.perf_counter()
+        if not call("submit", "--wait", "--each-line", "entries", "--stdout", "none", "--stderr", "none", "/bin/true"):
+            sys.exit("its tasks failed")
+        return time.perf_counter() - began
+
+    with subprocess.Popen([*command, "server", "start", "--host", "127.0.0.1", "--journal", "journal"]) as server:
+        try:
+            while server.poll() is None and not call("server", "info"):
+                time.sleep(0.1)
+            subprocess.Popen([*command, "worker", "start", "--cpus", os.environ.get("C","256"), "--on-server-lost", "stop"])
+            run(10)
+            report(jobs / run(jobs), [run(1) for _ in range(50)])
+        finally:
+            server.terminate()
+
+
 if __name__ == "__main__":
-    {"ray": ray_, "dask": dask, "hyperqueue": hyperqueue}[sys.argv[1]](int(sys.argv[2]))
+    {"ray": ray_, "dask": dask, "hyperqueue": hyperqueue, "hq": hq}[sys.argv[1]](int(sys.argv[2]), *sys.argv[3:])
