@@ -97,7 +97,10 @@ Status ReadLiveRun(Database& db, RunSnapshot& run, JobCounts& jobs) {
 }
 
 Status WriteSummary(Database& db, RunId id) {
-  ASSIGN_OR_RETURN(RunSpec spec, ReadSpec(db, id));
+  // Nothing goes on from its spec: one that a disk has damaged must not stop every later start.
+  Result<RunSpec> read = ReadSpec(db, id);
+  RETURN_IF_ERROR(UnlessBroken(read.map([](const RunSpec&) {})));
+  RunSpec spec = std::move(read).value_or(RunSpec{.name = "damaged"});
   spec.suites.clear();
   const std::string payload = Encode(spec);
   RunSnapshot run{.added = {.run = id}};

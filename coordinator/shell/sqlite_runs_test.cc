@@ -140,6 +140,16 @@ TEST_F(StoredRunsTest, NoRunGoesOnFromADamagedSpec) {
   EXPECT_THAT(started.error().message, HasSubstr("the spec of run 1 is damaged"));
 }
 
+TEST_F(StoredRunsTest, ADamagedSpecOfARunThatHasEndedStopsNoStart) {
+  PutRun(kFirst, 2);
+  End(kFirst);
+  FlipABit("specs");
+  ASSERT_TRUE(Connect()->Execute("DELETE FROM summaries"));  // as if it had flipped before the end
+  const auto started = Start();
+  ASSERT_TRUE(started) << started.error().message;
+  EXPECT_EQ(started->runs.at(0).counters.trajectories, 2);
+}
+
 TEST_F(StoredRunsTest, RowsOfEarlierFormatsHaveNoChecksumAndMustStillBeRecords) {
   PutRun(kFirst, 2);
   for (const std::string table : {"specs", "trajectories", "checkpoints"})
