@@ -47,9 +47,12 @@ void LaneBoard::LineUp(const WorkerJob& job) {
 WorkerJob* LaneBoard::Next(int lane, std::map<JobId, WorkerJob>& jobs) {
   std::set<JobId>& line = lines_[lane];
   for (auto it = line.upper_bound(last_started_[lane]); !line.empty(); it = line.erase(it)) {
-    if (it == line.end() || *it > last_of_round_[lane]) {
+    Round& round = rounds_[lane];
+    if (it == line.end() || (*it > round.last && round.extended)) {
       it = line.begin();
-      last_of_round_[lane] = *line.rbegin();
+      round = {*line.rbegin(), false};
+    } else if (*it > round.last) {
+      round = {*line.rbegin(), true};
     }
     const auto job = jobs.find(*it);
     if (job != jobs.end() && job->second.WaitsFor(lane)) return &job->second;

@@ -43,7 +43,12 @@ class LaneBoard {
   std::map<uint64_t, OpenEvaluation> open_;
   std::map<int, std::set<JobId>> lines_;  // Next clears out those that no longer wait
   std::map<int, JobId> last_started_;
-  std::map<int, JobId> last_of_round_;
+  // Those who came during a round join its end, once: else a stream of them would never let it end.
+  struct Round {
+    JobId last;
+    bool extended = false;
+  };
+  std::map<int, Round> rounds_;
   std::map<int, TimePoint> moved_;
 };
 

@@ -56,6 +56,23 @@ TEST(LaneBoard, AStreamOfNewJobsDoesNotKeepAnOldOneWaiting) {
   EXPECT_GT(turns, 2);
 }
 
+TEST(LaneBoard, ANewJobWaitsForNobodyTwice) {
+  LaneBoard board;
+  auto jobs = JobsOf({1, 2, 3});
+  for (auto& [id, job] : jobs) board.LineUp(job);
+  std::vector<uint64_t> order;
+  for (uint64_t turn = 1; turn <= 8; ++turn) {
+    if (turn == 5) {
+      jobs.merge(JobsOf({4}));
+      board.LineUp(jobs[JobId(4)]);
+    }
+    const JobId next = board.Next(0, jobs)->id;
+    board.Started({}, turn, {next, 0, 0});
+    order.push_back(next.value());
+  }
+  EXPECT_EQ(order, (std::vector<uint64_t>{1, 2, 3, 1, 2, 3, 4, 1}));
+}
+
 TEST(LaneBoard, ALaneStaysBusyWithWorkWhoseJobIsGone) {
   LaneBoard board;
   board.Started({}, 7, {JobId(1), 4, 0});
