@@ -86,6 +86,18 @@ TEST_F(DiskTest, NothingNewIsGrantedWhileTheDiskTakesTooLong) {
   EXPECT_EQ(Heard<AssignJob>(kAnna).size(), 2u);
 }
 
+TEST_F(DiskTest, WhatIsSaidAgainDoesNotPileUpBehindADiskThatHangs) {
+  Registers(kAnna);
+  SubmitList({"a", "b"});
+  const AssignJob list = Assigned(kAnna);
+  store_works = false;
+  Judges(kAnna, list, 0);
+  now += settings.max_store_silence;
+  for (int i = 0; i < 10; ++i) Judges(kAnna, list, 0);
+  StoreCatchesUp();
+  EXPECT_EQ(Heard<AckEvaluation>(kAnna).size(), 1u);
+}
+
 TEST_F(DiskTest, WhileTheDiskStallsPeopleAreToldSoAndOfNoEndThatIsNotStored) {
   Registers(kAnna);
   const JobId id = SubmitList({"a"});

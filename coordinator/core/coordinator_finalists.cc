@@ -15,7 +15,8 @@ bool Coordinator::FinalsThrough(TimePoint now, TrainingRun& run) {
   if (finals.through || !finals.jobs.empty() || now < finals.ask_at) return finals.through;
   finals.ask_at = now + settings_.repeat;
   // While the store cannot write, questions would pile up behind what it has not written.
-  if (store_.ok) Durably(QueryStore{{}, {finals.round, GetBest{run.id()}}, run.Status(), "", ""});
+  if (!StoreStands())
+    Durably(QueryStore{{}, {finals.round, GetBest{run.id()}}, run.Status(), "", ""});
   return false;
 }
 

@@ -202,7 +202,7 @@ void Coordinator::OnLearner(TimePoint now, WeightsAnnouncement& message) {
 
 void Coordinator::OnLearner(TimePoint now, CheckpointDurable& message) {
   // It is said until it is acknowledged, and must not pile up while the store cannot write.
-  if (!store_.ok) return;
+  if (StoreStands()) return;
   const std::string peer = learner_.peer();
   const auto live = live_.find(message.run);
   TrainingRun* run = live == live_.end() ? nullptr : live->second;

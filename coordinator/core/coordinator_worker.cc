@@ -222,7 +222,7 @@ bool Coordinator::JoinsTheLast(const Worker& worker, const AckEvaluation& ack) {
 // store cannot write, what is said again and again and holds nothing new must not pile up here: it
 // will be said once more.
 void Coordinator::Acknowledge(const WorkerId& worker, CoordinatorToWorker ack) {
-  if (store_.ok || !records_.empty()) Durably(SendWorker{worker, std::move(ack)});
+  if (!StoreStands() || !records_.empty()) Durably(SendWorker{worker, std::move(ack)});
 }
 
 std::optional<AckSteps> Coordinator::Take(TimePoint now, Worker& worker, StepsDone& message) {
