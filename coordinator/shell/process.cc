@@ -64,12 +64,13 @@ Status RunCoordinator(const CoordinatorConfig& config, StopSignals& signals) {
   RETURN_IF_ERROR(WriteFileAtomically(directory / "address", transport->endpoint()));
   LogInfo("listening",
           {{"address", transport->endpoint()}, {"directory", config.directory}, {"epoch", epoch}});
-  const std::jthread port_thread([&](std::stop_token stop) {
+  std::jthread port_thread([&](std::stop_token stop) {
     pthread_setname_np(pthread_self(), "port");
     const std::stop_callback wake(stop, [&] { transport->Wake(); });
     while (!stop.stop_requested()) port.Turn(kLongestWait);
   });
   while (!signals.requested()) loop.Turn(kLongestWait);
+  port_thread = {};  // nobody takes what it would hear
   // The store's last batches become durable here; their acknowledgements are asked for again.
   store.reset();
   LogInfo("stopped", {{"epoch", epoch}});
