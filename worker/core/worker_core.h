@@ -103,7 +103,7 @@ struct WeightsComing {};  // now and then, while chunks of a long pull come
 struct WeightsPulled {    // answers PullWeights
   RunId run;
   PolicyVersion version;
-  std::string path;  // stays until a newer one is in use
+  std::string path;  // stays until it is given as a pull's spare, or two newer ones came
 };
 struct WeightsPullFailed {
   RunId run;
