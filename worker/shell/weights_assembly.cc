@@ -93,7 +93,7 @@ Result<bool> WeightsAssembly::Take(TimePoint now, const Chunk& chunk, std::strin
   if (!sound || bytes.size() != SizeAt(chunk.offset))
     return Fail(ErrorCode::kCorrupt, "a chunk does not match its digest");
   RETURN_IF_ERROR(files_.Write(chunk.offset, bytes));
-  digests_[chunk.offset / announcement_.chunk_bytes] = chunk.xxh128;
+  if (by_checksums()) digests_[chunk.offset / announcement_.chunk_bytes] = chunk.xxh128;
   const uint64_t order = found->second.order;
   asked_.erase(found);
   for (auto& [offset, ask] : asked_)

@@ -63,7 +63,7 @@ class WeightsAssembly {
   std::map<uint64_t, Ask> asked_;  // by offset; what has not come
   uint64_t asks_ = 0;
   TimePoint moved_ = TimePoint::min();  // when something came
-  std::vector<std::string> digests_;    // of the chunks that have
+  std::vector<std::string> digests_;    // of the chunks that have; only such as were checked
 };
 
 }  // namespace warpsmith

@@ -1,6 +1,7 @@
 #include "worker/shell/weights_puller.h"
 
 #include <gtest/gtest.h>
+#include <malloc.h>
 
 #include <fstream>
 #include <mutex>
@@ -232,6 +233,22 @@ TEST_F(Puller, GivesUpOnASilentLearnerAndOnImpossibleSizes) {
   puller.Pull({announcement});
   while (Events() < 2 && SystemClock().Now() < end) std::this_thread::sleep_for(20ms);
   EXPECT_NE(Last<WeightsPullFailed>().why.find("sizes"), std::string::npos);
+}
+
+TEST_F(Puller, KeepsNoChecksumThatItDidNotCheck) {
+  Learner learner(folder_.path(), 20 * 4096);
+  learner.of_release_01 = true;
+  auto assembly = *WeightsAssembly::Make(learner.Announce(1), folder_.path() / "part", 20);
+  const auto allocated = [] { return mallinfo2().uordblks + mallinfo2().hblkhd; };
+  const size_t before = allocated();
+  for (const ChunkRequest& request : assembly->Due({}, 2s)) {
+    Chunk chunk{request.run, request.version, request.offset};
+    chunk.bytes = learner.weights.substr(request.offset, request.bytes);
+    chunk.sha256 = Sha256Hex(chunk.bytes);
+    chunk.xxh128.assign(1 << 20, 'x');
+    ASSERT_TRUE(*assembly->Take({}, chunk, ""));
+  }
+  EXPECT_LT(allocated(), before + (4 << 20));
 }
 
 }  // namespace
