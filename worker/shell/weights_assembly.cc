@@ -12,7 +12,8 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr int kMostDoublings = 5;  // of the time until a chunk is asked for again
+constexpr int kMostDoublings = 5;   // of the time until a chunk is asked for again
+constexpr int kGapsOfPatience = 4;  // enough for the copies of a window to pass
 
 }  // namespace
 
@@ -53,6 +54,8 @@ bool WeightsAssembly::GoOn(const WeightsAnnouncement& announcement) {
     return false;
   announcement_ = announcement;
   for (auto& [offset, ask] : asked_) ask = {};
+  moved_ = TimePoint::min();
+  gap_ = {};
   return true;
 }
 
@@ -66,12 +69,14 @@ std::vector<ChunkRequest> WeightsAssembly::Due(TimePoint now, Duration repeat) {
     asked_[next_] = {};
     next_ += announcement_.chunk_bytes;
   }
+  const Duration patience = std::max(repeat, kGapsOfPatience * gap_);
   std::vector<ChunkRequest> due;
   for (const auto& [offset, ask] : asked_) {
     // What was asked for again waits twice as long each time: a slow learner is not asked for more
     // and more copies.
     if (ask.when == TimePoint::min() ||
-        now - std::max(ask.when, moved_) >= repeat * (1 << std::min(ask.repeated, kMostDoublings)))
+        now - std::max(ask.when, moved_) >=
+            patience * (1 << std::min(ask.repeated, kMostDoublings)))
       due.push_back(
           {announcement_.run, announcement_.version, offset, SizeAt(offset), by_checksums()});
   }
@@ -79,6 +84,7 @@ std::vector<ChunkRequest> WeightsAssembly::Due(TimePoint now, Duration repeat) {
 }
 
 void WeightsAssembly::Asked(const ChunkRequest& request, TimePoint now) {
+  if (moved_ == TimePoint::min()) moved_ = now;
   Ask& ask = asked_[request.offset];
   ask = {now, ++asks_, ask.when == TimePoint::min() ? 0 : ask.repeated + 1};
 }
@@ -98,6 +104,7 @@ Result<bool> WeightsAssembly::Take(TimePoint now, const Chunk& chunk, std::strin
   asked_.erase(found);
   for (auto& [offset, ask] : asked_)
     if (ask.order < order) ask = {};
+  if (moved_ != TimePoint::min()) gap_ = std::max(now - moved_, gap_ / 2);
   moved_ = now;
   return true;
 }

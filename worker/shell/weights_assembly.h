@@ -32,7 +32,7 @@ class WeightsAssembly {
 
   // What to ask for now. A learner answers a worker in order, so what was asked for before
   // something that has come is lost, and due at once; else a chunk is due again when nothing at all
-  // has come for `repeat`.
+  // has come for `repeat`, nor for several of the gaps at which chunks have been coming.
   std::vector<ChunkRequest> Due(TimePoint now, Duration repeat);
   void Asked(const ChunkRequest& request, TimePoint now);
   // `attachment`: of the chunk's message. False: not one that was asked for (a late copy, or
@@ -62,8 +62,9 @@ class WeightsAssembly {
   uint64_t next_ = 0;              // everything below was asked for
   std::map<uint64_t, Ask> asked_;  // by offset; what has not come
   uint64_t asks_ = 0;
-  TimePoint moved_ = TimePoint::min();  // when something came
-  std::vector<std::string> digests_;    // of the chunks that have; only such as were checked
+  TimePoint moved_ = TimePoint::min();  // when something came, or was first asked for
+  Duration gap_{};  // between chunks; a long one fades, for they may come in pairs
+  std::vector<std::string> digests_;  // of the chunks that have; only such as were checked
 };
 
 }  // namespace warpsmith

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 #include <malloc.h>
 
+#include <deque>
 #include <fstream>
 #include <mutex>
 #include <set>
@@ -249,6 +250,29 @@ TEST_F(Puller, KeepsNoChecksumThatItDidNotCheck) {
     ASSERT_TRUE(*assembly->Take({}, chunk, ""));
   }
   EXPECT_LT(allocated(), before + (4 << 20));
+}
+
+TEST_F(Puller, ALearnerThatIsSlowerThanTheRepeatIsNotAskedForCopies) {
+  Learner learner(folder_.path(), 50 * 4096);
+  for (const int seconds_a_chunk : {3, 5, 15}) {
+    auto assembly = *WeightsAssembly::Make(learner.Announce(1), folder_.path() / "part", 2);
+    std::deque<ChunkRequest> waiting;
+    int asked = 0;
+    for (int second = 1; !assembly->complete(); ++second) {
+      const TimePoint now = TimePoint{} + second * 1s;
+      for (const ChunkRequest& request : assembly->Due(now, 2s)) {
+        assembly->Asked(waiting.emplace_back(request), now);
+        ++asked;
+      }
+      if (second % seconds_a_chunk != 0) continue;
+      Chunk chunk{RunId(3), {1, 1}, waiting.at(0).offset};
+      waiting.pop_front();
+      const std::string bytes = learner.weights.substr(chunk.offset, 4096);
+      chunk.xxh128 = Xxh128Hex(bytes);
+      ASSERT_TRUE(assembly->Take(now, chunk, bytes));
+    }
+    EXPECT_LE(asked, 50 + 10) << "a few, until the pace is known: " << seconds_a_chunk;
+  }
 }
 
 }  // namespace
