@@ -99,6 +99,7 @@ Status Learner::Turn(Duration wait) {
     visiting_ = false;
     for (QueueVisit& visit : *visits) Take(std::move(visit));
   }
+  weights_.Sweep();
   for (auto& [id, run] : runs_) Advance(*run);
   SayWhatIsDue();
   if (options_.metrics) TellMetrics();

@@ -80,6 +80,27 @@ TEST_F(PublisherTest, OfManyVersionsThatArePulledThoseBegunFirstStay) {
               step < 3 + WeightsTable::kOlder || step + WeightsTable::kNewest > step_);
 }
 
+TEST_F(PublisherTest, PullsThatHaveEndedDoNotTakeThePlaceOfASlowOne) {
+  constexpr uint64_t kSlow = 10;
+  while (step_ < 30) {
+    EXPECT_TRUE(GetsAChunkOf(step_));
+    ASSERT_EQ(GetsAChunkOf(kSlow), step_ >= kSlow) << step_;
+    clock_.Advance(std::chrono::seconds(1));
+    TheLearnerSteps();
+  }
+}
+
+TEST_F(PublisherTest, OldVersionsGoThoughNoNewOneComes) {
+  EXPECT_TRUE(GetsAChunkOf(3));
+  TheLearnerSteps(WeightsTable::kNewest);
+  table_.Sweep();
+  EXPECT_TRUE(GetsAChunkOf(3));
+  clock_.Advance(WeightsTable::kUnasked);
+  table_.Sweep();
+  EXPECT_FALSE(GetsAChunkOf(3));
+  EXPECT_TRUE(GetsAChunkOf(4));
+}
+
 TEST_F(PublisherTest, ADiskThatSpoilsAFileIsNoticedByWhoPulls) {
   const int file = ::open(Path().c_str(), O_WRONLY | O_CLOEXEC);
   ASSERT_EQ(::pwrite(file, "xy", 2, 10), 2);

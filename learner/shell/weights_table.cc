@@ -1,5 +1,8 @@
 #include "learner/shell/weights_table.h"
 
+#include <algorithm>
+#include <iterator>
+
 namespace warpsmith {
 
 Result<std::shared_ptr<const PublishedWeights>> PublishedWeights::Open(
@@ -28,15 +31,29 @@ void WeightsTable::Put(RunId run, PolicyVersion version,
   std::lock_guard lock(mutex_);
   auto& versions = runs_[run];
   versions[version] = {std::move(weights), now};
-  // Where too many are pulled the oldest stay: they are nearest to their end, and so some end.
-  size_t older = 0;
-  for (auto it = versions.begin(); older + kNewest < versions.size();) {
-    if (older < kOlder && now < it->second.wanted_until && now - it->second.since < kLongest) {
-      ++older;
-      ++it;
-    } else {
-      it = versions.erase(it);
-    }
+  Sweep(versions, now);
+  while (versions.size() > kNewest + kOlder) {
+    // What was asked for longest ago goes: its pull has probably ended. Of those asked for during
+    // the last step the oldest stay: they are nearest to their end, and so some end.
+    const TimePoint last_step = std::next(versions.rbegin())->second.since;
+    const auto least = std::ranges::min_element(
+        std::next(versions.rbegin(), kNewest), versions.rend(), {},
+        [&](const auto& entry) { return std::min(entry.second.asked, last_step); });
+    versions.erase(std::prev(least.base()));
+  }
+}
+
+void WeightsTable::Sweep() {
+  const TimePoint now = clock_.Now();
+  std::lock_guard lock(mutex_);
+  for (auto& [run, versions] : runs_) Sweep(versions, now);
+}
+
+void WeightsTable::Sweep(Versions& versions, TimePoint now) {
+  size_t left = versions.size();
+  for (auto it = versions.begin(); left > kNewest; --left) {
+    const bool wanted = now < it->second.asked + kUnasked && now - it->second.since < kLongest;
+    it = wanted ? std::next(it) : versions.erase(it);
   }
 }
 
@@ -51,7 +68,7 @@ std::shared_ptr<const PublishedWeights> WeightsTable::Ask(RunId run, PolicyVersi
   if (versions == runs_.end()) return nullptr;
   const auto found = versions->second.find(version);
   if (found == versions->second.end()) return nullptr;
-  found->second.wanted_until = clock_.Now() + kUnasked;
+  found->second.asked = clock_.Now();
   return found->second.weights;
 }
 

@@ -39,6 +39,8 @@ class WeightsTable {
 
   // Lets go of the run's older versions that need not stay.
   void Put(RunId run, PolicyVersion version, std::shared_ptr<const PublishedWeights> weights);
+  // The same for all runs, as time passes: on a full disk nothing is put until some have gone.
+  void Sweep();
   void Drop(RunId run);
   // It is being pulled. Null: not kept.
   std::shared_ptr<const PublishedWeights> Ask(RunId run, PolicyVersion version);
@@ -47,12 +49,14 @@ class WeightsTable {
   struct Kept {
     std::shared_ptr<const PublishedWeights> weights;
     TimePoint since{};
-    TimePoint wanted_until = TimePoint::min();
+    TimePoint asked = TimePoint::min();
   };
+  using Versions = std::map<PolicyVersion, Kept>;
+  static void Sweep(Versions& versions, TimePoint now);
 
   const Clock& clock_;
   std::mutex mutex_;
-  std::map<RunId, std::map<PolicyVersion, Kept>> runs_;
+  std::map<RunId, Versions> runs_;
 };
 
 }  // namespace warpsmith
