@@ -160,6 +160,14 @@ Result<SharedBytes> JoinedFiles::Share(uint64_t offset, uint64_t bytes) const {
   return Read(offset, bytes).map(SharedBytes::Of);
 }
 
+void JoinedFiles::TakeBack() const {
+  for (const Part& part : parts_)
+    if (part.mapped.use_count() > 1)  // in one step, so that who reads them meanwhile finds pages
+      CHECK(::mmap(part.mapped.get(), part.end - part.begin, PROT_READ,
+                   MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, -1, 0) != MAP_FAILED,
+            "a mapping can be replaced by one of its size");
+}
+
 Status JoinedFiles::Write(uint64_t offset, std::string_view bytes) const {
   CHECK(offset <= size_bytes() && bytes.size() <= size_bytes() - offset, "within the files");
   return Transfer("write", ::pwrite, offset, bytes.data(), bytes.size());

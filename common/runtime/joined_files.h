@@ -35,8 +35,10 @@ class JoinedFiles {
   // Fewer at the end, none beyond it.
   Result<std::string> Read(uint64_t offset, uint64_t bytes) const;
   // The same, but where it can be the file's own pages and no copy: of files that nobody writes.
-  // They outlive this object.
+  // They outlive this object, and keep their whole file on the disk.
   Result<SharedBytes> Share(uint64_t offset, uint64_t bytes) const;
+  // The last call. Pages that are still shared become zeros, and keep no file.
+  void TakeBack() const;
   // Within its size.
   Status Write(uint64_t offset, std::string_view bytes) const;
 

@@ -101,6 +101,15 @@ TEST_F(PublisherTest, OldVersionsGoThoughNoNewOneComes) {
   EXPECT_TRUE(GetsAChunkOf(4));
 }
 
+TEST_F(PublisherTest, AChunkThatNobodyReadsKeepsNoVersionOnTheDisk) {
+  const auto unread = AnswerChunkRequest(table_, {RunId(1), {2, 3}, 0, kChunkBytes, true});
+  TheLearnerSteps(WeightsTable::kNewest);
+  EXPECT_TRUE(unread.attachment.view == weights_.substr(0, kChunkBytes)) << "it is being pulled";
+  table_.Drop(RunId(1));
+  EXPECT_EQ(ReadFile("/proc/self/maps")->find(Path().string()), std::string::npos);
+  EXPECT_EQ(Xxh128Hex(unread.attachment.view).size(), 32u) << "it can still be sent";
+}
+
 TEST_F(PublisherTest, ADiskThatSpoilsAFileIsNoticedByWhoPulls) {
   const int file = ::open(Path().c_str(), O_WRONLY | O_CLOEXEC);
   ASSERT_EQ(::pwrite(file, "xy", 2, 10), 2);

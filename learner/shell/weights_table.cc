@@ -9,8 +9,12 @@ Result<std::shared_ptr<const PublishedWeights>> PublishedWeights::Open(
     const std::filesystem::path& path) {
   ASSIGN_OR_RETURN(JoinedFiles content, JoinedFiles::Open(path));
   ASSIGN_OR_RETURN(FileDigests digests, DigestFiles(content, kChunkBytes));
-  return std::make_shared<const PublishedWeights>(
-      PublishedWeights{std::move(content), std::move(digests)});
+  return std::shared_ptr<const PublishedWeights>(
+      new PublishedWeights{std::move(content), std::move(digests)},
+      [](const PublishedWeights* weights) {
+        weights->content.TakeBack();
+        delete weights;
+      });
 }
 
 WeightsAnnouncement PublishedWeights::Announce(RunId run, PolicyVersion version,

@@ -16,7 +16,8 @@ namespace warpsmith {
 
 constexpr uint32_t kChunkBytes = 1 << 20;
 
-// A version's file or shards, read where a worker asks and never as a whole.
+// A version's file or shards, read where a worker asks and never as a whole. Chunks that still
+// wait for a worker when it goes are spoilt, so that who does not read keeps nothing on the disk.
 struct PublishedWeights {
   // Reads all of it once. Errors: common/runtime/joined_files.h.
   static Result<std::shared_ptr<const PublishedWeights>> Open(const std::filesystem::path& path);
