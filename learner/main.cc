@@ -6,6 +6,7 @@
 
 #include "common/runtime/log.h"
 #include "common/runtime/signals.h"
+#include "common/runtime/subprocess.h"
 #include "learner/shell/process.h"
 #include "learner/torch/trainer.h"
 
@@ -50,6 +51,7 @@ int main(int argc, char** argv) {
     return ExitStatus(action.error().code);
   }
   if (*action == ConfigAction::kPrinted) return 0;
+  RaiseLimitOfOpenFiles();  // shards of weights stay open
   StopSignals signals;
   const Status ended = RunLearnerProcess(
       config, signals, [&](const RunSpec& spec) { return TrainerFor(spec, config); });

@@ -5,6 +5,7 @@
 #include <sched.h>
 #include <signal.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -26,6 +27,8 @@ namespace {
 
 constexpr Duration kDeathLimit = std::chrono::seconds(5);      // what SIGKILL may take
 constexpr Duration kReapLook = std::chrono::milliseconds(10);  // between tries to reap
+
+std::optional<rlimit> open_files_at_start;  // where the limit was raised
 
 // What the child needs, prepared before the fork: between fork and exec nothing may allocate.
 struct Prepared {
@@ -75,6 +78,7 @@ struct ChildFailure {
   if (prepared.errors.valid() && ::dup2(prepared.errors.get(), 2) < 0) Report(report, "dup2");
   for (const auto& [target, copy] : prepared.fds)
     if (::dup2(copy.get(), target) < 0) Report(report, "dup2");
+  if (open_files_at_start) ::setrlimit(RLIMIT_NOFILE, &*open_files_at_start);
 
   ::execve(prepared.argv[0], prepared.argv.data(), prepared.env.data());
   Report(report, "exec");
@@ -149,6 +153,14 @@ int PollUntil(int fd, TimePoint deadline) {
 }
 
 }  // namespace
+
+void RaiseLimitOfOpenFiles() {
+  rlimit files{};
+  if (::getrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_cur == files.rlim_max) return;
+  open_files_at_start = files;
+  files.rlim_cur = files.rlim_max;
+  ::setrlimit(RLIMIT_NOFILE, &files);
+}
 
 Result<Subprocess> Subprocess::Start(const SubprocessOptions& options) {
   ASSIGN_OR_RETURN(Prepared prepared, Prepare(options));

@@ -65,4 +65,8 @@ class Subprocess {
   std::optional<ExitReport> exit_;
 };
 
+// Lets this process open as many files as it may. Children still start with the limit that was:
+// some programs count on a low one. In main, before any thread.
+void RaiseLimitOfOpenFiles();
+
 }  // namespace warpsmith

@@ -211,5 +211,18 @@ TEST(Subprocess, EnvironmentFolderAndCoresAreAsAsked) {
   EXPECT_EQ(OutputOf(options), "set /usr 0\n");
 }
 
+TEST(OpenFilesDeathTest, TheLimitIsRaisedForThisProcessAndNotForItsChildren) {
+  const auto story = [] {
+    const rlimit low{100, 200};
+    ::setrlimit(RLIMIT_NOFILE, &low);
+    RaiseLimitOfOpenFiles();
+    SubprocessOptions options;
+    options.argv = {"/bin/sh", "-c", "test $(ulimit -n) = 100"};
+    const auto ended = Subprocess::Start(options)->Wait(std::chrono::seconds(60));
+    ::_exit(::sysconf(_SC_OPEN_MAX) == 200 && ended && ended->status == 0 ? 0 : 1);
+  };
+  EXPECT_EXIT(story(), testing::ExitedWithCode(0), "");
+}
+
 }  // namespace
 }  // namespace warpsmith

@@ -6,7 +6,6 @@
 //
 // warpsmith-oracle --lint auto|host|cuda SUITE...: looks for tasks that cannot be used, or cheated.
 #include <malloc.h>
-#include <sys/resource.h>
 
 #include <filesystem>
 #include <map>
@@ -19,6 +18,7 @@
 #include "common/model/device_kind.h"
 #include "common/runtime/child_flags.h"
 #include "common/runtime/log.h"
+#include "common/runtime/subprocess.h"
 #include "common/wire/codec.h"
 #include "worker/cuda/cuda_oracle_device.h"
 #include "worker/cuda/device_facts.h"
@@ -65,11 +65,7 @@ Result<std::unique_ptr<OracleDevice>> Open(DeviceKind kind, int index) {
 // Sets of buffers are descriptors, and the baseline must not pay for fresh pages that a candidate,
 // whose outputs lie ready, does not pay for.
 void RaiseLimits() {
-  rlimit files{};
-  if (getrlimit(RLIMIT_NOFILE, &files) == 0) {
-    files.rlim_cur = files.rlim_max;
-    setrlimit(RLIMIT_NOFILE, &files);
-  }
+  RaiseLimitOfOpenFiles();
   mallopt(M_MMAP_THRESHOLD, 32 << 20);
   mallopt(M_TRIM_THRESHOLD, 1 << 30);
 }

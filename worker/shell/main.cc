@@ -3,6 +3,7 @@
 
 #include "common/runtime/log.h"
 #include "common/runtime/signals.h"
+#include "common/runtime/subprocess.h"
 #include "worker/shell/config.h"
 #include "worker/shell/worker.h"
 
@@ -16,6 +17,7 @@ int main(int argc, char** argv) {
     return ExitStatus(action.error().code);
   }
   if (*action == ConfigAction::kPrinted) return 0;
+  RaiseLimitOfOpenFiles();  // shards of weights stay open
   StopSignals signals;
   Result<Exit> exit = RunWorkerProcess(config, signals);
   if (!exit) {

@@ -1,5 +1,7 @@
 #include "worker/shell/weights_puller.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <system_error>
 #include <vector>
@@ -78,6 +80,13 @@ Result<fs::path> WeightsPuller::Fetch(const PullWeights& pull) {
       announcement.size_bytes / announcement.chunk_bytes > kMostChunks) {
     return Fail(ErrorCode::kCorrupt, "an announcement with impossible sizes");
   }
+  // They stay open, and all unfinished pulls together leave half of the descriptors to the rest.
+  if (announcement.files.size() * kMostUnfinished >
+      static_cast<size_t>(::sysconf(_SC_OPEN_MAX)) / 2)
+    return Fail(ErrorCode::kExhausted,
+                "weights in " + std::to_string(announcement.files.size()) +
+                    " files: raise the limit of open files (ulimit -n), or --weights-shard-kib of "
+                    "the learner");
   const fs::path path =
       options_.directory / ("run-" + std::to_string(announcement.run.value())) /
       (ToString(announcement.version) + (announcement.files.empty() ? ".safetensors" : ""));

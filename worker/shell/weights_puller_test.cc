@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 #include <malloc.h>
+#include <sys/resource.h>
 
 #include <deque>
 #include <fstream>
@@ -273,6 +274,21 @@ TEST_F(Puller, ALearnerThatIsSlowerThanTheRepeatIsNotAskedForCopies) {
     }
     EXPECT_LE(asked, 50 + 10) << "a few, until the pace is known: " << seconds_a_chunk;
   }
+}
+
+TEST_F(Puller, RefusesMoreShardsThanItHasDescriptorsToSpareFor) {
+  Learner learner(folder_.path(), 200);
+  auto announcement = learner.Announce(1);
+  for (int i = 0; i < 200; ++i) announcement.files.push_back({std::to_string(1000 + i), 1});
+  rlimit before{};
+  ::getrlimit(RLIMIT_NOFILE, &before);
+  const rlimit small{1024, before.rlim_max};
+  ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &small), 0);
+  WeightsPuller puller(Options(), Tell());
+  puller.Pull({announcement});
+  learner.Serve([&] { return Events() == 1; });
+  ::setrlimit(RLIMIT_NOFILE, &before);
+  EXPECT_NE(Last<WeightsPullFailed>().why.find("ulimit -n"), std::string::npos);
 }
 
 }  // namespace
