@@ -74,7 +74,9 @@ Result<JoinedFiles> JoinedFiles::Open(const fs::path& path) {
     RETURN_IF_ERROR(joined.AddToRead(path));
     return joined;
   }
-  ASSIGN_OR_RETURN(const auto names, SortedNamesIn(path));
+  ASSIGN_OR_RETURN(auto names, SortedNamesIn(path));
+  // NFS keeps a removed file that is still open under such a name.
+  std::erase_if(names, [](const std::string& name) { return name.starts_with('.'); });
   if (names.size() > kMostJoinedFiles)
     return Fail(ErrorCode::kInvalidInput, path.string() + " has more than " +
                                               std::to_string(kMostJoinedFiles) +

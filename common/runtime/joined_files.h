@@ -20,7 +20,7 @@ constexpr size_t kMostJoinedFiles = 1024;
 
 class JoinedFiles {
  public:
-  // To read. kInvalidInput: a folder of too many.
+  // To read, but for names that begin with a dot. kInvalidInput: a folder of too many.
   static Result<JoinedFiles> Open(const std::filesystem::path& path);
   // To write: a folder of `files`, or one file where there are none. Of what is at `path`, a file
   // that is wanted again and has no second name keeps its pages; all else is removed. `files` may

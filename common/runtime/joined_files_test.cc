@@ -84,5 +84,11 @@ TEST_F(Joined, WhatIsThereIsWrittenOverUnlessItHasASecondName) {
   Make({}, "one again");
 }
 
+TEST_F(Joined, WhatNfsLeavesOfRemovedFilesIsNoPart) {
+  Make({{"a", 2}}, "aa");
+  ASSERT_TRUE(WriteFileAtomically(path_ / ".nfs0001", "old"));
+  EXPECT_EQ(JoinedFiles::Open(path_)->files(), (std::vector<WeightsFile>{{"a", 2}}));
+}
+
 }  // namespace
 }  // namespace warpsmith
