@@ -290,21 +290,22 @@ struct ZmqTransport::Socket {
     if (cut_off) TryNextServerKey();
   }
 
+  // Whatever signals come: a message that was begun and not ended would swallow the next.
+  bool PutFrame(zmq::message_t frame, bool more) {
+    const int flags = ZMQ_DONTWAIT | (more ? ZMQ_SNDMORE : 0);
+    while (::zmq_msg_send(frame.handle(), socket.handle(), flags) < 0) {
+      if (errno == EAGAIN || errno == EHOSTUNREACH) return false;
+      if (errno != EINTR) throw zmq::error_t();
+    }
+    return true;
+  }
+
   // False: the peer is not connected.
   bool Put(Envelope&& envelope) {
-    try {
-      if (is_router && !socket.send(zmq::buffer(envelope.peer),
-                                    zmq::send_flags::sndmore | zmq::send_flags::dontwait))
-        return false;
-    } catch (const zmq::error_t& error) {
-      if (error.num() == EHOSTUNREACH) return false;
-      throw;
-    }
+    if (is_router && !PutFrame(zmq::message_t(envelope.peer.data(), envelope.peer.size()), true))
+      return false;
     const auto put = [&](std::string_view bytes, bool more, const auto& keep) {
-      const auto flags = more ? zmq::send_flags::sndmore : zmq::send_flags::none;
-      return socket
-          .send(MessageOf(bytes, envelope.peer, backlog, keep), flags | zmq::send_flags::dontwait)
-          .has_value();
+      return PutFrame(MessageOf(bytes, envelope.peer, backlog, keep), more);
     };
     const SharedBytes& attachment = envelope.attachment;
     const bool two = !attachment.view.empty();

@@ -536,6 +536,26 @@ TEST(ZmqTransport, ASignalDoesNotDisturbWhoeverLooksAtKeys) {
   sigaction(SIGUSR1, &before, nullptr);
 }
 
+TEST(ZmqTransport, ASignalCutsNoMessageInTwo) {
+  struct sigaction nothing {
+  }, before{};
+  nothing.sa_handler = [](int) {};
+  ASSERT_EQ(sigaction(SIGUSR1, &nothing, &before), 0);
+  auto router = Coordinator();
+  auto worker = Worker(*router, "w1");
+  ExpectConversation(*router, *worker, "w1");
+  int sent = 0;
+  {
+    const std::jthread signals([sender = pthread_self()](std::stop_token stop) {
+      while (!stop.stop_requested()) pthread_kill(sender, SIGUSR1);
+    });
+    while (sent < 20'000 && router->Send({"w1", "chunk", {}, SharedBytes::Of("bytes")})) ++sent;
+  }
+  sigaction(SIGUSR1, &before, nullptr);
+  ASSERT_EQ(sent, 20'000);
+  for (; sent > 0; --sent) ASSERT_EQ(worker->Receive(kPatience).value().attachment.view, "bytes");
+}
+
 TEST(ZmqTransport, ABrokenKeyIsNotCalledAWrongAddress) {
   const CurveKeys good = MakeCurveKeys();
   CurveKeys broken = good;
