@@ -83,7 +83,7 @@ void ConnectionGuard::Accepted(int fd, TimePoint now) {
   // All others have been heard. One may be closed, and the word on its way.
   const auto closed = std::ranges::find_if(
       connections_, [](const auto& entry) { return SocketOf(entry.first) != entry.second.socket; });
-  TurnAway(closed == connections_.end() ? fd : closed->first);
+  TurnAway(closed == connections_.end() ? NewestOfTheKeyWithMost().value_or(fd) : closed->first);
 }
 
 void ConnectionGuard::Disconnected(int fd) {
@@ -91,11 +91,13 @@ void ConnectionGuard::Disconnected(int fd) {
   if (gone && !gone.mapped().heard) LeaveCrowd(gone.mapped());
 }
 
-void ConnectionGuard::Delivered(int fd, size_t bytes) {
+void ConnectionGuard::Delivered(int fd, size_t bytes, std::string_view key) {
   const auto found = connections_.find(fd);
   if (found == connections_.end()) return;
   found->second.delivered += bytes + kAroundMessage;
-  if (!std::exchange(found->second.heard, true)) LeaveCrowd(found->second);
+  if (std::exchange(found->second.heard, true)) return;
+  found->second.key = key;
+  LeaveCrowd(found->second);
 }
 
 int ConnectionGuard::OldestOfTheLargestCrowd() const {
@@ -103,6 +105,16 @@ int ConnectionGuard::OldestOfTheLargestCrowd() const {
     return std::pair(crowd.second.size(), ~crowd.second.begin()->first);  // of equals the older
   });
   return largest->second.begin()->second;
+}
+
+std::optional<int> ConnectionGuard::NewestOfTheKeyWithMost() const {
+  std::map<std::string_view, size_t> of_key;
+  for (const auto& [fd, connection] : connections_)
+    if (!connection.key.empty()) ++of_key[connection.key];
+  const auto most = std::ranges::max_element(connections_, {}, [&](const auto& entry) {
+    return std::pair(of_key[entry.second.key], entry.second.number);
+  });
+  return of_key[most->second.key] > 1 ? std::optional(most->first) : std::nullopt;
 }
 
 void ConnectionGuard::LeaveCrowd(const Connection& connection) {

@@ -3,8 +3,9 @@
 // that sends the better part of a message and stops keeps it in memory for as long as it likes.
 // Who has most is disconnected when all hold too much. When they are too many, one goes that has
 // never delivered a message, the oldest of the address that has most of those: so strangers, who
-// cannot deliver any where keys are asked for, push out each other. Peers on a Unix socket are
-// programs of the same user's machine and only counted. One thread owns it.
+// cannot deliver any where keys are asked for, push out each other. Where that would be the
+// newcomer, the newest of the key that has most goes instead, unless it is its only one. Peers on a
+// Unix socket are programs of the same user's machine and only counted. One thread owns it.
 #pragma once
 
 #include <sys/types.h>
@@ -12,7 +13,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
+#include <string_view>
 
 #include "common/base/clock.h"
 
@@ -32,8 +35,8 @@ class ConnectionGuard {
   // Descriptors are libzmq's, and may be closed or another's by the time that one hears of them.
   void Accepted(int fd, TimePoint now);
   void Disconnected(int fd);
-  // A message of so many bytes was taken.
-  void Delivered(int fd, size_t bytes);
+  // A message of so many bytes was taken. `key`: its sender's name; empty without keys.
+  void Delivered(int fd, size_t bytes, std::string_view key);
   // Looks at what is held, and disconnects who has most until it is little enough.
   void Look(TimePoint now);
 
@@ -47,11 +50,13 @@ class ConnectionGuard {
     std::string address = {};  // of the other end
     uint64_t number = 0;       // in the order of coming
     bool heard = false;
+    std::string key = {};  // its name, once heard
     uint64_t delivered = 0;
     uint64_t held = 0;
     TimePoint looked{};
   };
   int OldestOfTheLargestCrowd() const;
+  std::optional<int> NewestOfTheKeyWithMost() const;
   void LeaveCrowd(const Connection& connection);
   void TurnAway(int fd);
   bool IsOurs(int fd) const;

@@ -324,8 +324,10 @@ struct ZmqTransport::Socket {
         well_formed = part.more() && socket.recv(part, zmq::recv_flags::dontwait);
       }
       envelope.bytes = part.to_string();
-      if (is_router) guard.Delivered(::zmq_msg_get(part.handle(), ZMQ_SRCFD), part.size());
       envelope.sender = IdentityFrom(part);
+      if (is_router)
+        guard.Delivered(::zmq_msg_get(part.handle(), ZMQ_SRCFD), part.size(),
+                        envelope.sender ? envelope.sender->name : std::string_view());
       if (envelope.sender)
         well_formed = well_formed && envelope.peer.starts_with(PrefixOf(envelope.sender->name));
       if (!is_router && part.more() && socket.recv(part, zmq::recv_flags::dontwait) &&

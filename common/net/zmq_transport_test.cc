@@ -520,6 +520,28 @@ TEST(ZmqTransport, NobodyTakesAnothersPlaceByItsName) {
   EXPECT_EQ(got->bytes, "a secret");
 }
 
+TEST(ZmqTransport, OneKeyThatTakesAllConnectionsLocksNobodyOut) {
+  const CurveKeys coordinator = MakeCurveKeys(), worker = MakeCurveKeys(), greedy = MakeCurveKeys();
+  const auto admit = [&](const std::string& key) -> std::optional<PeerIdentity> {
+    return PeerIdentity{Role::kWorker, key == worker.public_key ? "gpu-7" : "greedy"};
+  };
+  const auto router = *RouterTransport::Bind("tcp://127.0.0.1:*", ServerKeys{coordinator, admit},
+                                             {.connections = 4});
+  std::vector<std::unique_ptr<DealerTransport>> dealers;
+  const auto is_heard = [&](const std::string& name, const CurveKeys& keys) {
+    dealers.push_back(*DealerTransport::Connect(router->endpoint(), "w1",
+                                                ClientKeys{name, keys, coordinator.public_key}));
+    AwaitConnections(*router, dealers.size());
+    return SayUntilHeard(*dealers.back(), {"", "hello"}) && router->Receive(kPatience);
+  };
+  ASSERT_TRUE(is_heard("gpu-7", worker));
+  for (int i = 0; i < 3; ++i) ASSERT_TRUE(is_heard("greedy", greedy));
+  EXPECT_TRUE(is_heard("gpu-7", worker));
+  EXPECT_GE(router->counters().turned_away, 1u);
+  dealers[0]->Receive(milliseconds(2));
+  EXPECT_EQ(dealers[0]->counters().disconnections, 0u);
+}
+
 TEST(ZmqTransport, ASignalDoesNotDisturbWhoeverLooksAtKeys) {
   struct sigaction nothing {
   }, before{};
