@@ -520,6 +520,28 @@ TEST(ZmqTransport, NobodyTakesAnothersPlaceByItsName) {
   EXPECT_EQ(got->bytes, "a secret");
 }
 
+TEST(ZmqTransport, OneKeyThatTakesAllConnectionsLocksNobodyOut) {
+  const CurveKeys coordinator = MakeCurveKeys(), worker = MakeCurveKeys(), greedy = MakeCurveKeys();
+  const auto admit = [&](const std::string& key) -> std::optional<PeerIdentity> {
+    return PeerIdentity{Role::kWorker, key == worker.public_key ? "gpu-7" : "greedy"};
+  };
+  const auto router = *RouterTransport::Bind("tcp://127.0.0.1:*", ServerKeys{coordinator, admit},
+                                             {.connections = 4});
+  std::vector<std::unique_ptr<DealerTransport>> dealers;
+  const auto is_heard = [&](const std::string& name, const CurveKeys& keys) {
+    dealers.push_back(*DealerTransport::Connect(router->endpoint(), "w1",
+                                                ClientKeys{name, keys, coordinator.public_key}));
+    AwaitConnections(*router, dealers.size());
+    return SayUntilHeard(*dealers.back(), {"", "hello"}) && router->Receive(kPatience);
+  };
+  ASSERT_TRUE(is_heard("gpu-7", worker));
+  for (int i = 0; i < 3; ++i) ASSERT_TRUE(is_heard("greedy", greedy));
+  EXPECT_TRUE(is_heard("gpu-7", worker));
+  EXPECT_GE(router->counters().turned_away, 1u);
+  dealers[0]->Receive(milliseconds(2));
+  EXPECT_EQ(dealers[0]->counters().disconnections, 0u);
+}
+
 TEST(ZmqTransport, ASignalDoesNotDisturbWhoeverLooksAtKeys) {
   struct sigaction nothing {
   }, before{};
@@ -534,6 +556,26 @@ TEST(ZmqTransport, ASignalDoesNotDisturbWhoeverLooksAtKeys) {
   const auto worker = cluster.Connect({"gpu-7", cluster.worker, cluster.coordinator.public_key});
   EXPECT_TRUE(SayUntilHeard(*worker, {"", "hello"}));
   sigaction(SIGUSR1, &before, nullptr);
+}
+
+TEST(ZmqTransport, ASignalCutsNoMessageInTwo) {
+  struct sigaction nothing {
+  }, before{};
+  nothing.sa_handler = [](int) {};
+  ASSERT_EQ(sigaction(SIGUSR1, &nothing, &before), 0);
+  auto router = Coordinator();
+  auto worker = Worker(*router, "w1");
+  ExpectConversation(*router, *worker, "w1");
+  int sent = 0;
+  {
+    const std::jthread signals([sender = pthread_self()](std::stop_token stop) {
+      while (!stop.stop_requested()) pthread_kill(sender, SIGUSR1);
+    });
+    while (sent < 20'000 && router->Send({"w1", "chunk", {}, SharedBytes::Of("bytes")})) ++sent;
+  }
+  sigaction(SIGUSR1, &before, nullptr);
+  ASSERT_EQ(sent, 20'000);
+  for (; sent > 0; --sent) ASSERT_EQ(worker->Receive(kPatience).value().attachment.view, "bytes");
 }
 
 TEST(ZmqTransport, ABrokenKeyIsNotCalledAWrongAddress) {

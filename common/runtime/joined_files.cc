@@ -74,7 +74,9 @@ Result<JoinedFiles> JoinedFiles::Open(const fs::path& path) {
     RETURN_IF_ERROR(joined.AddToRead(path));
     return joined;
   }
-  ASSIGN_OR_RETURN(const auto names, SortedNamesIn(path));
+  ASSIGN_OR_RETURN(auto names, SortedNamesIn(path));
+  // NFS keeps a removed file that is still open under such a name.
+  std::erase_if(names, [](const std::string& name) { return name.starts_with('.'); });
   if (names.size() > kMostJoinedFiles)
     return Fail(ErrorCode::kInvalidInput, path.string() + " has more than " +
                                               std::to_string(kMostJoinedFiles) +
@@ -158,6 +160,14 @@ Result<SharedBytes> JoinedFiles::Share(uint64_t offset, uint64_t bytes) const {
       BringIn(part->mapped.get(), offset - part->begin, bytes))
     return SharedBytes{{part->mapped.get() + (offset - part->begin), bytes}, part->mapped};
   return Read(offset, bytes).map(SharedBytes::Of);
+}
+
+void JoinedFiles::TakeBack() const {
+  for (const Part& part : parts_)
+    if (part.mapped.use_count() > 1)  // in one step, so that who reads them meanwhile finds pages
+      CHECK(::mmap(part.mapped.get(), part.end - part.begin, PROT_READ,
+                   MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, -1, 0) != MAP_FAILED,
+            "a mapping can be replaced by one of its size");
 }
 
 Status JoinedFiles::Write(uint64_t offset, std::string_view bytes) const {

@@ -20,7 +20,7 @@ constexpr size_t kMostJoinedFiles = 1024;
 
 class JoinedFiles {
  public:
-  // To read. kInvalidInput: a folder of too many.
+  // To read, but for names that begin with a dot. kInvalidInput: a folder of too many.
   static Result<JoinedFiles> Open(const std::filesystem::path& path);
   // To write: a folder of `files`, or one file where there are none. Of what is at `path`, a file
   // that is wanted again and has no second name keeps its pages; all else is removed. `files` may
@@ -35,8 +35,10 @@ class JoinedFiles {
   // Fewer at the end, none beyond it.
   Result<std::string> Read(uint64_t offset, uint64_t bytes) const;
   // The same, but where it can be the file's own pages and no copy: of files that nobody writes.
-  // They outlive this object.
+  // They outlive this object, and keep their whole file on the disk.
   Result<SharedBytes> Share(uint64_t offset, uint64_t bytes) const;
+  // The last call. Pages that are still shared become zeros, and keep no file.
+  void TakeBack() const;
   // Within its size.
   Status Write(uint64_t offset, std::string_view bytes) const;
 

@@ -1,7 +1,10 @@
 #include "worker/shell/weights_puller.h"
 
 #include <gtest/gtest.h>
+#include <malloc.h>
+#include <sys/resource.h>
 
+#include <deque>
 #include <fstream>
 #include <mutex>
 #include <set>
@@ -232,6 +235,60 @@ TEST_F(Puller, GivesUpOnASilentLearnerAndOnImpossibleSizes) {
   puller.Pull({announcement});
   while (Events() < 2 && SystemClock().Now() < end) std::this_thread::sleep_for(20ms);
   EXPECT_NE(Last<WeightsPullFailed>().why.find("sizes"), std::string::npos);
+}
+
+TEST_F(Puller, KeepsNoChecksumThatItDidNotCheck) {
+  Learner learner(folder_.path(), 20 * 4096);
+  learner.of_release_01 = true;
+  auto assembly = *WeightsAssembly::Make(learner.Announce(1), folder_.path() / "part", 20);
+  const auto allocated = [] { return mallinfo2().uordblks + mallinfo2().hblkhd; };
+  const size_t before = allocated();
+  for (const ChunkRequest& request : assembly->Due({}, 2s)) {
+    Chunk chunk{request.run, request.version, request.offset};
+    chunk.bytes = learner.weights.substr(request.offset, request.bytes);
+    chunk.sha256 = Sha256Hex(chunk.bytes);
+    chunk.xxh128.assign(1 << 20, 'x');
+    ASSERT_TRUE(*assembly->Take({}, chunk, ""));
+  }
+  EXPECT_LT(allocated(), before + (4 << 20));
+}
+
+TEST_F(Puller, ALearnerThatIsSlowerThanTheRepeatIsNotAskedForCopies) {
+  Learner learner(folder_.path(), 50 * 4096);
+  for (const int seconds_a_chunk : {3, 5, 15}) {
+    auto assembly = *WeightsAssembly::Make(learner.Announce(1), folder_.path() / "part", 2);
+    std::deque<ChunkRequest> waiting;
+    int asked = 0;
+    for (int second = 1; !assembly->complete(); ++second) {
+      const TimePoint now = TimePoint{} + second * 1s;
+      for (const ChunkRequest& request : assembly->Due(now, 2s)) {
+        assembly->Asked(waiting.emplace_back(request), now);
+        ++asked;
+      }
+      if (second % seconds_a_chunk != 0) continue;
+      Chunk chunk{RunId(3), {1, 1}, waiting.at(0).offset};
+      waiting.pop_front();
+      const std::string bytes = learner.weights.substr(chunk.offset, 4096);
+      chunk.xxh128 = Xxh128Hex(bytes);
+      ASSERT_TRUE(assembly->Take(now, chunk, bytes));
+    }
+    EXPECT_LE(asked, 50 + 10) << "a few, until the pace is known: " << seconds_a_chunk;
+  }
+}
+
+TEST_F(Puller, RefusesMoreShardsThanItHasDescriptorsToSpareFor) {
+  Learner learner(folder_.path(), 200);
+  auto announcement = learner.Announce(1);
+  for (int i = 0; i < 200; ++i) announcement.files.push_back({std::to_string(1000 + i), 1});
+  rlimit before{};
+  ::getrlimit(RLIMIT_NOFILE, &before);
+  const rlimit small{1024, before.rlim_max};
+  ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &small), 0);
+  WeightsPuller puller(Options(), Tell());
+  puller.Pull({announcement});
+  learner.Serve([&] { return Events() == 1; });
+  ::setrlimit(RLIMIT_NOFILE, &before);
+  EXPECT_NE(Last<WeightsPullFailed>().why.find("ulimit -n"), std::string::npos);
 }
 
 }  // namespace
