@@ -7,6 +7,7 @@ import json
 import os
 import subprocess
 import sys
+import tempfile
 import time
 
 PAYLOAD, RESULT = b"i" * 256, b"o" * 512
@@ -84,30 +85,41 @@ def hyperqueue(jobs):
 
 
 def hq(jobs, program):
-    """HyperQueue's own command: one array of tasks with an entry each, a worker with as many places as ours. Its journal is
-    written, and synced every 30 s; tasks have no results."""
-    command = [program, "--server-dir", "server"]
+    """HyperQueue's own command: one array of tasks with an entry each. It assigns some twenty times a second, so its rate
+    grows with the places that its worker claims; with thousands its server may crash. The best that ends counts. Its journal
+    is written, and synced every 30 s; tasks have no results."""
+    tries = [hq_with(min(jobs, 20_000), program, places) for places in (256, 1024, 2048, 4096, 8192) for _ in range(2)]
+    if not any(tries):
+        sys.exit("its tasks failed")
+    report(*max(filter(None, tries)))
+
+
+def hq_with(jobs, program, places):
+    """Its rate and the times of single tasks, or None."""
+    folder = tempfile.mkdtemp(dir=".")
+    command = [program, "--server-dir", folder]
 
     def call(*words):
-        return subprocess.run([*command, *words], stdout=subprocess.DEVNULL, timeout=600, check=False).returncode == 0
+        subprocess.run([*command, *words], stdout=subprocess.DEVNULL, timeout=60, check=True)
 
     def run(count):
         with open("entries", "wb") as entries:
             entries.write((PAYLOAD + b"\n") * count)
         began = time.perf_counter()
-        if not call("submit", "--wait", "--each-line", "entries", "--stdout", "none", "--stderr", "none", "/bin/true"):
-            sys.exit("its tasks failed")
+        call("submit", "--wait", "--each-line", "entries", "--stdout", "none", "--stderr", "none", "/bin/true")
         return time.perf_counter() - began
 
-    with subprocess.Popen([*command, "server", "start", "--host", "127.0.0.1", "--journal", "journal"]) as server:
+    with subprocess.Popen([*command, "server", "start", "--host", "127.0.0.1", "--journal", f"{folder}.journal"]) as server:
         try:
-            while server.poll() is None and not call("server", "info"):
+            while server.poll() is None and subprocess.run([*command, "server", "info"], capture_output=True).returncode:
                 time.sleep(0.1)
-            subprocess.Popen([*command, "worker", "start", "--cpus", os.environ.get("C","256"), "--on-server-lost", "stop"])
+            subprocess.Popen([*command, "worker", "start", "--cpus", str(places), "--on-server-lost", "stop"])
             run(10)
-            report(jobs / run(jobs), [run(1) for _ in range(50)])
+            return jobs / run(jobs), [run(1) for _ in range(20)]
+        except subprocess.SubprocessError:
+            return None
         finally:
-            server.terminate()
+            server.kill()
 
 
 if __name__ == "__main__":
