@@ -207,9 +207,18 @@ Result<std::vector<QueuedTrajectory>> RedisQueue::ReadFrom(const std::string& st
 Result<std::vector<QueuedTrajectory>> RedisQueue::ReadNew(const std::string& stream, Cursor& cursor,
                                                           size_t limit, Duration wait) {
   auto fresh = ReadFrom(stream, ">", limit, wait);
-  if (fresh && !fresh->empty()) cursor.last = fresh->back().entry;
   // A server that is slow gives entries out after nobody waits for the reply any more.
   if (!fresh && fresh.error().code != ErrorCode::kNotFound) cursor.catching_up = true;
+  if (!fresh) return fresh;
+  // So does one that gets the read of a connection which was given up, at any time after a
+  // partition: the first that it has given out since the cursor is then none of these.
+  auto first = ReadFrom(stream, cursor.last, 1, {});
+  if (!first || (!first->empty() && std::ranges::find(*fresh, first->front().entry,
+                                                      &QueuedTrajectory::entry) == fresh->end())) {
+    cursor.catching_up = true;
+    fresh = std::move(first);
+  }
+  if (fresh && !fresh->empty()) cursor.last = fresh->back().entry;
   return fresh;
 }
 

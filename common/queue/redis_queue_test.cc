@@ -123,6 +123,33 @@ TEST_F(RedisQueueTest, EntriesOfAReplyThatWasLostAreGivenByTheNextRead) {
   EXPECT_THAT(given, ElementsAre(0, 1, 2, 3));
 }
 
+// After a partition TCP delivers the request of a connection that was given up long ago.
+TEST_F(RedisQueueTest, WhatAReadOfAnEarlierConnectionTakesIsStillGiven) {
+  auto coordinator = Connect();
+  auto learner = Connect();
+  std::vector<uint64_t> given;
+  const auto reads = [&] {
+    for (int i = 0; i < 4; ++i)
+      for (const auto& item :
+           learner->Read(kStream, 10, {}).value_or(std::vector<QueuedTrajectory>{}))
+        given.push_back(item.publish_seq);
+  };
+  const auto a_late_read_takes_one = [&] {
+    redis_->Command(
+        {"XREADGROUP", "GROUP", "learner", "learner", "COUNT", "1", "STREAMS", kStream, ">"});
+  };
+  ASSERT_TRUE(coordinator->Publish(kStream, {{"", 0, "a"}}));
+  reads();
+  ASSERT_TRUE(coordinator->Publish(kStream, {{"", 1, "b"}, {"", 2, "c"}}));
+  a_late_read_takes_one();
+  reads();
+  EXPECT_THAT(given, ElementsAre(0, 1, 2));
+  ASSERT_TRUE(coordinator->Publish(kStream, {{"", 3, "the last"}}));
+  a_late_read_takes_one();
+  reads();
+  EXPECT_THAT(given, ElementsAre(0, 1, 2, 3));
+}
+
 // Evicted by allkeys-lru, which takes key by key.
 TEST_F(RedisQueueTest, AStreamThatIsGoneAloneIsNoticedAndFilledAgain) {
   auto coordinator = Connect();
