@@ -37,6 +37,8 @@ Bulk::Bulk(Client& client, std::vector<Task> tasks, BulkOptions options, World w
 }
 
 Result<int> Bulk::Run(BulkInput input) {
+  // Once it is known to be there, its silence is waited out.
+  RETURN_IF_ERROR(client_.Ask<ClusterStatus>(GetCluster{}));
   BulkReader reader(std::move(input));
   Result<int> status = Judge(reader);
   if (!status && options_.name.empty()) CancelSent(/*tell=*/false);
@@ -115,13 +117,11 @@ Status Bulk::Send() {
     List& list = packed_.front();
     const auto accepted = client_.Ask<JobAccepted>(RequestFor(list), kAnswer);
     if (!accepted && Passes(accepted.error())) {
-      answered_ = true;
       send_at_ = std::chrono::steady_clock::now() + kAgain;
       return {};
     }
     if (!accepted && accepted.error().code != ErrorCode::kInvalidInput)
       return tl::unexpected(accepted.error());
-    answered_ = true;
     if (accepted) {
       list.job = accepted->job;
       for (BulkItem& item : list.items) item.candidate = {};
@@ -162,8 +162,7 @@ Result<bool> Bulk::Collect() {
 }
 
 bool Bulk::Passes(const Error& error) {
-  const bool passes =
-      error.code == ErrorCode::kExhausted || (answered_ && error.code == ErrorCode::kUnavailable);
+  const bool passes = error.code == ErrorCode::kExhausted || error.code == ErrorCode::kUnavailable;
   if (passes && std::exchange(noticed_, error.message) != error.message)
     world_.notice("waiting: " + error.message);
   return passes;

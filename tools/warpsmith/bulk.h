@@ -83,7 +83,6 @@ class Bulk {
   std::vector<List> sent_;
   size_t held_ = 0;  // candidates in all of these
   TimePoint send_at_{};
-  bool answered_ = false;
   std::string noticed_;
   int exit_ = 0;
   std::map<std::string, int64_t> outcomes_;

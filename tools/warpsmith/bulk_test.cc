@@ -24,7 +24,7 @@ std::string Line(const std::string& task, const std::string& candidate) {
 class Judge : public Transport {
  public:
   Status Send(Envelope envelope) override {
-    if (away-- > 0) return Fail(ErrorCode::kUnavailable, "away");
+    if (away) return Fail(ErrorCode::kUnavailable, "away");
     const auto message = Decode<ToCoordinator>(envelope.bytes);
     const auto& call = std::get<ClientCall>(*message);
     answers_.push_back(
@@ -40,6 +40,7 @@ class Judge : public Transport {
   void Wake() override {}
 
   ClientReply Answer(const SubmitEvaluation& request) {
+    if (unanswered-- > 0) return RequestFailed{"unavailable", "no answer"};
     if (request.job.task.id == refused) return RequestFailed{"invalid_input", "no such device"};
     if (lists.size() == quota && waited < 1 && ++waited)
       return RequestFailed{"exhausted", "no more today"};
@@ -74,12 +75,14 @@ class Judge : public Transport {
     ++cancelled;
     return JobStatus{.job = request.job, .state = "cancelled"};
   }
+  ClientReply Answer(const GetCluster&) { return ClusterStatus{}; }
   template <typename Other>
   ClientReply Answer(const Other&) {
     return RequestFailed{"internal", "not asked for"};
   }
 
-  int away = 0;
+  bool away = false;
+  int unanswered = 0;  // lists, while its disk hangs
   TaskId refused;
   size_t quota = 1000;  // lists, until somebody has waited
   int waited = 0;
@@ -100,9 +103,10 @@ class BulkTest : public testing::Test {
     auto owned = std::make_unique<Judge>();
     judge = owned.get();
     judge->away = away;
+    judge->unanswered = unanswered;
     judge->refused = refused;
     judge->quota = quota;
-    client = std::make_unique<Client>(std::move(owned), "tcp://here:1");
+    client = std::make_unique<Client>(std::move(owned), "tcp://here:1", Duration{});
     Bulk bulk(*client, {{.id = TaskId("small/a")}, {.id = TaskId("small/b")}}, std::move(options),
               {.tell = [&](const std::string& what) -> Status {
                  std::istringstream said(what);
@@ -123,7 +127,8 @@ class BulkTest : public testing::Test {
   std::vector<Json> results;
   std::string summary;
   bool stop = false;
-  int away = 0;
+  bool away = false;
+  int unanswered = 0;
   TaskId refused;
   size_t quota = 1000;
   std::istream* input = nullptr;  // in place of lines
@@ -180,6 +185,16 @@ TEST_F(BulkTest, ACoordinatorThatTakesNothingJustNowIsWaitedForFromTheFirstListO
   quota = 0;
   EXPECT_TRUE(Run(Line("a", "fine")));
   EXPECT_EQ(summary, "1 candidates, 1 correct");
+}
+
+TEST_F(BulkTest, ADiskThatHangsIsWaitedForFromTheFirstListOnAndNobodyIsNot) {
+  unanswered = 1;
+  EXPECT_TRUE(Run(Line("a", "fine")));
+  EXPECT_EQ(summary, "1 candidates, 1 correct");
+  away = true;
+  const auto status = Run(Line("a", "fine"));
+  ASSERT_FALSE(status);
+  EXPECT_THAT(status.error().message, HasSubstr("nobody listens"));
 }
 
 TEST_F(BulkTest, OfManyTasksManyListsAreUnderWay) {
