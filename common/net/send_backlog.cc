@@ -31,7 +31,17 @@ bool SendBacklog::HasRoom(const std::string& peer, size_t bytes) const {
   const std::scoped_lock lock(mutex_);
   const auto found = of_peer_.find(peer);
   const size_t own = found == of_peer_.end() ? 0 : found->second;
-  return own < limits_.of_one && (of_all_ < limits_.of_all || own + bytes <= kForEverybody);
+  return own < limits_.of_one &&
+         (of_all_ < limits_.of_all || own + bytes <= kForEverybody || KeyHasRead(peer));
+}
+
+bool SendBacklog::KeyHasRead(const std::string& peer) const {
+  const std::string key = peer.substr(0, peer.find('/') + 1);  // without keys: of all
+  size_t waiting = 0;
+  for (auto one = of_peer_.lower_bound(key); one != of_peer_.end() && one->first.starts_with(key);
+       ++one)
+    if ((waiting += one->second) > kForEverybody) return false;
+  return true;
 }
 
 size_t SendBacklog::Weigh(size_t bytes) {

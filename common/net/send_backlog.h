@@ -41,12 +41,16 @@ class SendBacklog {
   explicit SendBacklog(BacklogLimits limits) : limits_(limits) {}
 
   // The message that goes beyond a limit still passes, so none is too large. Where all have too
-  // much, who reads what it is sent still gets small ones.
+  // much, who reads what it is sent still gets small ones, and each key one large one at a time:
+  // peers are named "key/...".
   bool HasRoom(const std::string& peer, size_t bytes) const;
   // What a message of so many bytes counts for; 0: it needs no entry.
   size_t Weigh(size_t bytes);
 
  private:
+  // Whether little waits for all peers of this one's key. With the mutex.
+  bool KeyHasRead(const std::string& peer) const;
+
   const BacklogLimits limits_;
   Random lots_{SecretSeed()};
   std::atomic<size_t> of_all_ = 0;

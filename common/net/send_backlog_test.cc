@@ -46,5 +46,13 @@ TEST_F(SendBacklogTest, WhereAllHaveTooMuchWhoReadsStillGetsALittle) {
   EXPECT_TRUE(backlog.HasRoom("deaf", 64 * kMebibyte));
 }
 
+TEST_F(SendBacklogTest, OneKeyWithManyConnectionsKeepsNothingFromAnother) {
+  EXPECT_EQ(Fill("eve/1", kMebibyte) + Fill("eve/2", kMebibyte), 100 * kMebibyte);
+  EXPECT_FALSE(backlog.HasRoom("eve/3", 2 * kMebibyte));
+  EXPECT_TRUE(backlog.HasRoom("ev/1", 60 * kMebibyte));
+  EXPECT_EQ(Fill("even/1", 20 * kMebibyte), 20 * kMebibyte) << "one at a time";
+  EXPECT_FALSE(backlog.HasRoom("even/2", 20 * kMebibyte));
+}
+
 }  // namespace
 }  // namespace warpsmith
