@@ -58,10 +58,16 @@ void ConnectionGuard::Listen(const std::string& endpoint) {
   if (endpoint.starts_with("tcp://")) port_ = std::atoi(endpoint.c_str() + endpoint.rfind(':') + 1);
 }
 
+void ConnectionGuard::Dial(const std::string& endpoint) {
+  Listen(endpoint);
+  dials_ = true;
+}
+
 bool ConnectionGuard::IsOurs(int fd) const {
   sockaddr_storage address{};
   socklen_t size = sizeof address;
-  if (::getsockname(fd, reinterpret_cast<sockaddr*>(&address), &size) != 0) return false;
+  const auto name_of = dials_ ? ::getpeername : ::getsockname;
+  if (name_of(fd, reinterpret_cast<sockaddr*>(&address), &size) != 0) return false;
   if (address.ss_family == AF_INET)
     return ntohs(reinterpret_cast<sockaddr_in&>(address).sin_port) == port_;
   if (address.ss_family == AF_INET6)

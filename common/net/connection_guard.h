@@ -31,6 +31,8 @@ class ConnectionGuard {
   explicit ConnectionGuard(ConnectionLimits limits);
   // Where the socket listens, once it does.
   void Listen(const std::string& endpoint);
+  // For a socket that connects instead, to somebody who is not trusted with its memory.
+  void Dial(const std::string& endpoint);
 
   // Descriptors are libzmq's, and may be closed or another's by the time that one hears of them.
   void Accepted(int fd, TimePoint now);
@@ -62,7 +64,8 @@ class ConnectionGuard {
   bool IsOurs(int fd) const;
 
   ConnectionLimits limits_;
-  int port_ = 0;  // 0: none of TCP
+  int port_ = 0;        // 0: none of TCP
+  bool dials_ = false;  // the port is the other end's
   std::map<int, Connection> connections_;
   // Those that were never heard: by address and number, their descriptors. No crowd is empty.
   std::map<std::string, std::map<uint64_t, int>> crowds_;

@@ -26,7 +26,7 @@ constexpr int kLingerMs = 300;
 constexpr int kHandshakeMs = 5000;
 constexpr int kMostReceived = 1000;  // messages a peer; then TCP slows the other side down
 constexpr char kMonitor[] = "inproc://monitor";
-// How often a router looks at what its connections hold.
+// How often a socket looks at what its connections hold.
 constexpr Duration kLook = std::chrono::milliseconds(50);
 
 void SetCommonOptions(zmq::socket_t& socket) {
@@ -272,10 +272,10 @@ struct ZmqTransport::Socket {
         std::memcpy(&kind, event.data(), sizeof kind);
         std::memcpy(&fd, event.data<char>() + sizeof kind, sizeof fd);
       }
-      if (kind & ZMQ_EVENT_ACCEPTED) guard.Accepted(fd, now);
       if (kind & ZMQ_EVENT_DISCONNECTED) guard.Disconnected(fd);
       if (event.more()) (void)monitor.recv(address, zmq::recv_flags::none);
       if (kind & (ZMQ_EVENT_ACCEPTED | ZMQ_EVENT_CONNECTED)) {
+        guard.Accepted(fd, now);
         ++counters.connections;
         connected = true;
       } else if (kind & ZMQ_EVENT_DISCONNECTED) {
@@ -325,13 +325,14 @@ struct ZmqTransport::Socket {
       }
       envelope.bytes = part.to_string();
       envelope.sender = IdentityFrom(part);
-      if (is_router)
-        guard.Delivered(::zmq_msg_get(part.handle(), ZMQ_SRCFD), part.size(),
-                        envelope.sender ? envelope.sender->name : std::string_view());
+      const int fd = ::zmq_msg_get(part.handle(), ZMQ_SRCFD);
+      guard.Delivered(fd, part.size(),
+                      envelope.sender ? envelope.sender->name : std::string_view());
       if (envelope.sender)
         well_formed = well_formed && envelope.peer.starts_with(PrefixOf(envelope.sender->name));
       if (!is_router && part.more() && socket.recv(part, zmq::recv_flags::dontwait) &&
           !part.more()) {
+        guard.Delivered(fd, part.size(), {});
         envelope.attachment = BytesOf(std::move(part));
         return envelope;
       }
@@ -477,7 +478,7 @@ Result<std::unique_ptr<RouterTransport>> RouterTransport::Bind(const std::string
 
 Result<std::unique_ptr<DealerTransport>> DealerTransport::Connect(
     const std::string& endpoint, const std::string& routing_id,
-    const std::optional<ClientKeys>& keys) {
+    const std::optional<ClientKeys>& keys, std::optional<size_t> held_bytes) {
   // With keys the id has an end that nobody can guess: a router hands over what is for this peer to
   // whoever comes with the same id, before it looks at any name.
   const std::string id =
@@ -488,7 +489,9 @@ Result<std::unique_ptr<DealerTransport>> DealerTransport::Connect(
   if (!keys && !IsOfThisMachine(endpoint)) return NeedsKeys(endpoint);
   if (keys)
     RETURN_IF_ERROR(CheckKeys({keys->server_key, keys->own.public_key, keys->own.secret_key}));
-  auto socket = std::make_unique<Socket>(zmq::socket_type::dealer);
+  auto socket = std::make_unique<Socket>(zmq::socket_type::dealer,
+                                         ConnectionLimits{.held_bytes = held_bytes.value_or(0)});
+  if (held_bytes) socket->guard.Dial(endpoint);
   try {
     socket->socket.set(zmq::sockopt::routing_id, id);
     socket->socket.set(zmq::sockopt::reconnect_ivl, 100);

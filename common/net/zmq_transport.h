@@ -60,10 +60,11 @@ class DealerTransport : public ZmqTransport {
  public:
   // Connects, and connects again, in the background. `routing_id` (1 to 255 bytes, the first not
   // NUL) names this incarnation to the other side. kInvalidInput: no address at all.
-  // Without keys also any other machine's.
+  // Without keys also any other machine's. Where more than `held_bytes` have come and were not
+  // taken, a Receive breaks the connection.
   static Result<std::unique_ptr<DealerTransport>> Connect(
       const std::string& endpoint, const std::string& routing_id,
-      const std::optional<ClientKeys>& keys = {});
+      const std::optional<ClientKeys>& keys = {}, std::optional<size_t> held_bytes = {});
 
  private:
   using ZmqTransport::ZmqTransport;

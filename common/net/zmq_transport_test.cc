@@ -17,6 +17,7 @@
 #include <thread>
 
 #include "common/base/random.h"
+#include "common/base/unique_fd.h"
 
 namespace warpsmith {
 namespace {
@@ -66,7 +67,7 @@ void ExpectConversation(RouterTransport& coordinator, DealerTransport& worker,
   EXPECT_EQ(answer->bytes, "re: " + bytes);
 }
 
-// A TCP client that speaks no ZeroMQ.
+// A TCP peer that speaks no ZeroMQ.
 class Stranger {
  public:
   explicit Stranger(const std::string& endpoint, const char* from = "127.0.0.1")
@@ -80,6 +81,7 @@ class Stranger {
     address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     EXPECT_EQ(::connect(fd_, reinterpret_cast<sockaddr*>(&address), sizeof address), 0);
   }
+  explicit Stranger(int accepted) : fd_(accepted) {}
   ~Stranger() { ::close(fd_); }
   void Say(const std::string& bytes) {
     // The other side may close in the middle.
@@ -226,6 +228,35 @@ TEST(ZmqTransport, WhatIsTakenIsNotHeld) {
   for (int i = 0; i < 40; ++i)
     ExpectConversation(*router, *worker, "w1", std::string(1 << 20, 'x') + std::to_string(i));
   EXPECT_EQ(router->counters().turned_away, 0u);
+}
+
+TEST(ZmqTransport, WhoDistrustsItsServerHangsUpOnHalfAMessageThatHoldsTooMuch) {
+  const UniqueFd listener(::socket(AF_INET, SOCK_STREAM, 0));
+  sockaddr_in address{.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
+  socklen_t size = sizeof address;
+  ASSERT_EQ(::bind(listener.get(), reinterpret_cast<sockaddr*>(&address), size), 0);
+  ASSERT_EQ(::getsockname(listener.get(), reinterpret_cast<sockaddr*>(&address), &size), 0);
+  ASSERT_EQ(::listen(listener.get(), 1), 0);
+  auto worker = *DealerTransport::Connect(
+      "tcp://127.0.0.1:" + std::to_string(ntohs(address.sin_port)), "w1", {}, 1 << 20);
+  Stranger server(::accept(listener.get(), nullptr, nullptr));
+  server.SayHalf(2 << 20);
+  const auto deadline = std::chrono::steady_clock::now() + kPatience;
+  while (!server.IsClosed() && std::chrono::steady_clock::now() < deadline)
+    worker->Receive(milliseconds(5));
+  EXPECT_EQ(worker->counters().turned_away, 1u);
+}
+
+TEST(ZmqTransport, AttachmentsThatAreTakenAreNotHeld) {
+  auto router = Coordinator();
+  auto worker = *DealerTransport::Connect(router->endpoint(), "w1", {}, 4 << 20);
+  ExpectConversation(*router, *worker, "w1");
+  for (int i = 0; i < 10; ++i) {
+    ASSERT_TRUE(router->Send({"w1", "chunk", {}, SharedBytes::Of(std::string(1 << 20, 'x'))}));
+    ASSERT_TRUE(worker->Receive(kPatience));
+  }
+  worker->Receive(milliseconds(120));
+  EXPECT_EQ(worker->counters().turned_away, 0u);
 }
 
 void AwaitConnections(RouterTransport& router, uint64_t count) {

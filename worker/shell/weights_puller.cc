@@ -21,9 +21,11 @@ constexpr size_t kMaxWaiting = 256;
 constexpr uint32_t kLeastChunk = 1024;
 constexpr uint32_t kMostChunk = 32u << 20;
 constexpr uint64_t kMostChunks = 1 << 22;  // a terabyte in the learner's chunks
+constexpr size_t kMostHeld = 256 << 20;    // come from the learner, and not taken yet
 constexpr size_t kMostUnfinished = 4;
 constexpr size_t kVersionsKept = 2;                        // of each run
 constexpr Duration kLook = std::chrono::milliseconds(50);  // how often a wait looks at the clock
+constexpr Duration kConnecting = std::chrono::milliseconds(3);  // until it is asked again
 
 TimePoint Now() { return SystemClock().Now(); }
 
@@ -55,7 +57,6 @@ void WeightsPuller::Run() {
       Prune(*file);
       tell_(WeightsPulled{next.run, next.version, file->string()});
     } else {
-      transport_.reset();  // the next pull begins with a fresh connection
       const ErrorCode code = file.error().code;
       if (code == ErrorCode::kCorrupt || code == ErrorCode::kExhausted ||
           code == ErrorCode::kInternal)
@@ -63,14 +64,6 @@ void WeightsPuller::Run() {
       tell_(WeightsPullFailed{next.run, next.version, file.error().message});
     }
   }
-}
-
-Status WeightsPuller::Connect(const std::string& endpoint) {
-  if (transport_ && endpoint_ == endpoint) return {};
-  ASSIGN_OR_RETURN(transport_,
-                   DealerTransport::Connect(endpoint, MakeRoutingId("weights"), options_.keys));
-  endpoint_ = endpoint;
-  return {};
 }
 
 Result<fs::path> WeightsPuller::Fetch(const PullWeights& pull) {
@@ -92,7 +85,6 @@ Result<fs::path> WeightsPuller::Fetch(const PullWeights& pull) {
       (ToString(announcement.version) + (announcement.files.empty() ? ".safetensors" : ""));
   RETURN_IF_ERROR(MakeDirectories(path.parent_path()));
   if (TakeFromLast(announcement, path)) return path;
-  RETURN_IF_ERROR(Connect(announcement.endpoint));
   ASSIGN_OR_RETURN(WeightsAssembly * assembly, AssemblyOf(pull, path));
   RETURN_IF_ERROR(PullRest(announcement, *assembly));
   RETURN_IF_ERROR(assembly->Finish(path));
@@ -129,6 +121,10 @@ Result<WeightsAssembly*> WeightsPuller::AssemblyOf(const PullWeights& pull, cons
 }
 
 Status WeightsPuller::PullRest(const WeightsAnnouncement& announcement, WeightsAssembly& assembly) {
+  // For this pull alone: whatever a learner sent between two would stay in memory.
+  ASSIGN_OR_RETURN(const auto learner,
+                   DealerTransport::Connect(announcement.endpoint, MakeRoutingId("weights"),
+                                            options_.keys, kMostHeld));
   TimePoint last_chunk = Now(), reported = last_chunk;
   while (!assembly.complete()) {
     if (stopping_) return Fail(ErrorCode::kUnavailable, "the worker stops");
@@ -137,12 +133,15 @@ Status WeightsPuller::PullRest(const WeightsAnnouncement& announcement, WeightsA
                   "the learner at " + announcement.endpoint +
                       " is silent: is it reached from here? (--weights-address of the learner)");
     }
+    Duration wait = std::min(kLook, options_.repeat);
     for (const ChunkRequest& request : assembly.Due(Now(), options_.repeat)) {
-      // Refused while the connection comes up: asked for again at the next look.
-      if (!transport_->Send({"", Encode(WeightsRequest(request))})) break;
+      if (!learner->Send({"", Encode(WeightsRequest(request))})) {
+        wait = kConnecting;
+        break;
+      }
       assembly.Asked(request, Now());
     }
-    std::optional<Envelope> envelope = transport_->Receive(std::min(kLook, options_.repeat));
+    std::optional<Envelope> envelope = learner->Receive(wait);
     if (!envelope) continue;
     Result<WeightsReply> reply = Decode<WeightsReply>(envelope->bytes);
     if (!reply) return tl::unexpected(reply.error());

@@ -49,7 +49,6 @@ class WeightsPuller {
   // What has come of these weights, or nothing yet.
   Result<WeightsAssembly*> AssemblyOf(const PullWeights& pull, const std::filesystem::path& path);
   Status PullRest(const WeightsAnnouncement& announcement, WeightsAssembly& assembly);
-  Status Connect(const std::string& endpoint);
   // Keeps the run's newest two versions (the older one may be loading at this moment), and the
   // folders of so many runs.
   void Prune(const std::filesystem::path& newest);
@@ -58,8 +57,6 @@ class WeightsPuller {
   const std::function<void(WorkerEvent)> tell_;
   BoundedQueue<PullWeights> pulls_;
   std::atomic<bool> stopping_ = false;
-  std::string endpoint_;
-  std::unique_ptr<Transport> transport_;
   struct Held {
     WeightsAnnouncement announcement;
     std::filesystem::path path;

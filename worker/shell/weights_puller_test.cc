@@ -237,6 +237,17 @@ TEST_F(Puller, GivesUpOnASilentLearnerAndOnImpossibleSizes) {
   EXPECT_NE(Last<WeightsPullFailed>().why.find("sizes"), std::string::npos);
 }
 
+// What nobody takes from a connection stays in memory.
+TEST_F(Puller, BetweenPullsALearnerCanSendItNothing) {
+  Learner learner(folder_.path(), 10'000);
+  WeightsPuller puller(Options(), Tell());
+  puller.Pull({learner.Announce(1)});
+  learner.Serve([&] { return Events() == 1; });
+  Last<WeightsPulled>();
+  learner.Serve([&] { return learner.router->counters().disconnections > 0; });
+  EXPECT_EQ(learner.router->counters().disconnections, 1u);
+}
+
 TEST_F(Puller, KeepsNoChecksumThatItDidNotCheck) {
   Learner learner(folder_.path(), 20 * 4096);
   learner.of_release_01 = true;
