@@ -141,7 +141,8 @@ Result<Snapshot> SqliteStore::BeginEpoch() {
   ASSIGN_OR_RETURN(Snapshot snapshot, ReadSnapshot(*database_));
   snapshot.epoch = meta.identity.epoch;
   snapshot.cluster = meta.identity.cluster;
-  RETURN_IF_ERROR(WriteStoreIdentity(path_.parent_path(), meta.identity));
+  RETURN_IF_ERROR(WriteStoreIdentity(path_.parent_path(), {snapshot.cluster, snapshot.epoch,
+                                                           snapshot.last_run, snapshot.last_job}));
   files_ = FilesInPlace(path_);
   return snapshot;
 }

@@ -91,20 +91,21 @@ Result<HighestNumbers> HighestOf(const fs::path& store) {
 // Makes a copy the successor of whatever is or was in the folder.
 Result<StoreIdentity> Succeed(const fs::path& copy, const fs::path& directory) {
   ASSIGN_OR_RETURN(const auto database, Database::Open(copy.string(), false));
-  ASSIGN_OR_RETURN(StoreMeta meta, ReadStoreMeta(*database));
+  ASSIGN_OR_RETURN(const StoreMeta meta, ReadStoreMeta(*database));
   // Grants of epochs that the backup does not know may still be out there, also of another folder.
-  uint64_t& epoch = meta.identity.epoch;
-  epoch = std::max(epoch, EpochBeforeTheFirst());
-  const auto before = ReadStoreIdentity(directory);
-  if (before && *before) epoch = std::max(epoch, (*before)->epoch);
+  const StoreIdentity before =
+      ReadStoreIdentity(directory).value_or(std::nullopt).value_or(StoreIdentity{});
   ASSIGN_OR_RETURN(const HighestNumbers own, ReadHighest(*database));
   const HighestNumbers replaced = HighestOf(directory / kStore).value_or(own);
+  const StoreIdentity identity{meta.identity.cluster,
+                               std::max({meta.identity.epoch, before.epoch, EpochBeforeTheFirst()}),
+                               std::max({own.run, replaced.run, before.last_run}) + kLeftOut.run,
+                               std::max({own.job, replaced.job, before.last_job}) + kLeftOut.job};
   RETURN_IF_ERROR(database->Run(
-      "INSERT OR REPLACE INTO meta VALUES ('epoch', ?), ('last_run', ?), ('last_job', ?)", epoch,
-      std::max(own.run, replaced.run) + kLeftOut.run,
-      std::max(own.job, replaced.job) + kLeftOut.job));
+      "INSERT OR REPLACE INTO meta VALUES ('epoch', ?), ('last_run', ?), ('last_job', ?)",
+      identity.epoch, identity.last_run, identity.last_job));
   RETURN_IF_ERROR(database->Run("DELETE FROM meta WHERE key = 'backup'"));
-  return meta.identity;
+  return identity;
 }
 
 // Moves a store out of the way, to where nothing is lost for it.

@@ -127,6 +127,12 @@ TEST_F(StoreCareTest, NumbersThatWereGivenSinceABackupAreNotGivenAgain) {
   const Snapshot again = Open();
   EXPECT_GT(again.last_run, restored.last_run);
   EXPECT_GT(again.last_job, restored.last_job);
+  store.reset();
+  std::filesystem::remove(file);  // lost again, and there is no newer backup
+  ASSERT_TRUE(RestoreStore(backup, home.path()));
+  const Snapshot third = Open();
+  EXPECT_GT(third.last_run, again.last_run);
+  EXPECT_GT(third.last_job, again.last_job);
 }
 
 TEST_F(StoreCareTest, HoweverOftenOneRestoresNoStoreIsLost) {

@@ -36,7 +36,10 @@ Result<std::optional<StoreIdentity>> ReadStoreIdentity(const std::filesystem::pa
   if (!text) return tl::unexpected(text.error());
   StoreIdentity identity;
   std::istringstream words(*text);
-  if (words >> identity.cluster >> identity.epoch) return identity;
+  if (words >> identity.cluster >> identity.epoch) {
+    words >> identity.last_run >> identity.last_job;  // earlier releases wrote none
+    return identity;
+  }
   return Fail(ErrorCode::kCorrupt, PathIn(directory).string() +
                                        " is damaged: remove it if store.sqlite beside it is the "
                                        "right one");
@@ -44,7 +47,8 @@ Result<std::optional<StoreIdentity>> ReadStoreIdentity(const std::filesystem::pa
 
 Status WriteStoreIdentity(const std::filesystem::path& directory, const StoreIdentity& identity) {
   return WriteFileAtomically(PathIn(directory),
-                             fmt::format("{} {}\n", identity.cluster, identity.epoch));
+                             fmt::format("{} {} {} {}\n", identity.cluster, identity.epoch,
+                                         identity.last_run, identity.last_job));
 }
 
 Result<StoreMeta> ReadStoreMeta(Database& database) {
