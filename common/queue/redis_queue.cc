@@ -204,6 +204,16 @@ Result<std::vector<QueuedTrajectory>> RedisQueue::ReadFrom(const std::string& st
   return result;
 }
 
+Result<std::string> RedisQueue::FirstGivenAfter(const std::string& stream,
+                                                const std::string& after) {
+  // [[id, consumer, idle, deliveries], ...], from `after` itself on.
+  ASSIGN_OR_RETURN(const RedisReply reply,
+                   connection_->Command({"XPENDING", stream, kGroup, after, "+", "2"}));
+  for (size_t i = 0; reply->type == REDIS_REPLY_ARRAY && i < reply->elements; ++i)
+    if (std::string entry = ParseEntry(reply->element[i]).entry; entry != after) return entry;
+  return "";
+}
+
 Result<std::vector<QueuedTrajectory>> RedisQueue::ReadNew(const std::string& stream, Cursor& cursor,
                                                           size_t limit, Duration wait) {
   auto fresh = ReadFrom(stream, ">", limit, wait);
@@ -212,11 +222,12 @@ Result<std::vector<QueuedTrajectory>> RedisQueue::ReadNew(const std::string& str
   if (!fresh) return fresh;
   // So does one that gets the read of a connection which was given up, at any time after a
   // partition: the first that it has given out since the cursor is then none of these.
-  auto first = ReadFrom(stream, cursor.last, 1, {});
-  if (!first || (!first->empty() && std::ranges::find(*fresh, first->front().entry,
-                                                      &QueuedTrajectory::entry) == fresh->end())) {
+  const auto first = FirstGivenAfter(stream, cursor.last);
+  if (!first ||
+      (!first->empty() && std::ranges::count(*fresh, *first, &QueuedTrajectory::entry) == 0)) {
     cursor.catching_up = true;
-    fresh = std::move(first);
+    if (!first) return tl::unexpected(first.error());
+    fresh = ReadFrom(stream, cursor.last, limit, {});
   }
   if (fresh && !fresh->empty()) cursor.last = fresh->back().entry;
   return fresh;

@@ -60,6 +60,8 @@ class RedisQueue : public TrajectoryQueue {
   Result<std::vector<QueuedTrajectory>> ReadFrom(const std::string& stream,
                                                  const std::string& after, size_t limit,
                                                  Duration wait);
+  // The id of an entry that is not acknowledged; empty: there is none.
+  Result<std::string> FirstGivenAfter(const std::string& stream, const std::string& after);
   Result<std::vector<QueuedTrajectory>> ReadNew(const std::string& stream, Cursor& cursor,
                                                 size_t limit, Duration wait);
   Status MakeGroup(const std::string& stream);
