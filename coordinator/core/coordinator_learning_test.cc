@@ -208,6 +208,18 @@ TEST_F(LearningTest, ARunWhoseWeightsEveryWorkerRefusesFailsAndSaysWhy) {
   EXPECT_THAT(StatusOf(run).problem, HasSubstr("other families"));
 }
 
+TEST_F(LearningTest, WhyAWorkerOfRelease01RefusesShardsIsToldWithTheRun) {
+  Work();
+  RegisterWorker earlier = core->workers().all().at(kAnna).offer;
+  earlier.protocol_version = earlier.newest_protocol = 1;
+  Says(kAnna, earlier);
+  WeightsAnnouncement shards = Weights(run, {1, 1});
+  shards.files = {{"model-00001-of-00001.safetensors", shards.size_bytes}};
+  LearnerSays("lena", shards);
+  Says(kAnna, WeightsRefused{run, {1, 1}, "no safetensors"});
+  EXPECT_THAT(StatusOf(run).problem, HasSubstr("--weights-shard-kib"));
+}
+
 TEST_F(LearningTest, WhatWorkersSaidOfARunGoesWithIt) {
   Work();
   Registers(kBert, 1);

@@ -415,6 +415,11 @@ void Coordinator::OnWorker(TimePoint now, Worker& worker, WeightsRefused& messag
   const auto in_use = worker.in_use.find(id);
   if (in_use != worker.in_use.end() && in_use->second == message.version)
     worker.in_use.erase(in_use);
+  if (const auto* talk = learner_.FindTalk(id); IsRelease01(worker.protocol) && talk != nullptr &&
+                                                talk->weights && !talk->weights->files.empty())
+    message.why =
+        "release 0.1 knows no weights in several files: upgrade the worker, or raise "
+        "--weights-shard-kib of the learner";
   const auto known = worker.refused.find(id);
   const std::string version = ToString(message.version), why = message.why;
   if (known == worker.refused.end() || known->second.version < message.version) {
