@@ -26,7 +26,7 @@ void CoordinatorLoop::Turn(Duration patience) {
   parts_.port.Send(std::exchange(mail_.answers, {}));
   // With a port that hangs it is no sign of life.
   if (parts_.metrics && !time_asked_)
-    parts_.metrics->Turned(parts_.clock.Now(), core_, parts_.port.counters());
+    parts_.metrics->Turned(parts_.clock.Now(), core_, [&] { return parts_.port.counters(); });
 }
 
 void CoordinatorLoop::Step() {

@@ -157,8 +157,10 @@ void CoordinatorMetrics::On(TimePoint, const RunChanged& record) {
                     unconsumed_.upper_bound({record.run, UINT64_MAX}));
 }
 
-void CoordinatorMetrics::Turned(TimePoint now, const Coordinator& core, const PortCounters& port) {
+void CoordinatorMetrics::Turned(TimePoint now, const Coordinator& core,
+                                const std::function<PortCounters()>& ask_port) {
   server_.Turned([&](MetricSheet& sheet) {
+    const PortCounters port = ask_port();
     const TransportCounters& link = port.transport;
     sheet.Add("warpsmith_messages_unsent_total", link.unsent_full, {{"reason", "full"}});
     sheet.Add("warpsmith_messages_unsent_total", link.unsent_away, {{"reason", "away"}});

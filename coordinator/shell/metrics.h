@@ -5,6 +5,7 @@
 #include <array>
 #include <deque>
 #include <filesystem>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -26,7 +27,9 @@ class CoordinatorMetrics {
 
   void See(TimePoint now, const Event& event);    // before the core hears of it
   void See(TimePoint now, const Effect& effect);  // before it is done
-  void Turned(TimePoint now, const Coordinator& core, const PortCounters& port);
+  // `ask_port` is called only when figures are due.
+  void Turned(TimePoint now, const Coordinator& core,
+              const std::function<PortCounters()>& ask_port);
 
  private:
   struct Job {

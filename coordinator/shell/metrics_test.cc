@@ -25,7 +25,7 @@ class CoordinatorMetricsTest : public testing::Test {
   }
   std::string Told() {
     clock.Advance(seconds(1));
-    metrics.Turned(clock.Now(), core, port);
+    metrics.Turned(clock.Now(), core, [&] { return port; });
     return server.Text();
   }
 

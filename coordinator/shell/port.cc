@@ -62,18 +62,12 @@ void CoordinatorPort::AskTime() {
   transport_.Wake();
 }
 
-PortCounters CoordinatorPort::counters() const {
-  const std::scoped_lock lock(mutex_);
-  return counters_;
-}
-
 void CoordinatorPort::Turn(Duration patience) {
   std::vector<Effects> given;
   {
     const std::scoped_lock lock(mutex_);
     given.swap(outbox_);
     if (std::exchange(time_asked_, false) && !time_owed_) time_owed_ = clock_.Now();
-    counters_ = {transport_.counters(), corrupt_};
   }
   SendAll(given);
 
@@ -93,8 +87,7 @@ void CoordinatorPort::Turn(Duration patience) {
     round_.emplace_back(TimePassed{});
   }
   if (!round_.empty()) inbox_.PostRound(round_);
-  strangers_.Look(now, transport_.counters());
-  unsent_.Look(now, transport_.counters());
+  watch_.Look(now, transport_.counters());
 }
 
 // ---- out
@@ -176,7 +169,7 @@ void CoordinatorPort::Drop(const Envelope& envelope, const Error& error) {
   const TimePoint now = clock_.Now();
   if (++corrupt_ == 1 || now - corrupt_logged_ >= std::chrono::seconds(1)) {
     LogWarn("message_dropped",
-            {{"peer", envelope.peer}, {"why", error.message}, {"dropped", corrupt_}});
+            {{"peer", envelope.peer}, {"why", error.message}, {"dropped", corrupt_.load()}});
     corrupt_logged_ = now;
   }
   // It cannot read this, but its codec reads which version we speak, and tells its people.

@@ -4,6 +4,7 @@
 // is taken from the socket, and TCP slows the peers down.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <mutex>
 #include <optional>
@@ -12,8 +13,7 @@
 
 #include "common/base/clock.h"
 #include "common/net/transport.h"
-#include "common/runtime/stranger_log.h"
-#include "common/runtime/unsent_log.h"
+#include "common/runtime/router_watch.h"
 #include "coordinator/shell/inbox.h"
 #include "schema/coordinator.h"
 
@@ -39,7 +39,7 @@ class CoordinatorPort {
   // sleep of ours, what others said meanwhile comes before what they seem to owe.
   void AskTime();
 
-  PortCounters counters() const;
+  PortCounters counters() const { return {watch_.counters(), corrupt_}; }
 
  private:
   void SendAll(std::vector<Effects>& given);
@@ -57,15 +57,13 @@ class CoordinatorPort {
 
   std::vector<Event> round_;
   std::optional<TimePoint> time_owed_;  // since when
-  StrangerLog strangers_;
-  UnsentLog unsent_{"peers"};
-  uint64_t corrupt_ = 0;
+  RouterWatch watch_{"peers"};
+  std::atomic<uint64_t> corrupt_ = 0;
   TimePoint corrupt_logged_{};
 
-  mutable std::mutex mutex_;
+  std::mutex mutex_;
   std::vector<Effects> outbox_;
   bool time_asked_ = false;
-  PortCounters counters_;
 };
 
 }  // namespace warpsmith

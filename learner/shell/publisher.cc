@@ -9,8 +9,6 @@
 #include "common/runtime/checksum.h"
 #include "common/runtime/log.h"
 #include "common/runtime/sha256.h"
-#include "common/runtime/stranger_log.h"
-#include "common/runtime/unsent_log.h"
 #include "common/wire/codec.h"
 
 namespace warpsmith {
@@ -50,23 +48,10 @@ Publisher::~Publisher() {
   router_->Wake();
 }
 
-TransportCounters Publisher::counters() const {
-  const std::scoped_lock lock(mutex_);
-  return counters_;
-}
-
 void Publisher::Serve(std::stop_token stop) {
   pthread_setname_np(pthread_self(), "publisher");
-  StrangerLog strangers;
-  UnsentLog unsent("workers");
   while (!stop.stop_requested()) {
-    const TimePoint now = std::chrono::steady_clock::now();
-    strangers.Look(now, router_->counters());
-    unsent.Look(now, router_->counters());
-    {
-      const std::scoped_lock lock(mutex_);
-      counters_ = router_->counters();
-    }
+    watch_.Look(std::chrono::steady_clock::now(), router_->counters());
     const auto envelope = router_->Receive(std::chrono::seconds(10));
     if (!envelope) continue;
     const auto request = Decode<WeightsRequest>(envelope->bytes);
@@ -76,24 +61,12 @@ void Publisher::Serve(std::stop_token stop) {
     }
     const auto* chunk = std::get_if<ChunkRequest>(&*request);
     if (chunk == nullptr) continue;  // of a later release, or of nobody's
-    if (!chunk->xxh128 && !warned_) WarnOfRelease01(*chunk);
     auto [reply, attachment] = AnswerChunkRequest(weights_, *chunk);
     Envelope answer{envelope->peer, Encode(reply), {}, std::move(attachment)};
     const size_t bytes = answer.bytes.size() + answer.attachment.view.size();
     // A worker that is gone, or slow, asks again when it is back.
     if (router_->Send(std::move(answer))) Pace(stop, bytes);
   }
-}
-
-void Publisher::WarnOfRelease01(const ChunkRequest& request) {
-  const auto found = weights_.Ask(request.run, request.version);
-  if (!found || found->content.files().empty()) return;
-  warned_ = true;
-  LogWarn("shards_not_understood",
-          {{"run", request.run},
-           {"why",
-            "a worker, or its coordinator, is of release 0.1, and the worker will refuse weights "
-            "in several files: upgrade it, or raise --weights-shard-kib"}});
 }
 
 void Publisher::Pace(const std::stop_token& stop, size_t bytes_sent) {

@@ -3,12 +3,12 @@
 #pragma once
 
 #include <memory>
-#include <mutex>
 #include <string>
 #include <thread>
 
 #include "common/base/result.h"
 #include "common/net/transport.h"
+#include "common/runtime/router_watch.h"
 #include "learner/shell/weights_table.h"
 #include "schema/learner.h"
 
@@ -29,12 +29,10 @@ class Publisher {
   ~Publisher();
 
   // Of its socket. Thread-safe.
-  TransportCounters counters() const;
+  TransportCounters counters() const { return watch_.counters(); }
 
  private:
   void Serve(std::stop_token stop);
-  // Once: who asks in the words of release 0.1 takes all shards for one file, and refuses that.
-  void WarnOfRelease01(const ChunkRequest& request);
   // Until the rate allows the next chunk.
   void Pace(const std::stop_token& stop, size_t bytes_sent);
 
@@ -42,9 +40,7 @@ class Publisher {
   WeightsTable& weights_;
   const uint64_t most_per_second_;
   TimePoint free_at_{};
-  mutable std::mutex mutex_;  // of counters_
-  TransportCounters counters_;
-  bool warned_ = false;
+  RouterWatch watch_{"workers"};
   std::jthread thread_;
 };
 
