@@ -2,15 +2,17 @@
 // how long each takes from its submission until its result is durable.
 //
 //   dispatch_load --coordinator ADDRESS [--keys FOLDER] [--workers N] [--jobs N] [--list N]
-//                 [--rate PER_SECOND] [--queued] [--waiting-jobs N] [--waiting-runs N]
+//                 [--rate PER_SECOND] [--queued] [--waiting-jobs N] [--waiting-runs N] [--pid N]
 //
 // One line of JSON: jobs; jobs_per_s; p50_ms and p99_ms until a job is accepted, which is when it
 // is durable; result_p50_ms and result_p99_ms until its result is. Without --rate all are submitted
 // as fast as they are accepted; then only the rate means something. With --list so many are
 // submitted together, as the candidates of one list; each still has a durable result of its own.
 // With --queued workers come once all are submitted, and the rate is theirs. --waiting-... leaves
-// others beside them, for a device kind that no worker has.
+// others beside them, for a device kind that no worker has. With the coordinator's --pid there is
+// coordinator_us, its CPU time a job from the first submission on, when workers have registered.
 #include <fmt/format.h>
+#include <time.h>
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
@@ -35,7 +37,7 @@ namespace {
 constexpr size_t kCandidateBytes = 256;
 constexpr size_t kLogBytes = 400;  // with the rest of an Evaluation about 512
 constexpr size_t kMostUnanswered = 2000;
-constexpr size_t kWarmUp = 200;  // jobs before the others, not counted: workers are connected then
+constexpr size_t kWarmUp = 200;  // jobs before the others, not counted
 
 struct Settings {
   std::string coordinator;
@@ -48,9 +50,19 @@ struct Settings {
   size_t list = 1;
   bool queued = false;
   size_t waiting_jobs = 0, waiting_runs = 0;
+  pid_t pid = 0;
 };
 
 TimePoint Now() { return std::chrono::steady_clock::now(); }
+
+// What a process has used so far; of none: 0.
+double CpuMicroseconds(pid_t pid) {
+  clockid_t clock{};
+  timespec used{};
+  CHECK(pid == 0 || (::clock_getcpuclockid(pid, &clock) == 0 && ::clock_gettime(clock, &used) == 0),
+        "--pid names a process of this machine");
+  return 1e6 * static_cast<double>(used.tv_sec) + 1e-3 * static_cast<double>(used.tv_nsec);
+}
 
 // When each job was submitted, and when its worker heard that its result is durable.
 class Stopwatch {
@@ -77,7 +89,7 @@ class Stopwatch {
   size_t done() const { return done_; }
 
   // `from`: when work on them began.
-  void Print(TimePoint from) const {
+  void Print(TimePoint from, double coordinator_us) const {
     const std::vector<double> accepted = TimesTo(accepted_), ended = TimesTo(ended_);
     const std::chrono::duration<double> took = *std::ranges::max_element(ended_) - from;
     const auto at = [](const std::vector<double>& ms, double share) {
@@ -85,9 +97,9 @@ class Stopwatch {
     };
     fmt::print(
         "{{\"jobs\": {}, \"jobs_per_s\": {:.0f}, \"p50_ms\": {:.3f}, \"p99_ms\": {:.3f}, "
-        "\"result_p50_ms\": {:.3f}, \"result_p99_ms\": {:.3f}}}\n",
+        "\"result_p50_ms\": {:.3f}, \"result_p99_ms\": {:.3f}, \"coordinator_us\": {:.2f}}}\n",
         jobs(), static_cast<double>(jobs()) / took.count(), at(accepted, 0.5), at(accepted, 0.99),
-        at(ended, 0.5), at(ended, 0.99));
+        at(ended, 0.5), at(ended, 0.99), coordinator_us / static_cast<double>(jobs()));
   }
 
  private:
@@ -132,6 +144,7 @@ class Watched : public Transport {
     const auto message = Decode<FromCoordinator>(envelope->bytes);
     const auto* mine = message ? std::get_if<CoordinatorToWorker>(&*message) : nullptr;
     if (mine == nullptr) return envelope;
+    if (std::holds_alternative<WelcomeWorker>(*mine)) welcomed_ = true;
     if (const auto* assign = std::get_if<AssignJob>(mine))
       watch_.load()->Granted(assign->job,
                              std::stoul(std::get<EvaluationJob>(assign->body).candidates.at(0)));
@@ -141,10 +154,12 @@ class Watched : public Transport {
     return envelope;
   }
   void Wake() override { inner_->Wake(); }
+  bool welcomed() const { return welcomed_; }
 
  private:
   std::unique_ptr<Transport> inner_;
   const std::atomic<Stopwatch*>& watch_;
+  std::atomic<bool> welcomed_ = false;
 };
 
 template <typename T>
@@ -251,6 +266,7 @@ int Main(int argc, char** argv) {
   app.add_flag("--queued", settings.queued, "workers come once all are submitted");
   app.add_option("--waiting-jobs", settings.waiting_jobs, "that nobody can serve");
   app.add_option("--waiting-runs", settings.waiting_runs, "that nobody can serve");
+  app.add_option("--pid", settings.pid, "of the coordinator, for its CPU time");
   CLI11_PARSE(app, argc, argv);
 
   Stopwatch warm_up(kWarmUp), watch(settings.jobs);
@@ -282,11 +298,15 @@ int Main(int argc, char** argv) {
     SubmitAll(settings, DeviceKind::kHost, *client, waiting);
 
   if (!settings.queued) start_workers();
+  for (const auto& transport : transports)
+    while (!transport->welcomed()) std::this_thread::sleep_for(std::chrono::milliseconds(1));
   TimePoint from{};
+  double cpu_before = 0;
   for (Stopwatch* one : {&warm_up, &watch}) {
     // Without workers of its own somebody else's take them.
     if (one == &warm_up && (settings.workers == 0 || settings.queued)) continue;
     current = one;
+    cpu_before = CpuMicroseconds(settings.pid);
     from = Now();
     SubmitAll(settings, DeviceKind::kSimulated, *client, *one);
     if (settings.queued) {
@@ -295,7 +315,7 @@ int Main(int argc, char** argv) {
     }
     while (one->done() < one->jobs()) std::this_thread::sleep_for(std::chrono::milliseconds(1));
   }
-  watch.Print(from);
+  watch.Print(from, CpuMicroseconds(settings.pid) - cpu_before);
   stop = true;
   for (const auto& transport : transports) transport->Wake();
   for (std::thread& worker : workers) worker.join();

@@ -11,7 +11,7 @@ import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "support"))
-from meter import cpu_ms, peak_memory  # noqa: E402
+from meter import peak_memory  # noqa: E402
 from processes import await_, die_with_parent  # noqa: E402
 
 
@@ -21,13 +21,11 @@ class House:
         self.address = (folder / "c" / "address").read_text()
 
     def load(self, *words):
-        """What dispatch_load prints, and besides: coordinator_us, its CPU time a job."""
-        before = cpu_ms(self.process.pid)
+        """What dispatch_load prints."""
         done = subprocess.run([self.programs / "dispatch_load", "--coordinator", self.address, "--keys",
-                               self.folder / "keys", *map(str, words)], check=True, stdout=subprocess.PIPE, text=True,
-                              env=os.environ | {"WARPSMITH_LOG": "error"})
-        found = json.loads(done.stdout)
-        return found | {"coordinator_us": 1000 * (cpu_ms(self.process.pid) - before) / found["jobs"]}
+                               self.folder / "keys", "--pid", str(self.process.pid), *map(str, words)], check=True,
+                              stdout=subprocess.PIPE, text=True, env=os.environ | {"WARPSMITH_LOG": "error"})
+        return json.loads(done.stdout)
 
     def memory_mib(self):
         return peak_memory(self.process.pid)
