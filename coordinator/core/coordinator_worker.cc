@@ -417,8 +417,8 @@ void Coordinator::OnWorker(TimePoint now, Worker& worker, WeightsRefused& messag
     worker.in_use.erase(in_use);
   if (const auto* talk = learner_.FindTalk(id); IsRelease01(worker.protocol) && talk != nullptr &&
                                                 talk->weights && !talk->weights->files.empty())
-    message.why =
-        "release 0.1 knows no weights in several files: upgrade the worker, or raise "
+    message.why +=
+        "; release 0.1 knows no weights in several files: upgrade the worker, or raise "
         "--weights-shard-kib of the learner";
   const auto known = worker.refused.find(id);
   const std::string version = ToString(message.version), why = message.why;
