@@ -10,7 +10,8 @@
 // submitted together, as the candidates of one list; each still has a durable result of its own.
 // With --queued workers come once all are submitted, and the rate is theirs. --waiting-... leaves
 // others beside them, for a device kind that no worker has. With the coordinator's --pid there is
-// coordinator_us, its CPU time a job from the first submission on, when workers have registered.
+// coordinator_us, its CPU time a job from the first submission on; but for --queued, workers have
+// registered by then.
 #include <fmt/format.h>
 #include <time.h>
 
