@@ -1,4 +1,4 @@
-// What the connections of a listening TCP socket hold: how many they are, and how many bytes came
+// What the connections of a ZeroMQ socket on TCP hold: how many they are, and how many bytes came
 // in that made no whole message yet, or one that nobody has taken. libzmq bounds neither: a peer
 // that sends the better part of a message and stops keeps it in memory for as long as it likes.
 // Who has most is disconnected when all hold too much. When they are too many, one goes that has

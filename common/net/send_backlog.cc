@@ -36,7 +36,7 @@ bool SendBacklog::HasRoom(const std::string& peer, size_t bytes) const {
 }
 
 bool SendBacklog::KeyHasRead(const std::string& peer) const {
-  const std::string key = peer.substr(0, peer.find('/') + 1);  // without keys: of all
+  const std::string key = peer.substr(0, peer.find('/') + 1);  // none: of all
   size_t waiting = 0;
   for (auto one = of_peer_.lower_bound(key); one != of_peer_.end() && one->first.starts_with(key);
        ++one)

@@ -77,8 +77,13 @@ tl::unexpected<Error> NeedsKeys(const std::string& endpoint) {
                   "--keys or WARPSMITH_KEYS (docs/security.md)");
 }
 
-// ZeroMQ itself takes "80a" for 80.
-Status CheckPort(const std::string& endpoint) {
+// ZeroMQ itself takes "80a" for 80, stops at a NUL, and knows more ways to other machines than
+// keys and guard look at.
+Status CheckAddress(const std::string& endpoint) {
+  if ((!endpoint.starts_with("tcp://") && !endpoint.starts_with("ipc://")) ||
+      endpoint.find('\0') != std::string::npos)
+    return Fail(ErrorCode::kInvalidInput,
+                fmt::format("`{}` is no address; write tcp://host:port or ipc:///path", endpoint));
   const std::string port = endpoint.substr(endpoint.rfind(':') + 1);
   if (!endpoint.starts_with("tcp://") || port == "*" || ParseWhole<uint16_t>(port)) return {};
   return Fail(ErrorCode::kInvalidInput,
@@ -453,7 +458,7 @@ Result<std::unique_ptr<RouterTransport>> RouterTransport::Bind(const std::string
                                                                std::optional<ServerKeys> keys,
                                                                ConnectionLimits limits,
                                                                BacklogLimits backlog) {
-  RETURN_IF_ERROR(CheckPort(endpoint));
+  RETURN_IF_ERROR(CheckAddress(endpoint));
   if (!keys && !IsOfThisMachine(endpoint)) return NeedsKeys(endpoint);
   if (keys) RETURN_IF_ERROR(CheckKeys({keys->own.secret_key}));
   if (SomebodyListensAt(endpoint))
@@ -467,6 +472,7 @@ Result<std::unique_ptr<RouterTransport>> RouterTransport::Bind(const std::string
     // long.
     socket->socket.set(zmq::sockopt::router_handover, true);
     socket->socket.set(zmq::sockopt::router_mandatory, true);
+    socket->socket.set(zmq::sockopt::backlog, 4096);  // after a restart all come at once
     if (keys) socket->Admit(std::move(*keys));
     socket->socket.bind(endpoint);
     socket->guard.Listen(socket->socket.get(zmq::sockopt::last_endpoint));
@@ -485,7 +491,7 @@ Result<std::unique_ptr<DealerTransport>> DealerTransport::Connect(
       keys ? fmt::format("{}{}-{:016x}", PrefixOf(keys->name), routing_id, SecretSeed())
            : routing_id;
   CHECK(!id.empty() && id.size() <= 255 && id[0] != '\0', "a routing id that ZeroMQ takes");
-  RETURN_IF_ERROR(CheckPort(endpoint));
+  RETURN_IF_ERROR(CheckAddress(endpoint));
   if (!keys && !IsOfThisMachine(endpoint)) return NeedsKeys(endpoint);
   if (keys)
     RETURN_IF_ERROR(CheckKeys({keys->server_key, keys->own.public_key, keys->own.secret_key}));
@@ -496,6 +502,10 @@ Result<std::unique_ptr<DealerTransport>> DealerTransport::Connect(
     socket->socket.set(zmq::sockopt::routing_id, id);
     socket->socket.set(zmq::sockopt::reconnect_ivl, 100);
     socket->socket.set(zmq::sockopt::reconnect_ivl_max, 2000);
+    // Also while nobody calls Receive.
+    if (held_bytes)
+      socket->socket.set(zmq::sockopt::rcvhwm,
+                         1 + static_cast<int>(*held_bytes / kMaxMessageBytes));
     socket->client_keys = keys;
     socket->Connect(endpoint);
   } catch (const zmq::error_t& error) {

@@ -1,9 +1,7 @@
 #include "common/net/zmq_transport.h"
 
-#include <arpa/inet.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
-#include <netinet/in.h>
 #include <signal.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
@@ -17,7 +15,7 @@
 #include <thread>
 
 #include "common/base/random.h"
-#include "common/base/unique_fd.h"
+#include "common/net/testing_stranger.h"
 
 namespace warpsmith {
 namespace {
@@ -67,44 +65,6 @@ void ExpectConversation(RouterTransport& coordinator, DealerTransport& worker,
   EXPECT_EQ(answer->bytes, "re: " + bytes);
 }
 
-// A TCP peer that speaks no ZeroMQ.
-class Stranger {
- public:
-  explicit Stranger(const std::string& endpoint, const char* from = "127.0.0.1")
-      : fd_(::socket(AF_INET, SOCK_STREAM, 0)) {
-    sockaddr_in address{};
-    address.sin_family = AF_INET;
-    address.sin_addr.s_addr = ::inet_addr(from);
-    EXPECT_EQ(::bind(fd_, reinterpret_cast<sockaddr*>(&address), sizeof address), 0);
-    address.sin_port =
-        htons(static_cast<uint16_t>(std::stoi(endpoint.substr(endpoint.rfind(':') + 1))));
-    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    EXPECT_EQ(::connect(fd_, reinterpret_cast<sockaddr*>(&address), sizeof address), 0);
-  }
-  explicit Stranger(int accepted) : fd_(accepted) {}
-  ~Stranger() { ::close(fd_); }
-  void Say(const std::string& bytes) {
-    // The other side may close in the middle.
-    [[maybe_unused]] ssize_t n = ::send(fd_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
-  }
-  // Sends the beginning of a message of 32 MB, and no more.
-  void SayHalf(size_t bytes) {
-    std::string greeting = std::string("\xff\0\0\0\0\0\0\0\x01\x7f\x03\0NULL", 16);
-    greeting.resize(64);
-    Say(greeting + std::string("\x02\0\0\0\0\x02\0\0\0", 9) + std::string(bytes, 'x'));
-  }
-  bool IsClosed() {
-    char byte;
-    for (;;) {
-      const ssize_t n = ::recv(fd_, &byte, 1, MSG_DONTWAIT);
-      if (n <= 0) return n == 0 || errno != EAGAIN;
-    }
-  }
-
- private:
-  int fd_;
-};
-
 TEST(ZmqTransport, AnAddressInUseIsExhaustedAndNamed) {
   auto first = Coordinator();
   auto second = RouterTransport::Bind(first->endpoint());
@@ -137,7 +97,12 @@ TEST(ZmqTransport, WhatIsNoAddressIsRefused) {
     ASSERT_FALSE(router) << endpoint;
     EXPECT_EQ(router.error().code, ErrorCode::kInvalidInput) << router.error().message;
   }
-  EXPECT_EQ(DealerTransport::Connect("nonsense", "w").error().code, ErrorCode::kInvalidInput);
+  for (const std::string& endpoint : {std::string("nonsense"), std::string("ws://192.0.2.1:7070"),
+                                      std::string("tcp://127.0.0.1:70") + '\0' + ":1"}) {
+    const auto dealer = DealerTransport::Connect(endpoint, "w");
+    ASSERT_FALSE(dealer) << endpoint;
+    EXPECT_THAT(dealer.error().message, HasSubstr("is no address"));
+  }
   for (const char* port : {"80a", "", "-1", "65536"})
     EXPECT_EQ(RouterTransport::Bind(std::string("tcp://127.0.0.1:") + port).error().code,
               ErrorCode::kInvalidInput)
@@ -231,15 +196,9 @@ TEST(ZmqTransport, WhatIsTakenIsNotHeld) {
 }
 
 TEST(ZmqTransport, WhoDistrustsItsServerHangsUpOnHalfAMessageThatHoldsTooMuch) {
-  const UniqueFd listener(::socket(AF_INET, SOCK_STREAM, 0));
-  sockaddr_in address{.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
-  socklen_t size = sizeof address;
-  ASSERT_EQ(::bind(listener.get(), reinterpret_cast<sockaddr*>(&address), size), 0);
-  ASSERT_EQ(::getsockname(listener.get(), reinterpret_cast<sockaddr*>(&address), &size), 0);
-  ASSERT_EQ(::listen(listener.get(), 1), 0);
-  auto worker = *DealerTransport::Connect(
-      "tcp://127.0.0.1:" + std::to_string(ntohs(address.sin_port)), "w1", {}, 1 << 20);
-  Stranger server(::accept(listener.get(), nullptr, nullptr));
+  const Listener listener;
+  auto worker = *DealerTransport::Connect(listener.endpoint, "w1", {}, 1 << 20);
+  Stranger server(listener);
   server.SayHalf(2 << 20);
   const auto deadline = std::chrono::steady_clock::now() + kPatience;
   while (!server.IsClosed() && std::chrono::steady_clock::now() < deadline)

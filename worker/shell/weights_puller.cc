@@ -21,7 +21,6 @@ constexpr size_t kMaxWaiting = 256;
 constexpr uint32_t kLeastChunk = 1024;
 constexpr uint32_t kMostChunk = 32u << 20;
 constexpr uint64_t kMostChunks = 1 << 22;  // a terabyte in the learner's chunks
-constexpr size_t kMostHeld = 256 << 20;    // come from the learner, and not taken yet
 constexpr size_t kMostUnfinished = 4;
 constexpr size_t kVersionsKept = 2;                        // of each run
 constexpr Duration kLook = std::chrono::milliseconds(50);  // how often a wait looks at the clock
@@ -48,8 +47,14 @@ void WeightsPuller::Pull(PullWeights pull) { pulls_.Push(std::move(pull)); }
 void WeightsPuller::Run() {
   std::error_code ignored;
   fs::remove_all(options_.directory, ignored);
-  while (std::optional<PullWeights> pull = pulls_.Pop()) {
+  while (!stopping_) {
+    const std::optional<PullWeights> pull = transport_ ? pulls_.PopFor(kLook) : pulls_.Pop();
     if (stopping_) break;
+    if (!pull) {
+      // What nobody takes stays in memory, and nothing is asked for now.
+      if (transport_->Receive({})) transport_.reset();
+      continue;
+    }
     const WeightsAnnouncement& next = pull->announcement;
     Result<fs::path> file = Fetch(*pull);
     if (file) {
@@ -57,6 +62,7 @@ void WeightsPuller::Run() {
       Prune(*file);
       tell_(WeightsPulled{next.run, next.version, file->string()});
     } else {
+      transport_.reset();  // the next pull begins with a fresh connection
       const ErrorCode code = file.error().code;
       if (code == ErrorCode::kCorrupt || code == ErrorCode::kExhausted ||
           code == ErrorCode::kInternal)
@@ -64,6 +70,14 @@ void WeightsPuller::Run() {
       tell_(WeightsPullFailed{next.run, next.version, file.error().message});
     }
   }
+}
+
+Status WeightsPuller::Connect(const std::string& endpoint) {
+  if (transport_ && endpoint_ == endpoint) return {};
+  ASSIGN_OR_RETURN(transport_, DealerTransport::Connect(endpoint, MakeRoutingId("weights"),
+                                                        options_.keys, options_.held_bytes));
+  endpoint_ = endpoint;
+  return {};
 }
 
 Result<fs::path> WeightsPuller::Fetch(const PullWeights& pull) {
@@ -85,6 +99,7 @@ Result<fs::path> WeightsPuller::Fetch(const PullWeights& pull) {
       (ToString(announcement.version) + (announcement.files.empty() ? ".safetensors" : ""));
   RETURN_IF_ERROR(MakeDirectories(path.parent_path()));
   if (TakeFromLast(announcement, path)) return path;
+  RETURN_IF_ERROR(Connect(announcement.endpoint));
   ASSIGN_OR_RETURN(WeightsAssembly * assembly, AssemblyOf(pull, path));
   RETURN_IF_ERROR(PullRest(announcement, *assembly));
   RETURN_IF_ERROR(assembly->Finish(path));
@@ -121,10 +136,6 @@ Result<WeightsAssembly*> WeightsPuller::AssemblyOf(const PullWeights& pull, cons
 }
 
 Status WeightsPuller::PullRest(const WeightsAnnouncement& announcement, WeightsAssembly& assembly) {
-  // For this pull alone: whatever a learner sent between two would stay in memory.
-  ASSIGN_OR_RETURN(const auto learner,
-                   DealerTransport::Connect(announcement.endpoint, MakeRoutingId("weights"),
-                                            options_.keys, kMostHeld));
   TimePoint last_chunk = Now(), reported = last_chunk;
   while (!assembly.complete()) {
     if (stopping_) return Fail(ErrorCode::kUnavailable, "the worker stops");
@@ -135,13 +146,13 @@ Status WeightsPuller::PullRest(const WeightsAnnouncement& announcement, WeightsA
     }
     Duration wait = std::min(kLook, options_.repeat);
     for (const ChunkRequest& request : assembly.Due(Now(), options_.repeat)) {
-      if (!learner->Send({"", Encode(WeightsRequest(request))})) {
+      if (!transport_->Send({"", Encode(WeightsRequest(request))})) {
         wait = kConnecting;
         break;
       }
       assembly.Asked(request, Now());
     }
-    std::optional<Envelope> envelope = learner->Receive(wait);
+    std::optional<Envelope> envelope = transport_->Receive(wait);
     if (!envelope) continue;
     Result<WeightsReply> reply = Decode<WeightsReply>(envelope->bytes);
     if (!reply) return tl::unexpected(reply.error());

@@ -30,6 +30,7 @@ class WeightsPuller {
     Duration silence = std::chrono::seconds(20);  // no chunk for so long: the pull fails
     Duration report = std::chrono::seconds(1);    // before each WeightsComing
     size_t runs_kept = 64;                        // files of runs pulled for longer ago are removed
+    size_t held_bytes = 256 << 20;                // so much has come and was not taken: it hangs up
   };
 
   // `tell` gets WeightsPulled or WeightsPullFailed for each Pull, and WeightsComing before that, on
@@ -49,6 +50,7 @@ class WeightsPuller {
   // What has come of these weights, or nothing yet.
   Result<WeightsAssembly*> AssemblyOf(const PullWeights& pull, const std::filesystem::path& path);
   Status PullRest(const WeightsAnnouncement& announcement, WeightsAssembly& assembly);
+  Status Connect(const std::string& endpoint);
   // Keeps the run's newest two versions (the older one may be loading at this moment), and the
   // folders of so many runs.
   void Prune(const std::filesystem::path& newest);
@@ -57,6 +59,8 @@ class WeightsPuller {
   const std::function<void(WorkerEvent)> tell_;
   BoundedQueue<PullWeights> pulls_;
   std::atomic<bool> stopping_ = false;
+  std::string endpoint_;
+  std::unique_ptr<Transport> transport_;  // stays: a handshake costs the learner a millisecond
   struct Held {
     WeightsAnnouncement announcement;
     std::filesystem::path path;

@@ -10,6 +10,7 @@
 #include <set>
 #include <thread>
 
+#include "common/net/testing_stranger.h"
 #include "common/runtime/files.h"
 #include "worker/shell/testing/weights_learner.h"
 
@@ -238,14 +239,42 @@ TEST_F(Puller, GivesUpOnASilentLearnerAndOnImpossibleSizes) {
 }
 
 // What nobody takes from a connection stays in memory.
-TEST_F(Puller, BetweenPullsALearnerCanSendItNothing) {
+TEST_F(Puller, KeepsItsConnectionUntilALearnerSendsWhatWasNotAskedFor) {
   Learner learner(folder_.path(), 10'000);
-  WeightsPuller puller(Options(), Tell());
-  puller.Pull({learner.Announce(1)});
-  learner.Serve([&] { return Events() == 1; });
-  Last<WeightsPulled>();
+  auto options = Options();
+  options.repeat = kPatience;  // no copy comes late
+  WeightsPuller puller(options, Tell());
+  for (uint64_t step = 1; step <= 2; ++step) {
+    learner.weights[step] ^= 1;
+    puller.Pull({learner.Announce(step)});
+    learner.Serve([&] { return Events() == step; });
+  }
+  EXPECT_EQ(learner.router->counters().connections, 1u);
+  ASSERT_TRUE(learner.router->Send({learner.peer, "a present"}));
   learner.Serve([&] { return learner.router->counters().disconnections > 0; });
   EXPECT_EQ(learner.router->counters().disconnections, 1u);
+}
+
+TEST_F(Puller, HangsUpOnALearnerWhoseMessageNeverEnds) {
+  auto options = Options();
+  options.held_bytes = 1 << 20;
+  options.silence = 10 * kPatience;
+  WeightsPuller puller(options, Tell());
+  const Listener listener;
+  WeightsAnnouncement announcement = Learner(folder_.path(), 10'000).Announce(1);
+  announcement.endpoint = listener.endpoint;
+  const TimePoint began = SystemClock().Now();
+  puller.Pull({announcement});
+  Stranger learner(listener);
+  learner.GreetAsARouter();
+  // Frames of 64 KB, each with "more to come"; 16 MB in all.
+  for (int i = 0; i < 256; ++i)
+    learner.Say(std::string("\x03\0\0\0\0\0\x01\0\0", 9) + std::string(1 << 16, 'x'));
+  while (!learner.IsClosed() && SystemClock().Now() < began + kPatience) {
+    learner.Say(std::string("\x01\x01x", 3));  // or it would be taken for dead
+    std::this_thread::sleep_for(5ms);
+  }
+  EXPECT_TRUE(learner.IsClosed());
 }
 
 TEST_F(Puller, KeepsNoChecksumThatItDidNotCheck) {

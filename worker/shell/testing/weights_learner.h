@@ -45,6 +45,7 @@ struct Learner {
       if (!envelope) continue;
       auto request = std::get<ChunkRequest>(*Decode<WeightsRequest>(envelope->bytes));
       ++served;
+      peer = envelope->peer;
       Chunk chunk{.run = request.run,
                   .version = request.version,
                   .offset = request.offset,
@@ -62,6 +63,7 @@ struct Learner {
   std::unique_ptr<RouterTransport> router;
   std::string weights;
   int served = 0;
+  std::string peer;  // who asked last
   bool of_release_01 = false;
 };
 
