@@ -56,7 +56,10 @@ class Stranger {
   }
   // All of a handshake without keys (https://rfc.zeromq.org/spec/23).
   void GreetAsARouter() {
-    Say(Greeting() + std::string("\x04\x1c\x05READY\x0bSocket-Type\0\0\0\x06ROUTER", 30));
+    Say(Greeting());
+    char theirs[65];  // greeting, and the beginning of its READY
+    EXPECT_EQ(::recv(fd_, theirs, sizeof theirs, MSG_WAITALL), 65);
+    Say(std::string("\x04\x1c\x05READY\x0bSocket-Type\0\0\0\x06ROUTER", 30));
   }
   bool IsClosed() {
     char byte;
