@@ -6,7 +6,7 @@ namespace warpsmith {
 
 void VersionLine::Fork(const PolicyVersion& from, uint64_t incarnation) {
   if (incarnation <= incarnation_) return;
-  for (uint64_t i = from.incarnation + 1; i < incarnation; ++i) ended_[i] = std::nullopt;
+  ended_.erase(ended_.upper_bound(from.incarnation), ended_.end());
   ended_[from.incarnation] = from.step;
   incarnation_ = incarnation;
   head_step_ = from.step;
@@ -26,8 +26,7 @@ std::optional<uint64_t> VersionLine::Lag(const PolicyVersion& version) const {
   if (version.incarnation > incarnation_) return std::nullopt;
   if (version.incarnation < incarnation_) {
     const auto ended = ended_.find(version.incarnation);
-    if (ended == ended_.end() || !ended->second || version.step > *ended->second)
-      return std::nullopt;
+    if (ended == ended_.end() || version.step > ended->second) return std::nullopt;
   }
   return head_step_ > version.step ? head_step_ - version.step : 0;
 }

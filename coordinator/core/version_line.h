@@ -27,8 +27,8 @@ class VersionLine {
   std::optional<uint64_t> Lag(const PolicyVersion& version) const;
 
  private:
-  // Incarnations before the current one -> their last step on the line; nothing: never on it.
-  std::map<uint64_t, std::optional<uint64_t>> ended_;
+  // Incarnations before the current one -> their last step on the line, if they are on it.
+  std::map<uint64_t, uint64_t> ended_;
   uint64_t incarnation_ = 0;
   uint64_t head_step_ = 0;
   PolicyVersion newest_;
