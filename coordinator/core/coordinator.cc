@@ -19,6 +19,7 @@ constexpr int kLooksARepetition = 4;
 Coordinator::Coordinator(CoordinatorSettings settings, Snapshot snapshot, TimePoint now)
     : settings_(std::move(settings)),
       epoch_(snapshot.epoch),
+      lost_(snapshot.lost),
       cluster_(std::move(snapshot.cluster)),
       jobs_(snapshot.last_job, snapshot.counts),
       leases_(settings_.lease, settings_.job_deadline),
@@ -27,7 +28,7 @@ Coordinator::Coordinator(CoordinatorSettings settings, Snapshot snapshot, TimePo
       learner_(settings_.dead),
       room_(settings_.max_submitted_bytes),
       now_(now) {
-  learner_.Restore(snapshot.learners);
+  learner_.Restore(snapshot.learners, lost_.learner);
   last_run_ = snapshot.last_run;
   for (const auto& [tenant, quota] : snapshot.quotas) shares_.SetQuota(tenant, quota);
   for (const CordonChanged& cordon : snapshot.cordons)

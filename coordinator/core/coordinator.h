@@ -373,6 +373,7 @@ class Coordinator {
 
   CoordinatorSettings settings_;
   uint64_t epoch_;
+  LostHistory lost_;
   std::string cluster_;
 
   TaskShelf tasks_;

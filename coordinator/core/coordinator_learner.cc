@@ -27,7 +27,10 @@ void Coordinator::On(TimePoint now, LearnerSaid& event) {
   using Standing = LearnerSession::Standing;
   const Standing standing = learner_.StandingOf(event.peer);
   if (standing == Standing::kReplaced) {
-    Emit(SendLearner{event.peer, Refused{"a newer learner has taken over: stop this one"}});
+    Emit(SendLearner{event.peer, Refused{learner_.peer().empty()
+                                             ? "the store was restored from a backup: start this "
+                                               "learner again, with the checkpoints of that time"
+                                             : "a newer learner has taken over: stop this one"}});
     return;
   }
   if (auto* registration = std::get_if<RegisterLearner>(&event.message)) {

@@ -220,6 +220,44 @@ TEST_F(LearningTest, WhyAWorkerOfRelease01RefusesShardsIsToldWithTheRun) {
   EXPECT_THAT(StatusOf(run).problem, HasSubstr("--weights-shard-kib"));
 }
 
+// Redis still has the stream of a learner that the backup does not know, and workers its weights.
+TEST_F(LearningTest, AfterARestoreNoLearnerGetsTheNumberOrTheStreamOfALostOne) {
+  const StoreImage backup = image;
+  LearnerJoins("lola");
+  const uint64_t lost = LearnerHeard<WelcomeLearner>("lola").at(0).incarnation;
+  const std::string its_stream = LearnerHeard<TrainRun>("lola").at(0).stream;
+  RestoreFrom(backup);
+  LearnerJoins("lisa");
+  EXPECT_GT(LearnerHeard<WelcomeLearner>("lisa").at(0).incarnation, lost);
+  EXPECT_NE(LearnerHeard<TrainRun>("lisa").at(0).stream, its_stream);
+}
+
+TEST_F(LearningTest, ALearnerThatLivedThroughARestoreIsToldToStartAgain) {
+  RestoreFrom(StoreImage(image));
+  LearnerSays("lena", RegisterLearner{});
+  EXPECT_THAT(LearnerHeard<Refused>("lena").at(0).why, HasSubstr("restored from a backup"));
+}
+
+TEST_F(LearningTest, AfterARestoreNoEpisodeBeginsWithWeightsThatAreLost) {
+  Heard<AssignJob>(kAnna);
+  RestoreFrom(StoreImage(image));
+  Registers(kAnna, 1);
+  Says(kAnna, WeightsInUse{run, {2, 0}});
+  LearnerJoins("lisa");
+  EXPECT_TRUE(Heard<AssignJob>(kAnna).empty());
+  const PolicyVersion first{LearnerHeard<WelcomeLearner>("lisa").at(0).incarnation, 0};
+  LearnerSays("lisa", WeightsAnnouncement(Weights(run, first)));
+  Says(kAnna, WeightsInUse{run, first});
+  EXPECT_EQ(std::get<EpisodeJob>(Assigned(kAnna).body).min_version, first);
+}
+
+TEST_F(LearningTest, ALearnerThatHasConsumedOnePlaceBeyondTheStoreIsRefused) {
+  RegisterLearner ahead;
+  ahead.runs = {{.run = run, .watermark = {.exceptions = {3}}, .version = {1, 0}}};
+  LearnerJoins("lola", ahead);
+  EXPECT_THAT(LearnerHeard<Refused>("lola").at(0).why, HasSubstr("newer than a backup"));
+}
+
 TEST_F(LearningTest, WhatWorkersSaidOfARunGoesWithIt) {
   Work();
   Registers(kBert, 1);

@@ -44,6 +44,25 @@ TEST_F(CoordinatorTest, AnAdoptionWhoseWordWasLostIsTheSameWhenTheWorkerRegister
   EXPECT_TRUE(Heard<WelcomeWorker>(kAnna).at(0).adopted.empty()) << "a fence that was never given";
 }
 
+// Its worker has let go of steps that were acknowledged, and could never say them again.
+TEST_F(CoordinatorTest, AfterARestoreAnEpisodeIsGrantedAgainFromWhereTheBackupHasIt) {
+  Registers(kAnna);
+  Submit(RandomSpec());
+  const AssignJob job = Assigned(kAnna);
+  const StoreImage backup = image;
+  Says(kAnna, Turns(job, 1));
+  Heard<WelcomeWorker>(kAnna);
+  RestoreFrom(backup);
+  Registers(kAnna, 1, {{job.job, job.fence}});
+  ASSERT_TRUE(Heard<WelcomeWorker>(kAnna).at(0).adopted.empty());
+  const AssignJob again = Assigned(kAnna);
+  EXPECT_EQ(again.job, job.job);
+  EXPECT_EQ(std::get<EpisodeJob>(again.body).done.steps, 0u);
+  EXPECT_EQ(core->jobs().Find(job.job)->failures, 0u);
+  Registers(kAnna, 1, {{again.job, again.fence}});
+  EXPECT_EQ(Heard<WelcomeWorker>(kAnna).at(0).adopted.size(), 1u) << "what was granted since";
+}
+
 TEST_F(CoordinatorTest, WhatAWorkerNoLongerHoldsAfterARestartIsFreeAtOnce) {
   Registers(kAnna, 2);
   Registers(kBert);

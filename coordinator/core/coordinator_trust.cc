@@ -57,8 +57,11 @@ Status Coordinator::CheckRegistration(const RegisterLearner& message) const {
     if (run == runs_.end() || !run->second.live()) continue;
     const PolicyVersion& version = state.version;
     // It would take new episodes for those that it consumed at their places.
-    const bool knows_more = state.watermark.below > run->second.ledger.end();
-    if (!knows_more && version.step <= run->second.ledger.end() &&
+    const uint64_t end = run->second.ledger.end();
+    const bool knows_more = state.watermark.below > end ||
+                            std::ranges::any_of(state.watermark.exceptions,
+                                                [&](uint64_t place) { return place >= end; });
+    if (!knows_more && version.step <= end &&
         version.incarnation <= learner_.last_incarnation() + kMostLearnersAhead)
       continue;
     return Fail(

@@ -117,6 +117,8 @@ std::optional<HeldLease> Coordinator::Adopt(TimePoint now, const WorkerId& id,
                                             const HeldLease& held) {
   Job* job = jobs_.Find(held.job);
   if (job == nullptr || job->ended()) return std::nullopt;
+  // It may have let go of steps and results that the backup lacks, and the job would never end.
+  if (held.fence.epoch <= lost_.epoch) return std::nullopt;
   // Another attempt has begun since: what this one holds may not follow from what that one did.
   if (held.fence.attempt != job->attempt) return std::nullopt;
   if (const Lease* lease = leases_.Find(job->id); lease != nullptr && lease->confirmed()) {

@@ -139,6 +139,8 @@ std::optional<DeviceKind> Coordinator::KindFor(const Needs& needs, const Worker&
 bool Coordinator::FreshEnough(TimePoint now, const Worker& worker, const TrainingRun& run) const {
   const PolicyVersion& required = run.line.required();
   if (worker.Refuses(run.id(), required)) return false;
+  // Until a learner has announced weights since a restore, the lost ones look newer.
+  if (run.learns() && run.line.newest().incarnation < lost_.learner) return false;
   if (!run.learns() || required == PolicyVersion{}) return true;
   const auto in_use = worker.in_use.find(run.id());
   if (in_use != worker.in_use.end() && in_use->second >= required) return true;

@@ -7,7 +7,8 @@
 
 namespace warpsmith {
 
-void LearnerSession::Restore(const std::vector<LearnerRegistered>& learners) {
+void LearnerSession::Restore(const std::vector<LearnerRegistered>& learners, uint64_t lost) {
+  incarnation_ = last_incarnation_ = lost;
   for (const LearnerRegistered& learner : learners) {
     incarnations_[learner.peer] = learner.incarnation;
     last_incarnation_ = std::max(last_incarnation_, learner.incarnation);

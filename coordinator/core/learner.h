@@ -23,8 +23,9 @@ namespace warpsmith {
 class LearnerSession {
  public:
   explicit LearnerSession(Duration dead) : dead_(dead) {}
-  // What the store knows of earlier processes. None of them is registered now.
-  void Restore(const std::vector<LearnerRegistered>& learners);
+  // What the store knows of earlier processes. None of them is registered now. Those below
+  // `lost` are of before a restore, and count as replaced: they know more than the store.
+  void Restore(const std::vector<LearnerRegistered>& learners, uint64_t lost = 0);
 
   enum class Standing {
     kUnknown,   // never registered

@@ -262,6 +262,14 @@ struct JobCounts {
   bool operator==(const JobCounts&) const = default;
 };
 
+// What may have been given by a store that a backup has replaced: peers and Redis still know it,
+// and what was acknowledged then may be gone. All 0 where there never was a restore.
+struct LostHistory {
+  uint64_t epoch = 0;    // up to this one
+  uint64_t learner = 0;  // incarnations below this one
+  bool operator==(const LostHistory&) const = default;
+};
+
 struct Snapshot {
   uint64_t epoch = 0;   // of this life, already durable
   std::string cluster;  // random name of this store, so that streams of two never mix
@@ -274,6 +282,7 @@ struct Snapshot {
   std::vector<LearnerRegistered> learners;  // by incarnation
   std::map<std::string, Quota> quotas;      // of tenants
   std::vector<CordonChanged> cordons;       // in force
+  LostHistory lost;
   bool operator==(const Snapshot&) const = default;
 };
 

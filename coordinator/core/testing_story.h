@@ -34,6 +34,16 @@ class CoordinatorTest : public testing::Test {
   }
   // kill -9: what was not durable is gone.
   void Restart() { Start(); }
+  // `warpsmith restore`, and a start.
+  void RestoreFrom(const StoreImage& backup) {
+    const LostHistory lost{core->epoch(), 100'000};
+    pending.clear();
+    image = backup;
+    Snapshot snapshot = image.BeginEpoch();
+    snapshot.lost = lost;
+    snapshot.epoch = lost.epoch + 1;
+    core.emplace(settings, std::move(snapshot), now);
+  }
 
   void Do(Event event) {
     std::vector<Event> todo{std::move(event)};

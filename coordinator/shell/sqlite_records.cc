@@ -305,9 +305,12 @@ Result<HighestNumbers> ReadHighest(Database& database) {
   HighestNumbers highest;
   RETURN_IF_ERROR(database.Each(
       "SELECT (SELECT max(run) FROM runs), (SELECT value FROM meta WHERE key = 'last_run'), "
-      "(SELECT max(job) FROM jobs), (SELECT value FROM meta WHERE key = 'last_job')",
+      "(SELECT max(job) FROM jobs), (SELECT value FROM meta WHERE key = 'last_job'), "
+      "(SELECT max(incarnation) FROM learners), (SELECT value FROM meta WHERE key = "
+      "'lost_learner')",
       [&](const Row& row) -> Status {
-        highest = {std::max(row.Id(0), row.Id(1)), std::max(row.Id(2), row.Id(3))};
+        highest = {std::max(row.Id(0), row.Id(1)), std::max(row.Id(2), row.Id(3)),
+                   std::max(row.Id(4), row.Id(5))};
         return {};
       }));
   return highest;

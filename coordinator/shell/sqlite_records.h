@@ -15,10 +15,11 @@ Status WriteRecords(Database& database, TaskRows& tasks, const std::vector<Recor
 struct HighestNumbers {
   uint64_t run = 0;
   uint64_t job = 0;
+  uint64_t learner = 0;
 };
 Result<HighestNumbers> ReadHighest(Database& database);
 
-// Everything but the epoch and the cluster's name.
+// Everything but the epoch, the cluster's name and what is lost.
 Result<Snapshot> ReadSnapshot(Database& database);
 
 }  // namespace warpsmith

@@ -140,9 +140,12 @@ Result<Snapshot> SqliteStore::BeginEpoch() {
   ASSIGN_OR_RETURN(const StoreMeta meta, ReadStoreMeta(*database_));
   ASSIGN_OR_RETURN(Snapshot snapshot, ReadSnapshot(*database_));
   snapshot.epoch = meta.identity.epoch;
+  snapshot.lost = meta.lost;
   snapshot.cluster = meta.identity.cluster;
-  RETURN_IF_ERROR(WriteStoreIdentity(path_.parent_path(), {snapshot.cluster, snapshot.epoch,
-                                                           snapshot.last_run, snapshot.last_job}));
+  ASSIGN_OR_RETURN(const HighestNumbers highest, ReadHighest(*database_));
+  RETURN_IF_ERROR(WriteStoreIdentity(
+      path_.parent_path(),
+      {snapshot.cluster, snapshot.epoch, highest.run, highest.job, highest.learner}));
   files_ = FilesInPlace(path_);
   return snapshot;
 }

@@ -26,8 +26,9 @@ constexpr int64_t kFirstWithRecords = 3;  // format
 constexpr int64_t kFirstWithTasks = 5;
 constexpr int64_t kFirstWithChecksums = 10;
 // Numbers that a restore leaves out: a store that is lost may have given them since its backup, and
-// who still asks for one must not be told of another's job.
-constexpr HighestNumbers kLeftOut = {.run = 100'000, .job = 1'000'000'000};
+// who still asks for one must not be told of another's job, nor a learner be given another's
+// stream.
+constexpr HighestNumbers kLeftOut = {.run = 100'000, .job = 1'000'000'000, .learner = 100'000};
 
 Status Exists(const fs::path& file) {
   std::error_code none;
@@ -97,13 +98,15 @@ Result<StoreIdentity> Succeed(const fs::path& copy, const fs::path& directory) {
       ReadStoreIdentity(directory).value_or(std::nullopt).value_or(StoreIdentity{});
   ASSIGN_OR_RETURN(const HighestNumbers own, ReadHighest(*database));
   const HighestNumbers replaced = HighestOf(directory / kStore).value_or(own);
-  const StoreIdentity identity{meta.identity.cluster,
-                               std::max({meta.identity.epoch, before.epoch, EpochBeforeTheFirst()}),
-                               std::max({own.run, replaced.run, before.last_run}) + kLeftOut.run,
-                               std::max({own.job, replaced.job, before.last_job}) + kLeftOut.job};
+  const StoreIdentity identity{
+      meta.identity.cluster, std::max({meta.identity.epoch, before.epoch, EpochBeforeTheFirst()}),
+      std::max({own.run, replaced.run, before.last_run}) + kLeftOut.run,
+      std::max({own.job, replaced.job, before.last_job}) + kLeftOut.job,
+      std::max({own.learner, replaced.learner, before.last_learner}) + kLeftOut.learner};
   RETURN_IF_ERROR(database->Run(
-      "INSERT OR REPLACE INTO meta VALUES ('epoch', ?), ('last_run', ?), ('last_job', ?)",
-      identity.epoch, identity.last_run, identity.last_job));
+      "INSERT OR REPLACE INTO meta VALUES ('epoch', ?1), ('lost_epoch', ?1), ('last_run', ?2), "
+      "('last_job', ?3), ('lost_learner', ?4)",
+      identity.epoch, identity.last_run, identity.last_job, identity.last_learner));
   RETURN_IF_ERROR(database->Run("DELETE FROM meta WHERE key = 'backup'"));
   return identity;
 }

@@ -133,6 +133,21 @@ TEST_F(StoreCareTest, NumbersThatWereGivenSinceABackupAreNotGivenAgain) {
   const Snapshot third = Open();
   EXPECT_GT(third.last_run, again.last_run);
   EXPECT_GT(third.last_job, again.last_job);
+  EXPECT_GT(again.lost.learner, restored.lost.learner);
+  EXPECT_GT(third.lost.learner, again.lost.learner);
+}
+
+TEST_F(StoreCareTest, EveryLaterStartKnowsOfARestore) {
+  const Snapshot before = Open();
+  EXPECT_EQ(before.lost, LostHistory{});
+  ASSERT_TRUE(BackUpStore(home.path(), backup));
+  store.reset();
+  ASSERT_TRUE(RestoreStore(backup, home.path()));
+  const Snapshot restored = Open();
+  EXPECT_GE(restored.lost.epoch, before.epoch);
+  EXPECT_LT(restored.lost.epoch, restored.epoch);
+  store.reset();
+  EXPECT_EQ(Open().lost, restored.lost);
 }
 
 TEST_F(StoreCareTest, HoweverOftenOneRestoresNoStoreIsLost) {

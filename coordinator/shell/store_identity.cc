@@ -37,7 +37,8 @@ Result<std::optional<StoreIdentity>> ReadStoreIdentity(const std::filesystem::pa
   StoreIdentity identity;
   std::istringstream words(*text);
   if (words >> identity.cluster >> identity.epoch) {
-    words >> identity.last_run >> identity.last_job;  // earlier releases wrote none
+    // Earlier releases wrote none.
+    words >> identity.last_run >> identity.last_job >> identity.last_learner;
     return identity;
   }
   return Fail(ErrorCode::kCorrupt, PathIn(directory).string() +
@@ -46,9 +47,9 @@ Result<std::optional<StoreIdentity>> ReadStoreIdentity(const std::filesystem::pa
 }
 
 Status WriteStoreIdentity(const std::filesystem::path& directory, const StoreIdentity& identity) {
-  return WriteFileAtomically(PathIn(directory),
-                             fmt::format("{} {} {} {}\n", identity.cluster, identity.epoch,
-                                         identity.last_run, identity.last_job));
+  return WriteFileAtomically(
+      PathIn(directory), fmt::format("{} {} {} {} {}\n", identity.cluster, identity.epoch,
+                                     identity.last_run, identity.last_job, identity.last_learner));
 }
 
 Result<StoreMeta> ReadStoreMeta(Database& database) {
@@ -56,6 +57,8 @@ Result<StoreMeta> ReadStoreMeta(Database& database) {
   RETURN_IF_ERROR(database.Each("SELECT key, value FROM meta", [&](const Row& row) -> Status {
     if (row.Text(0) == "epoch") meta.identity.epoch = row.Id(1);
     if (row.Text(0) == "cluster") meta.identity.cluster = row.Text(1);
+    if (row.Text(0) == "lost_epoch") meta.lost.epoch = row.Id(1);
+    if (row.Text(0) == "lost_learner") meta.lost.learner = row.Id(1);
     if (row.Text(0) == "backup") meta.backup = true;
     return {};
   }));

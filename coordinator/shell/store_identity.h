@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "common/base/result.h"
+#include "coordinator/core/record.h"
 #include "coordinator/shell/sqlite.h"
 
 namespace warpsmith {
@@ -22,7 +23,7 @@ struct StoreIdentity {
   std::string cluster;  // as in the store
   uint64_t epoch = 0;   // the newest that was used here; the store has it first
   // Numbers up to these were used here, or left out by a restore.
-  uint64_t last_run = 0, last_job = 0;
+  uint64_t last_run = 0, last_job = 0, last_learner = 0;
 };
 // Nothing: no store was here before. kCorrupt.
 Result<std::optional<StoreIdentity>> ReadStoreIdentity(const std::filesystem::path& directory);
@@ -32,6 +33,7 @@ Status WriteStoreIdentity(const std::filesystem::path& directory, const StoreIde
 struct StoreMeta {
   StoreIdentity identity;
   bool backup = false;  // until it is restored: its epoch alone may still be the newest
+  LostHistory lost;
 };
 Result<StoreMeta> ReadStoreMeta(Database& database);
 

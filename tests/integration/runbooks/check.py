@@ -107,6 +107,7 @@ def upgrade(cluster, there, back):
 
 def back_up_and_restore(cluster, backup, restore):
     cluster.give(backup)
+    cluster.give("systemctl restart warpsmith-learner")  # one that the backup knows nothing of
     cluster.give(restore)
 
 
@@ -141,7 +142,6 @@ PAGES = {page.__name__.replace("_", "-"): page
 
 
 def check_whole(cluster, restored):
-    lost = LOST[1:] if restored else LOST  # only a restored store knows of attempts whose results it has lost
     await_("the end of all runs", cluster.runs_ended)
     status = cluster.status()
     assert status["conservation_error"] == 0, status
@@ -157,7 +157,7 @@ def check_whole(cluster, restored):
     for run in status["runs"]:
         check_consumed_once(house, run["run"], restored)
     said = cluster.run("cd /var/log && cat warpsmith-coordinator.log && : >warpsmith-coordinator.log")
-    found = [line for line in said.splitlines() if any(f" {event} " in line for event in lost)]
+    found = [line for line in said.splitlines() if any(f" {event} " in line for event in LOST)]
     assert not found, found
 
 
