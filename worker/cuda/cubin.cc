@@ -2,6 +2,7 @@
 
 #include <elf.h>
 
+#include <algorithm>
 #include <cstring>
 
 namespace warpsmith {
@@ -19,6 +20,12 @@ bool Read(std::string_view bytes, uint64_t offset, T& value) {
   std::memcpy(&value, bytes.data() + offset, sizeof(T));
   return true;
 }
+
+bool IsGlobalData(std::string_view section) {
+  return section == ".nv.global" || section == ".nv.global.init";
+}
+
+uint64_t SumOrMost(uint64_t a, uint64_t b) { return a > UINT64_MAX - b ? UINT64_MAX : a + b; }
 
 }  // namespace
 
@@ -41,10 +48,27 @@ Result<Cubin> Cubin::Parse(std::string_view bytes) {
   for (uint64_t i = 0; i < cubin.count_; ++i) {
     const auto section = cubin.ReadSection(i);
     if (!section) return Fail(ErrorCode::kCorrupt, "the cubin's section table is cut");
-    if (section->name == ".nv.global" || section->name == ".nv.global.init")
-      cubin.global_bytes_ += section->size;
+    if (IsGlobalData(section->name))
+      cubin.global_bytes_ = SumOrMost(cubin.global_bytes_, section->size);
   }
+  // ptxas counts a section's size in 32 bits, so that 4 GiB are none; a variable's it tells whole.
+  cubin.global_bytes_ = std::max(cubin.global_bytes_, cubin.BytesOfVariables());
   return cubin;
+}
+
+uint64_t Cubin::BytesOfVariables() const {
+  uint64_t bytes = 0;
+  for (uint64_t i = 0; i < count_; ++i) {
+    const auto section = ReadSection(i);
+    if (!section || section->type != SHT_SYMTAB) continue;
+    const std::string_view symbols = Bytes(*section).value_or(std::string_view());
+    Elf64_Sym entry;
+    for (uint64_t at = 0; Read(symbols, at, entry); at += sizeof(entry)) {
+      const auto home = ReadSection(entry.st_shndx);
+      if (home && IsGlobalData(home->name)) bytes = SumOrMost(bytes, entry.st_size);
+    }
+  }
+  return bytes;
 }
 
 std::optional<Cubin::Section> Cubin::ReadSection(uint64_t index) const {

@@ -36,6 +36,7 @@ class Cubin {
   std::optional<Section> ReadSection(uint64_t index) const;
   std::optional<std::string_view> Bytes(const Section& section) const;
   std::string_view StringAt(std::string_view table, uint64_t offset) const;
+  uint64_t BytesOfVariables() const;  // of writable global data, by their symbols
 
   std::string_view bytes_;
   uint64_t table_offset_ = 0;

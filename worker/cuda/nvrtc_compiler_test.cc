@@ -253,6 +253,17 @@ TEST(NvrtcCompiler, TooManyDeviceVariablesAreRejected) {
               AllOf(HasSubstr("rejected"), HasSubstr("__device__")));
 }
 
+TEST(NvrtcCompiler, DeviceVariablesAreRejectedWhereTheirSumOverflows32Bits) {
+  EXPECT_THAT(Failure(Compile(
+                  CandidateText("__device__ volatile char a[(1ull << 32) + 8];\n"
+                                "__global__ void k(float* x, float* y) { y[0] = a[(int)x[0]]; }"))),
+              AllOf(HasSubstr("rejected"), HasSubstr("bytes of __device__ variables")));
+  EXPECT_THAT(Failure(Compile(CandidateText(
+                  "__device__ volatile char a[1ull << 31], b[1ull << 31];\n"
+                  "__global__ void k(float* x, float* y) { a[(int)x[0]] = b[(int)x[1]]; }"))),
+              AllOf(HasSubstr("rejected"), HasSubstr("bytes of __device__ variables")));
+}
+
 TEST(NvrtcCompiler, TooMuchLocalMemoryIsAResourceError) {
   EXPECT_THAT(Failure(Compile(CandidateText(
                   "__global__ void k(float* x, float* y) { float a[8192];\n"
