@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <limits>
 #include <optional>
 #include <variant>
 
@@ -227,13 +228,15 @@ CompileResult CompileCandidate(const CompileRequest& request) {
   return compiled;
 }
 
-// The number that stands before `unit` on a line of ptxas's report.
+// The number that stands before `unit` on a line of ptxas's report, or the largest int if it is
+// beyond that; -1: there is none.
 int NumberBefore(std::string_view line, std::string_view unit) {
   const size_t at = line.find(unit);
   if (at == std::string_view::npos || at == 0) return -1;
   size_t start = at;
   while (start > 0 && line[start - 1] >= '0' && line[start - 1] <= '9') --start;
-  return ParseWhole<int>(line.substr(start, at - start)).value_or(-1);
+  if (start == at) return -1;
+  return ParseWhole<int>(line.substr(start, at - start)).value_or(std::numeric_limits<int>::max());
 }
 
 }  // namespace

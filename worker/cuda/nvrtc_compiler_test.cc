@@ -246,6 +246,14 @@ TEST(NvrtcCompiler, TooMuchSharedMemoryIsAResourceError) {
               HasSubstr("resource_error"));
 }
 
+TEST(NvrtcCompiler, SharedMemoryThatPtxasLetsPassForItsSizeIsNotTakenForNone) {
+  const PtxasReport report = ReadPtxasReport(
+      "ptxas info    : Compiling entry function 'k' for 'sm_90a'\n"
+      "ptxas info    : Used 11 registers, used 0 barriers, 3221225472 bytes smem\n",
+      "k");
+  EXPECT_GT(report.static_shared_bytes, 1 << 30);
+}
+
 TEST(NvrtcCompiler, TooManyDeviceVariablesAreRejected) {
   EXPECT_THAT(Failure(Compile(CandidateText(
                   "__device__ float kept[1 << 20];\n"
