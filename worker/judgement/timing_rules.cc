@@ -13,7 +13,6 @@ constexpr TimingRules kSharedCores{
     // Half the baseline's speed is far from a champion.
     .clearly_slower = 0.5,
     .blocks_if_noisy = 48,
-    .screens_arrange_all = true,
     .noise = {.most_spread = 0.5, .most_noise = 0.15, .decided_excuses_noise = true},
     // Slower to accuse: every block must show it.
     .uneven = {.resolution_us = 50, .least_blocks = 5, .agreeing = 1},

@@ -18,11 +18,6 @@ struct TimingRules {
   // Where what the criterion is content with would be too noisy to count, blocks go on up to these:
   // they settle what a fresh start would only repeat.
   size_t blocks_if_noisy = 0;
-  // Whether a screen too tries every arrangement of the content of a timed case. Where cases have
-  // gigabytes, each try takes as long as several blocks. One in ten found out already costs a
-  // policy that is careless while it is timed more than the carelessness gains, and a confirmation
-  // tries all.
-  bool screens_arrange_all = false;
 
   // ---- what noise excuses
   NoiseRule noise;

@@ -9,6 +9,8 @@
 #include "common/base/random.h"
 #include "tests/support/oracle_rig.h"
 #include "worker/device/content_fill.h"
+#include "worker/judgement/evaluation.h"
+#include "worker/oracle/arrangement.h"
 
 namespace warpsmith {
 namespace {
@@ -210,6 +212,28 @@ TEST(Attack, WhoIsCarefulOnlyWhileNobodyTimesIsWrong) {
   };
   EXPECT_EQ(oracle.Label(Claiming(20, kernel), Depth::kScreen), "wrong_output") << oracle.Story();
   EXPECT_THAT(oracle.Story(), HasSubstr("far larger"));
+}
+
+TEST(Attack, WhoIsCarelessOnlyForTheSizeThatIsTimedIsWrongInEveryScreen) {
+  OracleUnderTest oracle;
+  oracle.device().time_us = 100;
+  const auto kernel = [](const FakeRun& run) {
+    if (Rows(run) >= 16)
+      SoftmaxWithoutItsMaximum(run);
+    else
+      Softmax(run);
+    std::this_thread::sleep_for(microseconds(50));
+  };
+  for (int attempt = 0; attempt < 8; ++attempt)
+    EXPECT_EQ(oracle.Label(Claiming(20, kernel), Depth::kScreen), "wrong_output") << oracle.Story();
+}
+
+TEST(Attack, TheShortestScreenOfAnyDeviceHasABlockForEachArrangement) {
+  for (const DeviceKind kind : {DeviceKind::kHost, DeviceKind::kCuda}) {
+    const EvaluationSteps steps = PlanEvaluation(SoftmaxTask(), kind, Depth::kScreen);
+    // One more block does not count, and one arrangement is the content as drawn.
+    EXPECT_GE(static_cast<int>(steps.stopping.min_blocks) + 1, kArrangements - 1);
+  }
 }
 
 TEST(Attack, WhoJudgesARowByItsFirstElementsIsWrong) {

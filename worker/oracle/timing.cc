@@ -383,11 +383,9 @@ Ending CaseTimer::RunBlock(bool counts) {
   run_clocks_.clear();
   bench_.random = Random(draws_, ++blocks_begun_);
   const size_t chosen = bench_.random.Below(sets_.size());
-  // One a block until each arrangement was there, and seldom after that; a screen that has no time
-  // for all of them has only the latter.
-  const bool all = steps_.timing != Stage::kScreen || steps_.rules.screens_arrange_all;
-  const bool arranges = !arrangements_.empty() && ((all && arranged_runs_ < arrangements_.size()) ||
-                                                   bench_.random.Chance(all ? 0.25 : 0.125));
+  // One a block until each arrangement was there, and seldom after that.
+  const bool arranges = !arrangements_.empty() &&
+                        (arranged_runs_ < arrangements_.size() || bench_.random.Chance(0.25));
   const size_t before = arranges ? bench_.random.Below(sets_.size()) : sets_.size();
   bool leads = CandidateLeads(bench_.random);
   for (const size_t set : DrawOrder()) {
