@@ -100,6 +100,10 @@ Result<uint64_t> FakeOracleDevice::Digest(const OracleBuffer& buffer) {
 
 Result<std::vector<double>> FakeOracleDevice::Time(size_t count,
                                                    const std::function<void(size_t)>& run) {
+  if (late_timings > 0) {
+    --late_timings;
+    return Fail(ErrorCode::kTimeout, "the fake device was held for too long");
+  }
   std::vector<double> times;
   timed_runs += count;
   for (size_t i = 0; i < count; ++i) {

@@ -35,6 +35,7 @@ class FakeOracleDevice : public OracleDevice {
   uint64_t memory_left = 1 << 30;  // beyond it Allocate says kExhausted
   double time_us = 0;              // what Time says of each run; 0: what it took
   size_t timed_runs = 0;           // of baselines
+  size_t late_timings = 0;         // so many calls of Time say kTimeout
   size_t held() const { return mappings_.size(); }
 
  private:

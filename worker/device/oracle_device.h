@@ -75,7 +75,8 @@ class OracleDevice {
   virtual Status Synchronize() = 0;
 
   // Times `run(i)` for i in [0, count) in the very form in which a runner times a plan: cold cache
-  // before each, the same clock. Microseconds each.
+  // before each, the same clock. Microseconds each. kTimeout: `run` waits for the device, or is
+  // too slow to be enqueued ahead of it.
   virtual Result<std::vector<double>> Time(size_t count,
                                            const std::function<void(size_t)>& run) = 0;
 };

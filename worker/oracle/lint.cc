@@ -21,6 +21,7 @@ using Part = TaskProblem::Part;
 
 constexpr uint64_t kLintSeed = 0x117, kOtherSeed = 0x711;
 constexpr uint64_t kContents = 3;
+constexpr int kTimingTries = 3;
 // A reference that computes in fp64 holds its inputs, twice as large, and about as much again.
 constexpr uint64_t kRoom = 4;
 
@@ -177,6 +178,22 @@ class LintedCase {
     return {};
   }
 
+  // A GPU is held while a timed run is enqueued: who waits for it then waits in vain, whatever the
+  // candidate. A machine that pauses looks the same, but not again and again.
+  Status TryTiming() {
+    ASSIGN_OR_RETURN(const BoundReference bound, reference_.Bind(case_.dims, drawn_->views()));
+    for (int attempt = 0; attempt < kTimingTries; ++attempt) {
+      bound.Renew();
+      const auto times = device_.Time(1, [&](size_t) { (void)bound.Run(); });
+      if (times) return {};
+      if (times.error().code != ErrorCode::kTimeout) return tl::unexpected(times.error());
+    }
+    return Fail(ErrorCode::kInvalidInput,
+                "the reference cannot be timed: it waits for the device, or takes too long to "
+                "enqueue; write it without operations that fetch a value or a size from there "
+                "(item, nonzero, bincount, unique, masked_select)");
+  }
+
  private:
   LintedCase(const Task& task, const Reference& reference, OracleDevice& device, const Case& of,
              uint32_t number, std::vector<BufferSpec> buffers)
@@ -311,7 +328,8 @@ Status LookClosely(const Task& task, const Reference& reference, OracleDevice& d
   RETURN_IF_ERROR(linted.Measure());
   RETURN_IF_ERROR(linted.FindConstants(problems));
   if (problems.empty()) RETURN_IF_ERROR(linted.FindCopies(problems));
-  return linted.FindIgnoredInputs(problems);
+  RETURN_IF_ERROR(linted.FindIgnoredInputs(problems));
+  return linted.TryTiming();
 }
 
 }  // namespace

@@ -21,8 +21,9 @@ using testing::HasSubstr;
 using testing::Not;
 using testing::StartsWith;
 
-std::string Problems(const Task& task) {
+std::string Problems(const Task& task, size_t late_timings = 0) {
   FakeOracleDevice device;
+  device.late_timings = late_timings;
   const auto reference = Reference::Compile(task, DeviceKind::kHost, 0);
   if (!reference) return reference.error().message;
   std::string all;
@@ -56,6 +57,12 @@ TEST(Lint, AnEdgeCaseOrAHoldoutWhoseReferenceThrowsIsNamed) {
   task = RowTask("torch.sum(x.reshape([16, -1]), 1)");
   task.host_cases = {Of(CaseRole::kTrain, 16, 64), Of(CaseRole::kHoldout, 17, 65)};
   EXPECT_THAT(Problems(task), StartsWith("case {cols: 65, rows: 17}: the reference failed: "));
+}
+
+TEST(Lint, AReferenceThatCanNeverBeTimedIsRefusedButNotForAPauseOfTheMachine) {
+  EXPECT_THAT(Problems(SoftmaxTask(), /*late_timings=*/100),
+              StartsWith("case {cols: 64, rows: 16}: the reference cannot be timed: "));
+  EXPECT_EQ(Problems(SoftmaxTask(), /*late_timings=*/1), "");
 }
 
 TEST(Lint, EveryCaseThatGivesAnotherShapeIsNamed) {

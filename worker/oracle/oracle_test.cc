@@ -538,6 +538,7 @@ TEST(Oracle, WhatTheBaselineTakesAloneIsKnownFromBeforeAsLongAsItHolds) {
     EXPECT_EQ(m.void_blocks, 0);
     return oracle.device().timed_runs - before;
   };
+  ASSERT_EQ(oracle.Label(Honest(Softmax)), "correct") << "the task's lint times a run too";
   const size_t first = screen(100);
   EXPECT_LT(screen(100), first);
   EXPECT_GE(screen(400), first) << "the machine is another one: nothing from before counts";
