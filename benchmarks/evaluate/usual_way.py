@@ -87,7 +87,8 @@ def judge(torch, candidate, module):
         shape = [eval(size, {}, dict(dims)) for size in tensor["shape"]]  # our own suite's
         return draw(shape, dtype=getattr(torch, tensor["dtype"]), device="cuda")
 
-    unit = torch.jit.CompilationUnit(task["reference"])
+    unit = torch.jit.CompilationUnit()
+    unit.define(task["reference"], {"torch": torch.ops.aten, "Tensor": torch.Tensor}.get)  # as the oracle reads it
     wanted = [argument.name for argument in unit.reference.schema.arguments]
     known = dims | {scalar["name"]: scalar["value"] for scalar in task["scalars"]}
     for _ in range(5):
