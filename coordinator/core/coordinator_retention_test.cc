@@ -80,13 +80,14 @@ TEST_F(RetentionTest, OfListsThatHaveEndedTheNewestAreKept) {
   const JobId waits = SubmitList("waits");
   const AssignJob job = Assigned(kAnna);  // and never comes back from it
   const JobId first = EndedList("0");
-  for (int i = 1; i < 10 + 64; ++i) EndedList(std::to_string(i));
+  constexpr size_t kGone = Submissions::kListsAtOnce;
+  for (size_t i = 1; i < kGone + 10; ++i) EndedList(std::to_string(i));
   Restart();
   const Snapshot left = image.BeginEpoch();
   EXPECT_EQ(left.evaluation_keys.size(), 11u);
   EXPECT_TRUE(left.evaluation_keys.contains("waits")) << waits.value();
-  EXPECT_TRUE(left.evaluation_keys.contains("73"));
-  EXPECT_FALSE(left.evaluation_keys.contains("63"));
+  EXPECT_TRUE(left.evaluation_keys.contains(std::to_string(kGone)));
+  EXPECT_FALSE(left.evaluation_keys.contains(std::to_string(kGone - 1)));
   EXPECT_GT(SubmitList("0"), first) << "a new list";
   EXPECT_EQ(job.job, waits);
 }

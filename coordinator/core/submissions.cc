@@ -17,8 +17,6 @@ namespace {
 
 constexpr size_t kMaxKeyBytes = 256;
 constexpr size_t kMaxCandidates = 4096;
-constexpr size_t kListsAtOnce = 64;       // deleted together, at least
-constexpr size_t kMostListsAtOnce = 512;  // more than end in one step
 
 Status CheckKey(const std::string& key) {
   if (key.empty() || key.size() > kMaxKeyBytes)
@@ -114,23 +112,20 @@ std::optional<RunId> Submissions::FindRun(const std::string& key) const {
 }
 
 void Submissions::Remember(const std::string& key, JobId job) {
-  const auto [list, fresh] = lists_.emplace(job, key);
-  if (fresh) jobs_.emplace(list->second, job);
+  const auto [list, fresh] = jobs_.emplace(key, job);
+  if (fresh) live_.emplace(job, &*list);
 }
 
 void Submissions::Ended(JobId list) {
-  if (lists_.contains(list)) ended_.push_back(list);
+  if (const auto live = live_.extract(list)) ended_.push_back(live.mapped());
 }
 
 std::vector<JobId> Submissions::ForgetOldLists(size_t keep) {
   std::vector<JobId> old;
   if (ended_.size() < keep + kListsAtOnce) return old;
-  while (ended_.size() > keep && old.size() < kMostListsAtOnce) {
-    const auto list = lists_.find(ended_.front());
-    ended_.pop_front();
-    old.push_back(list->first);
-    jobs_.erase(list->second);
-    lists_.erase(list);
+  for (; ended_.size() > keep && old.size() < 2 * kListsAtOnce; ended_.pop_front()) {
+    old.push_back(ended_.front()->second);
+    jobs_.erase(jobs_.find(ended_.front()->first));
   }
   return old;
 }

@@ -6,7 +6,6 @@
 #include <map>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <unordered_map>
 #include <vector>
 
@@ -22,6 +21,14 @@ Status CheckSubmission(const SubmitEvaluation& submission);
 // Pure; not shared among threads.
 class Submissions {
  public:
+  // Deleted together, at least: each deletion writes a page of each table and index, however few go.
+  // At most twice as many, which is more than end in one step.
+  static constexpr size_t kListsAtOnce = 256;
+
+  Submissions() = default;
+  Submissions(Submissions&&) = default;  // a copy would point into this one
+  Submissions& operator=(Submissions&&) = default;
+
   void Remember(const std::string& key, RunId run) { runs_[key] = run; }
   void Remember(const std::string& key, JobId job);
   std::optional<RunId> FindRun(const std::string& key) const;
@@ -35,10 +42,12 @@ class Submissions {
   std::vector<JobId> ForgetOldLists(size_t keep);
 
  private:
+  using List = std::pair<const std::string, JobId>;  // an element of jobs_, which never moves
+
   std::map<std::string, RunId> runs_;
-  std::map<JobId, std::string> lists_;                // their keys
-  std::unordered_map<std::string_view, JobId> jobs_;  // by views into those
-  std::deque<JobId> ended_;                           // lists
+  std::unordered_map<std::string, JobId> jobs_;
+  std::map<JobId, const List*> live_;
+  std::deque<const List*> ended_;
 };
 
 }  // namespace warpsmith
