@@ -21,7 +21,7 @@ Coordinator::Coordinator(CoordinatorSettings settings, Snapshot snapshot, TimePo
       epoch_(snapshot.epoch),
       lost_(snapshot.lost),
       cluster_(std::move(snapshot.cluster)),
-      jobs_(snapshot.last_job, snapshot.counts),
+      jobs_(snapshot.highest.job, snapshot.counts),
       leases_(settings_.lease, settings_.job_deadline),
       workers_(settings_.torpid, settings_.dead),
       cordons_(settings_.cordon),
@@ -29,7 +29,7 @@ Coordinator::Coordinator(CoordinatorSettings settings, Snapshot snapshot, TimePo
       room_(settings_.max_submitted_bytes),
       now_(now) {
   learner_.Restore(snapshot.learners, lost_.learner);
-  last_run_ = snapshot.last_run;
+  last_run_ = snapshot.highest.run;
   for (const auto& [tenant, quota] : snapshot.quotas) shares_.SetQuota(tenant, quota);
   for (const CordonChanged& cordon : snapshot.cordons)
     if (!drains_.Restore(cordon)) cordons_.Restore(cordon, now);

@@ -270,14 +270,21 @@ struct LostHistory {
   bool operator==(const LostHistory&) const = default;
 };
 
+// The highest numbers that were ever used, also by what is deleted, or left out by a restore.
+struct HighestNumbers {
+  uint64_t run = 0;
+  uint64_t job = 0;
+  uint64_t learner = 0;
+  bool operator==(const HighestNumbers&) const = default;
+};
+
 struct Snapshot {
   uint64_t epoch = 0;   // of this life, already durable
   std::string cluster;  // random name of this store, so that streams of two never mix
   std::vector<RunSnapshot> runs;
   std::deque<JobSnapshot> jobs;  // queued or leased; who takes them over lets go of each at once
   std::map<std::string, JobId> evaluation_keys;
-  uint64_t last_run = 0;  // highest ids ever used
-  uint64_t last_job = 0;
+  HighestNumbers highest;
   JobCounts counts;
   std::vector<LearnerRegistered> learners;  // by incarnation
   std::map<std::string, Quota> quotas;      // of tenants

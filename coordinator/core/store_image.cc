@@ -25,7 +25,7 @@ void StoreImage::On(const RunAdded& record) {
   CHECK(run.added.run == RunId{}, "a run is added once");
   run.added = record;
   run.changed.run = record.run;
-  last_run_ = std::max(last_run_, record.run);
+  highest_.run = std::max(highest_.run, record.run.value());
 }
 
 void StoreImage::On(const RunChanged& record) { runs_.at(record.run).changed = record; }
@@ -51,7 +51,7 @@ void StoreImage::On(const JobAdded& record) {
   StoredJob& job = jobs_[record.job];
   job.added = record;
   job.changed.job = record.job;
-  last_job_ = std::max(last_job_, record.job);
+  highest_.job = std::max(highest_.job, record.job.value());
   if (const auto* episode = std::get_if<EpisodePlan>(&record.plan))
     CHECK(Live(episode->id.run).episodes.emplace(episode->id, record.job).second,
           "an episode is one job");
@@ -118,7 +118,10 @@ void StoreImage::On(const KernelConfirmed& record) {
     confirmed_.erase(confirmed_.begin() + static_cast<long>(places[i]));
 }
 
-void StoreImage::On(const LearnerRegistered& record) { learners_.push_back(record); }
+void StoreImage::On(const LearnerRegistered& record) {
+  highest_.learner = std::max(highest_.learner, record.incarnation);
+  learners_.push_back(record);
+}
 
 void StoreImage::On(const LearnerTookOver& record) {
   for (LearnerRegistered& learner : learners_)
@@ -162,8 +165,7 @@ Snapshot StoreImage::BeginEpoch() {
   snapshot.epoch = ++epoch_;
   snapshot.cluster = cluster_;
   snapshot.learners = learners_;
-  snapshot.last_run = last_run_.value();
-  snapshot.last_job = last_job_.value();
+  snapshot.highest = highest_;
   snapshot.quotas = quotas_;
   for (const auto& [what, cordon] : cordons_) snapshot.cordons.push_back(cordon);
   for (const auto& [id, run] : runs_) snapshot.runs.push_back(SnapshotOf(run));

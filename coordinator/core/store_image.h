@@ -94,8 +94,7 @@ class StoreImage {
 
   std::string cluster_;
   uint64_t epoch_ = 0;
-  RunId last_run_;  // highest ids ever used
-  JobId last_job_;
+  HighestNumbers highest_;
   std::map<RunId, StoredRun> runs_;
   std::map<JobId, StoredJob> jobs_;
   std::vector<LearnerRegistered> learners_;

@@ -262,9 +262,7 @@ Status CountJobs(Database& db, Snapshot& snapshot) {
 
 Result<Snapshot> ReadAll(Database& database) {
   Snapshot snapshot;
-  ASSIGN_OR_RETURN(const HighestNumbers highest, ReadHighest(database));
-  snapshot.last_run = highest.run;
-  snapshot.last_job = highest.job;
+  ASSIGN_OR_RETURN(snapshot.highest, ReadHighest(database));
   RETURN_IF_ERROR(ReadRuns(database, snapshot));
   RETURN_IF_ERROR(ReadJobs(database, snapshot));
   RETURN_IF_ERROR(CountJobs(database, snapshot));

@@ -11,12 +11,7 @@ namespace warpsmith {
 
 Status WriteRecords(Database& database, TaskRows& tasks, const std::vector<Record>& records);
 
-// The highest numbers that were ever used, also by what is deleted. Of a file of any format.
-struct HighestNumbers {
-  uint64_t run = 0;
-  uint64_t job = 0;
-  uint64_t learner = 0;
-};
+// Of a file of any format.
 Result<HighestNumbers> ReadHighest(Database& database);
 
 // Everything but the epoch, the cluster's name and what is lost.

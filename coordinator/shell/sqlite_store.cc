@@ -142,10 +142,8 @@ Result<Snapshot> SqliteStore::BeginEpoch() {
   snapshot.epoch = meta.identity.epoch;
   snapshot.lost = meta.lost;
   snapshot.cluster = meta.identity.cluster;
-  ASSIGN_OR_RETURN(const HighestNumbers highest, ReadHighest(*database_));
-  RETURN_IF_ERROR(WriteStoreIdentity(
-      path_.parent_path(),
-      {snapshot.cluster, snapshot.epoch, highest.run, highest.job, highest.learner}));
+  RETURN_IF_ERROR(WriteStoreIdentity(path_.parent_path(),
+                                     {snapshot.cluster, snapshot.epoch, snapshot.highest}));
   files_ = FilesInPlace(path_);
   return snapshot;
 }

@@ -207,7 +207,7 @@ TEST_F(SqliteStoreTest, ADeletedRunIsGoneAtOnceAndSoonItsRowsAndTextsToo) {
   for (const char* table : {"trajectories", "forks", "checkpoints", "blobs", "leaves"})
     EXPECT_EQ(Number(std::string("SELECT count(*) FROM ") + table), 0) << table;
   RestartAgreesWithTheModel();
-  EXPECT_EQ(snapshot.last_job, 9u);
+  EXPECT_EQ(snapshot.highest.job, 9u);
   EXPECT_EQ(snapshot.runs.size(), 1u);
 }
 
@@ -228,7 +228,7 @@ TEST_F(SqliteStoreTest, DeletedListsAreGoneWithTheirResults) {
   PutAnything();
   Put({JobChanged{JobId(4), JobState::kFinished, 1, 0, 0, ""}, ListsDeleted{{JobId(4)}}});
   RestartAgreesWithTheModel();
-  EXPECT_EQ(snapshot.last_job, 4u);
+  EXPECT_EQ(snapshot.highest.job, 4u);
   EXPECT_EQ(Number("SELECT count(*) FROM records WHERE job = 4"), 0);
 }
 

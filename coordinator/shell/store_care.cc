@@ -99,14 +99,15 @@ Result<StoreIdentity> Succeed(const fs::path& copy, const fs::path& directory) {
   ASSIGN_OR_RETURN(const HighestNumbers own, ReadHighest(*database));
   const HighestNumbers replaced = HighestOf(directory / kStore).value_or(own);
   const StoreIdentity identity{
-      meta.identity.cluster, std::max({meta.identity.epoch, before.epoch, EpochBeforeTheFirst()}),
-      std::max({own.run, replaced.run, before.last_run}) + kLeftOut.run,
-      std::max({own.job, replaced.job, before.last_job}) + kLeftOut.job,
-      std::max({own.learner, replaced.learner, before.last_learner}) + kLeftOut.learner};
+      meta.identity.cluster,
+      std::max({meta.identity.epoch, before.epoch, EpochBeforeTheFirst()}),
+      {std::max({own.run, replaced.run, before.highest.run}) + kLeftOut.run,
+       std::max({own.job, replaced.job, before.highest.job}) + kLeftOut.job,
+       std::max({own.learner, replaced.learner, before.highest.learner}) + kLeftOut.learner}};
   RETURN_IF_ERROR(database->Run(
       "INSERT OR REPLACE INTO meta VALUES ('epoch', ?1), ('lost_epoch', ?1), ('last_run', ?2), "
       "('last_job', ?3), ('lost_learner', ?4)",
-      identity.epoch, identity.last_run, identity.last_job, identity.last_learner));
+      identity.epoch, identity.highest.run, identity.highest.job, identity.highest.learner));
   RETURN_IF_ERROR(database->Run("DELETE FROM meta WHERE key = 'backup'"));
   return identity;
 }

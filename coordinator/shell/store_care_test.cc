@@ -120,19 +120,19 @@ TEST_F(StoreCareTest, NumbersThatWereGivenSinceABackupAreNotGivenAgain) {
   std::filesystem::remove(file);  // nobody can tell which those were
   ASSERT_TRUE(RestoreStore(backup, home.path()));
   const Snapshot restored = Open();
-  EXPECT_GE(restored.last_run, 1u);
-  EXPECT_GE(restored.last_job, 2u);
+  EXPECT_GE(restored.highest.run, 1u);
+  EXPECT_GE(restored.highest.job, 2u);
   store.reset();
   ASSERT_TRUE(RestoreStore(backup, home.path()));
   const Snapshot again = Open();
-  EXPECT_GT(again.last_run, restored.last_run);
-  EXPECT_GT(again.last_job, restored.last_job);
+  EXPECT_GT(again.highest.run, restored.highest.run);
+  EXPECT_GT(again.highest.job, restored.highest.job);
   store.reset();
   std::filesystem::remove(file);  // lost again, and there is no newer backup
   ASSERT_TRUE(RestoreStore(backup, home.path()));
   const Snapshot third = Open();
-  EXPECT_GT(third.last_run, again.last_run);
-  EXPECT_GT(third.last_job, again.last_job);
+  EXPECT_GT(third.highest.run, again.highest.run);
+  EXPECT_GT(third.highest.job, again.highest.job);
   EXPECT_GT(again.lost.learner, restored.lost.learner);
   EXPECT_GT(third.lost.learner, again.lost.learner);
 }

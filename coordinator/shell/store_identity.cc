@@ -38,7 +38,7 @@ Result<std::optional<StoreIdentity>> ReadStoreIdentity(const std::filesystem::pa
   std::istringstream words(*text);
   if (words >> identity.cluster >> identity.epoch) {
     // Earlier releases wrote none.
-    words >> identity.last_run >> identity.last_job >> identity.last_learner;
+    words >> identity.highest.run >> identity.highest.job >> identity.highest.learner;
     return identity;
   }
   return Fail(ErrorCode::kCorrupt, PathIn(directory).string() +
@@ -48,8 +48,9 @@ Result<std::optional<StoreIdentity>> ReadStoreIdentity(const std::filesystem::pa
 
 Status WriteStoreIdentity(const std::filesystem::path& directory, const StoreIdentity& identity) {
   return WriteFileAtomically(
-      PathIn(directory), fmt::format("{} {} {} {} {}\n", identity.cluster, identity.epoch,
-                                     identity.last_run, identity.last_job, identity.last_learner));
+      PathIn(directory),
+      fmt::format("{} {} {} {} {}\n", identity.cluster, identity.epoch, identity.highest.run,
+                  identity.highest.job, identity.highest.learner));
 }
 
 Result<StoreMeta> ReadStoreMeta(Database& database) {

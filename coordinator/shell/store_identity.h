@@ -22,8 +22,7 @@ namespace warpsmith {
 struct StoreIdentity {
   std::string cluster;  // as in the store
   uint64_t epoch = 0;   // the newest that was used here; the store has it first
-  // Numbers up to these were used here, or left out by a restore.
-  uint64_t last_run = 0, last_job = 0, last_learner = 0;
+  HighestNumbers highest;
 };
 // Nothing: no store was here before. kCorrupt.
 Result<std::optional<StoreIdentity>> ReadStoreIdentity(const std::filesystem::path& directory);
