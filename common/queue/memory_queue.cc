@@ -132,4 +132,13 @@ Status MemoryQueue::Drop(const std::string& stream) {
   return {};
 }
 
+Result<std::set<std::string>> MemoryQueue::Streams(const std::string& prefix) {
+  std::lock_guard lock(broker_->mutex_);
+  RETURN_IF_ERROR(broker_->Check(false));
+  std::set<std::string> names;
+  for (const auto& [name, stream] : broker_->streams_)
+    if (name.starts_with(prefix)) names.insert(name);
+  return names;
+}
+
 }  // namespace warpsmith

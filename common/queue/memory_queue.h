@@ -59,6 +59,7 @@ class MemoryQueue : public TrajectoryQueue {
   Status SetAside(const std::string& stream, const QueuedTrajectory& item,
                   const std::string& why) override;
   Status Drop(const std::string& stream) override;
+  Result<std::set<std::string>> Streams(const std::string& prefix) override;
 
  private:
   std::shared_ptr<MemoryBroker> broker_;

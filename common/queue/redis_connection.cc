@@ -15,7 +15,7 @@ constexpr int kOldestRedis = 5;
 // What a user of Redis' access control needs for all that the queue does.
 constexpr const char* kNeededRules =
     "~warpsmith:* ~{warpsmith:* +@stream +@sortedset +@scripting +@connection +@string +exists "
-    "+del +expire +time +info";
+    "+del +scan +expire +time +info";
 constexpr Duration kFirstBackoff = std::chrono::milliseconds(20);
 constexpr Duration kLongestBackoff = std::chrono::seconds(2);
 

@@ -294,4 +294,22 @@ Status RedisQueue::Drop(const std::string& stream) {
   return {};
 }
 
+Result<std::set<std::string>> RedisQueue::Streams(const std::string& prefix) {
+  std::string pattern;
+  for (const char letter : prefix) pattern += {'\\', letter};  // none is a wildcard
+  pattern += '*';
+  std::set<std::string> names;
+  std::string cursor = "0";
+  do {
+    // [cursor, [key, ...]]
+    ASSIGN_OR_RETURN(const RedisReply reply,
+                     connection_->Command({"SCAN", cursor, "MATCH", pattern, "COUNT", "1000"}));
+    if (reply->type != REDIS_REPLY_ARRAY || reply->elements < 2) break;
+    cursor = TextOf(reply->element[0]);
+    for (size_t i = 0; i < reply->element[1]->elements; ++i)
+      names.emplace(TextOf(reply->element[1]->element[i]));
+  } while (cursor != "0");
+  return names;
+}
+
 }  // namespace warpsmith

@@ -282,7 +282,16 @@ TEST_F(RedisQueueTest, AUserNeedsOnlyTheRulesThatItIsToldOf) {
   EXPECT_TRUE(queue->SetAside(kStream, read->at(1), "odd"));
   EXPECT_EQ(*queue->End(kStream), 2u);
   EXPECT_TRUE(queue->Trim(kStream, 1));
+  EXPECT_TRUE(queue->Streams("warpsmith:"));
   EXPECT_TRUE(queue->Drop(kStream));
+}
+
+TEST_F(RedisQueueTest, StreamsAreFoundAmongManyKeysOfOthers) {
+  redis_->Command({"EVAL", "for i = 1, 20000 do redis.call('SET', 'other' .. i, 1) end", "0"});
+  auto queue = Connect();
+  for (int run = 0; run < 20; ++run)
+    ASSERT_TRUE(queue->Publish("ours:" + std::to_string(run), {{"", 0, "x"}}));
+  EXPECT_EQ(queue->Streams("ours:")->size(), 20u);
 }
 
 // Makes itself a certificate for 127.0.0.1 and serves with it there.

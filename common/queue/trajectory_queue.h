@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -63,6 +64,9 @@ class TrajectoryQueue {
 
   // The run has ended. What was set aside stays for a while.
   virtual Status Drop(const std::string& stream) = 0;
+
+  // The streams whose names begin so. It looks at all that the server holds: call it seldom.
+  virtual Result<std::set<std::string>> Streams(const std::string& prefix) = 0;
 };
 
 }  // namespace warpsmith

@@ -270,6 +270,14 @@ TEST_P(TrajectoryQueueTest, StreamsDoNotMix) {
   EXPECT_EQ(End(), 1u);
 }
 
+TEST_P(TrajectoryQueueTest, StreamsAreFoundByHowTheirNamesBegin) {
+  for (const char* name : {"a?:1", "a?:2", "ab:1"})
+    ASSERT_TRUE(coordinator_->Publish(name, {{"", 0, "x"}}));
+  EXPECT_THAT(*coordinator_->Streams("a?:"), ElementsAre("a?:1", "a?:2"));
+  ASSERT_TRUE(coordinator_->Drop("a?:1"));
+  EXPECT_THAT(*coordinator_->Streams("a?:"), ElementsAre("a?:2"));
+}
+
 TEST_P(TrajectoryQueueTest, AnyBytesAndManyEntriesSurvive) {
   std::vector<QueuedTrajectory> batch;
   for (uint64_t seq = 0; seq < 300; ++seq)

@@ -19,7 +19,7 @@ std::optional<LearnerRunState> StateOf(RunId run, const RegisterLearner& registr
 std::string Coordinator::StreamOf(RunId run) const {
   // A stream of its own for each incarnation: a learner that goes back to an older checkpoint needs
   // trajectories again that its predecessor's stream has dropped for good.
-  return "warpsmith:" + cluster_ + ":" + std::to_string(run.value()) + ":" +
+  return StreamPrefix(cluster_) + std::to_string(run.value()) + ":" +
          std::to_string(learner_.incarnation());
 }
 

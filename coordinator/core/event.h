@@ -101,6 +101,8 @@ struct ReadSteps {
   StepsReader reader;
   AskSteps ask;
 };
+// How the names of all streams of a store begin, in any life of its coordinator.
+inline std::string StreamPrefix(const std::string& cluster) { return "warpsmith:" + cluster + ":"; }
 // From now on the run's stream has this name; trajectories in [base, end) are stored and some of
 // them not consumed: publish them in order.
 struct OpenStream {

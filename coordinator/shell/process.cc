@@ -54,7 +54,8 @@ Status RunCoordinator(const CoordinatorConfig& config, StopSignals& signals) {
   std::optional<CoordinatorMetrics> metrics;
   if (server) metrics.emplace(*server, snapshot, directory / "store.sqlite", settings.started);
 
-  StreamPublisher publisher(std::move(queue), std::move(reader), inbox->ListenToPublisher());
+  StreamPublisher publisher(std::move(queue), std::move(reader), inbox->ListenToPublisher(),
+                            {.prefix = StreamPrefix(snapshot.cluster)});
   CoordinatorPort port(*transport, *inbox, clock);
   CoordinatorLoop loop(std::move(settings), std::move(snapshot),
                        {port, *store, publisher, *inbox, clock, metrics ? &*metrics : nullptr});

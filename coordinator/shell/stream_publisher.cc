@@ -21,7 +21,8 @@ StreamPublisher::StreamPublisher(std::unique_ptr<TrajectoryQueue> queue,
     : queue_(std::move(queue)),
       reader_(std::move(reader)),
       health_(std::move(health)),
-      options_(options),
+      options_(std::move(options)),
+      sweep_at_(options_.prefix.empty() ? std::nullopt : std::optional(Now() + options_.sweep)),
       thread_([this] { Loop(); }) {}
 
 StreamPublisher::~StreamPublisher() { commands_.Close(); }
@@ -118,7 +119,25 @@ void StreamPublisher::Apply(CloseStream& command) {
   streams_.erase(stream);
 }
 
+// A learner that comes later loses nothing by it: its stream is filled from the store.
+Status StreamPublisher::FindLeftovers() {
+  Result<std::set<std::string>> left = queue_->Streams(options_.prefix);
+  if (!left && left.error().code == ErrorCode::kUnavailable) return tl::unexpected(left.error());
+  sweep_at_.reset();
+  if (!left) {  // a user who may not list keys may still do all that a run needs
+    LogWarn("streams_not_swept", {{"why", left.error().message}});
+    return {};
+  }
+  for (const auto& [run, stream] : streams_) left->erase(stream.name);
+  if (!left->empty()) LogInfo("streams_swept", {{"count", left->size()}});
+  drops_.merge(*left);
+  return {};
+}
+
 Status StreamPublisher::Work() {
+  // Not while the server refuses everything, as for a wrong password: it is tried only once.
+  if (sweep_at_ && Now() >= *sweep_at_ && (healthy_ || full_since_))
+    RETURN_IF_ERROR(FindLeftovers());
   while (!drops_.empty()) {
     RETURN_IF_ERROR(queue_->Drop(*drops_.begin()));
     drops_.erase(drops_.begin());

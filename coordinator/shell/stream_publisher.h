@@ -1,6 +1,7 @@
 // Brings accepted trajectories to the learners' streams, from the store, in order. Redis may be
 // away (backed off), full (kept, tried again), wiped or restored (noticed, published again): the
-// store is the truth and publishing again is harmless.
+// store is the truth and publishing again is harmless. What an earlier life of the coordinator left
+// there, and no learner comes back for, is removed.
 #pragma once
 
 #include <chrono>
@@ -23,7 +24,10 @@
 namespace warpsmith {
 
 struct StreamPublisherOptions {
-  Duration check = std::chrono::seconds(2);     // how often a stream is looked at for losses
+  std::string prefix =
+      {};  // streams whose names begin so are this publisher's; empty: none is known to be
+  Duration sweep = std::chrono::minutes(1);  // so long after the start, those that are not open go
+  Duration check = std::chrono::seconds(2);  // how often a stream is looked at for losses
   Duration stalled = std::chrono::seconds(15);  // without consumption everything is published again
   Duration backoff = std::chrono::milliseconds(100);  // after a failure; doubles ...
   Duration backoff_cap = std::chrono::seconds(5);     // ... up to this
@@ -66,6 +70,7 @@ class StreamPublisher {
   void Apply(TrimStream& command);
   void Apply(CloseStream& command);
   Status Work();
+  Status FindLeftovers();
   Status Trim(RunId run, Stream& stream);
   Status Serve(RunId run, Stream& stream);
   // Nothing where the store cannot give them. That is no trouble of Redis, and holds no other run
@@ -87,7 +92,8 @@ class StreamPublisher {
 
   // Of the thread.
   std::map<RunId, Stream> streams_;
-  std::set<std::string> drops_;  // streams that nobody needs any more
+  std::set<std::string> drops_;   // streams that nobody needs any more
+  std::optional<Time> sweep_at_;  // until it is done
   bool healthy_ = true;
   std::optional<Time> full_since_;  // and nothing was consumed meanwhile
   bool stuck_ = false;              // that is longer ago than `stalled`

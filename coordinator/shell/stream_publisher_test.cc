@@ -12,6 +12,7 @@
 #include "coordinator/core/testing.h"
 #include "coordinator/shell/memory_store.h"
 #include "tests/support/private_redis.h"
+#include "tests/support/proc.h"
 
 namespace warpsmith {
 namespace {
@@ -29,9 +30,8 @@ class StreamPublisherTest : public testing::Test {
     store.Write({1, {RunAdded{kRun, "key", GrammarSpec(), 0}}});
     Publish(std::make_unique<MemoryQueue>(broker));
   }
-  void Publish(std::unique_ptr<TrajectoryQueue> queue) {
+  void Publish(std::unique_ptr<TrajectoryQueue> queue, StreamPublisherOptions options = {}) {
     publisher.reset();
-    StreamPublisherOptions options;
     options.check = milliseconds(5);
     options.stalled = milliseconds(40);
     options.backoff = milliseconds(2);
@@ -168,6 +168,24 @@ TEST_F(StreamPublisherTest, ANewLearnersStreamStartsAtItsBaseAndTheOldOneGoes) {
   EXPECT_EQ(*queue.End("s:1"), 0u);
 }
 
+// Coordinator and learner ended together, and nobody is left who knows the old stream's name.
+TEST_F(StreamPublisherTest, WhatAnEarlierLifeLeftGoesOnceRedisIsThereAndNothingElse) {
+  publisher->Do(OpenStream{kRun, "ours:old", 0, 0});
+  Accept(4);
+  EXPECT_EQ(Read("ours:old", 4).size(), 4u);
+  MemoryQueue queue(broker);
+  ASSERT_TRUE(queue.Publish("theirs:old", {{"", 0, "payload"}}));
+  publisher.reset();
+  broker->SetAway(true);
+  Publish(std::make_unique<MemoryQueue>(broker), {.prefix = "ours:", .sweep = {}});
+  publisher->Do(OpenStream{kRun, "ours:new", 0, 4});
+  AwaitHealth(false);
+  broker->SetAway(false);
+  EXPECT_TRUE(Soon([&] { return !queue.Streams("ours:")->contains("ours:old"); }));
+  EXPECT_EQ(*queue.End("theirs:old"), 1u);
+  EXPECT_TRUE(Soon([&] { return *queue.End("ours:new") == 4; }));
+}
+
 // Whatever becomes of the server, a learner gets every trajectory, and nobody waits for Redis.
 class RealRedisTest : public StreamPublisherTest {
  protected:
@@ -195,6 +213,14 @@ class RealRedisTest : public StreamPublisherTest {
   Result<PrivateRedis> redis = PrivateRedis::Start();
   std::unique_ptr<TrajectoryQueue> learner;
 };
+
+TEST_F(RealRedisTest, AUserWhoMayNotListKeysIsServedAllTheSame) {
+  ASSERT_EQ(redis->Command({"ACL", "SETUSER", "default", "-scan"}), "OK");
+  Publish(Connect(), {.prefix = "s", .sweep = {}});
+  publisher->Do(OpenStream{kRun, "s", 0, 4});
+  Accept(1);
+  ExpectAll({4});
+}
 
 TEST_F(RealRedisTest, AServerThatHangsIsWaitedForByNobodyElse) {
   redis->Freeze();
