@@ -52,7 +52,7 @@ EvaluationSteps PlanEvaluation(const Task& task, DeviceKind kind, Depth depth) {
     case Depth::kConfirm:
       steps.timing = Stage::kConfirm;
       steps.stopping = {.target_half_width = 0.007,
-                        .min_blocks = 12,
+                        .min_blocks = steps.rules.confirm_blocks,
                         .max_blocks = 96,
                         .budget = milliseconds(10000)};
       steps.free_rounds = 10;

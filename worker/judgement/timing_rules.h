@@ -13,6 +13,9 @@ namespace warpsmith {
 struct TimingRules {
   // ---- how much is timed
   Duration screen_budget = std::chrono::milliseconds(1500);  // StoppingOptions::budget of a screen
+  // StoppingOptions::min_blocks of a confirmation. FASTER needs three times the noise between the
+  // baseline and itself, and with half of these that is too much to tell 3 %.
+  size_t confirm_blocks = 24;
   // A candidate that a screen finds below this speed-up needs no second digit; 0: none is so slow.
   double clearly_slower = 0;
   // Where what the criterion is content with would be too noisy to count, blocks go on up to these:
