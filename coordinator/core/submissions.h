@@ -21,8 +21,8 @@ Status CheckSubmission(const SubmitEvaluation& submission);
 // Pure; not shared among threads.
 class Submissions {
  public:
-  // Deleted together, at least: each deletion writes a page of each table and index, however few go.
-  // At most twice as many, which is more than end in one step.
+  // Deleted together, at least: each deletion writes a page of each table and index, however few
+  // go. At most twice as many, which is more than end in one step.
   static constexpr size_t kListsAtOnce = 256;
 
   Submissions() = default;
