@@ -18,7 +18,7 @@ pkg_check_modules(hiredis_ssl IMPORTED_TARGET hiredis_ssl)  # from hiredis 1.0 o
 pkg_check_modules(sqlite3 REQUIRED IMPORTED_TARGET sqlite3)
 pkg_check_modules(prometheus REQUIRED IMPORTED_TARGET prometheus-cpp-core)
 pkg_check_modules(zstd REQUIRED IMPORTED_TARGET libzstd)
-pkg_check_modules(xxhash REQUIRED libxxhash>=0.8)  # its header alone
+pkg_check_modules(xxhash REQUIRED IMPORTED_TARGET libxxhash>=0.8)
 pkg_check_modules(seccomp REQUIRED IMPORTED_TARGET libseccomp)
 
 # For programs whose threads free what others have allocated, message by message. Sanitizers bring their own.

@@ -2,8 +2,13 @@ warpsmith_library(runtime
   SRCS checksum.cc child_flags.cc compression.cc config.cc file_cache.cc
        file_digests.cc files.cc install.cc joined_files.cc keyring.cc log.cc
        sha256.cc signals.cc subprocess.cc
-  DEPS base model fmt::fmt spdlog::spdlog OpenSSL::Crypto PkgConfig::zstd)
-target_include_directories(warpsmith_runtime SYSTEM PRIVATE ${xxhash_INCLUDE_DIRS})
+  DEPS base model fmt::fmt spdlog::spdlog OpenSSL::Crypto PkgConfig::xxhash PkgConfig::zstd)
+# Where the library was built so, it chooses among SSE2, AVX2 and AVX-512 when it runs.
+include(CheckLibraryExists)
+check_library_exists("${xxhash_LINK_LIBRARIES}" XXH3_128bits_dispatch "" WARPSMITH_XXH_DISPATCH)
+if(WARPSMITH_XXH_DISPATCH)
+  target_compile_definitions(warpsmith_runtime PRIVATE WARPSMITH_XXH_DISPATCH)
+endif()
 target_compile_definitions(warpsmith_runtime
   PRIVATE WARPSMITH_BUILD_CUDA_ROOT="${WARPSMITH_CUDA_ROOT}")
 warpsmith_test(runtime_test THREADED

@@ -1,9 +1,11 @@
 #include "common/runtime/checksum.h"
 
 #include <fmt/format.h>
-
-#define XXH_INLINE_ALL
 #include <xxhash.h>
+
+#if defined(WARPSMITH_XXH_DISPATCH) && __has_include(<xxh_x86dispatch.h>)
+#include <xxh_x86dispatch.h>  // takes over the name below
+#endif
 
 namespace warpsmith {
 
