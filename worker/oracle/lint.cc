@@ -179,7 +179,8 @@ class LintedCase {
   }
 
   // A GPU is held while a timed run is enqueued: who waits for it then waits in vain, whatever the
-  // candidate. A machine that pauses looks the same, but not again and again.
+  // candidate. A slow machine looks the same, so this is kTimeout: its author is told, and no run
+  // ends for it.
   Status TryTiming() {
     ASSIGN_OR_RETURN(const BoundReference bound, reference_.Bind(case_.dims, drawn_->views()));
     for (int attempt = 0; attempt < kTimingTries; ++attempt) {
@@ -188,7 +189,7 @@ class LintedCase {
       if (times) return {};
       if (times.error().code != ErrorCode::kTimeout) return tl::unexpected(times.error());
     }
-    return Fail(ErrorCode::kInvalidInput,
+    return Fail(ErrorCode::kTimeout,
                 "the reference cannot be timed: it waits for the device, or takes too long to "
                 "enqueue; write it without operations that fetch a value or a size from there "
                 "(item, nonzero, bincount, unique, masked_select)");

@@ -18,7 +18,8 @@ struct TaskProblem {
   enum class Part { kTask, kInput, kOutput, kCase };
   Part part = Part::kTask;
   size_t index = 0;  // among the task's inputs, its outputs, or its cases for the device
-  // kInvalidInput: the task cannot be used. Else this device could not tell, for want of memory.
+  // kInvalidInput: the task cannot be used. Else this device could not tell, for want of memory, or
+  // could not time the reference.
   ErrorCode code = ErrorCode::kInvalidInput;
   std::string text;  // without the task's name
 };

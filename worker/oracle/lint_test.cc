@@ -65,6 +65,14 @@ TEST(Lint, AReferenceThatCanNeverBeTimedIsRefusedButNotForAPauseOfTheMachine) {
   EXPECT_EQ(Problems(SoftmaxTask(), /*late_timings=*/1), "");
 }
 
+TEST(Lint, AWorkerThatIsTooSlowToTimeAReferenceDoesNotBlameTheTask) {
+  FakeOracleDevice device;
+  device.late_timings = 100;
+  const Task task = SoftmaxTask();
+  const auto reference = Reference::Compile(task, DeviceKind::kHost, 0);
+  EXPECT_TRUE(LintTask(task, *reference, device));
+}
+
 TEST(Lint, EveryCaseThatGivesAnotherShapeIsNamed) {
   Task task = RowTask("torch.sum(x, -1)[:16].clone()");
   task.host_cases = {Of(CaseRole::kTrain, 16, 64), Of(CaseRole::kEdge, 17, 1),
