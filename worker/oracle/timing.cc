@@ -129,6 +129,7 @@ class CaseTimer {
   double floor_us_ = 0;
   std::vector<std::pair<Arrangement, const CaseBounds*>> arrangements_;
   size_t arranged_runs_ = 0;
+  Duration arranged_for_{};  // what they took, with their references
 
   // What a run of the baseline takes, nobody else running. Means, whatever the number of sets: that
   // follows from the candidate's temps, and rounds outlive their evaluation.
@@ -389,8 +390,11 @@ Ending CaseTimer::RunBlock(bool counts) {
   const size_t before = arranges ? bench_.random.Below(sets_.size()) : sets_.size();
   bool leads = CandidateLeads(bench_.random);
   for (const size_t set : DrawOrder()) {
-    if (set == before)
+    if (set == before) {
+      const TimePoint began = std::chrono::steady_clock::now();
       if (auto ending = RunArranged(bench_.random.Below(sets_.size()))) return ending;
+      if (counts) arranged_for_ += std::chrono::steady_clock::now() - began;
+    }
     if (auto ending = RunSet(set, leads, set == chosen)) return ending;
     leads = !leads;
   }
@@ -609,12 +613,17 @@ std::variant<TimedCase, Outcome> CaseTimer::Run() {
   HalfWidthCriterion criterion(steps_.stopping, bench_.random.Fork());
   confidence_ = criterion.confidence();
   const TimePoint began = std::chrono::steady_clock::now();
+  // A reference that is slow in fp64 must not leave too few blocks for an interval.
+  const auto spent = [&]() -> Duration {
+    const bool too_few = eager_.log_ratios.size() < steps_.stopping.min_blocks;
+    return std::chrono::steady_clock::now() - began - (too_few ? arranged_for_ : Duration{});
+  };
   do {
     if (auto ending = RunBlock(true)) return std::move(*ending);
   } while (
-      criterion.Decide({.log_ratios = eager_.log_ratios,
-                        .blocks_run = blocks_run_,
-                        .spent = std::chrono::steady_clock::now() - began}) == StopReason::kGoOn ||
+      criterion.Decide(
+          {.log_ratios = eager_.log_ratios, .blocks_run = blocks_run_, .spent = spent()}) ==
+          StopReason::kGoOn ||
       (blocks_run_ < steps_.rules.blocks_if_noisy && Summary(eager_).validity == Validity::kNoisy));
 
   if (auto ending = CheckMargins()) return std::move(*ending);
