@@ -85,8 +85,14 @@ class DiskFull:
         return random.uniform(0.5, 3)
 
     def begin(self, house, _name, _random):
-        disk = os.statvfs(house.disk)
-        house.resize_disk((disk.f_blocks - disk.f_bfree) * disk.f_frsize)
+        for tries_left in reversed(range(50)):
+            disk = os.statvfs(house.disk)
+            try:
+                house.resize_disk((disk.f_blocks - disk.f_bfree) * disk.f_frsize)
+                return
+            except subprocess.CalledProcessError:  # the store has grown since, and no disk is smaller than what it holds
+                if not tries_left:
+                    raise
 
     def end(self, house, _name):
         house.resize_disk()
