@@ -56,7 +56,7 @@ struct DeviceFilter $Record.ordered {
 }
 
 struct Claim $Record.ordered {
-  # What work may claim of the cluster beside that of others (docs/design.md, "Dispatch").
+  # What work may claim of the cluster beside that of others (docs/operations.md).
   priority @0 :Priority;
   tenant @1 :Text;  # who shares the cluster with others; empty: "default"
   weight @2 :UInt32 = 1;  # among the tenant's own

@@ -1,4 +1,4 @@
-// What work may claim of the cluster beside that of others (docs/design.md, "Dispatch"). Pure.
+// What work may claim of the cluster beside that of others (docs/operations.md). Pure.
 #pragma once
 
 #include <string>

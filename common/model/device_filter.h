@@ -1,4 +1,4 @@
-// Which devices of a mixed fleet will do for some work (docs/design.md, "Dispatch"). Pure.
+// Which devices of a mixed fleet will do for some work (docs/operations.md). Pure.
 #pragma once
 
 #include <string>

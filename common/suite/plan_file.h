@@ -1,5 +1,4 @@
-// The launch plan inside a candidate's text (docs/design.md, "Candidate file"): the first block
-// comment,
+// The launch plan inside a candidate's text (docs/kernels.md): the first block comment,
 //
 //   /* warpsmith
 //   let:

@@ -1,5 +1,4 @@
-// Suite files (docs/design.md, "Suite file"): the tasks that policies are asked to write kernels
-// for.
+// Suite files (docs/tasks.md): the tasks that policies are asked to write kernels for.
 //
 //   suite: starter
 //   tasks:

@@ -134,7 +134,7 @@ void AddJudging(CLI::App* app, Invocation* action) {
       "make tasks of another benchmark's problems, or a solution of a kernel",
       "warpsmith import kernelbench KernelBench/level1 --out level1.yaml\n"
       "  warpsmith import kernelbench 19_ReLU.py --kernel relu.cu --to relu_solution.py\n\n"
-      "Problems are Python, and are run: import only what you trust. docs/kernelbench.md",
+      "Problems are Python, and are run: import only what you trust. docs/tasks.md",
       "0 each problem became a task; 2 some did not, and it is said why; 3 this machine has no\n"
       "PyTorch; 5 disk or memory is used up; 70 internal.",
       RunImport);
@@ -207,7 +207,7 @@ void AddJudging(CLI::App* app, Invocation* action) {
   eval.app->add_flag("--explain", o.explain, "tell in plain words what was checked, and why");
   eval.app->add_flag("--profile", o.profile,
                      "read the GPU's counters too, where the candidate is correct "
-                     "(docs/profiles.md)");
+                     "(docs/kernels.md)");
 
   auto doctor = Add<DoctorOptions>(
       app, action, "doctor", "what this machine has, and what to do about what it lacks",
@@ -342,7 +342,7 @@ void AddServing(CLI::App* app, Invocation* action) {
 
   auto mcp = Add<McpOptions>(
       app, action, "mcp", "tools for a coding assistant in an editor, which starts this itself",
-      "warpsmith mcp --http        (docs/assistants.md shows how editors are told)",
+      "warpsmith mcp --http        (docs/api.md shows how editors are told)",
       "0 the assistant has left; 2 bad input; 3 no Python with the package; 70 internal.", RunMcp);
   mcp.app->add_flag("--http{7481}", mcp.options->http_port,
                     "on 127.0.0.1 at this port, instead of over the standard streams");

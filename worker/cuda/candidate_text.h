@@ -1,5 +1,5 @@
 // What may not stand in a candidate for the CUDA device, seen from the text alone
-// (docs/design.md, "Candidate file"). What needs a C++ parser (a function that is host code) NVRTC
+// (docs/kernels.md). What needs a C++ parser (a function that is host code) NVRTC
 // refuses; the compiler child's sandbox stands behind both. Pure.
 #pragma once
 

@@ -1,8 +1,8 @@
 // What time is on the host's lane. Where the lane is one core, candidate and baseline each are one
 // thread's work, and a run's time is the CPU time that the kernel charged for it: what other
 // processes take of the core in between does not count. Where threads share the work, CPU time says
-// nothing about how well they share it, and time is the wall clock's. docs/decisions/host-timing.md
-// says what was measured.
+// nothing about how well they share it, and time is the wall clock's. docs/internals.md gives
+// the reasons.
 #pragma once
 
 #include <sys/types.h>

@@ -1,5 +1,4 @@
-// The evaluation of one candidate on one device, from loading to its score (docs/design.md,
-// "Evaluation").
+// The evaluation of one candidate on one device, from loading to its score (docs/evaluation.md).
 // Thread-compatible: the oracle's one thread.
 #pragma once
 

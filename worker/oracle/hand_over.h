@@ -1,7 +1,7 @@
 // What the oracle's clock sees of a timed run beside the run itself: handing over, a cold cache,
 // the wait for the answer. Measured in a fresh process before any of the candidate's code has run
-// there, so that it has no say in it; afterwards each timed run can be held to it (docs/design.md,
-// "Rules", 7).
+// there, so that it has no say in it; afterwards each timed run can be held to it
+// (docs/evaluation.md).
 #pragma once
 
 #include <variant>

@@ -488,7 +488,7 @@ Ending CaseTimer::UnlessGranted(double beyond_us, const std::string& what) {
 }
 
 // Runs back to back, clocked from here: the time of one more run must not be far above what the
-// runner said of a timed one, which also had a cold cache (docs/design.md, "Rules", 7). Their
+// runner said of a timed one, which also had a cold cache (docs/evaluation.md). Their
 // outputs are looked at too, or a runner could skip what nobody times.
 Ending CaseTimer::CheckAgainstWallClock() {
   const double said_us = Median(candidate_us_);

@@ -1,5 +1,5 @@
 // Timing of one case: candidate and baseline in turns, on content that neither has seen
-// (docs/design.md, "Rules": 1, 2 and 5 to 9).
+// (docs/evaluation.md).
 #pragma once
 
 #include <variant>
