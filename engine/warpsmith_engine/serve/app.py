@@ -1,0 +1,119 @@
+"""The HTTP routes. They run on the event loop and hand all model work to the worker thread."""
+
+import asyncio
+import json
+import os
+import time
+from typing import TYPE_CHECKING
+
+from starlette.applications import Starlette
+from starlette.requests import ClientDisconnect, Request
+from starlette.responses import Response
+from starlette.routing import Route
+
+from warpsmith_engine.serve.protocol import (
+    ApiError,
+    Json,
+    ServerOptions,
+    field,
+    parse_body,
+    parse_chat_request,
+)
+from warpsmith_engine.serve.worker import Worker
+
+if TYPE_CHECKING:
+    from warpsmith_engine.serve.lora import Adapter
+
+_CLIENT_CLOSED_REQUEST = 499
+
+
+class Api:
+    """Holds the names of the loaded adapters. A request keeps its own reference to its adapter."""
+
+    def __init__(self, options: ServerOptions, worker: Worker) -> None:
+        self._options = options
+        self._worker = worker
+        self._adapters: dict[str, Adapter] = {}
+        self._adapters_lock = asyncio.Lock()
+
+    def app(self) -> Starlette:
+        """Returns the ASGI application."""
+        return Starlette(
+            routes=[
+                Route("/v1/chat/completions", self._chat, methods=["POST"]),
+                Route("/v1/load_lora_adapter", self._load_adapter, methods=["POST"]),
+                Route("/v1/unload_lora_adapter", self._unload_adapter, methods=["POST"]),
+                Route("/v1/models", self._models),
+                Route("/health", self._health),
+            ],
+            exception_handlers={ApiError: _error, ClientDisconnect: _error},
+        )
+
+    async def _health(self, request: Request) -> Response:
+        return Response()
+
+    async def _models(self, request: Request) -> Response:
+        name = self._options.name
+        cards: list[Json] = [{"id": name, "root": self._options.base, "parent": None}]
+        cards += [{"id": key, "root": a.path, "parent": name} for key, a in self._adapters.items()]
+        common = {"object": "model", "created": int(time.time()), "owned_by": "warpsmith"}
+        return _json({"object": "list", "data": [card | common for card in cards]})
+
+    async def _chat(self, request: Request) -> Response:
+        chat = parse_chat_request(parse_body(await request.body()), self._options.name)
+        adapter = self._adapters.get(chat.model)
+        if adapter is None and chat.model != self._options.name:
+            raise _not_found(f"The model `{chat.model}` does not exist.", "model")
+        reply = asyncio.wrap_future(self._worker.complete(chat, adapter))
+        # After the body, the only message that can arrive is the client's disconnect.
+        disconnect = asyncio.ensure_future(request.receive())
+        try:
+            await asyncio.wait([reply, disconnect], return_when=asyncio.FIRST_COMPLETED)
+            if not reply.done():
+                raise ClientDisconnect
+            return _json(reply.result())
+        finally:
+            reply.cancel()
+            disconnect.cancel()
+
+    async def _load_adapter(self, request: Request) -> Response:
+        body = parse_body(await request.body())
+        name, path = field(body, "lora_name", str), field(body, "lora_path", str)
+        if not name or not path:
+            raise _invalid("Both 'lora_name' and 'lora_path' must be provided.")
+        if name == self._options.name:
+            raise _invalid(f"{name!r} is the name of the base model; choose another 'lora_name'.")
+        async with self._adapters_lock:
+            if name in self._adapters:
+                raise _invalid(f"The lora adapter {name!r} has already been loaded.")
+            if not os.path.isdir(path):
+                raise _not_found(f"Loading lora {name} failed: No adapter found for {path}")
+            self._adapters[name] = await asyncio.wrap_future(self._worker.load_adapter(path))
+        return Response(f"Success: LoRA adapter {name!r} added successfully.")
+
+    async def _unload_adapter(self, request: Request) -> Response:
+        name = field(parse_body(await request.body()), "lora_name", str)
+        if not name:
+            raise _invalid("'lora_name' needs to be provided to unload a LoRA adapter.")
+        async with self._adapters_lock:
+            if self._adapters.pop(name, None) is None:
+                raise _not_found(f"The lora adapter {name!r} cannot be found.")
+        return Response(f"Success: LoRA adapter {name!r} removed successfully.")
+
+
+def _invalid(message: str) -> ApiError:
+    return ApiError(message, kind="InvalidUserInput")
+
+
+def _not_found(message: str, param: str | None = None) -> ApiError:
+    return ApiError(message, param, status=404, kind="NotFoundError")
+
+
+def _json(body: Json, status: int = 200) -> Response:
+    return Response(json.dumps(body, separators=(",", ":")), status, media_type="application/json")
+
+
+async def _error(request: Request, error: Exception) -> Response:
+    if isinstance(error, ApiError):
+        return _json(error.body, error.status)
+    return Response(status_code=_CLIENT_CLOSED_REQUEST)

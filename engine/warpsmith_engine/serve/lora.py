@@ -1,0 +1,160 @@
+"""LoRA adapters that are chosen per token, on a model whose weights never change."""
+
+import json
+import math
+from dataclasses import dataclass
+from pathlib import Path
+
+import torch
+from safetensors import SafetensorError
+from safetensors.torch import load
+from torch import Tensor, nn
+from torch.nn.functional import linear
+from transformers import PreTrainedModel
+from transformers.pytorch_utils import Conv1D
+
+from warpsmith_engine.models import InputError
+
+# These PEFT options change the computation without adding tensors that would reveal them.
+_UNSUPPORTED_OPTIONS = (
+    "use_dora",
+    "rank_pattern",
+    "alpha_pattern",
+    "layer_replication",
+    "alora_invocation_tokens",
+    "target_parameters",
+)
+
+
+@dataclass(frozen=True, eq=False)
+class Adapter:
+    """For each adapted layer, A [rank, in] and B [out, rank]. B includes the adapter's scale."""
+
+    path: str
+    rank: int
+    factors: dict[str, tuple[Tensor, Tensor]]
+
+
+class _LoraLinear:
+    """Computes x W' + ((x A') * mask) B', where A and B stack the adapters of the batch."""
+
+    def __init__(self, weight: Tensor, bias: Tensor | None) -> None:
+        self.weight = weight
+        self.bias = bias
+        self.factors: tuple[Tensor, Tensor] | None = None
+        self.mask: Tensor | None = None
+
+    def forward(self, inputs: Tensor) -> Tensor:
+        outputs = linear(inputs, self.weight, self.bias)
+        if self.factors is None:
+            return outputs
+        down, up = self.factors
+        hidden = linear(inputs, down)
+        if self.mask is not None:
+            hidden.mul_(self.mask)
+        return outputs.add_(linear(hidden, up))
+
+
+class LoraLayers:
+    """Takes over the linear layers of a model, except for its output head."""
+
+    def __init__(self, model: PreTrainedModel) -> None:
+        self._dtype, self._device = model.dtype, model.device
+        self._layers: dict[str, _LoraLinear] = {}
+        self._stacked: list[Adapter] = []
+        self._selected: list[Adapter | None] = []
+        head = model.get_output_embeddings()
+        for name, module in model.named_modules():
+            # A subclass of Linear may compute something else, as the routers of some MoEs do.
+            if type(module) in (nn.Linear, Conv1D) and module is not head:
+                weight = module.weight.T if isinstance(module, Conv1D) else module.weight
+                self._layers[name] = _LoraLinear(weight, module.bias)
+                module.forward = self._layers[name].forward
+
+    def load(self, path: str) -> Adapter:
+        """Reads a PEFT folder into device memory. Raises InputError unless it fits the model."""
+        try:
+            rank, scale = _parse_config((Path(path) / "adapter_config.json").read_text())
+            # The file is read, not mapped, so the caller may overwrite it afterwards.
+            tensors = load((Path(path) / "adapter_model.safetensors").read_bytes())
+            return Adapter(path, rank, self._match(tensors, rank, scale))
+        except (OSError, ValueError, SafetensorError) as error:
+            raise InputError(
+                f"cannot load the adapter in '{path}': {error}; name a folder with "
+                "adapter_config.json and adapter_model.safetensors of a plain LoRA adapter for "
+                "this model"
+            ) from error
+
+    def select(self, adapters: list[Adapter | None]) -> None:
+        """Applies `adapters[i]` to token i of the next forward pass. None is the base model."""
+        if adapters == self._selected:
+            return
+        distinct = list(dict.fromkeys(adapters))
+        used = [adapter for adapter in distinct if adapter is not None]
+        if set(used) != set(self._stacked):
+            for name, layer in self._layers.items():
+                layer.factors = _stack(used, name, layer.weight)
+            self._stacked = used
+        mask = self._mask(adapters) if len(distinct) > 1 else None
+        for layer in self._layers.values():
+            layer.mask = mask
+        self._selected = adapters
+
+    def _mask(self, adapters: list[Adapter | None]) -> Tensor:
+        """Returns [token, stacked rank], with ones in the columns of each token's adapter."""
+        index: dict[Adapter | None, int] = {adapter: i for i, adapter in enumerate(self._stacked)}
+        tokens = torch.tensor([index.get(adapter, -1) for adapter in adapters])
+        columns = torch.tensor([i for i, a in enumerate(self._stacked) for _ in range(a.rank)])
+        return (tokens[:, None] == columns).to(self._device, self._dtype)
+
+    def _match(
+        self, tensors: dict[str, Tensor], rank: int, scale: float
+    ) -> dict[str, tuple[Tensor, Tensor]]:
+        """Returns the factors by layer. Raises ValueError unless every tensor fits a layer."""
+        factors = {}
+        for name, layer in self._layers.items():
+            down = tensors.pop(f"base_model.model.{name}.lora_A.weight", None)
+            up = tensors.pop(f"base_model.model.{name}.lora_B.weight", None)
+            if down is None and up is None:
+                continue
+            outputs, inputs = layer.weight.shape
+            shapes = ((rank, inputs), (outputs, rank))
+            if down is None or up is None or (down.shape, up.shape) != shapes:
+                raise ValueError(f"{name} needs lora_A and lora_B of shapes {shapes}")
+            # An infinite weight would pass the mask as NaN and spoil other adapters' requests.
+            if not math.isfinite(float(down.float().sum() + up.float().sum() * scale)):
+                raise ValueError(f"the weights of {name} are not finite")
+            factors[name] = (down.to(layer.weight), (up.float() * scale).to(layer.weight))
+        if tensors:
+            raise ValueError(f"tensor {min(tensors)} belongs to no linear layer of the model")
+        if not factors:
+            raise ValueError("it has no tensors")
+        return factors
+
+
+def _parse_config(text: str) -> tuple[int, float]:
+    """Returns the rank and the scale in adapter_config.json, or raises ValueError."""
+    config = json.loads(text)
+    if not isinstance(config, dict) or config.get("peft_type") != "LORA":
+        raise ValueError("peft_type is not LORA")
+    for option in _UNSUPPORTED_OPTIONS:
+        if config.get(option):
+            raise ValueError(f"{option} is not supported")
+    rank, alpha = config.get("r"), config.get("lora_alpha")
+    if not isinstance(rank, int) or rank < 1 or not isinstance(alpha, int | float):
+        raise ValueError("r must be a positive integer and lora_alpha a number")
+    return rank, alpha / (math.sqrt(rank) if config.get("use_rslora") else rank)
+
+
+def _stack(adapters: list[Adapter], name: str, weight: Tensor) -> tuple[Tensor, Tensor] | None:
+    """Returns the adapters' factors for one layer, concatenated along the rank."""
+    if not any(name in adapter.factors for adapter in adapters):
+        return None
+    if len(adapters) == 1:
+        return adapters[0].factors[name]
+    outputs, inputs = weight.shape
+    pairs = [
+        a.factors.get(name) or (weight.new_zeros(a.rank, inputs), weight.new_zeros(outputs, a.rank))
+        for a in adapters
+    ]
+    return torch.cat([down for down, _ in pairs]), torch.cat([up for _, up in pairs], dim=1)

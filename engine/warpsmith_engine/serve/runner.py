@@ -1,0 +1,97 @@
+"""Runs a transformers model on packed batches."""
+
+import torch
+from torch import Tensor
+from transformers import PreTrainedModel
+
+from warpsmith_engine.serve.architecture import attention_windows, model_limits, unsupported
+from warpsmith_engine.serve.attention import IMPLEMENTATION, KvCache, PackedBatch
+from warpsmith_engine.serve.lora import Adapter, LoraLayers
+
+# The self-test rejects a larger mean error of log-probabilities. Rounding stays well below it.
+_SELF_TEST_TOLERANCE = {torch.float32: 1e-3, torch.bfloat16: 0.5}
+
+
+class ModelRunner:
+    """Owns a model, whose attention and linear layers it replaces, and the model's KV cache."""
+
+    @torch.inference_mode()
+    def __init__(self, model: PreTrainedModel) -> None:
+        """Raises InputError unless packed decoding reproduces the model's plain forward pass."""
+        self._windows = attention_windows(model)
+        self.limits = model_limits(model)
+        self.cache = KvCache()
+        self._model = model
+        self._device = model.device
+        probe = [(7 * i + 3) % self.limits.vocabulary for i in range(8)]
+        inputs = torch.tensor([probe], device=self._device)
+        expected = model(input_ids=inputs, use_cache=False).logits[0, -2:].float().log_softmax(-1)
+        model.set_attn_implementation(IMPLEMENTATION)
+        self._lora = LoraLayers(model)
+        self._self_test(probe, expected)
+        self.release()
+        self.synchronize()
+
+    def load_adapter(self, path: str) -> Adapter:
+        """Reads a PEFT folder into device memory. Raises InputError unless it fits the model."""
+        adapter = self._lora.load(path)
+        self.synchronize()
+        return adapter
+
+    def forward(
+        self,
+        tokens: list[int],
+        positions: list[int],
+        prompts: list[list[int]],
+        adapters: list[Adapter | None],
+    ) -> Tensor:
+        """Returns the next token's float32 log-probabilities for each row of the cache.
+
+        Row i appends `tokens[i]` at `positions[i]`. Each prompt starts a further row. `adapters`
+        has one entry per row. The caller must be in inference mode.
+        """
+        lengths = [len(prompt) for prompt in prompts]
+        batch = PackedBatch(self.cache, self._windows, positions, lengths, self._device)
+        decoding = len(tokens)
+        ids, places, owners = list(tokens), list(positions), adapters[:decoding]
+        last = list(range(decoding))
+        for prompt, adapter in zip(prompts, adapters[decoding:], strict=True):
+            ids += prompt
+            places += range(len(prompt))
+            owners += [adapter] * len(prompt)
+            last.append(len(ids) - 1)
+        self._lora.select(owners)
+        logits: Tensor = self._model(
+            input_ids=torch.tensor([ids], device=self._device),
+            position_ids=torch.tensor([places], device=self._device),
+            use_cache=False,
+            logits_to_keep=torch.tensor(last, device=self._device) if prompts else 0,
+            packed_batch=batch,
+        ).logits
+        return logits[0].log_softmax(-1, dtype=torch.float32)
+
+    def release(self) -> None:
+        """Drops all adapters. On CUDA it also frees the cache, for programs that share the GPU."""
+        self._lora.select([])
+        if self._device.type == "cuda":
+            self.cache = KvCache()
+            torch.cuda.empty_cache()
+
+    def synchronize(self) -> None:
+        """Waits until the device has finished all queued work."""
+        if self._device.type == "cuda":
+            torch.cuda.synchronize(self._device)
+
+    def _self_test(self, probe: list[int], expected: Tensor) -> None:
+        """Prefills and decodes `probe` behind another sequence, which must not affect it."""
+        other = probe[:2:-1]
+        try:
+            first = self.forward([], [], [other, probe[:-1]], [None, None])[1]
+            second = self.forward(probe[-1:] * 2, [len(other), len(probe) - 1], [], [None, None])[1]
+        except (TypeError, AttributeError, IndexError, ValueError) as error:
+            raise unsupported(self._model, f"it cannot run on a packed batch ({error})") from error
+        difference = float((torch.stack([first, second]) - expected).abs().mean())
+        if not difference <= _SELF_TEST_TOLERANCE[self._model.dtype]:
+            raise unsupported(
+                self._model, f"packed decoding changes its log-probabilities by {difference:.2g}"
+            )

@@ -1,0 +1,143 @@
+"""The thread that owns the model. It imports PyTorch when its first job arrives."""
+
+import contextlib
+import gc
+import logging
+import queue
+import threading
+from collections.abc import Callable, Iterator
+from concurrent.futures import Future, InvalidStateError
+from functools import partial
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
+
+from warpsmith_engine.serve.protocol import ApiError, ChatRequest, Json, ServerOptions
+
+if TYPE_CHECKING:
+    from warpsmith_engine.serve.chat import ChatCodec
+    from warpsmith_engine.serve.lora import Adapter
+    from warpsmith_engine.serve.scheduler import Scheduler, Sequence
+
+_T = TypeVar("_T")
+_log = logging.getLogger(__name__)
+
+
+class _Loaded(NamedTuple):
+    codec: "ChatCodec"
+    scheduler: "Scheduler"
+
+
+class Worker:
+    """Runs jobs and decode steps in turn on one thread, which blocks while there are none.
+
+    The public methods may be called from any thread. Their futures fail with ApiError only.
+    """
+
+    def __init__(self, options: ServerOptions) -> None:
+        self._options = options
+        self._jobs: queue.SimpleQueue[Callable[[], None]] = queue.SimpleQueue()
+        self._loaded: _Loaded | None = None
+        self._pending: dict[Sequence, tuple[ChatRequest, Future[Json]]] = {}
+        threading.Thread(target=self._run, name="model", daemon=True).start()
+
+    def complete(self, request: ChatRequest, adapter: "Adapter | None") -> Future[Json]:
+        """Returns the future body of the reply. Cancelling it frees the request's slot."""
+        future: Future[Json] = Future()
+        self._jobs.put(partial(self._begin, request, adapter, future))
+        return future
+
+    def load_adapter(self, path: str) -> "Future[Adapter]":
+        """Returns the future adapter of a PEFT folder. It is freed with its last reference."""
+        future: Future[Adapter] = Future()
+        self._jobs.put(partial(self._read_adapter, path, future))
+        return future
+
+    def _on_device(self, work: Callable[[], _T]) -> _T:
+        """Runs `work`. Every model load, adapter load, prefill and decode step passes here.
+
+        Each `work` waits for its CUDA kernels, so the device is idle when this method returns.
+        """
+        return work()
+
+    def _run(self) -> None:
+        while True:
+            if not self._pending:
+                self._jobs.get()()
+            for _ in range(self._jobs.qsize()):
+                self._jobs.get()()
+            if self._pending:
+                self._step()
+
+    def _load(self) -> _Loaded:
+        """Returns the codec and the scheduler, and loads them unless an earlier call did."""
+        if self._loaded is None:
+            import torch
+
+            from warpsmith_engine.models import load_model, load_tokenizer, pick_device
+            from warpsmith_engine.serve.chat import ChatCodec
+            from warpsmith_engine.serve.scheduler import Scheduler
+
+            options = self._options
+            if options.threads is not None:
+                torch.set_num_threads(options.threads)
+            device = pick_device(options.device)
+            tokenizer = load_tokenizer(options.base)
+            scheduler = self._on_device(
+                lambda: Scheduler(
+                    load_model(options.base, options.dtype, device), options.max_batch
+                )
+            )
+            self._loaded = _Loaded(ChatCodec(tokenizer, scheduler.runner.limits), scheduler)
+            # Otherwise each full garbage collection traverses all objects of the libraries.
+            gc.freeze()
+        return self._loaded
+
+    def _begin(self, request: ChatRequest, adapter: "Adapter | None", future: Future[Json]) -> None:
+        with _reporting_errors(future):
+            codec, scheduler = self._load()
+            sequence = codec.encode(request, adapter)
+            scheduler.add(sequence)
+            self._pending[sequence] = (request, future)
+            future.add_done_callback(lambda _: sequence.cancel())
+
+    def _read_adapter(self, path: str, future: "Future[Adapter]") -> None:
+        with _reporting_errors(future):
+            runner = self._load().scheduler.runner
+            future.set_result(self._on_device(partial(runner.load_adapter, path)))
+
+    def _step(self) -> None:
+        codec, scheduler = self._load()
+        try:
+            finished = self._on_device(scheduler.step)
+        except Exception as error:
+            _log.exception("A decode step failed")
+            finished = scheduler.abort(f"Decoding failed: {error}")
+        for sequence in finished:
+            request, future = self._pending.pop(sequence)
+            with _reporting_errors(future):
+                if not future.cancelled():
+                    future.set_result(codec.decode(request, sequence))
+
+
+@contextlib.contextmanager
+def _reporting_errors(future: Future[Any]) -> Iterator[None]:
+    """Fails `future` with an ApiError if the body raises. The client may cancel it at any time."""
+    with contextlib.suppress(InvalidStateError):
+        try:
+            yield
+        except InvalidStateError:
+            raise
+        except Exception as error:
+            future.set_exception(_to_api_error(error))
+
+
+def _to_api_error(error: Exception) -> ApiError:
+    if isinstance(error, ApiError):
+        return error
+    # The import fails again if a missing package was the error.
+    with contextlib.suppress(ImportError, OSError):
+        from warpsmith_engine.models import InputError
+
+        if isinstance(error, InputError):
+            return ApiError(str(error))
+    _log.error("A request failed", exc_info=error)
+    return ApiError(f"{type(error).__name__}: {error}", status=500, kind="InternalServerError")
