@@ -1,0 +1,54 @@
+"""The loss library against the same formula in PyTorch autograd."""
+
+import pytest
+import torch
+from test_train_support import SETTINGS, autograd_loss, loss_library
+
+from warpsmith_engine.train.loss import TOTALS, Loss, Tokens
+from warpsmith_engine.train.protocol import Settings
+
+
+@pytest.mark.parametrize(("seed", "kl", "bonus"), [(0, 0, 0), (1, 0.3, 0), (2, 0.1, 0.05)])
+def test_gradients_equal_autograd(seed: int, kl: float, bonus: float) -> None:
+    torch.manual_seed(seed)
+    settings = Settings(**SETTINGS | {"kl": kl, "entropy": bonus})
+    count, batch_tokens = 400, 500
+    logits = torch.randn(count, 11, requires_grad=True)
+    ids = torch.randint(11, (count, 1))
+    start = logits.detach().log_softmax(1).gather(1, ids)[:, 0]
+    proximal = start + 0.4 * torch.randn(count)
+    behaviour = proximal + 0.7 * torch.randn(count)
+    reference = start + 0.5 * torch.randn(count)
+    advantage = torch.randn(count)
+    ratio = (start - proximal).exp()
+    clipped_high = (ratio > 1 + settings.clip_high) & (advantage > 0)
+    clipped_low = (ratio < 1 - settings.clip_low) & (advantage < 0)
+    capped = (proximal - behaviour).exp() > settings.importance_cap
+    assert min(int(each.sum()) for each in (clipped_high, clipped_low, capped)) > 20
+
+    def tokens() -> Tokens:
+        distribution = logits.log_softmax(1)
+        entropy = -(distribution.exp() * distribution).sum(1)
+        now = distribution.gather(1, ids)[:, 0]
+        return Tokens(now, proximal, behaviour, reference, advantage, entropy)
+
+    expected = autograd_loss(settings, tokens()) / batch_tokens
+    (gradient,) = torch.autograd.grad(expected, logits)
+    totals = Loss(loss_library()).backward(settings, batch_tokens, tokens())
+
+    assert logits.grad is not None
+    # The factor makes the tolerance apply to each token's own gradient.
+    torch.testing.assert_close(
+        logits.grad * batch_tokens, gradient * batch_tokens, rtol=0, atol=1e-5
+    )
+    to_sampler, to_reference = start - behaviour, reference - start
+    assert dict(zip(TOTALS, totals.tolist(), strict=True)) == pytest.approx(
+        {
+            "loss": expected.item(),
+            "entropy": tokens().entropy.sum().item() / batch_tokens,
+            "approx_kl": (to_sampler.expm1() - to_sampler).sum().item() / batch_tokens,
+            "clip_fraction": (clipped_high | clipped_low).sum().item() / batch_tokens,
+            "reference_kl": (to_reference.expm1() - to_reference).sum().item() / batch_tokens,
+        },
+        abs=1e-5,
+    )

@@ -1,0 +1,1 @@
+"""The training engine and the embedded model server of Warpsmith."""

@@ -1,0 +1,65 @@
+"""Turns a checkpoint of the training engine into a folder that transformers and PEFT load.
+
+    python -m warpsmith_engine.export CHECKPOINT OUT [--merge] [--base BASE]
+
+OUT holds the tokenizer and a PEFT adapter, or with --merge a plain model. A merged model is saved
+in float32, because bfloat16 would round small updates away. The exit status is 2 for bad input and
+1 for other failures.
+"""
+
+import argparse
+import sys
+from dataclasses import replace
+from pathlib import Path
+
+import torch
+from peft import PeftModel
+
+from warpsmith_engine.models import load_model, load_tokenizer
+from warpsmith_engine.train.checkpoint import Checkpoint, new_folder
+from warpsmith_engine.train.errors import BadRequestError, classify
+from warpsmith_engine.train.layout import Layout
+
+
+def export(path: Path, out: Path, merge: bool, base: str | None) -> None:
+    """Writes `out` completely or not at all."""
+    checkpoint = Checkpoint.read(path)
+    base = base or checkpoint.metadata.base
+    if Path(base).is_dir():
+        base = str(Path(base).absolute())
+    with new_folder(out) as folder:
+        layout = Layout.read(base)
+        shapes = layout.adapter_shapes(checkpoint.metadata.lora_rank)
+        checkpoint.check_fits(layout.architecture, shapes)
+        replace(checkpoint, metadata=replace(checkpoint.metadata, base=base)).write_adapter(folder)
+        if merge:
+            model = load_model(base, "float32", torch.device("cpu"))
+            adapted = PeftModel.from_pretrained(model, folder, torch_device="cpu")
+            merged = adapted.merge_and_unload()
+            for adapter_file in list(folder.iterdir()):
+                adapter_file.unlink()
+            merged.save_pretrained(folder)
+        load_tokenizer(base).save_pretrained(folder)
+
+
+def main(arguments: list[str]) -> int:
+    parser = argparse.ArgumentParser(
+        prog="python -m warpsmith_engine.export",
+        description="Write a checkpoint as a PEFT adapter or as a plain transformers model.",
+    )
+    parser.add_argument("checkpoint", type=Path, help="file that the training engine saved")
+    parser.add_argument("out", type=Path, help="folder to create; it may exist if it is empty")
+    parser.add_argument("--merge", action="store_true", help="merge the adapter into the base")
+    parser.add_argument("--base", help="folder or hub name of the base model, if it has moved")
+    options = parser.parse_args(arguments)
+    try:
+        export(options.checkpoint, options.out, options.merge, options.base)
+    except Exception as error:
+        failure = classify(error)
+        print("error:", " ".join(str(failure).split()), file=sys.stderr)
+        return 2 if isinstance(failure, BadRequestError) else 1
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

@@ -1,0 +1,56 @@
+"""The engine's errors and their HTTP statuses."""
+
+import errno
+import logging
+
+import torch
+
+from warpsmith_engine.models import InputError
+
+
+class EngineError(Exception):
+    """A failed command. `agreed` is true once every rank has raised the same error."""
+
+    status = 500
+    agreed = False
+
+
+class BadRequestError(EngineError):
+    status = 400
+
+
+class ConflictError(EngineError):
+    status = 409
+
+
+class NoSpaceError(EngineError):
+    status = 507
+
+
+class OutOfMemoryError(NoSpaceError):
+    """An allocation failed, so smaller micro-batches may succeed."""
+
+
+class SampleTooLargeError(NoSpaceError):
+    """Memory ran out although every micro-batch held one sample."""
+
+
+class SamplerGapError(BadRequestError):
+    """The sampler's log-probabilities do not match the engine's."""
+
+
+def classify(error: Exception) -> EngineError:
+    """Returns the engine error for any exception, and logs the traceback of unexpected ones."""
+    if isinstance(error, EngineError):
+        return error
+    if isinstance(error, InputError):
+        return BadRequestError(str(error))
+    # PyTorch's CPU allocator raises a plain RuntimeError.
+    if isinstance(error, torch.OutOfMemoryError | MemoryError) or (
+        isinstance(error, RuntimeError) and "DefaultCPUAllocator" in str(error)
+    ):
+        return OutOfMemoryError(f"out of memory: {error}")
+    if isinstance(error, OSError) and error.errno in (errno.ENOSPC, errno.EDQUOT):
+        return NoSpaceError(f"the disk is full: {error}")
+    logging.getLogger(__name__).error("a command failed", exc_info=error)
+    return EngineError(f"{type(error).__name__}: {error}")

@@ -1,0 +1,85 @@
+"""The ranks of one engine and their collectives.
+
+A rank that fails alone would leave the others waiting in a collective. Every collective is
+therefore preceded by a vote. A failed rank votes with its error, and all ranks then raise it.
+"""
+
+import datetime
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Any, TypeVar
+
+import torch
+import torch.distributed as dist
+
+from warpsmith_engine.train.errors import EngineError, OutOfMemoryError, classify
+
+T = TypeVar("T")
+
+# Idle ranks wait for the next command inside a collective. The learner enforces deadlines.
+_TIMEOUT = datetime.timedelta(days=365)
+
+
+class Group:
+    """With `distributed`, joins the process group that torchrun's environment describes."""
+
+    def __init__(self, device: torch.device, distributed: bool = False) -> None:
+        self.device = device
+        self.rank = 0
+        self.size = 1
+        if device.type == "cuda":
+            torch.cuda.set_device(device)
+        if distributed:
+            dist.init_process_group("nccl" if device.type == "cuda" else "gloo")
+            self._control = dist.new_group(backend="gloo", timeout=_TIMEOUT)
+            self.rank = dist.get_rank()
+            self.size = dist.get_world_size()
+
+    def broadcast(self, value: T) -> T:
+        """Returns rank 0's value. It does not vote, so it belongs between commands."""
+        values = [value]
+        if self.size > 1:
+            dist.broadcast_object_list(values, src=0, group=self._control)
+        return values[0]
+
+    def gather(self, value: T) -> list[T]:
+        """Returns the values of all ranks, in rank order."""
+        self.vote()
+        return self._gather(value)
+
+    def sum(self, tensor: torch.Tensor) -> None:
+        """Replaces a tensor on this rank's device by its sum over all ranks."""
+        if self.size > 1:
+            self.vote()
+            dist.all_reduce(tensor)
+
+    def vote(self, error: EngineError | None = None) -> None:
+        """Raises the same error on every rank if any rank passes one."""
+        failed = torch.tensor([int(error is not None)])
+        if self.size > 1:
+            dist.all_reduce(failed, group=self._control)
+        if failed.item():
+            errors = [each for each in self._gather(error) if each is not None]
+            # Running out of memory is retried, so any other error takes precedence.
+            first = min(errors, key=lambda each: isinstance(each, OutOfMemoryError))
+            agreed = type(first)(str(first))
+            agreed.agreed = True
+            raise agreed
+
+    @contextmanager
+    def together(self) -> Iterator[None]:
+        """Makes the block succeed on all ranks or raise the same EngineError on all ranks."""
+        try:
+            yield
+        except Exception as error:
+            if isinstance(error, EngineError) and error.agreed:
+                raise
+            self.vote(classify(error))
+        else:
+            self.vote()
+
+    def _gather(self, value: T) -> list[T]:
+        values: list[Any] = [value] * self.size
+        if self.size > 1:
+            dist.all_gather_object(values, value, group=self._control)
+        return values

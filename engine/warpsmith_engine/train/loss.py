@@ -1,0 +1,54 @@
+"""The binding to the loss library. The formula and the structs are in learner/loss/loss.h."""
+
+import ctypes
+from pathlib import Path
+from typing import NamedTuple
+
+import torch
+
+from warpsmith_engine.train.protocol import Settings
+
+TOTALS = ("loss", "entropy", "approx_kl", "clip_fraction", "reference_kl")
+_COEFFICIENTS = ("clip_low", "clip_high", "importance_cap", "kl", "entropy")
+
+
+class _Settings(ctypes.Structure):
+    _fields_ = (
+        *((name, ctypes.c_double) for name in _COEFFICIENTS),
+        ("batch_tokens", ctypes.c_int64),
+    )
+
+
+class _Totals(ctypes.Structure):
+    _fields_ = tuple((name, ctypes.c_double) for name in TOTALS)
+
+
+class Tokens(NamedTuple):
+    """Vectors with one entry per reply token, in the order of `WarpsmithLossToken`."""
+
+    now: torch.Tensor
+    proximal: torch.Tensor
+    behaviour: torch.Tensor
+    reference: torch.Tensor
+    advantage: torch.Tensor
+    entropy: torch.Tensor
+
+
+class Loss:
+    def __init__(self, library: Path) -> None:
+        """Raises OSError or AttributeError if the file is not the loss library."""
+        self._function = ctypes.CDLL(str(library.absolute())).WarpsmithLoss
+        self._function.restype = _Totals
+        pointer = ctypes.c_void_p
+        self._function.argtypes = (ctypes.POINTER(_Settings), pointer, ctypes.c_int64, pointer)
+
+    def backward(self, settings: Settings, batch_tokens: int, tokens: Tokens) -> torch.Tensor:
+        """Backpropagates the loss through `now` and `entropy`, and returns the `TOTALS`."""
+        rows = torch.stack([column.detach().to("cpu", torch.float64) for column in tokens], dim=1)
+        slopes = torch.empty(len(rows), 2, dtype=torch.float64)
+        packed = _Settings(*(getattr(settings, name) for name in _COEFFICIENTS), batch_tokens)
+        totals = self._function(packed, rows.data_ptr(), len(rows), slopes.data_ptr())
+        slopes = slopes.to(tokens.now)
+        surrogate = tokens.now @ slopes[:, 0] + tokens.entropy @ slopes[:, 1]
+        torch.autograd.backward(surrogate)
+        return torch.tensor([getattr(totals, name) for name in TOTALS], dtype=torch.float64)

@@ -1,0 +1,181 @@
+"""Request bodies, parsed and validated."""
+
+import json
+import sys
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from warpsmith_engine.train.errors import BadRequestError
+
+
+class Fields:
+    """A JSON object. Its readers raise BadRequestError with the name of the offending field."""
+
+    def __init__(self, value: object, name: str = "") -> None:
+        if not isinstance(value, dict):
+            raise BadRequestError(f"{name or 'the body'} must be a JSON object")
+        self._values: dict[str, object] = value
+        self._prefix = f"{name}." if name else ""
+
+    @staticmethod
+    def parse(body: bytes) -> "Fields":
+        try:
+            return Fields(json.loads(body))
+        except (ValueError, RecursionError) as error:
+            raise BadRequestError(f"the body is not valid JSON: {error}") from error
+
+    def invalid(self, key: str, expected: str) -> BadRequestError:
+        return BadRequestError(f"{self._prefix}{key} must be {expected}")
+
+    def text(self, key: str, may_be_empty: bool = False) -> str:
+        value = self._get(key)
+        if not isinstance(value, str) or "\0" in value or not (value or may_be_empty):
+            raise self.invalid(key, "a string" if may_be_empty else "a non-empty string")
+        return value
+
+    def flag(self, key: str) -> bool:
+        value = self._get(key)
+        if not isinstance(value, bool):
+            raise self.invalid(key, "true or false")
+        return value
+
+    def integer(self, key: str, low: int = 0) -> int:
+        value = self._get(key)
+        if type(value) is not int or not low <= value < 2**64:
+            raise self.invalid(key, f"a 64-bit integer of at least {low}")
+        return value
+
+    def number(self, key: str, signed: bool = False) -> float:
+        value = self._finite(key, self._get(key))
+        if value < 0 and not signed:
+            raise self.invalid(key, "at least 0")
+        return value
+
+    def numbers(self, key: str) -> list[float]:
+        return [self._finite(key, value) for value in self._list(key)]
+
+    def ids(self, key: str, vocabulary: int) -> list[int]:
+        ids = []
+        for value in self._list(key):
+            if type(value) is not int or not 0 <= value < vocabulary:
+                raise self.invalid(
+                    key, f"ids of the vocabulary (0 to {vocabulary - 1}), but holds {value!r:.40}"
+                )
+            ids.append(value)
+        return ids
+
+    def child(self, key: str) -> "Fields":
+        return Fields(self._get(key), self._prefix + key)
+
+    def children(self, key: str) -> list["Fields"]:
+        return [Fields(each, f"{self._prefix}{key}[{i}]") for i, each in enumerate(self._list(key))]
+
+    def _get(self, key: str) -> object:
+        if key not in self._values:
+            raise BadRequestError(f"{self._prefix}{key} is missing")
+        return self._values[key]
+
+    def _list(self, key: str) -> list[object]:
+        value = self._get(key)
+        if not isinstance(value, list):
+            raise self.invalid(key, "a list")
+        return value
+
+    def _finite(self, key: str, value: object) -> float:
+        if (type(value) is float or type(value) is int) and abs(value) <= sys.float_info.max:
+            return float(value)
+        raise self.invalid(key, "numeric and finite")
+
+
+@dataclass(frozen=True)
+class Load:
+    base: str
+    dtype: str
+    lora_rank: int
+    lora_alpha: float
+    seed: int
+    context_tokens: int
+    checkpoint: str
+    weights_only: bool
+    disk_folder: Path
+    checkpoints_kept: int
+
+    @staticmethod
+    def parse(fields: Fields) -> "Load":
+        if fields.number("lora_alpha") == 0:
+            raise fields.invalid("lora_alpha", "positive")
+        return Load(
+            base=fields.text("base"),
+            dtype=fields.text("dtype"),
+            lora_rank=fields.integer("lora_rank", 1),
+            lora_alpha=fields.number("lora_alpha"),
+            seed=fields.integer("seed", -(2**63)),
+            context_tokens=fields.integer("context_tokens", 2),
+            checkpoint=fields.text("checkpoint", may_be_empty=True),
+            weights_only=fields.flag("weights_only"),
+            disk_folder=Path(fields.text("disk_folder")),
+            checkpoints_kept=fields.integer("checkpoints_kept"),
+        )
+
+
+@dataclass(frozen=True)
+class Settings:
+    learning_rate: float
+    epochs: int
+    clip_low: float
+    clip_high: float
+    importance_cap: float
+    kl: float
+    entropy: float
+    max_grad_norm: float
+    micro_batch_tokens: int
+    max_sampler_gap: float
+
+    @staticmethod
+    def parse(fields: Fields) -> "Settings":
+        return Settings(
+            learning_rate=fields.number("learning_rate"),
+            epochs=fields.integer("epochs", 1),
+            clip_low=fields.number("clip_low"),
+            clip_high=fields.number("clip_high"),
+            importance_cap=fields.number("importance_cap"),
+            kl=fields.number("kl"),
+            entropy=fields.number("entropy"),
+            max_grad_norm=fields.number("max_grad_norm"),
+            micro_batch_tokens=fields.integer("micro_batch_tokens", 1),
+            max_sampler_gap=fields.number("max_sampler_gap"),
+        )
+
+
+@dataclass(frozen=True, eq=False)
+class Sample:
+    """One generation. Samples are compared and hashed by identity."""
+
+    prompt: list[int]
+    reply: list[int]
+    log_probs: list[float] = field(default_factory=list)
+    advantage: float = 0.0
+    fresh: bool = False
+
+    @property
+    def tokens(self) -> int:
+        return len(self.prompt) + len(self.reply)
+
+    @staticmethod
+    def parse(fields: Fields, vocabulary: int, context_tokens: int, training: bool) -> "Sample":
+        prompt, reply = fields.ids("prompt", vocabulary), fields.ids("reply", vocabulary)
+        if not prompt:
+            raise fields.invalid("prompt", "at least one id")
+        if len(prompt) + len(reply) > context_tokens:
+            raise fields.invalid(
+                "prompt",
+                f"at most context_tokens ({context_tokens}) long together with the reply, "
+                f"but they have {len(prompt) + len(reply)} tokens",
+            )
+        if not training:
+            return Sample(prompt, reply)
+        log_probs = fields.numbers("log_probs")
+        if len(log_probs) != len(reply):
+            raise fields.invalid("log_probs", f"one number for each of {len(reply)} reply ids")
+        advantage = fields.number("advantage", signed=True)
+        return Sample(prompt, reply, log_probs, advantage, fields.flag("fresh"))
