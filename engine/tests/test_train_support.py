@@ -165,6 +165,5 @@ def assert_same_training(actual: dict[str, torch.Tensor], other: dict[str, torch
     """Compares two states that differ only in the order of their floating-point sums."""
     assert actual.keys() == other.keys()
     for name, expected in other.items():
-        # Adam amplifies the rounding of gradients near zero, so the weights get more tolerance.
-        tolerance = 2e-3 if name.startswith("adapter/") else 1e-4
-        assert (actual[name] - expected).norm() <= tolerance * expected.norm(), name
+        # Adam amplifies the rounding of gradients near zero, and later updates inherit that.
+        assert (actual[name] - expected).norm() <= 1e-3 * expected.norm(), name

@@ -43,13 +43,14 @@ def classify(error: Exception) -> EngineError:
     """Returns the engine error for any exception, and logs the traceback of unexpected ones."""
     if isinstance(error, EngineError):
         return error
+    for each in (error, error.__cause__):
+        # PyTorch's CPU allocator raises a plain RuntimeError.
+        if isinstance(each, torch.OutOfMemoryError | MemoryError) or (
+            isinstance(each, RuntimeError) and "DefaultCPUAllocator" in str(each)
+        ):
+            return OutOfMemoryError(f"out of memory: {each}")
     if isinstance(error, InputError):
         return BadRequestError(str(error))
-    # PyTorch's CPU allocator raises a plain RuntimeError.
-    if isinstance(error, torch.OutOfMemoryError | MemoryError) or (
-        isinstance(error, RuntimeError) and "DefaultCPUAllocator" in str(error)
-    ):
-        return OutOfMemoryError(f"out of memory: {error}")
     if isinstance(error, OSError) and error.errno in (errno.ENOSPC, errno.EDQUOT):
         return NoSpaceError(f"the disk is full: {error}")
     logging.getLogger(__name__).error("a command failed", exc_info=error)

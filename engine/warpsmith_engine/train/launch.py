@@ -27,7 +27,7 @@ def die_with_launcher() -> None:
 
 def run_ranks(ranks: int, threads: int, arguments: list[str]) -> int:
     """Runs torchrun in this process until a rank dies, and returns the exit status."""
-    from torch.distributed import TCPStore, run
+    from torch.distributed import TCPStore, run  # type: ignore[attr-defined]
     from torch.distributed.elastic.multiprocessing.api import SignalException
     from torch.distributed.elastic.multiprocessing.errors import ChildFailedError
 

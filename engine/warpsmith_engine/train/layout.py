@@ -32,7 +32,7 @@ class Layout:
         load_tokenizer(base)
         config = AutoConfig.from_pretrained(base, trust_remote_code=False)
         with torch.device("meta"):
-            model = AutoModelForCausalLM.from_config(config)  # type: ignore[no-untyped-call]
+            model = AutoModelForCausalLM.from_config(config)
         head, layers = model.get_output_embeddings(), decoder_layers(model)
         linears = {}
         for name, module in model.named_modules():

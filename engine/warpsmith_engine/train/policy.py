@@ -8,6 +8,7 @@ from typing import Any
 
 import torch
 from peft import LoraConfig, get_peft_model
+from peft.tuners.lora import LoraLayer
 from torch.utils.checkpoint import checkpoint
 
 from warpsmith_engine.models import load_model
@@ -100,12 +101,16 @@ class Policy:
         self._decoder: torch.nn.Module = base.base_model
         config = LoraConfig(
             r=request.lora_rank,
-            lora_alpha=request.lora_alpha,  # type: ignore[arg-type]
+            lora_alpha=request.lora_alpha,
             target_modules=self._layout.target_modules,
         )
         torch.manual_seed(request.seed)
         self._model: Any = get_peft_model(base, config).eval()
         self._bind_adapter()
+        for module in self._model.modules():
+            if isinstance(module, LoraLayer):
+                # Autocast makes PEFT's float32 copy of every input unnecessary.
+                module.cast_input_dtype_enabled = False
         layers = decoder_layers(base)
         for layer in layers:
             layer.forward = partial(self._run_layer, layer.forward)

@@ -43,7 +43,7 @@ class State:
                     adam[moment].copy_(resumed.moments[moment][name])
 
     def checkpoint(self) -> Checkpoint:
-        """Returns views of the state. The adapter is replicated, so every rank holds all of it."""
+        """Returns the state on the CPU. Every rank holds the whole adapter."""
         adapter, adam, base = self.policy.adapter, self.optimizer.state, self.request.base
         metadata = Metadata(
             step=self.step,
@@ -56,8 +56,11 @@ class State:
         )
         return Checkpoint(
             metadata,
-            {name: each.detach() for name, each in adapter.items()},
-            {key: {name: adam[each][key] for name, each in adapter.items()} for key in MOMENTS},
+            {name: each.detach().cpu() for name, each in adapter.items()},
+            {
+                key: {name: adam[each][key].cpu() for name, each in adapter.items()}
+                for key in MOMENTS
+            },
         )
 
 

@@ -1,0 +1,257 @@
+"""The engine as processes: two ranks with FSDP2, the socket, and deaths."""
+
+import http.client
+import json
+import os
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable, Iterator
+from contextlib import closing, contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+
+import psutil
+import pytest
+import torch
+from test_train_support import (
+    Client,
+    Json,
+    assert_equal_bits,
+    assert_same_training,
+    loss_library,
+    make_samples,
+)
+
+BATCH = make_samples(13)
+
+# Python imports this as `sitecustomize`. While the file `fault` exists beside it, rank 1 fails in
+# passes of more than `tokens` tokens. Rank 1 also uses activation checkpointing, unlike rank 0.
+_FAULTS = """
+import os
+
+if os.environ.get("LOCAL_RANK") == "1":
+    import json
+    from pathlib import Path
+
+    import torch
+    from transformers.models.llama.modeling_llama import LlamaMLP
+
+    from warpsmith_engine.train import policy
+
+    policy.RECOMPUTE_ABOVE_BYTES = 0
+    forward, path = LlamaMLP.forward, Path(__file__).with_name("fault")
+
+    def faulty(self, x):
+        y = forward(self, x)
+        fault = json.loads(path.read_text()) if path.exists() else None
+        if fault and x.shape[0] * x.shape[1] > fault["tokens"]:
+            def fail(_):
+                if fault["kind"] == "bug":
+                    raise ValueError("planted bug")
+                torch.empty(2**60, dtype=torch.uint8)
+
+            if fault["kind"] != "backward":
+                fail(None)
+            elif y.requires_grad:
+                y.register_hook(fail)
+        return y
+
+    LlamaMLP.forward = faulty
+"""
+
+
+def wait_until(condition: Callable[[], bool]) -> None:
+    deadline = time.monotonic() + 300
+    while not condition():
+        if time.monotonic() > deadline:
+            raise TimeoutError
+        time.sleep(0.05)
+
+
+def has_ended(process: psutil.Process) -> bool:
+    try:
+        return not process.is_running() or process.status() == psutil.STATUS_ZOMBIE
+    except psutil.NoSuchProcess:
+        return True
+
+
+@dataclass
+class Running:
+    launcher: subprocess.Popen[bytes]
+    folder: Path
+
+    def ranks(self) -> list[psutil.Process]:
+        children = psutil.Process(self.launcher.pid).children()
+        return sorted(children, key=lambda each: each.environ()["LOCAL_RANK"])
+
+    def execute(self, route: str, body: bytes, method: str = "POST") -> tuple[int, Json]:
+        with closing(http.client.HTTPConnection("engine")) as connection:
+            connection.sock = socket.socket(socket.AF_UNIX)
+            connection.sock.settimeout(300)
+            connection.sock.connect(str(self.folder / "socket"))
+            connection.request(method, route, body)
+            response = connection.getresponse()
+            return response.status, json.loads(response.read())
+
+    @contextmanager
+    def fault(self, kind: str, tokens: int) -> Iterator[None]:
+        (self.folder / "fault").write_text(json.dumps({"kind": kind, "tokens": tokens}))
+        try:
+            yield
+        finally:
+            (self.folder / "fault").unlink()
+
+
+@contextmanager
+def start(ranks: int) -> Iterator[Running]:
+    # pytest's own temporary paths can be too long for a socket.
+    with tempfile.TemporaryDirectory() as name:
+        folder = Path(name)
+        (folder / "sitecustomize.py").write_text(_FAULTS)
+        command = [sys.executable, "-m", "warpsmith_engine.train", "--device=cpu"]
+        command += [f"--socket={name}/socket", f"--loss-library={loss_library()}"]
+        path = os.pathsep.join([name, str(Path(__file__).parents[1])])
+        environment = os.environ | {"PYTHONPATH": path}
+        with subprocess.Popen([*command, f"--ranks={ranks}"], env=environment) as launcher:
+            try:
+                wait_until(lambda: (folder / "socket").exists() or launcher.poll() is not None)
+                assert launcher.poll() is None
+                yield Running(launcher, folder)
+            finally:
+                launcher.kill()
+
+
+@pytest.fixture(scope="module")
+def pair() -> Iterator[Running]:
+    """Yields two ranks that the tests share. The last test of this file kills them."""
+    with start(2) as running:
+        yield running
+
+
+@pytest.fixture
+def one(tiny_base: Path, tmp_path: Path) -> Client:
+    client = Client(tiny_base, tmp_path)
+    client.load()
+    return client
+
+
+@pytest.fixture
+def two(pair: Running, tiny_base: Path, tmp_path: Path) -> Client:
+    client = Client(tiny_base, tmp_path, pair.execute)
+    client.load()
+    return client
+
+
+def assert_same_update(one: Client, two: Client, samples: list[Json], **settings: float) -> Json:
+    expected, metrics = one.update(samples, **settings), two.update(samples, **settings)
+    size = {"micro_batch_tokens": 0}
+    assert metrics | size == pytest.approx(expected | size, abs=1e-4)
+    assert_same_training(two.tensors(), one.tensors())
+    return metrics
+
+
+@pytest.mark.parametrize(("count", "micro_batch_tokens"), [(13, 100), (3, 1), (1, 100)])
+def test_two_ranks_give_the_update_of_one(
+    one: Client, two: Client, count: int, micro_batch_tokens: int
+) -> None:
+    assert one.save().read_bytes() == two.save().read_bytes()
+    batch = [each | {"fresh": i % 3 != 2} for i, each in enumerate(BATCH[:count])]
+    settings = {"epochs": 2, "kl": 0.1, "entropy": 0.01, "max_sampler_gap": 100}
+    assert_same_update(one, two, batch, micro_batch_tokens=micro_batch_tokens, **settings)
+    torch.testing.assert_close(two.log_probs(batch), one.log_probs(batch), rtol=0, atol=1e-3)
+
+
+def test_two_ranks_give_the_gradients_of_one(one: Client, two: Client) -> None:
+    one.update(BATCH)
+    start = one.save()
+    for client in (one, two):
+        client.load(checkpoint=start, weights_only=True)
+        client.update(BATCH, micro_batch_tokens=100, kl=0.1, max_grad_norm=0)
+    actual = two.tensors()
+    # After one update, Adam's first moment is proportional to the gradient.
+    for name, expected in one.tensors().items():
+        if name.startswith("exp_avg/"):
+            assert (actual[name] - expected).norm() < 1e-5 * expected.norm(), name
+
+
+def test_two_ranks_train_a_bfloat16_model(one: Client, two: Client) -> None:
+    one.load(dtype="bfloat16")
+    two.load(dtype="bfloat16")
+    expected = one.update(BATCH, micro_batch_tokens=1)
+    assert two.update(BATCH, micro_batch_tokens=1) == pytest.approx(expected, rel=1e-3)
+
+
+def test_checkpoints_move_between_rank_counts(one: Client, two: Client) -> None:
+    two.update(BATCH)
+    path = two.save()
+    two.update(BATCH, kl=0.1)
+    uninterrupted = two.tensors()
+    assert one.load(checkpoint=path)["step"] == 1
+    copy = one.save()
+    assert copy.read_bytes() == path.read_bytes()
+    two.load(checkpoint=copy)
+    assert_same_update(one, two, BATCH, kl=0.1)
+    assert_equal_bits(two.tensors(), uninterrupted)
+
+
+@pytest.mark.parametrize("kind", ["forward", "backward"])
+def test_out_of_memory_on_one_rank_retries_on_all(
+    pair: Running, one: Client, two: Client, kind: str
+) -> None:
+    assert_same_update(one, two, BATCH)
+    with pair.fault(kind, tokens=60):
+        assert assert_same_update(one, two, BATCH, epochs=2, kl=0.1)["micro_batch_tokens"] < 100
+    with pair.fault(kind, tokens=0):
+        assert "a single sample of" in two.update(BATCH[:2], 507)["error"]
+    assert_same_update(one, two, BATCH)
+
+
+def test_error_on_one_rank_unloads_all(pair: Running, two: Client) -> None:
+    with pair.fault("bug", tokens=0):
+        assert "planted bug" in two.update(BATCH, 500)["error"]
+    assert "/load" in two.update(BATCH, 409)["error"]
+    assert "too little disk" in two.load(507, checkpoints_kept=2**50)["error"]
+    two.load()
+    assert two.update(BATCH)["step"] == 1
+
+
+def test_refusals_keep_the_ranks_in_step(pair: Running, one: Client, two: Client) -> None:
+    assert "max_sampler_gap" in two.update([BATCH[0] | {"fresh": True}], 400)["error"]
+    assert "is a folder" in two.post("/save", 400, path=two.folder)["error"]
+    assert pair.execute("/update", b"{")[0] == 400
+    assert "GET" in pair.execute("/load", b"", "GET")[1]["error"]
+    assert assert_same_update(one, two, [BATCH[0] | {"advantage": 1e300}])["skipped_updates"] == 1
+    assert_same_update(one, two, [])
+    assert_same_update(one, two, BATCH)
+
+
+def test_only_loopback_is_listened_on(pair: Running) -> None:
+    processes = [psutil.Process(pair.launcher.pid), *pair.ranks()]
+    sockets = [each for process in processes for each in process.net_connections("tcp")]
+    assert {each.laddr.ip for each in sockets if each.status == "LISTEN"} == {"127.0.0.1"}
+
+
+def test_single_rank_serves_in_the_started_process(tiny_base: Path, one: Client) -> None:
+    with start(1) as running:
+        client = Client(tiny_base, one.folder, running.execute)
+        client.load()
+        assert client.update(BATCH) == one.update(BATCH)
+        assert not running.ranks()
+
+
+def test_ranks_die_with_the_launcher() -> None:
+    with start(2) as running:
+        ranks = running.ranks()
+        assert len(ranks) == 2
+        running.launcher.kill()
+        wait_until(lambda: all(has_ended(each) for each in ranks))
+
+
+def test_launcher_exits_when_a_rank_dies(pair: Running) -> None:
+    ranks = pair.ranks()
+    ranks[1].kill()
+    assert pair.launcher.wait(timeout=300) == 1
+    assert all(has_ended(each) for each in ranks)
