@@ -31,7 +31,10 @@ Limits:
     - Penalties, stop strings, logit biases, structured output and `n` above 1 are rejected.
     - Tools need a tokenizer with a `response_template`.
     - Only full and sliding-window attention through transformers' attention interface is served.
+    - Adapters may change linear layers only, so not the fused experts of a mixture of experts.
     - The KV cache is not paged: it takes the batch size times the longest sequence. Running out
       of memory fails the whole batch with status 500; `--max-batch` bounds the batch size.
+    - There is no prefix cache, and a prompt is prefilled in one step.
+    - The CUDA path has never run.
     - There is no authentication, and `lora_path` may name any folder that the server can read.
 """

@@ -32,7 +32,7 @@ class _Server(uvicorn.Server):
         if self.socket_path is not None:
             with contextlib.suppress(OSError):
                 self.socket_path.unlink()
-        # The worker thread cannot be interrupted while it loads a model, and it has no state to save.
+        # The worker thread cannot be interrupted while it loads a model. It has no state to save.
         os._exit(0)
 
 

@@ -4,7 +4,7 @@ import asyncio
 import json
 import os
 import time
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from starlette.applications import Starlette
 from starlette.requests import ClientDisconnect, Request
@@ -66,7 +66,7 @@ class Api:
             raise _not_found(f"The model `{chat.model}` does not exist.", "model")
         reply = asyncio.wrap_future(self._worker.complete(chat, adapter))
         # After the body, the only message that can arrive is the client's disconnect.
-        disconnect = asyncio.ensure_future(request.receive())
+        disconnect: asyncio.Future[Any] = asyncio.ensure_future(request.receive())
         try:
             await asyncio.wait([reply, disconnect], return_when=asyncio.FIRST_COMPLETED)
             if not reply.done():

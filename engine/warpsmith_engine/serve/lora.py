@@ -1,4 +1,4 @@
-"""LoRA adapters that are chosen per token, on a model whose weights never change."""
+"""LoRA adapters that are chosen per token, on a model whose own weights never change."""
 
 import json
 import math
@@ -25,6 +25,10 @@ _UNSUPPORTED_OPTIONS = (
     "target_parameters",
 )
 
+# Up to this size, a batch with one adapter runs on a merged copy of the weights. That takes one
+# operation per layer instead of four, and a small model's time is mostly overhead per operation.
+_MERGE_PARAMETERS = 4_000_000
+
 
 @dataclass(frozen=True, eq=False)
 class Adapter:
@@ -40,15 +44,23 @@ class _LoraLinear:
 
     def __init__(self, weight: Tensor, bias: Tensor | None) -> None:
         self.weight = weight
-        self.bias = bias
-        self.factors: tuple[Tensor, Tensor] | None = None
         self.mask: Tensor | None = None
+        self._bias = bias
+        self._active = weight
+        self._factors: tuple[Tensor, Tensor] | None = None
+
+    def use(self, factors: tuple[Tensor, Tensor] | None, merge: bool) -> None:
+        """Sets A and B. With `merge`, they apply to every token regardless of the mask."""
+        self._active, self._factors = self.weight, factors
+        if merge and factors is not None:
+            down, up = factors
+            self._active, self._factors = torch.addmm(self.weight, up, down), None
 
     def forward(self, inputs: Tensor) -> Tensor:
-        outputs = linear(inputs, self.weight, self.bias)
-        if self.factors is None:
+        outputs = linear(inputs, self._active, self._bias)
+        if self._factors is None:
             return outputs
-        down, up = self.factors
+        down, up = self._factors
         hidden = linear(inputs, down)
         if self.mask is not None:
             hidden.mul_(self.mask)
@@ -61,6 +73,11 @@ class LoraLayers:
     def __init__(self, model: PreTrainedModel) -> None:
         self._dtype, self._device = model.dtype, model.device
         self._layers: dict[str, _LoraLinear] = {}
+        # In bfloat16, merging would round away a small update.
+        self._may_merge = (
+            model.dtype == torch.float32 and model.num_parameters() <= _MERGE_PARAMETERS
+        )
+        self._distinct: set[Adapter | None] = set()
         self._stacked: list[Adapter] = []
         self._selected: list[Adapter | None] = []
         head = model.get_output_embeddings()
@@ -89,12 +106,15 @@ class LoraLayers:
         """Applies `adapters[i]` to token i of the next forward pass. None is the base model."""
         if adapters == self._selected:
             return
-        distinct = list(dict.fromkeys(adapters))
-        used = [adapter for adapter in distinct if adapter is not None]
-        if set(used) != set(self._stacked):
+        distinct = set(adapters)
+        if distinct != self._distinct:
+            used = [adapter for adapter in dict.fromkeys(adapters) if adapter is not None]
+            merge = self._may_merge and len(distinct) == 1
+            # If stacking runs out of memory halfway, the next call must start again.
+            self._distinct, self._selected = set(), []
             for name, layer in self._layers.items():
-                layer.factors = _stack(used, name, layer.weight)
-            self._stacked = used
+                layer.use(_stack(used, name, layer.weight), merge)
+            self._distinct, self._stacked = distinct, used
         mask = self._mask(adapters) if len(distinct) > 1 else None
         for layer in self._layers.values():
             layer.mask = mask
