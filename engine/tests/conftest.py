@@ -20,6 +20,11 @@ _CORPUS = [
 ]
 
 
+def pytest_configure() -> None:
+    """Uses one CPU thread. On a busy machine, OpenMP's spinning slows tiny models several times."""
+    torch.set_num_threads(1)
+
+
 def _train_tokenizer() -> PreTrainedTokenizerFast:
     bpe = Tokenizer(models.BPE())
     bpe.pre_tokenizer = pre_tokenizers.ByteLevel(add_prefix_space=False)
