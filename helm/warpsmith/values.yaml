@@ -1,146 +1,146 @@
-# `tests/k8s/chart_test.py --write` makes the table in README.md of these comments.
+# The values of the chart. docs/deploy.md explains the workloads.
 image:
-  # where the images are that images/build makes, as registry.example.com/team
+  # The registry that holds the images from images/build, such as registry.example.com/team.
   registry: ""
-  # their tag; empty: the chart's appVersion
+  # The image tag. Empty means the chart's appVersion.
   tag: ""
-  # Always, IfNotPresent or Never
+  # Always, IfNotPresent or Never.
   pullPolicy: IfNotPresent
-  # names of Secrets for that registry
+  # Names of pull Secrets for the registry.
   pullSecrets: []
 
 log:
-  # text (key=value) or json; lines about a job have its `trace_id`
+  # text (key=value) or json. Lines about a job carry its `trace_id`.
   format: text
-  # debug, info, warn or error
+  # debug, info, warn or error.
   level: info
 
 keys:
-  # a Secret with what `warpsmith keys create` writes, and `tokens`, `metrics-token` (a reader's), `tls.crt`, `tls.key`, `redis-password`; empty: a Job makes one, once
+  # A Secret with the files of `warpsmith keys create`, plus `tokens`, `metrics-token` (a reader's), `tls.crt`, `tls.key` and `redis-password`. If empty, a Job creates one.
   existingSecret: ""
 
 redis:
-  # tcp:HOST:PORT or tls:HOST:PORT; empty: one is started here, without a disk, since what Redis loses is published again
+  # tcp:HOST:PORT or tls:HOST:PORT. If empty, the chart starts a Redis without persistence.
   address: ""
-  # whose password it is, where Redis has users
+  # The ACL user, if Redis has users.
   user: ""
-  # a Secret with the `password` of the server at `address`
+  # A Secret with the `password` of the server at `address`.
   passwordSecret: ""
-  # a Secret with the `ca.crt` of who vouches for a tls: server; empty: the system's authorities
+  # A Secret with the `ca.crt` for a tls: server. Empty means the system's certificate authorities.
   caSecret: ""
-  # of the one that is started here: with so much it is full, and runs wait for their learner; below its limit of memory
+  # The bundled Redis' maxmemory. Keep it below the memory limit. Runs wait for the learner when Redis is full.
   maxmemory: 1536mb
-  # of the one that is started here
+  # Resources of the bundled Redis.
   resources:
     requests: {cpu: 100m, memory: 256Mi}
     limits: {memory: 2Gi}
 
-# for storage that ignores fsGroup, as folders of the host do: root gives the two volumes to our user first. Needed once, and not `restricted`
+# Changes the owner of both volumes as root, for storage that ignores fsGroup. It is needed once and violates the `restricted` standard.
 chownVolumes: false
 
 coordinator:
-  # more flags, as `warpsmith-coordinator --help` tells them
+  # Extra flags; see `warpsmith-coordinator --help`.
   args: []
   storage:
-    # of the volume
+    # The size of the volume.
     size: 20Gi
-    # empty: the cluster's default class
+    # Empty means the cluster's default storage class.
     className: ""
-    # whether the volume stays after `helm uninstall`: Retain or Delete
+    # Retain or Delete the volume on `helm uninstall`.
     whenDeleted: Retain
   resources:
     requests: {cpu: 500m, memory: 512Mi}
     limits: {memory: 4Gi}
-  # where its pod may run: nodeSelector, tolerations, affinity, topologySpreadConstraints, priorityClassName, runtimeClassName
+  # Pod placement: nodeSelector, tolerations, affinity, topologySpreadConstraints, priorityClassName, runtimeClassName.
   pod: {}
 
 learner:
-  # more flags, as `warpsmith-learner --help` tells them
+  # Extra flags; see `warpsmith-learner --help`.
   args: []
   storage:
-    # of the volume
+    # The size of the volume.
     size: 20Gi
-    # as for the coordinator
+    # Empty means the cluster's default storage class.
     className: ""
-    # as for the coordinator
+    # Retain or Delete the volume on `helm uninstall`.
     whenDeleted: Retain
   resources:
     requests: {cpu: "1", memory: 1Gi}
     limits: {memory: 8Gi}
-  # as for the coordinator
+  # Pod placement, as for the coordinator.
   pod: {}
 
 gateway:
-  # any number: it keeps nothing
+  # The gateway is stateless, so any number works.
   replicas: 1
-  # more flags, as `warpsmith-gateway --help` tells them
+  # Extra flags; see `warpsmith-gateway --help`.
   args: []
   ingress:
-    # the name under which it is reached from outside; empty: no Ingress. It speaks HTTPS: tell your controller by an annotation
+    # The external host name. Empty means no Ingress. The backend uses HTTPS, which most controllers need as an annotation.
     host: ""
-    # the controller's
+    # The Ingress class.
     className: ""
     annotations: {}
-    # a Secret with the certificate of `host`
+    # A Secret with the certificate for `host`.
     tlsSecret: ""
   resources:
     requests: {cpu: 100m, memory: 128Mi}
     limits: {memory: 1Gi}
   pod: {}
 
-# pools of workers by name; each may change what `workerDefaults` says
+# Worker pools by name. Each can override `workerDefaults`.
 workerPools:
   host: {}
 
 workerDefaults:
-  # pods, each with the devices of its limits
+  # The number of pods. Each pod uses the devices in its resource limits.
   replicas: 1
-  # instead of `replicas`, with KEDA: {min: 1, max: 8, jobs: 16} for a worker for each 16 jobs that wait or are held
+  # KEDA autoscaling instead of `replicas`. {min: 1, max: 8, jobs: 16} starts one worker per 16 queued or leased jobs.
   autoscale: {}
-  # the LocalQueue of Kueue that admits its pods
+  # The Kueue LocalQueue that admits the pods.
   queue: ""
-  # cuda, host (kernels really run, on CPUs) or auto
+  # cuda, host (kernels run on the CPU) or auto.
   device: host
-  # more flags, as `warpsmith-worker --help` tells them
+  # Extra flags; see `warpsmith-worker --help`.
   args: []
-  # how long a worker that is to end may finish what it began; then others go on with it
+  # How long a terminating worker may finish its work before other workers take over.
   drainSeconds: 120
-  # lock the clocks of GPUs while measuring; needs `clockd.enabled`, and mounts a folder of the host
+  # Locks GPU clocks during measurements. It needs `clockd.enabled` and mounts a host directory.
   lockClocks: false
-  # a Secret with the `models.toml` of docs/language-models.md, and the keys that it names as /models/NAME
+  # A Secret with `models.toml` (docs/language-models.md) and the API key files that it names as /models/NAME.
   modelsSecret: ""
-  # more labels of the pods
+  # Extra pod labels.
   labels: {}
-  # for GPUs add to the limits: {nvidia.com/gpu: 1}
+  # For GPUs, add {nvidia.com/gpu: 1} to the limits.
   resources:
     requests: {cpu: "2", memory: 2Gi}
     limits: {memory: 8Gi}
-  # of logs, weights and what was compiled; gone with the pod
+  # Ephemeral space for logs, weights and the compile cache.
   scratchSize: 10Gi
   pod: {}
 
 clockd:
-  # lets workers lock the clocks of GPUs; the only privileged pod, so its namespace must allow that
+  # Runs the clock-locking daemon. Its namespace must allow privileged pods.
   enabled: false
-  # choose the nodes that have GPUs; where that gives access to them, name a runtimeClassName
+  # Pod placement. Select the GPU nodes, and set runtimeClassName if GPU access requires it.
   pod: {}
 
 networkPolicy:
-  # one for each component; false: whoever is in the cluster reaches all ports, which keys guard
+  # Creates one NetworkPolicy per component. If false, every pod can reach all ports, and only keys protect them.
   enabled: true
-  # who answers names
+  # NetworkPolicy peers that serve DNS.
   dns:
     - namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: kube-system}}
-  # who else may speak with the coordinator, with a key: peers of a NetworkPolicy
+  # Further NetworkPolicy peers that may connect to the coordinator, with a key.
   clients: []
-  # whom workers may reach besides coordinator and learner, as the server of a language model: egress rules of a NetworkPolicy
+  # Further egress rules for workers, such as for a language model server.
   workerEgress: []
 
 metrics:
-  # who may read them: peers of a NetworkPolicy
+  # NetworkPolicy peers that may read metrics.
   readers:
     - namespaceSelector: {matchExpressions: [{key: kubernetes.io/metadata.name, operator: In, values: [monitoring, keda]}]}
-  # a PodMonitor and alerts, where the cluster has the Prometheus operator
+  # Creates a PodMonitor and alert rules if the Prometheus operator is installed.
   monitor: true
-  # ConfigMaps with the label `grafana_dashboard`
+  # Creates ConfigMaps with the label `grafana_dashboard`.
   dashboards: false

@@ -26,7 +26,7 @@ def test_the_best_kernel_of_a_task(client):
 
 
 def test_the_files_of_the_readme(client, tmp_path, monkeypatch):
-    [code] = re.findall(r"```python\n(found = .*?)```", (ROOT / "python/README.md").read_text(), re.S)
+    [code] = re.findall(r"```python\n(found = .*?)```", (ROOT / "docs/api.md").read_text(), re.S)
     monkeypatch.chdir(tmp_path)
     names = {"warpsmith": warpsmith, "client": client}
     exec(code, names)

@@ -1,11 +1,10 @@
 #!/usr/bin/env python3
 """The Helm chart without a cluster.
 
-    chart_test.py [--chart DIR] values     files of values fit the schema, and wrong ones do not; the README's table is
-                                           fresh; pages and alerts name what there is
+    chart_test.py [--chart DIR] values     files of values fit the schema, and wrong ones do not; every alert has
+                                           a runbook
     chart_test.py [--chart DIR] render     helm renders every kind of values: the API knows each field, programs know
                                            their flags, who has privileges. 77: there is no helm
-    chart_test.py [--chart DIR] --write    writes the README's table
 
 `render` compares with the API's own schemas where Python has `kubernetes-validate`.
 """
@@ -24,6 +23,9 @@ import kubernetes_validate
 import yaml
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "tests" / "support"))
+from manual import commands, sections  # noqa: E402
+
 NAMESPACE = "kernels"
 WRONG = [  # and what the message must name
     ({"workerPool": {}}, "workerPool"),
@@ -47,30 +49,6 @@ class Chart:
         self.files = [folder / "values.yaml", *sorted((folder / "ci").glob("*-values.yaml"))]
         self.check = jsonschema.Draft7Validator(json.loads((folder / "values.schema.json").read_text()))
 
-    def table(self):
-        """A row for each value of values.yaml, but for tables that no comment explains."""
-        values = yaml.safe_load(self.files[0].read_text())
-        rows, path, about = ["| value | default | |", "|---|---|---|"], [], []
-        for line in self.files[0].read_text().splitlines()[1:]:
-            key = re.match(r"( *)(\w+):", line)
-            if comment := re.match(r" *# (.*)", line):
-                about.append(comment[1])
-            elif key:
-                path[len(key[1]) // 2:] = [key[2]]
-                default = values
-                for name in path:
-                    default = default[name]
-                if about or not isinstance(default, dict):
-                    rows.append(f"| `{'.'.join(path)}` | `{json.dumps(default)}` | {' '.join(about)}{' ' * bool(about)}|")
-                about = []
-        return "\n".join(rows) + "\n"
-
-    def readme(self):
-        """What the README is, and what it should be."""
-        text = (self.folder / "README.md").read_text()
-        head, _, tail = text.partition("| value | default | |\n")
-        return text, head + self.table() + tail[re.search(r"^(?!\|)", tail, re.M).start():]
-
     def problems(self, values):
         pools = {name: pool for name, pool in values.get("workerPools", {}).items() if pool is not None}
         return [f"{error.json_path}: {error.message}" for error in
@@ -78,10 +56,11 @@ class Chart:
 
 
 def operating():
-    """The commands for Kubernetes of the pages that say how Warpsmith is operated, by page."""
-    pages = [page for page in (ROOT / "docs/runbooks").glob("*.md") if not page.stem.startswith("Warpsmith")]
-    return {page.name: [line for block in re.findall(r"```sh\n# Kubernetes.*?\n(.*?)```", page.read_text(), re.S)
-                        for line in block.replace("\\\n", "").splitlines()] for page in pages}
+    """The commands for Kubernetes of docs/operations.md, by section."""
+    found = {page: [line for block in commands("docs/operations.md", page, "Kubernetes")
+                    for line in block.replace("\\\n", "").splitlines()] for page in sections("docs/operations.md")}
+    assert any(found.values()), "docs/operations.md has no commands for Kubernetes"
+    return found
 
 
 def test_values(chart):
@@ -89,10 +68,9 @@ def test_values(chart):
         assert not (problems := chart.problems(yaml.safe_load(file.read_text()))), (file, problems)
     for values, word in WRONG:
         assert any(word in problem for problem in chart.problems(values)), (values, chart.problems(values))
-    assert len(set(chart.readme())) == 1, f"the table in {chart.folder}/README.md is old: run {__file__} --write"
     for group in yaml.safe_load((chart.folder / "files/alerts.yaml").read_text())["groups"]:
         for rule in group["rules"]:
-            assert (ROOT / f"docs/runbooks/{rule['alert']}.md").exists(), f"{rule['alert']} has no page"
+            assert rule["alert"].lower() in sections("docs/alerts.md"), f"{rule['alert']} has no runbook"
 
 
 def helm(*arguments, expect=0):
@@ -226,13 +204,10 @@ def test_render(chart):
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("--chart", type=pathlib.Path, default=ROOT / "helm/warpsmith")
-    parser.add_argument("--write", action="store_true")
     parser.add_argument("what", choices=["values", "render"], nargs="?")
     args = parser.parse_args()
     chart = Chart(args.chart.resolve())
-    if args.write:
-        (chart.folder / "README.md").write_text(chart.readme()[1])
-    elif args.what == "values":
+    if args.what == "values":
         test_values(chart)
     elif args.what == "render":
         if not shutil.which("helm"):
@@ -240,7 +215,7 @@ def main():
             sys.exit(77)
         test_render(chart)
     else:
-        parser.error("say what to test, or --write")
+        parser.error("say what to test")
 
 
 main()

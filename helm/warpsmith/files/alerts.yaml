@@ -1,4 +1,4 @@
-# Rules for Prometheus: docs/metrics.md tells of the metrics, and docs/runbooks has a page for each alert.
+# Rules for Prometheus: docs/metrics.md describes the metrics, and docs/alerts.md has a runbook for each alert.
 # tests/monitoring/alerts_test.yaml tries them.
 groups:
   - name: warpsmith

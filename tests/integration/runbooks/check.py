@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""The pages of docs/runbooks that say how Warpsmith is operated, done as they are written: their commands for plain hosts
-are given on machines with systemd, in the middle of a run on simulated devices. Nothing may be lost or done twice.
+"""Runs the procedures of docs/operations.md as they are written. Their systemd commands
+run on machines with systemd, in the middle of a run on simulated devices. Nothing may be lost or done twice.
 
-    check.py BIN [PAGE...]      BIN: build/PRESET/bin. PAGE: its name without .md (default: all, one after another)
+    check.py BIN [PAGE...]      BIN: build/PRESET/bin. PAGE: a procedure's anchor (default: all, one after another)
 
 Status 77: this machine cannot play several hosts, and why.
 """
@@ -18,6 +18,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[3]
 sys.path[:0] = [str(ROOT / "tests" / "support"), str(ROOT / "tests" / "compatibility")]
 from exactly_once import check_consumed_once, rows  # noqa: E402
 from hosts import Hosts, missing  # noqa: E402
+from manual import commands  # noqa: E402
 from processes import await_  # noqa: E402
 
 WORKERS = ("gpu-1", "gpu-2")
@@ -34,14 +35,8 @@ device: simulated
 LOST = ("attempt_failed", "job_given_up", "worker_dead", "consumed_twice", "run_checkpoints_lost")
 
 
-def commands(page):
-    """The blocks of a page that are for hosts."""
-    blocks = re.findall(r"```sh\n(.*?)```", (ROOT / page).read_text(encoding="utf-8"), re.S)
-    return [block for block in blocks if not block.startswith("# Kubernetes")]
-
-
 class Cluster(Hosts):
-    """Installed as systemd/README.md says, with simulated devices."""
+    """Installed as docs/deploy.md describes, with simulated devices."""
 
     def install(self, binaries):
         subprocess.run([ROOT / "tools/bundle", "--preset", binaries.parent.name, self.folder / "bundle"], check=True,
@@ -55,7 +50,7 @@ class Cluster(Hosts):
                 echo WARPSMITH_TORCH_LIB={torch} | tee /etc/warpsmith/learner.env >/etc/warpsmith/worker.env
                 echo WARPSMITH_METRICS=127.0.0.1:{9470 + number} >>/etc/warpsmith/worker.env""", host)
         self.run(f"ln -s {self.folder}/bundle bundle")
-        for block in commands("systemd/README.md"):
+        for block in commands("docs/deploy.md", "systemd", "systemd"):
             if "systemctl enable" in block:
                 for host in WORKERS:
                     self.run("cat >>/etc/warpsmith/worker.toml", host, "device = 'simulated'\nsimulated_delay_ms = 50\n")
@@ -172,7 +167,7 @@ def main():
         cluster.install(binaries)
         for page in wanted:
             print(f"{time.monotonic() - began:6.1f} s  {page}", flush=True)
-            PAGES[page](cluster, *commands(f"docs/runbooks/{page}.md"))
+            PAGES[page](cluster, *commands("docs/operations.md", page, "systemd"))
             check_whole(cluster, restored=page == "back-up-and-restore")
     print(f"{time.monotonic() - began:6.1f} s  ok")
 
