@@ -68,8 +68,14 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
   add_test(NAME Documents.WorkAsWritten
     COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/documents_test.py
             $<TARGET_FILE:warpsmith> ${PROJECT_SOURCE_DIR})
-  set_tests_properties(Documents.WorkAsWritten PROPERTIES LABELS integration TIMEOUT 300 ${cache})
+  add_test(NAME Manual.ExamplesRun
+    COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/manual_examples_test.py
+            $<TARGET_FILE:warpsmith>)
+  set_tests_properties(Documents.WorkAsWritten Manual.ExamplesRun PROPERTIES
+    LABELS integration TIMEOUT 300 ${cache})
 endif()
+add_test(NAME Manual.LinksResolveAndPagesAreShort
+  COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/manual_pages_test.py)
 
 # From a learner's files to a policy's tensors.
 warpsmith_test(weights_test THREADED

@@ -1,0 +1,65 @@
+#!/usr/bin/env python3
+"""Checks the links, anchors, lengths and code blocks of all Markdown pages. It needs no build."""
+
+import pathlib
+import re
+import sys
+import unittest
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+import manual
+
+MAX_WORDS = 2500
+
+
+def broken_links(page: str, text: str) -> list[str]:
+    """Returns the relative links in `text` whose file or anchor does not exist."""
+    broken = []
+    for link in re.findall(r"\]\(([^)\s]+)\)", re.sub(r"`[^`]*`", "", manual.prose(text))):
+        if re.match(r"\w+:", link):
+            continue
+        path, _, anchor = link.partition("#")
+        target = (manual.ROOT / page).parent / path if path else manual.ROOT / page
+        if not target.exists() or (anchor and anchor not in manual.sections(str(target))):
+            broken.append(link)
+    return broken
+
+
+class Pages(unittest.TestCase):
+    def test_links_and_anchors_resolve(self):
+        for page in manual.pages():
+            with self.subTest(page):
+                self.assertEqual(broken_links(page, manual.read(page)), [])
+
+    def test_link_check_reports_missing_files_and_anchors(self):
+        text = "[a](#limits) [b](#gone) [c](gone.md) [d](docs/api.md#gone) [e](docs/api.md#http)"
+        self.assertEqual(broken_links("README.md", text), ["#gone", "gone.md", "docs/api.md#gone"])
+
+    def test_pages_are_within_the_word_limit(self):
+        for page in manual.pages():
+            with self.subTest(page):
+                self.assertLessEqual(len(manual.read(page).split()), MAX_WORDS)
+
+    def test_readme_links_every_page_of_the_manual(self):
+        readme = manual.read("README.md")
+        unlinked = [p for p in manual.pages() if p.startswith("docs/") and f"({p})" not in readme]
+        self.assertEqual(unlinked, [])
+
+    def test_readme_figures_come_from_the_performance_page(self):
+        headlines = manual.sections("README.md")["headline-figures"]
+        results = re.findall(r"(?m)^\|[^|]*\|[^|\d]*(\d[\d.,]*(?: of \d+)?)", headlines)
+        self.assertTrue(results)
+        performance = manual.read("docs/performance.md")
+        self.assertEqual([figure for figure in results if figure not in performance], [])
+
+    def test_code_blocks_are_executable_or_state_what_they_need(self):
+        """manual_examples_test.py runs the shell and Python blocks and saves the named files."""
+        for page in set(manual.pages()) - {"docs/prelude.md"}:  # C++ tests compile the prelude's.
+            for block in manual.blocks(manual.read(page)):
+                with self.subTest(page):
+                    known = block.language in ("sh", "python", "text")
+                    self.assertTrue(known or block.file or block.needs, block.text)
+
+
+if __name__ == "__main__":
+    unittest.main()
