@@ -20,6 +20,7 @@ COPIED = (
     "python/pyproject.toml",
     "ruff.toml",
     "tools/lint",
+    "tools/lint_compat.h",
 )
 NODE_MODULES = ROOT / "dashboard" / "node_modules"
 needs_npm = pytest.mark.skipif(
@@ -106,6 +107,11 @@ Status Use(Store& store) {
     assert all("bugprone-unused-return-value" in line for line in errors), errors
     dropped = [n for n, line in enumerate(source.splitlines(), 1) if line.endswith("// dropped")]
     assert [int(line.split(":")[1]) for line in errors] == dropped
+
+
+def test_clang_parses_capnproto_headers(project: Project) -> None:
+    project.write("a/use.cc", "#include <capnp/message.h>\n")
+    assert "clang-tidy passed" in project.lint(status=0)
 
 
 def test_checks_new_headers_but_not_exempt_ones(project: Project) -> None:
