@@ -7,6 +7,10 @@ target_compile_definitions(compatibility_test PRIVATE
   WARPSMITH_COMPATIBILITY="${CMAKE_CURRENT_SOURCE_DIR}"
   WARPSMITH_PYTHON="${WARPSMITH_VENV}/bin/python3")
 
+# This program writes the golden messages of a new release (README.md). It is built on request only.
+add_executable(write_golden_messages EXCLUDE_FROM_ALL write_messages.cc)
+target_link_libraries(write_golden_messages PRIVATE warpsmith_wire warpsmith_schema CapnProto::capnp-json)
+
 # A whole directory of `warpsmith up` that a killed release left: its run goes on to its end.
 if(WARPSMITH_TORCH AND TARGET warpsmith)
   add_test(NAME Compatibility.AnInterruptedRunGoesOn

@@ -29,6 +29,14 @@ std::vector<fs::path> GoldenReleases() {
   return releases;
 }
 
+std::set<std::string> GoldenKinds(const fs::path& release) {
+  std::istringstream lines(Whole(release / "contract.txt"));
+  std::set<std::string> kinds;
+  for (std::string line; std::getline(lines, line);)
+    if (line.starts_with("message ")) kinds.insert(line.substr(line.rfind(' ') + 1));
+  return kinds;
+}
+
 std::vector<GoldenRecord> GoldenRecords(const fs::path& release, const std::string& kind) {
   const fs::path stem = release / "messages" / kind;
   const std::string bytes = Whole(stem.string() + ".records");

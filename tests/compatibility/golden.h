@@ -2,6 +2,7 @@
 #pragma once
 
 #include <filesystem>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -9,6 +10,9 @@ namespace warpsmith {
 
 // The folders of all releases, oldest first. Never empty.
 std::vector<std::filesystem::path> GoldenReleases();
+
+// Returns the kinds of message that the release's contract.txt lists.
+std::set<std::string> GoldenKinds(const std::filesystem::path& release);
 
 struct GoldenRecord {
   std::string bytes;  // as the release encoded it, our header and all

@@ -9,52 +9,17 @@
 
 #include <cmath>
 #include <cstring>
+#include <set>
 #include <string>
 
 #include "common/wire/codec.h"
-#include "schema/child.capnp.h"
-#include "schema/child.h"
-#include "schema/coordinator.capnp.h"
-#include "schema/coordinator.h"
-#include "schema/learner.capnp.h"
-#include "schema/outcome.capnp.h"
-#include "schema/run.capnp.h"
-#include "schema/trajectory.capnp.h"
 #include "tests/compatibility/golden.h"
+#include "tests/compatibility/message_kinds.h"
 
 namespace warpsmith {
 namespace {
 
 using capnp::DynamicValue;
-
-constexpr size_t kHeaderBytes = 8;  // of ours, before Cap'n Proto's
-
-template <typename Message>
-struct Kind;
-#define KIND(Message)                              \
-  template <>                                      \
-  struct Kind<Message> {                           \
-    using Struct = wire::Message;                  \
-    static constexpr const char* kName = #Message; \
-  };
-KIND(ToCoordinator)
-KIND(FromCoordinator)
-KIND(WeightsRequest)
-KIND(WeightsReply)
-KIND(CompileRequest)
-KIND(CompileReply)
-KIND(ToOracle)
-KIND(FromOracle)
-KIND(ToRunner)
-KIND(FromRunner)
-KIND(ToPolicy)
-KIND(FromPolicy)
-KIND(Trajectory)
-KIND(RunSpec)
-KIND(JobBody)
-KIND(Evaluation)
-KIND(CheckpointDurable)
-#undef KIND
 
 // Where two structs of one schema differ in what they say, or nothing. A null pointer says the same
 // as an empty text, an empty list or a struct of defaults.
@@ -160,14 +125,26 @@ std::string Compare(const std::string& json, const std::string& bytes) {
 
 template <typename Message>
 class Messages : public testing::Test {};
-using Kinds =
-    testing::Types<ToCoordinator, FromCoordinator, WeightsRequest, WeightsReply, CompileRequest,
-                   CompileReply, ToOracle, FromOracle, ToRunner, FromRunner, ToPolicy, FromPolicy,
-                   Trajectory, RunSpec, JobBody, Evaluation, CheckpointDurable>;
-TYPED_TEST_SUITE(Messages, Kinds);
+TYPED_TEST_SUITE(Messages, AllKinds<testing::Types>);
+
+template <typename... Message>
+struct KindNames {
+  const std::set<std::string> names = {Kind<Message>::kName...};
+};
+
+TEST(MessageKinds, IncludeEveryKindOfEveryRelease) {
+  const AllKinds<KindNames> tested;
+  for (const auto& release : GoldenReleases()) {
+    const auto kinds = GoldenKinds(release);
+    EXPECT_FALSE(kinds.empty()) << release;
+    for (const std::string& kind : kinds)
+      EXPECT_TRUE(tested.names.contains(kind)) << "Add " << kind << " to message_kinds.h.";
+  }
+}
 
 TYPED_TEST(Messages, OfEarlierReleasesMeanWhatTheyMeant) {
   for (const auto& release : GoldenReleases()) {
+    if (!GoldenKinds(release).contains(Kind<TypeParam>::kName)) continue;
     const auto records = GoldenRecords(release, Kind<TypeParam>::kName);
     ASSERT_FALSE(records.empty());
     for (size_t i = 0; i < records.size(); ++i) {
@@ -194,6 +171,7 @@ bool IsRetired(const Message& message) {
 // are no longer read nothing is known but their number.
 TYPED_TEST(Messages, ThatDifferAreToldApart) {
   for (const auto& release : GoldenReleases()) {
+    if (!GoldenKinds(release).contains(Kind<TypeParam>::kName)) continue;
     const auto records = GoldenRecords(release, Kind<TypeParam>::kName);
     for (size_t i = 1; i < records.size(); ++i) {
       if (IsRetired(*Decode<TypeParam>(records[i].bytes))) continue;

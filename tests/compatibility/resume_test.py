@@ -42,11 +42,11 @@ def expect_says(found, expected, where):
 class System:
     """`warpsmith up` on an unpacked directory."""
 
-    def __init__(self, program, folder):
+    def __init__(self, program, folder, *options):
         self.program, self.folder, self.house = program, folder, folder / "house"
-        (self.house / "address").unlink()  # of the killed one
+        (self.house / "address").unlink(missing_ok=True)  # of the killed one
         self.log = open(folder / "up.log", "w", encoding="utf-8")
-        self.up = subprocess.Popen([program, "up", "--device", "simulated", "--directory", "house"],
+        self.up = subprocess.Popen([program, "up", "--device", "simulated", "--directory", "house", *options],
                                    cwd=folder, stdout=self.log, stderr=subprocess.STDOUT,
                                    preexec_fn=die_with_parent)
         await_("the address", lambda: (self.house / "address").exists() or self.up.poll() is not None)
@@ -90,6 +90,21 @@ def check_ended_runs(system, expected):
         assert kernels and exported == kernels, f"run {number}: other kernels are exported"
 
 
+def check_queries(system, queries):
+    """Checks that each command prints the JSON that it printed in the earlier release."""
+    for words, expected in queries.items():
+        expect_says(json.loads(system.command(*words.split())), expected, f"warpsmith {words}")
+
+
+def check_paused_run_resumes(system, run):
+    assert system.status(run)["paused"], f"run {run} is no longer paused"
+    system.command("resume", str(run))
+    await_(f"the end of run {run}", lambda: system.status(run)["state"] not in ("running", "finishing"))
+    status = system.status(run)
+    assert status["state"] == "complete", status
+    assert status["finished_evaluations"] == status["budget_evaluations"], status
+
+
 def check_training_went_on(house, run, version):
     """Whatever was trained is counted, and what came later continues the newest checkpoint."""
     steps = check_consumed_once(house, run)
@@ -112,16 +127,23 @@ def resume(program, release, folder):
     system = System(program, folder)
     try:
         check_ended_runs(system, expected["runs"])
+        check_queries(system, expected.get("queries", {}))
+        quotas = {tenant["name"]: tenant["quota"] for tenant in system.status()["tenants"]}
+        expect_says(quotas, expected.get("quotas", {}), "quotas")
         await_(f"the end of run {run}", lambda: system.status(run)["state"] not in ("running", "finishing"))
         status = system.status(run)
         assert status["state"] == "complete", status
         for key in ("admitted_evaluations", "finished_evaluations", "budget_evaluations"):
             assert status[key] == interrupted["budget"], (key, status)
+        if "paused_run" in expected:
+            check_paused_run_resumes(system, expected["paused_run"])
         await_("the interrupted evaluations", lambda: system.status()["jobs_leased"] == 0)
         cluster = system.status()
         assert cluster["jobs_queued"] == cluster["conservation_error"] == 0, cluster
         check_ended_runs(system, expected["runs"])
         system.stop()
+        for name in expected.get("cordons", []):
+            assert rows(house, "SELECT by_hand FROM cordons WHERE what = ?", name) == [(1,)], name
         for job in interrupted["evaluation_jobs"]:
             assert rows(house, "SELECT COUNT(*) FROM records WHERE job = ? AND place >= 0", job) == [(1,)], job
         assert rows(house, identity, run, interrupted["accepted"]) == before, "other trajectories are there"
@@ -139,6 +161,9 @@ def main():
     program = str(pathlib.Path(sys.argv[1]).resolve())
     named = sys.argv[2:] or sorted(p.parent.name for p in HERE.glob("*/up-directory.tar.xz"))
     assert named, "no release has left a directory"
+    releases = [line.split()[0] for line in (HERE / "releases").read_text().splitlines()
+                if line and not line.startswith("#")]
+    assert sys.argv[2:] or set(named) == set(releases), f"`releases` lists {releases}, but the folders are {named}"
     os.environ.pop("WARPSMITH_COORDINATOR", None)
     for name in named:
         with tempfile.TemporaryDirectory(prefix="warpsmith-resume-", ignore_cleanup_errors=True) as folder:

@@ -118,7 +118,8 @@ TEST(KilledStores, TellTheHistoryAndTheBestKernelsOfRunsThatHadEnded) {
       ASSERT_TRUE(std::holds_alternative<History>(history));
       ASSERT_TRUE(std::holds_alternative<BestTable>(best));
       Json expected = told;
-      expected.erase("status");  // the coordinator's; the store is asked for the rest
+      expected.erase("status");    // the coordinator's; the store is asked for the rest
+      expected.erase("episodes");  // They need other queries; resume_test.py checks them.
       ExpectSays(Json::parse(RunJson(std::get<History>(history), std::get<BestTable>(best))),
                  expected, "run");
     }
@@ -136,7 +137,8 @@ TEST(KilledStores, GiveAnEvaluationWithWhatWasJudgedThoughItsSeedWasNotSaid) {
       ASSERT_TRUE(judged) << number;
       EXPECT_EQ(Sha256Hex(judged->candidate), judged->evaluation.candidate_hash);
       EXPECT_EQ(judged->task.id, history.evaluations[number - 1].task);
-      EXPECT_EQ(judged->evaluation.seed == 0, release.filename() == "0.1");
+      // Release 0.1 recorded no seeds, and the simulated device records none in any release.
+      EXPECT_EQ(judged->evaluation.seed, 0u);
     }
   }
 }
