@@ -74,6 +74,8 @@ def cross(old, new, names, house):
         (house / "run.yaml").write_text(RUN)
         submitted = cluster.command(old, "run", "run.yaml", "--detach")
         assert submitted.returncode == 0, submitted.stderr
+        # Since release 0.2 the first epoch of a new store is not 1.
+        first_epoch = await_("the status", lambda: cluster.status(old))["epoch"]
         ask = new if "coordinator" in names else old  # the command of the coordinator's release
         of_run = lambda: cluster.status(ask, "1") or cluster.status(old, "1")
         for name in names:
@@ -92,7 +94,7 @@ def cross(old, new, names, house):
         assert status["trajectories_consumed"] == status["trajectories_accepted"], status
         for key in ("conservation_error", "jobs_queued", "jobs_leased"):
             assert whole[key] == 0, (key, whole)
-        assert whole["epoch"] == 1 + names.count("coordinator"), whole["epoch"]
+        assert whole["epoch"] == first_epoch + names.count("coordinator"), whole["epoch"]
         cluster.stop()
         check_consumed_once(house, 1)
         assert rows(house, "SELECT COUNT(*) FROM learners") == [(1 + names.count("learner"),)]
