@@ -1,6 +1,4 @@
 """What `load_kernel` does before it needs a GPU; tests/gpu/load_kernels.py shows the rest."""
-import importlib.util
-import os
 import pathlib
 import subprocess
 import sys
@@ -40,11 +38,7 @@ def test_what_ships_compiles_for_a_gpu(monkeypatch):
         kernels.compile_kernels("__global__ void k() { nothing }", ["k"], "sm_90a")
 
 
-def test_library_steps_are_pytorchs_own(tmp_path):
-    """In a process that finds stand-ins for the libraries that PyTorch has for GPUs."""
-    sys.path.insert(0, str(SUITES.parent / "tools" / "inductor"))
-    import stand_ins
-    stand_ins.make(pathlib.Path(importlib.util.find_spec("torch").origin).parent / "lib", tmp_path)
+def test_library_steps_are_pytorchs_own():
     subprocess.run([sys.executable, "-c", """
 import torch
 from warpsmith.kernels import Kernel
@@ -53,4 +47,4 @@ kernel = Kernel({"task": {"precision": "full"}, "candidate": plan, "evaluation":
 x, w, b, y = torch.randn(2, 4, 8, 8), torch.randn(6, 2, 3, 3), torch.randn(6), torch.empty(2, 6, 4, 4)
 kernel._call_library(kernel.plan["launches"][0], {"x": x, "w": w, "b": b, "y": y, "p": 1})
 torch.testing.assert_close(y, torch.conv2d(x, w, b, stride=2, padding=1, groups=2))
-"""], check=True, env={**os.environ, "LD_LIBRARY_PATH": str(tmp_path)})
+"""], check=True)

@@ -3,8 +3,8 @@
 
     trainers.py WARPSMITH FOLDER LIBRARY...
 
-The environments are made in FOLDER, the first time, of what PyPI had on one day. PyTorch is that of tools/setup, beside
-stand-ins for the libraries that only a GPU needs. Models come from Hugging Face.
+The environments are made in FOLDER, the first time, of what PyPI had on one day. PyTorch is that of tools/setup.
+Models come from Hugging Face.
 """
 import os
 import pathlib
@@ -14,8 +14,7 @@ import sys
 import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / "tests" / "support"), str(ROOT / "tools" / "inductor")]
-import stand_ins  # noqa: E402
+sys.path.insert(0, str(ROOT / "tests" / "support"))
 from processes import await_, die_with_parent  # noqa: E402
 
 DAY = "2026-12-20"
@@ -49,10 +48,8 @@ def environment(folder, packages):
 def main():
     warpsmith, folder, names = pathlib.Path(sys.argv[1]).resolve(), pathlib.Path(sys.argv[2]).resolve(), sys.argv[3:]
     folder.mkdir(parents=True, exist_ok=True)
-    [torch] = pathlib.Path(sys.prefix).glob("lib/python3*/site-packages/torch/lib")
     with tempfile.TemporaryDirectory() as scratch, open(folder / "up.log", "w", encoding="utf-8") as log:
         house = pathlib.Path(scratch)
-        stand_ins.make(torch, house)
         up = subprocess.Popen([warpsmith, "up", "--device", "host"], cwd=house, stdout=log, stderr=log,
                               preexec_fn=die_with_parent)
         try:
@@ -62,7 +59,7 @@ def main():
                 python = environment(folder / name, packages)
                 done = subprocess.run([python, ROOT / "python" / "examples" / example], cwd=house, text=True,
                                       stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                                      env={**os.environ, "LD_LIBRARY_PATH": scratch, "PYTHONDONTWRITEBYTECODE": "1",
+                                      env={**os.environ, "PYTHONDONTWRITEBYTECODE": "1",
                                            "PATH": f"{python.parent}:{os.environ['PATH']}"})
                 assert done.returncode == 0 and re.search(expected, done.stdout), f"{name}: {done.stdout[-5000:]}"
                 print(f"{name}: {done.stdout.splitlines()[-1]}", flush=True)

@@ -1,5 +1,5 @@
 # Scripts of `warpsmith import`: they lie in the installation's share folder, beside the programs.
-set(scripts ${CMAKE_CURRENT_SOURCE_DIR}/../inductor/stand_ins.py)
+set(scripts)
 foreach(name check content fit main operations problem seen solution suite_text task)
   list(APPEND scripts ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py)
 endforeach()

@@ -2,10 +2,7 @@
 """Problems in KernelBench's form (problems/) become tasks that do the same, and kernels become solutions.
 
     kernelbench_test.py WARPSMITH     the command, with its scripts beside it
-
-It starts itself anew where PyTorch's libraries for GPUs need stand-ins.
 """
-import importlib.util
 import os
 import pathlib
 import re
@@ -222,14 +219,6 @@ class Solution(unittest.TestCase):
 
 def main():
     sys.path[:0] = [str(HERE), str(HERE.parent / "inductor")]
-    import stand_ins
-    if not os.environ.get("WARPSMITH_IMPORTING"):
-        library = pathlib.Path(importlib.util.find_spec("torch").origin).parent / "lib"
-        with tempfile.TemporaryDirectory() as scratch:
-            stand_ins.make(library, pathlib.Path(scratch))
-            sys.exit(subprocess.run([sys.executable, __file__, WARPSMITH], env={
-                **os.environ, "WARPSMITH_IMPORTING": "test", "LD_LIBRARY_PATH": scratch}).returncode)
-    del os.environ["WARPSMITH_IMPORTING"]
     unittest.main(argv=sys.argv[:1])
 
 

@@ -13,11 +13,7 @@ import json
 import os
 import pathlib
 import re
-import subprocess
 import sys
-import tempfile
-
-import stand_ins
 
 BAD_INPUT, MISSING, USED_UP = 2, 3, 5  # as `warpsmith --help` has them
 
@@ -133,16 +129,9 @@ def main():
     parser.add_argument("--kernel", type=pathlib.Path)
     parser.add_argument("--to", type=pathlib.Path)
     given = parser.parse_args()
-    if os.environ.get("WARPSMITH_IMPORTING"):
-        return work(given)
-    torch = importlib.util.find_spec("torch")
-    if not torch:
+    if not importlib.util.find_spec("torch"):
         end(f"{sys.executable} has no PyTorch: run tools/setup, or set WARPSMITH_PYTHON", MISSING)
-    with tempfile.TemporaryDirectory(prefix="warpsmith-import-") as scratch:
-        environment = {**os.environ, "WARPSMITH_IMPORTING": "1"}
-        if stand_ins.make(pathlib.Path(torch.origin).parent / "lib", pathlib.Path(scratch)):
-            environment["LD_LIBRARY_PATH"] = f"{scratch}:{environment.get('LD_LIBRARY_PATH', '')}"
-        return subprocess.run([sys.executable, *sys.argv], env=environment).returncode
+    return work(given)
 
 
 if __name__ == "__main__":

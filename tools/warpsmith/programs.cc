@@ -71,7 +71,6 @@ Result<std::string> PythonWithPictures() {
   return PythonWith("matplotlib", {"matplotlib", "numpy"});
 }
 
-// Its libraries for GPUs may be missing, which the scripts that use it know to replace.
 Result<std::string> PythonWithTorch() { return PythonWith("PyTorch", {"torch"}); }
 
 Result<std::string> PythonWithMcp() {
