@@ -4,16 +4,18 @@
 # warpsmith_program(NAME SRCS main.cc DEPS ... [TORCH])
 #   A program build/<preset>/bin/<NAME>.
 # warpsmith_test(NAME SRCS x_test.cc ... DEPS ... [TORCH] [LABELS ...] [TIMEOUT s] [SERIAL]
-#                [THREADED] [NO_SANITIZE])
+#                [PARSES] [THREADED] [NO_SANITIZE])
 #   A GoogleTest program; each of its tests is a ctest test. TORCH: left out where libtorch is.
-#   Runs under the address sanitizer unless NO_SANITIZE; under the thread sanitizer where THREADED.
+#   tools/test runs it under the address sanitizer if it PARSES input, and under the thread sanitizer
+#   if it is THREADED. With --full, the address sanitizer runs every test that is not NO_SANITIZE.
 # warpsmith_benchmark(NAME SRCS x_benchmark.cc ... DEPS ...)
 #   A google-benchmark program with a main of its own or benchmark's. Its test, benchmark.<NAME>, runs
 #   everything in it once and looks at no time: a benchmark CHECKs what it measures.
-# Targets: programs; benchmarks; sanitize_address_tests; sanitize_thread_tests.
+# Targets: programs; benchmarks; sanitize_parser_tests; sanitize_address_tests; sanitize_thread_tests.
 include(GoogleTest)
 add_custom_target(programs)
 add_custom_target(benchmarks)
+add_custom_target(sanitize_parser_tests)
 add_custom_target(sanitize_address_tests)
 add_custom_target(sanitize_thread_tests)
 
@@ -62,17 +64,20 @@ function(warpsmith_program name)
 endfunction()
 
 function(warpsmith_test name)
-  cmake_parse_arguments(arg "TORCH;SERIAL;THREADED;NO_SANITIZE" "TIMEOUT" "SRCS;DEPS;LABELS" ${ARGN})
+  cmake_parse_arguments(arg "TORCH;SERIAL;PARSES;THREADED;NO_SANITIZE" "TIMEOUT" "SRCS;DEPS;LABELS" ${ARGN})
   if(arg_TORCH AND NOT WARPSMITH_TORCH)
     return()
   endif()
   if(NOT arg_TIMEOUT)
     set(arg_TIMEOUT 120)
   endif()
+  if(WARPSMITH_SANITIZE MATCHES "address")
+    math(EXPR arg_TIMEOUT "5 * ${arg_TIMEOUT}")  # That build is not optimized.
+  endif()
   warpsmith_resolve(deps ${arg_DEPS})
   add_executable(${name} ${arg_SRCS})
   target_link_libraries(${name} PRIVATE ${deps} GTest::gmock GTest::gtest_main)
-  target_compile_options(${name} PRIVATE $<$<CONFIG:Release>:-O1>)  # a fifth quicker to compile
+  target_compile_options(${name} PRIVATE -O0)  # Optimizing a test takes longer than running it.
   if(arg_TORCH)
     target_link_libraries(${name} PRIVATE warpsmith::torch)
   endif()
@@ -86,6 +91,10 @@ function(warpsmith_test name)
   if(NOT arg_TORCH AND NOT arg_NO_SANITIZE)
     list(APPEND labels sanitize_address)
     add_dependencies(sanitize_address_tests ${name})
+  endif()
+  if(arg_PARSES)
+    list(APPEND labels sanitize_parser)
+    add_dependencies(sanitize_parser_tests ${name})
   endif()
   if(arg_THREADED)
     list(APPEND labels sanitize_thread)

@@ -5,7 +5,7 @@ warpsmith_library(suite
        text_file.cc yaml_fields.cc yaml_tree.cc
   DEPS model fmt::fmt)
 target_link_libraries(warpsmith_suite PRIVATE yaml-cpp)  # its headers stay inside
-warpsmith_test(suite_expression_test SRCS expression_test.cc DEPS suite)
-warpsmith_test(suite_plan_test SRCS plan_file_test.cc resolve_test.cc scalar_bits_test.cc DEPS suite)
-warpsmith_test(suite_file_test SRCS suite_file_test.cc run_file_test.cc DEPS suite)
+warpsmith_test(suite_expression_test PARSES SRCS expression_test.cc DEPS suite)
+warpsmith_test(suite_plan_test PARSES SRCS plan_file_test.cc resolve_test.cc scalar_bits_test.cc DEPS suite)
+warpsmith_test(suite_file_test PARSES SRCS suite_file_test.cc run_file_test.cc DEPS suite)
 target_compile_definitions(suite_file_test PRIVATE WARPSMITH_SUITES="${PROJECT_SOURCE_DIR}/suites")

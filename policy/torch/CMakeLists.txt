@@ -5,4 +5,4 @@ warpsmith_library(safetensors
 warpsmith_library(policy_torch TORCH
   SRCS grammar_network.cc grammar_policy.cc
   DEPS safetensors policy_grammar policy_core base)
-warpsmith_test(safetensors_test SRCS safetensors_test.cc DEPS safetensors)
+warpsmith_test(safetensors_test PARSES SRCS safetensors_test.cc DEPS safetensors)

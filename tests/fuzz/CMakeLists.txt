@@ -1,5 +1,5 @@
 # Hostile bytes and texts. `texts_test` changes candidates, suites and runs that ship at random.
-warpsmith_test(texts_fuzz_test SRCS texts_test.cc DEPS suite runtime TIMEOUT 300)
+warpsmith_test(texts_fuzz_test PARSES SRCS texts_test.cc DEPS suite runtime TIMEOUT 300)
 target_compile_definitions(texts_fuzz_test PRIVATE WARPSMITH_SUITES="${PROJECT_SOURCE_DIR}/suites")
 
 # warpsmith_fuzz(NAME DEPS ... [CORPUS folder ...])
@@ -16,7 +16,8 @@ function(warpsmith_fuzz name)
   endif()
   target_sources(fuzz_${name} PRIVATE replay.cc)
   add_test(NAME fuzz.${name} COMMAND fuzz_${name} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name} ${arg_CORPUS})
-  set_tests_properties(fuzz.${name} PROPERTIES TIMEOUT 120 LABELS sanitize_address)
+  set_tests_properties(fuzz.${name} PROPERTIES TIMEOUT 120 LABELS "sanitize_address,sanitize_parser")
+  add_dependencies(sanitize_parser_tests fuzz_${name})
   add_dependencies(sanitize_address_tests fuzz_${name})
 endfunction()
 
