@@ -11,6 +11,7 @@ enable_testing()
 # In the order of the house: what a folder may include stands above it (tests/tidy holds the table).
 add_subdirectory(schema)
 add_subdirectory(common)
+add_subdirectory(engine)
 add_subdirectory(policy)
 add_subdirectory(coordinator)
 add_subdirectory(worker)

@@ -4,9 +4,11 @@
 #include <memory>
 #include <string>
 
+#include "common/model/policy_kind.h"
 #include "common/runtime/log.h"
 #include "common/runtime/signals.h"
 #include "common/runtime/subprocess.h"
+#include "learner/engine/engine_trainer.h"
 #include "learner/shell/process.h"
 #include "learner/torch/trainer.h"
 
@@ -27,8 +29,12 @@ Result<TrainerPort> GrammarTrainer(const RunSpec& spec, const LearnerConfig& con
       .publish = [=](const std::string& path) { return trainer->Export(path, options); }};
 }
 
-const std::map<std::string, Result<TrainerPort> (*)(const RunSpec&, const LearnerConfig&)>
-    kTrainers = {{"grammar", GrammarTrainer}};
+Result<TrainerPort> LanguageModelTrainer(const RunSpec& spec, const LearnerConfig& config) {
+  return MakeEngineTrainer(spec, {config.models, config.directory, config.keep});
+}
+
+const std::map<std::string_view, Result<TrainerPort> (*)(const RunSpec&, const LearnerConfig&)>
+    kTrainers = {{"grammar", GrammarTrainer}, {kTrainedLlm, LanguageModelTrainer}};
 
 Result<TrainerPort> TrainerFor(const RunSpec& spec, const LearnerConfig& config) {
   const auto found = kTrainers.find(spec.policy);

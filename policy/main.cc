@@ -18,7 +18,8 @@ std::unique_ptr<Policy> Make(const PolicySpec& spec, Policy::Answer answer, Mode
   if (spec.kind == "grammar") return std::make_unique<GrammarPolicy>(spec, std::move(answer));
   if (spec.kind == "random")
     return std::make_unique<RandomPolicy>(spec, std::move(answer), Families());
-  if (spec.kind == "llm") return std::make_unique<LlmPolicy>(spec, std::move(answer), models);
+  if (spec.kind == "llm" || spec.kind == kTrainedLlm)
+    return std::make_unique<LlmPolicy>(spec, std::move(answer), models);
   return nullptr;
 }
 

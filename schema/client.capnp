@@ -9,6 +9,7 @@ using import "device.capnp".GpuState;
 using import "outcome.capnp".Evaluation;
 using import "outcome.capnp".InfrastructureKind;
 using import "task.capnp".Task;
+using import "trajectory.capnp".Generation;
 using import "trajectory.capnp".AskSteps;
 using import "trajectory.capnp".PolicyVersion;
 using import "trajectory.capnp".Spending;
@@ -399,6 +400,7 @@ struct JudgedCandidate {
   candidate @1 :Text;
   task @2 :Task;
   calls @3 :List(ToolCall);  # that its policy made for it, since the candidate before
+  generation @4 :Generation $Record.optional;  # that wrote it, with all of its prompt's ids
 }
 
 struct RequestFailed {

@@ -1,5 +1,5 @@
 # What programs ask the gateway over HTTP, and what it answers besides the records of the other files
-# (gateway/README.md). These travel as JSON only.
+# (docs/api.md). These travel as JSON only.
 @0xd95a1c7e40b3f286;
 
 using Cxx = import "/capnp/c++.capnp";
@@ -25,6 +25,12 @@ struct EvaluationRequest {
   priority @8 :Priority;
   tenant @9 :Text;  # who shares the cluster with others
   needs @10 :DeviceFilter;
+  replies @11 :Bool;  # the candidates are whole replies of a model; the gateway extracts each kernel
+}
+
+struct RepliesRequest {
+  # Whole replies of a language model, from which the kernels are to be extracted.
+  replies @0 :List(Text);
 }
 
 struct EvaluationPage {

@@ -60,6 +60,13 @@ struct StepReport {
   clipFraction @9 :Float64;
   meanStaleness @10 :Float64;  # steps
   seconds @11 :Float64;
+  tokens @12 :Int64;  # of the replies trained on; this and the rest are 0 without a language model
+  meanReplyTokens @13 :Float64;
+  referenceKl @14 :Float64;  # from the base model, in nats per token; measured where algorithm.kl > 0
+  samplerGap @15 :Float64;
+  # Mean absolute difference between the sampler's and the trainer's log-probabilities, over the
+  # batch's least stale samples.
+  gradientNorm @16 :Float64;  # before clipping
 }
 
 struct CheckpointDurable $Record.message(20) {

@@ -26,6 +26,8 @@ struct Algorithm {
   clipHigh @8 :Float64 $Record.init("0.28");
   importanceCap @9 :Float64 $Record.init("2");  # truncation of the decoupled importance weight
   entropy @10 :Float64 $Record.init("0.01");  # bonus, in nats
+  discount @11 :Float64 = 0.4;  # of later turns' rewards, for the estimators that discount
+  kl @12 :Float64;  # coefficient of a language model's KL divergence from its base model
 }
 
 struct PolicySetting {

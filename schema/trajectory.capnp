@@ -57,8 +57,11 @@ struct Generation {
   # What a policy wrote in one go: tokens, or the choices of a grammar. ids, log_probs and mask have
   # one length.
   prompt @0 :List(Int32);
-  # Tokens that it was given since its last generation; empty where the steps before say all that it
-  # saw.
+  # The prompt's token ids after the first `promptShared`; empty where the steps before say all that
+  # it saw.
+  promptShared @9 :UInt32;
+  # Number of leading prompt ids that equal the previous generation's prompt and reply, and are not
+  # stored again (common/model/token_context.h).
   ids @1 :List(Int32);  # as sampled, in order
   logProbs @2 :List(Float32);  # of each id, as sampled
   mask @3 :Data $Record.bytes;  # 1: chosen by the policy (trainable), 0: forced

@@ -70,6 +70,11 @@ constexpr MetricDescription kAll[] = {
     {"warpsmith_learner_entropy", kGauge, "Nats a choice."},
     {"warpsmith_learner_approx_kl", kGauge, "Between the policies before and after the step."},
     {"warpsmith_learner_clip_fraction", kGauge, "Choices whose ratio was clipped."},
+    {"warpsmith_learner_tokens_per_second", kGauge, "Reply tokens trained on per second."},
+    {"warpsmith_learner_reply_tokens", kGauge, "Mean length of a language model's replies."},
+    {"warpsmith_learner_reference_kl", kGauge, "KL divergence from the base model, per token."},
+    {"warpsmith_learner_sampler_gap", kGauge, "Sampler's log-probability error, per token."},
+    {"warpsmith_learner_gradient_norm", kGauge, "Gradient norm before clipping."},
 
     {"warpsmith_gateway_requests_total", kCounter, "Answered requests."},
     {"warpsmith_gateway_connections", kGauge, "Open connections."},

@@ -32,6 +32,18 @@ constexpr std::array kModelReals = {
 constexpr std::array kModelWords = {
     PolicyWord{"model", ""},  // by its name in the workers' lists; empty: the only one there
 };
+constexpr std::array kTrainedNumbers = {
+    kModelNumbers[0],
+    kModelNumbers[1],
+    kModelNumbers[2],
+    PolicyNumber{"lora_rank", 16, 1, 512},
+    PolicyNumber{"lora_alpha", 32, 1, 1024},
+    PolicyNumber{"start_run", 0, 0, INT32_MAX},  // whose final weights it starts from; 0: the base
+};
+constexpr std::array kTrainedReals = {
+    kModelReals[0], kModelReals[1], PolicyReal{"max_grad_norm", 1, 1e-6, 1e6},
+    PolicyReal{"max_sampler_gap", 0.1, 1e-6, 100},  // in nats per token; a larger one fails the run
+};
 constexpr int32_t kTokens = 4'000'000;  // more than any vocabulary has
 
 constexpr std::array kPolicyKinds = {
@@ -41,6 +53,9 @@ constexpr std::array kPolicyKinds = {
     PolicyKind{"random", false, kGrammarNumbers, kChoices, true},
     // A language model that somebody serves over HTTP.
     PolicyKind{"llm", false, kModelNumbers, kTokens, false, kModelReals, kModelWords, true},
+    // A served language model whose LoRA adapter the learner trains.
+    PolicyKind{kTrainedLlm, true, kTrainedNumbers, kTokens, false, kTrainedReals, kModelWords, true,
+               true},
 };
 
 template <typename Setting>

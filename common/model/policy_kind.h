@@ -38,7 +38,13 @@ struct PolicyKind {
   std::span<const PolicyReal> reals = {};
   std::span<const PolicyWord> words = {};
   bool calls_tools = false;  // has the setting `tools`: a list of names (common/model/tool.h)
+  // Its weights are a language model's. Only the learner knows the first version, so no episode
+  // starts before that is published, and the run has a language model's defaults.
+  bool trains_language_model = false;
 };
+
+// The kind of a language model that the learner trains.
+constexpr std::string_view kTrainedLlm = "trained_llm";
 
 std::span<const PolicyKind> AllPolicyKinds();
 // Null: there is none of this name.

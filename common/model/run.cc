@@ -9,6 +9,21 @@ bool Learns(const RunSpec& spec) {
   return kind != nullptr && kind->learns;
 }
 
+bool TrainsLanguageModel(const RunSpec& spec) {
+  const PolicyKind* kind = FindPolicyKind(spec.policy);
+  return kind != nullptr && kind->trains_language_model;
+}
+
+Algorithm DefaultAlgorithm(const RunSpec& spec) {
+  if (!TrainsLanguageModel(spec)) return {};
+  return {.advantage = "trloo_discounted",
+          .group = 8,
+          .staleness = 1,
+          .learning_rate = 1e-5,
+          .epochs = 1,
+          .entropy = 0};
+}
+
 const Task* FindTask(const RunSpec& spec, const TaskId& id) {
   for (const auto& suite : spec.suites)
     for (const auto& task : suite.tasks)

@@ -24,8 +24,11 @@ constexpr AlgorithmNumber<double> kReals[] = {
     {"clip_high", &Algorithm::clip_high, 0, 10},
     {"importance_cap", &Algorithm::importance_cap, 1, 1000},
     {"entropy", &Algorithm::entropy, 0, 10},
+    {"discount", &Algorithm::discount, 0, 1},
+    {"kl", &Algorithm::kl, 0, 10},
 };
-constexpr std::string_view kAdvantages[] = {"trloo", "trloo_to_go"};
+constexpr std::string_view kAdvantages[] = {"trloo", "trloo_to_go", "trloo_discounted", "grpo",
+                                            "shuffled"};
 
 template <typename T>
 Status CheckNumber(std::string_view name, T value, T low, T high) {
@@ -39,6 +42,18 @@ Status CheckWord(std::string_view field, const std::string& word,
   if (std::find(known.begin(), known.end(), word) != known.end()) return {};
   return Fail(ErrorCode::kInvalidInput,
               fmt::format("{}: '{}' is not one of {}", field, word, fmt::join(known, ", ")));
+}
+
+// The loss uses the model's raw log-probabilities, so the samples must come from them too.
+Status CheckSampling(const RunSpec& spec) {
+  if (spec.algorithm.learning_rate == 0) return {};
+  for (const char* setting : {"temperature", "top_p"})
+    if (RealOf(PolicyOf(spec), setting) != 1)
+      return Fail(ErrorCode::kInvalidInput,
+                  fmt::format("policy.{}: training needs 1; other values are for evaluating frozen "
+                              "weights with algorithm.learning_rate 0",
+                              setting));
+  return {};
 }
 
 }  // namespace
@@ -56,6 +71,10 @@ Status CheckPolicyAndAlgorithm(const RunSpec& spec) {
   }
   for (const auto& [name, value, low, high] : kReals)
     RETURN_IF_ERROR(CheckNumber(name, spec.algorithm.*value, low, high));
+  if (TrainsLanguageModel(spec)) return CheckSampling(spec);
+  if (spec.algorithm.kl != 0)
+    return Fail(ErrorCode::kInvalidInput,
+                fmt::format("algorithm.kl: only a {} policy has a base model", kTrainedLlm));
   return {};
 }
 

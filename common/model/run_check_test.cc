@@ -29,7 +29,7 @@ TEST(RunCheck, EveryNumberHasBoundsAtBothEnds) {
     }
   }
   for (const auto& number : AlgorithmReals()) {
-    RunSpec spec;
+    RunSpec spec{.policy = "trained_llm"};
     for (const double bad :
          {number.low - 0.001, number.high + 0.001, std::numeric_limits<double>::quiet_NaN(),
           std::numeric_limits<double>::infinity()}) {
@@ -67,6 +67,27 @@ TEST(RunCheck, OnlyARunThatDoesNotLearnMayHaveGroupsOfOne) {
   spec.algorithm.group = 1;
   EXPECT_THAT(WhyNot(spec), HasSubstr("algorithm.group: 1 is not in 2 to 1024"));
   spec.policy = "random";
+  EXPECT_EQ(WhyNot(spec), "");
+}
+
+TEST(RunCheck, TrainingALanguageModelRequiresUnfilteredSampling) {
+  RunSpec spec{.policy = "trained_llm", .policy_settings = {{"temperature", "0"}}};
+  EXPECT_THAT(WhyNot(spec), HasSubstr("policy.temperature: training needs 1"));
+  spec.policy_settings = {{"top_p", "0.9"}};
+  EXPECT_THAT(WhyNot(spec), HasSubstr("policy.top_p"));
+  spec.algorithm.learning_rate = 0;
+  EXPECT_EQ(WhyNot(spec), "") << "frozen weights may be sampled in any way";
+}
+
+TEST(RunCheck, RejectsAKlTermWithoutABaseModel) {
+  EXPECT_THAT(WhyNot({.algorithm = {.kl = 0.1}}), HasSubstr("algorithm.kl"));
+}
+
+TEST(RunCheck, DefaultsDependOnTheKindOfPolicy) {
+  EXPECT_EQ(DefaultAlgorithm({.policy = "llm"}), Algorithm{});
+  RunSpec spec{.policy = "trained_llm"};
+  spec.algorithm = DefaultAlgorithm(spec);
+  EXPECT_LT(spec.algorithm.learning_rate, Algorithm{}.learning_rate / 100);
   EXPECT_EQ(WhyNot(spec), "");
 }
 

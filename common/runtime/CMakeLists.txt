@@ -1,5 +1,5 @@
 warpsmith_library(runtime
-  SRCS checksum.cc child_flags.cc compression.cc config.cc file_cache.cc
+  SRCS checksum.cc child_flags.cc compression.cc config.cc device_lock.cc file_cache.cc
        file_digests.cc files.cc install.cc joined_files.cc keyring.cc log.cc
        sha256.cc signals.cc subprocess.cc
   DEPS base model fmt::fmt spdlog::spdlog OpenSSL::Crypto PkgConfig::xxhash PkgConfig::zstd)
@@ -11,7 +11,7 @@ if(WARPSMITH_XXH_DISPATCH)
 endif()
 target_compile_definitions(warpsmith_runtime
   PRIVATE WARPSMITH_BUILD_CUDA_ROOT="${WARPSMITH_CUDA_ROOT}")
-warpsmith_test(runtime_test THREADED
-  SRCS checksum_test.cc child_flags_test.cc config_test.cc file_cache_test.cc files_test.cc joined_files_test.cc
+warpsmith_test(runtime_test PARSES THREADED
+  SRCS checksum_test.cc child_flags_test.cc config_test.cc device_lock_test.cc file_cache_test.cc files_test.cc joined_files_test.cc
        keyring_test.cc log_test.cc signals_test.cc subprocess_test.cc
   DEPS runtime)

@@ -28,7 +28,7 @@ void ReadAlgorithm(const YamlNode& node, Algorithm* algorithm, YamlProblems* pro
   const Fields fields(
       node, "algorithm",
       {"advantage", "turns", "group", "batch_episodes", "staleness", "learning_rate", "epochs",
-       "clip_low", "clip_high", "importance_cap", "entropy"},
+       "clip_low", "clip_high", "importance_cap", "entropy", "discount", "kl"},
       problems);
   if (const auto* advantage = fields.Find("advantage"))
     algorithm->advantage =
@@ -194,6 +194,7 @@ Result<RunSpec> ParseRun(std::string_view text, std::string_view file, const Sui
     if (const auto* policy = fields.Require("policy", "policy: {kind: grammar}")) {
       ReadPolicy(*policy, &spec, &problems);
     }
+    spec.algorithm = DefaultAlgorithm(spec);
     if (const auto* algorithm = fields.Find("algorithm"))
       ReadAlgorithm(*algorithm, &spec.algorithm, &problems);
     if (const auto* reward = fields.Find("reward")) {

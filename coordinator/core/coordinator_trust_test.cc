@@ -154,6 +154,21 @@ TEST_F(TrustTest, AServedModelsVersionsAreItsOwnTrainers) {
   EXPECT_EQ(StatusOf(run).trajectories_accepted, 1);
 }
 
+TEST_F(TrustTest, ALanguageModelIsNotSampledBeforeItsLearnerHasPublishedIt) {
+  LearnerJoins("lena");
+  Says(kAnna,
+       RegisterWorker{
+           .devices = {{.kind = DeviceKind::kHost}}, .policies = {"trained_llm"}, .capacity = 1});
+  RunSpec spec = GrammarSpec();
+  spec.policy = "trained_llm";
+  const RunId run = Submit(spec);
+  EXPECT_TRUE(Heard<AssignJob>(kAnna).empty());
+  EXPECT_EQ(StatusOf(run).problem, "waits for the learner to load the model");
+  LearnerSays("lena", WeightsAnnouncement(Weights(run, {1, 0})));
+  const AssignJob job = Heard<AssignJob>(kAnna).at(0);
+  EXPECT_EQ(std::get<EpisodeJob>(job.body).min_version, (PolicyVersion{1, 0}));
+}
+
 class VersionsTest : public TrustTest {
  protected:
   VersionsTest() {

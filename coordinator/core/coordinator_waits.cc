@@ -206,6 +206,8 @@ std::vector<Wait> Coordinator::WaitsOf(TimePoint now, const TrainingRun& run) co
   AddFleet(run, waits);
   if (run.learns() && !learner_.alive(now))
     waits.push_back({WaitReason::kLearner, "waits for a learner", "start warpsmith-learner"});
+  if (waits.empty() && run.awaits_first_weights())
+    waits.push_back({WaitReason::kLearner, "waits for the learner to load the model", ""});
   if (run.learns() && !redis_.ok)
     waits.push_back({WaitReason::kRedis, "waits for Redis: " + redis_.problem, ""});
   const bool queued = jobs_.QueuedOf(run.id()) > 0;

@@ -141,6 +141,7 @@ bool Coordinator::FreshEnough(TimePoint now, const Worker& worker, const Trainin
   if (worker.Refuses(run.id(), required)) return false;
   // Until a learner has announced weights since a restore, the lost ones look newer.
   if (run.learns() && run.line.newest().incarnation < lost_.learner) return false;
+  if (run.awaits_first_weights()) return false;
   if (!run.learns() || required == PolicyVersion{}) return true;
   const auto in_use = worker.in_use.find(run.id());
   if (in_use != worker.in_use.end() && in_use->second >= required) return true;

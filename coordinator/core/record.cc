@@ -4,6 +4,7 @@
 
 #include "common/base/check.h"
 #include "common/base/result.h"
+#include "common/model/token_context.h"
 
 namespace warpsmith {
 
@@ -29,6 +30,24 @@ Result<std::vector<ToolCall>> CallsFor(int64_t place,
   }
   std::ranges::reverse(calls);
   return calls;
+}
+
+Result<std::optional<Generation>> GenerationFor(int64_t place,
+                                                const std::function<Result<Step>(int64_t)>& step) {
+  std::vector<Generation> chain;  // the newest first, back to one that stores its whole prompt
+  while (--place >= 0 && (chain.empty() || chain.back().prompt_shared > 0)) {
+    ASSIGN_OR_RETURN(Step before, step(place));
+    if (auto* generation = std::get_if<Generation>(&before))
+      chain.push_back(std::move(*generation));
+  }
+  if (chain.empty()) return std::nullopt;
+  TokenContext context;
+  std::vector<int32_t> prompt;
+  for (auto it = chain.rbegin(); it != chain.rend(); ++it)
+    prompt = context.Expand(*it).value_or(std::vector<int32_t>());
+  chain.front().prompt = std::move(prompt);
+  chain.front().prompt_shared = 0;
+  return std::move(chain.front());
 }
 
 RequestFailed NoEvaluation(const GetEvaluation& request) {

@@ -52,6 +52,9 @@ RequestFailed NoEvaluation(const GetEvaluation& request);
 // last of them, where they are large. `step` reads the step at a place.
 Result<std::vector<ToolCall>> CallsFor(int64_t place,
                                        const std::function<Result<Step>(int64_t)>& step);
+// Returns the generation that wrote that candidate, with its whole prompt.
+[[nodiscard]] Result<std::optional<Generation>> GenerationFor(
+    int64_t place, const std::function<Result<Step>(int64_t)>& step);
 
 // ---- records
 

@@ -51,6 +51,10 @@ class TrainingRun {
   const std::string& key() const { return added_.key; }  // of its submission
   const RunSpec& spec() const { return added_.spec; }    // once it has ended without its suites
   bool learns() const { return Learns(spec()); }
+  // A language model cannot be sampled before its learner has published a version.
+  bool awaits_first_weights() const {
+    return line.required() == PolicyVersion{} && TrainsLanguageModel(spec());
+  }
   RunState state() const { return changed_.state; }
   bool live() const { return changed_.live(); }
   // Nothing while "auto".

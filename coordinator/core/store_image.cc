@@ -307,8 +307,9 @@ ClientReply StoreImage::EvaluationOf(const GetEvaluation& ask) const {
   JudgedCandidate judged{found.turn.judged->evaluation, CandidateOf(*found.turn.generation), {}};
   if (const Task* task = FindTask(run.added.spec, found.plan.task)) judged.task = *task;
   const auto& [job, place] = run.evaluations[ask.number - 1];
-  judged.calls =
-      *CallsFor(place, [&](int64_t at) { return jobs_.at(job).steps[static_cast<size_t>(at)]; });
+  const auto step = [&](int64_t at) { return jobs_.at(job).steps[static_cast<size_t>(at)]; };
+  judged.calls = *CallsFor(place, step);
+  judged.generation = *GenerationFor(place, step);
   return judged;
 }
 

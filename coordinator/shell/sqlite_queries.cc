@@ -163,9 +163,9 @@ Result<ClientReply> EvaluationOf(Database& db, const GetEvaluation& ask) {
       [&](const Row& row) -> Status {
         task = TaskId(row.Text(4));
         if (Status read = ReadEvaluation(db, row, found); !read || row.Null(3)) return read;
-        ASSIGN_OR_RETURN(found.calls, CallsFor(row.Int(3), [&](int64_t place) {
-                           return ReadStep(db, row.Id(2), place);
-                         }));
+        const auto step = [&](int64_t place) { return ReadStep(db, row.Id(2), place); };
+        ASSIGN_OR_RETURN(found.calls, CallsFor(row.Int(3), step));
+        ASSIGN_OR_RETURN(found.generation, GenerationFor(row.Int(3), step));
         return {};
       },
       ask.run.value(), ask.number - 1));

@@ -8,7 +8,8 @@ import pytest
 import torch
 from safetensors.torch import load_file, save_file
 
-from warpsmith_engine.models import InputError, load_model, load_tokenizer, pick_device
+from warpsmith_engine.errors import InputError
+from warpsmith_engine.models import load_model, load_tokenizer, pick_device
 
 CPU = torch.device("cpu")
 

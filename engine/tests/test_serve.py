@@ -29,7 +29,7 @@ TIMEOUT_S = 300
 
 def command(base: Path, *options: str) -> list[str]:
     program = [sys.executable, "-m", "warpsmith_engine.serve"]
-    return [*program, "--model", str(base), "--name", "tiny", "--threads", "1", *options]
+    return [*program, "--model", str(base), "--name", "tiny", "--cpu-gather-ms", "1", *options]
 
 
 @contextlib.contextmanager

@@ -13,7 +13,8 @@ from peft import LoraConfig, PeftModel, get_peft_model
 from safetensors.torch import load_file, save_file
 from transformers import AutoConfig, AutoModelForCausalLM, PreTrainedModel
 
-from warpsmith_engine.models import InputError, load_model
+from warpsmith_engine.errors import InputError
+from warpsmith_engine.models import load_model
 from warpsmith_engine.serve.protocol import SamplingParams
 from warpsmith_engine.serve.scheduler import Scheduler, Sequence
 

@@ -20,11 +20,9 @@ from transformers import (
 from transformers.models.auto.modeling_auto import MODEL_FOR_CAUSAL_LM_MAPPING_NAMES
 from transformers.utils import logging
 
+from warpsmith_engine.errors import InputError
+
 _DTYPES = {"float32": torch.float32, "bfloat16": torch.bfloat16}
-
-
-class InputError(Exception):
-    """The user's input is unusable. The message names the input and the remedy."""
 
 
 def pick_device(name: str) -> torch.device:

@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "common/model/device_kind.h"
+#include "common/model/reply.h"
 #include "common/runtime/sha256.h"
 #include "common/suite/run_file.h"
 #include "common/suite/suite_file.h"
@@ -148,6 +149,8 @@ Result<ExchangePtr> Evaluate(const Call& call) {
   if (wanted.deadline < Duration{})
     return Fail(ErrorCode::kInvalidInput, "deadline_s is below 0; write the seconds from now on");
   ASSIGN_OR_RETURN(Task task, FindTask(call, wanted));
+  if (wanted.replies)
+    for (std::string& reply : wanted.candidates) reply = CandidateIn(reply);
   return Submit({.like = {.job = {.task = std::move(task),
                                   .depth = wanted.depth,
                                   .seed = wanted.seed,
@@ -162,6 +165,12 @@ Result<ExchangePtr> Evaluate(const Call& call) {
                  .again = !call.request.Header("idempotency-key").empty(),
                  .patience = ReadPatience(call.request.Header("prefer")),
                  .stream = WantsStream(call.request)});
+}
+
+Result<ExchangePtr> ExtractCandidates(const Call& call) {
+  ASSIGN_OR_RETURN(RepliesRequest request, ReadBody<RepliesRequest>(call));
+  for (std::string& reply : request.replies) reply = CandidateIn(reply);
+  return Show(request.replies);
 }
 
 Result<EvaluationLists> ListsOf(const Call& call) {
@@ -304,6 +313,14 @@ std::vector<Route> RoutesOfEvaluations() {
        .about = "Ends what has not ended. Results that are there stay.",
        .answer = PageSchema,
        .begin = Cancel},
+      {.method = "POST",
+       .path = "/v1/candidates",
+       .name = "extract_candidates",
+       .access = Access::kSubmitter,
+       .about = "Returns the kernel in each of a model's replies, as training runs extract it.",
+       .answer = Writes<std::vector<std::string>>(),
+       .body = [](JsonSchemas& s) { return s.Read<RepliesRequest>({"replies"}); },
+       .begin = ExtractCandidates},
       Asks<JobStatus>({.method = "GET",
                        .path = "/v1/jobs/{job}",
                        .name = "get_job",

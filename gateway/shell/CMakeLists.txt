@@ -6,7 +6,7 @@ warpsmith_program(warpsmith-gateway SRCS main.cc DEPS gateway_shell suite)
 # The suites that ship lie in the installation's share folder, beside the programs.
 file(GLOB_RECURSE suites CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR}/suites
      ${PROJECT_SOURCE_DIR}/suites/*.yaml ${PROJECT_SOURCE_DIR}/suites/*.cu)
-list(FILTER suites EXCLUDE REGEX "^(runs|exploits)/")
+list(FILTER suites EXCLUDE REGEX "^(runs|exploits|tiny)/")
 set(installed)
 foreach(file IN LISTS suites)
   set(copy ${PROJECT_BINARY_DIR}/share/warpsmith/suites/${file})

@@ -6,7 +6,9 @@
 #include <array>
 #include <cmath>
 #include <map>
+#include <optional>
 
+#include "common/base/random.h"
 #include "common/model/outcome.h"
 
 namespace warpsmith {
@@ -16,54 +18,18 @@ using Returns = std::vector<double>;  // one a turn
 
 using Turns = std::vector<TurnView>;
 
-double RewardOf(const TurnView& turn) { return turn.judged == nullptr ? 0 : turn.judged->reward; }
+// One for each judged candidate; none where the outcome is no reward.
+using Rewards = std::vector<std::optional<double>>;
+
+constexpr double kGrpoDeviationFloor = 0.1;
 
 bool IsRewardedTurn(const TurnView& turn) {
   return turn.judged != nullptr && IsRewarded(turn.judged->evaluation.outcome) &&
          std::isfinite(turn.judged->reward);
 }
 
-Returns OwnReward(const Turns& turns) {
-  Returns returns;
-  for (const TurnView& turn : turns) returns.push_back(RewardOf(turn));
-  return returns;
-}
-
-Returns RewardToGo(const Turns& turns) {
-  Returns returns(turns.size());
-  double sum = 0;
-  for (size_t t = returns.size(); t-- > 0;) {
-    if (IsRewardedTurn(turns[t])) sum += RewardOf(turns[t]);
-    returns[t] = sum;
-  }
-  return returns;
-}
-
-struct Estimator {
-  std::string_view name;
-  Returns (*returns)(const Turns&);
-};
-constexpr std::array kEstimators = {Estimator{"trloo", OwnReward},
-                                    Estimator{"trloo_to_go", RewardToGo}};
-
-// (value - mean of the others) / max(deviation, floor), for each.
-std::vector<double> LeaveOneOut(const std::vector<double>& values) {
-  const auto n = static_cast<double>(values.size());
-  double mean = 0;
-  for (const double value : values) mean += value / n;
-  double variance = 0;
-  for (const double value : values) variance += (value - mean) * (value - mean) / n;
-  const double scale = n / (n - 1) / std::max(std::sqrt(variance), kStandardDeviationFloor);
-  std::vector<double> advantages;
-  for (const double value : values) advantages.push_back((value - mean) * scale);
-  return advantages;
-}
-
-}  // namespace
-
-bool IsTrainable(const TurnView& turn) {
-  if (!IsRewardedTurn(turn)) return false;
-  const Generation& move = *turn.generation;
+// Whether the policy chose at least one of its ids, and all have a log-probability.
+bool HasChoices(const Generation& move) {
   if (move.log_probs.size() != move.ids.size() || move.mask.size() != move.ids.size()) return false;
   bool chosen = false;
   for (size_t i = 0; i < move.ids.size(); ++i) {
@@ -73,6 +39,70 @@ bool IsTrainable(const TurnView& turn) {
   return chosen;
 }
 
+Returns Discounted(const Rewards& rewards, double discount) {
+  Returns returns(rewards.size());
+  double sum = 0;
+  for (size_t t = returns.size(); t-- > 0;)
+    returns[t] = sum = rewards[t].value_or(0) + discount * sum;
+  return returns;
+}
+
+// The seed depends only on the batch, so a step that is repeated gets the same permutation.
+void Shuffle(std::span<const Trajectory> batch, std::vector<Rewards>& rewards) {
+  std::vector<double*> all;
+  for (Rewards& of_episode : rewards)
+    for (std::optional<double>& reward : of_episode)
+      if (reward) all.push_back(&*reward);
+  if (all.empty()) return;
+  Random random(MixSeed({batch.front().id.run.value(), batch.front().id.group.value()}));
+  for (size_t i = all.size(); i > 1; --i) std::swap(*all[i - 1], *all[random.Below(i)]);
+}
+
+struct Estimator {
+  std::string_view name;
+  std::optional<double> discount;         // none: the algorithm's
+  std::optional<double> deviation_floor;  // none: advantages are not normalized
+  bool leaves_one_out = true;
+  bool skips_equal_returns = false;
+  bool shuffles = false;
+};
+constexpr std::array kEstimators = {
+    Estimator{.name = "trloo", .discount = 0, .deviation_floor = kStandardDeviationFloor},
+    Estimator{.name = "trloo_to_go", .discount = 1, .deviation_floor = kStandardDeviationFloor},
+    Estimator{.name = "trloo_discounted", .skips_equal_returns = true},
+    Estimator{.name = "grpo",
+              .deviation_floor = kGrpoDeviationFloor,
+              .leaves_one_out = false,
+              .skips_equal_returns = true},
+    Estimator{.name = "shuffled", .skips_equal_returns = true, .shuffles = true},
+};
+
+std::vector<double> AdvantagesOf(const Estimator& estimator, const std::vector<double>& values) {
+  const auto n = static_cast<double>(values.size());
+  double mean = 0;
+  for (const double value : values) mean += value / n;
+  double variance = 0;
+  for (const double value : values) variance += (value - mean) * (value - mean) / n;
+  double scale = estimator.leaves_one_out ? n / (n - 1) : 1;
+  if (estimator.deviation_floor) scale /= std::max(std::sqrt(variance), *estimator.deviation_floor);
+  std::vector<double> advantages;
+  for (const double value : values) advantages.push_back((value - mean) * scale);
+  return advantages;
+}
+
+// Gives the credit to a judged generation and to the tool calls that led to it.
+void Credit(const Turns& turns, size_t judged, double advantage, std::vector<TurnCredit>& credit) {
+  credit[judged] = {.trainable = true, .advantage = advantage};
+  for (size_t t = judged; t-- > 0 && turns[t].judged == nullptr;)
+    if (HasChoices(*turns[t].generation)) credit[t] = credit[judged];
+}
+
+}  // namespace
+
+bool IsTrainable(const TurnView& turn) {
+  return IsRewardedTurn(turn) && HasChoices(*turn.generation);
+}
+
 bool IsTrainable(const Trajectory& trajectory) {
   if (trajectory.left_out) return trajectory.left_out->rewarded;
   const Turns turns = TurnsOf(trajectory.steps);
@@ -80,8 +110,9 @@ bool IsTrainable(const Trajectory& trajectory) {
                      [](const TurnView& turn) { return IsTrainable(turn); });
 }
 
-Result<std::vector<std::vector<TurnCredit>>> EstimateAdvantages(std::string_view estimator,
+Result<std::vector<std::vector<TurnCredit>>> EstimateAdvantages(const Algorithm& algorithm,
                                                                 std::span<const Trajectory> batch) {
+  const std::string& estimator = algorithm.advantage;
   const auto found = std::find_if(kEstimators.begin(), kEstimators.end(),
                                   [&](const Estimator& e) { return e.name == estimator; });
   if (found == kEstimators.end())
@@ -89,23 +120,39 @@ Result<std::vector<std::vector<TurnCredit>>> EstimateAdvantages(std::string_view
                 fmt::format("no advantage estimator `{}`: write one of {}", estimator,
                             fmt::join(EstimatorNames(), ", ")));
 
+  struct Peer {
+    size_t trajectory, generation;
+  };
   std::vector<std::vector<TurnCredit>> credit;
-  std::vector<Returns> returns;
-  std::map<std::pair<GroupId, size_t>, std::vector<size_t>> peers;  // (group, turn) -> trajectories
+  std::vector<Turns> turns;
+  std::vector<Rewards> rewards(batch.size());
+  std::map<std::pair<GroupId, size_t>, std::vector<Peer>> peers;  // by group and candidate
   for (size_t i = 0; i < batch.size(); ++i) {
-    const Turns turns = TurnsOf(batch[i].steps);
-    credit.emplace_back(turns.size());
-    returns.push_back(found->returns(turns));
-    for (size_t t = 0; t < turns.size(); ++t)
-      if (IsTrainable(turns[t])) peers[{batch[i].id.group, t}].push_back(i);
+    turns.push_back(TurnsOf(batch[i].steps));
+    credit.emplace_back(turns[i].size());
+    for (size_t t = 0; t < turns[i].size(); ++t) {
+      const TurnView& turn = turns[i][t];
+      if (turn.judged == nullptr) continue;
+      if (IsTrainable(turn)) peers[{batch[i].id.group, rewards[i].size()}].push_back({i, t});
+      rewards[i].push_back(IsRewardedTurn(turn) ? std::optional(turn.judged->reward)
+                                                : std::nullopt);
+    }
   }
+  if (found->shuffles) Shuffle(batch, rewards);
+  std::vector<Returns> returns;
+  for (const Rewards& of_episode : rewards)
+    returns.push_back(Discounted(of_episode, found->discount.value_or(algorithm.discount)));
   for (const auto& [place, members] : peers) {
     if (members.size() < 2) continue;
     std::vector<double> values;
-    for (const size_t i : members) values.push_back(returns[i][place.second]);
-    const std::vector<double> advantages = LeaveOneOut(values);
-    for (size_t m = 0; m < members.size(); ++m)
-      credit[members[m]][place.second] = {.trainable = true, .advantage = advantages[m]};
+    for (const Peer& peer : members) values.push_back(returns[peer.trajectory][place.second]);
+    if (found->skips_equal_returns && std::ranges::min(values) == std::ranges::max(values))
+      continue;
+    const std::vector<double> advantages = AdvantagesOf(*found, values);
+    for (size_t m = 0; m < members.size(); ++m) {
+      const auto [i, t] = members[m];
+      Credit(turns[i], t, advantages[m], credit[i]);
+    }
   }
   return credit;
 }

@@ -18,6 +18,21 @@
 // at a few turns. s has two passes over float64 and a floor: a variance by E[x^2] - E[x]^2 leaves a
 // residue that makes the advantage of equal rewards huge. A turn whose N < 2 has no peers and no
 // advantage.
+//
+// The estimators for language models use g = the turn's reward plus later ones, discounted by
+// `algorithm.discount` per turn (Baronio et al., "Kevin", 2025). They skip peers with equal
+// returns, which would contribute no gradient.
+//
+//   trloo_discounted   advantage = g_i - mean of the others' g. It is not normalized, because in a
+//                      group of similar kernels s measures timing noise.
+//   grpo               advantage = (g_i - mean of all g) / max(s, 0.1) (Shao et al.,
+//   "DeepSeekMath",
+//                      2024). The floor keeps timing noise from being scaled up.
+//   shuffled           trloo_discounted after the batch's rewards are permuted among its turns. It
+//                      is the control that shows what training does without a reward signal.
+//
+// Turns are counted by judged candidates. A generation that calls a tool shares the advantage of
+// the candidate that it leads to.
 #pragma once
 
 #include <span>
@@ -26,6 +41,7 @@
 
 #include "common/base/result.h"
 #include "common/model/trajectory.h"
+#include "schema/run.h"
 
 namespace warpsmith {
 
@@ -44,7 +60,7 @@ struct TurnCredit {
 
 // One entry a trajectory, one a turn (TurnsOf), in the order given. Trajectories of one
 // TrajectoryId::group are a group. kInvalidInput: no estimator has this name.
-Result<std::vector<std::vector<TurnCredit>>> EstimateAdvantages(std::string_view estimator,
+Result<std::vector<std::vector<TurnCredit>>> EstimateAdvantages(const Algorithm& algorithm,
                                                                 std::span<const Trajectory> batch);
 
 // The names that `algorithm.advantage` may have.

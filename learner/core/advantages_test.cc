@@ -45,7 +45,7 @@ Trajectory EpisodeOf(uint64_t group, const std::vector<Played>& turns) {
 
 std::vector<std::vector<TurnCredit>> Estimate(const std::vector<Trajectory>& batch,
                                               std::string_view estimator = "trloo") {
-  auto credit = EstimateAdvantages(estimator, batch);
+  auto credit = EstimateAdvantages({.advantage = std::string(estimator)}, batch);
   EXPECT_TRUE(credit) << credit.error().message;
   return credit.value_or(std::vector<std::vector<TurnCredit>>{});
 }
@@ -78,7 +78,7 @@ TEST(Trainable, OfStepsThatWereLeftOutOnlyTheirSummaryIsKnown) {
   EXPECT_FALSE(IsTrainable(large));
 }
 
-TEST(Trloo, ATurnThatOnlyCalledAToolHasNoAdvantage) {
+TEST(Trloo, AToolCallWithoutTokenIdsHasNoAdvantage) {
   Trajectory asks = EpisodeOf(1, {Rewarded(1)});
   asks.steps.insert(asks.steps.begin(), {Generation{.next = ToolRequest{}}, ToolCall{}});
   const auto credit = Estimate({asks, asks});
@@ -145,9 +145,76 @@ TEST(Estimators, AreThoseThatARunMayAskFor) {
 }
 
 TEST(Estimators, AnUnknownNameIsRefusedWithTheList) {
-  const auto credit = EstimateAdvantages("gae", {});
+  const auto credit = EstimateAdvantages({.advantage = "gae"}, {});
   ASSERT_FALSE(credit);
   EXPECT_THAT(credit.error().message, HasSubstr("trloo"));
+}
+
+Trajectory WithToolCalls(int calls, Trajectory episode) {
+  Generation call = Played().move;
+  call.next = ToolRequest{};
+  for (int i = 0; i < calls; ++i) episode.steps.insert(episode.steps.begin(), {call, ToolCall{}});
+  return episode;
+}
+
+TEST(ToolCalls, ShareTheirCandidatesAdvantageAndDoNotShiftItsPeers) {
+  const std::vector<Trajectory> plain = {EpisodeOf(1, {Rewarded(0), Rewarded(5)}),
+                                         EpisodeOf(1, {Rewarded(2), Rewarded(1)})};
+  for (const std::string_view estimator : {"trloo", "trloo_to_go", "trloo_discounted", "grpo"}) {
+    const auto expected = Estimate(plain, estimator);
+    const auto credit = Estimate({WithToolCalls(2, plain[0]), plain[1]}, estimator);
+    for (size_t generation = 0; generation < 4; ++generation) {
+      EXPECT_TRUE(credit[0][generation].trainable) << estimator;
+      EXPECT_EQ(credit[0][generation].advantage, expected[0][generation / 3].advantage)
+          << estimator;
+    }
+    EXPECT_EQ(credit[1][0].advantage, expected[1][0].advantage) << estimator;
+  }
+}
+
+TEST(ToolCalls, GetNoCreditWhenTheirTurnIsMasked) {
+  const auto credit = Estimate({WithToolCalls(1, EpisodeOf(1, {Lost()})),
+                                EpisodeOf(1, {Rewarded(1)}), EpisodeOf(1, {Rewarded(2)})});
+  EXPECT_FALSE(credit[0][0].trainable);
+}
+
+TEST(TrlooDiscounted, DiscountsLaterRewardsAndIsNotNormalized) {
+  const auto credit =
+      Estimate({EpisodeOf(1, {Rewarded(0), Rewarded(5)}), EpisodeOf(1, {Rewarded(1), Rewarded(0)})},
+               "trloo_discounted");
+  EXPECT_NEAR(credit[0][0].advantage, 0.4 * 5 - 1, 1e-12);
+  EXPECT_NEAR(credit[1][1].advantage, -5, 1e-12);
+}
+
+TEST(Grpo, DividesByTheGroupsDeviation) {
+  const auto credit = Estimate({EpisodeOf(1, {Rewarded(1)}), EpisodeOf(1, {Rewarded(5)})}, "grpo");
+  EXPECT_NEAR(credit[0][0].advantage, -1, 1e-12);
+}
+
+TEST(LanguageModelEstimators, SkipEqualRewardsAndDoNotAmplifyTimingNoise) {
+  for (const std::string_view estimator : {"trloo_discounted", "grpo"}) {
+    const auto credit = Estimate({EpisodeOf(1, {Rewarded(-1)}), EpisodeOf(1, {Rewarded(-1)}),
+                                  EpisodeOf(2, {Rewarded(1)}), EpisodeOf(2, {Rewarded(1.01)})},
+                                 estimator);
+    EXPECT_FALSE(credit[0][0].trainable) << estimator;
+    EXPECT_GT(credit[3][0].advantage, 0) << estimator;
+    EXPECT_LT(credit[3][0].advantage, 0.06) << estimator;
+  }
+}
+
+TEST(Shuffled, IsRepeatableAndUncorrelatedWithTheRewards) {
+  double sum = 0;
+  double magnitude = 0;
+  for (uint64_t group = 0; group < 400; ++group) {
+    const std::vector<Trajectory> batch = {EpisodeOf(group, {Rewarded(1)}),
+                                           EpisodeOf(group, {Rewarded(0)})};
+    const double advantage = Estimate(batch, "shuffled")[0][0].advantage;
+    ASSERT_EQ(Estimate(batch, "shuffled")[0][0].advantage, advantage);
+    sum += advantage;
+    magnitude += std::abs(advantage);
+  }
+  EXPECT_EQ(magnitude, 400);
+  EXPECT_LT(std::abs(sum), 80) << "four standard deviations";
 }
 
 }  // namespace

@@ -149,9 +149,26 @@ fs::path CheckpointFolder::WeightsPath(const PolicyVersion& version) const {
   return Path(version, ".safetensors");
 }
 
-bool CheckpointFolder::finished() const {
+fs::path CheckpointFolder::PathOf(const fs::path& directory, RunId run) {
+  return directory / ("run-" + std::to_string(run.value()));
+}
+
+Result<fs::path> CheckpointFolder::NewestWeights(const fs::path& folder) {
+  std::optional<PolicyVersion> newest;
+  std::error_code error;
+  for (const auto& entry : fs::directory_iterator(folder, error))
+    if (entry.path().extension() == ".json")
+      newest = std::max(newest, ParseVersion(entry.path().stem().string()));
+  if (!newest) return Fail(ErrorCode::kNotFound, folder.string() + " holds no checkpoint");
+  CheckpointFolder unopened;
+  unopened.folder_ = folder;
+  RETURN_IF_ERROR(unopened.Check(*newest));
+  return unopened.WeightsPath(*newest);
+}
+
+bool CheckpointFolder::HasFinished(const fs::path& folder) {
   std::error_code ignored;
-  return fs::exists(folder_ / kFinished, ignored);
+  return fs::exists(folder / kFinished, ignored);
 }
 
 Status CheckpointFolder::Write(Checkpoint checkpoint,

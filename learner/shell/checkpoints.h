@@ -40,12 +40,18 @@ class CheckpointFolder {
   static Result<CheckpointFolder> Open(const std::filesystem::path& folder);
   // The folders of runs under `directory` that have not finished.
   static std::vector<std::filesystem::path> OpenRuns(const std::filesystem::path& directory);
+  static std::filesystem::path PathOf(const std::filesystem::path& directory, RunId run);
+  // These two change nothing in the folder, so a learner may be writing to it meanwhile. The first
+  // returns the weights of the newest checkpoint after checking them against its manifest.
+  [[nodiscard]] static Result<std::filesystem::path> NewestWeights(
+      const std::filesystem::path& folder);
+  static bool HasFinished(const std::filesystem::path& folder);
 
   // None: nothing to go on from.
   const std::optional<Checkpoint>& newest() const { return newest_; }
   // What was set aside by Open, for the log.
   const std::vector<std::string>& broken() const { return broken_; }
-  bool finished() const;
+  bool finished() const { return HasFinished(folder_); }
 
   // Durable when it returns; then newest() is this one. `save` writes the weights to the path it is
   // given. Without a report nothing is to be told to the coordinator. kExhausted: the disk is full;

@@ -466,7 +466,9 @@ void Learner::StartStep(Run& run) {
 void Learner::OnSaved(Run& run, Result<SavedStep> saved) {
   if (!saved) {
     LogError("checkpoint_not_saved", {{"run", run.order.run}, {"why", saved.error().message}});
-    run.state = Run::State::kUnsaved;
+    const bool hopeless = saved.error().code == ErrorCode::kInvalidInput;
+    run.state = hopeless ? Run::State::kFailed : Run::State::kUnsaved;
+    if (hopeless) run.refusal = saved.error().message;
     run.waits = saved.error().message;
     run.next_attempt = clock_.Now() + kTryAgain;
     return;
@@ -487,7 +489,7 @@ void Learner::OnSaved(Run& run, Result<SavedStep> saved) {
 }
 
 std::filesystem::path Learner::FolderOf(RunId run) const {
-  return options_.directory / ("run-" + std::to_string(run.value()));
+  return CheckpointFolder::PathOf(options_.directory, run);
 }
 
 }  // namespace warpsmith

@@ -44,6 +44,13 @@ void LearnerMetrics::Turned(TimePoint now, bool registered,
       sheet.Add("warpsmith_learner_entropy", step.entropy, of);
       sheet.Add("warpsmith_learner_approx_kl", step.approx_kl, of);
       sheet.Add("warpsmith_learner_clip_fraction", step.clip_fraction, of);
+      if (step.mean_reply_tokens == 0) continue;  // The rest applies to language models only.
+      sheet.Add("warpsmith_learner_tokens_per_second",
+                step.seconds > 0 ? static_cast<double>(step.tokens) / step.seconds : 0, of);
+      sheet.Add("warpsmith_learner_reply_tokens", step.mean_reply_tokens, of);
+      sheet.Add("warpsmith_learner_reference_kl", step.reference_kl, of);
+      sheet.Add("warpsmith_learner_sampler_gap", step.sampler_gap, of);
+      sheet.Add("warpsmith_learner_gradient_norm", step.gradient_norm, of);
     }
     return registered ? "" : "it is not registered with a coordinator";
   });

@@ -30,6 +30,9 @@ Result<ConfigAction> LoadConfig(int argc, const char* const* argv, LearnerConfig
   table.Add("directory", &config->directory,
             {.purpose = "folder for checkpoints; this learner's alone, of one coordinator",
              .required = true});
+  table.Add("models", &config->models,
+            {.purpose = "file of the language models that runs may train (docs/llm-training.md)",
+             .environment = "WARPSMITH_MODELS"});
   table.Add("weights_endpoint", &config->weights_endpoint,
             {.purpose = "where workers pull weights: tcp://interface:port (port * takes any), or "
                         "ipc:///path; empty: on the interface towards the coordinator",

@@ -66,6 +66,7 @@ Result<OpenedRun> RunTrainer::Open() {
   }
 
   if (!folder.newest()) {
+    if (trainer.init) RETURN_IF_ERROR(trainer.init());
     Checkpoint first{.run = order_.run, .version = {incarnation_, 0}, .spec_digest = spec_digest_};
     if (auto written = folder.Write(first, trainer.save, std::nullopt); !written)
       return OfFiles(written.error());
@@ -98,8 +99,18 @@ Result<OpenedRun> RunTrainer::Open() {
 
 Result<SavedStep> RunTrainer::Step(const StepJob& job) {
   CHECK(folder_ && trainer_, "a run is opened first");
-  if (!trained_ || trained_->first != job.version)
-    trained_ = std::pair(job.version, trainer_->step(job.batch.trajectories));
+  if (lost_) {
+    trained_.reset();
+    if (auto loaded = trainer_->load(folder_->WeightsPath(folder_->newest()->version)); !loaded)
+      return OfFiles(loaded.error());
+    lost_ = false;
+  }
+  if (!trained_ || trained_->first != job.version) {
+    Result<StepReport> trained = trainer_->step(job.batch.trajectories);
+    lost_ = !trained;
+    if (!trained) return tl::unexpected(trained.error());
+    trained_ = std::pair(job.version, *std::move(trained));
+  }
 
   CheckpointDurable report{.run = order_.run,
                            .version = job.version,
@@ -115,11 +126,18 @@ Result<SavedStep> RunTrainer::Step(const StepJob& job) {
                               .watermark = job.watermark,
                               .spec_digest = spec_digest_};
   // First, so that nothing can fail once the checkpoint exists. Nobody hears of them before that.
-  ASSIGN_OR_RETURN(auto published, WriteForWorkers(*trainer_, *folder_));
-  RETURN_IF_ERROR(folder_->Write(checkpoint, trainer_->save, report));
+  auto published = WriteForWorkers(*trainer_, *folder_);
+  if (!published) return NotSaved(published.error());
+  if (auto written = folder_->Write(checkpoint, trainer_->save, report); !written)
+    return NotSaved(written.error());
   trained_.reset();
   folder_->Prune(keep_);
-  return SavedStep{*folder_->newest(), std::move(report), std::move(published)};
+  return SavedStep{*folder_->newest(), std::move(report), std::move(*published)};
+}
+
+tl::unexpected<Error> RunTrainer::NotSaved(Error error) {
+  lost_ = error.code == ErrorCode::kUnavailable;
+  return OfFiles(std::move(error));
 }
 
 Status RunTrainer::Finish() {

@@ -18,12 +18,16 @@
 namespace warpsmith {
 
 // What is needed of a trainer (learner/torch/trainer.h): its own contract says what each call does.
+// After any error of `step`, and after kUnavailable from `save` or `publish`, the trainer's weights
+// count as lost, and `load` is called before anything else.
 struct TrainerPort {
-  std::function<StepReport(std::span<const Trajectory>)> step;
+  std::function<Result<StepReport>(std::span<const Trajectory>)> step;
   std::function<Status(const std::string& path)> load;
   std::function<Status(const std::string& path)> save;
   // What workers need. A file, or a folder of files, where nothing is yet.
   std::function<Status(const std::string& path)> publish;
+  // Makes the first weights of a run that has no checkpoint. Empty: the trainer has them already.
+  std::function<Status()> init;
 };
 using MakeTrainer = std::function<Result<TrainerPort>(const RunSpec&)>;
 
@@ -59,7 +63,8 @@ class RunTrainer {
   Result<OpenedRun> Open();
 
   // Trains once and writes the checkpoint. When only the writing fails (kExhausted), the same job
-  // may be given again and is not trained again.
+  // may be given again and is not trained again. When the trainer loses its weights, the same job
+  // is trained on the newest checkpoint's. kInvalidInput: the run cannot go on.
   Result<SavedStep> Step(const StepJob& job);
 
   // After Open.
@@ -68,6 +73,9 @@ class RunTrainer {
   Status Finish();
 
  private:
+  // Notes what an error of `save` or `publish` means for the trainer's weights.
+  tl::unexpected<Error> NotSaved(Error error);
+
   TrainRun order_;
   uint64_t incarnation_;
   std::filesystem::path path_;
@@ -77,6 +85,7 @@ class RunTrainer {
   std::optional<CheckpointFolder> folder_;
   std::optional<TrainerPort> trainer_;
   std::optional<std::pair<PolicyVersion, StepReport>> trained_;  // not saved yet
+  bool lost_ = false;  // The trainer must load the newest checkpoint again.
 };
 
 }  // namespace warpsmith

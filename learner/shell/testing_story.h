@@ -44,27 +44,38 @@ class FakeNetwork : public Transport {
 // Weights that are the list of what they were trained on: "group.episode" a line.
 class FakeTrainer {
  public:
-  static MakeTrainer Maker(bool* disk_is_full, const std::string* refusal = nullptr) {
-    return [disk_is_full, refusal](const RunSpec&) -> Result<TrainerPort> {
+  // Runs after each step and before each write. An error destroys the trainer's weights.
+  using Fault = std::function<Status()>;
+
+  static MakeTrainer Maker(bool* disk_is_full, const std::string* refusal = nullptr,
+                           const Fault* fault = nullptr) {
+    return [disk_is_full, refusal, fault](const RunSpec&) -> Result<TrainerPort> {
       if (refusal && !refusal->empty()) return Fail(ErrorCode::kInvalidInput, *refusal);
       auto weights = std::make_shared<std::string>("start\n");
-      const auto write = [weights, disk_is_full](const std::string& path) -> Status {
+      const auto survive = [weights, fault] {
+        const Status status = fault && *fault ? (*fault)() : Status();
+        if (!status) *weights = "destroyed\n";
+        return status;
+      };
+      const auto write = [weights, disk_is_full, survive](const std::string& path) -> Status {
+        RETURN_IF_ERROR(survive());
         if (*disk_is_full) return Fail(ErrorCode::kExhausted, "no space left");
         return WriteFileAtomically(path, *weights);
       };
-      return TrainerPort{.step =
-                             [weights](std::span<const Trajectory> batch) {
-                               for (const Trajectory& t : batch)
-                                 *weights += std::to_string(t.id.group.value()) + "." +
-                                             std::to_string(t.id.episode) + "\n";
-                               return StepReport{.episodes = static_cast<int32_t>(batch.size())};
-                             },
-                         .load = [weights](const std::string& path) -> Status {
-                           ASSIGN_OR_RETURN(*weights, ReadFile(path));
-                           return {};
-                         },
-                         .save = write,
-                         .publish = write};
+      return TrainerPort{
+          .step = [weights, survive](std::span<const Trajectory> batch) -> Result<StepReport> {
+            for (const Trajectory& t : batch)
+              *weights +=
+                  std::to_string(t.id.group.value()) + "." + std::to_string(t.id.episode) + "\n";
+            RETURN_IF_ERROR(survive());
+            return StepReport{.episodes = static_cast<int32_t>(batch.size())};
+          },
+          .load = [weights](const std::string& path) -> Status {
+            ASSIGN_OR_RETURN(*weights, ReadFile(path));
+            return {};
+          },
+          .save = write,
+          .publish = write};
     };
   }
 };
@@ -102,7 +113,7 @@ class LearnerStory {
         [this](const std::string&) -> Result<std::unique_ptr<TrajectoryQueue>> {
           return make_queue();
         },
-        FakeTrainer::Maker(&disk_is_full, &refusal),
+        FakeTrainer::Maker(&disk_is_full, &refusal, &fault),
         [this](std::function<void()> work) {
           if (trains)
             work();
@@ -224,6 +235,7 @@ class LearnerStory {
 
   bool disk_is_full = false;
   std::string refusal;  // why the trainer takes no run; empty: it takes all
+  FakeTrainer::Fault fault;
   bool trains = true;
   bool queue_answers = true;
   std::function<void()> hanging;  // what was asked of the queue while it did not

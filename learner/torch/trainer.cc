@@ -13,6 +13,7 @@
 #include "common/model/outcome.h"
 #include "common/model/run_check.h"
 #include "learner/core/advantages.h"
+#include "learner/core/batch_report.h"
 #include "learner/core/ppo.h"
 #include "policy/grammar/families.h"
 #include "policy/torch/grammar_network.h"
@@ -231,7 +232,7 @@ Result<Trainer> Trainer::Init(const RunSpec& spec, uint64_t seed) {
 Result<Trainer> Trainer::Init(const RunSpec& spec, uint64_t seed,
                               std::span<const Family* const> families) {
   RETURN_IF_ERROR(CheckPolicyAndAlgorithm(spec));
-  const auto known = EstimateAdvantages(spec.algorithm.advantage, {});
+  const auto known = EstimateAdvantages(spec.algorithm, {});
   if (!known) return tl::unexpected<Error>(known.error());
   for (const Task* task : AllTasks(spec))
     if (const auto family = FindFamily(families, *task); !family)
@@ -254,7 +255,7 @@ TrainerStep Trainer::Step(std::span<const Trajectory> batch) {
   TrainerStep step;
   StepReport& report = step.report;
 
-  const auto credit = EstimateAdvantages(algorithm.advantage, batch);
+  const auto credit = EstimateAdvantages(algorithm, batch);
   CHECK(credit, "Init knows the estimator");
   const std::vector<Sample> samples = impl.Collect(batch, *credit);
 
@@ -295,32 +296,11 @@ TrainerStep Trainer::Step(std::span<const Trajectory> batch) {
   }
   ++impl.steps;
 
+  report = ReportOfBatch(batch, impl.steps - 1);
   report.step = impl.steps;
-  report.episodes = static_cast<int32_t>(batch.size());
   report.turns = static_cast<int32_t>(samples.size());
-  double rewarded = 0, correct = 0, measured = 0, behind = 0;
-  for (const Trajectory& trajectory : batch) {
-    for (const auto& step : trajectory.steps) {
-      const auto* judged = std::get_if<Judged>(&step);
-      if (judged == nullptr || !std::isfinite(judged->reward)) continue;
-      const Outcome& outcome = judged->evaluation.outcome;
-      if (!IsRewarded(outcome)) continue;
-      ++rewarded;
-      report.mean_reward += judged->reward;
-      correct += IsCorrect(outcome);
-      if (SpeedupOf(outcome) <= 0) continue;
-      ++measured;
-      report.mean_speedup += SpeedupOf(outcome);
-    }
-    behind += static_cast<double>(impl.steps - 1) -
-              static_cast<double>(Summarize(trajectory).oldest.step);
-  }
   const auto mean = [](double sum, double count) { return count > 0 ? sum / count : 0; };
   const auto ids = static_cast<double>(sums.ids);
-  report.mean_reward = mean(report.mean_reward, rewarded);
-  report.pass_rate = mean(correct, rewarded);
-  report.mean_speedup = mean(report.mean_speedup, measured);
-  report.mean_staleness = mean(behind, static_cast<double>(batch.size()));
   report.entropy = mean(sums.entropy, ids);
   report.loss = -mean(sums.objective, ids) - algorithm.entropy * report.entropy;
   report.approx_kl = mean(sums.kl, ids);

@@ -6,8 +6,8 @@
 #include <condition_variable>
 
 #include "common/model/policy_kind.h"
+#include "common/model/reply.h"
 #include "common/runtime/log.h"
-#include "policy/llm/core/candidate_text.h"
 #include "policy/llm/core/prompt_data.h"
 #include "policy/llm/weight_updates.h"
 
@@ -16,7 +16,28 @@ namespace {
 
 constexpr Duration kLook = std::chrono::seconds(2);  // how often checkpoints are looked for
 constexpr int64_t kToolTokens = 120;                 // that its description takes
-constexpr int64_t kLeastCall = 300;  // tokens of a call and an answer that say something
+constexpr int64_t kLeastCall = 300;     // tokens of a call and an answer that say something
+constexpr int kMostFailuresInARow = 3;  // of a server, before the run fails
+constexpr int kMostReloads = 3;         // of the adapter for one question
+
+Result<const ModelServer*> ServerFor(const PolicySpec& spec, const ModelRoom& room) {
+  ASSIGN_OR_RETURN(const ModelServer* server, room.Find(WordOf(spec, "model")));
+  if (spec.kind == kTrainedLlm) RETURN_IF_ERROR(CheckTrainable(*server));
+  if (server->embedded && server->socket.empty())
+    return Fail(ErrorCode::kInvalidInput,
+                fmt::format("model {} has no `url`, and no embedded server runs for it: start "
+                            "`warpsmith up --models FILE`, or give the model a `url`",
+                            server->name));
+  return server;
+}
+
+void Charge(int64_t prompt_tokens, int64_t reply_tokens, const ModelServer& server,
+            Spending& spent) {
+  spent.tokens += prompt_tokens + reply_tokens;
+  spent.cost += (static_cast<double>(prompt_tokens) * server.prompt_price +
+                 static_cast<double>(reply_tokens) * server.reply_price) /
+                1e6;
+}
 
 // `asked`: the most tokens that the request has, for servers that count none.
 Generation MoveOf(ModelReply reply, const ModelServer& server, bool may_call, int64_t asked) {
@@ -35,10 +56,7 @@ Generation MoveOf(ModelReply reply, const ModelServer& server, bool may_call, in
   if (!move.text.empty()) move.text += "\n</think>\n";
   move.text += reply.text;
   move.mask.assign(move.ids.size(), 1);
-  move.spent.tokens = reply.prompt_tokens + reply.tokens;
-  move.spent.cost = (static_cast<double>(reply.prompt_tokens) * server.prompt_price +
-                     static_cast<double>(reply.tokens) * server.reply_price) /
-                    1e6;
+  Charge(reply.prompt_tokens, reply.tokens, server, move.spent);
   return move;
 }
 
@@ -98,7 +116,7 @@ Result<const ModelServer*> ModelRoom::Find(const std::string& name) const {
 
 LlmPolicy::LlmPolicy(const PolicySpec& spec, Answer answer, ModelRoom& room)
     : room_(room),
-      server_(room.Find(WordOf(spec, "model"))),
+      server_(ServerFor(spec, room)),
       max_tokens_(NumberOf(spec, "max_tokens")),
       context_tokens_(NumberOf(spec, "context_tokens")),
       temperature_(RealOf(spec, "temperature")),
@@ -109,6 +127,10 @@ LlmPolicy::LlmPolicy(const PolicySpec& spec, Answer answer, ModelRoom& room)
       renderer_(server_ ? (*server_)->prompts : ""),
       desk_(std::make_shared<Desk>()) {
   desk_->answer = std::move(answer);
+  if (spec.kind == kTrainedLlm && server_)
+    adapters_.emplace([server = *server_](const std::string& path, const std::string& body) {
+      return CallServer(*server, path, body, {});
+    });
 }
 
 LlmPolicy::~LlmPolicy() {
@@ -124,14 +146,19 @@ LlmPolicy::~LlmPolicy() {
 
 void LlmPolicy::Open(uint64_t episode, const Task& task, const DeviceFacts& device) {
   const std::lock_guard lock(desk_->mutex);
-  desk_->episodes[episode] = {&task, device, {}, 0};
+  desk_->episodes[episode] = {.task = &task, .device = device};
 }
 
 void LlmPolicy::Tell(uint64_t episode, std::span<const Step> steps) {
   const std::lock_guard lock(desk_->mutex);
   const auto found = desk_->episodes.find(episode);
   if (found == desk_->episodes.end()) return;
-  for (const Step& step : steps) found->second.attempts.Add(step);
+  for (const Step& step : steps) {
+    found->second.attempts.Add(step);
+    if (const auto* generation = std::get_if<Generation>(&step))
+      if (const auto prompt = found->second.tokens.Expand(*generation); !prompt)
+        LogWarn("prompt_ids_corrupt", {{"why", prompt.error().message}});
+  }
 }
 
 Result<ModelRequest> LlmPolicy::Prompt(const Episode& episode) {
@@ -171,7 +198,9 @@ Result<ModelRequest> LlmPolicy::Prompt(const Episode& episode) {
                           needed, context_tokens_, max_tokens_, room));
 }
 
-void LlmPolicy::Ask(const AskMove& question) {
+void LlmPolicy::Ask(const AskMove& question) { Send(question, 0); }
+
+void LlmPolicy::Send(const AskMove& question, int reloads) {
   Episode episode;
   {
     const std::lock_guard lock(desk_->mutex);
@@ -188,32 +217,59 @@ void LlmPolicy::Ask(const AskMove& question) {
   Result<ModelRequest> request = Prompt(episode);
   if (!request) return refuse(request.error());
   request->seed = question.seed;
+  const auto adapter = adapters_ ? adapters_->newest() : nullptr;
+  // A move of version 0.0 makes the worker load the run's weights and ask again.
+  if (adapters_ && !adapter) return desk_->answer(question.id, Generation{});
+  if (adapter) {
+    request->model = adapter->name;
+    request->exact_sampling = true;
+  }
   {
     const std::lock_guard lock(desk_->mutex);
     desk_->episodes.at(question.episode).asked = question.id;
   }
-  const ModelServer& server = **server_;
-  std::string body = WriteRequest(*server.dialect, *request);
-  const int64_t asked = MostTokens(body);
-  room_.client().Ask(question.id, server, std::move(body),
-                     [desk = desk_, id = question.id, at = question.episode, &server, asked,
-                      may_call = !tools_.empty() && request->may_call](ModelAnswer answer) {
-                       Answered(*desk, id, at, server, may_call, asked, std::move(answer));
+  std::string body = WriteRequest(*(*server_)->dialect, *request);
+  const Request sent{.question = question,
+                     .server = *server_,
+                     .may_call = !tools_.empty() && request->may_call,
+                     .prompt_tokens = MostTokens(body),
+                     .max_tokens = max_tokens_,
+                     .adapter = adapter,
+                     .reloads = reloads};
+  room_.client().Ask(question.id, **server_, std::move(body),
+                     [desk = desk_, sent](ModelAnswer answer, int timeouts) {
+                       Answered(*desk, sent, std::move(answer), timeouts);
                      });
 }
 
-void LlmPolicy::Answered(Desk& desk, uint64_t id, uint64_t episode, const ModelServer& server,
-                         bool may_call, int64_t asked, ModelAnswer answer) {
-  const std::string& model = server.name;
+void LlmPolicy::Answered(Desk& desk, const Request& request, ModelAnswer answer, int timeouts) {
   const std::lock_guard lock(desk.mutex);
-  const auto found = desk.episodes.find(episode);
+  const uint64_t id = request.question.id;
+  const auto found = desk.episodes.find(request.question.episode);
   if (desk.closed || found == desk.episodes.end() || found->second.asked != id) return;
-  found->second.asked = 0;
-  if (const auto* none = std::get_if<NoModel>(&answer))
-    return desk.answer(
-        id, Fail(ErrorCode::kInvalidInput,
-                 fmt::format("the server of model {} gives no reply: {}", model, none->why)));
-  Generation move;
+  Episode& episode = found->second;
+  episode.asked = 0;
+  const auto* none = std::get_if<NoModel>(&answer);
+  if (none && none->status == 404 && request.adapter && request.reloads < kMostReloads)
+    return desk.unknown_adapter.push_back(request);
+  Result<Generation> move = MoveFor(desk, request, std::move(answer));
+  if (move) {
+    Charge(timeouts * request.prompt_tokens, timeouts * request.max_tokens, *request.server,
+           move->spent);
+    if (request.adapter) move->versions = {{0, request.adapter->version}};
+    episode.tokens.Compress(*move);
+    episode.attempts.Add(*move);
+  }
+  desk.answer(id, std::move(move));
+}
+
+Result<Generation> LlmPolicy::MoveFor(Desk& desk, const Request& request, ModelAnswer answer) {
+  const std::string& model = request.server->name;
+  const auto fail = [&](const std::string& what) {
+    return Fail(ErrorCode::kInvalidInput, fmt::format("the server of model {} {}", model, what));
+  };
+  if (const auto* none = std::get_if<NoModel>(&answer)) return fail("gives no reply: " + none->why);
+  Generation move{.next = Candidate{}, .stop = GenerationStop::kInterrupted};
   if (auto* reply = std::get_if<ModelReply>(&answer)) {
     if (!reply->disbelieved.empty())
       LogWarn("model_not_believed", {{"model", model}, {"why", reply->disbelieved}});
@@ -222,14 +278,40 @@ void LlmPolicy::Answered(Desk& desk, uint64_t id, uint64_t episode, const ModelS
       LogInfo("model_served", {{"model", model}, {"as", desk.served}});
     }
     LogDebug("model_replied", {{"model", model}, {"tokens", reply->tokens}});
-    move = MoveOf(std::move(*reply), server, may_call, asked);
+    move = MoveOf(std::move(*reply), *request.server, request.may_call, request.prompt_tokens);
+    if (move.stop == GenerationStop::kInterrupted) {
+      move.next = Candidate{};
+      move.text = "it aborted its reply";
+    }
   } else {
-    move.next = Candidate{};
-    move.stop = GenerationStop::kInterrupted;
     move.text = std::get<LostReply>(answer).why;
   }
-  found->second.attempts.Add(move);
-  desk.answer(id, std::move(move));
+  if (move.stop == GenerationStop::kInterrupted) {
+    if (++desk.failures_in_a_row < kMostFailuresInARow) return move;
+    return fail(fmt::format("failed {} turns in a row: {}", desk.failures_in_a_row, move.text));
+  }
+  desk.failures_in_a_row = 0;
+  if (!request.adapter) return move;
+  if (move.prompt.empty() || move.ids.empty())
+    return fail("returns no usable token ids and log-probabilities, which training needs");
+  // Rounding can lift a certain token's above 0, which the learner would reject.
+  for (float& log_prob : move.log_probs) log_prob = std::min(log_prob, 0.0F);
+  return move;
+}
+
+void LlmPolicy::Work() {
+  std::vector<Request> again;
+  {
+    const std::lock_guard lock(desk_->mutex);
+    again.swap(desk_->unknown_adapter);
+  }
+  if (again.empty()) return;
+  const Status reloaded = adapters_->Reload();
+  for (const Request& request : again)
+    if (reloaded || reloaded.error().code == ErrorCode::kUnavailable)
+      Send(request.question, request.reloads + 1);
+    else
+      desk_->answer(request.question.id, Fail(ErrorCode::kInvalidInput, reloaded.error().message));
 }
 
 void LlmPolicy::Close(uint64_t episode) {
@@ -238,11 +320,15 @@ void LlmPolicy::Close(uint64_t episode) {
     const std::lock_guard lock(desk_->mutex);
     const auto found = desk_->episodes.extract(episode);
     if (!found.empty()) asked = found.mapped().asked;
+    std::erase_if(desk_->unknown_adapter,
+                  [&](const Request& request) { return request.question.episode == episode; });
   }
   if (asked != 0) room_.client().Drop(asked);
 }
 
-Status LlmPolicy::Load(const std::string&, PolicyVersion) {
+Status LlmPolicy::Load(const std::string& path, PolicyVersion version) {
+  if (!server_) return tl::unexpected(server_.error());
+  if (adapters_) return adapters_->Add(path, version);
   return Fail(ErrorCode::kInvalidInput, "a served model has its weights from its server");
 }
 

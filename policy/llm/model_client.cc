@@ -42,6 +42,10 @@ Headers Prepare(CURL* easy, const ModelServer& server, const std::string& url,
   if (!server.key.empty())
     headers = curl_slist_append(headers, ("Authorization: Bearer " + server.key).c_str());
   curl_easy_setopt(easy, CURLOPT_URL, url.c_str());
+  if (server.embedded) {
+    curl_easy_setopt(easy, CURLOPT_UNIX_SOCKET_PATH, server.socket.c_str());
+    curl_easy_setopt(easy, CURLOPT_PROXY, "");
+  }
   curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https");
   curl_easy_setopt(easy, CURLOPT_HTTPHEADER, headers);
   if (!body.empty()) {
@@ -72,6 +76,7 @@ struct ModelClient::Question {
   Headers headers;
   std::string received;
   bool too_large = false;
+  int timeouts = 0;
 };
 
 struct ModelClient::Loop {
@@ -204,6 +209,7 @@ Ended Judge(CURL* easy, CURLcode code, bool too_large, const std::string& receiv
         kLongestRetryAfter, std::chrono::seconds(std::min<curl_off_t>(retry_after, 3600)));
   if (ended.end.kind != TryEnd::Kind::kReplied) {
     ended.why = Refusal(status, received, key);
+    ended.end.out_of_quota = received.find("insufficient_quota") != std::string::npos;
     return ended;
   }
   Result<ModelReply> reply = ReadReply(received);
@@ -279,6 +285,9 @@ void ModelClient::Run() {
       const std::shared_ptr<Question> question = loop.open.at(easy);
       Ended ended = Judge(easy, message->data.result, question->too_large, question->received,
                           question->server->key);
+      if (message->data.result == CURLE_OPERATION_TIMEDOUT &&
+          ended.end.kind == TryEnd::Kind::kBroken)
+        ++question->timeouts;
       const ModelServer& server = *question->server;
       ended.why = WithoutKey(std::move(ended.why), server.key);
       loop.End(easy);
@@ -300,9 +309,10 @@ void ModelClient::Run() {
                                         {"then", after == AfterTry::kAgain  ? "tried again"
                                                  : after == AfterTry::kLost ? "the turn is lost"
                                                                             : "given up"}});
-      if (after == AfterTry::kDone) question->done(std::move(*ended.reply));
-      if (after == AfterTry::kLost) question->done(LostReply{ended.why});
-      if (after == AfterTry::kRefused) question->done(NoModel{ended.why});
+      if (after == AfterTry::kDone) question->done(std::move(*ended.reply), question->timeouts);
+      if (after == AfterTry::kLost) question->done(LostReply{ended.why}, question->timeouts);
+      if (after == AfterTry::kRefused)
+        question->done(NoModel{ended.why, ended.end.status}, question->timeouts);
     }
     if (ended_any) continue;
     const long wait = std::clamp<long>(Ms(next - Now()), 0, kIdleMs);

@@ -23,6 +23,7 @@ struct LostReply {  // nothing came that could be used: this turn is lost, the n
 };
 struct NoModel {  // nothing will come
   std::string why;
+  int status = 0;  // of HTTP; 0: there was none
 };
 using ModelAnswer = std::variant<ModelReply, LostReply, NoModel>;
 
@@ -35,7 +36,8 @@ Result<std::string> CallServer(const ModelServer& server, const std::string& pat
 class ModelClient {
  public:
   // Called once for each question that is not dropped, on the client's thread; it must not block.
-  using Done = std::function<void(ModelAnswer answer)>;
+  // `timeouts` counts the requests for it that timed out, which a server may still charge for.
+  using Done = std::function<void(ModelAnswer answer, int timeouts)>;
 
   static constexpr size_t kMostReplyBytes = 64 << 20;  // prompt ids and log-probabilities included
 

@@ -1,6 +1,7 @@
 #include "policy/llm/model_list.h"
 
 #include <fmt/format.h>
+#include <fnmatch.h>
 
 #include <algorithm>
 #include <array>
@@ -11,6 +12,7 @@
 
 #include "common/model/policy_kind.h"
 #include "common/runtime/files.h"
+#include "common/runtime/sha256.h"
 
 namespace warpsmith {
 namespace {
@@ -19,30 +21,39 @@ constexpr size_t kMostListBytes = 1 << 20;
 
 class Reader {
  public:
-  Reader(std::string file, std::filesystem::path folder)
-      : file_(std::move(file)), folder_(std::move(folder)) {}
+  Reader(std::string file, std::filesystem::path folder, ModelKeys keys)
+      : file_(std::move(file)), folder_(std::move(folder)), keys_(keys) {}
 
   ModelServer Read(const std::string& name, const toml::table& table) {
-    constexpr std::array kKnown = {"url",         "dialect",     "model",     "key_env",
-                                   "key_file",    "concurrency", "timeout_s", "patience_s",
-                                   "backoff_s",   "prompts",     "request",   "prompt_price",
-                                   "reply_price", "checkpoints"};
+    constexpr std::array kKnown = {
+        "url",           "dialect",      "model",         "key_env",     "key_file",
+        "concurrency",   "timeout_s",    "patience_s",    "backoff_s",   "prompts",
+        "request",       "prompt_price", "reply_price",   "checkpoints", "base",
+        "dtype",         "train_device", "server_device", "ranks",       "micro_batch_tokens",
+        "step_timeout_s"};
     what_ = name;
     if (!IsPolicyWord(name)) Problem("write a name: letters, digits and ._:/-, 128 at most");
     for (const auto& [key, value] : table)
       if (std::ranges::find(kKnown, key.str()) == kKnown.end())
         Problem(fmt::format("there is no `{}`", std::string(key.str())));
     ModelServer server{.name = name};
-    server.url = Text(table, "url");
+    server.training = ReadTraining(table);
+    server.embedded = !server.training.base.empty() && !table.contains("url");
+    server.url = Text(table, "url", server.embedded ? "http://localhost/v1" : "");
+    if (const char* sockets = std::getenv(kModelSocketsVariable); server.embedded && sockets)
+      server.socket = fmt::format("{}/{}.sock", sockets, Sha256Hex(name).substr(0, 12));
     while (server.url.ends_with('/')) server.url.pop_back();
     if (!server.url.starts_with("http://") && !server.url.starts_with("https://"))
       Problem("url: write the server's address, as \"http://127.0.0.1:8000/v1\"");
-    const std::string dialect = Text(table, "dialect", "openai");
+    const std::string dialect = Text(table, "dialect", server.embedded ? "vllm" : "openai");
+    if (server.embedded && (dialect != "vllm" || table.contains("checkpoints")))
+      Problem("the embedded server has the dialect vllm and takes no `checkpoints`: add a `url`");
     server.dialect = FindDialect(dialect);
     if (server.dialect == nullptr)
       Problem(fmt::format("dialect: '{}' is not one of {}", dialect, DialectNames()));
     server.model = Text(table, "model");
-    server.concurrency = static_cast<int>(Number(table, "concurrency", 16, 1, 4096));
+    server.concurrency =
+        static_cast<int>(Number(table, "concurrency", server.embedded ? 64 : 16, 1, 4096));
     server.timeout = Seconds(Number(table, "timeout_s", 600, 0.01, 1500));
     server.rules.patience = Seconds(Number(table, "patience_s", 1200, 0, 1500));
     server.rules.backoff = Seconds(Number(table, "backoff_s", 1, 0.001, 60));
@@ -63,7 +74,7 @@ class Reader {
       json << toml::json_formatter(request);
       server.extra = json.str();
     }
-    ReadKey(table, server);
+    if (keys_ == ModelKeys::kRead) ReadKey(table, server);
     return server;
   }
 
@@ -90,6 +101,31 @@ class Reader {
     Problem(fmt::format("{}: write a number from {} to {}", name, least, most));
     return otherwise;
   }
+  ModelTraining ReadTraining(const toml::table& table) {
+    ModelTraining training{.base = Text(table, "base")};
+    std::error_code ignored;
+    const std::filesystem::path beside =
+        std::filesystem::absolute(folder_ / training.base, ignored);
+    if (training.base.starts_with('.') ||
+        (!training.base.empty() && std::filesystem::is_directory(beside, ignored)))
+      training.base = beside.lexically_normal().string();
+    const auto word = [&](const char* name, const char* pattern, const char* advice) {
+      std::string text = Text(table, name, "auto");
+      if (::fnmatch(pattern, text.c_str(), FNM_EXTMATCH) != 0)
+        Problem(fmt::format("{}: write {}", name, advice));
+      return text;
+    };
+    training.dtype = word("dtype", "@(auto|float32|bfloat16)", "auto, float32 or bfloat16");
+    training.device = word("train_device", "@(auto|cpu|cuda|cuda:+([0-9])*(,+([0-9])))",
+                           "auto, cpu, cuda, or one GPU for each rank, as cuda:0,1");
+    training.server_device =
+        word("server_device", "@(auto|cpu|cuda|cuda:+([0-9]))", "auto, cpu, cuda, or cuda:N");
+    training.ranks = static_cast<int>(Number(table, "ranks", 1, 1, 64));
+    training.micro_batch_tokens =
+        static_cast<int64_t>(Number(table, "micro_batch_tokens", 8192, 1, 1e7));
+    training.step_timeout = Seconds(Number(table, "step_timeout_s", 3600, 1, 86400));
+    return training;
+  }
   void ReadKey(const toml::table& table, ModelServer& server) {
     const std::string variable = Text(table, "key_env"), file = Text(table, "key_file");
     if (!variable.empty()) {
@@ -114,12 +150,13 @@ class Reader {
 
   const std::string file_;
   const std::filesystem::path folder_;
+  const ModelKeys keys_;
   std::string what_, problems_;
 };
 
 }  // namespace
 
-Result<ModelList> LoadModels(const std::filesystem::path& path) {
+Result<ModelList> LoadModels(const std::filesystem::path& path, ModelKeys keys) {
   ASSIGN_OR_RETURN(const std::string text, ReadFile(path, kMostListBytes));
   const toml::parse_result parsed = toml::parse(text, path.string());
   if (!parsed) {
@@ -127,7 +164,7 @@ Result<ModelList> LoadModels(const std::filesystem::path& path) {
     return Fail(ErrorCode::kInvalidInput, fmt::format("{}:{}:{}: {}", path.string(), at.line,
                                                       at.column, parsed.error().description()));
   }
-  Reader reader(path.string(), path.parent_path());
+  Reader reader(path.string(), path.parent_path(), keys);
   ModelList models;
   for (const auto& [key, value] : parsed.table()) {
     const std::string name(key.str());
@@ -140,6 +177,23 @@ Result<ModelList> LoadModels(const std::filesystem::path& path) {
   return models;
 }
 
+Status CheckTrainable(const ModelServer& server) {
+  const auto refuse = [&](const std::string& why) {
+    return Fail(ErrorCode::kInvalidInput,
+                fmt::format("model {} cannot be trained: {}", server.name, why));
+  };
+  if (server.training.base.empty())
+    return refuse("its entry in the list of models has no `base` (docs/llm-training.md)");
+  if (!server.dialect->serves_adapters)
+    return refuse(fmt::format(
+        "training needs exact token ids and LoRA adapters that are loaded at run time, which the "
+        "dialect {} does not give; use vllm, or remove `url` to use the embedded server",
+        server.dialect->name));
+  if (!server.checkpoints.empty())
+    return refuse("`checkpoints` would replace the base weights under its adapter");
+  return {};
+}
+
 Result<const ModelServer*> FindModel(const ModelList& models, const std::string& name) {
   if (name.empty() && models.size() == 1) return &models.begin()->second;
   if (const auto found = models.find(name); found != models.end()) return &found->second;
@@ -149,8 +203,9 @@ Result<const ModelServer*> FindModel(const ModelList& models, const std::string&
     return Fail(ErrorCode::kInvalidInput,
                 "this worker knows no language model: name them in a file, and the file in the "
                 "worker's setting `models` (docs/language-models.md)");
-  return Fail(ErrorCode::kInvalidInput,
-              fmt::format("policy: this worker has no model '{}': write one of {}", name, names));
+  return Fail(
+      ErrorCode::kInvalidInput,
+      fmt::format("policy: the list of models has no model '{}': write one of {}", name, names));
 }
 
 }  // namespace warpsmith

@@ -17,6 +17,9 @@
 //   checkpoints = "/runs/grpo"              # of its trainer: the server moves on to the newest
 //   [qwen.request]                          # fields that go with each request as they are
 //   chat_template_kwargs = {enable_thinking = false}
+//
+// A model with a `base` can be trained, and needs no `url` under `warpsmith up`, which then starts
+// the embedded server for it. docs/llm-training.md lists the settings of training.
 #pragma once
 
 #include <filesystem>
@@ -30,8 +33,24 @@
 
 namespace warpsmith {
 
+// The variable in which `warpsmith up` names the folder of its embedded servers' sockets.
+constexpr const char* kModelSocketsVariable = "WARPSMITH_MODEL_SOCKETS";
+
+struct ModelTraining {
+  std::string base;  // a folder, or a name on Hugging Face's hub; empty: it cannot be trained
+  std::string dtype = "auto";
+  std::string device = "auto";         // of the training engine
+  std::string server_device = "auto";  // of the embedded server
+  int ranks = 1;
+  int64_t micro_batch_tokens = 8192;
+  Duration step_timeout = std::chrono::hours(1);
+};
+
 struct ModelServer {
   std::string name, url, model;
+  bool embedded = false;  // It has no `url`; the embedded server listens at `socket`.
+  std::string socket;     // empty where no `warpsmith up` has started one
+  ModelTraining training;
   const Dialect* dialect = nullptr;
   std::string key;  // never logged, printed or recorded
   int concurrency = 16;
@@ -45,8 +64,14 @@ struct ModelServer {
 
 using ModelList = std::map<std::string, ModelServer>;
 
+// A program that calls no server skips the keys, which its machine need not have.
+enum class ModelKeys { kRead, kSkip };
+
 // kInvalidInput lists every problem; kNotFound: no such file. Relative paths are the file's.
-Result<ModelList> LoadModels(const std::filesystem::path& path);
+Result<ModelList> LoadModels(const std::filesystem::path& path, ModelKeys keys = ModelKeys::kRead);
+
+// kInvalidInput says why the learner cannot train this model.
+[[nodiscard]] Status CheckTrainable(const ModelServer& server);
 
 // kInvalidInput: it is not there; the message names those that are. Empty: the only one.
 Result<const ModelServer*> FindModel(const ModelList& models, const std::string& name);

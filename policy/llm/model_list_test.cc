@@ -70,5 +70,32 @@ TEST_F(ModelListTest, ARunNamesAModelThatIsThere) {
   EXPECT_THAT(FindModel({}, "a").error().message, HasSubstr("docs/language-models.md"));
 }
 
+TEST_F(ModelListTest, AModelWithABaseAndNoUrlUsesTheEmbeddedServer) {
+  const auto models = Load("[a]\nbase = './tiny'\n[b]\nbase = 'Owner/Model'\nranks = 2\n");
+  ASSERT_TRUE(models) << models.error().message;
+  EXPECT_TRUE(models->at("a").embedded);
+  EXPECT_EQ(models->at("a").training.base, folder_.path() / "tiny");
+  EXPECT_EQ(models->at("b").training.base, "Owner/Model");
+  EXPECT_EQ(models->at("b").training.ranks, 2);
+  EXPECT_TRUE(CheckTrainable(models->at("a")));
+}
+
+TEST_F(ModelListTest, RejectsBadTrainingSettings) {
+  const std::string problems = Problems(
+      "[a]\nbase = 'm'\ndialect = 'sglang'\ndtype = 'int4'\ntrain_device = 'cuda:0,'\n"
+      "server_device = 'cuda:0,1'\nranks = 0\n[b]\nmodel = 'm'\n");
+  for (const char* said :
+       {"add a `url`", "dtype", "train_device", "server_device", "ranks", "[b] url"})
+    EXPECT_THAT(problems, HasSubstr(said));
+}
+
+TEST_F(ModelListTest, NamesTheDialectThatCannotBeTrained) {
+  const auto models =
+      Load("[a]\nurl = 'http://x'\nbase = 'm'\n[b]\nurl = 'http://x'\ndialect = 'vllm'\n");
+  ASSERT_TRUE(models) << models.error().message;
+  EXPECT_THAT(CheckTrainable(models->at("a")).error().message, HasSubstr("dialect openai"));
+  EXPECT_THAT(CheckTrainable(models->at("b")).error().message, HasSubstr("no `base`"));
+}
+
 }  // namespace
 }  // namespace warpsmith

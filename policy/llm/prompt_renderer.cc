@@ -4,11 +4,11 @@
 #include <sys/socket.h>
 
 #include <cerrno>
-#include <cstdlib>
 
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
 #include "common/wire/json.h"
+#include "policy/llm/python_command.h"
 
 namespace warpsmith {
 namespace {
@@ -18,14 +18,6 @@ constexpr size_t kMostBytes = 64 << 20;
 constexpr int kChildFd = 3;
 
 std::filesystem::path Shipped() { return ShareDirectory() / "prompts"; }
-
-// WARPSMITH_PYTHON, the environment that tools/setup made, else python3 on PATH.
-std::string Python() {
-  if (const char* set = std::getenv("WARPSMITH_PYTHON"); set && *set) return set;
-  const std::string built = WARPSMITH_BUILD_VENV "/bin/python3";
-  std::error_code error;
-  return std::filesystem::exists(built, error) ? built : "python3";
-}
 
 }  // namespace
 

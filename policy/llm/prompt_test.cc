@@ -3,10 +3,10 @@
 
 #include <cstdlib>
 
+#include "common/model/reply.h"
 #include "common/runtime/files.h"
 #include "common/suite/plan_file.h"
 #include "policy/grammar/shipped_tasks.h"
-#include "policy/llm/core/candidate_text.h"
 #include "policy/llm/core/prompt_data.h"
 #include "policy/llm/prompt_renderer.h"
 

@@ -54,6 +54,8 @@ ARROWS = {
     "worker/shell": ["worker"] + COMMON,
     "learner/core": PURE,
     "learner/torch": ["learner/core", "policy/core", "policy/grammar", "policy/torch"] + COMMON,
+    "learner/loss": ["learner/core"] + PURE,
+    "learner/engine": ["learner", "policy/llm/model_list.h", "policy/llm/python_command.h"] + COMMON,
     "learner/shell": ["learner"] + COMMON,
     # The command's client and the JSON that it prints.
     "gateway/core": ["common/wire", "common/suite", "common/runtime/sha256.h", "tools/warpsmith/json.h"] + PURE,

@@ -8,9 +8,9 @@ warpsmith_test(cli_test THREADED SRCS bulk_input_test.cc bulk_test.cc client_tes
                sharing_test.cc show_test.cc versus_test.cc watched_file_test.cc DEPS cli)
 
 warpsmith_program(warpsmith
-  SRCS main.cc again.cc arguments.cc backup.cc batch.cc best.cc doctor.cc eval.cc import.cc jobs.cc judging.cc keys.cc lint.cc
-       mcp.cc operate.cc report.cc run.cc status.cc up.cc workers.cc
-  DEPS cli policy_grammar suite clockd_client coordinator_store process_evaluator sandbox)
+  SRCS main.cc again.cc arguments.cc backup.cc batch.cc best.cc doctor.cc eval.cc import.cc jobs.cc judging.cc keys.cc
+       language_models.cc lint.cc mcp.cc operate.cc report.cc run.cc status.cc up.cc workers.cc
+  DEPS checkpoints cli model_list policy_grammar suite clockd_client coordinator_store process_evaluator sandbox)
 set_source_files_properties(arguments.cc PROPERTIES
   COMPILE_DEFINITIONS WARPSMITH_VERSION="${PROJECT_VERSION}")
 

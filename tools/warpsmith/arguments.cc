@@ -334,6 +334,10 @@ void AddServing(CLI::App* app, Invocation* action) {
   up.app->add_option("--listen", o.listen, "address of the coordinator")->capture_default_str();
   up.app->add_option("--keys", o.keys,
                      "folder of `warpsmith keys`: needed where other machines are to connect");
+  up.app
+      ->add_option("--models", o.models,
+                   "list of language models; one without a `url` gets the embedded server")
+      ->envname("WARPSMITH_MODELS");
   up.app->add_option("--workers", o.workers, "worker processes")
       ->check(CLI::Range(0, 256))
       ->capture_default_str();
@@ -346,6 +350,41 @@ void AddServing(CLI::App* app, Invocation* action) {
       "0 the assistant has left; 2 bad input; 3 no Python with the package; 70 internal.", RunMcp);
   mcp.app->add_flag("--http{7481}", mcp.options->http_port,
                     "on 127.0.0.1 at this port, instead of over the standard streams");
+}
+
+void AddLanguageModels(CLI::App* app, Invocation* action) {
+  auto model = Add<ExportModelOptions>(
+      app, action, "export", "write a run's trained language model for transformers and PEFT",
+      "warpsmith export 3 -o my-adapter",
+      "0 written; 2 bad input, or no such checkpoint; 6 corrupt checkpoint; 70 internal.",
+      RunExportModel);
+  model.app->add_option("run", model.options->run, "number of a trained_llm run")
+      ->required()
+      ->transform(RunNumber());
+  model.app->add_option("-o,--output", model.options->output, "new folder (default: run-N-model)");
+  model.app->add_flag("--merge", model.options->merge,
+                      "write the whole model with the adapter merged in, instead of the adapter");
+  model.app
+      ->add_option("--learner-directory", model.options->learner_directory,
+                   "folder of the learner's checkpoints")
+      ->capture_default_str();
+
+  auto tiny = Add<TinyModelOptions>(
+      app, action, "tiny-model",
+      "train the built-in tiny language model on judged kernels; needs `warpsmith up`",
+      "warpsmith tiny-model suites/tiny/train.yaml runs/tiny",
+      "0 written; 1 too little usable data; 2 bad input; 4 the coordinator is unreachable.",
+      RunTinyModel);
+  tiny.app->add_option("suite", tiny.options->suite, "suite of element-wise tasks")->required();
+  tiny.app->add_option("folder", tiny.options->output, "where the model is written")->required();
+  tiny.app->add_option("--seed", tiny.options->seed, "of the weights and the data's order")
+      ->capture_default_str();
+  tiny.app->add_option("--steps", tiny.options->steps, "of supervised training (0: the default)")
+      ->check(CLI::Range(0, 1'000'000));
+  tiny.app->add_option("--device", tiny.options->device, "on which the kernels are judged")
+      ->check(CLI::IsMember(Texts(DeviceWords())))
+      ->capture_default_str();
+  AddCoordinator(tiny.app, &tiny.options->coordinator);
 }
 
 void AddOperating(CLI::App* app, Invocation* action) {
@@ -586,6 +625,7 @@ std::variant<Invocation, int> ParseArguments(int argc, const char* const* argv) 
   AddWorkers(&app, &action);
   AddRecords(&app, &action);
   AddProfile(&app, &action);
+  AddLanguageModels(&app, &action);
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& e) {

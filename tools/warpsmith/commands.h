@@ -133,7 +133,8 @@ struct UpOptions {
   std::string directory = "runs/default";
   std::string device = "auto";
   std::string listen = "tcp://127.0.0.1:*";
-  std::string keys;  // folder of `warpsmith keys`; empty: this machine only
+  std::string keys;    // folder of `warpsmith keys`; empty: this machine only
+  std::string models;  // the list of language models; empty: none
   int workers = 1;
   int capacity = 0;  // jobs a worker holds at once; 0: its own default
 };
@@ -238,6 +239,24 @@ struct LeaderboardOptions {
   std::string coordinator;
 };
 Result<int> RunLeaderboard(const LeaderboardOptions& options);
+
+struct ExportModelOptions {
+  uint64_t run = 0;
+  std::string output;  // empty: run-N-model
+  std::string learner_directory = "runs/current/learner";
+  bool merge = false;
+};
+Result<int> RunExportModel(const ExportModelOptions& options);
+
+struct TinyModelOptions {
+  std::string suite;
+  std::string output;
+  std::string device = "auto";
+  std::string coordinator;
+  uint64_t seed = 1;
+  int steps = 0;  // 0: the recipe's default
+};
+Result<int> RunTinyModel(const TinyModelOptions& options);
 
 struct ReportOptions {
   std::vector<uint64_t> runs;  // none: the newest that learns, and the newest random one

@@ -86,6 +86,17 @@ std::string Calls(const std::vector<ToolCall>& calls) {
   return table.empty() ? "" : "\n" + table.ToString();
 }
 
+// A language model's reply. A grammar's generation has no text.
+std::string Reply(const std::optional<Generation>& generation) {
+  if (!generation || generation->text.empty()) return "";
+  std::string title = "the model's reply";
+  if (generation->stop == GenerationStop::kLength) title += ", cut off at its token limit";
+  if (!generation->ids.empty())
+    title += fmt::format(" ({} tokens after a prompt of {}; --json has ids and log-probabilities)",
+                         generation->ids.size(), generation->prompt.size());
+  return fmt::format("\n{}:\n{}\n", title, generation->text);
+}
+
 std::string Timings(const std::vector<Measurement>& measurements) {
   if (measurements.empty()) return "";
   Table table({"case", ">candidate us", ">baseline us", "", ">speed-up", ">interval", "verdict",
@@ -245,7 +256,7 @@ std::string Explain(const JudgedCandidate& judged) {
   text += ShowProfile(evaluation);
   if (!evaluation.log.empty() && !IsCorrect(evaluation.outcome))
     text += "\n" + FirstLines(evaluation.log) + "\n";
-  text += "\njudged by: ";
+  text += Reply(judged.generation) + "\njudged by: ";
   for (const auto& [name, value] : WhatJudged(evaluation.device))
     text += (name == "kind of device" ? "" : ", " + name + " ") + value;
   if (TraitsOf(evaluation.device.kind).modelled)

@@ -28,6 +28,7 @@ std::string EvaluationJson(const JudgedCandidate& judged, const Json& beside) {
   json["judged"] = {{"candidate", judged.candidate},
                     {"task", ToJson(judged.task)},
                     {"calls", ToJson(judged.calls)}};
+  if (judged.generation) json["judged"]["generation"] = ToJson(*judged.generation);
   json.update(beside);
   return JsonLine(json);
 }

@@ -13,8 +13,11 @@
 #include <mutex>
 
 #include "common/base/unique_fd.h"
+#include "common/runtime/device_lock.h"
 #include "common/runtime/files.h"
 #include "common/runtime/signals.h"
+#include "policy/llm/model_list.h"
+#include "policy/llm/python_command.h"
 #include "tools/warpsmith/commands.h"
 #include "tools/warpsmith/kept.h"
 #include "tools/warpsmith/programs.h"
@@ -43,6 +46,7 @@ class House {
     ASSIGN_OR_RETURN(const UniqueFd lock, LockDirectory(directory_, "`warpsmith up`"));
     RETURN_IF_ERROR(FindPrograms());
     RETURN_IF_ERROR(PlaceRedisSocket());
+    RETURN_IF_ERROR(FindEmbeddedModels());
     std::error_code ignored;
     fs::remove(directory_ / "address", ignored);
     fs::remove(directory_ / "coordinator" / "address", ignored);
@@ -86,6 +90,33 @@ class House {
       redis_socket_ = socket_directory_.path() / "redis.sock";
     }
     return MakeDirectories(directory_ / "redis");
+  }
+
+  // Workers and the learner inherit these variables. No other thread runs yet.
+  Status FindEmbeddedModels() {
+    if (options_.models.empty()) return {};
+    ASSIGN_OR_RETURN(model_sockets_, TempDirectory::Make("warpsmith-models"));
+    ::setenv("WARPSMITH_MODELS", options_.models.c_str(), 1);
+    ::setenv(kModelSocketsVariable, model_sockets_.path().c_str(), 1);
+    ::setenv(kDeviceLocksVariable, model_sockets_.path().c_str(), 0);
+    const auto models = LoadModels(options_.models, ModelKeys::kSkip);
+    if (!models) Notice("runs with language models will not work: " + models.error().message);
+    for (const auto& [name, model] : models.value_or(ModelList()))
+      if (model.embedded) embedded_models_.push_back(model);
+    return {};
+  }
+
+  void StartModelServers() {
+    for (const ModelServer& model : embedded_models_) {
+      std::string name = "model-" + model.name;
+      std::ranges::replace(name, '/', '-');
+      SubprocessOptions options = EngineCommand(
+          "serve", {"--model", model.training.base, "--name",
+                    model.model.empty() ? model.name : model.model, "--socket", model.socket,
+                    "--dtype", model.training.dtype, "--device", model.training.server_device});
+      options.stdout_path = options.stderr_path = directory_ / "logs" / (name + ".log");
+      model_servers_.push_back(Keep(name, [options] { return options; }));
+    }
   }
 
   // `settings`: a process reads DIRECTORY/<settings>.toml where the user put one.
@@ -207,6 +238,7 @@ class House {
 
   Status StartPeers() {
     if (address_.empty()) return {};  // stopped before it came so far
+    StartModelServers();
     for (int i = 0; i < options_.workers; ++i) {
       const std::string name = fmt::format("worker-{}", i);
       peers_.push_back(Keep(
@@ -272,6 +304,7 @@ class House {
   void StopAll() {
     for (auto& peer : peers_) peer->BeginStop();
     for (auto& peer : peers_) peer->Stop();
+    for (auto& server : model_servers_) server->Stop();
     if (coordinator_) coordinator_->Stop();
     if (redis_) redis_->Stop();
   }
@@ -303,14 +336,15 @@ class House {
   StopSignals signals_;
   std::string redis_program_, coordinator_program_, worker_program_, learner_program_;
   std::string gateway_program_;
-  TempDirectory socket_directory_;
+  TempDirectory socket_directory_, model_sockets_;
+  std::vector<ModelServer> embedded_models_;
   fs::path redis_socket_;
   mutable std::mutex mutex_;  // of address_, failure_ and notices
   std::string address_;
   std::optional<Error> failure_;
   std::atomic<bool> hopeless_ = false;
   std::unique_ptr<Kept> redis_, coordinator_;
-  std::vector<std::unique_ptr<Kept>> peers_;
+  std::vector<std::unique_ptr<Kept>> model_servers_, peers_;
 };
 
 }  // namespace

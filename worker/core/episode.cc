@@ -65,7 +65,7 @@ std::vector<Step> Episode::Resume(const Step& last) {
   CHECK(state_ == State::kResuming, "an episode is resumed once");
   Take(last);
   std::vector<Step> steps{last};
-  AnswerTool(steps);
+  AnswerAtOnce(steps);
   steps.erase(steps.begin());
   return steps;
 }
@@ -87,16 +87,24 @@ std::vector<Step> Episode::Moved(Generation generation) {
                                                        : TooLarge(generation));
   Count(steps[0], done_);
   Take(steps[0]);
-  AnswerTool(steps);
+  AnswerAtOnce(steps);
   return steps;
 }
 
-void Episode::AnswerTool(std::vector<Step>& steps) {
+void Episode::AnswerAtOnce(std::vector<Step>& steps) {
   const auto* generation = std::get_if<Generation>(&steps.back());
-  if (generation == nullptr || !std::holds_alternative<ToolRequest>(generation->next)) return;
-  std::optional<ToolCall> call = Call(std::get<ToolRequest>(generation->next));
-  if (!call) return;
-  steps.push_back(*std::move(call));
+  if (generation == nullptr) return;
+  if (const auto* request = std::get_if<ToolRequest>(&generation->next)) {
+    std::optional<ToolCall> call = Call(*request);
+    if (!call) return;
+    steps.push_back(*std::move(call));
+  } else if (generation->stop == GenerationStop::kInterrupted && state_ == State::kJudging) {
+    const Infrastructure failure{InfrastructureKind::kInternal,
+                                 "the model's server failed: " + generation->text.substr(0, 500)};
+    steps.push_back(Judged{{.outcome = failure}, 0, kRewardVersion});
+  } else {
+    return;
+  }
   Count(steps.back(), done_);
   Take(steps.back());
 }

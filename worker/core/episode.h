@@ -59,8 +59,9 @@ class Episode {
   State After(const Step& last) const;
   // The tool's answer. Nothing: a device has to find it out.
   std::optional<ToolCall> Call(const ToolRequest& request);
-  // Calls the tool that the last of the steps asks for, if it does, and adds its answer.
-  void AnswerTool(std::vector<Step>& steps);
+  // Adds what follows from the last of the steps without a device: the answer of the tool that it
+  // calls, or an infrastructure outcome for a reply that the model's server interrupted.
+  void AnswerAtOnce(std::vector<Step>& steps);
 
   uint32_t number_;
   uint64_t job_seed_;

@@ -5,6 +5,7 @@
 
 #include "common/model/advice.h"
 #include "common/model/outcome.h"
+#include "common/model/reply.h"
 #include "common/model/tool.h"
 #include "common/wire/json.h"
 
@@ -38,7 +39,8 @@ Result<WantedEvaluation> ReadCall(const ToolRequest& request) {
   const auto candidate = arguments.find("candidate");
   if (candidate == arguments.end() || !candidate->is_string())
     return Malformed("`candidate` is to be the whole text of one");
-  WantedEvaluation wanted{.candidate = candidate->get<std::string>(), .depth = Depth::kVerify};
+  WantedEvaluation wanted{.candidate = CandidateIn(candidate->get<std::string>()),
+                          .depth = Depth::kVerify};
   wanted.compile_only = request.name == "compile";
   wanted.profile = request.name == "profile";
   if (wanted.profile || request.name == "measure") wanted.depth = Depth::kScreen;

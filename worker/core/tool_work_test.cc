@@ -71,5 +71,23 @@ TEST_F(WorkerStory, ACallThatDiedWithItsWorkerIsMadeAgain) {
   EXPECT_THAT(std::get<ToolCall>(Sent<StepsDone>()[0].steps[0]).result, HasSubstr("2.000x"));
 }
 
+TEST_F(WorkerStory, AToolReadsItsCandidateAsARunDoes) {
+  Welcome();
+  Assign(5, WithTools(Rollout(0, 1)));
+  PolicyAnswers({.next = ToolRequest{"compile", R"({"candidate": "```cuda\nkernel\n```"})"}});
+  EXPECT_EQ(evaluate_.at(0).candidate, "kernel\n");
+}
+
+TEST_F(WorkerStory, AReplyThatTheServerInterruptedIsMaskedWithoutAnEvaluation) {
+  Welcome();
+  Assign(5, WithTools(Rollout(0, 3)));
+  PolicyAnswers({.next = Candidate{}, .stop = GenerationStop::kInterrupted, .text = "HTTP 500"});
+  EXPECT_TRUE(evaluate_.empty());
+  const auto judged = std::get<Judged>(StepsOf(5).at(1));
+  EXPECT_THAT(std::get<Infrastructure>(judged.evaluation.outcome).detail, HasSubstr("HTTP 500"));
+  EXPECT_EQ(judged.reward, 0);
+  EXPECT_TRUE(Sent<StepsDone>().back().ended);
+}
+
 }  // namespace
 }  // namespace warpsmith

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "common/runtime/device_lock.h"
 #include "common/runtime/log.h"
 #include "common/wire/known.h"
 #include "worker/shell/compiled.h"
@@ -49,6 +50,12 @@ std::vector<int> Lane::ChildPids() const {
   return pids;
 }
 
+EvaluateReply Lane::JudgeAlone(const LaneOrder& order) {
+  const auto lock = LockDevice(uuid_, [this] { return Sleep(std::chrono::milliseconds(1)); });
+  if (stopping_) return Lost(InfrastructureKind::kWorkerLost, "the evaluator stops");
+  return lock ? Judge(order) : Lost(InfrastructureKind::kInternal, lock.error().message);
+}
+
 void Lane::Run() {
   Status started = StartOracle();
   if (started) {
@@ -58,8 +65,7 @@ void Lane::Run() {
   }
   while (std::optional<LaneOrder> order = queue_.Pop()) {
     const uint64_t runner = active_ ? active_->number() : 0;
-    EvaluateReply reply =
-        stopping_ ? Lost(InfrastructureKind::kWorkerLost, "the evaluator stops") : Judge(*order);
+    EvaluateReply reply = JudgeAlone(*order);
     reply.log = CutLog(std::move(reply.log), options_.limits.log_bytes);
     order->done(std::move(reply), clock_.TakeState());
     // A runner takes as long to start as several evaluations. So whoever waits behind a fault has
@@ -221,6 +227,7 @@ Status Lane::StartOracle() {
     ready->device.index = options_.index;
     if (options_.clock_lock && !ready->device.uuid.empty())
       clock_ = MeasuringClock(options_.clock_lock(ready->device));
+    uuid_ = ready->device.uuid;
     ready_.set_value(ready->device);
     return {};
   }

@@ -57,6 +57,8 @@ class Lane {
 
  private:
   void Run();
+  // Judges while it holds the device's lock against training and sampling.
+  EvaluateReply JudgeAlone(const LaneOrder& order);
   EvaluateReply Judge(const LaneOrder& order);
   EvaluateReply Converse(const LaneOrder& order, uint32_t locked_clock_mhz);
   // The task's number with this oracle, which is given the task where it does not have it.
@@ -95,6 +97,7 @@ class Lane {
   uint64_t last_runner_ = 0;
   uint64_t last_id_ = 0;
   MeasuringClock clock_;
+  std::string uuid_;  // of the device; empty unless it is a GPU
   std::vector<Subprocess> undead_;
   int deaths_ = 0;  // in a row
   int quarantines_ = 0;

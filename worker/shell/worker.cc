@@ -9,6 +9,7 @@
 #include <optional>
 
 #include "common/model/device_kind.h"
+#include "common/model/policy_kind.h"
 #include "common/net/zmq_transport.h"
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
@@ -101,8 +102,9 @@ Result<Exit> RunWorkerProcess(const WorkerConfig& config, StopSignals& signals) 
   const fs::path policy = config.policy_program.empty() ? ProgramDirectory() / "warpsmith-policy"
                                                         : fs::path(config.policy_program);
   std::vector<std::string> policies = SplitWords(config.policies);
-  if (!config.models.empty() && std::ranges::find(policies, "llm") == policies.end())
-    policies.push_back("llm");
+  for (const std::string_view kind : {std::string_view("llm"), kTrainedLlm})
+    if (!config.models.empty() && std::ranges::find(policies, kind) == policies.end())
+      policies.emplace_back(kind);
   if (!policies.empty() && !fs::exists(policy)) {
     return Fail(ErrorCode::kMissing,
                 "no program " + policy.string() + ": install it, or run with --policies ''");

@@ -62,8 +62,15 @@ def _parse_arguments() -> argparse.Namespace:
     where.add_argument("--listen", type=_address, metavar="HOST:PORT", help="TCP address")
     add("--dtype", choices=["auto", "float32", "bfloat16"], default="auto")
     add("--device", default="auto", help="auto (default), cpu, cuda or cuda:N")
-    add("--threads", type=_positive, metavar="N", help="CPU threads (default: PyTorch's choice)")
+    add("--threads", type=_positive, metavar="N", help="CPU threads (default: half the cores)")
     add("--max-batch", type=_positive, default=64, metavar="N", help="batch size (default: 64)")
+    add(
+        "--cpu-gather-ms",
+        type=_positive,
+        default=700,
+        metavar="MS",
+        help="how long a new batch on a CPU waits for more requests (default: 700)",
+    )
     return parser.parse_args()
 
 
@@ -105,7 +112,13 @@ def main() -> None:
     # Prompts are tokenized one at a time, so the tokenizer's thread pool only costs CPU.
     os.environ.setdefault("TOKENIZERS_PARALLELISM", "false")
     options = ServerOptions(
-        args.model, args.name, args.dtype, args.device, args.threads, args.max_batch
+        args.model,
+        args.name,
+        args.dtype,
+        args.device,
+        args.threads,
+        args.max_batch,
+        args.cpu_gather_ms,
     )
     config = uvicorn.Config(
         Api(options, Worker(options)).app(),

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 from transformers import PreTrainedModel
 
-from warpsmith_engine.models import InputError
+from warpsmith_engine.errors import InputError
 
 
 @dataclass(frozen=True)

@@ -13,7 +13,7 @@ from torch.nn.functional import linear
 from transformers import PreTrainedModel
 from transformers.pytorch_utils import Conv1D
 
-from warpsmith_engine.models import InputError
+from warpsmith_engine.errors import InputError
 
 # These PEFT options change the computation without adding tensors that would reveal them.
 _UNSUPPORTED_OPTIONS = (

@@ -70,6 +70,7 @@ class ServerOptions:
     device: str = "auto"
     threads: int | None = None
     max_batch: int = 64
+    cpu_gather_ms: int = 0
 
 
 @dataclass(frozen=True)

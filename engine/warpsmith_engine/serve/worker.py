@@ -3,13 +3,16 @@
 import contextlib
 import gc
 import logging
+import os
 import queue
 import threading
+import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future, InvalidStateError
 from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 
+from warpsmith_engine.errors import InputError
 from warpsmith_engine.serve.protocol import ApiError, ChatRequest, Json, ServerOptions
 
 if TYPE_CHECKING:
@@ -37,6 +40,8 @@ class Worker:
         self._jobs: queue.SimpleQueue[Callable[[], None]] = queue.SimpleQueue()
         self._loaded: _Loaded | None = None
         self._pending: dict[Sequence, tuple[ChatRequest, Future[Json]]] = {}
+        self._using_device: Callable[[], contextlib.AbstractContextManager[None]]
+        self._gather_s = 0.0
         threading.Thread(target=self._run, name="model", daemon=True).start()
 
     def complete(self, request: ChatRequest, adapter: "Adapter | None") -> Future[Json]:
@@ -52,34 +57,43 @@ class Worker:
         return future
 
     def _on_device(self, work: Callable[[], _T]) -> _T:
-        """Runs `work`. Every model load, adapter load, prefill and decode step passes here.
-
-        Each `work` waits for its CUDA kernels, so the device is idle when this method returns.
-        """
-        return work()
+        """Runs `work`. Every model load, adapter load, prefill and decode step passes here."""
+        with self._using_device():
+            return work()
 
     def _run(self) -> None:
         while True:
             if not self._pending:
                 self._jobs.get()()
+                self._gather()
             for _ in range(self._jobs.qsize()):
                 self._jobs.get()()
             if self._pending:
                 self._step()
+
+    def _gather(self) -> None:
+        """Lets more requests join a new batch, since a decode step costs little more for many."""
+        deadline = time.monotonic() + self._gather_s
+        with contextlib.suppress(queue.Empty):
+            while 0 < len(self._pending) < self._options.max_batch:
+                self._jobs.get(timeout=max(deadline - time.monotonic(), 0))()
 
     def _load(self) -> _Loaded:
         """Returns the codec and the scheduler, and loads them unless an earlier call did."""
         if self._loaded is None:
             import torch
 
+            from warpsmith_engine.device_lock import using
             from warpsmith_engine.models import load_model, load_tokenizer, pick_device
             from warpsmith_engine.serve.chat import ChatCodec
             from warpsmith_engine.serve.scheduler import Scheduler
 
             options = self._options
-            if options.threads is not None:
-                torch.set_num_threads(options.threads)
+            # By default, half of the cores stay free for the evaluator.
+            torch.set_num_threads(options.threads or max(len(os.sched_getaffinity(0)) // 2, 1))
             device = pick_device(options.device)
+            self._using_device = partial(using, device)
+            self._gather_s = options.cpu_gather_ms / 1000 if device.type == "cpu" else 0
             tokenizer = load_tokenizer(options.base)
             scheduler = self._on_device(
                 lambda: Scheduler(
@@ -133,11 +147,7 @@ def _reporting_errors(future: Future[Any]) -> Iterator[None]:
 def _to_api_error(error: Exception) -> ApiError:
     if isinstance(error, ApiError):
         return error
-    # The import fails again if a missing package was the error.
-    with contextlib.suppress(ImportError, OSError):
-        from warpsmith_engine.models import InputError
-
-        if isinstance(error, InputError):
-            return ApiError(str(error))
+    if isinstance(error, InputError):
+        return ApiError(str(error))
     _log.error("A request failed", exc_info=error)
     return ApiError(f"{type(error).__name__}: {error}", status=500, kind="InternalServerError")

@@ -52,7 +52,8 @@ def _parse(arguments: list[str]) -> argparse.Namespace:
 
 
 def _device(options: argparse.Namespace, rank: int) -> "torch.device":
-    from warpsmith_engine.models import InputError, pick_device
+    from warpsmith_engine.errors import InputError
+    from warpsmith_engine.models import pick_device
 
     try:
         if options.gpus:

@@ -4,6 +4,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+from warpsmith_engine.device_lock import using
 from warpsmith_engine.train.checkpoint import new_folder
 from warpsmith_engine.train.errors import (
     ConflictError,
@@ -44,7 +45,7 @@ class Engine:
             return 404, {"error": f"unknown route {route}; use one of {', '.join(self._routes)}"}
         self._at_risk = False
         try:
-            with self._group.together():
+            with using(self._group.device), self._group.together():
                 return 200, self._routes[route](Fields.parse(body))
         except EngineError as error:
             if any(self._group.gather(self._at_risk)):

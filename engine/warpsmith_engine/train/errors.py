@@ -5,7 +5,7 @@ import logging
 
 import torch
 
-from warpsmith_engine.models import InputError
+from warpsmith_engine.errors import InputError
 
 
 class EngineError(Exception):

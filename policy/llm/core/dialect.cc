@@ -18,9 +18,8 @@ constexpr std::array kDialects = {
     Dialect{"openai", "/chat/completions"},
     Dialect{"completions", "/completions", false},
     Dialect{"vllm", "/chat/completions", true, R"("logprobs": true, "return_token_ids": true)",
-            "/weight_info"},
-    Dialect{"sglang", "/chat/completions", true,
-            R"("logprobs": true, "return_prompt_token_ids": true, "return_meta_info": true)",
+            "/weight_info", true},
+    Dialect{"sglang", "/chat/completions", true, R"("logprobs": true, "return_token_ids": true)",
             "/model_info"},
     Dialect{"llama.cpp", "/chat/completions", true, R"("logprobs": true, "top_logprobs": 1)"},
 };
@@ -222,6 +221,15 @@ std::string WriteRequest(const Dialect& dialect, const ModelRequest& request) {
       json.update(extra);
     }
   }
+  if (request.exact_sampling)
+    json.update({{"model", request.model},
+                 {"temperature", request.temperature},
+                 {"top_p", request.top_p},
+                 {"top_k", -1},
+                 {"min_p", 0},
+                 {"repetition_penalty", 1},
+                 {"presence_penalty", 0},
+                 {"frequency_penalty", 0}});
   return json.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 
@@ -244,10 +252,12 @@ Result<ModelReply> ReadReply(std::string_view body) {
     return NoReply("the reply's first choice has neither `message` nor `text`");
   }
   const std::string stop = TextIn(choice, "finish_reason");
-  const bool done = stop == "stop" || stop == "tool_calls" || stop.empty();
+  // Servers have many words for a normal end, and an interrupted reply is never judged.
+  const bool interrupted = stop == "abort" || stop == "error" || stop == "content_filter" ||
+                           stop == "insufficient_system_resource";
   reply.stop = stop == "length" ? GenerationStop::kLength
-               : done           ? GenerationStop::kDone
-                                : GenerationStop::kInterrupted;
+               : interrupted    ? GenerationStop::kInterrupted
+                                : GenerationStop::kDone;
   reply.ids = IdsIn(choice, "token_ids");
   if (reply.ids.empty()) reply.ids = IdsIn(choice, "response_token_ids");
   reply.prompt_ids = IdsIn(json, "prompt_token_ids");

@@ -3,7 +3,7 @@
 //   openai       POST URL/chat/completions, with what every such server knows
 //   completions  POST URL/completions: one text, for models without a chat template
 //   vllm         openai, with token ids and log-probabilities (return_token_ids, from 0.10.2 on)
-//   sglang       the same by its own names (return_prompt_token_ids, return_meta_info)
+//   sglang       the same, with the ids under other names in the reply
 //   llama.cpp    the same of llama-server, which puts ids beside log-probabilities
 #pragma once
 
@@ -25,6 +25,8 @@ struct Dialect {
   bool chat = true;               // messages, and calls of tools; else one text
   std::string_view wants = {};    // fields of its own in a request: the inside of a JSON object
   std::string_view weights = {};  // where it names those that it serves; empty: it takes no others
+  // It reports exact ids and loads LoRA adapters under new names, as training needs.
+  bool serves_adapters = false;
 };
 
 // Null: there is none of this name.
@@ -41,6 +43,8 @@ struct ModelRequest {
   int64_t max_tokens = 0;
   double temperature = 1, top_p = 1;
   uint64_t seed = 0;
+  // Turns off the sampling filters and penalties that a server or `extra` would otherwise apply.
+  bool exact_sampling = false;
   std::vector<const Tool*> tools;  // that it may call
   std::vector<ToolCall> calls;     // that it made since the prompt, with their answers
   bool may_call = true;            // once more

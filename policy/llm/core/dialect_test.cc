@@ -164,5 +164,27 @@ TEST(RefusalText, WhateverShapeItHas) {
   EXPECT_LT(RefusalText(R"({"error": ")" + std::string(5000, 'x') + "\"}").size(), 500u);
 }
 
+TEST(Dialects, ThoseWithTokenIdsRequestThem) {
+  for (const char* name : {"vllm", "sglang"})
+    EXPECT_THAT(WriteRequest(*FindDialect(name), {}), HasSubstr(R"("return_token_ids":true)"));
+}
+
+TEST(Dialects, ExactSamplingOverridesTheOperatorsFilters) {
+  const std::string body = WriteRequest(
+      *FindDialect("vllm"),
+      {.model = "v7", .exact_sampling = true, .extra = R"({"top_k": 20, "model": "base"})"});
+  EXPECT_THAT(body, HasSubstr(R"("top_k":-1)"));
+  EXPECT_THAT(body, HasSubstr(R"("model":"v7")"));
+}
+
+TEST(Dialects, OnlyAServersFailureCountsAsAnInterruption) {
+  const auto stop = [](const std::string& reason) {
+    return ReadReply(R"({"choices": [{"text": "", "finish_reason": ")" + reason + R"("}]})")->stop;
+  };
+  EXPECT_EQ(stop("abort"), GenerationStop::kInterrupted);
+  EXPECT_EQ(stop("eos_token"), GenerationStop::kDone);
+  EXPECT_EQ(stop("length"), GenerationStop::kLength);
+}
+
 }  // namespace
 }  // namespace warpsmith

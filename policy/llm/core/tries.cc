@@ -19,13 +19,14 @@ TryEnd::Kind KindOfStatus(int status) {
 }
 
 AfterTry Tries::After(TimePoint now, const TryEnd& end, std::optional<TimePoint> last_reply) {
+  if (end.out_of_quota) return AfterTry::kRefused;
   wait_ = std::min(rules_.longest_backoff, rules_.backoff * (1 << std::min(count_++, 20)));
   if (end.retry_after) wait_ = std::max(wait_, *end.retry_after);
   const bool patient = now + wait_ - began_ <= rules_.patience;
   switch (end.kind) {
     case TryEnd::Kind::kReplied: return AfterTry::kDone;
     case TryEnd::Kind::kRefused: {
-      const bool hopeless = end.status == 401 || end.status == 403 || end.status == 404;
+      const bool hopeless = end.status >= 401 && end.status <= 404;
       return hopeless || !last_reply ? AfterTry::kRefused : AfterTry::kLost;
     }
     case TryEnd::Kind::kBroken:

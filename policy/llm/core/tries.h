@@ -3,9 +3,9 @@
 //   how it ended                         what then
 //   a whole reply                        done
 //   no connection, 429, 502, 503, 504    again, as long as patience lasts
-//   500, or a reply that breaks off,     again, `broken` times; then the turn is lost, and the
-//   is late, too large or none at all    model is told so
-//   401, 403, 404                        refused: nothing helps but the operator
+//   500, or a reply that breaks off,     again, `broken` times; then the turn is lost, and is
+//   is late, too large or none at all    masked
+//   401 to 404, or an exhausted quota    refused: nothing helps but the operator
 //   any other 4xx                        lost, if this server ever replied; else refused
 #pragma once
 
@@ -28,6 +28,7 @@ struct TryEnd {
   enum class Kind { kReplied, kAway, kBroken, kRefused } kind = Kind::kReplied;
   int status = 0;                       // of HTTP; 0: there was none
   std::optional<Duration> retry_after;  // as the server asks
+  bool out_of_quota = false;            // Waiting would not help, though the status may be 429.
 };
 // By the status of a whole answer; 2xx is kReplied, whatever the body holds.
 TryEnd::Kind KindOfStatus(int status);

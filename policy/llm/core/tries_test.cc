@@ -62,5 +62,11 @@ TEST(KindOfStatus, WhatHelps) {
   EXPECT_EQ(KindOfStatus(503), Kind::kAway);
 }
 
+TEST_F(TriesTest, AnExhaustedQuotaIsNotWaitedFor) {
+  EXPECT_EQ(End({KindOfStatus(402), 402, {}}, true), AfterTry::kRefused);
+  EXPECT_EQ(End({.kind = KindOfStatus(429), .status = 429, .out_of_quota = true}, true),
+            AfterTry::kRefused);
+}
+
 }  // namespace
 }  // namespace warpsmith

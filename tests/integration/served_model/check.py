@@ -104,13 +104,14 @@ def run_file(folder, policy, evaluations, suite="mine.yaml", limits=""):
     return "run.yaml"
 
 
-def play(folder, policy, evaluations):
+def play(folder, policy, evaluations, masked=0):
     """Runs to its end: its status, and how many evaluations ended in each way."""
     told = warpsmith(folder, "run", run_file(folder, policy, evaluations))
     assert "complete" in told, told
     status = max(json.loads(warpsmith(folder, "status", "--json"))["runs"], key=lambda run: run["run"])
+    assert status["infrastructure_evaluations"] == masked, status
+    evaluations -= masked  # A masked first turn ends its episode.
     assert status["finished_evaluations"] == evaluations, status
-    assert status["infrastructure_evaluations"] == 0, status
     counted = collections.Counter()
     for number in range(1, evaluations + 1):
         record = json.loads(warpsmith(folder, "explain", str(status["run"]), str(number), "--json"))
@@ -149,9 +150,25 @@ def test_mixed(folder, server):
 
 
 def test_dying(folder, server):
-    counted = play(folder, "kind: llm, model: dying, max_tokens: 1000", 4)
-    assert counted == {"correct": 3, "rejected": 1}, counted
-    assert sum("No whole reply came" in text for text in later_prompts(server)) == 1
+    counted = play(folder, "kind: llm, model: dying, max_tokens: 1000", 4, masked=1)
+    assert counted == {"correct": 2, "infrastructure": 1}, counted
+    assert len(later_prompts(server)) == 1
+
+
+def test_failing(folder):
+    """A server's failure is never a reward, and the run fails with the server's message."""
+    for model, said, rewarded in (("broken", "3 turns in a row: HTTP 500: by the script", 0),
+                                  ("unpaid", "HTTP 402: by the script", 1), ("spent", "HTTP 429", 0)):
+        told = warpsmith(folder, "run", run_file(folder, f"kind: llm, model: {model}", 32), expect=1)
+        assert "failed" in told and said in told, told
+        run = max(json.loads(warpsmith(folder, "status", "--json"))["runs"], key=lambda run: run["run"])
+        assert run["finished_evaluations"] - run["infrastructure_evaluations"] <= rewarded, run
+
+
+def test_timeouts_are_charged(folder):
+    play(folder, "kind: llm, model: late, max_tokens: 1000", 4)
+    run = max(json.loads(warpsmith(folder, "status", "--json"))["runs"], key=lambda run: run["run"])
+    assert run["spent"]["tokens"] > 4 * 15 + 1000, run
 
 
 def test_locked(folder):
@@ -260,6 +277,10 @@ def test(folder):
     servers = {"mixed": ScriptedServer(mixed), "dying": ScriptedServer(dying()),
                "tools": ScriptedServer(with_tools()), "good": ScriptedServer(lambda number, asked: ("says", GOOD)),
                "locked": ScriptedServer(lambda number, asked: ("status", 401, {})),
+               "broken": ScriptedServer(lambda number, asked: ("status", 500, {})),
+               "unpaid": ScriptedServer(lambda number, asked: ("status", 402, {}) if number else ("says", GOOD)),
+               "spent": ScriptedServer(lambda number, asked: ("quota",)),
+               "late": ScriptedServer(lambda number, asked: ("says", GOOD) if number else ("slow", 4, GOOD)),
                **{dialect: ScriptedServer(trained(dialect, folder / dialect)) for dialect in ("vllm", "sglang")}}
     (folder / "mine.yaml").write_text(SUITE)
     (folder / "more.yaml").write_text(SUITE.replace("mine", "more") + UNWRITABLE)
@@ -280,6 +301,8 @@ def test(folder):
         test_mixed(folder, servers["mixed"])
         test_dying(folder, servers["dying"])
         test_locked(folder)
+        test_failing(folder)
+        test_timeouts_are_charged(folder)
         test_tools(folder, servers["tools"])
         test_limits(folder)
         for dialect in ("vllm", "sglang"):

@@ -29,6 +29,7 @@ class ScriptedServer(http.server.ThreadingHTTPServer):
     ("says", text)            a whole reply
     ("json", dict)            a whole reply, as it stands
     ("status", N, headers)    a refusal
+    ("quota",)                OpenAI's refusal for an account without credit
     ("raw", bytes)            what is no reply
     ("half", text)            the connection ends in the middle of a reply
     ("reset",)                the connection is reset before any
@@ -93,6 +94,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
             return self.answer(200, json.dumps(rest[0]).encode())
         if kind == "status":
             return self.answer(rest[0], b'{"error": {"message": "by the script"}}', rest[1])
+        if kind == "quota":
+            error = {"message": "No credit.", "type": "insufficient_quota", "code": "insufficient_quota"}
+            return self.answer(429, json.dumps({"error": error}).encode())
         if kind == "raw":
             return self.answer(200, rest[0])
         if kind == "slow":

@@ -1,0 +1,129 @@
+#include "common/model/reply.h"
+
+#include <algorithm>
+#include <array>
+#include <optional>
+#include <utility>
+#include <vector>
+
+namespace warpsmith {
+namespace {
+
+constexpr size_t kNowhere = std::string_view::npos;
+constexpr std::string_view kBlanks = " \t\r";
+constexpr std::array<std::pair<std::string_view, std::string_view>, 3> kReasoningTags = {
+    {{"<think>", "</think>"}, {"<thinking>", "</thinking>"}, {"[THINK]", "[/THINK]"}}};
+
+bool Contains(std::string_view text, std::string_view part) { return text.find(part) != kNowhere; }
+
+std::string_view Trimmed(std::string_view text) {
+  const size_t first = text.find_first_not_of(kBlanks);
+  return first == kNowhere ? "" : text.substr(first, text.find_last_not_of(kBlanks) + 1 - first);
+}
+
+// Removes the first line from `text` and returns it without its line feed.
+std::string_view TakeLine(std::string_view& text) {
+  const std::string_view line = text.substr(0, text.find('\n'));
+  text.remove_prefix(std::min(line.size() + 1, text.size()));
+  return line;
+}
+
+// A chat template may open the reasoning in the prompt, so a closing tag counts by itself.
+std::string_view WithoutReasoning(std::string_view reply) {
+  for (const auto& [open, close] : kReasoningTags) {
+    if (const size_t end = reply.rfind(close); end != kNowhere)
+      reply.remove_prefix(end + close.size());
+    reply = reply.substr(0, reply.find(open));
+  }
+  return reply;
+}
+
+// Returns where the comment that holds a plan begins.
+size_t FindPlanComment(std::string_view text) {
+  for (size_t at = text.find("/*"); at != kNowhere; at = text.find("/*", at + 2)) {
+    const size_t word = text.find_first_not_of(" \t\r\n", at + 2);
+    const bool quoted_in_prose =
+        at > 0 && text[at - 1] == '`' && !text.substr(0, at).ends_with("```");
+    if (word != kNowhere && text.substr(word).starts_with("warpsmith") && !quoted_in_prose)
+      return at;
+  }
+  return kNowhere;
+}
+
+struct OpeningFence {
+  std::string_view marker;
+  size_t indent = 0;
+  std::string_view code;  // that follows on the same line
+};
+
+std::optional<OpeningFence> OpeningFenceIn(std::string_view line) {
+  const bool tildes = Trimmed(line).starts_with("~~~");
+  const std::string_view marker = tildes ? "~~~" : "```";
+  const size_t at = line.rfind(marker);
+  if (at == kNowhere) return std::nullopt;
+  const std::string_view before = Trimmed(line.substr(0, at));
+  const std::string_view after = line.substr(at + marker.size());
+  if (const size_t plan = FindPlanComment(after); plan != kNowhere)
+    return OpeningFence{marker, 0, after.substr(plan)};
+  // Inside a line of prose, only a language's name may follow, and inline code opens nothing.
+  const bool in_prose = before.find_first_not_of(marker[0]) != kNowhere;
+  if (in_prose && (Contains(before, marker) || Contains(Trimmed(after), " "))) return std::nullopt;
+  return OpeningFence{marker, in_prose ? 0 : line.find_first_not_of(kBlanks), ""};
+}
+
+// Removes the rest of a block, with its closing fence, from `text`.
+std::string TakeBlock(const OpeningFence& fence, std::string_view& text) {
+  std::string block = fence.code.empty() ? "" : std::string(fence.code) + "\n";
+  while (!text.empty()) {
+    const bool ends_in_line_feed = Contains(text, "\n");
+    std::string_view line = TakeLine(text);
+    if (Trimmed(line).starts_with(fence.marker)) break;
+    const bool closes = Trimmed(line).ends_with(fence.marker);
+    if (closes) line = line.substr(0, line.find(fence.marker));
+    line.remove_prefix(std::min({fence.indent, line.find_first_not_of(kBlanks), line.size()}));
+    block += line;
+    if (closes) break;
+    if (ends_in_line_feed) block += '\n';
+  }
+  return block;
+}
+
+// A block that only quotes a plan ranks below one that also defines the plan's kernels.
+int RankOfBlock(std::string_view block) {
+  if (FindPlanComment(block) == kNowhere) return 0;
+  return Contains(block, "__global__") || !Contains(block, "kernel") ? 2 : 1;
+}
+
+// Whether nothing but preprocessor directives and line comments stands in `text`.
+bool IsPreamble(std::string_view text) {
+  while (!text.empty()) {
+    const std::string_view line = Trimmed(TakeLine(text));
+    const bool directive = line.size() > 1 && line[0] == '#' && line[1] >= 'a' && line[1] <= 'z';
+    if (!line.empty() && !directive && !line.starts_with("//")) return false;
+  }
+  return true;
+}
+
+}  // namespace
+
+std::string CandidateIn(std::string_view reply) {
+  reply = WithoutReasoning(reply);
+  std::optional<std::string> chosen;
+  int rank = 0;
+  for (std::string_view rest = reply; !rest.empty();) {
+    const auto fence = OpeningFenceIn(TakeLine(rest));
+    if (!fence || (rest.empty() && fence->code.empty())) continue;
+    std::string block = TakeBlock(*fence, rest);
+    if (const int own = RankOfBlock(block); own >= rank) {
+      chosen = std::move(block);
+      rank = own;
+    }
+  }
+  const size_t plan = FindPlanComment(reply);
+  if (rank > 0 || plan == kNowhere) return chosen ? *std::move(chosen) : std::string(reply);
+  if (!IsPreamble(reply.substr(0, plan))) reply.remove_prefix(plan);
+  const size_t fence = reply.find("\n```");
+  return std::string(fence == kNowhere ? reply : reply.substr(0, fence + 1));
+}
+
+}  // namespace warpsmith

@@ -1,0 +1,20 @@
+// Extracts the candidate from a language model's reply. Runs, tool calls and the gateway all use
+// this one reader, so a reply earns the same reward wherever it is judged. Pure.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+namespace warpsmith {
+
+// Reasoning is dropped first, including reasoning that was cut off. Of the rest, this returns the
+// first of these that exists:
+//   1. the last fenced block with a plan and its kernels;
+//   2. the last fenced block with a plan;
+//   3. unfenced source with a plan;
+//   4. the last fenced block;
+//   5. the whole text, so that the plan's parser reports what is missing.
+// A fence may be indented, unclosed, or on one line with prose. A bare candidate is returned as is.
+std::string CandidateIn(std::string_view reply);
+
+}  // namespace warpsmith

@@ -1,0 +1,103 @@
+#include "common/model/reply.h"
+
+#include <gtest/gtest.h>
+
+#include <array>
+
+#include "common/base/random.h"
+
+namespace warpsmith {
+namespace {
+
+TEST(CandidateIn, WhatIsThereOfIt) {
+  EXPECT_EQ(CandidateIn(""), "");
+  EXPECT_EQ(CandidateIn("I cannot do that."), "I cannot do that.") << "its plan's reader says why";
+  EXPECT_EQ(CandidateIn("Here:\n```cuda\n/* warpsmith\ncut"), "/* warpsmith\ncut");
+  EXPECT_EQ(CandidateIn("```"), "```");
+  EXPECT_EQ(CandidateIn("Sure. /* warpsmith\nx */ code"), "/* warpsmith\nx */ code");
+}
+
+TEST(CandidateIn, TheLastBlockWithAPlanCounts) {
+  const std::string plan = "/* warpsmith\nlaunches: []\n*/\n";
+  EXPECT_EQ(CandidateIn("```cuda\n" + plan + "one\n```\nbetter:\n```cpp\n" + plan +
+                        "two\n```\nrun it so:\n```sh\nmake\n```\n"),
+            plan + "two\n");
+  EXPECT_EQ(CandidateIn("```\na\n```\n```\nb\n```"), "b\n");
+}
+
+TEST(CandidateIn, ThoughtsAreNoCandidate) {
+  EXPECT_EQ(CandidateIn("<think>```\n/* warpsmith draft */\n```</think>\n```\nb\n```"), "b\n");
+}
+
+const std::string kKernel =
+    "/* warpsmith\nlaunches:\n  - {kernel: k, grid: 1, block: 1}\n*/\n__global__ void k() {\n}\n";
+
+std::string Indented(const std::string& text) {
+  std::string indented = "   ";
+  for (const char c : text) indented += c == '\n' ? "\n   " : std::string(1, c);
+  return indented;
+}
+
+TEST(CandidateIn, IgnoresADraftInReasoningThatWasCutOff) {
+  EXPECT_EQ(CandidateIn("<think>A draft:\n```cuda\n" + kKernel + "```\nBut wait"), "");
+  EXPECT_EQ(CandidateIn("A draft:\n```cuda\n" + kKernel + "```\n</think>I give up."), "I give up.");
+  EXPECT_EQ(CandidateIn("[THINK]" + kKernel), "");
+}
+
+TEST(CandidateIn, ReturnsABareCandidateUnchanged) {
+  for (const std::string& bare : {kKernel, "#include <cuda_fp16.h>\n// A copy.\n\n" + kKernel,
+                                  kKernel + "// Not a ``` fence here.\n"})
+    EXPECT_EQ(CandidateIn(bare), bare);
+}
+
+TEST(CandidateIn, AcceptsAFenceThatTouchesCode) {
+  const std::string unended = kKernel.substr(0, kKernel.size() - 1);
+  EXPECT_EQ(CandidateIn("```cuda\n" + unended + "```\nDone."), unended);
+  EXPECT_EQ(CandidateIn("```cuda " + kKernel + "```"), kKernel);
+  EXPECT_EQ(CandidateIn("```" + kKernel + "```"), kKernel);
+}
+
+TEST(CandidateIn, FindsTheKernelInAnyCombinationOfSurroundings) {
+  const std::string draft = "```cuda\n/* warpsmith\n*/\n__global__ void draft() {}\n```\n";
+  const std::array<std::string, 6> before = {
+      "",    "Use ```x``` here.\n", "<think>" + draft + "</think>",
+      draft, "```python\nx\n```\n", "The `/* warpsmith` comment comes first.\n"};
+  const std::array<std::string, 7> answers = {
+      "```cuda\n" + kKernel + "```\n",
+      "Here it is: ```cpp\n" + kKernel + "``` Enjoy.\n",
+      "1. Write:\n" + Indented("```\n" + kKernel + "```") + "\n",
+      "````c++\n" + kKernel + "````\n",
+      "~~~cuda\n" + kKernel + "~~~\n",
+      "```cuda title=\"k.cu\"\n" + kKernel + "```  \n",
+      "```cuda\r\n" + kKernel + "```\r\n"};
+  const std::array<std::string, 5> after = {
+      "", "Try:\n```sh\nwarpsmith eval a b c\n```\n", "<think>Or:\n" + draft,
+      "Its plan:\n```\n/* warpsmith\nlaunches: [{kernel: k}]\n*/\n```", "```sh\ncut off"};
+  for (const std::string& head : before)
+    for (const std::string& answer : answers)
+      for (const std::string& tail : after) {
+        const std::string reply = head + answer + tail;
+        ASSERT_EQ(CandidateIn(reply), kKernel) << reply;
+      }
+}
+
+TEST(CandidateIn, NeverReturnsReasoningOrMoreThanItWasGiven) {
+  const std::array<std::string, 10> pieces = {"```", "~~~", "\n",   " ",    "/*",
+                                              "`",   "\r",  "text", "cuda", "/* warpsmith"};
+  for (uint64_t seed = 0; seed < 5000; ++seed) {
+    Random random(seed);
+    const auto noise = [&] {
+      std::string text;
+      for (uint64_t left = random.Below(12); left > 0; --left)
+        text += pieces.at(random.Below(pieces.size()));
+      return text;
+    };
+    const std::string answer = noise();
+    const std::string found = CandidateIn(noise() + "secret" + noise() + "</think>" + answer);
+    ASSERT_EQ(found.find("secret"), std::string::npos) << "seed " << seed;
+    ASSERT_LE(found.size(), answer.size() + 1) << "seed " << seed;
+  }
+}
+
+}  // namespace
+}  // namespace warpsmith

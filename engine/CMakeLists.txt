@@ -1,0 +1,20 @@
+# The programs run the package from the installation's share folder.
+file(GLOB_RECURSE files CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}
+     warpsmith_engine/*.py warpsmith_engine/*.jinja)
+set(installed)
+foreach(file IN LISTS files)
+  set(copy ${PROJECT_BINARY_DIR}/share/warpsmith/engine/${file})
+  add_custom_command(OUTPUT ${copy}
+    COMMAND ${CMAKE_COMMAND} -E copy ${CMAKE_CURRENT_SOURCE_DIR}/${file} ${copy}
+    DEPENDS ${file})
+  list(APPEND installed ${copy})
+endforeach()
+add_custom_target(engine_files ALL DEPENDS ${installed})
+
+if(WARPSMITH_TORCH)
+  add_test(NAME Engine.TrainsAndServes
+    COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/tests)
+  set_tests_properties(Engine.TrainsAndServes PROPERTIES
+    LABELS integration TIMEOUT 900
+    ENVIRONMENT "WARPSMITH_LOSS_LIBRARY=$<TARGET_FILE:warpsmith-loss>;PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR};PYTHONDONTWRITEBYTECODE=1")
+endif()
