@@ -12,7 +12,6 @@ from typing import Any
 from areal.workflow.rlvr import RLVRWorkflow
 
 from warpsmith.client import AsyncClient
-from warpsmith.completions import candidate_of
 
 
 class Unjudged(Exception):
@@ -30,7 +29,7 @@ class KernelWorkflow(RLVRWorkflow):
     async def reward(self, prompt: str, completion: str, prompt_ids: Any, completion_ids: Any, *, task: str,
                      **_: Any) -> float:
         async with AsyncClient() as client:
-            [reward] = await client.rewards(task, [candidate_of(completion)], kind=self.kind, device=self.device)
+            [reward] = await client.rewards(task, [completion], replies=True, kind=self.kind, device=self.device)
         if reward is None:
             raise Unjudged
         return reward

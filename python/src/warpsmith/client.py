@@ -97,7 +97,8 @@ class Client:
     def stream(self, task: str, candidates: Sequence[str], *, suite: SuiteText | None = None,
                **options: Any) -> Iterator[Evaluation]:
         """Verdicts as they come, in any order. `suite`: path or text of a suite file with the task; without it one of
-        the gateway's. `options`: device, depth, profile, seed, deadline_s, priority, tenant, needs."""
+        the gateway's. `options`: device, depth, profile, seed, deadline_s, priority, tenant, needs, and
+        replies=True where the candidates are a model's whole replies."""
         for first, portion in portions(candidates):
             judging = Judging(task, portion, first=first, suite=suite, patience_s=self._patience_s, options=options)
             while not judging.ended:
@@ -143,6 +144,11 @@ class Client:
         if response.is_error:
             raise error_of(response.status_code, response.content)
         return response.json()
+
+    def candidates(self, replies: Sequence[str]) -> list[str]:
+        """Returns the kernel in each of a model's replies, as training runs extract it."""
+        return [candidate for _, portion in portions(replies)
+                for candidate in self.request("POST", "/v1/candidates", json={"replies": portion})]
 
     def tasks(self) -> list[str]:
         """The tasks that the gateway has."""

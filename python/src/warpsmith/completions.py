@@ -7,10 +7,27 @@ from typing import Any
 
 BLOCK = re.compile(r"^```[^\n`]*\n(.*?)^```", re.DOTALL | re.MULTILINE)
 
+Completion = str | Sequence[Mapping[str, Any]]
 
-def candidate_of(completion: str | Sequence[Mapping[str, Any]]) -> str:
-    """The last block of code, or the whole text where there is none. Takes a text or a conversation, whose last
-    message counts."""
-    text = completion if isinstance(completion, str) else str(completion[-1].get("content") or "")
+
+def reply_of(completion: Completion) -> str:
+    """Returns the model's own text: a string as it is, or the last assistant message of a conversation that has any.
+    Messages of tools and users, and parts that hold reasoning, never count."""
+    if isinstance(completion, str):
+        return completion
+    for message in reversed(completion):
+        content = message.get("content") or ""
+        if not isinstance(content, str):
+            content = "".join(part.get("text", "") for part in content if part.get("type") in ("text", "output_text"))
+        if message.get("role", "assistant") == "assistant" and content.strip():
+            return content
+    return ""
+
+
+def candidate_of(completion: Completion) -> str:
+    """Returns the last fenced block of a reply, or the whole text where there is none. It works without a gateway, but
+    knows only well-formed replies. For rewards, send the whole reply with `replies=True`: the gateway then extracts the
+    kernel exactly as training runs do."""
+    text = reply_of(completion)
     blocks = BLOCK.findall(text)
     return blocks[-1] if blocks else text

@@ -30,6 +30,8 @@ def text_of(suite: SuiteText) -> str:
 
 def portions(candidates: Sequence[str]) -> Iterator[tuple[int, list[str]]]:
     """What fits into one request at a time, with the place of its first candidate."""
+    if isinstance(candidates, str):
+        raise TypeError("candidates must be a list of strings; write [candidate] for a single one")
     first, size = 0, 0
     for index, candidate in enumerate(candidates):
         length = len(candidate.encode(errors="replace"))

@@ -49,7 +49,7 @@ def in_words(evaluation: Mapping[str, Any], **judged: Any) -> str:
 @server.resource("warpsmith://how_to_write", mime_type="text/markdown")
 def how_to_write() -> str:
     """How a candidate is written: its launch plan, an example of each kind, and the functions that it finds."""
-    return "\n".join((TEXTS / name).read_text(encoding="utf-8") for name in ("candidates.md", "prelude.md"))
+    return "\n".join((TEXTS / name).read_text(encoding="utf-8") for name in ("kernels.md", "prelude.md"))
 
 
 @server.resource("warpsmith://tasks")
@@ -80,7 +80,7 @@ def evaluate(task: str, candidate: str, suite: str | None = None, device: str = 
     candidate: path of a .cu file, or its text. suite: path or text of a suite file, for a task of one's own.
     device: auto, cuda or host. profile: with the GPU's counters."""
     with gateway() as client:
-        text = text_of(candidate)
+        [text] = client.candidates([text_of(candidate)])
         [result] = client.evaluate(task, [text], suite=suite, device=device, profile=profile)
         if result.error:
             raise ValueError(f"nobody judged it: {result.error}")

@@ -20,7 +20,6 @@ from openenv.core.env_server.interfaces import Environment
 from openenv.core.env_server.types import Action, Observation, State
 
 from warpsmith.client import Client
-from warpsmith.completions import candidate_of
 from warpsmith.prompts import Message, prompt_of
 
 SESSIONS = 1024
@@ -28,7 +27,7 @@ SESSIONS = 1024
 
 class KernelAction(Action):
     code: str
-    """A candidate, or a model's whole answer, whose last block of code is one."""
+    """A candidate, or a model's whole answer that holds one."""
 
 
 class KernelObservation(Observation):
@@ -63,7 +62,7 @@ class KernelEnvironment(Environment[KernelAction, KernelObservation, State]):
         return self._seen()
 
     def step(self, action: KernelAction, timeout_s: float | None = None, **_: Any) -> KernelObservation:
-        candidate = candidate_of(action.code)
+        [candidate] = self._client.candidates([action.code])
         [result] = self._client.evaluate(self._task["id"], [candidate])
         self._state.step_count += 1
         if result.outcome:

@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from warpsmith.client import Client
-from warpsmith.completions import candidate_of
+from warpsmith.completions import reply_of
 
 TASKS_AT_ONCE = 16
 
@@ -30,8 +30,8 @@ def reward_function(client: Client | None = None, *, task: str | None = None, ki
             places.setdefault(name, []).append(place)
 
         def judge(name: str) -> list[float | None]:
-            texts = [candidate_of(completions[place]) for place in places[name]]
-            return caller.rewards(name, texts, kind=kind, **options)
+            texts = [reply_of(completions[place]) for place in places[name]]
+            return caller.rewards(name, texts, kind=kind, **{"replies": True, **options})
 
         rewards: list[float | None] = [None] * len(completions)
         with ThreadPoolExecutor(TASKS_AT_ONCE) as pool:

@@ -14,7 +14,6 @@ from typing import Any
 import verifiers.v1 as vf
 
 from warpsmith.client import AsyncClient, Client
-from warpsmith.completions import candidate_of
 
 
 class KernelTaskConfig(vf.TaskConfig):
@@ -31,7 +30,7 @@ class KernelTask(vf.Task[vf.TaskData, vf.State, KernelTaskConfig]):
     @vf.reward
     async def reward(self, trace: vf.Trace) -> float:
         async with AsyncClient() as client:
-            [result] = await client.evaluate(self.data.name, [candidate_of(trace.last_reply or "")],
+            [result] = await client.evaluate(self.data.name, [trace.last_reply or ""], replies=True,
                                              device=self.config.device)
         reward = result.reward(self.config.kind)
         if reward is None:  # verifiers leaves out what ends with an error

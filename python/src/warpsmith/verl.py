@@ -13,7 +13,6 @@ from typing import Any
 from weakref import WeakKeyDictionary
 
 from warpsmith.client import AsyncClient
-from warpsmith.completions import candidate_of
 
 NEUTRAL = 0.0
 """The score of a sample that nobody could judge. verl has no way to leave one out; this lies between the rewards of
@@ -28,7 +27,7 @@ async def compute_score(data_source: str, solution_str: str, ground_truth: str,
     loop = asyncio.get_running_loop()
     client = _clients.setdefault(loop, AsyncClient()) if loop not in _clients else _clients[loop]
     suite = (extra_info or {}).get("suite")
-    [result] = await client.evaluate(ground_truth, [candidate_of(solution_str)], suite=suite, device=device)
+    [result] = await client.evaluate(ground_truth, [solution_str], replies=True, suite=suite, device=device)
     reward = result.reward(kind)
     return {"score": NEUTRAL if reward is None else reward, "masked": reward is None, "correct": result.correct,
             "speedup": result.speedup or 0.0}

@@ -1,0 +1,94 @@
+"""The usual scores of a kernel-writing model, computed from a run's evaluations.
+
+    python -m warpsmith.scores RUN [RUN ...]
+
+Masked evaluations do not count. The scores describe one set of weights only if the run was frozen.
+"""
+
+import argparse
+import math
+import statistics
+import sys
+from collections import defaultdict
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from warpsmith.client import Client
+from warpsmith.errors import WarpsmithError
+
+
+@dataclass(frozen=True)
+class Scores:
+    evaluations: int
+    reward: float
+    """The mean over all turns."""
+    correct_rate: float
+    speedup: float | None
+    """The geometric mean over correct, timed kernels, or None if there are none."""
+    fast_p: float
+    """The share of evaluations that are correct and more than `p` times as fast as PyTorch."""
+    pass_at_k: float | None
+    """The chance that one of `k` episodes has a correct kernel, averaged over tasks (Chen et al.,
+    2021). It is None if a task has fewer than `k` episodes."""
+
+
+def scores_of(points: Iterable[Mapping[str, Any]], k: int = 1, p: float = 1.0) -> Scores:
+    """Takes the `evaluations` of a run's history. Raises ValueError if none has a reward."""
+    if k < 1:
+        raise ValueError("k must be at least 1")
+    counted = [point for point in points if point["outcome"] != "infrastructure"]
+    if not counted:
+        raise ValueError("there is no evaluation with a reward")
+    solved: dict[str, dict[tuple[int, int], bool]] = defaultdict(lambda: defaultdict(bool))
+    for point in counted:
+        solved[point["task"]][point["group"], point["episode"]] |= point["outcome"] == "correct"
+    counts = [(len(episodes), sum(episodes.values())) for episodes in solved.values()]
+    chances = [1 - math.comb(n - right, k) / math.comb(n, k) for n, right in counts if n >= k]
+    correct = [point["speedup"] for point in counted if point["outcome"] == "correct"]
+    timed = [speedup for speedup in correct if speedup > 0]
+    return Scores(
+        evaluations=len(counted),
+        reward=statistics.fmean(point["reward"] for point in counted),
+        correct_rate=len(correct) / len(counted),
+        speedup=statistics.geometric_mean(timed) if timed else None,
+        fast_p=sum(speedup > p for speedup in correct) / len(counted),
+        pass_at_k=statistics.fmean(chances) if len(chances) == len(counts) else None,
+    )
+
+
+def _row(client: Client, run: int, k: int, p: float) -> list[str]:
+    history = client.request("GET", f"/v1/runs/{run}/history")
+    scores = scores_of(history["evaluations"], k, p)
+    return [
+        f"{run} {history['status']['name']}",
+        str(scores.evaluations),
+        f"{scores.reward:.3f}",
+        f"{scores.correct_rate:.0%}",
+        "-" if scores.pass_at_k is None else f"{scores.pass_at_k:.0%}",
+        f"{scores.fast_p:.0%}",
+        "-" if scores.speedup is None else f"{scores.speedup:.2f}x",
+    ]
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(prog="python -m warpsmith.scores", description=__doc__)
+    parser.add_argument("runs", nargs="+", type=int, metavar="RUN")
+    parser.add_argument("-k", type=int, default=4, help="of pass@k (default: 4)")
+    parser.add_argument("-p", type=float, default=1.0, help="of fast_p (default: 1)")
+    given = parser.parse_args()
+    names = ["evaluations", "reward", "correct", f"pass@{given.k}", f"fast_{given.p:g}", "speed-up"]
+    try:
+        with Client() as client:
+            rows = [["run", *names], *(_row(client, run, given.k, given.p) for run in given.runs)]
+    except (WarpsmithError, ValueError) as error:
+        print(f"warpsmith.scores: {error}", file=sys.stderr)
+        return 2
+    width = max(len(row[0]) for row in rows)
+    for name, *figures in rows:
+        print(name.ljust(width), *(figure.rjust(11) for figure in figures))
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
