@@ -1,0 +1,1 @@
+"""The built-in tiny language model: its supervised data, tokenizer and supervised training."""

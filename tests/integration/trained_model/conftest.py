@@ -1,0 +1,115 @@
+"""A local cluster on the host device whose model list has a briefly trained tiny model."""
+
+import json
+import os
+import subprocess
+from pathlib import Path
+
+import pytest
+import torch
+import yaml
+from peft import AutoPeftModelForCausalLM
+
+import warpsmith
+from processes import await_, die_with_parent
+
+ROOT = Path(__file__).resolve().parents[3]
+PROGRAM = Path(os.environ["WARPSMITH_BIN"]) / "warpsmith"
+ON_CPU = {"train_device": "cpu", "server_device": "cpu", "backoff_s": 0.1}
+TINY = {"base": "./tiny", "prompts": "tiny/prompts", **ON_CPU}
+MODELS = {
+    "tiny": TINY,
+    "sharded": {**TINY, "ranks": 2},
+    "absent": {"base": "./absent"},
+    "hosted": {
+        "base": "./tiny",
+        "url": "http://model.invalid/v1",
+    },  # It is refused before any request.
+    "smol": {**TINY, "base": "HuggingFaceTB/SmolLM2-135M-Instruct"},
+}
+
+
+class LocalCluster:
+    def __init__(self, folder, pid):
+        self.folder, self.pid = folder, pid
+        self.state = folder / "runs/default"
+        self.client = warpsmith.Client((self.state / "gateway/address").read_text().strip())
+
+    def call(self, *arguments, status=0):
+        done = subprocess.run(
+            [PROGRAM, *map(str, arguments)],
+            cwd=self.folder,
+            capture_output=True,
+            text=True,
+            check=False,
+        )
+        assert done.returncode == status, done.stdout + done.stderr
+        return done.stdout + done.stderr
+
+    def run_file(self, evaluations, policy=(), **algorithm):
+        spec = yaml.safe_load((ROOT / "suites/runs/tiny.yaml").read_text())
+        spec.update(suites=["two.yaml"], budget={"evaluations": evaluations}, device="host")
+        spec["policy"].update(policy)
+        spec["algorithm"].update({"group": 4, "batch_episodes": 4, **algorithm})
+        (self.folder / "run.yaml").write_text(yaml.safe_dump(spec))
+        return "run.yaml"
+
+    def submit(self, *arguments, **algorithm):
+        said = self.call("run", "--detach", self.run_file(*arguments, **algorithm))
+        return int(said.partition("run ")[2].split()[0])
+
+    def finish(self, run):
+        """Waits until the run is complete, and returns its history."""
+        await_("the run's end", lambda: self.client.run(run)["ended_at_ms"], 1500)
+        history = self.client.request("GET", f"/v1/runs/{run}/history")
+        assert history["status"]["state"] == "complete", history["status"]
+        return history
+
+    def export_error(self, run, **policy):
+        """Returns how far the exported adapter, and its base alone, are from the sampler."""
+        frozen = self.submit(8, {**policy, "start_run": run}, learning_rate=0)
+        self.finish(frozen)
+        self.call("export", run)
+        model = AutoPeftModelForCausalLM.from_pretrained(
+            self.folder / f"run-{run}-model", dtype=torch.float32
+        )
+        samples = [record.generation for record in warpsmith.records(self.client, frozen)]
+        assert len(samples) == 8
+
+        @torch.no_grad()
+        def largest_error():
+            errors = []
+            for sample in samples:
+                ids = torch.tensor([sample["prompt"] + sample["ids"]])
+                logits = model(ids).logits[0, len(sample["prompt"]) - 1 : -1]
+                ours = logits.log_softmax(-1)[range(len(logits)), sample["ids"]]
+                errors.append((ours - torch.tensor(sample["log_probs"])).abs().max().item())
+            return max(errors)
+
+        with_adapter = largest_error()
+        with model.disable_adapter():
+            return with_adapter, largest_error()
+
+
+@pytest.fixture(scope="session")
+def cluster(tmp_path_factory):
+    torch.set_num_threads(1)
+    folder = tmp_path_factory.mktemp("trained")
+    suite = yaml.safe_load((ROOT / "suites/tiny/train.yaml").read_text())
+    suite["tasks"] = [task for task in suite["tasks"] if task["id"] in ("scale", "relu")]
+    (folder / "two.yaml").write_text(yaml.safe_dump(suite, sort_keys=False))
+    (folder / "models.toml").write_text(
+        "".join(
+            f"[{name}]\n" + "".join(f"{key} = {json.dumps(value)}\n" for key, value in own.items())
+            for name, own in MODELS.items()
+        )
+    )
+    command = [PROGRAM, "up", "--device", "host", "--models", "models.toml"]
+    with subprocess.Popen(command, cwd=folder, preexec_fn=die_with_parent) as up:
+        try:
+            await_("the cluster", (folder / "runs/current/address").exists)
+            running = LocalCluster(folder, up.pid)
+            running.call("tiny-model", "two.yaml", "tiny", "--steps", 150)
+            yield running
+        finally:
+            up.terminate()
