@@ -56,3 +56,15 @@ add_test(NAME benchmark.http
          COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/http/run --count 200 --rounds 1
                  --bin $<TARGET_FILE_DIR:warpsmith-gateway>)
 set_tests_properties(benchmark.http PROPERTIES TIMEOUT 300 LABELS benchmark)
+
+add_test(NAME benchmark.learning_statistics
+         COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest -q -p no:cacheprovider
+                 ${CMAKE_CURRENT_SOURCE_DIR}/learning/comparison_test.py)
+set_tests_properties(benchmark.learning_statistics PROPERTIES
+  LABELS benchmark ENVIRONMENT "PYTHONPATH=${PROJECT_SOURCE_DIR}/python/src;PYTHONDONTWRITEBYTECODE=1")
+if(WARPSMITH_TORCH)
+  add_test(NAME benchmark.learning
+           COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/learning/run --quick
+                   --bin $<TARGET_FILE_DIR:warpsmith>)
+  set_tests_properties(benchmark.learning PROPERTIES LABELS full TIMEOUT 3600 RUN_SERIAL TRUE)
+endif()

@@ -1,0 +1,80 @@
+"""Summarizes frozen samples, and compares two models' samples task by task.
+
+Intervals are 95 % percentile bootstraps that resample both the seeds and the tasks.
+"""
+
+import math
+import random
+import statistics
+from collections import defaultdict
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import asdict
+from typing import Any
+
+from warpsmith.scores import scores_of
+
+Point = Mapping[str, Any]
+Samples = Mapping[int, Sequence[Point]]
+"""The evaluations of one model, by seed."""
+Cells = dict[tuple[int, str], float]
+
+_RESAMPLES = 4000
+
+
+def _reward(point: Point) -> float | None:
+    return None if point["outcome"] == "infrastructure" else point["reward"]
+
+
+def _log_speedup(point: Point) -> float | None:
+    return math.log(point["speedup"]) if point["speedup"] > 0 else None
+
+
+def _cells(samples: Samples, value: Callable[[Point], float | None]) -> Cells:
+    values = defaultdict(list)
+    for seed, points in samples.items():
+        for point in points:
+            if (found := value(point)) is not None:
+                values[seed, point["task"]].append(found)
+    return {cell: statistics.fmean(found) for cell, found in values.items()}
+
+
+def _estimate(name: str, cells: Cells, show: Callable[[float], float]) -> dict[str, float | None]:
+    """Returns the mean of the cells and its interval, or None for each if there is no cell."""
+    if not cells:
+        return dict.fromkeys([name, f"{name}_low", f"{name}_high"])
+    seeds, tasks = sorted({seed for seed, _ in cells}), sorted({task for _, task in cells})
+    rng = random.Random(0)
+    means: list[float] = []
+    while len(means) < _RESAMPLES:
+        drawn_tasks = rng.choices(tasks, k=len(tasks))
+        drawn = [(seed, task) for seed in rng.choices(seeds, k=len(seeds)) for task in drawn_tasks]
+        if values := [value for cell in drawn if (value := cells.get(cell)) is not None]:
+            means.append(statistics.fmean(values))
+    cuts = statistics.quantiles(means, n=40)
+    mean = statistics.fmean(cells.values())
+    return {name: show(mean), f"{name}_low": show(cuts[0]), f"{name}_high": show(cuts[-1])}
+
+
+def summarize(samples: Samples) -> dict[str, Any]:
+    """Returns the scores of all seeds together. The reward weights every task equally."""
+    points = [
+        {**point, "task": (seed, point["task"])} for seed, own in samples.items() for point in own
+    ]
+    return {
+        **asdict(scores_of(points)),
+        **_estimate("reward", _cells(samples, _reward), float),
+        "reward_by_seed": [scores_of(own).reward for own in samples.values()],
+    }
+
+
+def compare(ours: Samples, theirs: Samples) -> dict[str, float | None]:
+    """Returns the difference in reward, and the ratio of the correct kernels' speeds."""
+
+    def paired(value: Callable[[Point], float | None]) -> Cells:
+        mine, others = _cells(ours, value), _cells(theirs, value)
+        return {cell: mine[cell] - others[cell] for cell in mine if cell in others}
+
+    return {
+        **_estimate("reward", paired(_reward), float),
+        **_estimate("speed", paired(_log_speedup), math.exp),
+    }

@@ -1,0 +1,44 @@
+"""The benchmark's statistics find a planted gain, and none where there is only noise."""
+
+import random
+
+import pytest
+from comparison import compare, summarize
+
+
+def samples(rng, gain=0.0, faster=1.0):
+    return {
+        seed: [
+            {
+                "task": f"task{task}",
+                "group": task,
+                "episode": episode,
+                "outcome": "correct",
+                "reward": task + gain + rng.gauss(0, 0.1),
+                "speedup": (task + 1) * faster * rng.lognormvariate(0, 0.1),
+            }
+            for task in range(16)
+            for episode in range(4)
+        ]
+        for seed in range(3)
+    }
+
+
+def test_pairing_finds_a_gain_that_is_small_beside_the_differences_between_tasks():
+    rng = random.Random(1)
+    found = compare(samples(rng, gain=0.1, faster=1.5), samples(rng))
+    assert 0 < found["reward_low"] < 0.1 < found["reward_high"]
+    assert found["speed"] == pytest.approx(1.5, rel=0.05)
+
+
+def test_noise_is_no_gain():
+    rng = random.Random(2)
+    found = compare(samples(rng), samples(rng))
+    assert found["reward_low"] < 0 < found["reward_high"]
+
+
+def test_a_model_without_a_correct_kernel_has_no_speed():
+    rng = random.Random(3)
+    wrong = {0: [{**point, "outcome": "rejected", "speedup": 0} for point in samples(rng)[0]]}
+    assert summarize(wrong)["speedup"] is None
+    assert compare(wrong, samples(rng))["speed"] is None
