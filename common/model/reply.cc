@@ -41,7 +41,7 @@ std::string_view WithoutReasoning(std::string_view reply) {
 // Returns where the comment that holds a plan begins.
 size_t FindPlanComment(std::string_view text) {
   for (size_t at = text.find("/*"); at != kNowhere; at = text.find("/*", at + 2)) {
-    const size_t word = text.find_first_not_of(" \t\r\n", at + 2);
+    const size_t word = text.find_first_not_of(" \t\r\n*", at + 2);
     const bool quoted_in_prose =
         at > 0 && text[at - 1] == '`' && !text.substr(0, at).ends_with("```");
     if (word != kNowhere && text.substr(word).starts_with("warpsmith") && !quoted_in_prose)
@@ -94,14 +94,22 @@ int RankOfBlock(std::string_view block) {
   return Contains(block, "__global__") || !Contains(block, "kernel") ? 2 : 1;
 }
 
-// Whether nothing but preprocessor directives and line comments stands in `text`.
-bool IsPreamble(std::string_view text) {
-  while (!text.empty()) {
-    const std::string_view line = Trimmed(TakeLine(text));
-    const bool directive = line.size() > 1 && line[0] == '#' && line[1] >= 'a' && line[1] <= 'z';
-    if (!line.empty() && !directive && !line.starts_with("//")) return false;
+bool LooksLikeCode(std::string_view line) {
+  const bool directive = line.size() > 1 && line[0] == '#' && line[1] >= 'a' && line[1] <= 'z';
+  return directive || line.starts_with("//") || line.starts_with("template") ||
+         line.starts_with("__") ||
+         (!line.empty() && Contains(";{}\\", line.substr(line.size() - 1)));
+}
+
+// Returns the length of the prose at the start of `text`, which stands before an unfenced plan.
+size_t ProseIn(std::string_view text) {
+  size_t prose = 0;
+  for (std::string_view rest = text; !rest.empty();) {
+    const std::string_view line = Trimmed(TakeLine(rest));
+    if (LooksLikeCode(line)) break;
+    if (!line.empty()) prose = text.size() - rest.size();
   }
-  return true;
+  return prose;
 }
 
 }  // namespace
@@ -121,7 +129,8 @@ std::string CandidateIn(std::string_view reply) {
   }
   const size_t plan = FindPlanComment(reply);
   if (rank > 0 || plan == kNowhere) return chosen ? *std::move(chosen) : std::string(reply);
-  if (!IsPreamble(reply.substr(0, plan))) reply.remove_prefix(plan);
+  // Code in an earlier block, such as the task's reference, is no part of the candidate.
+  reply.remove_prefix(chosen ? plan : ProseIn(reply.substr(0, plan)));
   const size_t fence = reply.find("\n```");
   return std::string(fence == kNowhere ? reply : reply.substr(0, fence + 1));
 }

@@ -99,5 +99,18 @@ TEST(CandidateIn, NeverReturnsReasoningOrMoreThanItWasGiven) {
   }
 }
 
+TEST(CandidateIn, KeepsCodeAboveAnUnfencedPlanAndDropsProse) {
+  for (const std::string code : {"constexpr int kBlock = 256;\n", "#define A \\\n  1\n",
+                                 "template <class T>\nT twice(T x) {\n  return x + x;\n}\n"}) {
+    EXPECT_EQ(CandidateIn(code + kKernel), code + kKernel);
+    EXPECT_EQ(CandidateIn("# Answer\nHere it is:\n" + code + kKernel), code + kKernel);
+  }
+}
+
+TEST(CandidateIn, RecognizesAPlanInADocumentationComment) {
+  const std::string kernel = "/**" + kKernel.substr(2);
+  EXPECT_EQ(CandidateIn("```\n" + kernel + "```\n```sh\nmake\n```"), kernel);
+}
+
 }  // namespace
 }  // namespace warpsmith

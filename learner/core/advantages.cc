@@ -64,17 +64,22 @@ struct Estimator {
   std::optional<double> deviation_floor;  // none: advantages are not normalized
   bool leaves_one_out = true;
   bool skips_equal_returns = false;
+  bool skips_cut_returns = false;  // of turns whose later reward was masked
   bool shuffles = false;
 };
 constexpr std::array kEstimators = {
     Estimator{.name = "trloo", .discount = 0, .deviation_floor = kStandardDeviationFloor},
     Estimator{.name = "trloo_to_go", .discount = 1, .deviation_floor = kStandardDeviationFloor},
-    Estimator{.name = "trloo_discounted", .skips_equal_returns = true},
+    Estimator{.name = "trloo_discounted", .skips_equal_returns = true, .skips_cut_returns = true},
     Estimator{.name = "grpo",
               .deviation_floor = kGrpoDeviationFloor,
               .leaves_one_out = false,
-              .skips_equal_returns = true},
-    Estimator{.name = "shuffled", .skips_equal_returns = true, .shuffles = true},
+              .skips_equal_returns = true,
+              .skips_cut_returns = true},
+    Estimator{.name = "shuffled",
+              .skips_equal_returns = true,
+              .skips_cut_returns = true,
+              .shuffles = true},
 };
 
 std::vector<double> AdvantagesOf(const Estimator& estimator, const std::vector<double>& values) {
@@ -130,10 +135,14 @@ Result<std::vector<std::vector<TurnCredit>>> EstimateAdvantages(const Algorithm&
   for (size_t i = 0; i < batch.size(); ++i) {
     turns.push_back(TurnsOf(batch[i].steps));
     credit.emplace_back(turns[i].size());
+    // A masked turn ends its episode, so it can only be the last one.
+    const bool cut = found->skips_cut_returns && algorithm.discount > 0 && !turns[i].empty() &&
+                     turns[i].back().judged != nullptr && !IsRewardedTurn(turns[i].back());
     for (size_t t = 0; t < turns[i].size(); ++t) {
       const TurnView& turn = turns[i][t];
       if (turn.judged == nullptr) continue;
-      if (IsTrainable(turn)) peers[{batch[i].id.group, rewards[i].size()}].push_back({i, t});
+      if (IsTrainable(turn) && !cut)
+        peers[{batch[i].id.group, rewards[i].size()}].push_back({i, t});
       rewards[i].push_back(IsRewardedTurn(turn) ? std::optional(turn.judged->reward)
                                                 : std::nullopt);
     }

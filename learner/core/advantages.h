@@ -21,7 +21,8 @@
 //
 // The estimators for language models use g = the turn's reward plus later ones, discounted by
 // `algorithm.discount` per turn (Baronio et al., "Kevin", 2025). They skip peers with equal
-// returns, which would contribute no gradient.
+// returns, which would contribute no gradient. They also skip an episode that ends in a masked
+// turn, because its returns lack a reward that its peers have.
 //
 //   trloo_discounted   advantage = g_i - mean of the others' g. It is not normalized, because in a
 //                      group of similar kernels s measures timing noise.

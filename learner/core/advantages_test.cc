@@ -217,5 +217,15 @@ TEST(Shuffled, IsRepeatableAndUncorrelatedWithTheRewards) {
   EXPECT_LT(std::abs(sum), 80) << "four standard deviations";
 }
 
+TEST(LanguageModelEstimators, AMaskedTurnEarnsNoAdvantageForTheTurnsBeforeIt) {
+  for (const std::string_view estimator : {"trloo_discounted", "grpo"}) {
+    const auto credit =
+        Estimate({EpisodeOf(1, {Rewarded(-1), Lost()}), EpisodeOf(1, {Rewarded(-1), Rewarded(-1)}),
+                  EpisodeOf(1, {Rewarded(-1), Rewarded(-1)})},
+                 estimator);
+    for (const auto& episode : credit) EXPECT_FALSE(episode[0].trainable) << estimator;
+  }
+}
+
 }  // namespace
 }  // namespace warpsmith

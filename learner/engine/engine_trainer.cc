@@ -37,13 +37,14 @@ class EngineTrainer {
     const auto start = static_cast<uint64_t>(NumberOf(policy_, "start_run"));
     if (start == 0) return Load("", true);
     const auto folder = CheckpointFolder::PathOf(options_.directory, RunId(start));
+    std::error_code ignored;
+    if (std::filesystem::exists(folder, ignored) && !CheckpointFolder::HasFinished(folder))
+      return Fail(ErrorCode::kUnavailable, fmt::format("run {} has not ended yet", start));
     const auto weights = CheckpointFolder::NewestWeights(folder);
     if (!weights)
       return Fail(ErrorCode::kInvalidInput,
                   fmt::format("policy.start_run: this learner has no weights of run {}: {}", start,
                               weights.error().message));
-    if (!CheckpointFolder::HasFinished(folder))
-      return Fail(ErrorCode::kUnavailable, fmt::format("run {} has not ended yet", start));
     return Load(*weights, true);
   }
 
@@ -70,6 +71,13 @@ class EngineTrainer {
     const TimePoint start = SystemClock().Now();
     ASSIGN_OR_RETURN(std::vector<TokenSample> samples, TokenSamples(algorithm_, batch));
     if (algorithm_.learning_rate == 0) samples.clear();  // Frozen weights need no forward pass.
+    // Workers only estimate a prompt's length, so a server may have sampled a longer one.
+    const auto context = static_cast<size_t>(NumberOf(policy_, "context_tokens"));
+    const size_t overlong = std::erase_if(samples, [&](const TokenSample& sample) {
+      return sample.prompt.size() + sample.generation->ids.size() > context;
+    });
+    if (overlong > 0)
+      LogWarn("samples_too_long", {{"count", overlong}, {"context_tokens", context}});
     json encoded = json::array();
     for (const TokenSample& sample : samples)
       encoded.push_back({{"prompt", sample.prompt},

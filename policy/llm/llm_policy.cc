@@ -224,9 +224,11 @@ void LlmPolicy::Send(const AskMove& question, int reloads) {
     request->model = adapter->name;
     request->exact_sampling = true;
   }
+  uint64_t failures = 0;
   {
     const std::lock_guard lock(desk_->mutex);
     desk_->episodes.at(question.episode).asked = question.id;
+    failures = desk_->failures;
   }
   std::string body = WriteRequest(*(*server_)->dialect, *request);
   const Request sent{.question = question,
@@ -235,7 +237,8 @@ void LlmPolicy::Send(const AskMove& question, int reloads) {
                      .prompt_tokens = MostTokens(body),
                      .max_tokens = max_tokens_,
                      .adapter = adapter,
-                     .reloads = reloads};
+                     .reloads = reloads,
+                     .failures_before = failures};
   room_.client().Ask(question.id, **server_, std::move(body),
                      [desk = desk_, sent](ModelAnswer answer, int timeouts) {
                        Answered(*desk, sent, std::move(answer), timeouts);
@@ -256,8 +259,11 @@ void LlmPolicy::Answered(Desk& desk, const Request& request, ModelAnswer answer,
   if (move) {
     Charge(timeouts * request.prompt_tokens, timeouts * request.max_tokens, *request.server,
            move->spent);
-    if (request.adapter) move->versions = {{0, request.adapter->version}};
-    episode.tokens.Compress(*move);
+    if (request.adapter) {
+      move->versions = {{0, request.adapter->version}};
+      // A coordinator of release 0.2, which has no trained models, would drop the shared prefix.
+      episode.tokens.Compress(*move);
+    }
     episode.attempts.Add(*move);
   }
   desk.answer(id, std::move(move));
@@ -287,9 +293,13 @@ Result<Generation> LlmPolicy::MoveFor(Desk& desk, const Request& request, ModelA
     move.text = std::get<LostReply>(answer).why;
   }
   if (move.stop == GenerationStop::kInterrupted) {
+    // One incident of a working server hits every request in flight.
+    if (desk.has_replied && request.failures_before != desk.failures) return move;
+    ++desk.failures;
     if (++desk.failures_in_a_row < kMostFailuresInARow) return move;
     return fail(fmt::format("failed {} turns in a row: {}", desk.failures_in_a_row, move.text));
   }
+  desk.has_replied = true;
   desk.failures_in_a_row = 0;
   if (!request.adapter) return move;
   if (move.prompt.empty() || move.ids.empty())

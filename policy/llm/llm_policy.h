@@ -70,6 +70,7 @@ class LlmPolicy : public Policy {
     int64_t prompt_tokens = 0, max_tokens = 0;     // upper bounds
     std::shared_ptr<const ServedAdapter> adapter;  // null: the model is not trained
     int reloads = 0;                               // of the adapter, for this question
+    uint64_t failures_before = 0;                  // Desk::failures when it was sent
   };
   // What the client's thread needs of this object, which may be gone when an answer comes.
   struct Desk {
@@ -78,6 +79,8 @@ class LlmPolicy : public Policy {
     Answer answer;
     std::map<uint64_t, Episode> episodes;
     std::string served;  // as the server last named it
+    bool has_replied = false;
+    uint64_t failures = 0;  // of the server; those of concurrent requests count once
     int failures_in_a_row = 0;
     std::vector<Request> unknown_adapter;  // to be sent again by Work
   };

@@ -62,7 +62,7 @@ def main() -> int:
     parser.add_argument("--coordinator")
     parser.add_argument("--device", default="auto")
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--steps", type=int, default=600)
+    parser.add_argument("--steps", type=int, default=1000)
     try:
         return make(parser.parse_args())
     except (InputError, OSError, data.DataError) as error:

@@ -165,6 +165,19 @@ def test_failing(folder):
         assert run["finished_evaluations"] - run["infrastructure_evaluations"] <= rewarded, run
 
 
+def test_one_incident(folder):
+    """Every request in flight is aborted once, which does not count as several failures in a row."""
+    told = warpsmith(folder, "run", run_file(folder, "kind: llm, model: aborts", 8))
+    assert "complete" in told and "3 masked" in told, told
+
+
+def aborts(number, asked):
+    """The four first turns are all asked at once, and three of them are aborted."""
+    if 1 <= number <= 3:
+        return "slow", 1, reply("", finish_reason="abort")
+    return "says", GOOD
+
+
 def test_timeouts_are_charged(folder):
     play(folder, "kind: llm, model: late, max_tokens: 1000", 4)
     run = max(json.loads(warpsmith(folder, "status", "--json"))["runs"], key=lambda run: run["run"])
@@ -279,6 +292,7 @@ def test(folder):
                "locked": ScriptedServer(lambda number, asked: ("status", 401, {})),
                "broken": ScriptedServer(lambda number, asked: ("status", 500, {})),
                "unpaid": ScriptedServer(lambda number, asked: ("status", 402, {}) if number else ("says", GOOD)),
+               "aborts": ScriptedServer(aborts),
                "spent": ScriptedServer(lambda number, asked: ("quota",)),
                "late": ScriptedServer(lambda number, asked: ("says", GOOD) if number else ("slow", 4, GOOD)),
                **{dialect: ScriptedServer(trained(dialect, folder / dialect)) for dialect in ("vllm", "sglang")}}
@@ -286,7 +300,8 @@ def test(folder):
     (folder / "more.yaml").write_text(SUITE.replace("mine", "more") + UNWRITABLE)
     (folder / "models.toml").write_text("".join(
         f"[{name}]\nurl = '{server.url}'\ndialect = '{'sglang' if name == 'sglang' else 'vllm'}'\n"
-        "key_env = 'MODEL_KEY'\nconcurrency = 2\ntimeout_s = 2\nbackoff_s = 0.05\nreply_price = 500000\n"
+        "key_env = 'MODEL_KEY'\nbackoff_s = 0.05\nreply_price = 500000\n"
+        + ("" if name == "aborts" else "concurrency = 2\ntimeout_s = 2\n")
         + (f"checkpoints = '{name}'\n" if name in ("vllm", "sglang") else "") for name, server in servers.items()))
     (folder / "house").mkdir()
     (folder / "house/worker.toml").write_text(f"models = '{folder}/models.toml'\n")
@@ -302,6 +317,7 @@ def test(folder):
         test_dying(folder, servers["dying"])
         test_locked(folder)
         test_failing(folder)
+        test_one_incident(folder)
         test_timeouts_are_charged(folder)
         test_tools(folder, servers["tools"])
         test_limits(folder)

@@ -47,5 +47,12 @@ def test_a_model_that_cannot_be_trained_fails_the_run_before_any_episode(cluster
     assert newest["admitted_evaluations"] == 0
 
 
+def test_runs_that_start_from_each_other_wait_in_turn(cluster):
+    run = cluster.submit(8)
+    for _ in range(2):
+        run = cluster.submit(8, {"start_run": run})
+    assert cluster.finish(run)["status"]["trajectories_trained"] == 4
+
+
 def test_export_names_a_missing_checkpoint(cluster):
     assert "--learner-directory" in cluster.call("export", 999, status=2)
