@@ -46,10 +46,12 @@ TEST(RunCheck, EveryNumberHasBoundsAtBothEnds) {
 TEST(RunCheck, UnknownWordsAreRefusedWithTheKnownOnes) {
   RunSpec spec;
   spec.policy = "gramar";
-  EXPECT_EQ(WhyNot(spec), "policy.kind: 'gramar' is not one of grammar, random, llm");
+  EXPECT_EQ(WhyNot(spec), "policy.kind: 'gramar' is not one of grammar, random, llm, trained_llm");
   spec = {};
-  spec.algorithm.advantage = "grpo";
-  EXPECT_EQ(WhyNot(spec), "algorithm.advantage: 'grpo' is not one of trloo, trloo_to_go");
+  spec.algorithm.advantage = "gae";
+  EXPECT_EQ(WhyNot(spec),
+            "algorithm.advantage: 'gae' is not one of trloo, trloo_to_go, trloo_discounted, grpo, "
+            "shuffled");
 }
 
 TEST(RunCheck, APolicysSettingsAreItsKindsAndInTheirBounds) {

@@ -86,8 +86,9 @@ TEST(RunFile, BoundsAreChecked) {
 
 TEST(RunFile, WordsAreChecked) {
   EXPECT_THAT(RunProblem("kind: grammar", "kind: gramar"),
-              HasSubstr("write grammar, random or llm"));
-  EXPECT_THAT(RunProblem("trloo", "grpo"), HasSubstr("write trloo or trloo_to_go"));
+              HasSubstr("write grammar, random, llm or trained_llm"));
+  EXPECT_THAT(RunProblem("trloo", "gae"),
+              HasSubstr("write trloo, trloo_to_go, trloo_discounted, grpo or shuffled"));
   std::string to_go = kRun;
   to_go.replace(to_go.find("trloo"), 5, "trloo_to_go");
   EXPECT_EQ(RunOf(to_go)->algorithm.advantage, "trloo_to_go");

@@ -35,7 +35,7 @@ TEST(Submissions, WhatCannotRunIsRefusedWithTheFieldsName) {
   spec.algorithm.clip_low = std::nan("");
   EXPECT_THAT(WhyNot(spec), HasSubstr("algorithm.clip_low"));
   spec = GrammarSpec();
-  spec.algorithm.advantage = "grpo";
+  spec.algorithm.advantage = "gae";
   EXPECT_THAT(WhyNot(spec), HasSubstr("algorithm.advantage"));
   spec = GrammarSpec();
   spec.policy = "decoder";

@@ -40,7 +40,7 @@ TEST(TokenSamples, LeavesOutAGenerationWhosePromptIsUnknown) {
   const auto samples = TokenSamples({.advantage = "trloo_discounted"}, batch);
   ASSERT_TRUE(samples);
   ASSERT_EQ(samples->size(), 1U);
-  EXPECT_EQ(samples->at(0).advantage, 2.5);
+  EXPECT_NEAR(samples->at(0).advantage, 2.5, 1e-12);
 }
 
 }  // namespace

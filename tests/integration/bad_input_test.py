@@ -208,7 +208,7 @@ class Files(Case):
             (good + "wibble: 3\n", "no field `wibble`"),
             (good.replace("10", '"10"'), "without quotes"),
             (good.replace("10", "0"), "from 1 to"),
-            (good.replace("random", "wizard"), "random or llm"),
+            (good.replace("random", "wizard"), "llm or trained_llm"),
             (good + "device: tpu\n", "auto, cuda, host or simulated"),
             (good.replace(str(SUITE), "gone.yaml"), "gone.yaml", "no such file"),
             ("run: r\n", "lacks `suites`", "lacks `budget`"),

@@ -120,7 +120,7 @@ def check_mentions(reader: Reader, page: str) -> None:
     snippets = re.findall(r"`([^`]*)`", manual.prose(text).replace("\n", " "))
     snippets += [line for block in manual.blocks(text) for line in block.text.splitlines()]
     for snippet in snippets:
-        if found := re.match(r"\s*(?:\w+=\S+ )*warpsmith ([a-z]+)([^#|&;]*)", snippet):
+        if found := re.match(r"\s*(?:\w+=\S+ )*warpsmith ([a-z][a-z-]*)([^#|&;]*)", snippet):
             known = re.findall(r"--[\w-]+", help_of(reader, found[1]))
             unknown = set(re.findall(r"--[\w-]+", found[2])) - set(known)
             assert not unknown, f"{page}: `warpsmith {found[1]}` has no {unknown}"
