@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <limits>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -78,6 +80,12 @@ class EngineTrainer {
     });
     if (overlong > 0)
       LogWarn("samples_too_long", {{"count", overlong}, {"context_tokens", context}});
+    // Stale samples also differ by what training has changed since, so their gap is only logged.
+    const bool on_policy = std::ranges::any_of(samples, [&](const TokenSample& sample) {
+      return OldestVersion(*sample.generation).step == step_;
+    });
+    const double max_gap = RealOf(policy_, "max_sampler_gap");
+    const json settings = Settings(on_policy ? max_gap : std::numeric_limits<float>::max());
     json encoded = json::array();
     for (const TokenSample& sample : samples)
       encoded.push_back({{"prompt", sample.prompt},
@@ -86,7 +94,7 @@ class EngineTrainer {
                          {"advantage", sample.advantage},
                          {"fresh", sample.fresh}});
     ASSIGN_OR_RETURN(const json done, Call("/update", {{"step", step_},
-                                                       {"settings", Settings()},
+                                                       {"settings", settings},
                                                        {"samples", std::move(encoded)}}));
     if (const double skipped = FigureIn(done, "skipped_updates"); skipped > 0)
       LogWarn("gradient_not_finite", {{"step", step_ + 1}, {"skipped_updates", skipped}});
@@ -106,6 +114,8 @@ class EngineTrainer {
     report.mean_reply_tokens = MeanReplyTokens(batch);
     report.reference_kl = FigureIn(done, "reference_kl");
     report.sampler_gap = FigureIn(done, "sampler_gap");
+    if (report.sampler_gap > max_gap)
+      LogWarn("sampler_gap_large", {{"step", step_}, {"gap", report.sampler_gap}});
     report.gradient_norm = FigureIn(done, "gradient_norm");
     report.seconds = std::chrono::duration<double>(SystemClock().Now() - start).count();
     return report;
@@ -118,7 +128,7 @@ class EngineTrainer {
   }
 
  private:
-  json Settings() const {
+  json Settings(double max_sampler_gap) const {
     return {{"learning_rate", algorithm_.learning_rate},
             {"epochs", algorithm_.epochs},
             {"clip_low", algorithm_.clip_low},
@@ -127,7 +137,7 @@ class EngineTrainer {
             {"kl", algorithm_.kl},
             {"entropy", algorithm_.entropy},
             {"max_grad_norm", RealOf(policy_, "max_grad_norm")},
-            {"max_sampler_gap", RealOf(policy_, "max_sampler_gap")},
+            {"max_sampler_gap", max_sampler_gap},
             {"micro_batch_tokens", training_.micro_batch_tokens}};
   }
 

@@ -111,6 +111,7 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
   add_test(NAME TrainedModel.TwoRanksAndAPretrainedModel COMMAND ${pytest} -rs -k test_full_)
   set_tests_properties(TrainedModel.LearnsAndSurvivesKills TrainedModel.TwoRanksAndAPretrainedModel PROPERTIES
     ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${path};PYTHONDONTWRITEBYTECODE=1")
-  set_tests_properties(TrainedModel.LearnsAndSurvivesKills PROPERTIES LABELS integration TIMEOUT 1200)
+  set_tests_properties(TrainedModel.LearnsAndSurvivesKills PROPERTIES
+    LABELS integration TIMEOUT 1200 COST 200)  # It starts first, so that other tests run beside it.
   set_tests_properties(TrainedModel.TwoRanksAndAPretrainedModel PROPERTIES LABELS full TIMEOUT 3600 RUN_SERIAL TRUE)
 endif()

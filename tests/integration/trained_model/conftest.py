@@ -20,6 +20,7 @@ TINY = {"base": "./tiny", "prompts": "tiny/prompts", **ON_CPU}
 MODELS = {
     "tiny": TINY,
     "sharded": {**TINY, "ranks": 2},
+    "rounded": {**TINY, "dtype": "bfloat16"},
     "absent": {"base": "./absent"},
     "hosted": {
         "base": "./tiny",

@@ -11,6 +11,7 @@ def test_full_smollm2_is_updated_and_its_export_matches_the_sampler(cluster):
         pytest.skip(f"HuggingFaceTB/SmolLM2-135M-Instruct cannot be downloaded: {error}")
     policy = {"model": "smol", "max_tokens": 24}
     # This model writes no kernels, so its rewards are all equal and the entropy bonus drives it.
+    # The update is so large that the second, stale batch exceeds max_sampler_gap without harm.
     run = cluster.submit(16, policy, advantage="trloo", entropy=0.1, learning_rate=1e-3)
     first = cluster.finish(run)["steps"][0]
     assert first["gradient_norm"] > 0

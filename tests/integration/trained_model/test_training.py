@@ -47,6 +47,12 @@ def test_a_model_that_cannot_be_trained_fails_the_run_before_any_episode(cluster
     assert newest["admitted_evaluations"] == 0
 
 
+def test_a_sampler_that_disagrees_with_the_engine_fails_the_run(cluster):
+    # In bfloat16, a cached decode step and a whole forward pass round differently.
+    policy = {"model": "rounded", "max_sampler_gap": 1e-6}
+    assert "max_sampler_gap" in cluster.call("run", cluster.run_file(8, policy), status=1)
+
+
 def test_runs_that_start_from_each_other_wait_in_turn(cluster):
     run = cluster.submit(8)
     for _ in range(2):
