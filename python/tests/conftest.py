@@ -51,7 +51,7 @@ def up(folder, device):
         process = subprocess.Popen([BINARIES / "warpsmith", "up", "--device", device], cwd=folder, stdout=log, stderr=log,
                                    preexec_fn=die_with_parent)
     try:
-        await_("the gateway", (folder / "runs/current/gateway/address").exists)
+        await_("the cluster", (folder / "runs/current/address").exists)
         yield folder
     finally:
         process.send_signal(signal.SIGINT)

@@ -53,7 +53,7 @@ def main():
         up = subprocess.Popen([warpsmith, "up", "--device", "host"], cwd=house, stdout=log, stderr=log,
                               preexec_fn=die_with_parent)
         try:
-            await_("the gateway", (house / "runs/current/gateway/address").exists)
+            await_("the cluster", (house / "runs/current/address").exists)
             for name in names:
                 packages, example, expected = LIBRARIES[name]
                 python = environment(folder / name, packages)

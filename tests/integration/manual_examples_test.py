@@ -69,7 +69,8 @@ class Reader:
 
     def start_cluster(self, script: str) -> None:
         self.stop_cluster()
-        address = self.folder / "runs/current/gateway/address"
+        # `warpsmith up` writes this file last, after the gateway's address.
+        address = self.folder / "runs/current/address"
         address.unlink(missing_ok=True)
         self.cluster = cluster = subprocess.Popen(
             ["bash", "-c", f"exec env {script}"],
@@ -78,7 +79,7 @@ class Reader:
             stdout=subprocess.DEVNULL,
             preexec_fn=die_with_parent,
         )
-        await_("the gateway", lambda: address.exists() or cluster.poll() is not None)
+        await_("the cluster", lambda: address.exists() or cluster.poll() is not None)
         assert cluster.poll() is None, f"{script} exited"
 
     def stop_cluster(self) -> None:
