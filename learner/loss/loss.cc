@@ -16,8 +16,10 @@ WarpsmithLossTotals WarpsmithLoss(const WarpsmithLossSettings* settings,
   WarpsmithLossTotals totals{};
   for (std::int64_t i = 0; i < count; ++i) {
     const WarpsmithLossToken& token = tokens[i];
-    const warpsmith::PpoTerm term =
-        warpsmith::Ppo(algorithm, token.now, token.proximal, token.behaviour, token.advantage);
+    const warpsmith::PpoTerm term = settings->likelihood != 0
+                                        ? warpsmith::PpoTerm{.objective = token.now, .slope = 1}
+                                        : warpsmith::Ppo(algorithm, token.now, token.proximal,
+                                                         token.behaviour, token.advantage);
     const double k3 = warpsmith::KlSample(token.reference, token.now);
     const double k3_slope = -std::expm1(token.reference - token.now);
     slopes[i] = {.now = share * (settings->kl * k3_slope - term.slope),
@@ -29,4 +31,15 @@ WarpsmithLossTotals WarpsmithLoss(const WarpsmithLossSettings* settings,
     totals.reference_kl += share * k3;
   }
   return totals;
+}
+
+double WarpsmithValueLoss(const double* values, const double* targets, std::int64_t count,
+                          std::int64_t batch_count, double* slopes) {
+  double loss = 0;
+  for (std::int64_t i = 0; i < count; ++i) {
+    const double error = values[i] - targets[i];
+    slopes[i] = error / static_cast<double>(batch_count);
+    loss += error * slopes[i] / 2;
+  }
+  return loss;
 }

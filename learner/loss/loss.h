@@ -5,7 +5,8 @@
 //   k3   = r - 1 - log r with r = exp(reference - now)        estimates KL(now || reference)
 //
 // H is the entropy of the token's distribution. The divisor is the token count of the whole batch,
-// so the results of all micro-batches on all ranks add up to those of the batch.
+// so the results of all micro-batches on all ranks add up to those of the batch. With `likelihood`,
+// the objective is `now` instead of PPO's, which gives the cross-entropy of supervised fine-tuning.
 #pragma once
 
 #include <cstdint>
@@ -19,6 +20,7 @@ struct WarpsmithLossSettings {
   double kl;
   double entropy;
   std::int64_t batch_tokens;
+  std::int64_t likelihood;  // 0 or 1
 };
 
 // One reply token. Log-probabilities and the entropy are in nats.
@@ -51,5 +53,11 @@ struct WarpsmithLossTotals {
 [[nodiscard]] __attribute__((visibility("default"))) WarpsmithLossTotals WarpsmithLoss(
     const WarpsmithLossSettings* settings, const WarpsmithLossToken* tokens, std::int64_t count,
     WarpsmithLossSlopes* slopes);
+
+// Returns the critic's loss, the sum of (value - target)^2 / (2 * batch_count), and writes its
+// `count` derivatives by the values. `batch_count` must be positive. Thread-safe.
+[[nodiscard]] __attribute__((visibility("default"))) double WarpsmithValueLoss(
+    const double* values, const double* targets, std::int64_t count, std::int64_t batch_count,
+    double* slopes);
 
 }  // extern "C"
