@@ -10,21 +10,30 @@ import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 import httpx
 import pytest
 import torch
 from peft import LoraConfig, get_peft_model
+from transformers import AutoModelForCausalLM, LlamaConfig, MistralConfig
 
 from warpsmith_engine.models import load_model, load_tokenizer
 
 CHAT = "/v1/chat/completions"
 LOAD = "/v1/load_lora_adapter"
 UNLOAD = "/v1/unload_lora_adapter"
+RPC = "/collective_rpc"
 MESSAGES = [{"role": "system", "content": "Be fast."}, {"role": "user", "content": "Add x."}]
 REQUEST = {"messages": MESSAGES, "max_tokens": 12, "logprobs": True, "return_token_ids": True}
 TIMEOUT_S = 300
+
+
+class Started(NamedTuple):
+    client: httpx.Client
+    pid: int
+    early: httpx.Response
+    """The reply to a request that came before the model's folder existed."""
 
 
 def command(base: Path, *options: str) -> list[str]:
@@ -58,20 +67,17 @@ def is_healthy(client: httpx.Client) -> bool:
 
 
 @pytest.fixture(scope="module")
-def started(
-    tiny_base: Path, tmp_path_factory: pytest.TempPathFactory
-) -> Iterator[tuple[httpx.Client, httpx.Response]]:
-    """Returns a client, and the reply to a request that came before the model's folder existed."""
+def started(tiny_base: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Started]:
     folder = tmp_path_factory.mktemp("serve")
-    with running(folder / "base", folder / "socket") as (_, client):
+    with running(folder / "base", folder / "socket") as (process, client):
         early = client.post(CHAT, json=REQUEST)
         shutil.copytree(tiny_base, folder / "base")
-        yield client, early
+        yield Started(client, process.pid, early)
 
 
 @pytest.fixture
-def client(started: tuple[httpx.Client, httpx.Response]) -> httpx.Client:
-    return started[0]
+def client(started: Started) -> httpx.Client:
+    return started.client
 
 
 def chat(client: httpx.Client, **fields: object) -> Any:
@@ -103,6 +109,9 @@ def test_unused_server_replaces_stale_socket_and_exits_on_sigterm(tmp_path: Path
     with running(tmp_path / "absent", path) as (process, client):
         assert stat.S_IMODE(path.stat().st_mode) == 0o600
         assert [card["id"] for card in client.get("/v1/models").json()["data"]] == ["tiny"]
+        assert client.get("/weight_info").json() == {"weight_version": "default"}
+        assert client.post("/pause?mode=wait").json() == {"status": "paused"}
+        assert client.post("/resume").json() == {"status": "resumed"}
         assert "libtorch" not in Path(f"/proc/{process.pid}/maps").read_text()
         second = subprocess.run(
             command(tmp_path, "--socket", str(path)),
@@ -117,8 +126,8 @@ def test_unused_server_replaces_stale_socket_and_exits_on_sigterm(tmp_path: Path
     assert not path.exists()
 
 
-def test_failed_load_is_reported_and_retried(started: tuple[httpx.Client, httpx.Response]) -> None:
-    client, early = started
+def test_failed_load_is_reported_and_retried(started: Started) -> None:
+    client, _, early = started
     assert_error(early, 400, "BadRequestError", "does not exist")
     assert chat(client)["model"] == "tiny"
 
@@ -203,3 +212,77 @@ def test_adapter_lifecycle(client: httpx.Client, tiny_base: Path, tmp_path: Path
     assert "'v1' removed successfully" in client.post(UNLOAD, json=adapter).text
     assert_error(client.post(UNLOAD, json=adapter), 404, "NotFoundError", "cannot be found")
     assert_error(client.post(CHAT, json=REQUEST | {"model": "v1"}), 404, "NotFoundError", "`v1`")
+
+
+def reload(client: httpx.Client, path: Path | str) -> httpx.Response:
+    body = {"method": "reload_weights", "kwargs": {"weights_path": str(path)}}
+    return client.post(RPC, json=body)
+
+
+def random_model(base: Path, **changes: object) -> Any:
+    return AutoModelForCausalLM.from_config(LlamaConfig.from_pretrained(base, **changes)).eval()
+
+
+def test_reload_replaces_weights_and_releases_files(
+    started: Started, tiny_base: Path, tmp_path: Path
+) -> None:
+    client, before = started.client, chat(started.client, seed=0)
+    assert "weight_versions" not in before["choices"][0]
+    model = random_model(tiny_base)
+    model.save_pretrained(tmp_path)
+    assert client.post("/pause?mode=wait", json={}).status_code == 200
+    assert_error(client.post(CHAT, json=REQUEST), 503, "ServiceUnavailableError", "paused")
+    assert reload(client, tmp_path).status_code == 200
+    assert ".safetensors" not in Path(f"/proc/{started.pid}/maps").read_text()
+    assert client.post("/update_weight_version", json={"new_version": "step-7"}).json()["success"]
+    assert client.post("/resume", json={}).status_code == 200
+
+    assert client.get("/weight_info").json() == {"weight_version": "step-7"}
+    reply = chat(client, seed=0, ignore_eos=True, return_weight_versions=True)
+    assert reply["choices"][0]["weight_versions"] == [{"version": "step-7", "start": 0, "end": 12}]
+    assert_teacher_forced(model, reply)
+
+    assert reload(client, client.get("/v1/models").json()["data"][0]["root"]).status_code == 200
+    assert chat(client, seed=0)["choices"] == before["choices"]
+
+
+def test_rejected_reload_keeps_weights(
+    client: httpx.Client, tiny_base: Path, tmp_path: Path
+) -> None:
+    before = chat(client, seed=0)
+    random_model(tiny_base, intermediate_size=48).save_pretrained(tmp_path / "narrow")
+    random_model(tiny_base, num_hidden_layers=3).save_pretrained(tmp_path / "deep")
+    random_model(tiny_base, tie_word_embeddings=True).save_pretrained(tmp_path / "tied")
+    other = MistralConfig(vocab_size=8, hidden_size=64, intermediate_size=8, num_hidden_layers=1)
+    AutoModelForCausalLM.from_config(other).save_pretrained(tmp_path / "other")
+    diverged = random_model(tiny_base)
+    diverged.lm_head.weight.data[-1, -1] = torch.nan
+    diverged.save_pretrained(tmp_path / "diverged")
+    shutil.copytree(tiny_base, tmp_path / "truncated")
+    with (tmp_path / "truncated/model.safetensors").open("r+b") as file:
+        file.truncate(10_000)
+    for name, text in {
+        "absent": "does not exist",
+        ".": "no config.json",
+        "narrow": "is [48, 32]",
+        "deep": "absent in the served model",
+        "tied": "lm_head.weight is absent",
+        "other": "MistralForCausalLM",
+        "diverged": "not finite",
+        "truncated": "cannot load the weights",
+    }.items():
+        assert_error(reload(client, tmp_path / name), 400, "BadRequestError", text)
+    assert chat(client, seed=0)["choices"] == before["choices"]
+
+
+@pytest.mark.parametrize(
+    ("path", "body", "text"),
+    [
+        ("/pause?mode=abort", {}, "`mode=wait`"),
+        (RPC, {"method": "sleep"}, "`method`"),
+        (RPC, {"method": "reload_weights"}, "`weights_path`"),
+        ("/update_weight_version", {}, "`new_version`"),
+    ],
+)
+def test_rejects_bad_update_request(client: httpx.Client, path: str, body: Any, text: str) -> None:
+    assert_error(client.post(path, json=body), 400, "BadRequestError", text)

@@ -59,7 +59,9 @@ class Server:
         async def send(message: MutableMapping[str, Any]) -> None:
             sent.append(message)
 
+        path, _, query = path.partition("?")
         scope = {"type": "http", "method": "POST", "path": path, "headers": []}
+        scope["query_string"] = query.encode()
         await asyncio.wait_for(self.api.app()(scope, receive, send), TIMEOUT_S)
         return sent[0]["status"], sent[1]["body"]
 
@@ -124,5 +126,53 @@ def test_request_outlives_its_unloaded_adapter(tiny_base: Path, tmp_path: Path) 
         assert json.loads(body)["choices"] == json.loads(undisturbed)["choices"]
         await server.post(CHAT, REQUEST | {"max_tokens": 1})
         assert loaded() is None
+
+    asyncio.run(story())
+
+
+def test_pause_waits_for_requests_under_way_and_rejects_new_ones(tiny_base: Path) -> None:
+    request = REQUEST | {"max_tokens": 8}
+
+    async def story() -> None:
+        server = Server(tiny_base)
+        held = server.pause_soon()
+        under_way = asyncio.create_task(server.post(CHAT, request))
+        await asyncio.wait_for(held.wait(), TIMEOUT_S)
+        pause = asyncio.create_task(server.post("/pause?mode=wait", {}))
+        while not server.api._paused:
+            assert not pause.done()
+            await asyncio.sleep(0)
+        assert (await server.post(CHAT, request))[0] == 503
+        assert not pause.done()
+        server.resume.set()
+        assert [(await task)[0] for task in (pause, under_way)] == [200, 200]
+        await server.post("/resume", {})
+        assert (await server.post(CHAT, request))[0] == 200
+
+    asyncio.run(story())
+
+
+def test_reload_without_pause_lets_requests_finish_with_old_weights(
+    tiny_base: Path, tmp_path: Path
+) -> None:
+    model = load_model(str(tiny_base), "auto", torch.device("cpu"))
+    model.lm_head.weight.data = -model.lm_head.weight.data
+    model.save_pretrained(tmp_path)
+    request = REQUEST | {"max_tokens": 8, "logprobs": True, "return_weight_versions": True}
+
+    async def choices(server: Server) -> Any:
+        return json.loads((await server.post(CHAT, request))[1])["choices"]
+
+    async def story() -> None:
+        server = Server(tiny_base)
+        undisturbed = await choices(server)
+        held = server.pause_soon()
+        under_way = asyncio.create_task(choices(server))
+        await asyncio.wait_for(held.wait(), TIMEOUT_S)
+        server.worker.reload_weights(str(tmp_path))
+        await server.post("/update_weight_version", {"new_version": "step-1"})
+        server.resume.set()
+        assert await under_way == undisturbed
+        assert (await choices(server))[0]["logprobs"] != undisturbed[0]["logprobs"]
 
     asyncio.run(story())

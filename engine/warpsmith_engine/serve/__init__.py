@@ -16,12 +16,21 @@ Routes:
         `min_p`, `seed`, `ignore_eos`, `logprobs`, `return_token_ids`, `chat_template_kwargs`,
         `tools` and `tool_choice`. Log-probabilities are the model's own, before temperature and
         truncation. `token_ids` includes a sampled end-of-sequence id. A client that disconnects
-        frees its slot.
+        frees its slot. With `return_weight_versions`, the choice has `weight_versions`: one span
+        {version, start, end} over all tokens. A paused server returns 503.
     POST /v1/load_lora_adapter {lora_name, lora_path}
         Reads a PEFT adapter folder completely. Returns 400 if the name is taken or the adapter is
         unusable, and 404 if the folder does not exist.
     POST /v1/unload_lora_adapter {lora_name}
         Forgets an adapter, or returns 404. Requests under way finish with it.
+    POST /pause?mode=wait, POST /resume
+        A pause returns when the requests under way have ended. Other modes are rejected.
+    POST /collective_rpc {method: "reload_weights", kwargs: {weights_path}}
+        Replaces all weights with those of a model folder, or of BASE, and keeps no file open.
+        Requests under way finish with the old weights. Adapters stay loaded. Returns 400 and keeps
+        the old weights unless the tensors are finite and match the model's in name and shape.
+    POST /update_weight_version {new_version}, GET /weight_info
+        Set and return `weight_version`, a label that starts as "default". A reload leaves it as is.
 
 An error has the body {"error": {"message", "type", "param", "code"}}.
 
@@ -35,6 +44,9 @@ Limits:
     - The KV cache is not paged: it takes the batch size times the longest sequence. Running out
       of memory fails the whole batch with status 500; `--max-batch` bounds the batch size.
     - There is no prefix cache, and a prompt is prefilled in one step.
+    - A reload keeps BASE's configuration and tokenizer, and needs host memory for one more copy of
+      the model. A restarted server has BASE's weights again.
     - The CUDA path has never run.
-    - There is no authentication, and `lora_path` may name any folder that the server can read.
+    - There is no authentication, and `lora_path` and `weights_path` may name any folder that the
+      server can read.
 """

@@ -28,13 +28,19 @@ _CLIENT_CLOSED_REQUEST = 499
 
 
 class Api:
-    """Holds the names of the loaded adapters. A request keeps its own reference to its adapter."""
+    """Holds the names of the loaded adapters, the weights' version and the pause state.
+
+    A request keeps the adapter and the version that it found on arrival.
+    """
 
     def __init__(self, options: ServerOptions, worker: Worker) -> None:
         self._options = options
         self._worker = worker
         self._adapters: dict[str, Adapter] = {}
         self._adapters_lock = asyncio.Lock()
+        self._weight_version = "default"
+        self._paused = False
+        self._under_way: set[asyncio.Future[Json]] = set()
 
     def app(self) -> Starlette:
         """Returns the ASGI application."""
@@ -44,6 +50,11 @@ class Api:
                 Route("/v1/load_lora_adapter", self._load_adapter, methods=["POST"]),
                 Route("/v1/unload_lora_adapter", self._unload_adapter, methods=["POST"]),
                 Route("/v1/models", self._models),
+                Route("/weight_info", self._weight_info),
+                Route("/pause", self._pause, methods=["POST"]),
+                Route("/collective_rpc", self._reload_weights, methods=["POST"]),
+                Route("/update_weight_version", self._update_weight_version, methods=["POST"]),
+                Route("/resume", self._resume, methods=["POST"]),
                 Route("/health", self._health),
             ],
             exception_handlers={ApiError: _error, ClientDisconnect: _error},
@@ -64,15 +75,28 @@ class Api:
         adapter = self._adapters.get(chat.model)
         if adapter is None and chat.model != self._options.name:
             raise _not_found(f"The model `{chat.model}` does not exist.", "model")
+        if self._paused:
+            raise ApiError(
+                "The server is paused for a weight update; retry later.",
+                status=503,
+                kind="ServiceUnavailableError",
+            )
+        version = self._weight_version
         reply = asyncio.wrap_future(self._worker.complete(chat, adapter))
+        self._under_way.add(reply)
         # After the body, the only message that can arrive is the client's disconnect.
         disconnect: asyncio.Future[Any] = asyncio.ensure_future(request.receive())
         try:
             await asyncio.wait([reply, disconnect], return_when=asyncio.FIRST_COMPLETED)
             if not reply.done():
                 raise ClientDisconnect
-            return _json(reply.result())
+            body = reply.result()
+            if chat.return_weight_versions:
+                span = {"version": version, "start": 0, "end": body["usage"]["completion_tokens"]}
+                body["choices"][0]["weight_versions"] = [span]
+            return _json(body)
         finally:
+            self._under_way.remove(reply)
             reply.cancel()
             disconnect.cancel()
 
@@ -99,6 +123,41 @@ class Api:
             if self._adapters.pop(name, None) is None:
                 raise _not_found(f"The lora adapter {name!r} cannot be found.")
         return Response(f"Success: LoRA adapter {name!r} removed successfully.")
+
+    async def _weight_info(self, request: Request) -> Response:
+        return _json({"weight_version": self._weight_version})
+
+    async def _pause(self, request: Request) -> Response:
+        if request.query_params.get("mode") != "wait":
+            raise ApiError("The embedded server pauses only with `mode=wait`.", "mode")
+        self._paused = True
+        if self._under_way:
+            await asyncio.wait(self._under_way)
+        return _json({"status": "paused"})
+
+    async def _reload_weights(self, request: Request) -> Response:
+        body = parse_body(await request.body())
+        if field(body, "method", str) != "reload_weights":
+            raise ApiError('`method` must be "reload_weights".', "method")
+        path = field(field(body, "kwargs", dict) or {}, "weights_path", str)
+        if not path:
+            raise ApiError("`kwargs` must have a `weights_path`.", "weights_path")
+        # transformers would look any other name up on the hub.
+        if path != self._options.base and not os.path.isdir(path):
+            raise ApiError(f"The folder {path!r} does not exist.", "weights_path")
+        await asyncio.wrap_future(self._worker.reload_weights(path))
+        return _json({"results": [None]})
+
+    async def _update_weight_version(self, request: Request) -> Response:
+        version = field(parse_body(await request.body()), "new_version", str)
+        if version is None:
+            raise ApiError("`new_version` must be a string.", "new_version")
+        self._weight_version = version
+        return _json({"success": True, "new_version": version})
+
+    async def _resume(self, request: Request) -> Response:
+        self._paused = False
+        return _json({"status": "resumed"})
 
 
 def _invalid(message: str) -> ApiError:

@@ -1,4 +1,4 @@
-"""LoRA adapters that are chosen per token, on a model whose own weights never change."""
+"""LoRA adapters that are chosen per token, without changing the model's own weights."""
 
 import json
 import math

@@ -95,6 +95,7 @@ class ChatRequest:
     ignore_eos: bool
     logprobs: bool
     return_token_ids: bool
+    return_weight_versions: bool
     template_kwargs: Json
     tools: list[Json]
     may_call_tools: bool
@@ -147,6 +148,7 @@ def parse_chat_request(body: Json, default_model: str) -> ChatRequest:
         ignore_eos=bool(field(body, "ignore_eos", bool)),
         logprobs=bool(field(body, "logprobs", bool)),
         return_token_ids=bool(field(body, "return_token_ids", bool)),
+        return_weight_versions=bool(field(body, "return_weight_versions", bool)),
         template_kwargs=field(body, "chat_template_kwargs", dict) or {},
         tools=tools,
         may_call_tools=bool(tools) and tool_choice != "none",

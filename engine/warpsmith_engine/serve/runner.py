@@ -7,6 +7,7 @@ from transformers import PreTrainedModel
 from warpsmith_engine.serve.architecture import attention_windows, model_limits, unsupported
 from warpsmith_engine.serve.attention import IMPLEMENTATION, KvCache, PackedBatch
 from warpsmith_engine.serve.lora import Adapter, LoraLayers
+from warpsmith_engine.serve.weights import copy_weights, read_weights
 
 # The self-test rejects a larger mean error of log-probabilities. Rounding stays well below it.
 _SELF_TEST_TOLERANCE = {torch.float32: 1e-3, torch.bfloat16: 0.5}
@@ -37,6 +38,17 @@ class ModelRunner:
         adapter = self._lora.load(path)
         self.synchronize()
         return adapter
+
+    def read_weights(self, path: str) -> dict[str, Tensor]:
+        """Returns a checkpoint's tensors, on the CPU. Raises InputError unless they fit."""
+        return read_weights(path, self._model)
+
+    def replace_weights(self, weights: dict[str, Tensor]) -> None:
+        """Takes over the result of `read_weights`. No sequence may be running."""
+        # An adapter that is still selected may be merged with the old weights.
+        self.release()
+        copy_weights(weights, self._model)
+        self.synchronize()
 
     def forward(
         self,

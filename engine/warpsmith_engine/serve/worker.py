@@ -56,8 +56,14 @@ class Worker:
         self._jobs.put(partial(self._read_adapter, path, future))
         return future
 
+    def reload_weights(self, path: str) -> Future[None]:
+        """Replaces the model's weights. Earlier requests first finish with the old ones."""
+        future: Future[None] = Future()
+        self._jobs.put(partial(self._reload, path, future))
+        return future
+
     def _on_device(self, work: Callable[[], _T]) -> _T:
-        """Runs `work`. Every model load, adapter load, prefill and decode step passes here."""
+        """Runs `work`. Every load onto the device, prefill and decode step passes here."""
         with self._using_device():
             return work()
 
@@ -87,6 +93,7 @@ class Worker:
             from warpsmith_engine.models import load_model, load_tokenizer, pick_device
             from warpsmith_engine.serve.chat import ChatCodec
             from warpsmith_engine.serve.scheduler import Scheduler
+            from warpsmith_engine.serve.weights import unmap_weights
 
             options = self._options
             # By default, half of the cores stay free for the evaluator.
@@ -95,11 +102,13 @@ class Worker:
             self._using_device = partial(using, device)
             self._gather_s = options.cpu_gather_ms / 1000 if device.type == "cpu" else 0
             tokenizer = load_tokenizer(options.base)
-            scheduler = self._on_device(
-                lambda: Scheduler(
-                    load_model(options.base, options.dtype, device), options.max_batch
-                )
-            )
+
+            def start() -> Scheduler:
+                model = load_model(options.base, options.dtype, device)
+                unmap_weights(model)
+                return Scheduler(model, options.max_batch)
+
+            scheduler = self._on_device(start)
             self._loaded = _Loaded(ChatCodec(tokenizer, scheduler.runner.limits), scheduler)
             # Otherwise each full garbage collection traverses all objects of the libraries.
             gc.freeze()
@@ -117,6 +126,14 @@ class Worker:
         with _reporting_errors(future):
             runner = self._load().scheduler.runner
             future.set_result(self._on_device(partial(runner.load_adapter, path)))
+
+    def _reload(self, path: str, future: Future[None]) -> None:
+        with _reporting_errors(future):
+            runner = self._load().scheduler.runner
+            while self._pending:
+                self._step()
+            self._on_device(partial(runner.replace_weights, runner.read_weights(path)))
+            future.set_result(None)
 
     def _step(self) -> None:
         codec, scheduler = self._load()
