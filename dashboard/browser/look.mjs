@@ -8,9 +8,9 @@ import { inspect, launch, open } from "./chromium.mjs";
 
 const [address, state, folder, reader, operator] = process.argv.slice(2);
 const kSaid = {
-  empty: { "": /Begin one with/, runs: /There was none yet/, leaderboards: /No kernel was confirmed/, workers: /None is here/ },
-  busy: { "": /grammar/, runs: /complete/, leaderboards: /starter\//, workers: /alive/, "runs/2": /Mean reward/ },
-  broken: { "": /Needs attention[^]*Redis/, workers: /torpid/, "runs/4": /cuda/ },
+  empty: { "": /Start one with/, runs: /No runs yet/, leaderboards: /No kernel is confirmed/, workers: /No worker is connected/ },
+  busy: { "": /Recent runs[^]*grammar[^]*complete/, runs: /× screened[^]*complete[^]*× confirmed/, leaderboards: /starter\//, workers: /alive/, "runs/2": /Entropy[^]*Mean reward/ },
+  broken: { "": /Needs attention[^]*Redis/, workers: /unresponsive/, "runs/4": /cuda/ },
 };
 
 const browser = await launch();
@@ -21,7 +21,7 @@ async function until(page, pattern) {
 
 async function visit(page, path, name) {
   await page.goto(`${address}/#/${path}`);
-  await page.waitForFunction(() => document.querySelector("main") && !/Asking the coordinator/.test(document.body.innerText));
+  await page.waitForFunction(() => document.querySelector("main") && !/Loading …/.test(document.body.innerText));
   if (kSaid[state]?.[path]) await until(page, kSaid[state][path]);
   await inspect(page, name);
   await page.screenshot({ path: `${folder}/${name}.png`, fullPage: path !== "" && !path.startsWith("runs/") });
@@ -44,7 +44,7 @@ async function looks() {
       await visit(page, new URL(page.url()).hash.slice(2), `busy-episode-${size}-${scheme}`);
       await page.goto(`${address}/#/leaderboards`);
       await page.locator("td a").first().click();
-      await until(page, /Evidence and source/);
+      await until(page, /Measurements and source/);
       await visit(page, new URL(page.url()).hash.slice(2), `busy-board-${size}-${scheme}`);
     }
     assert.deepEqual(page.said, []);
@@ -58,12 +58,12 @@ const focused = (page) => page.evaluate(() => document.activeElement?.textConten
 async function keyboard() {
   const page = await open(browser, "laptop", "dark");
   await page.goto(address);
-  await until(page, /Runs under way/);
+  await until(page, /Recent runs/);
   const press = async (...keys) => {
     for (const key of keys) await page.keyboard.press(key);
   };
   await press("Tab");
-  assert.equal(await focused(page), "Skip to the content");
+  assert.equal(await focused(page), "Skip to content");
   await press("Enter");
   assert.equal(await focused(page), "Overview");
   await press("Shift+Tab", "Shift+Tab"); // the menu's last entries: Workers, API
@@ -84,13 +84,13 @@ async function keyboard() {
 async function tokens() {
   const page = await open(browser, "laptop", "light");
   await page.goto(address);
-  await until(page, /wants a token/);
+  await until(page, /Token required/);
   const use = async (token) => {
-    await page.getByLabel("Token of this gateway").fill(token);
+    await page.getByLabel("Access token").fill(token);
     await page.keyboard.press("Enter");
   };
   await use(reader);
-  await until(page, /Runs under way/);
+  await until(page, /Recent runs/);
   await page.goto(`${address}/#/runs/2`);
   const press = async (name) => {
     await page.getByRole("button", { name }).first().press("Enter");
@@ -108,9 +108,9 @@ async function tokens() {
 
   await page.goto(`${address}/#/workers`);
   await press("Cordon device 0");
-  await until(page, /no work since .*by hand/);
-  await press("Lift cordon");
-  await page.waitForFunction(() => !/no work since/.test(document.body.innerText));
+  await until(page, /cordoned since .*manually/);
+  await press("Uncordon");
+  await page.waitForFunction(() => !/cordoned since/.test(document.body.innerText));
   await press("Drain");
   await until(page, /leaving/);
 
@@ -130,13 +130,14 @@ async function report() {
       await page.screenshot({ path: `${folder}/report-${name}-${size}.png` });
     };
     await page.goto(address);
-    await sees(/nothing here changes[^]*random search/, "summary");
+    await sees(/offline report[^]*random search/, "summary");
     await page.getByRole("link", { name: "turn by turn" }).last().click();
-    await sees(/Run 2[^]*Mean reward[^]*the newest first/, "run");
+    await sees(/Run 2[^]*Entropy[^]*Mean reward[^]*newest first/, "run");
     assert.equal(await page.getByRole("button", { name: "Cancel run" }).count(), 0);
     await page.locator("td a").first().click();
     await page.getByLabel("Compare sources with").selectOption("starter");
     await page.locator("#turn-1 .removed").first().waitFor();
+    await page.locator("#turn-1 .hljs-keyword:visible").first().waitFor();
     await sees(/Turn 1:/, "episode");
     await page.goto(`${address}#/runs/2/999999/0`);
     await until(page, /not in the report/);
@@ -156,7 +157,7 @@ async function gpus() {
   cluster.workers[0].lanes[0].gpu = gpu;
   await page.route("**/v1/cluster", (route) => route.fulfill({ body: `event: answer\ndata: ${JSON.stringify(cluster)}\n\n` }));
   await page.goto(address);
-  await until(page, /slowed down by heat, at 91 °C/);
+  await until(page, /thermal throttling at 91 °C/);
   await visit(page, "workers", "gpus-workers");
   await until(page, /1,410 MHz.*hw thermal slowdown.*91 °C.*612 W/);
 
@@ -170,9 +171,88 @@ async function gpus() {
   ].map((outcome) => ({ judged: { evaluation: { ...evaluation, device, outcome } } }));
   await page.route(/episodes/, (route) => route.fulfill({ json: { steps: route.request().url().endsWith("first=0") ? steps : [] } }));
   await page.goto(`${address}/#/runs/1/0/0`);
-  await until(page, /memory is the limit.*50 %[^]*arithmetic is the limit.*80 %[^]*3 of 96 tiles hold wrong elements: last column/);
+  await until(page, /memory-bound.*50 %[^]*compute-bound.*80 %[^]*3 of 96 tiles contain wrong elements: last column/);
   await inspect(page, "gpus-episode");
   await page.screenshot({ path: `${folder}/gpus-episode.png`, fullPage: true });
+  assert.deepEqual(page.said, []);
+  await page.context().close();
+}
+
+// A language model's step reports and configuration replace the histories of runs 1 and 2.
+async function training() {
+  const page = await open(browser, "laptop", "light");
+  const stepsOf = (run) =>
+    Array.from({ length: 40 * run }, (_, i) => {
+      const wave = 1 + Math.sin(i * i + run) / 5;
+      const learned = (1 - Math.exp(-i / (15 * run))) * wave;
+      return {
+        step: i + 1, mean_reward: i + 1 < 40 * run ? learned : 3 * run, pass_rate: 0.8 * learned, mean_speedup: 1.4 * learned, loss: (wave - 1) / 9,
+        entropy: 1.5 - learned, approx_kl: 2e-5 * wave, clip_fraction: wave / 50, mean_staleness: wave, seconds: 2 * wave, tokens: 30_000,
+        mean_reply_tokens: 900 * wave, reference_kl: learned / 20, sampler_gap: wave / 300, gradient_norm: wave / 4,
+        value_loss: run === 1 ? 1.3 - learned : 0, explained_variance: run === 1 ? 0.7 * learned : 0,
+      };
+    });
+  const specOf = (run) => ({
+    name: "tiny", suites: [{ name: "starter", tasks: [] }], policy: "trained_llm", policy_settings: { model: "tiny" }, budget_evaluations: 768,
+    algorithm: { objective: "rl", learning_rate: run / 1000 }, after_run: 0, baselines: ["eager"], demonstrations: [],
+  });
+  for (const run of [1, 2]) await page.route(`**/runs/${run}/history?count=1`, (route) => route.fulfill({ json: { steps: stepsOf(run), spec: specOf(run) } }));
+  await page.goto(`${address}/#/runs/2`);
+  await until(page, /KL from base model[^]*Reply length[^]*Training throughput/);
+  assert.equal(await page.getByText("Value loss").count(), 0);
+
+  await page.getByLabel("Compare with").selectOption("1");
+  await page.getByLabel("Smoothing").fill("0");
+  await page.waitForURL(/#\/runs\/2\?compare=1&smoothing=0$/);
+  await page.reload();
+  await until(page, /Reward[^]*run 2: 6\s+run 1: 3\s[^]*Value loss/);
+  await page.getByLabel("Smoothing").fill("0.8");
+  await page.getByText("Configuration (differences: 1)").click();
+  await until(page, /algorithm.learning_rate\s+0.002\s+0.001/);
+  await inspect(page, "training");
+  await page.screenshot({ path: `${folder}/training.png`, fullPage: true });
+
+  await page.getByRole("button", { name: "Remove run 1" }).click();
+  await page.waitForURL(/#\/runs\/2\?smoothing=0.8$/);
+  await page.getByText("Value loss").waitFor({ state: "detached" });
+  assert.deepEqual(page.said, []);
+  await page.context().close();
+}
+
+// Prompts are collapsed, HTML in a source stays text, and the button copies a whole source with or without the clipboard API.
+async function sources() {
+  const page = await open(browser, "laptop", "dark");
+  await page.context().grantPermissions(["clipboard-read", "clipboard-write"]);
+  const { evaluation } = (await (await fetch(`${address}/v1/runs/1/champions`)).json()).rows.find((row) => row.candidate);
+  const texts = [1, 2].map((value) => `// </pre><img src=x> &lt;\n__global__ void fill(float* out) {\n  out[threadIdx.x] = ${value};\n}\n`);
+  const steps = texts.flatMap((text, turn) => [
+    {
+      generation: {
+        ids: [], versions: [], spent: {}, stop: "done", text, next: { candidate: { text } },
+        system: turn ? "" : "Write CUDA kernels.", user: `Request ${turn + 1}`, demonstration: turn === 0,
+      },
+    },
+    { judged: { evaluation } },
+  ]);
+  await page.route(/episodes/, (route) => route.fulfill({ json: { steps: route.request().url().endsWith("first=0") ? steps : [] } }));
+  await page.goto(`${address}/#/runs/1/0/0`);
+  await until(page, /demonstration[^]*<img src=x> &lt;[^]*Turn 2/);
+  assert.equal(await page.locator("main img").count(), 0);
+  assert.equal(await page.locator("#turn-1 .hljs-keyword").first().textContent(), "__global__");
+  assert.equal(await page.locator("#turn-2 .removed").textContent(), "-   out[threadIdx.x] = 1;\n");
+  assert.equal(await page.locator("#turn-2 .added").textContent(), "+   out[threadIdx.x] = 2;\n");
+  assert.equal(await page.getByText("Request 2").isVisible(), false);
+  await page.locator("#turn-2").getByText("Prompt").click();
+  await until(page, /Turn 2[^]*Write CUDA kernels[^]*Request 2/);
+
+  for (const [turn, text] of texts.entries()) {
+    if (turn > 0) await page.evaluate(() => void (navigator.clipboard.writeText = undefined));
+    await page.getByRole("button", { name: "Copy source" }).nth(turn).click();
+    await page.locator(`#turn-${turn + 1}`).getByText("Copied").waitFor();
+    assert.equal(await page.evaluate(() => navigator.clipboard.readText()), text);
+  }
+  await inspect(page, "sources");
+  await page.screenshot({ path: `${folder}/sources.png`, fullPage: true });
   assert.deepEqual(page.said, []);
   await page.context().close();
 }
@@ -183,6 +263,8 @@ try {
   else await looks();
   if (state === "busy") await keyboard();
   if (state === "busy") await gpus();
+  if (state === "busy") await training();
+  if (state === "busy") await sources();
   console.log(`${state}: looked at`);
 } finally {
   await browser.close();

@@ -9,12 +9,12 @@ import { inspect, launch, open } from "./chromium.mjs";
 
 const [address, folder, seconds = "60"] = process.argv.slice(2);
 const kPages = {
-  overview: ["", /Jobs at work[^]*Runs under way[^]*random/],
+  overview: ["", /Running jobs[^]*Recent runs[^]*random/],
   runs: ["runs", /All runs[^]*random/],
   run: ["runs/1", /Mean reward[^]*starter\//],
   "live-run": ["runs/2", /Mean reward[^]*starter\//],
   workers: ["workers", /host-00/],
-  leaderboards: ["leaderboards", /The fastest kernel|No kernel was confirmed/],
+  leaderboards: ["leaderboards", /Fastest confirmed kernel|No kernel is confirmed/],
 };
 const kUpdates = 5;
 

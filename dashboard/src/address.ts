@@ -1,5 +1,5 @@
 // The parts of an address behind its `#`. What somebody mistyped stays as it is, and names no page.
-export const partsOf = (hash: string) => hash.replace(/^#?\/?/, "").split("/").map(decoded);
+export const partsOf = (hash: string) => hash.replace(/^#?\/?|\?.*/g, "").split("/").map(decoded);
 
 function decoded(part: string) {
   try {

@@ -1,5 +1,5 @@
 // Questions to the gateway, and what is followed while somebody looks.
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { saved, savedAnswer } from "./saved";
 
 export class Problem extends Error {
@@ -12,7 +12,7 @@ export class Problem extends Error {
   }
 }
 
-const kSilence = () => new Problem(0, "The gateway does not answer", "Is it running, and is this machine connected to it?");
+const kSilence = () => new Problem(0, "The gateway is unreachable", "Check that it is running and that this machine can connect to it.");
 
 // A token lives as long as its tab, and goes nowhere but into the header of requests.
 const kToken = "warpsmith.token";
@@ -38,7 +38,7 @@ async function ask<T>(path: string, signal: AbortSignal): Promise<T> {
   if (!saved) return (await request(path, { signal })).json();
   const answer = savedAnswer(saved, path);
   if (answer) return answer as T;
-  throw new Problem(404, "This is not in the report", "It holds the episodes of the best kernels and the newest ones. The cluster's own page has all.");
+  throw new Problem(404, "This episode is not in the report", "A report holds the newest episodes and those of the best kernels. The live dashboard has all of them.");
 }
 
 export const act = (method: string, path: string, body?: object) =>
@@ -129,6 +129,31 @@ function useLook<T>(path: string, live: boolean, seconds: number): Look<T> {
 
 export const useLive = <T>(path: string) => useLook<T>(path, true, 2);
 export const usePolled = <T>(path: string, seconds: number) => useLook<T>(path, false, seconds);
+
+// Fetches each path in turn, and again only while `isCurrent` rejects its answer. `index` is the path's index in `paths`.
+export function useAnswers<T>(paths: string[], isCurrent: (answer: T, index: number) => boolean) {
+  const [answers, setAnswers] = useState(new Map<string, T>());
+  const [problem, setProblem] = useState<Problem>();
+  const latest = useRef({ answers, isCurrent });
+  latest.current = { answers, isCurrent };
+  useRepeated(paths.join(" "), () => async (signal) => {
+    const began = performance.now();
+    let failure: Problem | undefined;
+    for (const [index, path] of paths.entries()) {
+      const known = latest.current.answers.get(path);
+      if (known && latest.current.isCurrent(known, index)) continue;
+      try {
+        const answer = await ask<T>(path, signal);
+        if (!signal.aborted) setAnswers((all) => new Map(all).set(path, answer));
+      } catch (error) {
+        failure = error as Problem;
+      }
+    }
+    if (!signal.aborted) setProblem(failure);
+    return Math.max(3, (performance.now() - began) / 50);
+  });
+  return { answers, problem };
+}
 
 export interface Growing<Kept> {
   kept: Kept; // the same object each time, with more in it

@@ -2,12 +2,13 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import uPlot from "uplot";
 import "uplot/dist/uPlot.min.css";
-import { clock, count } from "./format";
+import { clock, count, figure } from "./format";
 
 export interface Line {
   name: string;
   values: (number | null)[];
   tone: "main" | "faint" | "second";
+  series?: number; // It selects a colour of the stylesheet's palette, which a faint line shows translucent.
 }
 
 interface Props {
@@ -15,6 +16,7 @@ interface Props {
   unit: string; // of the lines
   x: number[]; // seconds since 1970 where `time`
   time?: boolean; // and amounts, which begin at 0
+  perStep?: boolean; // Charts over training steps share their cursor and list their readings below the plot.
   lines: Line[];
   tellX: (x: number) => string;
   tell: (value: number) => string;
@@ -22,17 +24,19 @@ interface Props {
 
 const kSeconds = [1, 5, 10, 30, 60, 300, 600, 1800, 3600]; // between the marks of a time axis
 
-const heightOf = (em: number) => Math.max(13 * em, innerHeight / 4); // it grows with a wall
+const kIntegers = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9].flatMap((power) => [1, 2, 5].map((digit) => digit * 10 ** power));
+
+const heightOf = (em: number, small?: boolean) => (small ? 11 * em : Math.max(13 * em, innerHeight / 4)); // it grows with a wall
 
 const dark = window.matchMedia("(prefers-color-scheme: dark)");
 
 // `values` change often and are only handed over; other lines, or other colours, make a new chart.
-export function Chart({ title, unit, x, time, lines, tellX, tell }: Props) {
+export function Chart({ title, unit, x, time, perStep, lines, tellX, tell }: Props) {
   const place = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot>();
   const [at, setAt] = useState<number | null>(null);
   const [night, setNight] = useState(dark.matches);
-  const shape = lines.map((line) => line.name + line.tone).join("\n");
+  const shape = lines.map((line) => line.name + line.tone + line.series).join("\n");
   const data = [x, ...lines.map((line) => line.values)] as uPlot.AlignedData;
 
   useEffect(() => {
@@ -52,10 +56,10 @@ export function Chart({ title, unit, x, time, lines, tellX, tell }: Props) {
     const made = new uPlot(
       {
         width: home.clientWidth,
-        height: heightOf(em),
+        height: heightOf(em, perStep),
         padding: [null, 2.5 * em, null, null], // half of the last mark's text
         legend: { show: false },
-        cursor: { drag: { x: false, y: false }, points: { size: 6 } },
+        cursor: { drag: { x: false, y: false }, points: { size: 6 }, ...(perStep && { y: false, sync: { key: "step" } }) },
         scales: { x: { time: Boolean(time) }, y: time ? { range: (_, _low, high) => [0, 1.1 * high || 10] } : {} },
         axes: [
           {
@@ -63,14 +67,15 @@ export function Chart({ title, unit, x, time, lines, tellX, tell }: Props) {
             size: 2 * em,
             space: 6 * em,
             values: (_, at) => at.map(time ? (seconds) => clock(1000 * seconds) : count),
-            ...(time && { incrs: kSeconds }),
+            incrs: time ? kSeconds : kIntegers,
           },
-          { ...axis, size: 3.6 * em },
+          perStep ? { ...axis, size: 5 * em, values: (_, at) => at.map((value) => figure(value)) } : { ...axis, size: 3.6 * em },
         ],
         series: [
           {},
           ...lines.map((line) => ({
-            stroke: tones[line.tone],
+            stroke: line.series === undefined ? tones[line.tone] : colour(`--series-${line.series}`),
+            alpha: line.series !== undefined && line.tone === "faint" ? 0.3 : 1,
             width: line.tone === "main" ? 2 : 1,
             spanGaps: true,
             points: { show: x.length < 3 },
@@ -82,7 +87,7 @@ export function Chart({ title, unit, x, time, lines, tellX, tell }: Props) {
       home,
     );
     plot.current = made;
-    const size = new ResizeObserver(() => made.setSize({ width: home.clientWidth, height: heightOf(em) }));
+    const size = new ResizeObserver(() => made.setSize({ width: home.clientWidth, height: heightOf(em, perStep) }));
     size.observe(home);
     return () => {
       size.disconnect();
@@ -93,16 +98,29 @@ export function Chart({ title, unit, x, time, lines, tellX, tell }: Props) {
 
   const where = at ?? x.length - 1;
   const shown = lines.filter((line) => line.tone !== "faint");
-  const said = shown
-    .map((line) => `${line.name} ${line.values[where] == null ? "–" : tell(line.values[where]!)}`)
-    .join(", ");
+  // Without a cursor, a run that ended before the others still shows its last value.
+  const reading = ({ name, values }: Line) => {
+    const value = perStep && at === null ? values.filter((one) => one !== null).at(-1) : values[where];
+    return `${name}${perStep ? ":" : ""} ${value == null ? "–" : tell(value)}`;
+  };
+  const said = shown.map(reading).join(", ");
   return (
     <figure>
       <figcaption>
         <strong>{title}</strong> <span class="soft">{unit}</span>
-        <span class="reading">{x.length > 0 && `${tellX(x[where] ?? 0)}: ${said}`}</span>
+        {!perStep && <span class="reading">{x.length > 0 && `${tellX(x[where] ?? 0)}: ${said}`}</span>}
       </figcaption>
-      <div ref={place} role="img" aria-label={`${title}, ${unit}. Newest: ${said}`} />
+      <div ref={place} role="img" aria-label={`${title}, ${unit}. Latest: ${said}`} />
+      {perStep && (
+        <p class="legend">
+          <span class="soft">{at === null ? "latest step" : tellX(x[at] ?? 0)}</span>
+          {shown.map((line) => (
+            <span key={line.name}>
+              <i class={`swatch series-${line.series}`} /> {reading(line)}
+            </span>
+          ))}
+        </p>
+      )}
     </figure>
   );
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { difference, turnsOf } from "./episode";
-import type { Step } from "./records";
+import type { Generation, Step } from "./records";
 
 const writes = (text: string): Step => ({ generation: { next: { candidate: { text } } } }) as Step;
 const asks = { generation: { next: { tool_request: {} } } } as Step;
@@ -12,6 +12,13 @@ test("a turn ends when its candidate is judged, and what was asked before belong
   const turns = turnsOf([asks, called, writes("one"), judged, writes("two")]);
   assert.deepEqual(turns.map((turn) => [turn.written.length, turn.candidate, turn.judged?.reward]), [[3, "one", 1], [1, "two", undefined]]);
   assert.deepEqual(turnsOf([]), []);
+});
+
+test("an empty prompt text repeats the previous generation's", () => {
+  const prompted = (system: string, user: string) => ({ generation: { system, user, next: {} } }) as Step;
+  const turns = turnsOf([prompted("rules", "task"), judged, prompted("", "feedback"), judged, prompted("", "")]);
+  const prompts = turns.map(({ written }) => written[0] as Generation).map(({ system, user }) => [system, user]);
+  assert.deepEqual(prompts, [["rules", "task"], ["rules", "feedback"], ["rules", "feedback"]]);
 });
 
 test("a difference shows changes with what stands around them", () => {

@@ -10,12 +10,21 @@ export interface Turn {
 
 export const isCall = (one: Generation | ToolCall): one is ToolCall => "arguments" in one;
 
+// Fills in the prompt texts that a step omits because they repeat those of the previous generation.
+const withPrompt = (generation: Generation, previous?: Generation): Generation => ({
+  ...generation,
+  system: generation.system || previous?.system,
+  user: generation.user || previous?.user,
+});
+
 export function turnsOf(steps: Step[]): Turn[] {
   const turns: Turn[] = [];
   let turn: Turn | undefined;
+  let generation: Generation | undefined;
   for (const step of steps) {
     if (!turn) turns.push((turn = { written: [] }));
-    const written = step.generation ?? step.tool_call;
+    if (step.generation) generation = withPrompt(step.generation, generation);
+    const written = step.generation ? generation : step.tool_call;
     if (written) turn.written.push(written);
     if (step.generation?.next.candidate) turn.candidate = step.generation.next.candidate.text;
     if (step.judged) {

@@ -7,15 +7,15 @@ import type { Evaluation, KernelProfile, Measurement, WrongOutputReport } from "
 
 const kMeasurements: Column<Measurement>[] = [
   { head: "Case", cell: (m) => `${m.timed_case.role}: ${dims(m.timed_case.dims)}` },
-  { head: "Against", cell: (m) => m.baseline },
+  { head: "Baseline", cell: (m) => m.baseline },
   { head: "Candidate µs", number: true, cell: (m) => figure(m.candidate_us) },
   { head: "Baseline µs", number: true, cell: (m) => figure(m.baseline_us) },
   { head: "Speed-up", number: true, cell: (m) => speedup(m.speedup) },
   { head: "95 % interval", number: true, cell: (m) => `${fixed(m.speedup_low, 2)} to ${fixed(m.speedup_high, 2)}` },
   { head: "Verdict", cell: (m) => (m.validity === "valid" ? m.comparison : words(m.validity)) },
-  { head: "Blocks (● candidate, ○ baseline)", cell: (m) => <Blocks of={m} /> },
-  { head: "Roofline µs", number: true, cell: (m) => (m.floor_us ? figure(m.floor_us) : "–") },
-  { head: "Of it reached", number: true, cell: (m) => (m.floor_us ? percent(m.floor_us, m.candidate_us ?? 0) : "–") },
+  { head: "Rounds (● candidate, ○ baseline)", cell: (m) => <Blocks of={m} /> },
+  { head: "Roofline bound µs", number: true, cell: (m) => (m.floor_us ? figure(m.floor_us) : "–") },
+  { head: "% of roofline", number: true, cell: (m) => (m.floor_us ? percent(m.floor_us, m.candidate_us ?? 0) : "–") },
 ];
 
 const at = (index: number[]) => `[${index.join(", ")}]`;
@@ -31,7 +31,7 @@ function Wrong({ report }: { report: WrongOutputReport }) {
     <>
       <p class="soft">
         {count(report.wrong_elements)} of {count(report.elements)} elements ({percent(report.wrong_elements, report.elements)}) of {report.output} are
-        wrong, with {dims(report.failed_case.dims)}.
+        wrong for {dims(report.failed_case.dims)}.
       </p>
       {report.tiles && <WrongRegion of={report.tiles} pattern={report.pattern} />}
       <Table
@@ -39,8 +39,8 @@ function Wrong({ report }: { report: WrongOutputReport }) {
         columns={[
           { head: "Element", cell: ([name]) => name },
           { head: "Expected", number: true, cell: ([, expected]) => figure(expected, 7) },
-          { head: "Got", number: true, cell: ([, , got]) => figure(got, 7) },
-          { head: "Off by", number: true, cell: ([, expected, got]) => figure(expected === null || got === null ? null : got - expected) },
+          { head: "Actual", number: true, cell: ([, , got]) => figure(got, 7) },
+          { head: "Error", number: true, cell: ([, expected, got]) => figure(expected === null || got === null ? null : got - expected) },
         ]}
         rows={rows}
         keyOf={([name]) => name}
@@ -56,8 +56,8 @@ const kProfile: Column<KernelProfile>[] = [
   { head: "Kernel", cell: (k) => k.kernel },
   { head: "µs", number: true, cell: (k) => (k.us < 0 ? "–" : figure(k.us)) },
   { head: "Occupancy", number: true, cell: (k) => share(k.occupancy) },
-  { head: "Memory", number: true, cell: (k) => share(k.memory_share) },
-  { head: "L2 hits", number: true, cell: (k) => share(k.l2_hit_share) },
+  { head: "Memory throughput", number: true, cell: (k) => share(k.memory_share) },
+  { head: "L2 hit rate", number: true, cell: (k) => share(k.l2_hit_share) },
   { head: "Tensor cores", number: true, cell: (k) => share(k.tensor_share) },
   { head: "Issue slots", number: true, cell: (k) => share(k.issue_share) },
 ];
@@ -77,23 +77,23 @@ export function Evidence({ of }: { of: Evaluation }) {
       {roofline && <Roof of={roofline} name={dims(first.timed_case.dims)} />}
       {wrong_output && <Wrong report={wrong_output.report} />}
       {of.profile && of.profile.kernels.length > 0 && (
-        <Table caption="Counters of the device" columns={kProfile} rows={of.profile.kernels} keyOf={(k) => k.kernel} empty="" />
+        <Table caption="Hardware counters" columns={kProfile} rows={of.profile.kernels} keyOf={(k) => k.kernel} empty="" />
       )}
       {kernels.length > 0 && (
         <p class="soft">
-          {kernels.map((k) => `${k.name}: ${k.registers} registers a thread, ${k.spill_bytes} bytes spilled, ${k.static_shared_bytes} bytes shared`).join("; ")}
+          {kernels.map((k) => `${k.name}: ${k.registers} registers per thread, ${k.spill_bytes} bytes spilled, ${k.static_shared_bytes} bytes of shared memory`).join("; ")}
         </p>
       )}
       {log && (
         <details open={Boolean(compile_error)}>
-          <summary>Output of the compiler or the program</summary>
+          <summary>Compiler and program output</summary>
           <pre tabIndex={0}>{log}</pre>
         </details>
       )}
       <p class="soft">
         {[
           of.device.name,
-          of.verified > 0 && `right on ${of.verified} contents before it was timed`,
+          of.verified > 0 && `verified on ${of.verified} inputs before timing`,
           of.stages.map(({ stage, ms }) => `${stage} ${duration(ms / 1000)}`).join(", "),
           of.device.toolkit,
           of.device.evaluator,

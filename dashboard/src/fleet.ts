@@ -49,31 +49,31 @@ export function troubles(cluster: ClusterStatus): Trouble[] {
   const say = (what: string, why: string, remedy = "", link?: string) => found.push({ what, why, remedy, link });
   if (cluster.problem) say("Coordinator", cluster.problem);
   if (cluster.conservation_error !== 0)
-    say("Coordinator", `it has lost count of ${cluster.conservation_error} jobs`, "report this with its log");
+    say("Coordinator", `job accounting is off by ${cluster.conservation_error}`, "report this bug with the coordinator's log");
   const live = cluster.runs.filter((run) => run.state === "running" || run.state === "finishing");
-  if (!cluster.redis_alive) say("Redis", "it does not answer", "runs that learn begin nothing new until it is back");
+  if (!cluster.redis_alive) say("Redis", "unreachable", "training runs start no new episodes until it recovers");
   if (!cluster.workers.some((worker) => worker.state === "alive"))
-    say("Fleet", "no worker is here, so nothing is judged", "start one with `warpsmith-worker --coordinator ADDRESS`", "#/workers");
+    say("Fleet", "no worker is connected", "if none is starting, run `warpsmith-worker --coordinator ADDRESS`", "#/workers");
   for (const worker of cluster.workers) {
     const link = "#/workers";
-    if (worker.state === "torpid") say(worker.place, `not heard for ${Math.round(worker.silent_s)} s`, "", link);
+    if (worker.state === "torpid") say(worker.place, `unresponsive, no heartbeat for ${Math.round(worker.silent_s)} s`, "", link);
     worker.lanes.forEach(({ gpu }, place) => {
       const what = `${worker.place}, device ${place}`;
-      if (gpu?.ecc_errors) say(what, `${gpu.ecc_errors} errors of its memory could not be corrected`, "cordon it, and have it replaced", link);
-      if (gpu?.slowed_by.some((why) => why.includes("thermal"))) say(what, `slowed down by heat, at ${gpu.temperature_c} °C`, "see to its cooling", link);
+      if (gpu?.ecc_errors) say(what, `${gpu.ecc_errors} uncorrectable ECC errors`, "cordon and replace the GPU", link);
+      if (gpu?.slowed_by.some((why) => why.includes("thermal"))) say(what, `thermal throttling at ${gpu.temperature_c} °C`, "check the cooling", link);
     });
     for (const cordon of worker.cordons)
       say(
         cordon.device < 0 ? worker.place : `${worker.place}, device ${cordon.device}`,
-        `gets no work: ${cordon.why || "cordoned by hand"}`,
-        cordon.by_hand ? "lift it when it is well" : "it is tried again by itself",
+        `cordoned: ${cordon.why || "manually"}`,
+        cordon.by_hand ? "uncordon it when it is healthy" : "the coordinator retries it automatically",
         link,
       );
   }
   for (const run of live)
     for (const wait of run.waits.filter((one) => !isUsual(one)))
       say(`Run ${run.run} (${run.name})`, wait.why, wait.remedy, `#/runs/${run.run}`);
-  for (const list of cluster.lists.filter((one) => one.problem)) say(`Candidates of ${list.task}`, list.problem);
+  for (const list of cluster.lists.filter((one) => one.problem)) say(`Evaluation job for ${list.task}`, list.problem);
   return found;
 }
 

@@ -4,11 +4,11 @@ import type { BestRow, EvaluationPoint } from "./records";
 // How far a candidate came, the farthest first.
 export const kOutcomes: { name: string; of: string[] }[] = [
   { name: "correct", of: ["correct"] },
-  { name: "wrong result", of: ["wrong_output", "nondeterministic"] },
-  { name: "did not run through", of: ["timeout", "device_fault", "launch_error", "resource_error"] },
-  { name: "not compiled", of: ["compile_error", "rejected"] },
+  { name: "wrong output", of: ["wrong_output", "nondeterministic"] },
+  { name: "runtime error", of: ["timeout", "device_fault", "launch_error", "resource_error"] },
+  { name: "compile error or rejected", of: ["compile_error", "rejected"] },
   { name: "violation", of: ["violation"] },
-  { name: "machine's fault", of: ["infrastructure"] },
+  { name: "infrastructure failure", of: ["infrastructure"] },
 ];
 
 export interface TaskSummary {

@@ -54,7 +54,7 @@ function Header(props: { pages: Record<string, string>; at: string; links?: Comp
   return (
     <>
       <a class="skip" href="#main" onClick={(event) => (event.preventDefault(), toContent())}>
-        Skip to the content
+        Skip to content
       </a>
       <header>
         <b>Warpsmith</b>
@@ -84,7 +84,7 @@ function Report({ runs, summary }: { runs: RunStatus[]; summary: Element }) {
   const [name = "", ...rest] = useAddress();
   return (
     <>
-      <Header pages={{ "": "Summary", runs: "Runs" }} at={name} state="a report: nothing here changes" />
+      <Header pages={{ "": "Summary", runs: "Runs" }} at={name} state="offline report" />
       {name === "runs" ? (
         pageOfRuns(runs, rest)
       ) : (
@@ -104,7 +104,7 @@ function App() {
   let page: ComponentChildren;
   if (look.problem?.status === 401 || look.problem?.status === 403)
     page = (
-      <Page title="This gateway wants a token">
+      <Page title="Token required">
         <ProblemNote problem={look.problem} />
         <TokenForm />
       </Page>
@@ -112,7 +112,7 @@ function App() {
   else if (!look.value)
     page = (
       <Page title="Warpsmith">
-        {look.problem ? <ProblemNote problem={look.problem} /> : <p class="empty">Asking the coordinator …</p>}
+        {look.problem ? <ProblemNote problem={look.problem} /> : <p class="empty">Loading …</p>}
       </Page>
     );
   else if (name === "") page = <Overview cluster={look.value} samples={samples} />;
@@ -122,7 +122,7 @@ function App() {
   else if (name === "workers") page = <Workers workers={inOrder(look.value.workers)} />;
   else
     page = (
-      <Page title="There is no such page">
+      <Page title="Page not found">
         <p class="empty">
           Go to the <a href="#/">overview</a>.
         </p>

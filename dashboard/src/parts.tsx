@@ -90,7 +90,7 @@ export function Table<Row>(props: {
       </table>
       {rows.length > most && (
         <p>
-          <button onClick={() => setMost(most + kRows)}>Show more</button> {count(rows.length - most)} are not shown
+          <button onClick={() => setMost(most + kRows)}>Show more</button> {count(rows.length - most)} more rows
         </p>
       )}
     </div>
@@ -170,15 +170,15 @@ export function TokenForm() {
       }}
     >
       <label>
-        Token of this gateway <input ref={field} type="password" autocomplete="off" required />
+        Access token <input ref={field} type="password" autocomplete="off" required />
       </label>
-      <button>Use it</button>
+      <button>Sign in</button>
       {hasToken() && (
         <button type="button" onClick={() => setToken("")}>
-          Forget the one in use
+          Sign out
         </button>
       )}
-      <p class="soft">Whoever runs the gateway has its file of tokens. This tab forgets yours when it is closed.</p>
+      <p class="soft">Ask the gateway's operator for a token. The browser keeps it until this tab is closed.</p>
     </form>
   );
 }
@@ -215,7 +215,7 @@ export function Act(props: { label: string; question: string; act: [string, stri
           {problem && <ProblemNote problem={problem} />}
           {(problem?.status === 401 || problem?.status === 403) && <TokenForm />}
           <div class="tools">
-            <button onClick={() => dialog.current?.close()}>Leave it</button>
+            <button onClick={() => dialog.current?.close()}>Back</button>
             <button class="main" disabled={busy} onClick={go}>
               {label}
             </button>

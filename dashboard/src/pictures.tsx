@@ -8,7 +8,7 @@ export function Blocks({ of }: { of: Measurement }) {
   const rows = [of.candidate_block_us, of.baseline_block_us];
   const most = Math.max(...rows.flat(), 0);
   if (most <= 0) return <>–</>;
-  const said = `${rows[0]!.length} blocks of the candidate between ${figure(Math.min(...rows[0]!))} and ${figure(Math.max(...rows[0]!))} µs, of the baseline between ${figure(Math.min(...rows[1]!))} and ${figure(Math.max(...rows[1]!))} µs`;
+  const said = `${rows[0]!.length} rounds: candidate between ${figure(Math.min(...rows[0]!))} and ${figure(Math.max(...rows[0]!))} µs, baseline between ${figure(Math.min(...rows[1]!))} and ${figure(Math.max(...rows[1]!))} µs`;
   return (
     <svg class="blocks" viewBox="0 0 200 20" role="img" aria-label={said}>
       <title>{said}</title>
@@ -22,11 +22,11 @@ const range = ([first, last]: number[]) => (first === last ? count(first) : `${c
 // `pattern`: what the judge recognised, if anything.
 export function WrongRegion({ of, pattern }: { of: WrongTiles; pattern: string }) {
   const { down, across, tiles } = tilesOf(of);
-  const said = `${tiles.filter((tile) => tile.wrong).length} of ${tiles.length} tiles hold wrong elements${pattern && `: ${pattern}`}`;
+  const said = `${tiles.filter((tile) => tile.wrong).length} of ${tiles.length} tiles contain wrong elements${pattern && `: ${pattern}`}`;
   return (
     <figure>
       <figcaption>
-        <b>Where it is wrong</b>
+        <b>Mismatch map</b>
         <span class="soft">
           {count(of.rows)} × {count(of.columns)} elements; {said}
         </span>
@@ -46,7 +46,7 @@ export function WrongRegion({ of, pattern }: { of: WrongTiles; pattern: string }
 export function Roof({ of, name }: { of: Roofline; name: string }) {
   const { peak, ridge, intensity } = of;
   const both = ["candidate", "baseline"] as const;
-  const said = `${intensity < ridge ? "memory" : "arithmetic"} is the limit; ● the candidate reaches ${percent(of.candidate)} of it, ○ the baseline ${percent(of.baseline)}`;
+  const said = `${intensity < ridge ? "memory" : "compute"}-bound; ● the candidate reaches ${percent(of.candidate)} of the roofline, ○ the baseline ${percent(of.baseline)}`;
   const roof = (at: number) => peak * Math.min(1, at / ridge);
   const [left, right] = [Math.min(intensity, ridge) / 4, Math.max(intensity, ridge) * 4];
   const bottom = Math.min(roof(left), ...both.map((who) => (of[who] * roof(intensity)) / 2));
@@ -65,8 +65,8 @@ export function Roof({ of, name }: { of: Roofline; name: string }) {
           {both.map((who) => (
             <circle key={who} class={who} r="4" cx={x(intensity)} cy={y(of[who] * roof(intensity))} />
           ))}
-          <text x="398" y="13" text-anchor="end">{`${figure(peak / 1e12, 3)} TFLOP/s, from ${figure(ridge, 3)} FLOP a byte on`}</text>
-          <text x={x(intensity)} y="175" text-anchor={intensity < ridge ? "start" : "end"}>{`${figure(intensity, 3)} FLOP a byte`}</text>
+          <text x="398" y="13" text-anchor="end">{`${figure(peak / 1e12, 3)} TFLOP/s, ridge point ${figure(ridge, 3)} FLOP/byte`}</text>
+          <text x={x(intensity)} y="175" text-anchor={intensity < ridge ? "start" : "end"}>{`${figure(intensity, 3)} FLOP/byte`}</text>
         </svg>
       ) : (
         <svg class="roof" viewBox="0 0 400 36" role="img" aria-label={said}>

@@ -120,6 +120,46 @@ export interface EvaluationPoint {
   episode: number;
 }
 
+// Older coordinators omit the optional members.
+export interface StepReport {
+  step: number;
+  mean_reward: number | null;
+  pass_rate: number | null;
+  mean_speedup: number | null;
+  loss: number | null;
+  entropy: number | null;
+  approx_kl: number | null;
+  clip_fraction: number | null;
+  mean_staleness: number | null;
+  seconds: number | null;
+  tokens?: number;
+  mean_reply_tokens?: number | null;
+  reference_kl?: number | null;
+  sampler_gap?: number | null;
+  gradient_norm?: number | null;
+  value_loss?: number | null;
+  explained_variance?: number | null;
+}
+
+// The configuration table also lists the members that are not named here.
+export interface RunSpec {
+  name: string;
+  suites: { name: string }[];
+  policy: string;
+  policy_settings: Record<string, string>;
+  algorithm: Record<string, string | number | null>;
+  budget_evaluations: number;
+  limits: Spending;
+  claim: object;
+  after_run?: number; // It is the run of the previous stage, or 0.
+}
+
+// The first page of a run's history carries these members beside its evaluations.
+export interface TrainingHistory {
+  steps?: StepReport[];
+  spec?: RunSpec | null;
+}
+
 export interface Measurement {
   timed_case: { role: string; dims: Record<string, number> };
   baseline: string;
@@ -196,6 +236,10 @@ export interface Generation {
   stop: string;
   text: string;
   spent: Spending;
+  // In an episode's steps, an empty prompt text repeats that of the previous generation.
+  system?: string;
+  user?: string;
+  demonstration?: boolean;
 }
 
 export interface ToolCall {

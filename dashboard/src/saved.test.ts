@@ -8,6 +8,11 @@ test("what was not saved is not made up", () => {
   for (const path of ["v1/cluster", "v1/runs/1/history", "v1/runs/2/groups/0/episodes/10?first=0"]) assert.equal(savedAnswer(runs, path), undefined);
 });
 
+test("the first page of a history has the step reports and the configuration", () => {
+  const trained = [{ ...runs[0], steps: [{ step: 1 }], spec: null }] as SavedRun[];
+  assert.deepEqual(savedAnswer(trained, "v1/runs/2/history?count=1"), { evaluations: ["a", "b"], steps: [{ step: 1 }], spec: null });
+});
+
 test("lists go on where the page is, and end", () => {
   assert.deepEqual(savedAnswer(runs, "v1/runs/2/history?first=1&count=10000"), { evaluations: ["b"] });
   assert.deepEqual(savedAnswer(runs, "v1/runs/2/groups/0/episodes/1?first=0"), { steps: ["s"] });

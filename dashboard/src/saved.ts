@@ -1,8 +1,8 @@
 // A report is this page in one file, with the runs that it is about inside (tools/report/one_file.py). They answer in
 // a gateway's place.
-import type { BestRow, EvaluationPoint, RunStatus, Step } from "./records";
+import type { BestRow, EvaluationPoint, RunStatus, Step, TrainingHistory } from "./records";
 
-export interface SavedRun {
+export interface SavedRun extends TrainingHistory {
   status: RunStatus;
   evaluations: EvaluationPoint[];
   best: BestRow[];
@@ -19,7 +19,7 @@ export function savedAnswer(runs: SavedRun[], path: string): object | undefined 
   if (!run) return undefined;
   const first = Number(new URLSearchParams(query).get("first"));
   if (what === "champions") return { rows: run.best };
-  if (what === "history") return { evaluations: run.evaluations.slice(first) };
+  if (what === "history") return { evaluations: run.evaluations.slice(first), ...(first === 0 && { steps: run.steps, spec: run.spec }) };
   const episode = run.episodes.find(({ id }) => what === `groups/${id.group}/episodes/${id.episode}`);
   return episode && { steps: episode.steps.slice(first) };
 }

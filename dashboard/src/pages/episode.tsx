@@ -1,43 +1,29 @@
 // An episode, turn by turn: what its policy wrote, what it asked, what it was told.
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { List, useGrowing, usePolled } from "../api";
-import { difference, isCall, type Turn, turnsOf } from "../episode";
+import { isCall, type Turn, turnsOf } from "../episode";
 import { Evidence } from "../evidence";
 import { count, fixed, speedup, words } from "../format";
 import { Page, ProblemNote } from "../parts";
 import type { BestRow, Generation, Step, ToolCall } from "../records";
 import { saved } from "../saved";
+import { Source } from "../source";
 
-const kMarks = { same: " ", added: "+", removed: "-", hidden: " " };
-
-// The text with its difference to another; without one, the text.
-function Source({ text, before }: { text: string; before?: string }) {
-  const pieces = useMemo(() => (before === undefined ? [] : difference(before, text)), [text, before]);
-  if (before === undefined)
-    return (
-      <pre class="source" tabIndex={0} aria-label="Source">
-        {text}
-      </pre>
-    );
-  if (pieces.every((piece) => piece.kind === "same" || piece.kind === "hidden")) return <p class="soft">The same text.</p>;
+function Prompt({ of: { system, user } }: { of: Generation }) {
+  if (!system && !user) return null;
   return (
-    <div class="source" role="group" aria-label="Source with its difference" tabIndex={0}>
-      {pieces.map((piece, i) => {
-        const lines = piece.lines.map((line) => `${kMarks[piece.kind]} ${line}\n`).join("");
-        if (piece.kind !== "hidden")
-          return (
-            <pre key={i} class={piece.kind}>
-              {lines}
-            </pre>
-          );
-        return (
-          <details key={i}>
-            <summary>{count(piece.lines.length)} equal lines</summary>
-            <pre>{lines}</pre>
-          </details>
-        );
-      })}
-    </div>
+    <details class="prompt">
+      <summary>Prompt</summary>
+      {Object.entries({ System: system, User: user }).map(
+        ([role, text]) =>
+          text && (
+            <div key={role}>
+              <strong>{role}</strong>
+              <pre tabIndex={0}>{text}</pre>
+            </div>
+          ),
+      )}
+    </details>
   );
 }
 
@@ -53,17 +39,21 @@ function Written({ of }: { of: Generation | ToolCall }) {
         <pre tabIndex={0}>{of.result}</pre>
       </details>
     );
-  if (!of.text) return null;
   return (
-    <details>
-      <summary>What the policy wrote{of.stop !== "done" && `, until it was cut (${of.stop})`}</summary>
-      <pre tabIndex={0}>{of.text}</pre>
-    </details>
+    <>
+      <Prompt of={of} />
+      {of.text && (
+        <details>
+          <summary>Reply{of.stop !== "done" && `, truncated (${of.stop})`}</summary>
+          <pre tabIndex={0}>{of.text}</pre>
+        </details>
+      )}
+    </>
   );
 }
 
 const labelOf = (turn: Turn) => {
-  if (!turn.judged) return turn.candidate === undefined ? "it goes on" : "being judged";
+  if (!turn.judged) return turn.candidate === undefined ? "in progress" : "being evaluated";
   const { evaluation } = turn.judged;
   return evaluation.outcome.correct ? `correct, ${speedup(evaluation.outcome.correct.speedup)}` : words(evaluation.label ?? "");
 };
@@ -81,8 +71,9 @@ function TurnPart({ turn, place, before }: { turn: Turn; place: number; before?:
         {judged && `reward ${fixed(judged.reward, 3)}`}
         {rewards.length > 0 && ` (${rewards.map(([name, reward]) => `${name} ${fixed(reward, 3)}`).join(", ")})`}
         {judged && " · "}
-        {version && `policy's step ${version.versions[0]?.version.step ?? 0}, ${count(version.ids.length)} choices`}
-        {version && version.spent.tokens > 0 && `, ${count(version.spent.tokens)} tokens`}
+        {version && (version.demonstration ? "demonstration" : `policy step ${version.versions[0]?.version.step ?? 0}`)}
+        {version && version.ids.length > 0 && `, ${count(version.ids.length)} reply tokens`}
+        {version && version.spent.tokens > 0 && `, ${count(version.spent.tokens)} tokens with the prompt`}
       </p>
       {judged?.evaluation.describe && !judged.evaluation.outcome.correct && <p class="note">{judged.evaluation.describe}</p>}
       {turn.written.map((one, i) => (
@@ -116,8 +107,8 @@ export function Episode({ of: [run, group, episode, wanted] }: { of: string[] })
       <label>
         Compare sources with{" "}
         <select value={against} onChange={(event) => setAgainst(event.currentTarget.value)}>
-          <option value="before">the turn before</option>
-          {starter && <option value="starter">the task's starter</option>}
+          <option value="before">the previous turn</option>
+          {starter && <option value="starter">the starter kernel</option>}
           <option value="nothing">nothing</option>
         </select>
       </label>
@@ -128,11 +119,11 @@ export function Episode({ of: [run, group, episode, wanted] }: { of: string[] })
       {steps.problem && <ProblemNote problem={steps.problem} />}
       {task && (
         <p>
-          It writes for {saved ? task : <a href={`#/leaderboards/${task}`}>{task}</a>}.
+          Task: {saved ? task : <a href={`#/leaderboards/${task}`}>{task}</a>}
         </p>
       )}
       {steps.whole && turns.length === 0 && (
-        <p class="empty">Nothing is known of it yet. Steps show here when they end; release 0.1 kept none.</p>
+        <p class="empty">This episode has no finished steps yet. Release 0.1 did not store steps.</p>
       )}
       {turns.map((turn, place) => (
         <TurnPart key={place} turn={turn} place={place} before={otherOf(place)} />

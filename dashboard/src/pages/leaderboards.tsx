@@ -4,6 +4,7 @@ import { Evidence } from "../evidence";
 import { fixed, moment, speedup } from "../format";
 import { type Column, Page, ProblemNote, Table } from "../parts";
 import type { Board, RankedKernel } from "../records";
+import { Source } from "../source";
 
 interface Answer {
   boards: Board[];
@@ -16,7 +17,7 @@ function authorOf(kernel: RankedKernel) {
   const policy = [kernel.policy.kind, kernel.policy.settings["model"]].filter(Boolean).join(" ");
   return (
     <>
-      {kernel.run > 0 ? <a href={`#/runs/${kernel.run}`}>{kernel.run_name}</a> : "submitted by itself"}
+      {kernel.run > 0 ? <a href={`#/runs/${kernel.run}`}>{kernel.run_name}</a> : "direct submission"}
       {policy && `, ${policy}`}
       {kernel.tenant !== "default" && kernel.tenant && `, ${kernel.tenant}`}
     </>
@@ -26,14 +27,14 @@ function authorOf(kernel: RankedKernel) {
 const kKernels: Column<RankedKernel>[] = [
   { head: "Speed-up", number: true, cell: (kernel) => speedup(kernel.speedup) },
   { head: "95 % interval", number: true, cell: (kernel) => `${fixed(kernel.speedup_low, 2)} to ${fixed(kernel.speedup_high, 2)}` },
-  { head: "By", cell: authorOf },
+  { head: "Submitted by", cell: authorOf },
   { head: "Confirmed", cell: (kernel) => moment(kernel.confirmed_at_ms) },
 ];
 
 const kEmpty = (
   <>
-    No kernel was confirmed yet. When a run has spent its budget, the best kernel of each task is judged once more from scratch and stands here;
-    so does what <code>warpsmith eval --depth confirm --coordinator …</code> judges.
+    No kernel is confirmed yet. When a run exhausts its budget, the best candidate of each task is evaluated again and listed here. To submit a
+    kernel directly, run <code>warpsmith eval --depth confirm --coordinator …</code>
   </>
 );
 
@@ -45,7 +46,7 @@ export function Leaderboards() {
       {look.problem && <ProblemNote problem={look.problem} />}
       {look.value && (
         <Table
-          caption="The fastest kernel of each task"
+          caption="Fastest confirmed kernel per task"
           columns={[
             { head: "Task", cell: (board: Board) => <a href={`#/leaderboards/${board.task.id}`}>{board.task.id}</a> },
             { head: "Device and toolkit", cell: nameOf },
@@ -56,7 +57,7 @@ export function Leaderboards() {
           empty={kEmpty}
         />
       )}
-      <p class="soft">Over eager PyTorch, as the geometric mean of a task's timed cases. Figures of two devices or toolkits are never compared.</p>
+      <p class="soft">Speed-ups are over eager PyTorch, as the geometric mean of a task's timed cases. Each device and toolkit has its own ranking.</p>
     </Page>
   );
 }
@@ -73,7 +74,7 @@ export function TaskBoard({ task }: { task: string }) {
         <section key={place}>
           <Table
             caption={nameOf(board)}
-            columns={[{ head: "Rank", number: true, cell: (kernel) => kernel.rank }, ...kKernels, { head: "Record", cell: (kernel) => kernel.record && "when it came" }]}
+            columns={[{ head: "Rank", number: true, cell: (kernel) => kernel.rank }, ...kKernels, { head: "Record", cell: (kernel) => kernel.record && "fastest when submitted" }]}
             rows={board.kernels}
             keyOf={(kernel) => kernel.evaluation.device.index + kernel.candidate}
             empty={kEmpty}
@@ -81,20 +82,18 @@ export function TaskBoard({ task }: { task: string }) {
           {board.kernels.map((kernel, i) => (
             <details key={i}>
               <summary>
-                Evidence and source: rank {kernel.rank}, {speedup(kernel.speedup)}
+                Measurements and source: rank {kernel.rank}, {speedup(kernel.speedup)}
               </summary>
               <Evidence of={kernel.evaluation} />
-              <pre class="source" tabIndex={0} aria-label="Source">
-                {kernel.candidate}
-              </pre>
+              <Source text={kernel.candidate} />
             </details>
           ))}
         </section>
       ))}
       {boards[0] && (
         <details>
-          <summary>The reference that it is compared with</summary>
-          <pre tabIndex={0}>{boards[0].task.reference}</pre>
+          <summary>Reference implementation</summary>
+          <Source text={boards[0].task.reference} language="python" />
         </details>
       )}
     </Page>

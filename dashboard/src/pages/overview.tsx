@@ -6,6 +6,8 @@ import { Figures, Page, Progress, Table, Troubles } from "../parts";
 import type { ClusterStatus } from "../records";
 import { isLive, kRunColumns } from "./runs";
 
+const kEndedRuns = 5; // The overview lists this many ended runs after the active ones.
+
 // Over the last ten seconds, so that it can be read.
 function recentRate(samples: Sample[]) {
   const known = samples.slice(-5).filter((sample) => sample.rate !== null);
@@ -17,7 +19,8 @@ export function Overview({ cluster, samples }: { cluster: ClusterStatus; samples
   const devices = new Map<string, number>();
   for (const worker of alive)
     for (const device of worker.devices) devices.set(device.name, (devices.get(device.name) ?? 0) + 1);
-  const live = cluster.runs.filter(isLive);
+  const ended = cluster.runs.filter((run) => !isLive(run)).sort((a, b) => b.ended_at_ms - a.ended_at_ms || b.run - a.run);
+  const recent = [...cluster.runs.filter(isLive).reverse(), ...ended.slice(0, kEndedRuns)];
   const x = samples.map((sample) => sample.at / 1000);
   const tellX = (at: number) => clock(1000 * at);
   return (
@@ -25,9 +28,9 @@ export function Overview({ cluster, samples }: { cluster: ClusterStatus; samples
       <Troubles of={troubles(cluster)} />
       <Figures
         of={[
-          ["Evaluations a second", figure(recentRate(samples), 3)],
-          ["Jobs at work", count(cluster.jobs_leased)],
-          ["Jobs waiting", count(cluster.jobs_queued)],
+          ["Evaluations per second", figure(recentRate(samples), 3)],
+          ["Running jobs", count(cluster.jobs_leased)],
+          ["Queued jobs", count(cluster.jobs_queued)],
           ["Workers", count(alive.length), cluster.workers.length > alive.length && ` of ${cluster.workers.length}`],
           ["Devices", count([...devices.values()].reduce((a, b) => a + b, 0)), " " + [...devices].map(([name, n]) => (devices.size > 1 ? `${n} × ${name}` : name)).join(", ")],
         ]}
@@ -35,10 +38,10 @@ export function Overview({ cluster, samples }: { cluster: ClusterStatus; samples
       <div class="pair">
         <Chart
           title="Throughput"
-          unit="evaluations a second"
+          unit="evaluations per second"
           time
           x={x}
-          lines={[{ name: "ended", values: samples.map((sample) => sample.rate), tone: "main" }]}
+          lines={[{ name: "completed", values: samples.map((sample) => sample.rate), tone: "main" }]}
           tellX={tellX}
           tell={(value) => figure(value, 3)}
         />
@@ -48,8 +51,8 @@ export function Overview({ cluster, samples }: { cluster: ClusterStatus; samples
           time
           x={x}
           lines={[
-            { name: "at work", values: samples.map((sample) => sample.running), tone: "main" },
-            { name: "waiting", values: samples.map((sample) => sample.waiting), tone: "second" },
+            { name: "running", values: samples.map((sample) => sample.running), tone: "main" },
+            { name: "queued", values: samples.map((sample) => sample.waiting), tone: "second" },
           ]}
           tellX={tellX}
           tell={count}
@@ -57,42 +60,36 @@ export function Overview({ cluster, samples }: { cluster: ClusterStatus; samples
       </div>
       <div class="beside">
         <Table
-          caption="Runs under way"
+          caption="Recent runs"
           columns={kRunColumns}
-          rows={live}
+          rows={recent}
           keyOf={(run) => run.run}
           empty={
             <>
-              None. Begin one with <code>warpsmith run suites/runs/grammar.yaml</code>
-              {cluster.runs.length > 0 && (
-                <>
-                  , or look at <a href="#/runs">those that have ended</a>
-                </>
-              )}
-              .
+              No runs yet. Start one with <code>warpsmith run suites/runs/grammar.yaml</code>
             </>
           }
         />
         <Table
-          caption="Lists of candidates under way"
+          caption="Active evaluation jobs"
           columns={[
             { head: "Job", number: true, cell: (list) => list.job },
             { head: "Task", cell: (list) => list.task },
-            { head: "Judged", cell: (list) => <Progress done={list.judged} all={list.candidates} name={`Job ${list.job}`} /> },
+            { head: "Progress", cell: (list) => <Progress done={list.judged} all={list.candidates} name={`Job ${list.job}`} /> },
             { head: "Candidates", number: true, cell: (list) => count(list.candidates) },
-            { head: "Why it waits", cell: (list) => list.problem },
+            { head: "Wait reason", cell: (list) => list.problem },
           ]}
           rows={cluster.lists}
           keyOf={(list) => list.job}
           empty={
             <>
-              None. Trainers and editors send them to this address; so does{" "}
+              None. Submit one through the API or with{" "}
               <code>warpsmith eval SUITE TASK KERNEL --coordinator …</code>
             </>
           }
         />
       </div>
-      {cluster.lists_left_out > 0 && <p class="soft">and {count(cluster.lists_left_out)} more lists</p>}
+      {cluster.lists_left_out > 0 && <p class="soft">and {count(cluster.lists_left_out)} more evaluation jobs</p>}
     </Page>
   );
 }

@@ -1,17 +1,21 @@
 // One run: how it learns, what it found for each task, and each of its evaluations.
 import { useMemo, useState } from "preact/hooks";
-import { type Growing, useGrowing, usePolled } from "../api";
+import { type Growing, type Look, useGrowing, usePolled } from "../api";
 import { Chart, Sparkline } from "../chart";
 import { count, duration, figure, fixed, moment, percent, speedup, words } from "../format";
 import { isUsual } from "../fleet";
+import { headlineOf } from "../headline";
 import { History, summaryOf, type TaskSummary } from "../learning";
 import { Act, type Column, Figures, Mix, MixLegend, Page, ProblemNote, Progress, Table, Troubles } from "../parts";
 import type { BestRow, EvaluationPoint, RunStatus } from "../records";
 import { saved } from "../saved";
-import { isLive, stateOf } from "./runs";
+import { Training } from "../training_charts";
+import { headlineNote, isLive, stateOf } from "./runs";
 
 const kPage = 50; // evaluations that are listed at once
 const kAtOnce = 10_000; // that travel together: a browser reads them without a hitch
+
+const kWaitTitles: Record<string, string> = { cap: "job limit", refused: "rejected by workers", silent: "unresponsive workers" };
 
 const linkOf = (run: string, point: EvaluationPoint) => `#/runs/${run}/${point.group}/${point.episode}/${point.turn + 1}`;
 
@@ -49,32 +53,31 @@ function Evaluations({ run, list, task }: { run: string; list: Growing<History>;
           Older
         </button>
         <span class="soft">
-          {count(matching)} evaluations{!list.whole && ", and newer ones are still being read"}
+          {count(matching)} evaluations{!list.whole && ", loading more"}
         </span>
       </div>
       <Table
-        caption={task ? `Evaluations of ${task}` : "Evaluations, the newest first"}
+        caption={task ? `Evaluations of ${task}` : "Evaluations, newest first"}
         columns={[
           { head: "Number", number: true, cell: ({ number, point }) => <a href={linkOf(run, point)}>{count(number)}</a> },
           { head: "Task", cell: ({ point }) => point.task },
           { head: "Outcome", cell: ({ point }) => words(point.outcome) },
-          { head: "Speed-up", number: true, cell: ({ point }) => speedup(point.speedup) },
+          { head: "Screened speed-up", number: true, cell: ({ point }) => speedup(point.speedup) },
           { head: "Reward", number: true, cell: ({ point }) => fixed(point.reward, 2) },
           { head: "Turn", number: true, cell: ({ point }) => point.turn + 1 },
-          { head: "Policy's step", number: true, cell: ({ point }) => point.step },
+          { head: "Policy step", number: true, cell: ({ point }) => point.step },
         ]}
         rows={rows}
         keyOf={({ number }) => number}
-        empty="None of this kind."
+        empty="No evaluation matches."
       />
     </section>
   );
 }
 
-function Learning({ run, list }: { run: string; list: Growing<History> }) {
+function Learning({ run, list, best }: { run: string; list: Growing<History>; best: Look<{ rows: BestRow[] }> }) {
   const history = list.kept;
   const [chosen, choose] = useState("");
-  const best = usePolled<{ rows: BestRow[] }>(`v1/runs/${run}/champions`, 5);
   const curve = useMemo(() => history.means(), [list]);
   const all = [...curve.tasks.values()].flat().filter((value) => value !== null);
   const low = Math.min(...all);
@@ -106,15 +109,15 @@ function Learning({ run, list }: { run: string; list: Growing<History> }) {
     { head: "Outcomes", cell: ({ mix }) => <Mix of={mix} /> },
     { head: "Evaluations", number: true, cell: ({ evaluations }) => count(evaluations) },
     { head: "Correct", number: true, cell: ({ mix, evaluations }) => percent(mix[0], evaluations) },
-    { head: "Best", number: true, cell: ({ task }) => fastest(task) },
+    { head: "Best screened", number: true, cell: ({ task }) => fastest(task) },
     { head: "Confirmed", number: true, cell: ({ task }) => confirmed(task) ?? "–" },
   ];
   return (
     <>
       {tasks.length > 0 && (
         <Chart
-          title="Mean reward"
-          unit={`of ${history.size} evaluations each; one line a task`}
+          title="Mean reward by task"
+          unit={`${history.size} evaluations per point`}
           x={curve.x}
           lines={[
             ...[...curve.tasks].filter(([task]) => task !== chosen).map(([name, values]) => ({ name, values, tone: "faint" as const })),
@@ -133,7 +136,7 @@ function Learning({ run, list }: { run: string; list: Growing<History> }) {
             rows={tasks}
             keyOf={({ task }) => task}
             marked={({ task }) => task === chosen}
-            empty={best.value ? "Nothing has been judged yet: the first results come within seconds of the first job." : "Asking the coordinator …"}
+            empty={best.value ? "No evaluations yet." : "Loading …"}
           />
           {tasks.length > 0 && <MixLegend />}
         </div>
@@ -150,28 +153,30 @@ export function Run({ id, runs }: { id: string; runs: RunStatus[] }) {
     (answer: { evaluations: EvaluationPoint[] }) => answer.evaluations,
     kAtOnce,
   );
+  const best = usePolled<{ rows: BestRow[] }>(`v1/runs/${id}/champions`, 5);
   const run = runs.find((one) => String(one.run) === id);
   if (!run)
     return (
-      <Page title={`There is no run ${id}`}>
+      <Page title={`Run ${id} not found`}>
         <p class="empty">
-          It may have been deleted. <a href="#/runs">These are there</a>.
+          It may have been deleted. <a href="#/runs">See all runs</a>.
         </p>
       </Page>
     );
   const waits = isLive(run) ? run.waits : [];
   const title = `Run ${run.run}: ${run.name}`;
+  const headline = best.value || best.problem ? headlineOf(run, best.value?.rows ?? []) : undefined;
   const end = run.ended_at_ms || (saved ? NaN : Date.now());
   const tools = !saved && isLive(run) && (
     <div class="tools">
       <Act
         label={run.paused ? "Resume" : "Pause"}
-        question={run.paused ? "It gets new jobs again." : "It gets no new jobs, and what is under way ends normally. Nothing is lost."}
+        question={run.paused ? "The run starts new jobs again." : "The run starts no new jobs. Running jobs finish normally."}
         act={["POST", "v1/runs/pause", { run: run.run, paused: !run.paused }]}
       />
       <Act
         label="Cancel run"
-        question="It ends now and cannot go on. What it found stays."
+        question="The run stops now and cannot be resumed. Its results are kept."
         act={["DELETE", `v1/runs/${run.run}`]}
       />
     </div>
@@ -179,27 +184,28 @@ export function Run({ id, runs }: { id: string; runs: RunStatus[] }) {
   return (
     <Page title={title} tools={tools}>
       {run.problem && !isLive(run) && <p class="note">{run.problem}</p>}
-      <Troubles of={waits.filter((wait) => !isUsual(wait)).map(({ reason, why, remedy }) => ({ what: words(reason), why, remedy }))} />
+      <Troubles of={waits.filter((wait) => !isUsual(wait)).map(({ reason, why, remedy }) => ({ what: kWaitTitles[reason] ?? words(reason), why, remedy }))} />
       <Figures
         of={[
           ["State", stateOf(run), ` ${run.policy} on ${run.device}`],
           ["Budget used", <Progress done={run.finished_evaluations} all={run.budget_evaluations} name="Budget" />, ` ${count(run.finished_evaluations)} of ${count(run.budget_evaluations)}`],
-          ["Correct", percent(run.correct_evaluations, run.finished_evaluations), run.infrastructure_evaluations > 0 && ` ${count(run.infrastructure_evaluations)} lost to machines`],
-          ["Best speed-up", speedup(run.best_speedup), ` ${run.best_task}`],
-          ["Learner's step", count(run.version.step), ` ${count(run.trajectories_trained)} episodes trained, ${count(run.trajectories_stale)} stale`],
-          ["Time", duration((end - run.started_at_ms) / 1000), ` since ${moment(run.started_at_ms)}`],
+          ["Correct", percent(run.correct_evaluations, run.finished_evaluations), run.infrastructure_evaluations > 0 && ` ${count(run.infrastructure_evaluations)} infrastructure failures`],
+          ["Best speed-up", headline ? speedup(headline.speedup) : "…", headline && headlineNote(headline)],
+          ["Training step", count(run.version.step), ` ${count(run.trajectories_trained)} episodes trained, ${count(run.trajectories_stale)} stale`],
+          ["Duration", duration((end - run.started_at_ms) / 1000), ` since ${moment(run.started_at_ms)}`],
           ...(run.spent.tokens + run.spent.calls > 0
-            ? [["Spent", `${count(run.spent.tokens)} tokens`, ` ${figure(run.spent.cost)} in money, ${count(run.spent.calls)} calls`] as [string, string, string]]
+            ? [["Usage", `${count(run.spent.tokens)} tokens`, ` cost ${figure(run.spent.cost)}, ${count(run.spent.calls)} tool calls`] as [string, string, string]]
             : []),
         ]}
       />
       {waits.filter(isUsual).map(({ why }) => (
         <p key={why} class="soft">
-          What waits: {why}.
+          Waiting: {why}.
         </p>
       ))}
       {list.problem && <ProblemNote problem={list.problem} />}
-      <Learning run={id} list={list} />
+      <Training run={run} runs={runs} />
+      <Learning run={id} list={list} best={best} />
     </Page>
   );
 }

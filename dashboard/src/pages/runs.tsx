@@ -1,11 +1,31 @@
 // All runs, the newest first.
+import { useAnswers } from "../api";
 import { count, moment, percent, speedup } from "../format";
+import { type Headline, headlineOf } from "../headline";
 import { type Column, Page, Progress, Table } from "../parts";
-import type { RunStatus } from "../records";
+import type { BestRow, RunStatus } from "../records";
 
 export const isLive = (run: RunStatus) => run.state === "running" || run.state === "finishing";
 
 export const stateOf = (run: RunStatus) => (run.paused && isLive(run) ? "paused" : run.state);
+
+export const headlineNote = ({ status, task }: Headline) => status && ` ${status} · ${task}`;
+
+// Confirmations begin when a run has exhausted its budget, and are final once it has ended.
+function BestSpeedup({ run }: { run: RunStatus }) {
+  const path = `v1/runs/${run.run}/champions`;
+  const mayBeConfirmed = run.state !== "running" && run.best_speedup > 0;
+  const { answers, problem } = useAnswers<{ rows: BestRow[] }>(mayBeConfirmed ? [path] : [], () => !isLive(run));
+  const rows = answers.get(path)?.rows;
+  if (mayBeConfirmed && !rows && !problem) return <>…</>;
+  const headline = headlineOf(run, rows ?? []);
+  return (
+    <>
+      {speedup(headline.speedup)}
+      <span class="soft">{headlineNote(headline)}</span>
+    </>
+  );
+}
 
 export const kRunColumns: Column<RunStatus>[] = [
   { head: "Run", number: true, cell: (run) => run.run },
@@ -19,20 +39,19 @@ export const kRunColumns: Column<RunStatus>[] = [
   },
   { head: "Evaluations", number: true, cell: (run) => count(run.finished_evaluations) },
   { head: "Correct", number: true, cell: (run) => percent(run.correct_evaluations, run.finished_evaluations) },
-  { head: "Best speed-up", number: true, cell: (run) => speedup(run.best_speedup) },
-  { head: "Of task", cell: (run) => run.best_task },
+  { head: "Best speed-up", cell: (run) => <BestSpeedup key={run.state} run={run} /> },
 ];
 
 export const Runs = ({ runs }: { runs: RunStatus[] }) => (
   <Page title="Runs">
     <Table
       caption="All runs"
-      columns={[...kRunColumns, { head: "Begun", cell: (run) => moment(run.started_at_ms) }, { head: "Note", cell: (run) => run.problem }]}
+      columns={[...kRunColumns, { head: "Started", cell: (run) => moment(run.started_at_ms) }, { head: "Note", cell: (run) => run.problem }]}
       rows={[...runs].reverse()}
       keyOf={(run) => run.run}
       empty={
         <>
-          There was none yet. Begin one with <code>warpsmith run suites/runs/grammar.yaml</code>; it shows here at once.
+          No runs yet. Start one with <code>warpsmith run suites/runs/grammar.yaml</code>
         </>
       }
     />

@@ -20,17 +20,17 @@ function Cordon({ worker, device = -1 }: { worker: WorkerStatus; device?: number
   const name = device < 0 ? worker.place : `device ${device} of ${worker.place}`;
   return (
     <Act
-      label={closed ? "Lift cordon" : "Cordon"}
+      label={closed ? "Uncordon" : "Cordon"}
       name={name}
-      question={closed ? `${name} gets work again.` : `${name} gets nothing more until this is lifted. What is under way ends normally.`}
-      act={["POST", "v1/workers/cordon", { worker: worker.place, device, lift: closed, why: closed ? "" : "by hand, on the web page" }]}
+      question={closed ? `${name} receives jobs again.` : `${name} receives no new jobs until it is uncordoned. Running jobs finish normally.`}
+      act={["POST", "v1/workers/cordon", { worker: worker.place, device, lift: closed, why: closed ? "" : "manually, from the dashboard" }]}
     />
   );
 }
 
 function cordonText(worker: WorkerStatus, device: number) {
   const cordon = cordonOf(worker, device);
-  return cordon && <span class="bad">{`no work since ${moment(cordon.since_ms)}: ${cordon.why || "by hand"}`}</span>;
+  return cordon && <span class="bad">{`cordoned since ${moment(cordon.since_ms)}: ${cordon.why || "manually"}`}</span>;
 }
 
 export const Workers = ({ workers }: { workers: WorkerStatus[] }) => (
@@ -39,13 +39,13 @@ export const Workers = ({ workers }: { workers: WorkerStatus[] }) => (
       caption="Workers"
       columns={[
         { head: "Worker", cell: (worker) => worker.place },
-        { head: "State", cell: (worker) => <span class={`state-${worker.state}`}>{words(worker.state)}</span> },
+        { head: "State", cell: (worker) => <span class={`state-${worker.state}`}>{worker.state === "torpid" ? "unresponsive" : words(worker.state)}</span> },
         { head: "Devices", number: true, cell: (worker) => count(worker.devices.length) },
         { head: "Jobs", number: true, cell: (worker) => count(worker.jobs_leased) },
         { head: "Results", number: true, cell: (worker) => count(worker.results) },
-        { head: "Lost attempts", number: true, cell: (worker) => count(worker.failures) },
-        { head: "Refused", number: true, cell: (worker) => count(worker.refused) },
-        { head: "Heard", number: true, cell: (worker) => `${duration(worker.silent_s)} ago` },
+        { head: "Failed attempts", number: true, cell: (worker) => count(worker.failures) },
+        { head: "Rejected results", number: true, cell: (worker) => count(worker.refused) },
+        { head: "Last heartbeat", number: true, cell: (worker) => `${duration(worker.silent_s)} ago` },
         { head: "Cordon", cell: (worker) => cordonText(worker, -1) },
         {
           head: "Actions",
@@ -56,7 +56,7 @@ export const Workers = ({ workers }: { workers: WorkerStatus[] }) => (
                 <Act
                   label="Drain"
                   name={worker.place}
-                  question={`${worker.place} ends or hands back its work, and leaves.`}
+                  question={`${worker.place} finishes or returns its jobs, and then exits.`}
                   act={["POST", "v1/workers/drain", { worker: worker.place }]}
                 />
               )}
@@ -68,8 +68,8 @@ export const Workers = ({ workers }: { workers: WorkerStatus[] }) => (
       keyOf={(worker) => worker.id || worker.place}
       empty={
         <>
-          None is here, so nothing is judged. Start one with <code>warpsmith-worker --coordinator ADDRESS --directory DIRECTORY</code>; on one machine{" "}
-          <code>warpsmith up</code> does.
+          No worker is connected. Start one with <code>warpsmith-worker --coordinator ADDRESS --directory DIRECTORY</code>, or start a local cluster with{" "}
+          <code>warpsmith up</code>.
         </>
       }
     />
@@ -77,11 +77,11 @@ export const Workers = ({ workers }: { workers: WorkerStatus[] }) => (
       caption="Devices"
       columns={[
         { head: "Worker", cell: ({ worker }) => worker.place },
-        { head: "Number", number: true, cell: ({ place }) => place },
+        { head: "Index", number: true, cell: ({ place }) => place },
         { head: "Device", cell: ({ device }) => device.name },
         { head: "Jobs", number: true, cell: ({ worker, place }) => count(worker.lanes[place]?.jobs_leased) },
-        { head: "Clock", number: true, cell: (lane) => reading(gpuOf(lane)?.sm_clock_mhz, "MHz") },
-        { head: "Mode", cell: (lane) => [lane.device.clock_mode, ...(gpuOf(lane)?.slowed_by ?? [])].map(words).join(", ") },
+        { head: "SM clock", number: true, cell: (lane) => reading(gpuOf(lane)?.sm_clock_mhz, "MHz") },
+        { head: "Clock mode", cell: (lane) => [lane.device.clock_mode, ...(gpuOf(lane)?.slowed_by ?? [])].map(words).join(", ") },
         { head: "Temperature", number: true, cell: (lane) => reading(gpuOf(lane)?.temperature_c, "°C") },
         { head: "Power", number: true, cell: (lane) => reading(gpuOf(lane)?.power_w, "W") },
         { head: "Architecture", cell: ({ device }) => device.architecture },
@@ -94,7 +94,7 @@ export const Workers = ({ workers }: { workers: WorkerStatus[] }) => (
       ]}
       rows={workers.flatMap((worker) => worker.devices.map((device, place): Lane => ({ worker, device, place })))}
       keyOf={({ worker, place }) => `${worker.id}/${place}`}
-      empty="A worker's devices show here once it has registered."
+      empty="Devices appear here when their worker registers."
     />
   </Page>
 );

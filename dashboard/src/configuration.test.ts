@@ -1,0 +1,36 @@
+import assert from "node:assert/strict";
+import test from "node:test";
+import { compareSpecs } from "./configuration";
+import type { RunSpec } from "./records";
+
+const spec: RunSpec = {
+  name: "a",
+  suites: [{ name: "starter" }, { name: "tiny" }],
+  policy: "grammar",
+  policy_settings: {},
+  algorithm: { kl: 0 },
+  budget_evaluations: 320,
+  limits: { tokens: 0, cost: 0, calls: 5 },
+  claim: { tenant: "", needs: { locked_clocks: false } },
+  after_run: 0,
+};
+
+test("a configuration lists what is set", () => {
+  assert.deepEqual(compareSpecs([spec]).map(({ name, values }) => `${name}: ${values[0]}`), [
+    "run: a",
+    "suites: starter, tiny",
+    "policy.kind: grammar",
+    "algorithm.kl: 0",
+    "budget.evaluations: 320",
+    "budget.calls: 5",
+  ]);
+});
+
+test("settings that differ are marked and stay in their section", () => {
+  const other = { ...spec, policy_settings: { model: "tiny" }, algorithm: { kl: 0.1 }, after_run: 3 };
+  assert.deepEqual(compareSpecs([spec, other]).filter(({ differs }) => differs).map(({ name, values }) => [name, ...values]), [
+    ["policy.model", undefined, "tiny"],
+    ["algorithm.kl", "0", "0.1"],
+    ["after_run", undefined, "3"],
+  ]);
+});

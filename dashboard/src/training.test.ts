@@ -1,0 +1,43 @@
+import assert from "node:assert/strict";
+import test from "node:test";
+import type { StepReport } from "./records";
+import { alignSteps, currentLineage, kMetrics, seriesOf, smooth } from "./training";
+
+const report = (step: number, more: Partial<StepReport> = {}) => ({ step, ...more }) as StepReport;
+
+function series(title: string, ...reports: Partial<StepReport>[]) {
+  const metric = kMetrics.find((one) => one.title === title)!;
+  return seriesOf(metric, reports.map((more, index) => report(index + 1, more)));
+}
+
+test("a restart replaces the steps that it repeats", () => {
+  const reports = [report(1), report(2), report(3), report(2, { loss: 7 })];
+  assert.deepEqual(currentLineage(reports), [report(1), report(2, { loss: 7 })]);
+});
+
+test("runs of different lengths share one step axis", () => {
+  const { steps, reports } = alignSteps([[report(2), report(10)], [report(1), report(2)], []]);
+  assert.deepEqual(steps, [1, 2, 10]);
+  assert.deepEqual(reports.map((run) => run.map((one) => one?.step ?? "gap")), [["gap", 2, 10], [1, 2, "gap"], ["gap", "gap", "gap"]]);
+});
+
+test("an optional metric needs one non-zero value", () => {
+  assert.equal(series("Value loss", {}, { value_loss: 0 }), undefined);
+  assert.deepEqual(series("Value loss", { value_loss: 0 }, { value_loss: 2 }), [0, 2]);
+  assert.deepEqual(series("Staleness", { mean_staleness: 0 }), [0]);
+});
+
+test("a missing measurement is a gap", () => {
+  assert.deepEqual(series("Speed-up", { mean_speedup: 0 }, { mean_speedup: 1.5 }), [null, 1.5]);
+  assert.deepEqual(series("Correct rate", { pass_rate: null }, { pass_rate: 0.5 }), [null, 50]);
+});
+
+test("throughput is tokens per second of the step", () => {
+  assert.deepEqual(series("Training throughput", { tokens: 100, seconds: 4 }), [25]);
+  assert.equal(series("Training throughput", { tokens: 100, seconds: 0 }), undefined);
+});
+
+test("smoothing is unbiased at the start and keeps gaps", () => {
+  assert.deepEqual(smooth([3, null, 6], 0.5), [3, null, 5]);
+  assert.deepEqual(smooth([3, null, 6], 0), [3, null, 6]);
+});

@@ -1,0 +1,75 @@
+// The learner's step reports as chart series.
+import { figure, fixed, speedup } from "./format";
+import type { StepReport } from "./records";
+
+export type Values = (number | null)[];
+
+export interface Metric {
+  title: string;
+  unit: string;
+  read: (report: StepReport) => number | null | undefined;
+  format: (value: number) => string;
+  // A learner that does not measure this metric reports 0 at every step.
+  optional?: boolean;
+}
+
+const digits = (value: number) => figure(value, 3);
+const percentage = (value: number) => `${fixed(value, 1)} %`;
+const inPercent = (fraction: number | null) => (fraction === null ? null : 100 * fraction);
+const throughput = ({ tokens, seconds }: StepReport) => (tokens && seconds ? tokens / seconds : 0);
+
+export const kMetrics: Metric[] = [
+  { title: "Reward", unit: "mean per turn", read: (report) => report.mean_reward, format: digits },
+  { title: "Correct rate", unit: "% of turns", read: (report) => inPercent(report.pass_rate), format: percentage },
+  // A batch without a correct kernel reports a speed-up of 0, which is no measurement.
+  { title: "Speed-up", unit: "screened, mean of correct turns", read: (report) => report.mean_speedup || null, format: speedup },
+  { title: "Loss", unit: "", read: (report) => report.loss, format: digits },
+  { title: "Approximate KL", unit: "of the update, nats per token", read: (report) => report.approx_kl, format: digits },
+  { title: "KL from base model", unit: "nats per token", read: (report) => report.reference_kl, format: digits, optional: true },
+  { title: "Entropy", unit: "nats per token", read: (report) => report.entropy, format: digits },
+  { title: "Reply length", unit: "mean tokens", read: (report) => report.mean_reply_tokens, format: digits, optional: true },
+  { title: "Staleness", unit: "mean steps", read: (report) => report.mean_staleness, format: digits },
+  { title: "Gradient norm", unit: "before clipping", read: (report) => report.gradient_norm, format: digits, optional: true },
+  { title: "Sampler gap", unit: "mean |Δ log-probability|", read: (report) => report.sampler_gap, format: digits, optional: true },
+  { title: "Clip fraction", unit: "% of tokens", read: (report) => inPercent(report.clip_fraction), format: percentage, optional: true },
+  { title: "Training throughput", unit: "reply tokens per second", read: throughput, format: digits, optional: true },
+  { title: "Value loss", unit: "critic", read: (report) => report.value_loss, format: digits, optional: true },
+  { title: "Explained variance", unit: "critic", read: (report) => report.explained_variance, format: digits, optional: true },
+];
+
+// Returns the reports that led to the newest weights. A restarted learner repeats step numbers, and each repeated step
+// replaces the earlier reports from that step on.
+export function currentLineage(reports: StepReport[]): StepReport[] {
+  const lineage: StepReport[] = [];
+  for (const report of reports) {
+    while (lineage.length > 0 && lineage.at(-1)!.step >= report.step) lineage.pop();
+    lineage.push(report);
+  }
+  return lineage;
+}
+
+// Returns the sorted union of the runs' step numbers, and each run's reports at those steps.
+export function alignSteps(runs: StepReport[][]): { steps: number[]; reports: (StepReport | undefined)[][] } {
+  const byStep = runs.map((reports) => new Map(currentLineage(reports).map((report) => [report.step, report])));
+  const steps = [...new Set(byStep.flatMap((run) => [...run.keys()]))].sort((a, b) => a - b);
+  return { steps, reports: byStep.map((run) => steps.map((step) => run.get(step))) };
+}
+
+// Returns undefined if the run did not measure the metric at any step.
+export function seriesOf(metric: Metric, reports: (StepReport | undefined)[]): Values | undefined {
+  const values = reports.map((report) => (report && metric.read(report)) ?? null);
+  return values.some((value) => value !== null && (value !== 0 || !metric.optional)) ? values : undefined;
+}
+
+// Returns the exponential moving average with bias correction, as TensorBoard draws it. `weight` is in [0, 1), and 0
+// leaves the values unchanged. Gaps stay gaps.
+export function smooth(values: Values, weight: number): Values {
+  let sum = 0;
+  let total = 0;
+  return values.map((value) => {
+    if (value === null) return null;
+    sum = weight * sum + value;
+    total = weight * total + 1;
+    return sum / total;
+  });
+}

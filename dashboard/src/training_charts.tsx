@@ -1,0 +1,157 @@
+// A run's training metrics and configuration, with other runs overlaid.
+import { useEffect, useMemo, useState } from "preact/hooks";
+import { useAnswers } from "./api";
+import { Chart, type Line } from "./chart";
+import { type ChartOptions, kMaxCompared, kMaxSmoothing, readOptions, writeOptions } from "./chart_options";
+import { compareSpecs, type Setting } from "./configuration";
+import { count, fixed } from "./format";
+import { ProblemNote, Table } from "./parts";
+import type { RunSpec, RunStatus, TrainingHistory } from "./records";
+import { alignSteps, kMetrics, seriesOf, smooth } from "./training";
+
+// Step reports and the configuration come only with the first page of a history.
+const historyPath = (run: RunStatus) => `v1/runs/${run.run}/history?count=1`;
+
+// `preview` changes the charts alone, and `save` also changes the address. Browsers limit the rate of address changes,
+// so a slider previews while it moves.
+function useChartOptions() {
+  const [options, preview] = useState(() => readOptions(location.hash));
+  useEffect(() => {
+    const read = () => preview(readOptions(location.hash));
+    addEventListener("hashchange", read);
+    return () => removeEventListener("hashchange", read);
+  }, []);
+  const save = (changed: ChartOptions) => {
+    preview(changed);
+    history.replaceState(null, "", writeOptions(location.hash, changed));
+  };
+  return { options, preview, save };
+}
+
+function Legend({ runs, remove }: { runs: RunStatus[]; remove: (run: number) => void }) {
+  return (
+    <ul class="legend runs" aria-label="Runs in the charts">
+      {runs.map(({ run, name, version }, index) => (
+        <li key={run}>
+          <i class={`swatch series-${index}`} /> {index === 0 ? `Run ${run}: ${name}` : <a href={`#/runs/${run}`}>{`Run ${run}: ${name}`}</a>}
+          {version.step === 0 && <span class="soft"> (no training steps)</span>}{" "}
+          {index > 0 && (
+            <button aria-label={`Remove run ${run}`} onClick={() => remove(run)}>
+              ×
+            </button>
+          )}
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+function Charts({ runs, histories, smoothing }: { runs: RunStatus[]; histories: (TrainingHistory | undefined)[]; smoothing: number }) {
+  const { steps, reports } = alignSteps(histories.map((history) => history?.steps ?? []));
+  if (steps.length === 0) return <p class="empty">{histories[0] ? "This run has no training steps." : "Loading …"}</p>;
+  return (
+    <div class="charts">
+      {kMetrics.map((metric) => {
+        const raw = runs.flatMap(({ run }, series): Line[] => {
+          const values = seriesOf(metric, reports[series]!);
+          return values ? [{ name: `run ${run}`, values, tone: "faint", series }] : [];
+        });
+        if (raw.length === 0) return null;
+        const smoothed = raw.map((line): Line => ({ ...line, values: smooth(line.values, smoothing), tone: "main" }));
+        return (
+          <Chart
+            key={metric.title}
+            title={metric.title}
+            unit={metric.unit}
+            perStep
+            x={steps}
+            lines={[...raw, ...smoothed]}
+            tellX={(step) => `step ${count(step)}`}
+            tell={metric.format}
+          />
+        );
+      })}
+    </div>
+  );
+}
+
+function Configuration({ runs }: { runs: { run: number; spec: RunSpec }[] }) {
+  const settings = compareSpecs(runs.map(({ spec }) => spec));
+  const differing = settings.filter(({ differs }) => differs);
+  return (
+    <details class="configuration">
+      <summary>Configuration{runs.length > 1 && ` (differences: ${count(differing.length)})`}</summary>
+      <Table
+        caption={runs.length > 1 ? "Settings, differences first" : "Settings"}
+        columns={[
+          { head: "Setting", cell: ({ name }) => <code>{name}</code> },
+          ...runs.map(({ run }, index) => ({ head: `Run ${run}`, cell: ({ values }: Setting) => values[index] ?? "–" })),
+        ]}
+        rows={[...differing, ...settings.filter(({ differs }) => !differs)]}
+        keyOf={({ name }) => name}
+        marked={({ differs }) => differs}
+        empty=""
+      />
+    </details>
+  );
+}
+
+export function Training({ run, runs }: { run: RunStatus; runs: RunStatus[] }) {
+  const { options, preview, save } = useChartOptions();
+  const others = runs.filter((other) => other.run !== run.run);
+  const compared = options.compare.flatMap((number) => others.find((other) => other.run === number) ?? []);
+  const compare = compared.map((other) => other.run);
+  const choices = others.filter((other) => !compare.includes(other.run)).reverse();
+  const shown = [run, ...compared];
+  const { answers, problem } = useAnswers<TrainingHistory>(
+    shown.map(historyPath),
+    (history, index) => (history.steps?.at(-1)?.step ?? 0) === shown[index]?.version.step,
+  );
+  const histories = shown.map((one) => answers.get(historyPath(one)));
+  // The cluster's status changes every few seconds, and must not redraw the charts.
+  const charts = useMemo(
+    () => <Charts runs={shown} histories={histories} smoothing={options.smoothing} />,
+    [answers, compare.join(), options.smoothing],
+  );
+  const specs = shown.flatMap((one, index) => {
+    const spec = histories[index]?.spec;
+    return spec ? [{ run: one.run, spec }] : [];
+  });
+  return (
+    <section class="training">
+      <h2>Training</h2>
+      <div class="tools">
+        <label>
+          Compare with{" "}
+          <select
+            value=""
+            disabled={choices.length === 0 || compare.length >= kMaxCompared}
+            onChange={(event) => save({ ...options, compare: [...compare, Number(event.currentTarget.value)] })}
+          >
+            <option value="">add a run …</option>
+            {choices.map((other) => (
+              <option key={other.run} value={other.run}>{`Run ${other.run}: ${other.name}`}</option>
+            ))}
+          </select>
+        </label>
+        <label>
+          Smoothing{" "}
+          <input
+            type="range"
+            min={0}
+            max={kMaxSmoothing}
+            step={0.01}
+            value={options.smoothing}
+            onInput={(event) => preview({ ...options, smoothing: event.currentTarget.valueAsNumber })}
+            onChange={(event) => save({ ...options, smoothing: event.currentTarget.valueAsNumber })}
+          />{" "}
+          {fixed(options.smoothing, 2)}
+        </label>
+        <Legend runs={shown} remove={(removed) => save({ ...options, compare: compare.filter((other) => other !== removed) })} />
+      </div>
+      {problem && <ProblemNote problem={problem} />}
+      {specs.length > 0 && <Configuration runs={specs} />}
+      {charts}
+    </section>
+  );
+}
