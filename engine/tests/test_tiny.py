@@ -7,6 +7,7 @@ import pytest
 
 from warpsmith_engine.errors import InputError
 from warpsmith_engine.tiny.data import DataError, conversations, write_drafts
+from warpsmith_engine.tiny.demonstrations import demonstrations
 from warpsmith_engine.tiny.tasks import load_tasks
 from warpsmith_engine.tiny.tokenizer import train_tokenizer
 
@@ -53,6 +54,23 @@ def test_only_kernels_judged_correct_are_answers():
     drafts[1].outcome = {"device_fault": {}}
     answers = {one.reply for one in conversations(drafts)}
     assert answers == {f"```cuda\n{one.source}```" for one in drafts if one.speedup > 0}
+
+
+def test_demonstrations_are_repairs_and_improvements_balanced_over_tasks():
+    drafts = judged(lambda index: 1 + index % 4)
+    drafts[0].outcome = None
+    for draft in drafts[4:10]:
+        draft.outcome = {"device_fault": {}}
+    episodes = demonstrations(drafts)
+    assert [one["task"] for one in episodes] == ["scale", "shift"] * 11
+    by_source = {(one.task.name, one.source): one for one in drafts}
+    repairs = 0
+    for episode in episodes:
+        first, second = (by_source[episode["task"], one] for one in episode["candidates"])
+        assert second.speedup > 1.3 * first.speedup
+        assert first.speedup > 0 or first.original is second
+        repairs += first.speedup == 0
+    assert repairs == 3 + 4
 
 
 def test_the_tokenizer_round_trips_any_text():

@@ -1,7 +1,7 @@
 """Makes the tiny language model: judges kernels for a suite, then trains on the verdicts.
 
 `warpsmith tiny-model` runs this. The output folder appears only when it is complete. It holds the
-model, its tokenizer, its prompt templates and the supervised data.
+model, its tokenizer, its prompt templates, the supervised data, and demonstrations for a run.
 """
 
 import argparse
@@ -17,6 +17,7 @@ from pathlib import Path
 
 from warpsmith_engine.errors import InputError
 from warpsmith_engine.tiny import data
+from warpsmith_engine.tiny.demonstrations import demonstrations
 from warpsmith_engine.tiny.tasks import load_tasks
 
 
@@ -48,6 +49,8 @@ def make(options: argparse.Namespace) -> int:
         shutil.copytree(data.PROMPTS, unfinished / "prompts")
         lines = (json.dumps(dataclasses.asdict(one)) + "\n" for one in conversations)
         (unfinished / "supervised.jsonl").write_text("".join(lines), encoding="utf-8")
+        lines = (json.dumps(episode) + "\n" for episode in demonstrations(drafts))
+        (unfinished / "demonstrations.jsonl").write_text("".join(lines), encoding="utf-8")
         train(conversations, unfinished, options.steps, options.seed)
         unfinished.rename(folder)
     print(f"wrote {folder}")

@@ -18,9 +18,9 @@ from warpsmith_engine.tiny.kernels import damage, schedules, write_kernel
 from warpsmith_engine.tiny.tasks import ElementwiseTask
 
 PROMPTS = Path(__file__).parent / "prompts"
+LEAST_IMPROVEMENT = 1.3
 _SCHEDULES_PER_TASK = 12
 _LEAST_SPEED_RANGE = 2.0  # between a task's fastest and slowest kernel
-_LEAST_IMPROVEMENT = 1.3
 
 
 class DataError(Exception):
@@ -100,7 +100,7 @@ def conversations(drafts: Sequence[Draft]) -> list[Conversation]:
             )
         for draft in correct:
             found.append(turn("first answer", None, draft))
-            faster = [one for one in correct if one.speedup > _LEAST_IMPROVEMENT * draft.speedup]
+            faster = [one for one in correct if one.speedup > LEAST_IMPROVEMENT * draft.speedup]
             found += [turn("improvement", draft, one) for one in faster or [draft]]
         for draft in own:
             if draft.speedup == 0 and draft.original and draft.original.speedup > 0:
