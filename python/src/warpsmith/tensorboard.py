@@ -1,0 +1,198 @@
+"""Writes the curves of runs as TensorBoard event files, in one folder per run.
+
+    python -m warpsmith.tensorboard LOGDIR [RUN ...] [--follow]
+
+`train/*` has every number of the learner's step reports, by step. `evaluations/*` has the reward,
+correct rate and speed-up of each 32 evaluations, by evaluation count, so it also covers runs that
+do not learn. The text `configuration` has the run's settings. A later call adds only new points.
+"""
+
+import argparse
+import importlib.util
+import json
+import re
+import struct
+import sys
+import textwrap
+import time
+from collections.abc import Iterator, Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+from warpsmith.client import Client
+from warpsmith.errors import Unavailable, WarpsmithError
+from warpsmith.scores import scores_of
+
+_WINDOW = 32
+_POLL_S = 5
+_ENDED = ("complete", "cancelled", "failed")
+_REWARD = "evaluations/reward"
+# A TFRecord is the data's length, that length's checksum, the data and the data's checksum.
+_LENGTH, _CHECKSUM = struct.Struct("<Q"), struct.Struct("<I")
+
+Point = tuple[str, int, float | str]
+"""A tag, a step and a value."""
+
+
+class EventFile:
+    """An append-only event file with at most one value per tag and step.
+
+    tensorboardX's own writers cannot append. The file must have one writer at a time.
+    """
+
+    def __init__(self, path: Path) -> None:
+        """Creates the file or indexes its events. A partly written last record is cut off."""
+        from tensorboardX.proto.event_pb2 import Event
+
+        self._path = path
+        self._written: set[tuple[str, int]] = set()
+        with path.open("a+b") as file:
+            file.seek(0)
+            data, end = file.read(), 0
+            while (start := end + _LENGTH.size + _CHECKSUM.size) <= len(data):
+                stop = start + _LENGTH.unpack_from(data, end)[0]
+                if stop + _CHECKSUM.size > len(data):
+                    break
+                event = Event.FromString(data[start:stop])
+                self._written.update((value.tag, event.step) for value in event.summary.value)
+                end = stop + _CHECKSUM.size
+            file.truncate(end)
+            if end == 0:
+                file.write(_record(file_version="brain.Event:2"))
+
+    def last_step(self, tag: str) -> int:
+        """Returns the highest step of `tag`, or 0 if it has no value."""
+        return max((step for own, step in self._written if own == tag), default=0)
+
+    def add(self, points: Sequence[Point]) -> None:
+        """Appends the points that the file lacks."""
+        from tensorboardX.summary import scalar, text
+
+        with self._path.open("ab") as file:
+            for tag, step, value in points:
+                if (tag, step) not in self._written:
+                    summary = text(tag, value) if isinstance(value, str) else scalar(tag, value)
+                    summary.value[0].tag = tag  # tensorboardX adds a suffix to the tag of a text.
+                    file.write(_record(step=step, summary=summary))
+                    self._written.add((tag, step))
+
+
+def _record(**fields: object) -> bytes:
+    from tensorboardX.proto.event_pb2 import Event
+    from tensorboardX.record_writer import masked_crc32c
+
+    data = Event(wall_time=time.time(), **fields).SerializeToString()
+    parts = (_LENGTH.pack(len(data)), data)
+    return b"".join(part + _CHECKSUM.pack(masked_crc32c(part)) for part in parts)
+
+
+def _training_points(history: Mapping[str, Any]) -> Iterator[Point]:
+    if spec := history.get("spec"):
+        # TensorBoard renders text as Markdown, where an indented block is code.
+        yield "configuration", 0, textwrap.indent(json.dumps(spec, indent=2), "    ")
+    for report in history["steps"]:
+        # The report of the initial weights describes no batch.
+        if report["step"] > 0:
+            for name, value in report.items():
+                if name != "step" and type(value) in (int, float):
+                    yield f"train/{name}", report["step"], value
+
+
+def _evaluation_points(page: Mapping[str, Any]) -> Iterator[Point]:
+    """Yields the scores of each window. The last one may be short once the run has ended."""
+    points, ended = page["evaluations"], page["status"]["state"] in _ENDED
+    for start in range(0, len(points), _WINDOW):
+        window = points[start : start + _WINDOW]
+        rewarded = any(point["outcome"] != "infrastructure" for point in window)
+        if rewarded and (ended or len(window) == _WINDOW):
+            scores, count = scores_of(window), page["first"] + start + len(window)
+            yield "evaluations/correct_rate", count, scores.correct_rate
+            if scores.speedup is not None:
+                yield "evaluations/speedup", count, scores.speedup
+            # The reward comes last, because the next export resumes after it.
+            yield _REWARD, count, scores.reward
+
+
+class Exporter:
+    """Copies new points of runs to `logdir`."""
+
+    def __init__(self, client: Client, logdir: Path) -> None:
+        self._client, self._logdir = client, logdir
+        self._files: dict[int, EventFile] = {}
+        self._ended: set[int] = set()
+
+    def export(self, runs: Sequence[int]) -> bool:
+        """Exports `runs`, or all runs if it is empty. Returns whether all of them have ended."""
+        runs = runs or [status["run"] for status in self._client.request("GET", "/v1/runs")]
+        for run in runs:
+            if run not in self._ended:
+                self._export(run)
+        return self._ended.issuperset(runs)
+
+    def _export(self, run: int) -> None:
+        path = f"/v1/runs/{run}/history"
+        # Only the first page has the step reports.
+        history = self._client.request("GET", path, params={"count": 1})
+        if run not in self._files:
+            self._files[run] = self._open(history["status"])
+        file = self._files[run]
+        page = self._client.request("GET", path, params={"first": file.last_step(_REWARD)})
+        file.add([*_training_points(history), *_evaluation_points(page)])
+        if history["status"]["state"] in _ENDED:
+            self._ended.add(run)
+
+    def _open(self, status: Mapping[str, Any]) -> EventFile:
+        name = re.sub(r"[^A-Za-z0-9_.-]", "_", status["name"])
+        folder = self._logdir / f"{status['run']}-{name}"
+        folder.mkdir(parents=True, exist_ok=True)
+        # Run numbers repeat between clusters, so the start time identifies the run.
+        path = folder / f"events.out.tfevents.{status['started_at_ms']}.warpsmith"
+        if any(other != path for other in folder.glob("*tfevents*")):
+            raise FileExistsError(f"{folder} holds the events of another run; name a new LOGDIR")
+        return EventFile(path)
+
+
+def _follow(exporter: Exporter, runs: Sequence[int]) -> None:
+    while True:
+        time.sleep(_POLL_S)
+        try:
+            if exporter.export(runs) and runs:
+                return
+        except Unavailable as error:
+            print(f"warpsmith.tensorboard: {error}; retrying", file=sys.stderr)
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(
+        prog="python -m warpsmith.tensorboard",
+        description=__doc__,
+        formatter_class=argparse.RawDescriptionHelpFormatter,
+    )
+    parser.add_argument("logdir", type=Path, metavar="LOGDIR")
+    parser.add_argument("runs", nargs="*", type=int, metavar="RUN", help="default: all runs")
+    parser.add_argument(
+        "--follow",
+        action="store_true",
+        help="keep adding points until the named runs have ended, or until Ctrl-C",
+    )
+    given = parser.parse_intermixed_args()
+    if importlib.util.find_spec("tensorboardX") is None:
+        problem = "tensorboardX is missing; install it with `pip install tensorboardX`"
+        print(f"warpsmith.tensorboard: {problem}", file=sys.stderr)
+        return 2
+    try:
+        with Client() as client:
+            exporter = Exporter(client, given.logdir)
+            finished = exporter.export(given.runs) and given.runs
+            if given.follow and not finished:
+                _follow(exporter, given.runs)
+    except (WarpsmithError, OSError) as error:
+        print(f"warpsmith.tensorboard: {error}", file=sys.stderr)
+        return 2
+    except KeyboardInterrupt:
+        return 130
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
