@@ -17,8 +17,12 @@ Point = Mapping[str, Any]
 Samples = Mapping[int, Sequence[Point]]
 """The evaluations of one model, by seed."""
 Cells = dict[tuple[int, str], float]
+Curve = Sequence[tuple[float, float]]
+"""For each training step, the seconds since the trainer's start and the batch's mean reward."""
 
 _RESAMPLES = 4000
+# A batch holds only a quarter of the tasks, so the training reward is a mean over this many steps.
+_SMOOTHING_STEPS = 8
 
 
 def _reward(point: Point) -> float | None:
@@ -78,3 +82,28 @@ def compare(ours: Samples, theirs: Samples) -> dict[str, float | None]:
         **_estimate("reward", paired(_reward), float),
         **_estimate("speed", paired(_log_speedup), math.exp),
     }
+
+
+def _smoothed(curve: Curve) -> Curve:
+    steps = min(_SMOOTHING_STEPS, len(curve))
+    windows = (curve[end - steps : end] for end in range(steps, len(curve) + 1))
+    return [(one[-1][0], statistics.fmean(reward for _, reward in one)) for one in windows]
+
+
+def compare_curves(ours: Curve, trl: Curve) -> dict[str, Any]:
+    """Returns both trainers' wall times. The target is TRL's final smoothed training reward.
+
+    `seconds_to_target` is None for a trainer that never reaches the target.
+    """
+    target = _smoothed(trl)[-1][1]
+
+    def figures(curve: Curve) -> dict[str, Any]:
+        smoothed = _smoothed(curve)
+        return {
+            "training_seconds": curve[-1][0],
+            "seconds_to_target": next((at for at, reward in smoothed if reward >= target), None),
+            "final_training_reward": smoothed[-1][1],
+            "curve": curve,
+        }
+
+    return {"target_reward": target, "rl": figures(ours), "trl": figures(trl)}

@@ -3,7 +3,7 @@
 import random
 
 import pytest
-from comparison import compare, summarize
+from comparison import compare, compare_curves, summarize
 
 
 def samples(rng, gain=0.0, faster=1.0):
@@ -42,3 +42,13 @@ def test_a_model_without_a_correct_kernel_has_no_speed():
     wrong = {0: [{**point, "outcome": "rejected", "speedup": 0} for point in samples(rng)[0]]}
     assert summarize(wrong)["speedup"] is None
     assert compare(wrong, samples(rng))["speed"] is None
+
+
+def test_one_lucky_batch_does_not_reach_the_peers_final_reward():
+    trl = [(10 * step, min(step, 12) / 12) for step in range(1, 25)]
+    lucky = [(step, 3.0 if step == 2 else 0.0) for step in range(1, 25)]
+    assert compare_curves(lucky, trl)["rl"]["seconds_to_target"] is None
+    found = compare_curves([(step, float(step > 4)) for step in range(1, 25)], trl)
+    assert found["target_reward"] == 1
+    assert (found["rl"]["seconds_to_target"], found["rl"]["training_seconds"]) == (12, 24)
+    assert (found["trl"]["seconds_to_target"], found["trl"]["training_seconds"]) == (190, 240)
