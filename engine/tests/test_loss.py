@@ -9,9 +9,10 @@ from warpsmith_engine.train.protocol import Settings
 
 
 @pytest.mark.parametrize(("seed", "kl", "bonus"), [(0, 0, 0), (1, 0.3, 0), (2, 0.1, 0.05)])
-def test_gradients_equal_autograd(seed: int, kl: float, bonus: float) -> None:
+@pytest.mark.parametrize("likelihood", [False, True])
+def test_gradients_equal_autograd(seed: int, kl: float, bonus: float, likelihood: bool) -> None:
     torch.manual_seed(seed)
-    settings = Settings(**SETTINGS | {"kl": kl, "entropy": bonus})
+    settings = Settings(**SETTINGS | {"kl": kl, "entropy": bonus, "likelihood": likelihood})
     count, batch_tokens = 400, 500
     logits = torch.randn(count, 11, requires_grad=True)
     ids = torch.randint(11, (count, 1))
@@ -41,14 +42,26 @@ def test_gradients_equal_autograd(seed: int, kl: float, bonus: float) -> None:
     torch.testing.assert_close(
         logits.grad * batch_tokens, gradient * batch_tokens, rtol=0, atol=1e-5
     )
+    clipped = (clipped_high | clipped_low).sum().item()
     to_sampler, to_reference = start - behaviour, reference - start
     assert dict(zip(TOTALS, totals.tolist(), strict=True)) == pytest.approx(
         {
             "loss": expected.item(),
             "entropy": tokens().entropy.sum().item() / batch_tokens,
             "approx_kl": (to_sampler.expm1() - to_sampler).sum().item() / batch_tokens,
-            "clip_fraction": (clipped_high | clipped_low).sum().item() / batch_tokens,
+            "clip_fraction": 0 if likelihood else clipped / batch_tokens,
             "reference_kl": (to_reference.expm1() - to_reference).sum().item() / batch_tokens,
         },
         abs=1e-5,
     )
+
+
+def test_value_gradients_equal_autograd() -> None:
+    torch.manual_seed(0)
+    values, targets, batch_count = torch.randn(40, requires_grad=True), torch.randn(40), 50
+    expected = (values - targets).square().sum() / (2 * batch_count)
+    (gradient,) = torch.autograd.grad(expected, values)
+    loss = Loss(loss_library()).value_backward(values, targets.tolist(), batch_count)
+    assert values.grad is not None
+    torch.testing.assert_close(values.grad * batch_count, gradient * batch_count, rtol=0, atol=1e-5)
+    assert loss == pytest.approx(expected.item(), abs=1e-5)

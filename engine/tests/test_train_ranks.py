@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
 import psutil
 import pytest
@@ -22,10 +23,13 @@ from test_train_support import (
     assert_equal_bits,
     assert_same_training,
     loss_library,
+    make_base,
     make_samples,
+    make_value_samples,
 )
 
 BATCH = make_samples(13)
+VALUES = make_value_samples(5)
 
 # Python imports this as `sitecustomize`. While the file `fault` exists beside it, rank 1 fails in
 # passes of more than `tokens` tokens. Rank 1 also uses activation checkpointing, unlike rank 0.
@@ -39,9 +43,9 @@ if os.environ.get("LOCAL_RANK") == "1":
     import torch
     from transformers.models.llama.modeling_llama import LlamaMLP
 
-    from warpsmith_engine.train import policy
+    from warpsmith_engine.train import network
 
-    policy.RECOMPUTE_ABOVE_BYTES = 0
+    network.RECOMPUTE_ABOVE_BYTES = 0
     forward, path = LlamaMLP.forward, Path(__file__).with_name("fault")
 
     def faulty(self, x):
@@ -145,7 +149,7 @@ def two(pair: Running, tiny_base: Path, tmp_path: Path) -> Client:
     return client
 
 
-def assert_same_update(one: Client, two: Client, samples: list[Json], **settings: float) -> Json:
+def assert_same_update(one: Client, two: Client, samples: list[Json], **settings: Any) -> Json:
     expected, metrics = one.update(samples, **settings), two.update(samples, **settings)
     size = {"micro_batch_tokens": 0}
     assert metrics | size == pytest.approx(expected | size, abs=1e-4)
@@ -173,7 +177,7 @@ def test_two_ranks_give_the_gradients_of_one(one: Client, two: Client) -> None:
     actual = two.tensors()
     # After one update, Adam's first moment is proportional to the gradient.
     for name, expected in one.tensors().items():
-        if name.startswith("exp_avg/"):
+        if name.startswith("policy/exp_avg/"):
             assert (actual[name] - expected).norm() < 1e-5 * expected.norm(), name
 
 
@@ -207,6 +211,65 @@ def test_out_of_memory_on_one_rank_retries_on_all(
     with pair.fault(kind, tokens=0):
         assert "a single sample of" in two.update(BATCH[:2], 507)["error"]
     assert_same_update(one, two, BATCH)
+
+
+@pytest.mark.parametrize("full", [False, True])
+def test_two_ranks_give_every_kind_of_update_of_one(one: Client, two: Client, full: bool) -> None:
+    for client in (one, two):
+        client.load(full=full, critic=True)
+    assert one.save().read_bytes() == two.save().read_bytes()
+    # With one sample, rank 1 has only an empty micro-batch.
+    assert_same_update(one, two, BATCH[:1], values=VALUES[:1], likelihood=True)
+    assert_same_update(one, two, [], values=VALUES)
+    assert_same_update(one, two, BATCH, values=VALUES, epochs=2, kl=0.1, micro_batch_tokens=100)
+    torch.testing.assert_close(two.values(VALUES), one.values(VALUES), rtol=0, atol=1e-3)
+    torch.testing.assert_close(two.log_probs(BATCH), one.log_probs(BATCH), rtol=0, atol=1e-2)
+
+
+def test_full_checkpoints_move_between_rank_counts(
+    pair: Running, tiny_base: Path, tmp_path: Path
+) -> None:
+    # The head is tied, and the odd sizes give the ranks unequal slices.
+    sizes = {"vocab_size": 301, "intermediate_size": 63, "tie_word_embeddings": True}
+    base = make_base(tiny_base, tmp_path / "base", "llama", **sizes)
+    one, two = Client(base, tmp_path), Client(base, tmp_path, pair.execute)
+    two.load(full=True, critic=True)
+    two.update(BATCH, values=VALUES)
+    path = two.save()
+    two.update(BATCH, values=VALUES)
+    uninterrupted = two.tensors()
+    for client in (one, two):
+        client.load(full=True, critic=True, checkpoint=path)
+        assert client.save().read_bytes() == path.read_bytes()
+    for name, client in {"one": one, "two": two}.items():
+        client.post("/export", path=tmp_path / name)
+    exports = [(tmp_path / name / "model.safetensors").read_bytes() for name in ("one", "two")]
+    assert exports[0] == exports[1]
+    assert "is a folder" in two.post("/save", 400, path=tmp_path)["error"]
+    assert_same_update(one, two, BATCH, values=VALUES)
+    assert_equal_bits(two.tensors(), uninterrupted)
+
+
+def test_two_ranks_train_all_weights_in_bfloat16(one: Client, two: Client) -> None:
+    for client in (one, two):
+        client.load(full=True, dtype="bfloat16")
+    for _ in range(2):
+        settings = {"likelihood": True, "micro_batch_tokens": 1, "kl": 0.1, "learning_rate": 1e-3}
+        expected = one.update(BATCH[:4], **settings)
+        assert two.update(BATCH[:4], **settings) == pytest.approx(expected, rel=3e-2)
+
+
+@pytest.mark.parametrize("kind", ["forward", "backward"])
+def test_out_of_memory_in_full_training_keeps_the_trained_weights(
+    pair: Running, one: Client, two: Client, kind: str
+) -> None:
+    for client in (one, two):
+        client.load(full=True, critic=True)
+    assert_same_update(one, two, BATCH, values=VALUES)
+    with pair.fault(kind, tokens=60):
+        assert assert_same_update(one, two, BATCH, kl=0.1)["micro_batch_tokens"] < 100
+    with pair.fault(kind, tokens=20):
+        assert assert_same_update(one, two, [], values=VALUES)["micro_batch_tokens"] < 100
 
 
 def test_error_on_one_rank_unloads_all(pair: Running, two: Client) -> None:

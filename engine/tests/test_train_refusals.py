@@ -65,6 +65,8 @@ def test_unknown_logit_transform(client: Client, monkeypatch: pytest.MonkeyPatch
 def test_checkpoint_that_does_not_fit(client: Client, tiny_base: Path, tmp_path: Path) -> None:
     client.load()
     path = client.save()
+    truncated = tmp_path / "truncated"
+    truncated.write_bytes(path.read_bytes()[:-1])
     future = tmp_path / "future"
     save_file({"x": torch.zeros(1)}, future, {"warpsmith": json.dumps({"format": 2})})
     for fields, message in [
@@ -73,6 +75,8 @@ def test_checkpoint_that_does_not_fit(client: Client, tiny_base: Path, tmp_path:
         ({"base": make_base(tiny_base, tmp_path / "a", "mistral")}, "architecture llama"),
         ({"base": make_base(tiny_base, tmp_path / "b", "llama", hidden_size=16)}, "other layers"),
         ({"checkpoint": tiny_base / "model.safetensors"}, "not a checkpoint"),
+        ({"full": True}, "holds a LoRA adapter, so it needs full = false"),
+        ({"checkpoint": truncated}, "is damaged"),
         ({"checkpoint": future}, "has format 2"),
     ]:
         assert message in client.load(400, **{"checkpoint": path} | fields)["error"]
@@ -100,7 +104,7 @@ def test_bad_commands_change_nothing(client: Client) -> None:
     assert client.post("/update", 400, samples=[])["error"] == "settings is missing"
     for body in (b"", b"{", b"[]", b"\xff", b"[" * 100_000):
         assert client.execute("/update", body)[0] == 400
-    for route in ("/update", "/log_probs", "/save", "/export"):
+    for route in ("/update", "/log_probs", "/values", "/tokenize", "/save", "/export"):
         assert "at step 1, not at step 0" in client.post(route, 409, step=0)["error"]
     assert "unknown route" in client.post("/train", 404)["error"]
     assert "is a folder" in client.post("/save", 400, path=client.folder)["error"]

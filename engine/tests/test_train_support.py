@@ -4,7 +4,7 @@ import json
 import os
 import random
 import shutil
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -20,7 +20,9 @@ from warpsmith_engine.train.protocol import Settings
 Json = dict[str, Any]
 
 SETTINGS: Json = {
+    "likelihood": False,
     "learning_rate": 1e-2,
+    "critic_learning_rate": 3e-3,
     "epochs": 1,
     "clip_low": 0.2,
     "clip_high": 0.28,
@@ -43,6 +45,8 @@ def autograd_loss(settings: Settings, tokens: Tokens) -> torch.Tensor:
     ratio = (tokens.now - tokens.proximal).exp()
     clipped = ratio.clamp(1 - settings.clip_low, 1 + settings.clip_high)
     objective = weight * torch.minimum(ratio * tokens.advantage, clipped * tokens.advantage)
+    if settings.likelihood:
+        objective = tokens.now
     log_ratio = tokens.reference - tokens.now
     k3 = log_ratio.exp() - 1 - log_ratio
     return (-objective + settings.kl * k3 - settings.entropy * tokens.entropy).sum()
@@ -64,6 +68,12 @@ def make_samples(count: int, seed: int = 0) -> list[Json]:
             }
         )
     return samples
+
+
+def make_value_samples(count: int) -> list[Json]:
+    return [
+        {"prompt": each["prompt"], "target": each["advantage"]} for each in make_samples(count, 5)
+    ]
 
 
 def reply_distributions(model: Any, samples: list[Json]) -> torch.Tensor:
@@ -119,6 +129,8 @@ class Client:
         self._load = {
             "base": str(base),
             "dtype": "auto",
+            "full": False,
+            "critic": False,
             "lora_rank": 4,
             "lora_alpha": 8,
             "seed": 1,
@@ -139,8 +151,15 @@ class Client:
     def load(self, status: int = 200, **fields: Any) -> Json:
         return self.post("/load", status, **self._load | fields)
 
-    def update(self, samples: list[Json], status: int = 200, **settings: Any) -> Json:
-        return self.post("/update", status, samples=samples, settings=SETTINGS | settings)
+    def update(
+        self, samples: list[Json], status: int = 200, values: Sequence[Json] = (), **settings: Any
+    ) -> Json:
+        body = {"samples": samples, "value_samples": values, "settings": SETTINGS | settings}
+        return self.post("/update", status, **body)
+
+    def values(self, samples: list[Json]) -> torch.Tensor:
+        prompts = [each["prompt"] for each in samples]
+        return torch.tensor(self.post("/values", prompts=prompts)["values"])
 
     def log_probs(self, samples: list[Json]) -> torch.Tensor:
         rows = self.post("/log_probs", samples=samples)["log_probs"]
@@ -152,9 +171,13 @@ class Client:
         self.post("/save", path=path)
         return path
 
-    def tensors(self) -> dict[str, torch.Tensor]:
-        """Returns the adapter and the Adam moments."""
-        return load_file(self.save())
+    def tensors(self, prefix: str = "") -> dict[str, torch.Tensor]:
+        """Returns the checkpoint's tensors whose names start with `prefix`, without it."""
+        return {
+            name.removeprefix(prefix): each
+            for name, each in load_file(self.save()).items()
+            if name.startswith(prefix)
+        }
 
 
 def assert_equal_bits(actual: Any, expected: Any) -> None:

@@ -20,7 +20,7 @@ from test_train_support import (
 from transformers import AutoModelForCausalLM
 from transformers.models.llama.modeling_llama import LlamaMLP
 
-from warpsmith_engine.train import head, micro_batches, policy
+from warpsmith_engine.train import head, micro_batches, network
 from warpsmith_engine.train.loss import Tokens
 from warpsmith_engine.train.protocol import Sample, Settings
 
@@ -84,9 +84,9 @@ def test_update_equals_plain_pytorch(
     expected = {}
     for name, parameter in adapter.items():
         key = name.replace(".default", "")
-        expected[f"adapter/{key}"] = parameter.detach()
+        expected[f"policy/weights/{key}"] = parameter.detach()
         for moment in ("exp_avg", "exp_avg_sq"):
-            expected[f"{moment}/{key}"] = optimizer.state[parameter][moment]
+            expected[f"policy/{moment}/{key}"] = optimizer.state[parameter][moment]
     assert_same_training(client.tensors(), expected)
     assert metrics["loss"] == pytest.approx(sum(losses) / 3, abs=1e-5)
     assert metrics["gradient_norm"] == pytest.approx(sum(norms) / 3, abs=1e-5)
@@ -116,7 +116,7 @@ def test_activation_checkpointing_repeats_the_forward_pass_with_equal_bits(
     expected = client.tensors()
     client.load()
     calls.clear()
-    monkeypatch.setattr(policy, "RECOMPUTE_ABOVE_BYTES", 0)
+    monkeypatch.setattr(network, "RECOMPUTE_ABOVE_BYTES", 0)
     client.update(BATCH[:3])
     assert len(calls) == 4
     assert_equal_bits(client.tensors(), expected)
@@ -196,7 +196,7 @@ def test_weights_only_resets_the_optimizer_and_the_step(client: Client) -> None:
     client.update(BATCH)
     trained = client.tensors()
     assert client.load(checkpoint=client.save(), weights_only=True)["step"] == 0
-    expected = {name: each * name.startswith("adapter/") for name, each in trained.items()}
+    expected = {name: each * ("/weights/" in name) for name, each in trained.items()}
     assert_equal_bits(client.tensors(), expected)
 
 
@@ -206,7 +206,7 @@ def test_seed_determines_the_adapter(client: Client) -> None:
     assert client.save().read_bytes() != first
     client.load()
     assert client.save().read_bytes() == first
-    sizes = [each.numel() for name, each in client.tensors().items() if "adapter/" in name]
+    sizes = [each.numel() for name, each in client.tensors().items() if "/weights/" in name]
     assert (len(sizes), sum(sizes)) == (2 * 7 * 2, counts["trainable_parameters"])
 
 

@@ -2,9 +2,9 @@
 
     python -m warpsmith_engine.export CHECKPOINT OUT [--merge] [--base BASE]
 
-OUT holds the tokenizer and a PEFT adapter, or with --merge a plain model. A merged model is saved
-in float32, because bfloat16 would round small updates away. The exit status is 2 for bad input and
-1 for other failures.
+OUT holds the tokenizer and a PEFT adapter. With --merge, and for a checkpoint of full training, it
+holds a plain model instead of the adapter. A plain model is saved in float32, because bfloat16
+would round small updates away. The exit status is 2 for bad input and 1 for other failures.
 """
 
 import argparse
@@ -16,23 +16,24 @@ import torch
 from peft import PeftModel
 
 from warpsmith_engine.models import load_model, load_tokenizer
-from warpsmith_engine.train.checkpoint import Checkpoint, new_folder
+from warpsmith_engine.train.checkpoint import Checkpoint
 from warpsmith_engine.train.errors import BadRequestError, classify
 from warpsmith_engine.train.layout import Layout
+from warpsmith_engine.train.model_folder import write_policy
+from warpsmith_engine.train.staging import new_folder
 
 
 def export(path: Path, out: Path, merge: bool, base: str | None) -> None:
     """Writes `out` completely or not at all."""
-    checkpoint = Checkpoint.read(path)
+    checkpoint = Checkpoint.open(path)
     base = base or checkpoint.metadata.base
     if Path(base).is_dir():
         base = str(Path(base).absolute())
     with new_folder(out) as folder:
-        layout = Layout.read(base)
-        shapes = layout.adapter_shapes(checkpoint.metadata.lora_rank)
-        checkpoint.check_fits(layout.architecture, shapes)
-        replace(checkpoint, metadata=replace(checkpoint.metadata, base=base)).write_adapter(folder)
-        if merge:
+        checkpoint.check_fits(Layout.read(base))
+        metadata = replace(checkpoint.metadata, base=base)
+        write_policy(folder, metadata, checkpoint.policy_weights(), torch.float32)
+        if merge and not metadata.full:
             model = load_model(base, "float32", torch.device("cpu"))
             adapted = PeftModel.from_pretrained(model, folder, torch_device="cpu")
             merged = adapted.merge_and_unload()

@@ -1,4 +1,4 @@
-"""The training engine: LoRA updates of a causal language model, driven by the C++ learner.
+"""The training engine: LoRA or full updates of a causal language model, driven by the C++ learner.
 
     python -m warpsmith_engine.train --socket PATH --loss-library PATH
         [--ranks N] [--device auto|cpu|cuda|cuda:I,J] [--threads N]
@@ -7,20 +7,36 @@ Rank 0 creates the Unix socket when all ranks are ready. It serves HTTP with JSO
 request per connection and one at a time. Every field is required, and unknown fields are ignored.
 `step` is the step count that the caller expects the engine to hold.
 
-POST /load {base, dtype, lora_rank, lora_alpha, seed, context_tokens, checkpoint, weights_only,
-            disk_folder, checkpoints_kept} -> {step, parameters, trainable_parameters}
+POST /load {base, dtype, full, critic, lora_rank, lora_alpha, seed, context_tokens, checkpoint,
+            weights_only, disk_folder, checkpoints_kept}
+        -> {step, updates, parameters, trainable_parameters}
     Loads the base model with an adapter from `seed`, or from `checkpoint` unless that is "".
-    With `weights_only`, the optimizer and the step start fresh. `parameters` includes the adapter.
+    With `full`, the policy has no adapter and all its weights train. A checkpoint must have been
+    saved with the same `full`. With `weights_only`, the optimizers, `step` and `updates` start
+    fresh. `updates` counts the optimizer updates of the policy plus those of the critic.
+    The critic is an adapter on the frozen base model with a scalar head. It comes from the
+    checkpoint if that has one. Otherwise its head is zero, and its adapter is a copy of the
+    policy's, or with `full` from `seed`. Without `critic`, a checkpoint's critic is dropped.
+    Both parameter counts include the adapter and the critic.
     A well-formed request drops the previous model, even if it then fails.
 
-POST /update {step, settings: {learning_rate, epochs, clip_low, clip_high, importance_cap, kl,
-              entropy, max_grad_norm, micro_batch_tokens, max_sampler_gap},
-              samples: [{prompt, reply, log_probs, advantage, fresh}]}
-          -> {step, loss, entropy, approx_kl, clip_fraction, reference_kl, sampler_gap,
-              gradient_norm, tokens, micro_batch_tokens, skipped_updates}
-    Makes one AdamW update per epoch with the loss of learner/loss/loss.h, and advances the step.
+POST /update {step, settings: {likelihood, learning_rate, critic_learning_rate, epochs, clip_low,
+              clip_high, importance_cap, kl, entropy, max_grad_norm, micro_batch_tokens,
+              max_sampler_gap},
+              samples: [{prompt, reply, log_probs, advantage, fresh}],
+              value_samples: [{prompt, target}]}
+          -> {step, updates, loss, entropy, approx_kl, clip_fraction, reference_kl, sampler_gap,
+              gradient_norm, value_loss, critic_gradient_norm, tokens, micro_batch_tokens,
+              skipped_updates}
+    Makes one AdamW update per epoch for the policy and one for the critic, with the losses of
+    learner/loss/loss.h, and advances the step. Each of the two is clipped on its own, and stays
+    unchanged if it has no samples or its learning rate is 0. `value_samples` need a critic.
+    With `likelihood`, the cross-entropy of the replies replaces PPO's objective; `log_probs`,
+    `advantage` and `fresh` are then not read, and `approx_kl` and `sampler_gap` are 0.
     Metrics are means over the epochs that were not skipped; a non-finite metric is reported as 0.
-    `reference_kl` is 0 when `kl` is 0, which saves a forward pass. `gradient_norm` is measured
+    `skipped_updates` counts the policy's and the critic's epochs with non-finite gradients.
+    The KL reference is the base model; with `full`, the first `kl` above 0 loads a copy of it.
+    `reference_kl` is 0 when `kl` is 0, which saves a forward pass. The gradient norms are measured
     before clipping, and `max_grad_norm` 0 disables clipping. `tokens` counts reply tokens.
     The returned `micro_batch_tokens` is the size that fit in memory; pass it to the next step.
     `sampler_gap` is the mean absolute difference between the sampler's and the engine's
@@ -28,11 +44,21 @@ POST /update {step, settings: {learning_rate, epochs, clip_low, clip_high, impor
 
 POST /log_probs {step, samples: [{prompt, reply}]} -> {log_probs: [[...]]}
 
+POST /values {step, prompts: [[...]]} -> {values: [...]}
+    Returns the critic's value at the last token of each prompt.
+
+POST /tokenize {step, conversations: [{system, user, reply}]} -> {samples: [{prompt, reply}]}
+    `prompt` holds the ids that a server gives to the system and the user message with the
+    generation prompt. `reply` holds the ids of the text and then the chat template's end-of-turn
+    token, or the end-of-sequence token if the template has none. Lengths are not checked.
+
 POST /save {step, path} -> {}
-    Writes adapter, Adam state and metadata to one safetensors file, atomically and durably.
+    Writes the trainable weights, Adam's state and metadata of the policy and the critic to one
+    safetensors file, atomically and durably. It loads with any number of ranks.
 
 POST /export {step, path} -> {}
-    Creates a PEFT adapter folder atomically. A folder that is not empty is refused.
+    Creates a flat folder atomically: a PEFT adapter or, with `full`, a model in Hugging Face's
+    format and in `dtype`, without the tokenizer. A folder that is not empty is refused.
 
 Errors are {"error": message}. The status is 400 for input that a retry cannot fix, 409 for a wrong
 step or no loaded model, 507 for a full disk or memory, and 500 otherwise. A failed command either

@@ -1,12 +1,17 @@
 """The commands of the engine. Every rank executes every command."""
 
+import math
 from collections.abc import Callable
+from contextlib import nullcontext
+from functools import partial
 from pathlib import Path
 from typing import Any
 
+import torch
+
 from warpsmith_engine.device_lock import using
-from warpsmith_engine.train.checkpoint import new_folder
 from warpsmith_engine.train.errors import (
+    BadRequestError,
     ConflictError,
     EngineError,
     SamplerGapError,
@@ -14,15 +19,17 @@ from warpsmith_engine.train.errors import (
 )
 from warpsmith_engine.train.group import Group
 from warpsmith_engine.train.loss import Loss
+from warpsmith_engine.train.network import Network, release_memory
 from warpsmith_engine.train.passes import Passes
-from warpsmith_engine.train.policy import release_memory
 from warpsmith_engine.train.protocol import Fields, Load, Sample, Settings
 from warpsmith_engine.train.state import State
 from warpsmith_engine.train.update import Update
 
 Reply = dict[str, Any]
 
-_LOG_PROBS_MICRO_BATCH_TOKENS = 8192
+_INFERENCE_MICRO_BATCH_TOKENS = 8192
+# /load takes the device's lock itself after reading the model, and /tokenize uses no device.
+_UNLOCKED_ROUTES = ("/load", "/tokenize")
 
 
 class Engine:
@@ -35,6 +42,8 @@ class Engine:
             "/load": self._load,
             "/update": self._update,
             "/log_probs": self._log_probs,
+            "/values": self._values,
+            "/tokenize": self._tokenize,
             "/save": self._save,
             "/export": self._export,
         }
@@ -44,8 +53,9 @@ class Engine:
         if route not in self._routes:
             return 404, {"error": f"unknown route {route}; use one of {', '.join(self._routes)}"}
         self._at_risk = False
+        lock = nullcontext() if route in _UNLOCKED_ROUTES else using(self._group.device)
         try:
-            with using(self._group.device), self._group.together():
+            with lock, self._group.together():
                 return 200, self._routes[route](Fields.parse(body))
         except EngineError as error:
             if any(self._group.gather(self._at_risk)):
@@ -56,60 +66,98 @@ class Engine:
         request = Load.parse(fields)
         self._at_risk = True
         if self._state is not None:
-            self._state = None
-            release_memory()
+            with using(self._group.device):
+                self._state = None
+                release_memory()
         self._state = state = State(request, self._group)
-        trainable = state.layout.adapter_parameters(request.lora_rank)
+        sizes = {role: sum(map(math.prod, of.values())) for role, of in state.shapes.items()}
         return {
             "step": state.step,
-            "parameters": state.layout.parameters + trainable,
-            "trainable_parameters": trainable,
+            "updates": state.updates,
+            "parameters": sum(sizes.values()) + (0 if request.full else state.layout.parameters),
+            "trainable_parameters": sum(sizes.values()),
         }
 
     def _update(self, fields: Fields) -> Reply:
         state = self._state_at(fields)
         settings = Settings.parse(fields.child("settings"))
-        samples = _samples(fields, state, training=True)
-        update = Update(state.policy, self._group, self._loss, settings, samples)
+        samples = _samples(fields, state, sampled=not settings.likelihood)
+        value_samples = [
+            _value_sample(each, "prompt", state, each.number("target", signed=True))
+            for each in fields.children("value_samples")
+        ]
+        if settings.kl and samples:
+            # A failure to load the reference leaves the state unchanged.
+            state.frozen()
+        update = Update(state, self._group, self._loss, settings)
         self._at_risk = True
         try:
-            metrics = update.run(state.optimizer)
+            metrics = update.run(samples, value_samples)
         except (SamplerGapError, SampleTooLargeError):
             self._at_risk = update.changed_weights
             raise
         state.step += 1
-        return {"step": state.step, **metrics}
+        return {"step": state.step, "updates": state.updates, **metrics}
 
     def _log_probs(self, fields: Fields) -> Reply:
         state = self._state_at(fields)
-        samples = _samples(fields, state, training=False)
-        passes = Passes(state.policy, self._group, samples, _LOG_PROBS_MICRO_BATCH_TOKENS)
+        samples = _samples(fields, state, sampled=False)
+        function = partial(state.policy.log_probs, "policy")
+        return {"log_probs": self._infer(state.policy, samples, function, "log-probabilities")}
+
+    def _values(self, fields: Fields) -> Reply:
+        state = self._state_at(fields)
+        prompts = fields.elements("prompts")
+        samples = [_value_sample(prompts, key, state) for key in prompts.names()]
+        if not samples:
+            return {"values": []}
+        critic = state.frozen()
+        rows = self._infer(critic, samples, critic.predict_values, "values")
+        return {"values": [value for (value,) in rows]}
+
+    def _tokenize(self, fields: Fields) -> Reply:
+        state = self._state_at(fields)
+        if self._group.rank != 0:
+            return {}
+        samples = [
+            {
+                "prompt": state.chat.prompt(each.message("system"), each.message("user")),
+                "reply": state.chat.reply(each.message("reply")),
+            }
+            for each in fields.children("conversations")
+        ]
+        return {"samples": samples}
+
+    def _save(self, fields: Fields) -> Reply:
+        self._state_at(fields).save(Path(fields.text("path")))
+        return {}
+
+    def _export(self, fields: Fields) -> Reply:
+        self._state_at(fields).export(Path(fields.text("path")))
+        return {}
+
+    def _infer(
+        self,
+        network: Network,
+        samples: list[Sample],
+        function: Callable[[list[Sample]], dict[Sample, torch.Tensor]],
+        name: str,
+    ) -> list[list[float]]:
+        """Returns each sample's vector from `function`, computed on all ranks."""
         self._at_risk = True
         try:
-            parts = passes.run(state.policy.log_probs)
+            passes = Passes(self._group, _INFERENCE_MICRO_BATCH_TOKENS)
+            parts = passes.run(network, samples, function)
         except SampleTooLargeError:
             self._at_risk = False
             raise
         self._at_risk = False
         if not all(values.isfinite().all() for part in parts for values in part.values()):
-            raise EngineError("the model's log-probabilities are not finite")
+            raise EngineError(f"the model's {name} are not finite")
         index = {sample: i for i, sample in enumerate(samples)}
         local = {index[each]: values.tolist() for part in parts for each, values in part.items()}
         found = {i: values for share in self._group.gather(local) for i, values in share.items()}
-        return {"log_probs": [found.get(i, []) for i in range(len(samples))]}
-
-    def _save(self, fields: Fields) -> Reply:
-        state, path = self._state_at(fields), Path(fields.text("path"))
-        if self._group.rank == 0:
-            state.checkpoint().write(path)
-        return {}
-
-    def _export(self, fields: Fields) -> Reply:
-        state, path = self._state_at(fields), Path(fields.text("path"))
-        if self._group.rank == 0:
-            with new_folder(path) as folder:
-                state.checkpoint().write_adapter(folder)
-        return {}
+        return [found.get(i, []) for i in range(len(samples))]
 
     def _state_at(self, fields: Fields) -> State:
         step = fields.integer("step")
@@ -120,9 +168,19 @@ class Engine:
         return self._state
 
 
-def _samples(fields: Fields, state: State, training: bool) -> list[Sample]:
+def _samples(fields: Fields, state: State, sampled: bool) -> list[Sample]:
     vocabulary, context_tokens = state.policy.head.vocabulary, state.request.context_tokens
     return [
-        Sample.parse(each, vocabulary, context_tokens, training)
+        Sample.parse(each, vocabulary, context_tokens, sampled)
         for each in fields.children("samples")
     ]
+
+
+def _value_sample(fields: Fields, key: str, state: State, target: float = 0.0) -> Sample:
+    if not state.request.critic:
+        raise BadRequestError("the engine has no critic; call /load with critic set to true")
+    prompt = fields.ids(key, state.policy.head.vocabulary)
+    context_tokens = state.request.context_tokens
+    if not 0 < len(prompt) <= context_tokens:
+        raise fields.invalid(key, f"between 1 and context_tokens ({context_tokens}) ids long")
+    return Sample.of_prompt(prompt, target)

@@ -5,6 +5,8 @@ therefore preceded by a vote. A failed rank votes with its error, and all ranks 
 """
 
 import datetime
+import math
+import os
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any, TypeVar
@@ -27,6 +29,7 @@ class Group:
         self.device = device
         self.rank = 0
         self.size = 1
+        self.ranks_per_host = 1
         if device.type == "cuda":
             torch.cuda.set_device(device)
         if distributed:
@@ -34,6 +37,7 @@ class Group:
             self._control = dist.new_group(backend="gloo", timeout=_TIMEOUT)
             self.rank = dist.get_rank()
             self.size = dist.get_world_size()
+            self.ranks_per_host = int(os.environ["LOCAL_WORLD_SIZE"])
 
     def broadcast(self, value: T) -> T:
         """Returns rank 0's value. It does not vote, so it belongs between commands."""
@@ -52,6 +56,28 @@ class Group:
         if self.size > 1:
             self.vote()
             dist.all_reduce(tensor)
+
+    def broadcast_tensor(self, tensor: torch.Tensor) -> None:
+        """Overwrites a tensor on the CPU with rank 0's."""
+        if self.size > 1:
+            self.vote()
+            dist.broadcast(tensor, src=0, group=self._control)
+
+    def own_rows(self, whole: torch.Tensor) -> torch.Tensor:
+        """Returns this rank's slice as FSDP cuts it. The last ranks may get fewer rows or none."""
+        rows = math.ceil(len(whole) / self.size)
+        return whole[self.rank * rows : (self.rank + 1) * rows]
+
+    def gather_rows(self, own: torch.Tensor, rows: int) -> torch.Tensor:
+        """Joins the ranks' `own_rows` on rank 0's CPU. The other ranks get `own` back."""
+        if self.size == 1:
+            return own
+        padded = own.new_zeros(math.ceil(rows / self.size), *own.shape[1:])
+        padded[: len(own)] = own
+        whole = own.new_empty(self.size, *padded.shape) if self.rank == 0 else None
+        self.vote()
+        dist.gather(padded, None if whole is None else list(whole), dst=0, group=self._control)
+        return own if whole is None else whole.flatten(0, 1)[:rows]
 
     def vote(self, error: EngineError | None = None) -> None:
         """Raises the same error on every rank if any rank passes one."""

@@ -26,8 +26,9 @@ class Head:
         self.vocabulary: int = self._linear.out_features
 
     def chunks(self, tokens: int) -> Iterator[slice]:
+        """Returns at least one chunk, so that the head gets a gradient on every rank."""
         size = min(_CHUNK_TOKENS, _CHUNK_LOGITS // self.vocabulary)
-        return (slice(start, start + size) for start in range(0, tokens, size))
+        return (slice(start, start + size) for start in range(0, max(tokens, 1), size))
 
     def log_softmax(self, hidden: torch.Tensor) -> torch.Tensor:
         """Returns float32 log-probabilities over the vocabulary."""

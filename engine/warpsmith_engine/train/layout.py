@@ -1,6 +1,7 @@
 """A model's structure and sizes, known before any weight is loaded."""
 
 from dataclasses import dataclass
+from typing import Literal
 
 import torch
 from transformers import AutoConfig, AutoModelForCausalLM
@@ -9,6 +10,13 @@ from transformers.pytorch_utils import Conv1D
 
 from warpsmith_engine.models import load_tokenizer
 from warpsmith_engine.train.errors import BadRequestError
+from warpsmith_engine.train.tensor_file import Shapes
+
+# The reference is the base model without an adapter. The other two roles are trained.
+Role = Literal["policy", "critic", "reference"]
+
+VALUE_WEIGHT = "value_head.weight"
+VALUE_BIAS = "value_head.bias"
 
 
 def decoder_layers(model: torch.nn.Module) -> list[torch.nn.Module]:
@@ -23,6 +31,8 @@ class Layout:
     layers: int
     parameters: int
     layer_parameters: int
+    # The shape of each parameter, by name. Tied parameters appear once.
+    shapes: Shapes
     # The input and output features of each linear layer that gets an adapter, by module name.
     linears: dict[str, tuple[int, int]]
 
@@ -52,6 +62,7 @@ class Layout:
             layers=len(layers),
             parameters=sum(each.numel() for each in model.parameters()),
             layer_parameters=sum(each.numel() for layer in layers for each in layer.parameters()),
+            shapes={name: tuple(each.shape) for name, each in model.named_parameters()},
             linears=linears,
         )
 
@@ -60,13 +71,21 @@ class Layout:
         """Returns the short module names, which is the form that inference servers expect."""
         return sorted({name.rpartition(".")[2] for name in self.linears})
 
-    def adapter_shapes(self, lora_rank: int) -> dict[str, tuple[int, ...]]:
+    def adapter_shapes(self, lora_rank: int) -> Shapes:
         """Returns the shape of each adapter tensor, by its name in a PEFT adapter file."""
-        shapes: dict[str, tuple[int, ...]] = {}
+        shapes: Shapes = {}
         for name, (inputs, outputs) in self.linears.items():
             shapes[f"base_model.model.{name}.lora_A.weight"] = (lora_rank, inputs)
             shapes[f"base_model.model.{name}.lora_B.weight"] = (outputs, lora_rank)
         return shapes
 
-    def adapter_parameters(self, lora_rank: int) -> int:
-        return lora_rank * sum(inputs + outputs for inputs, outputs in self.linears.values())
+    @property
+    def value_head_shapes(self) -> Shapes:
+        return {VALUE_WEIGHT: (self.hidden_size,), VALUE_BIAS: (1,)}
+
+    def trainable_shapes(self, full: bool, critic: bool, lora_rank: int) -> dict[Role, Shapes]:
+        adapter = self.adapter_shapes(lora_rank)
+        shapes: dict[Role, Shapes] = {"policy": self.shapes if full else adapter}
+        if critic:
+            shapes["critic"] = adapter | self.value_head_shapes
+        return shapes

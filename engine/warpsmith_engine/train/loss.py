@@ -16,6 +16,7 @@ class _Settings(ctypes.Structure):
     _fields_ = (
         *((name, ctypes.c_double) for name in _COEFFICIENTS),
         ("batch_tokens", ctypes.c_int64),
+        ("likelihood", ctypes.c_int64),
     )
 
 
@@ -37,18 +38,34 @@ class Tokens(NamedTuple):
 class Loss:
     def __init__(self, library: Path) -> None:
         """Raises OSError or AttributeError if the file is not the loss library."""
-        self._function = ctypes.CDLL(str(library.absolute())).WarpsmithLoss
+        functions = ctypes.CDLL(str(library.absolute()))
+        pointer, count = ctypes.c_void_p, ctypes.c_int64
+        self._function = functions.WarpsmithLoss
         self._function.restype = _Totals
-        pointer = ctypes.c_void_p
-        self._function.argtypes = (ctypes.POINTER(_Settings), pointer, ctypes.c_int64, pointer)
+        self._function.argtypes = (ctypes.POINTER(_Settings), pointer, count, pointer)
+        self._value_function = functions.WarpsmithValueLoss
+        self._value_function.restype = ctypes.c_double
+        self._value_function.argtypes = (pointer, pointer, count, count, pointer)
 
     def backward(self, settings: Settings, batch_tokens: int, tokens: Tokens) -> torch.Tensor:
         """Backpropagates the loss through `now` and `entropy`, and returns the `TOTALS`."""
         rows = torch.stack([column.detach().to("cpu", torch.float64) for column in tokens], dim=1)
         slopes = torch.empty(len(rows), 2, dtype=torch.float64)
-        packed = _Settings(*(getattr(settings, name) for name in _COEFFICIENTS), batch_tokens)
+        coefficients = (getattr(settings, name) for name in _COEFFICIENTS)
+        packed = _Settings(*coefficients, batch_tokens, settings.likelihood)
         totals = self._function(packed, rows.data_ptr(), len(rows), slopes.data_ptr())
         slopes = slopes.to(tokens.now)
         surrogate = tokens.now @ slopes[:, 0] + tokens.entropy @ slopes[:, 1]
         torch.autograd.backward(surrogate)
         return torch.tensor([getattr(totals, name) for name in TOTALS], dtype=torch.float64)
+
+    def value_backward(self, values: torch.Tensor, targets: list[float], batch_count: int) -> float:
+        """Backpropagates the critic's loss through `values`, and returns that loss."""
+        predicted = values.detach().to("cpu", torch.float64).contiguous()
+        wanted, slopes = torch.tensor(targets, dtype=torch.float64), torch.empty_like(predicted)
+        assert predicted.shape == wanted.shape
+        loss: float = self._value_function(
+            predicted.data_ptr(), wanted.data_ptr(), len(targets), batch_count, slopes.data_ptr()
+        )
+        torch.autograd.backward(values, slopes.to(values))
+        return loss

@@ -6,28 +6,28 @@ from typing import TypeVar
 from warpsmith_engine.train import micro_batches
 from warpsmith_engine.train.errors import OutOfMemoryError, SampleTooLargeError
 from warpsmith_engine.train.group import Group
-from warpsmith_engine.train.policy import Policy
+from warpsmith_engine.train.network import Network
 from warpsmith_engine.train.protocol import Sample
 
 T = TypeVar("T")
 
 
 class Passes:
-    """Passes over one batch. `max_tokens` shrinks until the micro-batches fit in memory."""
+    """The passes of one command. `max_tokens` shrinks until the micro-batches fit in memory."""
 
-    def __init__(
-        self, policy: Policy, group: Group, samples: list[Sample], max_tokens: int
-    ) -> None:
-        self._policy, self._group, self._samples = policy, group, samples
+    def __init__(self, group: Group, max_tokens: int) -> None:
+        self._group = group
         self.max_tokens = max_tokens
 
-    def run(self, function: Callable[[list[Sample]], T]) -> list[T]:
+    def run(
+        self, network: Network, samples: list[Sample], function: Callable[[list[Sample]], T]
+    ) -> list[T]:
         """Returns the results of this rank's micro-batches. A retry discards all gradients.
 
-        Raises SampleTooLargeError, with the policy still usable, if a single sample does not fit.
+        Raises SampleTooLargeError, with the network still usable, if a single sample does not fit.
         """
         while True:
-            shares = micro_batches.plan(self._samples, self.max_tokens, self._group.size)
+            shares = micro_batches.plan(samples, self.max_tokens, self._group.size)
             try:
                 with self._group.together():
                     return [function(each) for each in shares[self._group.rank]]
@@ -35,10 +35,10 @@ class Passes:
                 reason = str(error).partition("\n")[0]
             # The exception's traceback holds the activations until the handler has ended.
             with self._group.together():
-                self._policy.recover()
+                network.recover()
             divisible = [each for share in shares for each in share if len(each) > 1]
             if not divisible:
-                longest = max(each.tokens for each in self._samples)
+                longest = max(each.tokens for each in samples)
                 raise SampleTooLargeError(
                     f"a single sample of {longest} tokens does not fit in memory; lower "
                     f"context_tokens, or use more GPUs or a smaller model ({reason})"

@@ -1,6 +1,7 @@
 """Request bodies, parsed and validated."""
 
 import json
+import re
 import sys
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -31,6 +32,13 @@ class Fields:
         value = self._get(key)
         if not isinstance(value, str) or "\0" in value or not (value or may_be_empty):
             raise self.invalid(key, "a string" if may_be_empty else "a non-empty string")
+        return value
+
+    def message(self, key: str) -> str:
+        """Returns any Unicode text. JSON can also express lone surrogates, which are refused."""
+        value = self._get(key)
+        if not isinstance(value, str) or re.search("[\ud800-\udfff]", value):
+            raise self.invalid(key, "a string of valid Unicode")
         return value
 
     def flag(self, key: str) -> bool:
@@ -70,6 +78,13 @@ class Fields:
     def children(self, key: str) -> list["Fields"]:
         return [Fields(each, f"{self._prefix}{key}[{i}]") for i, each in enumerate(self._list(key))]
 
+    def elements(self, key: str) -> "Fields":
+        """Returns a list as an object whose fields are named `key[0]`, `key[1]` and so on."""
+        return Fields({f"{self._prefix}{key}[{i}]": each for i, each in enumerate(self._list(key))})
+
+    def names(self) -> list[str]:
+        return list(self._values)
+
     def _get(self, key: str) -> object:
         if key not in self._values:
             raise BadRequestError(f"{self._prefix}{key} is missing")
@@ -91,6 +106,8 @@ class Fields:
 class Load:
     base: str
     dtype: str
+    full: bool
+    critic: bool
     lora_rank: int
     lora_alpha: float
     seed: int
@@ -107,6 +124,8 @@ class Load:
         return Load(
             base=fields.text("base"),
             dtype=fields.text("dtype"),
+            full=fields.flag("full"),
+            critic=fields.flag("critic"),
             lora_rank=fields.integer("lora_rank", 1),
             lora_alpha=fields.number("lora_alpha"),
             seed=fields.integer("seed", -(2**63)),
@@ -120,7 +139,9 @@ class Load:
 
 @dataclass(frozen=True)
 class Settings:
+    likelihood: bool
     learning_rate: float
+    critic_learning_rate: float
     epochs: int
     clip_low: float
     clip_high: float
@@ -134,7 +155,9 @@ class Settings:
     @staticmethod
     def parse(fields: Fields) -> "Settings":
         return Settings(
+            likelihood=fields.flag("likelihood"),
             learning_rate=fields.number("learning_rate"),
+            critic_learning_rate=fields.number("critic_learning_rate"),
             epochs=fields.integer("epochs", 1),
             clip_low=fields.number("clip_low"),
             clip_high=fields.number("clip_high"),
@@ -156,13 +179,23 @@ class Sample:
     log_probs: list[float] = field(default_factory=list)
     advantage: float = 0.0
     fresh: bool = False
+    target: float = 0.0
 
     @property
     def tokens(self) -> int:
         return len(self.prompt) + len(self.reply)
 
     @staticmethod
-    def parse(fields: Fields, vocabulary: int, context_tokens: int, training: bool) -> "Sample":
+    def of_prompt(prompt: list[int], target: float) -> "Sample":
+        """Returns a sample for the critic.
+
+        Its reply is one placeholder, which selects the hidden state of the prompt's last token.
+        """
+        return Sample(prompt, [0], target=target)
+
+    @staticmethod
+    def parse(fields: Fields, vocabulary: int, context_tokens: int, sampled: bool) -> "Sample":
+        """Reads `log_probs`, `advantage` and `fresh` only with `sampled`."""
         prompt, reply = fields.ids("prompt", vocabulary), fields.ids("reply", vocabulary)
         if not prompt:
             raise fields.invalid("prompt", "at least one id")
@@ -172,7 +205,7 @@ class Sample:
                 f"at most context_tokens ({context_tokens}) long together with the reply, "
                 f"but they have {len(prompt) + len(reply)} tokens",
             )
-        if not training:
+        if not sampled:
             return Sample(prompt, reply)
         log_probs = fields.numbers("log_probs")
         if len(log_probs) != len(reply):

@@ -1,5 +1,6 @@
 """Checks memory and disk before a model is loaded."""
 
+import math
 import re
 import shutil
 from pathlib import Path
@@ -8,7 +9,7 @@ import torch
 
 from warpsmith_engine.train.errors import BadRequestError, NoSpaceError
 from warpsmith_engine.train.group import Group
-from warpsmith_engine.train.layout import Layout
+from warpsmith_engine.train.layout import Layout, Role
 from warpsmith_engine.train.protocol import Load
 
 # A checkpoint holds a float32 weight and two Adam moments per trainable parameter.
@@ -19,22 +20,43 @@ _TRAINING_BYTES = 16
 
 def check_memory(request: Load, layout: Layout, dtype: torch.dtype, group: Group) -> None:
     """Compares free memory with a lower bound, so that a model that fits is never refused."""
-    weights = layout.parameters - layout.layer_parameters + layout.layer_parameters // group.size
-    layer_inputs = request.context_tokens * layout.layers * layout.hidden_size
-    needed = (weights + layer_inputs) * dtype.itemsize
-    needed += layout.adapter_parameters(request.lora_rank) * _TRAINING_BYTES
+    sizes = _trainable_parameters(request, layout)
+    needed = request.context_tokens * layout.layers * layout.hidden_size * dtype.itemsize
+    needed += sizes.get("critic", 0) * _TRAINING_BYTES
+    if request.full:
+        compute_copy = 0 if dtype == torch.float32 else dtype.itemsize
+        needed += sizes["policy"] * (_TRAINING_BYTES + compute_copy) // group.size
+    else:
+        needed += sizes["policy"] * _TRAINING_BYTES
+    if request.critic or not request.full:
+        needed += _frozen_bytes(layout, dtype, group)
     free = _free_memory(group)
     if needed > free:
+        setting = "LoRA instead of full training" if request.full else "a lower lora_rank"
         raise NoSpaceError(
             f"too little memory: {request.base} needs at least {_size(needed)} per rank on "
-            f"{group.device}, and {_size(free)} are free; use more GPUs, a smaller model, or a "
-            "lower lora_rank or context_tokens"
+            f"{group.device}, and {_size(free)} are free; use more GPUs, a smaller model, "
+            f"{setting}, or a lower context_tokens"
         )
 
 
-def check_disk(request: Load, layout: Layout) -> None:
+def check_memory_for_frozen_copy(
+    request: Load, layout: Layout, dtype: torch.dtype, group: Group
+) -> None:
+    needed, free = _frozen_bytes(layout, dtype, group), _free_memory(group)
+    if needed > free:
+        raise NoSpaceError(
+            f"too little memory: the frozen copy of {request.base} needs {_size(needed)} per rank "
+            f"on {group.device}, and {_size(free)} are free; use more GPUs, or train without a KL "
+            "term and a critic"
+        )
+
+
+def check_disk(request: Load, layout: Layout, dtype: torch.dtype) -> None:
+    """Counts an exported model beside each checkpoint of full training."""
     count = request.checkpoints_kept + 2
-    needed = count * layout.adapter_parameters(request.lora_rank) * _CHECKPOINT_BYTES
+    each_bytes = sum(_trainable_parameters(request, layout).values()) * _CHECKPOINT_BYTES
+    needed = count * (each_bytes + (layout.parameters * dtype.itemsize if request.full else 0))
     folder = request.disk_folder.absolute()
     existing = next(each for each in (folder, *folder.parents) if each.exists())
     if not existing.is_dir():
@@ -43,20 +65,32 @@ def check_disk(request: Load, layout: Layout) -> None:
     if needed > free:
         raise NoSpaceError(
             f"too little disk: {count} checkpoints need {_size(needed)} in {folder}, and "
-            f"{_size(free)} are free; free some space, or lower checkpoints_kept or lora_rank"
+            f"{_size(free)} are free; free some space, lower checkpoints_kept, or "
+            + ("use LoRA instead of full training" if request.full else "lower lora_rank")
         )
+
+
+def _trainable_parameters(request: Load, layout: Layout) -> dict[Role, int]:
+    shapes = layout.trainable_shapes(request.full, request.critic, request.lora_rank)
+    return {role: sum(map(math.prod, each.values())) for role, each in shapes.items()}
+
+
+def _frozen_bytes(layout: Layout, dtype: torch.dtype, group: Group) -> int:
+    replicated = layout.parameters - layout.layer_parameters
+    return (replicated + layout.layer_parameters // group.size) * dtype.itemsize
 
 
 def _free_memory(group: Group) -> int:
     if group.device.type == "cuda":
-        return torch.cuda.mem_get_info(group.device)[0]
+        cached = torch.cuda.memory_reserved() - torch.cuda.memory_allocated()
+        return torch.cuda.mem_get_info(group.device)[0] + cached
     match = re.search(r"MemAvailable: *(\d+) kB", Path("/proc/meminfo").read_text())
     assert match is not None
     free = int(match[1]) * 1024
     container_limit = Path("/sys/fs/cgroup/memory.max")
     if container_limit.exists() and (limit := container_limit.read_text().strip()).isdigit():
         free = min(free, int(limit))
-    return free // group.size
+    return free // group.ranks_per_host
 
 
 def _size(count: int) -> str:

@@ -1,66 +1,119 @@
-"""What a loaded engine holds: the policy, the optimizer and the step count."""
+"""What a loaded engine holds: the networks, their optimizers and the counters."""
 
+from collections import deque
+from functools import cached_property
 from pathlib import Path
 
 import torch
 
+from warpsmith_engine.device_lock import using
 from warpsmith_engine.train import resources
-from warpsmith_engine.train.checkpoint import MOMENTS, Checkpoint, Metadata
+from warpsmith_engine.train.chat import ChatEncoder
+from warpsmith_engine.train.checkpoint import PARTS, WEIGHTS, Checkpoint, Metadata, write_checkpoint
 from warpsmith_engine.train.errors import BadRequestError
+from warpsmith_engine.train.full_network import FullNetwork
 from warpsmith_engine.train.group import Group
 from warpsmith_engine.train.layout import Layout
-from warpsmith_engine.train.policy import Policy
+from warpsmith_engine.train.lora_network import LoraNetwork
+from warpsmith_engine.train.model_folder import write_policy
+from warpsmith_engine.train.network import Network, load_base
+from warpsmith_engine.train.optimizer import Optimizer
 from warpsmith_engine.train.protocol import Load
+from warpsmith_engine.train.staging import new_folder
 
 
 class State:
-    def __init__(self, request: Load, group: Group) -> None:
-        """Checks the request before it loads any weight of the base model."""
-        self.request = request
-        # No rank may allocate the model while another rank still measures the free memory.
-        with group.together():
-            dtype = _dtype(request.dtype, group.device)
-            self.layout = Layout.read(request.base)
-            _check_context(request, self.layout)
-            saved = _read_checkpoint(request, self.layout) if request.checkpoint else None
-            resources.check_memory(request, self.layout, dtype, group)
-            if group.rank == 0:
-                resources.check_disk(request, self.layout)
-        self.policy = Policy(request, self.layout, dtype, group)
-        self.optimizer = torch.optim.AdamW(
-            self.policy.adapter.values(), weight_decay=0.0, foreach=True
-        )
-        resumed = None if request.weights_only else saved
-        self.step = resumed.metadata.step if resumed else 0
-        for name, parameter in self.policy.adapter.items():
-            if saved:
-                parameter.detach().copy_(saved.adapter[name])
-            adam = self.optimizer.state[parameter]
-            adam["step"] = torch.tensor(float(resumed.metadata.adam_steps if resumed else 0))
-            for moment in MOMENTS:
-                adam[moment] = torch.zeros_like(parameter)
-                if resumed:
-                    adam[moment].copy_(resumed.moments[moment][name])
+    """Only rank 0 accesses checkpoints, exports and `disk_folder`."""
 
-    def checkpoint(self) -> Checkpoint:
-        """Returns the state on the CPU. Every rank holds the whole adapter."""
-        adapter, adam, base = self.policy.adapter, self.optimizer.state, self.request.base
-        metadata = Metadata(
-            step=self.step,
-            adam_steps=int(next(iter(adam.values()))["step"]),
-            base=str(Path(base).absolute()) if Path(base).is_dir() else base,
-            architecture=self.layout.architecture,
-            lora_rank=self.request.lora_rank,
-            lora_alpha=self.request.lora_alpha,
-            target_modules=self.layout.target_modules,
+    def __init__(self, request: Load, group: Group) -> None:
+        """Checks the request and reads the base model, and only then takes the device's lock."""
+        self.request, self._group = request, group
+        self.step = self.updates = 0
+        saved = None
+        self._dtype = dtype = _dtype(request.dtype, group.device)
+        self.layout = layout = Layout.read(request.base)
+        self.shapes = layout.trainable_shapes(request.full, request.critic, request.lora_rank)
+        _check_context(request, layout)
+        if group.rank == 0 and request.checkpoint:
+            saved = _open_checkpoint(request, layout)
+        resources.check_memory(request, layout, dtype, group)
+        if group.rank == 0:
+            resources.check_disk(request, layout, dtype)
+        # This collective also keeps every rank from allocating while another measures its memory.
+        saved = group.gather(saved)[0]
+        base = load_base(request.base, dtype)
+        group.vote()
+        with using(group.device):
+            kind = FullNetwork if request.full else LoraNetwork
+            self.policy: Network = kind(base, request, layout, dtype, group)
+            self._frozen = self.policy if isinstance(self.policy, LoraNetwork) else None
+            self.optimizers = {
+                role: Optimizer(self.frozen() if role == "critic" else self.policy, role, of, group)
+                for role, of in self.shapes.items()
+            }
+            self._restore(saved)
+
+    def frozen(self) -> LoraNetwork:
+        """Returns the network of the reference and the critic. Full training loads it on demand."""
+        if self._frozen is None:
+            request, layout, dtype, group = self.request, self.layout, self._dtype, self._group
+            with group.together():
+                resources.check_memory_for_frozen_copy(request, layout, dtype, group)
+            with group.together():
+                frozen = LoraNetwork(load_base(request.base, dtype), request, layout, dtype, group)
+            self._frozen = frozen
+        return self._frozen
+
+    @cached_property
+    def chat(self) -> ChatEncoder:
+        return ChatEncoder(self.request.base)
+
+    def save(self, path: Path) -> None:
+        tensors = (
+            tensor
+            for optimizer in self.optimizers.values()
+            for part in PARTS
+            for _, tensor in optimizer.gather(part)
         )
-        return Checkpoint(
-            metadata,
-            {name: each.detach().cpu() for name, each in adapter.items()},
-            {
-                key: {name: adam[each][key].cpu() for name, each in adapter.items()}
-                for key in MOMENTS
-            },
+        if self._group.rank == 0:
+            write_checkpoint(path, self._metadata(), self.shapes, tensors)
+        else:
+            deque(tensors, maxlen=0)
+
+    def export(self, path: Path) -> None:
+        weights = self.optimizers["policy"].gather(WEIGHTS)
+        if self._group.rank == 0:
+            with new_folder(path) as folder:
+                write_policy(folder, self._metadata(), weights, self._dtype)
+        else:
+            deque(weights, maxlen=0)
+
+    def _restore(self, saved: Checkpoint | None) -> None:
+        request = self.request
+        restored = saved.metadata.adam_steps if saved else {}
+        for role, optimizer in self.optimizers.items():
+            if saved and role in restored:
+                optimizer.restore(saved, request.weights_only)
+        if saved and not request.weights_only:
+            self.step, self.updates = saved.metadata.step, saved.metadata.updates
+        if request.critic and not request.full and "critic" not in restored:
+            for name, parameter in self.policy.trainable["policy"].items():
+                self.policy.trainable["critic"][name].detach().copy_(parameter.detach())
+
+    def _metadata(self) -> Metadata:
+        request = self.request
+        return Metadata(
+            step=self.step,
+            updates=self.updates,
+            adam_steps={role: each.steps for role, each in self.optimizers.items()},
+            base=str(Path(request.base).absolute())
+            if Path(request.base).is_dir()
+            else request.base,
+            architecture=self.layout.architecture,
+            full=request.full,
+            lora_rank=request.lora_rank,
+            lora_alpha=request.lora_alpha,
+            target_modules=self.layout.target_modules,
         )
 
 
@@ -79,13 +132,21 @@ def _check_context(request: Load, layout: Layout) -> None:
         )
 
 
-def _read_checkpoint(request: Load, layout: Layout) -> Checkpoint:
-    checkpoint = Checkpoint.read(Path(request.checkpoint))
+def _open_checkpoint(request: Load, layout: Layout) -> Checkpoint:
+    checkpoint = Checkpoint.open(Path(request.checkpoint))
     saved = checkpoint.metadata
-    if (saved.lora_rank, saved.lora_alpha) != (request.lora_rank, request.lora_alpha):
+    if saved.full != request.full:
+        content = "all weights of a model" if saved.full else "a LoRA adapter"
+        raise BadRequestError(
+            f"the checkpoint holds {content}, so it needs full = {str(saved.full).lower()}; change "
+            "the setting, or export the checkpoint with --merge and use the result as the base"
+        )
+    loads_adapter = not request.full or (request.critic and "critic" in saved.adam_steps)
+    same_size = (saved.lora_rank, saved.lora_alpha) == (request.lora_rank, request.lora_alpha)
+    if loads_adapter and not same_size:
         raise BadRequestError(
             f"the checkpoint has lora_rank {saved.lora_rank} and lora_alpha {saved.lora_alpha:g}, "
             f"not {request.lora_rank} and {request.lora_alpha:g}; use the checkpoint's values"
         )
-    checkpoint.check_fits(layout.architecture, layout.adapter_shapes(request.lora_rank))
+    checkpoint.check_fits(layout)
     return checkpoint

@@ -1,142 +1,88 @@
-"""One training step: the gradients of a batch, and an optimizer update per epoch."""
+"""One training step: an optimizer update per epoch for the policy, and then for the critic."""
 
 import math
+from collections.abc import Callable
+from functools import partial
 
-import torch
-
-from warpsmith_engine.train.errors import SamplerGapError
 from warpsmith_engine.train.group import Group
-from warpsmith_engine.train.loss import TOTALS, Loss, Tokens
+from warpsmith_engine.train.layout import Role
+from warpsmith_engine.train.loss import TOTALS, Loss
 from warpsmith_engine.train.passes import Passes
-from warpsmith_engine.train.policy import Policy, by_sample
+from warpsmith_engine.train.policy_gradients import PolicyGradients
 from warpsmith_engine.train.protocol import Sample, Settings
+from warpsmith_engine.train.state import State
 
-LogProbs = dict[Sample, torch.Tensor]
+Metrics = dict[str, float]
 
 
 class Update:
     """`changed_weights` tells the caller whether the old state survived a failure of `run`."""
 
-    def __init__(
-        self, policy: Policy, group: Group, loss: Loss, settings: Settings, samples: list[Sample]
-    ) -> None:
-        self._policy, self._group, self._loss, self._settings = policy, group, loss, settings
-        self._passes = Passes(policy, group, samples, settings.micro_batch_tokens)
-        self._tokens = sum(len(each.reply) for each in samples)
-        self._fresh_tokens = sum(len(each.reply) for each in samples if each.fresh)
-        # A sample stays on its rank whatever the micro-batch size, so these hold local samples.
-        self._proximal: LogProbs = {}
-        self._reference: LogProbs = {}
+    def __init__(self, state: State, group: Group, loss: Loss, settings: Settings) -> None:
+        self._state, self._group, self._loss, self._settings = state, group, loss, settings
+        self._passes = Passes(group, settings.micro_batch_tokens)
+        self._skipped = 0
         self.changed_weights = False
 
-    def run(self, optimizer: torch.optim.Optimizer) -> dict[str, float]:
+    def run(self, samples: list[Sample], value_samples: list[Sample]) -> Metrics:
         """Trains on the batch and returns the metrics of the /update route."""
-        settings = self._settings
-        epochs: list[dict[str, float]] = []
-        gap, skipped = 0.0, 0
-        if self._tokens and settings.kl:
-            for part in self._passes.run(self._policy.reference_log_probs):
-                self._reference |= part
-        for epoch in range(settings.epochs if self._tokens else 0):
-            optimizer.zero_grad()
-            results = self._passes.run(self._backward)
-            if epoch == 0:
-                for _, part in results:
-                    self._proximal |= part
-                gap = self._check_sampler_gap()
-            totals = sum(self._group.gather(sum(each for each, _ in results)))
-            assert isinstance(totals, torch.Tensor)
-            norm = self._reduce_gradients()
-            if not math.isfinite(norm):
-                # The weights stay as they are, so the remaining epochs would fail the same way.
-                skipped = settings.epochs - epoch
-                break
-            epochs.append(dict(zip(TOTALS, totals.tolist(), strict=True), gradient_norm=norm))
-            if settings.learning_rate == 0:
-                break
-            self.changed_weights = True
-            for parameter_group in optimizer.param_groups:
-                parameter_group["lr"] = settings.learning_rate
-            optimizer.step()
-        optimizer.zero_grad()
-        metrics = {
-            name: sum(each[name] for each in epochs) / max(len(epochs), 1)
-            for name in (*TOTALS, "gradient_norm")
-        } | {"sampler_gap": gap}
+        state, settings = self._state, self._settings
+        metrics = dict.fromkeys(
+            (*TOTALS, "gradient_norm", "sampler_gap", "value_loss", "critic_gradient_norm"), 0.0
+        )
+        policy = PolicyGradients(
+            state.policy, self._group, self._passes, self._loss, settings, samples
+        )
+        if policy.tokens:
+            if settings.kl:
+                policy.use_reference(state.frozen())
+            metrics |= self._train(
+                "policy", settings.learning_rate, policy.accumulate, "gradient_norm"
+            )
+            metrics["sampler_gap"] = policy.sampler_gap
+        if value_samples:
+            accumulate = partial(self._accumulate_critic, value_samples)
+            metrics |= self._train(
+                "critic", settings.critic_learning_rate, accumulate, "critic_gradient_norm"
+            )
         return {name: each if math.isfinite(each) else 0.0 for name, each in metrics.items()} | {
-            "tokens": self._tokens,
+            "tokens": policy.tokens,
             "micro_batch_tokens": self._passes.max_tokens,
-            "skipped_updates": skipped,
+            "skipped_updates": self._skipped,
         }
 
-    def _backward(self, micro_batch: list[Sample]) -> tuple[torch.Tensor, LogProbs]:
-        """Accumulates a micro-batch's gradients. Returns its loss totals and log-probabilities.
+    def _train(
+        self, role: Role, learning_rate: float, accumulate: Callable[[], Metrics], norm_name: str
+    ) -> Metrics:
+        """Runs one role's epochs, and returns the means of their metrics."""
+        optimizer, settings = self._state.optimizers[role], self._settings
+        epochs: list[Metrics] = []
+        try:
+            for epoch in range(settings.epochs):
+                totals = accumulate()
+                norm = optimizer.reduce_gradients(settings.max_grad_norm)
+                if not math.isfinite(norm):
+                    # The weights stay as they are, so the remaining epochs would fail the same way.
+                    self._skipped += settings.epochs - epoch
+                    break
+                epochs.append(totals | {norm_name: norm})
+                if learning_rate == 0:
+                    break
+                self.changed_weights = True
+                optimizer.step(learning_rate)
+                optimizer.zero_grad()
+                self._state.updates += 1
+        finally:
+            optimizer.zero_grad()
+        names = epochs[0] if epochs else ()
+        return {name: sum(each[name] for each in epochs) / len(epochs) for name in names}
 
-        The loss is a sum over tokens, so each chunk of logits is backpropagated to the hidden
-        states and freed before the next one is computed.
-        """
-        policy, settings = self._policy, self._settings
-        hidden, ids = policy.hidden_states(micro_batch), policy.reply_ids(micro_batch)
-        behaviour = _doubles([value for each in micro_batch for value in each.log_probs])
-        advantage = _doubles([each.advantage for each in micro_batch for _ in each.reply])
-        proximal, reference = (
-            torch.cat([known[each] for each in micro_batch]) if known and micro_batch else None
-            for known in (self._proximal, self._reference)
-        )
-        totals = torch.zeros(len(TOTALS), dtype=torch.float64)
-        log_probs = torch.empty(len(ids))
-        hidden_gradient = torch.zeros_like(hidden)
-        for chunk in policy.head.chunks(len(ids)):
-            states = hidden[chunk].detach().requires_grad_()
-            distribution = policy.head.log_softmax(states)
-            now = distribution.gather(1, ids[chunk])[:, 0]
-            with torch.set_grad_enabled(settings.entropy != 0):
-                entropy = -(distribution.exp() * distribution).sum(dim=1)
-            tokens = Tokens(
-                now=now,
-                proximal=now if proximal is None else proximal[chunk],
-                behaviour=behaviour[chunk],
-                reference=now if reference is None else reference[chunk],
-                advantage=advantage[chunk],
-                entropy=entropy,
-            )
-            totals += self._loss.backward(settings, self._tokens, tokens)
-            assert states.grad is not None
-            hidden_gradient[chunk] = states.grad
-            log_probs[chunk] = now.detach()
-        torch.autograd.backward(hidden, hidden_gradient)
-        return totals, by_sample(micro_batch, log_probs)
+    def _accumulate_critic(self, samples: list[Sample]) -> Metrics:
+        critic = self._state.frozen()
 
-    def _check_sampler_gap(self) -> float:
-        local = sum(
-            float((_doubles(each.log_probs) - values).abs().sum())
-            for each, values in self._proximal.items()
-            if each.fresh
-        )
-        gap = sum(self._group.gather(local)) / max(self._fresh_tokens, 1)
-        if gap > self._settings.max_sampler_gap:
-            raise SamplerGapError(
-                f"the sampler's log-probabilities differ from the engine's by {gap:.4g} nats per "
-                f"token, above max_sampler_gap ({self._settings.max_sampler_gap:g}); check that "
-                "the server runs the same base model and adapter at temperature 1"
-            )
-        return gap
+        def backward(micro_batch: list[Sample]) -> float:
+            targets = [each.target for each in micro_batch]
+            return self._loss.value_backward(critic.values(micro_batch), targets, len(samples))
 
-    def _reduce_gradients(self) -> float:
-        """Sums the gradients over the ranks and clips them. Returns the norm before clipping."""
-        parameters = list(self._policy.adapter.values())
-        flat = torch.cat(
-            [(torch.zeros_like(p) if p.grad is None else p.grad).flatten() for p in parameters]
-        )
-        self._group.sum(flat)
-        norm = float(torch.linalg.vector_norm(flat, dtype=torch.float64))
-        if 0 < self._settings.max_grad_norm < norm:
-            flat *= self._settings.max_grad_norm / norm
-        parts = torch.split(flat, [each.numel() for each in parameters])
-        for parameter, part in zip(parameters, parts, strict=True):
-            parameter.grad = part.view_as(parameter)
-        return norm
-
-
-def _doubles(values: list[float]) -> torch.Tensor:
-    return torch.tensor(values, dtype=torch.float64)
+        local = sum(self._passes.run(critic, samples, backward))
+        return {"value_loss": sum(self._group.gather(local))}

@@ -1,21 +1,20 @@
-"""The base model with its LoRA adapter, and its forward passes."""
+"""A language model on this rank's device, and its forward passes."""
 
 import gc
+from abc import ABC, abstractmethod
 from collections.abc import Callable
 from contextlib import AbstractContextManager
 from functools import partial
 from typing import Any
 
 import torch
-from peft import LoraConfig, get_peft_model
-from peft.tuners.lora import LoraLayer
 from torch.utils.checkpoint import checkpoint
+from transformers import PreTrainedModel
 
 from warpsmith_engine.models import load_model
-from warpsmith_engine.train.errors import BadRequestError
 from warpsmith_engine.train.group import Group
 from warpsmith_engine.train.head import Head
-from warpsmith_engine.train.layout import Layout, decoder_layers
+from warpsmith_engine.train.layout import Layout, Role, decoder_layers
 from warpsmith_engine.train.protocol import Load, Sample
 
 # A decoder layer keeps about this many values per token and hidden unit for the backward pass.
@@ -29,22 +28,28 @@ def release_memory() -> None:
     torch.cuda.empty_cache()
 
 
-class Policy:
+def load_base(base: str, dtype: torch.dtype) -> PreTrainedModel:
+    """Returns the model on the CPU, because it may fit on the device only after sharding."""
+    return load_model(base, str(dtype).removeprefix("torch."), torch.device("cpu"))
+
+
+class Network(ABC):
     """The model stays in evaluation mode, because dropout would change its log-probabilities."""
+
+    # Each rank holds a slice of every trainable tensor if this is true, and a copy otherwise.
+    sharded: bool
 
     def __init__(self, request: Load, layout: Layout, dtype: torch.dtype, group: Group) -> None:
         self._request, self._layout, self._dtype, self._group = request, layout, dtype, group
         self._recompute = False
-        # The trainable parameters, by their names in a PEFT adapter file.
-        self.adapter: dict[str, torch.nn.Parameter] = {}
-        self._build()
-        with group.together(), self._autocast():
-            self.head.verify(self._model.get_base_model(), group.device)
+        # The float32 tensors that the optimizers update, by their names in the checkpoint.
+        self.trainable: dict[Role, dict[str, torch.nn.Parameter]] = {}
 
-    def hidden_states(self, micro_batch: list[Sample]) -> torch.Tensor:
+    def hidden_states(self, role: Role, micro_batch: list[Sample]) -> torch.Tensor:
         """Returns the decoder's output at the positions that predict reply tokens, in order.
 
         An empty micro-batch runs one token, so that the rank takes part in FSDP's collectives.
+        The backward pass must precede any pass in another role.
         """
         rows = [each.prompt + each.reply[:-1] for each in micro_batch] or [[0]]
         width = max(len(row) for row in rows)
@@ -58,7 +63,7 @@ class Policy:
         self._recompute = torch.is_grad_enabled() and activation_bytes > RECOMPUTE_ABOVE_BYTES
         device = self._group.device
         with self._autocast():
-            hidden: torch.Tensor = self._decoder(input_ids=ids.to(device), use_cache=False)[0]
+            hidden = self._decode(role, ids.to(device))
         return hidden[predicts.to(device)]
 
     def reply_ids(self, micro_batch: list[Sample]) -> torch.Tensor:
@@ -67,74 +72,46 @@ class Policy:
         return torch.tensor(ids, dtype=torch.int64, device=self._group.device).unsqueeze(1)
 
     @torch.no_grad()
-    def log_probs(self, micro_batch: list[Sample]) -> dict[Sample, torch.Tensor]:
+    def log_probs(self, role: Role, micro_batch: list[Sample]) -> dict[Sample, torch.Tensor]:
         """Returns the log-probabilities of each sample's reply, on the CPU."""
-        hidden, ids = self.hidden_states(micro_batch), self.reply_ids(micro_batch)
+        hidden, ids = self.hidden_states(role, micro_batch), self.reply_ids(micro_batch)
         values = torch.empty(len(ids))
         for chunk in self.head.chunks(len(ids)):
             values[chunk] = self.head.log_softmax(hidden[chunk]).gather(1, ids[chunk])[:, 0]
         return by_sample(micro_batch, values)
 
-    def reference_log_probs(self, micro_batch: list[Sample]) -> dict[Sample, torch.Tensor]:
-        """Returns the log-probabilities under the base model."""
-        with self._model.disable_adapter():
-            return self.log_probs(micro_batch)
-
     def recover(self) -> None:
-        """Makes the model usable after an interrupted pass, and keeps the adapter's parameters.
+        """Makes the model usable after an interrupted pass, and keeps the `trainable` tensors.
 
-        FSDP cannot resume after an exception, so a sharded model is loaded again.
+        FSDP cannot resume after an exception, so a model on several ranks is loaded again.
         """
-        for parameter in self.adapter.values():
-            parameter.grad = None
+        for parameters in self.trainable.values():
+            for parameter in parameters.values():
+                parameter.grad = None
         if self._group.size > 1:
-            del self._model, self._decoder, self.head
+            del self._model, self.head
         release_memory()
         if self._group.size > 1:
-            self._build()
+            self._build(load_base(self._request.base, self._dtype))
 
-    def _build(self) -> None:
-        request, group = self._request, self._group
-        # The model reaches the device only after sharding, because it may not fit there whole.
-        base = load_model(request.base, str(self._dtype).split(".")[1], torch.device("cpu"))
+    @abstractmethod
+    def refresh(self) -> None:
+        """Makes later passes use the current values of the `trainable` tensors."""
+
+    @abstractmethod
+    def _place(self, base: PreTrainedModel) -> torch.nn.Module:
+        """Returns the model on the device, sharded and bound to the `trainable` tensors."""
+
+    @abstractmethod
+    def _decode(self, role: Role, ids: torch.Tensor) -> torch.Tensor:
+        """Returns the decoder's output at all positions."""
+
+    def _build(self, base: PreTrainedModel) -> None:
         self.head = Head(base)
-        self._decoder: torch.nn.Module = base.base_model
-        config = LoraConfig(
-            r=request.lora_rank,
-            lora_alpha=request.lora_alpha,
-            target_modules=self._layout.target_modules,
-        )
-        torch.manual_seed(request.seed)
-        self._model: Any = get_peft_model(base, config).eval()
-        self._bind_adapter()
-        for module in self._model.modules():
-            if isinstance(module, LoraLayer):
-                # Autocast makes PEFT's float32 copy of every input unnecessary.
-                module.cast_input_dtype_enabled = False
-        layers = decoder_layers(base)
-        for layer in layers:
+        for layer in decoder_layers(base):
             layer.forward = partial(self._run_layer, layer.forward)
-        if group.size > 1:
-            from warpsmith_engine.train.sharding import shard
-
-            shard(self._decoder, layers, group)
-        self._model.to(group.device)
-
-    def _bind_adapter(self) -> None:
-        """Records the new model's adapter, or replaces it by the one recorded earlier."""
-        shapes = {}
-        for name, parameter in list(self._model.named_parameters()):
-            if parameter.requires_grad:
-                key = name.replace(".default.", ".")
-                module, _, attribute = name.rpartition(".")
-                kept = self.adapter.setdefault(key, parameter)
-                setattr(self._model.get_submodule(module), attribute, kept)
-                shapes[key] = tuple(parameter.shape)
-        if shapes != self._layout.adapter_shapes(self._request.lora_rank):
-            raise BadRequestError(
-                f"the architecture {self._layout.architecture} cannot be trained: PEFT adapts "
-                "other weights than its linear layers; choose another architecture"
-            )
+        self._model: Any = self._place(base)
+        self.refresh()
 
     def _run_layer(self, forward: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
         if self._recompute:
@@ -142,7 +119,7 @@ class Policy:
         return forward(*args, **kwargs)
 
     def _autocast(self) -> AbstractContextManager[Any]:
-        """Runs the float32 adapter's matrix products in the base model's precision."""
+        """Runs a float32 adapter's matrix products in the base model's precision."""
         enabled = self._dtype != torch.float32
         return torch.autocast(self._group.device.type, torch.bfloat16, enabled=enabled)
 

@@ -1,0 +1,113 @@
+"""The frozen base model with a LoRA adapter for each trained role."""
+
+from typing import Any
+
+import torch
+from peft import LoraConfig, get_peft_model
+from peft.tuners.lora import LoraLayer
+from transformers import PreTrainedModel
+
+from warpsmith_engine.train.errors import BadRequestError
+from warpsmith_engine.train.group import Group
+from warpsmith_engine.train.layout import VALUE_BIAS, VALUE_WEIGHT, Layout, Role
+from warpsmith_engine.train.network import Network, by_sample
+from warpsmith_engine.train.protocol import Load, Sample
+
+
+class LoraNetwork(Network):
+    """Serves as the reference, as the critic if there is one, and as the policy of LoRA runs."""
+
+    sharded = False
+
+    def __init__(
+        self, base: PreTrainedModel, request: Load, layout: Layout, dtype: torch.dtype, group: Group
+    ) -> None:
+        super().__init__(request, layout, dtype, group)
+        if not request.full:
+            self.trainable["policy"] = {}
+        if request.critic:
+            self.trainable["critic"] = {
+                name: torch.nn.Parameter(torch.zeros(shape, device=group.device))
+                for name, shape in layout.value_head_shapes.items()
+            }
+        self._build(base)
+        with group.together(), self._autocast():
+            self.head.verify(base, group.device)
+
+    def values(self, micro_batch: list[Sample]) -> torch.Tensor:
+        """Returns the critic's value of each sample that `Sample.of_prompt` made."""
+        hidden, critic = self.hidden_states("critic", micro_batch), self.trainable["critic"]
+        return hidden.float() @ critic[VALUE_WEIGHT] + critic[VALUE_BIAS]
+
+    @torch.no_grad()
+    def predict_values(self, micro_batch: list[Sample]) -> dict[Sample, torch.Tensor]:
+        """Returns each sample's value as a vector of one element, on the CPU."""
+        return by_sample(micro_batch, self.values(micro_batch).cpu())
+
+    def refresh(self) -> None:
+        """Does nothing, because the model computes with the adapters' own tensors."""
+
+    def _place(self, base: PreTrainedModel) -> torch.nn.Module:
+        frozen = set(base.requires_grad_(False).parameters())
+        model = self._add_adapters(base) if self.trainable else base
+        self._role: Role | None = None
+        if self._group.size > 1:
+            from warpsmith_engine.train.sharding import shard_frozen_layers
+
+            shard_frozen_layers(base.base_model, frozen, self._group)
+        placed: torch.nn.Module = model.to(self._group.device).eval()
+        return placed
+
+    def _decode(self, role: Role, ids: torch.Tensor) -> torch.Tensor:
+        base = self._model
+        if self.trainable:
+            self._select(role)
+            base = self._model.get_base_model()
+        hidden: torch.Tensor = base.base_model(input_ids=ids, use_cache=False)[0]
+        return hidden
+
+    def _select(self, role: Role) -> None:
+        if role == self._role:
+            return
+        tuner = self._model.base_model
+        if role == "reference":
+            tuner.disable_adapter_layers()
+        else:
+            tuner.enable_adapter_layers()
+            tuner.set_adapter(role)
+        self._role = role
+
+    def _add_adapters(self, base: PreTrainedModel) -> Any:
+        request, targets = self._request, self._layout.target_modules
+        torch.manual_seed(request.seed)
+        model: Any = None
+        for role in self.trainable:
+            config = LoraConfig(
+                r=request.lora_rank, lora_alpha=request.lora_alpha, target_modules=targets
+            )
+            if model is None:
+                model = get_peft_model(base, config, adapter_name=role)
+            else:
+                model.add_adapter(role, config)
+            self._bind_adapter(model, role)
+        for module in model.modules():
+            if isinstance(module, LoraLayer):
+                # Autocast makes PEFT's float32 copy of every input unnecessary.
+                module.cast_input_dtype_enabled = False
+        return model
+
+    def _bind_adapter(self, model: Any, role: Role) -> None:
+        """Records the new model's adapter, or replaces it by the one recorded earlier."""
+        shapes = {}
+        for name, parameter in list(model.named_parameters()):
+            if ".lora_" in name and role in name.split("."):
+                key = name.replace(f".{role}.", ".")
+                module, _, attribute = name.rpartition(".")
+                kept = self.trainable[role].setdefault(key, parameter)
+                setattr(model.get_submodule(module), attribute, kept)
+                shapes[key] = tuple(parameter.shape)
+        if shapes != self._layout.adapter_shapes(self._request.lora_rank):
+            raise BadRequestError(
+                f"the architecture {self._layout.architecture} cannot be trained: PEFT adapts "
+                "other weights than its linear layers; choose another architecture"
+            )

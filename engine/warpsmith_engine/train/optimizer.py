@@ -1,0 +1,87 @@
+"""AdamW over the trainable tensors of one role, which are replicated or sharded over the ranks."""
+
+import math
+from collections.abc import Iterator
+
+import torch
+
+from warpsmith_engine.train.checkpoint import MOMENTS, PARTS, WEIGHTS, Checkpoint
+from warpsmith_engine.train.group import Group
+from warpsmith_engine.train.layout import Role
+from warpsmith_engine.train.network import Network
+from warpsmith_engine.train.tensor_file import Shapes
+
+
+class Optimizer:
+    """`shapes` holds the shapes of the whole tensors, in the checkpoint's order."""
+
+    def __init__(self, network: Network, role: Role, shapes: Shapes, group: Group) -> None:
+        self._network, self._role, self._shapes, self._group = network, role, shapes, group
+        self._parameters = {name: network.trainable[role][name] for name in shapes}
+        # The foreach implementation allocates a temporary as large as all parameters together.
+        self._adam = torch.optim.AdamW(
+            self._parameters.values(), weight_decay=0.0, foreach=not network.sharded
+        )
+        for parameter in self._parameters.values():
+            moments = {moment: torch.zeros_like(parameter) for moment in MOMENTS}
+            self._adam.state[parameter] = {"step": torch.tensor(0.0), **moments}
+
+    @property
+    def steps(self) -> int:
+        return int(next(iter(self._adam.state.values()))["step"])
+
+    def zero_grad(self) -> None:
+        self._adam.zero_grad()
+
+    def reduce_gradients(self, max_norm: float) -> float:
+        """Sums the gradients over the ranks and clips them. Returns the norm before clipping."""
+        parameters = list(self._parameters.values())
+        gradients = [torch.zeros_like(p) if p.grad is None else p.grad for p in parameters]
+        if self._network.sharded:
+            # FSDP has summed the gradients during the backward passes.
+            norms = torch.stack([torch.linalg.vector_norm(each) for each in gradients])
+            norm = math.sqrt(sum(self._group.gather(float(norms.double().square().sum()))))
+        else:
+            flat = torch.cat([each.flatten() for each in gradients])
+            self._group.sum(flat)
+            norm = float(torch.linalg.vector_norm(flat, dtype=torch.float64))
+            gradients = list(torch.split(flat, [each.numel() for each in parameters]))
+        for parameter, gradient in zip(parameters, gradients, strict=True):
+            if 0 < max_norm < norm:
+                gradient *= max_norm / norm
+            parameter.grad = gradient.view_as(parameter)
+        return norm
+
+    def step(self, learning_rate: float) -> None:
+        self._adam.param_groups[0]["lr"] = learning_rate
+        self._adam.step()
+        self._network.refresh()
+
+    def gather(self, part: str) -> Iterator[tuple[str, torch.Tensor]]:
+        """Yields each whole tensor of a part on the CPU.
+
+        Every rank must iterate to the end. Only rank 0 gets meaningful tensors.
+        """
+        for name, shape in self._shapes.items():
+            local = self._local(part, name).cpu()
+            yield name, self._group.gather_rows(local, shape[0]) if self._network.sharded else local
+
+    def restore(self, checkpoint: Checkpoint, weights_only: bool) -> None:
+        """Loads the role's state. Rank 0 reads one tensor at a time and broadcasts it."""
+        group = self._group
+        for part in (WEIGHTS,) if weights_only else PARTS:
+            for name, shape in self._shapes.items():
+                reads = group.rank == 0
+                whole = checkpoint.tensor(self._role, part, name) if reads else torch.empty(shape)
+                group.broadcast_tensor(whole)
+                own = group.own_rows(whole) if self._network.sharded else whole
+                self._local(part, name).copy_(own)
+        if not weights_only:
+            for state in self._adam.state.values():
+                state["step"].fill_(checkpoint.metadata.adam_steps[self._role])
+        self._network.refresh()
+
+    def _local(self, part: str, name: str) -> torch.Tensor:
+        parameter = self._parameters[name]
+        tensor: torch.Tensor = parameter if part == WEIGHTS else self._adam.state[parameter][part]
+        return tensor.detach()
