@@ -196,7 +196,8 @@ async function training() {
     name: "tiny", suites: [{ name: "starter", tasks: [] }], policy: "trained_llm", policy_settings: { model: "tiny" }, budget_evaluations: 768,
     algorithm: { objective: "rl", learning_rate: run / 1000 }, after_run: 0, baselines: ["eager"], demonstrations: [],
   });
-  for (const run of [1, 2]) await page.route(`**/runs/${run}/history?count=1`, (route) => route.fulfill({ json: { steps: stepsOf(run), spec: specOf(run) } }));
+  const histories = Object.fromEntries([1, 2].map((run) => [run, { steps: stepsOf(run), spec: specOf(run) }]));
+  for (const run of [1, 2]) await page.route(`**/runs/${run}/history?count=1`, (route) => route.fulfill({ json: histories[run] }));
   await page.goto(`${address}/#/runs/2`);
   await until(page, /KL from base model[^]*Reply length[^]*Training throughput/);
   assert.equal(await page.getByText("Value loss").count(), 0);
@@ -206,6 +207,8 @@ async function training() {
   await page.waitForURL(/#\/runs\/2\?compare=1&smoothing=0$/);
   await page.reload();
   await until(page, /Reward[^]*run 2: 6\s+run 1: 3\s[^]*Value loss/);
+  histories[1].steps.push({ ...histories[1].steps.at(-1), step: 41, mean_reward: 2.5 });
+  await until(page, /Reward[^]*run 2: 6\s+run 1: 2.5\s/);
   await page.getByLabel("Smoothing").fill("0.8");
   await page.getByText("Configuration (differences: 1)").click();
   await until(page, /algorithm.learning_rate\s+0.002\s+0.001/);

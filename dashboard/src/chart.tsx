@@ -2,7 +2,7 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import uPlot from "uplot";
 import "uplot/dist/uPlot.min.css";
-import { clock, count, figure } from "./format";
+import { clock, compact, count } from "./format";
 
 export interface Line {
   name: string;
@@ -27,6 +27,9 @@ const kSeconds = [1, 5, 10, 30, 60, 300, 600, 1800, 3600]; // between the marks 
 const kIntegers = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9].flatMap((power) => [1, 2, 5].map((digit) => digit * 10 ** power));
 
 const heightOf = (em: number, small?: boolean) => (small ? 11 * em : Math.max(13 * em, innerHeight / 4)); // it grows with a wall
+
+// A line through a single point is invisible, so that point gets a marker.
+const hasOnePoint = (plot: uPlot, line: number) => Array.from(plot.data[line] ?? []).filter((value) => value != null).length === 1;
 
 const dark = window.matchMedia("(prefers-color-scheme: dark)");
 
@@ -57,7 +60,7 @@ export function Chart({ title, unit, x, time, perStep, lines, tellX, tell }: Pro
       {
         width: home.clientWidth,
         height: heightOf(em, perStep),
-        padding: [null, 2.5 * em, null, null], // half of the last mark's text
+        padding: [perStep ? 0.6 * em : null, (perStep ? 2 : 2.5) * em, null, null], // half of the last mark's text
         legend: { show: false },
         cursor: { drag: { x: false, y: false }, points: { size: 6 }, ...(perStep && { y: false, sync: { key: "step" } }) },
         scales: { x: { time: Boolean(time) }, y: time ? { range: (_, _low, high) => [0, 1.1 * high || 10] } : {} },
@@ -65,11 +68,11 @@ export function Chart({ title, unit, x, time, perStep, lines, tellX, tell }: Pro
           {
             ...axis,
             size: 2 * em,
-            space: 6 * em,
+            space: (perStep ? 3.6 : 6) * em,
             values: (_, at) => at.map(time ? (seconds) => clock(1000 * seconds) : count),
             incrs: time ? kSeconds : kIntegers,
           },
-          perStep ? { ...axis, size: 5 * em, values: (_, at) => at.map((value) => figure(value)) } : { ...axis, size: 3.6 * em },
+          perStep ? { ...axis, size: 4.4 * em, space: 1.7 * em, values: (_, at) => at.map(compact) } : { ...axis, size: 3.6 * em },
         ],
         series: [
           {},
@@ -78,7 +81,7 @@ export function Chart({ title, unit, x, time, perStep, lines, tellX, tell }: Pro
             alpha: line.series !== undefined && line.tone === "faint" ? 0.3 : 1,
             width: line.tone === "main" ? 2 : 1,
             spanGaps: true,
-            points: { show: x.length < 3 },
+            points: { show: perStep ? hasOnePoint : x.length < 3 },
           })),
         ],
         hooks: { setCursor: [(self) => setAt(self.cursor.idx ?? null)] },
@@ -113,7 +116,7 @@ export function Chart({ title, unit, x, time, perStep, lines, tellX, tell }: Pro
       <div ref={place} role="img" aria-label={`${title}, ${unit}. Latest: ${said}`} />
       {perStep && (
         <p class="legend">
-          <span class="soft">{at === null ? "latest step" : tellX(x[at] ?? 0)}</span>
+          <span class="soft">{at === null ? "latest" : tellX(x[at] ?? 0)}</span>
           {shown.map((line) => (
             <span key={line.name}>
               <i class={`swatch series-${line.series}`} /> {reading(line)}

@@ -40,7 +40,7 @@ export interface Trouble {
 }
 
 // Reasons to wait that pass by themselves, in a cluster that works.
-const kUsual = ["staleness", "weights", "busy", "last_batch", "finals", "back_off"];
+const kUsual = ["staleness", "weights", "busy", "last_batch", "finals", "back_off", "previous_stage"];
 export const isUsual = (wait: Wait) => kUsual.includes(wait.reason);
 
 // What somebody should see to, the worst first.

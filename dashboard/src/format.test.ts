@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import { bytes, count, duration, figure, moment, percent, speedup } from "./format";
+import { bytes, compact, count, duration, figure, moment, percent, speedup } from "./format";
 
 test("what is not known is a dash", () => {
   for (const said of [count(null), figure(undefined), percent(null), percent(1, 0), speedup(0), duration(NaN), bytes(0), moment(0)])
@@ -10,6 +10,7 @@ test("what is not known is a dash", () => {
 test("numbers have as many digits as they are good for, and their unit", () => {
   assert.equal(count(1234567), "1,234,567");
   assert.equal(figure(0.00123456), "0.001235");
+  assert.deepEqual([0, -0.00002, 0.025].map(compact), ["0", "-2e-5", "0.025"]);
   assert.equal(speedup(1.239), "1.24×");
   assert.equal(speedup(12.34), "12.3×");
   assert.equal(percent(45, 60), "75 %");

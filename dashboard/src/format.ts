@@ -13,6 +13,10 @@ export const fixed = (value: Figure, digits: number) => (known(value) ? value.to
 export const figure = (value: Figure, digits = 4) =>
   known(value) ? Number(value.toPrecision(digits)).toString().replace("e+", "e") : kNone;
 
+// Values below 0.001 get an exponent, so that they fit beside an axis.
+export const compact = (value: number) =>
+  value !== 0 && Math.abs(value) < 1e-3 ? Number(value.toPrecision(3)).toExponential() : figure(value);
+
 export const percent = (part: Figure, whole: number = 1) =>
   known(part) && whole > 0 ? (part > 0 && part < 0.005 * whole ? "< 1 %" : `${((100 * part) / whole).toFixed(0)} %`) : kNone;
 

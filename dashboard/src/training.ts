@@ -1,5 +1,5 @@
 // The learner's step reports as chart series.
-import { figure, fixed, speedup } from "./format";
+import { compact, fixed, speedup } from "./format";
 import type { StepReport } from "./records";
 
 export type Values = (number | null)[];
@@ -13,28 +13,27 @@ export interface Metric {
   optional?: boolean;
 }
 
-const digits = (value: number) => figure(value, 3);
 const percentage = (value: number) => `${fixed(value, 1)} %`;
 const inPercent = (fraction: number | null) => (fraction === null ? null : 100 * fraction);
 const throughput = ({ tokens, seconds }: StepReport) => (tokens && seconds ? tokens / seconds : 0);
 
 export const kMetrics: Metric[] = [
-  { title: "Reward", unit: "mean per turn", read: (report) => report.mean_reward, format: digits },
+  { title: "Reward", unit: "mean per turn", read: (report) => report.mean_reward, format: compact },
   { title: "Correct rate", unit: "% of turns", read: (report) => inPercent(report.pass_rate), format: percentage },
   // A batch without a correct kernel reports a speed-up of 0, which is no measurement.
-  { title: "Speed-up", unit: "screened, mean of correct turns", read: (report) => report.mean_speedup || null, format: speedup },
-  { title: "Loss", unit: "", read: (report) => report.loss, format: digits },
-  { title: "Approximate KL", unit: "of the update, nats per token", read: (report) => report.approx_kl, format: digits },
-  { title: "KL from base model", unit: "nats per token", read: (report) => report.reference_kl, format: digits, optional: true },
-  { title: "Entropy", unit: "nats per token", read: (report) => report.entropy, format: digits },
-  { title: "Reply length", unit: "mean tokens", read: (report) => report.mean_reply_tokens, format: digits, optional: true },
-  { title: "Staleness", unit: "mean steps", read: (report) => report.mean_staleness, format: digits },
-  { title: "Gradient norm", unit: "before clipping", read: (report) => report.gradient_norm, format: digits, optional: true },
-  { title: "Sampler gap", unit: "mean |Δ log-probability|", read: (report) => report.sampler_gap, format: digits, optional: true },
+  { title: "Speed-up", unit: "screened, mean if correct", read: (report) => report.mean_speedup || null, format: speedup },
+  { title: "Loss", unit: "", read: (report) => report.loss, format: compact },
+  { title: "Approximate KL", unit: "nats per token", read: (report) => report.approx_kl, format: compact },
+  { title: "KL from base model", unit: "nats per token", read: (report) => report.reference_kl, format: compact, optional: true },
+  { title: "Entropy", unit: "nats per token", read: (report) => report.entropy, format: compact },
+  { title: "Reply length", unit: "mean tokens", read: (report) => report.mean_reply_tokens, format: compact, optional: true },
+  { title: "Staleness", unit: "mean steps", read: (report) => report.mean_staleness, format: compact },
+  { title: "Gradient norm", unit: "before clipping", read: (report) => report.gradient_norm, format: compact, optional: true },
+  { title: "Sampler gap", unit: "mean |Δ log-probability|", read: (report) => report.sampler_gap, format: compact, optional: true },
   { title: "Clip fraction", unit: "% of tokens", read: (report) => inPercent(report.clip_fraction), format: percentage, optional: true },
-  { title: "Training throughput", unit: "reply tokens per second", read: throughput, format: digits, optional: true },
-  { title: "Value loss", unit: "critic", read: (report) => report.value_loss, format: digits, optional: true },
-  { title: "Explained variance", unit: "critic", read: (report) => report.explained_variance, format: digits, optional: true },
+  { title: "Training throughput", unit: "tokens per second", read: throughput, format: compact, optional: true },
+  { title: "Value loss", unit: "critic", read: (report) => report.value_loss, format: compact, optional: true },
+  { title: "Explained variance", unit: "critic", read: (report) => report.explained_variance, format: compact, optional: true },
 ];
 
 // Returns the reports that led to the newest weights. A restarted learner repeats step numbers, and each repeated step

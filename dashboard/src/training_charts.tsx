@@ -146,6 +146,7 @@ export function Training({ run, runs }: { run: RunStatus; runs: RunStatus[] }) {
             onChange={(event) => save({ ...options, smoothing: event.currentTarget.valueAsNumber })}
           />{" "}
           {fixed(options.smoothing, 2)}
+          {options.smoothing > 0 && <span class="soft"> (faint lines are raw)</span>}
         </label>
         <Legend runs={shown} remove={(removed) => save({ ...options, compare: compare.filter((other) => other !== removed) })} />
       </div>

@@ -55,7 +55,8 @@ function Written({ of }: { of: Generation | ToolCall }) {
 const labelOf = (turn: Turn) => {
   if (!turn.judged) return turn.candidate === undefined ? "in progress" : "being evaluated";
   const { evaluation } = turn.judged;
-  return evaluation.outcome.correct ? `correct, ${speedup(evaluation.outcome.correct.speedup)}` : words(evaluation.label ?? "");
+  const note = evaluation.depth === "screen" ? " (screened)" : "";
+  return evaluation.outcome.correct ? `correct, ${speedup(evaluation.outcome.correct.speedup)}${note}` : words(evaluation.label ?? "");
 };
 
 function TurnPart({ turn, place, before }: { turn: Turn; place: number; before?: string }) {

@@ -84,7 +84,7 @@ export function Overview({ cluster, samples }: { cluster: ClusterStatus; samples
           empty={
             <>
               None. Submit one through the API or with{" "}
-              <code>warpsmith eval SUITE TASK KERNEL --coordinator …</code>
+              <code>warpsmith eval SUITE TASK KERNEL --coordinator ADDRESS</code>
             </>
           }
         />

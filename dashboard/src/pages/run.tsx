@@ -191,7 +191,7 @@ export function Run({ id, runs }: { id: string; runs: RunStatus[] }) {
           ["Budget used", <Progress done={run.finished_evaluations} all={run.budget_evaluations} name="Budget" />, ` ${count(run.finished_evaluations)} of ${count(run.budget_evaluations)}`],
           ["Correct", percent(run.correct_evaluations, run.finished_evaluations), run.infrastructure_evaluations > 0 && ` ${count(run.infrastructure_evaluations)} infrastructure failures`],
           ["Best speed-up", headline ? speedup(headline.speedup) : "…", headline && headlineNote(headline)],
-          ["Training step", count(run.version.step), ` ${count(run.trajectories_trained)} episodes trained, ${count(run.trajectories_stale)} stale`],
+          ["Training step", count(run.version.step), ` (${count(run.trajectories_trained)} episodes trained, ${count(run.trajectories_stale)} stale)`],
           ["Duration", duration((end - run.started_at_ms) / 1000), ` since ${moment(run.started_at_ms)}`],
           ...(run.spent.tokens + run.spent.calls > 0
             ? [["Usage", `${count(run.spent.tokens)} tokens`, ` cost ${figure(run.spent.cost)}, ${count(run.spent.calls)} tool calls`] as [string, string, string]]
