@@ -116,8 +116,10 @@ def test_checks_count_all_weights_and_the_frozen_copy(
     client.update(BATCH)
     monkeypatch.setattr(resources, "_free_memory", lambda _: 18 * parameters)
     client.load(full=True)
+    path = client.save()
     assert "too little memory" in client.load(507, full=True, critic=True)["error"]
     usage = shutil.disk_usage(client.folder)._replace(free=60 * parameters)
     monkeypatch.setattr(shutil, "disk_usage", lambda _: usage)
     client.load()
     assert "too little disk" in client.load(507, full=True)["error"]
+    client.load(full=True, checkpoint=path)

@@ -138,6 +138,12 @@ def test_full_disk_leaves_no_file(
         (["--loss-library", "/no/such.so"], "does not exist"),
         (["--socket", "s" * 107], "shorter path"),
         (["--socket", "."], "unused name"),
+        (["--hosts", "a"], "needs --address"),
+        (["--hosts", "a,,b"], "host names"),
+        (["--hosts=-x"], "host names"),
+        (["--hosts=a", "--address=127.0.0.1", "--remote-shell="], "must be a command"),
+        (["--hosts=a", "--address=127.0.0.1", "--remote-shell='"], "not a valid command"),
+        (["--hosts=a", "--address=127.0.0.1", "--remote-shell=/no/such"], "shell for host a"),
         ([], "is not the loss library"),
     ],
 )

@@ -2,6 +2,15 @@
 
     python -m warpsmith_engine.train --socket PATH --loss-library PATH
         [--ranks N] [--device auto|cpu|cuda|cuda:I,J] [--threads N]
+        [--hosts H1,H2 --address ADDRESS [--remote-shell "ssh -T"]]
+
+`--ranks` and `--device` apply to each host. `--hosts` lists the other hosts, and `--address` is
+this machine's IPv4 address or name as they reach it. The launcher runs the remote shell with two
+more arguments, the host and one quoted command. Every host needs the interpreter, PYTHONPATH, the
+loss library and the base model at the same paths. Only rank 0, on this machine, accesses the
+socket, checkpoints, exports and `disk_folder`. Without `--hosts`, the ranks use only loopback.
+All ranks end when the launcher dies, and the launcher exits with a non-zero status when any rank
+or host fails.
 
 Rank 0 creates the Unix socket when all ranks are ready. It serves HTTP with JSON bodies, one
 request per connection and one at a time. Every field is required, and unknown fields are ignored.

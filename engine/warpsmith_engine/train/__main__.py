@@ -3,11 +3,13 @@
 import argparse
 import os
 import re
+import shlex
 import sys
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NoReturn
 
-from warpsmith_engine.train import launch
+from warpsmith_engine.errors import InputError
+from warpsmith_engine.train import hosts, launch
 
 if TYPE_CHECKING:
     import torch
@@ -24,14 +26,22 @@ def _fail(message: str) -> NoReturn:
 def _parse(arguments: list[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="python -m warpsmith_engine.train",
-        description="Train a language model's LoRA adapter on the learner's commands.",
+        description="Train a language model on the learner's commands.",
     )
     parser.add_argument("--socket", type=Path, required=True, help="Unix socket to create")
     parser.add_argument("--loss-library", type=Path, required=True, help="warpsmith-loss.so")
-    parser.add_argument("--ranks", type=int, help="default: 1, or one per listed device")
+    parser.add_argument(
+        "--ranks", type=int, help="ranks per host (default: 1, or one per listed GPU)"
+    )
     parser.add_argument("--device", default="auto", help="auto (default), cpu, cuda or cuda:I,J")
     parser.add_argument("--threads", type=int, default=1, help="CPU threads per rank (default: 1)")
+    parser.add_argument("--hosts", default="", help="other hosts that run ranks, as H1,H2")
+    parser.add_argument(
+        "--remote-shell", default="ssh -T", help="runs a command on a host (default: ssh -T)"
+    )
+    parser.add_argument("--address", help="this machine's address as the other hosts reach it")
     options = parser.parse_args(arguments)
+    _parse_hosts(options)
     if not re.fullmatch(r"auto|cpu|cuda(:[0-9]+(,[0-9]+)*)?", options.device):
         _fail(f"unknown device '{options.device}'; use auto, cpu, cuda or cuda:I,J")
     options.gpus = [int(each) for each in re.findall(r"[0-9]+", options.device)]
@@ -43,28 +53,46 @@ def _parse(arguments: list[str]) -> argparse.Namespace:
         _fail(f"--device must list one distinct GPU for each of {options.ranks} ranks")
     if not options.loss_library.is_file():
         _fail(f"{options.loss_library} does not exist; build the target warpsmith-loss")
-    path = options.socket
+    return options
+
+
+def _parse_hosts(options: argparse.Namespace) -> None:
+    options.hosts = options.hosts.split(",") if options.hosts else []
+    if not options.hosts:
+        options.address = "127.0.0.1"
+        return
+    # The remote shell would take a name with a leading dash as an option.
+    if not all(re.fullmatch(r"[^\s-]\S*", each) for each in options.hosts):
+        _fail("--hosts must be host names separated by commas, without spaces")
+    if not options.address:
+        _fail("--hosts needs --address, this machine's address as the other hosts reach it")
+    try:
+        options.remote_shell = shlex.split(options.remote_shell)
+    except ValueError as error:
+        _fail(f"--remote-shell is not a valid command: {error}")
+    if not options.remote_shell:
+        _fail("--remote-shell must be a command, such as 'ssh -T'")
+
+
+def _clear_socket(path: Path) -> None:
     if len(os.fsencode(path)) > _MAX_SOCKET_PATH_BYTES:
         _fail(f"--socket is longer than {_MAX_SOCKET_PATH_BYTES} bytes; choose a shorter path")
     if not path.parent.is_dir() or (path.exists() and not path.is_socket()):
         _fail(f"cannot create the socket {path}; choose an unused name in an existing folder")
-    return options
+    # A killed engine leaves its socket behind, which must not be taken for readiness.
+    path.unlink(missing_ok=True)
 
 
 def _device(options: argparse.Namespace, rank: int) -> "torch.device":
-    from warpsmith_engine.errors import InputError
     from warpsmith_engine.models import pick_device
 
-    try:
-        if options.gpus:
-            return pick_device(f"cuda:{options.gpus[rank]}")
-        device = pick_device(options.device)
-        return pick_device(f"cuda:{rank}") if device.type == "cuda" else device
-    except InputError as error:
-        _fail(str(error))
+    if options.gpus:
+        return pick_device(f"cuda:{options.gpus[rank]}")
+    device = pick_device(options.device)
+    return pick_device(f"cuda:{rank}") if device.type == "cuda" else device
 
 
-def _run_rank(options: argparse.Namespace, distributed: bool) -> None:
+def _run_rank(options: argparse.Namespace, distributed: bool, host: str) -> NoReturn:
     import torch
 
     from warpsmith_engine.train.engine import Engine
@@ -78,7 +106,7 @@ def _run_rank(options: argparse.Namespace, distributed: bool) -> None:
     except (OSError, AttributeError) as error:
         _fail(f"{options.loss_library} is not the loss library: {error}")
     rank = int(os.environ["LOCAL_RANK"]) if distributed else 0
-    group = Group(_device(options, rank), distributed)
+    group = Group(_device(options, rank), distributed, host)
     engine = Engine(group, loss)
     group.vote()
 
@@ -96,13 +124,19 @@ def main(arguments: list[str]) -> int:
     if launched:
         launch.die_with_launcher()
     options = _parse(arguments)
-    if not launched:
-        # A killed engine leaves its socket behind, which must not be taken for readiness.
-        options.socket.unlink(missing_ok=True)
-        if options.ranks > 1:
-            return launch.run_ranks(options.ranks, options.threads, arguments)
-    _run_rank(options, launched)
-    return 0
+    node = hosts.Node.of_remote_host()
+    try:
+        if launched:
+            _run_rank(options, True, options.hosts[node.index - 1] if node else "")
+        if node:
+            hosts.exit_when_stdin_closes()
+            return launch.run_node(options, node, arguments, watchers=[])
+        _clear_socket(options.socket)
+        if options.ranks > 1 or options.hosts:
+            return launch.run_launcher(options, arguments)
+        _run_rank(options, False, "")
+    except InputError as error:
+        _fail(str(error))
 
 
 if __name__ == "__main__":

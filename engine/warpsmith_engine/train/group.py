@@ -23,9 +23,13 @@ _TIMEOUT = datetime.timedelta(days=365)
 
 
 class Group:
-    """With `distributed`, joins the process group that torchrun's environment describes."""
+    """With `distributed`, joins the process group that torchrun's environment describes.
 
-    def __init__(self, device: torch.device, distributed: bool = False) -> None:
+    `host` names this rank's host in errors. It is empty on the launcher's host.
+    """
+
+    def __init__(self, device: torch.device, distributed: bool = False, host: str = "") -> None:
+        self._host = host
         self.device = device
         self.rank = 0
         self.size = 1
@@ -100,7 +104,8 @@ class Group:
         except Exception as error:
             if isinstance(error, EngineError) and error.agreed:
                 raise
-            self.vote(classify(error))
+            failure = classify(error)
+            self.vote(type(failure)(f"on host {self._host}: {failure}") if self._host else failure)
         else:
             self.vote()
 

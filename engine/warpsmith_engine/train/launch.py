@@ -1,13 +1,22 @@
 """Starts the ranks under torchrun, and ties their lives to the launcher's."""
 
+import argparse
 import ctypes
 import os
 import signal
 import socket
 import sys
+import threading
+import time
+
+from warpsmith_engine.errors import InputError
+from warpsmith_engine.train import hosts
 
 _LAUNCHER_PID = "WARPSMITH_ENGINE_LAUNCHER_PID"
 _PR_SET_PDEATHSIG = 1
+# A rank that loses a peer exits with status 1. The launcher then waits this long for the peer's
+# node to end, so that the last error names its host.
+_BLAME_TIMEOUT_S = 5
 
 
 def is_launched_rank() -> bool:
@@ -25,34 +34,70 @@ def die_with_launcher() -> None:
         sys.exit(1)
 
 
-def run_ranks(ranks: int, threads: int, arguments: list[str]) -> int:
-    """Runs torchrun in this process until a rank dies, and returns the exit status."""
-    from torch.distributed import TCPStore, run  # type: ignore[attr-defined]
+def run_launcher(options: argparse.Namespace, arguments: list[str]) -> int:
+    """Runs the ranks of all hosts until one dies, and returns the exit status."""
+    # A TCPStore listens on all interfaces unless it is given a socket.
+    try:
+        listener = socket.create_server((options.address, 0))
+    except OSError as error:
+        raise InputError(
+            f"cannot listen on {options.address}: {error}; --address must be an IPv4 address or a "
+            "name of this machine"
+        ) from error
+    address, port = listener.getsockname()
+    if address == "0.0.0.0":
+        raise InputError("--address must be the one address at which the other hosts connect")
+    # A remote shell starts in another working directory.
+    arguments = [*arguments, f"--loss-library={options.loss_library.absolute()}"]
+    watchers = hosts.start_remote_nodes(options.hosts, options.remote_shell, port, arguments)
+
+    from torch.distributed import TCPStore  # type: ignore[attr-defined]
+
+    # torchrun's own store is multi-tenant, so it shares this server while `store` is alive.
+    store = TCPStore(
+        address, port, is_master=True, multi_tenant=True, master_listen_fd=listener.detach()
+    )
+    return run_node(options, hosts.Node(0, store.port), arguments, watchers)
+
+
+def run_node(
+    options: argparse.Namespace,
+    node: hosts.Node,
+    arguments: list[str],
+    watchers: list[threading.Thread],
+) -> int:
+    """Runs torchrun in this process until one of its ranks dies, and returns the exit status."""
+    local_address, interface = hosts.route_to(options.address, node.port)
+
+    from torch.distributed import run
     from torch.distributed.elastic.multiprocessing.api import SignalException
     from torch.distributed.elastic.multiprocessing.errors import ChildFailedError
 
     os.environ[_LAUNCHER_PID] = str(os.getpid())
-    os.environ["OMP_NUM_THREADS"] = str(threads)
-    os.environ["GLOO_SOCKET_IFNAME"] = os.environ["NCCL_SOCKET_IFNAME"] = "lo"
-    # A TCPStore listens on all interfaces unless it is given a socket. torchrun's own store is
-    # multi-tenant, so it shares this server while `store` is alive.
-    listener = socket.create_server(("127.0.0.1", 0))
-    host, port = listener.getsockname()
-    store = TCPStore(
-        host, port, is_master=True, multi_tenant=True, master_listen_fd=listener.detach()
-    )
-    options = [
-        f"--nproc-per-node={ranks}",
-        f"--master-addr={host}",
-        f"--master-port={store.port}",
-        f"--local-addr={host}",
+    os.environ["OMP_NUM_THREADS"] = str(options.threads)
+    os.environ["GLOO_SOCKET_IFNAME"] = interface
+    # Without the equals sign, NCCL takes the name as a prefix.
+    os.environ["NCCL_SOCKET_IFNAME"] = f"={interface}"
+    torchrun_options = [
+        f"--nnodes={1 + len(options.hosts)}",
+        f"--node-rank={node.index}",
+        f"--nproc-per-node={options.ranks}",
+        f"--master-addr={options.address}",
+        f"--master-port={node.port}",
+        f"--local-addr={local_address}",
         f"--log-dir={os.devnull}",
     ]
     try:
-        run.main([*options, "--module", "warpsmith_engine.train", *arguments])
+        run.main([*torchrun_options, "--module", "warpsmith_engine.train", *arguments])
     except ChildFailedError as error:
         rank, failure = error.get_first_failure()
-        print(f"error: rank {rank} exited with status {failure.exitcode}", file=sys.stderr)
+        host = [options.address, *options.hosts][node.index]
+        place = f" on host {host}" if options.hosts else ""
+        print(f"error: rank {rank}{place} exited with status {failure.exitcode}", file=sys.stderr)
+        if failure.exitcode == 1:
+            deadline = time.monotonic() + _BLAME_TIMEOUT_S
+            for watcher in watchers:
+                watcher.join(max(deadline - time.monotonic(), 0))
     except SignalException as error:
         return 128 + error.sigval
     return 1

@@ -53,8 +53,12 @@ def check_memory_for_frozen_copy(
 
 
 def check_disk(request: Load, layout: Layout, dtype: torch.dtype) -> None:
-    """Counts an exported model beside each checkpoint of full training."""
-    count = request.checkpoints_kept + 2
+    """Counts an exported model beside each checkpoint of full training.
+
+    A resumed run needs room only for new checkpoints, because its kept ones are on the disk.
+    """
+    resumed = request.checkpoint and not request.weights_only
+    count = 2 + (0 if resumed else request.checkpoints_kept)
     each_bytes = sum(_trainable_parameters(request, layout).values()) * _CHECKPOINT_BYTES
     needed = count * (each_bytes + (layout.parameters * dtype.itemsize if request.full else 0))
     folder = request.disk_folder.absolute()

@@ -1,0 +1,96 @@
+"""Starts the torchrun nodes of other hosts through a remote shell, and ties their lives to ours."""
+
+import os
+import shlex
+import socket
+import subprocess
+import sys
+import threading
+from dataclasses import dataclass
+
+import psutil
+
+from warpsmith_engine.errors import InputError
+
+_NODE = "WARPSMITH_ENGINE_NODE"
+_CONNECT_TIMEOUT_S = 30
+
+
+@dataclass(frozen=True)
+class Node:
+    """One host's torchrun. Node 0 is the launcher, and its store listens on `port`."""
+
+    index: int
+    port: int
+
+    @staticmethod
+    def of_remote_host() -> "Node | None":
+        """Returns the node of this process or rank, or None on the launcher's host."""
+        value = os.environ.get(_NODE)
+        return Node(*map(int, value.split(":"))) if value else None
+
+
+def start_remote_nodes(
+    hosts: list[str], remote_shell: list[str], port: int, arguments: list[str]
+) -> list[threading.Thread]:
+    """Starts a node on each host. This process exits with status 1 as soon as one of them ends.
+
+    Returns the threads that wait for the nodes.
+    """
+    folders = os.environ.get("PYTHONPATH", "").split(os.pathsep)
+    path = os.pathsep.join(os.path.abspath(each) for each in folders if each)
+    watchers = []
+    for index, host in enumerate(hosts, start=1):
+        words = ["exec", "env", f"PYTHONPATH={path}", f"{_NODE}={index}:{port}", sys.executable]
+        command = shlex.join([*words, "-m", "warpsmith_engine.train", *arguments])
+        try:
+            # Nothing is written to the pipe. The kernel closes it when this process dies.
+            shell = subprocess.Popen([*remote_shell, host, command], stdin=subprocess.PIPE)
+        except OSError as error:
+            raise InputError(
+                f"cannot start the remote shell for host {host}: {error}; check --remote-shell"
+            ) from error
+        watchers.append(threading.Thread(target=_exit_with, args=(shell, host), daemon=True))
+        watchers[-1].start()
+    return watchers
+
+
+def exit_when_stdin_closes() -> None:
+    """Ends this remote node when the launcher dies, even by SIGKILL."""
+
+    def watch() -> None:
+        try:
+            while os.read(0, 4096):
+                pass
+        finally:
+            os._exit(1)
+
+    threading.Thread(target=watch, daemon=True).start()
+
+
+def route_to(address: str, port: int) -> tuple[str, str]:
+    """Returns the local IPv4 address and the interface through which the launcher is reached."""
+    try:
+        with socket.socket() as probe:
+            probe.settimeout(_CONNECT_TIMEOUT_S)
+            probe.connect((address, port))
+            local: str = probe.getsockname()[0]
+    except OSError as error:
+        raise InputError(
+            f"cannot reach the launcher at {address}:{port}: {error}; check --address and the "
+            "firewall"
+        ) from error
+    for interface, entries in psutil.net_if_addrs().items():
+        if any(each.address == local for each in entries):
+            return local, interface
+    raise InputError(f"no network interface has the address {local}; choose another --address")
+
+
+def _exit_with(shell: subprocess.Popen[bytes], host: str) -> None:
+    status = shell.wait()
+    try:
+        message = f"error: the ranks on host {host} ended or could not start (status {status})"
+        print(message, file=sys.stderr, flush=True)
+    finally:
+        # The kernel then kills the local ranks, and closes the other nodes' stdin.
+        os._exit(1)
