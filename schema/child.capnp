@@ -24,6 +24,7 @@ using import "trajectory.capnp".PolicyVersion;
 using import "trajectory.capnp".Step;
 using import "trajectory.capnp".Turn;
 using import "run.capnp".PolicySpec;
+using import "worker.capnp".WeightsAnnouncement;
 $Cxx.namespace("warpsmith::wire");
 
 struct CompileRequest $Record.message(5) {
@@ -65,6 +66,7 @@ struct EvaluateRequest {
   failedOn @7 :Trial $Record.optional;  # before: verified on that too
   profile @8 :Bool;  # with the device's counters, after the verdict
   look @9 :List(Int64);  # index of an output's element: a wrong one is shown from there on
+  compileBaseline @10 :Bool;  # torch.compile is timed too, at any depth
 }
 
 struct RunnerAttached {
@@ -240,6 +242,8 @@ struct AskMove {
   id @0 :UInt64;
   episode @1 :UInt64;
   seed @2 :UInt64;  # of this move's sampling: the same seed, steps and weights, the same move
+  turnsLeft @3 :UInt32;  # including this one
+  demonstration @4 :Text;  # the kernel to play instead of sampling one; empty: none
 }
 
 struct CloseEpisode {
@@ -255,6 +259,7 @@ struct LoadWeights {
   version @3 :PolicyVersion;
   path @4 :Text;
   spec @5 :PolicySpec;
+  forServers @6 :WeightsAnnouncement $Record.optional;  # instead of `path`, for a language model
 }
 
 struct ToPolicy $Record.message(11) {
@@ -273,6 +278,7 @@ struct Move {
   id @0 :UInt64;  # of the question
   generation @1 :Generation;
   problem @2 :Text;  # instead of it: why the policy cannot write for this task, now or later
+  weightsHeld @3 :Bool;  # The problem is a failed update of the server's weights, which may pass.
 }
 
 struct WeightsLoaded {

@@ -200,6 +200,8 @@ enum WaitReason {
   busy @13;  # workers that could take it hold all they want
   lastBatch @14;  # its learner trains on it
   finals @15;  # its best kernels are judged again
+  weightsHeld @16;  # a model's server has failed to take new weights
+  previousStage @17;  # of its recipe has not completed
 }
 
 struct Wait {
@@ -392,6 +394,7 @@ struct History {
   evaluations @1 :List(EvaluationPoint);
   steps @2 :List(StepReport);
   first @3 :UInt64;  # which evaluation stands first; 0.1 begins with 0 whatever was asked
+  spec @4 :RunSpec $Record.optional;  # with the first evaluations; without tasks and demonstrations
 }
 
 struct JudgedCandidate {

@@ -67,6 +67,8 @@ struct StepReport {
   # Mean absolute difference between the sampler's and the trainer's log-probabilities, over the
   # batch's least stale samples.
   gradientNorm @16 :Float64;  # before clipping
+  valueLoss @17 :Float64;  # of the critic: half the mean squared error
+  explainedVariance @18 :Float64;  # of the returns, by the critic before this step; at most 1
 }
 
 struct CheckpointDurable $Record.message(20) {

@@ -14,6 +14,15 @@ using import "trajectory.capnp".Spending;
 using import "trajectory.capnp".TrajectoryId;
 $Cxx.namespace("warpsmith::wire");
 
+enum Objective {
+  # What a run optimizes. Only language models have other objectives than `rl`.
+  rl @0;  # the policy gradient with a critic-free advantage estimator
+  supervised @1;  # the likelihood of the run's demonstrations that were judged good
+  rejection @2;  # the likelihood of the model's own replies that were judged good
+  value @3;  # only the critic's loss, while the policy stays frozen
+  ppo @4;  # the policy gradient with the critic's advantages, and the critic's loss
+}
+
 struct Algorithm {
   advantage @0 :Text $Record.init("\"trloo\"");
   turns @1 :Int32 $Record.init("4");  # candidates an episode
@@ -28,6 +37,10 @@ struct Algorithm {
   entropy @10 :Float64 $Record.init("0.01");  # bonus, in nats
   discount @11 :Float64 = 0.4;  # of later turns' rewards, for the estimators that discount
   kl @12 :Float64;  # coefficient of a language model's KL divergence from its base model
+  objective @13 :Objective;
+  criticLearningRate @14 :Float64 = 1e-4;
+  gaeLambda @15 :Float64 = 0.95;
+  minReward @16 :Float64;  # Supervised and rejection fine-tuning skip kernels with a lower reward.
 }
 
 struct PolicySetting {
@@ -65,6 +78,12 @@ struct Claim $Record.ordered {
   needs @3 :DeviceFilter;
 }
 
+struct Demonstration {
+  # The kernels of one episode of supervised fine-tuning, in the order of its turns.
+  task @0 :Text $Record.type("TaskId");
+  candidates @1 :List(Text);
+}
+
 struct RunSpec $Record.message(17) {
   name @0 :Text;
   suites @1 :List(Suite);  # whole: the coordinator needs no file of the submitter's
@@ -78,6 +97,11 @@ struct RunSpec $Record.message(17) {
   policySettings @8 :List(PolicySetting) $Record.map;
   claim @9 :Claim;
   limits @10 :Spending;  # beside budgetEvaluations
+  afterRun @11 :UInt64 $Record.type("RunId");
+  # The previous stage of a recipe. This run starts when that one is complete, and otherwise ends as
+  # that one does. 0: none.
+  baselines @12 :List(Text);  # that screenings time beside eager PyTorch
+  demonstrations @13 :List(Demonstration);
 }
 
 enum RunState {
@@ -97,6 +121,8 @@ struct EpisodeJob {
   seed @4 :UInt64;  # of the group's sampling, not of any content
   minVersion @5 :PolicyVersion;  # a worker with older weights must not start it
   done @6 :EpisodeSummary;  # durable already: the episode goes on after these steps (AskSteps)
+  compileBaseline @7 :Bool;  # Its screenings also time torch.compile.
+  demonstration @8 :List(Text);  # the kernels that the policy plays instead of sampling, one per turn
 }
 
 struct RolloutJob {

@@ -70,6 +70,10 @@ struct Generation {
   stop @6 :GenerationStop;
   text @7 :Text;  # what it wrote, where `next` does not say it all
   spent @8 :Spending;  # as its server counted it, and by the prices of the worker's list of models
+  system @10 :Text;
+  user @11 :Text;
+  # A language model's prompt. A stored text is empty where it equals the previous generation's.
+  demonstration @12 :Bool;  # The reply was given, not sampled, so it has no ids.
 }
 
 struct ToolCall {

@@ -98,6 +98,9 @@ struct JobFailed {
   # The worker's policy cannot write for this task: it gets no more of the run, which fails when no
   # worker's can.
   handedBack @5 :Bool;  # its worker stops: nobody is to blame, and others go on with it at once
+  weightsHeld @6 :Bool;
+  # The model's server failed to take new weights. The job is not to blame, and the worker gets no
+  # episodes of the run for a while.
 }
 
 struct WeightsInUse {
@@ -207,6 +210,12 @@ struct WeightsFile {
   sizeBytes @1 :UInt64;
 }
 
+enum WeightsKind {
+  policy @0;  # Workers pull them for their own policy process.
+  adapter @1;  # a language model's LoRA adapter, which only the servers' pullers fetch
+  model @2;  # a whole language model, likewise
+}
+
 struct WeightsAnnouncement {
   # New weights can be pulled. Small, and repeated.
   run @0 :UInt64 $Record.type("RunId");
@@ -222,6 +231,8 @@ struct WeightsAnnouncement {
   files @8 :List(WeightsFile);
   # Of weights in shards, by name; sizes, chunks and digests are of all of them, end to end. Empty:
   # the weights are one file.
+  kind @9 :WeightsKind;
+  staleness @10 :UInt32;  # of the run: a server keeps so many older adapters
 }
 
 struct HeartbeatReply {

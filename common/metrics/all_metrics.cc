@@ -75,6 +75,9 @@ constexpr MetricDescription kAll[] = {
     {"warpsmith_learner_reference_kl", kGauge, "KL divergence from the base model, per token."},
     {"warpsmith_learner_sampler_gap", kGauge, "Sampler's log-probability error, per token."},
     {"warpsmith_learner_gradient_norm", kGauge, "Gradient norm before clipping."},
+    {"warpsmith_learner_value_loss", kGauge, "The critic's loss; 0 without a critic."},
+    {"warpsmith_learner_explained_variance", kGauge,
+     "Share of the returns' variance that the critic explains."},
 
     {"warpsmith_gateway_requests_total", kCounter, "Answered requests."},
     {"warpsmith_gateway_connections", kGauge, "Open connections."},

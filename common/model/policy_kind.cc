@@ -44,6 +44,7 @@ constexpr std::array kTrainedReals = {
     kModelReals[0], kModelReals[1], PolicyReal{"max_grad_norm", 1, 1e-6, 1e6},
     PolicyReal{"max_sampler_gap", 0.1, 1e-6, 100},  // in nats per token; a larger one fails the run
 };
+constexpr std::array kTrainedWords = {kModelWords[0], PolicyWord{"tuning", "lora"}};
 constexpr int32_t kTokens = 4'000'000;  // more than any vocabulary has
 
 constexpr std::array kPolicyKinds = {
@@ -53,9 +54,9 @@ constexpr std::array kPolicyKinds = {
     PolicyKind{"random", false, kGrammarNumbers, kChoices, true},
     // A language model that somebody serves over HTTP.
     PolicyKind{"llm", false, kModelNumbers, kTokens, false, kModelReals, kModelWords, true},
-    // A served language model whose LoRA adapter the learner trains.
-    PolicyKind{kTrainedLlm, true, kTrainedNumbers, kTokens, false, kTrainedReals, kModelWords, true,
-               true},
+    // A served language model that the learner trains.
+    PolicyKind{kTrainedLlm, true, kTrainedNumbers, kTokens, false, kTrainedReals, kTrainedWords,
+               true, true},
 };
 
 template <typename Setting>

@@ -135,4 +135,16 @@ std::string CandidateIn(std::string_view reply) {
   return std::string(fence == kNowhere ? reply : reply.substr(0, fence + 1));
 }
 
+std::string NoteIn(std::string_view reply) {
+  reply = WithoutReasoning(reply);
+  reply = reply.substr(0, std::min({reply.find("```"), reply.find("~~~"), FindPlanComment(reply)}));
+  std::string note;
+  while (!reply.empty()) {
+    const std::string_view line = Trimmed(TakeLine(reply));
+    if (!note.empty() && !line.empty()) note += ' ';
+    note += line;
+  }
+  return note;
+}
+
 }  // namespace warpsmith

@@ -17,4 +17,7 @@ namespace warpsmith {
 // A fence may be indented, unclosed, or on one line with prose. A bare candidate is returned as is.
 std::string CandidateIn(std::string_view reply);
 
+// Returns the prose before the reply's first code, without its reasoning, on one line.
+std::string NoteIn(std::string_view reply);
+
 }  // namespace warpsmith

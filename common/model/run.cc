@@ -1,5 +1,7 @@
 #include "common/model/run.h"
 
+#include <algorithm>
+
 #include "common/model/policy_kind.h"
 
 namespace warpsmith {
@@ -22,6 +24,40 @@ Algorithm DefaultAlgorithm(const RunSpec& spec) {
           .learning_rate = 1e-5,
           .epochs = 1,
           .entropy = 0};
+}
+
+bool TrainsAllWeights(const RunSpec& spec) {
+  return TrainsLanguageModel(spec) && WordOf(PolicyOf(spec), "tuning") == "full";
+}
+
+bool HasCritic(Objective objective) {
+  return objective == Objective::kValue || objective == Objective::kPpo;
+}
+
+bool Imitates(Objective objective) {
+  return objective == Objective::kSupervised || objective == Objective::kRejection;
+}
+
+bool ScreensAgainstCompile(const RunSpec& spec) {
+  return std::ranges::find(spec.baselines, kCompileBaseline) != spec.baselines.end();
+}
+
+std::vector<std::string> DemonstrationFor(const RunSpec& spec, const TaskId& task,
+                                          const TrajectoryId& episode) {
+  std::vector<const Demonstration*> own;
+  for (const Demonstration& one : spec.demonstrations)
+    if (one.task == task) own.push_back(&one);
+  if (own.empty()) return {};
+  // Each cycle of groups draws every task once.
+  const uint64_t cycle = episode.group.value() / AllTasks(spec).size();
+  const uint64_t number = cycle * static_cast<uint64_t>(spec.algorithm.group) + episode.episode;
+  return own[number % own.size()]->candidates;
+}
+
+RunSpec SettingsOf(RunSpec spec) {
+  for (Suite& suite : spec.suites) suite.tasks.clear();
+  spec.demonstrations.clear();
+  return spec;
 }
 
 const Task* FindTask(const RunSpec& spec, const TaskId& id) {

@@ -1,6 +1,8 @@
 // What follows from a run's specification.
 #pragma once
 
+#include <string>
+#include <string_view>
 #include <vector>
 
 #include "schema/run.h"
@@ -14,6 +16,24 @@ bool Learns(const RunSpec& spec);
 bool TrainsLanguageModel(const RunSpec& spec);
 // Returns the settings that a run file for this policy gets where it names none.
 Algorithm DefaultAlgorithm(const RunSpec& spec);
+// Whether the learner trains all of the model's weights instead of an adapter.
+bool TrainsAllWeights(const RunSpec& spec);
+// Whether the objective has a critic, and whether it maximizes the likelihood of chosen replies.
+bool HasCritic(Objective objective);
+bool Imitates(Objective objective);
+
+// The only baseline that a run can add to its screenings.
+constexpr std::string_view kCompileBaseline = "compile";
+bool ScreensAgainstCompile(const RunSpec& spec);
+
+// Returns the kernels that an episode of supervised fine-tuning plays, or nothing if its task has
+// no demonstration. A task's episodes take its demonstrations in turn.
+std::vector<std::string> DemonstrationFor(const RunSpec& spec, const TaskId& task,
+                                          const TrajectoryId& episode);
+
+// Returns the run's settings without its tasks and demonstrations, which can be large.
+RunSpec SettingsOf(RunSpec spec);
+
 const Task* FindTask(const RunSpec& spec, const TaskId& id);  // null: none
 std::vector<const Task*> AllTasks(const RunSpec& spec);
 

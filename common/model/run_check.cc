@@ -4,6 +4,8 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <array>
+#include <set>
 
 #include "common/model/policy_kind.h"
 #include "common/model/trajectory.h"
@@ -26,6 +28,9 @@ constexpr AlgorithmNumber<double> kReals[] = {
     {"entropy", &Algorithm::entropy, 0, 10},
     {"discount", &Algorithm::discount, 0, 1},
     {"kl", &Algorithm::kl, 0, 10},
+    {"critic_learning_rate", &Algorithm::critic_learning_rate, 1e-12, 1},
+    {"gae_lambda", &Algorithm::gae_lambda, 0, 1},
+    {"min_reward", &Algorithm::min_reward, -1, 1000},
 };
 constexpr std::string_view kAdvantages[] = {"trloo", "trloo_to_go", "trloo_discounted", "grpo",
                                             "shuffled"};
@@ -46,7 +51,7 @@ Status CheckWord(std::string_view field, const std::string& word,
 
 // The loss uses the model's raw log-probabilities, so the samples must come from them too.
 Status CheckSampling(const RunSpec& spec) {
-  if (spec.algorithm.learning_rate == 0) return {};
+  if (spec.algorithm.learning_rate == 0 && !HasCritic(spec.algorithm.objective)) return {};
   for (const char* setting : {"temperature", "top_p"})
     if (RealOf(PolicyOf(spec), setting) != 1)
       return Fail(ErrorCode::kInvalidInput,
@@ -54,6 +59,36 @@ Status CheckSampling(const RunSpec& spec) {
                               "weights with algorithm.learning_rate 0",
                               setting));
   return {};
+}
+
+Status CheckDemonstrations(const RunSpec& spec) {
+  if (spec.algorithm.objective != Objective::kSupervised) {
+    if (spec.demonstrations.empty()) return {};
+    return Fail(ErrorCode::kInvalidInput,
+                "demonstrations: only a run with algorithm.objective supervised uses them");
+  }
+  std::set<TaskId> shown;
+  for (const Demonstration& one : spec.demonstrations) {
+    if (one.candidates.empty() || std::ranges::any_of(one.candidates, &std::string::empty))
+      return Fail(ErrorCode::kInvalidInput,
+                  fmt::format("demonstrations: one of task {} has an empty kernel or none",
+                              one.task.value()));
+    shown.insert(one.task);
+  }
+  for (const Task* task : AllTasks(spec))
+    if (!shown.contains(task->id))
+      return Fail(ErrorCode::kInvalidInput,
+                  fmt::format("demonstrations: supervised fine-tuning needs a file of kernels, and "
+                              "task {} has none (docs/recipe.md)",
+                              task->id.value()));
+  return {};
+}
+
+// Returns the first setting that only a trained language model may have, or null.
+const char* LanguageModelSetting(const RunSpec& spec) {
+  if (spec.algorithm.kl != 0) return "algorithm.kl";
+  if (spec.algorithm.objective != Objective::kRl) return "algorithm.objective";
+  return spec.after_run != RunId{} ? "stages" : nullptr;
 }
 
 }  // namespace
@@ -71,11 +106,16 @@ Status CheckPolicyAndAlgorithm(const RunSpec& spec) {
   }
   for (const auto& [name, value, low, high] : kReals)
     RETURN_IF_ERROR(CheckNumber(name, spec.algorithm.*value, low, high));
-  if (TrainsLanguageModel(spec)) return CheckSampling(spec);
-  if (spec.algorithm.kl != 0)
+  for (const std::string& baseline : spec.baselines)
+    RETURN_IF_ERROR(CheckWord("baselines", baseline, std::array{kCompileBaseline}));
+  if (const char* setting = LanguageModelSetting(spec); setting && !TrainsLanguageModel(spec))
     return Fail(ErrorCode::kInvalidInput,
-                fmt::format("algorithm.kl: only a {} policy has a base model", kTrainedLlm));
-  return {};
+                fmt::format("{}: only a {} policy has this setting", setting, kTrainedLlm));
+  RETURN_IF_ERROR(CheckDemonstrations(spec));
+  if (!TrainsLanguageModel(spec)) return {};
+  constexpr std::array<std::string_view, 2> kTunings = {"lora", "full"};
+  RETURN_IF_ERROR(CheckWord("policy.tuning", WordOf(PolicyOf(spec), "tuning"), kTunings));
+  return CheckSampling(spec);
 }
 
 }  // namespace warpsmith

@@ -29,4 +29,15 @@ Result<std::vector<int32_t>> TokenContext::Expand(const Generation& generation) 
   return whole;
 }
 
+void PromptTexts::Compress(Generation& generation) {
+  if (generation.system == system_) generation.system.clear();
+  if (generation.user == user_) generation.user.clear();
+  Expand(generation);
+}
+
+void PromptTexts::Expand(const Generation& generation) {
+  if (!generation.system.empty()) system_ = generation.system;
+  if (!generation.user.empty()) user_ = generation.user;
+}
+
 }  // namespace warpsmith

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "common/base/result.h"
@@ -21,6 +22,20 @@ class TokenContext {
 
  private:
   std::vector<int32_t> previous_;  // the last prompt and its reply
+};
+
+// The same for the prompt's two texts, each of which is stored only when it changes.
+class PromptTexts {
+ public:
+  void Compress(Generation& generation);
+  // Takes a stored generation. Afterwards, system() and user() are its whole texts.
+  void Expand(const Generation& generation);
+
+  [[nodiscard]] const std::string& system() const { return system_; }
+  [[nodiscard]] const std::string& user() const { return user_; }
+
+ private:
+  std::string system_, user_;
 };
 
 }  // namespace warpsmith

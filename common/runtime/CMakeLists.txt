@@ -1,6 +1,6 @@
 warpsmith_library(runtime
   SRCS checksum.cc child_flags.cc compression.cc config.cc device_lock.cc file_cache.cc
-       file_digests.cc files.cc install.cc joined_files.cc keyring.cc log.cc
+       file_digests.cc files.cc install.cc joined_files.cc keyring.cc log.cc python_command.cc
        sha256.cc signals.cc subprocess.cc
   DEPS base model fmt::fmt spdlog::spdlog OpenSSL::Crypto PkgConfig::xxhash PkgConfig::zstd)
 # Where the library was built so, it chooses among SSE2, AVX2 and AVX-512 when it runs.
@@ -10,7 +10,7 @@ if(WARPSMITH_XXH_DISPATCH)
   target_compile_definitions(warpsmith_runtime PRIVATE WARPSMITH_XXH_DISPATCH)
 endif()
 target_compile_definitions(warpsmith_runtime
-  PRIVATE WARPSMITH_BUILD_CUDA_ROOT="${WARPSMITH_CUDA_ROOT}")
+  PRIVATE WARPSMITH_BUILD_CUDA_ROOT="${WARPSMITH_CUDA_ROOT}" WARPSMITH_BUILD_VENV="${WARPSMITH_VENV}")
 warpsmith_test(runtime_test PARSES THREADED
   SRCS checksum_test.cc child_flags_test.cc config_test.cc device_lock_test.cc file_cache_test.cc files_test.cc joined_files_test.cc
        keyring_test.cc log_test.cc signals_test.cc subprocess_test.cc

@@ -1,0 +1,28 @@
+#include "common/runtime/python_command.h"
+
+#include <cstdlib>
+#include <filesystem>
+
+#include "common/runtime/install.h"
+
+namespace warpsmith {
+
+std::string Python() {
+  if (const char* set = std::getenv("WARPSMITH_PYTHON"); set && *set) return set;
+  const std::string built = WARPSMITH_BUILD_VENV "/bin/python3";
+  std::error_code error;
+  return std::filesystem::exists(built, error) ? built : "python3";
+}
+
+SubprocessOptions EngineCommand(const std::string& module,
+                                const std::vector<std::string>& arguments) {
+  SubprocessOptions options{.argv = {"/usr/bin/env", Python(), "-m", "warpsmith_engine." + module}};
+  options.argv.insert(options.argv.end(), arguments.begin(), arguments.end());
+  std::string path = ShareDirectory() / "engine";
+  if (const char* inherited = std::getenv("PYTHONPATH"); inherited && *inherited)
+    path += std::string(":") + inherited;
+  options.env["PYTHONPATH"] = path;
+  return options;
+}
+
+}  // namespace warpsmith
