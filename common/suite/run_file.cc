@@ -11,8 +11,6 @@
 #include "common/model/device_kind.h"
 #include "common/model/policy_kind.h"
 #include "common/model/run_check.h"
-#include "common/suite/suite_file.h"
-#include "common/suite/text_file.h"
 #include "common/suite/yaml_fields.h"
 
 namespace warpsmith {
@@ -28,8 +26,13 @@ void ReadAlgorithm(const YamlNode& node, Algorithm* algorithm, YamlProblems* pro
   const Fields fields(
       node, "algorithm",
       {"advantage", "turns", "group", "batch_episodes", "staleness", "learning_rate", "epochs",
-       "clip_low", "clip_high", "importance_cap", "entropy", "discount", "kl"},
+       "clip_low", "clip_high", "importance_cap", "entropy", "discount", "kl", "objective",
+       "critic_learning_rate", "gae_lambda", "min_reward"},
       problems);
+  if (const auto* objective = fields.Find("objective"))
+    if (const auto word = ReadWord(*objective, "algorithm: objective",
+                                   {"rl", "supervised", "rejection", "value", "ppo"}, problems))
+      algorithm->objective = *ParseWord<Objective>(*word);
   if (const auto* advantage = fields.Find("advantage"))
     algorithm->advantage =
         ReadWord(*advantage, "algorithm: advantage", Words(AdvantageNames()), problems)
@@ -172,74 +175,76 @@ void ReadClaim(const Fields& run, Claim* claim, YamlProblems* problems) {
 
 }  // namespace
 
+RunSpec ReadRun(const YamlNode& root, const SuiteLoader& loader, YamlProblems* problems,
+                std::string* suite_problems) {
+  RunSpec spec;
+  const Fields fields(
+      root, "the run",
+      {"run", "suites", "policy", "algorithm", "reward", "budget", "device", "seed", "priority",
+       "tenant", "weight", "needs", "baselines", "stages", "demonstrations"},
+      problems);
+  if (const auto* name = fields.Require("run", "run: first")) {
+    spec.name = ReadText(*name, "run", problems).value_or("");
+    // Printed on terminals and drawn on pages.
+    const bool plain = std::none_of(spec.name.begin(), spec.name.end(),
+                                    [](unsigned char c) { return c < 32 || c == 127; });
+    if (spec.name.empty() || spec.name.size() > 128 || !plain)
+      problems->Add(*name, "run: write a name of 1 to 128 characters, none of them a control one");
+  }
+  if (const auto* suites = fields.Require("suites", "suites: [suites/starter.yaml]"))
+    ReadSuites(*suites, loader, &spec, problems, suite_problems);
+  if (const auto* policy = fields.Require("policy", "policy: {kind: grammar}")) {
+    ReadPolicy(*policy, &spec, problems);
+  }
+  spec.algorithm = DefaultAlgorithm(spec);
+  if (const auto* algorithm = fields.Find("algorithm"))
+    ReadAlgorithm(*algorithm, &spec.algorithm, problems);
+  if (const auto* reward = fields.Find("reward")) {
+    const auto word = ReadWord(*reward, "reward", {"milestone", "hybrid", "speedup"}, problems);
+    if (word) spec.reward = *ParseWord<RewardKind>(*word);
+  }
+  if (const auto* baselines = fields.Find("baselines")) {
+    if (!baselines->is_list()) problems->Add(*baselines, "baselines: write a list, as [compile]");
+    for (const YamlNode& item : baselines->items)
+      if (const auto word = ReadWord(item, "baselines", {kCompileBaseline}, problems))
+        spec.baselines.push_back(*word);
+  }
+  if (const auto* budget = fields.Require("budget", "budget: {evaluations: 10000}")) {
+    const Fields budget_fields(*budget, "budget", {"evaluations", "tokens", "cost", "calls"},
+                               problems);
+    if (const auto* evaluations = budget_fields.Require("evaluations", "evaluations: 10000"))
+      spec.budget_evaluations =
+          ReadInteger(*evaluations, "budget: evaluations", 1, 1'000'000'000, problems).value_or(1);
+    if (const auto* tokens = budget_fields.Find("tokens"))
+      spec.limits.tokens =
+          ReadInteger(*tokens, "budget: tokens", 1, kMostSpent, problems).value_or(1);
+    if (const auto* cost = budget_fields.Find("cost"))
+      spec.limits.cost = ReadBounded(*cost, "budget: cost", 0.01, 1e9, problems).value_or(1);
+    if (const auto* calls = budget_fields.Find("calls"))
+      spec.limits.calls = ReadInteger(*calls, "budget: calls", 1, kMostSpent, problems).value_or(1);
+  }
+  if (const auto* device = fields.Find("device"))
+    spec.device = ReadWord(*device, "device", DeviceWords(), problems).value_or("auto");
+  if (const auto* seed = fields.Find("seed"))
+    spec.seed = static_cast<uint64_t>(
+        ReadInteger(*seed, "seed", 0, std::numeric_limits<int64_t>::max(), problems).value_or(1));
+  ReadClaim(fields, &spec.claim, problems);
+  return spec;
+}
+
 Result<RunSpec> ParseRun(std::string_view text, std::string_view file, const SuiteLoader& loader) {
   YamlProblems problems;
   std::string suite_problems;
   RunSpec spec;
   if (const auto root = ParseYaml(text, {kMaxRunBytes, 8}, &problems)) {
-    const Fields fields(*root, "the run",
-                        {"run", "suites", "policy", "algorithm", "reward", "budget", "device",
-                         "seed", "priority", "tenant", "weight", "needs"},
-                        &problems);
-    if (const auto* name = fields.Require("run", "run: first")) {
-      spec.name = ReadText(*name, "run", &problems).value_or("");
-      // Printed on terminals and drawn on pages.
-      const bool plain = std::none_of(spec.name.begin(), spec.name.end(),
-                                      [](unsigned char c) { return c < 32 || c == 127; });
-      if (spec.name.empty() || spec.name.size() > 128 || !plain)
-        problems.Add(*name, "run: write a name of 1 to 128 characters, none of them a control one");
-    }
-    if (const auto* suites = fields.Require("suites", "suites: [suites/starter.yaml]"))
-      ReadSuites(*suites, loader, &spec, &problems, &suite_problems);
-    if (const auto* policy = fields.Require("policy", "policy: {kind: grammar}")) {
-      ReadPolicy(*policy, &spec, &problems);
-    }
-    spec.algorithm = DefaultAlgorithm(spec);
-    if (const auto* algorithm = fields.Find("algorithm"))
-      ReadAlgorithm(*algorithm, &spec.algorithm, &problems);
-    if (const auto* reward = fields.Find("reward")) {
-      const auto word = ReadWord(*reward, "reward", {"milestone", "hybrid", "speedup"}, &problems);
-      if (word) spec.reward = *ParseWord<RewardKind>(*word);
-    }
-    if (const auto* budget = fields.Require("budget", "budget: {evaluations: 10000}")) {
-      const Fields budget_fields(*budget, "budget", {"evaluations", "tokens", "cost", "calls"},
-                                 &problems);
-      if (const auto* evaluations = budget_fields.Require("evaluations", "evaluations: 10000"))
-        spec.budget_evaluations =
-            ReadInteger(*evaluations, "budget: evaluations", 1, 1'000'000'000, &problems)
-                .value_or(1);
-      if (const auto* tokens = budget_fields.Find("tokens"))
-        spec.limits.tokens =
-            ReadInteger(*tokens, "budget: tokens", 1, kMostSpent, &problems).value_or(1);
-      if (const auto* cost = budget_fields.Find("cost"))
-        spec.limits.cost = ReadBounded(*cost, "budget: cost", 0.01, 1e9, &problems).value_or(1);
-      if (const auto* calls = budget_fields.Find("calls"))
-        spec.limits.calls =
-            ReadInteger(*calls, "budget: calls", 1, kMostSpent, &problems).value_or(1);
-    }
-    if (const auto* device = fields.Find("device"))
-      spec.device = ReadWord(*device, "device", DeviceWords(), &problems).value_or("auto");
-    if (const auto* seed = fields.Find("seed"))
-      spec.seed = static_cast<uint64_t>(
-          ReadInteger(*seed, "seed", 0, std::numeric_limits<int64_t>::max(), &problems)
-              .value_or(1));
-    ReadClaim(fields, &spec.claim, &problems);
+    for (const auto& [key, value] : root->entries)
+      if (key.text == "stages" || key.text == "demonstrations")
+        problems.Add(key, key.text + ": submit such a file with `warpsmith run`");
+    spec = ReadRun(*root, loader, &problems, &suite_problems);
   }
   if (!problems.empty())
     return Fail(ErrorCode::kInvalidInput, problems.ToString(file) + suite_problems);
   return spec;
-}
-
-Result<RunSpec> LoadRun(const std::filesystem::path& path, std::vector<std::string>* suites) {
-  ASSIGN_OR_RETURN(const std::string text, ReadTextFile(path, kMaxRunBytes));
-  return ParseRun(text, path.string(), [&](const std::string& suite) {
-    const auto beside = path.parent_path() / suite;
-    std::error_code error;
-    const auto found =
-        std::filesystem::exists(beside, error) ? beside : std::filesystem::path(suite);
-    if (suites != nullptr) suites->push_back(found.string());
-    return LoadSuite(found);
-  });
 }
 
 }  // namespace warpsmith

@@ -5,6 +5,7 @@
 //   policy: {kind: grammar}              # and its settings: common/model/policy_kind.h
 //   algorithm: {turns: 4, group: 16}     # optional, with all that schema/run.capnp has
 //   reward: hybrid                       # optional: milestone, hybrid, speedup
+//   baselines: [compile]                 # optional: screenings also time torch.compile
 //   budget: {evaluations: 10000}
 //   device: auto                         # optional: auto, cuda, host, simulated
 //   seed: 1                              # optional
@@ -13,17 +14,17 @@
 //   weight: 1                            # optional: among the tenant's runs, 1 to 100
 //   needs: {model: H200, memory_gb: 80} # optional: which devices will do (DeviceFilter)
 //
-// As strict as suite files, with all problems at once.
+// As strict as suite files, with all problems at once. recipe_file.h adds stages and
+// demonstrations.
 #pragma once
 
-#include <filesystem>
 #include <functional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "common/base/result.h"
 #include "common/model/run.h"
+#include "common/suite/yaml_tree.h"
 
 namespace warpsmith {
 
@@ -34,9 +35,9 @@ using SuiteLoader = std::function<Result<Suite>(const std::string& path)>;
 // Pure but for what the loader does. kInvalidInput: every problem of the file and of its suites.
 Result<RunSpec> ParseRun(std::string_view text, std::string_view file, const SuiteLoader& loader);
 
-// kNotFound where the run file is not. `suites`, if given, gets the files that its suites came
-// from.
-Result<RunSpec> LoadRun(const std::filesystem::path& path,
-                        std::vector<std::string>* suites = nullptr);
+// Reads a run from its tree and adds to `problems`. The messages of suites that cannot be used are
+// appended to `suite_problems`.
+RunSpec ReadRun(const YamlNode& root, const SuiteLoader& loader, YamlProblems* problems,
+                std::string* suite_problems);
 
 }  // namespace warpsmith

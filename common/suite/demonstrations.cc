@@ -1,0 +1,82 @@
+#include "common/suite/demonstrations.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "common/base/random.h"
+#include "common/model/run.h"
+
+namespace warpsmith {
+namespace {
+
+constexpr std::string_view kDemonstrationForm =
+    R"(write one JSON object per line, as {"task": "relu", "candidates": ["...", "..."]})";
+
+// The task is named as the line names it.
+Result<Demonstration> ReadDemonstration(std::string_view line) {
+  const auto json = nlohmann::json::parse(line, nullptr, false);
+  const auto bad = [](std::string_view what) {
+    return Fail(ErrorCode::kInvalidInput, fmt::format("{}; {}", what, kDemonstrationForm));
+  };
+  if (!json.is_object()) return bad("this is not a JSON object in UTF-8");
+  const auto task = json.find("task");
+  const auto candidates = json.find("candidates");
+  if (task == json.end() || !task->is_string()) return bad("`task` must be a string");
+  const auto is_kernel = [](const nlohmann::json& one) {
+    return one.is_string() && !one.get_ref<const std::string&>().empty();
+  };
+  if (candidates == json.end() || !candidates->is_array() || candidates->empty() ||
+      !std::all_of(candidates->begin(), candidates->end(), is_kernel))
+    return bad("`candidates` must be a list of one or more non-empty strings");
+  return Demonstration{TaskId(task->get<std::string>()),
+                       candidates->get<std::vector<std::string>>()};
+}
+
+}  // namespace
+
+Status AddDemonstrations(std::string_view text, std::string_view file, RunSpec& spec) {
+  std::multimap<std::string, TaskId> by_name;
+  for (const Task* task : AllTasks(spec)) {
+    const std::string& id = task->id.value();
+    by_name.emplace(id, task->id);
+    by_name.emplace(id.substr(id.find('/') + 1), task->id);
+  }
+  std::vector<Demonstration>& found = spec.demonstrations;
+  std::set<TaskId> shown;
+  if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);  // a byte order mark
+  for (size_t number = 1; !text.empty(); ++number) {
+    const std::string_view line = text.substr(0, text.find('\n'));
+    text.remove_prefix(std::min(line.size() + 1, text.size()));
+    if (line.find_first_not_of(" \t\r") == std::string_view::npos) continue;
+    const std::string place = fmt::format("{}:{}", file, number);
+    auto one = ReadDemonstration(line);
+    if (!one) return Wrap(one.error(), place);
+    const size_t matches = by_name.count(one->task.value());
+    if (matches == 0) continue;
+    if (matches > 1)
+      return Fail(ErrorCode::kInvalidInput,
+                  fmt::format("{}: several suites have a task {}; write it as SUITE/ID", place,
+                              one->task.value()));
+    one->task = by_name.find(one->task.value())->second;
+    shown.insert(one->task);
+    found.push_back(*std::move(one));
+  }
+  if (found.empty())
+    return Fail(ErrorCode::kInvalidInput,
+                fmt::format("{}: no line names a task of the run's suites", file));
+  Random random(spec.seed);
+  for (size_t i = found.size(); i > 1; --i) std::swap(found[i - 1], found[random.Below(i)]);
+  for (Suite& suite : spec.suites)
+    std::erase_if(suite.tasks, [&](const Task& task) { return !shown.contains(task.id); });
+  std::erase_if(spec.suites, [](const Suite& suite) { return suite.tasks.empty(); });
+  return {};
+}
+
+}  // namespace warpsmith

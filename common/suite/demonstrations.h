@@ -1,0 +1,21 @@
+// Reads the demonstrations of supervised fine-tuning (docs/recipe.md). Each line of the file is one
+// episode: {"task": "SUITE/ID" or "ID", "candidates": ["kernel of turn 1", ...]}. Pure.
+#pragma once
+
+#include <cstddef>
+#include <string_view>
+
+#include "common/base/result.h"
+#include "schema/run.h"
+
+namespace warpsmith {
+
+// They travel in the run's submission, which is one message.
+constexpr size_t kMaxDemonstrationsBytes = size_t{32} << 20;
+
+// Puts the episodes for the run's tasks into `spec`, shuffled by its seed, and removes the tasks
+// that have none. Lines for other tasks are skipped, so that one file can serve several suites.
+// kInvalidInput names the first bad line, or says that no line applies.
+[[nodiscard]] Status AddDemonstrations(std::string_view text, std::string_view file, RunSpec& spec);
+
+}  // namespace warpsmith

@@ -1,0 +1,167 @@
+#include "common/suite/recipe_file.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "common/model/policy_kind.h"
+#include "common/model/run_check.h"
+#include "common/suite/demonstrations.h"
+#include "common/suite/suite_file.h"
+#include "common/suite/text_file.h"
+#include "common/suite/yaml_fields.h"
+
+namespace warpsmith {
+namespace {
+
+constexpr size_t kMostStages = 32;
+
+struct StageTree {
+  std::string name;
+  YamlNode run;
+};
+
+const YamlNode* ValueOf(const YamlNode& map, std::string_view key) {
+  for (const YamlEntry& entry : map.entries)
+    if (entry.key.text == key && entry.value.kind != YamlNode::Kind::kNull) return &entry.value;
+  return nullptr;
+}
+
+// Returns the value of the entry with this key, which is added if it is missing.
+YamlNode& EntryFor(YamlNode& map, const YamlNode& key) {
+  for (YamlEntry& entry : map.entries)
+    if (entry.key.text == key.text) return entry.value;
+  map.entries.push_back({key, {}});
+  return map.entries.back().value;
+}
+
+YamlNode WithStage(YamlNode run, const YamlNode& stage) {
+  run.place = stage.place;
+  for (const auto& [key, value] : stage.entries) {
+    if (key.text == "stage") continue;
+    YamlNode& inherited = EntryFor(run, key);
+    if (inherited.is_map() && value.is_map() && key.text != "needs")
+      for (const YamlEntry& entry : value.entries) EntryFor(inherited, entry.key) = entry.value;
+    else
+      inherited = value;
+  }
+  return run;
+}
+
+std::vector<StageTree> SplitStages(const YamlNode& root, YamlProblems* problems) {
+  const YamlNode* stages = ValueOf(root, "stages");
+  if (stages == nullptr) return {{"", root}};
+  if (!stages->is_list() || stages->items.empty() || stages->items.size() > kMostStages) {
+    problems->Add(*stages, fmt::format("stages: write a list of 1 to {} stages", kMostStages));
+    return {};
+  }
+  std::vector<StageTree> trees;
+  UniqueNames names;
+  for (const YamlNode& stage : stages->items) {
+    const Fields fields(stage, "a stage",
+                        {"stage", "suites", "policy", "algorithm", "reward", "baselines", "budget",
+                         "demonstrations", "device", "seed", "needs"},
+                        problems);
+    const YamlNode* name = fields.Require("stage", "stage: single_turn");
+    if (name == nullptr) continue;
+    if (!IsPolicyWord(name->text) || name->text.size() > 32)
+      problems->Add(*name, "stage: write a name of up to 32 letters, digits and ._:/-");
+    names.Claim(*name, name->text, "stage", problems);
+    trees.push_back({name->text, WithStage(root, stage)});
+  }
+  return trees;
+}
+
+Result<RunSpec> ReadStage(const StageTree& stage, std::string_view file,
+                          const RecipeLoaders& loaders, YamlProblems& problems) {
+  std::string suite_problems;
+  RunSpec spec = ReadRun(stage.run, loaders.suite, &problems, &suite_problems);
+  const YamlNode* demonstrations = ValueOf(stage.run, "demonstrations");
+  const auto path =
+      demonstrations ? ReadText(*demonstrations, "demonstrations", &problems) : std::nullopt;
+  if (!problems.empty())
+    return Fail(ErrorCode::kInvalidInput, problems.ToString(file) + suite_problems);
+  if (path) {
+    const auto text = loaders.demonstrations(*path);
+    if (!text)
+      return Fail(ErrorCode::kInvalidInput,
+                  fmt::format("{}: demonstrations: {}", file, text.error().message));
+    RETURN_IF_ERROR(AddDemonstrations(*text, *path, spec));
+  }
+  if (!stage.name.empty()) spec.name += "/" + stage.name;
+  return spec;
+}
+
+// A stage that is submitted waits for hours, so it is checked against the one before it now.
+Status CheckStage(const RunSpec& spec, const RunSpec& first) {
+  if (!TrainsLanguageModel(spec))
+    return Fail(ErrorCode::kInvalidInput, fmt::format("only a {} policy has stages", kTrainedLlm));
+  RETURN_IF_ERROR(CheckPolicyAndAlgorithm(spec));
+  const PolicySpec own = PolicyOf(spec);
+  const PolicySpec inherited = PolicyOf(first);
+  if (WordOf(own, "model") != WordOf(inherited, "model") ||
+      WordOf(own, "tuning") != WordOf(inherited, "tuning") ||
+      NumberOf(own, "lora_rank") != NumberOf(inherited, "lora_rank") ||
+      NumberOf(own, "lora_alpha") != NumberOf(inherited, "lora_alpha"))
+    return Fail(ErrorCode::kInvalidInput,
+                "all stages need the same policy.model, tuning, lora_rank and lora_alpha");
+  return {};
+}
+
+}  // namespace
+
+Result<std::vector<RecipeStage>> ParseRecipe(std::string_view text, std::string_view file,
+                                             const std::vector<std::string>& wanted,
+                                             const RecipeLoaders& loaders) {
+  YamlProblems problems;
+  const auto root = ParseYaml(text, {kMaxRunBytes, 8}, &problems);
+  std::vector<StageTree> trees = root ? SplitStages(*root, &problems) : std::vector<StageTree>();
+  const bool staged = trees.empty() || !trees.front().name.empty();
+  if (staged && !problems.empty()) return Fail(ErrorCode::kInvalidInput, problems.ToString(file));
+  std::vector<std::string> names;
+  names.reserve(trees.size());
+  for (const StageTree& tree : trees) names.push_back(tree.name);
+  for (const std::string& name : wanted)
+    if (!staged || std::ranges::find(names, name) == names.end())
+      return Fail(ErrorCode::kInvalidInput,
+                  fmt::format("{} has no stage '{}'; its stages are: {}", file, name,
+                              staged ? fmt::format("{}", fmt::join(names, ", ")) : "none"));
+  std::vector<RecipeStage> stages;
+  for (const StageTree& tree : trees) {
+    if (!wanted.empty() && std::ranges::find(wanted, tree.name) == wanted.end()) continue;
+    ASSIGN_OR_RETURN(RunSpec spec, ReadStage(tree, file, loaders, problems));
+    stages.push_back({tree.name, std::move(spec)});
+    if (!staged) break;
+    if (const Status fits = CheckStage(stages.back().spec, stages.front().spec); !fits)
+      return Wrap(fits.error(), fmt::format("{}: stage {}", file, tree.name));
+  }
+  return stages;
+}
+
+Result<std::vector<RecipeStage>> LoadRecipe(const std::filesystem::path& path,
+                                            const std::vector<std::string>& wanted,
+                                            std::vector<std::string>* suites) {
+  ASSIGN_OR_RETURN(const std::string text, ReadTextFile(path, kMaxRunBytes));
+  const auto find = [&](const std::string& name) {
+    const auto beside = path.parent_path() / name;
+    std::error_code error;
+    return std::filesystem::exists(beside, error) ? beside : std::filesystem::path(name);
+  };
+  std::map<std::string, Result<Suite>> loaded;
+  const auto load_suite = [&](const std::string& name) {
+    if (!loaded.contains(name)) {
+      if (suites != nullptr) suites->push_back(find(name).string());
+      loaded.emplace(name, LoadSuite(find(name)));
+    }
+    return loaded.at(name);
+  };
+  const auto read = [&](const std::string& name) {
+    return ReadTextFile(find(name), kMaxDemonstrationsBytes);
+  };
+  return ParseRecipe(text, path.string(), wanted, {load_suite, read});
+}
+
+}  // namespace warpsmith

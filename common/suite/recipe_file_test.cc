@@ -1,0 +1,120 @@
+#include "common/suite/recipe_file.h"
+
+#include <gmock/gmock.h>
+
+#include "common/base/random.h"
+#include "common/model/run.h"
+
+namespace warpsmith {
+namespace {
+
+using testing::ElementsAre;
+using testing::HasSubstr;
+
+constexpr const char* kRecipe = R"(run: all
+suites: [s.yaml]
+policy: {kind: trained_llm, max_tokens: 100}
+algorithm: {group: 2, batch_episodes: 4}
+budget: {evaluations: 100, tokens: 5000}
+stages:
+  - {stage: start, demonstrations: d.jsonl, algorithm: {objective: supervised}}
+  - stage: ppo
+    policy: {max_tokens: 200}
+    algorithm: {objective: ppo}
+    baselines: [compile]
+    budget: {evaluations: 7}
+)";
+constexpr const char* kLines = R"({"task": "a", "candidates": ["one", "two"]}
+
+{"task": "elsewhere", "candidates": ["x"]}
+{"task": "s/a", "candidates": ["three"], "note": 1}
+)";
+
+Result<Suite> TwoTasks(const std::string&) {
+  return Suite{.name = "s", .tasks = {Task{.id = TaskId("s/a")}, Task{.id = TaskId("s/b")}}};
+}
+
+Result<std::vector<RecipeStage>> RecipeOf(const std::string& text,
+                                          const std::string& lines = kLines,
+                                          const std::vector<std::string>& wanted = {}) {
+  return ParseRecipe(text, "r.yaml", wanted, {TwoTasks, [&](const std::string&) { return lines; }});
+}
+
+std::string ProblemOf(const Result<std::vector<RecipeStage>>& stages) {
+  return stages ? "none" : stages.error().message;
+}
+
+std::string ProblemWith(std::string_view from, std::string_view to) {
+  std::string text = kRecipe;
+  return ProblemOf(RecipeOf(text.replace(text.find(from), from.size(), to)));
+}
+
+TEST(RecipeFile, StagesInheritKeyByKey) {
+  const auto stages = RecipeOf(kRecipe);
+  ASSERT_TRUE(stages) << ProblemOf(stages);
+  ASSERT_EQ(stages->size(), 2U);
+  const RunSpec& ppo = stages->at(1).spec;
+  EXPECT_EQ(ppo.name, "all/ppo");
+  EXPECT_EQ(ppo.policy_settings.at("max_tokens"), "200");
+  EXPECT_EQ(ppo.algorithm.objective, Objective::kPpo);
+  EXPECT_EQ(ppo.algorithm.group, 2);
+  EXPECT_EQ(ppo.budget_evaluations, 7);
+  EXPECT_EQ(ppo.limits.tokens, 5000);
+  EXPECT_TRUE(ScreensAgainstCompile(ppo));
+  EXPECT_EQ(AllTasks(ppo).size(), 2U);
+}
+
+TEST(RecipeFile, TheSupervisedStagePlaysEachDemonstrationOfTheTasksThatHaveSome) {
+  const RunSpec spec = RecipeOf(kRecipe)->at(0).spec;
+  ASSERT_EQ(AllTasks(spec).size(), 1U);
+  const auto played = [&](uint32_t episode) {
+    return DemonstrationFor(spec, TaskId("s/a"), {.episode = episode});
+  };
+  EXPECT_THAT((std::vector{played(0), played(1)}),
+              testing::UnorderedElementsAre(ElementsAre("one", "two"), ElementsAre("three")));
+}
+
+TEST(RecipeFile, AStageRunsAloneWithoutTheFilesOfOthers) {
+  const auto stages = RecipeOf(kRecipe, "not JSON", {"ppo"});
+  ASSERT_TRUE(stages) << ProblemOf(stages);
+  EXPECT_EQ(stages->size(), 1U);
+  EXPECT_THAT(ProblemOf(RecipeOf(kRecipe, kLines, {"pop"})), HasSubstr("are: start, ppo"));
+}
+
+TEST(RecipeFile, RejectsBadStagesBeforeAnyRuns) {
+  EXPECT_THAT(ProblemWith("stage: ppo", "stage: start"), HasSubstr("r.yaml:8:"));
+  EXPECT_THAT(ProblemWith("objective: ppo", "objective: pop"), HasSubstr("r.yaml:10:"));
+  EXPECT_THAT(ProblemWith("max_tokens: 200", "lora_rank: 4"), HasSubstr("the same policy.model"));
+  EXPECT_THAT(ProblemWith("max_tokens: 200", "tuning: most"), HasSubstr("lora, full"));
+  EXPECT_THAT(ProblemWith("demonstrations: d.jsonl, ", ""), HasSubstr("s/a has none"));
+  EXPECT_THAT(ProblemWith("kind: trained_llm", "kind: llm"), HasSubstr("only a trained_llm"));
+  EXPECT_THAT(ParseRun(kRecipe, "r.yaml", TwoTasks).error().message, HasSubstr("`warpsmith run`"));
+}
+
+TEST(RecipeFile, NamesTheBadLineOfTheDemonstrations) {
+  for (const char* line :
+       {"[]", "{", R"({"task": 1, "candidates": ["x"]})", R"({"task": "a"})",
+        R"({"task": "a", "candidates": []})", R"({"task": "a", "candidates": [""]})"})
+    EXPECT_THAT(ProblemOf(RecipeOf(kRecipe, std::string(kLines) + line)), HasSubstr("d.jsonl:5"))
+        << line;
+  EXPECT_THAT(ProblemOf(RecipeOf(kRecipe, "")), HasSubstr("no line names a task"));
+}
+
+TEST(RecipeFile, DamagedFilesAreReadOrRejected) {
+  Random random(1);
+  for (int i = 0; i < 500; ++i) {
+    std::string text = kRecipe;
+    std::string lines = kLines;
+    std::string& damaged = i % 2 == 0 ? text : lines;
+    damaged.erase(random.Below(damaged.size()), random.Below(12));
+    damaged[random.Below(damaged.size())] = std::string_view("{}[]:,- \n\"x").at(random.Below(11));
+    const auto stages = RecipeOf(text, lines);
+    if (stages)
+      ASSERT_FALSE(stages->empty()) << text;
+    else
+      ASSERT_EQ(stages.error().code, ErrorCode::kInvalidInput) << text << lines;
+  }
+}
+
+}  // namespace
+}  // namespace warpsmith
