@@ -194,6 +194,10 @@ void Coordinator::On(TimePoint now, TimePassed&) {
   look_at_runs_ = now + settings_.repeat / kLooksARepetition;
   for (auto next = live_.begin(); next != live_.end();) {
     TrainingRun& run = *(next++)->second;  // it may end now
+    if (const auto* before = IncompleteStageBefore(run, runs_); before && !before->live()) {
+      AbandonRun(now, run, before->state(), StageProblem(*before));
+      continue;
+    }
     if (run.learns()) TellLearner(now, run);
     SettleRun(now, run);
   }

@@ -40,6 +40,8 @@ std::optional<ClientReply> Coordinator::AnswerTo(TimePoint now, const ClientAske
                                                  const SubmitRun& submission) {
   if (const auto known = submissions_.FindRun(submission.key)) return RunAccepted{*known};
   if (const Status checked = CheckSubmission(submission); !checked) return Failed(checked.error());
+  if (const RunId before = submission.spec.after_run; before != RunId{} && !runs_.contains(before))
+    return NoRun(before);
   if (StoreStands()) return Failed({ErrorCode::kExhausted, WhyNoAdmission()});
   const size_t bytes = WeightOf(submission.spec);
   if (const Status room = room_.Check(asked.client, bytes, submission.spec.claim.needs); !room)
@@ -232,7 +234,11 @@ std::optional<ClientReply> Coordinator::QueryRun(TimePoint now, const ClientAske
                                                  RunId id) {
   const TrainingRun* run = FindRun(id);
   if (run == nullptr) return NoRun(id);
-  AskStore(QueryStore{asked.client, asked.call, StatusToTell(now, *run), "", ""});
+  QueryStore query{asked.client, asked.call, StatusToTell(now, *run), "", ""};
+  if (const auto* history = std::get_if<GetHistory>(&asked.call.request);
+      history && history->first == 0)
+    query.settings = SettingsOf(run->spec());
+  AskStore(std::move(query));
   return std::nullopt;
 }
 

@@ -156,6 +156,9 @@ void Coordinator::OpenStreamOf(const TrainingRun& run) {
 
 void Coordinator::TellLearner(TimePoint now, TrainingRun& run) {
   if (learner_.peer().empty()) return;
+  // The learner hears that the previous stage has ended before it hears of this one.
+  if (IncompleteStageBefore(run, runs_) != nullptr || ending_.contains(run.spec().after_run))
+    return;
   auto& talk = learner_.Talk(run.id());
   if (talk.lost) return;
   if (talk.told && now - *talk.told < settings_.repeat) return;

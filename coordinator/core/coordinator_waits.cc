@@ -124,6 +124,15 @@ void Coordinator::AddFleet(const TrainingRun& run, std::vector<Wait>& waits) con
                               "start one, or name another `device` in the run file"));
     return;
   }
+  for (const auto& [id, worker] : workers_.all()) {
+    // A hold that persists is renewed by the first episode after it.
+    const auto hold = worker.held.find(run.id());
+    if (hold == worker.held.end() || now_ >= hold->second.until + settings_.repeat) continue;
+    waits.push_back({WaitReason::kWeightsHeld,
+                     "is held by a failed weight update: " + hold->second.why,
+                     "it resumes when the update succeeds"});
+    break;
+  }
   const auto [able, refusing] = Refusals(run);
   if (refusing == 0) return;
   std::string what = "its weights " + ToString(run.line.required());
@@ -198,6 +207,12 @@ std::vector<Wait> Coordinator::WaitsOf(TimePoint now, const TrainingRun& run) co
   std::vector<Wait> waits;
   if (!run.live()) return waits;
   AddHeld(&run, run.claim(), waits);
+  if (const TrainingRun* before = IncompleteStageBefore(run, runs_)) {
+    waits.push_back({WaitReason::kPreviousStage,
+                     "waits for its previous stage, run " + std::to_string(before->id().value()),
+                     ""});
+    return waits;
+  }
   AddLearner(now, run, waits);
   if (run.state() == RunState::kFinishing) {
     AddFinishing(now, run, waits);
@@ -263,7 +278,8 @@ std::vector<Wait> Coordinator::WaitsOf(TimePoint now, const Job& job) const {
 bool Coordinator::HeldBack(TimePoint now, const Job& job) const {
   return !job.promised() && std::ranges::any_of(WaitsOf(now, job), [](const Wait& wait) {
     return wait.reason == WaitReason::kStore || wait.reason == WaitReason::kPaused ||
-           wait.reason == WaitReason::kCap || wait.reason == WaitReason::kBusy;
+           wait.reason == WaitReason::kCap || wait.reason == WaitReason::kBusy ||
+           wait.reason == WaitReason::kWeightsHeld;
   });
 }
 

@@ -380,6 +380,16 @@ void Coordinator::OnWorker(TimePoint now, Worker& worker, JobFailed& message) {
     worker.leaving = true;  // also if its word of that was lost
     return HandBack(now, job);
   }
+  if (message.weights_held && job.episode() != nullptr) {
+    const RunId run = job.episode()->id.run;
+    WeightsHold& hold = worker.held[run];
+    if (hold.why != message.detail)
+      Warn("weights_held", {{"worker", worker.id.value()},
+                            {"run", std::to_string(run.value())},
+                            {"why", message.detail}});
+    hold = {message.detail, now + settings_.repeat};
+    return HandBack(now, job);
+  }
   if (message.policy_refuses && job.episode() != nullptr) {
     TrainingRun& run = runs_.at(job.episode()->id.run);
     worker.cannot_write[run.id()] = message.detail;

@@ -139,6 +139,9 @@ std::optional<DeviceKind> Coordinator::KindFor(const Needs& needs, const Worker&
 bool Coordinator::FreshEnough(TimePoint now, const Worker& worker, const TrainingRun& run) const {
   const PolicyVersion& required = run.line.required();
   if (worker.Refuses(run.id(), required)) return false;
+  if (const auto hold = worker.held.find(run.id());
+      hold != worker.held.end() && now < hold->second.until)
+    return false;
   // Until a learner has announced weights since a restore, the lost ones look newer.
   if (run.learns() && run.line.newest().incarnation < lost_.learner) return false;
   if (run.awaits_first_weights()) return false;
@@ -327,6 +330,10 @@ EpisodeJob Coordinator::BodyOf(const Job& job, const EpisodePlan& plan) const {
   body.seed = MixSeed({run.spec().seed, plan.id.group.value()});
   if (run.learns()) body.min_version = run.line.required();
   body.done = job.done;
+  body.compile_baseline = ScreensAgainstCompile(run.spec());
+  body.demonstration = DemonstrationFor(run.spec(), plan.task, plan.id);
+  if (!body.demonstration.empty())
+    body.turns = std::min(body.turns, static_cast<int32_t>(body.demonstration.size()));
   return body;
 }
 

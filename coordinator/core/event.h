@@ -93,6 +93,7 @@ struct QueryStore {
   std::string job_problem;
   std::vector<Wait> job_waits = {};
   std::string job_worker = {};
+  std::optional<RunSpec> settings = {};  // of the run, for a history
 };
 // Who asked for steps: a worker, or a learner by its routing id.
 using StepsReader = std::variant<WorkerId, std::string>;

@@ -34,8 +34,9 @@ Result<std::vector<ToolCall>> CallsFor(int64_t place,
 
 Result<std::optional<Generation>> GenerationFor(int64_t place,
                                                 const std::function<Result<Step>(int64_t)>& step) {
-  std::vector<Generation> chain;  // the newest first, back to one that stores its whole prompt
-  while (--place >= 0 && (chain.empty() || chain.back().prompt_shared > 0)) {
+  std::vector<Generation>
+      chain;  // the newest first, since any earlier one may hold part of its prompt
+  while (--place >= 0) {
     ASSIGN_OR_RETURN(Step before, step(place));
     if (auto* generation = std::get_if<Generation>(&before))
       chain.push_back(std::move(*generation));
@@ -43,8 +44,13 @@ Result<std::optional<Generation>> GenerationFor(int64_t place,
   if (chain.empty()) return std::nullopt;
   TokenContext context;
   std::vector<int32_t> prompt;
-  for (auto it = chain.rbegin(); it != chain.rend(); ++it)
+  PromptTexts texts;
+  for (auto it = chain.rbegin(); it != chain.rend(); ++it) {
     prompt = context.Expand(*it).value_or(std::vector<int32_t>());
+    texts.Expand(*it);
+  }
+  chain.front().system = texts.system();
+  chain.front().user = texts.user();
   chain.front().prompt = std::move(prompt);
   chain.front().prompt_shared = 0;
   return std::move(chain.front());

@@ -13,6 +13,7 @@ namespace warpsmith {
 namespace {
 
 constexpr size_t kMostNotes = 1000;  // characters
+constexpr std::string_view kEarlierStage = "an earlier stage";
 
 }  // namespace
 
@@ -168,6 +169,7 @@ void TrainingRun::SetState(RunState state, int64_t ended_at_ms, const std::strin
   ledger.Forget();
   held.clear();
   added_.spec.suites = std::vector<Suite>();
+  added_.spec.demonstrations = std::vector<Demonstration>();
 }
 
 void TrainingRun::Note(const std::string& what) {
@@ -205,6 +207,23 @@ RunStatus TrainingRun::Status() const {
   status.spent = changed_.spent;
   status.limits = spec().limits;
   return status;
+}
+
+const TrainingRun* IncompleteStageBefore(const TrainingRun& run,
+                                         const std::map<RunId, TrainingRun>& runs) {
+  const auto before = runs.find(run.spec().after_run);
+  const bool complete = before == runs.end() || before->second.state() == RunState::kComplete;
+  return complete ? nullptr : &before->second;
+}
+
+std::string StageProblem(const TrainingRun& before) {
+  const RunStatus status = before.Status();
+  // A stage that was itself ended by an earlier one passes that one's reason on.
+  if (status.admitted_evaluations == 0 && status.problem.starts_with(kEarlierStage))
+    return status.problem;
+  return fmt::format("{} (run {}) {}{}{}", kEarlierStage, before.id().value(),
+                     status.state == RunState::kFailed ? "failed" : "was cancelled",
+                     status.problem.empty() ? "" : ": ", status.problem);
 }
 
 }  // namespace warpsmith

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -125,5 +126,12 @@ class TrainingRun {
   int64_t running_episodes_ = 0;
   LiveGroups live_groups_;
 };
+
+// Returns the previous stage of the run's recipe unless it has none, or that stage is complete or
+// was deleted.
+const TrainingRun* IncompleteStageBefore(const TrainingRun& run,
+                                         const std::map<RunId, TrainingRun>& runs);
+// Returns why a run ends whose previous stage has failed or was cancelled.
+std::string StageProblem(const TrainingRun& before);
 
 }  // namespace warpsmith

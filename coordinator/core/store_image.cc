@@ -157,6 +157,7 @@ RunSnapshot StoreImage::SnapshotOf(const StoredRun& run) const {
   for (const auto& [version, checkpoint] : run.checkpoints) row.checkpoints.push_back(version);
   if (run.changed.live()) return row;
   row.added.spec.suites.clear();
+  row.added.spec.demonstrations.clear();
   return {row.added, row.changed, row.counters, Summarize(Ledger(row.ledger), LineOf(row))};
 }
 
@@ -279,6 +280,7 @@ ClientReply StoreImage::Best(const QueryStore& query) const {
 ClientReply StoreImage::HistoryOf(const QueryStore& query) const {
   History history;
   history.status = query.status;
+  history.spec = query.settings;
   const StoredRun& run = runs_.at(query.status.run);
   const auto& ask = std::get<GetHistory>(query.call.request);
   history.first = ask.first;

@@ -148,6 +148,7 @@ void WorkerTable::ForgetRun(RunId run) {
     worker.announced.erase(run);
     worker.refused.erase(run);
     worker.cannot_write.erase(run);
+    worker.held.erase(run);
   }
 }
 

@@ -27,6 +27,12 @@ struct DeviceWish {
   bool Suits(const DeviceFacts& device, const RegisterWorker& of) const;
 };
 
+// A worker's model server has failed to take a run's new weights.
+struct WeightsHold {
+  std::string why;
+  TimePoint until{};  // Then the worker gets episodes again, which shows whether the hold persists.
+};
+
 struct Worker {
   WorkerId id;
   RegisterWorker offer;
@@ -42,7 +48,8 @@ struct Worker {
   std::map<RunId, TimePoint> announced;       // when it was first told of the run's newest weights
   std::map<RunId, WeightsRefused> refused;    // newest version that its policy does not take
   std::map<RunId, std::string> cannot_write;  // a task that its policy refuses: why
-  std::vector<uint64_t> warm;                 // tasks granted last (TaskShelf), the newest first
+  std::map<RunId, WeightsHold> held;
+  std::vector<uint64_t> warm;          // tasks granted last (TaskShelf), the newest first
   std::map<int32_t, TimePoint> moved;  // by device: when a step or a result of it was last taken
   std::map<int32_t, GpuState> gpus;    // by device, as its last heartbeat told
 

@@ -121,8 +121,10 @@ Result<ClientReply> Best(Database& db, RunId run) {
   return table;
 }
 
-Result<ClientReply> HistoryOf(Database& db, const GetHistory& ask, const RunStatus& status) {
+Result<ClientReply> HistoryOf(Database& db, const GetHistory& ask, const QueryStore& query) {
+  const RunStatus& status = query.status;
   History history;
+  history.spec = query.settings;
   history.status = status;
   history.first = ask.first;
   RETURN_IF_ERROR(db.Each(
@@ -233,7 +235,7 @@ Result<ClientReply> JobOf(Database& db, const QueryStore& query) {
 Result<ClientReply> AnswerQuery(Database& database, const QueryStore& query) {
   if (std::holds_alternative<GetBest>(query.call.request)) return Best(database, query.status.run);
   if (const auto* ask = std::get_if<GetHistory>(&query.call.request))
-    return HistoryOf(database, *ask, query.status);
+    return HistoryOf(database, *ask, query);
   if (const auto* ask = std::get_if<GetEvaluation>(&query.call.request))
     return EvaluationOf(database, *ask);
   if (const auto* ask = std::get_if<GetLeaderboard>(&query.call.request))

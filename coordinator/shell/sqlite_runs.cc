@@ -102,6 +102,7 @@ Status WriteSummary(Database& db, RunId id) {
   RETURN_IF_ERROR(UnlessBroken(read.map([](const RunSpec&) {})));
   RunSpec spec = std::move(read).value_or(RunSpec{.name = "damaged"});
   spec.suites.clear();
+  spec.demonstrations.clear();
   const std::string payload = Encode(spec);
   RunSnapshot run{.added = {.run = id}};
   JobCounts jobs;
