@@ -185,6 +185,11 @@ void SimWorker::Answer(const AskMove& question) {
   Step(PolicyReplied{Move{question.id, std::move(move), ""}});
 }
 
+void SimWorker::Do(PrepareBaseline& effect) {
+  Later(milliseconds(5), milliseconds(400),
+        [this, job = effect.job] { Step(BaselinePrepared{job}); });
+}
+
 void SimWorker::Do(PullWeights& effect) {
   for (Duration at = kPullReport; at <= world_.pull; at += kPullReport)
     Later(at, at, [this] { Step(WeightsComing{}); });

@@ -57,6 +57,7 @@ class SimWorker {
   void BootPolicy();
   void Answer(const AskMove& question);
   void Do(PullWeights& effect);
+  void Do(PrepareBaseline& effect);
   void Do(LogLine&) {}
   void Do(Exit& effect);
   // Runs `what` after a delay, if this life still lasts.

@@ -1,4 +1,4 @@
-"""One reference through PyTorch's compiler, for tools/baselines, which starts this program.
+"""One reference through PyTorch's compiler, for tools/baselines and workers, which start this program.
 
     compile.py FOLDER     makes FOLDER from the order on standard input (warpsmith-oracle --packages)
 

@@ -117,8 +117,8 @@ std::optional<ToolCall> Episode::Call(const ToolRequest& request) {
     return call;
   };
   if (request.name == kBudgetTool) {
-    call.result = fmt::format("{} of {} candidates are left, and {} steps",
-                              turns_ - done_.evaluations, turns_, kMaxSteps - done_.steps);
+    call.result = fmt::format("{} of {} candidates are left, and {} steps", turns_left(), turns_,
+                              kMaxSteps - done_.steps);
     return call;
   }
   if (std::ranges::find(tools_, request.name, &Tool::name) == tools_.end()) {

@@ -32,6 +32,7 @@ class Episode {
 
   State state() const { return state_; }
   const EpisodeSummary& done() const { return done_; }
+  uint32_t turns_left() const { return turns_ - done_.evaluations; }
   // What is being evaluated.
   const WantedEvaluation& wanted() const { return wanted_; }
   // Of the next move's sampling: a retry makes the same moves with the same weights.

@@ -41,6 +41,7 @@ class WorkerStory : public ::testing::Test {
         (question ? asked_ : told_).push_back(std::move(ask->message));
       }
       if (auto* pull = std::get_if<PullWeights>(&effect)) pulls_.push_back(*pull);
+      if (auto* prepare = std::get_if<PrepareBaseline>(&effect)) prepare_.push_back(*prepare);
       if (auto* exit = std::get_if<Exit>(&effect)) exit_ = *exit;
     }
   }
@@ -152,6 +153,7 @@ class WorkerStory : public ::testing::Test {
   std::deque<ToPolicy> told_;   // everything else that the policy heard
   uint64_t epoch_ = 1;          // of the coordinator that welcomed it
   std::deque<PullWeights> pulls_;
+  std::deque<PrepareBaseline> prepare_;
   std::optional<Exit> exit_;
 };
 

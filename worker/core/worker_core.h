@@ -99,6 +99,10 @@ struct PolicyReplied {  // answers AskPolicy
 struct PolicyLost {  // a fresh child is there, unloaded
   std::string why;
 };
+struct BaselinePrepared {  // answers PrepareBaseline
+  JobId job;
+  std::string problem;  // why this worker cannot time the baseline; empty: it can
+};
 struct WeightsComing {};  // now and then, while chunks of a long pull come
 struct WeightsPulled {    // answers PullWeights
   RunId run;
@@ -122,9 +126,9 @@ struct GpusLost {
   std::string why;
 };
 
-using WorkerEvent =
-    std::variant<Started, Heard, Evaluated, PolicyReplied, PolicyLost, WeightsComing, WeightsPulled,
-                 WeightsPullFailed, DrainRequested, GpusRead, GpusLost, TimePassed>;
+using WorkerEvent = std::variant<Started, Heard, Evaluated, PolicyReplied, PolicyLost,
+                                 WeightsComing, WeightsPulled, WeightsPullFailed, DrainRequested,
+                                 GpusRead, GpusLost, BaselinePrepared, TimePassed>;
 
 // ---- effects
 
@@ -144,7 +148,16 @@ struct Evaluate {
   bool profile = false;
   bool compile_only = false;  // and what a tool of an episode asks for (tool_work.h)
   std::vector<int64_t> look = {};
+  bool compile_baseline = false;
   bool operator==(const Evaluate&) const = default;
+};
+// Has torch.compile's packages of the task built. The job's evaluations wait for that, while its
+// policy and other jobs go on.
+struct PrepareBaseline {
+  JobId job;
+  SharedTask task;
+  int device_index = 0;
+  bool operator==(const PrepareBaseline&) const = default;
 };
 struct AskPolicy {
   ToPolicy message;
@@ -164,7 +177,8 @@ struct Exit {
   bool operator==(const Exit&) const = default;
 };
 
-using WorkerEffect = std::variant<SendMessage, Evaluate, AskPolicy, PullWeights, LogLine, Exit>;
+using WorkerEffect =
+    std::variant<SendMessage, Evaluate, AskPolicy, PullWeights, LogLine, Exit, PrepareBaseline>;
 using WorkerEffects = std::vector<WorkerEffect>;
 
 class WorkerCore {

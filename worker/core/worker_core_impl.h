@@ -149,6 +149,7 @@ struct WorkerCore::Impl {
   // ---- evaluations: worker_core_lanes.cc
 
   void On(Evaluated&& event);
+  void On(const BaselinePrepared& event);
   void EpisodeEvaluated(WorkerJob& job, EpisodeWork& work, Evaluated&& event);
   void CandidateEvaluated(WorkerJob& job, size_t index, Evaluated&& event);
   // The job is lost to its device. A worker that loses job after job must not go on drawing them.

@@ -198,6 +198,8 @@ bool WorkerCore::Impl::Stands(const WorkerJob& job) const {
   if (at_lane && lanes.Load(job.device_index) > 0 && within(lanes.moved(job.device_index)))
     return true;
   const EpisodeWork* work = job.episode();
+  // Each build has a timeout, and the job's total deadline still applies.
+  if (work && work->baseline_asked && work->AwaitsBaseline()) return true;
   const auto since = work ? desk.Since(job.id, work->job.id.run) : std::nullopt;
   return since && within(*since);
 }

@@ -17,6 +17,7 @@ void WorkerCore::Impl::Start(WorkerJob& job, size_t index) {
     effect.compile_only = wanted.compile_only;
     effect.profile = wanted.profile;
     effect.look = wanted.look;
+    effect.compile_baseline = work->job.compile_baseline;
   } else {
     const auto& list = std::get<EvaluationWork>(job.work);
     effect.candidate = list.job.candidates[index];
@@ -40,6 +41,15 @@ void WorkerCore::Impl::On(Evaluated&& event) {
   } else {
     CandidateEvaluated(job, open->index, std::move(event));
   }
+}
+
+void WorkerCore::Impl::On(const BaselinePrepared& event) {
+  WorkerJob* job = Find(event.job);
+  if (!job || !job->episode() || !job->episode()->AwaitsBaseline()) return;
+  if (!event.problem.empty())
+    return FailJob(job->id, InfrastructureKind::kInternal, event.problem, true);
+  job->episode()->baseline_prepared = true;
+  Moved(*job);
 }
 
 void WorkerCore::Impl::EpisodeEvaluated(WorkerJob& job, EpisodeWork& work, Evaluated&& event) {
@@ -76,7 +86,14 @@ void WorkerCore::Impl::DeviceGone(WorkerJob& job, const std::string& label) {
 }
 
 void WorkerCore::Impl::PollLanes() {
-  for (const JobId id : agenda.touched()) lanes.LineUp(jobs.at(id));
+  for (const JobId id : agenda.touched()) {
+    WorkerJob& job = jobs.at(id);
+    EpisodeWork* work = job.episode();
+    if (work && job.task && work->AwaitsBaseline() && !std::exchange(work->baseline_asked, true))
+      effects.emplace_back(
+          PrepareBaseline{id, SharedTask(job.task, &job.task->task), job.device_index});
+    lanes.LineUp(job);
+  }
   if (Draining()) return;
   for (int lane = 0; lane < static_cast<int>(options.devices.size()); ++lane) {
     while (lanes.Load(lane) < options.lane_window && !SpoolFull()) {

@@ -120,6 +120,8 @@ void WorkerCore::Impl::Replied(Move move) {
   WorkerJob* job = asked ? Find(*asked) : nullptr;
   if (!job) return;
   EpisodeWork& work = *job->episode();
+  if (move.weights_held)
+    return GiveAway(job->id, {.detail = std::move(move.problem), .weights_held = true});
   if (!move.problem.empty())
     return FailJob(job->id, InfrastructureKind::kInternal, "the policy cannot act: " + move.problem,
                    true);
@@ -164,7 +166,10 @@ void WorkerCore::Impl::PollPolicy() {
     agenda.Touch(job->id);
     EpisodeWork& work = *job->episode();
     if (!CatchUp(*job, work) || work.episode.state() != Episode::State::kPolicysTurn) continue;
-    const AskMove question{++last_id, job->id.value(), work.episode.MoveSeed()};
+    AskMove question{++last_id, job->id.value(), work.episode.MoveSeed(),
+                     work.episode.turns_left()};
+    if (const uint32_t turn = work.episode.done().evaluations; turn < work.job.demonstration.size())
+      question.demonstration = work.job.demonstration[turn];
     work.episode.Asked();
     desk.MoveAsked(now, question.id, job->id);
     Ask(question);

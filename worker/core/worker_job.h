@@ -22,6 +22,10 @@ struct EpisodeWork {
   bool open = false;      // the policy has heard of it ...
   uint32_t told = 0;      // ... and knows so many of its steps
   TimePoint ask_again{};  // for the steps that it does not know: not before
+  bool baseline_asked = false;
+  bool baseline_prepared = false;
+
+  bool AwaitsBaseline() const { return job.compile_baseline && !baseline_prepared; }
 };
 
 struct EvaluationWork {
@@ -51,7 +55,10 @@ struct WorkerJob {
 
   EpisodeWork* episode() { return std::get_if<EpisodeWork>(&work); }
   const EpisodeWork* episode() const { return std::get_if<EpisodeWork>(&work); }
-  bool WaitsFor(int lane) const { return device_index == lane && task && !ready.empty(); }
+  bool WaitsFor(int lane) const {
+    return device_index == lane && task && !ready.empty() &&
+           !(episode() != nullptr && episode()->AwaitsBaseline());
+  }
   // Nothing left to run; results may still wait for their acknowledgement.
   bool Finished() const {
     const EpisodeWork* one = episode();

@@ -14,6 +14,8 @@ constexpr int kCopies = 3;
 // take most of a minute.
 constexpr int kDeaths = 8;
 
+bool ForServers(const WeightsAnnouncement& weights) { return weights.kind != WeightsKind::kPolicy; }
+
 }  // namespace
 
 WeightsBook::Entry& WeightsBook::Touch(RunId run) {
@@ -35,6 +37,7 @@ bool WeightsBook::Announce(const WeightsAnnouncement& announcement) {
   Entry& entry = Touch(announcement.run);
   // The same version again may name another endpoint: the learner came back.
   if (announcement.version >= entry.announced.version) entry.announced = announcement;
+  if (ForServers(entry.announced)) entry.pulled = entry.announced.version;
   return entry.pulled != PolicyVersion{} && announcement.version <= entry.pulled &&
          (entry.policy.kind.empty() || entry.loaded == entry.pulled);
 }
@@ -142,7 +145,7 @@ std::optional<std::string> WeightsBook::Hopeless(RunId run, PolicyVersion wanted
 }
 
 bool WeightsBook::MayPull(const Entry& entry) const {
-  return !entry.pulling && entry.announced.version > entry.pulled &&
+  return !ForServers(entry.announced) && !entry.pulling && entry.announced.version > entry.pulled &&
          entry.announced.version > entry.refused;
 }
 
@@ -163,7 +166,13 @@ std::string WeightsBook::TakeSpare(RunId run, const std::optional<LoadWeights>& 
 
 std::optional<LoadWeights> WeightsBook::NextLoad() const {
   for (const auto& [run, entry] : runs_) {
-    if (entry.policy.kind.empty() || entry.path.empty() || entry.pulled <= entry.loaded) continue;
+    if (entry.policy.kind.empty() || entry.pulled <= entry.loaded) continue;
+    if (ForServers(entry.announced))
+      return LoadWeights{.run = run,
+                         .version = entry.pulled,
+                         .spec = entry.policy,
+                         .for_servers = entry.announced};
+    if (entry.path.empty()) continue;
     return LoadWeights{
         .run = run, .version = entry.pulled, .path = entry.path, .spec = entry.policy};
   }

@@ -3,7 +3,8 @@
 // A run's weights move announced -> pulled -> loaded; each only forwards. They are loaded once the
 // run's policy is known, which its first job tells; until then being on disk counts as
 // in use. A version that the policy takes in no fresh copy either, or dies over again and again, is
-// refused: only a newer one is pulled.
+// refused: only a newer one is pulled. A language model's weights count as pulled when they are
+// announced, because the policy only passes the announcement on to its servers' pullers.
 #pragma once
 
 #include <map>

@@ -25,6 +25,8 @@ struct EvaluationSteps {
   TimingRules rules;           // of the kind of device
   bool fresh_process = false;  // a confirmation trusts no process that ran anything before
   bool all_baselines = false;  // timed beside eager
+  bool compile_baseline =
+      false;  // Without all baselines, only torch.compile is timed beside eager.
 };
 
 // verify: every edge and train case, nothing timed. screen: train cases, coarse (2 %). measure:

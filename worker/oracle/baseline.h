@@ -1,6 +1,6 @@
 // What a candidate is timed against: the reference, run in one of several ways. Verdicts and scores
 // are relative to eager PyTorch alone; the others are timed beside it when a candidate is
-// confirmed. Thread-compatible: the oracle's one thread.
+// confirmed, or when its run asks for it. Thread-compatible: the oracle's one thread.
 #pragma once
 
 #include <memory>

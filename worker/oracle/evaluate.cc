@@ -102,7 +102,8 @@ Outcome Judge::Run(const EvaluateRequest& request, PartTimes& parts, EvaluateRep
     return Know(request.task);
   }();
   if (!known) return InfrastructureFrom(known.error());
-  const EvaluationSteps steps = PlanEvaluation(request.task, device_.facts().kind, request.depth);
+  EvaluationSteps steps = PlanEvaluation(request.task, device_.facts().kind, request.depth);
+  steps.compile_baseline = request.compile_baseline;
   if (steps.fresh_process) runner_.Discard("a confirmation takes a fresh process");
 
   Bench bench{.device = device_,

@@ -4,10 +4,14 @@
 // warpsmith-oracle --packages auto|host|cuda SUITE...: tells tools/baselines what to make for this
 // machine.
 //
+// warpsmith-oracle --task-packages host|cuda ARCHITECTURE FILE: the same for a worker, which has
+// written one task into FILE as JSON. It opens no device.
+//
 // warpsmith-oracle --lint auto|host|cuda SUITE...: looks for tasks that cannot be used, or cheated.
 #include <malloc.h>
 
 #include <filesystem>
+#include <iostream>
 #include <map>
 #include <memory>
 #include <string>
@@ -17,9 +21,11 @@
 
 #include "common/model/device_kind.h"
 #include "common/runtime/child_flags.h"
+#include "common/runtime/files.h"
 #include "common/runtime/log.h"
 #include "common/runtime/subprocess.h"
 #include "common/wire/codec.h"
+#include "common/wire/from_json.h"
 #include "worker/cuda/cuda_oracle_device.h"
 #include "worker/cuda/device_facts.h"
 #include "worker/cuda/torch_cuda.h"
@@ -125,6 +131,19 @@ int ListPackages(const std::string& device, const std::vector<std::string>& suit
   return PrintOrders(suites, facts.kind, PackagePlatform(facts));
 }
 
+Status ListTaskPackages(const std::string& device, const std::string& architecture,
+                        const std::string& file) {
+  const DeviceFacts facts{.kind = device == "cuda" ? DeviceKind::kCuda : DeviceKind::kHost,
+                          .architecture = architecture};
+  ASSIGN_OR_RETURN(const std::string text, ReadFile(file));
+  Task task;
+  RETURN_IF_ERROR(FromJson(Json::parse(text, nullptr, false), task));
+  // A reference that an oracle would refuse never reaches PyTorch's compiler.
+  ConfigureTorch(1);
+  RETURN_IF_ERROR(Reference::Compile(task, DeviceKind::kHost, 0));
+  return PrintOrders(task, facts.kind, PackagePlatform(facts));
+}
+
 int Lint(const std::string& device, const std::vector<std::string>& suites) {
   ConfigureTorch(1);
   LintSettings settings{.device = device};
@@ -153,6 +172,11 @@ int main(int argc, char** argv) {
   }
   if (argc > 3 && std::string_view(argv[1]) == "--packages")
     return warpsmith::ListPackages(argv[2], {argv + 3, argv + argc});
+  if (argc == 5 && std::string_view(argv[1]) == "--task-packages") {
+    const warpsmith::Status listed = warpsmith::ListTaskPackages(argv[2], argv[3], argv[4]);
+    if (!listed) std::cerr << listed.error().message << "\n";
+    return listed ? 0 : warpsmith::ExitStatus(listed.error().code);
+  }
   const auto status = warpsmith::Run(argc, argv);
   if (status) return *status;
   warpsmith::LogError("usage", {{"is", "warpsmith-oracle --device host|cuda --index N --fd F"},

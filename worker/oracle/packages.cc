@@ -51,6 +51,15 @@ Result<PackageOrder> OrderPackage(const Task& task, const Case& timed_case, Devi
   return made;
 }
 
+Status PrintOrders(const Task& task, DeviceKind kind, const std::string& platform) {
+  for (const Case& of : CasesOf(task, kind)) {
+    if (of.role == CaseRole::kEdge) continue;
+    ASSIGN_OR_RETURN(const PackageOrder order, OrderPackage(task, of, kind, platform));
+    std::cout << order.json << "\n";
+  }
+  return {};
+}
+
 int PrintOrders(std::span<const std::string> suites, DeviceKind kind, const std::string& platform) {
   for (const std::string& path : suites) {
     const auto suite = LoadSuite(path);
@@ -59,14 +68,9 @@ int PrintOrders(std::span<const std::string> suites, DeviceKind kind, const std:
       return ExitStatus(suite.error().code);
     }
     for (const Task& task : suite->tasks)
-      for (const Case& of : CasesOf(task, kind)) {
-        if (of.role == CaseRole::kEdge) continue;
-        const auto order = OrderPackage(task, of, kind, platform);
-        if (!order) {
-          std::cerr << path << ": " << order.error().message << "\n";
-          return ExitStatus(order.error().code);
-        }
-        std::cout << order->json << "\n";
+      if (const Status printed = PrintOrders(task, kind, platform); !printed) {
+        std::cerr << path << ": " << printed.error().message << "\n";
+        return ExitStatus(printed.error().code);
       }
   }
   return std::cout.flush() ? 0 : ExitStatus(ErrorCode::kExhausted);

@@ -21,6 +21,9 @@ struct PackageOrder {
 Result<PackageOrder> OrderPackage(const Task& task, const Case& timed_case, DeviceKind kind,
                                   const std::string& platform);
 
+// Prints the orders of a task's timed cases, a line each.
+[[nodiscard]] Status PrintOrders(const Task& task, DeviceKind kind, const std::string& platform);
+
 // Prints the orders of every case that is timed, a line each. The exit status.
 int PrintOrders(std::span<const std::string> suites, DeviceKind kind, const std::string& platform);
 

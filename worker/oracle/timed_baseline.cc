@@ -43,9 +43,11 @@ void TimedBaseline::Forget() {
 
 std::vector<TimedBaseline> MakeOthersReady(const BaselineKinds& kinds, const BaselineCase& of,
                                            const std::function<Result<bool>(const Values&)>& right,
-                                           std::vector<MissingBaseline>& missing) {
+                                           std::vector<MissingBaseline>& missing,
+                                           std::string_view only) {
   std::vector<TimedBaseline> ready;
   for (const auto& kind : kinds.others) {
+    if (!only.empty() && kind->name() != only) continue;
     const auto lacks = [&](const std::string& why) { AddMissing(missing, {kind->name(), why}); };
     auto made = kind->MakeReady(of);
     if (!made) {

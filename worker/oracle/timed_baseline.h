@@ -30,10 +30,12 @@ struct TimedBaseline {
 };
 
 // Those of the kinds that can run the case, and give right values on what the first set holds now.
-// Why the others are missing is added to `missing`.
+// Why the others are missing is added to `missing`. `only`, unless empty, names the one kind to
+// try.
 std::vector<TimedBaseline> MakeOthersReady(const BaselineKinds& kinds, const BaselineCase& of,
                                            const std::function<Result<bool>(const Values&)>& right,
-                                           std::vector<MissingBaseline>& missing);
+                                           std::vector<MissingBaseline>& missing,
+                                           std::string_view only = "");
 
 // Once for each baseline and reason, however many cases have it.
 void AddMissing(std::vector<MissingBaseline>& missing, MissingBaseline one);

@@ -8,6 +8,7 @@
 #include <numeric>
 #include <utility>
 
+#include "common/model/run.h"
 #include "common/suite/expression.h"
 #include "common/suite/task_shapes.h"
 #include "worker/oracle/timed_baseline.h"
@@ -197,7 +198,8 @@ Ending CaseTimer::Eager(size_t set) {
 
 // On a content that counts for nobody.
 Ending CaseTimer::MakeOthersReady() {
-  if (!steps_.all_baselines || bench_.baselines.others.empty()) return std::nullopt;
+  if (!(steps_.all_baselines || steps_.compile_baseline) || bench_.baselines.others.empty())
+    return std::nullopt;
   const PartClock part(bench_.parts, "others_ready_ms");
   if (auto ending = Fill(0)) return ending;
   const auto truth = judge_->TruthFor(bench_.known.reference(), *sets_[0], plan_.buffers);
@@ -207,7 +209,7 @@ Ending CaseTimer::MakeOthersReady() {
   others_ = warpsmith::MakeOthersReady(
       bench_.baselines, ToRun(),
       [&](const Values& got) { return judge_->IsRightBaseline(*sets_[0], got, *eager, *truth); },
-      missing_);
+      missing_, steps_.all_baselines ? "" : kCompileBaseline);
   return std::nullopt;
 }
 

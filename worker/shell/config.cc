@@ -21,7 +21,12 @@ Result<ConfigAction> LoadConfig(int argc, const char* const* argv, WorkerConfig*
       "device", &config->device,
       {.purpose = "auto (every GPU, else the host), cuda, host, or simulated", .required = true});
   table.Add("capacity", &config->capacity,
-            {.purpose = "episodes and lists of candidates held at once", .least = 1, .most = 1024});
+            {.purpose = "episodes and evaluation jobs held at once; 0: 32 per GPU",
+             .least = 0,
+             .most = 1024});
+  table.Add("reserved_gpus", &config->reserved_gpus,
+            {.purpose = "indices of GPUs to leave to training and sampling, as 0,1; ignored if the "
+                        "machine has no other GPU"});
   table.Add("directory", &config->directory,
             {.purpose = "folder for logs, weights and compilers' scratch", .required = true});
   table.Add(
@@ -44,6 +49,11 @@ Result<ConfigAction> LoadConfig(int argc, const char* const* argv, WorkerConfig*
       {.purpose = "folder of compiled references, which confirmations time candidates against "
                   "too (tools/baselines makes it); empty: none",
        .environment = "WARPSMITH_BASELINES"});
+  table.Add("baseline_builders", &config->baseline_builders,
+            {.purpose = "torch.compile packages to build at once for runs that name that baseline; "
+                        "builds are not sandboxed; 0: none",
+             .least = 0,
+             .most = 64});
   table.Add("clockd", &config->clockd,
             {.purpose = "directory of this host's warpsmith-clockd, which locks the clocks of GPUs "
                         "while they measure; empty: clocks are observed",

@@ -10,19 +10,23 @@
 
 namespace warpsmith {
 
+constexpr int kCapacityPerDevice = 32;
+
 struct WorkerConfig {
   std::string coordinator = kDefaultCoordinatorAddress;
   std::string keys;
   std::string metrics;
   std::string device = "auto";  // auto, cuda, host, simulated
-  int capacity = 32;
+  int capacity = 0;             // 0: kCapacityPerDevice for each device
+  std::string reserved_gpus;
   std::string directory = "worker";
   int compilers = 0;
   std::string cache_directory;  // empty: compiled/ in `directory`
   int64_t cache_mb = 1024;
   Duration drain_grace = std::chrono::seconds(30);
   std::string baselines;  // folder of compiled references (tools/baselines); empty: none
-  std::string clockd;     // directory of the host's; empty: clocks are observed
+  int baseline_builders = 0;
+  std::string clockd;  // directory of the host's; empty: clocks are observed
   int clock_mhz = 0;
   Duration gpu_watch = std::chrono::seconds(10);
   std::string policies = "grammar,random";

@@ -135,7 +135,8 @@ EvaluateReply Lane::Converse(const LaneOrder& order, uint32_t locked_clock_mhz) 
                                      .seed = order.seed,
                                      .failed_on = order.failed_on,
                                      .profile = order.profile,
-                                     .look = order.look})) {
+                                     .look = order.look,
+                                     .compile_baseline = order.compile_baseline})) {
     return failed("the oracle takes no orders");
   }
   bool in_stage = false;

@@ -88,10 +88,18 @@ class Loop {
                              .failed_on = std::move(effect.failed_on),
                              .profile = effect.profile,
                              .compile_only = effect.compile_only,
-                             .look = std::move(effect.look)},
+                             .look = std::move(effect.look),
+                             .compile_baseline = effect.compile_baseline},
                             [&inbox = parts_.inbox, id = effect.id](Evaluation&& evaluation) {
                               inbox.Tell(Evaluated{id, std::move(evaluation), WallClockMs()});
                             });
+  }
+  void Do(PrepareBaseline effect) {
+    parts_.evaluator.PrepareBaseline(
+        std::move(effect.task), effect.device_index,
+        [&inbox = parts_.inbox, job = effect.job](const Status& status) {
+          inbox.Tell(BaselinePrepared{job, status ? "" : status.error().message});
+        });
   }
   void Do(AskPolicy effect) { parts_.ask_policy(std::move(effect)); }
   void Do(PullWeights effect) { parts_.pull_weights(std::move(effect)); }

@@ -107,6 +107,7 @@ Status PolicyChild::Start() {
   if (!options_.models.empty()) {
     start.argv.push_back("--models");
     start.argv.push_back(options_.models);
+    start.argv.insert(start.argv.end(), {"--devices", std::to_string(options_.devices)});
   }
   if (!options_.log_directory.empty()) start.stderr_path = options_.log_directory / "policy.log";
   ASSIGN_OR_RETURN(Subprocess child, Subprocess::Start(start));

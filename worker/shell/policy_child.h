@@ -23,6 +23,7 @@ class PolicyChild {
   struct Options {
     std::filesystem::path program;
     std::string models;                                         // its file of them; empty: none
+    int devices = 1;                                            // of the worker
     std::filesystem::path log_directory;                        // empty: this process's stderr
     Duration answer = std::chrono::minutes(5);                  // silence with open questions: hung
     Duration restart_backoff = std::chrono::milliseconds(200);  // doubles, up to ten seconds

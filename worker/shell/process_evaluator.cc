@@ -17,6 +17,7 @@
 #include "common/runtime/sha256.h"
 #include "common/suite/library_step.h"
 #include "worker/judgement/nearby_case.h"
+#include "worker/shell/baseline_builder.h"
 #include "worker/shell/compiled.h"
 #include "worker/shell/compiler_pool.h"
 #include "worker/shell/cores.h"
@@ -52,6 +53,15 @@ int CountDevices(const DeviceNodes& kind) {
 
 }  // namespace
 
+std::vector<int> UnreservedDevices(int count, const std::vector<int>& reserved) {
+  std::vector<int> all, free;
+  for (int index = 0; index < count; ++index) {
+    all.push_back(index);
+    if (std::ranges::find(reserved, index) == reserved.end()) free.push_back(index);
+  }
+  return free.empty() ? all : free;
+}
+
 ChildPrograms ChildPrograms::Installed() {
   fs::path folder = ProgramDirectory();
   return {folder / "warpsmith-compiler", folder / "warpsmith-oracle", folder / "warpsmith-runner"};
@@ -62,12 +72,13 @@ struct ProcessEvaluator::Impl {
   std::vector<DeviceFacts> devices;
   std::vector<std::unique_ptr<Lane>> lanes;  // outlive the pool, whose threads call them
   std::unique_ptr<CompilerPool> pool;
+  std::unique_ptr<BaselineBuilder> builder;
   const uint64_t secret = SecretSeed();
 
   // Starts the lanes of one kind; those that cannot work are left out. The reason of the last one.
   std::string StartLanes(DeviceKind kind, int count, const std::vector<int>& cores) {
     std::vector<std::unique_ptr<Lane>> started;
-    for (int index = 0; index < count; ++index) {
+    for (const int index : UnreservedDevices(count, options.reserved_gpus)) {
       started.push_back(std::make_unique<Lane>(LaneOptions{.kind = kind,
                                                            .index = index,
                                                            .programs = options.programs,
@@ -153,6 +164,11 @@ Result<std::unique_ptr<ProcessEvaluator>> ProcessEvaluator::Start(Options option
                                         .cache_directory = options.cache_directory,
                                         .cores = cores_owned ? cores.rest : std::vector<int>{},
                                         .limits = options.limits}));
+  impl->builder = std::make_unique<BaselineBuilder>(
+      BaselineBuilder::Options{.folder = options.baselines,
+                               .builders = options.baseline_builders,
+                               .oracle = options.programs.oracle,
+                               .cores = cores_owned ? cores.rest : std::vector<int>{}});
   return std::unique_ptr<ProcessEvaluator>(new ProcessEvaluator(std::move(impl)));
 }
 
@@ -183,6 +199,11 @@ Outcome ProcessEvaluator::TryCompiler(int device_index) {
   return ended.get_future().get();
 }
 
+void ProcessEvaluator::PrepareBaseline(SharedTask task, int device_index,
+                                       const std::function<void(Status)>& done) {
+  impl_->builder->Prepare(*task, impl_->devices.at(static_cast<size_t>(device_index)), done);
+}
+
 void ProcessEvaluator::Submit(EvaluationOrder order, std::function<void(Evaluation)> done) {
   CHECK(order.device_index >= 0 && static_cast<size_t>(order.device_index) < impl_->devices.size(),
         "an order names one of the evaluator's lanes");
@@ -204,6 +225,7 @@ void ProcessEvaluator::Submit(EvaluationOrder order, std::function<void(Evaluati
   auto compiled = [lane, log_bytes, record = std::move(record), task = std::move(order.task),
                    failed_on = std::move(order.failed_on), profile = order.profile,
                    compile_only = order.compile_only, look = std::move(order.look),
+                   compile_baseline = order.compile_baseline,
                    done = std::move(done)](CompileDone result) mutable {
     record.stages.push_back({Stage::kCompile, result.ms});
     if (auto* outcome = std::get_if<Outcome>(&result.result)) {
@@ -228,6 +250,7 @@ void ProcessEvaluator::Submit(EvaluationOrder order, std::function<void(Evaluati
                   .failed_on = std::move(failed_on),
                   .profile = profile,
                   .look = std::move(look),
+                  .compile_baseline = compile_baseline,
                   .done = [log_bytes, record = std::move(record), done = std::move(done)](
                               EvaluateReply reply, std::optional<GpuState> gpu) mutable {
                     record.outcome = std::move(reply.outcome);

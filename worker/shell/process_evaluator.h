@@ -53,8 +53,13 @@ struct ProcessEvaluatorOptions {
   ChildPrograms programs = ChildPrograms::Installed();
   EvaluationLimits limits;
   std::filesystem::path baselines;  // compiled references (tools/baselines), or empty
+  int baseline_builders = 0;        // packages that are built into `baselines` at once
+  std::vector<int> reserved_gpus;   // Their indices are skipped, unless there is no other GPU.
   MakeClockLock clock_lock;         // for devices that have a UUID; none: clocks are observed
 };
+
+// Returns the indices below `count` that are not reserved, or all of them if that leaves none.
+std::vector<int> UnreservedDevices(int count, const std::vector<int>& reserved);
 
 class ProcessEvaluator : public Evaluator {
  public:
@@ -67,6 +72,8 @@ class ProcessEvaluator : public Evaluator {
 
   std::vector<DeviceFacts> Devices() const override;
   void Submit(EvaluationOrder order, std::function<void(Evaluation)> done) override;
+  void PrepareBaseline(SharedTask task, int device_index,
+                       const std::function<void(Status)>& done) override;
 
   // Has a candidate that is right compiled for a lane's device: Correct{}, or what stands in the
   // way. Blocks.

@@ -521,5 +521,10 @@ TEST_F(Supervisor, ScratchFoldersGoWithTheirCompilers) {
   EXPECT_TRUE(fs::is_empty(options_.scratch_directory));
 }
 
+TEST(UnreservedDevices, SkipsReservedGpusUnlessThereIsNoOther) {
+  EXPECT_EQ(UnreservedDevices(4, {0, 2, 9}), (std::vector{1, 3}));
+  EXPECT_EQ(UnreservedDevices(1, {0}), std::vector{0});
+}
+
 }  // namespace
 }  // namespace warpsmith

@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 
+#include "common/base/parse.h"
 #include "common/model/device_kind.h"
 #include "common/model/policy_kind.h"
 #include "common/net/zmq_transport.h"
@@ -65,6 +66,17 @@ Result<std::unique_ptr<Evaluator>> MakeEvaluator(const WorkerConfig& config, con
   fs::remove_all(scratch, ignored);  // of a worker that was killed
   const fs::path cache = config.cache_directory.empty() ? fs::path(config.directory) / "compiled"
                                                         : fs::path(config.cache_directory);
+  fs::path baselines = config.baselines;
+  if (config.baseline_builders > 0) {
+    if (baselines.empty()) baselines = fs::path(config.directory) / "baselines";
+    RETURN_IF_ERROR(MakeDirectories(baselines));
+  }
+  std::vector<int> reserved;
+  for (const std::string& word : SplitWords(config.reserved_gpus)) {
+    const auto index = ParseWhole<int>(word);
+    if (!index) return Fail(ErrorCode::kInvalidInput, "reserved_gpus: write GPU indices, as 0,1");
+    reserved.push_back(*index);
+  }
   EvaluationLimits limits;
   limits.cache_file_bytes = static_cast<uint64_t>(config.cache_mb) << 20;
   ASSIGN_OR_RETURN(
@@ -75,7 +87,9 @@ Result<std::unique_ptr<Evaluator>> MakeEvaluator(const WorkerConfig& config, con
                                .scratch_directory = scratch,
                                .cache_directory = cache,
                                .limits = limits,
-                               .baselines = config.baselines,
+                               .baselines = baselines,
+                               .baseline_builders = config.baseline_builders,
+                               .reserved_gpus = reserved,
                                .clock_lock = LocksOfClockd(config.clockd, config.clock_mhz)}));
   // Such a lane owns its cores; this thread and what it starts from here on use the others.
   if (TraitsOf(evaluator->Devices().front().kind).shares_host_cores) {
@@ -127,9 +141,11 @@ Result<Exit> RunWorkerProcess(const WorkerConfig& config, StopSignals& signals) 
   std::shared_ptr<DealerTransport> transport = std::move(connected);
   WorkerInbox inbox(*transport);
   auto tell = [&](WorkerEvent event) { inbox.Tell(std::move(event)); };
+  const auto devices = static_cast<int>(evaluator->Devices().size());
   std::optional<PolicyChild> child;
   if (!policies.empty()) {
-    PolicyChild::Options options{.program = policy, .models = config.models, .log_directory = logs};
+    PolicyChild::Options options{
+        .program = policy, .models = config.models, .devices = devices, .log_directory = logs};
     if (!config.models.empty()) options.answer = kLongestThought;
     child.emplace(std::move(options), tell);
   }
@@ -151,7 +167,8 @@ Result<Exit> RunWorkerProcess(const WorkerConfig& config, StopSignals& signals) 
                  .place = folder.empty() ? host : fmt::format("{}/{}", host, folder),
                  .devices = Offered(evaluator->Devices(), config),
                  .policies = policies,
-                 .capacity = static_cast<uint32_t>(config.capacity),
+                 .capacity = static_cast<uint32_t>(
+                     config.capacity > 0 ? config.capacity : kCapacityPerDevice * devices),
                  .longest_answer =
                      config.models.empty() ? WorkerCoreOptions().longest_answer : kLongestThought,
                  .drain_grace = config.drain_grace,

@@ -1,0 +1,72 @@
+// The compile baseline, demonstrations, and weights that go to a model's servers.
+#include <gtest/gtest.h>
+
+#include "worker/core/testing_story.h"
+
+namespace warpsmith {
+namespace {
+
+using LanguageModelEpisodes = WorkerStory;
+
+TEST_F(LanguageModelEpisodes, OnlyItsOwnEvaluationWaitsForABaselineAndItsLeaseIsRenewed) {
+  Welcome();
+  EpisodeJob job = Rollout(0, 1);
+  job.compile_baseline = true;
+  Assign(1, job);
+  Assign(2, Rollout(1, 1));
+  PolicyActs();
+  PolicyActs();
+  ASSERT_EQ(evaluate_.size(), 1U);
+  EXPECT_FALSE(evaluate_.front().compile_baseline);
+  Judge(CorrectAt(1));
+  PassInTouch(600s);
+  sent_.clear();
+  PassInTouch(10s);
+  EXPECT_TRUE(std::ranges::any_of(Sent<Progress>(),
+                                  [](const Progress& one) { return one.job == JobId(1); }));
+  ASSERT_EQ(prepare_.size(), 1U);
+  Happens(BaselinePrepared{JobId(1)});
+  ASSERT_EQ(evaluate_.size(), 1U);
+  EXPECT_TRUE(evaluate_.front().compile_baseline);
+}
+
+TEST_F(LanguageModelEpisodes, AWorkerWithoutTheBaselineRefusesTheRun) {
+  Welcome();
+  EpisodeJob job = Rollout(0, 1);
+  job.compile_baseline = true;
+  Assign(1, job);
+  Happens(BaselinePrepared{JobId(1), "no packages"});
+  EXPECT_TRUE(Sent<JobFailed>().at(0).policy_refuses);
+}
+
+TEST_F(LanguageModelEpisodes, ThePolicyGetsTheDemonstrationAndTheTurnsLeft) {
+  Welcome();
+  EpisodeJob job = Rollout(0, 2);
+  job.demonstration = {"first", "second"};
+  Assign(1, job);
+  PolicyActs();
+  Judge(CorrectAt(1));
+  const auto question = std::get<AskMove>(asked_.at(0));
+  EXPECT_EQ(question.demonstration, "second");
+  EXPECT_EQ(question.turns_left, 1U);
+}
+
+TEST_F(LanguageModelEpisodes, AnAdapterIsPassedOnInsteadOfPulledAndAFailedUpdateHandsTheJobBack) {
+  Welcome();
+  const WeightsAnnouncement weights{
+      .run = RunId(3), .version = {1, 4}, .kind = WeightsKind::kAdapter};
+  Hear(weights);
+  EpisodeJob job = Rollout(0, 1);
+  job.min_version = weights.version;
+  Assign(1, job);
+  const auto load = std::get<LoadWeights>(asked_.at(0));
+  EXPECT_EQ(load.for_servers, weights);
+  Happens(PolicyReplied{WeightsLoaded{load.id, load.run, load.version}});
+  Happens(PolicyReplied{
+      Move{.id = std::get<AskMove>(asked_.at(1)).id, .problem = "HTTP 400", .weights_held = true}});
+  EXPECT_TRUE(Sent<JobFailed>().at(0).weights_held);
+  EXPECT_TRUE(pulls_.empty());
+}
+
+}  // namespace
+}  // namespace warpsmith

@@ -1,0 +1,62 @@
+// Builds the packages of the torch.compile baseline (worker/oracle/packages.h) in the background,
+// once per task and kind of device. The folder is the cache, so workers may share it.
+#pragma once
+
+#include <condition_variable>
+#include <deque>
+#include <filesystem>
+#include <functional>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <stop_token>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "common/base/result.h"
+#include "common/runtime/subprocess.h"
+#include "schema/device.h"
+#include "schema/task.h"
+
+namespace warpsmith {
+
+// Thread-safe. Destruction kills the builds under way without calling their callbacks.
+class BaselineBuilder {
+ public:
+  struct Options {
+    std::filesystem::path folder;  // of all packages; empty: there is none
+    int builders = 0;              // With 0, it only checks that the packages exist.
+    std::filesystem::path oracle;  // warpsmith-oracle, which names the packages of a task
+    std::vector<int> cores;        // for the builds; empty: any
+  };
+  using Done = std::function<void(Status)>;
+
+  explicit BaselineBuilder(Options options) : options_(std::move(options)) {}
+
+  // As Evaluator::PrepareBaseline. `done` must not block.
+  void Prepare(const Task& task, const DeviceFacts& device, const Done& done);
+
+ private:
+  struct Request {
+    std::string key;
+    std::string task;  // as JSON
+    DeviceFacts device;
+  };
+
+  void Work(const std::stop_token& stop);
+  [[nodiscard]] Status Build(const Request& request, const std::stop_token& stop) const;
+  // Returns the program's standard output, or an error with the end of its standard error.
+  [[nodiscard]] Result<std::string> RunProgram(SubprocessOptions program, const std::string& input,
+                                               const std::stop_token& stop) const;
+
+  const Options options_;
+  std::mutex mutex_;  // guards what follows
+  std::condition_variable_any queued_;
+  std::deque<Request> queue_;
+  // The callbacks that wait for each task, or nothing once the task is prepared.
+  std::map<std::string, std::optional<std::vector<Done>>> tasks_;
+  std::vector<std::jthread> threads_;  // They start with the first request.
+};
+
+}  // namespace warpsmith
