@@ -1,4 +1,5 @@
-// warpsmith-policy --fd F [--models FILE]: writes candidates for the supervisor that started it.
+// warpsmith-policy --fd F [--models FILE] [--devices N]: writes candidates for the supervisor that
+// started it.
 #include <utility>
 
 #include "common/model/policy_kind.h"
@@ -26,13 +27,18 @@ std::unique_ptr<Policy> Make(const PolicySpec& spec, Policy::Answer answer, Mode
 struct Start {
   UniqueFd parent;
   std::string models;
+  int devices = 1;
 };
 
 Result<Start> ReadStart(int argc, char** argv) {
-  ASSIGN_OR_RETURN(const ChildFlags flags, ChildFlags::Read(argc, argv, {"--fd", "--models"}));
+  ASSIGN_OR_RETURN(const ChildFlags flags,
+                   ChildFlags::Read(argc, argv, {"--fd", "--models", "--devices"}));
   Start start;
   if (flags.Has("--models")) {
     ASSIGN_OR_RETURN(start.models, flags.Text("--models"));
+  }
+  if (flags.Has("--devices")) {
+    ASSIGN_OR_RETURN(start.devices, flags.Whole("--devices"));
   }
   ASSIGN_OR_RETURN(start.parent, flags.Descriptor("--fd"));
   return start;
@@ -50,7 +56,7 @@ int main(int argc, char** argv) {
     return warpsmith::ExitStatus(start.error().code);
   }
   warpsmith::FrameSocket parent(std::move(start->parent));
-  warpsmith::ModelRoom models(start->models);
+  warpsmith::ModelRoom models(start->models, start->devices);
   const warpsmith::Status served = warpsmith::ServePolicies(
       parent, [&](const warpsmith::PolicySpec& spec, warpsmith::Policy::Answer answer) {
         return warpsmith::Make(spec, std::move(answer), models);

@@ -22,7 +22,8 @@ namespace warpsmith {
 class Policy {
  public:
   // An answer to AskMove::id. kInvalidInput: why this policy cannot write for the episode's task,
-  // now or later. Any other error is the process's: it ends, and a fresh one is asked again.
+  // now or later. kUnavailable: why its server lacks the run's newest weights; the run is held
+  // until that passes. Any other error is the process's: it ends, and a fresh one is asked again.
   using Answer = std::function<void(uint64_t id, Result<Generation> move)>;
 
   virtual ~Policy() = default;
@@ -44,6 +45,10 @@ class Policy {
   // error the old weights stay. No file is to be mapped or read afterwards: later weights are
   // written over it.
   virtual Status Load(const std::string& path, PolicyVersion version) = 0;
+  // For weights that go to a model's servers instead of this process: later moves use these.
+  virtual Status Follow(const WeightsAnnouncement& /*weights*/) {
+    return Fail(ErrorCode::kInvalidInput, "this policy has no server to load such weights");
+  }
 };
 
 }  // namespace warpsmith

@@ -3,32 +3,68 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <condition_variable>
+#include <functional>
+#include <utility>
 
 #include "common/model/policy_kind.h"
 #include "common/model/reply.h"
 #include "common/runtime/log.h"
+#include "common/wire/json.h"
 #include "policy/llm/core/prompt_data.h"
-#include "policy/llm/weight_updates.h"
+#include "policy/llm/core/replica_choice.h"
+#include "policy/llm/core/weights_name.h"
+#include "policy/llm/http_call.h"
 
 namespace warpsmith {
 namespace {
 
-constexpr Duration kLook = std::chrono::seconds(2);  // how often checkpoints are looked for
-constexpr int64_t kToolTokens = 120;                 // that its description takes
+constexpr int64_t kToolTokens = 120;    // that its description takes
 constexpr int64_t kLeastCall = 300;     // tokens of a call and an answer that say something
 constexpr int kMostFailuresInARow = 3;  // of a server, before the run fails
-constexpr int kMostReloads = 3;         // of the adapter for one question
+constexpr int kMostResends = 5;         // of one question, to servers that lack the weights
 
 Result<const ModelServer*> ServerFor(const PolicySpec& spec, const ModelRoom& room) {
   ASSIGN_OR_RETURN(const ModelServer* server, room.Find(WordOf(spec, "model")));
   if (spec.kind == kTrainedLlm) RETURN_IF_ERROR(CheckTrainable(*server));
-  if (server->embedded && server->socket.empty())
+  if (server->replicas.front().server.url.empty())
     return Fail(ErrorCode::kInvalidInput,
                 fmt::format("model {} has no `url`, and no embedded server runs for it: start "
                             "`warpsmith up --models FILE`, or give the model a `url`",
                             server->name));
+  if (spec.kind == kTrainedLlm && server->replicas.front().puller.url.empty())
+    return Fail(
+        ErrorCode::kInvalidInput,
+        fmt::format("model {} has no `puller`: start warpsmith-puller beside its server, and "
+                    "name it in the list of models (docs/llm-clusters.md)",
+                    server->name));
   return server;
+}
+
+Status PushTo(const ModelServer& server, size_t replica, const WeightsAnnouncement& weights,
+              const std::stop_token& stop) {
+  const HttpEndpoint& puller = server.replicas[replica].puller;
+  const auto reply = CallServer(puller, "/v1/weights", JsonLine(ToJson(weights)), stop);
+  if (reply) return {};
+  return Wrap(reply.error(), fmt::format("the puller of model {}, replica {}, for weights {}",
+                                         server.name, replica, ToString(weights.version)));
+}
+
+// Returns the version that wrote the reply, or nothing if the server had other weights than asked.
+std::optional<PolicyVersion> SampledVersion(const ModelAnswer& answer,
+                                            const WeightsAnnouncement& asked) {
+  if (const auto* none = std::get_if<NoModel>(&answer); none && none->unknown_model)
+    return std::nullopt;
+  const auto* reply = std::get_if<ModelReply>(&answer);
+  if (reply == nullptr || asked.kind == WeightsKind::kAdapter) return asked.version;
+  // Another worker may have moved the server on to a newer version.
+  const auto named = ParseWeightsName(reply->weights);
+  if (!named || named->run != asked.run || named->version < asked.version) return std::nullopt;
+  return named->version;
+}
+
+Generation DemonstrationOf(std::string kernel) {
+  if (!kernel.ends_with('\n')) kernel += '\n';
+  return {.next = Candidate{kernel}, .text = "```cuda\n" + kernel + "```", .demonstration = true};
 }
 
 void Charge(int64_t prompt_tokens, int64_t reply_tokens, const ModelServer& server,
@@ -80,39 +116,7 @@ std::span<const ToolCall> Newest(std::span<const ToolCall> calls, int64_t room) 
   return calls.last(count);
 }
 
-// Moves a server on to each checkpoint of its trainer.
-void KeepNewest(const ModelServer& server, const std::stop_token& stop) {
-  WeightUpdates updates(server, [&](const std::string& path, const std::string& body) {
-    // After a pause all is done to its end, so that the server goes on.
-    const bool may_end = body.empty() || path.starts_with("/pause");
-    return CallServer(server, path, body, may_end ? stop : std::stop_token());
-  });
-  std::mutex mutex;
-  std::condition_variable_any stopped;
-  std::unique_lock lock(mutex);
-  while (!stop.stop_requested()) {
-    updates.Look();
-    stopped.wait_for(lock, stop, kLook, [] { return false; });
-  }
-}
-
 }  // namespace
-
-ModelRoom::ModelRoom(const std::string& models_file)
-    : models_(models_file.empty() ? Result<ModelList>(ModelList()) : LoadModels(models_file)) {
-  if (!models_) {
-    LogError("models_unusable", {{"why", models_.error().message}});
-    return;
-  }
-  for (const auto& [name, server] : *models_)
-    if (!server.checkpoints.empty())
-      updates_.emplace_back([&server](std::stop_token stop) { KeepNewest(server, stop); });
-}
-
-Result<const ModelServer*> ModelRoom::Find(const std::string& name) const {
-  if (!models_) return tl::unexpected(models_.error());
-  return FindModel(*models_, name);
-}
 
 LlmPolicy::LlmPolicy(const PolicySpec& spec, Answer answer, ModelRoom& room)
     : room_(room),
@@ -127,10 +131,17 @@ LlmPolicy::LlmPolicy(const PolicySpec& spec, Answer answer, ModelRoom& room)
       renderer_(server_ ? (*server_)->prompts : ""),
       desk_(std::make_shared<Desk>()) {
   desk_->answer = std::move(answer);
-  if (spec.kind == kTrainedLlm && server_)
-    adapters_.emplace([server = *server_](const std::string& path, const std::string& body) {
-      return CallServer(*server, path, body, {});
-    });
+  desk_->client = &room.client();
+  if (!server_) return;
+  desk_->server = *server_;
+  if (spec.kind != kTrainedLlm) return;
+  desk_->weights = &weights_.emplace((*server_)->replicas.size(),
+                                     std::bind_front(PushTo, std::cref(**server_)), [desk = desk_] {
+                                       const std::lock_guard lock(desk->mutex);
+                                       if (desk->closed) return;
+                                       for (Request& request : std::exchange(desk->waiting, {}))
+                                         Dispatch(desk, std::move(request));
+                                     });
 }
 
 LlmPolicy::~LlmPolicy() {
@@ -146,7 +157,10 @@ LlmPolicy::~LlmPolicy() {
 
 void LlmPolicy::Open(uint64_t episode, const Task& task, const DeviceFacts& device) {
   const std::lock_guard lock(desk_->mutex);
-  desk_->episodes[episode] = {.task = &task, .device = device};
+  std::vector<size_t> open(server_ ? (*server_)->replicas.size() : 1);
+  for (const auto& [id, other] : desk_->episodes) ++open[other.replicas.front()];
+  desk_->episodes[episode] = {
+      .task = &task, .device = device, .replicas = RankReplicas(task.id.value(), open)};
 }
 
 void LlmPolicy::Tell(uint64_t episode, std::span<const Step> steps) {
@@ -155,13 +169,15 @@ void LlmPolicy::Tell(uint64_t episode, std::span<const Step> steps) {
   if (found == desk_->episodes.end()) return;
   for (const Step& step : steps) {
     found->second.attempts.Add(step);
-    if (const auto* generation = std::get_if<Generation>(&step))
-      if (const auto prompt = found->second.tokens.Expand(*generation); !prompt)
-        LogWarn("prompt_ids_corrupt", {{"why", prompt.error().message}});
+    const auto* generation = std::get_if<Generation>(&step);
+    if (generation == nullptr) continue;
+    found->second.texts.Expand(*generation);
+    if (const auto prompt = found->second.tokens.Expand(*generation); !prompt)
+      LogWarn("prompt_ids_corrupt", {{"why", prompt.error().message}});
   }
 }
 
-Result<ModelRequest> LlmPolicy::Prompt(const Episode& episode) {
+Result<ModelRequest> LlmPolicy::Prompt(const Episode& episode, uint32_t turns_left) {
   if (!prelude_page_) return tl::unexpected(prelude_page_.error());
   const std::vector<ToolCall>& calls = episode.attempts.calls();
   const int64_t room =
@@ -169,10 +185,11 @@ Result<ModelRequest> LlmPolicy::Prompt(const Episode& episode) {
   const int64_t last_call = calls.empty() ? 0 : TokensOf(calls.back());
   int64_t needed = 0;
   ModelRequest request;
-  for (const Detail detail : {Detail::kAll, Detail::kShortLogs, Detail::kNoHelpers,
-                              Detail::kNoBestText, Detail::kNoTexts}) {
-    const std::string data = PromptData(*episode.task, episode.device, episode.attempts,
-                                        *prelude_page_, tool_calls_, detail);
+  for (const Detail detail : {Detail::kAll, Detail::kShortLogs, Detail::kNoGuide,
+                              Detail::kNoHelpers, Detail::kNoBestText, Detail::kNoTexts}) {
+    const std::string data =
+        PromptData(*episode.task, episode.device, episode.attempts, *prelude_page_,
+                   {tool_calls_, turns_left, max_tokens_}, detail);
     request = {.model = (*server_)->model,
                .max_tokens = max_tokens_,
                .temperature = temperature_,
@@ -198,9 +215,7 @@ Result<ModelRequest> LlmPolicy::Prompt(const Episode& episode) {
                           needed, context_tokens_, max_tokens_, room));
 }
 
-void LlmPolicy::Ask(const AskMove& question) { Send(question, 0); }
-
-void LlmPolicy::Send(const AskMove& question, int reloads) {
+void LlmPolicy::Ask(const AskMove& question) {
   Episode episode;
   {
     const std::lock_guard lock(desk_->mutex);
@@ -214,63 +229,93 @@ void LlmPolicy::Send(const AskMove& question, int reloads) {
   if (!server_) return refuse(server_.error());
   if (!tools_.empty() && !(*server_)->dialect->chat)
     return refuse({ErrorCode::kInvalidInput, "policy.tools: models that know no chat call none"});
-  Result<ModelRequest> request = Prompt(episode);
-  if (!request) return refuse(request.error());
-  request->seed = question.seed;
-  const auto adapter = adapters_ ? adapters_->newest() : nullptr;
-  // A move of version 0.0 makes the worker load the run's weights and ask again.
-  if (adapters_ && !adapter) return desk_->answer(question.id, Generation{});
-  if (adapter) {
-    request->model = adapter->name;
-    request->exact_sampling = true;
-  }
-  uint64_t failures = 0;
-  {
-    const std::lock_guard lock(desk_->mutex);
-    desk_->episodes.at(question.episode).asked = question.id;
-    failures = desk_->failures;
-  }
-  std::string body = WriteRequest(*(*server_)->dialect, *request);
-  const Request sent{.question = question,
-                     .server = *server_,
-                     .may_call = !tools_.empty() && request->may_call,
-                     .prompt_tokens = MostTokens(body),
-                     .max_tokens = max_tokens_,
-                     .adapter = adapter,
-                     .reloads = reloads,
-                     .failures_before = failures};
-  room_.client().Ask(question.id, **server_, std::move(body),
-                     [desk = desk_, sent](ModelAnswer answer, int timeouts) {
-                       Answered(*desk, sent, std::move(answer), timeouts);
-                     });
+  if (const std::string why = room_.UpdateFailure(**server_); !why.empty())
+    return desk_->answer(question.id, Fail(ErrorCode::kUnavailable, why));
+  Result<ModelRequest> prompt = Prompt(episode, question.turns_left);
+  if (!prompt) return refuse(prompt.error());
+  prompt->seed = question.seed;
+  const std::lock_guard lock(desk_->mutex);
+  desk_->episodes.at(question.episode).asked = question.id;
+  Dispatch(desk_,
+           {.question = question, .prompt = *std::move(prompt), .replicas = episode.replicas});
 }
 
-void LlmPolicy::Answered(Desk& desk, const Request& request, ModelAnswer answer, int timeouts) {
-  const std::lock_guard lock(desk.mutex);
-  const uint64_t id = request.question.id;
-  const auto found = desk.episodes.find(request.question.episode);
-  if (desk.closed || found == desk.episodes.end() || found->second.asked != id) return;
-  Episode& episode = found->second;
-  episode.asked = 0;
-  const auto* none = std::get_if<NoModel>(&answer);
-  if (none && none->status == 404 && request.adapter && request.reloads < kMostReloads)
-    return desk.unknown_adapter.push_back(request);
-  Result<Generation> move = MoveFor(desk, request, std::move(answer));
-  if (move) {
-    Charge(timeouts * request.prompt_tokens, timeouts * request.max_tokens, *request.server,
-           move->spent);
-    if (request.adapter) {
-      move->versions = {{0, request.adapter->version}};
-      // A coordinator of release 0.2, which has no trained models, would drop the shared prefix.
-      episode.tokens.Compress(*move);
+void LlmPolicy::Dispatch(const std::shared_ptr<Desk>& desk, Request request) {
+  std::vector<size_t> replicas = request.replicas;
+  if (desk->weights != nullptr) {
+    const bool samples = request.question.demonstration.empty();
+    if (samples) desk->weights->KeepAlive();
+    auto route = desk->weights->RouteFor(replicas);
+    // A move of version 0.0 makes the worker load the run's weights and ask again.
+    if (!route) return Finish(*desk, request, Generation{});
+    if (!samples) {
+      Generation move = DemonstrationOf(request.question.demonstration);
+      move.versions = {{0, route->weights.version}};
+      return Finish(*desk, request, std::move(move));
     }
+    if (!route->problem.empty())
+      return Finish(*desk, request, Fail(ErrorCode::kUnavailable, route->problem));
+    if (route->replicas.empty()) return desk->waiting.push_back(std::move(request));
+    replicas = std::move(route->replicas);
+    request.prompt.exact_sampling = true;
+    if (route->weights.kind == WeightsKind::kAdapter)
+      request.prompt.adapter = WeightsName(route->weights);
+    else
+      request.prompt.names_weights = true;
+    request.weights = std::move(route->weights);
+  }
+  std::string body = WriteRequest(*desk->server->dialect, request.prompt);
+  request.prompt_tokens = MostTokens(body);
+  request.failures_before = desk->failures;
+  desk->client->Ask(request.question.id, *desk->server, std::move(replicas), std::move(body),
+                    [desk, request](ModelAnswer answer, int timeouts) {
+                      const std::lock_guard lock(desk->mutex);
+                      Answered(desk, request, std::move(answer), timeouts);
+                    });
+}
+
+void LlmPolicy::Answered(const std::shared_ptr<Desk>& desk, Request request, ModelAnswer answer,
+                         int timeouts) {
+  const auto found = desk->episodes.find(request.question.episode);
+  if (desk->closed || found == desk->episodes.end() || found->second.asked != request.question.id)
+    return;
+  const auto version = request.weights ? SampledVersion(answer, *request.weights) : PolicyVersion{};
+  if (!version) {
+    if (++request.resends > kMostResends)
+      return Finish(*desk, request,
+                    Fail(ErrorCode::kUnavailable,
+                         fmt::format("the server of model {} does not serve weights {}, although "
+                                     "its puller has loaded them: "
+                                     "check that `url` and `puller` name the same server",
+                                     desk->server->name, ToString(request.weights->version))));
+    desk->weights->Recheck();
+    return Dispatch(desk, std::move(request));
+  }
+  Result<Generation> move = MoveFor(*desk, request, std::move(answer));
+  if (move) {
+    Charge(timeouts * request.prompt_tokens, timeouts * request.prompt.max_tokens, *desk->server,
+           move->spent);
+    if (request.weights) move->versions = {{0, *version}};
+  }
+  Finish(*desk, request, std::move(move));
+}
+
+void LlmPolicy::Finish(Desk& desk, const Request& request, Result<Generation> move) {
+  Episode& episode = desk.episodes.at(request.question.episode);
+  episode.asked = 0;
+  if (move) {
+    move->system = request.prompt.system;
+    move->user = request.prompt.user;
+    episode.texts.Compress(*move);
+    // A coordinator of release 0.2, which has no trained models, would drop the shared prefix.
+    if (desk.weights != nullptr) episode.tokens.Compress(*move);
     episode.attempts.Add(*move);
   }
-  desk.answer(id, std::move(move));
+  desk.answer(request.question.id, std::move(move));
 }
 
 Result<Generation> LlmPolicy::MoveFor(Desk& desk, const Request& request, ModelAnswer answer) {
-  const std::string& model = request.server->name;
+  const std::string& model = desk.server->name;
   const auto fail = [&](const std::string& what) {
     return Fail(ErrorCode::kInvalidInput, fmt::format("the server of model {} {}", model, what));
   };
@@ -284,7 +329,8 @@ Result<Generation> LlmPolicy::MoveFor(Desk& desk, const Request& request, ModelA
       LogInfo("model_served", {{"model", model}, {"as", desk.served}});
     }
     LogDebug("model_replied", {{"model", model}, {"tokens", reply->tokens}});
-    move = MoveOf(std::move(*reply), *request.server, request.may_call, request.prompt_tokens);
+    const bool may_call = !request.prompt.tools.empty() && request.prompt.may_call;
+    move = MoveOf(std::move(*reply), *desk.server, may_call, request.prompt_tokens);
     if (move.stop == GenerationStop::kInterrupted) {
       move.next = Candidate{};
       move.text = "it aborted its reply";
@@ -301,7 +347,7 @@ Result<Generation> LlmPolicy::MoveFor(Desk& desk, const Request& request, ModelA
   }
   desk.has_replied = true;
   desk.failures_in_a_row = 0;
-  if (!request.adapter) return move;
+  if (!request.weights) return move;
   if (move.prompt.empty() || move.ids.empty())
     return fail("returns no usable token ids and log-probabilities, which training needs");
   // Rounding can lift a certain token's above 0, which the learner would reject.
@@ -310,18 +356,9 @@ Result<Generation> LlmPolicy::MoveFor(Desk& desk, const Request& request, ModelA
 }
 
 void LlmPolicy::Work() {
-  std::vector<Request> again;
-  {
-    const std::lock_guard lock(desk_->mutex);
-    again.swap(desk_->unknown_adapter);
-  }
-  if (again.empty()) return;
-  const Status reloaded = adapters_->Reload();
-  for (const Request& request : again)
-    if (reloaded || reloaded.error().code == ErrorCode::kUnavailable)
-      Send(request.question, request.reloads + 1);
-    else
-      desk_->answer(request.question.id, Fail(ErrorCode::kInvalidInput, reloaded.error().message));
+  const std::lock_guard lock(desk_->mutex);
+  const auto samples = [](const auto& episode) { return episode.second.asked != 0; };
+  if (weights_ && std::ranges::any_of(desk_->episodes, samples)) weights_->KeepAlive();
 }
 
 void LlmPolicy::Close(uint64_t episode) {
@@ -330,16 +367,20 @@ void LlmPolicy::Close(uint64_t episode) {
     const std::lock_guard lock(desk_->mutex);
     const auto found = desk_->episodes.extract(episode);
     if (!found.empty()) asked = found.mapped().asked;
-    std::erase_if(desk_->unknown_adapter,
+    std::erase_if(desk_->waiting,
                   [&](const Request& request) { return request.question.episode == episode; });
   }
   if (asked != 0) room_.client().Drop(asked);
 }
 
-Status LlmPolicy::Load(const std::string& path, PolicyVersion version) {
-  if (!server_) return tl::unexpected(server_.error());
-  if (adapters_) return adapters_->Add(path, version);
+Status LlmPolicy::Load(const std::string&, PolicyVersion) {
   return Fail(ErrorCode::kInvalidInput, "a served model has its weights from its server");
+}
+
+// A model that cannot be used is reported with the first question.
+Status LlmPolicy::Follow(const WeightsAnnouncement& weights) {
+  if (weights_) weights_->Follow(weights);
+  return {};
 }
 
 }  // namespace warpsmith

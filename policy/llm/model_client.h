@@ -1,6 +1,6 @@
 // Asks model servers, any number of questions at once, on a thread of its own: at most as many at a
-// server as its `concurrency` says, in the order they came, tried again as core/tries.h says.
-// Redirects are not followed, so that a key reaches nobody else.
+// replica as its `concurrency` says, in the order they came, tried again as core/tries.h says. A
+// question goes to the first of its replicas that has not just been unavailable.
 #pragma once
 
 #include <condition_variable>
@@ -9,10 +9,10 @@
 #include <map>
 #include <memory>
 #include <mutex>
-#include <stop_token>
 #include <string>
 #include <thread>
 #include <variant>
+#include <vector>
 
 #include "policy/llm/model_list.h"
 
@@ -23,15 +23,9 @@ struct LostReply {  // nothing came that could be used: this turn is lost, the n
 };
 struct NoModel {  // nothing will come
   std::string why;
-  int status = 0;  // of HTTP; 0: there was none
+  bool unknown_model = false;  // The server does not know the model or adapter of the request.
 };
 using ModelAnswer = std::variant<ModelReply, LostReply, NoModel>;
-
-// What the server answers at a path behind its address without the /v1, asked once, on this thread,
-// with a JSON body; GET with none. kInvalidInput: it refuses, in its words; kUnavailable: it gave
-// no answer, or `stop` came first. Thread-safe.
-Result<std::string> CallServer(const ModelServer& server, const std::string& path,
-                               const std::string& body, std::stop_token stop);
 
 class ModelClient {
  public:
@@ -44,8 +38,10 @@ class ModelClient {
   ModelClient();
   ~ModelClient();  // drops all that is open
 
-  // `server` outlives the question. Thread-safe, as Drop.
-  void Ask(uint64_t id, const ModelServer& server, std::string body, Done done);
+  // `server` outlives the question. `replicas` are indices into its replicas, at least one, in
+  // order of preference. Thread-safe, as Drop.
+  void Ask(uint64_t id, const ModelServer& server, std::vector<size_t> replicas, std::string body,
+           Done done);
   // Its answer is not called once this has returned, unless it is being called just now.
   void Drop(uint64_t id);
 

@@ -6,10 +6,12 @@
 #include <algorithm>
 #include <array>
 #include <cstdlib>
+#include <set>
 #include <sstream>
 #define TOML_EXCEPTIONS 0
 #include <toml++/toml.h>
 
+#include "common/base/parse.h"
 #include "common/model/policy_kind.h"
 #include "common/runtime/files.h"
 #include "common/runtime/sha256.h"
@@ -21,16 +23,37 @@ constexpr size_t kMostListBytes = 1 << 20;
 
 class Reader {
  public:
-  Reader(std::string file, std::filesystem::path folder, ModelKeys keys)
-      : file_(std::move(file)), folder_(std::move(folder)), keys_(keys) {}
+  Reader(std::string file, std::filesystem::path folder, ModelListUse use)
+      : file_(std::move(file)), folder_(std::move(folder)), use_(std::move(use)) {}
 
   ModelServer Read(const std::string& name, const toml::table& table) {
-    constexpr std::array kKnown = {
-        "url",           "dialect",      "model",         "key_env",     "key_file",
-        "concurrency",   "timeout_s",    "patience_s",    "backoff_s",   "prompts",
-        "request",       "prompt_price", "reply_price",   "checkpoints", "base",
-        "dtype",         "train_device", "server_device", "ranks",       "micro_batch_tokens",
-        "step_timeout_s"};
+    constexpr std::array kKnown = {"url",
+                                   "dialect",
+                                   "model",
+                                   "key_env",
+                                   "key_file",
+                                   "concurrency",
+                                   "timeout_s",
+                                   "patience_s",
+                                   "backoff_s",
+                                   "prompts",
+                                   "request",
+                                   "prompt_price",
+                                   "reply_price",
+                                   "checkpoints",
+                                   "base",
+                                   "dtype",
+                                   "train_device",
+                                   "server_device",
+                                   "ranks",
+                                   "micro_batch_tokens",
+                                   "step_timeout_s",
+                                   "admin_key_env",
+                                   "admin_key_file",
+                                   "puller",
+                                   "train_hosts",
+                                   "remote_shell",
+                                   "train_address"};
     what_ = name;
     if (!IsPolicyWord(name)) Problem("write a name: letters, digits and ._:/-, 128 at most");
     for (const auto& [key, value] : table)
@@ -39,12 +62,7 @@ class Reader {
     ModelServer server{.name = name};
     server.training = ReadTraining(table);
     server.embedded = !server.training.base.empty() && !table.contains("url");
-    server.url = Text(table, "url", server.embedded ? "http://localhost/v1" : "");
-    if (const char* sockets = std::getenv(kModelSocketsVariable); server.embedded && sockets)
-      server.socket = fmt::format("{}/{}.sock", sockets, Sha256Hex(name).substr(0, 12));
-    while (server.url.ends_with('/')) server.url.pop_back();
-    if (!server.url.starts_with("http://") && !server.url.starts_with("https://"))
-      Problem("url: write the server's address, as \"http://127.0.0.1:8000/v1\"");
+    server.replicas = ReadReplicas(table, server.embedded);
     const std::string dialect = Text(table, "dialect", server.embedded ? "vllm" : "openai");
     if (server.embedded && (dialect != "vllm" || table.contains("checkpoints")))
       Problem("the embedded server has the dialect vllm and takes no `checkpoints`: add a `url`");
@@ -52,8 +70,8 @@ class Reader {
     if (server.dialect == nullptr)
       Problem(fmt::format("dialect: '{}' is not one of {}", dialect, DialectNames()));
     server.model = Text(table, "model");
-    server.concurrency =
-        static_cast<int>(Number(table, "concurrency", server.embedded ? 64 : 16, 1, 4096));
+    server.concurrency = static_cast<int>(
+        Number(table, "concurrency", (server.embedded ? 64 : 16) * use_.devices, 1, 4096));
     server.timeout = Seconds(Number(table, "timeout_s", 600, 0.01, 1500));
     server.rules.patience = Seconds(Number(table, "patience_s", 1200, 0, 1500));
     server.rules.backoff = Seconds(Number(table, "backoff_s", 1, 0.001, 60));
@@ -74,7 +92,6 @@ class Reader {
       json << toml::json_formatter(request);
       server.extra = json.str();
     }
-    if (keys_ == ModelKeys::kRead) ReadKey(table, server);
     return server;
   }
 
@@ -92,6 +109,16 @@ class Reader {
     if (const auto text = table[name].value_exact<std::string>()) return *text;
     Problem(fmt::format("{}: write a text", name));
     return otherwise;
+  }
+  // Reads one text or a list of them, and returns at least one.
+  std::vector<std::string> Texts(const toml::table& table, const char* name,
+                                 const char* otherwise) {
+    const toml::array* list = table[name].as_array();
+    if (list == nullptr) return {Text(table, name, otherwise)};
+    std::vector<std::string> texts;
+    for (const toml::node& item : *list) texts.push_back(item.value_or(std::string()));
+    if (texts.empty()) texts.emplace_back();
+    return texts;
   }
   double Number(const toml::table& table, const char* name, double otherwise, double least,
                 double most) {
@@ -118,45 +145,100 @@ class Reader {
     training.dtype = word("dtype", "@(auto|float32|bfloat16)", "auto, float32 or bfloat16");
     training.device = word("train_device", "@(auto|cpu|cuda|cuda:+([0-9])*(,+([0-9])))",
                            "auto, cpu, cuda, or one GPU for each rank, as cuda:0,1");
-    training.server_device =
-        word("server_device", "@(auto|cpu|cuda|cuda:+([0-9]))", "auto, cpu, cuda, or cuda:N");
+    if (table.contains("train_hosts")) training.hosts = Texts(table, "train_hosts", "");
+    for (const std::string& host : training.hosts)
+      if (host.empty() || host.starts_with('-') || host.find_first_of(", ") != std::string::npos)
+        Problem("train_hosts: write a list of host names, as [\"gpu-2\", \"gpu-3\"]");
+    training.remote_shell = Text(table, "remote_shell", "ssh -T");
+    training.address = Text(table, "train_address");
+    if (!training.hosts.empty() && training.address.empty())
+      Problem("train_address: write the address at which the train_hosts reach the learner's host");
     training.ranks = static_cast<int>(Number(table, "ranks", 1, 1, 64));
     training.micro_batch_tokens =
         static_cast<int64_t>(Number(table, "micro_batch_tokens", 8192, 1, 1e7));
     training.step_timeout = Seconds(Number(table, "step_timeout_s", 3600, 1, 86400));
     return training;
   }
-  void ReadKey(const toml::table& table, ModelServer& server) {
-    const std::string variable = Text(table, "key_env"), file = Text(table, "key_file");
+  std::vector<std::string> Urls(const toml::table& table, const char* name, const char* example) {
+    std::vector<std::string> urls = Texts(table, name, "");
+    for (std::string& url : urls) {
+      while (url.ends_with('/')) url.pop_back();
+      if (!url.starts_with("http://") && !url.starts_with("https://"))
+        Problem(fmt::format("{}: write the server's address, as \"{}\"", name, example));
+    }
+    return urls;
+  }
+  // Returns where `warpsmith up` runs this part of a replica, or nothing outside of it.
+  HttpEndpoint LocalEndpoint(const char* part, size_t replica) const {
+    const char* sockets = std::getenv(kModelSocketsVariable);
+    if (sockets == nullptr) return {};
+    return {.url = "http://localhost/v1",
+            .socket =
+                fmt::format("{}/{}-{}.{}", sockets, Sha256Hex(what_).substr(0, 12), replica, part)};
+  }
+  std::vector<Replica> ReadReplicas(const toml::table& table, bool embedded) {
+    const std::vector<std::string> devices = Texts(table, "server_device", "auto");
+    for (const std::string& device : devices)
+      if (::fnmatch("@(auto|cpu|cuda|cuda:+([0-9]))", device.c_str(), FNM_EXTMATCH) != 0)
+        Problem("server_device: write auto, cpu, cuda or cuda:N, or a list with one per replica");
+    std::vector<Replica> replicas;
+    if (embedded)
+      for (const std::string& device : devices)
+        replicas.push_back({.server = LocalEndpoint("sock", replicas.size()), .device = device});
+    else
+      for (const std::string& url : Urls(table, "url", "http://127.0.0.1:8000/v1"))
+        replicas.push_back({.server = {.url = url}});
+    std::vector<std::string> pullers;
+    if (table.contains("puller")) pullers = Urls(table, "puller", "http://gpu-1:7412");
+    if (!pullers.empty() && (embedded || pullers.size() != replicas.size()))
+      Problem("puller: write one address for each `url`");
+
+    const bool pulls = use_.pulls_for == what_;
+    const std::string key = use_.samples || pulls ? ReadKey(table, "key") : "";
+    const bool updates = pulls || (use_.samples && table.contains("checkpoints"));
+    const std::string admin_key = updates ? ReadKey(table, "admin_key") : "";
+    for (size_t i = 0; i < replicas.size(); ++i) {
+      Replica& replica = replicas[i];
+      replica.puller =
+          i < pullers.size() ? HttpEndpoint{.url = pullers[i]} : LocalEndpoint("pull", i);
+      replica.admin = replica.server;
+      replica.server.key = replica.puller.key = key;
+      replica.admin.key = admin_key.empty() ? key : admin_key;
+    }
+    return replicas;
+  }
+  // `name` is "key" or "admin_key".
+  std::string ReadKey(const toml::table& table, const std::string& name) {
+    const std::string variable = Text(table, (name + "_env").c_str());
+    const std::string file = Text(table, (name + "_file").c_str());
+    std::string key;
     if (!variable.empty()) {
-      const char* key = std::getenv(variable.c_str());
-      if (key == nullptr || *key == 0)
-        Problem(fmt::format("key_env: the worker's environment has no {}", variable));
+      const char* value = std::getenv(variable.c_str());
+      if (value == nullptr || *value == 0)
+        Problem(fmt::format("{}_env: the environment has no {}", name, variable));
       else
-        server.key = key;
+        key = value;
     } else if (!file.empty()) {
-      const auto key = ReadFile(folder_ / file, 64 << 10);
-      if (key) server.key = *key;
-      if (!key) Problem("key_file: " + key.error().message);
+      const auto text = ReadFile(folder_ / file, 64 << 10);
+      if (text) key = *text;
+      if (!text) Problem(name + "_file: " + text.error().message);
     }
-    while (!server.key.empty() && std::isspace(static_cast<unsigned char>(server.key.back())))
-      server.key.pop_back();
+    while (!key.empty() && std::isspace(static_cast<unsigned char>(key.back()))) key.pop_back();
     // It becomes a header's line.
-    if (std::ranges::any_of(server.key, [](unsigned char c) { return c < 32 || c == 127; })) {
-      Problem("the key has more than one line");
-      server.key.clear();
-    }
+    if (std::ranges::none_of(key, [](unsigned char c) { return c < 32 || c == 127; })) return key;
+    Problem("the key has more than one line");
+    return "";
   }
 
   const std::string file_;
   const std::filesystem::path folder_;
-  const ModelKeys keys_;
+  const ModelListUse use_;
   std::string what_, problems_;
 };
 
 }  // namespace
 
-Result<ModelList> LoadModels(const std::filesystem::path& path, ModelKeys keys) {
+Result<ModelList> LoadModels(const std::filesystem::path& path, const ModelListUse& use) {
   ASSIGN_OR_RETURN(const std::string text, ReadFile(path, kMostListBytes));
   const toml::parse_result parsed = toml::parse(text, path.string());
   if (!parsed) {
@@ -164,7 +246,7 @@ Result<ModelList> LoadModels(const std::filesystem::path& path, ModelKeys keys) 
     return Fail(ErrorCode::kInvalidInput, fmt::format("{}:{}:{}: {}", path.string(), at.line,
                                                       at.column, parsed.error().description()));
   }
-  Reader reader(path.string(), path.parent_path(), keys);
+  Reader reader(path.string(), path.parent_path(), use);
   ModelList models;
   for (const auto& [key, value] : parsed.table()) {
     const std::string name(key.str());
@@ -177,6 +259,20 @@ Result<ModelList> LoadModels(const std::filesystem::path& path, ModelKeys keys) 
   return models;
 }
 
+std::vector<int> AssignedGpus(const ModelList& models) {
+  std::set<int> gpus;
+  const auto add = [&](const std::string& device) {
+    std::istringstream list(device.starts_with("cuda:") ? device.substr(5) : "");
+    for (std::string index; std::getline(list, index, ',');)
+      if (const auto number = ParseWhole<int>(index)) gpus.insert(*number);
+  };
+  for (const auto& [name, model] : models) {
+    add(model.training.device);
+    for (const Replica& replica : model.replicas) add(replica.device);
+  }
+  return {gpus.begin(), gpus.end()};
+}
+
 Status CheckTrainable(const ModelServer& server) {
   const auto refuse = [&](const std::string& why) {
     return Fail(ErrorCode::kInvalidInput,
@@ -184,10 +280,10 @@ Status CheckTrainable(const ModelServer& server) {
   };
   if (server.training.base.empty())
     return refuse("its entry in the list of models has no `base` (docs/llm-training.md)");
-  if (!server.dialect->serves_adapters)
+  if (server.dialect->adapter_field.empty())
     return refuse(fmt::format(
         "training needs exact token ids and LoRA adapters that are loaded at run time, which the "
-        "dialect {} does not give; use vllm, or remove `url` to use the embedded server",
+        "dialect {} does not give; use vllm or sglang, or remove `url` to use the embedded server",
         server.dialect->name));
   if (!server.checkpoints.empty())
     return refuse("`checkpoints` would replace the base weights under its adapter");

@@ -3,11 +3,12 @@
 // make workers call whatever address he likes.
 //
 //   [qwen]                                  # the name that run files use
-//   url = "http://127.0.0.1:8000/v1"
+//   url = "http://127.0.0.1:8000/v1"        # or a list, one for each replica
 //   dialect = "vllm"                        # core/dialect.h; default: openai
 //   model = "Qwen/Qwen3-Coder-30B-A3B"      # as the server calls it; default: the only one it has
 //   key_env = "QWEN_KEY"                    # the variable that holds the key, or key_file = "..."
-//   concurrency = 16                        # requests at once
+//   admin_key_env = "QWEN_ADMIN_KEY"        # for weight updates, or admin_key_file; default: key
+//   concurrency = 16                        # requests at once per replica; default: 16 per GPU
 //   timeout_s = 600                         # for one whole reply
 //   patience_s = 1200                       # with a server that is away
 //   backoff_s = 1                           # before the second try; doubles up to a minute
@@ -26,6 +27,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "common/base/result.h"
 #include "policy/llm/core/dialect.h"
@@ -33,26 +35,40 @@
 
 namespace warpsmith {
 
-// The variable in which `warpsmith up` names the folder of its embedded servers' sockets.
+// The variable in which `warpsmith up` names the folder of its servers' and pullers' sockets.
 constexpr const char* kModelSocketsVariable = "WARPSMITH_MODEL_SOCKETS";
 
 struct ModelTraining {
   std::string base;  // a folder, or a name on Hugging Face's hub; empty: it cannot be trained
   std::string dtype = "auto";
-  std::string device = "auto";         // of the training engine
-  std::string server_device = "auto";  // of the embedded server
-  int ranks = 1;
+  std::string device = "auto";     // of the training engine
+  int ranks = 1;                   // per host
+  std::vector<std::string> hosts;  // beside the learner's
+  std::string remote_shell = "ssh -T";
+  std::string address;  // of the learner's host, as the others reach it
   int64_t micro_batch_tokens = 8192;
   Duration step_timeout = std::chrono::hours(1);
 };
 
+struct HttpEndpoint {
+  std::string url;     // empty: there is no such endpoint
+  std::string socket;  // a Unix socket to use instead of the URL's host; or empty
+  std::string key;     // never logged, printed or recorded
+};
+
+struct Replica {
+  HttpEndpoint server;
+  HttpEndpoint admin;   // the same server with the key for weight updates
+  HttpEndpoint puller;  // With a socket, `warpsmith up` starts it.
+  std::string device;   // of an embedded server
+};
+
 struct ModelServer {
-  std::string name, url, model;
-  bool embedded = false;  // It has no `url`; the embedded server listens at `socket`.
-  std::string socket;     // empty where no `warpsmith up` has started one
+  std::string name, model;
+  bool embedded = false;  // It has no `url`, so `warpsmith up` starts its replicas on sockets.
+  std::vector<Replica> replicas;
   ModelTraining training;
   const Dialect* dialect = nullptr;
-  std::string key;  // never logged, printed or recorded
   int concurrency = 16;
   double prompt_price = 0, reply_price = 0;  // of a million tokens
   Duration timeout = std::chrono::minutes(10);
@@ -64,11 +80,18 @@ struct ModelServer {
 
 using ModelList = std::map<std::string, ModelServer>;
 
-// A program that calls no server skips the keys, which its machine need not have.
-enum class ModelKeys { kRead, kSkip };
+// A program reads only the keys that it needs, because its machine need not have the others.
+struct ModelListUse {
+  bool samples = true;    // It needs every key, and the admin keys of models with `checkpoints`.
+  std::string pulls_for;  // It needs both keys of this model.
+  int devices = 1;        // of the worker, which scale the default `concurrency`
+};
 
 // kInvalidInput lists every problem; kNotFound: no such file. Relative paths are the file's.
-Result<ModelList> LoadModels(const std::filesystem::path& path, ModelKeys keys = ModelKeys::kRead);
+Result<ModelList> LoadModels(const std::filesystem::path& path, const ModelListUse& use = {});
+
+// Returns the indices of the GPUs that the list assigns to training or to embedded servers.
+std::vector<int> AssignedGpus(const ModelList& models);
 
 // kInvalidInput says why the learner cannot train this model.
 [[nodiscard]] Status CheckTrainable(const ModelServer& server);

@@ -42,10 +42,10 @@ TEST_F(ModelListTest, KeysComeFromTheEnvironmentOrAFileAndHaveOneLine) {
       "[a]\nurl = \"http://x/v1/\"\nkey_env = \"WARPSMITH_TEST_KEY\"\n[a.request]\ntop_k = 20\n"
       "[b]\nurl = \"https://y\"\nkey_file = \"key\"\ndialect = \"vllm\"\n");
   ASSERT_TRUE(models) << models.error().message;
-  EXPECT_EQ(models->at("a").key, "sesame");
-  EXPECT_EQ(models->at("a").url, "http://x/v1");
+  EXPECT_EQ(models->at("a").replicas[0].server.key, "sesame");
+  EXPECT_EQ(models->at("a").replicas[0].server.url, "http://x/v1");
   EXPECT_THAT(models->at("a").extra, HasSubstr("\"top_k\""));
-  EXPECT_EQ(models->at("b").key, "open");
+  EXPECT_EQ(models->at("b").replicas[0].admin.key, "open");
   ASSERT_TRUE(WriteFileAtomically(folder_.path() / "key", "open\r\nX-Admin: yes"));
   const std::string problem = Problems("[b]\nurl = \"https://y\"\nkey_file = \"key\"\n");
   EXPECT_THAT(problem, HasSubstr("more than one line"));
@@ -95,6 +95,44 @@ TEST_F(ModelListTest, NamesTheDialectThatCannotBeTrained) {
   ASSERT_TRUE(models) << models.error().message;
   EXPECT_THAT(CheckTrainable(models->at("a")).error().message, HasSubstr("dialect openai"));
   EXPECT_THAT(CheckTrainable(models->at("b")).error().message, HasSubstr("no `base`"));
+}
+
+TEST_F(ModelListTest, EachReplicaHasAPullerAndOnlyThePullerReadsTheAdminKey) {
+  ASSERT_TRUE(WriteFileAtomically(folder_.path() / "key", "ordinary"));
+  const auto at_worker = Load(
+      "[a]\nbase = 'm'\ndialect = 'sglang'\nurl = ['http://x/v1', 'http://y/v1']\n"
+      "puller = ['http://x:1', 'http://y:1']\nkey_file = 'key'\nadmin_key_file = 'admin'\n");
+  ASSERT_TRUE(at_worker) << at_worker.error().message;
+  EXPECT_TRUE(CheckTrainable(at_worker->at("a")));
+  EXPECT_EQ(at_worker->at("a").replicas.at(1).puller.url, "http://y:1");
+  const auto at_puller = [&] {
+    return LoadModels(folder_.path() / "models.toml", {.samples = false, .pulls_for = "a"});
+  };
+  EXPECT_THAT(at_puller().error().message, HasSubstr("admin_key_file"));
+  ASSERT_TRUE(WriteFileAtomically(folder_.path() / "admin", "secret\n"));
+  const Replica replica = at_puller()->at("a").replicas.at(0);
+  EXPECT_EQ(replica.admin.key, "secret");
+  EXPECT_EQ(replica.server.key, "ordinary");
+}
+
+TEST_F(ModelListTest, RejectsBadReplicasAndHosts) {
+  const std::string problems = Problems(
+      "[a]\nurl = ['http://x', 3]\npuller = 'http://x:1'\n[b]\nurl = []\n"
+      "[c]\nbase = 'm'\ntrain_hosts = ['-oProxyCommand=x']\n");
+  for (const char* said :
+       {"[a] url", "[a] puller", "[b] url", "[c] train_hosts", "[c] train_address"})
+    EXPECT_THAT(problems, HasSubstr(said));
+}
+
+TEST_F(ModelListTest, ScalesTheDefaultConcurrencyWithGpusAndListsAssignedOnes) {
+  ASSERT_TRUE(
+      Load("[a]\nurl = 'http://x'\n[b]\nurl = 'http://x'\nconcurrency = 3\n"
+           "[c]\nbase = 'm'\ntrain_device = 'cuda:0,1'\nserver_device = ['cuda:5', 'cuda:1']\n"));
+  const auto models = LoadModels(folder_.path() / "models.toml", {.devices = 8});
+  EXPECT_EQ(models->at("a").concurrency, 128);
+  EXPECT_EQ(models->at("b").concurrency, 3);
+  EXPECT_EQ(models->at("c").replicas.size(), 2U);
+  EXPECT_THAT(AssignedGpus(*models), testing::ElementsAre(0, 1, 5));
 }
 
 }  // namespace

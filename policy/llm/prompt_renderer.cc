@@ -7,8 +7,8 @@
 
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
+#include "common/runtime/python_command.h"
 #include "common/wire/json.h"
-#include "policy/llm/python_command.h"
 
 namespace warpsmith {
 namespace {

@@ -37,7 +37,8 @@ class PromptTest : public ::testing::Test {
                      const std::string& name = "user.jinja", const Task& task = Softmax()) {
     const auto page = PromptRenderer::PreludePage();
     EXPECT_TRUE(page) << page.error().message;
-    const auto text = renderer_.Render(name, PromptData(task, device, attempts_, *page, 0, detail));
+    const auto text =
+        renderer_.Render(name, PromptData(task, device, attempts_, *page, {0, 3, 4096}, detail));
     EXPECT_TRUE(text) << text.error().message;
     return text.value_or("");
   }
@@ -104,9 +105,33 @@ TEST_F(PromptTest, LaterTurns) {
   EXPECT_THAT(Render(H200(), Detail::kNoTexts), Not(HasSubstr("the best one")));
 }
 
+TEST_F(PromptTest, NamesThePlanFormatTheRulesAndTheLimits) {
+  const std::string text = Render(H200());
+  for (const char* said :
+       {"`shared`", "`zero:", "`let:", "`temps:", "`sm_count`", "bitwise identical", "float64",
+        "at most 4096 tokens", "including this one: 3", "Coalesce"})
+    EXPECT_THAT(text, HasSubstr(said));
+  EXPECT_THAT(Render(H200(), Detail::kNoGuide), Not(HasSubstr("Coalesce")));
+}
+
+TEST_F(PromptTest, FeedbackHasTheCompileTimeTheModelsNoteAndACutOff) {
+  const Case timed{.role = CaseRole::kTrain, .dims = {{"rows", 64}, {"cols", 512}}};
+  const Measurement eager{.timed_case = timed, .candidate_us = 80, .baseline_us = 120};
+  const Measurement compiled{.timed_case = timed, .baseline = "compile", .baseline_us = 61};
+  attempts_.Add(
+      Generation{.next = Candidate{"kernel"},
+                 .stop = GenerationStop::kLength,
+                 .text = "<think>a draft</think>\nI use\nfloat4 loads.\n```cuda\nkernel"});
+  attempts_.Add(Judged{{.outcome = Correct{.measurements = {eager, compiled}, .speedup = 1.5}}});
+  const std::string text = Render(H200());
+  for (const char* said : {"torch.compile 61.0 us", "(your note: I use float4 loads.)", "cut off"})
+    EXPECT_THAT(text, HasSubstr(said));
+  EXPECT_THAT(text, Not(HasSubstr("a draft")));
+}
+
 TEST_F(PromptTest, ToolsAreToldOfWhereThereAreSome) {
   const auto system = [&](int64_t tools) {
-    const std::string data = PromptData(Softmax(), H200(), attempts_, "", tools, Detail::kAll);
+    const std::string data = PromptData(Softmax(), H200(), attempts_, "", {tools}, Detail::kAll);
     return renderer_.Render("system.jinja", data).value_or("");
   };
   EXPECT_THAT(system(30), HasSubstr("call tools, 30 times in all"));

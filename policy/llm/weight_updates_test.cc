@@ -129,6 +129,25 @@ TEST_P(WeightUpdatesTest, WhatItDoesNotTakeLeavesItWithWhatItHad) {
   for (const std::string& asked : server_.asked) EXPECT_EQ(asked, "/resume");
 }
 
+TEST_P(WeightUpdatesTest, AFailureStandsUntilANewerCheckpointLoadsOrTheBadOneIsGone) {
+  server_.bad = "checkpoint-2";
+  Save("checkpoint-1");
+  Save("checkpoint-2");
+  Look(updates_);
+  Look(updates_);
+  EXPECT_EQ(server_.weights, "checkpoint-1");
+  EXPECT_THAT(updates_.failure(), HasSubstr("checkpoint-2"));
+  Save("checkpoint-3");
+  Look(updates_);
+  EXPECT_EQ(updates_.failure(), "");
+  Save("checkpoint-20");
+  Look(updates_);
+  EXPECT_THAT(updates_.failure(), HasSubstr("checkpoint-20"));
+  std::filesystem::remove_all(folder_.path() / "checkpoint-20");
+  updates_.Look();
+  EXPECT_EQ(updates_.failure(), "");
+}
+
 TEST_P(WeightUpdatesTest, AServerThatDiedInTheMiddleGetsTheNewestWhenItIsBack) {
   Save("checkpoint-5");
   server_.dies = true;

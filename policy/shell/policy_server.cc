@@ -48,6 +48,8 @@ void PolicyServer::Answered(uint64_t id, Result<Generation> move) {
   if (move) return say_(Move{id, std::move(*move), ""});
   if (move.error().code == ErrorCode::kInvalidInput)
     return say_(Move{.id = id, .problem = move.error().message});
+  if (move.error().code == ErrorCode::kUnavailable)
+    return say_(Move{.id = id, .problem = move.error().message, .weights_held = true});
   // It says nothing of the task: a fresh process may do better.
   const std::lock_guard lock(mutex_);
   failed_ = tl::unexpected(move.error());
@@ -101,7 +103,10 @@ Status PolicyServer::On(LoadWeights& message) {
   Entry* entry = Find(message.run, message.spec);
   if (entry == nullptr) {
     reply.problem = UnknownKind(message.spec.kind);
-  } else if (const Status loaded = entry->policy->Load(message.path, message.version); !loaded) {
+  } else if (const Status loaded = message.for_servers
+                                       ? entry->policy->Follow(*message.for_servers)
+                                       : entry->policy->Load(message.path, message.version);
+             !loaded) {
     reply.problem = loaded.error().message;
     LogWarn("weights_refused", {{"run", message.run}, {"why", reply.problem}});
   } else {

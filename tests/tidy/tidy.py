@@ -52,10 +52,11 @@ ARROWS = {
     "worker/runner": ["worker/device", "worker/cuda/torch_cuda.h"] + COMMON,
     "worker/simulated": ["worker/device"] + COMMON,
     "worker/shell": ["worker"] + COMMON,
+    "puller": ["policy/llm", "worker/shell/weights_puller.h"] + COMMON,
     "learner/core": PURE,
     "learner/torch": ["learner/core", "policy/core", "policy/grammar", "policy/torch"] + COMMON,
     "learner/loss": ["learner/core"] + PURE,
-    "learner/engine": ["learner", "policy/llm/model_list.h", "policy/llm/python_command.h"] + COMMON,
+    "learner/engine": ["learner", "policy/llm/model_list.h", "policy/llm/http_call.h"] + COMMON,
     "learner/shell": ["learner"] + COMMON,
     # The command's client and the JSON that it prints.
     "gateway/core": ["common/wire", "common/suite", "common/runtime/sha256.h", "tools/warpsmith/json.h"] + PURE,

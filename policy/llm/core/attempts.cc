@@ -1,15 +1,21 @@
 #include "policy/llm/core/attempts.h"
 
+#include <utility>
+
 #include "common/model/outcome.h"
+#include "common/model/reply.h"
 #include "common/model/trajectory.h"
 
 namespace warpsmith {
 
 void Attempts::Add(const Step& step) {
   if (const auto* generation = std::get_if<Generation>(&step)) {
-    candidate_ = CandidateOf(*generation);
-    const bool lost = generation->stop == GenerationStop::kInterrupted && candidate_.empty();
-    lost_ = lost ? generation->text : "";
+    open_ = {.candidate = CandidateOf(*generation),
+             .cut_off = generation->stop == GenerationStop::kLength};
+    if (generation->stop == GenerationStop::kInterrupted && open_.candidate.empty())
+      open_.lost = generation->text;
+    else if (generation->text != open_.candidate)
+      open_.note = NoteIn(generation->text);
     return;
   }
   if (const auto* call = std::get_if<ToolCall>(&step)) {
@@ -19,11 +25,11 @@ void Attempts::Add(const Step& step) {
   const auto* judged = std::get_if<Judged>(&step);
   if (judged == nullptr) return;
   calls_.clear();
-  last_ = Attempt{++turns_, std::move(candidate_), std::move(lost_), judged->evaluation};
-  candidate_.clear();
-  lost_.clear();
+  last_ = std::exchange(open_, {});
+  last_->turn = ++turns_;
+  last_->evaluation = judged->evaluation;
   const Outcome& outcome = judged->evaluation.outcome;
-  lines_.push_back({turns_, Describe(outcome)});
+  lines_.push_back({turns_, Describe(outcome), last_->note});
   if (lines_.size() > kMostLines) lines_.erase(lines_.begin());
   if (IsCorrect(outcome) && (!best_ || SpeedupOf(outcome) > SpeedupOf(best_->evaluation.outcome)))
     best_ = last_;

@@ -16,11 +16,14 @@ struct Attempt {
   std::string candidate;
   std::string lost;  // why no whole reply came of that turn; empty: one did
   Evaluation evaluation;
+  std::string note;      // what the model wrote before its code
+  bool cut_off = false;  // The reply reached its token limit.
 };
 
 struct AttemptLine {
   uint32_t turn = 0;
   std::string told;
+  std::string note;
 };
 
 class Attempts {
@@ -39,7 +42,7 @@ class Attempts {
   static constexpr size_t kMostLines = 20;
 
  private:
-  std::string candidate_, lost_;  // of the generation that is not judged yet
+  Attempt open_;  // of the generation that is not judged yet
   uint32_t turns_ = 0;
   std::optional<Attempt> last_, best_;
   std::vector<AttemptLine> lines_;

@@ -18,9 +18,9 @@ constexpr std::array kDialects = {
     Dialect{"openai", "/chat/completions"},
     Dialect{"completions", "/completions", false},
     Dialect{"vllm", "/chat/completions", true, R"("logprobs": true, "return_token_ids": true)",
-            "/weight_info", true},
+            "/weight_info", "model", "/v1"},
     Dialect{"sglang", "/chat/completions", true, R"("logprobs": true, "return_token_ids": true)",
-            "/model_info"},
+            "/model_info", "lora_path"},
     Dialect{"llama.cpp", "/chat/completions", true, R"("logprobs": true, "top_logprobs": 1)"},
 };
 
@@ -153,6 +153,7 @@ void ReadVersions(const Json& json, const Json& choice, ModelReply& reply) {
     if (begins ? first != 0
                : first <= reply.versions.back().first || first >= std::ssize(reply.ids))
       return;
+    reply.weights = name;
     const auto number = NumberIn(name);
     reply.versions.push_back(
         {static_cast<uint32_t>(first), number ? PolicyVersion{1, *number} : PolicyVersion{}});
@@ -221,9 +222,10 @@ std::string WriteRequest(const Dialect& dialect, const ModelRequest& request) {
       json.update(extra);
     }
   }
+  if (!request.adapter.empty()) json[std::string(dialect.adapter_field)] = request.adapter;
+  if (request.names_weights && dialect.name == "vllm") json["return_weight_versions"] = true;
   if (request.exact_sampling)
-    json.update({{"model", request.model},
-                 {"temperature", request.temperature},
+    json.update({{"temperature", request.temperature},
                  {"top_p", request.top_p},
                  {"top_k", -1},
                  {"min_p", 0},
@@ -282,9 +284,16 @@ std::string RefusalText(std::string_view body) {
   std::string text;
   if (const Json* error = Member(json, "error", Json::value_t::object))
     text = TextIn(*error, "message");
-  for (const char* name : {"error", "message", "detail"})
+  for (const char* name : {"error", "message", "error_message", "detail"})
     if (text.empty()) text = TextIn(json, name);
   return text.size() <= kMostRefusal ? text : text.substr(0, kMostRefusal) + "...";
+}
+
+bool IsUnknownAdapter(std::string_view body) {
+  return std::ranges::any_of(
+      std::array{"LoRA adapter that has never been loaded", "LoRA adapters are not loaded",
+                 "Failed to implicitly load LoRA adapter"},
+      [&](const char* words) { return body.find(words) != std::string_view::npos; });
 }
 
 }  // namespace warpsmith

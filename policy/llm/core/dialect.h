@@ -25,8 +25,10 @@ struct Dialect {
   bool chat = true;               // messages, and calls of tools; else one text
   std::string_view wants = {};    // fields of its own in a request: the inside of a JSON object
   std::string_view weights = {};  // where it names those that it serves; empty: it takes no others
-  // It reports exact ids and loads LoRA adapters under new names, as training needs.
-  bool serves_adapters = false;
+  // The request field that selects a LoRA adapter. It is empty unless the server reports exact ids
+  // and loads adapters at run time, as training needs.
+  std::string_view adapter_field = {};
+  std::string_view adapter_routes = {};  // what precedes /load_lora_adapter and its opposite
 };
 
 // Null: there is none of this name.
@@ -45,6 +47,8 @@ struct ModelRequest {
   uint64_t seed = 0;
   // Turns off the sampling filters and penalties that a server or `extra` would otherwise apply.
   bool exact_sampling = false;
+  std::string adapter;             // empty: none
+  bool names_weights = false;      // The reply is to name the server's weights.
   std::vector<const Tool*> tools;  // that it may call
   std::vector<ToolCall> calls;     // that it made since the prompt, with their answers
   bool may_call = true;            // once more
@@ -64,6 +68,7 @@ struct ModelReply {
   std::vector<float> log_probs;
   // Of the weights, where the server names them: {1, the number in their name}; {0, 0}: no number.
   std::vector<VersionSpan> versions;
+  std::string weights;      // the name of those that wrote its end; empty: the server gave none
   std::string served;       // model and version of its weights, as the server names them
   std::string disbelieved;  // what was left out since it cannot be; empty: nothing
   // As the server counts; 0: it does not say.
@@ -76,5 +81,7 @@ Result<ModelReply> ReadReply(std::string_view body);
 
 // What a server says in the body of a refusal; "" where it says nothing readable.
 std::string RefusalText(std::string_view body);
+// Whether a refusal is one of SGLang's for an adapter that it does not hold. They have status 400.
+bool IsUnknownAdapter(std::string_view body);
 
 }  // namespace warpsmith

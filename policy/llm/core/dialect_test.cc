@@ -172,7 +172,7 @@ TEST(Dialects, ThoseWithTokenIdsRequestThem) {
 TEST(Dialects, ExactSamplingOverridesTheOperatorsFilters) {
   const std::string body = WriteRequest(
       *FindDialect("vllm"),
-      {.model = "v7", .exact_sampling = true, .extra = R"({"top_k": 20, "model": "base"})"});
+      {.exact_sampling = true, .adapter = "v7", .extra = R"({"top_k": 20, "model": "base"})"});
   EXPECT_THAT(body, HasSubstr(R"("top_k":-1)"));
   EXPECT_THAT(body, HasSubstr(R"("model":"v7")"));
 }
@@ -184,6 +184,15 @@ TEST(Dialects, OnlyAServersFailureCountsAsAnInterruption) {
   EXPECT_EQ(stop("abort"), GenerationStop::kInterrupted);
   EXPECT_EQ(stop("eos_token"), GenerationStop::kDone);
   EXPECT_EQ(stop("length"), GenerationStop::kLength);
+}
+
+TEST(Dialects, SglangSelectsAnAdapterByItsOwnField) {
+  const std::string body = WriteRequest(*FindDialect("sglang"), {.model = "base", .adapter = "v7"});
+  EXPECT_THAT(body, HasSubstr(R"("lora_path":"v7")"));
+  EXPECT_THAT(body, HasSubstr(R"("model":"base")"));
+  EXPECT_TRUE(
+      IsUnknownAdapter(R"({"message": "Got LoRA adapter that has never been loaded: v7"})"));
+  EXPECT_FALSE(IsUnknownAdapter(R"({"message": "LoRA is not enabled."})"));
 }
 
 }  // namespace

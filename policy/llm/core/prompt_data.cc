@@ -11,6 +11,7 @@ namespace {
 
 constexpr size_t kLog = 4096, kShortLog = 800;  // characters of a compiler's message
 constexpr size_t kLost = 400;                   // of a reply that did not come whole
+constexpr size_t kNote = 240;                   // of the model's note on a turn
 
 std::string Cut(std::string text, size_t most) {
   if (text.size() <= most) return text;
@@ -71,16 +72,20 @@ Json AttemptData(const std::optional<Attempt>& attempt, bool with_text, Detail d
           {"lost", Cut(attempt->lost, kLost)},
           {"told", Cut(Describe(evaluation.outcome), log)},
           {"advice", SpeedAdvice(evaluation)},
-          {"evaluation", ToJson(evaluation)}};
+          {"evaluation", ToJson(evaluation)},
+          {"note", attempt->note.substr(0, kNote)},
+          {"cut_off", attempt->cut_off}};
 }
 
 }  // namespace
 
 std::string PromptData(const Task& task, const DeviceFacts& device, const Attempts& attempts,
-                       std::string_view prelude_page, int64_t tools, Detail detail) {
+                       std::string_view prelude_page, const TurnLimits& limits, Detail detail) {
   Json lines = Json::array();
   for (const AttemptLine& line : attempts.lines())
-    lines.push_back({{"turn", line.turn}, {"told", Cut(line.told, 200)}});
+    lines.push_back({{"turn", line.turn},
+                     {"told", Cut(line.told, 200)},
+                     {"note", detail >= Detail::kNoBestText ? "" : line.note.substr(0, kNote)}});
   const Json data = {{"task", TaskData(task, device.kind)},
                      {"device", ToJson(device)},
                      {"helpers", detail >= Detail::kNoHelpers ? Json::array()
@@ -89,7 +94,11 @@ std::string PromptData(const Task& task, const DeviceFacts& device, const Attemp
                      {"last", AttemptData(attempts.last(), detail < Detail::kNoTexts, detail)},
                      {"best", AttemptData(attempts.best(), detail < Detail::kNoBestText, detail)},
                      {"lines", std::move(lines)},
-                     {"tools", tools}};
+                     {"tools", limits.tool_calls},
+                     {"turns_left", limits.turns_left},
+                     {"max_tokens", limits.max_tokens},
+                     {"guide", detail < Detail::kNoGuide},
+                     {"brief", detail >= Detail::kNoBestText}};
   return data.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 

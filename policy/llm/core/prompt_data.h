@@ -7,10 +7,13 @@
 //   helpers   functions that stand before every candidate: {title, functions: [text]}
 //   turn      which one this is, from 1
 //   last      the candidate before; null on turn 1:
-//             {turn, candidate, lost, told, advice, evaluation}
+//             {turn, candidate, lost, told, advice, evaluation, note, cut_off}
 //   best      the same of the best correct one; null where there is none
-//   lines     all earlier turns: {turn, told}
+//   lines     all earlier turns: {turn, told, note}
 //   tools     how often it may call one in this episode; 0: it has none
+//   turns_left, max_tokens   including this turn, and of a reply; 0: unknown
+//   guide     whether there is room for the guide to optimization
+//   brief     whether there is room only for the essentials
 //
 // Pure.
 #pragma once
@@ -25,11 +28,17 @@
 namespace warpsmith {
 
 // What is left out when a prompt is too long, each with all before it.
-enum class Detail { kAll, kShortLogs, kNoHelpers, kNoBestText, kNoTexts };
+enum class Detail { kAll, kShortLogs, kNoGuide, kNoHelpers, kNoBestText, kNoTexts };
+
+struct TurnLimits {
+  int64_t tool_calls = 0;
+  uint32_t turns_left = 0;
+  int64_t max_tokens = 0;
+};
 
 // `prelude_page`: docs/prelude.md, whose comments say what functions there are.
 std::string PromptData(const Task& task, const DeviceFacts& device, const Attempts& attempts,
-                       std::string_view prelude_page, int64_t tools, Detail detail);
+                       std::string_view prelude_page, const TurnLimits& limits, Detail detail);
 
 // At least as many as any tokenizer makes of such a text.
 int64_t MostTokens(std::string_view text);

@@ -49,11 +49,13 @@ def prompt_of(task: Mapping[str, Any], device: Mapping[str, Any],
     """A system's and a user's message. `task` and `device` as the gateway writes them; `attempts`: candidates of the turns
     before, with their evaluations."""
     cuda = device["kind"] == "cuda"
-    tries = [{"turn": turn, "candidate": candidate, "lost": "", "evaluation": evaluation, "told": told(evaluation),
+    tries = [{"turn": turn, "candidate": candidate, "lost": "", "note": "", "cut_off": False,
+              "evaluation": evaluation, "told": told(evaluation),
               "advice": evaluation.get("advice", "")} for turn, (candidate, evaluation) in enumerate(attempts, 1)]
     right = [one for one in tries if "correct" in one["evaluation"]["outcome"]]
     data = {"task": {**task, "cases": task["cuda_cases" if cuda else "host_cases"]}, "device": device,
-            "helpers": _helpers(cuda), "turn": len(tries) + 1, "tools": 0, "lines": tries, "last": tries[-1] if tries else None,
+            "helpers": _helpers(cuda), "turn": len(tries) + 1, "tools": 0, "turns_left": 0, "max_tokens": 0, "guide": True,
+            "brief": False, "lines": tries, "last": tries[-1] if tries else None,
             "best": max(right, key=lambda one: one["evaluation"]["outcome"]["correct"]["speedup"], default=None)}
     return [{"role": role, "content": _templates().get_template(f"{role}.jinja").render(data)}
             for role in ("system", "user")]

@@ -30,7 +30,8 @@ class Record(BaseModel):
     policy_step: int
     """Of the learner, by which it was written; of a served model, the number of its checkpoint."""
     generation: dict[str, Any] | None = None
-    """What the policy wrote: its `text`, the `prompt`'s token ids, and the reply's `ids` with their `log_probs`."""
+    """What the policy wrote: its `text`, its prompt as the texts `system` and `user` and as token ids in `prompt`,
+    and the reply's `ids` with their `log_probs`."""
 
     def chat(self) -> dict[str, list[Message]]:
         """The candidate as an answer to its task, in the form that supervised trainers take."""

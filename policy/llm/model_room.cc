@@ -1,0 +1,67 @@
+#include "policy/llm/model_room.h"
+
+#include <condition_variable>
+#include <mutex>
+
+#include "common/runtime/log.h"
+#include "policy/llm/http_call.h"
+
+namespace warpsmith {
+namespace {
+
+constexpr Duration kCheckpointPoll = std::chrono::seconds(2);
+
+// The replicas take turns, so that the others keep sampling during an update.
+void FollowCheckpoints(const std::vector<WeightUpdates*>& replicas, const std::stop_token& stop) {
+  std::mutex mutex;
+  std::condition_variable_any stopped;
+  std::unique_lock lock(mutex);
+  while (!stop.stop_requested()) {
+    for (WeightUpdates* replica : replicas) replica->Look();
+    stopped.wait_for(lock, stop, kCheckpointPoll, [] { return false; });
+  }
+}
+
+}  // namespace
+
+ModelRoom::ModelRoom(const std::string& models_file, int devices)
+    : models_(models_file.empty() ? Result<ModelList>(ModelList())
+                                  : LoadModels(models_file, {.devices = devices})) {
+  if (!models_) {
+    LogError("models_unusable", {{"why", models_.error().message}});
+    return;
+  }
+  for (const auto& [name, server] : *models_) {
+    if (server.checkpoints.empty()) continue;
+    std::stop_source stopping;
+    std::vector<WeightUpdates*> own;
+    for (const Replica& replica : server.replicas) {
+      const auto call = [&replica, stop = stopping.get_token()](const std::string& path,
+                                                                const std::string& body) {
+        // An update that has paused the server is finished, so that the server resumes.
+        const bool may_end = body.empty() || path.starts_with("/pause");
+        return CallServer(replica.admin, path, body, may_end ? stop : std::stop_token());
+      };
+      own.push_back(
+          updates_.emplace(&server, std::make_unique<WeightUpdates>(server, call))->second.get());
+    }
+    threads_.emplace_back([own, stopping](const std::stop_token& stop) mutable {
+      const std::stop_callback forward(stop, [&] { stopping.request_stop(); });
+      FollowCheckpoints(own, stop);
+    });
+  }
+}
+
+Result<const ModelServer*> ModelRoom::Find(const std::string& name) const {
+  if (!models_) return tl::unexpected(models_.error());
+  return FindModel(*models_, name);
+}
+
+std::string ModelRoom::UpdateFailure(const ModelServer& server) const {
+  for (auto [replica, end] = updates_.equal_range(&server); replica != end; ++replica)
+    if (const std::string why = replica->second->failure(); !why.empty())
+      return "model " + server.name + ": " + why;
+  return "";
+}
+
+}  // namespace warpsmith

@@ -1,0 +1,35 @@
+// What the language-model policies of all runs in one worker share: the model list, the HTTP client
+// and the threads that load other trainers' checkpoints. It outlives the policies.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "common/base/result.h"
+#include "policy/llm/model_client.h"
+#include "policy/llm/model_list.h"
+#include "policy/llm/weight_updates.h"
+
+namespace warpsmith {
+
+class ModelRoom {
+ public:
+  // Without a usable `models_file`, Find returns the reason. `devices` is the worker's count.
+  explicit ModelRoom(const std::string& models_file, int devices = 1);
+
+  [[nodiscard]] Result<const ModelServer*> Find(const std::string& name) const;
+  ModelClient& client() { return client_; }
+  // Returns why a replica of the model lacks its trainer's newest checkpoint, or "".
+  [[nodiscard]] std::string UpdateFailure(const ModelServer& server) const;
+
+ private:
+  Result<ModelList> models_;
+  ModelClient client_;
+  std::multimap<const ModelServer*, std::unique_ptr<WeightUpdates>> updates_;  // one per replica
+  std::vector<std::jthread> threads_;  // one per model with checkpoints
+};
+
+}  // namespace warpsmith

@@ -1,0 +1,71 @@
+// Keeps the newest weights of one run loaded in each replica of its model. A thread per replica
+// passes the learner's announcement to that replica's puller (puller/README.md), and repeats it
+// while the run has episodes here. The repetition renews the puller's lease, restores the weights
+// after a server's restart, and retries a failed update.
+#pragma once
+
+#include <condition_variable>
+#include <functional>
+#include <mutex>
+#include <optional>
+#include <span>
+#include <stop_token>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "common/base/clock.h"
+#include "common/base/result.h"
+#include "schema/worker.h"
+
+namespace warpsmith {
+
+// Thread-safe.
+class PushedWeights {
+ public:
+  // Returns when the replica serves the weights. kInvalidInput means that it rejects them.
+  using Push =
+      std::function<Status(size_t replica, const WeightsAnnouncement&, const std::stop_token&)>;
+
+  // Where a request can go now. With neither replicas nor a problem, it has to wait for a push.
+  struct Route {
+    WeightsAnnouncement weights;
+    std::vector<size_t> replicas;  // that serve them, in order of preference
+    std::string problem;           // A replica has rejected them, or none can be reached.
+  };
+
+  // `changed` is called after each push, on that push's thread and with no lock held.
+  PushedWeights(size_t replicas, Push push, std::function<void()> changed,
+                Duration repeat = std::chrono::seconds(2));
+
+  void Follow(const WeightsAnnouncement& weights);
+  // Keeps the pushes going for a few repetitions.
+  void KeepAlive();
+  // Pushes again before the next request, because a server has answered without the weights.
+  void Recheck();
+  // Returns nothing before the first Follow. A request waits for its preferred replica unless that
+  // one cannot be reached, which keeps the prefix cache's hits across versions.
+  [[nodiscard]] std::optional<Route> RouteFor(std::span<const size_t> preferred) const;
+
+ private:
+  struct ReplicaState {
+    std::optional<Status> pushed;  // nothing: not known for these weights
+    TimePoint due{};
+  };
+
+  void Run(size_t replica, const std::stop_token& stop);
+  void PushAgain(bool keep_unreachable);
+
+  const Push push_;
+  const std::function<void()> changed_;
+  const Duration repeat_;
+  mutable std::mutex mutex_;  // guards what follows
+  std::condition_variable_any wake_;
+  std::optional<WeightsAnnouncement> weights_;
+  uint64_t round_ = 0;  // The result of a push that began in an earlier round is dropped.
+  TimePoint alive_until_{};
+  std::vector<ReplicaState> replicas_;
+  std::vector<std::jthread> threads_;
+};
+
+}  // namespace warpsmith

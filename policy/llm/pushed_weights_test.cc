@@ -1,0 +1,81 @@
+#include "policy/llm/pushed_weights.h"
+
+#include <gmock/gmock.h>
+
+#include <array>
+
+#include "common/runtime/bounded_queue.h"
+
+namespace warpsmith {
+namespace {
+
+using ::testing::ElementsAre;
+
+// Each push blocks until the test answers it, so no assertion depends on timing.
+class PushedWeightsTest : public ::testing::Test {
+ protected:
+  PushedWeightsTest() {
+    weights_.KeepAlive();
+    weights_.Follow({.version = {1, 1}});
+  }
+  ~PushedWeightsTest() override {
+    for (auto& answers : answers_) answers.Close();
+  }
+
+  void Answer(size_t replica, Status status) {
+    ASSERT_TRUE(answers_.at(replica).Push(std::move(status)));
+    ASSERT_TRUE(changes_.Pop());
+  }
+  PushedWeights::Route RouteFor(const std::vector<size_t>& preferred) const {
+    return weights_.RouteFor(preferred).value_or(PushedWeights::Route{.problem = "no weights"});
+  }
+
+ private:
+  std::array<BoundedQueue<Status>, 2> answers_{BoundedQueue<Status>(1), BoundedQueue<Status>(1)};
+  BoundedQueue<int> changes_{100};
+
+ protected:
+  PushedWeights weights_{
+      2,
+      [this](size_t replica, const WeightsAnnouncement&, const std::stop_token&) {
+        return answers_.at(replica).Pop().value_or(Status());
+      },
+      [this] { changes_.Push(1); }, std::chrono::hours(1)};
+};
+
+TEST_F(PushedWeightsTest, ARequestWaitsForItsPreferredReplica) {
+  Answer(1, {});
+  EXPECT_THAT(RouteFor({0, 1}).replicas, ElementsAre());
+  EXPECT_EQ(RouteFor({0, 1}).problem, "");
+  EXPECT_THAT(RouteFor({1, 0}).replicas, ElementsAre(1));
+  Answer(0, {});
+  EXPECT_THAT(RouteFor({0, 1}).replicas, ElementsAre(0, 1));
+  weights_.Follow({.version = {1, 2}});
+  EXPECT_THAT(RouteFor({0, 1}).replicas, ElementsAre());
+  EXPECT_EQ(RouteFor({0, 1}).weights.version, (PolicyVersion{1, 2}));
+}
+
+TEST_F(PushedWeightsTest, AnUnreachableReplicaIsSkippedUntilAllAre) {
+  Answer(0, Fail(ErrorCode::kUnavailable, "down"));
+  Answer(1, {});
+  EXPECT_THAT(RouteFor({0, 1}).replicas, ElementsAre(1));
+  weights_.Recheck();
+  Answer(1, Fail(ErrorCode::kUnavailable, "down too"));
+  EXPECT_EQ(RouteFor({0, 1}).problem, "down too");
+  Answer(0, {});
+  EXPECT_THAT(RouteFor({1, 0}).replicas, ElementsAre(0));
+}
+
+TEST_F(PushedWeightsTest, OneRefusalHoldsTheRunUntilNewerWeightsLoad) {
+  Answer(0, {});
+  Answer(1, Fail(ErrorCode::kInvalidInput, "rank too high"));
+  EXPECT_EQ(RouteFor({0, 1}).problem, "rank too high");
+  EXPECT_THAT(RouteFor({0, 1}).replicas, ElementsAre());
+  weights_.Follow({.version = {1, 2}});
+  Answer(0, {});
+  Answer(1, {});
+  EXPECT_THAT(RouteFor({0, 1}).replicas, ElementsAre(0, 1));
+}
+
+}  // namespace
+}  // namespace warpsmith

@@ -1,0 +1,178 @@
+// warpsmith-puller: loads the weights that the learner publishes into the model server beside it.
+#include <csignal>
+#include <iostream>
+#include <mutex>
+#include <thread>
+
+#include "common/runtime/config.h"
+#include "common/runtime/files.h"
+#include "common/runtime/keyring.h"
+#include "common/runtime/log.h"
+#include "common/runtime/sha256.h"
+#include "common/runtime/subprocess.h"
+#include "common/wire/from_json.h"
+#include "puller/http_listener.h"
+#include "puller/server_weights.h"
+#include "worker/shell/weights_puller.h"
+
+namespace warpsmith {
+namespace {
+
+namespace fs = std::filesystem;
+
+struct PullerConfig {
+  std::string models;
+  std::string model;
+  int replica = 0;
+  std::string server;
+  std::string listen = "127.0.0.1:7412";
+  std::string directory = "puller";
+  std::string keys;
+};
+
+Result<ConfigAction> LoadPullerConfig(int argc, const char* const* argv, PullerConfig* config) {
+  ConfigTable table("warpsmith-puller", "loads trained weights into the model server beside it");
+  table.Add("models", &config->models,
+            {.purpose = "the list of models", .environment = "WARPSMITH_MODELS", .required = true});
+  table.Add("model", &config->model,
+            {.purpose = "the model's name in that list", .required = true});
+  table.Add("replica", &config->replica,
+            {.purpose = "the position of this server in the model's `url`, from 0", .least = 0});
+  table.Add("server", &config->server,
+            {.purpose = "the server's address on this host; empty: its `url`"});
+  table.Add("listen", &config->listen,
+            {.purpose = "IP:PORT or the path of a Unix socket; other hosts need the model's key",
+             .required = true});
+  table.Add("directory", &config->directory,
+            {.purpose = "folder for the weights, which the server must see at the same path",
+             .required = true});
+  table.Add("keys", &config->keys,
+            {.purpose = "a worker's key file from `warpsmith keys`, for a learner on another host",
+             .environment = "WARPSMITH_KEYS"});
+  return table.Load(argc, argv);
+}
+
+// Pulls one version at a time by the chunk protocol, and waits for it.
+class Fetcher {
+ public:
+  Fetcher(const fs::path& folder, std::optional<ClientKeys> keys)
+      : puller_({.directory = folder,
+                 .keys = std::move(keys),
+                 .silence = std::chrono::seconds(10),
+                 .runs_kept = 1},
+                [this](WorkerEvent event) {
+                  if (const auto* pulled = std::get_if<WeightsPulled>(&event))
+                    results_.Push(fs::path(pulled->path));
+                  if (const auto* failed = std::get_if<WeightsPullFailed>(&event))
+                    results_.Push(Fail(ErrorCode::kUnavailable, failed->why));
+                }) {}
+
+  Result<fs::path> Fetch(const WeightsAnnouncement& weights) {
+    puller_.Pull({weights});
+    return results_.Pop().value_or(Fail(ErrorCode::kUnavailable, "the puller is stopping"));
+  }
+
+ private:
+  BoundedQueue<Result<fs::path>> results_{1};
+  WeightsPuller puller_;
+};
+
+HttpReply ErrorReply(int status, const std::string& message) {
+  return {status, JsonLine(Json{{"error", message}})};
+}
+
+HttpReply Answer(const HttpRequest& request, const std::string& key,
+                 const std::function<Status(const WeightsAnnouncement&)>& ensure) {
+  if (request.path == "/healthz") return {200, "{}"};
+  // Comparing digests reveals nothing about the key through timing.
+  if (!key.empty() && Sha256Hex(request.authorization) != Sha256Hex("Bearer " + key))
+    return ErrorReply(401, "the puller needs the model's key");
+  if (request.method != "POST" || request.path != "/v1/weights")
+    return ErrorReply(404, "the puller serves POST /v1/weights and GET /healthz");
+  WeightsAnnouncement weights;
+  Status done = FromJson(Json::parse(request.body, nullptr, false), weights);
+  if (done) done = ensure(weights);
+  if (done) return {200, "{}"};
+  return ErrorReply(done.error().code == ErrorCode::kInvalidInput ? 400 : 503,
+                    done.error().message);
+}
+
+// Returns only an error. The folder holds all state, so any signal may end the process.
+Status RunPuller(const PullerConfig& config) {
+  ASSIGN_OR_RETURN(const ModelList models,
+                   LoadModels(config.models, {.samples = false, .pulls_for = config.model}));
+  ASSIGN_OR_RETURN(const ModelServer* model, FindModel(models, config.model));
+  RETURN_IF_ERROR(CheckTrainable(*model));
+  if (config.replica >= std::ssize(model->replicas))
+    return Fail(ErrorCode::kInvalidInput, "replica: model " + model->name + " has only " +
+                                              std::to_string(model->replicas.size()) +
+                                              ", counted from 0");
+  Replica replica = model->replicas[static_cast<size_t>(config.replica)];
+  if (!config.server.empty()) replica.server.url = replica.admin.url = config.server;
+  if (replica.server.url.empty())
+    return Fail(ErrorCode::kInvalidInput,
+                "model " + model->name +
+                    " has no `url`; `warpsmith up` starts the puller of an embedded server");
+
+  const fs::path directory = fs::absolute(config.directory).lexically_normal();
+  RETURN_IF_ERROR(MakeDirectories(directory));
+  ASSIGN_OR_RETURN(const UniqueFd lock, LockDirectory(directory, "puller"));
+  ASSIGN_OR_RETURN(const auto keyring, OpenKeyring(config.keys, Role::kWorker));
+  std::optional<ClientKeys> to_learner;
+  if (keyring) {
+    ASSIGN_OR_RETURN(to_learner, keyring->ConnectTo(Role::kLearner));
+  }
+  ASSIGN_OR_RETURN(const auto listener,
+                   HttpListener::Open(config.listen, replica.puller.key.empty()));
+
+  Fetcher fetcher(directory / "warpsmith-incoming", std::move(to_learner));
+  const auto call_to = [](const HttpEndpoint& server) {
+    return [server](const std::string& path, const std::string& body) {
+      return CallServer(server, path, body);
+    };
+  };
+  const SystemClock clock;
+  ServerWeights weights(
+      {.dialect = model->dialect,
+       .base = model->training.base,
+       .folder = directory / "served",
+       .call = call_to(replica.server),
+       .admin_call = call_to(replica.admin),
+       .fetch = [&](const WeightsAnnouncement& one) { return fetcher.Fetch(one); }},
+      clock);
+  std::mutex mutex;  // guards `weights`
+  const auto ensure = [&](const WeightsAnnouncement& one) {
+    const std::lock_guard guard(mutex);
+    return weights.Ensure(one);
+  };
+  LogInfo("listening", {{"address", config.listen}, {"model", model->name}});
+  std::thread([&] {
+    listener->Serve(
+        [&](const HttpRequest& request) { return Answer(request, replica.puller.key, ensure); });
+  }).detach();
+  for (;;) {
+    std::this_thread::sleep_for(std::chrono::minutes(1));
+    const std::lock_guard guard(mutex);
+    weights.Sweep();
+  }
+}
+
+}  // namespace
+}  // namespace warpsmith
+
+int main(int argc, char** argv) {
+  using namespace warpsmith;
+  InitLog("puller");
+  PullerConfig config;
+  const Result<ConfigAction> action = LoadPullerConfig(argc, argv, &config);
+  if (!action) {
+    std::cerr << action.error().message << "\n";
+    return ExitStatus(action.error().code);
+  }
+  if (*action == ConfigAction::kPrinted) return 0;
+  RaiseLimitOfOpenFiles();  // Shards of weights stay open during a pull.
+  (void)std::signal(SIGPIPE, SIG_IGN);
+  const Error failure = RunPuller(config).error();
+  LogError("failed", {{"why", failure.message}});
+  return ExitStatus(failure.code);
+}

@@ -1,0 +1,166 @@
+#include "puller/server_weights.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "common/model/trajectory.h"
+#include "common/runtime/files.h"
+#include "common/runtime/log.h"
+#include "common/wire/json.h"
+
+namespace warpsmith {
+namespace {
+
+namespace fs = std::filesystem;
+
+bool ListsModel(const std::string& models, const std::string& name) {
+  const Json list = Json::parse(models, nullptr, false);
+  if (!list.is_object() || !list.contains("data")) return false;
+  return std::any_of(list["data"].begin(), list["data"].end(), [&](const Json& card) {
+    return card.is_object() && card.contains("id") && card["id"] == name;
+  });
+}
+
+}  // namespace
+
+ServerWeights::ServerWeights(Options options, const Clock& clock)
+    : options_(std::move(options)),
+      clock_(clock),
+      reloader_(*options_.dialect, options_.admin_call) {
+  std::error_code ignored;
+  for (const auto& entry : fs::directory_iterator(options_.folder, ignored))
+    if (const auto weights = ParseWeightsName(entry.path().string()))
+      held_[entry.path().filename()] = {*weights, clock_.Now()};
+}
+
+Status ServerWeights::Ensure(const WeightsAnnouncement& weights) {
+  const bool adapter = weights.kind == WeightsKind::kAdapter;
+  if (!adapter && weights.kind != WeightsKind::kModel)
+    return Fail(ErrorCode::kInvalidInput, "these are not the weights of a language model");
+  const std::string name = WeightsName(weights);
+  if (refusal_.name == name && clock_.Now() < refusal_.until) return tl::unexpected(refusal_.error);
+  RETURN_IF_ERROR(CheckFree(weights));
+  Status loaded = adapter ? EnsureAdapter(weights, name) : EnsureModel(weights, name);
+  if (loaded) {
+    for (auto& [other, held] : held_)
+      if (held.weights.run == weights.run) held.asked = clock_.Now();
+  } else if (loaded.error().code == ErrorCode::kInvalidInput) {
+    LogWarn("weights_refused", {{"name", name}, {"why", loaded.error().message}});
+    refusal_ = {name, loaded.error(), clock_.Now() + kRefusalLife};
+  }
+  return loaded;
+}
+
+Status ServerWeights::CheckFree(const WeightsAnnouncement& weights) const {
+  for (const auto& [name, held] : held_) {
+    const bool exclusive =
+        weights.kind == WeightsKind::kModel || held.weights.kind == WeightsKind::kModel;
+    if (exclusive && held.weights.run != weights.run && clock_.Now() < held.asked + kLease)
+      return Fail(ErrorCode::kUnavailable,
+                  fmt::format("run {} is using the server, and full training needs it alone",
+                              held.weights.run.value()));
+  }
+  return {};
+}
+
+Status ServerWeights::EnsureAdapter(const WeightsAnnouncement& weights, const std::string& name) {
+  RETURN_IF_ERROR(RestoreBase());
+  ASSIGN_OR_RETURN(const std::string models, options_.call("/v1/models", ""));
+  if (ListsModel(models, name) && held_.contains(name)) return {};
+  RETURN_IF_ERROR(Store(weights, name));
+  if (!ListsModel(models, name)) {
+    const Json body = {{"lora_name", name}, {"lora_path", (options_.folder / name).string()}};
+    RETURN_IF_ERROR(options_.admin_call(
+        fmt::format("{}/load_lora_adapter", options_.dialect->adapter_routes), JsonLine(body)));
+    LogInfo("weights_loaded", {{"name", name}});
+  }
+  Remove([&](const std::string&, const Held& held) {
+    return held.weights.run == weights.run &&
+           held.weights.version.step + weights.staleness < weights.version.step;
+  });
+  return {};
+}
+
+Status ServerWeights::EnsureModel(const WeightsAnnouncement& weights, const std::string& name) {
+  ASSIGN_OR_RETURN(std::string served, reloader_.Served());
+  const auto current = ParseWeightsName(served);
+  const bool is_newer = current && current->run == weights.run &&
+                        current->version > weights.version &&
+                        held_.contains(fs::path(served).filename());
+  const std::string path = options_.folder / name;
+  if (served != path && !is_newer) {
+    RETURN_IF_ERROR(Store(weights, name));
+    RETURN_IF_ERROR(reloader_.Reload(path, served));
+    LogInfo("weights_loaded", {{"name", name}});
+    served = path;
+  }
+  reloader_.ResumeIfLeftPaused(served);
+  // An adapter of the base model must not be applied to these weights.
+  Remove([&](const std::string& other, const Held&) { return options_.folder / other != served; });
+  return {};
+}
+
+Status ServerWeights::RestoreBase() {
+  const auto is_model = [](const std::string&, const Held& held) {
+    return held.weights.kind == WeightsKind::kModel;
+  };
+  if (std::ranges::none_of(held_, [&](const auto& one) { return is_model(one.first, one.second); }))
+    return {};
+  ASSIGN_OR_RETURN(const std::string served, reloader_.Served());
+  if (ParseWeightsName(served) || served == WeightReloader::kLoading) {
+    RETURN_IF_ERROR(reloader_.Reload(options_.base, served));
+    LogInfo("base_restored", {{"base", options_.base}});
+  } else {
+    reloader_.ResumeIfLeftPaused(served);
+  }
+  Remove(is_model);
+  return {};
+}
+
+Status ServerWeights::Store(const WeightsAnnouncement& weights, const std::string& name) {
+  const fs::path target = options_.folder / name;
+  std::error_code error;
+  if (!fs::exists(target, error)) {
+    const auto pulled = options_.fetch(weights);
+    if (!pulled) return Fail(ErrorCode::kUnavailable, pulled.error().message);
+    // A folder with a version's name is always complete.
+    const fs::path partial = options_.folder / "partial";
+    fs::remove_all(partial, error);
+    fs::create_directories(options_.folder, error);
+    fs::copy(*pulled, partial, fs::copy_options::recursive | fs::copy_options::create_hard_links,
+             error);
+    if (!error) fs::rename(partial, target, error);
+    if (error)
+      return Fail(ErrorCode::kUnavailable, fmt::format("{}: {}", target.string(), error.message()));
+  }
+  held_[name] = {{weights.kind, weights.run, weights.version}, clock_.Now()};
+  return {};
+}
+
+void ServerWeights::Sweep() {
+  Remove([&](const std::string&, const Held& held) {
+    return held.weights.kind == WeightsKind::kAdapter && clock_.Now() >= held.asked + kAdapterLife;
+  });
+}
+
+void ServerWeights::Remove(
+    const std::function<bool(const std::string& name, const Held&)>& unwanted) {
+  std::erase_if(held_, [&](const auto& one) {
+    const auto& [name, held] = one;
+    if (!unwanted(name, held)) return false;
+    if (held.weights.kind == WeightsKind::kAdapter) {
+      const auto unloaded = options_.admin_call(
+          fmt::format("{}/unload_lora_adapter", options_.dialect->adapter_routes),
+          JsonLine(Json{{"lora_name", name}}));
+      // A server that has restarted rejects the name, which is as good as unloading it.
+      if (!unloaded && unloaded.error().code != ErrorCode::kInvalidInput) return false;
+    }
+    std::error_code ignored;
+    fs::remove_all(options_.folder / name, ignored);
+    return true;
+  });
+}
+
+}  // namespace warpsmith

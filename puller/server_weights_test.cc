@@ -1,0 +1,176 @@
+#include "puller/server_weights.h"
+
+#include <gmock/gmock.h>
+
+#include <set>
+
+#include "common/base/random.h"
+#include "common/runtime/files.h"
+#include "common/wire/json.h"
+
+namespace warpsmith {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+// The routes of vLLM 0.33 and SGLang 0.5 that load weights.
+struct FakeModelServer {
+  std::string prefix;  // of the adapter routes
+  std::set<std::string> adapters;
+  std::string weights = "base", version = "default";
+  bool paused = false, rejects = false;
+  int loads = 0;
+  int calls_until_down = -1;
+
+  Result<std::string> Call(const std::string& path, const std::string& text, bool admin) {
+    if (calls_until_down == 0) return Fail(ErrorCode::kUnavailable, "connection refused");
+    --calls_until_down;
+    const Json body = Json::parse(text, nullptr, false);
+    if (path == "/v1/models") {
+      Json data = Json::array({{{"id", "base"}, {"root", "base"}}});
+      for (const std::string& name : adapters) data.push_back({{"id", name}});
+      return Json{{"data", data}}.dump();
+    }
+    if (!admin) return Fail(ErrorCode::kInvalidInput, "HTTP 401");
+    if (text.empty()) return Json{{"weight_version", version}}.dump();
+    if (path == prefix + "/unload_lora_adapter")
+      return Reply(adapters.erase(body["lora_name"].get<std::string>()) > 0);
+    if (path == prefix + "/load_lora_adapter")
+      return Reply(Read(body["lora_path"]) &&
+                   adapters.insert(body["lora_name"].get<std::string>()).second);
+    if (path == "/collective_rpc" || path == "/update_weights_from_disk") {
+      const std::string from =
+          body.contains("kwargs") ? body["kwargs"]["weights_path"] : body["model_path"];
+      if (!Read(from)) return Reply(false);
+      weights = std::filesystem::path(from).filename();
+      version = body.value("weight_version", version);
+    } else if (path == "/update_weight_version") {
+      version = body["new_version"];
+    } else {
+      paused = path.starts_with("/pause");
+    }
+    return Reply(true);
+  }
+  bool Read(const std::string& path) {
+    if (path == "base") return true;
+    ++loads;
+    return !rejects && std::filesystem::exists(path + "/weights");
+  }
+  static Result<std::string> Reply(bool accepted) {
+    if (accepted) return "{}";
+    return Fail(ErrorCode::kInvalidInput, "HTTP 400: rejected");
+  }
+};
+
+WeightsAnnouncement Announced(WeightsKind kind, uint64_t run, uint64_t step) {
+  return {.run = RunId(run), .version = {1, step}, .sha256 = "ab", .kind = kind, .staleness = 1};
+}
+WeightsAnnouncement Adapter(uint64_t run, uint64_t step) {
+  return Announced(WeightsKind::kAdapter, run, step);
+}
+WeightsAnnouncement Model(uint64_t run, uint64_t step) {
+  return Announced(WeightsKind::kModel, run, step);
+}
+
+class ServerWeightsTest : public ::testing::TestWithParam<const char*> {
+ protected:
+  ServerWeightsTest() { RestartPuller(); }
+
+  void RestartPuller() {
+    const auto call = [this](bool admin) {
+      return [this, admin](const std::string& path, const std::string& body) {
+        return server_.Call(path, body, admin);
+      };
+    };
+    const auto fetch = [this](const WeightsAnnouncement&) -> Result<std::filesystem::path> {
+      ++pulls_;
+      RETURN_IF_ERROR(WriteFileAtomically(folder_.path() / "pulled/weights", "w", Sync::kNo));
+      return folder_.path() / "pulled";
+    };
+    puller_ = std::make_unique<ServerWeights>(
+        ServerWeights::Options{FindDialect(GetParam()), "base", folder_.path() / "served",
+                               call(false), call(true), fetch},
+        clock_);
+  }
+
+  TempDirectory folder_ = std::move(*TempDirectory::Make("puller"));
+  ManualClock clock_;
+  FakeModelServer server_{.prefix = GetParam() == std::string("vllm") ? "/v1" : ""};
+  int pulls_ = 0;
+  std::unique_ptr<ServerWeights> puller_;
+};
+INSTANTIATE_TEST_SUITE_P(Dialects, ServerWeightsTest, ::testing::Values("vllm", "sglang"));
+
+TEST_P(ServerWeightsTest, KeepsStalenessPlusOneAdaptersAndDropsThoseOfAnIdleRun) {
+  for (const uint64_t step : {0, 1, 2, 2}) ASSERT_TRUE(puller_->Ensure(Adapter(1, step)));
+  EXPECT_THAT(server_.adapters,
+              ElementsAre(WeightsName(Adapter(1, 1)), WeightsName(Adapter(1, 2))));
+  EXPECT_EQ(server_.loads, 3);
+  clock_.Advance(ServerWeights::kAdapterLife);
+  ASSERT_TRUE(puller_->Ensure(Adapter(2, 0)));
+  puller_->Sweep();
+  EXPECT_THAT(server_.adapters, ElementsAre(WeightsName(Adapter(2, 0))));
+}
+
+TEST_P(ServerWeightsTest, LoadsAgainWithoutTheLearnerAfterBothRestart) {
+  ASSERT_TRUE(puller_->Ensure(Adapter(1, 3)));
+  server_.adapters.clear();
+  RestartPuller();
+  ASSERT_TRUE(puller_->Ensure(Adapter(1, 3)));
+  EXPECT_EQ(server_.adapters.size(), 1U);
+  EXPECT_EQ(pulls_, 1);
+}
+
+TEST_P(ServerWeightsTest, WholeWeightsNeverGoBack) {
+  for (const uint64_t step : {4, 3, 4}) ASSERT_TRUE(puller_->Ensure(Model(1, step)));
+  EXPECT_EQ(server_.weights, WeightsName(Model(1, 4)));
+  EXPECT_EQ(server_.loads, 1);
+}
+
+TEST_P(ServerWeightsTest, AdaptersNeverRunOnAnotherRunsWholeWeights) {
+  ASSERT_TRUE(puller_->Ensure(Adapter(1, 0)));
+  EXPECT_THAT(puller_->Ensure(Model(2, 0)).error().message, HasSubstr("run 1 is using"));
+  clock_.Advance(ServerWeights::kLease);
+  ASSERT_TRUE(puller_->Ensure(Model(2, 0)));
+  EXPECT_THAT(server_.adapters, IsEmpty());
+  EXPECT_THAT(puller_->Ensure(Adapter(1, 0)).error().message, HasSubstr("run 2 is using"));
+  RestartPuller();
+  clock_.Advance(ServerWeights::kLease);
+  ASSERT_TRUE(puller_->Ensure(Adapter(1, 0)));
+  EXPECT_EQ(server_.weights, "base");
+}
+
+TEST_P(ServerWeightsTest, RetriesARejectedVersionOnlyAfterAPause) {
+  server_.rejects = true;
+  for (int i = 0; i < 3; ++i)
+    EXPECT_EQ(puller_->Ensure(Model(1, 0)).error().code, ErrorCode::kInvalidInput);
+  EXPECT_EQ(server_.loads, 1);
+  EXPECT_FALSE(server_.paused);
+  server_.rejects = false;
+  clock_.Advance(ServerWeights::kRefusalLife);
+  EXPECT_TRUE(puller_->Ensure(Model(1, 0)));
+}
+
+TEST_P(ServerWeightsTest, SuccessMeansTheRightWeightsWhereverAnEarlierUpdateWasCut) {
+  Random random(1);
+  for (uint64_t step = 0; step < 300; ++step) {
+    const auto draw = [&] { return random.Below(2) == 0 ? Adapter(1, step) : Model(2, step); };
+    clock_.Advance(ServerWeights::kLease);
+    server_.calls_until_down = static_cast<int>(random.Below(8));
+    (void)puller_->Ensure(draw());
+    server_.calls_until_down = -1;
+    RestartPuller();
+    clock_.Advance(ServerWeights::kLease);
+    const WeightsAnnouncement wanted = draw();
+    ASSERT_TRUE(puller_->Ensure(wanted)) << "step " << step;
+    ASSERT_FALSE(server_.paused) << "step " << step;
+    const bool adapter = wanted.kind == WeightsKind::kAdapter;
+    ASSERT_EQ(server_.weights, adapter ? "base" : WeightsName(wanted)) << "step " << step;
+    ASSERT_EQ(server_.adapters.contains(WeightsName(wanted)), adapter) << "step " << step;
+  }
+}
+
+}  // namespace
+}  // namespace warpsmith
