@@ -23,22 +23,6 @@ using Rewards = std::vector<std::optional<double>>;
 
 constexpr double kGrpoDeviationFloor = 0.1;
 
-bool IsRewardedTurn(const TurnView& turn) {
-  return turn.judged != nullptr && IsRewarded(turn.judged->evaluation.outcome) &&
-         std::isfinite(turn.judged->reward);
-}
-
-// Whether the policy chose at least one of its ids, and all have a log-probability.
-bool HasChoices(const Generation& move) {
-  if (move.log_probs.size() != move.ids.size() || move.mask.size() != move.ids.size()) return false;
-  bool chosen = false;
-  for (size_t i = 0; i < move.ids.size(); ++i) {
-    if (!std::isfinite(move.log_probs[i]) || move.log_probs[i] > 0) return false;
-    chosen = chosen || move.mask[i] != 0;
-  }
-  return chosen;
-}
-
 Returns Discounted(const Rewards& rewards, double discount) {
   Returns returns(rewards.size());
   double sum = 0;
@@ -104,8 +88,23 @@ void Credit(const Turns& turns, size_t judged, double advantage, std::vector<Tur
 
 }  // namespace
 
+bool IsRewardedTurn(const TurnView& turn) {
+  return turn.judged != nullptr && IsRewarded(turn.judged->evaluation.outcome) &&
+         std::isfinite(turn.judged->reward);
+}
+
+bool HasChoices(const Generation& move) {
+  if (move.log_probs.size() != move.ids.size() || move.mask.size() != move.ids.size()) return false;
+  bool chosen = false;
+  for (size_t i = 0; i < move.ids.size(); ++i) {
+    if (!std::isfinite(move.log_probs[i]) || move.log_probs[i] > 0) return false;
+    chosen = chosen || move.mask[i] != 0;
+  }
+  return chosen;
+}
+
 bool IsTrainable(const TurnView& turn) {
-  return IsRewardedTurn(turn) && HasChoices(*turn.generation);
+  return IsRewardedTurn(turn) && (turn.generation->demonstration || HasChoices(*turn.generation));
 }
 
 bool IsTrainable(const Trajectory& trajectory) {

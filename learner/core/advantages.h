@@ -48,8 +48,11 @@ namespace warpsmith {
 
 constexpr double kStandardDeviationFloor = 1e-3;
 
-// Whether a turn can be learned from: rewarded (not infrastructure), a finite reward, and at least
-// one id of the policy's own choice with a finite log-probability.
+// Whether the turn was judged with a finite reward, and not masked as infrastructure.
+bool IsRewardedTurn(const TurnView& turn);
+// Whether the policy chose at least one of its ids, and all have a log-probability.
+bool HasChoices(const Generation& move);
+// Whether a turn can be learned from: it is rewarded, and has choices or is a demonstration.
 bool IsTrainable(const TurnView& turn);
 // Whether any turn is. Of steps that were left out only their summary is known: rewarded.
 bool IsTrainable(const Trajectory& trajectory);

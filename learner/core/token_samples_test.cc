@@ -43,5 +43,33 @@ TEST(TokenSamples, LeavesOutAGenerationWhosePromptIsUnknown) {
   EXPECT_NEAR(samples->at(0).advantage, 2.5, 1e-12);
 }
 
+TEST(TokenSamples, GivesTheCriticWholeEpisodesWithoutMaskedOrOverlongOnes) {
+  const Judged masked{.evaluation = {.outcome = Infrastructure{}}};
+  const std::vector<Trajectory> batch = {
+      {.steps = {Sampled(0, {1}, 3, 0), Scored(1), Sampled(2, {4}, 5, 0), masked}},
+      {.steps = {Sampled(0, {1}, 3, 0), Scored(1), Sampled(2, {4, 4, 4, 4}, 5, 0), Scored(1)}},
+      {.steps = {Sampled(0, {1}, 3, 0), ToolCall{}, Sampled(2, {4}, 5, 0), Scored(1),
+                 Sampled(0, {2}, 5, 0), Scored(2)}}};
+  const auto samples = TokenSamples({.discount = 0.5, .objective = Objective::kPpo}, batch, 6);
+  ASSERT_TRUE(samples);
+  std::vector<std::pair<double, double>> transitions;
+  for (const TokenSample& sample : *samples)
+    transitions.emplace_back(sample.transition.reward, sample.transition.discount);
+  EXPECT_THAT(transitions,
+              ElementsAre(std::pair(0.0, 1.0), std::pair(1.0, 0.5), std::pair(2.0, 0.0)));
+}
+
+TEST(TokenSamples, RestoresTheTextsOfADemonstration) {
+  const Generation first{.system = "rules", .user = "task", .demonstration = true};
+  const Generation repair{.user = "task and verdict", .demonstration = true};
+  const Judged wrong{.evaluation = {.outcome = WrongOutput{}}};
+  const std::vector<Trajectory> batch = {{.steps = {first, wrong, repair, Scored(1)}}};
+  const auto samples = TokenSamples({.objective = Objective::kSupervised}, batch);
+  ASSERT_TRUE(samples);
+  ASSERT_EQ(samples->size(), 1U);
+  EXPECT_EQ(samples->at(0).system, "rules");
+  EXPECT_EQ(samples->at(0).user, "task and verdict");
+}
+
 }  // namespace
 }  // namespace warpsmith

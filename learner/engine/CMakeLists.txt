@@ -1,4 +1,4 @@
 warpsmith_library(learner_engine
   SRCS engine_process.cc engine_trainer.cc
-  DEPS learner_shell model_list CURL::libcurl nlohmann_json::nlohmann_json)
+  DEPS learner_shell model_list nlohmann_json::nlohmann_json)
 add_dependencies(warpsmith_learner_engine warpsmith-loss)

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cmath>
 #include <limits>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -20,6 +21,27 @@ namespace {
 
 using nlohmann::json;
 
+// A run that has had nothing to learn from for so many steps fails before its budget is spent.
+constexpr uint64_t kMostStepsWithoutData = 32;
+constexpr size_t kGapProbes = 4;  // samples, where the update itself does not measure the gap
+
+const char* NoDataReason(Objective objective) {
+  switch (objective) {
+    case Objective::kSupervised:
+      return "no demonstration was judged correct with a reward of at least algorithm.min_reward, "
+             "and fit in policy.context_tokens";
+    case Objective::kRejection:
+      return "the model wrote no correct kernel with a reward of at least algorithm.min_reward; "
+             "lower that, or train the earlier stages longer";
+    case Objective::kRl:
+      return "the episodes of every group had equal rewards or were masked; start from supervised "
+             "weights, or use easier tasks or larger groups";
+    case Objective::kValue:
+    case Objective::kPpo: break;
+  }
+  return "every episode was masked or exceeded policy.context_tokens";
+}
+
 // JSON has no NaN, so a figure that is not finite arrives as null and is reported as 0.
 double FigureIn(const json& reply, const char* name) {
   const auto found = reply.find(name);
@@ -32,6 +54,7 @@ class EngineTrainer {
       : policy_(PolicyOf(spec)),
         algorithm_(spec.algorithm),
         seed_(spec.seed),
+        full_(TrainsAllWeights(spec)),
         training_(std::move(training)),
         options_(std::move(options)) {}
 
@@ -59,6 +82,8 @@ class EngineTrainer {
                                     {"dtype", training_.dtype},
                                     {"lora_rank", NumberOf(policy_, "lora_rank")},
                                     {"lora_alpha", NumberOf(policy_, "lora_alpha")},
+                                    {"full", full_},
+                                    {"critic", HasCritic(algorithm_.objective)},
                                     {"seed", seed_},
                                     {"context_tokens", NumberOf(policy_, "context_tokens")},
                                     {"checkpoint", checkpoint.string()},
@@ -66,36 +91,56 @@ class EngineTrainer {
                                     {"disk_folder", options_.directory.string()},
                                     {"checkpoints_kept", options_.checkpoints_kept}}));
     step_ = static_cast<uint64_t>(FigureIn(loaded, "step"));
+    updated_ = FigureIn(loaded, "updates") > 0;
     return {};
   }
 
   Result<StepReport> Step(std::span<const Trajectory> batch) {
     const TimePoint start = SystemClock().Now();
-    ASSIGN_OR_RETURN(std::vector<TokenSample> samples, TokenSamples(algorithm_, batch));
-    if (algorithm_.learning_rate == 0) samples.clear();  // Frozen weights need no forward pass.
-    // Workers only estimate a prompt's length, so a server may have sampled a longer one.
     const auto context = static_cast<size_t>(NumberOf(policy_, "context_tokens"));
+    ASSIGN_OR_RETURN(std::vector<TokenSample> samples, TokenSamples(algorithm_, batch, context));
+    if (Frozen()) samples.clear();  // Frozen weights need no forward pass.
+    std::vector<Generation> tokenized;
+    if (algorithm_.objective == Objective::kSupervised)
+      RETURN_IF_ERROR(Tokenize(samples, tokenized));
+    // Workers only estimate a prompt's length, so a server may have sampled a longer one.
     const size_t overlong = std::erase_if(samples, [&](const TokenSample& sample) {
       return sample.prompt.size() + sample.generation->ids.size() > context;
     });
     if (overlong > 0)
       LogWarn("samples_too_long", {{"count", overlong}, {"context_tokens", context}});
     // Stale samples also differ by what training has changed since, so their gap is only logged.
-    const bool on_policy = std::ranges::any_of(samples, [&](const TokenSample& sample) {
-      return OldestVersion(*sample.generation).step == step_;
-    });
+    const bool on_policy = algorithm_.objective == Objective::kValue ||
+                           std::ranges::any_of(samples, [&](const TokenSample& sample) {
+                             return OldestVersion(*sample.generation).step == step_;
+                           });
     const double max_gap = RealOf(policy_, "max_sampler_gap");
-    const json settings = Settings(on_policy ? max_gap : std::numeric_limits<float>::max());
+    const double gap_limit = on_policy ? max_gap : std::numeric_limits<float>::max();
+    ASSIGN_OR_RETURN(const double probed_gap, ProbeSamplerGap(samples, gap_limit));
+    ASSIGN_OR_RETURN(const GaeEstimate gae, EstimateWithCritic(samples));
+
     json encoded = json::array();
-    for (const TokenSample& sample : samples)
-      encoded.push_back({{"prompt", sample.prompt},
-                         {"reply", sample.generation->ids},
-                         {"log_probs", sample.generation->log_probs},
-                         {"advantage", sample.advantage},
-                         {"fresh", sample.fresh}});
-    ASSIGN_OR_RETURN(const json done, Call("/update", {{"step", step_},
-                                                       {"settings", settings},
-                                                       {"samples", std::move(encoded)}}));
+    json value_samples = json::array();
+    for (size_t i = 0; i < samples.size(); ++i) {
+      const TokenSample& sample = samples[i];
+      if (!gae.targets.empty())
+        value_samples.push_back({{"prompt", sample.prompt}, {"target", gae.targets[i]}});
+      if (algorithm_.objective == Objective::kValue) continue;
+      encoded.push_back(
+          {{"prompt", sample.prompt},
+           {"reply", sample.generation->ids},
+           {"log_probs", sample.generation->log_probs},
+           {"advantage", gae.advantages.empty() ? sample.advantage : gae.advantages[i]},
+           {"fresh", sample.fresh}});
+    }
+    ASSIGN_OR_RETURN(const json done,
+                     Call("/update", {{"step", step_},
+                                      {"settings", Settings(gap_limit)},
+                                      {"samples", std::move(encoded)},
+                                      {"value_samples", std::move(value_samples)}}));
+    updated_ = FigureIn(done, "updates") > 0;
+    if (const std::string why = WhyUntrained(); !why.empty() && step_ + 1 >= kMostStepsWithoutData)
+      return Fail(ErrorCode::kInvalidInput, why);
     if (const double skipped = FigureIn(done, "skipped_updates"); skipped > 0)
       LogWarn("gradient_not_finite", {{"step", step_ + 1}, {"skipped_updates", skipped}});
 
@@ -111,12 +156,19 @@ class EngineTrainer {
     report.approx_kl = FigureIn(done, "approx_kl");
     report.clip_fraction = FigureIn(done, "clip_fraction");
     report.tokens = static_cast<int64_t>(FigureIn(done, "tokens"));
-    report.mean_reply_tokens = MeanReplyTokens(batch);
+    report.mean_reply_tokens =
+        tokenized.empty() || samples.empty()
+            ? MeanReplyTokens(batch)
+            : static_cast<double>(report.tokens) / static_cast<double>(samples.size());
     report.reference_kl = FigureIn(done, "reference_kl");
-    report.sampler_gap = FigureIn(done, "sampler_gap");
+    report.sampler_gap = std::max(probed_gap, FigureIn(done, "sampler_gap"));
     if (report.sampler_gap > max_gap)
       LogWarn("sampler_gap_large", {{"step", step_}, {"gap", report.sampler_gap}});
     report.gradient_norm = FigureIn(done, "gradient_norm");
+    if (algorithm_.objective == Objective::kValue)
+      report.gradient_norm = FigureIn(done, "critic_gradient_norm");
+    report.value_loss = FigureIn(done, "value_loss");
+    report.explained_variance = gae.explained_variance;
     report.seconds = std::chrono::duration<double>(SystemClock().Now() - start).count();
     return report;
   }
@@ -127,9 +179,87 @@ class EngineTrainer {
     return {};
   }
 
+  [[nodiscard]] std::string WhyUntrained() const {
+    return updated_ || Frozen()
+               ? ""
+               : std::string("it got no usable data: ") + NoDataReason(algorithm_.objective);
+  }
+
  private:
+  [[nodiscard]] bool Frozen() const {
+    return algorithm_.learning_rate == 0 && !HasCritic(algorithm_.objective);
+  }
+
+  // Gives the demonstrations their ids. The samples then point into `tokenized`.
+  Status Tokenize(std::vector<TokenSample>& samples, std::vector<Generation>& tokenized) {
+    json conversations = json::array();
+    for (const TokenSample& sample : samples)
+      conversations.push_back(
+          {{"system", sample.system}, {"user", sample.user}, {"reply", sample.generation->text}});
+    ASSIGN_OR_RETURN(const json found,
+                     CallForList("/tokenize", "conversations", conversations, "samples"));
+    tokenized.resize(samples.size());
+    for (size_t i = 0; i < samples.size(); ++i) {
+      samples[i].prompt = found[i].value("prompt", std::vector<int32_t>());
+      tokenized[i].ids = found[i].value("reply", std::vector<int32_t>());
+      samples[i].generation = &tokenized[i];
+    }
+    return {};
+  }
+
+  // Returns the sampler gap of a few fresh samples for the objectives without a policy gradient.
+  Result<double> ProbeSamplerGap(const std::vector<TokenSample>& samples, double limit) {
+    if (algorithm_.objective != Objective::kRejection && algorithm_.objective != Objective::kValue)
+      return 0;
+    json probes = json::array();
+    std::vector<float> sampled;
+    for (const TokenSample& sample : samples) {
+      if (!sample.fresh || probes.size() == kGapProbes) continue;
+      probes.push_back({{"prompt", sample.prompt}, {"reply", sample.generation->ids}});
+      sampled.insert(sampled.end(), sample.generation->log_probs.begin(),
+                     sample.generation->log_probs.end());
+    }
+    ASSIGN_OR_RETURN(const json found, CallForList("/log_probs", "samples", probes, "log_probs"));
+    double gap = 0;
+    size_t token = 0;
+    for (const json& reply : found)
+      for (const double log_prob : reply)
+        gap += std::abs(log_prob - sampled.at(token++)) / static_cast<double>(sampled.size());
+    if (gap <= limit) return gap;
+    return Fail(
+        ErrorCode::kInvalidInput,
+        fmt::format(
+            "the sampler's log-probabilities differ from the engine's by {:.4g} nats per token, "
+            "above max_sampler_gap ({:g}); check that the server runs the same base model",
+            gap, limit));
+  }
+
+  // Returns an empty estimate for an objective without a critic.
+  Result<GaeEstimate> EstimateWithCritic(const std::vector<TokenSample>& samples) {
+    if (!HasCritic(algorithm_.objective)) return GaeEstimate();
+    json prompts = json::array();
+    std::vector<Transition> transitions;
+    for (const TokenSample& sample : samples) {
+      prompts.push_back(sample.prompt);
+      transitions.push_back(sample.transition);
+    }
+    ASSIGN_OR_RETURN(const json values, CallForList("/values", "prompts", prompts, "values"));
+    return EstimateGae(transitions, values.get<std::vector<double>>(), algorithm_.gae_lambda);
+  }
+
+  // Sends `items` as the member `in`, and returns the reply's list `out` with one entry for each.
+  Result<json> CallForList(const char* route, const char* in, const json& items, const char* out) {
+    if (items.empty()) return json::array();
+    ASSIGN_OR_RETURN(json reply, Call(route, {{"step", step_}, {in, items}}));
+    if (reply[out].is_array() && reply[out].size() == items.size()) return std::move(reply[out]);
+    return Fail(ErrorCode::kUnavailable,
+                fmt::format("the training engine's reply to {} is incomplete", route));
+  }
+
   json Settings(double max_sampler_gap) const {
-    return {{"learning_rate", algorithm_.learning_rate},
+    return {{"likelihood", Imitates(algorithm_.objective)},
+            {"critic_learning_rate", algorithm_.critic_learning_rate},
+            {"learning_rate", algorithm_.learning_rate},
             {"epochs", algorithm_.epochs},
             {"clip_low", algorithm_.clip_low},
             {"clip_high", algorithm_.clip_high},
@@ -158,10 +288,12 @@ class EngineTrainer {
   const PolicySpec policy_;
   const Algorithm algorithm_;
   const uint64_t seed_;
+  const bool full_;
   ModelTraining training_;
   const EngineTrainerOptions options_;
   std::optional<EngineProcess> engine_;
   uint64_t step_ = 0;
+  bool updated_ = false;  // Some step of this run has changed the policy or the critic.
 };
 
 }  // namespace
@@ -172,7 +304,7 @@ Result<TrainerPort> MakeEngineTrainer(const RunSpec& spec, const EngineTrainerOp
     return Fail(ErrorCode::kMissing,
                 "the learner has no list of language models: start it, or `warpsmith up`, with "
                 "--models FILE (docs/llm-training.md)");
-  const auto models = LoadModels(options.models, ModelKeys::kSkip);
+  const auto models = LoadModels(options.models, {.samples = false});
   if (!models) return Fail(ErrorCode::kMissing, models.error().message);
   ASSIGN_OR_RETURN(const ModelServer* model, FindModel(*models, WordOf(PolicyOf(spec), "model")));
   RETURN_IF_ERROR(CheckTrainable(*model));
@@ -182,7 +314,8 @@ Result<TrainerPort> MakeEngineTrainer(const RunSpec& spec, const EngineTrainerOp
       .load = [trainer](const std::string& path) { return trainer->Load(path, false); },
       .save = [trainer](const std::string& path) { return trainer->Write("/save", path); },
       .publish = [trainer](const std::string& path) { return trainer->Write("/export", path); },
-      .init = [trainer] { return trainer->Init(); }};
+      .init = [trainer] { return trainer->Init(); },
+      .why_untrained = [trainer] { return trainer->WhyUntrained(); }};
 }
 
 }  // namespace warpsmith

@@ -1,4 +1,4 @@
-// Trains the LoRA adapter of a language model through a training engine. The learner owns batches,
+// Trains a language model through a training engine. The learner owns batches,
 // advantages and checkpoints; the engine is only a cache of the newest checkpoint. Each command
 // names the step count that it expects, so an engine with other weights rejects it.
 #pragma once

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/model/earlier_release.h"
+#include "common/model/run.h"
 #include "common/runtime/log.h"
 #include "common/wire/codec.h"
 #include "learner/core/steps_fetch.h"
@@ -34,6 +35,7 @@ struct Learner::Run {
   std::optional<WeightsAnnouncement> announcement;
   TimePoint next_announcement{};
   TimePoint next_trained{};
+  std::string why_untrained;
   std::string waits;  // why it was not opened, or not saved
   TimePoint next_waits{};
   std::string refusal;  // of a run that has failed
@@ -315,7 +317,10 @@ void Learner::SayWhatIsDue() {
       report.next = now + options_.repeat;
     }
     const bool trained = run->intake && run->intake->complete();
-    if (trained && now >= run->next_trained && Say(RunTrained{id, run->intake->line().current()}))
+    if (trained && !run->why_untrained.empty())
+      run->refusal = run->why_untrained;
+    else if (trained && now >= run->next_trained &&
+             Say(RunTrained{id, run->intake->line().current()}))
       run->next_trained = now + options_.repeat;
   }
 }
@@ -359,6 +364,7 @@ void Learner::OnOpened(Run& run, Result<OpenedRun> opened) {
   for (CheckpointDurable& report : opened->unacknowledged)
     run.reports[report.version] = {std::move(report)};
   run.state = Run::State::kReady;
+  run.why_untrained = opened->why_untrained;
   Offer(run, checkpoint, opened->published);
 }
 
@@ -366,6 +372,10 @@ void Learner::Offer(Run& run, const Checkpoint& checkpoint,
                     std::shared_ptr<const PublishedWeights> published) {
   run.announcement =
       published->Announce(checkpoint.run, checkpoint.version, options_.weights_endpoint);
+  if (const RunSpec& spec = run.order.spec; TrainsLanguageModel(spec)) {
+    run.announcement->kind = TrainsAllWeights(spec) ? WeightsKind::kModel : WeightsKind::kAdapter;
+    run.announcement->staleness = static_cast<uint32_t>(spec.algorithm.staleness);
+  }
   weights_.Put(checkpoint.run, checkpoint.version, std::move(published));
   run.next_announcement = {};
   run.durable_watermark = checkpoint.watermark;
@@ -482,6 +492,7 @@ void Learner::OnSaved(Run& run, Result<SavedStep> saved) {
   if (options_.metrics) options_.metrics->Trained(*run.job, report);
   run.job.reset();
   run.intake->Durable(report.version);
+  run.why_untrained = saved->why_untrained;
   Offer(run, saved->checkpoint, saved->published);
   run.reports[report.version] = {std::move(saved->report)};
   run.state = Run::State::kReady;

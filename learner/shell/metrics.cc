@@ -51,6 +51,8 @@ void LearnerMetrics::Turned(TimePoint now, bool registered,
       sheet.Add("warpsmith_learner_reference_kl", step.reference_kl, of);
       sheet.Add("warpsmith_learner_sampler_gap", step.sampler_gap, of);
       sheet.Add("warpsmith_learner_gradient_norm", step.gradient_norm, of);
+      sheet.Add("warpsmith_learner_value_loss", step.value_loss, of);
+      sheet.Add("warpsmith_learner_explained_variance", step.explained_variance, of);
     }
     return registered ? "" : "it is not registered with a coordinator";
   });

@@ -94,7 +94,8 @@ Result<OpenedRun> RunTrainer::Open() {
   if (!published) return OfFiles(published.error());
   folder_ = std::move(folder);
   trainer_ = std::move(trainer);
-  return OpenedRun{*folder_->newest(), folder_->Unacknowledged(), std::move(*published)};
+  return OpenedRun{*folder_->newest(), folder_->Unacknowledged(), std::move(*published),
+                   WhyUntrained()};
 }
 
 Result<SavedStep> RunTrainer::Step(const StepJob& job) {
@@ -132,7 +133,7 @@ Result<SavedStep> RunTrainer::Step(const StepJob& job) {
     return NotSaved(written.error());
   trained_.reset();
   folder_->Prune(keep_);
-  return SavedStep{*folder_->newest(), std::move(report), std::move(*published)};
+  return SavedStep{*folder_->newest(), std::move(report), std::move(*published), WhyUntrained()};
 }
 
 tl::unexpected<Error> RunTrainer::NotSaved(Error error) {

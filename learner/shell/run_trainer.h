@@ -28,6 +28,8 @@ struct TrainerPort {
   std::function<Status(const std::string& path)> publish;
   // Makes the first weights of a run that has no checkpoint. Empty: the trainer has them already.
   std::function<Status()> init;
+  // Returns why no batch so far had anything to learn from, or "". A run that ends so has failed.
+  std::function<std::string()> why_untrained;
 };
 using MakeTrainer = std::function<Result<TrainerPort>(const RunSpec&)>;
 
@@ -35,6 +37,7 @@ struct OpenedRun {
   Checkpoint checkpoint;                          // durable: where the run goes on
   std::vector<CheckpointDurable> unacknowledged;  // told again, of this and of earlier lives
   std::shared_ptr<const PublishedWeights> published;
+  std::string why_untrained;  // as TrainerPort's
 };
 
 struct StepJob {
@@ -48,6 +51,7 @@ struct SavedStep {
   Checkpoint checkpoint;
   CheckpointDurable report;
   std::shared_ptr<const PublishedWeights> published;
+  std::string why_untrained;  // as TrainerPort's
 };
 
 class RunTrainer {
@@ -75,6 +79,9 @@ class RunTrainer {
  private:
   // Notes what an error of `save` or `publish` means for the trainer's weights.
   tl::unexpected<Error> NotSaved(Error error);
+  std::string WhyUntrained() const {
+    return trainer_->why_untrained ? trainer_->why_untrained() : "";
+  }
 
   TrainRun order_;
   uint64_t incarnation_;
