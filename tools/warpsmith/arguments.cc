@@ -441,6 +441,17 @@ void AddRuns(CLI::App* app, Invocation* action) {
   run.app->add_flag("--detach", run.options->detach, "submit only");
   run.app->add_flag("--skip-unwritable", run.options->skip_unwritable,
                     "leave out the tasks that the run's policy cannot write for");
+  run.app
+      ->add_option("--stages", run.options->stages,
+                   "run only these stages of a recipe, as value,ppo")
+      ->delimiter(',')
+      ->allow_extra_args(false)
+      ->excludes(follow);
+  run.app
+      ->add_option("--start-run", run.options->start_run,
+                   "start from the final weights of this run")
+      ->transform(RunNumber())
+      ->excludes(follow);
   AddCoordinator(run.app, &run.options->coordinator);
 
   auto cancel = Add<CancelOptions>(

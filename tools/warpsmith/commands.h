@@ -141,10 +141,12 @@ struct UpOptions {
 Result<int> RunUp(const UpOptions& options);
 
 struct RunOptions {
-  std::string file;                // submit this one and follow it,
-  std::optional<uint64_t> follow;  // or follow a run that was submitted before
-  bool detach = false;             // submit only
-  bool skip_unwritable = false;    // leave out tasks that the run's policy cannot write for
+  std::string file;                   // submit this one and follow it,
+  std::optional<uint64_t> follow;     // or follow a run that was submitted before
+  bool detach = false;                // submit only
+  bool skip_unwritable = false;       // leave out tasks that the run's policy cannot write for
+  std::vector<std::string> stages;    // of a recipe; empty: all
+  std::optional<uint64_t> start_run;  // replaces policy.start_run of the first stage
   std::string coordinator;
 };
 Result<int> RunRun(const RunOptions& options);

@@ -86,7 +86,7 @@ std::string Calls(const std::vector<ToolCall>& calls) {
   return table.empty() ? "" : "\n" + table.ToString();
 }
 
-// A language model's reply. A grammar's generation has no text.
+// A language model's prompt and reply. A grammar's generation has no text.
 std::string Reply(const std::optional<Generation>& generation) {
   if (!generation || generation->text.empty()) return "";
   std::string title = "the model's reply";
@@ -94,7 +94,12 @@ std::string Reply(const std::optional<Generation>& generation) {
   if (!generation->ids.empty())
     title += fmt::format(" ({} tokens after a prompt of {}; --json has ids and log-probabilities)",
                          generation->ids.size(), generation->prompt.size());
-  return fmt::format("\n{}:\n{}\n", title, generation->text);
+  std::string prompt;
+  if (!generation->system.empty())
+    prompt += fmt::format("\nthe system prompt:\n{}\n", generation->system);
+  if (!generation->user.empty()) prompt += fmt::format("\nthe prompt:\n{}\n", generation->user);
+  return fmt::format("{}\n{}:\n{}\n", prompt,
+                     generation->demonstration ? "the demonstration" : title, generation->text);
 }
 
 std::string Timings(const std::vector<Measurement>& measurements) {

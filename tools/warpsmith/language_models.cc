@@ -1,8 +1,8 @@
 // warpsmith export and warpsmith tiny-model, which run modules of the package in engine/.
 #include <fmt/format.h>
 
+#include "common/runtime/python_command.h"
 #include "learner/shell/checkpoints.h"
-#include "policy/llm/python_command.h"
 #include "tools/warpsmith/commands.h"
 #include "tools/warpsmith/programs.h"
 

@@ -29,6 +29,7 @@ std::string ProgressLine::Text(const RunStatus& status, TimePoint now, size_t wi
     begun_ = true;
     since_ = now;
     finished_at_begin_ = finished;
+    tokens_at_begin_ = status.spent.tokens;
   }
 
   constexpr int kBar = 20;
@@ -40,6 +41,10 @@ std::string ProgressLine::Text(const RunStatus& status, TimePoint now, size_t wi
   if (judged > 0) line += fmt::format("  pass {}%", status.correct_evaluations * 100 / judged);
   if (status.best_speedup > 0)
     line += fmt::format("  best {:.2f}x {}", status.best_speedup, status.best_task.value());
+  if (const int64_t tokens = status.spent.tokens - tokens_at_begin_; tokens > 0 && now > since_)
+    line +=
+        fmt::format("  {:.0f} tokens/s", static_cast<double>(tokens) /
+                                             std::chrono::duration<double>(now - since_).count());
   const int64_t moved = finished - finished_at_begin_;
   if (status.state == RunState::kFinishing) {
     line += "  finishing";  // the problem says with what

@@ -19,6 +19,7 @@ class ProgressLine {
   bool begun_ = false;
   TimePoint since_{};
   int64_t finished_at_begin_ = 0;
+  int64_t tokens_at_begin_ = 0;
 };
 
 // What a run came to, in a few lines.

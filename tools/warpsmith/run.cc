@@ -11,7 +11,7 @@
 #include "common/model/device_kind.h"
 #include "common/runtime/files.h"
 #include "common/runtime/signals.h"
-#include "common/suite/run_file.h"
+#include "common/suite/recipe_file.h"
 #include "policy/grammar/writable.h"
 #include "tools/warpsmith/client.h"
 #include "tools/warpsmith/commands.h"
@@ -63,8 +63,7 @@ class Display {
   TimePoint last_{};
 };
 
-Result<int> Follow(Client& client, RunId run) {
-  StopSignals signals;
+Result<int> Follow(Client& client, RunId run, StopSignals& signals) {
   Display display;
   ProgressLine progress;
   std::optional<TimePoint> away_since;
@@ -136,33 +135,62 @@ Status KeepWritable(RunSpec& spec, bool skip) {
   return {};
 }
 
+// Submits all stages at once, so that the recipe goes on without this command.
+Result<std::vector<RunId>> Submit(Client& client, std::vector<RecipeStage> stages) {
+  std::vector<RunId> runs;
+  for (auto& [name, spec] : stages) {
+    if (!runs.empty()) {
+      spec.after_run = runs.back();
+      spec.policy_settings["start_run"] = std::to_string(runs.back().value());
+    }
+    const SubmitRun submission{SubmissionKey("run"), std::move(spec)};
+    const auto accepted = client.Ask<RunAccepted>(submission, kSubmitLimit);
+    if (!accepted && runs.empty()) return tl::unexpected(accepted.error());
+    if (!accepted)
+      return Wrap(accepted.error(),
+                  fmt::format("stage {} was not submitted; the stages before it go on, and "
+                              "--stages with --start-run {} submits the rest",
+                              name, runs.back().value()));
+    runs.push_back(accepted->run);
+    Say(fmt::format("run {} submitted to {}{}\n", accepted->run.value(), client.address(),
+                    name.empty() ? "" : " as stage " + name));
+  }
+  return runs;
+}
+
 }  // namespace
 
 Result<int> RunRun(const RunOptions& options) {
   if (options.file.empty() && !options.follow)
     return Fail(ErrorCode::kInvalidInput, "name a run file, or a run with --follow");
-  std::optional<RunSpec> spec;
+  std::vector<RecipeStage> stages;
   std::vector<std::string> suites;
   if (!options.follow) {
-    ASSIGN_OR_RETURN(spec, LoadRun(options.file, &suites));
-    RETURN_IF_ERROR(KeepWritable(*spec, options.skip_unwritable));
+    ASSIGN_OR_RETURN(stages, LoadRecipe(options.file, options.stages, &suites));
+    for (RecipeStage& stage : stages)
+      RETURN_IF_ERROR(KeepWritable(stage.spec, options.skip_unwritable));
+    if (options.start_run)
+      stages.front().spec.policy_settings["start_run"] = std::to_string(*options.start_run);
   }
   ASSIGN_OR_RETURN(auto client, Client::Connect(options.coordinator));
-  // As `warpsmith lint` does, before anything is spent on a task that cannot be used or can be
-  // cheated. A simulated device runs no reference.
-  if (spec && spec->device != ToString(DeviceKind::kSimulated) && CanRunReferences()) {
-    ASSIGN_OR_RETURN(const int found, RunReferences(suites, spec->device));
-    if (found != 0) return found;
-  }
-  RunId run(options.follow.value_or(0));
-  if (spec) {
-    const SubmitRun submission{SubmissionKey("run"), std::move(*spec)};
-    ASSIGN_OR_RETURN(const auto accepted, client.Ask<RunAccepted>(submission, kSubmitLimit));
-    run = accepted.run;
-    Say(fmt::format("run {} submitted to {}\n", run.value(), client.address()));
+  std::vector<RunId> runs{RunId(options.follow.value_or(0))};
+  if (!stages.empty()) {
+    // As `warpsmith lint` does, before anything is spent on a task that cannot be used or can be
+    // cheated. A simulated device runs no reference.
+    if (const std::string& device = stages.front().spec.device;
+        device != ToString(DeviceKind::kSimulated) && CanRunReferences()) {
+      ASSIGN_OR_RETURN(const int found, RunReferences(suites, device));
+      if (found != 0) return found;
+    }
+    ASSIGN_OR_RETURN(runs, Submit(client, std::move(stages)));
   }
   if (options.detach) return 0;
-  return Follow(client, run);
+  StopSignals signals;
+  for (const RunId run : runs) {
+    ASSIGN_OR_RETURN(const int status, Follow(client, run, signals));
+    if (status != 0 || signals.requested()) return status;
+  }
+  return 0;
 }
 
 Result<int> RunRestart(const RestartOptions& options) {

@@ -1,6 +1,7 @@
 // warpsmith up: everything on one machine: a private Redis on a Unix socket, coordinator, workers,
 // learner and the gateway for HTTP, kept alive until Ctrl-C.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -15,9 +16,9 @@
 #include "common/base/unique_fd.h"
 #include "common/runtime/device_lock.h"
 #include "common/runtime/files.h"
+#include "common/runtime/python_command.h"
 #include "common/runtime/signals.h"
 #include "policy/llm/model_list.h"
-#include "policy/llm/python_command.h"
 #include "tools/warpsmith/commands.h"
 #include "tools/warpsmith/kept.h"
 #include "tools/warpsmith/programs.h"
@@ -46,7 +47,7 @@ class House {
     ASSIGN_OR_RETURN(const UniqueFd lock, LockDirectory(directory_, "`warpsmith up`"));
     RETURN_IF_ERROR(FindPrograms());
     RETURN_IF_ERROR(PlaceRedisSocket());
-    RETURN_IF_ERROR(FindEmbeddedModels());
+    RETURN_IF_ERROR(FindModels());
     std::error_code ignored;
     fs::remove(directory_ / "address", ignored);
     fs::remove(directory_ / "coordinator" / "address", ignored);
@@ -93,30 +94,45 @@ class House {
   }
 
   // Workers and the learner inherit these variables. No other thread runs yet.
-  Status FindEmbeddedModels() {
+  Status FindModels() {
     if (options_.models.empty()) return {};
+    ASSIGN_OR_RETURN(puller_program_, OwnProgram("warpsmith-puller"));
     ASSIGN_OR_RETURN(model_sockets_, TempDirectory::Make("warpsmith-models"));
     ::setenv("WARPSMITH_MODELS", options_.models.c_str(), 1);
     ::setenv(kModelSocketsVariable, model_sockets_.path().c_str(), 1);
     ::setenv(kDeviceLocksVariable, model_sockets_.path().c_str(), 0);
-    const auto models = LoadModels(options_.models, ModelKeys::kSkip);
+    const auto models = LoadModels(options_.models, {.samples = false});
     if (!models) Notice("runs with language models will not work: " + models.error().message);
-    for (const auto& [name, model] : models.value_or(ModelList()))
-      if (model.embedded) embedded_models_.push_back(model);
+    models_ = models.value_or(ModelList());
     return {};
   }
 
   void StartModelServers() {
-    for (const ModelServer& model : embedded_models_) {
-      std::string name = "model-" + model.name;
-      std::ranges::replace(name, '/', '-');
-      SubprocessOptions options = EngineCommand(
-          "serve", {"--model", model.training.base, "--name",
-                    model.model.empty() ? model.name : model.model, "--socket", model.socket,
-                    "--dtype", model.training.dtype, "--device", model.training.server_device});
-      options.stdout_path = options.stderr_path = directory_ / "logs" / (name + ".log");
-      model_servers_.push_back(Keep(name, [options] { return options; }));
+    for (const auto& [name, model] : models_)
+      for (size_t index = 0; index < model.replicas.size(); ++index) StartReplica(model, index);
+  }
+
+  // Starts the embedded server and the puller, unless the list names external ones.
+  void StartReplica(const ModelServer& model, size_t index) {
+    const Replica& replica = model.replicas[index];
+    std::string name = model.name + (index > 0 ? fmt::format(".{}", index) : "");
+    std::ranges::replace(name, '/', '-');
+    if (model.embedded) {
+      SubprocessOptions options =
+          EngineCommand("serve", {"--model", model.training.base, "--name",
+                                  model.model.empty() ? model.name : model.model, "--socket",
+                                  replica.server.socket, "--dtype", model.training.dtype,
+                                  "--device", replica.device});
+      options.stdout_path = options.stderr_path = directory_ / "logs" / ("model-" + name + ".log");
+      model_servers_.push_back(Keep("model-" + name, [options] { return options; }));
     }
+    if (replica.puller.socket.empty() || !CheckTrainable(model)) return;
+    name = "puller-" + name;
+    const SubprocessOptions options =
+        WithLog(name, {puller_program_, "--model", model.name, "--replica", std::to_string(index),
+                       "--listen", replica.puller.socket, "--directory", directory_ / name,
+                       "--keys", KeyOf("worker")});
+    model_servers_.push_back(Keep(name, [options] { return options; }));
   }
 
   // `settings`: a process reads DIRECTORY/<settings>.toml where the user put one.
@@ -166,6 +182,12 @@ class House {
                             "--directory", (directory_ / name).string(), "--drain-grace-s",
                             std::to_string(kDrain.count()), "--keys", KeyOf("worker")},
                            "worker");
+    if (const std::vector<int> gpus = AssignedGpus(models_); !gpus.empty())
+      options.argv.insert(options.argv.end(),
+                          {"--reserved-gpus", fmt::format("{}", fmt::join(gpus, ","))});
+    // Builds are not sandboxed, so a cluster that others use leaves this to its worker.toml.
+    if (options_.keys.empty() && !fs::exists(directory_ / "worker.toml"))
+      options.argv.insert(options.argv.end(), {"--baseline-builders", "1"});
     if (options_.capacity > 0) {
       options.argv.push_back("--capacity");
       options.argv.push_back(std::to_string(options_.capacity));
@@ -335,9 +357,9 @@ class House {
   const fs::path directory_;
   StopSignals signals_;
   std::string redis_program_, coordinator_program_, worker_program_, learner_program_;
-  std::string gateway_program_;
+  std::string gateway_program_, puller_program_;
   TempDirectory socket_directory_, model_sockets_;
-  std::vector<ModelServer> embedded_models_;
+  ModelList models_;
   fs::path redis_socket_;
   mutable std::mutex mutex_;  // of address_, failure_ and notices
   std::string address_;
