@@ -1,6 +1,6 @@
 # What can be tested without a terminal, and without what judges candidates.
 warpsmith_library(cli
-  SRCS bulk.cc bulk_input.cc client.cc explain.cc json.cc kept.cc kernels.cc one_case.cc programs.cc progress.cc record.cc references.cc replay.cc sharing.cc
+  SRCS bulk.cc bulk_input.cc client.cc explain.cc json.cc json_format.cc kept.cc kernels.cc one_case.cc programs.cc progress.cc record.cc references.cc replay.cc sharing.cc
        show.cc table.cc versus.cc waiting.cc watched_file.cc
   DEPS judgement model net suite wire runtime warpsmith::cuda_headers nlohmann_json::nlohmann_json fmt::fmt)
 target_compile_definitions(warpsmith_cli PRIVATE WARPSMITH_BUILD_VENV="${WARPSMITH_VENV}")
