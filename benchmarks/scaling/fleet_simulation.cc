@@ -173,6 +173,7 @@ class Host {
           WeightsPulled{effect.announcement.run, effect.announcement.version, "weights"});
   }
   void Do(LogLine&) {}
+  void Do(PrepareBaseline&) {}
   void Do(Exit& effect) { CHECK(false, effect.why); }
 
   World& world_;

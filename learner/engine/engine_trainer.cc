@@ -97,6 +97,7 @@ class EngineTrainer {
 
   Result<StepReport> Step(std::span<const Trajectory> batch) {
     const TimePoint start = SystemClock().Now();
+    LogInfo("step_started", {{"step", step_ + 1}, {"episodes", batch.size()}});
     const auto context = static_cast<size_t>(NumberOf(policy_, "context_tokens"));
     ASSIGN_OR_RETURN(std::vector<TokenSample> samples, TokenSamples(algorithm_, batch, context));
     if (Frozen()) samples.clear();  // Frozen weights need no forward pass.

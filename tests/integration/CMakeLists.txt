@@ -108,10 +108,10 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
   set(pytest ${WARPSMITH_VENV}/bin/python3 -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/trained_model)
   set(path ${PROJECT_SOURCE_DIR}/python/src:${PROJECT_SOURCE_DIR}/tests/support:${PROJECT_SOURCE_DIR}/tests/compatibility)
   add_test(NAME TrainedModel.LearnsAndSurvivesKills COMMAND ${pytest} -k "not test_full_")
-  add_test(NAME TrainedModel.TwoRanksAndAPretrainedModel COMMAND ${pytest} -rs -k test_full_)
-  set_tests_properties(TrainedModel.LearnsAndSurvivesKills TrainedModel.TwoRanksAndAPretrainedModel PROPERTIES
+  add_test(NAME TrainedModel.ChaosThreeHostsAndAPretrainedModel COMMAND ${pytest} -rs -k test_full_)
+  set_tests_properties(TrainedModel.LearnsAndSurvivesKills TrainedModel.ChaosThreeHostsAndAPretrainedModel PROPERTIES
     ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${path};PYTHONDONTWRITEBYTECODE=1")
   set_tests_properties(TrainedModel.LearnsAndSurvivesKills PROPERTIES
     LABELS integration TIMEOUT 1200 COST 200)  # It starts first, so that other tests run beside it.
-  set_tests_properties(TrainedModel.TwoRanksAndAPretrainedModel PROPERTIES LABELS full TIMEOUT 3600 RUN_SERIAL TRUE)
+  set_tests_properties(TrainedModel.ChaosThreeHostsAndAPretrainedModel PROPERTIES LABELS full TIMEOUT 7200 RUN_SERIAL TRUE)
 endif()

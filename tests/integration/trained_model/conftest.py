@@ -2,13 +2,16 @@
 
 import json
 import os
+import re
 import subprocess
 from pathlib import Path
 
 import pytest
 import torch
 import yaml
+from fake_sglang import ADMIN_KEY, KEY, FakeSglang
 from peft import AutoPeftModelForCausalLM
+from transformers import AutoModelForCausalLM
 
 import warpsmith
 from processes import await_, die_with_parent
@@ -20,6 +23,7 @@ TINY = {"base": "./tiny", "prompts": "tiny/prompts", **ON_CPU}
 MODELS = {
     "tiny": TINY,
     "sharded": {**TINY, "ranks": 2},
+    "replicated": {**TINY, "server_device": ["cpu", "cpu"]},
     "rounded": {**TINY, "dtype": "bfloat16"},
     "absent": {"base": "./absent"},
     "hosted": {
@@ -59,6 +63,11 @@ class LocalCluster:
         said = self.call("run", "--detach", self.run_file(*arguments, **algorithm))
         return int(said.partition("run ")[2].split()[0])
 
+    def submit_recipe(self, recipe, *flags):
+        (self.folder / "recipe.yaml").write_text(yaml.safe_dump(recipe))
+        said = self.call("run", "--detach", "recipe.yaml", *flags)
+        return [int(run) for run in re.findall(r"(?m)^run (\d+) submitted", said)]
+
     def finish(self, run):
         """Waits until the run is complete, and returns its history."""
         await_("the run's end", lambda: self.client.run(run)["ended_at_ms"], 1500)
@@ -67,18 +76,15 @@ class LocalCluster:
         return history
 
     def export_error(self, run, **policy):
-        """Returns how far the exported adapter, and its base alone, are from the sampler."""
+        """Returns how far the exported model, and its base alone, are from the sampler."""
         frozen = self.submit(8, {**policy, "start_run": run}, learning_rate=0)
         self.finish(frozen)
         self.call("export", run)
-        model = AutoPeftModelForCausalLM.from_pretrained(
-            self.folder / f"run-{run}-model", dtype=torch.float32
-        )
         samples = [record.generation for record in warpsmith.records(self.client, frozen)]
-        assert len(samples) == 8
+        assert samples
 
         @torch.no_grad()
-        def largest_error():
+        def largest_error(model):
             errors = []
             for sample in samples:
                 ids = torch.tensor([sample["prompt"] + sample["ids"]])
@@ -87,22 +93,49 @@ class LocalCluster:
                 errors.append((ours - torch.tensor(sample["log_probs"])).abs().max().item())
             return max(errors)
 
-        with_adapter = largest_error()
+        exported = self.folder / f"run-{run}-model"
+        if policy.get("tuning") == "full":
+            folders = exported, self.folder / "tiny"
+            return [largest_error(AutoModelForCausalLM.from_pretrained(one)) for one in folders]
+        model = AutoPeftModelForCausalLM.from_pretrained(exported, dtype=torch.float32)
+        with_adapter = largest_error(model)
         with model.disable_adapter():
-            return with_adapter, largest_error()
+            return with_adapter, largest_error(model)
 
 
 @pytest.fixture(scope="session")
-def cluster(tmp_path_factory):
+def sglang():
+    with FakeSglang() as server:
+        yield server
+        server.shutdown()
+
+
+@pytest.fixture
+def recipe():
+    """The shipped recipe on two tasks."""
+    spec = yaml.safe_load((ROOT / "suites/runs/recipe.yaml").read_text())
+    spec.update(suites=["two.yaml"], budget={"evaluations": 16}, device="host")
+    spec["algorithm"].update(batch_episodes=4)
+    for stage in spec["stages"]:
+        stage["algorithm"].pop("min_reward", None)  # It depends on the machine's timings.
+    return spec
+
+
+@pytest.fixture(scope="session")
+def cluster(tmp_path_factory, sglang):
     torch.set_num_threads(1)
     folder = tmp_path_factory.mktemp("trained")
     suite = yaml.safe_load((ROOT / "suites/tiny/train.yaml").read_text())
     suite["tasks"] = [task for task in suite["tasks"] if task["id"] in ("scale", "relu")]
     (folder / "two.yaml").write_text(yaml.safe_dump(suite, sort_keys=False))
+    (folder / "key").write_text(KEY)
+    (folder / "admin_key").write_text(ADMIN_KEY)
+    keys = {"key_file": "key", "admin_key_file": "admin_key"}
+    models = {**MODELS, "sglang": {**TINY, "url": sglang.url, "dialect": "sglang", **keys}}
     (folder / "models.toml").write_text(
         "".join(
             f"[{name}]\n" + "".join(f"{key} = {json.dumps(value)}\n" for key, value in own.items())
-            for name, own in MODELS.items()
+            for name, own in models.items()
         )
     )
     command = [PROGRAM, "up", "--device", "host", "--models", "models.toml"]

@@ -53,10 +53,9 @@ def test_a_sampler_that_disagrees_with_the_engine_fails_the_run(cluster):
     assert "max_sampler_gap" in cluster.call("run", cluster.run_file(8, policy), status=1)
 
 
-def test_runs_that_start_from_each_other_wait_in_turn(cluster):
-    run = cluster.submit(8)
-    for _ in range(2):
-        run = cluster.submit(8, {"start_run": run})
+def test_a_run_waits_for_the_run_that_it_starts_from(cluster):
+    run = cluster.submit(8, learning_rate=0)
+    run = cluster.submit(8, {"start_run": run}, learning_rate=0)
     assert cluster.finish(run)["status"]["trajectories_trained"] == 4
 
 

@@ -1,0 +1,86 @@
+"""The routes of SGLang 0.5 that training uses, started with --api-key and --admin-api-key.
+
+It follows SGLang's http_server.py, tokenizer_manager.py and serving_chat.py. Its replies are fixed
+texts with made-up token ids.
+"""
+
+import http.server
+import json
+import threading
+from pathlib import Path
+
+KEY, ADMIN_KEY = "ordinary-key", "admin-key"
+KERNEL = """/* warpsmith
+launches: [{kernel: k, block: 64, grid: 1, args: "x, y, n"}]
+*/
+__global__ void k(const float* x, float* y, int n) {}
+"""
+
+
+class FakeSglang(http.server.ThreadingHTTPServer):
+    daemon_threads = True
+
+    def __init__(self):
+        super().__init__(("127.0.0.1", 0), Handler)
+        self.url = f"http://127.0.0.1:{self.server_port}/v1"
+        self.lock = threading.Lock()
+        self.adapters = set()
+        self.sampled_with = []
+        self.most_loads = None
+        self.rewards_differ = True
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def answer(self, path, key, body):
+        admin = path in ("/load_lora_adapter", "/unload_lora_adapter")
+        if key != f"Bearer {ADMIN_KEY if admin else KEY}":
+            return 401, {"error": "Unauthorized"}
+        if path == "/v1/models":
+            return 200, {"data": [{"id": name} for name in ("base", *self.adapters)]}
+        if path == "/unload_lora_adapter":
+            self.adapters.discard(body["lora_name"])
+            return 200, {"success": True}
+        if path == "/load_lora_adapter":
+            return self.load(body["lora_name"], Path(body["lora_path"]))
+        if path == "/v1/chat/completions":
+            return self.complete(body)
+        return 404, {"detail": "Not Found"}
+
+    def load(self, name, folder):
+        assert (folder / "adapter_model.safetensors").is_file()
+        if self.most_loads == 0:
+            return 400, {"success": False, "error_message": "LoRA memory pool is full"}
+        self.most_loads = self.most_loads and self.most_loads - 1
+        self.adapters.add(name)
+        return 200, {"success": True}
+
+    def complete(self, body):
+        adapter = body.get("lora_path")
+        if adapter is not None and adapter not in self.adapters:
+            message = f"Got LoRA adapter that has never been loaded: {adapter}"
+            return 400, {"object": "error", "message": message, "code": 400}
+        self.sampled_with.append(adapter)
+        writes_kernel = self.rewards_differ and body["seed"] % 2
+        choice = {
+            "message": {"role": "assistant", "content": KERNEL if writes_kernel else "No."},
+            "finish_reason": "stop",
+            "logprobs": {"content": [{"token": "a", "logprob": -5.0}] * 2},
+        }
+        if body.get("return_token_ids"):
+            choice |= {"prompt_token_ids": [5, 6], "response_token_ids": [7 + writes_kernel, 9]}
+        return 200, {"choices": [choice], "usage": {"prompt_tokens": 2, "completion_tokens": 2}}
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_POST(self):
+        body = json.loads(self.rfile.read(int(self.headers.get("Content-Length", 0))) or "{}")
+        with self.server.lock:
+            status, reply = self.server.answer(self.path, self.headers["Authorization"], body)
+        self.send_response(status)
+        self.end_headers()
+        self.wfile.write(json.dumps(reply).encode())
+
+    def do_GET(self):
+        self.do_POST()
+
+    def log_message(self, *_):
+        pass

@@ -1,0 +1,55 @@
+"""Weights reach replicas and SGLang through their pullers, and a failed update holds the run."""
+
+from processes import await_
+
+SGLANG = {"model": "sglang", "max_sampler_gap": 100}  # The fake's log-probabilities are made up.
+
+
+def test_a_refused_adapter_holds_the_run_until_sglang_takes_it(cluster, sglang):
+    sglang.most_loads = 1
+    run = cluster.submit(24, SGLANG, turns=1, staleness=0)
+    await_("the hold", lambda: "LoRA memory pool is full" in cluster.call("status", run))
+    held = cluster.client.run(run)
+    assert (held["state"], held["finished_evaluations"]) == ("running", 4)
+
+    with sglang.lock:
+        sglang.most_loads = None
+        sglang.adapters.clear()  # The server has restarted.
+    history = cluster.finish(run)
+    assert history["status"]["infrastructure_evaluations"] == 0
+    assert [point["step"] for point in history["evaluations"]] == sorted([*range(6)] * 4)
+    assert None not in sglang.sampled_with
+    assert len(set(sglang.sampled_with)) == 6
+    assert len(sglang.adapters) == 1
+
+
+def test_a_stage_without_usable_data_stops_the_recipe(cluster, sglang, recipe):
+    sglang.rewards_differ = False
+    recipe["policy"].update(SGLANG)
+    runs = cluster.submit_recipe(recipe, "--stages", "single_turn,ppo")
+    said = cluster.call("run", "--follow", runs[1], status=1)
+    sglang.rewards_differ = True
+    assert f"an earlier stage (run {runs[0]}) failed" in said
+    assert "no usable data: the episodes of every group had equal rewards" in said
+    assert cluster.client.run(runs[1])["admitted_evaluations"] == 0
+
+
+def test_all_weights_are_trained_and_pushed_to_both_replicas(cluster):
+    policy = {"model": "replicated", "tuning": "full"}
+    run = cluster.submit(32, policy, learning_rate=1e-4, staleness=0)
+    steps = cluster.finish(run)["steps"]
+    assert sum(step["gradient_norm"] > 0 for step in steps) >= 2
+    assert all(step["sampler_gap"] < 1e-4 for step in steps), "each batch had the newest weights"
+    for puller in ("puller-replicated", "puller-replicated.1"):
+        assert (cluster.state / f"logs/{puller}.log").read_text().count("weights_loaded") >= 4
+    trained, base = cluster.export_error(run, **policy)
+    assert trained < 1e-3 < base
+
+
+def test_full_an_adapter_run_gets_the_base_model_back(cluster):
+    cluster.finish(
+        cluster.submit(32, {"model": "replicated", "tuning": "full"}, learning_rate=1e-4)
+    )
+    first = cluster.finish(cluster.submit(32, {"model": "replicated"}))["steps"][0]
+    assert first["sampler_gap"] < 1e-4
+    assert "base_restored" in (cluster.state / "logs/puller-replicated.log").read_text()
