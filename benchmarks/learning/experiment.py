@@ -14,6 +14,7 @@ from comparison import Curve
 from warpsmith import Client
 
 SUITES = Path(__file__).resolve().parents[2] / "suites"
+_TINY = '[tiny]\nbase = "./tiny"\nprompts = "tiny/prompts"\n'
 Points = list[dict[str, Any]]
 Measured = dict[str, dict[str, dict[int, Points]]]
 """Evaluations by suite, model and seed."""
@@ -53,6 +54,10 @@ class Experiment:
             algorithm["group"] = 2  # Greedy episodes differ only through their timing feedback.
         tasks = len(yaml.safe_load(Path(spec["suites"][0]).read_bytes())["tasks"])
         spec["budget"]["evaluations"] = tasks * algorithm["group"] * algorithm["turns"]
+        return self.evaluate(spec)
+
+    def evaluate(self, spec: dict[str, Any]) -> Points:
+        """Returns the evaluations of a run with frozen weights."""
         run = self._submit(spec)
         for _ in self._poll(run, until={"finishing", "complete"}):
             pass
@@ -90,10 +95,11 @@ class Experiment:
 
 
 @contextlib.contextmanager
-def local_experiment(program: Path, folder: Path, seed: int, turns: int) -> Iterator[Experiment]:
-    """Runs `warpsmith up` on the host device in `folder` while the body runs."""
-    models = '[tiny]\nbase = "./tiny"\nprompts = "tiny/prompts"\n'
-    models += 'train_device = "cpu"\nserver_device = "cpu"\n'
+def local_experiment(
+    program: Path, folder: Path, seed: int, turns: int, model: str = _TINY
+) -> Iterator[Experiment]:
+    """Runs `warpsmith up` on the host device in `folder`, with `model` as its model list."""
+    models = model + 'train_device = "cpu"\nserver_device = "cpu"\n'
     (folder / "models.toml").write_text(models, encoding="utf-8")
     command: list[str | Path] = [program, "up", "--device", "host", "--models", "models.toml"]
     with subprocess.Popen(command, cwd=folder, stdout=sys.stderr) as up:
