@@ -22,6 +22,7 @@ constexpr size_t kMostStages = 32;
 struct StageTree {
   std::string name;
   YamlNode run;
+  uint64_t seed_offset = 0;  // keeps stages with an inherited seed from drawing the same samples
 };
 
 const YamlNode* ValueOf(const YamlNode& map, std::string_view key) {
@@ -70,7 +71,7 @@ std::vector<StageTree> SplitStages(const YamlNode& root, YamlProblems* problems)
     if (!IsPolicyWord(name->text) || name->text.size() > 32)
       problems->Add(*name, "stage: write a name of up to 32 letters, digits and ._:/-");
     names.Claim(*name, name->text, "stage", problems);
-    trees.push_back({name->text, WithStage(root, stage)});
+    trees.push_back({name->text, WithStage(root, stage), fields.Find("seed") ? 0 : trees.size()});
   }
   return trees;
 }
@@ -79,6 +80,7 @@ Result<RunSpec> ReadStage(const StageTree& stage, std::string_view file,
                           const RecipeLoaders& loaders, YamlProblems& problems) {
   std::string suite_problems;
   RunSpec spec = ReadRun(stage.run, loaders.suite, &problems, &suite_problems);
+  spec.seed += stage.seed_offset;
   const YamlNode* demonstrations = ValueOf(stage.run, "demonstrations");
   const auto path =
       demonstrations ? ReadText(*demonstrations, "demonstrations", &problems) : std::nullopt;

@@ -59,6 +59,7 @@ TEST(RecipeFile, StagesInheritKeyByKey) {
   EXPECT_EQ(ppo.algorithm.objective, Objective::kPpo);
   EXPECT_EQ(ppo.algorithm.group, 2);
   EXPECT_EQ(ppo.budget_evaluations, 7);
+  EXPECT_EQ(ppo.seed, 2U);
   EXPECT_EQ(ppo.limits.tokens, 5000);
   EXPECT_TRUE(ScreensAgainstCompile(ppo));
   EXPECT_EQ(AllTasks(ppo).size(), 2U);

@@ -143,7 +143,7 @@ def cluster(tmp_path_factory, sglang):
         try:
             await_("the cluster", (folder / "runs/current/address").exists)
             running = LocalCluster(folder, up.pid)
-            running.call("tiny-model", "two.yaml", "tiny", "--steps", 150)
+            running.call("tiny-model", "two.yaml", "tiny", "--steps", 300)
             yield running
         finally:
             up.terminate()

@@ -20,7 +20,7 @@ def test_a_refused_adapter_holds_the_run_until_sglang_takes_it(cluster, sglang):
     assert [point["step"] for point in history["evaluations"]] == sorted([*range(6)] * 4)
     assert None not in sglang.sampled_with
     assert len(set(sglang.sampled_with)) == 6
-    assert len(sglang.adapters) == 1
+    await_("older adapters to be unloaded", lambda: len(sglang.adapters) == 1)
 
 
 def test_a_stage_without_usable_data_stops_the_recipe(cluster, sglang, recipe):
