@@ -24,6 +24,7 @@ struct LostReply {  // nothing came that could be used: this turn is lost, the n
 struct NoModel {  // nothing will come
   std::string why;
   bool unknown_model = false;  // The server does not know the model or adapter of the request.
+  bool unavailable = false;    // It was down or overloaded, which may pass.
 };
 using ModelAnswer = std::variant<ModelReply, LostReply, NoModel>;
 
