@@ -76,7 +76,7 @@ std::optional<ClientReply> Coordinator::AnswerTo(TimePoint now, const ClientAske
   if (!Spend(tenant, static_cast<int64_t>(submission.job.candidates.size())))
     return Failed({ErrorCode::kExhausted, "tenant " + tenant + " may begin " +
                                               std::to_string(shares_.QuotaOf(tenant).evaluations) +
-                                              " more evaluations, and these are " +
+                                              " more evaluations, and this job has " +
                                               std::to_string(submission.job.candidates.size()) +
                                               ": `warpsmith quota " + tenant +
                                               " --evaluations N` allows more"});
@@ -96,9 +96,9 @@ std::optional<ClientReply> Coordinator::AnswerTo(TimePoint now, const ClientAske
 
 std::optional<ClientReply> Coordinator::AnswerTo(TimePoint, const ClientAsked&,
                                                  const Unrecognized&) {
-  return Failed({ErrorCode::kInvalidInput,
-                 "this coordinator does not know the request: it is of an earlier release than the "
-                 "command; bring it to that release"});
+  return Failed(
+      {ErrorCode::kInvalidInput,
+       "this coordinator does not support the request: upgrade it to the release of this command"});
 }
 
 std::optional<ClientReply> Coordinator::AnswerTo(TimePoint now, const ClientAsked&,
@@ -126,7 +126,7 @@ std::optional<ClientReply> Coordinator::AnswerTo(TimePoint now, const ClientAske
                                                  "`warpsmith cancel " +
                                                  std::to_string(run.value()) + "`"});
   if (StoreStands()) return Failed({ErrorCode::kExhausted, WhyNoAdmission()});
-  CancelList(now, *job, "somebody cancelled it");
+  CancelList(now, *job, "a client cancelled it");
   return JobStatus{.job = job->id, .state = ToString(job->state), .problem = job->problem};
 }
 
@@ -147,17 +147,19 @@ std::optional<ClientReply> Coordinator::AnswerTo(TimePoint now, const ClientAske
   TrainingRun* run = FindRun(request.run);
   if (run == nullptr) return NoRun(request.run);
   if (!run->live())
-    return Failed({ErrorCode::kInvalidInput, "the run has ended: submit it again to train anew"});
+    return Failed(
+        {ErrorCode::kInvalidInput, "the run has ended: submit it again to train from the start"});
   if (StoreStands()) return Failed({ErrorCode::kExhausted, WhyNoAdmission()});
   const auto* talk = learner_.FindTalk(run->id());
   if (talk == nullptr || !talk->lost) {
     // A repeated request finds it done.
     if (run->ledger.consumed() == 0) return StatusOf(now, *run);
-    return Failed({ErrorCode::kInvalidInput,
-                   learner_.alive(now)
-                       ? "its learner has its checkpoints and trains it: nothing is to be mended"
-                       : "no learner is there to say whether it has its checkpoints: start "
-                         "warpsmith-learner first"});
+    return Failed(
+        {ErrorCode::kInvalidInput,
+         learner_.alive(now)
+             ? "the learner has this run's checkpoints and is training it: no restart is needed"
+             : "no learner is registered to check for its checkpoints: retry when `warpsmith "
+               "status` shows one"});
   }
   learner_.Talk(run->id()).lost = false;
   ResumeRun(*run, {run->id(), {}, {}});

@@ -28,8 +28,8 @@ void Coordinator::On(TimePoint now, LearnerSaid& event) {
   const Standing standing = learner_.StandingOf(event.peer);
   if (standing == Standing::kReplaced) {
     Emit(SendLearner{event.peer, Refused{learner_.peer().empty()
-                                             ? "the store was restored from a backup: start this "
-                                               "learner again, with the checkpoints of that time"
+                                             ? "the store was restored from a backup: restart this "
+                                               "learner with the checkpoints from the same time"
                                              : "a newer learner has taken over: stop this one"}});
     return;
   }

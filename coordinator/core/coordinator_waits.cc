@@ -14,16 +14,29 @@ std::string Seconds(Duration time) {
   return std::to_string(std::chrono::ceil<std::chrono::seconds>(time).count()) + " s";
 }
 
-const Wait kCordoned{WaitReason::kDevice, "waits: all devices that could take it are cordoned",
-                     "`warpsmith status` says why"};
+const Wait kCordoned{WaitReason::kDevice, "waits: all eligible devices are cordoned",
+                     "`warpsmith status` shows why"};
 
 // `kind`: in words.
 Wait ForDevice(const std::string& kind, const DeviceFilter& filter, const char* remedy) {
   const std::string why = "waits for a worker with a device " + kind;
   if (filter == DeviceFilter{}) return {WaitReason::kDevice, why, remedy};
   return {WaitReason::kDevice, why + " (" + Describe(filter) + ")",
-          "start one, or submit it again with fewer needs; `warpsmith status --json` tells what "
-          "devices have"};
+          "start one, or submit it again with fewer needs; `warpsmith status --json` lists the "
+          "devices' properties"};
+}
+
+Wait ForLearner(const CoordinatorSettings& settings) {
+  return {WaitReason::kLearner, "waits for a learner",
+          settings.up_starts_learner ? "`warpsmith up` is starting it" : "start warpsmith-learner"};
+}
+
+// Once a worker is registered, `up` has no other kind to start, so the usual remedy applies.
+Wait UnlessWorkersStart(Wait wait, const CoordinatorSettings& settings,
+                        const WorkerTable& workers) {
+  if (settings.up_starts_workers && workers.all().empty())
+    wait.remedy = "`warpsmith up` is starting its workers, unless they were drained";
+  return wait;
 }
 
 // What a list asks for.
@@ -36,7 +49,7 @@ std::string DeviceOf(const Job& job) {
   for (const DeviceTraits& traits : AllDeviceTraits())
     if (!traits.modelled && !CasesOf(task, traits.kind).empty())
       kinds += (kinds.empty() ? "" : " or ") + std::string(ToString(traits.kind));
-  return kinds + ", for task " + task.id.value() + " has cases for no other";
+  return kinds + ", because task " + task.id.value() + " has cases for no other";
 }
 
 }  // namespace
@@ -71,7 +84,7 @@ void Coordinator::AddHeld(const TrainingRun* run, const Claim& claim,
     waits.push_back({WaitReason::kStore, why, ""});
   if (run != nullptr && run->paused())
     waits.push_back({WaitReason::kPaused, "it is paused",
-                     "`warpsmith resume " + std::to_string(run->id().value()) + "` lets it go on"});
+                     "`warpsmith resume " + std::to_string(run->id().value()) + "` resumes it"});
   const std::string tenant = TenantOf(claim);
   if (shares_.AtCap(tenant))
     waits.push_back({WaitReason::kCap,
@@ -90,9 +103,10 @@ void Coordinator::AddLearner(TimePoint now, const TrainingRun& run,
   const std::string number = std::to_string(run.id().value());
   waits.push_back(
       {WaitReason::kLearner,
-       "its checkpoints are gone: learner " + learner_.peer() + " finds no folder run-" + number +
-           " in " + (learner_.directory().empty() ? "its directory" : learner_.directory()),
-       "put it back and start the learner again, or train from the start with `warpsmith restart " +
+       "its checkpoints are missing: learner " + learner_.peer() + " finds no folder run-" +
+           number + " in " +
+           (learner_.directory().empty() ? "its directory" : learner_.directory()),
+       "restore it and restart the learner, or train from the start with `warpsmith restart " +
            number + "`"});
 }
 
@@ -100,9 +114,10 @@ void Coordinator::AddLearner(TimePoint now, const TrainingRun& run,
 void Coordinator::AddFleet(const TrainingRun& run, std::vector<Wait>& waits) const {
   const auto can = [&](const auto& entry) { return entry.second.Can(run.spec().policy); };
   if (std::ranges::none_of(workers_.all(), can)) {
-    waits.push_back({WaitReason::kWorker,
-                     "waits for a worker that runs policy " + run.spec().policy,
-                     "start warpsmith-worker"});
+    waits.push_back(UnlessWorkersStart(
+        {WaitReason::kWorker, "waits for a worker that runs policy " + run.spec().policy,
+         "start warpsmith-worker"},
+        settings_, workers_));
     return;
   }
   const auto kind = KindFor(run);
@@ -173,34 +188,33 @@ void Coordinator::AddWorkers(TimePoint now, const TrainingRun* run, const Job* j
   }
   const auto add = [&](WaitReason reason, size_t count, const char* why, const char* remedy) {
     if (count > 0)
-      waits.push_back({reason,
-                       std::to_string(count) + " of " + std::to_string(able) +
-                           " workers that could take it " + why,
-                       remedy});
+      waits.push_back(
+          {reason,
+           std::to_string(count) + " of " + std::to_string(able) + " eligible workers " + why,
+           remedy});
   };
-  add(WaitReason::kSilent, silent, "are not heard, or stop", "`warpsmith status` names them");
+  add(WaitReason::kSilent, silent, "are unresponsive or draining", "`warpsmith status` names them");
   add(WaitReason::kWeights, stale, "have not loaded its newest weights yet", "");
-  add(WaitReason::kBackOff, left, "had it before, and leave it to the others", "");
-  add(WaitReason::kBusy, full, "hold all the jobs they want",
-      "more workers; or a higher class, which `warpsmith priority` gives to a run");
+  add(WaitReason::kBackOff, left, "already attempted it, and other workers are preferred", "");
+  add(WaitReason::kBusy, full, "are at capacity",
+      "add workers, or raise the run's priority with `warpsmith priority`");
 }
 
 void Coordinator::AddFinishing(TimePoint now, const TrainingRun& run,
                                std::vector<Wait>& waits) const {
   if (!TrainedToTheEnd(now, run))
-    waits.push_back(
-        learner_.alive(now)
-            ? Wait{WaitReason::kLastBatch, "waits for the learner's last batch", ""}
-            : Wait{WaitReason::kLearner, "waits for a learner", "start warpsmith-learner"});
+    waits.push_back(learner_.alive(now)
+                        ? Wait{WaitReason::kLastBatch, "waits for the learner's last batch", ""}
+                        : ForLearner(settings_));
   for (const JobId job : run.finals.jobs)
     for (Wait& wait : WaitsOf(now, *jobs_.Find(job))) {
       if (PassesByItself(wait.reason) || wait.reason == WaitReason::kPaused) continue;
-      waits.push_back({wait.reason, "a best kernel is to be judged again: " + wait.why,
-                       std::move(wait.remedy)});
+      waits.push_back(
+          {wait.reason, "a best kernel awaits confirmation: " + wait.why, std::move(wait.remedy)});
       return;
     }
   if (!run.finals.through)
-    waits.push_back({WaitReason::kFinals, "judges its best kernels again", ""});
+    waits.push_back({WaitReason::kFinals, "confirming its best kernels", ""});
 }
 
 std::vector<Wait> Coordinator::WaitsOf(TimePoint now, const TrainingRun& run) const {
@@ -219,8 +233,7 @@ std::vector<Wait> Coordinator::WaitsOf(TimePoint now, const TrainingRun& run) co
     return waits;
   }
   AddFleet(run, waits);
-  if (run.learns() && !learner_.alive(now))
-    waits.push_back({WaitReason::kLearner, "waits for a learner", "start warpsmith-learner"});
+  if (run.learns() && !learner_.alive(now)) waits.push_back(ForLearner(settings_));
   if (waits.empty() && run.awaits_first_weights())
     waits.push_back({WaitReason::kLearner, "waits for the learner to load the model", ""});
   if (run.learns() && !redis_.ok)
@@ -238,11 +251,11 @@ std::vector<Wait> Coordinator::WaitsOf(TimePoint now, const TrainingRun& run) co
                      "`warpsmith quota " + tenant + " --evaluations N` allows more"});
   if (!run.spent() && run.Capacity() <= 0 && run.running_episodes() == 0)
     waits.push_back(
-        {WaitReason::kStaleness, "waits for the learner to consume what is accepted", ""});
+        {WaitReason::kStaleness, "waits for the learner to consume the accepted trajectories", ""});
   if (!waits.empty() || (!queued && !next)) return waits;
   const std::set<JobId>& ready = jobs_.ReadyOf(run.id());
   if (ready.empty() && !next)
-    waits.push_back({WaitReason::kBackOff, "its last jobs failed, and are tried again soon", ""});
+    waits.push_back({WaitReason::kBackOff, "its last jobs failed and will be retried soon", ""});
   else
     AddWorkers(now, &run, next ? nullptr : jobs_.Find(*ready.begin()), waits);
   return waits;
@@ -264,13 +277,15 @@ std::vector<Wait> Coordinator::WaitsOf(TimePoint now, const Job& job) const {
       return std::ranges::any_of(
           needs.kinds, [&](DeviceKind kind) { return entry.second.Owns(needs.Wish(kind)); });
     });
-    waits.push_back(owned ? kCordoned
-                          : ForDevice("of kind " + DeviceOf(job), needs.filter, "start one"));
+    waits.push_back(
+        owned ? kCordoned
+              : UnlessWorkersStart(ForDevice("of kind " + DeviceOf(job), needs.filter, "start one"),
+                                   settings_, workers_));
   }
   if (job.ready_at > now)
-    waits.push_back({WaitReason::kBackOff,
-                     "is tried again in " + Seconds(job.ready_at - now) + ", after: " + job.problem,
-                     ""});
+    waits.push_back(
+        {WaitReason::kBackOff,
+         "will be retried in " + Seconds(job.ready_at - now) + ", after: " + job.problem, ""});
   if (waits.empty()) AddWorkers(now, job.episode() != nullptr ? run : nullptr, &job, waits);
   return waits;
 }

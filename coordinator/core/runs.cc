@@ -64,7 +64,7 @@ std::string TrainingRun::LimitReached() const {
   if (limits.cost > 0 && spent.cost >= limits.cost)
     return fmt::format("{:.2f} of {:.2f} are spent on models", spent.cost, limits.cost);
   if (limits.calls > 0 && spent.calls >= limits.calls)
-    return fmt::format("{} of {} calls of tools are made", spent.calls, limits.calls);
+    return fmt::format("{} of {} tool calls are used", spent.calls, limits.calls);
   return "";
 }
 
