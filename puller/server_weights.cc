@@ -92,12 +92,17 @@ Status ServerWeights::EnsureModel(const WeightsAnnouncement& weights, const std:
   const std::string path = options_.folder / name;
   if (served != path && !is_newer) {
     RETURN_IF_ERROR(Store(weights, name));
+    // An adapter of the base model must never be applied to these weights.
+    const auto is_adapter = [](const std::string&, const Held& held) {
+      return held.weights.kind == WeightsKind::kAdapter;
+    };
+    if (!Remove(is_adapter))
+      return Fail(ErrorCode::kUnavailable, "the server has not unloaded another run's adapter");
     RETURN_IF_ERROR(reloader_.Reload(path, served));
     LogInfo("weights_loaded", {{"name", name}});
     served = path;
   }
   reloader_.ResumeIfLeftPaused(served);
-  // An adapter of the base model must not be applied to these weights.
   Remove([&](const std::string& other, const Held&) { return options_.folder / other != served; });
   return {};
 }
@@ -145,7 +150,7 @@ void ServerWeights::Sweep() {
   });
 }
 
-void ServerWeights::Remove(
+bool ServerWeights::Remove(
     const std::function<bool(const std::string& name, const Held&)>& unwanted) {
   std::erase_if(held_, [&](const auto& one) {
     const auto& [name, held] = one;
@@ -161,6 +166,8 @@ void ServerWeights::Remove(
     fs::remove_all(options_.folder / name, ignored);
     return true;
   });
+  return std::ranges::none_of(held_,
+                              [&](const auto& one) { return unwanted(one.first, one.second); });
 }
 
 }  // namespace warpsmith

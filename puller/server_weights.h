@@ -56,8 +56,8 @@ class ServerWeights {
   [[nodiscard]] Status CheckFree(const WeightsAnnouncement& weights) const;
   [[nodiscard]] Status RestoreBase();
   [[nodiscard]] Status Store(const WeightsAnnouncement& weights, const std::string& name);
-  // Unloads and deletes the versions that `unwanted` selects. One that stays loaded is kept.
-  void Remove(const std::function<bool(const std::string& name, const Held&)>& unwanted);
+  // Unloads and deletes the versions that `unwanted` selects. Returns false if one stays loaded.
+  bool Remove(const std::function<bool(const std::string& name, const Held&)>& unwanted);
 
   const Options options_;
   const Clock& clock_;

@@ -44,6 +44,7 @@ struct FakeModelServer {
       const std::string from =
           body.contains("kwargs") ? body["kwargs"]["weights_path"] : body["model_path"];
       if (!Read(from)) return Reply(false);
+      EXPECT_TRUE(from == "base" || adapters.empty());
       weights = std::filesystem::path(from).filename();
       version = body.value("weight_version", version);
     } else if (path == "/update_weight_version") {

@@ -111,7 +111,7 @@ class EngineTrainer {
     if (overlong > 0)
       LogWarn("samples_too_long", {{"count", overlong}, {"context_tokens", context}});
     // Stale samples also differ by what training has changed since, so their gap is only logged.
-    const bool on_policy = algorithm_.objective == Objective::kValue ||
+    const bool on_policy = !updated_ || algorithm_.objective == Objective::kValue ||
                            std::ranges::any_of(samples, [&](const TokenSample& sample) {
                              return OldestVersion(*sample.generation).step == step_;
                            });

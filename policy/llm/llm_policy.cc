@@ -49,10 +49,12 @@ Status PushTo(const ModelServer& server, size_t replica, const WeightsAnnounceme
                                          server.name, replica, ToString(weights.version)));
 }
 
-// Returns the version that wrote the reply, or nothing if the server had other weights than asked.
+// Returns the version that wrote the reply, or nothing if no server had the weights that were
+// asked for.
 std::optional<PolicyVersion> SampledVersion(const ModelAnswer& answer,
                                             const WeightsAnnouncement& asked) {
-  if (const auto* none = std::get_if<NoModel>(&answer); none && none->unknown_model)
+  if (const auto* none = std::get_if<NoModel>(&answer);
+      none && (none->unknown_model || none->unavailable))
     return std::nullopt;
   const auto* reply = std::get_if<ModelReply>(&answer);
   if (reply == nullptr || asked.kind == WeightsKind::kAdapter) return asked.version;
@@ -267,7 +269,8 @@ void LlmPolicy::Dispatch(const std::shared_ptr<Desk>& desk, Request request) {
   std::string body = WriteRequest(*desk->server->dialect, request.prompt);
   request.prompt_tokens = MostTokens(body);
   request.failures_before = desk->failures;
-  desk->client->Ask(request.question.id, *desk->server, std::move(replicas), std::move(body),
+  desk->client->Ask(request.question.id, *desk->server, std::move(replicas),
+                    desk->weights == nullptr, std::move(body),
                     [desk, request](ModelAnswer answer, int timeouts) {
                       const std::lock_guard lock(desk->mutex);
                       Answered(desk, request, std::move(answer), timeouts);

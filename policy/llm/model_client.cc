@@ -29,6 +29,7 @@ struct ModelClient::Question {
   uint64_t id = 0;
   const ModelServer* server = nullptr;
   std::vector<size_t> replicas;
+  bool waits_if_down = true;
   std::string body;
   Done done;
   std::optional<Tries> tries;
@@ -114,11 +115,12 @@ ModelClient::~ModelClient() {
 }
 
 void ModelClient::Ask(uint64_t id, const ModelServer& server, std::vector<size_t> replicas,
-                      std::string body, Done done) {
+                      bool waits_if_down, std::string body, Done done) {
   auto question = std::make_shared<Question>();
   question->id = id;
   question->server = &server;
   question->replicas = std::move(replicas);
+  question->waits_if_down = waits_if_down;
   question->body = std::move(body);
   question->done = std::move(done);
   {
@@ -237,6 +239,8 @@ void ModelClient::Run() {
         after = question->tries->After(
             Now(), ended.end,
             replied == replied_.end() ? std::nullopt : std::optional(replied->second));
+        if (away && ended.end.status == 0 && !fails_over && !question->waits_if_down)
+          after = AfterTry::kRefused;
         question->not_before = Now() + (fails_over ? Duration() : question->tries->wait());
         if (after != AfterTry::kAgain) questions_.erase(question->id);
         if (after == AfterTry::kDone) replied_[question->server] = Now();
@@ -250,7 +254,8 @@ void ModelClient::Run() {
       if (after == AfterTry::kDone) question->done(std::move(*ended.reply), question->timeouts);
       if (after == AfterTry::kLost) question->done(LostReply{ended.why}, question->timeouts);
       if (after == AfterTry::kRefused)
-        question->done(NoModel{ended.why, ended.end.status == 404}, question->timeouts);
+        question->done(NoModel{ended.why, ended.end.status == 404, away && !ended.end.out_of_quota},
+                       question->timeouts);
     }
     if (ended_any) continue;
     const long wait = std::clamp<long>(Ms(next - Now()), 0, kIdleMs);

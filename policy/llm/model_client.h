@@ -40,9 +40,10 @@ class ModelClient {
   ~ModelClient();  // drops all that is open
 
   // `server` outlives the question. `replicas` are indices into its replicas, at least one, in
-  // order of preference. Thread-safe, as Drop.
-  void Ask(uint64_t id, const ModelServer& server, std::vector<size_t> replicas, std::string body,
-           Done done);
+  // order of preference. Unless `waits_if_down`, the answer is NoModel as soon as none of them
+  // accepts a connection. Thread-safe, as Drop.
+  void Ask(uint64_t id, const ModelServer& server, std::vector<size_t> replicas, bool waits_if_down,
+           std::string body, Done done);
   // Its answer is not called once this has returned, unless it is being called just now.
   void Drop(uint64_t id);
 
