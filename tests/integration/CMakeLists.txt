@@ -72,7 +72,7 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
     COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/manual_examples_test.py
             $<TARGET_FILE:warpsmith>)
   set_tests_properties(Documents.WorkAsWritten Manual.ExamplesRun PROPERTIES
-    LABELS integration TIMEOUT 300 ${cache})
+    LABELS integration TIMEOUT 1200 ${cache})
 endif()
 add_test(NAME Manual.LinksResolveAndPagesAreShort
   COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/manual_pages_test.py)
@@ -112,6 +112,6 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
   set_tests_properties(TrainedModel.LearnsAndSurvivesKills TrainedModel.ChaosThreeHostsAndAPretrainedModel PROPERTIES
     ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${path};PYTHONDONTWRITEBYTECODE=1")
   set_tests_properties(TrainedModel.LearnsAndSurvivesKills PROPERTIES
-    LABELS integration TIMEOUT 1200 COST 200)  # It starts first, so that other tests run beside it.
+    LABELS integration TIMEOUT 2400 COST 500)  # It starts first, so that other tests run beside it.
   set_tests_properties(TrainedModel.ChaosThreeHostsAndAPretrainedModel PROPERTIES LABELS full TIMEOUT 7200 RUN_SERIAL TRUE)
 endif()

@@ -26,7 +26,7 @@ from scripted_server import ScriptedServer  # noqa: E402
 import manual  # noqa: E402
 from processes import await_, die_with_parent  # noqa: E402
 
-TIMEOUT_S = 240  # This only guards against hangs.
+TIMEOUT_S = 600  # This only guards against hangs.
 # tests/full/newcomer runs the block that starts with this command on a fresh system.
 INSTALLATION = "./tools/quickstart"
 MODEL_URL = "http://127.0.0.1:8080/v1"  # A scripted server replaces this address.

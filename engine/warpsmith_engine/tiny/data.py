@@ -20,6 +20,7 @@ from warpsmith_engine.tiny.tasks import ElementwiseTask
 PROMPTS = Path(__file__).parent / "prompts"
 LEAST_IMPROVEMENT = 1.3
 _SCHEDULES_PER_TASK = 12
+_JUDGING_ATTEMPTS = 3
 _LEAST_SPEED_RANGE = 2.0  # between a task's fastest and slowest kernel
 
 
@@ -62,14 +63,21 @@ def write_drafts(tasks: Sequence[ElementwiseTask], rng: random.Random) -> list[D
 
 
 def judge(drafts: Sequence[Draft], batch_command: Sequence[str]) -> int:
-    """Fills in the outcomes through `warpsmith batch`, and returns that command's exit status."""
-    lines = [json.dumps({"task": one.task.name, "candidate": one.source}) for one in drafts]
-    done = subprocess.run(
-        batch_command, input="\n".join(lines), stdout=subprocess.PIPE, text=True, check=False
-    )
-    for record in map(json.loads, done.stdout.splitlines()):
-        if "infrastructure" not in record.get("outcome", {"infrastructure": {}}):
-            drafts[record["index"]].outcome = record["outcome"]
+    """Fills in the outcomes through `warpsmith batch`, and returns that command's exit status.
+
+    A kernel whose timing a busy machine has masked is judged again.
+    """
+    for _ in range(_JUDGING_ATTEMPTS):
+        left = [one for one in drafts if one.outcome is None]
+        lines = [json.dumps({"task": one.task.name, "candidate": one.source}) for one in left]
+        done = subprocess.run(
+            batch_command, input="\n".join(lines), stdout=subprocess.PIPE, text=True, check=False
+        )
+        for record in map(json.loads, done.stdout.splitlines()):
+            if "infrastructure" not in record.get("outcome", {"infrastructure": {}}):
+                left[record["index"]].outcome = record["outcome"]
+        if not done.stdout or all(one.outcome for one in left):
+            break
     return done.returncode
 
 

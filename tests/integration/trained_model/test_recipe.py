@@ -6,15 +6,18 @@ import warpsmith
 
 
 def test_each_stage_updates_the_weights_of_the_one_before(cluster, recipe):
+    recipe["stages"][2]["budget"] = {"evaluations": 32}  # It needs a correct kernel.
     runs = cluster.submit_recipe(recipe)
     assert "waits for its previous stage" in cluster.client.run(runs[-1])["problem"]
     histories = [cluster.finish(run) for run in runs]
     assert [one["spec"]["after_run"] for one in histories] == [0, *runs[:-1]]
     for history in histories:
         assert any(step["gradient_norm"] > 0 for step in history["steps"]), history["status"]
-    supervised, _, _, value, ppo = (history["steps"] for history in histories)
+    supervised, _, _, value, ppo = (
+        [step for step in history["steps"] if step["turns"]] for history in histories
+    )
     assert supervised[0]["loss"] > 0
-    assert all(step["tokens"] == 0 < step["value_loss"] for step in value if step["turns"])
+    assert all(step["tokens"] == 0 < step["value_loss"] for step in value)
     assert ppo[0]["explained_variance"] != 0, "a new critic would predict 0 everywhere"
     assert ppo[0]["reference_kl"] > 0, "a new adapter would equal the base model"
 

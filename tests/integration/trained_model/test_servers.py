@@ -36,7 +36,7 @@ def test_a_stage_without_usable_data_stops_the_recipe(cluster, sglang, recipe):
 
 def test_all_weights_are_trained_and_pushed_to_both_replicas(cluster):
     policy = {"model": "replicated", "tuning": "full"}
-    run = cluster.submit(32, policy, learning_rate=1e-4, staleness=0)
+    run = cluster.submit(40, policy, learning_rate=1e-4, staleness=0)
     steps = cluster.finish(run)["steps"]
     assert sum(step["gradient_norm"] > 0 for step in steps) >= 2
     assert all(step["sampler_gap"] < 1e-4 for step in steps), "each batch had the newest weights"

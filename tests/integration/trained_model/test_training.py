@@ -6,7 +6,7 @@ import pytest
 
 
 def test_rl_changes_the_weights_that_are_served_and_exported(cluster):
-    run = cluster.submit(32, kl=0.01)
+    run = cluster.submit(48, kl=0.01)
     history = cluster.finish(run)
     assert {point["turn"] for point in history["evaluations"]} == {0, 1}
     assert max(point["step"] for point in history["evaluations"]) > 0
@@ -36,7 +36,6 @@ def test_the_supervised_data_has_first_answers_improvements_and_repairs(cluster)
         ({"model": "unlisted"}, "no model 'unlisted'"),
         ({"model": "hosted"}, "dialect openai"),
         ({"model": "absent"}, "absent"),
-        ({"start_run": 999}, "no weights of run 999"),
         ({"context_tokens": 4096}, "2048"),
     ],
 )
@@ -50,13 +49,16 @@ def test_a_model_that_cannot_be_trained_fails_the_run_before_any_episode(cluster
 def test_a_sampler_that_disagrees_with_the_engine_fails_the_run(cluster):
     # In bfloat16, a cached decode step and a whole forward pass round differently.
     policy = {"model": "rounded", "max_sampler_gap": 1e-6}
-    assert "max_sampler_gap" in cluster.call("run", cluster.run_file(8, policy), status=1)
+    assert "max_sampler_gap" in cluster.call(
+        "run", cluster.run_file(16, policy, advantage="trloo"), status=1
+    )
 
 
 def test_a_run_waits_for_the_run_that_it_starts_from(cluster):
     run = cluster.submit(8, learning_rate=0)
     run = cluster.submit(8, {"start_run": run}, learning_rate=0)
-    assert cluster.finish(run)["status"]["trajectories_trained"] == 4
+    assert cluster.finish(run)["status"]["trajectories_consumed"] == 4
+    assert "999" in cluster.call("run", cluster.run_file(8), "--start-run", 999, status=2)
 
 
 def test_export_names_a_missing_checkpoint(cluster):
