@@ -42,6 +42,9 @@ std::optional<ClientReply> Coordinator::AnswerTo(TimePoint now, const ClientAske
   if (const Status checked = CheckSubmission(submission); !checked) return Failed(checked.error());
   if (const RunId before = submission.spec.after_run; before != RunId{} && !runs_.contains(before))
     return NoRun(before);
+  // A run that was deleted still has its weights, but none that is yet to come has any.
+  if (const RunId start = StartRunOf(submission.spec); start.value() > last_run_)
+    return NoRun(start);
   if (StoreStands()) return Failed({ErrorCode::kExhausted, WhyNoAdmission()});
   const size_t bytes = WeightOf(submission.spec);
   if (const Status room = room_.Check(asked.client, bytes, submission.spec.claim.needs); !room)

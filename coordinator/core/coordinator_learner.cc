@@ -156,8 +156,11 @@ void Coordinator::OpenStreamOf(const TrainingRun& run) {
 
 void Coordinator::TellLearner(TimePoint now, TrainingRun& run) {
   if (learner_.peer().empty()) return;
-  // The learner hears that the previous stage has ended before it hears of this one.
-  if (IncompleteStageBefore(run, runs_) != nullptr || ending_.contains(run.spec().after_run))
+  // The learner hears that the run with this one's first weights has ended before it hears of this
+  // one.
+  const RunId start = StartRunOf(run.spec());
+  if (IncompleteStageBefore(run, runs_) != nullptr || live_.contains(start) ||
+      ending_.contains(start))
     return;
   auto& talk = learner_.Talk(run.id());
   if (talk.lost) return;

@@ -227,6 +227,11 @@ std::vector<Wait> Coordinator::WaitsOf(TimePoint now, const TrainingRun& run) co
                      ""});
     return waits;
   }
+  if (const RunId start = StartRunOf(run.spec()); live_.contains(start)) {
+    waits.push_back({WaitReason::kPreviousStage,
+                     "waits for the final weights of run " + std::to_string(start.value()), ""});
+    return waits;
+  }
   AddLearner(now, run, waits);
   if (run.state() == RunState::kFinishing) {
     AddFinishing(now, run, waits);

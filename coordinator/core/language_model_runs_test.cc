@@ -61,6 +61,20 @@ TEST_F(LanguageModelRuns, AFailedStageFailsAllLaterOnesAlsoAcrossARestart) {
   EXPECT_TRUE(std::holds_alternative<RequestFailed>(Ask(SubmitRun{"fourth", Stage(RunId(9))})));
 }
 
+TEST_F(LanguageModelRuns, ARunWaitsForItsStartRunAndCannotNameItself) {
+  RunSpec spec = Stage();
+  spec.policy_settings["start_run"] = "1";
+  EXPECT_TRUE(std::holds_alternative<RequestFailed>(Ask(SubmitRun{"itself", spec})));
+  const RunId first = Submit(Stage(), "first");
+  const RunId second = Submit(spec, "second");
+  PassInTouch(6);
+  EXPECT_EQ(StatusOf(second).problem, "waits for the final weights of run 1");
+  EXPECT_FALSE(LearnerWasToldOf(second));
+  Ask(CancelRun{first});
+  PassInTouch(2);
+  EXPECT_TRUE(LearnerWasToldOf(second));
+}
+
 TEST_F(LanguageModelRuns, AnEpisodeCarriesItsDemonstrationAndTheHistoryOnlyTheSettings) {
   RunSpec spec = Stage();
   spec.algorithm.objective = Objective::kSupervised;

@@ -8,6 +8,7 @@
 #include "common/base/check.h"
 #include "common/base/random.h"
 #include "common/model/device_kind.h"
+#include "common/model/policy_kind.h"
 
 namespace warpsmith {
 namespace {
@@ -214,6 +215,11 @@ const TrainingRun* IncompleteStageBefore(const TrainingRun& run,
   const auto before = runs.find(run.spec().after_run);
   const bool complete = before == runs.end() || before->second.state() == RunState::kComplete;
   return complete ? nullptr : &before->second;
+}
+
+RunId StartRunOf(const RunSpec& spec) {
+  if (!TrainsLanguageModel(spec)) return {};
+  return RunId(static_cast<uint64_t>(NumberOf(PolicyOf(spec), "start_run")));
 }
 
 std::string StageProblem(const TrainingRun& before) {

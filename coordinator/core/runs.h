@@ -131,6 +131,8 @@ class TrainingRun {
 // was deleted.
 const TrainingRun* IncompleteStageBefore(const TrainingRun& run,
                                          const std::map<RunId, TrainingRun>& runs);
+// Returns the run whose final weights this one starts from, or 0.
+RunId StartRunOf(const RunSpec& spec);
 // Returns why a run ends whose previous stage has failed or was cancelled.
 std::string StageProblem(const TrainingRun& before);
 
