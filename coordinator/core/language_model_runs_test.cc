@@ -87,10 +87,10 @@ TEST_F(LanguageModelRuns, AnEpisodeCarriesItsDemonstrationAndTheHistoryOnlyTheSe
   EXPECT_EQ(episode.turns, 1);
   EXPECT_TRUE(episode.compile_baseline);
   Do(ClientAsked{ClientId("client"), {++calls, GetHistory{run}}});
-  const RunSpec settings =
+  const RunSpec shown =
       std::get<History>(image.Query(Done<QueryStore>().at(0))).spec.value_or(RunSpec{});
-  EXPECT_EQ(settings.algorithm, spec.algorithm);
-  EXPECT_TRUE(settings.demonstrations.empty() && AllTasks(settings).empty());
+  EXPECT_EQ(shown.algorithm, spec.algorithm);
+  EXPECT_TRUE(shown.demonstrations.empty() && AllTasks(shown).empty());
 }
 
 TEST_F(LanguageModelRuns, AFailedUpdateHoldsTheRunWithoutSpendingItsBudget) {

@@ -1,6 +1,8 @@
 // The compile baseline, demonstrations, and weights that go to a model's servers.
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 #include "worker/core/testing_story.h"
 
 namespace warpsmith {
