@@ -8,10 +8,17 @@
 namespace warpsmith {
 
 Result<JudgedCandidate> ReadEvaluation(const std::string& text) {
-  const Json json = Json::parse(text, nullptr, /*allow_exceptions=*/false);
+  Json json = Json::parse(text, nullptr, /*allow_exceptions=*/false);
   if (!json.is_object() || !json.contains("outcome"))
     return Fail(ErrorCode::kInvalidInput,
                 "not the record of one evaluation: `warpsmith eval --json` writes a line for each");
+  if (json["outcome"].is_string()) {  // The record has format 1 (json_format.h).
+    if (!json.contains("outcome_details"))
+      return Fail(ErrorCode::kInvalidInput,
+                  "the record has no outcome details, because release 0.1 did not write them. "
+                  "Evaluate the kernel again with `warpsmith eval --json`.");
+    json["outcome"] = json["outcome_details"];
+  }
   JudgedCandidate judged;
   RETURN_IF_ERROR(FromJson(json, judged.evaluation));
   const auto with = json.find("judged");
