@@ -8,8 +8,8 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: No coordinator works.
-          description: Workers go on for a while and keep what they find; nothing new is given out, and no command works.
+          summary: The coordinator is down.
+          description: Workers finish their jobs and buffer the results. No jobs are assigned, and commands fail.
 
       - alert: WarpsmithNoResults
         # Jobs that alive workers do not take wait for people: for a quota, a pause, another kind of device.
@@ -20,14 +20,14 @@ groups:
         for: 15m
         labels: {severity: critical}
         annotations:
-          summary: Work is there, and no result has come for half an hour.
+          summary: Jobs are pending, but no result has arrived for 30 minutes.
 
       - alert: WarpsmithWorkersLost
         expr: increase(warpsmith_workers_lost_total[15m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: '{{ $value | printf "%.0f" }} workers fell silent within 15 minutes.'
-          description: Their jobs go on elsewhere, from the last step that was acknowledged.
+          summary: '{{ $value | printf "%.0f" }} workers timed out within 15 minutes.'
+          description: Their jobs resume on other workers from the last acknowledged step.
 
       - alert: WarpsmithLeasesExpire
         expr: >-
@@ -36,7 +36,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $value | humanizePercentage }} of all grants end without a word from their worker.'
+          summary: '{{ $value | humanizePercentage }} of all assignments end with an expired lease.'
 
       - alert: WarpsmithInfrastructureFailures
         expr: >-
@@ -45,34 +45,34 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $value | humanizePercentage }} of all evaluations say nothing about their candidate.'
+          summary: '{{ $value | humanizePercentage }} of all evaluations end in an infrastructure failure.'
 
       - alert: WarpsmithDevicesCordoned
         expr: sum by (device) (warpsmith_devices{state="cordoned"}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $value }} devices of kind {{ $labels.device }} get no new work.'
+          summary: '{{ $value }} devices of kind {{ $labels.device }} are cordoned.'
 
       - alert: WarpsmithClockViolations
         expr: sum(increase(warpsmith_worker_clock_violations_total[1h])) > 3
         labels: {severity: warning}
         annotations:
-          summary: GPUs do not hold the clock that they are locked at, so that measurements are made again.
+          summary: GPUs deviate from their locked clock, so measurements are repeated.
 
       - alert: WarpsmithResultsUnacknowledged
         expr: max(warpsmith_worker_unacknowledged_seconds) > 120
         for: 3m
         labels: {severity: warning}
         annotations:
-          summary: 'A worker has results, and the coordinator has confirmed none for {{ $value | humanizeDuration }}.'
+          summary: 'A worker has results, and the coordinator has acknowledged none for {{ $value | humanizeDuration }}.'
 
       - alert: WarpsmithLearnerDown
         expr: warpsmith_learner_up == 0 and on () count(warpsmith_run_weights_step) > 0
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: Runs want to learn, and there is no learner.
+          summary: Training runs are active, but no learner is registered.
 
       - alert: WarpsmithLearnerStarved
         expr: >-
@@ -90,7 +90,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $value | humanizePercentage }} of all episodes are too old to learn from when their turn comes.'
+          summary: '{{ $value | humanizePercentage }} of all episodes are dropped as stale.'
 
       - alert: WarpsmithTrajectoriesWait
         expr: warpsmith_trajectories_unconsumed_oldest_seconds > 3600
@@ -113,7 +113,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: Redis is away, full or refuses to write; runs that learn begin nothing new.
+          summary: Redis is down, full or rejects writes. Training runs start no new episodes.
 
       - alert: WarpsmithRedisMemory
         expr: warpsmith_redis_memory_bytes / (warpsmith_redis_memory_limit_bytes > 0) > 0.8
@@ -127,22 +127,22 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: Redis cannot write its disk.
-          description: Nothing is lost when it ends (the coordinator publishes again), but it may stop taking writes.
+          summary: Redis cannot write to its disk.
+          description: No data is lost if Redis exits, because the coordinator republishes it, but Redis may reject writes.
 
       - alert: WarpsmithStoreDown
         expr: warpsmith_store_up == 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: The coordinator cannot write its store, and takes on nothing new.
+          summary: The coordinator cannot write its store, and accepts no new work.
 
       - alert: WarpsmithStoreSlow
         expr: histogram_quantile(0.9, sum by (le) (rate(warpsmith_store_commit_seconds_bucket[10m]))) > 1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'One decision in ten waits {{ $value | humanizeDuration }} for the disk.'
+          summary: 'The p90 commit latency of the store is {{ $value | humanizeDuration }}.'
 
       - alert: WarpsmithStoreDiskFills
         expr: >-
@@ -151,10 +151,10 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: 'The disk of the coordinator has {{ $value | humanize1024 }}B left, and is full within a day.'
+          summary: 'The disk of the coordinator has {{ $value | humanize1024 }}B left, and will be full within a day.'
 
       - alert: WarpsmithMiscounted
         expr: warpsmith_conservation_error != 0
         labels: {severity: critical}
         annotations:
-          summary: Jobs are in no state, or trajectories were consumed twice. That is a bug, or two learners have copies of one folder.
+          summary: Job counts do not add up, or trajectories were consumed twice. That is a bug, or two learners have copies of one folder.
