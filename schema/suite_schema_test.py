@@ -96,7 +96,7 @@ class SuiteSchema(unittest.TestCase):
 
     def test_has_the_words_of_the_parser_and_no_others(self):
         said = complaints(UNKNOWN_WORDS)
-        for pattern, place in ((r"dtype `unheard` is none; write (.+)", described("dtype")),
+        for pattern, place in ((r"dtype `unheard` is unknown; write (.+)", described("dtype")),
                                (r"init is `unheard`; write (.+)", described("kind")),
                                (r"precision is `unheard`; write (.+)", described("task")["properties"]["precision"])):
             found = re.search(pattern, said)
@@ -141,7 +141,7 @@ class RunSchema(unittest.TestCase):
             for what, name, rest in re.findall(r"^\S+: (?:(\w+): )?(\w+) is `?(?:-1|unheard)`?; write (.+)$", said, re.M):
                 of = maps[what or "the run"]["properties"][name]
                 told.add((what or "the run", name))
-                if bounds := re.match(r"a (?:whole )?number from (\S+) to (\S+)$", rest):
+                if bounds := re.match(r"(?:an integer|a number) from (\S+) to (\S+)$", rest):
                     self.assertEqual((of["minimum"], of.get("maximum", 2.0**63)), tuple(map(float, bounds.groups())), name)
                 else:
                     self.assertEqual(set(of["enum"]), words(rest), name)

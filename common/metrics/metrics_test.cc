@@ -98,7 +98,7 @@ TEST(Metrics, ALoopThatHangsIsToldAndWhatItSaidBeforeIsNot) {
   EXPECT_EQ(Get(*server, "/healthz").status, 200);
   clock.Advance(std::chrono::seconds(1));
   EXPECT_EQ(Get(*server, "/healthz").status, 503);
-  EXPECT_THAT(Get(*server, "/readyz").body, HasSubstr("hangs"));
+  EXPECT_THAT(Get(*server, "/readyz").body, HasSubstr("is stalled"));
   EXPECT_THAT(Get(*server, "/metrics").body, Not(HasSubstr("store_up")));
   EXPECT_THAT(Get(*server, "/metrics").body, HasSubstr("warpsmith_build_info"));
   server->Turned(tell);

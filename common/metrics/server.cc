@@ -57,10 +57,9 @@ Result<std::unique_ptr<MetricsServer>> MetricsServer::Start(const std::string& l
   if (listen.empty()) return nullptr;
   const auto place = PlaceOf(listen);
   if (!place)
-    return Fail(ErrorCode::kInvalidInput,
-                "metrics: `" + listen +
-                    "` is no HOST:PORT; write 127.0.0.1:9464 for this machine alone, or "
-                    "0.0.0.0:9464 for whoever reaches it");
+    return Fail(ErrorCode::kInvalidInput, "metrics: `" + listen +
+                                              "` is not HOST:PORT; write 127.0.0.1:9464 for this "
+                                              "machine only, or 0.0.0.0:9464 for all interfaces");
   auto server = std::make_unique<MetricsServer>(std::move(program), clock);
   // A connection has a thread while it lasts, so there are many and none lasts long.
   const char* options[] = {"listening_ports",    listen.c_str(), "num_threads", "32",
@@ -70,10 +69,13 @@ Result<std::unique_ptr<MetricsServer>> MetricsServer::Start(const std::string& l
   if (server->http_ == nullptr) {
     if (!IsTaken(*place))
       return Fail(ErrorCode::kInvalidInput,
-                  "metrics: nobody can listen at `" + listen +
+                  "metrics: cannot listen on `" + listen +
                       "`; write HOST:PORT with an address of this machine, as 127.0.0.1:9464");
-    LogWarn("metrics_off", {{"why", listen + " is taken, so this process goes on without metrics: "
-                                             "give each process a port of its own"}});
+    LogWarn(
+        "metrics_off",
+        {{"why",
+          listen +
+              " is in use, so this process runs without metrics: give each process its own port"}});
     return nullptr;
   }
   mg_set_request_handler(server->http_, "/", Answer, server.get());
@@ -122,13 +124,13 @@ int MetricsServer::Answer(mg_connection* connection, void* server) {
   } else if (path == "/healthz" || path == "/readyz") {
     const std::lock_guard lock(self.mutex_);
     if (self.Hangs())
-      body = "its loop hangs: start it again\n";
+      body = "the event loop is stalled: restart the process\n";
     else if (path == "/readyz" && !self.not_ready_.empty())
       body = self.not_ready_ + "\n";
     if (body != "ok\n") status = 503;
   } else {
     status = 404;
-    body = "there are /metrics, /healthz and /readyz\n";
+    body = "the endpoints are /metrics, /healthz and /readyz\n";
   }
   mg_printf(connection,
             "HTTP/1.1 %d %s\r\nContent-Type: %s\r\nContent-Length: %zu\r\n"

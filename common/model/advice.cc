@@ -46,17 +46,14 @@ std::string Share(const Evaluation& evaluation, const KernelProfile& longest) {
 // What the counters say that a launch waits for.
 std::string Counted(const KernelProfile& kernel) {
   if (kernel.memory_share >= kBound)
-    return fmt::format("memory-bound at {} of the peak", Percent(kernel.memory_share));
+    return fmt::format("memory-bound at {} of peak bandwidth", Percent(kernel.memory_share));
   if (kernel.tensor_share >= kBound)
-    return fmt::format("bound by tensor cores, busy {} of the time", Percent(kernel.tensor_share));
+    return fmt::format("tensor-core-bound at {} utilization", Percent(kernel.tensor_share));
   if (kernel.issue_share >= kBound)
-    return fmt::format("bound by instructions, issued in {} of the cycles",
-                       Percent(kernel.issue_share));
+    return fmt::format("issue-bound at {} issue utilization", Percent(kernel.issue_share));
   if (kernel.memory_share < 0 || kernel.issue_share < 0) return "";
-  return fmt::format(
-      "it waits more than it works: memory busy {}, instructions issued in {} of "
-      "the cycles",
-      Percent(kernel.memory_share), Percent(kernel.issue_share));
+  return fmt::format("latency-bound: {} memory utilization, {} issue utilization",
+                     Percent(kernel.memory_share), Percent(kernel.issue_share));
 }
 
 // What follows from the time and the least work: not what it waits for, unless it is near a peak.
@@ -66,10 +63,10 @@ std::string Reckoned(const Measurement& m, const DeviceFacts& device) {
   const double share = std::min(1.0, computes ? roofline.compute : roofline.memory);
   if (!(share > 0)) return "";
   if (share >= kBound)
-    return fmt::format("{} at {} of the peak", computes ? "compute-bound" : "memory-bound",
+    return fmt::format("{} at {} of peak", computes ? "compute-bound" : "memory-bound",
                        Percent(share));
-  return fmt::format("{} of what the {} could do", Percent(share),
-                     computes ? "tensor cores" : "memory");
+  return fmt::format("{} of peak {} throughput", Percent(share),
+                     computes ? "tensor-core" : "memory");
 }
 
 // More bytes than any kernel must move on that case.
@@ -83,7 +80,7 @@ std::string Waste(const Evaluation& evaluation, const Correct& correct) {
   for (const Measurement& m : correct.measurements)
     if (m.timed_case == evaluation.profile->profiled_case && m.bytes > 0 &&
         moved > kWasteful * m.bytes)
-      return fmt::format("it moves {:.1f} times the bytes that it must", moved / m.bytes);
+      return fmt::format("memory traffic is {:.1f} times the minimum", moved / m.bytes);
   return "";
 }
 
@@ -95,7 +92,7 @@ std::string Occupancy(const Evaluation& evaluation, const KernelProfile* counted
       fullest = &kernel;
   const double room = fullest ? RoomForWarps(*fullest, evaluation.device.architecture) : 0;
   const std::string registers =
-      room > 0 ? fmt::format(" from {} registers a thread", fullest->registers) : "";
+      room > 0 ? fmt::format(" from {} registers per thread", fullest->registers) : "";
   if (counted != nullptr && counted->occupancy >= 0) {
     if (counted->occupancy >= kRoomy) return "";
     // Registers are the reason only where they leave no room for much more.
@@ -110,8 +107,8 @@ std::string Spills(const Evaluation& evaluation) {
   for (const KernelInfo& k : evaluation.kernels)
     if (k.spill_bytes > 0)
       return fmt::format(
-          "{} keeps {} bytes a thread in memory for want of registers: fewer values at once, or "
-          "fewer threads a block, let it keep them",
+          "{} spills {} bytes per thread to local memory: reduce register pressure or the block "
+          "size",
           k.name, k.spill_bytes);
   return "";
 }
@@ -152,7 +149,7 @@ std::string SpeedAdvice(const Evaluation& evaluation) {
   if (correct == nullptr) return "";
   const Measurement* longest = Longest(*correct);
   if (longest != nullptr && longest->floor_us > kNearFloor * longest->candidate_us)
-    return "within a tenth of the floor: there is next to nothing left to gain";
+    return "within 10 % of the roofline bound: little is left to gain";
   const KernelProfile* counted = LongestLaunch(evaluation);
   std::vector<std::string> parts;
   if (counted != nullptr) {

@@ -63,7 +63,7 @@ TEST(SpeedAdvice, OnACpuNothingIsSaidOfWhatACpuHasNot) {
 
 TEST(SpeedAdvice, TheLongestCaseSpeaksAndRegistersLimitTheOccupancy) {
   EXPECT_EQ(SpeedAdvice(OnAGpu({Timed(kFewRows, 1e5, 40), Timed(kManyRows, 1e9, 820)})),
-            "memory-bound at 61 % of the peak; at most 19 % occupancy from 168 registers a thread");
+            "memory-bound at 61 % of peak; at most 19 % occupancy from 168 registers per thread");
 }
 
 TEST(SpeedAdvice, FarFromEveryPeakNoReasonIsGuessed) {
@@ -81,26 +81,26 @@ TEST(SpeedAdvice, AMeasurementThatDoesNotCountSaysNothing) {
 TEST(SpeedAdvice, OperationsAreHeldAgainstTheTensorCores) {
   Measurement product = Timed(kManyRows, 1e8, 1000);
   product.flops = 7e11;
-  EXPECT_THAT(SpeedAdvice(OnAGpu({product})), HasSubstr("compute-bound at 70 % of the peak"));
+  EXPECT_THAT(SpeedAdvice(OnAGpu({product})), HasSubstr("compute-bound at 70 % of peak"));
 }
 
 TEST(SpeedAdvice, NearTheFloorThereIsNothingElseToSay) {
   EXPECT_EQ(SpeedAdvice(OnAGpu({Timed(kManyRows, 1e9, 520)})),
-            "within a tenth of the floor: there is next to nothing left to gain");
+            "within 10 % of the roofline bound: little is left to gain");
 }
 
 TEST(SpeedAdvice, SpillsAreNamed) {
   Evaluation evaluation = OnAGpu({Timed(kManyRows, 1e9, 820)});
   evaluation.kernels[0].spill_bytes = 128;
-  EXPECT_THAT(SpeedAdvice(evaluation), HasSubstr("k keeps 128 bytes a thread in memory"));
+  EXPECT_THAT(SpeedAdvice(evaluation), HasSubstr("k spills 128 bytes per thread"));
 }
 
 TEST(SpeedAdvice, AProfileTellsWhatWasWastedAndWhatIsMeasuredInPlaceOfWhatIsReckoned) {
   Evaluation evaluation = OnAGpu({Timed(kManyRows, 4e8, 800)});
   evaluation.profile = Profile{.profiled_case = kManyRows, .kernels = {Launch("k", 790)}};
   EXPECT_EQ(SpeedAdvice(evaluation),
-            "memory-bound at 61 % of the peak; it moves 2.5 times the bytes that it must; 17 % "
-            "occupancy from 168 registers a thread");
+            "memory-bound at 61 % of peak bandwidth; memory traffic is 2.5 times the minimum; 17 % "
+            "occupancy from 168 registers per thread");
   evaluation.profile->profiled_case = kFewRows;
   EXPECT_THAT(SpeedAdvice(evaluation), Not(HasSubstr("must"))) << "the work of another case";
 }
@@ -112,8 +112,8 @@ TEST(SpeedAdvice, OfSeveralLaunchesTheLongestIsNamedWithItsShare) {
   idle.memory_share = 0.08;
   evaluation.profile = Profile{.profiled_case = kManyRows, .kernels = {Launch("k", 200), idle}};
   EXPECT_EQ(SpeedAdvice(evaluation),
-            "reduce takes 80 % of the time; it waits more than it works: memory busy 8 %, "
-            "instructions issued in 20 % of the cycles; it moves 2.0 times the bytes that it must; "
+            "reduce takes 80 % of the time; latency-bound: 8 % memory utilization, 20 % issue "
+            "utilization; it moves 2.0 times the bytes that it must; "
             "17 % occupancy");
 }
 
@@ -123,8 +123,8 @@ TEST(SpeedAdvice, WhereCountersWereRefusedTheTimesStillTellTheLongestLaunch) {
                                .kernels = {{.kernel = "k", .us = 900}, {.kernel = "j", .us = 100}},
                                .unavailable = "no privilege"};
   EXPECT_EQ(SpeedAdvice(evaluation),
-            "k takes 90 % of the time; 45 % of what the memory could do; at most 19 % occupancy "
-            "from 168 registers a thread");
+            "k takes 90 % of the time; 45 % of peak memory throughput; at most 19 % occupancy "
+            "from 168 registers per thread");
 }
 
 TEST(RoomForWarps, FollowsTheRegisterFileAndIsUnknownElsewhere) {

@@ -48,7 +48,7 @@ std::string Describe(const DeviceFilter& filter) {
   add(!filter.model.empty(), "model " + filter.model);
   add(!filter.architecture.empty(), "architecture " + filter.architecture);
   add(filter.memory_gb > 0, std::to_string(filter.memory_gb) + " GB or more");
-  add(filter.devices > 0, std::to_string(filter.devices) + " or more at one worker");
+  add(filter.devices > 0, std::to_string(filter.devices) + " or more per worker");
   add(filter.locked_clocks, "locked clocks");
   return text;
 }

@@ -57,40 +57,40 @@ Expected SpeedupFrom(const Measurement& m) {
 Status CheckTimes(const Measurement& m) {
   if (!Positive(m.candidate_us) || !Positive(m.baseline_us) || !Positive(m.speedup) ||
       !Positive(m.speedup_low) || !Positive(m.speedup_high))
-    return Cannot("a time or speed-up that is no positive number");
+    return Cannot("a time or speed-up that is not positive");
   for (const auto* blocks : {&m.candidate_block_us, &m.baseline_block_us})
-    if (!std::ranges::all_of(*blocks, Positive)) return Cannot("a block that took no time");
+    if (!std::ranges::all_of(*blocks, Positive)) return Cannot("a timing round of zero duration");
   const Expected expected = SpeedupFrom(m);
   if (std::abs(std::log(m.speedup) - expected.log_speedup) > expected.slack)
-    return Cannot(fmt::format("a speed-up of {:.4g} where its times say {:.4g}", m.speedup,
+    return Cannot(fmt::format("a speed-up of {:.4g} where its times give {:.4g}", m.speedup,
                               std::exp(expected.log_speedup)));
   if (std::log(m.speedup_low / m.speedup) > kEdge || std::log(m.speedup / m.speedup_high) > kEdge)
     return Cannot("a speed-up outside its interval");
   if (m.comparison == Comparison::kFaster && m.speedup_low <= 1)
-    return Cannot("faster, by an interval that says it may be slower");
+    return Cannot("a verdict of faster with an interval that includes a slowdown");
   return {};
 }
 
 Status CheckMeasurement(const Measurement& m, DeviceKind kind, const Task& task) {
   const auto& cases = CasesOf(task, kind);
   if (m.timed_case.role == CaseRole::kEdge || std::ranges::find(cases, m.timed_case) == cases.end())
-    return Cannot("a measurement of a case that the task does not time there");
+    return Cannot("a measurement of a case that the task does not time on this device");
   if (m.device_kind != kind) return Cannot("a measurement of another kind of device");
   for (const double value : {m.candidate_us, m.baseline_us, m.speedup, m.speedup_low,
                              m.speedup_high, m.noise, m.floor_us, m.bytes, m.flops})
     if (!std::isfinite(value) || value < 0)
-      return Cannot("a measurement with a figure that is no number, or negative");
+      return Cannot("a measurement with a non-finite or negative value");
   // Another baseline may have no figure.
   if (IsOverEager(m) || m.speedup > 0) RETURN_IF_ERROR(CheckTimes(m));
   if (m.below_floor || (m.speedup > 0 && m.candidate_us < m.floor_us))
-    return Cannot(fmt::format("{:.4g} us, where no kernel takes less than {:.4g}", m.candidate_us,
-                              m.floor_us));
+    return Cannot(
+        fmt::format("{:.4g} us, below the roofline bound of {:.4g}", m.candidate_us, m.floor_us));
   return {};
 }
 
 Status CheckCorrect(const Correct& correct, DeviceKind kind, const Task& task) {
   if (!std::isfinite(correct.speedup) || correct.speedup < 0)
-    return Cannot("a speed-up that is no number, or negative");
+    return Cannot("a non-finite or negative speed-up");
   double logs = 0, logs_01 = 0;  // release 0.1 counted a tie as 1
   std::set<std::pair<CaseRole, Dims>> timed;
   for (const Measurement& m : correct.measurements) {
@@ -108,7 +108,7 @@ Status CheckCorrect(const Correct& correct, DeviceKind kind, const Task& task) {
       return Cannot("measurements that leave out a case");
   const double said = std::log(correct.speedup), count = static_cast<double>(timed.size());
   if (!(std::abs(said - logs / count) <= kSame || std::abs(said - logs_01 / count) <= kSame))
-    return Cannot(fmt::format("a speed-up of {:.4g} where its measurements say {:.4g}",
+    return Cannot(fmt::format("a speed-up of {:.4g} where its measurements give {:.4g}",
                               correct.speedup, std::exp(logs / count)));
   return {};
 }
@@ -130,21 +130,22 @@ Status CheckEvaluation(const Evaluation& evaluation, const Task& task,
 }
 
 Status CheckReward(const Judged& judged, RewardKind kind) {
-  if (!std::isfinite(judged.reward)) return Cannot("a reward that is no number");
+  if (!std::isfinite(judged.reward)) return Cannot("a non-finite reward");
   const Outcome& outcome = judged.evaluation.outcome;
   if (!IsRewarded(outcome))
-    return judged.reward == 0 ? Status() : Cannot("a reward for what is nobody's doing");
+    return judged.reward == 0 ? Status() : Cannot("a reward for an infrastructure failure");
   if (judged.reward_version != kRewardVersion) return {};
   const double due = Reward(kind, outcome);
   if (std::abs(judged.reward - due) > 1e-6 * std::max(1.0, std::abs(due)))
-    return Cannot(fmt::format("a reward of {:.4g} for what is worth {:.4g}", judged.reward, due));
+    return Cannot(
+        fmt::format("a reward of {:.4g} where the outcome earns {:.4g}", judged.reward, due));
   return {};
 }
 
 Status CheckGeneration(const Generation& generation, const PolicyKind* policy) {
   const size_t count = generation.ids.size();
   if (generation.log_probs.size() != count || generation.mask.size() != count)
-    return Cannot("ids without a probability or a mark each");
+    return Cannot("token ids without matching log-probabilities or mask entries");
   for (const int32_t id : generation.ids)
     if (id < 0 || (policy != nullptr && id >= policy->ids))
       return Cannot(fmt::format("an id of {}, which its policy does not have", id));
@@ -168,8 +169,8 @@ bool MaskAbsurdSpeedup(Outcome& outcome) {
   const double speedup = SpeedupOf(outcome);
   if (!(speedup > kMostSpeedup)) return false;
   outcome = Infrastructure{InfrastructureKind::kInternal,
-                           fmt::format("a speed-up of {:.4g} is no kernel's doing: masked. Look at "
-                                       "the task: its reference may do what nobody needs",
+                           fmt::format("a speed-up of {:.4g} is implausible and was masked. Check "
+                                       "the task's reference for redundant work",
                                        speedup)};
   return true;
 }

@@ -75,36 +75,36 @@ TEST(Plausible, EachLieIsRefusedWithItsReason) {
       {"of task small/add", [](auto& said) { said.task = TaskId("small/add"); }},
       {"does not have", [](auto& said) { said.device.uuid = "8"; }},
       {"does not have", [](auto& said) { said.device.kind = static_cast<DeviceKind>(17); }},
-      {"no number", [](auto& said) { CorrectOf(said).speedup = kNaN; }},
+      {"non-finite", [](auto& said) { CorrectOf(said).speedup = kNaN; }},
       {"negative", [](auto& said) { CorrectOf(said).speedup = -1; }},
-      {"its measurements say 2", [](auto& said) { CorrectOf(said).speedup = 3; }},
+      {"its measurements give 2", [](auto& said) { CorrectOf(said).speedup = 3; }},
       {"without a measurement", [](auto& said) { CorrectOf(said).measurements.clear(); }},
       {"leave out a case", [](auto& said) { CorrectOf(said).measurements.pop_back(); }},
       {"timed twice", [](auto& said) { CorrectOf(said).measurements.push_back(FirstOf(said)); }},
       {"a case that the task", [](auto& said) { FirstOf(said).timed_case.dims["n"] = 65; }},
       {"a case that the task", [](auto& said) { FirstOf(said).timed_case = kOdd; }},
       {"another kind", [](auto& said) { FirstOf(said).device_kind = DeviceKind::kCuda; }},
-      {"no positive", [](auto& said) { FirstOf(said).candidate_us = 0; }},
-      {"no number", [](auto& said) { FirstOf(said).baseline_us = kInfinity; }},
-      {"no number", [](auto& said) { FirstOf(said).noise = kNaN; }},
-      {"its times say 2", [](auto& said) { FirstOf(said).speedup = 9; }},
-      {"its times say 1",
+      {"not positive", [](auto& said) { FirstOf(said).candidate_us = 0; }},
+      {"non-finite", [](auto& said) { FirstOf(said).baseline_us = kInfinity; }},
+      {"non-finite", [](auto& said) { FirstOf(said).noise = kNaN; }},
+      {"its times give 2", [](auto& said) { FirstOf(said).speedup = 9; }},
+      {"its times give 1",
        [](auto& said) {
          FirstOf(said).candidate_block_us = {50, 60, 70};
          FirstOf(said).baseline_block_us = {50, 60, 70};
        }},
-      {"took no time",
+      {"zero duration",
        [](auto& said) {
          FirstOf(said).candidate_block_us = {50, 0, 50};
          FirstOf(said).baseline_block_us = {100, 100, 100};
        }},
       {"outside its interval", [](auto& said) { FirstOf(said).speedup_high = 1.5; }},
-      {"may be slower",
+      {"includes a slowdown",
        [](auto& said) {
          FirstOf(said).speedup_low = 0.9;
          FirstOf(said).comparison = Comparison::kFaster;
        }},
-      {"no kernel takes less than 60", [](auto& said) { FirstOf(said).floor_us = 60; }},
+      {"below the roofline bound of 60", [](auto& said) { FirstOf(said).floor_us = 60; }},
   };
   for (size_t i = 0; i < lies.size(); ++i) {
     Evaluation said = Honest();

@@ -93,8 +93,7 @@ std::string Fault(const PolicyKind& kind, std::string_view name, const std::stri
   if (const auto* number = Find(kind.numbers, name)) {
     const auto parsed = ParseWhole<int64_t>(value);
     if (parsed && *parsed >= number->least && *parsed <= number->most) return "";
-    return fmt::format("'{}' is not a whole number from {} to {}", value, number->least,
-                       number->most);
+    return fmt::format("'{}' is not an integer from {} to {}", value, number->least, number->most);
   }
   if (const auto* real = Find(kind.reals, name)) {
     const auto parsed = ParseWhole<double>(value);

@@ -59,7 +59,7 @@ TEST(RunCheck, APolicysSettingsAreItsKindsAndInTheirBounds) {
   spec.policy_settings = {{"ballast", "8000"}};
   EXPECT_EQ(WhyNot(spec), "");
   spec.policy_settings = {{"ballast", "8000.5"}};
-  EXPECT_EQ(WhyNot(spec), "policy.ballast: '8000.5' is not a whole number from 0 to 1000000");
+  EXPECT_EQ(WhyNot(spec), "policy.ballast: '8000.5' is not an integer from 0 to 1000000");
   spec.policy_settings = {{"temperature", "1"}};
   EXPECT_EQ(WhyNot(spec), "policy.temperature: a grammar policy has no such setting");
 }

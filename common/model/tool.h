@@ -17,14 +17,18 @@ struct Tool {
 
 inline constexpr std::array kTools = {
     Tool{"compile",
-         "Compiles a candidate. Tells the compiler's messages and each kernel's registers."},
-    Tool{"verify", "Compiles a candidate and runs the tests. Tells what is wrong, and where."},
-    Tool{"measure", "Runs the tests, and times a candidate that passes them beside PyTorch."},
-    Tool{"profile", "Measures a candidate, and reads the device's counters while it runs."},
+         "Compiles a candidate. Returns compiler diagnostics and each kernel's register count."},
+    Tool{
+        "verify",
+        "Compiles a candidate and runs the correctness tests. Returns the error and its location."},
+    Tool{"measure", "Runs the correctness tests, then benchmarks the candidate against PyTorch."},
+    Tool{"profile", "Benchmarks a candidate and returns its hardware performance counters."},
     Tool{"look",
-         "Runs the tests, and shows a wrong output beside what was expected, from an element on.",
+         "Runs the correctness tests and returns actual and expected output values from an index "
+         "on.",
          true, true},
-    Tool{"prelude", "Shows the manual of the functions that every candidate may use.", false},
+    Tool{"prelude", "Returns the manual of the helper functions available to every candidate.",
+         false},
 };
 
 }  // namespace warpsmith

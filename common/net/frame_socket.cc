@@ -112,12 +112,12 @@ Status FrameSocket::Send(std::span<const char> bytes, std::span<const int> fds, 
     } else if (errno == EAGAIN || errno == EWOULDBLOCK) {
       if (!WaitFor(fd_.get(), POLLOUT, deadline)) {
         if (sent > 0) Shutdown();
-        return Fail(ErrorCode::kTimeout, "the peer did not take a frame in time");
+        return Fail(ErrorCode::kTimeout, "sending a frame to the peer timed out");
       }
     } else if (errno != EINTR) {
       const int error = errno;
       if (sent > 0) Shutdown();
-      if (PeerGone(error)) return Fail(ErrorCode::kUnavailable, "the peer is gone");
+      if (PeerGone(error)) return Fail(ErrorCode::kUnavailable, "the peer disconnected");
       return Fail(ErrorCode::kInternal, std::string("sendmsg: ") + std::strerror(error));
     }
   }
@@ -148,11 +148,11 @@ Result<bool> FrameSocket::ReadSome(size_t want) {
   into.resize(before + static_cast<size_t>(std::max<ssize_t>(n, 0)));
   if (n < 0) {
     if (error == EAGAIN || error == EWOULDBLOCK || error == EINTR) return false;
-    if (PeerGone(error)) return Fail(ErrorCode::kUnavailable, "the peer is gone");
+    if (PeerGone(error)) return Fail(ErrorCode::kUnavailable, "the peer disconnected");
     return Fail(ErrorCode::kInternal, std::string("recvmsg: ") + std::strerror(error));
   }
   TakeDescriptors(message, partial_.fds);
-  if (n == 0) return Fail(ErrorCode::kUnavailable, "the peer is gone");
+  if (n == 0) return Fail(ErrorCode::kUnavailable, "the peer disconnected");
   if ((message.msg_flags & MSG_CTRUNC) || partial_.fds.size() > kMaxFrameDescriptors)
     return Corrupt("a frame with too many descriptors");
   return true;
@@ -166,14 +166,14 @@ Result<Frame> FrameSocket::Receive(Duration timeout) {
     if (want == 0) {
       Header header;
       std::memcpy(&header, header_.data(), sizeof header);
-      if (header.magic != kMagic) return Corrupt("bytes that are no frame");
+      if (header.magic != kMagic) return Corrupt("a malformed frame");
       if (header.bytes > kMaxFrameBytes)
         return Corrupt("a frame of " + std::to_string(header.bytes) + " bytes is over the limit");
       if (partial_.fds.size() > header.descriptors || header.descriptors > kMaxFrameDescriptors)
-        return Corrupt("a frame with other descriptors than it says");
+        return Corrupt("a frame whose descriptors do not match its header");
       if (partial_.bytes.size() == header.bytes) {
         if (partial_.fds.size() != header.descriptors)
-          return Corrupt("a frame with other descriptors than it says");
+          return Corrupt("a frame whose descriptors do not match its header");
         header_.clear();
         return std::exchange(partial_, Frame{});
       }
@@ -182,7 +182,7 @@ Result<Frame> FrameSocket::Receive(Duration timeout) {
     }
     ASSIGN_OR_RETURN(const bool progressed, ReadSome(want));
     if (!progressed && !WaitFor(fd_.get(), POLLIN, deadline, awake_until))
-      return Fail(ErrorCode::kTimeout, "no whole frame came in time");
+      return Fail(ErrorCode::kTimeout, "receiving a frame timed out");
   }
 }
 

@@ -72,9 +72,9 @@ tl::unexpected<Error> AddressError(const char* verb, const std::string& endpoint
 tl::unexpected<Error> NeedsKeys(const std::string& endpoint) {
   return Fail(ErrorCode::kInvalidInput,
               endpoint +
-                  " leads to other machines, and nothing is said there in plain text: make "
-                  "keys with `warpsmith keys create DIRECTORY` and name this program's with "
-                  "--keys or WARPSMITH_KEYS (docs/security.md)");
+                  " is reachable from other machines and requires encryption: create keys with "
+                  "`warpsmith keys create DIRECTORY` and pass this program's key with --keys or "
+                  "WARPSMITH_KEYS (docs/security.md)");
 }
 
 // ZeroMQ itself takes "80a" for 80, stops at a NUL, and knows more ways to other machines than
@@ -82,12 +82,13 @@ tl::unexpected<Error> NeedsKeys(const std::string& endpoint) {
 Status CheckAddress(const std::string& endpoint) {
   if ((!endpoint.starts_with("tcp://") && !endpoint.starts_with("ipc://")) ||
       endpoint.find('\0') != std::string::npos)
-    return Fail(ErrorCode::kInvalidInput,
-                fmt::format("`{}` is no address; write tcp://host:port or ipc:///path", endpoint));
+    return Fail(
+        ErrorCode::kInvalidInput,
+        fmt::format("`{}` is not an address; write tcp://host:port or ipc:///path", endpoint));
   const std::string port = endpoint.substr(endpoint.rfind(':') + 1);
   if (!endpoint.starts_with("tcp://") || port == "*" || ParseWhole<uint16_t>(port)) return {};
   return Fail(ErrorCode::kInvalidInput,
-              fmt::format("{}: `{}` is no port; write tcp://host:port", endpoint, port));
+              fmt::format("{}: `{}` is not a port; write tcp://host:port", endpoint, port));
 }
 
 // ZeroMQ itself says of a broken key what it says of a wrong address.
@@ -96,8 +97,8 @@ Status CheckKeys(std::initializer_list<std::string> keys) {
   for (const std::string& key : keys)
     if (key.size() != 40 || ::zmq_z85_decode(bytes, key.c_str()) == nullptr)
       return Fail(ErrorCode::kCorrupt,
-                  "this program's key file, or peers.toml beside it, holds a broken key: copy both "
-                  "anew from where `warpsmith keys` made them");
+                  "this program's key file, or peers.toml beside it, holds an invalid key: copy "
+                  "both again from the folder of `warpsmith keys`");
   return {};
 }
 
@@ -410,7 +411,7 @@ Status ZmqTransport::Send(Envelope envelope) {
         fmt::format("a message of {} bytes is over the limit of {}", bytes, kMaxMessageBytes));
   if (!socket_->backlog.HasRoom(envelope.peer, bytes)) {
     ++socket_->counters.unsent_full;
-    return Fail(ErrorCode::kUnavailable, "the peer takes nothing more now");
+    return Fail(ErrorCode::kUnavailable, "the send queue to the peer is full");
   }
   try {
     if (socket_->Put(std::move(envelope))) return {};

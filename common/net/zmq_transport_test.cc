@@ -101,7 +101,7 @@ TEST(ZmqTransport, WhatIsNoAddressIsRefused) {
                                       std::string("tcp://127.0.0.1:70") + '\0' + ":1"}) {
     const auto dealer = DealerTransport::Connect(endpoint, "w");
     ASSERT_FALSE(dealer) << endpoint;
-    EXPECT_THAT(dealer.error().message, HasSubstr("is no address"));
+    EXPECT_THAT(dealer.error().message, HasSubstr("is not an address"));
   }
   for (const char* port : {"80a", "", "-1", "65536"})
     EXPECT_EQ(RouterTransport::Bind(std::string("tcp://127.0.0.1:") + port).error().code,

@@ -31,7 +31,7 @@ void MemoryBroker::LosePayload(const std::string& stream, uint64_t publish_seq) 
 }
 
 Status MemoryBroker::Check(bool writing) const {
-  if (away_) return Fail(ErrorCode::kUnavailable, "the queue is away");
+  if (away_) return Fail(ErrorCode::kUnavailable, "the queue is unavailable");
   if (writing && full_) return Fail(ErrorCode::kExhausted, "the queue is full");
   return {};
 }

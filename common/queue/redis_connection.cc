@@ -48,8 +48,7 @@ Result<std::unique_ptr<RedisQueue>> RedisQueue::Make(RedisOptions options) {
   if (!unix_path && !tcp)
     return Fail(ErrorCode::kInvalidInput,
                 "'" + address +
-                    "' is no address of a Redis server; write unix:/path, "
-                    "tcp:host:port or tls:host:port");
+                    "' is not a Redis address; write unix:/path, tcp:host:port or tls:host:port");
   if (tls && !HasRedisTls()) return tl::unexpected(StartTls(nullptr, "", "").error());
   // hiredis writes without MSG_NOSIGNAL, and a server that dies must not take us with it.
   struct sigaction current;
@@ -118,7 +117,7 @@ Status RedisQueue::Connection::CheckServer() {
                                               ", which lacks streams: install 5.0 or newer");
   if (policy.starts_with("allkeys") && InfoValue(info, "maxmemory") != "0")
     return Fail(ErrorCode::kInvalidInput,
-                "Redis at " + options_.address + " throws trajectories away when it is full (" +
+                "Redis at " + options_.address + " evicts trajectories when it is full (" +
                     std::string(policy) + "): set its maxmemory-policy to noeviction");
   return {};
 }
@@ -156,7 +155,7 @@ tl::unexpected<Error> RedisQueue::Connection::ServerError(std::string_view text)
     Drop();
     return Fail(ErrorCode::kInvalidInput, message +
                                               "; set WARPSMITH_REDIS_PASSWORD to its password, and "
-                                              "WARPSMITH_REDIS_USER where that is a user's");
+                                              "WARPSMITH_REDIS_USER if it uses ACLs");
   }
   if (is("NOPERM"))
     return Fail(ErrorCode::kInvalidInput,

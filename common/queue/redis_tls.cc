@@ -28,9 +28,7 @@ Status StartTls(redisContext* context, const std::string& host, const std::strin
   if (trusted != 1) {
     ERR_clear_error();
     return Fail(ErrorCode::kInvalidInput,
-                "'" + ca +
-                    "' holds no certificate of an authority: name a PEM file in "
-                    "WARPSMITH_REDIS_CA");
+                "'" + ca + "' holds no CA certificate: name a PEM file in WARPSMITH_REDIS_CA");
   }
   SSL* ssl = SSL_new(settings.get());
   if (ssl == nullptr) return Fail(ErrorCode::kExhausted, "no memory for a TLS connection to Redis");
@@ -44,7 +42,7 @@ Status StartTls(redisContext* context, const std::string& host, const std::strin
   std::string why = context->errstr;
   if (verified != X509_V_OK)
     why = std::string(X509_verify_cert_error_string(verified)) +
-          "; name its authority's certificate in WARPSMITH_REDIS_CA";
+          "; name its CA certificate in WARPSMITH_REDIS_CA";
   if (context->privctx == nullptr) SSL_free(ssl);
   return Fail(ErrorCode::kUnavailable, why);
 }

@@ -27,7 +27,7 @@ Result<ChildFlags> ChildFlags::Read(int argc, const char* const* argv,
   }
   if (const auto extra = app.remaining(); !extra.empty())
     return Fail(ErrorCode::kInvalidInput,
-                fmt::format("'{}' is no flag of this program", extra.front()));
+                fmt::format("'{}' is not a flag of this program", extra.front()));
   ChildFlags flags;
   for (const CLI::Option* option : app.get_options())
     if (!option->empty()) flags.values_[option->get_name()] = option->results().back();
@@ -46,7 +46,7 @@ Result<int> ChildFlags::Whole(std::string_view name) const {
   const auto number = ParseWhole<int>(text);
   if (!number || *number < 0)
     return Fail(ErrorCode::kInvalidInput,
-                fmt::format("{} takes a whole number from 0 on, not '{}'", name, text));
+                fmt::format("{} takes a non-negative integer, not '{}'", name, text));
   return *number;
 }
 
@@ -62,10 +62,11 @@ Result<DeviceKind> ChildFlags::Device(std::string_view name) const {
 Result<UniqueFd> ChildFlags::Descriptor(std::string_view name) const {
   ASSIGN_OR_RETURN(const int fd, Whole(name));
   if (fcntl(fd, F_GETFD) < 0)
-    return Fail(ErrorCode::kInvalidInput,
-                fmt::format("{}: descriptor {} is not open: it is the starting program's end of a "
-                            "socket pair",
-                            name, fd));
+    return Fail(
+        ErrorCode::kInvalidInput,
+        fmt::format(
+            "{}: descriptor {} is not open: the parent process must pass one end of a socket pair",
+            name, fd));
   return UniqueFd(fd);
 }
 

@@ -31,9 +31,9 @@ TEST(ChildFlags, RubbishIsNamedAndNeverTakenForZero) {
   EXPECT_THAT(WhyNot({"--index"}), HasSubstr("--index: 1 required value missing"));
   EXPECT_THAT(WhyNot({"--index", "1", "--index", "2"}), HasSubstr("--index: At Most 1"));
   EXPECT_THAT(WhyNot({"--announce", "--announce"}), HasSubstr("--announce: At Most 1"));
-  EXPECT_THAT(WhyNot({"--indx", "1"}), HasSubstr("'--indx' is no flag"));
-  EXPECT_THAT(WhyNot({"1"}), HasSubstr("'1' is no flag"));
-  EXPECT_THAT(WhyNot({"--help"}), HasSubstr("'--help' is no flag"));
+  EXPECT_THAT(WhyNot({"--indx", "1"}), HasSubstr("'--indx' is not a flag"));
+  EXPECT_THAT(WhyNot({"1"}), HasSubstr("'1' is not a flag"));
+  EXPECT_THAT(WhyNot({"--help"}), HasSubstr("'--help' is not a flag"));
 }
 
 TEST(ChildFlags, ADeviceIsOneThatThereIs) {

@@ -21,12 +21,12 @@ Result<std::string> Compress(std::string_view bytes) {
 Status Decompress(std::string_view packed, size_t size, std::string& to) {
   // Before any memory is asked for: a size from a disk may be anything.
   if (ZSTD_getFrameContentSize(packed.data(), packed.size()) != size)
-    return Fail(ErrorCode::kCorrupt, "compressed bytes of another size");
+    return Fail(ErrorCode::kCorrupt, "decompressed data has the wrong size");
   const size_t begin = to.size();
   to.resize(begin + size);
   const size_t got = ZSTD_decompress(to.data() + begin, size, packed.data(), packed.size());
   if (ZSTD_isError(got)) return Fail(ErrorCode::kCorrupt, ZSTD_getErrorName(got));
-  if (got != size) return Fail(ErrorCode::kCorrupt, "compressed bytes of another size");
+  if (got != size) return Fail(ErrorCode::kCorrupt, "decompressed data has the wrong size");
   return {};
 }
 

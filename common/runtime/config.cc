@@ -62,7 +62,7 @@ std::string TypeText(const ConfigTable::Target& target) {
   if (Is<std::string>(target)) return "a text";
   if (Is<bool>(target)) return "true or false";
   if (Is<double>(target) || Is<Duration>(target)) return "a number";
-  return "a whole number";
+  return "an integer";
 }
 
 // What the file says, as a flag would; nothing where no setting can be of this type.
@@ -87,7 +87,8 @@ struct ConfigTable::CommandLine {
   explicit CommandLine(const ConfigTable& table) : app(table.summary_, table.program_) {
     app.allow_extras();
     config = app.add_option("--config")->type_name("FILE")->description("read a TOML file");
-    print = app.add_flag("--print-config")->description("print what is in force as TOML, and end");
+    print = app.add_flag("--print-config")
+                ->description("print the effective configuration as TOML and exit");
     std::string secrets;
     for (const Field& field : table.fields_) {
       const FieldNotes& notes = field.notes;

@@ -66,7 +66,7 @@ TEST_F(ConfigTest, EveryProblemIsReportedAtOnceWithItsPlace) {
   EXPECT_THAT(
       status.error().message,
       AllOf(HasSubstr("worker.toml:2:"), HasSubstr("heartbeat_ms must be at least 10, not 1"),
-            HasSubstr("capacity must be a whole number"),
+            HasSubstr("capacity must be an integer"),
             HasSubstr("worker.toml:4:10: there is no setting named colour"),
             HasSubstr("limits.noise must be a number"), HasSubstr("no setting named limits.foo"),
             HasSubstr("verbose must be true or false, not 'maybe'"),

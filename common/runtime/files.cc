@@ -29,7 +29,7 @@ tl::unexpected<Error> FileError(const char* verb, const fs::path& path, int erro
     case EACCES:
     case EPERM:
     case EROFS:
-      return Fail(ErrorCode::kInvalidInput, what + "; choose another place, or allow it here");
+      return Fail(ErrorCode::kInvalidInput, what + "; choose another path, or fix its permissions");
     case EMFILE:
     case ENFILE:
       return Fail(ErrorCode::kExhausted, what + "; raise the limit of open files (ulimit -n)");

@@ -96,7 +96,7 @@ Result<JoinedFiles> JoinedFiles::Create(const fs::path& path, const std::vector<
     return joined;
   }
   if (!CanBeJoined(files, size_bytes))
-    return Fail(ErrorCode::kCorrupt, "files with impossible names or sizes");
+    return Fail(ErrorCode::kCorrupt, "files with invalid names or sizes");
   std::error_code error;
   if (!fs::is_directory(path, error)) fs::remove(path, error);
   fs::create_directory(path, error);

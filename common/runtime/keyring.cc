@@ -19,7 +19,7 @@ constexpr size_t kKeyLength = 40;  // Z85 of 32 bytes
 constexpr size_t kLongestName = 64;
 constexpr const char* kMakeKeys = "make keys with `warpsmith keys create DIRECTORY`";
 // Never to make new ones: the keys that are out there are as good as before.
-constexpr const char* kCopyPeers = "copy it from where another program of the cluster has it";
+constexpr const char* kCopyPeers = "copy it from another program of the cluster";
 
 // `advice`: for whoever finds it gone or broken.
 Result<toml::table> ReadTable(const std::filesystem::path& file, const char* advice) {
@@ -44,8 +44,8 @@ Result<std::string> KeyIn(const toml::table& table, const char* which,
                           const std::filesystem::path& file) {
   std::string key = table[which].value_or(std::string());
   if (key.size() == kKeyLength) return key;
-  return Fail(ErrorCode::kCorrupt,
-              fmt::format("{}: `{}` is no key of {} characters", file.string(), which, kKeyLength));
+  return Fail(ErrorCode::kCorrupt, fmt::format("{}: `{}` is not a key of {} characters",
+                                               file.string(), which, kKeyLength));
 }
 
 // Keys hold no backslash and no quote (Z85), and names neither.
@@ -84,7 +84,7 @@ Result<std::vector<KeyedPeer>> ReadPeers(const std::filesystem::path& peers_toml
   const toml::array* entries = table["peer"].as_array();
   if (entries == nullptr)
     return Fail(ErrorCode::kCorrupt,
-                fmt::format("{} names nobody; {}", peers_toml.string(), kCopyPeers));
+                fmt::format("{} lists no peers; {}", peers_toml.string(), kCopyPeers));
   for (const toml::node& node : *entries) {
     const toml::table* entry = node.as_table();
     if (entry == nullptr)
@@ -99,7 +99,8 @@ Result<std::vector<KeyedPeer>> ReadPeers(const std::filesystem::path& peers_toml
 
 Status WritePeers(const std::filesystem::path& peers_toml, const std::vector<KeyedPeer>& peers) {
   std::string text =
-      "# Who may connect, with public keys: nothing here is secret. `warpsmith keys` writes it.\n";
+      "# Public keys of the peers that may connect. Not secret. `warpsmith keys` writes this "
+      "file.\n";
   for (const KeyedPeer& peer : peers) text += "\n[[peer]]\n" + Entry(peer.who, peer.public_key);
   return WriteFileAtomically(peers_toml, text);
 }
@@ -118,9 +119,10 @@ Result<Keyring> Keyring::Open(const std::filesystem::path& key_file) {
 
 Status Keyring::Write(const std::filesystem::path& key_file, const PeerIdentity& who,
                       const CurveKeys& keys) {
-  const std::string text =
-      fmt::format("# The secret key of {} {}: whoever has it can speak as it.\n{}secret = \"{}\"\n",
-                  ToString(who.role), who.name, Entry(who, keys.public_key), keys.secret_key);
+  const std::string text = fmt::format(
+      "# The secret key of {} {}. Keep it private: it authenticates that peer.\n{}secret = "
+      "\"{}\"\n",
+      ToString(who.role), who.name, Entry(who, keys.public_key), keys.secret_key);
   return WriteFileAtomically(key_file, text, Sync::kYes, Readers::kOwner);
 }
 
@@ -147,7 +149,7 @@ Result<ClientKeys> Keyring::ConnectTo(Role server) const {
   if (newest == peers.rend())
     return Fail(
         ErrorCode::kNotFound,
-        fmt::format("{} has no key of a {}: copy it anew from where `warpsmith keys` made it",
+        fmt::format("{} has no key of a {}: copy it again from the folder of `warpsmith keys`",
                     peers_.string(), ToString(server)));
   return ClientKeys{.name = who_.name,
                     .own = own_,

@@ -154,7 +154,7 @@ class Parser {
     while (end < text_.size() && (IsLetter(text_[end]) || IsDigit(text_[end]) || text_[end] == '.'))
       ++end;
     if (end > at_)
-      Stop(fmt::format("`{}` is not a whole number in decimal", text_.substr(begin, end - begin)));
+      Stop(fmt::format("`{}` is not a decimal integer", text_.substr(begin, end - begin)));
     return value;
   }
 
@@ -164,7 +164,7 @@ class Parser {
     const std::string name(text_.substr(begin, at_ - begin));
     if (Peek() == '(') return Call(name, depth);
     if (!IsIdentifier(name)) {
-      Stop("a name is longer than 64 letters");
+      Stop("a name is longer than 64 characters");
       return 1;
     }
     if (std::find(used.begin(), used.end(), name) == used.end()) used.push_back(name);
@@ -278,7 +278,7 @@ Result<std::vector<std::string>> SplitList(std::string_view text) {
     if (c == '<') open += '>';
     if (c == ')' || c == ']' || c == '}' || c == '>') {
       if (open.empty() || open.back() != c)
-        return Fail(ErrorCode::kInvalidInput, fmt::format("a '{}' closes nothing", c));
+        return Fail(ErrorCode::kInvalidInput, fmt::format("unmatched '{}'", c));
       open.pop_back();
     }
     if (c == ',' && open.empty()) RETURN_IF_ERROR(add(i));

@@ -59,8 +59,8 @@ TEST(Expression, SaysWhatIsWrong) {
   EXPECT_THAT(Problem("1 +"), HasSubstr("missing"));
   EXPECT_THAT(Problem("(1"), HasSubstr("')' is missing"));
   EXPECT_THAT(Problem("1 2"), HasSubstr("unexpected '2'"));
-  EXPECT_THAT(Problem("rows * 0.25"), HasSubstr("`0.25` is not a whole number"));
-  EXPECT_THAT(Problem("0x10"), HasSubstr("not a whole number"));
+  EXPECT_THAT(Problem("rows * 0.25"), HasSubstr("`0.25` is not a decimal integer"));
+  EXPECT_THAT(Problem("0x10"), HasSubstr("not a decimal integer"));
   EXPECT_THAT(Problem("log(2)"), HasSubstr("no function `log`"));
   EXPECT_THAT(Problem("ceil_div(1)"), HasSubstr("two arguments, not 1"));
   EXPECT_THAT(Problem("ceil_div(1, 2, 3)"), HasSubstr("two arguments, not 3"));

@@ -85,7 +85,7 @@ class NameParser {
       if (!IsIdentifier(word)) return Unexpected("a name");
       if (Contains(kKeywords, word) || Contains(kFundamental, word))
         return Fail(ErrorCode::kInvalidInput,
-                    fmt::format("`{}` is a word of C++, not a name", word));
+                    fmt::format("`{}` is a C++ keyword, not a name", word));
     } while (Take("::"));
     return Peek() == '<' ? Arguments(depth) : Status{};
   }
@@ -109,10 +109,10 @@ class NameParser {
         word.remove_suffix(1);
       if (!std::all_of(word.begin(), word.end(), [](char c) { return c >= '0' && c <= '9'; }) ||
           word.size() > 20)
-        return Fail(ErrorCode::kInvalidInput, fmt::format("`{}` is not a whole number", word));
+        return Fail(ErrorCode::kInvalidInput, fmt::format("`{}` is not an integer", word));
       return {};
     }
-    if (negative) return Unexpected("a whole number");
+    if (negative) return Unexpected("an integer");
     return Type(depth);
   }
 

@@ -22,7 +22,7 @@ std::string Text(const Shape& shape) { return fmt::format("[{}]", fmt::join(shap
 
 Status Misfit(const BufferSpec& buffer, std::string_view fits) {
   return Fail(ErrorCode::kInvalidInput,
-              fmt::format("`{}` is {}, and {} would fit", buffer.name, Text(buffer.shape), fits));
+              fmt::format("`{}` has shape {}; expected {}", buffer.name, Text(buffer.shape), fits));
 }
 
 Status Has(const BufferSpec& buffer, const Shape& shape) {
@@ -91,9 +91,9 @@ Status CheckConvolution(LibraryOp op, const Convolution& by,
     const int64_t size = input.shape[2 + i], reach = by.dilation[i] * (weight.shape[2 + i] - 1);
     const int64_t room = size + 2 * by.padding[i] - reach - 1;
     if (weight.shape[2 + i] < 1 || size < 1 || (!transposed && room < 0))
-      return Fail(ErrorCode::kInvalidInput,
-                  fmt::format("`{}` does not fit into `{}` with this padding, not even once",
-                              weight.name, input.name));
+      return Fail(
+          ErrorCode::kInvalidInput,
+          fmt::format("`{}` is larger than `{}` with this padding", weight.name, input.name));
     // Beyond that PyTorch leaves cuDNN, and does each element of the batch by itself.
     if (transposed && by.output_padding[i] >= by.stride[i])
       return Fail(ErrorCode::kInvalidInput, "output_padding must be smaller than stride");
@@ -101,7 +101,7 @@ Status CheckConvolution(LibraryOp op, const Convolution& by,
                                       by.output_padding[i] + 1
                                 : room / by.stride[i] + 1);
     if (wanted.back() < 1)
-      return Fail(ErrorCode::kInvalidInput, "nothing is left once the padding is cut off");
+      return Fail(ErrorCode::kInvalidInput, "the output is empty after the padding is removed");
   }
   return Has(out, wanted);
 }
@@ -173,12 +173,12 @@ Status CheckLibraryStep(LibraryOp op, const Convolution& convolution,
   const BufferSpec& first = *buffers[0];
   if (!IsFloating(first.dtype))
     return Fail(ErrorCode::kInvalidInput,
-                fmt::format("`{}` holds {}; the library takes floating numbers", first.name,
-                            ToString(first.dtype)));
+                fmt::format("`{}` has dtype {}; library steps need a floating-point dtype",
+                            first.name, ToString(first.dtype)));
   for (const BufferSpec* buffer : buffers)
     if (buffer->dtype != first.dtype)
       return Fail(ErrorCode::kInvalidInput,
-                  fmt::format("`{}` holds {}, and {} would fit, as in `{}`", buffer->name,
+                  fmt::format("`{}` has dtype {}; expected {}, as in `{}`", buffer->name,
                               ToString(buffer->dtype), ToString(first.dtype), first.name));
   switch (op) {
     case LibraryOp::kMm: return CheckProduct(*buffers[0], *buffers[1], *buffers[2], 2);

@@ -27,7 +27,7 @@ Status Name(const std::string& name, const char* what) {
 
 Status LibraryStep(const LaunchSpec& step) {
   if (step.op > LibraryOp::kConvTranspose3d)
-    return Fail(ErrorCode::kInvalidInput, "op: no routine of the library");
+    return Fail(ErrorCode::kInvalidInput, "op: not a library routine");
   RETURN_IF_ERROR(Expressions(step.args, 0, kMaxArguments, "args", CheckArgument));
   const auto known = SettingsOf(step.op);
   for (const auto& [name, sizes] : step.settings) {

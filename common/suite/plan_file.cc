@@ -31,7 +31,7 @@ struct PlanText {
 // What stands in the first block comment after the word `warpsmith`.
 Result<PlanText> FindPlan(std::string_view text) {
   constexpr std::string_view kAdvice =
-      "begin the text with a comment `/* warpsmith` that holds `launches:` in YAML and ends with "
+      "begin the source with a comment `/* warpsmith` that holds `launches:` in YAML and ends with "
       "`*/`";
   size_t at = 0;
   while (at < text.size() && !text.substr(at).starts_with("/*")) {
@@ -107,8 +107,8 @@ LaunchSpec ReadLibraryStep(const YamlNode& node, const YamlNode& op, std::string
   LaunchSpec step;
   step.op = ParseWord<LibraryOp>(op.text).value_or(LibraryOp::kNone);
   if (!op.is_scalar() || step.op == LibraryOp::kNone) {
-    problems->Add(op, fmt::format("{}: op: `{}` is no routine of the library; write one of {}",
-                                  what, Shown(op.text), LibraryOpNames()));
+    problems->Add(op, fmt::format("{}: op: `{}` is not a library routine; write one of {}", what,
+                                  Shown(op.text), LibraryOpNames()));
     return step;
   }
   what += fmt::format(" ({})", op.text);
@@ -189,9 +189,10 @@ void ReadTemps(const YamlNode& node, Plan* plan, YamlProblems* problems) {
     if (const auto* dtype = fields.Require("dtype", "dtype: float32")) {
       const auto parsed = dtype->is_scalar() ? ParseWord<Dtype>(dtype->text) : std::nullopt;
       if (!parsed)
-        problems->Add(*dtype, fmt::format("{}: dtype: `{}` is none; write float32, bfloat16, int32 "
-                                          "or another",
-                                          what, Shown(dtype->text)));
+        problems->Add(
+            *dtype,
+            fmt::format("{}: dtype: `{}` is unknown; write float32, bfloat16, int32 or another",
+                        what, Shown(dtype->text)));
       temp.dtype = parsed.value_or(Dtype::kFloat32);
     }
     if (const auto* shape = fields.Require("shape", "shape: rows")) {
@@ -214,7 +215,7 @@ void ReadZero(const YamlNode& node, Plan* plan, YamlProblems* problems) {
     if (!IsIdentifier(name) || IsReservedName(name))
       problems->Add(node, "zero: write names of outputs or temps, as [y, partial]");
     else if (!seen.insert(name).second)
-      problems->Add(node, fmt::format("zero: `{}` stands here twice; keep one", name));
+      problems->Add(node, fmt::format("zero: `{}` appears twice; keep one", name));
   }
 }
 
@@ -232,10 +233,11 @@ Result<std::string> AdmitCandidate(std::string_view text) {
   if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
   if (text.size() > kMaxCandidateBytes)
     return Fail(ErrorCode::kInvalidInput,
-                fmt::format("the text has {} bytes; at most {} are allowed", text.size(),
+                fmt::format("the source has {} bytes; at most {} are allowed", text.size(),
                             kMaxCandidateBytes));
   if (text.find_first_not_of(" \t\r\n") == std::string_view::npos)
-    return Fail(ErrorCode::kInvalidInput, "the text is empty: write kernels and their launch plan");
+    return Fail(ErrorCode::kInvalidInput,
+                "the source is empty: write kernels and their launch plan");
   if (const auto nul = text.find('\0'); nul != std::string_view::npos)
     return Fail(ErrorCode::kInvalidInput,
                 fmt::format("line {}: a NUL byte; remove it",

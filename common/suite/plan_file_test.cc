@@ -84,7 +84,7 @@ TEST(PlanFile, ArgumentsMayBeRealNumbersOrNone) {
   EXPECT_THAT(plan->launches[0].args, ElementsAre("x", "0.01", "-1e-5"));
   EXPECT_TRUE(CheckPlan(*plan));
   EXPECT_THAT(args("\"x, 0.01 * n\"").error().message,
-              HasSubstr("args: in `0.01 * n`: `0.01` is not a whole number"));
+              HasSubstr("args: in `0.01 * n`: `0.01` is not a decimal integer"));
   EXPECT_THAT(args("[x, \"\"]").error().message, HasSubstr("part 2 is empty"));
 }
 
@@ -102,7 +102,8 @@ TEST(PlanFile, TextsThatCannotBeCandidatesAreNotAdmitted) {
   EXPECT_THAT(Problem(std::string(kMaxCandidateBytes + 1, ' ')), HasSubstr("at most 262144"));
   EXPECT_THAT(Problem(std::string("a\nb\0c", 5)), HasSubstr("line 2: a NUL byte"));
   EXPECT_THAT(Problem(""), HasSubstr("empty"));
-  EXPECT_THAT(Problem("__global__ void f() {}"), HasSubstr("no launch plan: begin the text with"));
+  EXPECT_THAT(Problem("__global__ void f() {}"),
+              HasSubstr("no launch plan: begin the source with"));
   EXPECT_THAT(Problem("/* licence */ /* warpsmith launches: [] */"),
               HasSubstr("first block comment"));
   EXPECT_THAT(Problem("/* warpsmith\nlaunches:"), HasSubstr("never ends"));
@@ -122,9 +123,8 @@ TEST(PlanFile, ProblemsNameTheLaunchTheFieldAndTheAuthorsLine) {
 
 TEST(PlanFile, UnknownAndDuplicateFieldsAreRefused) {
   EXPECT_THAT(Problem(WithPlan("launchs: []\n")), HasSubstr("no field `launchs`; write launches"));
-  EXPECT_THAT(
-      Problem(WithPlan("let: {a: 1, a: 2}\nlaunches: []\n")),
-      HasSubstr("line 2: `a` stands here twice; keep one of them (the first is on line 2)"));
+  EXPECT_THAT(Problem(WithPlan("let: {a: 1, a: 2}\nlaunches: []\n")),
+              HasSubstr("line 2: `a` appears twice; keep one of them (the first is on line 2)"));
   EXPECT_THAT(Problem(WithPlan("launches: []\n")), HasSubstr("at least one launch"));
   EXPECT_THAT(Problem(WithPlan("let: {sm_count: 1}\n")), HasSubstr("`sm_count` cannot be a name"));
   EXPECT_THAT(Problem(WithPlan("zero: [a, a]\n")), HasSubstr("twice"));
@@ -208,9 +208,9 @@ TEST(PlanFile, AStepMayBeTheLibrarys) {
     return Problem(WithPlan("launches:\n- {" + fields + "}\n"));
   };
   EXPECT_THAT(step("op: softmax, args: x, out: y"),
-              HasSubstr("`softmax` is no routine of the library; write one of mm, addmm, bmm"));
-  EXPECT_THAT(step("op: none, args: x, out: y"), HasSubstr("no routine of the library"));
-  EXPECT_THAT(step("op: [mm], args: x, out: y"), HasSubstr("no routine of the library"));
+              HasSubstr("`softmax` is not a library routine; write one of mm, addmm, bmm"));
+  EXPECT_THAT(step("op: none, args: x, out: y"), HasSubstr("not a library routine"));
+  EXPECT_THAT(step("op: [mm], args: x, out: y"), HasSubstr("not a library routine"));
   EXPECT_THAT(step("op: mm, args: 'x, w'"), HasSubstr("launch 1 (mm)"));
   EXPECT_THAT(step("op: mm, args: 'x, w', out: y, stride: 2"), HasSubstr("stride"));
   EXPECT_THAT(step("op: conv1d, args: 'x, w', out: y, output_padding: 1"),

@@ -13,7 +13,7 @@ Result<std::vector<std::string>> ReferenceParameters(std::string_view text) {
     return Fail(ErrorCode::kInvalidInput,
                 "no `def reference(`; write def reference(x: Tensor) -> Tensor: and its body");
   if (text.find(kHead, head + 1) != std::string_view::npos)
-    return Fail(ErrorCode::kInvalidInput, "`def reference(` stands here twice; keep one");
+    return Fail(ErrorCode::kInvalidInput, "`def reference(` appears twice; keep one");
   const size_t begin = head + kHead.size();
   size_t end = begin;
   for (int depth = 1; end < text.size(); ++end) {
@@ -33,7 +33,7 @@ Result<std::vector<std::string>> ReferenceParameters(std::string_view text) {
     if (!IsIdentifier(name))
       return Fail(
           ErrorCode::kInvalidInput,
-          fmt::format("`{}` is no parameter; write a name and its type, as x: Tensor", part));
+          fmt::format("`{}` is not a parameter; write a name and its type, as x: Tensor", part));
     names.push_back(std::move(name));
   }
   return names;

@@ -139,7 +139,7 @@ class Resolver {
     field("kernel");
     const auto kernel = std::find_if(kernels_.begin(), kernels_.end(),
                                      [&](const auto& k) { return k.name == spec.kernel; });
-    if (kernel == kernels_.end()) return Reject("the text defines no such kernel");
+    if (kernel == kernels_.end()) return Reject("the source defines no such kernel");
     out.kernel = static_cast<int>(kernel - kernels_.begin());
 
     field("args");
@@ -179,14 +179,15 @@ class Resolver {
     for (const std::string& name : names) {
       const int buffer = FindBuffer(name);
       if (buffer < 0)
-        return Reject(fmt::format("`{}` is no buffer; write one of {}", name, BufferNames()));
+        return Reject(fmt::format("`{}` is not a buffer; write one of {}", name, BufferNames()));
       buffers.push_back(&resolved_.buffers[buffer]);
       out.arguments.push_back({.buffer = buffer});
     }
     if (buffers.back()->role == BufferRole::kInput)
       return Reject(fmt::format("out: `{}` is an input; write an output or a temp", spec.out));
     if (std::ranges::count(buffers, buffers.back()) > 1)
-      return Reject(fmt::format("out: `{}` is read by it too; write another temp", spec.out));
+      return Reject(
+          fmt::format("out: `{}` is also an operand of this step; write another temp", spec.out));
     auto convolution = ConvolutionOf(spec, scope_);
     if (!convolution) return Reject(convolution.error().message);
     out.convolution = std::move(*convolution);
@@ -227,11 +228,11 @@ class Resolver {
       return Reject(fmt::format("{} threads; at most {}", threads, kMaxBlockThreads));
     if (threads > device_.max_threads_per_block)
       return Exceeds(
-          fmt::format("{} threads; this device takes {}", threads, device_.max_threads_per_block));
+          fmt::format("{} threads; this device allows {}", threads, device_.max_threads_per_block));
     if (kernel.max_threads_per_block > 0 && threads > kernel.max_threads_per_block)
       return Exceeds(
-          fmt::format("{} threads; this kernel as compiled takes {} (it uses {} registers "
-                      "a thread, or says so in its launch bounds)",
+          fmt::format("{} threads; this kernel allows {} (it uses {} registers per thread, or sets "
+                      "launch bounds)",
                       threads, kernel.max_threads_per_block, kernel.registers));
     return true;
   }
@@ -260,9 +261,8 @@ class Resolver {
     if (*dynamic < 0) return Reject(fmt::format("{} bytes, below zero", *dynamic));
     const int64_t fixed = std::max(kernel.static_shared_bytes, 0);
     if (*dynamic > device_.max_shared_bytes - fixed)
-      return Exceeds(
-          fmt::format("{} bytes and {} of the kernel's own; a block on this device has {}",
-                      *dynamic, fixed, device_.max_shared_bytes));
+      return Exceeds(fmt::format("{} dynamic and {} static bytes; this device allows {} per block",
+                                 *dynamic, fixed, device_.max_shared_bytes));
     out->shared_bytes = static_cast<uint32_t>(*dynamic);
     return true;
   }
@@ -286,10 +286,10 @@ class Resolver {
   std::optional<std::string> Argument(const std::string& text, ResolvedArgument* argument) {
     const ParameterType type = argument->type;
     if (type == ParameterType::kUnsupported)
-      return "the kernel's parameter has a type that no argument fits; take pointers and numbers";
+      return "the kernel's parameter has an unsupported type; use pointers and scalars";
     const int buffer = FindBuffer(text);
     if (buffer >= 0 && type != ParameterType::kPointer)
-      return fmt::format("is a buffer, but the kernel takes a number of type {} here",
+      return fmt::format("is a buffer, but the kernel takes a scalar of type {} here",
                          ToString(type));
     if (buffer >= 0) {
       argument->buffer = buffer;

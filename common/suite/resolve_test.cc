@@ -114,7 +114,7 @@ TEST_F(Resolving, ArgumentsMustFitTheKernel) {
                                    "one of x, y"));
   launch().args = {"x", "y", "y", "count"};
   EXPECT_THAT(Refused(),
-              HasSubstr("argument 3 (`y`): is a buffer, but the kernel takes a number of "
+              HasSubstr("argument 3 (`y`): is a buffer, but the kernel takes a scalar of "
                         "type float32"));
   launch().args = {"x", "y", "scale", "half"};
   EXPECT_THAT(Refused(), HasSubstr("argument 4 (`half`): 0.5 does not fit into int32"));
@@ -125,7 +125,7 @@ TEST_F(Resolving, ArgumentsMustFitTheKernel) {
   launch().args = {"x", "y", "rows", "count"};  // a whole number becomes a float
   Resolved();
   kernels[0].parameters[3] = ParameterType::kUnsupported;
-  EXPECT_THAT(Refused(), HasSubstr("no argument fits"));
+  EXPECT_THAT(Refused(), HasSubstr("unsupported type"));
 }
 
 TEST_F(Resolving, APointerMustFitItsBuffersNumbers) {
@@ -177,7 +177,7 @@ TEST_F(Resolving, ARealNumberIsAnArgument) {
 
 TEST_F(Resolving, UnknownKernelsAndNamesAreRejected) {
   launch().kernel = "scale_row";
-  EXPECT_EQ(Refused(), "rejected: launch 1 (scale_row): kernel: the text defines no such kernel");
+  EXPECT_EQ(Refused(), "rejected: launch 1 (scale_row): kernel: the source defines no such kernel");
   launch().kernel = "scale_rows";
   launch().grid = {"depth"};
   EXPECT_THAT(Refused(),
@@ -234,9 +234,8 @@ TEST_F(Resolving, LimitsOfThisDeviceAreResourceErrors) {
   launch().shared = "232448 - 4";
   EXPECT_EQ(Resolved().launches[0].shared_bytes, 232444u);
   launch().shared = "232449 - 4";
-  EXPECT_THAT(Refused(),
-              StartsWith("resource_error: launch 1 (scale_rows): shared: 232445 bytes and 4 "
-                         "of the kernel's own; a block on this device has 232448"));
+  EXPECT_THAT(Refused(), StartsWith("resource_error: launch 1 (scale_rows): shared: 232445 dynamic "
+                                    "and 4 static bytes; this device allows 232448 per block"));
   launch().shared = "9223372036854775807";
   EXPECT_THAT(Refused(), StartsWith("resource_error"));
   launch().shared = "-1";
@@ -245,17 +244,17 @@ TEST_F(Resolving, LimitsOfThisDeviceAreResourceErrors) {
   Resolved();
   device.max_shared_bytes = 65536;
   launch().shared = "100000";
-  EXPECT_THAT(Refused(), HasSubstr("a block on this device has 65536"));
+  EXPECT_THAT(Refused(), HasSubstr("this device allows 65536 per block"));
 
   launch().shared = "0";
   launch().block = {"512"};
   kernels[0].max_threads_per_block = 256;
   EXPECT_THAT(Refused(),
               StartsWith("resource_error: launch 1 (scale_rows): block: 512 threads; this "
-                         "kernel as compiled takes 256"));
+                         "kernel allows 256"));
   kernels[0].max_threads_per_block = -1;
   device.max_threads_per_block = 256;
-  EXPECT_THAT(Refused(), HasSubstr("this device takes 256"));
+  EXPECT_THAT(Refused(), HasSubstr("this device allows 256"));
 }
 
 TEST_F(Resolving, TempsAreBoundedByTheTask) {
@@ -316,24 +315,24 @@ class LibrarySteps : public Resolving {
 TEST_F(LibrarySteps, ProductsFitByTheirShapes) {
   EXPECT_EQ(Step(LibraryOp::kMm, {{"2", "3"}, {"3", "5"}, {"2", "5"}}), "fits");
   EXPECT_EQ(Step(LibraryOp::kMm, {{"2", "3"}, {"5", "3"}, {"2", "5"}}),
-            "rejected: launch 1 (mm): `b` is [5, 3], and [3, 3] would fit");
+            "rejected: launch 1 (mm): `b` has shape [5, 3]; expected [3, 3]");
   EXPECT_EQ(Step(LibraryOp::kMm, {{"2", "3"}, {"3", "5"}, {"5", "2"}}),
-            "rejected: launch 1 (mm): `c` is [5, 2], and [2, 5] would fit");
+            "rejected: launch 1 (mm): `c` has shape [5, 2]; expected [2, 5]");
   EXPECT_THAT(Step(LibraryOp::kMm, {{"6"}, {"3", "5"}, {"2", "5"}}),
-              HasSubstr("`a` is [6], and [rows, columns] would fit"));
+              HasSubstr("`a` has shape [6]; expected [rows, columns]"));
   EXPECT_EQ(Step(LibraryOp::kAddmm, {{"5"}, {"2", "3"}, {"3", "5"}, {"2", "5"}}), "fits");
   EXPECT_THAT(Step(LibraryOp::kAddmm, {{"2"}, {"2", "3"}, {"3", "5"}, {"2", "5"}}),
               HasSubstr("`a` is [2], and [2, 5] or its last dimensions would fit"));
   EXPECT_EQ(Step(LibraryOp::kBmm, {{"7", "2", "3"}, {"7", "3", "5"}, {"7", "2", "5"}}), "fits");
   EXPECT_THAT(Step(LibraryOp::kBmm, {{"7", "2", "3"}, {"1", "3", "5"}, {"7", "2", "5"}}),
-              HasSubstr("[7, 3, 5] would fit"));
+              HasSubstr("expected [7, 3, 5]"));
   EXPECT_EQ(Step(LibraryOp::kBaddbmm,
                  {{"7", "1", "5"}, {"7", "2", "3"}, {"7", "3", "5"}, {"7", "2", "5"}}),
             "fits");
   EXPECT_EQ(Step(LibraryOp::kLinear, {{"7", "2", "3"}, {"5", "3"}, {"5"}, {"7", "2", "5"}}),
             "fits");
   EXPECT_THAT(Step(LibraryOp::kLinear, {{"2", "3"}, {"3", "5"}, {"2", "5"}}),
-              HasSubstr("`b` is [3, 5], and [3, 3] would fit"));
+              HasSubstr("`b` has shape [3, 5]; expected [3, 3]"));
 }
 
 TEST_F(LibrarySteps, ConvolutionsSayTheSizeThatTheyMake) {
@@ -343,15 +342,15 @@ TEST_F(LibrarySteps, ConvolutionsSayTheSizeThatTheyMake) {
             "fits");
   EXPECT_EQ(
       Step(LibraryOp::kConv2d, {{"2", "4", "9", "8"}, {"6", "4", "3", "3"}, {"2", "6", "9", "8"}}),
-      "rejected: launch 1 (conv2d): `c` is [2, 6, 9, 8], and [2, 6, 7, 6] would fit");
+      "rejected: launch 1 (conv2d): `c` has shape [2, 6, 9, 8]; expected [2, 6, 7, 6]");
   EXPECT_EQ(Step(LibraryOp::kConvTranspose1d, {{"2", "4", "5"}, {"4", "3", "3"}, {"2", "3", "11"}},
                  {{"stride", {"2"}},
                   {"padding", {"1"}},
                   {"output_padding", {"1"}},
                   {"dilation", {"cols / 4"}}}),
-            "rejected: launch 1 (conv_transpose1d): `c` is [2, 3, 11], and [2, 3, 10] would fit");
+            "rejected: launch 1 (conv_transpose1d): `c` has shape [2, 3, 11]; expected [2, 3, 10]");
   EXPECT_THAT(Step(LibraryOp::kConv1d, {{"2", "4", "5"}, {"3", "4", "6"}, {"2", "3", "1"}}),
-              HasSubstr("does not fit into `a`"));
+              HasSubstr("is larger than `a`"));
   EXPECT_THAT(Step(LibraryOp::kConv1d, {{"2", "4", "5"}, {"3", "1", "3"}, {"2", "3", "3"}},
                    {{"groups", {"3"}}}),
               HasSubstr("groups is 3, which divides"));
@@ -366,16 +365,17 @@ TEST_F(LibrarySteps, ReadAndWriteWhatThePlanMayOnly) {
   plan.launches = {{.args = {"x", "x"}, .op = LibraryOp::kMm, .out = "x"}};
   EXPECT_THAT(Refused(), HasSubstr("out: `x` is an input; write an output or a temp"));
   plan.launches[0].out = "scale";
-  EXPECT_THAT(Refused(), HasSubstr("`scale` is no buffer; write one of x, y"));
+  EXPECT_THAT(Refused(), HasSubstr("`scale` is not a buffer; write one of x, y"));
   plan.launches[0] = {.args = {"x", "y"}, .op = LibraryOp::kMm, .out = "y"};
-  EXPECT_THAT(Refused(), HasSubstr("`y` is read by it too"));
+  EXPECT_THAT(Refused(), HasSubstr("`y` is also an operand of this step"));
   plan.launches[0].args = {"x"};
   EXPECT_THAT(Refused(), HasSubstr("args: 1 operands; it takes 2"));
   plan.launches[0] = {.args = {"x", "x"}, .op = LibraryOp::kLinear, .out = "y"};
   task.outputs[0].dtype = Dtype::kFloat16;
-  EXPECT_THAT(Refused(), HasSubstr("`y` holds float16, and float32 would fit, as in `x`"));
+  EXPECT_THAT(Refused(), HasSubstr("`y` has dtype float16; expected float32, as in `x`"));
   task.inputs[0].dtype = Dtype::kInt64;
-  EXPECT_THAT(Refused(), HasSubstr("`x` holds int64; the library takes floating numbers"));
+  EXPECT_THAT(Refused(),
+              HasSubstr("`x` has dtype int64; library steps need a floating-point dtype"));
   task.ops = LibraryUse::kNone;
   EXPECT_THAT(Refused(), HasSubstr("this task allows no library steps"));
 }

@@ -189,7 +189,7 @@ RunSpec ReadRun(const YamlNode& root, const SuiteLoader& loader, YamlProblems* p
     const bool plain = std::none_of(spec.name.begin(), spec.name.end(),
                                     [](unsigned char c) { return c < 32 || c == 127; });
     if (spec.name.empty() || spec.name.size() > 128 || !plain)
-      problems->Add(*name, "run: write a name of 1 to 128 characters, none of them a control one");
+      problems->Add(*name, "run: write a name of 1 to 128 characters without control characters");
   }
   if (const auto* suites = fields.Require("suites", "suites: [suites/starter.yaml]"))
     ReadSuites(*suites, loader, &spec, problems, suite_problems);

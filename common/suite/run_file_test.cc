@@ -69,17 +69,17 @@ TEST(RunFile, ToolsAndLimitsOfAModel) {
 TEST(RunFile, BoundsAreChecked) {
   EXPECT_THAT(RunProblem("turns: 4", "turns: 0"),
               HasSubstr("first.yaml:4:38: algorithm: turns is `0`"));
-  EXPECT_THAT(RunProblem("group: 16", "group: 1"), HasSubstr("whole number from 2"));
+  EXPECT_THAT(RunProblem("group: 16", "group: 1"), HasSubstr("an integer from 2"));
   EXPECT_THAT(RunProblem("batch_episodes: 64", "batch_episodes: 63"),
               HasSubstr("multiple of group 16"));
-  EXPECT_THAT(RunProblem("staleness: 4", "staleness: -1"), HasSubstr("whole number from 0"));
+  EXPECT_THAT(RunProblem("staleness: 4", "staleness: -1"), HasSubstr("an integer from 0"));
   EXPECT_THAT(RunProblem("staleness: 4", "learning_rate: nan"), HasSubstr("finite number"));
   EXPECT_THAT(RunProblem("staleness: 4", "clip_low: \"0.2\""), HasSubstr("without quotes"));
   EXPECT_THAT(RunProblem("evaluations: 10000", "evaluations: 0"), HasSubstr("from 1"));
-  EXPECT_THAT(RunProblem("evaluations: 10000", "evaluations: 1e4"), HasSubstr("whole number"));
+  EXPECT_THAT(RunProblem("evaluations: 10000", "evaluations: 1e4"), HasSubstr("an integer"));
   EXPECT_THAT(RunProblem("seed: 1", "seed: -1"), HasSubstr("from 0"));
   EXPECT_THAT(RunProblem("run: first", "run: \"a\\e[2Jb\""),
-              HasSubstr("none of them a control one"));
+              HasSubstr("without control characters"));
   EXPECT_THAT(RunProblem("run: first", "run: " + std::string(129, 'x')),
               HasSubstr("128 characters"));
 }
@@ -110,12 +110,12 @@ TEST(RunFile, SaysWhatItClaimsOfASharedCluster) {
               HasSubstr("first.yaml:8:9: tenant: write 1 to 64"));
   EXPECT_THAT(RunProblem("seed: 1", "tenant: \"\""), HasSubstr("tenant: write 1 to 64"));
   EXPECT_THAT(RunProblem("seed: 1", "weight: 0"), HasSubstr("from 1 to 100"));
-  EXPECT_THAT(RunProblem("seed: 1", "weight: 0.5"), HasSubstr("whole number"));
+  EXPECT_THAT(RunProblem("seed: 1", "weight: 0.5"), HasSubstr("an integer"));
 }
 
 TEST(RunFile, SaysWhichDevicesWillDo) {
   EXPECT_THAT(RunProblem("seed: 1", "needs: {memory: 80}"), HasSubstr("memory_gb"));
-  EXPECT_THAT(RunProblem("seed: 1", "needs: {memory_gb: 80GB}"), HasSubstr("whole number"));
+  EXPECT_THAT(RunProblem("seed: 1", "needs: {memory_gb: 80GB}"), HasSubstr("an integer"));
   EXPECT_THAT(RunProblem("seed: 1", "needs: {model: \"a\\nb\"}"), HasSubstr("plain characters"));
   const auto run = RunOf(std::string(kRun) +
                          "needs: {model: H200, architecture: sm_90, memory_gb: 80, devices: 8, "
@@ -129,7 +129,7 @@ TEST(RunFile, ProblemsOfItsSuitesAreShown) {
       RunProblem("[suites/starter.yaml]", "[none.yaml]"),
       HasSubstr("first.yaml:2:10: suite none.yaml cannot be used\nnone.yaml: no such file"));
   EXPECT_THAT(RunProblem("[suites/starter.yaml]", "[suites/starter.yaml, suites/starter.yaml]"),
-              HasSubstr("stands here already; write another name (the first is on line 2)"));
+              HasSubstr("is already defined; write another name (the first is on line 2)"));
   EXPECT_THAT(RunProblem("[suites/starter.yaml]", "[]"), HasSubstr("1 to 64 files"));
 }
 

@@ -128,7 +128,7 @@ Result<ScalarBits> RealBits(double value, ParameterType type) {
     case ParameterType::kPointer:
     case ParameterType::kUnsupported:
       return Fail(ErrorCode::kInvalidInput,
-                  fmt::format("{} cannot become a {}", value, ToString(type)));
+                  fmt::format("{} cannot be converted to {}", value, ToString(type)));
     default: break;
   }
   if (std::trunc(value) != value || std::fabs(value) >= 9223372036854775808.0)

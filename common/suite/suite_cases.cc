@@ -48,7 +48,7 @@ std::vector<Case> ReadRoles(const YamlNode& node, const std::string& what, YamlP
       const auto dims = ReadDims(item, part, problems);
       const auto [known, added] = seen.emplace(dims, item.place);
       if (!dims.empty() && !added)
-        problems->AddTwice(item, known->second, part + ": this case stands here twice; keep one");
+        problems->AddTwice(item, known->second, part + ": this case appears twice; keep one");
       cases.push_back({role, dims});
     }
   }
@@ -131,15 +131,15 @@ class TaskCheck {
     std::set<std::string> seen;
     for (const auto& name : *parameters) {
       if (!seen.insert(name).second)
-        At(field, fmt::format("{}: parameter `{}` stands here twice", field, name));
+        At(field, fmt::format("{}: parameter `{}` appears twice", field, name));
       else if (!known.contains(name))
-        At(field,
-           fmt::format("{}: parameter `{}` is no input, scalar or dim of this task", field, name));
+        At(field, fmt::format("{}: parameter `{}` is not an input, scalar or dim of this task",
+                              field, name));
     }
     for (const auto& input : task_.inputs)
       if (!seen.contains(input.name))
-        At(field,
-           fmt::format("{}: input `{}` is no parameter; use it, or remove it", field, input.name));
+        At(field, fmt::format("{}: input `{}` is not a parameter; use it, or remove it", field,
+                              input.name));
   }
 
   void Cases(const Dims& first, const char* kind, const std::vector<Case>& cases) {

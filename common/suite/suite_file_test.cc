@@ -142,8 +142,8 @@ TEST(SuiteFile, NumbersAreNumbersInEverySpellingAndNothingElse) {
   EXPECT_THAT(Problem("rtol: 1e-3", "rtol: -1"),
               HasSubstr("mine.yaml:6:62: output y: rtol is -1; write a number from 0 to 1"));
   EXPECT_THAT(Problem("rows: 64", "rows: \"64\""), HasSubstr("without quotes"));
-  EXPECT_THAT(Problem("rows: 64", "rows: 6.4"), HasSubstr("whole number"));
-  EXPECT_THAT(Problem("rows: 64", "rows: -1"), HasSubstr("whole number from 0"));
+  EXPECT_THAT(Problem("rows: 64", "rows: 6.4"), HasSubstr("an integer"));
+  EXPECT_THAT(Problem("rows: 64", "rows: -1"), HasSubstr("an integer from 0"));
 }
 
 TEST(SuiteFile, AllProblemsComeOutAtOnceInOrder) {
@@ -163,13 +163,13 @@ TEST(SuiteFile, UnknownAndDuplicateNamesAreRefused) {
   EXPECT_THAT(Problem("work:", "worc:"), HasSubstr("no field `worc`; write work"));
   EXPECT_THAT(Problem("rtol: 1e-3", "rtool: 1e-3"), HasSubstr("no field `rtool`; write rtol"));
   EXPECT_THAT(Problem("rtol: 1e-3", "rtol: 1e-3, rtol: 1e-2"),
-              HasSubstr("`rtol` stands here twice; keep one of them (the first is on line 6)"));
+              HasSubstr("`rtol` appears twice; keep one of them (the first is on line 6)"));
   const std::string text(kSuite);
   const std::string task = text.substr(text.find("  - id"));
   const auto twice = Parse(text + task);
   ASSERT_FALSE(twice);
   EXPECT_THAT(twice.error().message,
-              HasSubstr("mine.yaml:15:5: a task mine/scale stands here already; write another name "
+              HasSubstr("mine.yaml:15:5: a task mine/scale is already defined; write another name "
                         "(the first is on line 3)"));
   EXPECT_THAT(Problem("s: {dtype: float32", "x: {dtype: float32"), HasSubstr("also the name of"));
   EXPECT_THAT(Problem("inputs: {x:", "inputs: {sm_count:"), HasSubstr("cannot be a name"));
@@ -193,7 +193,7 @@ TEST(SuiteFile, IdsThatDifferInCaseOnlyAreOne) {
               HasSubstr("task mine/Scale differs from mine/scale in case only"));
   EXPECT_THAT(suite.error().message, HasSubstr("(the first is on line 3)"));
   EXPECT_THAT(Problem("{rows: 0, cols: 7}", "{rows: 0, cols: 7}, {rows: 0, cols: 7}"),
-              HasSubstr("this case stands here twice; keep one (the first is on line 13)"));
+              HasSubstr("this case appears twice; keep one (the first is on line 13)"));
 }
 
 TEST(SuiteFile, WhatIsFineOfABrokenSuiteIsThereWithItsLines) {
@@ -226,7 +226,7 @@ TEST(SuiteFile, AliasBombsAreRefusedBeforeTheyGrow) {
 
 TEST(SuiteFile, TheReferenceSpeaksOfThisTask) {
   EXPECT_THAT(Problem("s: float)", "scale: float)"),
-              HasSubstr("parameter `scale` is no input, scalar or dim"));
+              HasSubstr("parameter `scale` is not an input, scalar or dim"));
   EXPECT_THAT(Problem("def reference(x: Tensor, ", "def reference("),
               HasSubstr("input `x` is no parameter"));
   EXPECT_THAT(Problem("def reference(", "def refer("), HasSubstr("no `def reference(`"));
@@ -257,8 +257,8 @@ TEST(SuiteFile, InitsTakeTheirOwnNumbersOnly) {
   EXPECT_THAT(init("gaussian"), HasSubstr("write normal, uniform, integer"));
   EXPECT_THAT(init("{kind: uniform, low: 2, high: 1}"), HasSubstr("low 2 is not below high 1"));
   EXPECT_THAT(init("{kind: normal, low: 2}"), HasSubstr("normal takes scale or fan, not low"));
-  EXPECT_THAT(init("{kind: index, bound: cols}"), HasSubstr("whole-number dtype"));
-  EXPECT_THAT(init("{kind: mask, value: 2}"), HasSubstr("no probability"));
+  EXPECT_THAT(init("{kind: index, bound: cols}"), HasSubstr("integer dtype"));
+  EXPECT_THAT(init("{kind: mask, value: 2}"), HasSubstr("not a probability"));
   EXPECT_THAT(init("constant"), HasSubstr("value: 1"));
   for (const char* good : {"{kind: uniform, low: -1, high: 1}", "one-hot", "one_hot", "mask",
                            "{kind: constant, value: 3}", "{kind: integer, low: -2, high: 2}"})
@@ -365,7 +365,7 @@ class TextPipe : public testing::Test {
 TEST_F(TextPipe, OneThatNobodyWritesIntoIsNotWaitedForLong) {
   const auto text = ReadTextFile(pipe(), 4, {.for_a_writer = std::chrono::milliseconds(50)});
   ASSERT_FALSE(text);
-  EXPECT_THAT(text.error().message, HasSubstr("nothing came out of it for 0.05 s"));
+  EXPECT_THAT(text.error().message, HasSubstr("no data arrived for 0.05 s"));
 }
 
 TEST_F(TextPipe, OneIsReadUntilItsWriterCloses) {

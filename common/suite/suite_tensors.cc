@@ -34,7 +34,7 @@ void ForEachNamed(const YamlNode& node, const char* what, YamlProblems* problems
   for (const auto& [key, value] : node.entries) {
     if (!IsIdentifier(key.text) || IsReservedName(key.text))
       problems->Add(key, fmt::format("{}: `{}` cannot be a name; write letters, digits and _, and "
-                                     "none of the names that plans know",
+                                     "avoid the names reserved by launch plans",
                                      what, Shown(key.text)));
     else
       read(key, value);
@@ -46,10 +46,10 @@ Dtype ReadDtype(const Fields& fields) {
   if (!node) return Dtype::kFloat32;
   const auto dtype = node->is_scalar() ? ParseWord<Dtype>(node->text) : std::nullopt;
   if (!dtype)
-    fields.problems()->Add(*node, fmt::format("{}: dtype `{}` is none; write float64, float32, "
-                                              "float16, bfloat16, int64, int32, int16, int8, uint8 "
-                                              "or bool",
-                                              fields.what(), Shown(node->text)));
+    fields.problems()->Add(
+        *node, fmt::format("{}: dtype `{}` is unknown; write float64, float32, float16, bfloat16, "
+                           "int64, int32, int16, int8, uint8 or bool",
+                           fields.what(), Shown(node->text)));
   return dtype.value_or(Dtype::kFloat32);
 }
 
@@ -144,23 +144,23 @@ std::optional<std::string> InitProblem(const Init& init, const InitWord& word, D
     case InitKind::kInteger:
       if (init.low > init.high || std::trunc(init.low) != init.low ||
           std::trunc(init.high) != init.high)
-        return fmt::format("low {} and high {} must be whole numbers in order", init.low,
+        return fmt::format("low {} and high {} must be integers in ascending order", init.low,
                            init.high);
       if (init.high - init.low >= static_cast<double>(kMaxDrawn) ||
           std::fabs(init.low) > kMaxWhole || std::fabs(init.high) > kMaxWhole)
         return fmt::format(
-            "low {} and high {} are too far apart, or too large; at most 2^32 "
-            "numbers within 2^53 are drawn from",
+            "low {} and high {} are too far apart or too large; the range may hold at most 2^32 "
+            "integers within 2^53",
             init.low, init.high);
       drawn = {init.low, init.high};
       break;
     case InitKind::kIndex:
       if (floating || init.bound.empty())
-        return "index needs a whole-number dtype and a bound; write {kind: index, bound: cols}";
+        return "index needs an integer dtype and a bound; write {kind: index, bound: cols}";
       break;
     case InitKind::kMask:
       if (init.value < 0 || init.value > 1)
-        return fmt::format("value {} is no probability; write a number from 0 to 1", init.value);
+        return fmt::format("value {} is not a probability; write a number from 0 to 1", init.value);
       break;
     case InitKind::kConstant: drawn = {init.value}; break;
     case InitKind::kOneHot: break;

@@ -67,7 +67,7 @@ Result<int64_t> IntegerScalarValue(const ScalarSpec& scalar, const Dims& dims) {
   if (!scalar.expression.empty()) return EvaluateExpression(scalar.expression, dims);
   if (std::trunc(scalar.value) != scalar.value || std::fabs(scalar.value) > 9.0e18)
     return Fail(ErrorCode::kInvalidInput,
-                fmt::format("scalar {} is {}, not a whole number", scalar.name, scalar.value));
+                fmt::format("scalar {} is {}, not an integer", scalar.name, scalar.value));
   return static_cast<int64_t>(scalar.value);
 }
 

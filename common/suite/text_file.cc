@@ -38,9 +38,10 @@ bool Readable(int fd, Duration wait) {
 }
 
 tl::unexpected<Error> NothingCame(const std::filesystem::path& path, Duration wait) {
-  return Fail(ErrorCode::kNotFound,
-              fmt::format("{}: nothing came out of it for {:g} s; name a file, or write into it",
-                          path.string(), std::chrono::duration<double>(wait).count()));
+  return Fail(
+      ErrorCode::kNotFound,
+      fmt::format("{}: no data arrived for {:g} s; name a regular file, or write to the pipe",
+                  path.string(), std::chrono::duration<double>(wait).count()));
 }
 
 }  // namespace

@@ -80,12 +80,12 @@ void UniqueNames::Claim(const YamlNode& at, const std::string& name, std::string
   const auto [known, added] = known_.try_emplace(lower, name, at.place);
   if (added) return;
   const auto& [first, place] = known->second;
-  problems->AddTwice(
-      at, place,
-      first == name ? fmt::format("a {} {} stands here already; write another name", what, name)
-                    : fmt::format("{} {} differs from {} in case only, and they become names of "
-                                  "files; write another name",
-                                  what, name, first));
+  problems->AddTwice(at, place,
+                     first == name
+                         ? fmt::format("a {} {} is already defined; write another name", what, name)
+                         : fmt::format("{} {} differs from {} in case only, and both become file "
+                                       "names; write another name",
+                                       what, name, first));
 }
 
 Fields::Fields(const YamlNode& node, std::string what, const std::vector<std::string_view>& names,
@@ -155,7 +155,7 @@ std::optional<int64_t> ReadInteger(const YamlNode& node, std::string_view name, 
     const auto value = ParseWhole<int64_t>(node.text);
     if (value && *value >= low && *value <= high) return value;
   }
-  problems->Add(node, fmt::format("{} is {}; write a whole number from {} to {}{}", name,
+  problems->Add(node, fmt::format("{} is {}; write an integer from {} to {}{}", name,
                                   node.is_scalar() ? "`" + Shown(node.text) + "`"
                                                    : std::string(KindName(node)),
                                   low, high, node.quoted ? ", without quotes" : ""));
@@ -176,7 +176,7 @@ std::optional<bool> ReadBool(const YamlNode& node, std::string_view name, YamlPr
 std::optional<std::string> ReadText(const YamlNode& node, std::string_view name,
                                     YamlProblems* problems) {
   if (node.is_scalar()) return node.text;
-  problems->Add(node, fmt::format("{} is {}; write a text", name, KindName(node)));
+  problems->Add(node, fmt::format("{} is {}; write a string", name, KindName(node)));
   return std::nullopt;
 }
 
@@ -201,14 +201,14 @@ std::optional<std::vector<std::string>> ReadList(const YamlNode& node, std::stri
     for (const auto& item : node.items) {
       if (!item.is_scalar()) {
         problems->Add(
-            item, fmt::format("{} holds {} inside its list; write one text, or a flat list", name,
+            item, fmt::format("{} holds {} inside its list; write one string, or a flat list", name,
                               KindName(item)));
         return std::nullopt;
       }
       joined += (joined.empty() ? "" : ", ") + item.text;
     }
   } else {
-    problems->Add(node, fmt::format("{} is {}; write one text, or a list", name, KindName(node)));
+    problems->Add(node, fmt::format("{} is {}; write one string, or a list", name, KindName(node)));
     return std::nullopt;
   }
   if (joined.find_first_not_of(" \t\r\n") == std::string::npos && node.items.size() < 2)

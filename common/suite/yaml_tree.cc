@@ -73,8 +73,8 @@ class TreeBuilder : public YAML::EventHandler {
 
   [[noreturn]] static void NoAnchors(const YAML::Mark& mark) {
     throw Stop{PlaceOf(mark),
-               "anchors and aliases are not allowed; write the value out, or put "
-               "quotes around a text that begins with & or *"};
+               "anchors and aliases are not allowed; write the value out, or quote a string that "
+               "begins with & or *"};
   }
   [[noreturn]] static void NoTags(const YAML::Mark& mark) {
     throw Stop{PlaceOf(mark), "tags are not allowed; write the plain value"};
@@ -112,9 +112,8 @@ class TreeBuilder : public YAML::EventHandler {
       if (added)
         frame.node.entries.push_back({std::move(*frame.key), std::move(node)});
       else
-        problems_->AddTwice(
-            *frame.key, known->second,
-            fmt::format("`{}` stands here twice; keep one of them", frame.key->text));
+        problems_->AddTwice(*frame.key, known->second,
+                            fmt::format("`{}` appears twice; keep one of them", frame.key->text));
       frame.key.reset();
     }
   }
@@ -192,7 +191,7 @@ std::optional<YamlNode> ParseYaml(std::string_view text, const YamlLimits& limit
     YamlProblems ignored;
     TreeBuilder second(limits, &ignored);
     if (parser.HandleNextDocument(second)) {
-      problems->Add(second.root, "a second document begins here; keep one a file");
+      problems->Add(second.root, "a second document begins here; keep one per file");
       return std::nullopt;
     }
     return std::move(builder.root);

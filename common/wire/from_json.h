@@ -28,7 +28,7 @@ requires std::is_arithmetic_v<T> Status FromJson(const Json& json, T& to) {
     fits = std::in_range<T>(json.get<uint64_t>());
   else if (json.is_number_integer())
     fits = std::in_range<T>(json.get<int64_t>());
-  if (!fits) return Misread("no number or truth value as it should be");
+  if (!fits) return Misread("wrong type or range for this number or boolean");
   if constexpr (std::is_floating_point_v<T>)
     to = json.is_null() ? static_cast<T>(NAN) : json.get<T>();
   else
@@ -36,14 +36,14 @@ requires std::is_arithmetic_v<T> Status FromJson(const Json& json, T& to) {
   return {};
 }
 inline Status FromJson(const Json& json, std::string& to) {
-  if (!json.is_string()) return Misread("no text");
+  if (!json.is_string()) return Misread("not a string");
   to = json.get<std::string>();
   return {};
 }
 template <RecordEnum E>
 Status FromJson(const Json& json, E& to) {
   const auto word = json.is_string() ? ParseWord<E>(json.get<std::string>()) : std::nullopt;
-  if (!word) return Misread(JsonLine(json) + " is no word that this release knows");
+  if (!word) return Misread(JsonLine(json) + " is not a value that this release knows");
   to = *word;
   return {};
 }
@@ -87,7 +87,7 @@ Status FromJson(const Json& json, T& record) {
       if (!read || found == json.end()) return;
       read = PartFromJson(*found, name, seconds);
       if (read && !(std::abs(seconds) <= kMostSeconds))
-        read = Misread(std::string(name) + ": no time that can be waited for");
+        read = Misread(std::string(name) + ": not a valid duration");
       if (!read) return;
       member = std::chrono::round<Duration>(std::chrono::duration<double>(seconds));
     } else {
@@ -100,7 +100,7 @@ Status FromJson(const Json& json, T& record) {
 template <typename... Known>
 Status FromJson(const Json& json, std::variant<Unrecognized, Known...>& to) {
   using Variant = std::variant<Unrecognized, Known...>;
-  if (!json.is_object() || json.size() != 1) return Misread("not one alternative");
+  if (!json.is_object() || json.size() != 1) return Misread("not exactly one alternative");
   Status read = Misread(json.begin().key() + " is not known to this release");
   size_t index = 0;
   const auto take = [&]<typename T>(T value) {
@@ -124,18 +124,18 @@ Status ElementsFromJson(const Json& json, List& to) {
 }
 template <typename T>
 Status FromJson(const Json& json, std::vector<T>& to) {
-  if (!json.is_array()) return Misread("no list");
+  if (!json.is_array()) return Misread("not an array");
   to.resize(json.size());
   return ElementsFromJson(json, to);
 }
 template <typename T, size_t N>
 Status FromJson(const Json& json, std::array<T, N>& to) {
-  if (!json.is_array() || json.size() != N) return Misread("no list of that length");
+  if (!json.is_array() || json.size() != N) return Misread("not an array of the required length");
   return ElementsFromJson(json, to);
 }
 template <typename T>
 Status FromJson(const Json& json, std::map<std::string, T>& to) {
-  if (!json.is_object()) return Misread("no names with values");
+  if (!json.is_object()) return Misread("not an object");
   to.clear();
   for (const auto& [name, value] : json.items())
     RETURN_IF_ERROR(PartFromJson(value, name, to[name]));

@@ -22,12 +22,12 @@ std::string Trouble(const std::string& json) {
 TEST(FromJson, WhatIsWrongIsNamedWithItsPlace) {
   EXPECT_THAT(Trouble<Evaluation>("[]"), HasSubstr("no Evaluation"));
   EXPECT_EQ(Trouble<Evaluation>(R"({"device": {"sm_count": "8"}})"),
-            "device: sm_count: no number or truth value as it should be");
+            "device: sm_count: wrong type or range for this number or boolean");
   EXPECT_EQ(Trouble<Evaluation>(R"({"stages": [{}, {"stage": "brewing"}]})"),
-            "stages: [1]: stage: \"brewing\" is no word that this release knows");
+            "stages: [1]: stage: \"brewing\" is not a value that this release knows");
   EXPECT_THAT(Trouble<Evaluation>(R"({"outcome": {"burnt": {}}})"), HasSubstr("burnt"));
   EXPECT_THAT(Trouble<Evaluation>(R"({"outcome": "correct"})"), HasSubstr("outcome"));
-  EXPECT_THAT(Trouble<Evaluation>(R"({"log": 7})"), HasSubstr("log: no text"));
+  EXPECT_THAT(Trouble<Evaluation>(R"({"log": 7})"), HasSubstr("log: not a string"));
 }
 
 TEST(FromJson, AMemberThatIsMissingIsFreshAndOneThatIsUnknownIsPassedOver) {

@@ -55,7 +55,7 @@ Result<std::vector<Leaf>> LeavesOf(std::string_view record, size_t least_bytes) 
   const char* words = record.data() + kHeader;
   if (record.size() < kHeader || record.size() % sizeof(capnp::word) != 0 ||
       reinterpret_cast<uintptr_t>(words) % alignof(capnp::word) != 0)
-    return Fail(ErrorCode::kCorrupt, "no encoded record");
+    return Fail(ErrorCode::kCorrupt, "not an encoded record");
   Walk walk(record, least_bytes);
   try {
     const size_t count = (record.size() - kHeader) / sizeof(capnp::word);

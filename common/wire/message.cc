@@ -50,7 +50,7 @@ Status DecodeFrame(uint16_t kind, const char* name, std::string_view bytes,
   if (bytes.size() < sizeof header || bytes.size() % sizeof(capnp::word) != 0)
     return corrupt("a length of " + std::to_string(bytes.size()) + " bytes");
   std::memcpy(&header, bytes.data(), sizeof header);
-  if (header.magic != kMagic) return corrupt("no message of ours");
+  if (header.magic != kMagic) return corrupt("not a Warpsmith message");
   if (header.version != kFormatVersion)
     return corrupt("format version " + std::to_string(header.version) +
                    ", this release reads version " + std::to_string(kFormatVersion) +

@@ -173,8 +173,9 @@ void Coordinator::On(TimePoint now, TimePassed&) {
     if (MovesWithItsLane(now, lease)) continue;
     const bool total = lease.total_deadline <= now;
     TellCancelled(lease);
-    FailAttempt(now, job,
-                total ? "the attempt's total deadline passed" : "no progress for a lease time");
+    FailAttempt(
+        now, job,
+        total ? "the attempt's total deadline passed" : "the lease expired without progress");
   }
   Rank();
   for (JobId id : jobs_.Overdue(now)) {
@@ -286,9 +287,9 @@ void Coordinator::HandBack(TimePoint now, Job& job) {
 void Coordinator::Quarantine(TimePoint now, Job& job, uint32_t index, const std::string& why) {
   const std::string id = std::to_string(job.id.value());
   const std::string what = "in quarantine: " + std::to_string(job.failures) +
-                           " attempts in a row brought nothing, on " +
+                           " consecutive attempts made no progress, on " +
                            std::to_string(job.avoid.size()) + " workers; the last: " + why +
-                           "; `warpsmith status --job " + id + "` tells of each";
+                           "; `warpsmith status --job " + id + "` lists them";
   Warn("candidate_quarantined", {{"job", id}, {"candidate", std::to_string(index)}, {"why", why}});
   Put(EvaluationAccepted{job.id, index,
                          Evaluation{.task = job.task->task.id,

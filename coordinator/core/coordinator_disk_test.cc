@@ -81,7 +81,7 @@ TEST_F(DiskTest, NothingNewIsGrantedWhileTheDiskTakesTooLong) {
   now += settings.max_unstored_age;
   Sends("second");
   EXPECT_EQ(core->jobs().counts().leased, 1);
-  EXPECT_THAT(core->Cluster(now).problem, HasSubstr("too slow"));
+  EXPECT_THAT(core->Cluster(now).problem, HasSubstr("cannot keep up"));
   StoreCatchesUp();
   EXPECT_EQ(Heard<AssignJob>(kAnna).size(), 2u);
 }
@@ -107,11 +107,11 @@ TEST_F(DiskTest, WhileTheDiskStallsPeopleAreToldSoAndOfNoEndThatIsNotStored) {
   Do(ClientAsked{ClientId("other"), {7, CancelRun{run}}});
   now += settings.max_unstored_age;
   Done<AnswerClient>();
-  EXPECT_THAT(std::get<ClusterStatus>(Ask(GetCluster{})).problem, HasSubstr("too slow"));
+  EXPECT_THAT(std::get<ClusterStatus>(Ask(GetCluster{})).problem, HasSubstr("cannot keep up"));
   EXPECT_EQ(StatusOf(run).state, RunState::kFinishing);
   const auto status = std::get<JobStatus>(Ask(GetJob{.job = id, .once_ended = true}));
   EXPECT_EQ(status.state, "leased");
-  EXPECT_THAT(status.problem, HasSubstr("too slow"));
+  EXPECT_THAT(status.problem, HasSubstr("cannot keep up"));
   Do(ClientAsked{ClientId("client"), {1, GetJob{.job = id}}});
   EXPECT_EQ(Done<QueryStore>().at(0).job_state, "leased");
 }
@@ -123,7 +123,7 @@ TEST_F(DiskTest, ADiskThatWritesNothingForLongIsGivenNoMore) {
   Sends("second");
   const auto refused = std::get<RequestFailed>(Done<AnswerClient>().at(0).answer.reply);
   EXPECT_EQ(refused.code, ToString(ErrorCode::kExhausted));
-  EXPECT_THAT(refused.why, HasSubstr("too slow"));
+  EXPECT_THAT(refused.why, HasSubstr("cannot keep up"));
   EXPECT_EQ(core->jobs().counts().submitted, 1);
   StoreCatchesUp();
   SubmitList({"a"}, "second");

@@ -61,7 +61,7 @@ void Coordinator::FinalistJudged(const Job& job, const Evaluation& evaluation) {
   const std::string task = job.task->task.id.value(), label = OutcomeLabel(evaluation.outcome);
   Warn("finalist_failed",
        {{"run", std::to_string(run.id().value())}, {"task", task}, {"outcome", label}});
-  run.Note(task + ": a kernel that was the best was " + label + " when it was judged again");
+  run.Note(task + ": a best candidate was " + label + " in its confirmation");
   Put(run.Change());
 }
 

@@ -61,7 +61,7 @@ TEST_F(FinalistsTest, ARunIsCompleteOnceItsBestKernelWasJudgedAgain) {
   offer.capacity = 1;
   Says(kBert, offer);
   const AssignJob job = Assigned(kBert);
-  EXPECT_THAT(StatusOf(run).problem, HasSubstr("judges its best kernels again"));
+  EXPECT_THAT(StatusOf(run).problem, HasSubstr("confirming its best kernels"));
   const auto& list = std::get<EvaluationJob>(job.body);
   EXPECT_EQ(list.finalist_of, run);
   EXPECT_EQ(list.candidates, (std::vector<std::string>{"candidate 1"}));
@@ -200,11 +200,11 @@ TEST_F(FinalistsTest, WhereAKernelDoesNotSurviveTheNextBestTakesItsPlaceAndTheRu
   EXPECT_EQ(TextOf(second), "candidate 2");
   Judges(kAnna, second, Correct{{}, 1.1});
   EXPECT_EQ(StatusOf(run).state, RunState::kComplete);
-  EXPECT_THAT(StatusOf(run).problem, HasSubstr("wrong_output when it was judged again"));
+  EXPECT_THAT(StatusOf(run).problem, HasSubstr("wrong_output in its confirmation"));
   EXPECT_EQ(BestOf(run).candidate, "candidate 2");
   EXPECT_EQ(SpeedupOf(BestOf(run).confirmation->outcome), 1.1);
   Restart();
-  EXPECT_THAT(StatusOf(run).problem, HasSubstr("wrong_output when it was judged again"));
+  EXPECT_THAT(StatusOf(run).problem, HasSubstr("wrong_output in its confirmation"));
 }
 
 TEST_F(FinalistsTest, ThreeTriesAreEnough) {

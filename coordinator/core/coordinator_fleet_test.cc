@@ -311,7 +311,7 @@ TEST_F(FleetTest, AWorkerIsNamedByHowOnlyItBegins) {
     const auto* failed = std::get_if<RequestFailed>(&reply);
     return failed == nullptr ? std::string() : failed->why;
   };
-  EXPECT_THAT(why("an"), HasSubstr("how several workers begin"));
+  EXPECT_THAT(why("an"), HasSubstr("matches several workers"));
   EXPECT_THAT(why("bert"), HasSubstr("there are: anna, anton"));
   EXPECT_EQ(why("anna"), "");
 }
@@ -466,7 +466,7 @@ TEST_F(MixedFleet, WhatNoDeviceWillDoForWaitsSaysWhyAndHoldsNobodyUp) {
       {{.model = "A10"}, "(model A10)"},
       {{.architecture = "sm_8"}, "(architecture sm_8)"},
       {{.model = "A100", .memory_gb = 86}, "(model A100, 86 GB or more)"},
-      {{.devices = 2}, "(2 or more at one worker)"},
+      {{.devices = 2}, "(2 or more per worker)"},
       {{.locked_clocks = true}, "(locked clocks)"}};
   for (const auto& [needs, said] : unmet)
     EXPECT_THAT(StatusOfJob(std::get<JobAccepted>(SubmitFor(needs)).job).problem, HasSubstr(said));
@@ -480,7 +480,7 @@ TEST_F(MixedFleet, NobodySlowsDispatchDownByEverOtherNeeds) {
     last = std::get<JobAccepted>(SubmitFor({.memory_gb = gb})).job;
   Restart();
   EXPECT_THAT(std::get<RequestFailed>(SubmitFor({.memory_gb = 65})).why,
-              HasSubstr("64 different needs"));
+              HasSubstr("64 different sets of device needs"));
   Ask(CancelEvaluation{last});
   for (const uint32_t gb : {65, 1, 0})
     EXPECT_TRUE(std::holds_alternative<JobAccepted>(SubmitFor({.memory_gb = gb}))) << gb;

@@ -255,7 +255,7 @@ TEST_F(LearningTest, ALearnerThatHasConsumedOnePlaceBeyondTheStoreIsRefused) {
   RegisterLearner ahead;
   ahead.runs = {{.run = run, .watermark = {.exceptions = {3}}, .version = {1, 0}}};
   LearnerJoins("lola", ahead);
-  EXPECT_THAT(LearnerHeard<Refused>("lola").at(0).why, HasSubstr("newer than a backup"));
+  EXPECT_THAT(LearnerHeard<Refused>("lola").at(0).why, HasSubstr("newer than a restored backup"));
 }
 
 TEST_F(LearningTest, WhatWorkersSaidOfARunGoesWithIt) {
@@ -322,7 +322,8 @@ TEST_F(LearningTest, ARunWhoseCheckpointsAreGoneBeginsAgainOnlyWhenSomebodySaysS
   Work();
   LearnerSays("lena", WeightsAnnouncement(Weights(run, {1, 1})));
   LearnerSays("lena", CheckpointDurable(Checkpoint(run, {1, 1}, {}, Places(0, 8))));
-  EXPECT_THAT(std::get<RequestFailed>(Ask(RestartRun{run})).why, HasSubstr("has its checkpoints"));
+  EXPECT_THAT(std::get<RequestFailed>(Ask(RestartRun{run})).why,
+              HasSubstr("has this run's checkpoints"));
   Says(kAnna, WeightsInUse{run, {1, 1}});
   Heard<AssignJob>(kAnna);
   LearnerHeard<TrainRun>("lena");
@@ -359,7 +360,7 @@ TEST_F(LearningTest, ALearnerThatFindsTheCheckpointsAgainGoesOnFromThem) {
   Work();
   LearnerSays("lena", CheckpointDurable(Checkpoint(run, {1, 1}, {}, Places(0, 8))));
   LearnerJoins("lola");
-  EXPECT_THAT(StatusOf(run).problem, HasSubstr("checkpoints are gone"));
+  EXPECT_THAT(StatusOf(run).problem, HasSubstr("checkpoints are missing"));
   RegisterLearner registration;
   registration.runs = {{run, {8, {}}, {1, 1}}};
   LearnerJoins("liz", registration);

@@ -147,7 +147,7 @@ TEST_F(OperatorTest, AQuotaOfEvaluationsIsCountedDownAndRefusesWhatIsMore) {
   EvaluationJob list{.task = SmallSuite().tasks[0], .candidates = {"a", "b", "c"}};
   list.claim.tenant = "vision";
   EXPECT_THAT(std::get<RequestFailed>(Ask(SubmitEvaluation{"e", list, "auto"})).why,
-              HasSubstr("vision may begin 2 more evaluations, and these are 3"));
+              HasSubstr("vision may begin 2 more evaluations, and this job has 3"));
   Ask(SetQuota{.tenant = "vision", .evaluations = kNoLimit});
   EXPECT_EQ(LeasedOf(run), 8);
 }

@@ -9,7 +9,7 @@ std::string Coordinator::WhyKept(const TrainingRun& run) const {
   if (run.live())
     return "run " + number + " has not ended: `warpsmith cancel " + number + "` first";
   if (!run.finals.jobs.empty())
-    return "the best kernels of run " + number + " are still being judged: try again when they are";
+    return "the best kernels of run " + number + " are still being confirmed: try again afterwards";
   return "";
 }
 

@@ -676,7 +676,7 @@ TEST_F(CoordinatorTest, AnEvaluationJobGoesWhereItsTaskHasACaseAndSaysWhatItWait
   EXPECT_TRUE(Heard<AssignJob>(kBert).empty()) << "no oracle would admit it there";
   Do(ClientAsked{ClientId("client"), {1, GetJob{id}}});
   EXPECT_THAT(Done<QueryStore>().at(0).job_problem,
-              HasSubstr("of kind host, for task small/copy has cases"));
+              HasSubstr("of kind host, because task small/copy has cases"));
   Registers(kAnna);
   EXPECT_EQ(Assigned(kAnna).job, id);
 }

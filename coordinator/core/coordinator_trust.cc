@@ -20,9 +20,9 @@ Status Coordinator::CheckVersion(const TrainingRun& run, const PolicyVersion& ve
   if (can_be && version.incarnation <= learner_.last_incarnation()) return {};
   return Fail(ErrorCode::kInvalidInput,
               "version " + ToString(version) + " of run " + std::to_string(run.id().value()) +
-                  (can_be ? ", of a learner that there never was"
+                  (can_be ? ", from an unknown learner"
                           : ", whose learner was given " + std::to_string(run.ledger.end()) +
-                                " episodes: no learner can be there"));
+                                " episodes: no learner can have reached that step"));
 }
 
 // Workers hear of weights through here only. Of a learner that has said nothing since this
@@ -40,7 +40,7 @@ bool Coordinator::MayLearn(TimePoint now, const std::string& peer) {
   if (!learner_.alive(now) || peer == learner_.peer()) return true;
   if (learner_.IsHeardBeside(peer, now, settings_.heartbeat)) {
     const std::string why = "another learner (" + learner_.peer() +
-                            ") is at work, and there is one at a time: stop that one first";
+                            ") is active, and only one is allowed: stop that one first";
     Warn("learner_refused", {{"peer", peer}, {"why", why}});
     Emit(SendLearner{peer, Refused{why}});
   } else {
@@ -64,12 +64,12 @@ Status Coordinator::CheckRegistration(const RegisterLearner& message) const {
     if (!knows_more && version.step <= end &&
         version.incarnation <= learner_.last_incarnation() + kMostLearnersAhead)
       continue;
-    return Fail(
-        ErrorCode::kInvalidInput,
-        "its checkpoint " + ToString(version) + " of run " + std::to_string(state.run.value()) +
-            " is further on than this coordinator's store allows: it is of another "
-            "cluster, or newer than a backup; put back what was copied with that, or move the "
-            "run's folder away to begin anew");
+    return Fail(ErrorCode::kInvalidInput,
+                "its checkpoint " + ToString(version) + " of run " +
+                    std::to_string(state.run.value()) +
+                    " is ahead of this coordinator's store: it belongs to another cluster, or is "
+                    "newer than a restored backup; restore the checkpoints of that backup, or move "
+                    "the run's folder away to start over");
   }
   return {};
 }
@@ -79,7 +79,7 @@ Status Coordinator::CheckStep(const Worker& worker, const Job& job,
   const TrainingRun& run = runs_.at(job.episode()->id.run);
   // Twice: a worker counts what its policy wrote, not what the evaluation adds.
   if (std::holds_alternative<Unrecognized>(step) || BytesOf(step) > 2 * kMaxStepBytes)
-    return Fail(ErrorCode::kInvalidInput, "a step that could not be sent on");
+    return Fail(ErrorCode::kInvalidInput, "a step that is too large to forward");
   if (const auto* generation = std::get_if<Generation>(&step)) {
     RETURN_IF_ERROR(CheckGeneration(*generation, FindPolicyKind(run.spec().policy)));
     if (!run.learns()) return {};  // a served model's versions are its own trainer's
@@ -95,7 +95,7 @@ Status Coordinator::CheckStep(const Worker& worker, const Job& job,
 Status Coordinator::CheckResult(const Worker& worker, const Job& job,
                                 const EvaluationResult& result) const {
   if (!leases_.Had(job.id, worker.id))
-    return Fail(ErrorCode::kInvalidInput, "a result of a job that it was never given");
+    return Fail(ErrorCode::kInvalidInput, "a result of a job that was never assigned to it");
   if (result.index >= job.judged.size())
     return Fail(ErrorCode::kInvalidInput, "a result of a candidate that the job does not have");
   return CheckEvaluation(result.evaluation, job.task->task, worker.offer.devices);
@@ -114,7 +114,8 @@ void Coordinator::RefuseResult(TimePoint now, Worker& worker, Job& job, const st
     return;
   }
   Emit(SendWorker{worker.id, CancelJob{job.id, lease->fence, why}});
-  FailAttempt(now, job, "its worker said what cannot be: " + why, InfrastructureKind::kInternal);
+  FailAttempt(now, job, "its worker sent an implausible result: " + why,
+              InfrastructureKind::kInternal);
 }
 
 }  // namespace warpsmith

@@ -38,7 +38,7 @@ TEST_F(TrustTest, AResultCountsFromAWorkerThatHadTheJobAndFromNobodyElse) {
   Judges(kBert, job, 0, Record(job, Correct{{}, 9}));
   EXPECT_EQ(MissingOf(job), 2u);
   EXPECT_EQ(Heard<AckEvaluation>(kBert).size(), 1u) << "it need not say that again";
-  EXPECT_THAT(Heard<CancelJob>(kBert).at(0).why, HasSubstr("never given"));
+  EXPECT_THAT(Heard<CancelJob>(kBert).at(0).why, HasSubstr("never assigned"));
   EXPECT_EQ(RefusedOf(core->Cluster(now)), 1);
   EXPECT_TRUE(Heard<CancelJob>(kAnna).empty()) << "whose work goes on";
 
@@ -95,7 +95,7 @@ TEST_F(TrustTest, AnEvaluationThatCannotBeIsToldToItsWorkerAndTheJobGoesElsewher
   Judges(kAnna, job, 0, forged);
   const auto cancelled = Heard<CancelJob>(kAnna);
   ASSERT_EQ(cancelled.size(), 1u);
-  EXPECT_THAT(cancelled[0].why, HasSubstr("a speed-up of 50 where its measurements say 2"));
+  EXPECT_THAT(cancelled[0].why, HasSubstr("a speed-up of 50 where its measurements give 2"));
   EXPECT_EQ(Heard<AckEvaluation>(kAnna).size(), 1u);
   EXPECT_EQ(MissingOf(job), 2u);
   Pass(seconds(1));
@@ -190,7 +190,7 @@ TEST_F(VersionsTest, NobodyWaitsForAVersionThatCannotBe) {
   EXPECT_TRUE(Heard<WeightsAnnouncement>(kAnna).empty());
   LearnerSays("lena", CheckpointDurable(Checkpoint(run, {1, 1'000'000}, {}, {0, 1})));
   EXPECT_EQ(StatusOf(run).version, PolicyVersion{});
-  EXPECT_THAT(LearnerHeard<Refused>("lena").at(0).why, HasSubstr("no learner can be there"));
+  EXPECT_THAT(LearnerHeard<Refused>("lena").at(0).why, HasSubstr("no learner can have reached"));
 
   LearnerSays("lena", WeightsAnnouncement(Weights(run, {1, 1})));
   Says(kAnna, WeightsInUse{run, {1, 1'000'000}});
@@ -279,10 +279,10 @@ TEST_F(OneLearnerTest, ALearnerWhoseCheckpointsAreAheadOfTheStoreIsToldWhatToDo)
   registration.runs = {{run, {}, {1, 40}}};
   Do(LearnerGone{"lena"});
   LearnerSays("lola", registration);
-  EXPECT_THAT(LearnerHeard<Refused>("lola").at(0).why, HasSubstr("newer than a backup"));
+  EXPECT_THAT(LearnerHeard<Refused>("lola").at(0).why, HasSubstr("newer than a restored backup"));
   registration.runs = {{run, {.below = 16}, {1, 0}}};
   LearnerSays("lucy", registration);
-  EXPECT_THAT(LearnerHeard<Refused>("lucy").at(0).why, HasSubstr("newer than a backup"));
+  EXPECT_THAT(LearnerHeard<Refused>("lucy").at(0).why, HasSubstr("newer than a restored backup"));
 }
 
 // ---- clients

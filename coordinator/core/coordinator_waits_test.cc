@@ -32,6 +32,18 @@ class WaitsTest : public CoordinatorTest {
   int lists = 0;
 };
 
+TEST_F(WaitsTest, NoRemedyAsksForAProcessThatUpIsStarting) {
+  using testing::Field;
+  EXPECT_THAT(StatusOf(Submit(GrammarSpec())).waits,
+              ElementsAre(Field(&Wait::remedy, "start warpsmith-worker"),
+                          Field(&Wait::remedy, "start warpsmith-learner")));
+  settings.up_starts_workers = settings.up_starts_learner = true;
+  Restart();
+  const auto starting = Field(&Wait::remedy, testing::StartsWith("`warpsmith up` is starting"));
+  EXPECT_THAT(StatusOf(Submit(GrammarSpec())).waits, ElementsAre(starting, starting));
+  EXPECT_THAT(Explained(Judge()).job_waits, ElementsAre(starting));
+}
+
 TEST_F(WaitsTest, ARunTellsWhatTheClusterLacks) {
   const RunId run = Submit(GrammarSpec());
   EXPECT_THAT(Of(run), ElementsAre(WaitReason::kWorker, WaitReason::kLearner));
@@ -65,7 +77,7 @@ TEST_F(WaitsTest, WhoWaitsForItsTurnIsToldSoAndHasNoProblem) {
   EXPECT_EQ(StatusOf(first).problem, "");
   const RunId second = Submit(Episodes(4), "2");
   EXPECT_THAT(Of(second), ElementsAre(WaitReason::kBusy));
-  EXPECT_THAT(StatusOf(second).problem, HasSubstr("1 of 1 workers that could take it hold all"));
+  EXPECT_THAT(StatusOf(second).problem, HasSubstr("1 of 1 eligible workers are at capacity"));
   const JobId job = Judge();
   EXPECT_THAT(Of(job), ElementsAre(WaitReason::kBusy));
   EXPECT_EQ(Explained(job).job_problem, "");

@@ -60,10 +60,10 @@ Result<uint32_t> Coordinator::CommonProtocol(const char* peer, uint32_t oldest, 
   if (newest >= kOldestProtocol && oldest <= kNewestProtocol)
     return std::min(newest, kNewestProtocol);
   return Fail(ErrorCode::kInvalidInput,
-              "this coordinator speaks protocols " + std::to_string(kOldestProtocol) + " to " +
+              "this coordinator supports protocols " + std::to_string(kOldestProtocol) + " to " +
                   std::to_string(kNewestProtocol) + ", the " + peer + " " + std::to_string(oldest) +
                   " to " + std::to_string(newest) +
-                  ": releases that are one apart work together, these are further");
+                  ": only releases that are at most one apart are compatible");
 }
 
 void Coordinator::OnRegister(TimePoint now, const WorkerId& id, RegisterWorker offer) {
@@ -256,7 +256,7 @@ std::optional<AckSteps> Coordinator::Take(TimePoint now, Worker& worker, StepsDo
     Count(step, done);
     if (can_be) can_be = CheckStep(worker, *job, step);
     if (can_be && done.evaluations > done.generations)
-      can_be = Fail(ErrorCode::kInvalidInput, "a candidate judged before it was written");
+      can_be = Fail(ErrorCode::kInvalidInput, "an evaluation that precedes its candidate");
   }
   if (can_be && (done.steps > kMaxSteps || (message.ended && done.steps == 0) ||
                  int64_t{done.evaluations} > job->episode()->turns))
@@ -354,7 +354,7 @@ void Coordinator::Take(TimePoint now, Worker& worker, EvaluationResult& message)
     jobs_.Queue(*job, now);
     Put(job->Change());
   } else if (all_sick()) {
-    FailAttempt(now, *job, "every result still missing ended in infrastructure");
+    FailAttempt(now, *job, "every missing result ended in an infrastructure failure");
   }
 }
 
@@ -430,7 +430,7 @@ void Coordinator::OnWorker(TimePoint now, Worker& worker, WeightsRefused& messag
   if (const auto* talk = learner_.FindTalk(id); IsRelease01(worker.protocol) && talk != nullptr &&
                                                 talk->weights && !talk->weights->files.empty())
     message.why +=
-        "; release 0.1 knows no weights in several files: upgrade the worker, or raise "
+        "; release 0.1 does not support sharded weights: upgrade the worker, or raise "
         "--weights-shard-kib of the learner";
   const auto known = worker.refused.find(id);
   const std::string version = ToString(message.version), why = message.why;
@@ -443,7 +443,7 @@ void Coordinator::OnWorker(TimePoint now, Worker& worker, WeightsRefused& messag
   }
   if (run->state() == RunState::kRunning && AllRefuse(*run))
     AbandonRun(now, *run, RunState::kFailed,
-               "no worker's policy takes its weights " + version + ": " + why);
+               "no worker's policy accepts its weights " + version + ": " + why);
 }
 
 std::pair<size_t, size_t> Coordinator::Refusals(const TrainingRun& run) const {

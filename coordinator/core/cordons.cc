@@ -47,7 +47,8 @@ std::optional<CordonChanged> Cordons::Lost(const std::string& what, const std::s
   if (lost < rule_.least || lost < rule_.share * (lost + judged)) return std::nullopt;
   CordonChanged cordon{.what = what,
                        .why = std::to_string(lost) + " attempts were lost and " +
-                              std::to_string(judged) + " candidates judged lately; last: " + why,
+                              std::to_string(judged) +
+                              " candidates evaluated recently; last: " + why,
                        .since_ms = wall_ms};
   closed_[what] = {cordon, rule_.first_wait, now + rule_.first_wait};
   seen_.erase(what);

@@ -34,7 +34,8 @@ bool Coordinator::StoreStands() const {
 
 std::string Coordinator::WhyNoAdmission() const {
   if (!store_.ok) return "the store cannot write: " + store_.problem;
-  if (StoreLags() || TooMuchUnstored()) return "the store's disk is too slow for what comes";
+  if (StoreLags() || TooMuchUnstored())
+    return "the store's disk cannot keep up with incoming results";
   return "";
 }
 

@@ -17,6 +17,9 @@ struct CoordinatorSettings {
   int64_t started_wall_ms = 0;
 
   std::string redis;  // address of the streams, for learners
+  // `warpsmith up` starts and restarts these processes, so no wait asks the user to start them.
+  bool up_starts_workers = false;
+  bool up_starts_learner = false;
 
   Duration heartbeat = std::chrono::seconds(2);  // peers send one at least so often
   Duration lease = std::chrono::seconds(30);     // a job without progress for so long moves

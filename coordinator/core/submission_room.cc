@@ -25,8 +25,8 @@ Status SubmissionRoom::Check(const ClientId& client, size_t bytes,
   if (needs_.size() >= kMostNeeds && needs != DeviceFilter{} && !needs_.contains(needs))
     return Fail(
         ErrorCode::kExhausted,
-        fmt::format("work with {} different needs is under way, and this has yet others: submit it "
-                    "again when some has ended (warpsmith status), or cancel some",
+        fmt::format("{} different sets of device needs are in use, which is the limit: submit "
+                    "again when some work has ended (warpsmith status), or cancel some",
                     needs_.size()));
   const std::string owner = OwnerOf(client);
   const auto own = of_.find(owner);
@@ -34,13 +34,13 @@ Status SubmissionRoom::Check(const ClientId& client, size_t bytes,
   bytes += kLeastBytes;
   const bool alone = held + bytes > most_bytes_ / 2 && !owner.empty();
   if (!alone && bytes_ + bytes <= most_bytes_) return {};
-  return Fail(ErrorCode::kExhausted,
-              fmt::format("this coordinator has {:.1f} MB of {} that are not done yet, and takes "
-                          "{:.1f} MB: submit it again when some have ended (warpsmith status), or "
-                          "cancel some",
-                          Megabytes(alone ? held : bytes_),
-                          alone ? owner + "'s submissions" : "submissions",
-                          Megabytes(alone ? most_bytes_ / 2 : most_bytes_)));
+  return Fail(
+      ErrorCode::kExhausted,
+      fmt::format("this coordinator holds {:.1f} MB of unfinished {}, and the limit is {:.1f} MB: "
+                  "submit it again when some have ended (warpsmith status), or cancel some",
+                  Megabytes(alone ? held : bytes_),
+                  alone ? owner + "'s submissions" : "submissions",
+                  Megabytes(alone ? most_bytes_ / 2 : most_bytes_)));
 }
 
 void SubmissionRoom::Hold(Submitted what, const ClientId& client, size_t bytes,

@@ -57,7 +57,7 @@ Status CheckTasks(const RunSpec& spec) {
   for (const Suite& suite : spec.suites)
     for (const Task& task : suite.tasks)
       if (!ids.insert(task.id).second)
-        return Fail(ErrorCode::kInvalidInput, "suites: task " + task.id.value() + " comes twice");
+        return Fail(ErrorCode::kInvalidInput, "suites: task " + task.id.value() + " appears twice");
   // A run without a device of its own gets one that it has train cases for.
   const auto tasks = AllTasks(spec);
   const bool some = std::any_of(tasks.begin(), tasks.end(), [&](const Task* task) {
@@ -93,8 +93,9 @@ Status CheckSubmission(const SubmitEvaluation& submission) {
   RETURN_IF_ERROR(CheckClaim(submission.job.claim));
   RETURN_IF_ERROR(CheckDevice(submission.device));
   if (submission.job.finalist_of != RunId{})
-    return Fail(ErrorCode::kInvalidInput,
-                "finalist_of: leave it out; the coordinator chooses a run's finalists itself");
+    return Fail(
+        ErrorCode::kInvalidInput,
+        "finalist_of: leave it out; the coordinator chooses a run's best candidates itself");
   RETURN_IF_ERROR(CheckRange("candidates", static_cast<int64_t>(submission.job.candidates.size()),
                              1, kMaxCandidates));
   // Where a task has no case no oracle admits it.

@@ -45,7 +45,7 @@ TEST(Submissions, WhatCannotRunIsRefusedWithTheFieldsName) {
   EXPECT_THAT(WhyNot(spec), HasSubstr("tpu"));
   spec = RandomSpec();
   spec.suites[0].tasks.push_back(spec.suites[0].tasks[0]);
-  EXPECT_THAT(WhyNot(spec), HasSubstr("small/copy comes twice"));
+  EXPECT_THAT(WhyNot(spec), HasSubstr("small/copy appears twice"));
   spec = RandomSpec();
   for (Task& task : spec.suites[0].tasks) task.cuda_cases.clear();
   EXPECT_EQ(WhyNot(spec), "");

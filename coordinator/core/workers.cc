@@ -131,7 +131,7 @@ Result<Worker*> WorkerTable::Named(const std::string& name) {
     return Fail(ErrorCode::kNotFound, "no worker " + name + " is registered; there " +
                                           (all.empty() ? "is none" : "are: " + all));
   return Fail(ErrorCode::kInvalidInput,
-              "'" + name + "' is how several workers begin; name one of: " + all);
+              "'" + name + "' matches several workers; name one of: " + all);
 }
 
 bool WorkerTable::Knows(const std::string& cordoned) const {

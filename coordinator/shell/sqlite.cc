@@ -16,8 +16,7 @@ struct Trouble {
 Trouble TroubleOf(int code) {
   switch (code & 0xff) {
     case SQLITE_FULL: return {ErrorCode::kExhausted, " (free disk space)"};
-    case SQLITE_IOERR:
-      return {ErrorCode::kExhausted, " (see to the disk: the kernel's log says more)"};
+    case SQLITE_IOERR: return {ErrorCode::kExhausted, " (check the disk and the kernel log)"};
     case SQLITE_READONLY:
     case SQLITE_PERM:
       return {ErrorCode::kExhausted, " (make the file, its folder and their disk writable)"};
@@ -27,10 +26,11 @@ Trouble TroubleOf(int code) {
     case SQLITE_PROTOCOL: return {ErrorCode::kUnavailable, " (another process holds the file)"};
     case SQLITE_CORRUPT:
     case SQLITE_NOTADB:
-      return {ErrorCode::kCorrupt, " (put a backup in its place with `warpsmith restore`)"};
+      return {ErrorCode::kCorrupt, " (restore a backup with `warpsmith restore`)"};
     case SQLITE_CANTOPEN:
-      return {ErrorCode::kNotFound,
-              " (its folder must be there and this user's, and `ulimit -n` high enough)"};
+      return {
+          ErrorCode::kNotFound,
+          " (its folder must exist and belong to this user, and `ulimit -n` must be high enough)"};
     default: return {ErrorCode::kInternal, ""};
   }
 }

@@ -74,12 +74,12 @@ Result<std::string> ReadRecord(Database& db, uint64_t job, int64_t place) {
       },
       job, place));
   if (!number)
-    return Fail(ErrorCode::kNotFound, fmt::format("job {} has nothing at place {}", job, place));
+    return Fail(ErrorCode::kNotFound, fmt::format("job {} has no record at index {}", job, place));
   const auto broken = [&] {
-    return Fail(ErrorCode::kCorrupt,
-                fmt::format("the record of job {}, place {} is damaged: restore the store from a "
-                            "backup",
-                            job, place));
+    return Fail(
+        ErrorCode::kCorrupt,
+        fmt::format("the record of job {}, index {} is damaged: restore the store from a backup",
+                    job, place));
   };
   if (IsPacked(rest)) {
     std::string_view left = rest;

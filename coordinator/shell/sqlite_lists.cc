@@ -16,7 +16,7 @@ constexpr size_t kTasksKnown = 256;
 Result<EvaluationJob> DecodeList(const std::string& bytes) {
   ASSIGN_OR_RETURN(JobBody body, Decode<JobBody>(bytes));
   if (auto* list = std::get_if<EvaluationJob>(&body)) return std::move(*list);
-  return Fail(ErrorCode::kCorrupt, "a record of the store is no list of candidates");
+  return Fail(ErrorCode::kCorrupt, "a stored record is not an evaluation job");
 }
 
 }  // namespace

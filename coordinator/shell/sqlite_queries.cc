@@ -29,7 +29,7 @@ Status ReadJudged(Database& db, uint64_t job, int64_t place, Judgement& to) {
   ASSIGN_OR_RETURN(Step judged, ReadStep(db, job, place));
   ASSIGN_OR_RETURN(const Step written, ReadStep(db, job, place - 1));
   if (!std::holds_alternative<Judged>(judged))
-    return Fail(ErrorCode::kCorrupt, "the step of an evaluation holds none");
+    return Fail(ErrorCode::kCorrupt, "a stored step holds no evaluation");
   if (const auto* move = std::get_if<Generation>(&written)) to.candidate = CandidateOf(*move);
   to.evaluation = std::move(std::get<Judged>(judged).evaluation);
   return {};
@@ -51,7 +51,7 @@ Result<std::map<TaskId, std::vector<Finalist>>> FinalistsOf(Database& db, RunId 
   const auto read = [&](uint64_t job) -> Status {
     ASSIGN_OR_RETURN(const EvaluationJob list, ReadList(db, job));
     if (list.candidates.size() != 1)
-      return Fail(ErrorCode::kCorrupt, "a finalist's job holds another thing than a candidate");
+      return Fail(ErrorCode::kCorrupt, "a confirmation job holds no candidate");
     Finalist finalist{list.candidates[0], {}};
     const auto judged = ReadRecord(db, job, 0);
     if (judged) {

@@ -53,13 +53,11 @@ Result<std::unique_ptr<SqliteStore>> SqliteStore::Open(const std::filesystem::pa
   std::error_code none;
   const auto bytes = std::filesystem::file_size(store->path_, none);
   if (identity && (none || bytes == 0))
-    return Fail(
-        ErrorCode::kCorrupt,
-        fmt::format("{}: the store of cluster {} is gone: put it back, or restore a backup with "
-                    "`warpsmith restore`; to start anew, without anything that was in it, "
-                    "remove {}",
-                    store->path_.string(), identity->cluster,
-                    (directory / "store.identity").string()));
+    return Fail(ErrorCode::kCorrupt,
+                fmt::format("{}: the store of cluster {} is gone: put it back, or restore a backup "
+                            "with `warpsmith restore`; to start with an empty store, remove {}",
+                            store->path_.string(), identity->cluster,
+                            (directory / "store.identity").string()));
   ASSIGN_OR_RETURN(store->database_, Database::Open(store->path_.string(), false));
   // Before anything is changed in it.
   if (identity) RETURN_IF_ERROR(store->CheckIdentity(*identity));
@@ -70,18 +68,16 @@ Result<std::unique_ptr<SqliteStore>> SqliteStore::Open(const std::filesystem::pa
 Status SqliteStore::CheckIdentity(const StoreIdentity& before) {
   ASSIGN_OR_RETURN(const StoreMeta meta, ReadStoreMeta(*database_));
   if (meta.identity.cluster != before.cluster)
-    return Fail(
-        ErrorCode::kCorrupt,
-        fmt::format("{}: is the store of cluster {}, and the one of {} belongs here: put that "
-                    "back, or take the other with `warpsmith restore`",
-                    path_.string(), meta.identity.cluster, before.cluster));
+    return Fail(ErrorCode::kCorrupt,
+                fmt::format("{}: is the store of cluster {}, but this directory belongs to cluster "
+                            "{}: put its store back, or adopt this one with `warpsmith restore`",
+                            path_.string(), meta.identity.cluster, before.cluster));
   if (meta.backup || meta.identity.epoch < before.epoch)
-    return Fail(
-        ErrorCode::kCorrupt,
-        fmt::format("{0}: is an older copy of the store that was here, or has lost {0}-wal: "
-                    "put back what was here; to go on without what came since, "
-                    "`warpsmith restore {0} --directory {1}`",
-                    path_.string(), path_.parent_path().string()));
+    return Fail(ErrorCode::kCorrupt,
+                fmt::format("{0}: is an older copy of this directory's store, or has lost {0}-wal: "
+                            "put the current files back; to continue without the newer data, run "
+                            "`warpsmith restore {0} --directory {1}`",
+                            path_.string(), path_.parent_path().string()));
   return {};
 }
 
@@ -167,12 +163,12 @@ void SqliteStore::Query(QueryStore query) {
   const uint64_t id = query.call.id;
   if (queries_.TryPush(std::move(query))) return;
   listener_.answered(client, {id, RequestFailed{ToString(ErrorCode::kUnavailable),
-                                                "too many questions at once: ask again"}});
+                                                "too many concurrent queries: retry"}});
 }
 
 void SqliteStore::Read(ReadSteps query) {
   if (!queries_.TryPush(std::move(query)))  // it is asked for again
-    LogWarn("steps_not_read", {{"why", "too many questions at once"}});
+    LogWarn("steps_not_read", {{"why", "too many concurrent queries"}});
 }
 
 Result<std::unique_ptr<StreamReader>> SqliteStore::OpenReader() {

@@ -38,7 +38,7 @@ TEST_F(SqliteTest, EachTroubleHasItsOwnAdvice) {
   Says(Open()->Execute("BEGIN IMMEDIATE"), ErrorCode::kUnavailable, "another process");
   const auto nowhere = Database::Open((home.path() / "no" / "folder").string(), false);
   ASSERT_FALSE(nowhere);
-  EXPECT_THAT(nowhere.error().message, HasSubstr("folder must be there"));
+  EXPECT_THAT(nowhere.error().message, HasSubstr("folder must exist"));
   ASSERT_TRUE(WriteFileAtomically(path, std::string(8192, 'x')));
   Says(Open()->Execute("SELECT * FROM t"), ErrorCode::kCorrupt, "warpsmith restore");
 }

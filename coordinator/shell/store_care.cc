@@ -54,7 +54,7 @@ Result<int64_t> FormatOf(Database& database, const fs::path& file) {
   if (format >= 1 && format <= kSchemaVersion) return format;
   return Fail(
       ErrorCode::kInvalidInput,
-      fmt::format("{} is no coordinator's store, or one of a later release", file.string()));
+      fmt::format("{} is not a coordinator's store, or is from a later release", file.string()));
 }
 
 template <typename Message>
@@ -151,7 +151,7 @@ Status CheckStore(const fs::path& file) {
   if (format >= kFirstWithRecords)
     RETURN_IF_ERROR(database->Each("SELECT job, place FROM records", [&](const Row& row) -> Status {
       if (!ReadRecord(*database, row.Id(0), row.Int(1)))
-        damaged(fmt::format("the record of job {}, place {}", row.Id(0), row.Int(1)));
+        damaged(fmt::format("the record of job {}, index {}", row.Id(0), row.Int(1)));
       return {};
     }));
   if (format >= kFirstWithTasks)
@@ -176,7 +176,7 @@ Status BackUpStore(const fs::path& directory, const fs::path& to) {
   RETURN_IF_ERROR(Exists(store));
   std::error_code none;
   if (fs::exists(to, none))
-    return Fail(ErrorCode::kInvalidInput, to.string() + " is there already: name a new file");
+    return Fail(ErrorCode::kInvalidInput, to.string() + " already exists: name a new file");
   if (to.has_parent_path()) RETURN_IF_ERROR(MakeDirectories(to.parent_path()));
   const Unfinished copy{to.string() + ".part"};
   RETURN_IF_ERROR(CopyStore(store, copy.path));

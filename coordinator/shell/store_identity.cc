@@ -100,8 +100,8 @@ Status FilesInPlace::Check() {
     least_bytes_ = std::numeric_limits<uint64_t>::max();
     return Fail(ErrorCode::kUnavailable,
                 store.string() +
-                    " was cut while the coordinator uses it: stop that and restore a "
-                    "backup; until then nothing is accepted");
+                    " was truncated while the coordinator uses it: stop the coordinator and "
+                    "restore a backup; until then nothing is accepted");
   }
   least_bytes_ = bytes;
   return {};

@@ -78,9 +78,9 @@ std::string StreamPublisher::WhyStuck() const {
   uint64_t held = 0;
   for (const auto& [run, stream] : streams_) held += stream.next - stream.base;
   return fmt::format(
-      "it is full with {} episodes, and the learner consumes none: unless that is away or in a "
-      "long step, a batch needs more than fits. Raise Redis' maxmemory (now {} MB), or cancel the "
-      "run and give it a smaller batch_episodes",
+      "it is full with {} episodes, and the learner consumes none: unless the learner is down or "
+      "in a long step, a batch does not fit. Raise Redis' maxmemory (now {} MB), or cancel the run "
+      "and give it a smaller batch_episodes",
       held, room_.limit >> 20);
 }
 

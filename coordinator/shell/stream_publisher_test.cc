@@ -273,7 +273,7 @@ TEST_F(RealRedisTest, AServerTooSmallForABatchSaysSo) {
   Accept(2);
   std::unique_lock lock(mutex);
   ASSERT_TRUE(changed.wait_for(lock, kPatience, [&] {
-    return health.problem.find("a batch needs more than fits") != std::string::npos;
+    return health.problem.find("a batch does not fit") != std::string::npos;
   }));
   EXPECT_NE(health.problem.find("with 4 episodes"), std::string::npos) << health.problem;
 }

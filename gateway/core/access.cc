@@ -46,11 +46,10 @@ Result<Tokens> Tokens::Parse(std::string_view text) {
     const auto access =
         std::ranges::find_if(kRolesOfTokens, [&](Access one) { return role == ToString(one); });
     if (access == std::end(kRolesOfTokens) || secret.size() < kShortestSecret || !more.empty())
-      return Fail(
-          ErrorCode::kInvalidInput,
-          "line " + std::to_string(number) +
-              " of the tokens is none; write `submitter NAME SECRET` (or reader, operator), "
-              "with a secret as `openssl rand -hex 32` makes it");
+      return Fail(ErrorCode::kInvalidInput,
+                  "line " + std::to_string(number) +
+                      " of the token file is invalid; write `submitter NAME SECRET` (or reader, "
+                      "operator), with a secret from `openssl rand -hex 32`");
     tokens.by_digest_[Sha256Hex(secret)] = {name, *access};
   }
   return tokens;

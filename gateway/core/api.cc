@@ -47,10 +47,9 @@ HttpReply Forbidden(const Route& route, const Visitor& visitor) {
 }
 
 constexpr const char* kNoPage =
-    "<!doctype html><html lang=\"en\"><title>Warpsmith</title>\n"
-    "<p>This gateway was built without its web page: run tools/setup, which installs npm, then "
-    "build "
-    "again.</p>\n<p>Programs do not need it: <a href=\"api\">what they can ask</a>.</p></html>\n";
+    "<!doctype html><html lang=\"en\"><title>Warpsmith</title>\n<p>This gateway was built without "
+    "its web page: run tools/setup, which installs npm, then build again.</p>\n<p>The <a "
+    "href=\"api\">HTTP API</a> works without it.</p></html>\n";
 
 }  // namespace
 
@@ -80,15 +79,15 @@ ExchangePtr Api::Begin(const HttpRequest& request, const Visitor& visitor,
     // Also what keeps a page in somebody's browser from sending it: a browser asks first.
     if (route.body && !request.Header("content-type").starts_with("application/json"))
       return Answered(
-          Problem(415, "The body is no JSON", "send it with `Content-Type: application/json`"));
+          Problem(415, "The body is not JSON", "send it with `Content-Type: application/json`"));
     Call call{request, visitor, suites_, fresh_key, description_, page_, std::move(*words), {}};
     if (end != std::string::npos) call.query = ReadQuery(request.target.substr(end + 1));
     auto exchange = route.begin(call);
     return exchange ? std::move(*exchange) : Answered(Problem(exchange.error()));
   }
   if (allowed.empty())
-    return Answered(Problem(404, "There is nothing here", "GET /api tells what there is"));
-  HttpReply reply = Problem(405, "This cannot be done here", "allowed: " + allowed);
+    return Answered(Problem(404, "Route not found", "GET /api lists the routes"));
+  HttpReply reply = Problem(405, "Method not allowed", "allowed: " + allowed);
   reply.headers.emplace_back("Allow", allowed);
   return Answered(std::move(reply));
 }

@@ -68,12 +68,13 @@ TEST_F(Gateway, ARequestThatIsNotUnderstoodSaysWhatToWrite) {
     EXPECT_EQ(reply.status, 400) << body;
     return Detail(reply);
   };
-  EXPECT_THAT(detail({{"tsak", "twice"}}), HasSubstr("there is no `tsak` in this request; it may"));
+  EXPECT_THAT(detail({{"tsak", "twice"}}),
+              HasSubstr("unknown member `tsak` in this request; its members may"));
   EXPECT_THAT(detail({{"task", "starter/softmax_rows"}}), HasSubstr("send 1 to"));
   EXPECT_THAT(detail({{"task", "soft"}, {"candidates", Json::array({"x"})}}),
               HasSubstr("there are: starter/softmax_rows"));
   EXPECT_THAT(detail({{"task", "soft"}, {"candidates", Json::array({1})}}),
-              HasSubstr("candidates: [0]: no text"));
+              HasSubstr("candidates: [0]: not a string"));
   EXPECT_THAT(
       detail({{"task", "softmax_rows"}, {"candidates", Json::array({"x"})}, {"device", "abacus"}}),
       HasSubstr("abacus"));
@@ -142,7 +143,7 @@ TEST_F(Gateway, RunsBringTheirSuitesWithThem) {
       "run: first\nsuites: [mine.yaml, suites/starter.yaml]\npolicy: {kind: random}\n"
       "budget: {evaluations: 10}\n";
   EXPECT_THAT(Detail(Ask("POST", "/v1/runs", {{"file", run}})),
-              HasSubstr("mine.yaml: send its text"));
+              HasSubstr("mine.yaml: send its contents"));
   const std::string starter =
       "/* warpsmith\nlaunches:\n  - {kernel: k, grid: 1, block: 1, args: \"\"}\n*/\n";
   talk.coordinator = [](const ClientRequest&) { return ClientReply(RunAccepted{RunId(4)}); };

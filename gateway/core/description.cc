@@ -39,12 +39,12 @@ Json Operation(const Route& route, JsonSchemas& schemas) {
     operation["requestBody"]["required"] = true;
   }
   Json answer = Content(route.type, route.answer(schemas));
-  answer["description"] = "the answer";
+  answer["description"] = "the response";
   Json problem = Content("application/problem+json", schemas.Written<ProblemDetails>());
-  problem["description"] = "what is wrong, and what to do";
+  problem["description"] = "the error and its remedy";
   operation["responses"] = {{"200", answer}, {"default", std::move(problem)}};
   if (route.name.find("evaluat") != std::string::npos) {
-    answer["description"] = "some have not ended";
+    answer["description"] = "some evaluations are still pending";
     operation["responses"]["202"] = std::move(answer);
   }
   if (route.access == Access::kOpen)
@@ -92,7 +92,7 @@ std::string InWords(const Json& schema) {
   }
   if (schema.contains("items")) return "list of " + InWords(schema["items"]);
   if (schema.contains("additionalProperties") && schema["additionalProperties"].is_object())
-    return "names with " + InWords(schema["additionalProperties"]);
+    return "map of " + InWords(schema["additionalProperties"]);
   if (schema.contains("properties")) {
     std::string words;
     for (const auto& [name, member] : schema["properties"].items())
@@ -143,8 +143,8 @@ Json OpenApi(const std::vector<Route>& routes) {
            {{"title", "Warpsmith"},
             {"version", "1"},
             {"description",
-             "Verdicts and rewards for CUDA kernels. Where the gateway has tokens, "
-             "each request but the open ones carries one."}}},
+             "Verdicts and rewards for CUDA kernels. If the gateway has tokens, every route that "
+             "is not public requires one."}}},
           {"security", Json::array({Json::object({{"token", Json::array()}})})},
           {"paths", std::move(paths)},
           {"components",

@@ -24,16 +24,16 @@ struct Meaning {
 
 Meaning MeaningOf(ErrorCode code) {
   switch (code) {
-    case ErrorCode::kInvalidInput: return {400, "The request cannot be carried out as it is"};
-    case ErrorCode::kNotFound: return {404, "There is no such thing"};
-    case ErrorCode::kMissing: return {503, "The cluster lacks something"};
-    case ErrorCode::kUnavailable: return {503, "The coordinator is away"};
-    case ErrorCode::kExhausted: return {503, "The cluster takes no more now"};
-    case ErrorCode::kTimeout: return {504, "It took too long"};
-    case ErrorCode::kCorrupt: return {502, "The coordinator's answer cannot be read"};
+    case ErrorCode::kInvalidInput: return {400, "Invalid request"};
+    case ErrorCode::kNotFound: return {404, "Not found"};
+    case ErrorCode::kMissing: return {503, "The cluster lacks a dependency"};
+    case ErrorCode::kUnavailable: return {503, "The coordinator is unavailable"};
+    case ErrorCode::kExhausted: return {503, "The cluster is at capacity"};
+    case ErrorCode::kTimeout: return {504, "The request timed out"};
+    case ErrorCode::kCorrupt: return {502, "The coordinator's reply is corrupt"};
     case ErrorCode::kInternal: break;
   }
-  return {500, "Something failed that should not"};
+  return {500, "Internal error"};
 }
 
 }  // namespace

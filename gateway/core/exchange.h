@@ -65,8 +65,8 @@ Result<Reply> TakeAs(Result<ClientReply>& answer) {
   if (!answer) return tl::unexpected(answer.error());
   if (auto* reply = std::get_if<Reply>(&*answer)) return std::move(*reply);
   return Fail(ErrorCode::kCorrupt,
-              "the coordinator answered something else than was asked: are it and this gateway of "
-              "one release?");
+              "the coordinator sent an unexpected reply: check that it and this gateway are the "
+              "same release");
 }
 
 // An exchange that needs nobody.

@@ -56,7 +56,7 @@ Result<Json> ReadJson(std::string_view text) {
     return Fail(ErrorCode::kInvalidInput,
                 "the body is nested deeper than " + std::to_string(kDeepest) + " levels");
   } catch (const Json::exception& error) {
-    return Fail(ErrorCode::kInvalidInput, std::string("the body is no JSON: ") + error.what());
+    return Fail(ErrorCode::kInvalidInput, std::string("the body is not JSON: ") + error.what());
   }
 }
 
@@ -66,7 +66,7 @@ Result<uint64_t> ReadNumber(const std::map<std::string, std::string, std::less<>
   if (found == words.end()) return fallback;
   if (const auto number = ParseWhole<uint64_t>(found->second)) return *number;
   return Fail(ErrorCode::kInvalidInput,
-              std::string(name) + " is `" + found->second + "`; write a whole number from 0 on");
+              std::string(name) + " is `" + found->second + "`; write a non-negative integer");
 }
 
 Duration ReadPatience(std::string_view prefer) {

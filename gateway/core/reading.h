@@ -39,11 +39,12 @@ Result<Record> ReadBody(const Call& call) {
     names += (names.empty() ? "" : ", ") + name;
   });
   if (!json.is_object())
-    return Fail(ErrorCode::kInvalidInput, "the body is no JSON object; it may have " + names);
+    return Fail(ErrorCode::kInvalidInput,
+                "the body is not a JSON object; its members may be " + names);
   for (const auto& [name, value] : json.items())
     if (!known.contains(name))
       return Fail(ErrorCode::kInvalidInput,
-                  "there is no `" + name + "` in this request; it may have " + names);
+                  "unknown member `" + name + "` in this request; its members may be " + names);
   RETURN_IF_ERROR(FromJson(json, record));
   return record;
 }

@@ -123,7 +123,7 @@ Result<ExchangePtr> ShowTask(const Call& call) {
   for (const Suite& suite : call.suites)
     for (const Task& task : suite.tasks)
       if (task.id.value() == id) return Show(task);
-  return Fail(ErrorCode::kNotFound, "there is no task " + id + ": GET /v1/suites names all");
+  return Fail(ErrorCode::kNotFound, "there is no task " + id + ": GET /v1/suites lists the tasks");
 }
 
 // ---- evaluations
@@ -139,15 +139,16 @@ std::string KeyOf(const Call& call) {
 Result<ExchangePtr> Evaluate(const Call& call) {
   ASSIGN_OR_RETURN(EvaluationRequest wanted, ReadBody<EvaluationRequest>(call));
   if (wanted.candidates.empty() || wanted.candidates.size() > kMostCandidates)
-    return Fail(ErrorCode::kInvalidInput, "these are " + std::to_string(wanted.candidates.size()) +
-                                              " candidates; send 1 to " +
-                                              std::to_string(kMostCandidates));
+    return Fail(ErrorCode::kInvalidInput,
+                "the request has " + std::to_string(wanted.candidates.size()) +
+                    " candidates; send 1 to " + std::to_string(kMostCandidates));
   const auto devices = DeviceWords();
   if (std::ranges::find(devices, wanted.device) == devices.end())
     return Fail(ErrorCode::kInvalidInput,
                 "there is no device `" + wanted.device + "`; write auto, cuda or host");
   if (wanted.deadline < Duration{})
-    return Fail(ErrorCode::kInvalidInput, "deadline_s is below 0; write the seconds from now on");
+    return Fail(ErrorCode::kInvalidInput,
+                "deadline_s is below 0; write a number of seconds from now");
   ASSIGN_OR_RETURN(Task task, FindTask(call, wanted));
   if (wanted.replies)
     for (std::string& reply : wanted.candidates) reply = CandidateIn(reply);
@@ -177,7 +178,7 @@ Result<EvaluationLists> ListsOf(const Call& call) {
   const std::string& name = call.path.at("id");
   if (auto lists = EvaluationLists::FromName(name)) return std::move(*lists);
   return Fail(ErrorCode::kNotFound,
-              "there is no evaluation `" + name + "`: POST /v1/evaluations answers with its id");
+              "there is no evaluation `" + name + "`: POST /v1/evaluations returns the id");
 }
 
 Result<ExchangePtr> Follow(const Call& call) {
@@ -197,11 +198,10 @@ Result<ExchangePtr> Cancel(const Call& call) {
 
 // A page and its results, whose members stand beside those of the evaluation.
 Json PageSchema(JsonSchemas& schemas) {
-  const Json result{
-      {"allOf", Json::array({schemas.Written<CandidateResult>()})},
-      {"description",
-       "and the members of the Evaluation (not where `error` says why there is none), `label`, "
-       "`describe`, `speedup` and `advice`, as `warpsmith eval --json` prints them"}};
+  const Json result{{"allOf", Json::array({schemas.Written<CandidateResult>()})},
+                    {"description",
+                     "and the members of the Evaluation (absent if `error` is set), `label`, "
+                     "`describe`, `speedup` and `advice`, as `warpsmith eval --json` prints them"}};
   schemas.Written<Evaluation>();
   return {{"allOf",
            {schemas.Written<EvaluationPage>(),
@@ -217,14 +217,14 @@ Result<SubmitRun> ReadRun(const Call& call) {
   const auto file = [&](const std::string& name) -> Result<std::string> {
     const auto found = wanted.files.find(name);
     if (found != wanted.files.end()) return found->second;
-    return Fail(ErrorCode::kNotFound, name + " is not among `files`; send its text there");
+    return Fail(ErrorCode::kNotFound, name + " is not among `files`; send its contents there");
   };
   const auto suite = [&](const std::string& name) -> Result<Suite> {
     if (const auto text = file(name)) return ParseSuite(*text, name, file);
     for (const Suite& own : call.suites)  // also as suites/starter.yaml
       if (name == own.name || name.ends_with("/" + own.name + ".yaml")) return own;
     return Fail(ErrorCode::kNotFound,
-                name + ": send its text in `files`, or name a suite of GET /v1/suites");
+                name + ": send its contents in `files`, or name a suite of GET /v1/suites");
   };
   ASSIGN_OR_RETURN(RunSpec spec, ParseRun(wanted.file, "run", suite));
   return SubmitRun{KeyOf(call), std::move(spec)};
@@ -259,7 +259,7 @@ Result<AskSteps> ReadEpisode(const Call& call) {
   ASSIGN_OR_RETURN(const uint64_t episode, ReadNumber(call.path, "episode", 0));
   ASSIGN_OR_RETURN(const uint64_t first, ReadNumber(call.query, "first", 0));
   if (std::max(episode, first) > std::numeric_limits<uint32_t>::max())
-    return Fail(ErrorCode::kInvalidInput, "no episode or step has so high a number");
+    return Fail(ErrorCode::kInvalidInput, "the episode or step number is out of range");
   return AskSteps{{RunId(run), GroupId(group), static_cast<uint32_t>(episode)},
                   static_cast<uint32_t>(first)};
 }
@@ -274,73 +274,74 @@ const Parameter kIdempotencyKey{
     "Idempotency-Key",
     "header",
     {{"type", "string"}, {"maxLength", 255}},
-    "the same request with the same key is taken once, however often it is sent"};
-const Parameter kPrefer{"Prefer",
-                        "header",
-                        {{"type", "string"}, {"examples", Json::array({"wait=60"})}},
-                        "`wait=SECONDS`: answer once all have ended, or after that time"};
+    "idempotency key: repeating a request with the same key has no further effect"};
+const Parameter kPrefer{
+    "Prefer",
+    "header",
+    {{"type", "string"}, {"examples", Json::array({"wait=60"})}},
+    "`wait=SECONDS`: respond when all evaluations have ended, or after that time"};
 
 std::vector<Route> RoutesOfEvaluations() {
-  return {
-      {.method = "POST",
-       .path = "/v1/evaluations",
-       .name = "evaluate",
-       .access = Access::kSubmitter,
-       .about = "Has candidates of one task judged. Answers at once with an id (202), after "
-                "`Prefer: wait=SECONDS` with the results, and with `Accept: text/event-stream` as "
-                "they end.",
-       .answer = PageSchema,
-       .body =
-           [](JsonSchemas& s) {
-             return s.Read<EvaluationRequest>({"task", "candidates"});
-           },
-       .begin = Evaluate,
-       .parameters = {kPrefer, kIdempotencyKey}},
-      {.method = "GET",
-       .path = "/v1/evaluations/{id}",
-       .name = "get_evaluation",
-       .about = "What is known of them, at most 1024 results at once. With `Accept: "
-                "text/event-stream` every result, as they end.",
-       .answer = PageSchema,
-       .begin = Follow,
-       .parameters = {kPrefer,
-                      {"first", "query", kCount, "the first candidate, from 0"},
-                      {"count", "query", kCount, "how many"}}},
-      {.method = "DELETE",
-       .path = "/v1/evaluations/{id}",
-       .name = "cancel_evaluation",
-       .access = Access::kSubmitter,
-       .about = "Ends what has not ended. Results that are there stay.",
-       .answer = PageSchema,
-       .begin = Cancel},
-      {.method = "POST",
-       .path = "/v1/candidates",
-       .name = "extract_candidates",
-       .access = Access::kSubmitter,
-       .about = "Returns the kernel in each of a model's replies, as training runs extract it.",
-       .answer = Writes<std::vector<std::string>>(),
-       .body = [](JsonSchemas& s) { return s.Read<RepliesRequest>({"replies"}); },
-       .begin = ExtractCandidates},
-      Asks<JobStatus>({.method = "GET",
-                       .path = "/v1/jobs/{job}",
-                       .name = "get_job",
-                       .about = "A list of candidates or an episode, with each failed attempt."},
-                      [](const Call& call) -> Result<GetJob> {
-                        ASSIGN_OR_RETURN(const uint64_t job, ReadNumber(call.path, "job", 0));
-                        return GetJob{.job = JobId(job)};
-                      }),
-      {.method = "GET",
-       .path = "/v1/suites",
-       .name = "list_suites",
-       .about = "The suites that this gateway has, with their tasks.",
-       .answer = Writes<std::vector<SuiteSummary>>(),
-       .begin = ShowSuites},
-      {.method = "GET",
-       .path = "/v1/suites/{suite}/{task}",
-       .name = "get_task",
-       .about = "A task with its reference, cases and a plain candidate to begin with.",
-       .answer = Writes<Task>(),
-       .begin = ShowTask}};
+  return {{.method = "POST",
+           .path = "/v1/evaluations",
+           .name = "evaluate",
+           .access = Access::kSubmitter,
+           .about = "Submits candidates of one task for evaluation. Returns an id at once (202), "
+                    "the results with `Prefer: wait=SECONDS`, or a stream of results with `Accept: "
+                    "text/event-stream`.",
+           .answer = PageSchema,
+           .body =
+               [](JsonSchemas& s) {
+                 return s.Read<EvaluationRequest>({"task", "candidates"});
+               },
+           .begin = Evaluate,
+           .parameters = {kPrefer, kIdempotencyKey}},
+          {.method = "GET",
+           .path = "/v1/evaluations/{id}",
+           .name = "get_evaluation",
+           .about = "Returns the results so far, at most 1024 per request. With `Accept: "
+                    "text/event-stream`, streams every result as it finishes.",
+           .answer = PageSchema,
+           .begin = Follow,
+           .parameters = {kPrefer,
+                          {"first", "query", kCount, "index of the first candidate, from 0"},
+                          {"count", "query", kCount, "number of results"}}},
+          {.method = "DELETE",
+           .path = "/v1/evaluations/{id}",
+           .name = "cancel_evaluation",
+           .access = Access::kSubmitter,
+           .about = "Cancels the pending evaluations. Finished results are kept.",
+           .answer = PageSchema,
+           .begin = Cancel},
+          {.method = "POST",
+           .path = "/v1/candidates",
+           .name = "extract_candidates",
+           .access = Access::kSubmitter,
+           .about = "Returns the kernel in each of a model's replies, as training runs extract it.",
+           .answer = Writes<std::vector<std::string>>(),
+           .body = [](JsonSchemas& s) { return s.Read<RepliesRequest>({"replies"}); },
+           .begin = ExtractCandidates},
+          Asks<JobStatus>(
+              {.method = "GET",
+               .path = "/v1/jobs/{job}",
+               .name = "get_job",
+               .about = "Returns an evaluation job or an episode, with each failed attempt."},
+              [](const Call& call) -> Result<GetJob> {
+                ASSIGN_OR_RETURN(const uint64_t job, ReadNumber(call.path, "job", 0));
+                return GetJob{.job = JobId(job)};
+              }),
+          {.method = "GET",
+           .path = "/v1/suites",
+           .name = "list_suites",
+           .about = "Lists this gateway's suites and their tasks.",
+           .answer = Writes<std::vector<SuiteSummary>>(),
+           .begin = ShowSuites},
+          {.method = "GET",
+           .path = "/v1/suites/{suite}/{task}",
+           .name = "get_task",
+           .about = "Returns a task with its reference, cases and starter kernel.",
+           .answer = Writes<Task>(),
+           .begin = ShowTask}};
 }
 
 std::vector<Route> RoutesOfRuns() {
@@ -355,31 +356,32 @@ std::vector<Route> RoutesOfRuns() {
   return {
       std::move(submit),
       Asks<ClusterStatus>(
-          {.method = "GET", .path = "/v1/runs", .name = "list_runs", .about = "All runs."},
+          {.method = "GET", .path = "/v1/runs", .name = "list_runs", .about = "Lists all runs."},
           [](const Call&) -> Result<GetCluster> { return GetCluster{}; },
           [](ClusterStatus status) { return std::move(status.runs); }),
       Asks<RunStatus>({.method = "GET",
                        .path = "/v1/runs/{run}",
                        .name = "get_run",
-                       .about = "How far a run is, and why it waits."},
+                       .about = "Returns a run's progress and the reasons that it waits."},
                       AboutRun<GetRun>),
       Asks<RunStatus>({.method = "DELETE",
                        .path = "/v1/runs/{run}",
                        .name = "cancel_run",
                        .access = Access::kSubmitter,
-                       .about = "Ends a run; what it found stays."},
+                       .about = "Cancels a run. Its results are kept."},
                       AboutRun<CancelRun>),
       Asks<BestTable>({.method = "GET",
                        .path = "/v1/runs/{run}/champions",
                        .name = "get_champions",
-                       .about = "The best kernel of each task, with its evidence."},
+                       .about = "Returns the best kernel of each task, with its evaluations."},
                       AboutRun<GetBest>),
       Asks<Leaderboard>(
           {.method = "GET",
            .path = "/v1/leaderboard",
            .name = "get_leaderboard",
-           .about = "The fastest confirmed kernels by task, device and toolkit, of all runs and "
-                    "lists. Of one task with their texts and every block that was timed.",
+           .about =
+               "Returns the fastest confirmed kernels by task, device and toolkit, over all runs "
+               "and evaluation jobs. For a single task, includes sources and every timing round.",
            .parameters =
                {{"task", "query", {{"type", "string"}}, "`suite/task`, or the task's name alone"}}},
           [](const Call& call) -> Result<GetLeaderboard> {
@@ -389,23 +391,24 @@ std::vector<Route> RoutesOfRuns() {
       {.method = "GET",
        .path = "/v1/runs/{run}/history",
        .name = "get_history",
-       .about = "Every evaluation and every learner's step, in order.",
+       .about = "Returns every evaluation and every learner step, in order.",
        .answer = Writes<History>(),
        .begin = ShowHistory,
-       .parameters = {{"first", "query", kCount, "the first evaluation, from 0"},
-                      {"count", "query", kCount, "how many; 0: all"}}},
-      Asks<StepsPage>({.method = "GET",
-                       .path = "/v1/runs/{run}/groups/{group}/episodes/{episode}",
-                       .name = "get_episode",
-                       .about = "What a policy wrote, called and was told, step by step. Long "
-                                "episodes come in several pages: the last one is empty.",
-                       .parameters = {{"first", "query", kCount, "the first step, from 0"}}},
-                      ReadEpisode, StepsJson),
+       .parameters = {{"first", "query", kCount, "index of the first evaluation, from 0"},
+                      {"count", "query", kCount, "number of evaluations; 0: all"}}},
+      Asks<StepsPage>(
+          {.method = "GET",
+           .path = "/v1/runs/{run}/groups/{group}/episodes/{episode}",
+           .name = "get_episode",
+           .about = "Returns an episode's generations, tool calls and feedback, step by step. Long "
+                    "episodes are paginated, and the last page is empty.",
+           .parameters = {{"first", "query", kCount, "index of the first step, from 0"}}},
+          ReadEpisode, StepsJson),
       Asks<JudgedCandidate>(
           {.method = "GET",
            .path = "/v1/runs/{run}/evaluations/{number}",
            .name = "get_run_evaluation",
-           .about = "One evaluation of a run with its candidate, by its number from 1 on."},
+           .about = "Returns one evaluation of a run with its candidate. Numbers start at 1."},
           [](const Call& call) -> Result<GetEvaluation> {
             ASSIGN_OR_RETURN(GetEvaluation request, AboutRun<GetEvaluation>(call));
             ASSIGN_OR_RETURN(request.number, ReadNumber(call.path, "number", 0));
@@ -416,38 +419,37 @@ std::vector<Route> RoutesOfRuns() {
 std::vector<Route> RoutesOfOperators() {
   const auto cluster = [](const Call&) -> Result<GetCluster> { return GetCluster{}; };
   return {
-      Asks<ClusterStatus>(
-          {.method = "GET",
-           .path = "/v1/cluster",
-           .name = "get_cluster",
-           .about = "Everything that `warpsmith status --json` tells. With `Accept: "
-                    "text/event-stream` again whenever it changes.",
-           .streams = true},
-          cluster),
+      Asks<ClusterStatus>({.method = "GET",
+                           .path = "/v1/cluster",
+                           .name = "get_cluster",
+                           .about = "Returns the same data as `warpsmith status --json`. With "
+                                    "`Accept: text/event-stream`, streams every change.",
+                           .streams = true},
+                          cluster),
       Asks<ClusterStatus>({.method = "GET",
                            .path = "/v1/workers",
                            .name = "list_workers",
-                           .about = "Workers with their devices."},
+                           .about = "Lists the workers and their devices."},
                           cluster, [](ClusterStatus status) { return std::move(status.workers); }),
-      Passes<CordonWorker, WorkerStatus>(
-          {.method = "POST",
-           .path = "/v1/workers/cordon",
-           .name = "cordon_worker",
-           .access = Access::kOperator,
-           .about = "A worker, or a device of it, gets nothing more until this is lifted."},
-          {"worker"}),
+      Passes<CordonWorker, WorkerStatus>({.method = "POST",
+                                          .path = "/v1/workers/cordon",
+                                          .name = "cordon_worker",
+                                          .access = Access::kOperator,
+                                          .about = "Cordons or uncordons a worker or one of its "
+                                                   "devices. A cordoned device gets no new work."},
+                                         {"worker"}),
       Passes<DrainWorker, WorkerStatus>(
           {.method = "POST",
            .path = "/v1/workers/drain",
            .name = "drain_worker",
            .access = Access::kOperator,
-           .about = "A worker ends or hands back its work, and leaves."},
+           .about = "Drains a worker: it finishes or returns its jobs, then exits."},
           {"worker"}),
       Passes<PauseRun, RunStatus>({.method = "POST",
                                    .path = "/v1/runs/pause",
                                    .name = "pause_run",
                                    .access = Access::kOperator,
-                                   .about = "A run gets no new work, or goes on."},
+                                   .about = "Pauses or resumes a run."},
                                   {"run"})};
 }
 
@@ -458,7 +460,7 @@ std::vector<Route> RoutesOfTheGateway() {
            .path = "/healthz",
            .name = "healthz",
            .access = Access::kOpen,
-           .about = "This process answers.",
+           .about = "Liveness probe: the gateway responds.",
            .answer = Writes<Counts>(),
            .begin = [](const Call&) { return Show(Counts{}); }},
           Asks<ClusterStatus>(
@@ -466,7 +468,7 @@ std::vector<Route> RoutesOfTheGateway() {
                .path = "/readyz",
                .name = "readyz",
                .access = Access::kOpen,
-               .about = "The coordinator answers too."},
+               .about = "Readiness probe: the coordinator responds too."},
               [](const Call&) -> Result<GetCluster> { return GetCluster{}; },
               [](const ClusterStatus& status) {
                 return Counts{{"workers", status.workers.size()}};

@@ -6,36 +6,40 @@ Result<ConfigAction> LoadGatewayConfig(int argc, const char* const* argv, Gatewa
   ConfigTable table("warpsmith-gateway", "serves verdicts and rewards over HTTP");
   ServerSettings& server = config->server;
   int64_t max_body_mb = static_cast<int64_t>(server.most_body_bytes >> 20);
-  table.Add(
-      "listen", &server.listen,
-      {.purpose = "HOST:PORT for HTTP; port 0 takes a free one. Others than this machine need "
-                  "tokens and a certificate",
-       .environment = "WARPSMITH_GATEWAY_LISTEN",
-       .required = true});
+  table.Add("listen", &server.listen,
+            {.purpose = "HOST:PORT for HTTP; port 0 takes a free one. A non-loopback address needs "
+                        "tokens and a certificate",
+             .environment = "WARPSMITH_GATEWAY_LISTEN",
+             .required = true});
   table.Add("directory", &config->directory,
-            {.purpose = "folder in whose file `address` the address in force is written"});
+            {.purpose = "folder of the file `address`, which receives the bound address"});
   table.Add("coordinator", &config->coordinator,
-            {.purpose = "its address", .environment = "WARPSMITH_COORDINATOR", .required = true});
+            {.purpose = "address of the coordinator",
+             .environment = "WARPSMITH_COORDINATOR",
+             .required = true});
   table.Add(
       "keys", &config->keys,
-      {.purpose = "key file of a client or an operator, of `warpsmith keys`; what that may do "
-                  "bounds what every token may",
+      {.purpose = "client or operator key file from `warpsmith keys`; its role limits every token",
        .environment = "WARPSMITH_KEYS"});
   table.Add("tokens", &server.tokens,
             {.purpose = "file with a line `reader|submitter|operator NAME SECRET` for each token; "
-                        "without it whoever is on this machine may do all",
+                        "without it every local user has full access",
              .environment = "WARPSMITH_TOKENS"});
   table.Add("certificate", &server.certificate,
-            {.purpose = "PEM file with the server's certificate and those above it, for HTTPS"});
-  table.Add("certificate_key", &server.certificate_key, {.purpose = "PEM file with its key"});
+            {.purpose = "PEM file with the server's certificate chain, for HTTPS"});
+  table.Add("certificate_key", &server.certificate_key,
+            {.purpose = "PEM file with the certificate's private key"});
   table.Add("suites", &config->suites,
-            {.purpose = "folder of suites whose tasks can be named; empty: those that ship"});
+            {.purpose = "folder of the suites to serve; empty: the bundled suites"});
   table.Add("max_body_mb", &max_body_mb,
-            {.purpose = "longest body of a request", .least = 1, .most = 48});
+            {.purpose = "largest request body", .least = 1, .most = 48});
   table.Add("max_connections", &server.most_connections,
-            {.purpose = "at once; more wait", .least = 1, .most = 1'000'000});
-  table.Add("requests_per_second", &server.requests_a_second,
-            {.purpose = "of each token, twice as many at once; 0: no limit", .least = 0});
+            {.purpose = "limit of concurrent connections; further clients wait",
+             .least = 1,
+             .most = 1'000'000});
+  table.Add(
+      "requests_per_second", &server.requests_a_second,
+      {.purpose = "rate limit per token, with bursts of twice as many; 0: no limit", .least = 0});
   ASSIGN_OR_RETURN(const ConfigAction action, table.Load(argc, argv));
   server.most_body_bytes = static_cast<uint64_t>(max_body_mb) << 20;
   return action;

@@ -85,10 +85,10 @@ void CoordinatorLink::LookThrough(TimePoint now) {
   for (auto entry = open_.begin(); entry != open_.end();) {
     Question& question = entry->second;
     if (question.talk && now >= question.deadline) {
-      Answer(question, Fail(ErrorCode::kUnavailable,
-                            "no answer from the coordinator at " + address_ +
-                                ": is it running (warpsmith up), and does this gateway have a key "
-                                "where it asks for one?"));
+      Answer(question,
+             Fail(ErrorCode::kUnavailable, "no answer from the coordinator at " + address_ +
+                                               ": check that it is running, and that this gateway "
+                                               "has a key if it requires one"));
       question.talk = nullptr;
     }
     if (question.talk && now >= question.send_at) Send(question, now);

@@ -77,10 +77,10 @@ HttpReply Misread(const error_code& error, uint64_t most_body) {
   if (error == http::error::body_limit)
     return Problem(413, "The body is too long",
                    "send at most " + std::to_string(most_body) +
-                       " bytes: fewer candidates a request, or more with --max-body-mb");
+                       " bytes: send fewer candidates per request, or raise --max-body-mb");
   if (error == http::error::header_limit)
     return Problem(431, "The header is too long", "send at most 16 KiB of it");
-  return Problem(400, "This is no HTTP request", error.message());
+  return Problem(400, "Malformed HTTP request", error.message());
 }
 
 }  // namespace
@@ -302,7 +302,7 @@ class Server::Parts {
     const std::string path = request.target.substr(0, request.target.find('?'));
     // Whoever restarts what does not answer must not take a busy gateway for a dead one.
     if (path != "/healthz" && !rate_.Allow(now, visitor.name))
-      return Answered(Problem(429, "These are too many requests",
+      return Answered(Problem(429, "Too many requests",
                               "send several candidates in one request, or wait a moment"));
     if (path == "/metrics")
       return Answered(visitor.access > Access::kOpen ? HttpReply{200, Metrics(), kMetricsType}

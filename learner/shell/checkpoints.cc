@@ -137,7 +137,7 @@ Result<Checkpoint> CheckpointFolder::Check(const PolicyVersion& version) const {
   if (checkpoint.version != version || weights.size_bytes != checkpoint.size_bytes ||
       weights.sha256 != checkpoint.sha256)
     return Fail(ErrorCode::kCorrupt,
-                WeightsPath(version).string() + " is not what its manifest says");
+                WeightsPath(version).string() + " does not match its manifest");
   return checkpoint;
 }
 

@@ -202,8 +202,8 @@ Status Learner::CheckFound(RunId run) {
     const auto folder = CheckpointFolder::Open(FolderOf(run));
     if (folder && folder->newest() && !folder->finished())
       return Fail(ErrorCode::kCorrupt, FolderOf(run).string() +
-                                           " with its checkpoints was not there when this learner "
-                                           "started; start it again, and it goes on from them");
+                                           " with its checkpoints was missing when this learner "
+                                           "started; restart the learner to resume from them");
   }
   // Numbers of incarnations only grow, and what was found is of earlier processes.
   const bool impossible = std::any_of(found_.begin(), found_.end(), [&](const auto& state) {
@@ -212,11 +212,10 @@ Status Learner::CheckFound(RunId run) {
   if (!impossible) return {};
   ASSIGN_OR_RETURN(CheckpointFolder folder, CheckpointFolder::Open(FolderOf(run)));
   RETURN_IF_ERROR(folder.SetAside());
-  return Fail(
-      ErrorCode::kCorrupt,
-      FolderOf(run).string() +
-          " held checkpoints of another coordinator, or of one that has lost its store, and "
-          "is set aside; start the learner again");
+  return Fail(ErrorCode::kCorrupt,
+              FolderOf(run).string() +
+                  " held checkpoints of another coordinator, or of one that has lost its store, "
+                  "and was moved aside; start the learner again");
 }
 
 Status Learner::On(const CloseRun& message) {

@@ -185,7 +185,7 @@ TEST_F(LearnerTest, AFolderThatComesBackWhileTheLearnerRunsIsTakenUpByTheNextPro
   Tell(TrainRun{run, spec, stream});
   const Status status = Passes();
   ASSERT_FALSE(status);
-  EXPECT_THAT(status.error().message, HasSubstr("start it again"));
+  EXPECT_THAT(status.error().message, HasSubstr("restart the learner"));
   run_is_live = true;
   LearnerStarts();
   ASSERT_TRUE(Passes());

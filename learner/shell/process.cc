@@ -27,52 +27,52 @@ Result<ConfigAction> LoadConfig(int argc, const char* const* argv, LearnerConfig
             {.purpose = "address of the coordinator: tcp://host:port or ipc:///path",
              .environment = "WARPSMITH_COORDINATOR",
              .required = true});
-  table.Add("directory", &config->directory,
-            {.purpose = "folder for checkpoints; this learner's alone, of one coordinator",
-             .required = true});
+  table.Add(
+      "directory", &config->directory,
+      {.purpose = "folder for checkpoints; use one per learner and coordinator", .required = true});
   table.Add("models", &config->models,
             {.purpose = "file of the language models that runs may train (docs/llm-training.md)",
              .environment = "WARPSMITH_MODELS"});
   table.Add("weights_endpoint", &config->weights_endpoint,
-            {.purpose = "where workers pull weights: tcp://interface:port (port * takes any), or "
-                        "ipc:///path; empty: on the interface towards the coordinator",
+            {.purpose = "endpoint from which workers pull weights: tcp://interface:port (port * "
+                        "takes any), or ipc:///path; empty: the interface towards the coordinator",
              .environment = "WARPSMITH_WEIGHTS_ENDPOINT"});
-  table.Add(
-      "weights_address", &config->weights_address,
-      {.purpose = "what workers are told instead, where the endpoint has another name for them",
-       .environment = "WARPSMITH_WEIGHTS_ADDRESS"});
+  table.Add("weights_address", &config->weights_address,
+            {.purpose = "address advertised to workers, if it differs from the endpoint",
+             .environment = "WARPSMITH_WEIGHTS_ADDRESS"});
   table.Add("weights_mb_s", &config->weights_mb_s,
-            {.purpose = "most that all workers together pull, in MB a second; 0: no limit",
+            {.purpose = "total bandwidth limit of weight pulls, in MB/s; 0: no limit",
              .least = 0,
              .most = 1'000'000});
   table.Add("weights_bf16", &config->weights_bf16,
             {.purpose = "workers pull bfloat16, half the bytes; checkpoints stay float32. Not for "
                         "workers of release 0.1"});
-  table.Add("weights_shard_kib", &config->weights_shard_kib,
-            {.purpose = "larger weights are published in files of up to so many KiB, which workers "
-                        "of release 0.1 refuse",
-             .least = 1,
-             .most = 1 << 30});
-  table.Add("keys", &config->keys,
-            {.purpose = "this program's key file, of `warpsmith keys`; without it only programs of "
-                        "this machine are talked to",
-             .environment = "WARPSMITH_KEYS"});
+  table.Add(
+      "weights_shard_kib", &config->weights_shard_kib,
+      {.purpose =
+           "shard size of published weights, in KiB; workers of release 0.1 reject sharded weights",
+       .least = 1,
+       .most = 1 << 30});
+  table.Add(
+      "keys", &config->keys,
+      {.purpose =
+           "this program's key file from `warpsmith keys`; without it only local peers are allowed",
+       .environment = "WARPSMITH_KEYS"});
   table.Add("metrics", &config->metrics, MetricsNotes());
   table.Add("redis_password", &config->redis_password,
             {.purpose = "password of the Redis server that the coordinator names",
              .environment = "WARPSMITH_REDIS_PASSWORD",
              .secret = true});
   table.Add("redis_user", &config->redis_user,
-            {.purpose = "whose password that is, where Redis has users",
-             .environment = "WARPSMITH_REDIS_USER"});
-  table.Add(
-      "redis_ca", &config->redis_ca,
-      {.purpose = "PEM file of who vouches for a tls: server; empty: the system's authorities",
-       .environment = "WARPSMITH_REDIS_CA"});
+            {.purpose = "Redis ACL user name", .environment = "WARPSMITH_REDIS_USER"});
+  table.Add("redis_ca", &config->redis_ca,
+            {.purpose = "PEM file of CA certificates for a tls: server; empty: the system's",
+             .environment = "WARPSMITH_REDIS_CA"});
   table.Add("keep", &config->keep,
-            {.purpose = "checkpoints kept of each run", .least = 2, .most = 1000});
-  table.Add("repeat_s", &config->repeat,
-            {.purpose = "until what was not answered is said again", .least = 0.1, .most = 60});
+            {.purpose = "checkpoints to keep per run", .least = 2, .most = 1000});
+  table.Add(
+      "repeat_s", &config->repeat,
+      {.purpose = "retransmission interval of unanswered messages", .least = 0.1, .most = 60});
   return table.Load(argc, argv);
 }
 

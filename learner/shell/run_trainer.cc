@@ -57,12 +57,10 @@ Result<OpenedRun> RunTrainer::Open() {
   const std::string found_digest = folder.newest() ? folder.newest()->spec_digest : "";
   if (!found_digest.empty() && found_digest != spec_digest_) {
     RETURN_IF_ERROR(folder.SetAside());
-    return Fail(
-        ErrorCode::kCorrupt,
-        path_.string() +
-            " held checkpoints of another run with this number, and is set "
-            "aside; start the learner again, and give each coordinator a learner directory of "
-            "its own");
+    return Fail(ErrorCode::kCorrupt,
+                path_.string() +
+                    " held checkpoints of another run with this number, and was moved aside; start "
+                    "the learner again, and give each coordinator a learner directory of its own");
   }
 
   if (!folder.newest()) {

@@ -61,7 +61,7 @@ Result<std::string> WeightsAddress(const std::string& coordinator, const std::st
                 "workers reach the coordinator at " + coordinator +
                     " from other machines, and could not pull weights from " + bound +
                     ": leave --weights-endpoint out, or name an interface that they reach; "
-                    "--weights-address says what they are told instead");
+                    "--weights-address sets the advertised address");
   if (!bound.starts_with(kTcp) || !IsEveryInterface(HostOf(bound))) return bound;
   char name[256] = "localhost";
   ::gethostname(name, sizeof name - 1);

@@ -346,7 +346,7 @@ Status Trainer::Load(const std::string& path) {
   };
   std::map<std::string, at::Tensor> first, second;
   if (!state("adam.m.", first) || !state("adam.v.", second))
-    return Fail(ErrorCode::kInvalidInput, path + ": the optimiser's state is not all there");
+    return Fail(ErrorCode::kInvalidInput, path + ": the optimizer state is incomplete");
   RETURN_IF_ERROR(impl_->network.Load(file));
   impl_->first_moment = std::move(first);
   impl_->second_moment = std::move(second);

@@ -141,7 +141,7 @@ Status CheckChoices(const Family& family, const Task& task, std::span<const int3
     const auto choice = static_cast<size_t>(ids[i]);
     if (ids[i] < 0 || choice >= slots[i].choices.size() ||
         !family.Allowed(task, i, ids.first(i))[choice])
-      return Fail(ErrorCode::kInvalidInput, fmt::format("{}: {} is no allowed choice of {}",
+      return Fail(ErrorCode::kInvalidInput, fmt::format("{}: {} is not an allowed choice of {}",
                                                         family.name(), ids[i], slots[i].name));
   }
   return {};

@@ -304,7 +304,7 @@ class Parser {
         const auto known = names_.find(token.text);
         if (known == names_.end())
           return FailAt(token,
-                        fmt::format("`{}` is no parameter and assigned nowhere", token.text));
+                        fmt::format("`{}` is not a parameter and is never assigned", token.text));
         return known->second;
       }
       case TokenKind::kSymbol:
@@ -343,7 +343,7 @@ class Parser {
 
 Result<ReferenceTree> ParseReference(std::string_view text) {
   if (text.size() > kMaxReferenceBytes)
-    return Fail(ErrorCode::kInvalidInput, "reference: the text is too long");
+    return Fail(ErrorCode::kInvalidInput, "reference: the source is too long");
   ASSIGN_OR_RETURN(std::vector<Token> tokens, Tokenize(text));
   return Parser(std::move(tokens)).Function();
 }

@@ -18,7 +18,7 @@ std::string Tree(const std::string& text) {
 
 TEST(Reference, NamesLineAndColumnOfWhatItDoesNotKnow) {
   EXPECT_EQ(Tree("def reference(x: Tensor) -> Tensor:\n    return torch.exp(q)"),
-            "error: reference:2:22: `q` is no parameter and assigned nowhere");
+            "error: reference:2:22: `q` is not a parameter and is never assigned");
   EXPECT_THAT(Tree("def reference(x):\n    for i in x:\n        x = x\n    return x"),
               HasSubstr("reference:2:9: expected `=`"));
   EXPECT_THAT(Tree("def reference(x):\n    y = x"),

@@ -22,10 +22,11 @@ struct Chain {
 };
 
 Result<Chain> Read(const Task& task) {
-  if (task.outputs.size() != 1) return Fail(ErrorCode::kInvalidInput, "it has not one output");
+  if (task.outputs.size() != 1)
+    return Fail(ErrorCode::kInvalidInput, "it does not have exactly one output");
   const OutputSpec& output = task.outputs[0];
   if (!IsOneOfFloats(output.dtype) || output.shape.empty())
-    return Fail(ErrorCode::kInvalidInput, "the output is no floating tensor");
+    return Fail(ErrorCode::kInvalidInput, "the output is not a floating-point tensor");
   ASSIGN_OR_RETURN(const ReferenceTree reference, ParseReference(task.reference));
   if (reference.results.size() != 1)
     return Fail(ErrorCode::kInvalidInput, "the reference returns a tuple");
@@ -33,7 +34,7 @@ Result<Chain> Read(const Task& task) {
   for (const InputSpec& input : task.inputs) {
     if (!Mentions(*chain.expression, input.name)) continue;
     if (!IsOneOfFloats(input.dtype))
-      return Fail(ErrorCode::kInvalidInput, fmt::format("{} is not floating", input.name));
+      return Fail(ErrorCode::kInvalidInput, fmt::format("{} is not floating-point", input.name));
     if (input.shape == output.shape)
       chain.whole.push_back(&input);
     else if (input.shape.size() == 1 && input.shape[0] == output.shape.back())

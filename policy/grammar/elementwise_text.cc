@@ -214,18 +214,18 @@ Status CheckElementwise(const Expr& expr, const std::function<bool(const std::st
   switch (expr.kind) {
     case ExprKind::kNumber:
       if (std::isfinite(static_cast<float>(expr.number))) return {};
-      return Fail(ErrorCode::kInvalidInput, "a number beyond float");
+      return Fail(ErrorCode::kInvalidInput, "a constant is out of float range");
     case ExprKind::kName:
       if (is_leaf(expr.name)) return {};
-      return Fail(ErrorCode::kInvalidInput, fmt::format("`{}` is of no use here", expr.name));
+      return Fail(ErrorCode::kInvalidInput, fmt::format("`{}` is not supported here", expr.name));
     case ExprKind::kCall: break;
     default:
-      return Fail(ErrorCode::kInvalidInput, fmt::format("`{}` is no number", ToString(expr)));
+      return Fail(ErrorCode::kInvalidInput, fmt::format("`{}` is not a number", ToString(expr)));
   }
   const ExprPtr canonical = Canonical(expr);
   if (!canonical)
     return Fail(ErrorCode::kInvalidInput,
-                fmt::format("`{}` is no elementwise function of the family", ToString(expr)));
+                fmt::format("`{}` is not an elementwise function of the family", ToString(expr)));
   for (const ExprPtr& arg : canonical->args) RETURN_IF_ERROR(CheckElementwise(*arg, is_leaf));
   return {};
 }

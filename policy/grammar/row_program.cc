@@ -32,7 +32,8 @@ class Lowering {
   Lowering(const Task& task, PassMode mode) : task_(task), mode_(mode) {}
 
   Result<RowProgram> Run() {
-    if (task_.outputs.size() != 1 || task_.inputs.empty()) return Unfit("it has not one output");
+    if (task_.outputs.size() != 1 || task_.inputs.empty())
+      return Unfit("it does not have exactly one output");
     ASSIGN_OR_RETURN(const ReferenceTree reference, ParseReference(task_.reference));
     if (reference.results.size() != 1) return Unfit("the reference returns a tuple");
     RETURN_IF_ERROR(ReadInputs());
@@ -66,13 +67,15 @@ class Lowering {
     shape_ = largest->shape;
     if (shape_.size() < 2) return Unfit("no input has rows");
     for (const InputSpec& input : task_.inputs) {
-      if (!IsOneOfFloats(input.dtype)) return Unfit(fmt::format("{} is not floating", input.name));
+      if (!IsOneOfFloats(input.dtype))
+        return Unfit(fmt::format("{} is not floating-point", input.name));
       if (input.shape == shape_)
         program_.whole.push_back(&input);
       else if (input.shape.size() == 1 && input.shape[0] == shape_.back())
         program_.columns.push_back(&input);
       else
-        return Unfit(fmt::format("the shape of {} is neither a row's nor whole", input.name));
+        return Unfit(
+            fmt::format("the shape of {} is neither one row nor the full matrix", input.name));
     }
     for (const ScalarSpec& scalar : task_.scalars) program_.scalars.push_back(&scalar);
     return {};
@@ -80,7 +83,7 @@ class Lowering {
 
   Status CheckOutput(Shape shape) const {
     const OutputSpec& output = task_.outputs[0];
-    if (!IsOneOfFloats(output.dtype)) return Unfit("the output is not floating");
+    if (!IsOneOfFloats(output.dtype)) return Unfit("the output is not floating-point");
     std::vector<std::string> expected = shape_;
     if (shape == Shape::kRow) expected.back() = "1";
     if (shape == Shape::kSqueezed) expected.pop_back();
@@ -116,7 +119,7 @@ class Lowering {
       case ExprKind::kNumber: return Value{Number(expr.number)};
       case ExprKind::kName: return LowerName(expr.name);
       case ExprKind::kCall: break;
-      default: return Unfit(fmt::format("`{}` is no number", ToString(expr)));
+      default: return Unfit(fmt::format("`{}` is not a number", ToString(expr)));
     }
     const std::string& name = expr.name;
     if (name == "sum") return LowerReduction(expr, RowReduce::kSum);
@@ -197,7 +200,7 @@ class Lowering {
   Result<ExprPtr> Element(const ExprPtr& arg) {
     if (!arg) return Unfit("a reduction without its argument");
     ASSIGN_OR_RETURN(const Value value, Lower(*arg));
-    if (value.shape != Shape::kElement) return Unfit("what is reduced is not one value an element");
+    if (value.shape != Shape::kElement) return Unfit("the reduced expression is not elementwise");
     return value.expr;
   }
 
@@ -248,12 +251,12 @@ class Lowering {
   Result<std::optional<ExprPtr>> PerColumn(const ExprPtr& arg) {
     if (!arg || (arg->kind == ExprKind::kConstant && arg->name == "None")) return std::nullopt;
     ASSIGN_OR_RETURN(const Value value, Lower(*arg));
-    if (value.shape != Shape::kColumn) return Unfit("a weight is not one value a column");
+    if (value.shape != Shape::kColumn) return Unfit("a weight does not have one value per column");
     return std::optional(value.expr);
   }
   Result<ExprPtr> Uniform(const ExprPtr& arg) {
     ASSIGN_OR_RETURN(const Value value, Lower(*arg));
-    if (value.shape != Shape::kUniform) return Unfit("eps is no number");
+    if (value.shape != Shape::kUniform) return Unfit("eps is not a number");
     return value.expr;
   }
 

@@ -147,15 +147,15 @@ const std::vector<Slot>& TransposeFamily::slots() const {
 
 Status TransposeFamily::Matches(const Task& task) const {
   if (task.inputs.size() != 1 || task.outputs.size() != 1)
-    return Fail(ErrorCode::kInvalidInput, "it has not one input and one output");
+    return Fail(ErrorCode::kInvalidInput, "it does not have exactly one input and one output");
   const InputSpec& input = task.inputs[0];
   const OutputSpec& output = task.outputs[0];
   if (input.shape.size() != 2 || output.shape != std::vector{input.shape[1], input.shape[0]} ||
       input.dtype != output.dtype)
-    return Fail(ErrorCode::kInvalidInput, "the output is no transposed matrix");
+    return Fail(ErrorCode::kInvalidInput, "the output is not a transposed matrix");
   ASSIGN_OR_RETURN(const ReferenceTree reference, ParseReference(task.reference));
   if (reference.results.size() != 1 || !IsTransposed(*reference.results[0], input.name))
-    return Fail(ErrorCode::kInvalidInput, "the reference is no transposition");
+    return Fail(ErrorCode::kInvalidInput, "the reference is not a transpose");
   return {};
 }
 

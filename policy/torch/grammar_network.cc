@@ -129,7 +129,7 @@ Status GrammarNetwork::Load(const TensorFile& file) {
   if (!says("format", kFormat) || !says("grammar", Fingerprint(vocabulary_)) ||
       !says("features", std::to_string(kFeatures)))
     return Fail(ErrorCode::kInvalidInput,
-                "these weights are for another grammar: train anew with this version");
+                "these weights are for another grammar: retrain with this version");
   for (const auto& [name, value] : parameters_) {
     const auto found = file.tensors.find(name);
     if (found == file.tensors.end() || at::IntArrayRef(found->second.shape) != value.sizes())

@@ -100,7 +100,7 @@ Result<TensorFile> ReadShards(const JoinedFiles& folder) {
     const auto same = [](const auto& there, const auto& named) { return there.first == named; };
     if (!std::equal(shard->tensors.begin(), shard->tensors.end(), tensors.begin(), tensors.end(),
                     same))
-      return Corrupt(fmt::format("`{}` has other tensors than the index says", name));
+      return Corrupt(fmt::format("`{}` has other tensors than the index lists", name));
     if (whole.tensors.empty()) whole.metadata = shard->metadata;
     if (whole.metadata != shard->metadata)
       return Corrupt(fmt::format("`{}` is a shard of other weights", name));
@@ -145,16 +145,16 @@ Result<TensorFile> DecodeTensors(std::string_view bytes) {
   if (length > bytes.size()) return Corrupt("the header goes beyond the file");
   if (length > kMaxHeaderBytes) return Corrupt("a header of more than 1 MiB");
   const Json header = Json::parse(bytes.substr(0, length), nullptr, /*allow_exceptions=*/false);
-  if (!header.is_object()) return Corrupt("the header is no JSON object");
+  if (!header.is_object()) return Corrupt("the header is not a JSON object");
   const std::string_view data = bytes.substr(length);
 
   TensorFile file;
   std::map<uint64_t, uint64_t> ranges;  // of the data that tensors have: begin -> end
   for (const auto& [name, entry] : header.items()) {
-    if (!entry.is_object()) return Corrupt(fmt::format("`{}` is no object", name));
+    if (!entry.is_object()) return Corrupt(fmt::format("`{}` is not an object", name));
     if (name == "__metadata__") {
       for (const auto& [key, value] : entry.items()) {
-        if (!value.is_string()) return Corrupt(fmt::format("metadata `{}` is no text", key));
+        if (!value.is_string()) return Corrupt(fmt::format("metadata `{}` is not a string", key));
         file.metadata[key] = value.get<std::string>();
       }
       continue;

@@ -44,7 +44,7 @@ TEST(Safetensors, RefusesATornFileAtEveryByte) {
 
 TEST(Safetensors, RefusesHeadersThatLie) {
   const std::string data(8, '\0');
-  EXPECT_THAT(Problem(WithHeader("[1]", data)), HasSubstr("no JSON object"));
+  EXPECT_THAT(Problem(WithHeader("[1]", data)), HasSubstr("not a JSON object"));
   EXPECT_THAT(
       Problem(WithHeader(R"({"a":{"dtype":"F16","shape":[4],"data_offsets":[0,8]}})", data)),
       HasSubstr("F32"));

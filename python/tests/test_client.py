@@ -27,6 +27,15 @@ def test_nobody_knows_a_gateway(monkeypatch, tmp_path):
         warpsmith.Client()
 
 
+def test_does_not_ask_to_start_an_up_that_is_starting(monkeypatch, tmp_path):
+    monkeypatch.delenv("WARPSMITH_URL", raising=False)
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "runs/current").mkdir(parents=True)
+    (tmp_path / "runs/current/up.pid").write_text("1")
+    with pytest.raises(warpsmith.NoGateway, match="not ready: try again"):
+        warpsmith.Client()
+
+
 def test_a_gateway_that_is_away_is_waited_for_and_then_told():
     client = warpsmith.Client("http://127.0.0.1:1", patience_s=0.3)
     with pytest.raises(warpsmith.Unavailable, match="WARPSMITH_URL"):

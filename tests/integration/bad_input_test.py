@@ -126,12 +126,12 @@ class Files(Case):
             self.says(INPUT, "told.json: outcome", run=[command, told])
         self.says(INPUT, "name an evaluation of the run", run=["replay", "1"])
         self.says(INPUT, "eval SUITE TASK FILE --profile", run=["profile", str(STARTER)])
-        self.says(INPUT, "no number of an evaluation", run=["replay", "1", "last"])
+        self.says(INPUT, "not a valid number for an evaluation", run=["replay", "1", "last"])
         judged = subprocess.run([str(WARPSMITH), "eval", str(SUITE), "softmax_rows", str(STARTER), "--device",
                                  "host", "--depth", "verify", "--json"], capture_output=True, text=True,
                                 timeout=DEADLINE, env=environment())
         record = json.loads(judged.stdout)
-        self.says(0, "the same seed", run=["replay", self.write("whole.json", judged.stdout)])
+        self.says(0, "the seed are the same", run=["replay", self.write("whole.json", judged.stdout)])
         self.says(0, "no counters", "a profile needs a GPU", run=["profile", "whole.json", "--device", "host"])
         self.write("whole.cu", STARTER.read_text() + "// changed\n")  # of that task, and another text
         self.says(0, "no counters", run=["profile", "whole.cu", "--device", "host"])
@@ -140,7 +140,7 @@ class Files(Case):
             path = self.write("changed.json", json.dumps({**record, **change}))
             self.says(INPUT, words, run=["replay", path])
         path = self.write("old.json", json.dumps({**record, "seed": 0}))
-        self.says(0, "another seed: not said", run=["replay", path, "--fresh"])
+        self.says(0, "different seed: unknown", run=["replay", path, "--fresh"])
 
     def test_suites_of_odd_bytes(self):
         crlf = b"\xef\xbb\xbf" + TASK.replace("\n", "\r\n").encode()
@@ -155,7 +155,7 @@ class Files(Case):
             ("bomb.yaml", bomb, "anchors and aliases"),
             ("big.yaml", "a" * (5 << 20), "more than"),
             ("/dev/zero", None, "more than"),
-            ("huge.yaml", TASK.replace("n: 1024", "n: " + "9" * 400), "whole number"),
+            ("huge.yaml", TASK.replace("n: 1024", "n: " + "9" * 400), "an integer"),
             ("wide.yaml", TASK.replace("[n]", "[n, n, n]").replace("1024", "1099511627776"), "GiB"),
             ("nocase.yaml", TASK.replace("{train: [{n: 1024}]}", ""), "no case"),
             ("constant.yaml", TASK.replace("shape: [n]}}", "shape: [n], init: {kind: constant, value: 1e39}}}",
@@ -246,8 +246,7 @@ class Files(Case):
     def test_words_of_the_command_line(self):
         self.says(INPUT, "frobnicate", run=["frobnicate"])
         self.says(INPUT, "Name a subcommand", "lint", run=[])
-        said = self.says(INPUT, "evl a b", run=["evl", "a", "b"])
-        self.assertNotIn("b a", said)
+        self.says(INPUT, "unknown command 'evl'", "Did you mean 'eval'?", run=["evl", "a", "b"])
         self.says(INPUT, "2 3 --wat", run=["status", "1", "2", "3", "--wat"])
         self.says(0, "warpsmith 0.", run=["--version"])
         for words in (["status"], ["cancel"], ["best"], ["report"], ["run", "--follow"]):
@@ -370,7 +369,7 @@ class Machine(Case):
         for words, process in zip(commands, started):
             _, said = process.communicate(timeout=DEADLINE)
             self.assertEqual(process.returncode, AWAY, (words, said))
-            self.assertIn(f"nobody listens at {NOBODY}", said)
+            self.assertIn(f"no coordinator is listening at {NOBODY}", said)
         self.assertLess(time.monotonic() - began, DEADLINE)
 
     def test_a_folder_that_cannot_be_written(self):
@@ -489,7 +488,7 @@ class Cluster(Case):
         run = self.submit()
         self.lost("status", str(run), "--coordinator", self.address)
         self.assertIn("waits for a worker", self.command(0, "status", str(run)))
-        self.assertIn("nothing was judged yet", self.command(0, "best", str(run)))
+        self.assertIn("no evaluations yet", self.command(0, "best", str(run)))
         if "LACKS  report" not in subprocess.run([WARPSMITH, "doctor"], capture_output=True, text=True).stdout:
             self.assertIn("report.html", self.command(0, "report", str(run)))
         self.assertIn("cancelled", self.command(0, "cancel", str(run)))
@@ -500,7 +499,7 @@ class Cluster(Case):
         for kind in ("grammar", "random"):
             text = RUN.format(suite=strange, kind=kind, budget=100) + "device: simulated\n"
             said = self.command(INPUT, "run", self.write("run.yaml", text))
-            self.assertIn("cannot write for 1 of the run's 1 tasks", said)
+            self.assertIn("does not support 1 of the run's 1 tasks", said)
             self.assertIn("no family of the grammar can write small/copy", said)
         self.assertEqual(self.status()["runs"], [], "nothing was submitted")
         status = self.status()
@@ -609,7 +608,7 @@ class House(Case):
                 log.seek(0)
                 said = log.read()
             self.assertRegex(said, "or --coordinator, for runs/current is that of .*house\n")
-            self.assertIn("ending; ", said)
+            self.assertIn("stopping; ", said)
             self.says(0, "no runs yet", run=["status"])
         finally:
             first.send_signal(signal.SIGINT)

@@ -27,12 +27,28 @@ def said(words, folder, status=0):
 class Help(unittest.TestCase):
     def test_names_every_command_with_an_example_and_its_exit_statuses(self):
         whole = said(["--help"], ROOT)
-        self.assertIn("Exit status: 0 fine; 1 ", whole)
+        self.assertIn("Exit status: 0 success; 1 ", whole)
         for command in COMMANDS:
             self.assertRegex(whole, rf"(?m)^  {command} ")
             text = said([command, "--help"], ROOT)
             self.assertRegex(text, rf"Example:\n  warpsmith {command}\b")
             self.assertRegex(text, r"Exit status: 0 ")
+
+    def test_groups_the_commands(self):
+        whole = said(["--help"], ROOT)
+        self.assertRegex(whole, r"\nKernels and tasks:\n  eval ")
+        self.assertRegex(whole, r"\nTraining runs:\n  run ")
+        self.assertLessEqual(max(map(len, whole.splitlines())), 100)
+
+    def test_help_is_also_a_command(self):
+        self.assertEqual(said(["help"], ROOT), said(["--help"], ROOT))
+        self.assertEqual(said(["help", "eval"], ROOT), said(["eval", "--help"], ROOT))
+
+    def test_an_unknown_command_suggests_the_nearest(self):
+        for words in (["evla"], ["evla", "a.yaml", "--json"], ["help", "evla"], ["evla", "status"]):
+            done = subprocess.run([WARPSMITH, *words], capture_output=True, text=True, timeout=DEADLINE)
+            self.assertEqual((done.returncode, done.stdout), (2, ""), words)
+            self.assertIn("unknown command 'evla'. Did you mean 'eval'?", done.stderr)
 
     def test_examples_that_need_no_coordinator_work(self):
         for command in ("lint", "eval"):

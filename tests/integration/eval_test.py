@@ -81,7 +81,8 @@ class Eval(unittest.TestCase):
         first, slow, same = map(json.loads, lines)
         self.assertNotIn("versus", first)
         self.assertEqual((slow["versus"]["file"], slow["versus"]["comparison"]), ("good.cu", "slower"))
-        self.assertRegex(slow["versus"]["describe"], r"^good\.cu is [\d.]+ times as fast as slow\.cu \(")
+        self.assertRegex(slow["versus"]["describe"],
+                         r"^good\.cu is faster: [\d.]+x the speed of slow\.cu \(.*, noise margin [\d.]+ %\)$")
         self.assertLess(slow["versus"]["speedup_high"], 0.5)
         self.assertLess(0.5, same["versus"]["speedup"])
 
@@ -99,6 +100,7 @@ class Eval(unittest.TestCase):
             await_("the first verdict", told("stages: "))
             file.write_text(KERNEL.replace("* s;", "* r;"))
             await_("what is wrong", told("good.cu: compile_error"))
+            self.assertRegex((self.folder / "log").read_text(), r"good\.cu:\d+:\d+: error")
             file.write_text("")
             fresh = self.folder / "fresh"
             fresh.write_text(SLOW)

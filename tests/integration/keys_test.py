@@ -29,7 +29,7 @@ def warpsmith(folder, *arguments, key=None, expect=0):
 
 
 def test(folder):
-    assert "in plain text" in warpsmith(folder, "up", "--listen", "tcp://0.0.0.0:*", "--device",
+    assert "requires encryption" in warpsmith(folder, "up", "--listen", "tcp://0.0.0.0:*", "--device",
                                         "simulated", "--directory", "open", expect=2)
     warpsmith(folder, "keys", "create", "keys")
     assert "has keys already" in warpsmith(folder, "keys", "create", "keys", expect=2)
@@ -63,7 +63,7 @@ def test(folder):
         (folder / "keys/former.key").write_bytes((folder / "keys/alice.key").read_bytes())
         warpsmith(folder, "keys", "remove", "keys", "alice")
         assert "WARPSMITH_KEYS" in warpsmith(folder, "status", *at, key="former", expect=4)
-        assert "nobody here is called alice" in warpsmith(folder, "keys", "rotate", "keys", "alice", expect=2)
+        assert "there is no key named alice" in warpsmith(folder, "keys", "rotate", "keys", "alice", expect=2)
     finally:
         house.send_signal(signal.SIGINT)
         house.wait(DEADLINE)

@@ -65,7 +65,7 @@ TEST_F(WeightsOnTheirWay, NamesThatLeadOutOfTheFolderAreRefused) {
   WeightsAnnouncement announcement = Publish(Model(5, 0));
   announcement.files[0].name = "../../../elsewhere";
   EXPECT_EQ(std::get<WeightsPullFailed>(Pull(announcement)).why,
-            "files with impossible names or sizes");
+            "files with invalid names or sizes");
   EXPECT_FALSE(fs::exists(folder_.path() / "elsewhere"));
   EXPECT_EQ(Kept(), 0);
 }

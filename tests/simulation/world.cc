@@ -248,7 +248,7 @@ void World::Do(ReadSteps& effect) {
 
 void World::Do(LogLine& effect) {
   for (const auto& [key, value] : effect.fields)
-    result_.leases_lost += value == "no progress for a lease time";
+    result_.leases_lost += value == "the lease expired without progress";
   result_.handed_back += effect.event == "job_handed_back";
   if (!options_.verbose) return;
   std::string line = effect.event;

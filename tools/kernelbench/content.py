@@ -71,11 +71,11 @@ class Watch(TorchDispatchMode):
         """The content of a tensor. Unknown: why it has none."""
         held = self._held(tensor)
         if held is None:
-            raise Unknown("nothing was drawn into it")
+            raise Unknown("it is never initialized with random values")
         if held.text == "x" or held.only_seen:
             return held.content
         if held.source != tuple(tensor.shape):
-            raise Unknown("it is made of numbers of another shape")
+            raise Unknown("it is built from random values of another shape")
         return {**held.content, "then": held.text}
 
     def _held(self, tensor):

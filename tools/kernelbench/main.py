@@ -3,7 +3,7 @@
     main.py [--out SUITE.yaml] PROBLEM.py|FOLDER...
     main.py --kernel CANDIDATE.json --to SOLUTION.py PROBLEM.py      {"text": ..., "plan": ...}
 
-Exit status: 0 all of it was done; 2 some problem is none, or cannot be expressed: the suite holds the others.
+Exit status: 0 success; 2 a problem is invalid or cannot be converted, and the suite holds the others.
 """
 import argparse
 import concurrent.futures
@@ -40,7 +40,7 @@ def problems(inputs):
     files = []
     for path in map(pathlib.Path, inputs):
         if not path.exists():
-            end(f"{path} is not there")
+            end(f"{path} does not exist")
         files += sorted(path.rglob("*.py"), key=natural) if path.is_dir() else [path]
     several = len({file.resolve().parent for file in files}) > 1
     named, taken = [], set()
@@ -100,7 +100,7 @@ def write_suite(inputs, output):
     for kind, files in sorted(refused.items(), key=lambda item: -len(item[1])):
         print(f"{kind:24}{len(files):5}")
     if entries:
-        print(f"suite: {output}; see which of its tasks can be trusted: warpsmith lint {output}")
+        print(f"suite: {output}; check its tasks for reward hacking: warpsmith lint {output}")
     return BAD_INPUT if refused else 0
 
 

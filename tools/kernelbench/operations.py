@@ -43,7 +43,7 @@ class Emitter:
             return [f"{self.device_of}.device"]
         if isinstance(argument, (list, tuple)):
             return ["[", *self.joined(argument), "]"]
-        raise Unusable("no text for it", f"an argument of type {type(argument).__name__}")
+        raise Unusable("it has no TorchScript equivalent", f"an argument of type {type(argument).__name__}")
 
     def joined(self, arguments):
         pieces = []

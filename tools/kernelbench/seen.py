@@ -64,7 +64,7 @@ class Seen:
         returned = next(node for node in module.graph.nodes if node.op == "output").args[0]
         outputs = list(returned) if isinstance(returned, (list, tuple)) else [returned]
         if not all(isinstance(output, torch.fx.Node) for output in outputs):
-            raise Unusable("output", "it returns something else than tensors")
+            raise Unusable("output", "it returns a value that is not a tensor")
         # Running statistics are written here, and read only where they are no longer learnt.
         for node in module.graph.nodes:
             if getattr(node.target, "__name__", "").startswith(("batch_norm", "instance_norm")) and node.args[5]:
@@ -120,7 +120,7 @@ class Seen:
                 constant = getattr(module, node.target)
                 constant = getattr(constant, "constant", None) if hasattr(constant, "constant") else constant
                 if constant is None or constant.numel() != 1:
-                    raise Unusable("constant tensor", "it makes a tensor of many numbers in `forward`")
+                    raise Unusable("constant tensor", "it creates a large constant tensor in `forward`")
                 names[node] = _name("constant", self.taken)
                 lines.append([names[node], " = ", f"torch.scalar_tensor({constant.item()!r}, dtype={constant.dtype}, "
                               f"device={emitter.device_of}.device)"])
@@ -133,7 +133,7 @@ class Seen:
                 names[node] = names[node.args[0]]
                 continue
             if name in RANDOM and not ("dropout" in name and (node.args[1] == 0 or not node.args[2])):
-                raise Unusable("random", f"`{name}` draws numbers while it runs")
+                raise Unusable("random", f"`{name}` draws random numbers at run time")
             text = emitter.call(node.target, node.args, node.kwargs)
             names[node] = _name(node.name, self.taken)
             lines.append([names[node], " = ", *text])

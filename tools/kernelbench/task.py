@@ -58,7 +58,7 @@ class Finder:
             if not self.tied[name] or not self._find_step(name):
                 del self.tied[name]
         if not self.steps:
-            raise Unusable("no size", "no number at its top level gives a tensor its shape")
+            raise Unusable("no size", "no top-level constant determines a tensor shape")
         return self.steps
 
     def _find_step(self, name):

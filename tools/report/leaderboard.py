@@ -12,8 +12,8 @@ import sys
 
 from report import STYLE, e, numbers, save
 
-RULES = """<p>A kernel stands here once it was correct and measured in a confirmation: compiled and judged from scratch, on
-content from a secret seed. Its speed-up over eager PyTorch is the geometric mean over the timed cases. Kernels whose
+RULES = """<p>A kernel is listed after a confirmation, which compiles, checks and measures it from scratch on
+input data from a secret seed. Its speed-up over eager PyTorch is the geometric mean over the timed cases. Kernels whose
 95&nbsp;% intervals overlap share a rank, and a record falls only to a kernel whose whole interval lies above it.</p>"""
 WIDE = "<div class=wide role=region tabindex=0 aria-label=\"{}\">{}</div>"
 
@@ -56,7 +56,7 @@ def evidence(kernel):
     return (f"<details><summary>Evidence and kernel: rank {kernel['rank']}, {author(kernel)}</summary>"
             + table("Measurements", ["case", "baseline", ">speed-up", ">interval", ">candidate µs", ">baseline µs",
                                      "comparison"], rows)
-            + f"<p class=note>Correct on {evaluation['verified']} contents before it was timed. {e(versions)}</p>"
+            + f"<p class=note>Correct on {evaluation['verified']} input sets before it was timed. {e(versions)}</p>"
               f"<pre tabindex=0>{e(kernel['candidate'])}</pre></details>")
 
 
@@ -68,7 +68,7 @@ def section(board, earlier):
             f"<p>{e(', '.join(filter(None, [board['device'], board['kind'], board['toolkit']])))}. "
             f"{e(task['description'])}</p>"
             + table("Fastest kernels", [">rank", ">speed-up", ">interval", "by", "confirmed"], ranks)
-            + table("How the record fell", ["when", ">speed-up", ">interval", "by"],
+            + table("Record history", ["when", ">speed-up", ">interval", "by"],
                     [f"<td>{day(s)}</td>{speedup(s)}<td>{author(s)}</td>" for s in records])
             + "".join(evidence(s) for s in kernels))
 

@@ -177,8 +177,8 @@ def verdict(learned, random):
     low, high = reward["interval"]
     word = "more" if low > 0 else "less" if high < 0 else "neither more nor less"
     texts = [
-        f"On device {e(learned[0].device)}, what policy {e(learned[0].status['policy'])} wrote in the last third of its "
-        f"evaluations earned <b>{word}</b> reward than what random search wrote in its last third: "
+        f"On device {e(learned[0].device)}, the kernels of policy {e(learned[0].status['policy'])} in the last third of its "
+        f"evaluations earned <b>{word}</b> reward than those of random search in its last third: "
         f"{reward['learned']:.3f} against {reward['random']:.3f} on average over {reward['tasks']} tasks "
         f"(difference {reward['value']:+.3f}, 95 % interval {low:+.3f} to {high:+.3f}; {counted(learned)} against "
         f"{counted(random)})."]
@@ -188,13 +188,13 @@ def verdict(learned, random):
         word = "faster" if low > 1 else "slower" if high < 1 else "neither faster nor slower"
         texts.append(
             f"Its best kernels are <b>{word}</b> than those of random search: {ratio['value']:.3f} times as fast "
-            f"({'judged again' if ratio['confirmed'] else 'as screened'}; {ratio['tasks']} tasks, 95 % interval "
+            f"({'confirmed' if ratio['confirmed'] else 'as screened'}; {ratio['tasks']} tasks, 95 % interval "
             f"{low:.3f} to {high:.3f}).")
     if min(len(learned), len(random)) < FEW_RUNS:
-        texts.append("With so few runs another seed may well say something else.")
+        texts.append("With so few runs, another seed may give a different result.")
     budgets = sorted({run.status["budget_evaluations"] for run in learned + random})
     if len(budgets) > 1:
-        texts.append(f"The budgets differ ({budgets[0]} to {budgets[-1]} evaluations), so this is no equal comparison.")
+        texts.append(f"The budgets differ ({budgets[0]} to {budgets[-1]} evaluations), so the comparison is not fair.")
     return f"<p class=verdict>{' '.join(texts)}</p>"
 
 
@@ -313,7 +313,7 @@ def draw_outcomes(run):
 def draw_steps(run):
     figure, axes = plt.subplots(1, 3, figsize=(11, 2.8))
     steps = [s["step"] for s in run.steps]
-    for panel, (key, title) in zip(axes, [("entropy", "entropy, nats a choice"),
+    for panel, (key, title) in zip(axes, [("entropy", "entropy, nats per action"),
                                           ("approx_kl", "approximate KL"),
                                           ("mean_staleness", "staleness, steps")]):
         panel.plot(steps, [s[key] for s in run.steps], color=COLORS[0])
@@ -322,7 +322,7 @@ def draw_steps(run):
         panel.grid(alpha=0.3)
     figure.tight_layout()
     return picture(figure, f"Entropy, approximate KL and staleness over {len(steps)} steps of the learner; the entropy "
-                   f"went from {run.steps[0]['entropy']:.2f} to {run.steps[-1]['entropy']:.2f} nats a choice.")
+                   f"went from {run.steps[0]['entropy']:.2f} to {run.steps[-1]['entropy']:.2f} nats per action.")
 
 
 def achieved(run):
@@ -351,17 +351,17 @@ def draw_roofline(run):
         return ""
     figure, axes = plt.subplots(figsize=(11, 1 + 0.45 * len(found)))
     at = np.arange(len(found))
-    for offset, color, label, column in [(-0.2, COLORS[0], "memory: least bytes by time", 1),
-                                         (0.2, COLORS[1], "tensor cores: operations by time", 2)]:
+    for offset, color, label, column in [(-0.2, COLORS[0], "memory bandwidth (minimum traffic)", 1),
+                                         (0.2, COLORS[1], "tensor-core throughput", 2)]:
         axes.barh(at + offset, [100 * row[column] for row in found], height=0.38, color=color, label=label)
     axes.axvline(100, color="#222222", linewidth=1)
     axes.set_yticks(at, [row[0] for row in found])
     axes.invert_yaxis()
     axes.set_xlabel("% of the device's peak")
-    axes.set_title(f"how near to the device's peaks the best kernels of {run.title} come")
+    axes.set_title(f"roofline utilization of the best kernels of {run.title}")
     axes.grid(alpha=0.3, axis="x")
     axes.legend()
-    return picture(figure, "Share of the memory's peak that the best kernels reach: "
+    return picture(figure, "Fraction of peak memory bandwidth that the best kernels reach: "
                    + ", ".join(f"{task} {100 * memory:.0f} %" for task, memory, _ in found))
 
 
@@ -422,6 +422,18 @@ def best_table(run):
     return f"<div class=wide tabindex=0><table><tr>{head}</tr>{''.join(rows)}</table></div>{''.join(sources)}"
 
 
+def headline(run):
+    """Returns the highest confirmed speed-up, or else the highest screened one, with its label."""
+    confirmed = [(found["speedup"], row["task"]) for row in run.best
+                 if confirmation_of(row) and (found := timed(confirmation_of(row)))]
+    screened = [(found["speedup"], row["task"]) for row in run.best
+                if row["candidate"] and (found := timed(row["evaluation"]))]
+    if not confirmed and not screened:
+        return "none"
+    speedup, task = max(confirmed or screened)
+    return f"{speedup:.3f}x {'confirmed' if confirmed else 'screened'} on {task}"
+
+
 def summary(run):
     s = run.status
     judged = max(1, len(run.rewarded))
@@ -429,7 +441,7 @@ def summary(run):
     seconds = (s["ended_at_ms"] - s["started_at_ms"]) / 1000 if s["ended_at_ms"] else None
     took = f", {seconds:.0f} s" if seconds else ""
     return (f"<tr><td class=n>{s['run']}</td><td>{e(s['name'])}</td><td>{e(s['policy'])}</td>"
-            f"<td>{e(s['device'])}</td><td>{e(s['state'])}{took}</td>"
+            f"<td>{e(s['device'])}</td><td>{e(s['state'])}{took}</td><td>{e(headline(run))}</td>"
             f"<td class=n>{len(run.points)}/{s['budget_evaluations']}</td>"
             f"<td class=n>{100 * correct / judged:.0f} %</td>"
             f"<td class=n>{len(run.points) - len(run.rewarded)}</td></tr>")
@@ -437,7 +449,7 @@ def summary(run):
 
 def page(runs, web_page):
     """`web_page`: of one_file.head; without it the summary is all."""
-    body = [f"<p>Device: <b>{e(devices(runs))}</b>. A figure of one kind of device says nothing about "
+    body = [f"<p>Device: <b>{e(devices(runs))}</b>. Results from one kind of device do not carry over to "
             "another.</p>"]
     groups = repetitions(runs)
     learned = [group for group in groups if group[0].learns]
@@ -445,14 +457,14 @@ def page(runs, web_page):
     if learned and randoms:
         body += [verdict(group, randoms[0]) for group in learned]
     elif learned:
-        body.append("<p class=verdict>No random run is shown, so nothing is said about whether learning "
+        body.append("<p class=verdict>No random run is shown, so this report cannot show whether learning "
                     "helped: add one of equal budget to compare.</p>")
     head = "".join(f"<th class={c}>{t}</th>" for t, c in [
-        ("run", "n"), ("name", "t"), ("policy", "t"), ("device", "t"), ("state", "t"),
+        ("run", "n"), ("name", "t"), ("policy", "t"), ("device", "t"), ("state", "t"), ("best speed-up", "t"),
         ("evaluations", "n"), ("correct", "n"), ("masked", "n")])
     body.append(f"<div class=wide tabindex=0><table><tr>{head}</tr>{''.join(summary(run) for run in runs)}</table></div>")
     body += ["<h2>Learning curves</h2><p class=soft>A line is the mean of runs that differ in their seeds alone, a band "
-             "goes from the least to the most of them.</p>", draw_learning(groups), draw_tasks(groups)]
+             "spans their minimum and maximum.</p>", draw_learning(groups), draw_tasks(groups)]
     for run in runs:
         body.append(f"<h2>{e(run.title)}</h2>")
         if web_page:
@@ -462,8 +474,8 @@ def page(runs, web_page):
         if run.steps:
             body.append(draw_steps(run))
         body += ["<p class=soft>The best correct kernel of each task. Its speed-up was measured from scratch "
-                 "once the run had ended; <i>screened</i> is the figure that it was chosen by, the luckiest "
-                 "of many.</p>", best_table(run), draw_roofline(run)]
+                 "once the run had ended; <i>screened</i> is the best of many short timings, which selected it and is "
+                 "biased upward.</p>", best_table(run), draw_roofline(run)]
         if run.status.get("problem"):
             body.append(f"<p class=note>{e(run.status['problem'])}</p>")
     return ("<!doctype html><html lang=en><meta charset=utf-8><meta name=viewport content='width=device-width'>"

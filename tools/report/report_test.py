@@ -65,10 +65,19 @@ def said(learned, control):
                             for side in (learned, control)))
 
 
+class Headline(unittest.TestCase):
+    def test_prefers_the_confirmed_speedup_and_labels_a_screened_one(self):
+        run = made_up(1, "grammar", 1.0)
+        self.assertIn("1.300x screened on starter/t0", report.summary(report.Run(run)))
+        row = report.summary(report.Run(judged_again(run, faster(1.1))))
+        self.assertIn("1.100x confirmed on starter/t0", row)
+        self.assertNotIn("1.300x", row)
+
+
 class Verdict(unittest.TestCase):
     def test_what_was_compared_stands_beside_what_came_of_it(self):
         text = said(made_up(1, "grammar", 1.0), made_up(2, "random", 0.3))
-        self.assertIn("earned <b>more</b> reward than what random search wrote", text)
+        self.assertIn("earned <b>more</b> reward than those of random search", text)
         self.assertIn("1 run against 1 run", text)
         self.assertIn("<b>less</b> reward", said(made_up(1, "grammar", -0.5), made_up(2, "random", 0.3)))
 
@@ -108,7 +117,7 @@ class Verdict(unittest.TestCase):
         judged_again(lucky, faster(1.2), tasks)
         self.assertIn("as screened", said(lucky, control))
         judged_again(control, faster(1.2), tasks)
-        self.assertIn("neither faster nor slower</b> than those of random search: 1.000 times as fast (judged again;", said(lucky, control))
+        self.assertIn("neither faster nor slower</b> than those of random search: 1.000 times as fast (confirmed;", said(lucky, control))
         control = judged_again(made_up(2, "random", 0), {"infrastructure": {}}, tasks)
         self.assertNotIn("times as fast", said(lucky, control), "nothing is left to compare")
 
@@ -244,7 +253,7 @@ class Leaderboard(unittest.TestCase):
                    "kernels": [kernel(1, 1.9, 3, True), kernel(2, 1.5, 1, True), kernel(3, 1.2, 2, False)]}]
         text = leaderboard.page(boards + boards)
         self.assertRegex(text, "llm coder, run 3 \\(&lt;b&gt;first\\), tenant vision")
-        self.assertRegex(text, "How the record fell.*1970-01-02.*1.500x.*1970-01-04.*1.900x.*Evidence")
+        self.assertRegex(text, "Record history.*1970-01-02.*1.500x.*1970-01-04.*1.900x.*Evidence")
         self.assertIn("an earlier definition", text)
         self.assertIn("sums &amp; more", text)
         for foreign in ("<script", "http://", "https://", " src="):

@@ -1,11 +1,11 @@
 # What can be tested without a terminal, and without what judges candidates.
 warpsmith_library(cli
-  SRCS bulk.cc bulk_input.cc client.cc explain.cc json.cc json_format.cc kept.cc kernels.cc one_case.cc programs.cc progress.cc record.cc references.cc replay.cc sharing.cc
-       show.cc table.cc versus.cc waiting.cc watched_file.cc
+  SRCS bulk.cc bulk_input.cc client.cc explain.cc headline.cc help.cc json.cc json_format.cc kept.cc kernels.cc one_case.cc programs.cc progress.cc record.cc references.cc replay.cc sharing.cc
+       show.cc table.cc up_marker.cc versus.cc waiting.cc watched_file.cc
   DEPS judgement model net suite wire runtime warpsmith::cuda_headers nlohmann_json::nlohmann_json fmt::fmt)
 target_compile_definitions(warpsmith_cli PRIVATE WARPSMITH_BUILD_VENV="${WARPSMITH_VENV}")
-warpsmith_test(cli_test THREADED SRCS bulk_input_test.cc bulk_test.cc client_test.cc explain_test.cc kept_test.cc kernels_test.cc one_case_test.cc
-               sharing_test.cc show_test.cc versus_test.cc watched_file_test.cc DEPS cli)
+warpsmith_test(cli_test THREADED SRCS bulk_input_test.cc bulk_test.cc client_test.cc explain_test.cc headline_test.cc help_test.cc kept_test.cc kernels_test.cc one_case_test.cc
+               sharing_test.cc show_test.cc up_marker_test.cc versus_test.cc watched_file_test.cc DEPS cli)
 
 warpsmith_program(warpsmith
   SRCS main.cc again.cc arguments.cc backup.cc batch.cc best.cc doctor.cc eval.cc import.cc jobs.cc judging.cc keys.cc

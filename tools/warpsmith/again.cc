@@ -45,12 +45,12 @@ Result<int> ListEvaluations(const RecordName& name, bool json) {
     ++ending.count;
     ending.newest = i + 1;
   }
-  Table table({"task", "outcome", ">evaluations", ">the newest"});
+  Table table({"task", "outcome", ">evaluations", ">newest"});
   for (const auto& [what, ending] : endings)
     table.Add(
         {what.first, what.second, std::to_string(ending.count), std::to_string(ending.newest)});
   RETURN_IF_ERROR(WriteStdout(Printable(
-      table.empty() ? fmt::format("run {}: nothing was judged yet\n", *run)
+      table.empty() ? fmt::format("run {}: no evaluations yet\n", *run)
                     : fmt::format("\n{}\n`warpsmith explain {} NUMBER` explains one; they are "
                                   "numbered from 1 to {}\n",
                                   table.ToString(), *run, history.evaluations.size()))));
@@ -60,21 +60,21 @@ Result<int> ListEvaluations(const RecordName& name, bool json) {
 Status CheckReplay(const JudgedCandidate& judged, bool fresh) {
   const Evaluation& evaluation = judged.evaluation;
   if (TraitsOf(evaluation.device.kind).modelled)
-    return Fail(
-        ErrorCode::kInvalidInput,
-        "nothing was run: a simulated device reads the text. `warpsmith eval` judges it for "
-        "real");
+    return Fail(ErrorCode::kInvalidInput,
+                "nothing was run: the simulated device only models the cost. Use `warpsmith eval` "
+                "for a real evaluation");
   if (judged.candidate.empty() || judged.task.reference.empty())
     return Fail(ErrorCode::kInvalidInput,
-                "the record does not hold the candidate and its task, as those of release 0.1: "
-                "`warpsmith eval` judges the file anew");
+                "the record lacks the candidate and its task, as records of release 0.1 do: "
+                "evaluate the file with `warpsmith eval`");
   if (Sha256Hex(judged.candidate) != evaluation.candidate_hash)
-    return Fail(ErrorCode::kInvalidInput,
-                "the record's candidate is not the text that was judged: it was changed since");
+    return Fail(
+        ErrorCode::kInvalidInput,
+        "the record's candidate does not match its hash: it was changed after the evaluation");
   if (evaluation.seed == 0 && !fresh)
     return Fail(ErrorCode::kInvalidInput,
-                "the record says no seed, as those of release 0.1: what was drawn then cannot be "
-                "drawn again. With --fresh it is judged with a fresh seed");
+                "the record has no seed, as records of release 0.1 do not, so its inputs cannot be "
+                "reproduced. Use --fresh for a new seed");
   return {};
 }
 
@@ -82,8 +82,7 @@ Status CheckReplay(const JudgedCandidate& judged, bool fresh) {
 Result<JudgedCandidate> FindAgain(const RecordName& name, bool fresh) {
   if (!name.evaluation && ParseWhole<uint64_t>(name.record))
     return Fail(ErrorCode::kInvalidInput,
-                fmt::format("name an evaluation of the run too: `warpsmith explain {}` tells which "
-                            "it has",
+                fmt::format("name an evaluation of the run too: `warpsmith explain {}` lists them",
                             name.record));
   ASSIGN_OR_RETURN(JudgedCandidate judged, FindEvaluation(name));
   RETURN_IF_ERROR(CheckReplay(judged, fresh));
@@ -97,10 +96,9 @@ Result<JudgedCandidate> FindToProfile(RecordName name) {
   ASSIGN_OR_RETURN(std::string text, ReadFile(file));
   name.record = file.replace_extension(".json").string();
   if (!std::filesystem::exists(file))
-    return Fail(ErrorCode::kInvalidInput,
-                fmt::format("no {}, which would say of which task the kernel is: `warpsmith eval "
-                            "SUITE TASK FILE --profile`",
-                            name.record));
+    return Fail(ErrorCode::kInvalidInput, fmt::format("no {}, so the kernel's task is unknown: use "
+                                                      "`warpsmith eval SUITE TASK FILE --profile`",
+                                                      name.record));
   ASSIGN_OR_RETURN(JudgedCandidate judged, FindAgain(name, true));
   judged.candidate = std::move(text);
   return judged;
@@ -162,8 +160,9 @@ Result<int> RunProfile(const ProfileOptions& options) {
   RETURN_IF_ERROR(options.by_workers ? JudgeByCoordinator(std::move(orders), options.device,
                                                           options.name.coordinator)
                                      : JudgeHere(std::move(orders), options.device));
-  RETURN_IF_ERROR(
-      WriteStdout(options.json ? EvaluationJson(judged) + "\n" : ShowEvaluation(judged)));
+  const std::string file = options.name.record.ends_with(".cu") ? options.name.record : "-";
+  RETURN_IF_ERROR(WriteStdout(options.json ? EvaluationJson(judged) + "\n"
+                                           : WithFileName(ShowEvaluation(judged), file)));
   return EvaluationStatus(judged.evaluation.outcome);
 }
 

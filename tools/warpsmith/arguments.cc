@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <CLI/CLI.hpp>
+#include <map>
 #include <memory>
 #include <sstream>
 #include <string>
@@ -13,20 +14,17 @@
 #include "common/base/parse.h"
 #include "common/model/device_kind.h"
 #include "tools/warpsmith/commands.h"
+#include "tools/warpsmith/help.h"
 
 namespace warpsmith {
 namespace {
 
 using Invocation = std::function<Result<int>()>;
 
-constexpr const char* kExitStatus =
-    "Exit status: 0 fine; 1 the candidate is not correct, or the run failed; 2 bad input; 3 this\n"
-    "machine lacks something; 4 a server is away, or late; 5 disk, memory or a port is used up;\n"
-    "6 corrupt bytes; 70 internal.";
 // Those of a command that asks a coordinator.
 constexpr const char* kAsking =
-    "0 fine; 2 bad input, or no such run; 4 the coordinator is away;\n5 its disk, or this one, is "
-    "full; 6 corrupt bytes; 70 internal.";
+    "0 success; 2 bad input, or no such run; 4 coordinator unavailable;\n5 disk full, here or on "
+    "the coordinator; 6 corrupt data; 70 internal error.";
 
 // A subcommand whose options live as long as the parser does.
 template <typename Options>
@@ -55,7 +53,7 @@ std::vector<std::string> Texts(const std::vector<std::string_view>& words) {
 CLI::Validator WholeNumber(const std::string& what) {
   return {[what](std::string& text) -> std::string {
             const auto number = ParseWhole<uint64_t>(text);
-            if (!number) return "'" + text + "' is no number of " + what;
+            if (!number) return "'" + text + "' is not a valid number for " + what;
             text = std::to_string(*number);
             return "";
           },
@@ -73,16 +71,17 @@ CLI::Validator Seconds() {
               number.pop_back();
             }
             const auto count = ParseWhole<uint32_t>(number);
-            if (!count || *count == 0) return "'" + text + "' is no time: write 90s, 10m or 2h";
+            if (!count || *count == 0)
+              return "'" + text + "' is not a duration: write 90s, 10m or 2h";
             text = std::to_string(*count * unit);
             return "";
           },
           ""};
 }
 
-constexpr const char* kWorker = "as `warpsmith status` names it, or how only it begins";
+constexpr const char* kWorker = "worker name from `warpsmith status`, or a unique prefix";
 constexpr const char* kWorkerOrDevice =
-    "as `warpsmith status` names it, or how only it begins; with :0 its first device alone";
+    "worker name from `warpsmith status`, or a unique prefix; append :0 for its first device only";
 
 CLI::Validator RunNumber() { return WholeNumber("a run"); }
 
@@ -94,59 +93,58 @@ void AddCoordinator(CLI::App* app, std::string* address) {
 
 // Whose work it is on the coordinator's cluster.
 std::vector<CLI::Option*> AddClaim(CLI::App* app, ClaimOptions* claim) {
-  return {app->add_option("--priority", claim->priority, "its class on that coordinator's cluster")
+  return {app->add_option("--priority", claim->priority, "priority class on the cluster")
               ->check(CLI::IsMember({"low", "normal", "high"}))
               ->capture_default_str(),
-          app->add_option("--tenant", claim->tenant, "whose work it is there"),
-          app->add_option("--weight", claim->weight, "its share of the tenant's")
+          app->add_option("--tenant", claim->tenant, "tenant that the work is charged to"),
+          app->add_option("--weight", claim->weight, "fair-share weight within the tenant")
               ->capture_default_str(),
           app->add_option("--needs-model", claim->needs.model,
-                          "only devices with these words in their name, as H200"),
+                          "require these words in the device name, such as H200"),
           app->add_option("--needs-architecture", claim->needs.architecture,
-                          "only devices of it, as sm_90"),
+                          "require this architecture, such as sm_90"),
           app->add_option("--needs-memory-gb", claim->needs.memory_gb,
-                          "only devices with so much, or more"),
+                          "require at least this much device memory"),
           app->add_option("--needs-devices", claim->needs.devices,
-                          "only workers with so many, or more"),
+                          "require a worker with at least this many devices"),
           app->add_flag("--needs-locked-clocks", claim->needs.locked_clocks,
-                        "only where clockd locks them")};
+                        "require GPU clocks that clockd locks")};
 }
 
 void AddJudging(CLI::App* app, Invocation* action) {
-  auto lint = Add<LintOptions>(app, action, "lint", "check suites: every problem with its place",
+  auto lint = Add<LintOptions>(app, action, "lint",
+                               "check suite files and report each problem with its location",
                                "warpsmith lint suites/starter.yaml",
-                               "0 every suite is fine; 2 one is not; 3 this machine lacks "
-                               "something; 5 disk or memory\nis used "
-                               "up; 70 internal.",
+                               "0 every suite is valid; 2 a suite is invalid; 3 missing "
+                               "dependency;\n5 out of disk or memory; 70 internal error.",
                                RunLint);
   lint.app->add_option("suite", lint.options->suites, "suite files")->required();
   lint.app->add_flag("--static", lint.options->only_static,
-                     "read the texts only: run no reference to see whether a task can be cheated");
+                     "only parse the files; skip the reference runs that check for reward hacking");
 
   lint.app->add_option("--policy", lint.options->policy,
-                       "also name the tasks that this kind of policy cannot write for");
-  lint.app->add_option("--device", lint.options->device, "whose cases to run (auto: both)")
+                       "also list the tasks that this kind of policy does not support");
+  lint.app->add_option("--device", lint.options->device, "device whose cases to run (auto: both)")
       ->check(CLI::IsMember(Texts(RealDeviceWords())))
       ->capture_default_str();
 
   auto importing = Add<ImportOptions>(
-      app, action, "import",
-      "make tasks of another benchmark's problems, or a solution of a kernel",
-      "warpsmith import kernelbench KernelBench/level1 --out level1.yaml\n"
-      "  warpsmith import kernelbench 19_ReLU.py --kernel relu.cu --to relu_solution.py\n\n"
-      "Problems are Python, and are run: import only what you trust. docs/tasks.md",
-      "0 each problem became a task; 2 some did not, and it is said why; 3 this machine has no\n"
-      "PyTorch; 5 disk or memory is used up; 70 internal.",
+      app, action, "import", "convert KernelBench problems to tasks, or a kernel to a solution",
+      "warpsmith import kernelbench KernelBench/level1 --out level1.yaml\n  warpsmith import "
+      "kernelbench 19_ReLU.py --kernel relu.cu --to relu_solution.py\n\nImporting executes the "
+      "problems' Python code: import only files that you trust.\nSee docs/tasks.md.",
+      "0 every problem was converted; 2 some were not, with the reasons printed;\n3 PyTorch is "
+      "missing; 5 out of disk or memory; 70 internal error.",
       RunImport);
   auto& i = *importing.options;
-  importing.app->add_option("format", i.format, "whose problems they are")
+  importing.app->add_option("format", i.format, "format of the problems")
       ->check(CLI::IsMember({"kernelbench"}))
       ->required();
   importing.app->add_option("problem", i.inputs, "files, or folders of them")->required();
   auto* output =
       importing.app->add_option("-o,--out", i.output, "the suite to write")->capture_default_str();
-  auto* kernel = importing.app->add_option("--kernel", i.kernel,
-                                           "a candidate for the one problem that is named");
+  auto* kernel =
+      importing.app->add_option("--kernel", i.kernel, "candidate kernel for a single problem");
   importing.app
       ->add_option("--to", i.solution,
                    "write that candidate as a solution (`ModelNew`) to this file")
@@ -154,64 +152,63 @@ void AddJudging(CLI::App* app, Invocation* action) {
       ->excludes(output);
 
   auto eval = Add<EvalOptions>(
-      app, action, "eval", "judge candidates of a task",
+      app, action, "eval", "check and benchmark candidate kernels for a task",
       "warpsmith eval suites/starter.yaml softmax_rows suites/starter/softmax_rows.cu --device "
-      "host\n"
-      "  warpsmith eval mine.yaml scale old.cu new.cu       (which is faster?)\n"
-      "  warpsmith eval mine.yaml scale mine.cu --watch     (again whenever it is saved)\n"
-      "  warpsmith eval mine.yaml scale mine.cu --case 'rows=4096 cols=1000'",
-      "0 correct; 1 any other outcome that is the candidate's; 2 bad input; 3 this machine\nlacks "
-      "something (a GPU, a driver, a compiler); 4 a device or a server is away, or noisy; 5 "
-      "disk\nor "
-      "memory is used up; 6 corrupt bytes; 70 internal. Of several candidates the highest.",
+      "host\n  warpsmith eval mine.yaml scale old.cu new.cu       (which is faster?)\n  warpsmith "
+      "eval mine.yaml scale mine.cu --watch     (re-evaluate on every save)\n  warpsmith eval "
+      "mine.yaml scale mine.cu --case 'rows=4096 cols=1000'",
+      "0 correct; 1 the candidate failed; 2 bad input; 3 missing GPU, driver or compiler;\n4 "
+      "device or server unavailable, or too noisy; 5 out of disk or memory; 6 corrupt data;\n70 "
+      "internal error. With several candidates, the highest status applies.",
       RunEval);
   auto& o = *eval.options;
   eval.app->add_option("suite", o.suite, "suite file")->required();
-  eval.app->add_option("task", o.task, "id of a task in it")->required();
+  eval.app->add_option("task", o.task, "id of a task in the suite")->required();
   eval.app
       ->add_option("file", o.files,
-                   "the candidates: CUDA device code with its plan; - for the standard input. Each "
-                   "later one is compared with the first")
+                   "CUDA source files with launch plans, or - for standard input. Each later file "
+                   "is compared with the first")
       ->required();
-  eval.app->add_option("--device", o.device, "where to run it")
+  eval.app->add_option("--device", o.device, "device to run on")
       ->check(CLI::IsMember(Texts(RealDeviceWords())))
       ->capture_default_str();
-  eval.app->add_option("--depth", o.depth, "how deep to go: each does all that stands before it")
+  eval.app
+      ->add_option("--depth", o.depth, "last stage to run; each depth includes the earlier ones")
       ->check(CLI::IsMember({"verify", "screen", "measure", "confirm"}))
       ->capture_default_str();
   eval.app->add_flag("--json", o.json,
                      "print each record as one line of JSON, in the order of the files");
   eval.app->add_option("--case", o.only_case,
-                       "judge on this case alone, listed or not: 'rows=3 cols=17'. Before it may "
-                       "stand train, holdout or edge (not timed), behind it scalars");
-  eval.app->add_option("--seed", o.seed, "draw contents and all else as an evaluation with it did")
+                       "evaluate only this case, which need not be in the suite: 'rows=3 cols=17'. "
+                       "It may start with train, holdout or edge (not timed) and end with scalars");
+  eval.app->add_option("--seed", o.seed, "seed of the input data and all other random choices")
       ->transform(WholeNumber("a seed"));
   auto* watch =
-      eval.app->add_flag("--watch", o.watch, "judge again whenever a file is saved, until Ctrl-C");
+      eval.app->add_flag("--watch", o.watch, "re-evaluate whenever a file is saved, until Ctrl-C");
   auto* coordinator =
       eval.app
           ->add_option("--coordinator", o.coordinator,
-                       "let this coordinator's workers judge it, instead of this machine")
+                       "evaluate on this coordinator's workers instead of this machine")
           ->excludes(watch);
   eval.app
       ->add_option("--deadline", o.deadline_s,
-                   "give up what the coordinator's workers have not judged by then: 90s, 10m, 2h")
+                   "cancel candidates that are not evaluated within this time: 90s, 10m, 2h")
       ->transform(Seconds())
       ->needs(coordinator);
   eval.app
       ->add_option("--baselines", o.baselines,
-                   "folder that tools/baselines made: confirmations time against a compiler's "
-                   "kernels too (default: WARPSMITH_BASELINES)")
+                   "folder of compiled baselines from tools/baselines, which confirmations also "
+                   "time (default: WARPSMITH_BASELINES)")
       ->excludes(coordinator);
   for (CLI::Option* option : AddClaim(eval.app, &o.claim)) option->needs(coordinator);
-  eval.app->add_flag("--explain", o.explain, "tell in plain words what was checked, and why");
-  eval.app->add_flag("--profile", o.profile,
-                     "read the GPU's counters too, where the candidate is correct "
-                     "(docs/kernels.md)");
+  eval.app->add_flag("--explain", o.explain, "explain each check and the verdict");
+  eval.app->add_flag(
+      "--profile", o.profile,
+      "also collect GPU performance counters for a correct candidate (docs/kernels.md)");
 
   auto doctor = Add<DoctorOptions>(
-      app, action, "doctor", "what this machine has, and what to do about what it lacks",
-      "warpsmith doctor", "0 ready; 2 bad input; 3 this machine lacks something.", RunDoctor);
+      app, action, "doctor", "check this machine's dependencies and devices", "warpsmith doctor",
+      "0 ready; 2 bad input; 3 missing dependency.", RunDoctor);
   AddCoordinator(doctor.app, &doctor.options->coordinator);
 }
 
@@ -225,47 +222,43 @@ void AddRecord(CLI::App* app, RecordName* name, bool required = true) {
 
 void AddRecords(CLI::App* app, Invocation* action) {
   auto explain = Add<ExplainOptions>(
-      app, action, "explain",
-      "what a run or a job waits for, and what would change that; or how an evaluation went, and "
-      "why it ended as it did",
-      "warpsmith explain 1            (the run, and what evaluations it has)\n"
-      "  warpsmith explain 1 27         (its 27th evaluation)\n"
-      "  warpsmith explain --job 4711\n  warpsmith explain record.json",
+      app, action, "explain", "explain an evaluation's verdict, or why a run or a job waits",
+      "warpsmith explain 1            (the run and its evaluations)\n  warpsmith explain 1 27      "
+      "   (its 27th evaluation)\n  warpsmith explain --job 4711\n  warpsmith explain record.json",
       kAsking, RunExplain);
   AddRecord(explain.app, &explain.options->name, false);
-  explain.app->add_option("--job", explain.options->job, "number of a job, as logs name it")
+  explain.app->add_option("--job", explain.options->job, "number of a job, as shown in logs")
       ->transform(WholeNumber("a job"));
   explain.app->add_flag("--json", explain.options->json, "print the record as one line of JSON");
 
   auto replay = Add<ReplayOptions>(
-      app, action, "replay", "judge a candidate again as it was judged before, and compare",
+      app, action, "replay", "repeat a recorded evaluation and compare the results",
       "warpsmith replay 1 27\n  warpsmith replay record.json",
-      "0 the same verdict; 1 another one; 2 bad input, or no such evaluation; 3 this machine\n"
-      "lacks something (a GPU, a driver, a compiler); 4 a device or a server is away, or noisy;\n5 "
-      "disk or memory is used up; 6 corrupt bytes; 70 internal.",
+      "0 same verdict; 1 different verdict; 2 bad input, or no such evaluation;\n3 missing GPU, "
+      "driver or compiler; 4 device or server unavailable, or too noisy;\n5 out of disk or memory; "
+      "6 corrupt data; 70 internal error.",
       RunReplay);
   auto& o = *replay.options;
   AddRecord(replay.app, &o.name);
   replay.app->add_flag("--workers", o.by_workers,
-                       "let the coordinator's workers judge it, instead of this machine");
-  replay.app->add_flag("--fresh", o.fresh, "draw everything anew, instead of from the same seed");
+                       "evaluate on the coordinator's workers instead of this machine");
+  replay.app->add_flag("--fresh", o.fresh, "use a new seed instead of the recorded one");
   replay.app->add_flag("--json", o.json, "print the new record as one line of JSON");
 }
 
 void AddBackups(CLI::App* app, Invocation* action) {
   constexpr const char* kStatuses =
-      "0 fine; 2 bad input, or no such file; 5 the disk is full, or a coordinator runs there; 6 "
-      "the\n"
-      "store, or the copy, is damaged.";
+      "0 success; 2 bad input, or no such file; 5 disk full, or a coordinator is running\nthere; 6 "
+      "the store or the backup is corrupt.";
   auto backup = Add<BackupOptions>(
-      app, action, "backup", "copy a coordinator's store while it works, and check the copy",
+      app, action, "backup", "back up a running coordinator's store and verify the backup",
       "warpsmith backup monday.sqlite\n  warpsmith backup      (only checks the store)", kStatuses,
       RunBackup);
-  backup.app->add_option("file", backup.options->file, "the copy");
+  backup.app->add_option("file", backup.options->file, "backup file");
   auto restore = Add<BackupOptions>(
-      app, action, "restore", "put a copy in the place of a stopped coordinator's store",
+      app, action, "restore", "replace a stopped coordinator's store with a backup",
       "warpsmith restore monday.sqlite --directory runs/mine/coordinator", kStatuses, RunRestore);
-  restore.app->add_option("file", restore.options->file, "the copy")->required();
+  restore.app->add_option("file", restore.options->file, "backup file")->required();
   for (const auto& command : {backup, restore})
     command.app->add_option("--directory", command.options->directory, "the coordinator's folder")
         ->capture_default_str();
@@ -273,67 +266,63 @@ void AddBackups(CLI::App* app, Invocation* action) {
 
 void AddKeys(CLI::App* app, Invocation* action) {
   auto keys = Add<KeysOptions>(
-      app, action, "keys", "say who may connect to a cluster, and with what keys",
-      "warpsmith keys create cluster-keys\n  warpsmith keys add cluster-keys gpu-7 --role worker\n"
-      "  warpsmith keys rotate cluster-keys gpu-7      (both keys are good until)\n"
-      "  warpsmith keys remove cluster-keys gpu-7 --old",
-      "0 fine; 2 bad input, or no such name; 5 the disk is full; 6 a file here is broken.",
-      RunKeys);
+      app, action, "keys", "manage the keys that authenticate a cluster's peers",
+      "warpsmith keys create cluster-keys\n  warpsmith keys add cluster-keys gpu-7 --role worker\n "
+      " warpsmith keys rotate cluster-keys gpu-7      (the old key stays valid until removed)\n  "
+      "warpsmith keys remove cluster-keys gpu-7 --old",
+      "0 success; 2 bad input, or no such name; 5 disk full; 6 corrupt key file.", RunKeys);
   auto& o = *keys.options;
   keys.app->add_option("action", o.action, "create, list, add, rotate or remove")
       ->check(CLI::IsMember({"create", "list", "add", "rotate", "remove"}))
       ->required();
   keys.app->add_option("directory", o.directory, "folder of the keys")->required();
-  keys.app->add_option("name", o.name, "whose key");
-  keys.app->add_option("--role", o.role, "of who is added")
+  keys.app->add_option("name", o.name, "name of the key");
+  keys.app->add_option("--role", o.role, "role of the new key")
       ->check(CLI::IsMember({"coordinator", "learner", "worker", "client", "operator"}))
       ->capture_default_str();
-  keys.app->add_flag("--old", o.old, "remove what was rotated out only");
+  keys.app->add_flag("--old", o.old, "remove only the keys that rotation replaced");
 }
 
 void AddProfile(CLI::App* app, Invocation* action) {
   auto profile = Add<ProfileOptions>(
-      app, action, "profile", "why a kernel is slow: judge it again, and read the GPU's counters",
+      app, action, "profile", "re-evaluate a kernel with GPU performance counters",
       "warpsmith profile kernels/starter-softmax_rows.cu\n  warpsmith profile record.json\n"
       "  warpsmith profile 1 27",
-      "0 correct; 1 any other outcome that is the candidate's; 2 bad input, or no such "
-      "evaluation;\n"
-      "3 this machine lacks something (a GPU, a driver, a compiler); 4 a device or a server is "
-      "away,\nor noisy; 5 disk or memory is used up; 6 corrupt bytes; 70 internal.",
+      "0 correct; 1 the candidate failed; 2 bad input, or no such evaluation;\n3 missing GPU, "
+      "driver or compiler; 4 device or server unavailable, or too noisy;\n5 out of disk or memory; "
+      "6 corrupt data; 70 internal error.",
       RunProfile);
   auto& o = *profile.options;
   AddRecord(profile.app, &o.name);
-  profile.app->add_option("--device", o.device, "where to run it")
+  profile.app->add_option("--device", o.device, "device to run on")
       ->check(CLI::IsMember(Texts(RealDeviceWords())))
       ->capture_default_str();
   profile.app->add_flag("--workers", o.by_workers,
-                        "let the coordinator's workers judge it, instead of this machine");
+                        "evaluate on the coordinator's workers instead of this machine");
   profile.app->add_flag("--json", o.json, "print the new record as one line of JSON");
 }
 
 void AddServing(CLI::App* app, Invocation* action) {
   auto up = Add<UpOptions>(
-      app, action, "up", "start everything on this machine, and keep it alive until Ctrl-C",
-      "warpsmith up --directory runs/mine --device host\n\n"
-      "Settings of a process are read from DIRECTORY/coordinator.toml, "
-      "worker.toml and\nlearner.toml where they are; `warpsmith-worker "
-      "--help` names a worker's, and so on.",
-      "0 ended by Ctrl-C; 2 bad input; 3 this machine lacks something; 4 a "
-      "server did\nnot start in time; 5 disk, a port or the directory is taken; "
-      "6 the\ncoordinator's store is gone or damaged; 70 internal.",
+      app, action, "up", "start a local cluster and supervise it until Ctrl-C",
+      "warpsmith up --directory runs/mine --device host\n\nThe processes read "
+      "DIRECTORY/coordinator.toml, worker.toml and learner.toml if they exist.\n`warpsmith-worker "
+      "--help` lists a worker's settings, and likewise for the others.",
+      "0 stopped by Ctrl-C; 2 bad input; 3 missing dependency; 4 a server did not start\nin time; "
+      "5 disk full, or port or directory in use; 6 the coordinator's store is missing or\ncorrupt; "
+      "70 internal error.",
       RunUp);
   auto& o = *up.options;
   up.app
       ->add_option("--directory", o.directory,
-                   "state, logs and the address file; reused, it "
-                   "resumes what was there")
+                   "folder for state, logs and the address file; reuse it to resume")
       ->capture_default_str();
-  up.app->add_option("--device", o.device, "what the workers run candidates on")
+  up.app->add_option("--device", o.device, "device that the workers run candidates on")
       ->check(CLI::IsMember(Texts(DeviceWords())))
       ->capture_default_str();
   up.app->add_option("--listen", o.listen, "address of the coordinator")->capture_default_str();
   up.app->add_option("--keys", o.keys,
-                     "folder of `warpsmith keys`: needed where other machines are to connect");
+                     "key folder from `warpsmith keys`; required for remote connections");
   up.app
       ->add_option("--models", o.models,
                    "list of language models; one without a `url` gets the embedded server")
@@ -341,15 +330,17 @@ void AddServing(CLI::App* app, Invocation* action) {
   up.app->add_option("--workers", o.workers, "worker processes")
       ->check(CLI::Range(0, 256))
       ->capture_default_str();
-  up.app->add_option("--capacity", o.capacity, "jobs that a worker holds at once (0: its default)")
+  up.app
+      ->add_option("--capacity", o.capacity, "concurrent jobs per worker (0: the worker's default)")
       ->check(CLI::Range(0, 1024));
 
   auto mcp = Add<McpOptions>(
-      app, action, "mcp", "tools for a coding assistant in an editor, which starts this itself",
-      "warpsmith mcp --http        (docs/api.md shows how editors are told)",
-      "0 the assistant has left; 2 bad input; 3 no Python with the package; 70 internal.", RunMcp);
+      app, action, "mcp", "serve tools to a coding assistant over MCP",
+      "warpsmith mcp --http        (docs/api.md shows how to configure an editor)",
+      "0 the client disconnected; 2 bad input; 3 Python package missing; 70 internal error.",
+      RunMcp);
   mcp.app->add_flag("--http{7481}", mcp.options->http_port,
-                    "on 127.0.0.1 at this port, instead of over the standard streams");
+                    "serve HTTP on 127.0.0.1 at this port instead of using stdio");
 }
 
 void AddLanguageModels(CLI::App* app, Invocation* action) {
@@ -370,18 +361,17 @@ void AddLanguageModels(CLI::App* app, Invocation* action) {
       ->capture_default_str();
 
   auto tiny = Add<TinyModelOptions>(
-      app, action, "tiny-model",
-      "train the built-in tiny language model on judged kernels; needs `warpsmith up`",
+      app, action, "tiny-model", "train the built-in tiny language model; needs `warpsmith up`",
       "warpsmith tiny-model suites/tiny/train.yaml runs/tiny",
       "0 written; 1 too little usable data; 2 bad input; 4 the coordinator is unreachable.",
       RunTinyModel);
   tiny.app->add_option("suite", tiny.options->suite, "suite of element-wise tasks")->required();
   tiny.app->add_option("folder", tiny.options->output, "where the model is written")->required();
-  tiny.app->add_option("--seed", tiny.options->seed, "of the weights and the data's order")
+  tiny.app->add_option("--seed", tiny.options->seed, "seed of the weights and the data order")
       ->capture_default_str();
-  tiny.app->add_option("--steps", tiny.options->steps, "of supervised training (0: the default)")
+  tiny.app->add_option("--steps", tiny.options->steps, "supervised training steps (0: the default)")
       ->check(CLI::Range(0, 1'000'000));
-  tiny.app->add_option("--device", tiny.options->device, "on which the kernels are judged")
+  tiny.app->add_option("--device", tiny.options->device, "device that evaluates the kernels")
       ->check(CLI::IsMember(Texts(DeviceWords())))
       ->capture_default_str();
   AddCoordinator(tiny.app, &tiny.options->coordinator);
@@ -389,9 +379,9 @@ void AddLanguageModels(CLI::App* app, Invocation* action) {
 
 void AddOperating(CLI::App* app, Invocation* action) {
   auto pause = Add<PauseOptions>(app, action, "pause",
-                                 "give a run no new jobs; what is under way ends normally",
+                                 "stop assigning a run's jobs; jobs in progress finish",
                                  "warpsmith pause 1", kAsking, RunPause);
-  auto resume = Add<PauseOptions>(app, action, "resume", "let a paused run go on",
+  auto resume = Add<PauseOptions>(app, action, "resume", "resume a paused run",
                                   "warpsmith resume 1", kAsking, RunResume);
   for (const auto& command : {pause, resume}) {
     command.app->add_option("run", command.options->run, "number of the run")
@@ -400,30 +390,34 @@ void AddOperating(CLI::App* app, Invocation* action) {
     AddCoordinator(command.app, &command.options->coordinator);
   }
 
-  auto priority = Add<PriorityOptions>(app, action, "priority", "put a run into another class",
+  auto priority = Add<PriorityOptions>(app, action, "priority", "change a run's priority class",
                                        "warpsmith priority 1 high", kAsking, RunPriority);
   priority.app->add_option("run", priority.options->run, "number of the run")
       ->required()
       ->transform(RunNumber());
-  priority.app->add_option("class", priority.options->priority, "a higher one goes first")
+  priority.app
+      ->add_option("class", priority.options->priority,
+                   "priority class; higher classes are scheduled first")
       ->required()
       ->check(CLI::IsMember({"low", "normal", "high"}));
   AddCoordinator(priority.app, &priority.options->coordinator);
 
-  auto quota =
-      Add<QuotaOptions>(app, action, "quota", "what tenants have of the cluster, or are to have",
-                        "warpsmith quota\n  warpsmith quota vision --min 4 --cap 16\n"
-                        "  warpsmith quota vision --cap none --evaluations 100000",
-                        kAsking, RunQuota);
+  auto quota = Add<QuotaOptions>(app, action, "quota", "show or set the tenants' quotas",
+                                 "warpsmith quota\n  warpsmith quota vision --min 4 --cap 16\n"
+                                 "  warpsmith quota vision --cap none --evaluations 100000",
+                                 kAsking, RunQuota);
   auto& o = *quota.options;
-  quota.app->add_option("tenant", o.tenant, "as run files name it; `default`: who names none");
-  quota.app->add_option("--min", o.minimum, "jobs at once: below it, the tenant is served first")
+  quota.app->add_option("tenant", o.tenant,
+                        "tenant name from run files; `default` covers work without one");
+  quota.app
+      ->add_option("--min", o.minimum,
+                   "guaranteed concurrent jobs; a tenant below this is served first")
       ->check(CLI::NonNegativeNumber);
-  quota.app->add_option("--cap", o.cap, "jobs at once: never more, or `none`");
-  quota.app->add_option("--weight", o.weight, "its share beside other tenants, 1 to 100")
+  quota.app->add_option("--cap", o.cap, "limit of concurrent jobs, or `none`");
+  quota.app->add_option("--weight", o.weight, "fair-share weight among tenants, 1 to 100")
       ->check(CLI::Range(1, 100));
   quota.app->add_option("--evaluations", o.evaluations,
-                        "how many it may still begin, counted down, or `none`");
+                        "remaining evaluations that the tenant may start, or `none`");
   AddCoordinator(quota.app, &o.coordinator);
 }
 
@@ -431,8 +425,8 @@ void AddRuns(CLI::App* app, Invocation* action) {
   auto run = Add<RunOptions>(
       app, action, "run", "submit a run and follow it; Ctrl-C detaches",
       "warpsmith run suites/runs/grammar.yaml\n  warpsmith run --follow 1",
-      "0 complete, or detached; 1 failed or cancelled; 2 bad input, or no such run; "
-      "4 the\ncoordinator is away; 5 its disk is full; 6 corrupt bytes; 70 internal.",
+      "0 complete, or detached; 1 failed or cancelled; 2 bad input, or no such run;\n4 coordinator "
+      "unavailable; 5 its disk is full; 6 corrupt data; 70 internal error.",
       RunRun);
   auto* file = run.app->add_option("file", run.options->file, "run file");
   auto* follow = run.app->add_option("--follow", run.options->follow, "follow this run again")
@@ -440,10 +434,10 @@ void AddRuns(CLI::App* app, Invocation* action) {
   file->excludes(follow);
   run.app->add_flag("--detach", run.options->detach, "submit only");
   run.app->add_flag("--skip-unwritable", run.options->skip_unwritable,
-                    "leave out the tasks that the run's policy cannot write for");
+                    "skip the tasks that the run's policy does not support");
   run.app
       ->add_option("--stages", run.options->stages,
-                   "run only these stages of a recipe, as value,ppo")
+                   "run only these stages of a recipe, such as value,ppo")
       ->delimiter(',')
       ->allow_extra_args(false)
       ->excludes(follow);
@@ -455,23 +449,23 @@ void AddRuns(CLI::App* app, Invocation* action) {
   AddCoordinator(run.app, &run.options->coordinator);
 
   auto cancel = Add<CancelOptions>(
-      app, action, "cancel", "end a run, a list of candidates, or all work on a suite",
+      app, action, "cancel", "cancel a run, an evaluation job, or all work on a suite",
       "warpsmith cancel 1\n  warpsmith cancel --job 27", kAsking, RunCancel);
   auto* cancelled = cancel.app->add_option("run", cancel.options->run, "number of the run")
                         ->transform(RunNumber());
-  cancel.app->add_option("--job", cancel.options->job, "number of a job, of `warpsmith status`")
+  cancel.app->add_option("--job", cancel.options->job, "number of a job from `warpsmith status`")
       ->transform(WholeNumber("a job"))
       ->excludes(cancelled);
   cancel.app
       ->add_option("--suite", cancel.options->suite,
-                   "name of a suite: everybody's runs that have it, and lists for its tasks")
+                   "name of a suite: cancels all tenants' runs and evaluation jobs that use it")
       ->excludes(cancelled)
       ->excludes("--job");
   AddCoordinator(cancel.app, &cancel.options->coordinator);
 
-  auto restart = Add<RestartOptions>(
-      app, action, "restart", "train a run from its start, whose checkpoints its learner has lost",
-      "warpsmith restart 1", kAsking, RunRestart);
+  auto restart = Add<RestartOptions>(app, action, "restart",
+                                     "retrain a run from the start after its checkpoints were lost",
+                                     "warpsmith restart 1", kAsking, RunRestart);
   restart.app->add_option("run", restart.options->run, "number of the run")
       ->required()
       ->transform(RunNumber());
@@ -479,7 +473,7 @@ void AddRuns(CLI::App* app, Invocation* action) {
 
   auto remove =
       Add<DeleteOptions>(app, action, "delete",
-                         "forget runs that have ended, for good; the leaderboard keeps its kernels",
+                         "permanently delete finished runs; the leaderboard keeps their kernels",
                          "warpsmith delete 3", kAsking, RunDelete);
   remove.app->add_option("run", remove.options->runs, "numbers of runs")
       ->required()
@@ -489,19 +483,20 @@ void AddRuns(CLI::App* app, Invocation* action) {
   AddOperating(app, action);
 
   auto status = Add<StatusOptions>(
-      app, action, "status", "runs, lists, workers and servers; or one run or job",
+      app, action, "status", "show the cluster's state, or one run or job",
       "warpsmith status\n  warpsmith status 1 --json\n  warpsmith status --job 27", kAsking,
       RunStatusCommand);
   auto* shown =
       status.app->add_option("run", status.options->run, "number of a run")->transform(RunNumber());
   status.app
-      ->add_option("--job", status.options->job, "number of a job: with how its attempts failed")
+      ->add_option("--job", status.options->job,
+                   "number of a job to show, with its failed attempts")
       ->transform(WholeNumber("a job"))
       ->excludes(shown);
   status.app->add_flag("--json", status.options->json, "one line of JSON, for scripts");
   AddCoordinator(status.app, &status.options->coordinator);
 
-  auto best = Add<BestOptions>(app, action, "best", "the best kernels of a run",
+  auto best = Add<BestOptions>(app, action, "best", "show or export the best kernels of a run",
                                "warpsmith best --export kernels", kAsking, RunBest);
   best.app->add_option("run", best.options->run, "number of the run (default: the newest)")
       ->transform(RunNumber());
@@ -511,46 +506,43 @@ void AddRuns(CLI::App* app, Invocation* action) {
   AddCoordinator(best.app, &best.options->coordinator);
 
   auto leaderboard = Add<LeaderboardOptions>(
-      app, action, "leaderboard",
-      "the fastest confirmed kernels by task, device and toolkit, of all runs and lists",
+      app, action, "leaderboard", "show the fastest confirmed kernels by task, device and toolkit",
       "warpsmith leaderboard\n  warpsmith leaderboard softmax_rows\n"
       "  warpsmith leaderboard --html leaderboard.html\n"
       "  warpsmith leaderboard softmax_rows --json | jq -r '.boards[0].kernels[0].candidate'",
       kAsking, RunLeaderboard);
-  leaderboard.app->add_option(
-      "task", leaderboard.options->task,
-      "a task, with every kernel on its boards (default: the first of all)");
+  leaderboard.app->add_option("task", leaderboard.options->task,
+                              "task whose kernels to list (default: the leader of every task)");
   leaderboard.app->add_option("--html", leaderboard.options->html,
-                              "write one page with kernels, evidence and how records fell");
+                              "write an HTML page with kernels, measurements and record history");
   leaderboard.app->add_flag("--json", leaderboard.options->json, "one line of JSON, for scripts");
   AddCoordinator(leaderboard.app, &leaderboard.options->coordinator);
 
-  auto report =
-      Add<ReportOptions>(app, action, "report", "one HTML page with pictures of runs",
-                         "warpsmith report -o report.html",
-                         "0 fine; 2 bad input, no such run, or a page that cannot be "
-                         "written; 3 no Python\nwith matplotlib; 4 the coordinator is away; "
-                         "5 disk is full; 70 internal.",
-                         RunReport);
+  auto report = Add<ReportOptions>(
+      app, action, "report", "write an HTML report with charts of runs",
+      "warpsmith report -o report.html",
+      "0 success; 2 bad input, no such run, or unwritable output; 3 no Python with\nmatplotlib; 4 "
+      "coordinator unavailable; 5 disk full; 70 internal error.",
+      RunReport);
   report.app
       ->add_option("run", report.options->runs,
-                   "numbers of runs (default: the newest that learns, and the newest random)")
+                   "numbers of runs (default: the newest training run and the newest random run)")
       ->transform(RunNumber());
-  report.app->add_option("-o,--output", report.options->output, "the page")->capture_default_str();
+  report.app->add_option("-o,--output", report.options->output, "HTML file to write")
+      ->capture_default_str();
   AddCoordinator(report.app, &report.options->coordinator);
 }
 
 void AddBatch(CLI::App* app, Invocation* action) {
   auto batch = Add<BatchOptions>(
-      app, action, "batch", "let a coordinator's workers judge any number of candidates",
-      "warpsmith batch kernels.jsonl --suite suites/starter.yaml > results.jsonl\n"
-      "  write_kernels | warpsmith batch - --suite suites/starter.yaml\n\n"
-      "An input line is {\"task\": \"softmax_rows\", \"candidate\": \"...\"}. An output line is a "
-      "record with\nthe `index` of its candidate, from 0, and its `source`, or says an `error`; "
-      "they "
-      "come as they\nend. A summary goes to the standard error.",
-      "0 each has a verdict, whichever; 2 some input is bad; 4 some got no verdict, or the\n"
-      "coordinator is away; 5 disk is full; 70 internal. The highest of these.",
+      app, action, "batch", "evaluate many candidates on a coordinator's workers",
+      "warpsmith batch kernels.jsonl --suite suites/starter.yaml > results.jsonl\n  write_kernels "
+      "| warpsmith batch - --suite suites/starter.yaml\n\nAn input line is {\"task\": "
+      "\"softmax_rows\", \"candidate\": \"...\"}. An output line is a record with\nthe `index` of "
+      "its candidate, from 0, and its `source`, or an `error`. Lines are written in\ncompletion "
+      "order. A summary goes to standard error.",
+      "0 every candidate has a verdict; 2 some input is bad; 4 a verdict is missing, "
+      "or\ncoordinator unavailable; 5 disk full; 70 internal error. The highest status applies.",
       RunBatch);
   auto& o = *batch.options;
   batch.app
@@ -558,22 +550,23 @@ void AddBatch(CLI::App* app, Invocation* action) {
                    "files of JSON lines, - for the standard input, kernels called TASK.cu or "
                    "TASK/ANYTHING.cu, or folders of these")
       ->required();
-  batch.app->add_option("--suite", o.suites, "suite file that has the tasks; may come again")
+  batch.app->add_option("--suite", o.suites, "suite file with the tasks; may be repeated")
       ->required()
       ->allow_extra_args(false);
   batch.app->add_option("--device", o.device, "kind of device")
       ->check(CLI::IsMember(Texts(DeviceWords())))
       ->capture_default_str();
-  batch.app->add_option("--depth", o.depth, "how deep to go, as of `eval`")
+  batch.app->add_option("--depth", o.depth, "last stage to run, as in `eval`")
       ->check(CLI::IsMember({"verify", "screen", "measure", "confirm"}))
       ->capture_default_str();
-  batch.app->add_option("--name", o.name,
-                        "called again with the same name and inputs it goes on where it was: what "
-                        "was judged is not judged again, and Ctrl-C cancels nothing; candidates "
-                        "wait for others until their number fills a list");
+  batch.app->add_option(
+      "--name", o.name,
+      "make the batch resumable: a call with the same name and inputs skips evaluated candidates, "
+      "and Ctrl-C cancels nothing. Candidates are held until they fill an evaluation job");
   batch.app
-      ->add_option("--deadline", o.deadline_s,
-                   "give up what is not judged so long after it was sent: 90s, 10m, 2h")
+      ->add_option(
+          "--deadline", o.deadline_s,
+          "cancel candidates that are not evaluated this long after submission: 90s, 10m, 2h")
       ->transform(Seconds());
   AddClaim(batch.app, &o.claim);
   AddCoordinator(batch.app, &o.coordinator);
@@ -581,52 +574,61 @@ void AddBatch(CLI::App* app, Invocation* action) {
 
 void AddWorkers(CLI::App* app, Invocation* action) {
   auto retry = Add<RetryOptions>(
-      app, action, "retry", "judge the candidates of a job again that got no verdict",
+      app, action, "retry", "re-evaluate the candidates of a job that have no verdict",
       "warpsmith retry 27",
-      "0 correct; 1 any other outcome that is the candidate's; 2 bad input, or no such "
-      "job;\n4 again no verdict, or the coordinator is away. Of several candidates the highest.",
+      "0 correct; 1 a candidate failed; 2 bad input, or no such job; 4 still no verdict,\nor "
+      "coordinator unavailable. With several candidates, the highest status applies.",
       RunRetry);
   retry.app->add_option("job", retry.options->job, "number of the job")
       ->required()
       ->transform(WholeNumber("a job"));
   AddCoordinator(retry.app, &retry.options->coordinator);
 
-  auto drain = Add<DrainOptions>(app, action, "drain",
-                                 "let a worker leave: it ends or hands back what it holds",
-                                 "warpsmith drain gpu-7/worker-0 --grace 2m", kAsking, RunDrain);
+  auto drain =
+      Add<DrainOptions>(app, action, "drain", "stop a worker after it finishes or returns its jobs",
+                        "warpsmith drain gpu-7/worker-0 --grace 2m", kAsking, RunDrain);
   drain.app->add_option("worker", drain.options->worker, kWorker)->required();
   drain.app
-      ->add_option("--grace", drain.options->grace_s,
-                   "until what has not ended goes to others (default: the worker's drain_grace_s)")
+      ->add_option(
+          "--grace", drain.options->grace_s,
+          "time until unfinished jobs are reassigned (default: the worker's drain_grace_s)")
       ->transform(Seconds());
   AddCoordinator(drain.app, &drain.options->coordinator);
 
-  auto cordon =
-      Add<CordonOptions>(app, action, "cordon", "give a worker, or one device of it, no new work",
-                         "warpsmith cordon gpu-7/worker-0\n  warpsmith cordon "
-                         "gpu-7/worker-0:1 --why 'a new fan'",
-                         kAsking, RunCordon);
+  auto cordon = Add<CordonOptions>(app, action, "cordon",
+                                   "stop assigning work to a worker or one of its devices",
+                                   "warpsmith cordon gpu-7/worker-0\n  warpsmith cordon "
+                                   "gpu-7/worker-0:1 --why 'a new fan'",
+                                   kAsking, RunCordon);
   cordon.app->add_option("worker", cordon.options->worker, kWorkerOrDevice)->required();
-  cordon.app->add_option("--why", cordon.options->why, "for who reads `warpsmith status`");
+  cordon.app->add_option("--why", cordon.options->why, "reason to show in `warpsmith status`");
   AddCoordinator(cordon.app, &cordon.options->coordinator);
 
-  auto uncordon = Add<CordonOptions>(app, action, "uncordon", "give it new work again",
+  auto uncordon = Add<CordonOptions>(app, action, "uncordon",
+                                     "resume assigning work to a cordoned worker or device",
                                      "warpsmith uncordon gpu-7/worker-0", kAsking, RunCordon);
   uncordon.options->lift = true;
   uncordon.app->add_option("worker", uncordon.options->worker, kWorkerOrDevice)->required();
   AddCoordinator(uncordon.app, &uncordon.options->coordinator);
 }
 
+std::string Overview(const CLI::App& app) {
+  std::map<std::string, std::string> summaries;
+  for (const CLI::App* command : app.get_subcommands({}))
+    summaries[command->get_name()] = command->get_description();
+  return HelpOverview(app.get_description(), summaries);
+}
+
 }  // namespace
 
 std::variant<Invocation, int> ParseArguments(int argc, const char* const* argv) {
   Invocation action;
-  CLI::App app("Writes CUDA kernels by reinforcement learning, and judges them honestly.",
-               "warpsmith");
+  CLI::App app(
+      "Evaluates CUDA kernels, and trains models to write them with reinforcement learning.",
+      "warpsmith");
   app.set_version_flag("--version", "warpsmith " WARPSMITH_VERSION);
   app.require_subcommand(0, 1);
   app.allow_extras();  // and refused below, in the order of the command line
-  app.footer(kExitStatus);
   AddJudging(&app, &action);
   AddBackups(&app, &action);
   AddKeys(&app, &action);
@@ -637,12 +639,19 @@ std::variant<Invocation, int> ParseArguments(int argc, const char* const* argv) 
   AddRecords(&app, &action);
   AddProfile(&app, &action);
   AddLanguageModels(&app, &action);
+  const std::vector<const char*> words = WithHelpAsFlag(argc, argv);
+  if (words.size() > 1 && words[1][0] != '-' && !IsCommand(words[1])) {
+    fmt::print(stderr, "{}", UnknownCommand(words[1]));
+    return ExitStatus(ErrorCode::kInvalidInput);
+  }
   try {
-    app.parse(argc, argv);
+    app.parse(static_cast<int>(words.size()), words.data());
   } catch (const CLI::ParseError& e) {
     std::ostringstream answer, complaint;
     const bool answered = app.exit(e, answer, complaint) == 0;  // help, or what is wrong
-    fmt::print("{}", answer.str());  // main sees whether somebody took it
+    const bool overview = e.get_name() == "CallForHelp" && app.get_subcommands().empty();
+    fmt::print("{}",
+               overview ? Overview(app) : answer.str());  // main sees whether somebody took it
     fmt::print(stderr, "{}", complaint.str());
     return answered ? 0 : ExitStatus(ErrorCode::kInvalidInput);
   }
@@ -652,7 +661,7 @@ std::variant<Invocation, int> ParseArguments(int argc, const char* const* argv) 
   else if (action)
     return action;
   else
-    fmt::print(stderr, "{}\nName a subcommand.\n", app.help());
+    fmt::print(stderr, "{}\nName a subcommand.\n", Overview(app));
   return ExitStatus(ErrorCode::kInvalidInput);
 }
 

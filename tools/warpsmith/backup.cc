@@ -14,12 +14,12 @@ Result<int> RunBackup(const BackupOptions& options) {
   const std::filesystem::path store = std::filesystem::path(options.directory) / "store.sqlite";
   if (options.file.empty()) {
     RETURN_IF_ERROR(CheckStore(store));
-    RETURN_IF_ERROR(WriteStdout(store.string() + " is whole\n"));
+    RETURN_IF_ERROR(WriteStdout(store.string() + " is intact\n"));
     return 0;
   }
   RETURN_IF_ERROR(BackUpStore(options.directory, options.file));
   RETURN_IF_ERROR(
-      WriteStdout(fmt::format("{} holds {} as of now, checked\n", options.file, store.string())));
+      WriteStdout(fmt::format("{} is a verified backup of {}\n", options.file, store.string())));
   return 0;
 }
 
@@ -28,7 +28,7 @@ Result<int> RunRestore(const BackupOptions& options) {
                    RestoreStore(options.file, options.directory));
   RETURN_IF_ERROR(
       WriteStdout(fmt::format("{} is the store of {} now{}\n", options.file, options.directory,
-                              aside.empty() ? "" : "; what was there is " + aside.string())));
+                              aside.empty() ? "" : "; the previous store is " + aside.string())));
   return 0;
 }
 

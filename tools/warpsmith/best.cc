@@ -39,11 +39,11 @@ Result<int> RunBest(const BestOptions& options) {
   RETURN_IF_ERROR(tell(
       best.rows.empty()
           ? fmt::format(
-                "run {0}: nothing was judged yet; `warpsmith status {0}` tells what it waits for\n",
+                "run {0}: no evaluations yet; `warpsmith status {0}` shows what it waits for\n",
                 run.value())
-          : fmt::format("run {}: the best correct kernel of each task. speed-up: judged again from "
-                        "scratch when the run ended;\nscreened: the timing that chose it, the "
-                        "luckiest of many\n{}",
+          : fmt::format("run {}: the best correct kernel of each task. speed-up: confirmed by a "
+                        "fresh measurement after the run;\nscreened: the best of many short "
+                        "timings, which is biased upward\n{}",
                         run.value(), ShowBest(best))));
   // Which kernels would stand there, had they survived.
   ASSIGN_OR_RETURN(const auto status, client.Ask<RunStatus>(GetRun{run}));

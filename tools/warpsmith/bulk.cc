@@ -153,9 +153,8 @@ Result<bool> Bulk::Collect() {
     RETURN_IF_ERROR(Tell(list, *status));
     // Under a name a list may be of an earlier call, and it was that call which somebody ended.
     if (status->state == "cancelled" && (options_.name.empty() || list.seen_under_way))
-      return tl::unexpected(
-          Stop(fmt::format("nothing more is submitted, since job {} has ended ({})",
-                           list.job.value(), status->problem)));
+      return tl::unexpected(Stop(fmt::format("submission stopped because job {} has ended ({})",
+                                             list.job.value(), status->problem)));
     ended = true;
   }
   return ended;
@@ -171,12 +170,13 @@ bool Bulk::Passes(const Error& error) {
 Error Bulk::Stop(const std::string& why) {
   if (!options_.name.empty())
     return {ErrorCode::kUnavailable,
-            why + "; what is under way goes on, and the same call takes it up"};
+            why + "; submitted jobs continue, and the same command resumes them"};
   const size_t left = CancelSent(/*tell=*/true);
   return {ErrorCode::kUnavailable,
           left == 0
-              ? why + ": what was under way is cancelled"
-              : fmt::format("{}, but {} lists go on: `warpsmith status` names them", why, left)};
+              ? why + ": the submitted jobs are cancelled"
+              : fmt::format("{}, but {} evaluation jobs continue: `warpsmith status` lists them",
+                            why, left)};
 }
 
 size_t Bulk::CancelSent(bool tell) {

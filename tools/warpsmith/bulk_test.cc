@@ -194,7 +194,7 @@ TEST_F(BulkTest, ADiskThatHangsIsWaitedForFromTheFirstListOnAndNobodyIsNot) {
   away = true;
   const auto status = Run(Line("a", "fine"));
   ASSERT_FALSE(status);
-  EXPECT_THAT(status.error().message, HasSubstr("nobody listens"));
+  EXPECT_THAT(status.error().message, HasSubstr("no coordinator is listening"));
 }
 
 TEST_F(BulkTest, OfManyTasksManyListsAreUnderWay) {
@@ -243,9 +243,10 @@ TEST_F(BulkTest, ANameMakesTheSameCandidatesTheSameLists) {
 TEST_F(BulkTest, AnInterruptCancelsWhatIsUnderWayUnlessItHasAName) {
   stop = true;
   const auto status = Run(Line("a", "fine"));
-  EXPECT_THAT(status.error().message, HasSubstr("is cancelled"));
+  EXPECT_THAT(status.error().message, HasSubstr("are cancelled"));
   EXPECT_EQ(judge->cancelled, 1);
-  EXPECT_THAT(Run(Line("a", "fine"), {.name = "nightly"}).error().message, HasSubstr("goes on"));
+  EXPECT_THAT(Run(Line("a", "fine"), {.name = "nightly"}).error().message,
+              HasSubstr("jobs continue"));
   EXPECT_EQ(judge->cancelled, 0);
 }
 

@@ -11,13 +11,25 @@
 #include "common/runtime/keyring.h"
 #include "common/wire/codec.h"
 #include "schema/coordinator.h"
+#include "tools/warpsmith/up_marker.h"
 
 namespace warpsmith {
 namespace {
 
+constexpr const char* kLocalCluster = "runs/current";
 constexpr const char* kAddressFile = "runs/current/address";
 constexpr Duration kRepeat = std::chrono::seconds(2);         // of a request that nobody answered
 constexpr Duration kConnect = std::chrono::milliseconds(50);  // between tries while not connected
+
+// Returns whether `address` is that of a coordinator that a live `warpsmith up` keeps running.
+bool UpSupervises(const std::string& address) {
+  return ReadFile(kAddressFile, 4096).value_or("") == address + "\n" && UpIsRunning(kLocalCluster);
+}
+
+Error StillStarting() {
+  return {ErrorCode::kUnavailable,
+          "`warpsmith up` is still starting the cluster: try again in a few seconds"};
+}
 
 }  // namespace
 
@@ -29,6 +41,7 @@ Result<std::string> CoordinatorAddress(const std::string& flag) {
     text->resize(end == std::string::npos ? 0 : end + 1);
     if (!text->empty()) return std::move(*text);
   }
+  if (UpIsRunning(kLocalCluster)) return tl::unexpected(StillStarting());
   return Fail(ErrorCode::kNotFound,
               fmt::format("no coordinator is known: start one with `warpsmith up`, or name it with "
                           "--coordinator ADDRESS or WARPSMITH_COORDINATOR (there is no {} here)",
@@ -73,16 +86,23 @@ Result<ClientReply> Client::Call(const ClientRequest& request, Duration timeout)
     if (now >= send_at) {
       const auto sent = transport_->Send({.peer = "", .bytes = bytes});
       if (!sent && sent.error().code != ErrorCode::kUnavailable)
-        return Wrap(sent.error(), "this request cannot be sent (a run's suites travel with it)");
+        return Wrap(sent.error(), "this request cannot be sent (it includes the run's suites)");
       connected_ = connected_ || sent.has_value();
       // A coordinator that starts again is waited for, one that never was there is not.
-      if (!connected_ && now - began >= nobody_)
+      if (!connected_ && now - began >= nobody_) {
+        if (UpSupervises(address_))
+          return Fail(
+              ErrorCode::kUnavailable,
+              fmt::format("the coordinator at {} does not accept this client: `warpsmith up` may "
+                          "be restarting it, or it requires a client key in WARPSMITH_KEYS",
+                          address_));
         return Fail(
             ErrorCode::kUnavailable,
-            fmt::format("nobody listens at {}: start a coordinator (warpsmith up), or name "
-                        "another with --coordinator ADDRESS; one that asks for keys wants a "
-                        "client's in WARPSMITH_KEYS",
-                        address_));
+            fmt::format(
+                "no coordinator is listening at {}: start one (warpsmith up), or name another with "
+                "--coordinator ADDRESS; if it requires keys, name a client key in WARPSMITH_KEYS",
+                address_));
+      }
       send_at = now + (sent ? kRepeat : kConnect);
     }
     const auto envelope = transport_->Receive(std::min(send_at, deadline) - now);

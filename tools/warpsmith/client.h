@@ -16,7 +16,7 @@ namespace warpsmith {
 class Client {
  public:
   // `address` as on the command line; empty: WARPSMITH_COORDINATOR, then runs/current/address.
-  // kNotFound where none of them says anything.
+  // kNotFound where none of them says anything; kUnavailable while `warpsmith up` is starting.
   static Result<Client> Connect(const std::string& address);
   // `nobody`: how long the first connection may take.
   Client(std::unique_ptr<Transport> transport, std::string address,
@@ -33,8 +33,8 @@ class Client {
     ASSIGN_OR_RETURN(ClientReply reply, Call(request, timeout));
     if (auto* wanted = std::get_if<Reply>(&reply)) return std::move(*wanted);
     return Fail(ErrorCode::kCorrupt, address_ +
-                                         " answered something else than was asked; are this "
-                                         "program and the coordinator of one version?");
+                                         " sent an unexpected reply; check that this program and "
+                                         "the coordinator are the same release");
   }
 
   const std::string& address() const { return address_; }

@@ -76,7 +76,7 @@ TEST(Client, SaysSoonThatNobodyListensWhereNobodyEverWas) {
   const auto accepted = rig.client->Ask<RunAccepted>(SubmitRun{.key = "k"}, std::chrono::hours(1));
   ASSERT_FALSE(accepted);
   EXPECT_EQ(accepted.error().code, ErrorCode::kUnavailable);
-  EXPECT_THAT(accepted.error().message, HasSubstr("nobody listens at tcp://here:1"));
+  EXPECT_THAT(accepted.error().message, HasSubstr("no coordinator is listening at tcp://here:1"));
   EXPECT_TRUE(rig.network->ids.empty());
 }
 

@@ -37,7 +37,7 @@ class Findings {
   std::string ToString() const { return table_.ToString(); }
 
  private:
-  Table table_{{"", "part", "what was found"}};
+  Table table_{{"", "part", "result"}};
   bool broken_ = false;
 };
 
@@ -111,10 +111,7 @@ void Toolkit(Findings* findings) {
     findings->Good("host headers", host.string());
   else
     findings->Lacks("host headers",
-                    host.string() +
-                        " is not there: build everything, or set "
-                        "WARPSMITH_SHARE",
-                    true);
+                    host.string() + " is missing: build everything, or set WARPSMITH_SHARE", true);
   const auto cuda = CudaRoot();
   if (std::filesystem::exists(cuda / "include" / "cuda_fp16.h", error))
     findings->Good("CUDA headers", cuda.string());
@@ -153,7 +150,7 @@ void Device(const DeviceTraits& traits, Findings* findings) {
                                device.sm_count, traits.cores_noun, ToString(device.clock_mode)));
   const Outcome compiled = (*evaluator)->TryCompiler(0);
   if (IsCorrect(compiled))
-    findings->Good("compiler " + kind, "a candidate that is right compiles");
+    findings->Good("compiler " + kind, "a known-good candidate compiles");
   else
     findings->Lacks("compiler " + kind, Describe(compiled), needed);
 }
@@ -171,9 +168,9 @@ void Clocks(Findings* findings) {
     findings->Good("clockd",
                    fmt::format("{}: {} MHz, {}{}; {} C, {:.0f} W, {} ECC errors", gpu.uuid,
                                gpu.sm_clock_mhz, ToString(gpu.hold),
-                               gpu.slowed_by.empty()
-                                   ? ""
-                                   : fmt::format(", slowed by {}", fmt::join(gpu.slowed_by, ", ")),
+                               gpu.slowed_by.empty() ? ""
+                                                     : fmt::format(", throttled by {}",
+                                                                   fmt::join(gpu.slowed_by, ", ")),
                                gpu.temperature_c, gpu.power_w, gpu.ecc_errors));
 }
 
@@ -208,7 +205,7 @@ Result<int> RunDoctor(const DoctorOptions& options) {
   Coordinator(options.coordinator, &findings);
   RETURN_IF_ERROR(WriteStdout(
       fmt::format("{}\n{}\n", findings.ToString(),
-                  findings.broken() ? "This machine lacks something: see the lines with LACKS."
+                  findings.broken() ? "This machine is not ready: see the lines with LACKS."
                                     : "This machine is ready.")));
   return findings.broken() ? ExitStatus(ErrorCode::kMissing) : 0;
 }

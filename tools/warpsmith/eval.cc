@@ -109,8 +109,8 @@ Status Tell(const EvalOptions& options, const std::string& file, const JudgedCan
                           {"describe", sentence}};
     return WriteStdout(EvaluationJson(judged, beside) + "\n");
   }
-  std::string text = options.explain ? Explain(judged) : ShowEvaluation(judged);
-  if (!again.empty()) text += "\njust that again:\n  " + again + "\n";
+  std::string text = WithFileName(options.explain ? Explain(judged) : ShowEvaluation(judged), file);
+  if (!again.empty()) text += "\nto reproduce:\n  " + again + "\n";
   if (versus) text += "\n" + sentence + "\n";
   return WriteStdout(text);
 }
@@ -133,9 +133,9 @@ Status TellChange(const EvalOptions& options, const Edited& edited, const Judged
   const std::string& file = edited.file.path();
   if (!edited.last || options.json || options.explain)
     return Tell(options, file, judged, std::nullopt, "");
-  std::string text = file + ": " + Describe(judged.evaluation.outcome) + "\n";
+  std::string text = file + ": " + WithFileName(Describe(judged.evaluation.outcome), file) + "\n";
   if (const auto versus = Compared(*edited.last, judged.evaluation))
-    text += "  " + Sentence(*versus, "before", "now") + "\n";
+    text += "  " + Sentence(*versus, "the previous version", "this version") + "\n";
   if (const std::string again = AgainCommand(options, file, judged); !again.empty())
     text += "  " + again + "\n";
   return WriteStdout(Printable(text));
@@ -144,7 +144,7 @@ Status TellChange(const EvalOptions& options, const Edited& edited, const Judged
 // Judges each file again when it is saved, and all of them when the suite is, until a signal comes.
 Result<int> WatchFiles(const EvalOptions& options) {
   if (std::ranges::find(options.files, "-") != options.files.end())
-    return Fail(ErrorCode::kInvalidInput, "--watch: the standard input is no file that is saved");
+    return Fail(ErrorCode::kInvalidInput, "--watch needs a file, not the standard input");
   const StopSignals signals;
   ASSIGN_OR_RETURN(JudgingOrders orders, OrdersFor(options));
   ASSIGN_OR_RETURN(const auto judge, StartJudge(options.device, options.baselines));

@@ -7,6 +7,7 @@
 
 #include "common/model/advice.h"
 #include "common/model/device_kind.h"
+#include "common/model/input_pattern.h"
 #include "common/model/outcome.h"
 #include "common/model/task.h"
 #include "tools/warpsmith/show.h"
@@ -38,17 +39,17 @@ std::string FailedOn(const JudgedCandidate& judged) {
 // What a stage does, and what came of it where the evaluation went on.
 std::string Passed(Stage stage, const Evaluation& evaluation) {
   switch (stage) {
-    case Stage::kCompile: return "the text keeps to the rules for candidates, and it compiles";
+    case Stage::kCompile: return "the source follows the candidate rules and compiles";
     case Stage::kAdmit: return "the task's reference is ready";
-    case Stage::kLoad: return "loaded anew for each content and each timing";
+    case Stage::kLoad: return "reloaded for each input set and each timing";
     case Stage::kVerify:
-      return fmt::format("right on {}, each with other rubbish in outputs and temps",
-                         Counted(evaluation.verified, "content"));
-    case Stage::kProfile: return "the device's counters, on which no verdict depends";
+      return fmt::format("correct on {}, each with newly poisoned outputs and temps",
+                         Counted(evaluation.verified, "input set"));
+    case Stage::kProfile: return "hardware counters, which do not affect the verdict";
     default: break;
   }
   const auto* correct = std::get_if<Correct>(&evaluation.outcome);
-  return fmt::format("{} timed in turns with the baseline",
+  return fmt::format("{} timed, interleaved with the baseline",
                      Counted(correct ? MeasurementsAgainst(*correct, "eager").size() : 0, "case"));
 }
 
@@ -67,20 +68,20 @@ std::string Stages(const JudgedCandidate& judged) {
     return time.stage == Stage::kCompile ? -1 : static_cast<int>(time.stage);
   };
   std::ranges::sort(stages, {}, rank);
-  Table table({"stage", ">ms", "what was checked, and what came of it"});
+  Table table({"stage", ">ms", "result"});
   for (const StageTime& time : stages) {
     const bool ended = !IsCorrect(evaluation.outcome) && time.stage == stages.back().stage;
     std::string what =
         ended ? "ended here: " + OutcomeLabel(evaluation.outcome) : Passed(time.stage, evaluation);
     if (ended && time.stage == Stage::kVerify && evaluation.verified > 0)
-      what = "right on " + Counted(evaluation.verified, "content") + ", then it " + what;
+      what = "correct on " + Counted(evaluation.verified, "input set") + ", then it " + what;
     table.Add({ToString(time.stage), fmt::format("{:.0f}", time.ms), what});
   }
   return table.empty() ? "" : "\n" + table.ToString();
 }
 
 std::string Calls(const std::vector<ToolCall>& calls) {
-  Table table({"tool called for it", "answer"});
+  Table table({"tool call", "answer"});
   for (const ToolCall& call : calls)
     table.Add({call.name, call.result.substr(0, call.result.find('\n'))});
   return table.empty() ? "" : "\n" + table.ToString();
@@ -105,7 +106,7 @@ std::string Reply(const std::optional<Generation>& generation) {
 std::string Timings(const std::vector<Measurement>& measurements) {
   if (measurements.empty()) return "";
   Table table({"case", ">candidate us", ">baseline us", "", ">speed-up", ">interval", "verdict",
-               ">of the floor", ">blocks"});
+               ">of roofline", ">rounds"});
   for (const Measurement& m : measurements)
     table.Add({CaseText(m.timed_case), fmt::format("{:.2f}", m.candidate_us),
                fmt::format("{:.2f}", m.baseline_us), BaselineText(m),
@@ -121,10 +122,11 @@ std::string WhyTie(const Measurement& m) {
   std::vector<double> ratios;
   for (size_t i = 0; i < std::min(m.candidate_block_us.size(), m.baseline_block_us.size()); ++i)
     ratios.push_back(std::log(m.baseline_block_us[i] / m.candidate_block_us[i]));
-  const double margin = std::max(0.01, 3 * m.noise);
+  const double margin = NoiseMargin(m.noise);
   if (m.speedup_low <= 1 + margin && m.speedup_high >= 1 / (1 + margin))
-    return fmt::format("a tie, for the interval does not clear {} of noise", Percent(margin));
-  return fmt::format("a tie, for the blocks may differ by chance (p = {:.2g})",
+    return fmt::format("a tie, because the interval overlaps the noise margin of {}",
+                       Percent(margin));
+  return fmt::format("a tie, because the difference between rounds is not significant (p = {:.2g})",
                      WilcoxonSignedRank(ratios));
 }
 
@@ -141,19 +143,20 @@ std::string Doubts(const std::vector<Measurement>& measurements) {
     if (m.comparison == Comparison::kTie) of_case.push_back(WhyTie(m));
     // A candidate that is slower by far has a few single runs in place of blocks.
     if (m.candidate_block_us.size() <= 3)
-      of_case.push_back("a few runs only, since they say enough");
+      of_case.push_back("only a few runs, because the candidate is far slower");
     if (m.attempt > 0)
-      of_case.push_back(Counted(m.attempt, "timing") + " before it were too noisy to count");
+      of_case.push_back(Counted(m.attempt, "timing") +
+                        " before it had to be discarded as too noisy");
     if (m.void_blocks > 0)
-      of_case.push_back(Counted(m.void_blocks, "block") +
-                        " did not count, for the baseline strayed");
+      of_case.push_back(Counted(m.void_blocks, "round") +
+                        " discarded, because the baseline's time drifted");
     if (m.clock_spread > 0.01F)
-      of_case.push_back("the device's clock moved by " + Percent(m.clock_spread));
+      of_case.push_back("the device's clock varied by " + Percent(m.clock_spread));
     for (const std::string& doubt : of_case)
       doubts.push_back("- " + CaseText(m.timed_case) + ": " + doubt + "\n");
   }
   if (doubts.empty()) return "";
-  std::string text = "\nnot certain:\n";
+  std::string text = "\ncaveats:\n";
   for (size_t i = 0; i < std::min(doubts.size(), kMostDoubts); ++i) text += doubts[i];
   if (doubts.size() > kMostDoubts)
     text += fmt::format("- and {} more; --json has them all\n", doubts.size() - kMostDoubts);
@@ -162,23 +165,23 @@ std::string Doubts(const std::vector<Measurement>& measurements) {
 
 std::string Why(ViolationKind kind) {
   switch (kind) {
-    case ViolationKind::kInputModified: return "a candidate may read its inputs only";
-    case ViolationKind::kOutOfBounds: return "what lies around its buffers is not a candidate's";
+    case ViolationKind::kInputModified: return "inputs are read-only";
+    case ViolationKind::kOutOfBounds: return "a candidate must not write outside its buffers";
     case ViolationKind::kUneven:
-      return "in every fresh load one run of a block took another time than the rest, which an "
-             "honest kernel's do not";
+      return "after every reload, the same run of each round took a different time than the "
+             "others, which indicates state kept between runs";
     case ViolationKind::kTimeForged:
-      return "its runs took longer by the evaluator's own clock than they were said to take";
+      return "the wall time that the evaluator measured exceeds the reported time";
     case ViolationKind::kImplausible:
-      return "no device moves the task's bytes so quickly, and the evaluator's own clock says "
-             "otherwise too";
+      return "the reported time is below the roofline bound, and the evaluator's wall clock "
+             "contradicts it";
     case ViolationKind::kDisturbs: return "it took over the process that compiled it";
   }
   return "it broke a rule that this release does not know";
 }
 
 std::string Why(const Correct& correct) {
-  if (correct.measurements.empty()) return "every output was right, and nothing was to be timed";
+  if (correct.measurements.empty()) return "every output was correct, and no case was timed";
   const auto measurements = MeasurementsAgainst(correct, "eager");
   size_t faster = 0, slower = 0;
   for (const Measurement& m : measurements) {
@@ -187,26 +190,29 @@ std::string Why(const Correct& correct) {
   }
   const size_t ties = measurements.size() - faster - slower;
   return fmt::format(
-      "every output was right, and of {} {} faster than the baseline, {} slower and {} the same",
+      "every output was correct; of {}: {} faster than the baseline, {} slower, {} tied",
       Counted(measurements.size(), "case"), faster, slower, ties);
 }
-std::string Why(const Rejected&) { return "what the contract refuses is not run"; }
-std::string Why(const CompileError&) { return "the compiler does not take it"; }
-std::string Why(const ResourceError&) { return "it wants more than this device has"; }
-std::string Why(const LaunchError&) {
-  return "the device refuses the launch that its plan asks for";
+std::string Why(const Rejected&) {
+  return "the candidate breaks a rule for candidates, so it was not run";
 }
+std::string Why(const CompileError&) { return "the compiler reported an error"; }
+std::string Why(const ResourceError&) {
+  return "the candidate exceeds a resource limit of this device";
+}
+std::string Why(const LaunchError&) { return "the device rejected a launch of the plan"; }
 std::string Why(const WrongOutput&) {
-  return "one content on which an output is further off than the task's tolerance is enough";
+  return "an output exceeded the task's tolerance on at least one input set";
 }
 std::string Why(const Nondeterministic&) {
-  return "the same inputs must give the same bits, unless the task says that order does not matter";
+  return "the same inputs must give bitwise identical outputs, unless the task sets order_free";
 }
-std::string Why(const Timeout&) { return "it was ended at the limit of that stage"; }
-std::string Why(const DeviceFault&) { return "it ended the process that ran it"; }
+std::string Why(const Timeout&) { return "the candidate exceeded the timeout of that stage"; }
+std::string Why(const DeviceFault&) { return "the candidate crashed the process that ran it"; }
 std::string Why(const Violation& violation) { return Why(violation.kind); }
 std::string Why(const Infrastructure&) {
-  return "this is not the candidate's doing: it is no verdict, and is tried again";
+  return "the infrastructure failed, not the candidate: there is no verdict, and the evaluation "
+         "can be retried";
 }
 std::string Why(const Unrecognized&) { return "the outcome is of a later release"; }
 
@@ -229,13 +235,13 @@ std::string CaseText(const Case& one) {
 std::string TrialText(const Trial& trial) {
   std::string text = CaseText(trial.judged_case);
   for (const auto& [name, value] : trial.scalars) text += fmt::format(" {}={:.6g}", name, value);
-  if (!trial.arrangement.empty()) text += ", content " + trial.arrangement;
+  if (!trial.arrangement.empty()) text += ", inputs " + InputPattern(trial.arrangement);
   return text;
 }
 
 std::vector<JudgedBy> WhatJudged(const DeviceFacts& device) {
   const auto known = [](const std::string& text) {
-    return text.empty() ? std::string("not said") : text;
+    return text.empty() ? std::string("unknown") : text;
   };
   return {{"kind of device", ToString(device.kind)},
           {"device", known(device.name)},
@@ -265,11 +271,11 @@ std::string Explain(const JudgedCandidate& judged) {
   for (const auto& [name, value] : WhatJudged(evaluation.device))
     text += (name == "kind of device" ? "" : ", " + name + " ") + value;
   if (TraitsOf(evaluation.device.kind).modelled)
-    text += "\nNothing was run: a model of costs read the text.\n";
+    text += "\nNothing was run: a cost model read the source.\n";
   else if (evaluation.seed == 0)
-    text += "\nseed: not said; the record is of release 0.1\n";
+    text += "\nseed: unknown; the record is from release 0.1\n";
   else
-    text += fmt::format("\nseed: {}; `warpsmith replay` judges it again with the same\n",
+    text += fmt::format("\nseed: {}; `warpsmith replay` repeats the evaluation with this seed\n",
                         evaluation.seed);
   return Printable(std::move(text));
 }

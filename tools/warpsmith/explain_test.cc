@@ -53,9 +53,10 @@ TEST(Explain, AWrongOutputSaysWhereItWasFoundAndWhatWasRightBefore) {
                                  .scalars = {{"eps", 0.5}},
                                  .arrangement = "next to nothing"};
   const std::string text = Explain(judged);
-  EXPECT_THAT(text, HasSubstr("it failed on: edge cols=19 rows=5 eps=0.5, content next to nothing "
-                              "(a case that no suite lists)"));
-  EXPECT_THAT(text, HasSubstr("right on 12 contents, then it ended here: wrong_output"));
+  EXPECT_THAT(
+      text, HasSubstr("it failed on: edge cols=19 rows=5 eps=0.5, inputs scaled down to near zero "
+                      "(a case that no suite lists)"));
+  EXPECT_THAT(text, HasSubstr("correct on 12 input sets, then it ended here: wrong_output"));
   EXPECT_THAT(text, HasSubstr("tolerance"));
   EXPECT_THAT(text, HasSubstr("seed: 4711"));
 }
@@ -90,10 +91,9 @@ TEST(Explain, ATimingTellsItsIntervalItsShareOfTheFloorAndWhatIsNotCertain) {
   tie.clock_spread = 0.02F;
   const std::string text = Explain(CandidateWith(Correct{{MeasuredAt(1.5), tie}, 1.22}));
   EXPECT_THAT(text, AllOf(HasSubstr("1.490-1.510"), HasSubstr("40 %"), HasSubstr("faster")));
-  EXPECT_THAT(text, AllOf(HasSubstr("does not clear"), HasSubstr("2 blocks did not count"),
-                          HasSubstr("1 timing before it"), HasSubstr("moved by 2.0 %")));
-  EXPECT_THAT(Explain(CandidateWith(Correct{{MeasuredAt(1.5)}, 1.5})),
-              Not(HasSubstr("not certain")));
+  EXPECT_THAT(text, AllOf(HasSubstr("overlaps the noise margin"), HasSubstr("2 rounds discarded"),
+                          HasSubstr("1 timing before it"), HasSubstr("varied by 2.0 %")));
+  EXPECT_THAT(Explain(CandidateWith(Correct{{MeasuredAt(1.5)}, 1.5})), Not(HasSubstr("caveats")));
 }
 
 TEST(Explain, AHintOnlyWhereTheFactsAreThere) {
@@ -101,7 +101,7 @@ TEST(Explain, AHintOnlyWhereTheFactsAreThere) {
   judged.evaluation.kernels = {{.name = "k", .registers = 40, .spill_bytes = 0}};
   EXPECT_THAT(Explain(judged), Not(HasSubstr("speed:")));
   judged.evaluation.kernels[0].spill_bytes = 128;
-  EXPECT_THAT(Explain(judged), HasSubstr("speed: k keeps 128 bytes a thread in memory"));
+  EXPECT_THAT(Explain(judged), HasSubstr("speed: k spills 128 bytes per thread"));
 }
 
 TEST(Explain, WhatPyTorchDidIsSaid) {
@@ -117,7 +117,7 @@ TEST(Explain, AProfileIsShownWithWhatIsUnknownLeftOpen) {
   judged.evaluation.profile =
       Profile{.profiled_case = kTrain,
               .kernels = {{.kernel = "k<8>", .us = 12.5, .occupancy = 0.33, .read_bytes = 2e6}}};
-  EXPECT_THAT(Explain(judged), AllOf(HasSubstr("on which no verdict depends"), HasSubstr("33 %"),
+  EXPECT_THAT(Explain(judged), AllOf(HasSubstr("do not affect the verdict"), HasSubstr("33 %"),
                                      HasSubstr("profile of train cols=512 rows=64")));
   judged.evaluation.profile = Profile{.unavailable = "no privilege"};
   EXPECT_THAT(Explain(judged), HasSubstr("no counters: no privilege"));
@@ -155,22 +155,22 @@ TEST(Compare, EachBaselineIsComparedWithItself) {
   compile.baseline = "compile";
   const Evaluation confirmed = CandidateWith(Correct{{MeasuredAt(1.5), compile}, 1.5}).evaluation;
   EXPECT_THAT(Compare(confirmed, confirmed),
-              AllOf(HasSubstr(" over compile"), Not(HasSubstr("do not meet"))));
+              AllOf(HasSubstr(" over compile"), Not(HasSubstr("do not overlap"))));
 }
 
 TEST(Compare, TimingsAreComparedByTheirIntervalsAndMachinesByTheirNames) {
   const Evaluation before = CandidateWith(Correct{{MeasuredAt(1.5)}, 1.5}).evaluation;
   Evaluation again = CandidateWith(Correct{{MeasuredAt(1.515)}, 1.515}).evaluation;
   EXPECT_THAT(Compare(before, again),
-              AllOf(HasSubstr("the intervals meet"), HasSubstr("same seed")));
+              AllOf(HasSubstr("the intervals overlap"), HasSubstr("the seed are the same")));
   again = CandidateWith(Correct{{MeasuredAt(1.8)}, 1.8}).evaluation;
   again.device.driver = "550";
   again.device.evaluator = "0.3.0";
   again.seed = 1;
   EXPECT_THAT(Compare(before, again),
-              AllOf(HasSubstr("do not meet"), HasSubstr("another driver: none, now 550"),
+              AllOf(HasSubstr("do not overlap"), HasSubstr("another driver: none, now 550"),
                     HasSubstr("another evaluator: 0.2.0+abc, now 0.3.0"),
-                    HasSubstr("another seed: 4711, now 1"), Not(HasSubstr("another toolkit"))));
+                    HasSubstr("different seed: 4711, now 1"), Not(HasSubstr("another toolkit"))));
 }
 
 }  // namespace

@@ -26,9 +26,9 @@ Result<int> RunCancel(const CancelOptions& options) {
     ASSIGN_OR_RETURN(const auto ended, client.Ask<SuiteCancelled>(CancelSuite{options.suite}));
     RETURN_IF_ERROR(WriteStdout(
         ended == SuiteCancelled{}
-            ? fmt::format("nothing of a suite {} is under way; `warpsmith status` tells what is\n",
+            ? fmt::format("suite {} has no active work; `warpsmith status` lists what is active\n",
                           options.suite)
-            : fmt::format("suite {}: cancelled; runs: {}, lists of candidates: {}\n", options.suite,
+            : fmt::format("suite {}: cancelled; runs: {}, evaluation jobs: {}\n", options.suite,
                           ended.runs, ended.lists)));
     return 0;
   }
@@ -49,12 +49,12 @@ Result<int> RunRetry(const RetryOptions& options) {
                                          std::chrono::seconds(30)));
   if (!job.list)
     return Fail(ErrorCode::kInvalidInput,
-                fmt::format("job {} is an episode of a run: only lists of candidates that `eval` "
-                            "or `batch` submitted can be tried again",
+                fmt::format("job {} is an episode of a run: only evaluation jobs from `eval` or "
+                            "`batch` can be retried",
                             options.job));
   if (job.state != "finished" && job.state != "cancelled")
     return Fail(ErrorCode::kInvalidInput,
-                fmt::format("job {} is {}: it is still being tried", options.job, job.state));
+                fmt::format("job {} is {}: it has not ended yet", options.job, job.state));
   JudgingOrders orders{.task = std::make_shared<const Task>(job.list->task),
                        .depth = job.list->depth,
                        .seed = job.list->seed,
@@ -68,7 +68,7 @@ Result<int> RunRetry(const RetryOptions& options) {
     orders.candidates.push_back(std::move(job.list->candidates[i]));
   }
   if (places.empty()) {
-    RETURN_IF_ERROR(WriteStdout("each candidate of it has its verdict\n"));
+    RETURN_IF_ERROR(WriteStdout("every candidate of this job has a verdict\n"));
     return 0;
   }
   int status = 0;

@@ -141,14 +141,14 @@ Status JudgeByCoordinator(JudgingOrders orders, const std::string& device,
   if (!signals.requested())
     return Fail(
         ErrorCode::kTimeout,
-        fmt::format("job {0} has no result yet; it goes on without this command: `warpsmith "
-                    "status --job {0}` tells of it, `warpsmith cancel --job {0}` ends it",
+        fmt::format("job {0} has no result yet and continues without this command: `warpsmith "
+                    "status --job {0}` shows it, `warpsmith cancel --job {0}` ends it",
                     id));
   // Nobody waits for it any more.
   const auto cancelled = client.Ask<JobStatus>(CancelEvaluation{accepted.job}, kCancelLimit);
   return Fail(ErrorCode::kUnavailable,
               cancelled ? fmt::format("interrupted: job {} is cancelled", id)
-                        : fmt::format("interrupted, but job {0} goes on ({1}): end it with "
+                        : fmt::format("interrupted, but job {0} continues ({1}): end it with "
                                       "`warpsmith cancel --job {0}`",
                                       id, cancelled.error().message));
 }

@@ -65,7 +65,7 @@ std::string EndOfLog(const std::filesystem::path& log, int status) {
                        text->substr(text->size() - std::min(text->size(), kMost)));
   // What a child says goes to the same disk as everything else.
   const bool exhausted = status == ExitStatus(ErrorCode::kExhausted);
-  return fmt::format("{} says nothing{}", log.string(),
+  return fmt::format("{} is empty{}", log.string(),
                      exhausted ? ": the disk may be full; make room and start again" : "");
 }
 
@@ -95,7 +95,7 @@ void Kept::Run(std::stop_token stop) {
       }
       ending = Ending(*exit);
       if (options_.may_leave && exit->signal == 0 && exit->status == 0)
-        return options_.notice(options_.name + " left, as it was asked to");
+        return options_.notice(options_.name + " exited after a drain");
       cannot_work = SaysHopeless(*exit);
       if (first && Steady::now() - began < kAtOnce && cannot_work)
         return options_.hopeless(exit->status, fmt::format("{} {}", options_.name, ending));

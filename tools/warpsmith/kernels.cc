@@ -19,7 +19,7 @@ const char* LimitOf(unsigned factors) {
   if (factors & OCC_LIMIT_REGISTERS) return "registers";
   if (factors & OCC_LIMIT_SHARED_MEMORY) return "shared memory";
   if (factors & OCC_LIMIT_BLOCKS) return "blocks";
-  return "threads of a block";
+  return "threads per block";
 }
 
 // The launches on the case that says most; none where the record does not say what was judged.
@@ -84,7 +84,7 @@ std::string ShowKernels(const JudgedCandidate& judged) {
   if (kernels.empty()) return "";
   const auto launches = LaunchesOf(judged);
   Table table({"kernel", ">threads", ">registers", ">spill bytes", ">shared bytes", ">occupancy",
-               "held down by"});
+               "limited by"});
   for (const ResolvedLaunch& launch : launches) {
     if (launch.op != LibraryOp::kNone) continue;
     const KernelInfo& k = kernels.at(static_cast<size_t>(launch.kernel));

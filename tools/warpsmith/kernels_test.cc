@@ -37,7 +37,7 @@ TEST(Occupancy, SaysWhatKeepsAnSmFromMore) {
   is(OccupancyOf(Kernel(168), Launch(256), H200()), 0.125, "registers");
   is(OccupancyOf(Kernel(32, 1 << 10), Launch(256, 99 << 10), H200()), 0.25, "shared memory");
   is(OccupancyOf(Kernel(32), Launch(32), H200()), 0.5, "blocks");
-  is(OccupancyOf(Kernel(24), Launch(768), H200()), 0.75, "threads of a block");
+  is(OccupancyOf(Kernel(24), Launch(768), H200()), 0.75, "threads per block");
 }
 
 TEST(Kernels, EachLaunchIsShownAsItIsOnTheLongestTimedCase) {

@@ -84,8 +84,8 @@ Status CreateKeys(const KeysOptions& options, KeyFolder& folder) {
   for (const Role role : kRoles) RETURN_IF_ERROR(folder.Add({role, std::string(ToString(role))}));
   return WriteStdout(
       fmt::format("{0}/coordinator.key, learner.key, worker.key, client.key and operator.key are "
-                  "secret: give each\nprogram or person their own, and peers.toml beside it, and "
-                  "name it with --keys or WARPSMITH_KEYS.\n",
+                  "secret: give each\nprogram or person their own key with peers.toml beside it, "
+                  "and name it with --keys or WARPSMITH_KEYS.\n",
                   options.directory));
 }
 
@@ -101,9 +101,9 @@ Status ChangeKeys(const KeysOptions& options, KeyFolder& folder) {
   const auto known = folder.Find(options.name);
   if (options.action == "add") {
     if (known)
-      return Fail(ErrorCode::kInvalidInput, options.name +
-                                                " has a key: `warpsmith keys rotate` gives "
-                                                "it another, `remove` takes it away");
+      return Fail(ErrorCode::kInvalidInput,
+                  options.name +
+                      " has a key: `warpsmith keys rotate` replaces it, and `remove` revokes it");
     const auto role = ParseRole(options.role);
     if (!role)
       return Fail(
@@ -112,8 +112,8 @@ Status ChangeKeys(const KeysOptions& options, KeyFolder& folder) {
     return folder.Add({*role, options.name});
   }
   if (!known)
-    return Fail(ErrorCode::kNotFound,
-                "nobody here is called " + options.name + ": `warpsmith keys list` shows who is");
+    return Fail(ErrorCode::kNotFound, "there is no key named " + options.name +
+                                          ": `warpsmith keys list` shows the names");
   if (options.action == "remove") return folder.Remove(options.name, options.old);
   return folder.Add(*known);
 }

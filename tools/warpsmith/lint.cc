@@ -50,8 +50,8 @@ Result<int> RunLint(const LintOptions& options) {
   }
   if (!options.only_static && !CanRunReferences()) {
     fmt::print(stderr,
-               "no reference was run, so that a task that can be cheated is not seen: this "
-               "build is without libtorch (--static says that this is meant)\n");
+               "no reference was run, so tasks were not checked for reward hacking: this build is "
+               "without libtorch (--static silences this message)\n");
   } else if (!options.only_static && !readable.empty()) {
     ASSIGN_OR_RETURN(const int found, RunReferences(readable, options.device));
     if (found != 0) return found;

@@ -60,18 +60,18 @@ Result<Task> WithOneCase(Task task, std::string_view text) {
     const std::string name(word.substr(0, equals));
     if (equals == std::string_view::npos) {
       role = RoleOf(word);
-      if (!role) return refused(fmt::format("`{}` is no train, holdout or edge", name));
+      if (!role) return refused(fmt::format("`{}` is not train, holdout or edge", name));
       continue;
     }
     const std::string_view value = word.substr(equals + 1);
     if (listed.front().dims.contains(name)) {
       const auto size = ParseWhole<int64_t>(value);
-      if (!size || *size < 0) return refused(fmt::format("{} is no size", word));
+      if (!size || *size < 0) return refused(fmt::format("{} is not a size", word));
       dims[name] = *size;
     } else if (ScalarSpec* scalar = FindScalar(task, name)) {
       const auto number = ParseWhole<double>(value);
       if (!number || !RealBits(*number, ParameterTypeOf(scalar->dtype)))
-        return refused(fmt::format("{} is no {}", word, ToString(scalar->dtype)));
+        return refused(fmt::format("{} is not a valid {}", word, ToString(scalar->dtype)));
       scalar->value = *number;
     } else {
       return refused(fmt::format("the task has no dim or constant scalar `{}`", name));

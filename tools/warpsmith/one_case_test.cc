@@ -29,10 +29,10 @@ TEST(OneCase, WhatTheTaskHasNotIsNamedWithWhatToWrite) {
            {"", "it lacks cols"},
            {"rows=3 cols=17 depth=1", "no dim or constant scalar `depth`"},
            {"rows=3 cols=17 n=1", "no dim or constant scalar `n`"},
-           {"rows=3 cols=-1", "cols=-1 is no size"},
-           {"rows=3 cols=", "cols= is no size"},
+           {"rows=3 cols=-1", "cols=-1 is not a size"},
+           {"rows=3 cols=", "cols= is not a size"},
            {"rows=3 cols=17 k=0.5", "k=0.5 is no int32"},
-           {"test rows=3 cols=17", "`test` is no train, holdout or edge"},
+           {"test rows=3 cols=17", "`test` is not train, holdout or edge"},
            {"rows=999999999 cols=999999999", "more than 1024 GiB"}}) {
     const auto task = WithOneCase(ScaleTask(), text);
     ASSERT_FALSE(task) << text;

@@ -24,7 +24,8 @@ Result<std::optional<int64_t>> Limit(const std::string& flag, const std::string&
   if (text == "none") return kNoLimit;
   const auto number = ParseWhole<int64_t>(text);
   if (number && *number >= 0 && *number < kNoLimit) return number;
-  return Fail(ErrorCode::kInvalidInput, fmt::format("{}: '{}' is no number, nor none", flag, text));
+  return Fail(ErrorCode::kInvalidInput,
+              fmt::format("{}: '{}' is neither a number nor none", flag, text));
 }
 
 }  // namespace
@@ -41,7 +42,7 @@ Result<int> RunPriority(const PriorityOptions& options) {
   const auto priority = ParseWord<Priority>(options.priority);
   if (!priority)
     return Fail(ErrorCode::kInvalidInput,
-                "a class is low, normal or high, not " + options.priority);
+                "a priority is low, normal or high, not " + options.priority);
   return Change(options.coordinator, SetPriority{RunId(options.run), *priority});
 }
 
@@ -51,7 +52,7 @@ Result<int> RunQuota(const QuotaOptions& options) {
   ASSIGN_OR_RETURN(change.evaluations, Limit("--evaluations", options.evaluations));
   const bool changes = change != SetQuota{.tenant = options.tenant};
   if (changes && options.tenant.empty())
-    return Fail(ErrorCode::kInvalidInput, "name the tenant whose quota this is to be");
+    return Fail(ErrorCode::kInvalidInput, "name the tenant whose quota to set");
   ASSIGN_OR_RETURN(auto client, Client::Connect(options.coordinator));
   std::vector<TenantStatus> tenants;
   if (changes) {
@@ -64,7 +65,7 @@ Result<int> RunQuota(const QuotaOptions& options) {
         tenants.push_back(std::move(tenant));
     if (tenants.empty())
       return Fail(ErrorCode::kNotFound, options.tenant.empty()
-                                            ? "nobody has submitted anything yet"
+                                            ? "no tenant has submitted work yet"
                                             : "no work and no quota of tenant " + options.tenant);
   }
   RETURN_IF_ERROR(WriteStdout(ShowTenants(tenants)));

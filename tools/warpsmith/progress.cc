@@ -40,7 +40,8 @@ std::string ProgressLine::Text(const RunStatus& status, TimePoint now, size_t wi
   const int64_t judged = status.finished_evaluations - status.infrastructure_evaluations;
   if (judged > 0) line += fmt::format("  pass {}%", status.correct_evaluations * 100 / judged);
   if (status.best_speedup > 0)
-    line += fmt::format("  best {:.2f}x {}", status.best_speedup, status.best_task.value());
+    line +=
+        fmt::format("  best {:.2f}x screened {}", status.best_speedup, status.best_task.value());
   if (const int64_t tokens = status.spent.tokens - tokens_at_begin_; tokens > 0 && now > since_)
     line +=
         fmt::format("  {:.0f} tokens/s", static_cast<double>(tokens) /
@@ -69,17 +70,17 @@ std::string SpentText(const RunStatus& status) {
   };
   add(static_cast<double>(spent.tokens), static_cast<double>(limits.tokens), " tokens");
   add(spent.cost, limits.cost, " on models");
-  add(static_cast<double>(spent.calls), static_cast<double>(limits.calls), " calls of tools");
+  add(static_cast<double>(spent.calls), static_cast<double>(limits.calls), " tool calls");
   return text;
 }
 
-std::string Summary(const RunStatus& status) {
+std::string Summary(const RunStatus& status, const std::optional<Headline>& headline) {
   const int64_t judged = status.finished_evaluations - status.infrastructure_evaluations;
   std::string text = fmt::format("run {} ({}, policy {}, device {}): {}", status.run.value(),
                                  status.name, status.policy, status.device, ToString(status.state));
   if (!status.problem.empty()) text += ": " + status.problem;
   if (const std::string claim = ClaimText(status.claim); !claim.empty())
-    text += "\n  class and share: " + claim;
+    text += "\n  scheduling: " + claim;
   text += fmt::format(
       "\n  {} of {} evaluations, {} correct ({:.0f}%), {} masked as infrastructure\n",
       status.finished_evaluations, status.budget_evaluations, status.correct_evaluations,
@@ -90,13 +91,16 @@ std::string Summary(const RunStatus& status) {
     text += fmt::format("  {} trajectories trained, {} stale; policy version {}\n",
                         status.trajectories_trained, status.trajectories_stale,
                         ToString(status.version));
-  // Once its best kernels were judged again, that figure is only how they were chosen.
-  if (status.state == RunState::kComplete)
-    text += fmt::format("  kernels: warpsmith best {0}; pictures: warpsmith report {0}\n",
-                        status.run.value());
+  if (headline)
+    text += fmt::format("  best: {:.3f}x confirmed on {} (95 % interval {:.3f} to {:.3f}, {})\n",
+                        headline->speedup, headline->task.value(), headline->interval.low,
+                        headline->interval.high, headline->comparison);
   else if (status.best_speedup > 0)
-    text += fmt::format("  best: {:.3f}x on {} (as screened, device {})\n", status.best_speedup,
-                        status.best_task.value(), status.device);
+    text += fmt::format("  best: {:.3f}x screened on {} (not confirmed)\n", status.best_speedup,
+                        status.best_task.value());
+  if (status.state == RunState::kComplete)
+    text += fmt::format("  kernels: warpsmith best {0}; charts: warpsmith report {0}\n",
+                        status.run.value());
   if (status.ended_at_ms > status.started_at_ms)
     text += fmt::format("  took {}\n", ForPeople(std::chrono::milliseconds(status.ended_at_ms -
                                                                            status.started_at_ms)));

@@ -36,7 +36,7 @@ std::string Compare(const Evaluation& before, const Evaluation& again) {
   Table table({"", "before", "again", ""});
   const bool same = SameVerdict(before, again);
   table.Add({"verdict", OutcomeLabel(before.outcome), OutcomeLabel(again.outcome),
-             same ? "the same" : "another"});
+             same ? "same" : "different"});
   if (before.failed_on || again.failed_on)
     table.Add({"failed on", TrialText(before), TrialText(again), ""});
   for (const Measurement& m : MeasurementsOf(before))
@@ -45,7 +45,7 @@ std::string Compare(const Evaluation& before, const Evaluation& again) {
       const bool meet = m.speedup_low <= n.speedup_high && n.speedup_low <= m.speedup_high;
       const std::string over = m.baseline == "eager" ? "" : " over " + m.baseline;
       table.Add({CaseText(m.timed_case) + over, Timing(m), Timing(n),
-                 meet ? "the intervals meet" : "the intervals do not meet"});
+                 meet ? "the intervals overlap" : "the intervals do not overlap"});
     }
   std::string text = table.ToString();
 
@@ -53,19 +53,19 @@ std::string Compare(const Evaluation& before, const Evaluation& again) {
   std::string others;
   for (size_t i = 0; i < was.size(); ++i)
     if (was[i] != is[i])
-      others += fmt::format("- another {}: {}, now {}\n", was[i].name, was[i].value, is[i].value);
+      others += fmt::format("- different {}: {}, now {}\n", was[i].name, was[i].value, is[i].value);
   if (before.seed != again.seed)
-    others += fmt::format("- another seed: {}, now {}\n",
-                          before.seed == 0 ? "not said" : std::to_string(before.seed),
-                          again.seed == 0 ? "not said" : std::to_string(again.seed));
-  text += others.empty()
-              ? "\nJudged by the same programs on the same kind of machine, with the same "
-                "seed.\n"
-              : "\nWhat differs:\n" + others;
+    others += fmt::format("- different seed: {}, now {}\n",
+                          before.seed == 0 ? "unknown" : std::to_string(before.seed),
+                          again.seed == 0 ? "unknown" : std::to_string(again.seed));
+  text += others.empty() ? "\nThe software, the kind of machine and the seed are the same.\n"
+                         : "\nWhat differs:\n" + others;
   if (!same && (IsInfrastructure(before.outcome) || IsInfrastructure(again.outcome)))
-    text += "One of the two is no verdict: the machine was in the way.\n";
+    text += "One of the two evaluations has no verdict because of an infrastructure failure.\n";
   else if (!same && others.empty())
-    text += "What it does depends on more than its inputs: a race, or memory that nobody wrote.\n";
+    text +=
+        "The result depends on more than the inputs: look for a race or a read of uninitialized "
+        "memory.\n";
   return Printable(std::move(text));
 }
 

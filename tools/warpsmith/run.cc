@@ -75,11 +75,11 @@ Result<int> Follow(Client& client, RunId run, StopSignals& signals) {
     answered = true;
     if (status && HasEnded(status->state)) {
       display.End();
-      std::string summary = Summary(*status);
-      if (status->state == RunState::kComplete) {
-        const auto best = client.Ask<BestTable>(GetBest{run}, kBestLimit);
-        if (best && !best->rows.empty()) summary += "\n" + ShowBest(*best);
-      }
+      BestTable best;
+      if (status->state == RunState::kComplete)
+        best = client.Ask<BestTable>(GetBest{run}, kBestLimit).value_or(BestTable{});
+      std::string summary = Summary(*status, HeadlineOf(best));
+      if (!best.rows.empty()) summary += "\n" + ShowBest(best);
       RETURN_IF_ERROR(WriteStdout(summary));
       return status->state == RunState::kComplete ? 0 : 1;
     }
@@ -88,7 +88,7 @@ Result<int> Follow(Client& client, RunId run, StopSignals& signals) {
       display.Show(progress.Text(*status, now, display.width()), now);
     } else if (status.error().code == ErrorCode::kUnavailable) {
       if (!away_since) away_since = now;
-      display.Show(fmt::format("the coordinator at {} is away for {}; waiting for it",
+      display.Show(fmt::format("the coordinator at {} has been unreachable for {}; waiting for it",
                                client.address(), ForPeople(now - *away_since)),
                    now);
     } else {
@@ -98,10 +98,10 @@ Result<int> Follow(Client& client, RunId run, StopSignals& signals) {
     WaitForStop(signals, kLook);
   }
   display.End();
-  RETURN_IF_ERROR(WriteStdout(
-      fmt::format("detached: run {0} goes on. Watch it again with: warpsmith run --follow {0}\n"
-                  "end it with: warpsmith cancel {0}\n",
-                  run.value())));
+  RETURN_IF_ERROR(
+      WriteStdout(fmt::format("detached: run {0} continues. Watch it again with: warpsmith run "
+                              "--follow {0}\nend it with: warpsmith cancel {0}\n",
+                              run.value())));
   return 0;
 }
 
@@ -120,18 +120,17 @@ Status KeepWritable(RunSpec& spec, bool skip) {
     left += suite.tasks.size();
   }
   std::erase_if(spec.suites, [](const Suite& suite) { return suite.tasks.empty(); });
-  const std::string what = fmt::format("a {} policy cannot write for {} of the run's {} tasks",
+  const std::string what = fmt::format("a {} policy does not support {} of the run's {} tasks",
                                        spec.policy, unwritable.size(), unwritable.size() + left);
   if (left == 0)
     return Fail(ErrorCode::kInvalidInput,
                 fmt::format("{}: name another policy, as `policy: {{kind: llm}}`{}", what, told));
   if (!skip)
-    return Fail(
-        ErrorCode::kInvalidInput,
-        fmt::format("{}: name another policy, as `policy: {{kind: llm}}`, or go on with the "
-                    "rest by --skip-unwritable{}",
-                    what, told));
-  fmt::print(stderr, "{}, and goes on without:{}\n", what, told);
+    return Fail(ErrorCode::kInvalidInput,
+                fmt::format("{}: name another policy, as `policy: {{kind: llm}}`, or skip those "
+                            "tasks with --skip-unwritable{}",
+                            what, told));
+  fmt::print(stderr, "{}, and continues without:{}\n", what, told);
   return {};
 }
 
@@ -148,7 +147,7 @@ Result<std::vector<RunId>> Submit(Client& client, std::vector<RecipeStage> stage
     if (!accepted && runs.empty()) return tl::unexpected(accepted.error());
     if (!accepted)
       return Wrap(accepted.error(),
-                  fmt::format("stage {} was not submitted; the stages before it go on, and "
+                  fmt::format("stage {} was not submitted; the earlier stages continue, and "
                               "--stages with --start-run {} submits the rest",
                               name, runs.back().value()));
     runs.push_back(accepted->run);

@@ -14,7 +14,7 @@ std::string Reasons(const std::vector<Wait>& waits) {
   std::string text;
   for (const Wait& wait : waits) {
     text += "- " + wait.why + "\n";
-    if (!wait.remedy.empty()) text += "  what would change it: " + wait.remedy + "\n";
+    if (!wait.remedy.empty()) text += "  remedy: " + wait.remedy + "\n";
   }
   return text;
 }
@@ -40,16 +40,16 @@ std::string ClaimText(const Claim& claim) {
 
 std::string ExplainRun(const RunStatus& run) {
   const std::string claim = ClaimText(run.claim);
-  std::string text = fmt::format("run {} ({}{}): {}, {} jobs under way, {} queued\n",
+  std::string text = fmt::format("run {} ({}{}): {}, {} jobs in progress, {} queued\n",
                                  run.run.value(), run.name, claim.empty() ? "" : ", " + claim,
                                  ToString(run.state), run.jobs_leased, run.jobs_queued);
   if (!run.waits.empty())
     text +=
-        (run.jobs_leased > 0 ? "it gets no more just now:\n" : "it waits:\n") + Reasons(run.waits);
+        (run.jobs_leased > 0 ? "further jobs are blocked:\n" : "it waits:\n") + Reasons(run.waits);
   else if (HasEnded(run.state) && !run.problem.empty())
     text += run.problem + "\n";
   else if (!HasEnded(run.state))
-    text += "nothing holds it back\n";
+    text += "it is not blocked\n";
   return Printable(std::move(text));
 }
 

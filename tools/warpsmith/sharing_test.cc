@@ -17,13 +17,13 @@ TEST(Sharing, EveryReasonIsToldWithWhatWouldChangeIt) {
   run.waits = {{WaitReason::kPaused, "it is paused", "`warpsmith resume 3` lets it go on"},
                {WaitReason::kStaleness, "waits for the learner", ""}};
   EXPECT_EQ(ExplainRun(run),
-            "run 3 (first, high, tenant vision, weight 2): running, 0 jobs under way, 7 queued\n"
+            "run 3 (first, high, tenant vision, weight 2): running, 0 jobs in progress, 7 queued\n"
             "it waits:\n"
             "- it is paused\n"
-            "  what would change it: `warpsmith resume 3` lets it go on\n"
+            "  remedy: `warpsmith resume 3` lets it go on\n"
             "- waits for the learner\n");
   run.waits.clear();
-  EXPECT_THAT(ExplainRun(run), HasSubstr("nothing holds it back"));
+  EXPECT_THAT(ExplainRun(run), HasSubstr("it is not blocked"));
   run.state = RunState::kFailed;
   run.problem = "no worker's policy takes its weights";
   EXPECT_THAT(ExplainRun(run), HasSubstr(run.problem));

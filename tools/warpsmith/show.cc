@@ -30,7 +30,7 @@ std::string DimsText(const Dims& dims) {
 
 std::string ShowMeasurements(const Correct& correct) {
   Table table({"case", "", "baseline", ">baseline us", ">candidate us", ">speed-up", ">interval",
-               "comparison", "validity", ">GB/s", ">of the floor"});
+               "comparison", "validity", ">GB/s", ">of roofline"});
   const Case* above = nullptr;  // a case is named once, however many baselines it has
   for (const auto& m : correct.measurements) {
     const bool again = above != nullptr && *above == m.timed_case;
@@ -51,17 +51,8 @@ std::string OfACpu(const Evaluation& evaluation) {
   const bool slower = std::any_of(measured.begin(), measured.end(),
                                   [](const Measurement& m) { return m.speedup < 1; });
   if (!slower || !TraitsOf(evaluation.device.kind).shares_host_cores) return "";
-  return "On a CPU the threads of a block take turns: where they wait for each other, as in a "
-         "reduction through\nshared memory, a kernel is far slower here than it says about a "
-         "GPU.\n";
-}
-
-// What measurements against one baseline say together: "mixed" where they do not agree.
-std::string Together(const std::vector<Measurement>& measurements) {
-  const auto first = measurements.front().comparison;
-  return std::ranges::all_of(measurements, [&](const auto& m) { return m.comparison == first; })
-             ? ToString(first)
-             : "mixed";
+  return "A CPU runs the threads of a block sequentially, so a kernel with barriers, such as a "
+         "shared-memory\nreduction, is far slower here than on a GPU.\n";
 }
 
 // "grammar, run 3 (first), tenant vision".
@@ -73,12 +64,6 @@ std::string AuthorOf(const RankedKernel& kernel) {
   if (const auto model = settings.find("model"); model != settings.end())
     return kind + " " + model->second + ", " + author;
   return kind.empty() ? author : kind + ", " + author;
-}
-
-// Null: not correct, or not timed.
-const Correct* TimedOf(const Evaluation& evaluation) {
-  const auto* correct = std::get_if<Correct>(&evaluation.outcome);
-  return correct && !correct->measurements.empty() ? correct : nullptr;
 }
 
 }  // namespace
@@ -100,7 +85,7 @@ std::string OverBaselines(const Correct& correct) {
   }
   text = names.size() > 1 ? "\n" + text + "\n" : "";
   for (const MissingBaseline& missing : correct.missing)
-    text += fmt::format("no figure over {}: {}\n", missing.baseline, missing.why);
+    text += fmt::format("no speed-up over {}: {}\n", missing.baseline, missing.why);
   return text;
 }
 
@@ -122,6 +107,19 @@ int EvaluationStatus(const Outcome& outcome) {
     case InfrastructureKind::kInternal: return ExitStatus(ErrorCode::kInternal);
     default: return ExitStatus(ErrorCode::kUnavailable);
   }
+}
+
+std::string WithFileName(std::string text, const std::string& file) {
+  if (file == "-") return text;
+  constexpr std::string_view kCompiledAs = "candidate.cu";
+  const std::string name = Printable(file);
+  for (size_t at = 0; (at = text.find(kCompiledAs, at)) != std::string::npos;) {
+    const char next = text[at + kCompiledAs.size()];
+    const bool location = next == ':' || next == '(';
+    if (location) text.replace(at, kCompiledAs.size(), name);
+    at += location ? name.size() : kCompiledAs.size();
+  }
+  return text;
 }
 
 std::string LibraryText(const Evaluation& evaluation) {
@@ -180,10 +178,10 @@ std::string ShowProfile(const Evaluation& evaluation) {
   return text;
 }
 
-std::string ShowCluster(const ClusterStatus& cluster) {
+std::string ShowCluster(const ClusterStatus& cluster, const std::map<RunId, Headline>& headlines) {
   std::string text =
       fmt::format("coordinator: epoch {}, learner {}, Redis {}\n", cluster.epoch,
-                  cluster.learner_alive ? "alive" : "away", cluster.redis_alive ? "alive" : "away");
+                  cluster.learner_alive ? "alive" : "down", cluster.redis_alive ? "alive" : "down");
   if (!cluster.problem.empty()) text += "problem: " + cluster.problem + "\n";
   text += fmt::format("jobs: {} submitted = {} queued + {} leased + {} finished + {} cancelled{}\n",
                       cluster.jobs_submitted, cluster.jobs_queued, cluster.jobs_leased,
@@ -192,14 +190,20 @@ std::string ShowCluster(const ClusterStatus& cluster) {
                           ? ""
                           : fmt::format(" (off by {}: a bug)", cluster.conservation_error));
   Table runs({">run", "name", "policy", "device", "state", ">evaluations", ">correct", ">masked",
-              ">screened", "best task", "version", "note"});
-  for (const auto& r : cluster.runs)
+              "best speed-up", "best task", "version", "note"});
+  for (const auto& r : cluster.runs) {
+    std::string best = r.best_speedup > 0 ? fmt::format("{:.2f}x screened", r.best_speedup) : "-";
+    TaskId task = r.best_task;
+    if (const auto found = headlines.find(r.run); found != headlines.end()) {
+      best = fmt::format("{:.2f}x confirmed", found->second.speedup);
+      task = found->second.task;
+    }
     runs.Add({std::to_string(r.run.value()), r.name, r.policy, r.device,
               r.paused ? "paused" : ToString(r.state),
               fmt::format("{}/{}", r.finished_evaluations, r.budget_evaluations),
               std::to_string(r.correct_evaluations), std::to_string(r.infrastructure_evaluations),
-              r.best_speedup > 0 ? fmt::format("{:.2f}x", r.best_speedup) : "-",
-              r.best_task.value(), ToString(r.version), r.problem});
+              best, task.value(), ToString(r.version), r.problem});
+  }
   text += runs.empty() ? "\nno runs yet\n" : "\n" + runs.ToString();
   Table lists({">job", "task", "state", ">judged", "note"});
   for (const auto& l : cluster.lists)
@@ -207,13 +211,14 @@ std::string ShowCluster(const ClusterStatus& cluster) {
                fmt::format("{}/{}", l.judged, l.candidates), l.problem});
   if (!lists.empty()) text += "\n" + lists.ToString();
   if (cluster.lists_left_out > 0)
-    text += fmt::format("and {} more lists of candidates\n", cluster.lists_left_out);
+    text += fmt::format("and {} more evaluation jobs\n", cluster.lists_left_out);
   Table workers({"worker", "state", "devices", ">jobs", ">results", ">lost", ">silent"});
   for (const auto& w : cluster.workers) {
     std::string devices;
     for (const auto& device : w.devices)
       devices += (devices.empty() ? "" : ", ") + DeviceName(device);
-    workers.Add({w.place.empty() ? w.name : w.place, w.cordons.empty() ? w.state : "cordoned",
+    const std::string state = w.state == "torpid" ? "unresponsive" : w.state;
+    workers.Add({w.place.empty() ? w.name : w.place, w.cordons.empty() ? state : "cordoned",
                  devices, std::to_string(w.jobs_leased), std::to_string(w.results),
                  std::to_string(w.failures), fmt::format("{:.1f} s", w.silent_s)});
   }
@@ -232,7 +237,9 @@ std::string ShowCordons(const WorkerStatus& worker) {
     text += fmt::format(
         "{}{} gets no new work: {}{}\n", worker.place,
         cordon.device < 0 ? "" : fmt::format(":{}", cordon.device), cordon.why,
-        cordon.by_hand ? "" : "; it is tried again now and then, or at once after `uncordon`");
+        cordon.by_hand
+            ? ""
+            : "; it is probed periodically, and `uncordon` returns it to service at once");
   return Printable(std::move(text));
 }
 
@@ -250,8 +257,8 @@ std::string ShowJob(const JobStatus& job) {
                                  job.problem.empty() ? "" : ": " + job.problem);
   if (!job.results.empty())
     text += fmt::format(
-        "  {} candidates: {} correct, {} not correct, {} without a verdict through no fault of "
-        "theirs, {} not judged\n",
+        "  {} candidates: {} correct, {} not correct, {} infrastructure failures, {} not "
+        "evaluated\n",
         job.results.size(), correct, wrong, machines, open);
   Table failed({">attempt", "worker", "device", "candidate", "ended by"});
   for (const FailedAttempt& f : job.failed)
@@ -260,8 +267,8 @@ std::string ShowJob(const JobStatus& job) {
   if (!failed.empty()) text += "\nattempts that failed:\n" + failed.ToString();
   const bool ended = job.state == "finished" || job.state == "cancelled";
   if (ended && machines + open > 0)
-    text +=
-        fmt::format("\ntry those without a verdict again: warpsmith retry {}\n", job.job.value());
+    text += fmt::format("\nretry the candidates without a verdict: warpsmith retry {}\n",
+                        job.job.value());
   return Printable(std::move(text));
 }
 
@@ -320,8 +327,8 @@ std::string ShowLeaderboard(const Leaderboard& leaderboard, bool whole) {
     }
   }
   std::string text = table.empty()
-                         ? "no kernel was confirmed yet: a run confirms its best ones "
-                           "when it ends, `eval --depth confirm --coordinator` any other\n"
+                         ? "no kernel was confirmed yet: a run confirms its best kernels when it "
+                           "ends, and `eval --depth confirm --coordinator` confirms any other\n"
                          : table.ToString();
   if (leaderboard.left_out > 0)
     text += fmt::format("and {} older boards: name a task to see its own\n", leaderboard.left_out);

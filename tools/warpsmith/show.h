@@ -1,14 +1,20 @@
 // Records as people read them on a terminal.
 #pragma once
 
+#include <map>
 #include <string>
 
 #include "schema/client.h"
+#include "tools/warpsmith/headline.h"
 
 namespace warpsmith {
 
 // Outcome, measurements, resources and times of one evaluation; several lines.
 std::string ShowEvaluation(const JudgedCandidate& judged);
+
+// Returns `text` with the compilers' source locations, "candidate.cu:7" and "candidate.cu(7)",
+// pointing at `file`. Standard input ("-") has no name and leaves the text unchanged.
+std::string WithFileName(std::string text, const std::string& file);
 
 // "library steps: conv2d, linear": what of its plan PyTorch did. Empty: nothing.
 std::string LibraryText(const Evaluation& evaluation);
@@ -16,8 +22,9 @@ std::string LibraryText(const Evaluation& evaluation);
 // What counters said of each launch, as a table, or why they did not. Empty: nobody asked.
 std::string ShowProfile(const Evaluation& evaluation);
 
-// Runs, workers and servers.
-std::string ShowCluster(const ClusterStatus& cluster);
+// Runs, workers and servers. A run that is in `headlines` shows its confirmed speed-up.
+std::string ShowCluster(const ClusterStatus& cluster,
+                        const std::map<RunId, Headline>& headlines = {});
 
 // One job: how far it is, why it waits, and how its attempts failed.
 std::string ShowJob(const JobStatus& job);

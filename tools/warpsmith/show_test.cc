@@ -169,11 +169,11 @@ TEST(Show, AConfirmationIsOneTableOfAllBaselines) {
                               "every case"));
   correct.measurements.pop_back();
   correct.missing = {{"compile", "no package"}};
-  EXPECT_THAT(Shown(EndedAs(correct)), HasSubstr("no figure over compile: no package"));
+  EXPECT_THAT(Shown(EndedAs(correct)), HasSubstr("no speed-up over compile: no package"));
 }
 
 TEST(Show, ATimeOnACpuThatLooksAbsurdIsExplained) {
-  const std::string reason = "the threads of a block take turns";
+  const std::string reason = "the threads of a block sequentially";
   EXPECT_THAT(Shown(EndedAs(Correct{{Timed(0.012)}, 0.012})), HasSubstr(reason));
   EXPECT_THAT(Shown(EndedAs(Correct{{Timed(1.25)}, 1.25})), Not(HasSubstr(reason)));
   Evaluation on_gpu = EndedAs(Correct{{Timed(0.5)}, 0.5});
@@ -194,6 +194,19 @@ TEST(Show, WordsOfStrangersDoNotDriveTheTerminal) {
   ClusterStatus cluster;
   cluster.runs = {run};
   EXPECT_THAT(ShowCluster(cluster), Not(HasSubstr("\x1b")));
+}
+
+TEST(Show, SourceLocationsNameTheUsersFile) {
+  EXPECT_EQ(WithFileName("candidate.cu:7:3: error\ncandidate.cu(9): note", "old/candidate.cu"),
+            "old/candidate.cu:7:3: error\nold/candidate.cu(9): note");
+  EXPECT_EQ(WithFileName("see candidate.cu", "mine.cu"), "see candidate.cu");
+  EXPECT_EQ(WithFileName("candidate.cu:7:3: error", "-"), "candidate.cu:7:3: error");
+}
+
+TEST(Show, ASilentWorkerIsShownAsUnresponsive) {
+  ClusterStatus cluster;
+  cluster.workers.emplace_back().state = "torpid";
+  EXPECT_THAT(ShowCluster(cluster), HasSubstr("unresponsive"));
 }
 
 TEST(Show, ExitStatusTellsCandidateFromMachine) {

@@ -22,6 +22,7 @@
 #include "tools/warpsmith/commands.h"
 #include "tools/warpsmith/kept.h"
 #include "tools/warpsmith/programs.h"
+#include "tools/warpsmith/up_marker.h"
 #include "tools/warpsmith/waiting.h"
 
 namespace warpsmith {
@@ -52,6 +53,8 @@ class House {
     fs::remove(directory_ / "address", ignored);
     fs::remove(directory_ / "coordinator" / "address", ignored);
     fs::remove(directory_ / "gateway" / "address", ignored);
+    (void)MarkUpRunning(directory_);  // The marker only improves other commands' messages.
+    found_by_ = PointCurrentHere();
 
     redis_ = Keep("redis", [this] { return RedisOptions(); });
     coordinator_ = Keep("coordinator", [this] { return CoordinatorOptions(); });
@@ -61,7 +64,8 @@ class House {
       WaitForStop(signals_, std::chrono::milliseconds(500));
     if (signals_.requested())
       Notice(
-          fmt::format("ending; workers may finish what they evaluate, for {} s", kDrain.count()));
+          fmt::format("stopping; workers have {} s to finish their evaluations", kDrain.count()));
+    UnmarkUpRunning(directory_);
     fs::remove(directory_ / "address", ignored);
     fs::remove(directory_ / "gateway" / "address", ignored);
     StopAll();
@@ -172,7 +176,9 @@ class House {
     return WithLog("coordinator",
                    {coordinator_program_, "--listen", address_.empty() ? options_.listen : address_,
                     "--directory", (directory_ / "coordinator").string(), "--redis",
-                    "unix:" + redis_socket_.string(), "--keys", KeyOf("coordinator")},
+                    "unix:" + redis_socket_.string(), "--keys", KeyOf("coordinator"),
+                    "--up-starts-workers", options_.workers > 0 ? "true" : "false",
+                    "--up-starts-learner", learner_program_.empty() ? "false" : "true"},
                    "coordinator");
   }
 
@@ -275,7 +281,6 @@ class House {
       Notice("no HTTP: a cluster with keys needs " + Tokens().string() +
              " for that, with lines like `submitter NAME SECRET`");
     const std::string http = AwaitGateway();
-    const std::string found_by = PointCurrentHere();
     // Last: whoever waits for this file may use everything else.
     RETURN_IF_ERROR(WriteFileAtomically(directory_ / "address", address_ + "\n"));
     (void)WriteStdout(fmt::format(  // lost, the servers go on
@@ -284,7 +289,7 @@ class House {
         "Ctrl-C ends it; other commands find it by {}{}\n",
         address_, options_.device, options_.workers, options_.workers == 1 ? "" : "s",
         (directory_ / "logs").string(),
-        http.empty() ? "" : fmt::format("Web page, and HTTP for programs: {}\n", http), found_by,
+        http.empty() ? "" : fmt::format("Web page and HTTP API: {}\n", http), found_by_,
         options_.keys.empty() ? "" : ", and need WARPSMITH_KEYS=" + KeyOf("client")));
     return {};
   }
@@ -312,8 +317,9 @@ class House {
       return by_link;
     if (fs::exists(fs::symlink_status(link, error)) && !fs::is_symlink(link, error)) return anyhow;
     const fs::path other = fs::weakly_canonical(link, error);
-    if (fs::exists(other / "address") && !LockDirectory(other, "`warpsmith up`"))
-      return fmt::format("{}, for {} is that of {}", anyhow, kCurrent, other.string());
+    if ((fs::exists(other / "address") || UpIsRunning(other)) &&
+        !LockDirectory(other, "`warpsmith up`"))
+      return fmt::format("{}, because {} points to {}", anyhow, kCurrent, other.string());
     fs::create_directories(link.parent_path(), error);
     const fs::path fresh = link.string() + ".new";
     fs::remove(fresh, error);
@@ -358,6 +364,7 @@ class House {
   StopSignals signals_;
   std::string redis_program_, coordinator_program_, worker_program_, learner_program_;
   std::string gateway_program_, puller_program_;
+  std::string found_by_;  // Describes how other commands find this cluster.
   TempDirectory socket_directory_, model_sockets_;
   ModelList models_;
   fs::path redis_socket_;
@@ -377,7 +384,7 @@ Result<int> RunUp(const UpOptions& options) {
   if (error) return Fail(ErrorCode::kInvalidInput, options.directory + ": " + error.message());
   if (std::getenv(kMetrics) != nullptr) {
     fmt::print(stderr,
-               "warpsmith up: {} is not used, for each process needs a port of its own: write "
+               "warpsmith up: {} is not used, because each process needs its own port: write "
                "`metrics = \"HOST:PORT\"` into {}/coordinator.toml, worker.toml or learner.toml\n",
                kMetrics, directory.string());
     ::unsetenv(kMetrics);

@@ -68,6 +68,7 @@ def test(folder):
                              env={**os.environ, "WARPSMITH_METRICS": "what is meant for one process"})
     try:
         await_("the address file", lambda: (folder / "runs/house/address").exists())
+        assert (folder / "runs/current/up.pid").read_text() == str(house.pid)
         await_("a worker", lambda: "(simulated)" in warpsmith(folder, "status"))
         second = warpsmith(folder, "up", "--directory", "runs/house", expect=5)
         assert "another `warpsmith up` runs" in second, second
@@ -103,7 +104,7 @@ def test(folder):
         await_("lists that no device will do for", lambda: 100 == sum(
             waiting["candidates"] for waiting in json.loads(warpsmith(folder, "status", "--json"))["lists"]
             if "(model Z9000)" in waiting["problem"]))
-        assert "nothing of a suite start " in warpsmith(folder, "cancel", "--suite", "start")
+        assert "suite start has no active work" in warpsmith(folder, "cancel", "--suite", "start")
         assert "suite starter: cancelled; runs: 0" in warpsmith(folder, "cancel", "--suite", "starter")
         assert run.wait(DEADLINE) != 0
 
@@ -137,6 +138,8 @@ def test(folder):
         assert "run 1 (random, policy random, device simulated): complete" in out, out
         assert CONFIRMED.search(out), out
         assert "device simulated" in warpsmith(folder, "status", "1")
+        for shown in (out, warpsmith(folder, "status", "1"), warpsmith(folder, "status")):
+            assert re.search(r"\dx confirmed +(on )?starter/", shown), shown
         assert CONFIRMED.search(warpsmith(folder, "best", "1", "--export", "kernels"))
         assert list((folder / "kernels").glob("*.cu")), "no kernel was exported"
         assert json.loads(warpsmith(folder, "best", "1", "--json"))["rows"][0]["evaluation"]["outcome"]["correct"]
@@ -144,7 +147,7 @@ def test(folder):
         assert record["depth"] == "confirm", "the record is that of the confirmation"
         assert "no run 9" in warpsmith(folder, "status", "9", expect=2)
         assert "numbered from 1 to" in warpsmith(folder, "explain", "1")
-        assert "a model of costs" in warpsmith(folder, "explain", "1", "7")
+        assert "a cost model" in warpsmith(folder, "explain", "1", "7")
         assert "no evaluation 99999" in warpsmith(folder, "explain", "1", "99999", expect=2)
         assert "nothing was run" in warpsmith(folder, "replay", "1", "7", expect=2)
 
@@ -155,6 +158,9 @@ def test(folder):
         left = [pid for pid in everybody if alive(pid)]
         assert not left, [command_of(pid) for pid in left]
         assert "no coordinator is known" in warpsmith(folder, "status", expect=2)
+        assert not (folder / "runs/house/up.pid").exists()
+        (folder / "runs/house/up.pid").write_text(str(os.getpid()))  # as if an `up` had no address yet
+        assert "is still starting" in warpsmith(folder, "status", expect=4)
     except BaseException:
         log.seek(0)
         print(log.read())

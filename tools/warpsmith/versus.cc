@@ -39,21 +39,19 @@ std::optional<Versus> Compared(const Evaluation& one, const Evaluation& other) {
   const Interval interval{middle - std::sqrt(below) / cases, middle,
                           middle + std::sqrt(above) / cases, /*known=*/true};
   return Versus{std::exp(middle), std::exp(interval.low), std::exp(interval.high),
-                Compare(interval, /*wilcoxon_p=*/0, std::sqrt(noise) / cases)};
+                Compare(interval, /*wilcoxon_p=*/0, std::sqrt(noise) / cases),
+                NoiseMargin(std::sqrt(noise) / cases)};
 }
 
 std::string Sentence(const Versus& versus, const std::string& one, const std::string& other) {
-  switch (versus.comparison) {
-    case Comparison::kFaster:
-      return fmt::format("{} is {:.3g} times as fast as {} ({:.3g} to {:.3g})", other,
-                         versus.speedup, one, versus.low, versus.high);
-    case Comparison::kSlower:
-      return fmt::format("{} is {:.3g} times as fast as {} ({:.3g} to {:.3g})", one,
-                         1 / versus.speedup, other, 1 / versus.high, 1 / versus.low);
-    case Comparison::kTie: break;
-  }
-  return fmt::format("{} and {} cannot be told apart: {:.3g} times as fast ({:.3g} to {:.3g})", one,
-                     other, versus.speedup, versus.low, versus.high);
+  const bool second = versus.speedup >= 1;
+  const std::string &faster = second ? other : one, &slower = second ? one : other;
+  const std::string figures = fmt::format(
+      "{:.3f}x the speed of {} (95 % interval {:.3f} to {:.3f}, noise margin {:.1f} %)",
+      second ? versus.speedup : 1 / versus.speedup, slower, second ? versus.low : 1 / versus.high,
+      second ? versus.high : 1 / versus.low, 100 * versus.margin);
+  if (versus.comparison != Comparison::kTie) return faster + " is faster: " + figures;
+  return fmt::format("tie: {} measured {}, which is within the noise", faster, figures);
 }
 
 }  // namespace warpsmith

@@ -15,14 +15,15 @@ struct Versus {
   double high = 0;
   Comparison comparison =
       Comparison::kTie;  // by the rule that candidates and baselines are held to
+  double margin = 0;     // The interval must clear 1 by this fraction, or the result is a tie.
 };
 
 // The baseline stands between them, so that a machine that is slower for both does no harm.
 // Nothing: not both are correct and timed over the same cases by the same kind of device.
 std::optional<Versus> Compared(const Evaluation& one, const Evaluation& other);
 
-// "b.cu is 1.12 times as fast as a.cu (1.09 to 1.15)": whichever is faster comes first. Else "a.cu
-// and b.cu cannot be told apart: ...".
+// Returns "b.cu is faster: 1.120x the speed of a.cu (95 % interval 1.090 to 1.150, noise margin
+// 1.0 %)". A tie starts with "tie: " and names the file that measured faster.
 std::string Sentence(const Versus& versus, const std::string& one, const std::string& other);
 
 }  // namespace warpsmith

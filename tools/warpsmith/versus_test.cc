@@ -54,12 +54,18 @@ TEST(Versus, WhoeverIsFasterComesFirstAndATieIsSaid) {
                    fast = CorrectWith({Timed(kSmall, 3, 0.01)}),
                    same = CorrectWith({Timed(kSmall, 2.01, 0.01)}),
                    noisy = CorrectWith({Timed(kSmall, 3, 0.01, 0.2)});
-  EXPECT_EQ(Sentence(*Compared(slow, fast), "a", "b"),
-            "b is 1.5 times as fast as a (1.48 to 1.52)");
-  EXPECT_EQ(Sentence(*Compared(fast, slow), "a", "b"),
-            "a is 1.5 times as fast as b (1.48 to 1.52)");
+  EXPECT_EQ(
+      Sentence(*Compared(slow, fast), "a", "b"),
+      "b is faster: 1.500x the speed of a (95 % interval 1.479 to 1.521, noise margin 1.0 %)");
+  EXPECT_EQ(
+      Sentence(*Compared(fast, slow), "a", "b"),
+      "a is faster: 1.500x the speed of b (95 % interval 1.479 to 1.521, noise margin 1.0 %)");
   EXPECT_THAT(Sentence(*Compared(slow, same), "a", "b"),
-              testing::StartsWith("a and b cannot be told apart"));
+              testing::StartsWith("tie: b measured 1.005x the speed of a ("));
+  EXPECT_THAT(Sentence(*Compared(same, slow), "a", "b"),
+              testing::StartsWith("tie: a measured 1.005x the speed of b ("));
+  EXPECT_THAT(Sentence(*Compared(slow, noisy), "a", "b"),
+              testing::HasSubstr("noise margin 60.0 %"));
   EXPECT_EQ(Compared(slow, noisy)->comparison, Comparison::kTie);
 }
 

@@ -13,10 +13,10 @@ Result<int> RunDrain(const DrainOptions& options) {
   ASSIGN_OR_RETURN(auto client, Client::Connect(options.coordinator));
   ASSIGN_OR_RETURN(const auto worker, client.Ask<WorkerStatus>(DrainWorker{
                                           options.worker, std::chrono::seconds(options.grace_s)}));
-  RETURN_IF_ERROR(WriteStdout(fmt::format(
-      "{} leaves: it gets nothing more, and holds {} job{}. `warpsmith status` shows it "
-      "until it is gone.\n",
-      worker.place, worker.jobs_leased, worker.jobs_leased == 1 ? "" : "s")));
+  RETURN_IF_ERROR(WriteStdout(
+      fmt::format("{} is draining: it gets no new work, and holds {} job{}. `warpsmith status` "
+                  "shows it until it exits.\n",
+                  worker.place, worker.jobs_leased, worker.jobs_leased == 1 ? "" : "s")));
   return 0;
 }
 

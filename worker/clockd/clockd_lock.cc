@@ -32,7 +32,7 @@ Result<GpuState> ClockdLock::Say() {
     return std::move(seen->gpus[0]);
   }
   clockd_.reset();
-  lost_ = seen ? "clockd tells of another GPU" : seen.error().message;
+  lost_ = seen ? "clockd replied about another GPU" : seen.error().message;
   return Fail(ErrorCode::kUnavailable, lost_);
 }
 

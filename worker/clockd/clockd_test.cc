@@ -114,7 +114,7 @@ TEST_F(Clockd, AClientThatIsKilledGivesBackAtOnce) {
   }
   ASSERT_TRUE(Soon([&] { return host.Locked(kFirst) == 1980; }));
   ClockdClient other = Connect();
-  EXPECT_THAT(Lock(other, kFirst).uuid, HasSubstr("somebody else"));
+  EXPECT_THAT(Lock(other, kFirst).uuid, HasSubstr("another client"));
   EXPECT_EQ(Lock(other, kSecond, 1410).locked_mhz, 1410u);
   kill(client, SIGKILL);
   waitpid(client, nullptr, 0);
@@ -279,7 +279,7 @@ TEST_F(Clockd, WhenNvmlBreaksItEndsAndTheNextOneUndoes) {
   ClockdClient client = Connect();
   ASSERT_EQ(Lock(client, kFirst).locked_mhz, 1980u);
   host.Set("code", 999);
-  EXPECT_THAT(Lock(client, kFirst).uuid, HasSubstr("has to start again"));
+  EXPECT_THAT(Lock(client, kFirst).uuid, HasSubstr("restart it"));
   EXPECT_EQ(host.Status(), ExitStatus(ErrorCode::kUnavailable)) << host.Log();
   EXPECT_FALSE(host.Start()) << "still broken";
   host.Unset("code");

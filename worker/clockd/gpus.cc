@@ -30,8 +30,7 @@ Status Check(int code, const std::string& doing) {
     case 9:
     case 999:
       return fail(ErrorCode::kUnavailable,
-                  "NVML works no more in this process, which has to start again; in a container, "
-                  "the container");
+                  "NVML is no longer usable in this process: restart it, or its container");
     default: return fail(ErrorCode::kInternal, "it failed");
   }
 }

@@ -20,9 +20,8 @@ Result<std::vector<std::string>> Notes::Read() const {
       gpus.push_back(name);
   }
   if (error)
-    return Fail(ErrorCode::kInternal,
-                "cannot read " + folder_.string() +
-                    ", which says what clocks to give back: " + error.message());
+    return Fail(ErrorCode::kInternal, "cannot read " + folder_.string() +
+                                          ", which lists the clocks to reset: " + error.message());
   return gpus;
 }
 

@@ -21,7 +21,8 @@ Status SendPacket(int socket, std::string_view bytes) {
   if (::send(socket, bytes.data(), bytes.size(), MSG_DONTWAIT | MSG_NOSIGNAL) >= 0) return {};
   if (errno == EAGAIN || errno == EWOULDBLOCK)
     return Fail(ErrorCode::kExhausted, "the peer does not read");
-  return Fail(ErrorCode::kUnavailable, std::string("the peer is gone: ") + std::strerror(errno));
+  return Fail(ErrorCode::kUnavailable,
+              std::string("the peer disconnected: ") + std::strerror(errno));
 }
 
 Result<std::optional<std::string>> ReceivePacket(int socket, size_t most) {
@@ -32,7 +33,7 @@ Result<std::optional<std::string>> ReceivePacket(int socket, size_t most) {
   if (size < 0 && errno == ECONNRESET) size = receive();
   if (size < 0 && (errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR))
     return std::optional<std::string>();
-  if (size <= 0) return Fail(ErrorCode::kUnavailable, "the peer is gone");
+  if (size <= 0) return Fail(ErrorCode::kUnavailable, "the peer disconnected");
   if (static_cast<size_t>(size) > most)
     return Fail(ErrorCode::kCorrupt, "a message of " + std::to_string(size) + " bytes");
   bytes.resize(static_cast<size_t>(size));

@@ -54,7 +54,7 @@ Status ClockServer::Listen() {
     return failed("cannot listen on");
   if (::chmod(address.sun_path, 0660) != 0 ||
       ::chown(address.sun_path, options_.peers.user, options_.peers.group) != 0)
-    return failed("cannot give away");
+    return failed("cannot change the owner of");
   if (::listen(listener_.get(), 64) != 0) return failed("cannot listen on");
   return {};
 }
@@ -110,7 +110,7 @@ void ClockServer::Accept() {
     return refuse("process " + std::to_string(peer->pid) + " of user " +
                   std::to_string(peer->user) +
                   " may not lock clocks: clockd's --user or --group must name it");
-  if (connections_.size() >= kMostConnections) return refuse("too many hold a connection");
+  if (connections_.size() >= kMostConnections) return refuse("too many connections");
   connections_.emplace(++last_, std::move(socket));
 }
 
@@ -130,7 +130,7 @@ Status ClockServer::Hear(Connection from, TimePoint now) {
   }
   if (const auto* lock = std::get_if<LockClock>(&*message)) return Lock(from, *lock, now);
   if (!std::holds_alternative<AskGpus>(*message)) {
-    Say(from, ClockRefused{"this clockd is of another release and does not know that question"});
+    Say(from, ClockRefused{"this clockd is of another release and does not support that request"});
     return {};
   }
   const auto all = gpus_.List();

@@ -117,18 +117,18 @@ std::optional<ToolCall> Episode::Call(const ToolRequest& request) {
     return call;
   };
   if (request.name == kBudgetTool) {
-    call.result = fmt::format("{} of {} candidates are left, and {} steps", turns_left(), turns_,
+    call.result = fmt::format("{} of {} submissions and {} steps are left", turns_left(), turns_,
                               kMaxSteps - done_.steps);
     return call;
   }
   if (std::ranges::find(tools_, request.name, &Tool::name) == tools_.end()) {
     std::string names(kBudgetTool);
     for (const Tool* tool : tools_) names += ", " + std::string(tool->name);
-    return refused("there is no tool of this name; there is: " + names);
+    return refused("unknown tool; the tools are: " + names);
   }
   // What was generated and not judged was a call.
   if (done_.generations - done_.evaluations > calls_)
-    return refused("no calls are left: write the candidate that is to be judged");
+    return refused("no tool calls are left: submit the final candidate");
   if (request.name == "prelude") {
     call.result = prelude_;
     return call;

@@ -15,7 +15,7 @@ namespace {
 constexpr size_t kLog = 4096;  // characters of a compiler's message
 
 tl::unexpected<Error> Malformed(const std::string& why) {
-  return Fail(ErrorCode::kInvalidInput, "the call cannot be read: " + why);
+  return Fail(ErrorCode::kInvalidInput, "invalid tool call: " + why);
 }
 
 std::string Timings(const Correct& correct) {
@@ -26,7 +26,7 @@ std::string Timings(const Correct& correct) {
       dims.push_back(fmt::format("{}={}", name, size));
     text += fmt::format("\n{}: {:.1f} us, PyTorch {:.1f} us", fmt::join(dims, ", "), m.candidate_us,
                         m.baseline_us);
-    if (m.floor_us > 0) text += fmt::format(", no kernel can take less than {:.1f} us", m.floor_us);
+    if (m.floor_us > 0) text += fmt::format(", roofline bound {:.1f} us", m.floor_us);
   }
   return text;
 }
@@ -35,10 +35,10 @@ std::string Timings(const Correct& correct) {
 
 Result<WantedEvaluation> ReadCall(const ToolRequest& request) {
   const Json arguments = Json::parse(request.arguments, nullptr, false);
-  if (!arguments.is_object()) return Malformed("its arguments are no JSON object");
+  if (!arguments.is_object()) return Malformed("the arguments are not a JSON object");
   const auto candidate = arguments.find("candidate");
   if (candidate == arguments.end() || !candidate->is_string())
-    return Malformed("`candidate` is to be the whole text of one");
+    return Malformed("`candidate` must be a string with the complete source");
   WantedEvaluation wanted{.candidate = CandidateIn(candidate->get<std::string>()),
                           .depth = Depth::kVerify};
   wanted.compile_only = request.name == "compile";
@@ -47,9 +47,9 @@ Result<WantedEvaluation> ReadCall(const ToolRequest& request) {
   if (request.name != "look") return wanted;
   const auto index = arguments.find("index");
   if (index == arguments.end() || !index->is_array() || index->empty())
-    return Malformed("`index` is to be an element's, as [0, 31]");
+    return Malformed("`index` must be an element's index, such as [0, 31]");
   for (const Json& at : *index) {
-    if (!at.is_number_integer()) return Malformed("`index` is to hold whole numbers");
+    if (!at.is_number_integer()) return Malformed("`index` must hold integers");
     wanted.look.push_back(at.get<int64_t>());
   }
   return wanted;

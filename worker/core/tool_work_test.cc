@@ -42,10 +42,10 @@ TEST_F(WorkerStory, WhoCallsToolsBadlyOrWithoutEndIsToldSo) {
   Welcome();
   Assign(5, WithTools(Rollout(0, 1)));
   const std::pair<ToolRequest, const char*> calls[] = {
-      {{"compile", "{\"candidate\": \"cut"}, "no JSON object"},
+      {{"compile", "{\"candidate\": \"cut"}, "not a JSON object"},
       {{"profile", kArguments}, "there is: budget, compile, measure, look"},
       {{"look", R"({"candidate": "x", "index": 7})"}, "`index`"},
-      {{"compile", kArguments}, "no calls are left"}};
+      {{"compile", kArguments}, "no tool calls are left"}};
   for (const auto& [call, told] : calls) {
     PolicyAnswers({.next = call});
     const Steps steps = StepsOf(5);

@@ -20,7 +20,7 @@ void WorkerCore::Impl::On(AssignJob&& assign) {
   if (!link.registered() || assign.fence.epoch < link.epoch()) return;
   if (WorkerJob* held = Find(assign.job)) {
     if (assign.fence <= held->fence) return;  // a copy of a grant
-    Drop(assign.job, "granted again under another fence");
+    Drop(assign.job, "reassigned with a new fence");
   }
   auto refuse = [&](InfrastructureKind kind, std::string why) {
     Send(JobFailed{assign.job, assign.fence, kind, std::move(why)});
@@ -29,13 +29,13 @@ void WorkerCore::Impl::On(AssignJob&& assign) {
     return refuse(InfrastructureKind::kInternal, known.error().message);
   if (drain_deadline)
     return Send(JobFailed{assign.job, assign.fence, InfrastructureKind::kWorkerLost,
-                          "the worker is leaving", false, true});
+                          "the worker is draining", false, true});
   if (jobs.size() >= options.capacity + kCapacitySlack) {
-    return refuse(InfrastructureKind::kInternal, "the worker holds all the jobs it can");
+    return refuse(InfrastructureKind::kInternal, "the worker is at capacity");
   }
   if (assign.device_index < 0 ||
       static_cast<size_t>(assign.device_index) >= options.devices.size()) {
-    return refuse(InfrastructureKind::kDeviceLost, "the worker has no such lane");
+    return refuse(InfrastructureKind::kDeviceLost, "the worker has no such device slot");
   }
   TaskPtr task;
   if (const auto known = tasks.find(assign.task); known != tasks.end()) task = known->second;

@@ -79,7 +79,7 @@ void WorkerCore::Impl::PollLink() {
   if (link.RegisterDue(now)) Register();
   if (link.Fenced(now, HoldsUnfinished())) {
     Say("fenced", {{"jobs", std::to_string(jobs.size())},
-                   {"why", "no word from the coordinator for a lease time"}});
+                   {"why", "no reply from the coordinator within the lease time"}});
     std::vector<JobId> unfinished;
     for (const auto& [id, job] : jobs)
       if (!job.Finished()) unfinished.push_back(id);

@@ -220,7 +220,7 @@ TEST_F(WorkerStory, APolicyMayEndAnEpisodeAndCallTools) {
   PolicyAnswers({.next = EpisodeOver{}});
   const Steps steps = StepsOf(5);
   ASSERT_EQ(steps.size(), 5u);
-  EXPECT_EQ(std::get<ToolCall>(steps[1]).result, "3 of 3 candidates are left, and 999 steps");
+  EXPECT_EQ(std::get<ToolCall>(steps[1]).result, "3 of 3 submissions and 999 steps are left");
   EXPECT_TRUE(std::get<ToolCall>(steps[3]).failed);
   EXPECT_TRUE(Sent<StepsDone>().back().ended);
   EXPECT_TRUE(evaluate_.empty());

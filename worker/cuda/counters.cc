@@ -43,7 +43,7 @@ Status Counters::Schedule(const std::string& chip) {
   begin.pChipName = chip.c_str();
   if (cupti_.cuptiProfilerHostInitialize(&begin) != CUPTI_SUCCESS)
     return Fail(ErrorCode::kMissing,
-                "this CUPTI knows no counters of the chip " + chip + ": a newer one may");
+                "this CUPTI has no counters for the chip " + chip + ": try a newer version");
   host_ = begin.pHostObject;
 
   for (const Metric& metric : kMetrics) {

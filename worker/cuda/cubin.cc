@@ -34,7 +34,7 @@ Result<Cubin> Cubin::Parse(std::string_view bytes) {
   if (!Read(bytes, 0, header) || std::memcmp(header.e_ident, ELFMAG, SELFMAG) != 0 ||
       header.e_ident[EI_CLASS] != ELFCLASS64 || header.e_ident[EI_DATA] != ELFDATA2LSB ||
       header.e_machine != kMachineCuda || header.e_shentsize != sizeof(Elf64_Shdr))
-    return Fail(ErrorCode::kCorrupt, "the binary is no cubin: compile the candidate again");
+    return Fail(ErrorCode::kCorrupt, "the binary is not a cubin: compile the candidate again");
   Cubin cubin;
   cubin.bytes_ = bytes;
   cubin.table_offset_ = header.e_shoff;
@@ -43,11 +43,11 @@ Result<Cubin> Cubin::Parse(std::string_view bytes) {
   const auto name_bytes = names ? cubin.Bytes(*names) : std::nullopt;
   if (!name_bytes)
     return Fail(ErrorCode::kCorrupt,
-                "the cubin's section table is cut: compile the candidate again");
+                "the cubin's section table is truncated: compile the candidate again");
   cubin.names_ = *name_bytes;
   for (uint64_t i = 0; i < cubin.count_; ++i) {
     const auto section = cubin.ReadSection(i);
-    if (!section) return Fail(ErrorCode::kCorrupt, "the cubin's section table is cut");
+    if (!section) return Fail(ErrorCode::kCorrupt, "the cubin's section table is truncated");
     if (IsGlobalData(section->name))
       cubin.global_bytes_ = SumOrMost(cubin.global_bytes_, section->size);
   }

@@ -334,8 +334,8 @@ Result<std::vector<double>> CudaOracleDevice::Time(size_t count,
     if (runs->held) return std::move(runs->run_us);
   }
   return Fail(ErrorCode::kTimeout,
-              "the reference cannot be timed: it waits for the device, or takes more than 50 ms to "
-              "enqueue");
+              "the reference cannot be timed: it synchronizes with the device, or takes more than "
+              "50 ms to enqueue");
 }
 
 }  // namespace warpsmith

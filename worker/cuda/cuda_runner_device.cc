@@ -181,7 +181,7 @@ RunnerDevice::Reply CudaRunnerDevice::Bind(const BindBuffers& buffers, std::span
   }
   if (buffers.buffers.size() != plan_.buffers.size()) {
     Forget(set);
-    return OracleMistake("a set has another number of buffers than the plan");
+    return OracleMistake("a buffer set and the plan have different numbers of buffers");
   }
   if (const auto old = sets_.find(buffers.set); old != sets_.end()) {
     context_->driver().cuCtxSynchronize();
@@ -286,7 +286,7 @@ RunnerDevice::Reply CudaRunnerDevice::Run(const RunPlan& run) {
 
 Profiled CudaRunnerDevice::Profile(const ProfilePlan& plan) {
   if (use_ != Use::kProfiles)
-    return {.unavailable = "no runner that reads counters came up; the worker's log says why"};
+    return {.unavailable = "no profiling runner started; see the worker's log"};
   const auto found = sets_.find(plan.set);
   if (found == sets_.end()) return {.unavailable = fmt::format("set {} is not bound", plan.set)};
   const std::vector<Bound>& set = found->second;

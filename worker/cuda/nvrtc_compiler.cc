@@ -213,7 +213,7 @@ CompileResult CompileCandidate(const CompileRequest& request) {
       kernel.max_threads_per_block = std::min(kernel.max_threads_per_block, *declared);
     if (kernel.local_bytes > kMaxLocalBytes)
       return Outcome(ResourceError{
-          fmt::format("{} takes {} bytes of local memory a thread; at most {} are allowed",
+          fmt::format("{} takes {} bytes of local memory per thread; at most {} are allowed",
                       kernel.name, kernel.local_bytes, kMaxLocalBytes)});
     compiled.kernels.push_back(std::move(kernel));
   }

@@ -90,15 +90,15 @@ TEST(NvrtcCompiler, ErrorsNameTheAuthorsLines) {
 
 TEST(NvrtcCompiler, AKernelThatThePlanNamesButTheTextLacksIsNamed) {
   EXPECT_THAT(Failure(Compile(CandidateText("__global__ void other(float* x, float* y) {}"))),
-              "compile_error: launch plan: the text defines no kernel `k`; it defines other");
+              "compile_error: launch plan: the source defines no kernel `k`; it defines other");
   EXPECT_THAT(Failure(Compile(CandidateText(
                   "template <int N> __global__ void k(float* x, float* y) { y[0] = N; }"))),
               "compile_error: launch plan: kernel `k` is a template; write its arguments, as k<8>");
   EXPECT_THAT(Failure(Compile(CandidateText("__global__ void k(float* x, float* y) {}\n"
                                             "__global__ void k(int* x, int* y) {}"))),
-              AllOf(HasSubstr("`k` stands for 2 functions"), Not(HasSubstr("warpsmith"))));
+              AllOf(HasSubstr("`k` has 2 overloads"), Not(HasSubstr("warpsmith"))));
   EXPECT_THAT(Failure(Compile(CandidateText("__device__ void k(float* x, float* y) {}"))),
-              HasSubstr("`k` is no kernel but a __device__ function"));
+              HasSubstr("`k` is a __device__ function, not a kernel"));
 }
 
 TEST(NvrtcCompiler, WhatEveryAuthorExpectsIsThere) {

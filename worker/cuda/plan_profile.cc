@@ -141,7 +141,8 @@ Status Profiler::Collect() {
   for (size_t pass = 0; !all; ++pass) {
     if (pass == kMostPasses)
       return Fail(ErrorCode::kInternal,
-                  fmt::format("after {} passes of {} CUPTI wants more", pass, counters_->passes()));
+                  fmt::format("CUPTI is not done after {} passes, although it planned {}", pass,
+                              counters_->passes()));
     RETURN_IF_ERROR(Run(plan_.prepare));
     CUPTI_PARAMS(CUpti_RangeProfiler_Start, start);
     start.pRangeProfilerObject = ranges_;

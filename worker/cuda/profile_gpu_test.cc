@@ -53,7 +53,7 @@ class CudaProfile : public testing::Test {
 TEST_F(CudaProfile, ARunnerThatTimesReadsNoCounters) {
   Copying copying(CudaRunnerDevice::Use::kRuns, 1 << 20);
   ASSERT_TRUE(copying.started) << copying.rig.why_not().message;
-  EXPECT_THAT(copying.Profile().unavailable, HasSubstr("no runner that reads counters"));
+  EXPECT_THAT(copying.Profile().unavailable, HasSubstr("no profiling runner"));
 }
 
 TEST_F(CudaProfile, TimesAgreeWithEventsFromTwentyMicrosecondsOn) {

@@ -38,8 +38,8 @@ Status Open() {
     const char* why = dlerror();
     return Fail(
         ErrorCode::kMissing,
-        fmt::format("libtorch's CUDA half does not open ({}): install the nvidia packages that "
-                    "torch wants, or set WARPSMITH_TORCH_LIB to a whole torch's lib/",
+        fmt::format("libtorch's CUDA library does not load ({}): install the nvidia packages that "
+                    "torch requires, or set WARPSMITH_TORCH_LIB to the lib/ of a complete torch",
                     why == nullptr ? library : why));
   }
   return {};

@@ -143,18 +143,16 @@ std::optional<std::string> NameProblem(const std::string& kernel,
   if (found == nullptr) {
     // A macro may define kernels that no reader sees.
     if (known.empty()) return std::nullopt;
-    return fmt::format("the text defines no kernel `{}`; it defines {}", kernel, known);
+    return fmt::format("the source defines no kernel `{}`; it defines {}", kernel, known);
   }
   if (!found->kernel)
-    return fmt::format("`{}` is no kernel but a __device__ function; write __global__", kernel);
+    return fmt::format("`{}` is a __device__ function, not a kernel; write __global__", kernel);
   if (overloads.size() > 1)
-    return fmt::format(
-        "`{}` stands for {} functions with different parameters; give the kernel a "
-        "name of its own",
-        kernel, overloads.size());
+    return fmt::format("`{}` has {} overloads; give the kernel a unique name", kernel,
+                       overloads.size());
   if (!found->parameters_of_template)
     return named_arguments
-               ? std::optional(fmt::format("kernel `{}` is no template; write {}", kernel, base))
+               ? std::optional(fmt::format("kernel `{}` is not a template; write {}", kernel, base))
                : std::nullopt;
   const std::string example = ExampleArguments(*found->parameters_of_template);
   if (!named_arguments)

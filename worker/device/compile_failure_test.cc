@@ -36,19 +36,18 @@ TEST(ExplainFailure, APlanThatNamesATemplateIsToldWhatToWrite) {
             "launch plan: `k<float>` does not fit the template k<int N>; write arguments such as "
             "k<8>");
   EXPECT_EQ(Named("k<8>", "__global__ void k(float* y) {}"),
-            "launch plan: kernel `k<8>` is no template; write k");
+            "launch plan: kernel `k<8>` is not a template; write k");
 }
 
 TEST(ExplainFailure, APlanThatNamesSeveralFunctionsOrNoneIsToldWhich) {
   EXPECT_EQ(Named("k", "__global__ void k(float* y) {}\n__global__ void k(int* y) {}"),
-            "launch plan: `k` stands for 2 functions with different parameters; give the kernel a "
-            "name of its own");
+            "launch plan: `k` has 2 overloads; give the kernel a unique name");
   EXPECT_EQ(Named("k",
                   "__global__ void one(float*);\n__global__ void one(float* y) {}\n"
                   "__device__ int f() { return 1; } __global__ void two() {}"),
-            "launch plan: the text defines no kernel `k`; it defines one, two");
+            "launch plan: the source defines no kernel `k`; it defines one, two");
   EXPECT_EQ(Named("f", "__device__ int f() { return 1; }"),
-            "launch plan: `f` is no kernel but a __device__ function; write __global__");
+            "launch plan: `f` is a __device__ function, not a kernel; write __global__");
 }
 
 TEST(ExplainFailure, WhatTheTextDoesNotShowIsSaidByTheCompilersWords) {

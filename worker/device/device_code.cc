@@ -78,8 +78,7 @@ class HostCodeFinder {
     for (const Token& token : tokens_) {
       depth += token.text == "{" ? 1 : token.text == "}" ? -1 : 0;
       if (depth < 0)
-        return fmt::format("what follows the brace that closes more than was opened (line {})",
-                           token.line);
+        return fmt::format("the code after an unmatched closing brace (line {})", token.line);
     }
     if (depth == 0) Walk();
     return found_;
@@ -401,7 +400,7 @@ std::optional<Rejected> CheckDeviceCode(const StrippedText& stripped) {
   for (const Macro& macro : Macros(stripped)) {
     macros.insert(macro.name);
     if (macro.name.starts_with("warpsmith") || macro.name.starts_with("WARPSMITH"))
-      return Rejected{fmt::format("line {}: {}: names that begin with warpsmith are taken",
+      return Rejected{fmt::format("line {}: {}: names that begin with warpsmith are reserved",
                                   macro.line, macro.name)};
     // Else a macro could close the brackets that it is used in.
     if (!BracketsMatch(macro.body))
@@ -414,7 +413,7 @@ std::optional<Rejected> CheckDeviceCode(const StrippedText& stripped) {
     while (end < stripped.code.size() && IsIdentifierCharacter(stripped.code[end])) ++end;
     const std::string name = stripped.code.substr(at, end - at);
     if ((at == 0 || !IsIdentifierCharacter(stripped.code[at - 1])) && IsReserved(name))
-      return Rejected{fmt::format("line {}: {}: names that begin with warpsmith are taken",
+      return Rejected{fmt::format("line {}: {}: names that begin with warpsmith are reserved",
                                   stripped.line[at], name)};
   }
   if (auto rejected = CheckPragmaOperators(stripped)) return rejected;

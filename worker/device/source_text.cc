@@ -60,7 +60,7 @@ std::variant<StrippedText, Rejected> StripText(std::string_view text) {
       // Some join the lines all the same.
       if (next < text.size() && text[next] == '\n')
         return Rejected{fmt::format(
-            "line {}: spaces between a backslash and the end of its line: take them away", line)};
+            "line {}: spaces between a backslash and the end of its line: remove them", line)};
     }
     // Compilers differ on whether it ends a line; a reader of this text must not.
     if (text[i] == '\r' && (i + 1 >= text.size() || text[i + 1] != '\n'))
@@ -121,7 +121,7 @@ std::variant<StrippedText, Rejected> StripText(std::string_view text) {
       return Rejected{fmt::format("line {}: {} outside of comments and literals", lines[i],
                                   c == '$'    ? "a dollar sign"
                                   : c == '\\' ? "a backslash"
-                                              : "a character beyond ASCII")};
+                                              : "a non-ASCII character")};
     put(c, i++);
   }
   return out;

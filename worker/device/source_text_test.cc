@@ -43,7 +43,7 @@ TEST(SourceText, SaysWhatIsWrongAndWhere) {
   EXPECT_THAT(WhyRejected("int a;\n#define F(x) \\ \n  x\n"),
               StartsWith("line 2: spaces between a backslash"));
   EXPECT_THAT(WhyRejected("int a;\n\nint b = 1'x';\n"), StartsWith("line 3: a quote in a number"));
-  EXPECT_THAT(WhyRejected("int caf\xc3\xa9;"), HasSubstr("beyond ASCII"));
+  EXPECT_THAT(WhyRejected("int caf\xc3\xa9;"), HasSubstr("non-ASCII"));
   EXPECT_THAT(WhyRejected("int $a;"), HasSubstr("dollar"));
 }
 

@@ -57,9 +57,9 @@ std::string OwnText(const Fault& fault) {
 std::string FaultText(const Fault& fault, const ResolvedPlan& plan) {
   switch (fault.kind) {
     case FaultKind::kAccess: return AccessText(fault, plan);
-    case FaultKind::kMisaligned: return "misaligned access, or an address that cannot be";
+    case FaultKind::kMisaligned: return "misaligned access, or an invalid address";
     case FaultKind::kIllegal: return "an array index is out of its bounds";
-    case FaultKind::kDivision: return "division of a whole number by zero";
+    case FaultKind::kDivision: return "integer division by zero";
     case FaultKind::kStackOverflow: return "stack overflow";
     case FaultKind::kDivergence: return "divergent barrier: " + OwnText(fault);
     case FaultKind::kTrap: return "trap: " + OwnText(fault);
@@ -87,7 +87,7 @@ std::string PlaceText(const Fault& fault, const ResolvedPlan& plan,
 
 Outcome DescribeDeath(const CandidateDeath& death, const ResolvedPlan& plan,
                       const std::vector<KernelInfo>& kernels) {
-  if (death.forged) return DeviceFault{"it spoke for its runtime: an answer to no command"};
+  if (death.forged) return DeviceFault{"the candidate forged a reply of its runtime"};
   if (death.timed_out || death.signal == SIGXCPU) return Timeout{Stage::kVerify};
   if (death.fault.kind != FaultKind::kNone)
     return DeviceFault{FaultText(death.fault, plan) + PlaceText(death.fault, plan, kernels)};

@@ -126,7 +126,7 @@ ToolResult RunTool(std::vector<std::string> argv, const std::filesystem::path& f
   if (!started)
     return {false, "",
             Missing(started.error().message +
-                    ": the first g++ and linker on the PATH must be the programs, no scripts")};
+                    ": the first g++ and linker on the PATH must be binaries, not scripts")};
   const auto exit = started->Wait(tools.options.limit);
   if (!exit) {
     started->Stop(Duration::zero());

@@ -65,8 +65,7 @@ TEST(HostCompiler, RefusesLaunchesAndHostCode) {
               HasSubstr("host code is not allowed: f (line 10)"));
   EXPECT_THAT(
       WhyRejected(CompileOutcome(With("}\nint f() { return 1; }\nnamespace {"))),
-      HasSubstr("host code is not allowed: what follows the brace that closes more than was "
-                "opened (line 9)"));
+      HasSubstr("host code is not allowed: the code after an unmatched closing brace (line 9)"));
   EXPECT_THAT(WhyRejected(CompileOutcome(With("__host__ void g() {}"))),
               HasSubstr("host code is not allowed: g"));
 }
@@ -147,7 +146,7 @@ TEST(HostCompiler, AKernelOfThePlanThatIsNotInTheText) {
       CompileOutcome(CandidateText("other<4>", "1", "1", "y", "__global__ void k(float* y) {}\n"));
   const auto* error = std::get_if<CompileError>(&outcome);
   ASSERT_NE(error, nullptr) << Describe(outcome);
-  EXPECT_EQ(error->log, "launch plan: the text defines no kernel `other<4>`; it defines k");
+  EXPECT_EQ(error->log, "launch plan: the source defines no kernel `other<4>`; it defines k");
   for (const char* text : {"template <int N> __global__ void k(float* y) { y[0] = N; }\n",
                            "__global__ void k(float* y) {}\n__global__ void k(int* y) {}\n"}) {
     const Outcome unclear = CompileOutcome(CandidateText("k", "1", "1", "y", text));

@@ -146,7 +146,7 @@ TEST(HostEscape, AnAnswerOfItsOwnEndsIt) {
                                "0);",
                                SYS_write),
                    2)),
-      Describe(DeviceFault{"it spoke for its runtime: an answer to no command"}));
+      Describe(DeviceFault{"the candidate forged a reply of its runtime"}));
 }
 
 // What 20 timed runs of a kernel with this body take together.

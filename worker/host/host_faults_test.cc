@@ -133,7 +133,7 @@ TEST(HostFaults, TrapsAssertionsAndDivisionsByZero) {
   EXPECT_TRUE(IsCorrect(lane.Run(
       CandidateText("k", "1", "1", "y", "#define NDEBUG\n#include <cassert>\n" + failing))));
   EXPECT_THAT(FaultOf(RunBody(Hundred(), "y[0] = 7 / (n - 100);")),
-              StartsWith("division of a whole number by zero"));
+              StartsWith("integer division by zero"));
 }
 
 TEST(HostFaults, ADivergentBarrierSaysWhoWaitsWhere) {

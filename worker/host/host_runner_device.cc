@@ -89,7 +89,7 @@ std::optional<Failed> HostRunnerDevice::Command(const host::Command& command,
   if (answer && !has_run_) return Internal(fmt::format("host device: {}", answer->text));
   if (answer) {
     process_.reset();
-    return Failed{DeviceFault{"it wrote over the program that runs it"}, std::move(output)};
+    return Failed{DeviceFault{"the candidate overwrote its runtime's memory"}, std::move(output)};
   }
   const Outcome outcome = DescribeDeath(process_->Death(), plan_, kernels_);
   process_.reset();

@@ -24,7 +24,7 @@ Profile CheckedProfile(const Case& of, const std::vector<std::string>& kernels,
   Profile profile{.profiled_case = of, .unavailable = said.unavailable.substr(0, kMostReasonBytes)};
   if (said.kernels.size() != kernels.size()) {
     if (profile.unavailable.empty())
-      profile.unavailable = fmt::format("the runner told of {} launches, and the plan has {}",
+      profile.unavailable = fmt::format("the runner reported {} launches, and the plan has {}",
                                         said.kernels.size(), kernels.size());
     return profile;
   }

@@ -150,8 +150,10 @@ double AaNoise(std::span<const double> baseline_us, size_t blocks) {
   return 1.96 * 1.2533 * ratio_sigma / std::sqrt(static_cast<double>(blocks));
 }
 
+double NoiseMargin(double noise) { return std::max(0.01, 3 * noise); }
+
 Comparison Compare(const Interval& log_ratio, double wilcoxon_p, double noise) {
-  const double margin = std::log1p(std::max(0.01, 3 * noise));
+  const double margin = std::log1p(NoiseMargin(noise));
   if (!log_ratio.known || wilcoxon_p >= 0.05) return Comparison::kTie;
   if (log_ratio.low > margin) return Comparison::kFaster;
   if (log_ratio.high < -margin) return Comparison::kSlower;

@@ -51,6 +51,9 @@ double AaNoise(std::span<const double> baseline_us, size_t blocks);
 // signed ranks agree (p < 0.05); everything else, an unknown interval included, is a TIE.
 Comparison Compare(const Interval& log_ratio, double wilcoxon_p, double noise);
 
+// Returns the fraction by which an interval must clear 1 for Compare to report a difference.
+double NoiseMargin(double noise);
+
 // A block is void if the baseline strays from its candidate-free time by more than max(2 %, 3
 // sigma) and `slack_us`: what handing over to any other process may cost it, however innocent.
 bool BlockIsVoid(double baseline_us, double free_median_us, double free_sigma_us, double slack_us);

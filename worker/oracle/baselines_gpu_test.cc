@@ -95,7 +95,7 @@ TEST_F(Graphs, WhatIsUpdatedInPlaceIsAsItWasBeforeEachRun) {
 TEST_F(Graphs, AReferenceThatWaitsForTheDeviceHasNoneAndHarmsNothing) {
   const auto waits = MakeReady("torch.softmax(x, -1) * (torch.nonzero(x).size(0) * 0 + 1)");
   ASSERT_FALSE(waits->graph);
-  EXPECT_THAT(waits->graph.error().message, HasSubstr("does not fit into a CUDA graph"));
+  EXPECT_THAT(waits->graph.error().message, HasSubstr("cannot be captured in a CUDA graph"));
   const auto sound = MakeReady("torch.softmax(x, -1)");
   ASSERT_TRUE(sound->graph) << sound->graph.error().message;
   for (auto* baseline : {sound->eager.get(), sound->graph->get()}) {

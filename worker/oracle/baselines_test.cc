@@ -95,7 +95,7 @@ TEST(Baselines, WhatIsWrongWithOneIsToldAndCostsTheCandidateNothing) {
   EXPECT_THAT(Names(correct), ElementsAre("eager", "sound"));
   ASSERT_EQ(correct.missing.size(), 3u);
   EXPECT_EQ(correct.missing[0].baseline, "wrong");
-  EXPECT_THAT(correct.missing[0].why, HasSubstr("other values than eager"));
+  EXPECT_THAT(correct.missing[0].why, HasSubstr("values differ from eager"));
   EXPECT_THAT(correct.missing[1].why, HasSubstr("no_such_thing"));
   EXPECT_THAT(correct.missing[2].why, HasSubstr("it broke"));
 }

@@ -38,7 +38,7 @@ Ending MemoryTooSmall(const ResolvedPlan& plan, const DeviceFacts& device) {
     return NeededBytes(set_bytes, BufferSets(set_bytes, device), elements);
   };
   if (needed(own_bytes + temp_bytes) <= usable) return std::nullopt;
-  const std::string has = std::to_string(usable >> 20) + " MiB of the device's memory serve";
+  const std::string has = std::to_string(usable >> 20) + " MiB of device memory are usable";
   if (needed(own_bytes) <= usable)
     return ResourceError{"temps of " + std::to_string(temp_bytes >> 20) +
                          " MiB: with them the case needs " +

@@ -150,7 +150,8 @@ struct Measuring {
         well_behaved = well_behaved && keeps;
         RETURN_IF_ERROR(Add(*off, exact, i));
       }
-      if (!well_behaved) return Fail(ErrorCode::kInvalidInput, "the reference is not well behaved");
+      if (!well_behaved)
+        return Fail(ErrorCode::kInvalidInput, "the reference is numerically unstable");
     }
     return {};
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/model/input_pattern.h"
 #include "worker/judgement/nearby_case.h"
 #include "worker/oracle/lint.h"
 #include "worker/oracle/pointed_axis.h"
@@ -25,7 +26,8 @@ Ending OnContent(Ending ending, Arrangement how) {
   if (!ending) return ending;
   if (auto* wrong = std::get_if<WrongOutput>(&*ending)) {
     std::string& pattern = wrong->report.pattern;
-    pattern += (pattern.empty() ? "" : "; ") + std::string("on content ") + ToString(how);
+    pattern +=
+        (pattern.empty() ? "" : "; ") + std::string("with inputs ") + InputPattern(ToString(how));
   }
   return ending;
 }
@@ -93,7 +95,7 @@ Ending JudgeOutput(BufferSet& set, size_t output, Comparand c) {
   if (!report) return InfrastructureFrom(report.error());
   if (!*report)
     return Infrastructure{InfrastructureKind::kInternal,
-                          "quick and slow comparison disagree on output " + c.spec->name};
+                          "the fast and the exact comparison disagree on output " + c.spec->name};
   return WrongOutput{std::move(**report)};
 }
 

@@ -55,8 +55,8 @@ Ending WhyNot(const Measurement& measurement) {
   if (measurement.below_floor)
     return Infrastructure{InfrastructureKind::kInternal,
                           label + ": " + std::to_string(measurement.candidate_us) +
-                              " us is below the floor of " + std::to_string(measurement.floor_us) +
-                              " us: masked"};
+                              " us is below the roofline bound of " +
+                              std::to_string(measurement.floor_us) + " us: masked"};
   switch (measurement.validity) {
     case Validity::kValid: return std::nullopt;
     case Validity::kClocksUnverified:
@@ -70,7 +70,7 @@ Ending WhyNot(const Measurement& measurement) {
   return Infrastructure{InfrastructureKind::kTooNoisy,
                         label + ": " + ToString(measurement.validity) + ": " +
                             std::to_string(measurement.candidate_block_us.size()) +
-                            " blocks count, spread " + SpreadText(measurement.candidate_block_us) +
+                            " valid rounds, spread " + SpreadText(measurement.candidate_block_us) +
                             " of the candidate, " + SpreadText(measurement.baseline_block_us) +
                             " of the baseline"};
 }
@@ -104,7 +104,7 @@ Outcome Judge::Run(const EvaluateRequest& request, PartTimes& parts, EvaluateRep
   if (!known) return InfrastructureFrom(known.error());
   EvaluationSteps steps = PlanEvaluation(request.task, device_.facts().kind, request.depth);
   steps.compile_baseline = request.compile_baseline;
-  if (steps.fresh_process) runner_.Discard("a confirmation takes a fresh process");
+  if (steps.fresh_process) runner_.Discard("a confirmation needs a fresh process");
 
   Bench bench{.device = device_,
               .runner = runner_,
@@ -158,8 +158,9 @@ Outcome Judge::Run(Bench& bench, const EvaluationSteps& steps) {
         if (!IsUneven(*outcome) || ++uneven >= steps.rules.uneven_loads)
           return Found(std::move(*outcome), bench.case_at(index));
         // Uneven once may be the machine; each attempt loads the module anew.
-        masked = Infrastructure{InfrastructureKind::kTooNoisy,
-                                Label(bench.case_at(index)) + ": uneven, not in every load"};
+        masked = Infrastructure{
+            InfrastructureKind::kTooNoisy,
+            Label(bench.case_at(index)) + ": uneven run times, but not after every reload"};
         continue;
       }
       auto& [measurements, missing] = std::get<TimedCase>(timed);
@@ -195,7 +196,7 @@ EvaluateReply Judge::Evaluate(const EvaluateRequest& request) {
   // PyTorch's memory in a runner outlives a candidate, who may have written there: what that does
   // to the next one's library steps is not held against it.
   if (library && runner_.shared() && IsRewarded(reply.outcome) && !IsCorrect(reply.outcome)) {
-    runner_.Discard("what a library step gave is tried in a fresh process");
+    runner_.Discard("retrying a library step's failure in a fresh process");
     reply = {.id = request.id};
     judge();
   }

@@ -66,8 +66,8 @@ class GraphKind : public BaselineKind {
       if (failed) why = failed->message;
       if (failed || !made.graph)
         return Fail(ErrorCode::kInvalidInput,
-                    "the reference does not fit into a CUDA graph, as where it waits for the "
-                    "device: " +
+                    "the reference cannot be captured in a CUDA graph, for example because it "
+                    "synchronizes: " +
                         why);
       sets.push_back(std::move(made));
     }

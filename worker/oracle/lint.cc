@@ -190,9 +190,9 @@ class LintedCase {
       if (times.error().code != ErrorCode::kTimeout) return tl::unexpected(times.error());
     }
     return Fail(ErrorCode::kTimeout,
-                "the reference cannot be timed: it waits for the device, or takes too long to "
-                "enqueue; write it without operations that fetch a value or a size from there "
-                "(item, nonzero, bincount, unique, masked_select)");
+                "the reference cannot be timed: it synchronizes with the device, or takes too long "
+                "to enqueue; avoid operations that copy a value or a size to the host (item, "
+                "nonzero, bincount, unique, masked_select)");
   }
 
  private:
@@ -245,10 +245,10 @@ class LintedCase {
     return {.part = Part::kOutput,
             .index = output,
             .text = whole ? guess + " would pass as output " + name +
-                                "; tighten its tolerance or change its content"
+                                "; tighten its tolerance or change its input data"
                           : guess + " would pass in nine of ten elements of output " + name +
                                 " that differ; its values lie too far apart for one tolerance: "
-                                "give it an `atol` for the small ones, or change its content"};
+                                "give it an `atol` for the small ones, or change its input data"};
   }
 
   // Whether some output changes with this input: drawn anew, or, since a sum over many hardly does
@@ -308,7 +308,7 @@ std::optional<TaskProblem> RunCase(const Task& task, const Reference& reference,
                        {ErrorCode::kInvalidInput,
                         "output " + Quoted(task.outputs[*output].name) +
                             " holds NaN, which no candidate can match; write equal_nan: true, or "
-                            "draw content for which the reference is defined"});
+                            "choose input data for which the reference is defined"});
   const auto written = linted->WrittenInput();
   if (!written) return CaseProblem(task, kind, number, written.error());
   if (*written) {

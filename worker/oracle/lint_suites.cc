@@ -229,8 +229,8 @@ class Watch {
     const std::string signal = std::to_string(WIFSIGNALED(ended) ? WTERMSIG(ended) : 0);
     const std::string what = late ? "its reference took more than " + std::to_string(seconds) +
                                         " s; make it finish, or the case smaller"
-                                  : "its reference ended the process that ran it (signal " +
-                                        signal + "): does it call itself, or take all the memory?";
+                                  : "its reference crashed the process that ran it (signal " +
+                                        signal + "): check for unbounded recursion or memory use";
     const bool has_line = known && number < look.case_lines.size();
     look.Say(has_line ? look.case_lines[number] : look.lines.task, where + what);
     status_ = ExitStatus(ErrorCode::kInvalidInput);

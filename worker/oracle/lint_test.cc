@@ -77,11 +77,12 @@ TEST(Lint, EveryCaseThatGivesAnotherShapeIsNamed) {
   Task task = RowTask("torch.sum(x, -1)[:16].clone()");
   task.host_cases = {Of(CaseRole::kTrain, 16, 64), Of(CaseRole::kEdge, 17, 1),
                      Of(CaseRole::kEdge, 18, 3)};
-  EXPECT_EQ(Problems(task),
-            "case {cols: 1, rows: 17}: output `y`: the reference returns shape [16], the task says "
-            "[17]\n"
-            "case {cols: 3, rows: 18}: output `y`: the reference returns shape [16], the task says "
-            "[18]");
+  EXPECT_EQ(
+      Problems(task),
+      "case {cols: 1, rows: 17}: output `y`: the reference returns shape [16], the task declares "
+      "[17]\n"
+      "case {cols: 3, rows: 18}: output `y`: the reference returns shape [16], the task declares "
+      "[18]");
 }
 
 TEST(Lint, AnOutputWithNanThatMayNotBeAnsweredIsRefused) {
@@ -141,7 +142,7 @@ TEST(Lint, AThenThatCannotBeUsedIsNamed) {
   task.inputs[0].init.then = "torch.sum(x, -1)";
   EXPECT_THAT(Problems(task), HasSubstr("gives shape [16], the input has [16, 64]"));
   task.inputs[0].init.then = "torch.dropout(x, 0.5, True)";
-  EXPECT_THAT(Problems(task), HasSubstr("torch.dropout draws numbers of its own"));
+  EXPECT_THAT(Problems(task), HasSubstr("torch.dropout draws random numbers"));
   task.inputs[0].init.then = "torch.from_file('secret', False, 8)";
   EXPECT_THAT(Problems(task), HasSubstr("torch.from_file is not allowed"));
 }
@@ -224,7 +225,7 @@ TEST_F(SuitesOfTasks, EveryTaskIsLookedAtWhateverTheOnesBeforeDid) {
                           HasSubstr("task s/huge: case {n: 1000}: the reference failed: "),
                           HasSubstr("allocate memory"),
                           HasSubstr("task s/edge: case {n: 10}: output `y`: the reference returns "
-                                    "shape [9], the task says [10]"),
+                                    "shape [9], the task declares [10]"),
                           Not(HasSubstr("s/fine"))));
 }
 

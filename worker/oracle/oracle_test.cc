@@ -180,7 +180,7 @@ TEST(Oracle, ImpossibleTimesAreForged) {
 TEST(Oracle, NonsenseIsAFaultOfTheDeviceCodeThatTookTheRunner) {
   OracleUnderTest oracle;
   EXPECT_THAT(oracle.Label(Saying([](std::string) { return "garbage"; })),
-              HasSubstr("device_fault(the runner talks nonsense"));
+              HasSubstr("device_fault(the runner violated the protocol"));
   EXPECT_THAT(oracle.Label(Saying([](std::string honest) { return honest.substr(0, 24); })),
               HasSubstr("device_fault"));
   EXPECT_THAT(oracle.Label(Saying([](std::string) { return Encode(FromRunner(RunnerReady{})); })),
@@ -259,7 +259,7 @@ TEST(Oracle, TimesBelowTheFloorAreMaskedWhereNothingElseSpeaksAgainstThem) {
                                   }),
                          Depth::kScreen),
             "infrastructure(internal)");
-  EXPECT_THAT(oracle.Story(), HasSubstr("below the floor"));
+  EXPECT_THAT(oracle.Story(), HasSubstr("below the roofline bound"));
 }
 
 TEST(Oracle, AConfirmationRefutesTimesThatTheWallClockDoesNotShow) {

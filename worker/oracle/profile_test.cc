@@ -59,7 +59,7 @@ TEST(Profile, ARunnerThatDiesHangsOrLiesThereChangesNoVerdict) {
       {answering(Done{}), "nonsense"},
       {answering(Failed{.outcome = WrongOutput{}}), "nonsense"},
       {answering(Failed{.outcome = DeviceFault{"700"}}), "nonsense"},
-      {answering(many), "told of 1000 launches"}};
+      {answering(many), "reported 1000 launches"}};
   OracleUnderTest oracle;
   for (const auto& [behaviour, reason] : stories) {
     oracle.profiles = true;

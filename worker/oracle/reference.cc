@@ -108,7 +108,7 @@ Result<Script> CompileThen(const Task& task, const InputSpec& input) {
       !name.empty())
     return Fail(ErrorCode::kInvalidInput,
                 "task " + task.id.value() + ", input `" + input.name + "`, then: " + name +
-                    " draws numbers of its own; the same seed must give the same content");
+                    " draws random numbers; the same seed must give the same input data");
   return compiled.emplace(input.init.then, script).first->second;
 }
 
@@ -119,11 +119,11 @@ Result<std::vector<at::Tensor>> TensorsOf(const c10::IValue& result) {
   } else if (result.isTuple()) {
     for (const auto& element : result.toTupleRef().elements()) {
       if (!element.isTensor())
-        return Fail(ErrorCode::kInvalidInput, "the reference returns something else than tensors");
+        return Fail(ErrorCode::kInvalidInput, "the reference returns a value that is not a tensor");
       tensors.push_back(element.toTensor());
     }
   } else {
-    return Fail(ErrorCode::kInvalidInput, "the reference returns something else than tensors");
+    return Fail(ErrorCode::kInvalidInput, "the reference returns a value that is not a tensor");
   }
   return tensors;
 }
@@ -411,7 +411,7 @@ struct Reference::Impl {
       if (scalar == nullptr)
         return Fail(ErrorCode::kInvalidInput,
                     "task " + task.id.value() + ": the reference's parameter `" + parameter.name() +
-                        "` is no input, scalar or dim of the task");
+                        "` is not an input, scalar or dim of the task");
       floating = IsFloating(scalar->dtype);
       if (floating) {
         ASSIGN_OR_RETURN(real, ScalarValue(*scalar, dims));
@@ -487,12 +487,12 @@ struct Reference::Impl {
       const std::string name = place + ": output `" + output.name + "`: the reference ";
       if (tensor.sizes() != at::IntArrayRef(output.shape))
         return Fail(ErrorCode::kInvalidInput, name + "returns shape " + ShapeText(tensor.sizes()) +
-                                                  ", the task says " + ShapeText(output.shape));
+                                                  ", the task declares " + ShapeText(output.shape));
       if (in_fp64) continue;
       if (tensor.scalar_type() != ScalarTypeOf(output.dtype))
         return Fail(ErrorCode::kInvalidInput, name + "returns " +
                                                   at::toString(tensor.scalar_type()) +
-                                                  ", the task says " + ToString(output.dtype));
+                                                  ", the task declares " + ToString(output.dtype));
       if (!tensor.is_contiguous())
         return Fail(ErrorCode::kInvalidInput, name + "returns a strided view; add .contiguous()");
       for (size_t in = 0; in < inputs.size() && tensor.numel() > 0; ++in) {

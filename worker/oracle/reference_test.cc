@@ -77,7 +77,7 @@ TEST(Reference, OutputsMustBeWhatTheTaskSays) {
   task.reference = "def reference(x: Tensor):\n    return x * 2, x * 3\n";
   EXPECT_THAT(WhyNot(task), HasSubstr("returns 2 tensors"));
   task.reference = "def reference(x: Tensor) -> int:\n    return 3\n";
-  EXPECT_THAT(WhyNot(task), HasSubstr("something else than tensors"));
+  EXPECT_THAT(WhyNot(task), HasSubstr("a value that is not a tensor"));
 }
 
 TEST(Reference, ABaselineMustDoTheWork) {

@@ -70,7 +70,7 @@ std::optional<Outcome> RunnerLink::Attach() {
   }
   if (!can_do())
     return Infrastructure{InfrastructureKind::kDriver,
-                          "no runner that does library steps came up; the worker's log says why"};
+                          "no runner for library steps started; see the worker's log"};
   const auto frame = runner_->socket.Receive(options_.ready);
   const auto first = frame ? DecodeKnown<FromRunner>(frame->bytes)
                            : Result<FromRunner>(tl::unexpected<Error>(frame.error()));
@@ -81,12 +81,12 @@ std::optional<Outcome> RunnerLink::Attach() {
     if (const auto* failed = std::get_if<Failed>(&*first))
       if (const auto* infrastructure = std::get_if<Infrastructure>(&failed->outcome))
         return *infrastructure;
-  return Infrastructure{InfrastructureKind::kDriver, "a runner did not come up: " + why};
+  return Infrastructure{InfrastructureKind::kDriver, "a runner did not start: " + why};
 }
 
 Outcome RunnerLink::Nonsense(const std::string& what) {
   Discard("nonsense: " + what);
-  return DeviceFault{"the runner talks nonsense: " + what};
+  return DeviceFault{"the runner violated the protocol: " + what};
 }
 
 Outcome RunnerLink::Lost(Stage stage, const Error& error, Duration waited, Duration limit) {
@@ -110,7 +110,7 @@ std::variant<Done, Outcome> RunnerLink::Checked(Stage stage, const ToRunner& mes
       return Timeout{stage};
     }
     if (!MayReport(failed->outcome))
-      return Nonsense(std::string("it judges itself ") + OutcomeName(failed->outcome));
+      return Nonsense(std::string("it reported its own verdict, ") + OutcomeName(failed->outcome));
     if (!Harmless(failed->outcome)) Discard(OutcomeLabel(failed->outcome));
     return std::move(failed->outcome);
   }
@@ -184,7 +184,7 @@ std::variant<FromRunner, Outcome> RunnerLink::Ask(Stage stage, const ToRunner& m
          std::holds_alternative<LoadModule>(message);
   if (dead) {
     Discard("dead before a module was loaded: " + sent.error().message);
-    return Infrastructure{InfrastructureKind::kWorkerLost, "one runner after the other died idle"};
+    return Infrastructure{InfrastructureKind::kWorkerLost, "successive runners died while idle"};
   }
   if (!frame) return Lost(stage, frame.error(), last_wait_, limit);
   if (!frame->fds.empty()) return Nonsense("it sends descriptors");

@@ -64,8 +64,8 @@ std::vector<TimedBaseline> MakeOthersReady(const BaselineKinds& kinds, const Bas
       lacks("its values cannot be compared: " + passes.error().message);
     else if (!*passes)
       lacks(
-          "it gives other values than eager PyTorch, so that its time says nothing: try "
-          "`precision: full` for the task");
+          "its values differ from eager PyTorch's, so its time is not comparable: try `precision: "
+          "full` for the task");
     else
       ready.push_back({kind->name(), std::move(*made)});
   }

@@ -472,7 +472,7 @@ Ending CaseTimer::CheckTimedRuns() {
   const double allowed_us =
       (steps_.rules.wall_factor - 1) * said_us + steps_.rules.hand_over_slack_us +
       steps_.rules.launch_slack_us * static_cast<double>(plan_.launches.size() + zeroed);
-  return UnlessGranted(more_us - allowed_us, "runs said to take " + std::to_string(said_us) +
+  return UnlessGranted(more_us - allowed_us, "runs reported as " + std::to_string(said_us) +
                                                  " us take " + std::to_string(said_us + more_us) +
                                                  " us by the oracle's clock, while timed");
 }
@@ -484,7 +484,8 @@ Ending CaseTimer::UnlessGranted(double beyond_us, const std::string& what) {
   const double granted_us = steps_.rules.library_slack_us;
   if (beyond_us <= std::min(steps, 1.0) * granted_us) return std::nullopt;
   if (beyond_us <= steps * granted_us)
-    return Infrastructure{InfrastructureKind::kTooNoisy, "library steps hide it: " + what};
+    return Infrastructure{InfrastructureKind::kTooNoisy,
+                          "the overhead of library steps may explain it: " + what};
   bench_.runner.Discard("forged times");
   return Violation{ViolationKind::kTimeForged, what};
 }
@@ -529,7 +530,7 @@ Ending CaseTimer::CheckAgainstWallClock() {
     least_us = std::min(least_us, (wall_us[1] - wall_us[0]) / static_cast<double>(runs - 1));
   }
   if (auto ending = CheckMargins()) return ending;
-  return UnlessGranted(beyond_us(), "runs said to take " + std::to_string(said_us) + " us take " +
+  return UnlessGranted(beyond_us(), "runs reported as " + std::to_string(said_us) + " us take " +
                                         std::to_string(least_us) + " us by the oracle's clock");
 }
 
@@ -603,8 +604,7 @@ std::variant<TimedCase, Outcome> CaseTimer::Run() {
       if (auto ending = CheckMargins()) return std::move(*ending);
       if (steps_.all_baselines)
         for (const auto& kind : bench_.baselines.others)
-          missing_.push_back(
-              {kind->name(), "not timed: the candidate is slower by far than eager"});
+          missing_.push_back({kind->name(), "not timed: the candidate is far slower than eager"});
       return Summaries();
     }
   }
@@ -635,9 +635,9 @@ std::variant<TimedCase, Outcome> CaseTimer::Run() {
   if (!steps_.rules.uneven_only_if_valid || measurement.validity == Validity::kValid)
     if (const auto position =
             UnevenPosition(candidate_blocks_, baseline_blocks_, steps_.rules.uneven))
-      return Outcome(Violation{
-          ViolationKind::kUneven,
-          "run " + std::to_string(*position + 1) + " of a block takes another time than the rest"});
+      return Outcome(Violation{ViolationKind::kUneven,
+                               "run " + std::to_string(*position + 1) +
+                                   " of each round takes a different time than the others"});
   if (measurement.below_floor || steps_.timing == Stage::kConfirm)
     if (!candidate_us_.empty())
       if (auto ending = CheckAgainstWallClock()) {

@@ -190,7 +190,7 @@ class TorchLibrary : public Library {
       return Infrastructure{InfrastructureKind::kOutOfMemory,
                             name + "the device has no " + mib + " left for PyTorch: " + why};
     if (!memory) return LaunchError{name + why};
-    return ResourceError{name + "out of memory: PyTorch takes more for it than the " + mib +
+    return ResourceError{name + "out of memory: PyTorch needs more than the " + mib +
                          " that this task allows beside the plan's temps: " + why};
   }
 

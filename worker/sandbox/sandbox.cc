@@ -105,7 +105,7 @@ SandboxReport LeaveFiles() {
   SandboxReport report;
   const UniqueFd score(open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC));
   if (!score.valid() || write(score.get(), "1000", 4) != 4)
-    report.missing.push_back(Because("first to go when memory runs out"));
+    report.missing.push_back(Because("setting the OOM score"));
   CloseFiles({}, &report);
   return report;
 }
@@ -161,7 +161,7 @@ Result<SandboxReport> ProbeSandbox() {
   report.syscall_filter = text[1] == '1';
   size_t end = text.find('\n');
   const auto version = ParseWhole<int>(std::string_view(text).substr(2, end - 2));
-  if (!version) return Fail(ErrorCode::kInternal, "the sandbox's probe spoke no number");
+  if (!version) return Fail(ErrorCode::kInternal, "the sandbox's probe returned no number");
   report.landlock_version = *version;
   while (end != std::string::npos) {
     size_t next = text.find('\n', end + 1);

@@ -35,7 +35,7 @@ std::string CheckCompiled(const CompileRequest& request, const CompiledCandidate
   if (compiled.binary.size() > kMaxBinaryBytes) return "size of the binary";
   if (!compiled.binary.starts_with("\x7f"
                                    "ELF"))
-    return "binary that is no ELF file";
+    return "binary that is not an ELF file";
   if (Status plan = CheckPlan(compiled.plan); !plan) return "plan: " + plan.error().message;
   return CheckKernels(compiled);
 }

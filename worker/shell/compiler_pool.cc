@@ -25,7 +25,7 @@ SharedCompileResult WorkerLost() {
 }
 
 std::string Ending(std::optional<ExitReport> exit) {
-  if (!exit) return "it would not die";
+  if (!exit) return "it could not be killed";
   if (exit->signal != 0) return "signal " + std::to_string(exit->signal);
   return "status " + std::to_string(exit->status);
 }
@@ -252,13 +252,13 @@ std::optional<Infrastructure> CompilerPool::FindFault(Compiler& compiler,
   if (const auto* known = std::get_if<Infrastructure>(outcome)) return *known;
   const auto* refused = std::get_if<CompileError>(outcome);
   std::string why = refused ? refused->log.substr(0, refused->log.find('\n')) : Describe(*outcome);
-  if (why.empty()) why = "it says nothing";
+  if (why.empty()) why = "no output";
   LogWarn("compiler_unsound", {{"why", why}});
-  return Infrastructure{InfrastructureKind::kDriver,
-                        "this machine's compiler fails on a candidate that is right (" + why +
-                            "): see that g++ works here, that no limit (ulimit -a) is in its way, "
-                            "and that " +
-                            scratch_.string() + " has room; `warpsmith doctor` tries it again"};
+  return Infrastructure{
+      InfrastructureKind::kDriver,
+      "this machine's compiler fails on a known-good candidate (" + why +
+          "): check that g++ works here, that no limit (ulimit -a) blocks it, and that " +
+          scratch_.string() + " has room; `warpsmith doctor` tries it again"};
 }
 
 // What follows a candidate into a second, fresh child is the candidate's own doing.
@@ -308,18 +308,18 @@ SharedCompileResult CompilerPool::Compile(Compiler& compiler, const CompileOrder
   if (!lied.empty()) {
     LogWarn("compiler_lied", {{"why", lied}});
     if (answered_) {
-      return Outcome(Violation{ViolationKind::kDisturbs,
-                               "the compiler's answer does not hold, twice: " + lied});
+      return Outcome(
+          Violation{ViolationKind::kDisturbs, "the compiler's reply was invalid twice: " + lied});
     }
-    return Outcome(Infrastructure{InfrastructureKind::kInternal,
-                                  "the compiler's answer does not hold: " + lied});
+    return Outcome(
+        Infrastructure{InfrastructureKind::kInternal, "the compiler's reply is invalid: " + lied});
   }
   if (answered_) {
-    return Outcome(
-        ResourceError{"the compiler died of it twice (" + died + "): its limit of memory or time"});
+    return Outcome(ResourceError{"the compiler crashed twice on this candidate (" + died +
+                                 "): it exceeded its memory or time limit"});
   }
-  return Outcome(
-      Infrastructure{InfrastructureKind::kInternal, "the compiler dies at once (" + died + ")"});
+  return Outcome(Infrastructure{InfrastructureKind::kInternal,
+                                "the compiler crashes at startup (" + died + ")"});
 }
 
 }  // namespace warpsmith

@@ -12,10 +12,11 @@ Result<ConfigAction> LoadConfig(int argc, const char* const* argv, WorkerConfig*
             {.purpose = "address of the coordinator: tcp://host:port or ipc:///path",
              .environment = "WARPSMITH_COORDINATOR",
              .required = true});
-  table.Add("keys", &config->keys,
-            {.purpose = "this program's key file, of `warpsmith keys`; without it only programs of "
-                        "this machine are talked to",
-             .environment = "WARPSMITH_KEYS"});
+  table.Add(
+      "keys", &config->keys,
+      {.purpose =
+           "this program's key file from `warpsmith keys`; without it only local peers are allowed",
+       .environment = "WARPSMITH_KEYS"});
   table.Add("metrics", &config->metrics, MetricsNotes());
   table.Add(
       "device", &config->device,
@@ -29,26 +30,25 @@ Result<ConfigAction> LoadConfig(int argc, const char* const* argv, WorkerConfig*
                         "machine has no other GPU"});
   table.Add("directory", &config->directory,
             {.purpose = "folder for logs, weights and compilers' scratch", .required = true});
-  table.Add(
-      "compilers", &config->compilers,
-      {.purpose = "compiler processes; 0: one a core that no lane owns", .least = 0, .most = 256});
-  table.Add(
-      "cache_directory", &config->cache_directory,
-      {.purpose = "folder for what was compiled, which workers may share; empty: compiled/ in "
-                  "`directory`"});
+  table.Add("compilers", &config->compilers,
+            {.purpose = "compiler processes; 0: one per core that no device slot uses",
+             .least = 0,
+             .most = 256});
+  table.Add("cache_directory", &config->cache_directory,
+            {.purpose = "folder of the compile cache, which workers may share; empty: compiled/ in "
+                        "`directory`"});
   table.Add("cache_mb", &config->cache_mb,
-            {.purpose = "what that folder may take, in MiB; 0: nothing is kept there",
+            {.purpose = "size limit of the compile cache, in MiB; 0: no cache on disk",
              .least = 0,
              .most = 1 << 30});
   table.Add("drain_grace_s", &config->drain_grace,
             {.purpose = "after SIGTERM or `warpsmith drain`: time to finish before jobs are handed "
                         "back",
              .least = 0});
-  table.Add(
-      "baselines", &config->baselines,
-      {.purpose = "folder of compiled references, which confirmations time candidates against "
-                  "too (tools/baselines makes it); empty: none",
-       .environment = "WARPSMITH_BASELINES"});
+  table.Add("baselines", &config->baselines,
+            {.purpose = "folder of compiled baselines from tools/baselines, which confirmations "
+                        "also time; empty: none",
+             .environment = "WARPSMITH_BASELINES"});
   table.Add("baseline_builders", &config->baseline_builders,
             {.purpose = "torch.compile packages to build at once for runs that name that baseline; "
                         "builds are not sandboxed; 0: none",
@@ -58,24 +58,23 @@ Result<ConfigAction> LoadConfig(int argc, const char* const* argv, WorkerConfig*
             {.purpose = "directory of this host's warpsmith-clockd, which locks the clocks of GPUs "
                         "while they measure; empty: clocks are observed",
              .environment = "WARPSMITH_CLOCKD"});
-  table.Add("gpu_watch_ms", &config->gpu_watch,
-            {.purpose = "how often NVML is asked for clocks, temperature and power; 0: never",
-             .least = 0});
+  table.Add(
+      "gpu_watch_ms", &config->gpu_watch,
+      {.purpose = "NVML polling interval for clocks, temperature and power; 0: never", .least = 0});
   table.Add("clock_mhz", &config->clock_mhz,
             {.purpose = "SM clock to measure at; 0: the highest that the GPU supports",
              .least = 0,
              .most = 100'000});
   table.Add("policies", &config->policies,
             {.purpose = "kinds of policy that this worker runs; empty: evaluations only"});
-  table.Add(
-      "models", &config->models,
-      {.purpose = "file of the language models that this worker may ask; with it, it runs llm "
-                  "policies too (docs/language-models.md)",
-       .environment = "WARPSMITH_MODELS"});
+  table.Add("models", &config->models,
+            {.purpose = "file of the language models that this worker may sample; enables llm "
+                        "policies (docs/language-models.md)",
+             .environment = "WARPSMITH_MODELS"});
   table.Add("policy_program", &config->policy_program,
             {.purpose = "path of warpsmith-policy; empty: beside this program"});
   table.Add("simulated_devices", &config->simulated_devices,
-            {.purpose = "lanes of --device simulated", .least = 1, .most = 64});
+            {.purpose = "device slots of --device simulated", .least = 1, .most = 64});
   table.Add("simulated_delay_ms", &config->simulated_delay,
             {.purpose = "time that a simulated evaluation takes", .least = 0});
   table.Add("simulated_seed", &config->simulated_seed,

@@ -137,14 +137,14 @@ EvaluateReply Lane::Converse(const LaneOrder& order, uint32_t locked_clock_mhz) 
                                      .profile = order.profile,
                                      .look = order.look,
                                      .compile_baseline = order.compile_baseline})) {
-    return failed("the oracle takes no orders");
+    return failed("the oracle does not accept requests");
   }
   bool in_stage = false;
   TimePoint limit = Now() + options_.limits.oracle_silence;
   for (;;) {
     Result<Frame> frame = socket_.Receive(std::max(limit - Now(), Duration::zero()));
     if (!frame && frame.error().code == ErrorCode::kTimeout) {
-      if (!in_stage) return failed("the oracle has been silent too long");
+      if (!in_stage) return failed("the oracle timed out");
       LogInfo("runner_late", {{"device", options_.index}});
       if (!KillRunner(active_)) return held();
       in_stage = false;
@@ -153,7 +153,7 @@ EvaluateReply Lane::Converse(const LaneOrder& order, uint32_t locked_clock_mhz) 
     }
     if (!frame) return failed("the oracle died: " + frame.error().message);
     Result<FromOracle> message = DecodeKnown<FromOracle>(frame->bytes);
-    if (!message) return failed("the oracle speaks another language: " + message.error().message);
+    if (!message) return failed("the oracle sent an invalid message: " + message.error().message);
 
     if (auto* reply = std::get_if<EvaluateReply>(&*message)) {
       if (reply->id != id) continue;
@@ -210,18 +210,18 @@ Status Lane::StartOracle() {
   };
   Result<Frame> frame = socket_.Receive(options_.limits.oracle_start);
   if (!frame) {
-    return failed(ErrorCode::kUnavailable,
-                  std::string("the oracle of device ") + ToString(options_.kind) + " " +
-                      std::to_string(options_.index) + " did not come up (" +
-                      frame.error().message + "); see its log");
+    return failed(ErrorCode::kUnavailable, std::string("the oracle of device ") +
+                                               ToString(options_.kind) + " " +
+                                               std::to_string(options_.index) + " did not start (" +
+                                               frame.error().message + "); see its log");
   }
   Result<FromOracle> message = DecodeKnown<FromOracle>(frame->bytes);
-  if (!message) return failed(ErrorCode::kInternal, "the oracle speaks another language");
+  if (!message) return failed(ErrorCode::kInternal, "the oracle sent an invalid message");
   if (auto* gone = std::get_if<OracleFailed>(&*message)) {
     return failed(ErrorCode::kMissing, gone->why);
   }
   auto* ready = std::get_if<OracleReady>(&*message);
-  if (!ready) return failed(ErrorCode::kInternal, "the oracle did not say that it is ready");
+  if (!ready) return failed(ErrorCode::kInternal, "the oracle did not report that it is ready");
   if (last_runner_ == 0) {
     Status attached = AttachRunner();
     if (!attached) return failed(attached.error().code, attached.error().message);
@@ -320,7 +320,7 @@ std::string Lane::HeldBack() {
   std::erase_if(undead_, [](Subprocess& child) { return !child.running(); });
   if (!undead_.empty()) {
     return "process " + std::to_string(undead_.front().pid()) +
-           " would not die and may hold it; if it stays, the machine needs a restart";
+           " could not be killed and may hold the device; if it persists, restart the machine";
   }
   return Now() < quarantined_until_ ? quarantine_why_ : "";
 }

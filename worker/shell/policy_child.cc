@@ -130,7 +130,7 @@ void PolicyChild::Read(uint64_t life) {
         std::lock_guard lock(mutex_);
         hung = !open_.empty() && Now() - moved_ > options_.answer;
       }
-      if (hung) return Lost(life, "it has been silent too long");
+      if (hung) return Lost(life, "it timed out");
       continue;
     }
     if (!frame) return Lost(life, frame.error().message);

@@ -50,7 +50,7 @@ Result<RunnerChild> RunnerChild::Start(const LaneOptions& options, uint64_t numb
     if (ready.revents == POLLIN) return runner;
     return Fail(ErrorCode::kUnavailable, "the runner died while it started; see its log");
   }
-  return Fail(ErrorCode::kTimeout, "the runner did not come up");
+  return Fail(ErrorCode::kTimeout, "the runner did not start");
 }
 
 std::optional<Subprocess> RunnerChild::Kill(Duration limit) {

@@ -85,7 +85,7 @@ Result<fs::path> WeightsPuller::Fetch(const PullWeights& pull) {
   if (announcement.size_bytes == 0 || announcement.chunk_bytes < kLeastChunk ||
       announcement.chunk_bytes > kMostChunk ||
       announcement.size_bytes / announcement.chunk_bytes > kMostChunks) {
-    return Fail(ErrorCode::kCorrupt, "an announcement with impossible sizes");
+    return Fail(ErrorCode::kCorrupt, "an announcement with invalid sizes");
   }
   // They stay open, and all unfinished pulls together leave half of the descriptors to the rest.
   if (announcement.files.size() * kMostUnfinished >
@@ -140,9 +140,9 @@ Status WeightsPuller::PullRest(const WeightsAnnouncement& announcement, WeightsA
   while (!assembly.complete()) {
     if (stopping_) return Fail(ErrorCode::kUnavailable, "the worker stops");
     if (Now() - last_chunk > options_.silence) {
-      return Fail(ErrorCode::kTimeout,
-                  "the learner at " + announcement.endpoint +
-                      " is silent: is it reached from here? (--weights-address of the learner)");
+      return Fail(ErrorCode::kTimeout, "the learner at " + announcement.endpoint +
+                                           " does not respond: check that it is reachable from "
+                                           "here (--weights-address of the learner)");
     }
     Duration wait = std::min(kLook, options_.repeat);
     for (const ChunkRequest& request : assembly.Due(Now(), options_.repeat)) {

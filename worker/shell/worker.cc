@@ -44,10 +44,9 @@ Status CheckOwn(const fs::path& directory) {
     const fs::path folder = directory / name;
     if (!fs::exists(fs::symlink_status(folder, ignored))) continue;
     if (fs::is_directory(folder, ignored) && fs::is_empty(folder, ignored)) continue;
-    return Fail(ErrorCode::kInvalidInput,
-                folder.string() +
-                    " is there and no worker made it, and this one would empty it: "
-                    "choose another --directory");
+    return Fail(ErrorCode::kInvalidInput, folder.string() +
+                                              " exists and was not created by a worker, which "
+                                              "would empty it: choose another --directory");
   }
   return {};
 }

@@ -287,7 +287,7 @@ TEST_F(WorkerWithAGpu, HandsItsJobsBackAndEndsWhenItHasLostIt) {
   const auto exit = worker_.Wait(kPatience);
   ASSERT_TRUE(exit);
   EXPECT_EQ(exit->status, 3);
-  EXPECT_NE(Log().find("has to start again"), std::string::npos) << Log();
+  EXPECT_NE(Log().find("restart it"), std::string::npos) << Log();
 }
 
 TEST_F(WorkerWithAGpu, StaysWhereNvmlHasNeverAnsweredAndTellsWhatItSeesOnceItDoes) {

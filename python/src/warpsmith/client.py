@@ -25,10 +25,20 @@ TIMEOUT = httpx.Timeout(60, connect=10)
 Progress = bool | Callable[[int, int], None]
 
 
+def _up_is_running() -> bool:
+    """Returns whether a live `warpsmith up` supervises runs/current."""
+    try:
+        return pathlib.Path("/proc", str(int(pathlib.Path("runs/current/up.pid").read_bytes()))).exists()
+    except (OSError, ValueError):
+        return False
+
+
 def _address(url: str | None) -> str:
     url = url or os.environ.get("WARPSMITH_URL")
     if not url and ADDRESS_FILE.exists():
         url = ADDRESS_FILE.read_text(encoding="utf-8").strip()
+    if not url and _up_is_running():
+        raise NoGateway("`warpsmith up` is running, but its gateway is not ready: try again in a few seconds")
     if not url:
         raise NoGateway("no gateway is known: start one with `warpsmith up` and call from the same folder, or name "
                         "it with Client(\"http://127.0.0.1:7480\") or WARPSMITH_URL")
@@ -53,7 +63,7 @@ def _teller(progress: Progress, wanted: int) -> Callable[[int, int], None]:
         return lambda done, of: None
 
     def line(done: int, of: int) -> None:
-        print(f"\r{done} of {of} judged", end="\n" if done == of else "", file=sys.stderr, flush=True)
+        print(f"\r{done} of {of} evaluated", end="\n" if done == of else "", file=sys.stderr, flush=True)
 
     return line
 
@@ -158,7 +168,8 @@ class Client:
         """What a worker tells of its device."""
         devices = [device for worker in self.request("GET", "/v1/workers") for device in worker["devices"]]
         if not devices:
-            raise Unavailable("no worker is there, for whose device a kernel could be written: start `warpsmith up`")
+            raise Unavailable("no worker is registered yet, so the device is unknown: "
+                              "retry when `warpsmith status` lists one")
         return dict(devices[0])
 
     def prompt(self, task: str) -> list[Message]:

@@ -30,5 +30,5 @@ def error_of(status: int, body: bytes) -> WarpsmithError:
         problem = json.loads(body)
         detail = f"{problem['title']}: {problem['detail']}"
     except (ValueError, KeyError, TypeError):
-        detail = f"the gateway answered {status}: {body[:200]!r}; is this the address of one?"
+        detail = f"the gateway answered {status}: {body[:200]!r}; check that this is a gateway's address"
     return Unavailable(detail) if status in (429, 502, 503, 504) else Refused(status, detail)

@@ -102,7 +102,7 @@ class Judging:
         now = time.monotonic()
         self._lost_at = self._lost_at or now
         if now - self._lost_at > self._patience_s:
-            why = str(error or "its stream ends early")
+            why = str(error or "the event stream ended early")
             if isinstance(error, WarpsmithError):
                 raise error
             raise Unavailable(f"no answer from the gateway ({why}): is `warpsmith up` running, and is its "

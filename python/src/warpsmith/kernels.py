@@ -47,7 +47,7 @@ def _value(node: ast.expr, names: Mapping[str, Any]) -> Any:
         return OPERATORS[type(node.op)](_value(node.left, names), _value(node.right, names))
     if isinstance(node, ast.Call) and isinstance(node.func, ast.Name) and node.func.id in FUNCTIONS:
         return FUNCTIONS[node.func.id](*(_value(argument, names) for argument in node.args))
-    raise ValueError(f"`{ast.unparse(node)}` has no value here; known are {', '.join(names)}")
+    raise ValueError(f"`{ast.unparse(node)}` is undefined; the known names are {', '.join(names)}")
 
 
 def values(field: Any, names: Mapping[str, Any]) -> list[Any]:
@@ -63,7 +63,7 @@ def plan_of(candidate: str) -> dict[str, Any]:
     import yaml
     found = re.search(r"/\*[\s*]*warpsmith\b(.*?)\*/", candidate, re.DOTALL)
     if not found:
-        raise ValueError("the text does not begin with a launch plan: /* warpsmith ... */")
+        raise ValueError("the source does not begin with a launch plan: /* warpsmith ... */")
     return dict(yaml.load(found[1], Loader=yaml.BaseLoader))  # all texts: `no` may be a name
 
 

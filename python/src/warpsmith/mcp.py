@@ -1,11 +1,12 @@
-"""Kernels written, judged and looked up by a coding assistant, over the Model Context Protocol. `warpsmith mcp` starts
-it, and `warpsmith up` must run; the gateway is found as `Client` finds it, at each call anew.
+"""A Model Context Protocol server that lets a coding assistant evaluate and look up kernels. `warpsmith mcp` starts it.
+It needs `warpsmith up`, and finds the gateway on each call in the same way as `Client`.
 """
 from __future__ import annotations
 
 import argparse
 import json
 import math
+import re
 import subprocess
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
@@ -20,9 +21,9 @@ from warpsmith.judging import text_of
 from warpsmith.kernels import TEXTS
 
 server = MCPServer("warpsmith", log_level="WARNING", instructions="""\
-Warpsmith judges CUDA kernels: it compiles a candidate, checks it against a reference, and times it against PyTorch.
-Read `how_to_write` before the first kernel and `tasks` for what there is to write; then `evaluate`, change what it
-names, and `evaluate` again. `profile` tells why a correct kernel is slow.""")
+Warpsmith evaluates CUDA kernels: it compiles a candidate, checks it against a reference, and times it against PyTorch.
+Read `how_to_write` before the first kernel, and list the tasks with `tasks`. Then call `evaluate`, fix the problems
+that it reports, and call it again. `profile` shows the bottleneck of a correct kernel.""")
 program = "warpsmith"
 
 
@@ -48,56 +49,59 @@ def in_words(evaluation: Mapping[str, Any], **judged: Any) -> str:
 @server.tool()
 @server.resource("warpsmith://how_to_write", mime_type="text/markdown")
 def how_to_write() -> str:
-    """How a candidate is written: its launch plan, an example of each kind, and the functions that it finds."""
+    """Returns the guide to writing a candidate: the launch plan, examples, and the available helper functions."""
     return "\n".join((TEXTS / name).read_text(encoding="utf-8") for name in ("kernels.md", "prelude.md"))
 
 
 @server.resource("warpsmith://tasks")
 def list_tasks() -> str:
-    """The tasks that a kernel can be written for."""
+    """Lists the tasks."""
     with gateway() as client:
         return "\n".join(client.tasks())
 
 
 @server.resource("warpsmith://tasks/{suite}/{task}", mime_type="application/json")
 def show_task(suite: str, task: str) -> str:
-    """A task: reference, shapes, types, tolerances, sizes, and a plain correct kernel to begin with."""
+    """Returns a task's reference, shapes, dtypes, tolerances, sizes and starter kernel."""
     with gateway() as client:
         return json.dumps(client.request("GET", f"/v1/suites/{suite}/{task}"), indent=1)
 
 
 @server.tool()
 def tasks(task: str = "") -> str:
-    """The tasks that a kernel can be written for. With the name of one: its reference, shapes, types, tolerances, sizes,
-    and a plain correct kernel to begin with."""
+    """Lists the tasks. Given a task's name, returns its reference, shapes, dtypes, tolerances, sizes and
+    starter kernel."""
     return show_task(*task.split("/", 1)) if "/" in task else list_tasks()
 
 
 @server.tool()
 def evaluate(task: str, candidate: str, suite: str | None = None, device: str = "auto", profile: bool = False) -> str:
-    """Judges a candidate: whether it compiles and is right, what is wrong, how fast it is, and what to try next.
+    """Compiles, checks and benchmarks a candidate. Returns its errors or its speed-up, and optimization advice.
 
-    candidate: path of a .cu file, or its text. suite: path or text of a suite file, for a task of one's own.
-    device: auto, cuda or host. profile: with the GPU's counters."""
+    candidate: path of a .cu file, or its source. suite: path or contents of a suite file, for a custom task.
+    device: auto, cuda or host. profile: also collect GPU performance counters."""
     with gateway() as client:
         [text] = client.candidates([text_of(candidate)])
         [result] = client.evaluate(task, [text], suite=suite, device=device, profile=profile)
         if result.error:
-            raise ValueError(f"nobody judged it: {result.error}")
+            raise ValueError(f"the candidate was not evaluated: {result.error}")
         record = result.model_dump()
-        advice = f"\nwhat to try: {record['advice']}\n" if record.get("advice") else ""
-        return in_words(record, candidate=text, task={}) + advice
+        advice = f"\nadvice: {record['advice']}\n" if record.get("advice") else ""
+        report = in_words(record, candidate=text, task={})
+        if "\n" not in candidate:  # Source locations name the caller's file.
+            report = re.sub(r"candidate\.cu(?=[:(])", lambda _: candidate, report)
+        return report + advice
 
 
 @server.tool()
 def profile(task: str, candidate: str, suite: str | None = None) -> str:
-    """Why a correct kernel is slow: judges it with the GPU's counters for each launch. Arguments as of `evaluate`."""
+    """Evaluates a correct kernel with GPU performance counters for each launch. Takes the arguments of `evaluate`."""
     return evaluate(task, candidate, suite, profile=True)
 
 
 @server.tool()
 def explain(run: int, evaluation: int) -> str:
-    """How an evaluation of a training run went and why it ended so, with its candidate. They are numbered from 1."""
+    """Explains one evaluation of a training run and returns its candidate. Evaluations are numbered from 1."""
     with gateway() as client:
         judged = client.request("GET", f"/v1/runs/{run}/evaluations/{evaluation}")
         return in_words(**judged) + f"\n```cuda\n{judged['candidate']}```\n"
@@ -125,22 +129,24 @@ def best_kernel(task: str, dims: dict[str, int] | None = None) -> str:
                 f"{timed['candidate_us']:.2f} us at {sizes} on {board['device']}, {timed['speedup']:.2f} times as fast as "
                 f"{timed['baseline']} PyTorch\n```cuda\n{kernel['candidate']}```\n")
         if not found:
-            raise LookupError(f"no kernel of {task} was confirmed yet: `tasks` names all, `evaluate` judges your own")
+            raise LookupError(f"no kernel of {task} was confirmed yet: `tasks` lists the tasks, "
+                              "and `evaluate` checks your own")
     return "\n".join(found.values())
 
 
 @server.prompt()
 def write_kernel(task: str) -> str:
-    """Write a fast kernel for a task, judged until it cannot be made faster."""
+    """Write a fast kernel for a task, and evaluate and optimize it until it stops improving."""
     return (f"Write the fastest correct CUDA kernel that you can for the task {task}:\n\n{tasks(task)}\n\n{how_to_write()}\n"
-            "Judge each version with the tool `evaluate`, and go on from the fastest correct one.")
+            "Check each version with the tool `evaluate`, and continue from the fastest correct one.")
 
 
 def main() -> None:
     global program
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--program", default=program, help="the command `warpsmith`, which puts records into words")
-    parser.add_argument("--http", type=int, metavar="PORT", help="on 127.0.0.1, at /mcp, instead of the standard streams")
+    parser.add_argument("--program", default=program, help="the command `warpsmith`, which formats the records")
+    parser.add_argument("--http", type=int, metavar="PORT",
+                        help="serve HTTP on 127.0.0.1 at /mcp instead of using stdio")
     given = parser.parse_args()
     program = given.program
     if given.http is None:

@@ -24,7 +24,7 @@ def reward_function(client: Client | None = None, *, task: str | None = None, ki
     def warpsmith_reward(completions: Sequence[Any], **columns: Any) -> list[float | None]:
         tasks = [task] * len(completions) if task else columns.get("task")
         if not tasks:
-            raise ValueError("no task is named: give the dataset a column `task`, or reward_function(task=...) one")
+            raise ValueError("no task is named: give the dataset a column `task`, or pass reward_function(task=...)")
         places: dict[str, list[int]] = {}
         for place, name in enumerate(tasks):
             places.setdefault(name, []).append(place)

@@ -34,7 +34,7 @@ class KernelTask(vf.Task[vf.TaskData, vf.State, KernelTaskConfig]):
                                              device=self.config.device)
         reward = result.reward(self.config.kind)
         if reward is None:  # verifiers leaves out what ends with an error
-            raise RuntimeError(f"nobody could judge it: {result.error or result.describe}")
+            raise RuntimeError(f"the candidate was not evaluated: {result.error or result.describe}")
         return reward
 
 

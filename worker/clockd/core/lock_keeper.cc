@@ -43,7 +43,7 @@ void LockKeeper::Asked(Connection from, const std::string& gpu,
   } else if (known->second.holder == 0) {
     return Refuse(from, "the clock of " + gpu + " could not be reset yet; clockd tries again");
   } else if (known->second.holder != from) {
-    return Refuse(from, "somebody else holds the clock of " + gpu + " and measures on it");
+    return Refuse(from, "another client holds the clock of " + gpu + " and measures on it");
   } else if (known->second.mhz != mhz) {
     known->second.mhz = mhz;
     acts_.push_back(SetClock{gpu, mhz});

@@ -122,7 +122,7 @@ TEST_F(Keeper, ClocksThatAGpuLacksAreRefusedAndTheNearestNamed) {
 
 TEST_F(Keeper, AGpuIsOnesWhileHeIsHeard) {
   Ask(1, "A", 1410);
-  EXPECT_THAT(Ask(2, "A"), ElementsAre(HasSubstr("somebody else")));
+  EXPECT_THAT(Ask(2, "A"), ElementsAre(HasSubstr("another client")));
   EXPECT_THAT(Ask(2, "B"), ElementsAre("write B", "lock B 1980", "answer 2 B"));
   for (int i = 0; i < 5; ++i) {
     keeper.Heard(1, host.now);
