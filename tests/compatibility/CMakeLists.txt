@@ -7,6 +7,8 @@ target_compile_definitions(compatibility_test PRIVATE
   WARPSMITH_COMPATIBILITY="${CMAKE_CURRENT_SOURCE_DIR}"
   WARPSMITH_PYTHON="${WARPSMITH_VENV}/bin/python3")
 
+warpsmith_test(json_format_test SRCS json_format_test.cc DEPS cli LABELS compatibility)
+
 # This program writes the golden messages of a new release (README.md). It is built on request only.
 add_executable(write_golden_messages EXCLUDE_FROM_ALL write_messages.cc)
 target_link_libraries(write_golden_messages PRIVATE warpsmith_wire warpsmith_schema CapnProto::capnp-json)
@@ -18,6 +20,14 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
             $<TARGET_FILE:warpsmith>)
   set_tests_properties(Compatibility.AnInterruptedRunGoesOn PROPERTIES
     LABELS "integration,compatibility" TIMEOUT 300)
+
+  # Every released command, flag, JSON member, route, metric and Python signature still exists.
+  add_test(NAME Compatibility.KeepsTheReleasedInterface
+    COMMAND ${WARPSMITH_VENV}/bin/python3 -B -m pytest -q -p no:cacheprovider --tb=short
+            ${CMAKE_CURRENT_SOURCE_DIR}/interface)
+  set_tests_properties(Compatibility.KeepsTheReleasedInterface PROPERTIES
+    LABELS "integration,compatibility" TIMEOUT 300
+    ENVIRONMENT "WARPSMITH_BINARIES=$<TARGET_FILE_DIR:warpsmith>;PYTEST_DISABLE_PLUGIN_AUTOLOAD=1")
 endif()
 
 # What may never change has not changed.
