@@ -68,7 +68,7 @@ TEST(SpeedAdvice, TheLongestCaseSpeaksAndRegistersLimitTheOccupancy) {
 
 TEST(SpeedAdvice, FarFromEveryPeakNoReasonIsGuessed) {
   const std::string text = SpeedAdvice(OnAGpu({Timed(kManyRows, 1e9, 5000)}));
-  EXPECT_THAT(text, HasSubstr("10 % of what the memory could do"));
+  EXPECT_THAT(text, HasSubstr("10 % of peak memory throughput"));
   EXPECT_THAT(text, Not(HasSubstr("bound")));
 }
 
@@ -113,7 +113,7 @@ TEST(SpeedAdvice, OfSeveralLaunchesTheLongestIsNamedWithItsShare) {
   evaluation.profile = Profile{.profiled_case = kManyRows, .kernels = {Launch("k", 200), idle}};
   EXPECT_EQ(SpeedAdvice(evaluation),
             "reduce takes 80 % of the time; latency-bound: 8 % memory utilization, 20 % issue "
-            "utilization; it moves 2.0 times the bytes that it must; "
+            "utilization; memory traffic is 2.0 times the minimum; "
             "17 % occupancy");
 }
 

@@ -322,7 +322,7 @@ TEST_F(LibrarySteps, ProductsFitByTheirShapes) {
               HasSubstr("`a` has shape [6]; expected [rows, columns]"));
   EXPECT_EQ(Step(LibraryOp::kAddmm, {{"5"}, {"2", "3"}, {"3", "5"}, {"2", "5"}}), "fits");
   EXPECT_THAT(Step(LibraryOp::kAddmm, {{"2"}, {"2", "3"}, {"3", "5"}, {"2", "5"}}),
-              HasSubstr("`a` is [2], and [2, 5] or its last dimensions would fit"));
+              HasSubstr("`a` has shape [2]; expected [2, 5] or its last dimensions"));
   EXPECT_EQ(Step(LibraryOp::kBmm, {{"7", "2", "3"}, {"7", "3", "5"}, {"7", "2", "5"}}), "fits");
   EXPECT_THAT(Step(LibraryOp::kBmm, {{"7", "2", "3"}, {"1", "3", "5"}, {"7", "2", "5"}}),
               HasSubstr("expected [7, 3, 5]"));

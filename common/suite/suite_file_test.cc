@@ -228,7 +228,7 @@ TEST(SuiteFile, TheReferenceSpeaksOfThisTask) {
   EXPECT_THAT(Problem("s: float)", "scale: float)"),
               HasSubstr("parameter `scale` is not an input, scalar or dim"));
   EXPECT_THAT(Problem("def reference(x: Tensor, ", "def reference("),
-              HasSubstr("input `x` is no parameter"));
+              HasSubstr("input `x` is not a parameter"));
   EXPECT_THAT(Problem("def reference(", "def refer("), HasSubstr("no `def reference(`"));
   EXPECT_THAT(Problem("s: float) ->", "s: float ->"), HasSubstr("never end"));
 }

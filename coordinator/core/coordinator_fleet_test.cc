@@ -155,7 +155,7 @@ TEST_F(FleetTest, ACandidateThatKillsItsWorkersIsFoundAmongOthersAndTheyAreJudge
   EXPECT_TRUE(IsCorrect(status.results.at(2).at(0).outcome));
   const auto* poison = std::get_if<Infrastructure>(&status.results.at(1).at(0).outcome);
   ASSERT_NE(poison, nullptr) << "nobody's fault that may be rewarded or punished";
-  EXPECT_THAT(poison->detail, HasSubstr("in quarantine: 3 attempts"));
+  EXPECT_THAT(poison->detail, HasSubstr("in quarantine: 3 consecutive attempts"));
   EXPECT_THAT(poison->detail, HasSubstr("worker lost: silent"));
   ASSERT_EQ(status.failed.size(), 3u) << "the evidence";
   EXPECT_EQ(status.failed.back().candidate, 1);

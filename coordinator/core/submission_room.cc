@@ -36,11 +36,11 @@ Status SubmissionRoom::Check(const ClientId& client, size_t bytes,
   if (!alone && bytes_ + bytes <= most_bytes_) return {};
   return Fail(
       ErrorCode::kExhausted,
-      fmt::format("this coordinator holds {:.1f} MB of unfinished {}, and the limit is {:.1f} MB: "
-                  "submit it again when some have ended (warpsmith status), or cancel some",
-                  Megabytes(alone ? held : bytes_),
-                  alone ? owner + "'s submissions" : "submissions",
-                  Megabytes(alone ? most_bytes_ / 2 : most_bytes_)));
+      fmt::format(
+          "this coordinator holds {:.1f} MB of {} that have not ended, and the limit is {:.1f} MB: "
+          "submit it again when some have ended (warpsmith status), or cancel some",
+          Megabytes(alone ? held : bytes_), alone ? owner + "'s submissions" : "submissions",
+          Megabytes(alone ? most_bytes_ / 2 : most_bytes_)));
 }
 
 void SubmissionRoom::Hold(Submitted what, const ClientId& client, size_t bytes,

@@ -47,7 +47,7 @@ def test_a_wrong_request_says_what_to_write(client, starter):
         client.evaluate("soft", [starter])
     with pytest.raises(warpsmith.Refused, match="abacus"):
         client.evaluate(TASK, [starter], device="abacus")
-    with pytest.raises(warpsmith.Refused, match="there is no `sed`"):
+    with pytest.raises(warpsmith.Refused, match="unknown member `sed`"):
         client.evaluate(TASK, [starter], sed=1)
     with pytest.raises(ValueError, match="there are: "):
         client.rewards(TASK, [starter], kind="fame")

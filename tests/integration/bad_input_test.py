@@ -607,7 +607,7 @@ class House(Case):
                 self.assertEqual(second.wait(DEADLINE), 0)
                 log.seek(0)
                 said = log.read()
-            self.assertRegex(said, "or --coordinator, for runs/current is that of .*house\n")
+            self.assertRegex(said, "or --coordinator, because runs/current points to .*house\n")
             self.assertIn("stopping; ", said)
             self.says(0, "no runs yet", run=["status"])
         finally:

@@ -107,7 +107,7 @@ class Eval(unittest.TestCase):
             os.replace(fresh, file)
             await_("another verdict", told("good.cu: correct"))
             file.write_text(KERNEL)
-            await_("what changed", told("now is "))
+            await_("what changed", told("this version is faster: "))
             watch.send_signal(signal.SIGINT)
             self.assertEqual(watch.wait(DEADLINE), 0)
 

@@ -145,7 +145,7 @@ TEST(Compare, AnotherVerdictOnTheSameSeedIsAWordAboutTheCandidate) {
   const Evaluation wrong = CandidateWith(WrongOutput{}).evaluation;
   EXPECT_TRUE(SameVerdict(right, right));
   EXPECT_FALSE(SameVerdict(right, wrong));
-  EXPECT_THAT(Compare(right, wrong), AllOf(HasSubstr("another"), HasSubstr("a race")));
+  EXPECT_THAT(Compare(right, wrong), AllOf(HasSubstr("different"), HasSubstr("a race")));
   Evaluation busy = CandidateWith(Infrastructure{}).evaluation;
   EXPECT_THAT(Compare(right, busy), HasSubstr("no verdict"));
 }
@@ -168,9 +168,9 @@ TEST(Compare, TimingsAreComparedByTheirIntervalsAndMachinesByTheirNames) {
   again.device.evaluator = "0.3.0";
   again.seed = 1;
   EXPECT_THAT(Compare(before, again),
-              AllOf(HasSubstr("do not overlap"), HasSubstr("another driver: none, now 550"),
-                    HasSubstr("another evaluator: 0.2.0+abc, now 0.3.0"),
-                    HasSubstr("different seed: 4711, now 1"), Not(HasSubstr("another toolkit"))));
+              AllOf(HasSubstr("do not overlap"), HasSubstr("different driver: none, now 550"),
+                    HasSubstr("different evaluator: 0.2.0+abc, now 0.3.0"),
+                    HasSubstr("different seed: 4711, now 1"), Not(HasSubstr("different toolkit"))));
 }
 
 }  // namespace

@@ -114,7 +114,7 @@ TEST_F(Keeping, AChildThatWasAskedToLeaveIsNotStartedAgain) {
   may_leave_ = true;
   const auto kept = Keep("exit 0");
   ASSERT_TRUE(Await([&] { return !notices_.empty(); }));
-  EXPECT_EQ(notices_[0], "child left, as it was asked to");
+  EXPECT_EQ(notices_[0], "child exited after a drain");
   kept->Stop();
   EXPECT_EQ(Pids().size(), 1u);
 }

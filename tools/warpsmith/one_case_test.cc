@@ -31,7 +31,7 @@ TEST(OneCase, WhatTheTaskHasNotIsNamedWithWhatToWrite) {
            {"rows=3 cols=17 n=1", "no dim or constant scalar `n`"},
            {"rows=3 cols=-1", "cols=-1 is not a size"},
            {"rows=3 cols=", "cols= is not a size"},
-           {"rows=3 cols=17 k=0.5", "k=0.5 is no int32"},
+           {"rows=3 cols=17 k=0.5", "k=0.5 is not a valid int32"},
            {"test rows=3 cols=17", "`test` is not train, holdout or edge"},
            {"rows=999999999 cols=999999999", "more than 1024 GiB"}}) {
     const auto task = WithOneCase(ScaleTask(), text);

@@ -90,10 +90,10 @@ TEST(Progress, ShowsWhatMattersAndGuessesTheRest) {
   status.correct_evaluations = 32;
   status.best_speedup = 1.5;
   status.best_task = TaskId("starter/swiglu");
-  EXPECT_EQ(
-      progress.Text(status, start + seconds(20), 160),
-      "[#####---------------]  25%  80/320 evaluations  pass 50%  best 1.50x starter/swiglu  1 "
-      "min 00 s left  on host");
+  EXPECT_EQ(progress.Text(status, start + seconds(20), 160),
+            "[#####---------------]  25%  80/320 evaluations  pass 50%  best 1.50x screened "
+            "starter/swiglu  1 "
+            "min 00 s left  on host");
   EXPECT_EQ(progress.Text(status, start + seconds(20), 30).size(), 30u);
   status.state = RunState::kFinishing;
   EXPECT_THAT(progress.Text(status, start + seconds(20), 160), HasSubstr("finishing"));

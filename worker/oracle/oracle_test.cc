@@ -186,7 +186,7 @@ TEST(Oracle, NonsenseIsAFaultOfTheDeviceCodeThatTookTheRunner) {
   EXPECT_THAT(oracle.Label(Saying([](std::string) { return Encode(FromRunner(RunnerReady{})); })),
               HasSubstr("device_fault"));
   EXPECT_THAT(oracle.Label(Failing(Correct{.measurements = {}, .speedup = 100})),
-              HasSubstr("judges itself correct"));
+              HasSubstr("reported its own verdict, correct"));
   EXPECT_THAT(oracle.Label(Saying([](std::string) {
                              const Done done{.run_us = {1, 2, 3, 4, 5, 6, 7}};
                              return Encode(FromRunner(done));
