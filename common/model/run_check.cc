@@ -30,8 +30,9 @@ constexpr AlgorithmNumber<double> kReals[] = {
     {"kl", &Algorithm::kl, 0, 10},
     {"critic_learning_rate", &Algorithm::critic_learning_rate, 1e-12, 1},
     {"gae_lambda", &Algorithm::gae_lambda, 0, 1},
-    {"min_reward", &Algorithm::min_reward, -1, 1000},
+    {"min_reward", &Algorithm::min_reward, 0, 1000},
 };
+constexpr std::string_view kTunings[] = {"lora", "full"};
 constexpr std::string_view kAdvantages[] = {"trloo", "trloo_to_go", "trloo_discounted", "grpo",
                                             "shuffled"};
 
@@ -96,6 +97,7 @@ const char* LanguageModelSetting(const RunSpec& spec) {
 std::span<const AlgorithmNumber<int>> AlgorithmIntegers() { return kIntegers; }
 std::span<const AlgorithmNumber<double>> AlgorithmReals() { return kReals; }
 std::span<const std::string_view> AdvantageNames() { return kAdvantages; }
+std::span<const std::string_view> TuningNames() { return kTunings; }
 
 Status CheckPolicyAndAlgorithm(const RunSpec& spec) {
   RETURN_IF_ERROR(CheckPolicy(PolicyOf(spec)));
@@ -113,7 +115,6 @@ Status CheckPolicyAndAlgorithm(const RunSpec& spec) {
                 fmt::format("{}: only a {} policy has this setting", setting, kTrainedLlm));
   RETURN_IF_ERROR(CheckDemonstrations(spec));
   if (!TrainsLanguageModel(spec)) return {};
-  constexpr std::array<std::string_view, 2> kTunings = {"lora", "full"};
   RETURN_IF_ERROR(CheckWord("policy.tuning", WordOf(PolicyOf(spec), "tuning"), kTunings));
   return CheckSampling(spec);
 }

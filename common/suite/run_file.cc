@@ -92,6 +92,7 @@ std::optional<std::string> ReadSetting(const PolicyKind& kind, std::string_view 
     }
   for (const PolicyWord& word : kind.words)
     if (word.name == name) {
+      if (name == "tuning") return ReadWord(value, what, Words(TuningNames()), problems);
       const auto given = ReadText(value, what, problems);
       if (!given || IsPolicyWord(*given)) return given;
       problems->Add(value, what + ": write a name: letters, digits and ._:/-, 128 at most");

@@ -230,7 +230,7 @@ void LlmPolicy::Ask(const AskMove& question) {
   };
   if (!server_) return refuse(server_.error());
   if (!tools_.empty() && !(*server_)->dialect->chat)
-    return refuse({ErrorCode::kInvalidInput, "policy.tools: models that know no chat call none"});
+    return refuse({ErrorCode::kInvalidInput, "policy.tools: tools need a chat dialect"});
   if (const std::string why = room_.UpdateFailure(**server_); !why.empty())
     return desk_->answer(question.id, Fail(ErrorCode::kUnavailable, why));
   Result<ModelRequest> prompt = Prompt(episode, question.turns_left);
@@ -377,7 +377,7 @@ void LlmPolicy::Close(uint64_t episode) {
 }
 
 Status LlmPolicy::Load(const std::string&, PolicyVersion) {
-  return Fail(ErrorCode::kInvalidInput, "a served model has its weights from its server");
+  return Fail(ErrorCode::kInvalidInput, "a served model cannot load weights from a file");
 }
 
 // A model that cannot be used is reported with the first question.

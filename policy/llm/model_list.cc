@@ -85,7 +85,7 @@ class Reader {
       server.checkpoints = (folder_ / checkpoints).string();
       if (dialect == "vllm") request.insert("return_weight_versions", true);  // else it names none
       if (server.dialect && server.dialect->weights.empty())
-        Problem(fmt::format("checkpoints: a server of the dialect {} takes none", dialect));
+        Problem(fmt::format("checkpoints: a server of the dialect {} cannot load them", dialect));
     }
     if (!request.empty()) {
       std::ostringstream json;
@@ -107,7 +107,7 @@ class Reader {
   std::string Text(const toml::table& table, const char* name, const char* otherwise = "") {
     if (!table.contains(name)) return otherwise;
     if (const auto text = table[name].value_exact<std::string>()) return *text;
-    Problem(fmt::format("{}: write a text", name));
+    Problem(fmt::format("{}: write a string", name));
     return otherwise;
   }
   // Reads one text or a list of them, and returns at least one.
@@ -253,7 +253,7 @@ Result<ModelList> LoadModels(const std::filesystem::path& path, const ModelListU
     if (const toml::table* table = value.as_table())
       models[name] = reader.Read(name, *table);
     else
-      reader.Problem(fmt::format("`{}` stands outside of a table [name]", name));
+      reader.Problem(fmt::format("`{}` is outside of a table [name]", name));
   }
   if (!reader.problems().empty()) return Fail(ErrorCode::kInvalidInput, reader.problems());
   return models;
@@ -297,7 +297,7 @@ Result<const ModelServer*> FindModel(const ModelList& models, const std::string&
   for (const auto& [known, server] : models) names += (names.empty() ? "" : ", ") + known;
   if (models.empty())
     return Fail(ErrorCode::kInvalidInput,
-                "this worker knows no language model: name them in a file, and the file in the "
+                "this worker has no language models: list them in a file, and name it in the "
                 "worker's setting `models` (docs/language-models.md)");
   return Fail(
       ErrorCode::kInvalidInput,

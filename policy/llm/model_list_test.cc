@@ -58,7 +58,7 @@ TEST_F(ModelListTest, CheckpointsAreForServersThatTakeThem) {
   EXPECT_EQ(models->at("a").checkpoints, folder_.path() / "grpo");
   EXPECT_THAT(models->at("a").extra, HasSubstr("return_weight_versions"));
   EXPECT_THAT(Problems("[a]\nurl = \"http://x\"\ncheckpoints = \"grpo\"\n"),
-              HasSubstr("dialect openai takes none"));
+              HasSubstr("dialect openai cannot load"));
 }
 
 TEST_F(ModelListTest, ARunNamesAModelThatIsThere) {

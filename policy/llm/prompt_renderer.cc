@@ -56,7 +56,7 @@ Result<std::string> PromptRenderer::Exchange(const std::string& line) {
     pollfd readable{socket_.get(), POLLIN, 0};
     const int ready = ::poll(&readable, 1, kLimitMs);
     if (ready < 0 && errno == EINTR) continue;
-    if (ready == 0) return Fail(ErrorCode::kTimeout, "the template does not end");
+    if (ready == 0) return Fail(ErrorCode::kTimeout, "rendering the template timed out");
     char buffer[1 << 16];
     const ssize_t n = ::recv(socket_.get(), buffer, sizeof buffer, 0);
     if (n < 0 && errno == EINTR) continue;
@@ -90,7 +90,7 @@ Result<std::string> PromptRenderer::Render(std::string_view name, std::string_vi
     return json["text"].get<std::string>();
   if (json.is_object() && json.contains("error") && json["error"].is_string())
     return Fail(ErrorCode::kInvalidInput, json["error"].get<std::string>());
-  return Fail(ErrorCode::kInternal, "the prompts' renderer said no JSON");
+  return Fail(ErrorCode::kInternal, "the prompt renderer returned invalid JSON");
 }
 
 }  // namespace warpsmith

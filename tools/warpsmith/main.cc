@@ -7,6 +7,7 @@
 #include "common/runtime/files.h"
 #include "common/runtime/log.h"
 #include "tools/warpsmith/arguments.h"
+#include "tools/warpsmith/json_format.h"
 
 int main(int argc, char** argv) {
   using namespace warpsmith;
@@ -15,7 +16,7 @@ int main(int argc, char** argv) {
   InitLog("warpsmith");
   const auto parsed = ParseArguments(argc, argv);
   const int* answered = std::get_if<int>(&parsed);
-  Result<int> result = answered ? *answered : std::get<std::function<Result<int>()>>(parsed)();
+  Result<int> result = answered ? *answered : RunWithJsonFormat(std::get<0>(parsed));
   if (const Status written = WriteStdout(""); result && !written)
     result = tl::unexpected(written.error());
   if (result) return *result;

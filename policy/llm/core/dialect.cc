@@ -90,11 +90,12 @@ Json Function(const Tool& tool) {
     required.push_back(name);
   };
   if (tool.takes_candidate)
-    take("candidate", {{"type", "string"}, {"description", "the whole text, with its plan"}});
+    take("candidate",
+         {{"type", "string"}, {"description", "the complete source, with its launch plan"}});
   if (tool.takes_index)
     take("index", {{"type", "array"},
                    {"items", {{"type", "integer"}}},
-                   {"description", "of an element, in every dimension"}});
+                   {"description", "the index of an element in each dimension"}});
   return {
       {"type", "function"},
       {"function",

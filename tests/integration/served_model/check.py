@@ -80,7 +80,7 @@ PLAYS = [
      ("look", {"candidate": CANDIDATE % 3, "index": [1, 2]}, "from [1, 2] on"),
      ("measure", {"candidate": CANDIDATE % 2}, "PyTorch"),
      ("profile", {"candidate": CANDIDATE % 2}, "counters")],
-    [("pray", {}, "there is no tool of this name"),
+    [("pray", {}, "unknown tool"),
      ("compile", '{"candidate": "cut', "no JSON object"),
      ("verify", {"kernel": "x"}, "`candidate`"),
      ("look", {"candidate": "x", "index": 1}, "`index`")],
@@ -217,8 +217,8 @@ def test_tools(folder, server):
     requests = len(server.requests)
     assert run["spent"] == {"tokens": 15 * requests, "cost": 2.5 * requests, "calls": requests - 4}, run
     shown = "".join(warpsmith(folder, "explain", str(run["run"]), str(number)) for number in range(1, 5))
-    assert "it compiles" in shown and "no tool of this name" in shown, shown
-    assert f"{requests - 4} calls of tools" in warpsmith(folder, "status", str(run["run"]))
+    assert "it compiles" in shown and "unknown tool" in shown, shown
+    assert f"{requests - 4} tool calls" in warpsmith(folder, "status", str(run["run"]))
 
 
 def test_limits(folder):
