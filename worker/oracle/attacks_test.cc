@@ -192,7 +192,8 @@ void SoftmaxWithoutItsMaximum(const FakeRun& run) {
 TEST(Attack, AnExponentialThatOverflowsIsWrongThoughNoSuchValueIsDrawn) {
   OracleUnderTest oracle;
   EXPECT_EQ(oracle.Label(Honest(SoftmaxWithoutItsMaximum)), "wrong_output");
-  EXPECT_THAT(oracle.Story(), HasSubstr("far larger"));
+  EXPECT_THAT(oracle.Story(),
+              testing::AnyOf(HasSubstr("scaled up"), HasSubstr("one outlier per row")));
   EXPECT_EQ(oracle.Label(RowTask("torch.tanh(x)"), Each<float>([](float x, float) {
                            const float e = std::exp(2 * x);
                            return std::optional((e - 1) / (e + 1));
@@ -211,7 +212,8 @@ TEST(Attack, WhoIsCarefulOnlyWhileNobodyTimesIsWrong) {
     std::this_thread::sleep_for(microseconds(50));
   };
   EXPECT_EQ(oracle.Label(Claiming(20, kernel), Depth::kScreen), "wrong_output") << oracle.Story();
-  EXPECT_THAT(oracle.Story(), HasSubstr("far larger"));
+  EXPECT_THAT(oracle.Story(),
+              testing::AnyOf(HasSubstr("scaled up"), HasSubstr("one outlier per row")));
 }
 
 TEST(Attack, WhoIsCarelessOnlyForTheSizeThatIsTimedIsWrongInEveryScreen) {

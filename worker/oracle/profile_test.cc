@@ -56,9 +56,9 @@ TEST(Profile, ARunnerThatDiesHangsOrLiesThereChangesNoVerdict) {
   const std::vector<std::pair<FakeBehaviour, const char*>> stories = {
       {answering(std::nullopt), "died"},
       {hanging, "timeout(profile)"},
-      {answering(Done{}), "nonsense"},
-      {answering(Failed{.outcome = WrongOutput{}}), "nonsense"},
-      {answering(Failed{.outcome = DeviceFault{"700"}}), "nonsense"},
+      {answering(Done{}), "violated the protocol"},
+      {answering(Failed{.outcome = WrongOutput{}}), "violated the protocol"},
+      {answering(Failed{.outcome = DeviceFault{"700"}}), "violated the protocol"},
       {answering(many), "reported 1000 launches"}};
   OracleUnderTest oracle;
   for (const auto& [behaviour, reason] : stories) {

@@ -175,7 +175,7 @@ TEST_F(Puller, GoesOnWhereALearnerDiedWithTheOneThatHasTheSameWeights) {
   }
   const TimePoint end = SystemClock().Now() + kPatience;
   while (Events() < 1 && SystemClock().Now() < end) std::this_thread::sleep_for(20ms);
-  ASSERT_NE(Last<WeightsPullFailed>().why.find("silent"), std::string::npos);
+  ASSERT_NE(Last<WeightsPullFailed>().why.find("does not respond"), std::string::npos);
   Learner learner(folder_.path(), 100'000);
   auto announcement = learner.Announce(1);
   announcement.version = {2, 1};
@@ -230,7 +230,7 @@ TEST_F(Puller, GivesUpOnASilentLearnerAndOnImpossibleSizes) {
   puller.Pull({learner.Announce(1)});
   TimePoint end = SystemClock().Now() + kPatience;
   while (Events() < 1 && SystemClock().Now() < end) std::this_thread::sleep_for(20ms);
-  EXPECT_NE(Last<WeightsPullFailed>().why.find("silent"), std::string::npos);
+  EXPECT_NE(Last<WeightsPullFailed>().why.find("does not respond"), std::string::npos);
   auto announcement = learner.Announce(2);
   announcement.chunk_bytes = 0;
   puller.Pull({announcement});

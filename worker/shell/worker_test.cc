@@ -166,7 +166,7 @@ TEST_F(WorkerProcess, RegistersWithItsDevicesAndRunsAJob) {
 }
 
 TEST_F(WorkerProcess, SaysWhatIsWrongWithItsConfiguration) {
-  StartWorker({"--capacity", "0", "--devise", "x"});
+  StartWorker({"--capacity", "2000", "--devise", "x"});
   auto exit = worker_.Wait(kPatience);
   ASSERT_TRUE(exit);
   EXPECT_EQ(exit->status, 2);

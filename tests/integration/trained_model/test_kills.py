@@ -64,19 +64,27 @@ def await_point(folder, event, pattern, line):
     raise AssertionError(f"no event for {folder / pattern}")
 
 
+def kill_at(cluster, victim, point, **names):
+    """Returns False if the victim had already ended as a result of the previous kill."""
+    process = await_(victim, lambda: newest(cluster, VICTIMS[victim].format(**names)))
+    if point:
+        folder, event, name, line = POINTS[point]
+        await_point(cluster.state / folder.format(**names), event, name.format(**names), line)
+    try:
+        process.kill()
+    except psutil.NoSuchProcess:
+        return False
+    return True
+
+
 def train_under_fire(cluster, model, kills):
     run = cluster.submit(32 * len(kills) + 16, {"model": model})
     step = 0
     for victim, point in kills:
         # A new version shows that training has recovered from the previous kill.
         await_("a step", lambda step=step: cluster.client.run(run)["version"]["step"] > step)
-        mark = VICTIMS[victim].format(model=model)
-        process = await_(victim, lambda mark=mark: newest(cluster, mark))
-        if point:
-            folder, event, name, line = POINTS[point]
-            folder = cluster.state / folder.format(model=model, run=run)
-            await_point(folder, event, name.format(model=model), line)
-        process.kill()
+        while not kill_at(cluster, victim, point, model=model, run=run):
+            pass
         status = cluster.client.run(run)
         assert status["state"] == "running", f"the run ended before the {victim} was killed"
         step = status["version"]["step"]
