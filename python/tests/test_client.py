@@ -146,7 +146,7 @@ def test_the_coordinator_is_away_and_comes_back(gateway, client, starter):
         began = time.monotonic()
         answer = httpx.get(f"{gateway.url}/readyz", timeout=30)
         assert answer.status_code == 503 and answer.headers["retry-after"]
-        assert "warpsmith up" in answer.json()["detail"]
+        assert "check that it is running" in answer.json()["detail"]
         assert httpx.get(f"{gateway.url}/healthz").status_code == 200
         assert time.monotonic() - began < 25
     finally:

@@ -41,5 +41,7 @@ def test_the_files_of_the_readme(client, tmp_path, monkeypatch):
 
 def test_models_are_asked_as_the_programs_ask_them(client):
     golden = (ROOT / "policy/llm/golden/first.md").read_text()
+    # Only a trainer knows its own limits.
+    golden = re.sub(r"(?m)^(Turns left|Your reply may have).*\n", "", golden)
     text = client.prompt("starter/softmax_rows")[1]["content"]
     assert text[text.index("# Format"):] == golden[golden.index("# Format"):]

@@ -141,7 +141,7 @@ class Import(unittest.TestCase):
 
 
     def test_what_is_not_there_or_cannot_be_written_is_bad_input(self):
-        for arguments, words in (([PROBLEMS / "nobody.py"], "nobody.py is not there"),
+        for arguments, words in (([PROBLEMS / "nobody.py"], "nobody.py does not exist"),
                                  ([PROBLEMS / "bias_gelu.py", "--out", "/proc/suite.yaml"], "cannot be written")):
             done = subprocess.run([WARPSMITH, "import", "kernelbench", *arguments], capture_output=True, text=True,
                                   env={**os.environ, "WARPSMITH_PYTHON": sys.executable})
