@@ -68,6 +68,9 @@ Status CheckDemonstrations(const RunSpec& spec) {
     return Fail(ErrorCode::kInvalidInput,
                 "demonstrations: only a run with algorithm.objective supervised uses them");
   }
+  if (spec.demonstrations.empty())
+    return Fail(ErrorCode::kInvalidInput,
+                "demonstrations: supervised fine-tuning needs a file of kernels (docs/recipe.md)");
   std::set<TaskId> shown;
   for (const Demonstration& one : spec.demonstrations) {
     if (one.candidates.empty() || std::ranges::any_of(one.candidates, &std::string::empty))
@@ -79,9 +82,7 @@ Status CheckDemonstrations(const RunSpec& spec) {
   for (const Task* task : AllTasks(spec))
     if (!shown.contains(task->id))
       return Fail(ErrorCode::kInvalidInput,
-                  fmt::format("demonstrations: supervised fine-tuning needs a file of kernels, and "
-                              "task {} has none (docs/recipe.md)",
-                              task->id.value()));
+                  fmt::format("demonstrations: task {} has none", task->id.value()));
   return {};
 }
 

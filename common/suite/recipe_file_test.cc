@@ -87,7 +87,7 @@ TEST(RecipeFile, RejectsBadStagesBeforeAnyRuns) {
   EXPECT_THAT(ProblemWith("objective: ppo", "objective: pop"), HasSubstr("r.yaml:10:"));
   EXPECT_THAT(ProblemWith("max_tokens: 200", "lora_rank: 4"), HasSubstr("the same policy.model"));
   EXPECT_THAT(ProblemWith("max_tokens: 200", "tuning: most"), HasSubstr("lora or full"));
-  EXPECT_THAT(ProblemWith("demonstrations: d.jsonl, ", ""), HasSubstr("s/a has none"));
+  EXPECT_THAT(ProblemWith("demonstrations: d.jsonl, ", ""), HasSubstr("needs a file of kernels"));
   EXPECT_THAT(ProblemWith("kind: trained_llm", "kind: llm"), HasSubstr("only a trained_llm"));
   EXPECT_THAT(ParseRun(kRecipe, "r.yaml", TwoTasks).error().message, HasSubstr("`warpsmith run`"));
 }

@@ -114,10 +114,11 @@ void Coordinator::AddLearner(TimePoint now, const TrainingRun& run,
 void Coordinator::AddFleet(const TrainingRun& run, std::vector<Wait>& waits) const {
   const auto can = [&](const auto& entry) { return entry.second.Can(run.spec().policy); };
   if (std::ranges::none_of(workers_.all(), can)) {
-    waits.push_back(UnlessWorkersStart(
-        {WaitReason::kWorker, "waits for a worker that runs policy " + run.spec().policy,
-         "start warpsmith-worker"},
-        settings_, workers_));
+    Wait wait{WaitReason::kWorker, "waits for a worker that runs policy " + run.spec().policy,
+              "start warpsmith-worker"};
+    if (run.spec().policy == "llm" || TrainsLanguageModel(run.spec()))
+      wait.remedy = "only a worker or `warpsmith up` with --models FILE runs language models";
+    waits.push_back(UnlessWorkersStart(std::move(wait), settings_, workers_));
     return;
   }
   const auto kind = KindFor(run);

@@ -60,7 +60,7 @@ RequestFailed NoEvaluation(const GetEvaluation& request) {
   const std::string run = std::to_string(request.run.value());
   return {ToString(ErrorCode::kNotFound),
           "run " + run + " has no evaluation " + std::to_string(request.number) +
-              ": `warpsmith explain " + run + "` lists its evaluations"};
+              ": `warpsmith explain " + run + "` counts its evaluations"};
 }
 
 void CountEvaluation(RunCounters& counters, const TaskId& task, const Outcome& outcome) {

@@ -58,7 +58,7 @@ class Reader {
     if (!IsPolicyWord(name)) Problem("write a name: letters, digits and ._:/-, 128 at most");
     for (const auto& [key, value] : table)
       if (std::ranges::find(kKnown, key.str()) == kKnown.end())
-        Problem(fmt::format("there is no `{}`", std::string(key.str())));
+        Problem(fmt::format("unknown setting `{}`", std::string(key.str())));
     ModelServer server{.name = name};
     server.training = ReadTraining(table);
     server.embedded = !server.training.base.empty() && !table.contains("url");
@@ -153,7 +153,11 @@ class Reader {
     training.address = Text(table, "train_address");
     if (!training.hosts.empty() && training.address.empty())
       Problem("train_address: write the address at which the train_hosts reach the learner's host");
-    training.ranks = static_cast<int>(Number(table, "ranks", 1, 1, 64));
+    const bool listed = training.device.starts_with("cuda:");
+    const auto gpus = static_cast<int>(std::ranges::count(training.device, ',') + 1);
+    training.ranks = static_cast<int>(Number(table, "ranks", gpus, 1, 64));
+    if (listed && training.ranks != gpus)
+      Problem(fmt::format("ranks is {}, but train_device lists {} GPUs", training.ranks, gpus));
     training.micro_batch_tokens =
         static_cast<int64_t>(Number(table, "micro_batch_tokens", 8192, 1, 1e7));
     training.step_timeout = Seconds(Number(table, "step_timeout_s", 3600, 1, 86400));

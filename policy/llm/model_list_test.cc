@@ -118,9 +118,10 @@ TEST_F(ModelListTest, EachReplicaHasAPullerAndOnlyThePullerReadsTheAdminKey) {
 TEST_F(ModelListTest, RejectsBadReplicasAndHosts) {
   const std::string problems = Problems(
       "[a]\nurl = ['http://x', 3]\npuller = 'http://x:1'\n[b]\nurl = []\n"
-      "[c]\nbase = 'm'\ntrain_hosts = ['-oProxyCommand=x']\n");
+      "[c]\nbase = 'm'\ntrain_hosts = ['-oProxyCommand=x']\n"
+      "[d]\nbase = 'm'\nranks = 2\ntrain_device = 'cuda:0,1,2'\n");
   for (const char* said :
-       {"[a] url", "[a] puller", "[b] url", "[c] train_hosts", "[c] train_address"})
+       {"[a] url", "[a] puller", "[b] url", "[c] train_hosts", "[c] train_address", "[d] ranks"})
     EXPECT_THAT(problems, HasSubstr(said));
 }
 

@@ -123,7 +123,7 @@ class Files(Case):
             for name in ("gone.json", self.write("empty", ""), self.write("list", "[1]")):
                 self.says(INPUT, name, run=[command, name])
             told = self.write("told.json", '{"outcome": "correct"}')  # as release 0.1 wrote it
-            self.says(INPUT, "told.json: outcome", run=[command, told])
+            self.says(INPUT, "told.json: the record has no outcome", run=[command, told])
         self.says(INPUT, "name an evaluation of the run", run=["replay", "1"])
         self.says(INPUT, "eval SUITE TASK FILE --profile", run=["profile", str(STARTER)])
         self.says(INPUT, "not a valid number for an evaluation", run=["replay", "1", "last"])

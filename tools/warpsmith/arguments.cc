@@ -173,7 +173,8 @@ void AddJudging(CLI::App* app, Invocation* action) {
       ->check(CLI::IsMember(Texts(RealDeviceWords())))
       ->capture_default_str();
   eval.app
-      ->add_option("--depth", o.depth, "last stage to run; each depth includes the earlier ones")
+      ->add_option("--depth", o.depth,
+                   "how thoroughly to evaluate: verify only, or time with rising precision")
       ->check(CLI::IsMember({"verify", "screen", "measure", "confirm"}))
       ->capture_default_str();
   eval.app->add_flag("--json", o.json,
