@@ -532,7 +532,7 @@ class Cluster(Case):
         self.goes_on(run)
         accepted = self.status(run)["trajectories_accepted"]
         self.stop("redis")
-        await_("status to name it", lambda: "Redis away" in self.command(0, "status"))
+        await_("status to name it", lambda: "Redis down" in self.command(0, "status"))
         await_("the run to name it", lambda: "waits for Redis" in self.status(run)["problem"])
         self.start_redis()
         await_("Redis", lambda: self.status()["redis_alive"])
