@@ -9,6 +9,7 @@ import itertools
 import json
 import os
 import pathlib
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -81,7 +82,7 @@ PLAYS = [
      ("measure", {"candidate": CANDIDATE % 2}, "PyTorch"),
      ("profile", {"candidate": CANDIDATE % 2}, "counters")],
     [("pray", {}, "unknown tool"),
-     ("compile", '{"candidate": "cut', "no JSON object"),
+     ("compile", '{"candidate": "cut', "not a JSON object"),
      ("verify", {"kernel": "x"}, "`candidate`"),
      ("look", {"candidate": "x", "index": 1}, "`index`")],
     [("prelude", {}, "block_reduce_sum")] * 99,
@@ -242,6 +243,30 @@ def dying():
     return script
 
 
+def write_checkpoint(folder):
+    folder.mkdir(exist_ok=True)
+    header = b'{"w": {"dtype": "U8", "shape": [1], "data_offsets": [0, 1]}}'
+    (folder / "model.safetensors").write_bytes(len(header).to_bytes(8, "little") + header + b"w")
+
+
+def refuses_checkpoints(_, asked):
+    if asked["path"] == "/update_weights_from_disk":
+        return "status", 400, {}
+    return ("says", GOOD) if "completions" in asked["path"] else ("json", {"weight_version": "default"})
+
+
+def test_a_refused_checkpoint_holds_the_run(folder, server):
+    write_checkpoint(folder / "refusing/checkpoint-3")
+    # The poll after the update shows that the worker has recorded the refusal.
+    await_("the refusal", lambda: any("model_path" in asked for asked in server.requests[:-1]))
+    said = warpsmith(folder, "run", "--detach", run_file(folder, "kind: llm, model: refusing, max_tokens: 1000", 4))
+    run = said.partition("run ")[2].split()[0]
+    await_("the hold", lambda: "failed weight update" in warpsmith(folder, "status", run))
+    assert not any("completions" in asked["path"] for asked in server.requests)
+    shutil.rmtree(folder / "refusing/checkpoint-3")
+    assert "complete" in warpsmith(folder, "run", "--follow", run)
+
+
 def trained(dialect, checkpoints):
     """After two replies there is a checkpoint, and no third reply before the server has its weights."""
     served = {"weight_version": "default"}
@@ -251,10 +276,7 @@ def trained(dialect, checkpoints):
         path = asked["path"]
         if "completions" in path:
             if len(replies) == 2 and not served["weight_version"].endswith("checkpoint-7"):
-                (checkpoints / "checkpoint-7").mkdir(exist_ok=True)
-                header = b'{"w": {"dtype": "U8", "shape": [1], "data_offsets": [0, 1]}}'
-                (checkpoints / "checkpoint-7/model.safetensors").write_bytes(
-                    len(header).to_bytes(8, "little") + header + b"w")
+                write_checkpoint(checkpoints / "checkpoint-7")
                 return "status", 503, {}
             replies.append(path)
             if dialect == "sglang":
@@ -285,24 +307,25 @@ def test_checkpoints(folder, server, dialect):
 
 
 def test(folder):
-    for dialect in ("vllm", "sglang"):
-        (folder / dialect).mkdir()
+    with_checkpoints = ("vllm", "sglang", "refusing")
+    for name in with_checkpoints:
+        (folder / name).mkdir()
     servers = {"mixed": ScriptedServer(mixed), "dying": ScriptedServer(dying()),
                "tools": ScriptedServer(with_tools()), "good": ScriptedServer(lambda number, asked: ("says", GOOD)),
                "locked": ScriptedServer(lambda number, asked: ("status", 401, {})),
                "broken": ScriptedServer(lambda number, asked: ("status", 500, {})),
                "unpaid": ScriptedServer(lambda number, asked: ("status", 402, {}) if number else ("says", GOOD)),
-               "aborts": ScriptedServer(aborts),
+               "aborts": ScriptedServer(aborts), "refusing": ScriptedServer(refuses_checkpoints),
                "spent": ScriptedServer(lambda number, asked: ("quota",)),
                "late": ScriptedServer(lambda number, asked: ("says", GOOD) if number else ("slow", 4, GOOD)),
                **{dialect: ScriptedServer(trained(dialect, folder / dialect)) for dialect in ("vllm", "sglang")}}
     (folder / "mine.yaml").write_text(SUITE)
     (folder / "more.yaml").write_text(SUITE.replace("mine", "more") + UNWRITABLE)
     (folder / "models.toml").write_text("".join(
-        f"[{name}]\nurl = '{server.url}'\ndialect = '{'sglang' if name == 'sglang' else 'vllm'}'\n"
+        f"[{name}]\nurl = '{server.url}'\ndialect = '{'sglang' if name in ('sglang', 'refusing') else 'vllm'}'\n"
         "key_env = 'MODEL_KEY'\nbackoff_s = 0.05\nreply_price = 500000\n"
         + ("" if name == "aborts" else "concurrency = 2\ntimeout_s = 2\n")
-        + (f"checkpoints = '{name}'\n" if name in ("vllm", "sglang") else "") for name, server in servers.items()))
+        + (f"checkpoints = '{name}'\n" if name in with_checkpoints else "") for name, server in servers.items()))
     (folder / "house").mkdir()
     (folder / "house/worker.toml").write_text(f"models = '{folder}/models.toml'\n")
     with open(folder / "up.log", "w", encoding="utf-8") as log:
@@ -323,6 +346,7 @@ def test(folder):
         test_limits(folder)
         for dialect in ("vllm", "sglang"):
             test_checkpoints(folder, servers[dialect], dialect)
+        test_a_refused_checkpoint_holds_the_run(folder, servers["refusing"])
         for path in folder.rglob("*"):
             if path.is_file():
                 assert KEY.encode() not in path.read_bytes(), f"the key is in {path}"
