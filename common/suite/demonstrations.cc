@@ -41,7 +41,8 @@ Result<Demonstration> ReadDemonstration(std::string_view line) {
 
 }  // namespace
 
-Status AddDemonstrations(std::string_view text, std::string_view file, RunSpec& spec) {
+Result<std::vector<std::string>> AddDemonstrations(std::string_view text, std::string_view file,
+                                                   RunSpec& spec) {
   std::multimap<std::string, TaskId> by_name;
   for (const Task* task : AllTasks(spec)) {
     const std::string& id = task->id.value();
@@ -50,6 +51,8 @@ Status AddDemonstrations(std::string_view text, std::string_view file, RunSpec& 
   }
   std::vector<Demonstration>& found = spec.demonstrations;
   std::set<TaskId> shown;
+  size_t skipped = 0;
+  std::string first_skipped;
   if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);  // a byte order mark
   for (size_t number = 1; !text.empty(); ++number) {
     const std::string_view line = text.substr(0, text.find('\n'));
@@ -59,7 +62,13 @@ Status AddDemonstrations(std::string_view text, std::string_view file, RunSpec& 
     auto one = ReadDemonstration(line);
     if (!one) return Wrap(one.error(), place);
     const size_t matches = by_name.count(one->task.value());
-    if (matches == 0) continue;
+    if (matches == 0) {
+      // JSON quoting shows stray spaces and escapes control characters.
+      if (skipped++ == 0)
+        first_skipped =
+            fmt::format("{} on line {}", nlohmann::json(one->task.value()).dump(), number);
+      continue;
+    }
     if (matches > 1)
       return Fail(ErrorCode::kInvalidInput,
                   fmt::format("{}: several suites have a task {}; write it as SUITE/ID", place,
@@ -73,10 +82,21 @@ Status AddDemonstrations(std::string_view text, std::string_view file, RunSpec& 
                 fmt::format("{}: no line names a task of the run's suites", file));
   Random random(spec.seed);
   for (size_t i = found.size(); i > 1; --i) std::swap(found[i - 1], found[random.Below(i)]);
+  std::vector<std::string> warnings;
+  if (skipped > 0)
+    warnings.push_back(fmt::format(
+        "{}: the run skips {} of {} lines because its suites lack their task, such as {}", file,
+        skipped, skipped + found.size(), first_skipped));
+  const auto tasks = AllTasks(spec);
+  const auto lacks_lines = [&](const Task* task) { return !shown.contains(task->id); };
+  if (const auto first = std::ranges::find_if(tasks, lacks_lines); first != tasks.end())
+    warnings.push_back(
+        fmt::format("{}: the run skips {} of {} tasks because they have no line, such as {}", file,
+                    tasks.size() - shown.size(), tasks.size(), (*first)->id.value()));
   for (Suite& suite : spec.suites)
     std::erase_if(suite.tasks, [&](const Task& task) { return !shown.contains(task.id); });
   std::erase_if(spec.suites, [](const Suite& suite) { return suite.tasks.empty(); });
-  return {};
+  return warnings;
 }
 
 }  // namespace warpsmith

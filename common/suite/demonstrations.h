@@ -3,7 +3,9 @@
 #pragma once
 
 #include <cstddef>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "common/base/result.h"
 #include "schema/run.h"
@@ -15,7 +17,10 @@ constexpr size_t kMaxDemonstrationsBytes = size_t{32} << 20;
 
 // Puts the episodes for the run's tasks into `spec`, shuffled by its seed, and removes the tasks
 // that have none. Lines for other tasks are skipped, so that one file can serve several suites.
-// kInvalidInput names the first bad line, or says that no line applies.
-[[nodiscard]] Status AddDemonstrations(std::string_view text, std::string_view file, RunSpec& spec);
+// Returns warnings about the skipped lines and the removed tasks. kInvalidInput names the first bad
+// line, or says that no line applies.
+[[nodiscard]] Result<std::vector<std::string>> AddDemonstrations(std::string_view text,
+                                                                 std::string_view file,
+                                                                 RunSpec& spec);
 
 }  // namespace warpsmith

@@ -76,8 +76,8 @@ std::vector<StageTree> SplitStages(const YamlNode& root, YamlProblems* problems)
   return trees;
 }
 
-Result<RunSpec> ReadStage(const StageTree& stage, std::string_view file,
-                          const RecipeLoaders& loaders, YamlProblems& problems) {
+Result<RecipeStage> ReadStage(const StageTree& stage, std::string_view file,
+                              const RecipeLoaders& loaders, YamlProblems& problems) {
   std::string suite_problems;
   RunSpec spec = ReadRun(stage.run, loaders.suite, &problems, &suite_problems);
   spec.seed += stage.seed_offset;
@@ -86,15 +86,16 @@ Result<RunSpec> ReadStage(const StageTree& stage, std::string_view file,
       demonstrations ? ReadText(*demonstrations, "demonstrations", &problems) : std::nullopt;
   if (!problems.empty())
     return Fail(ErrorCode::kInvalidInput, problems.ToString(file) + suite_problems);
+  std::vector<std::string> warnings;
   if (path) {
     const auto text = loaders.demonstrations(*path);
     if (!text)
       return Fail(ErrorCode::kInvalidInput,
                   fmt::format("{}: demonstrations: {}", file, text.error().message));
-    RETURN_IF_ERROR(AddDemonstrations(*text, *path, spec));
+    ASSIGN_OR_RETURN(warnings, AddDemonstrations(*text, *path, spec));
   }
   if (!stage.name.empty()) spec.name += "/" + stage.name;
-  return spec;
+  return RecipeStage{stage.name, std::move(spec), std::move(warnings)};
 }
 
 // A stage that is submitted waits for hours, so it is checked against the one before it now.
@@ -134,8 +135,8 @@ Result<std::vector<RecipeStage>> ParseRecipe(std::string_view text, std::string_
   std::vector<RecipeStage> stages;
   for (const StageTree& tree : trees) {
     if (!wanted.empty() && std::ranges::find(wanted, tree.name) == wanted.end()) continue;
-    ASSIGN_OR_RETURN(RunSpec spec, ReadStage(tree, file, loaders, problems));
-    stages.push_back({tree.name, std::move(spec)});
+    ASSIGN_OR_RETURN(RecipeStage stage, ReadStage(tree, file, loaders, problems));
+    stages.push_back(std::move(stage));
     if (!staged) break;
     if (const Status fits = CheckStage(stages.back().spec, stages.front().spec); !fits)
       return Wrap(fits.error(), fmt::format("{}: stage {}", file, tree.name));

@@ -22,6 +22,7 @@ namespace warpsmith {
 struct RecipeStage {
   std::string name;  // empty in a file without stages, which is one stage
   RunSpec spec;      // Its submitter sets start_run and after_run.
+  std::vector<std::string> warnings;
 };
 
 struct RecipeLoaders {

@@ -101,6 +101,19 @@ TEST(RecipeFile, NamesTheBadLineOfTheDemonstrations) {
   EXPECT_THAT(ProblemOf(RecipeOf(kRecipe, "")), HasSubstr("no line names a task"));
 }
 
+TEST(RecipeFile, WarnsOfSkippedLinesAndTasks) {
+  const auto partial = RecipeOf(kRecipe);
+  ASSERT_TRUE(partial) << ProblemOf(partial);
+  EXPECT_THAT(
+      partial->front().warnings,
+      ElementsAre(testing::AllOf(HasSubstr("1 of 3 lines"), HasSubstr(R"("elsewhere" on line 3)")),
+                  testing::AllOf(HasSubstr("1 of 2 tasks"), HasSubstr("s/b"))));
+  const auto complete = RecipeOf(kRecipe, R"({"task": "a", "candidates": ["x"]}
+{"task": "b", "candidates": ["x"]})");
+  ASSERT_TRUE(complete) << ProblemOf(complete);
+  EXPECT_THAT(complete->front().warnings, testing::IsEmpty());
+}
+
 TEST(RecipeFile, DamagedFilesAreReadOrRejected) {
   Random random(1);
   for (int i = 0; i < 500; ++i) {

@@ -137,7 +137,9 @@ Status KeepWritable(RunSpec& spec, bool skip) {
 // Submits all stages at once, so that the recipe goes on without this command.
 Result<std::vector<RunId>> Submit(Client& client, std::vector<RecipeStage> stages) {
   std::vector<RunId> runs;
-  for (auto& [name, spec] : stages) {
+  for (RecipeStage& stage : stages) {
+    const std::string& name = stage.name;
+    RunSpec& spec = stage.spec;
     if (!runs.empty()) {
       spec.after_run = runs.back();
       spec.policy_settings["start_run"] = std::to_string(runs.back().value());
@@ -166,8 +168,11 @@ Result<int> RunRun(const RunOptions& options) {
   std::vector<std::string> suites;
   if (!options.follow) {
     ASSIGN_OR_RETURN(stages, LoadRecipe(options.file, options.stages, &suites));
-    for (RecipeStage& stage : stages)
+    for (RecipeStage& stage : stages) {
+      for (const std::string& warning : stage.warnings)
+        fmt::print(stderr, "warning: {}\n", warning);
       RETURN_IF_ERROR(KeepWritable(stage.spec, options.skip_unwritable));
+    }
     if (options.start_run)
       stages.front().spec.policy_settings["start_run"] = std::to_string(*options.start_run);
   }
