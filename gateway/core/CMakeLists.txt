@@ -1,7 +1,7 @@
 warpsmith_library(gateway_core
   SRCS access.cc api.cc asking.cc description.cc evaluation_lists.cc exchange.cc judging.cc page_file.cc
        reading.cc routes.cc
-  DEPS cli model runtime suite wire)
+  DEPS client model runtime suite wire)
 warpsmith_test(gateway_core_test PARSES
   SRCS access_test.cc api_test.cc evaluation_lists_test.cc judging_test.cc
   DEPS gateway_core)

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 
+#include "common/client/json.h"
 #include "common/model/outcome.h"
 #include "common/model/weight.h"
 #include "common/wire/json.h"
 #include "schema/http.h"
-#include "tools/warpsmith/json.h"
 
 namespace warpsmith {
 namespace {

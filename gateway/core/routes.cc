@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "common/client/json.h"
 #include "common/model/device_kind.h"
 #include "common/model/reply.h"
 #include "common/runtime/sha256.h"
@@ -12,7 +13,6 @@
 #include "gateway/core/judging.h"
 #include "gateway/core/reading.h"
 #include "schema/http.h"
-#include "tools/warpsmith/json.h"
 
 namespace warpsmith {
 namespace {

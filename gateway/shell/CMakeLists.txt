@@ -1,6 +1,6 @@
 warpsmith_library(gateway_shell
   SRCS config.cc coordinator_link.cc server.cc token_file.cc
-  DEPS gateway_core cli metrics net runtime wire OpenSSL::SSL Threads::Threads)
+  DEPS gateway_core client metrics net runtime wire OpenSSL::SSL Threads::Threads)
 warpsmith_program(warpsmith-gateway SRCS main.cc DEPS gateway_shell suite)
 
 # The suites that ship lie in the installation's share folder, beside the programs.

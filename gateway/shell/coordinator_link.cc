@@ -2,10 +2,10 @@
 
 #include <utility>
 
+#include "common/client/client.h"
 #include "common/runtime/log.h"
 #include "common/wire/codec.h"
 #include "schema/coordinator.h"
-#include "tools/warpsmith/client.h"
 
 namespace warpsmith {
 namespace {

@@ -1,5 +1,5 @@
 // One connection to the coordinator for all HTTP requests: any number of questions are under way at
-// once, each repeated until its answer comes, as by tools/warpsmith/client.h. Owns a thread.
+// once, each repeated until its answer comes, as by common/client/client.h. Owns a thread.
 #pragma once
 
 #include <functional>

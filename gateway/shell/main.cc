@@ -2,13 +2,13 @@
 #include <algorithm>
 #include <iostream>
 
+#include "common/client/client.h"
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
 #include "common/runtime/log.h"
 #include "common/runtime/signals.h"
 #include "common/suite/suite_file.h"
 #include "gateway/shell/config.h"
-#include "tools/warpsmith/client.h"
 
 namespace warpsmith {
 namespace {

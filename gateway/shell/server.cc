@@ -20,11 +20,11 @@
 #include <boost/beast/ssl.hpp>
 
 #include "common/base/parse.h"
+#include "common/client/client.h"
 #include "common/metrics/sheet.h"
 #include "common/net/zmq_transport.h"
 #include "common/runtime/log.h"
 #include "gateway/shell/token_file.h"
-#include "tools/warpsmith/client.h"
 
 namespace warpsmith {
 namespace {

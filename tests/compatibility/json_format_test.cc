@@ -1,5 +1,5 @@
 // The JSON members of release 0.1, and the selection of a format with WARPSMITH_JSON.
-#include "tools/warpsmith/json_format.h"
+#include "common/client/json_format.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -7,8 +7,8 @@
 #include <cstdlib>
 #include <string>
 
-#include "tools/warpsmith/json.h"
-#include "tools/warpsmith/record.h"
+#include "common/client/json.h"
+#include "tools/warpsmith/evaluation/record.h"
 
 namespace warpsmith {
 namespace {

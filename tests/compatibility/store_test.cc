@@ -5,6 +5,7 @@
 #include <condition_variable>
 #include <nlohmann/json.hpp>
 
+#include "common/client/json.h"
 #include "common/model/earlier_release.h"
 #include "common/model/plausible.h"
 #include "common/runtime/files.h"
@@ -13,7 +14,6 @@
 #include "common/wire/codec.h"
 #include "coordinator/shell/sqlite_store.h"
 #include "tests/compatibility/golden.h"
-#include "tools/warpsmith/json.h"
 
 namespace warpsmith {
 namespace {

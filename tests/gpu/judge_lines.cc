@@ -18,7 +18,7 @@
 #include "common/runtime/log.h"
 #include "common/suite/suite_file.h"
 #include "common/wire/json.h"
-#include "tools/warpsmith/versus.h"
+#include "tools/warpsmith/evaluation/versus.h"
 #include "worker/shell/process_evaluator.h"
 
 namespace warpsmith {

@@ -4,10 +4,10 @@
 #include <cstdlib>
 #include <cstring>
 
+#include "common/client/json_format.h"
 #include "common/runtime/files.h"
 #include "common/runtime/log.h"
 #include "tools/warpsmith/arguments.h"
-#include "tools/warpsmith/json_format.h"
 
 int main(int argc, char** argv) {
   using namespace warpsmith;

@@ -1,0 +1,138 @@
+#include "common/client/json.h"
+
+#include "common/client/json_format.h"
+#include "common/model/advice.h"
+#include "common/model/outcome.h"
+#include "common/model/reward.h"
+#include "common/model/trajectory.h"
+
+namespace warpsmith {
+
+namespace {
+
+Json WithLabels(const Evaluation& evaluation) {
+  Json json = ToJson(evaluation);
+  json["label"] = OutcomeLabel(evaluation.outcome);
+  json["describe"] = Describe(evaluation.outcome);
+  json["speedup"] = SpeedupOf(evaluation.outcome);
+  json["advice"] = SpeedAdvice(evaluation);
+  return json;
+}
+
+// Returns `measurements` as release 0.1 wrote it, with one entry per timed case. The first
+// measurement names the baseline that scores the candidate. Other baselines are left out, because
+// scripts written for that release expect each case once.
+Json FlatMeasurements(const Outcome& outcome) {
+  Json list = Json::array();
+  const auto* correct = std::get_if<Correct>(&outcome);
+  if (correct == nullptr) return list;
+  for (const Measurement& m : correct->measurements) {
+    if (m.baseline != correct->measurements.front().baseline) continue;
+    list.push_back({{"role", ToString(m.timed_case.role)},
+                    {"dims", ToJson(m.timed_case.dims)},
+                    {"device_kind", ToString(m.device_kind)},
+                    {"clock_mode", ToString(m.clock_mode)},
+                    {"baseline", m.baseline},
+                    {"validity", ToString(m.validity)},
+                    {"comparison", ToString(m.comparison)},
+                    {"candidate_us", m.candidate_us},
+                    {"baseline_us", m.baseline_us},
+                    {"speedup", m.speedup},
+                    {"speedup_low", m.speedup_low},
+                    {"speedup_high", m.speedup_high},
+                    {"confidence", m.confidence},
+                    {"noise", m.noise},
+                    {"floor_us", m.floor_us},
+                    {"below_floor", m.below_floor},
+                    {"warm_candidate_us", 0.0},  // No release has measured it.
+                    {"sm_clock_mhz", m.sm_clock_mhz},
+                    {"candidate_block_us", m.candidate_block_us},
+                    {"baseline_block_us", m.baseline_block_us}});
+  }
+  return list;
+}
+
+// Returns the total milliseconds of each stage, in the order in which the stages first ran.
+Json StageTotals(const Evaluation& evaluation) {
+  Json totals = Json::object();
+  for (const StageTime& time : evaluation.stages) {
+    const char* stage = ToString(time.stage);
+    const double before = totals.value(stage, 0.0);
+    totals[stage] = before + time.ms;
+  }
+  return totals;
+}
+
+// Returns the record that `eval --json` prints, in the selected format (json_format.h).
+Json EvaluationRecord(const Evaluation& evaluation) {
+  Json json = WithLabels(evaluation);
+  json["measurements"] = FlatMeasurements(evaluation.outcome);
+  json["stages_ms"] = StageTotals(evaluation);
+  if (SelectedJsonFormat() == JsonFormat::k1) {
+    json["outcome"] = OutcomeName(evaluation.outcome);
+    json["outcome_details"] = ToJson(evaluation.outcome);
+  }
+  return json;
+}
+
+Json RunStatusRecord(const RunStatus& status) {
+  Json json = ToJson(status);
+  if (SelectedJsonFormat() == JsonFormat::k1) json["version"] = ToString(status.version);
+  return json;
+}
+
+}  // namespace
+
+std::string EvaluationJson(const Evaluation& evaluation) {
+  return JsonLine(EvaluationRecord(evaluation));
+}
+
+std::string EvaluationJson(const JudgedCandidate& judged, const Json& beside) {
+  Json json = EvaluationRecord(judged.evaluation);
+  json["judged"] = {{"candidate", judged.candidate},
+                    {"task", ToJson(judged.task)},
+                    {"calls", ToJson(judged.calls)}};
+  if (judged.generation) json["judged"]["generation"] = ToJson(*judged.generation);
+  json.update(beside);
+  return JsonLine(json);
+}
+
+std::map<std::string, double> RewardsOf(const Outcome& outcome) {
+  std::map<std::string, double> rewards;
+  if (IsRewarded(outcome))
+    for (const RewardKind kind :
+         {RewardKind::kMilestone, RewardKind::kHybrid, RewardKind::kSpeedup})
+      rewards[ToString(kind)] = Reward(kind, outcome);
+  return rewards;
+}
+
+Json StepsJson(const StepsPage& page) {
+  Json json = ToJson(page);
+  for (size_t i = 0; i < page.steps.size(); ++i) {
+    const auto* judged = std::get_if<Judged>(&page.steps[i]);
+    if (judged == nullptr) continue;
+    Json& shown = json["steps"][i]["judged"];
+    shown["evaluation"] = WithLabels(judged->evaluation);
+    shown["rewards"] = RewardsOf(judged->evaluation.outcome);
+  }
+  return json;
+}
+
+std::string BestJson(const BestTable& best) { return JsonLine(ToJson(best)); }
+std::string StatusJson(const RunStatus& status) { return JsonLine(RunStatusRecord(status)); }
+std::string StatusJson(const JobStatus& status) { return JsonLine(ToJson(status)); }
+
+std::string StatusJson(const ClusterStatus& status) {
+  Json json = ToJson(status);
+  for (size_t i = 0; i < status.runs.size(); ++i) json["runs"][i] = RunStatusRecord(status.runs[i]);
+  return JsonLine(json);
+}
+
+std::string RunJson(const History& history, const BestTable& best, Json episodes) {
+  Json json = ToJson(history);
+  json["best"] = ToJson(best.rows);
+  json["episodes"] = std::move(episodes);
+  return JsonLine(json);
+}
+
+}  // namespace warpsmith

@@ -1,0 +1,395 @@
+// warpsmith up: everything on one machine: a private Redis on a Unix socket, coordinator, workers,
+// learner and the gateway for HTTP, kept alive until Ctrl-C.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <atomic>
+#include <cstdio>
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
+#include <memory>
+#include <mutex>
+
+#include "common/base/unique_fd.h"
+#include "common/client/up_marker.h"
+#include "common/runtime/device_lock.h"
+#include "common/runtime/files.h"
+#include "common/runtime/python_command.h"
+#include "common/runtime/signals.h"
+#include "policy/llm/model_list.h"
+#include "tools/warpsmith/cluster/kept.h"
+#include "tools/warpsmith/commands.h"
+#include "tools/warpsmith/process/programs.h"
+#include "tools/warpsmith/process/waiting.h"
+
+namespace warpsmith {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr Duration kCoordinatorStart = std::chrono::seconds(60);
+constexpr Duration kGatewayStart = std::chrono::seconds(20);
+constexpr std::chrono::seconds kDrain{5};  // a worker may finish what it evaluates at the end
+constexpr Duration kPeerGrace = kDrain + std::chrono::seconds(10);
+constexpr size_t kMaxSocketPath = 100;  // of 107 bytes in sockaddr_un
+constexpr const char* kCurrent = "runs/current";
+constexpr const char* kMetrics = "WARPSMITH_METRICS";
+
+class House {
+ public:
+  House(const UpOptions& options, fs::path directory)
+      : options_(options), directory_(std::move(directory)) {}
+
+  Result<int> Run() {
+    RETURN_IF_ERROR(MakeDirectories(directory_ / "logs"));
+    ASSIGN_OR_RETURN(const UniqueFd lock, LockDirectory(directory_, "`warpsmith up`"));
+    RETURN_IF_ERROR(FindPrograms());
+    RETURN_IF_ERROR(PlaceRedisSocket());
+    RETURN_IF_ERROR(FindModels());
+    std::error_code ignored;
+    fs::remove(directory_ / "address", ignored);
+    fs::remove(directory_ / "coordinator" / "address", ignored);
+    fs::remove(directory_ / "gateway" / "address", ignored);
+    (void)MarkUpRunning(directory_);  // The marker only improves other commands' messages.
+    found_by_ = PointCurrentHere();
+
+    redis_ = Keep("redis", [this] { return RedisOptions(); });
+    coordinator_ = Keep("coordinator", [this] { return CoordinatorOptions(); });
+    Status status = AwaitAddress();
+    if (status) status = StartPeers();
+    while (status && !signals_.requested() && !hopeless_)
+      WaitForStop(signals_, std::chrono::milliseconds(500));
+    if (signals_.requested())
+      Notice(
+          fmt::format("stopping; workers have {} s to finish their evaluations", kDrain.count()));
+    UnmarkUpRunning(directory_);
+    fs::remove(directory_ / "address", ignored);
+    fs::remove(directory_ / "gateway" / "address", ignored);
+    StopAll();
+    if (!status) return tl::unexpected(status.error());
+    if (const auto failure = Failure()) return tl::unexpected(*failure);
+    return 0;
+  }
+
+ private:
+  Status FindPrograms() {
+    ASSIGN_OR_RETURN(redis_program_, SystemProgram("redis-server"));
+    ASSIGN_OR_RETURN(coordinator_program_, OwnProgram("warpsmith-coordinator"));
+    ASSIGN_OR_RETURN(worker_program_, OwnProgram("warpsmith-worker"));
+    ASSIGN_OR_RETURN(gateway_program_, OwnProgram("warpsmith-gateway"));
+    if (auto learner = OwnProgram("warpsmith-learner"))
+      learner_program_ = std::move(*learner);
+    else
+      Notice("no learner: this build is without libtorch, so runs that learn will wait");
+    return {};
+  }
+
+  // Beside everything else, unless the path is longer than a socket's may be.
+  Status PlaceRedisSocket() {
+    redis_socket_ = directory_ / "redis.sock";
+    if (redis_socket_.string().size() > kMaxSocketPath) {
+      ASSIGN_OR_RETURN(socket_directory_, TempDirectory::Make("warpsmith-redis"));
+      redis_socket_ = socket_directory_.path() / "redis.sock";
+    }
+    return MakeDirectories(directory_ / "redis");
+  }
+
+  // Workers and the learner inherit these variables. No other thread runs yet.
+  Status FindModels() {
+    if (options_.models.empty()) return {};
+    ASSIGN_OR_RETURN(puller_program_, OwnProgram("warpsmith-puller"));
+    ASSIGN_OR_RETURN(model_sockets_, TempDirectory::Make("warpsmith-models"));
+    ::setenv("WARPSMITH_MODELS", options_.models.c_str(), 1);
+    ::setenv(kModelSocketsVariable, model_sockets_.path().c_str(), 1);
+    ::setenv(kDeviceLocksVariable, model_sockets_.path().c_str(), 0);
+    const auto models = LoadModels(options_.models, {.samples = false});
+    if (!models) Notice("runs with language models will not work: " + models.error().message);
+    models_ = models.value_or(ModelList());
+    return {};
+  }
+
+  void StartModelServers() {
+    for (const auto& [name, model] : models_)
+      for (size_t index = 0; index < model.replicas.size(); ++index) StartReplica(model, index);
+  }
+
+  // Starts the embedded server and the puller, unless the list names external ones.
+  void StartReplica(const ModelServer& model, size_t index) {
+    const Replica& replica = model.replicas[index];
+    std::string name = model.name + (index > 0 ? fmt::format(".{}", index) : "");
+    std::ranges::replace(name, '/', '-');
+    if (model.embedded) {
+      SubprocessOptions options =
+          EngineCommand("serve", {"--model", model.training.base, "--name",
+                                  model.model.empty() ? model.name : model.model, "--socket",
+                                  replica.server.socket, "--dtype", model.training.dtype,
+                                  "--device", replica.device});
+      options.stdout_path = options.stderr_path = directory_ / "logs" / ("model-" + name + ".log");
+      model_servers_.push_back(Keep("model-" + name, [options] { return options; }));
+    }
+    if (replica.puller.socket.empty() || !CheckTrainable(model)) return;
+    name = "puller-" + name;
+    const SubprocessOptions options =
+        WithLog(name, {puller_program_, "--model", model.name, "--replica", std::to_string(index),
+                       "--listen", replica.puller.socket, "--directory", directory_ / name,
+                       "--keys", KeyOf("worker")});
+    model_servers_.push_back(Keep(name, [options] { return options; }));
+  }
+
+  // `settings`: a process reads DIRECTORY/<settings>.toml where the user put one.
+  SubprocessOptions WithLog(const std::string& name, std::vector<std::string> argv,
+                            const std::string& settings = "") const {
+    SubprocessOptions options;
+    options.argv = std::move(argv);
+    const auto file = directory_ / (settings + ".toml");
+    if (!settings.empty() && fs::exists(file)) {
+      options.argv.push_back("--config");
+      options.argv.push_back(file.string());
+    }
+    options.stdout_path = options.stderr_path = (directory_ / "logs" / (name + ".log")).string();
+    return options;
+  }
+
+  // Nothing is saved: Redis is transport, and the coordinator publishes again what it lost.
+  // With a quarter of the machine's memory it is full, and runs wait for their learner.
+  SubprocessOptions RedisOptions() const {
+    const int64_t most = ::sysconf(_SC_PHYS_PAGES) / 4 * ::sysconf(_SC_PAGESIZE);
+    return WithLog("redis",
+                   {redis_program_, "--port", "0", "--unixsocket", redis_socket_.string(),
+                    "--unixsocketperm", "700", "--save", "", "--appendonly", "no", "--maxmemory",
+                    std::to_string(most), "--maxmemory-policy", "noeviction", "--daemonize", "no",
+                    "--dir", (directory_ / "redis").string()});
+  }
+
+  // What one of them proves to the others who it is with; said also where it is nothing, for
+  // whoever starts them may have a key of his own in his environment.
+  std::string KeyOf(const std::string& role) const {
+    return options_.keys.empty() ? "" : (fs::path(options_.keys) / (role + ".key")).string();
+  }
+
+  // A coordinator that starts again takes the address that everybody knows already.
+  SubprocessOptions CoordinatorOptions() const {
+    const std::scoped_lock lock(mutex_);
+    return WithLog("coordinator",
+                   {coordinator_program_, "--listen", address_.empty() ? options_.listen : address_,
+                    "--directory", (directory_ / "coordinator").string(), "--redis",
+                    "unix:" + redis_socket_.string(), "--keys", KeyOf("coordinator"),
+                    "--up-starts-workers", options_.workers > 0 ? "true" : "false",
+                    "--up-starts-learner", learner_program_.empty() ? "false" : "true"},
+                   "coordinator");
+  }
+
+  SubprocessOptions WorkerOptions(const std::string& name) const {
+    auto options = WithLog(name,
+                           {worker_program_, "--coordinator", address_, "--device", options_.device,
+                            "--directory", (directory_ / name).string(), "--drain-grace-s",
+                            std::to_string(kDrain.count()), "--keys", KeyOf("worker")},
+                           "worker");
+    if (const std::vector<int> gpus = AssignedGpus(models_); !gpus.empty())
+      options.argv.insert(options.argv.end(),
+                          {"--reserved-gpus", fmt::format("{}", fmt::join(gpus, ","))});
+    // Builds are not sandboxed, so a cluster that others use leaves this to its worker.toml.
+    if (options_.keys.empty() && !fs::exists(directory_ / "worker.toml"))
+      options.argv.insert(options.argv.end(), {"--baseline-builders", "1"});
+    if (options_.capacity > 0) {
+      options.argv.push_back("--capacity");
+      options.argv.push_back(std::to_string(options_.capacity));
+    }
+    return options;
+  }
+
+  SubprocessOptions LearnerOptions() const {
+    return WithLog("learner",
+                   {learner_program_, "--coordinator", address_, "--directory",
+                    (directory_ / "learner").string(), "--keys", KeyOf("learner")},
+                   "learner");
+  }
+
+  // It has a port of its own, and keeps it when it is started again.
+  SubprocessOptions GatewayOptions() const {
+    const auto known = ReadAddress("gateway");
+    const std::string listen = known.empty() ? "127.0.0.1:0" : known.substr(known.rfind('/') + 1);
+    std::vector<std::string> argv{gateway_program_,
+                                  "--coordinator",
+                                  address_,
+                                  "--listen",
+                                  listen,
+                                  "--directory",
+                                  (directory_ / "gateway").string(),
+                                  "--keys",
+                                  KeyOf("client")};
+    // Without keys it is for the user's own gateway.toml to name a file of tokens.
+    if (!options_.keys.empty()) argv.insert(argv.end(), {"--tokens", Tokens().string()});
+    return WithLog("gateway", std::move(argv), "gateway");
+  }
+
+  // A cluster with keys is not open to everybody on this machine: HTTP needs tokens then.
+  fs::path Tokens() const { return fs::path(options_.keys) / "tokens"; }
+  bool ServesHttp() const { return options_.keys.empty() || fs::exists(Tokens()); }
+
+  // What a program wrote into its folder; empty: nothing yet.
+  std::string ReadAddress(const std::string& program) const {
+    const auto text = ReadFile(directory_ / program / "address", 4096);
+    return text ? text->substr(0, text->find_first_of(" \r\n")) : "";
+  }
+
+  std::unique_ptr<Kept> Keep(const std::string& name, std::function<SubprocessOptions()> start,
+                             Duration grace = std::chrono::seconds(5), bool may_leave = false) {
+    return std::make_unique<Kept>(KeptOptions{
+        .name = name,
+        .start = std::move(start),
+        .grace = grace,
+        .notice = [this](const std::string& line) { Notice(line); },
+        .hopeless = [this, name](int status, const std::string& why) { GiveUp(name, status, why); },
+        .may_leave = may_leave});
+  }
+
+  Status AwaitAddress() {
+    const auto deadline = std::chrono::steady_clock::now() + kCoordinatorStart;
+    while (!signals_.requested() && !hopeless_) {
+      if (const std::string address = ReadAddress("coordinator"); !address.empty()) {
+        const std::scoped_lock lock(mutex_);
+        address_ = address;
+        return {};
+      }
+      if (std::chrono::steady_clock::now() > deadline)
+        return Fail(ErrorCode::kTimeout,
+                    fmt::format("the coordinator did not start within 60 s: see {}",
+                                (directory_ / "logs").string()));
+      WaitForStop(signals_, std::chrono::milliseconds(50));
+    }
+    return {};
+  }
+
+  Status StartPeers() {
+    if (address_.empty()) return {};  // stopped before it came so far
+    StartModelServers();
+    for (int i = 0; i < options_.workers; ++i) {
+      const std::string name = fmt::format("worker-{}", i);
+      peers_.push_back(Keep(
+          name, [this, name] { return WorkerOptions(name); }, kPeerGrace, true));
+    }
+    if (!learner_program_.empty())
+      peers_.push_back(Keep(
+          "learner", [this] { return LearnerOptions(); }, kPeerGrace));
+    if (ServesHttp())
+      peers_.push_back(Keep("gateway", [this] { return GatewayOptions(); }));
+    else
+      Notice("no HTTP: a cluster with keys needs " + Tokens().string() +
+             " for that, with lines like `submitter NAME SECRET`");
+    const std::string http = AwaitGateway();
+    // Last: whoever waits for this file may use everything else.
+    RETURN_IF_ERROR(WriteFileAtomically(directory_ / "address", address_ + "\n"));
+    (void)WriteStdout(fmt::format(  // lost, the servers go on
+        "warpsmith is up at {} (device {}, {} worker{}); logs in {}\n"
+        "{}"
+        "Ctrl-C ends it; other commands find it by {}{}\n",
+        address_, options_.device, options_.workers, options_.workers == 1 ? "" : "s",
+        (directory_ / "logs").string(),
+        http.empty() ? "" : fmt::format("Web page and HTTP API: {}\n", http), found_by_,
+        options_.keys.empty() ? "" : ", and need WARPSMITH_KEYS=" + KeyOf("client")));
+    return {};
+  }
+
+  // Its address, where it serves: everything else works without it.
+  std::string AwaitGateway() const {
+    const auto deadline = std::chrono::steady_clock::now() + kGatewayStart;
+    while (ServesHttp() && !signals_.requested() && !hopeless_ &&
+           std::chrono::steady_clock::now() < deadline) {
+      if (std::string address = ReadAddress("gateway"); !address.empty()) return address;
+      WaitForStop(signals_, std::chrono::milliseconds(50));
+    }
+    return "";
+  }
+
+  // runs/current -> this directory, for commands started from the same folder. A convenience: where
+  // it cannot be made, or another `up` that lives has it, --coordinator still works. Returns by
+  // what others find this one.
+  std::string PointCurrentHere() {
+    const std::string anyhow = "WARPSMITH_COORDINATOR or --coordinator";
+    const std::string by_link = fmt::format("WARPSMITH_COORDINATOR or {}/address", kCurrent);
+    std::error_code error;
+    const fs::path link(kCurrent);
+    if (fs::weakly_canonical(link, error) == fs::weakly_canonical(directory_, error))
+      return by_link;
+    if (fs::exists(fs::symlink_status(link, error)) && !fs::is_symlink(link, error)) return anyhow;
+    const fs::path other = fs::weakly_canonical(link, error);
+    if ((fs::exists(other / "address") || UpIsRunning(other)) &&
+        !LockDirectory(other, "`warpsmith up`"))
+      return fmt::format("{}, because {} points to {}", anyhow, kCurrent, other.string());
+    fs::create_directories(link.parent_path(), error);
+    const fs::path fresh = link.string() + ".new";
+    fs::remove(fresh, error);
+    fs::create_directory_symlink(directory_, fresh, error);
+    if (!error) fs::rename(fresh, link, error);
+    if (error) Notice(fmt::format("{} could not be made: {}", kCurrent, error.message()));
+    return error ? anyhow : by_link;
+  }
+
+  void StopAll() {
+    for (auto& peer : peers_) peer->BeginStop();
+    for (auto& peer : peers_) peer->Stop();
+    for (auto& server : model_servers_) server->Stop();
+    if (coordinator_) coordinator_->Stop();
+    if (redis_) redis_->Stop();
+  }
+
+  void Notice(const std::string& line) const {
+    const std::scoped_lock lock(mutex_);
+    fmt::print(stderr, "warpsmith up: {}\n", line);
+  }
+
+  void GiveUp(const std::string& name, int status, const std::string& why) {
+    const std::string end = EndOfLog(directory_ / "logs" / (name + ".log"), status);
+    const std::scoped_lock lock(mutex_);
+    if (!failure_)
+      failure_ = Error{status == ExitStatus(ErrorCode::kMissing)     ? ErrorCode::kMissing
+                       : status == ExitStatus(ErrorCode::kExhausted) ? ErrorCode::kExhausted
+                       : status == ExitStatus(ErrorCode::kCorrupt)   ? ErrorCode::kCorrupt
+                                                                     : ErrorCode::kInvalidInput,
+                       fmt::format("{}; {}", why, end)};
+    hopeless_ = true;
+  }
+
+  std::optional<Error> Failure() const {
+    const std::scoped_lock lock(mutex_);
+    return failure_;
+  }
+
+  const UpOptions& options_;
+  const fs::path directory_;
+  StopSignals signals_;
+  std::string redis_program_, coordinator_program_, worker_program_, learner_program_;
+  std::string gateway_program_, puller_program_;
+  std::string found_by_;  // Describes how other commands find this cluster.
+  TempDirectory socket_directory_, model_sockets_;
+  ModelList models_;
+  fs::path redis_socket_;
+  mutable std::mutex mutex_;  // of address_, failure_ and notices
+  std::string address_;
+  std::optional<Error> failure_;
+  std::atomic<bool> hopeless_ = false;
+  std::unique_ptr<Kept> redis_, coordinator_;
+  std::vector<std::unique_ptr<Kept>> model_servers_, peers_;
+};
+
+}  // namespace
+
+Result<int> RunUp(const UpOptions& options) {
+  std::error_code error;
+  const auto directory = fs::absolute(options.directory, error);
+  if (error) return Fail(ErrorCode::kInvalidInput, options.directory + ": " + error.message());
+  if (std::getenv(kMetrics) != nullptr) {
+    fmt::print(stderr,
+               "warpsmith up: {} is not used, because each process needs its own port: write "
+               "`metrics = \"HOST:PORT\"` into {}/coordinator.toml, worker.toml or learner.toml\n",
+               kMetrics, directory.string());
+    ::unsetenv(kMetrics);
+  }
+  return House(options, directory).Run();
+}
+
+}  // namespace warpsmith

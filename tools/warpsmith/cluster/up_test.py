@@ -1,0 +1,181 @@
+#!/usr/bin/env python3
+"""`warpsmith up` as a user has it, on the simulated device: a run ends although the coordinator and Redis
+are killed in the middle of it; the other commands tell the same; Ctrl-C leaves nothing behind.
+
+    up_test.py WARPSMITH SUITE
+"""
+import json
+import os
+import pathlib
+import re
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "tests" / "support"))
+from processes import await_  # noqa: E402
+
+WARPSMITH, SUITE = sys.argv[1], sys.argv[2]
+# Judged again when the run had ended, beside the figure that it was chosen by.
+CONFIRMED = re.compile(r"starter/softmax_rows +\d+\.\d+x +[\d.]+-[\d.]+ +\d+\.\d+x")
+DEADLINE = 120  # seconds; only a guard against hanging
+
+
+def children(pid):
+    """Those of now: whoever goes while being looked at has none."""
+    found = []
+    try:
+        for task in pathlib.Path(f"/proc/{pid}/task").iterdir():
+            found += [int(child) for child in (task / "children").read_text().split()]
+    except OSError:
+        pass
+    return found
+
+
+def family(pid):
+    return [d for child in children(pid) for d in [child, *family(child)]]
+
+
+def command_of(pid):
+    """Empty once it is gone."""
+    try:
+        return pathlib.Path(f"/proc/{pid}/cmdline").read_bytes().replace(b"\0", b" ").decode()
+    except OSError:
+        return ""
+
+
+def alive(pid):
+    try:
+        return pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()[0] != "Z"
+    except OSError:
+        return False
+
+
+def warpsmith(folder, *arguments, expect=0):
+    done = subprocess.run([WARPSMITH, *arguments], cwd=folder, capture_output=True, text=True,
+                          timeout=DEADLINE)
+    assert done.returncode == expect, (arguments, done.returncode, done.stdout, done.stderr)
+    return done.stdout + done.stderr
+
+
+def test(folder):
+    log = open(folder / "up.log", "w+", encoding="utf-8")
+    run = None
+    house = subprocess.Popen([WARPSMITH, "up", "--device", "simulated", "--directory", "runs/house"],
+                             cwd=folder, stdout=log, stderr=subprocess.STDOUT,
+                             env={**os.environ, "WARPSMITH_METRICS": "what is meant for one process"})
+    try:
+        await_("the address file", lambda: (folder / "runs/house/address").exists())
+        assert (folder / "runs/current/up.pid").read_text() == str(house.pid)
+        await_("a worker", lambda: "(simulated)" in warpsmith(folder, "status"))
+        second = warpsmith(folder, "up", "--directory", "runs/house", expect=5)
+        assert "another `warpsmith up` runs" in second, second
+
+        address = (folder / "runs/house/address").read_text().strip()
+        starter = str(pathlib.Path(SUITE).parent / "starter" / "softmax_rows.cu")
+        record = json.loads(warpsmith(folder, "eval", SUITE, "softmax_rows", starter, "--json", "--profile",
+                                      "--coordinator", address))
+        assert ("correct" in record["outcome"], record["device"]["kind"]) == (True, "simulated"), record
+        assert "has no counters" in record["profile"]["unavailable"], record
+
+        line = json.dumps({"task": "softmax_rows", "candidate": pathlib.Path(starter).read_text()}) + "\n"
+        (folder / "kernels.jsonl").write_text(100 * line)
+        told = warpsmith(folder, "batch", "kernels.jsonl", "--suite", SUITE)
+        assert "100 candidates, 100 correct" in told, told
+        results = [json.loads(line) for line in told.splitlines() if line.startswith("{")]
+        assert sorted(result["index"] for result in results) == list(range(100)), told
+
+        place = json.loads(warpsmith(folder, "status", "--json"))["workers"][0]["place"]
+        assert "gets no new work: a new fan" in warpsmith(folder, "cordon", place, "--why", "a new fan")
+        run = subprocess.Popen([WARPSMITH, "eval", SUITE, "softmax_rows", starter, "--coordinator", address],
+                               cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        await_("a list that waits", lambda: "are cordoned" in warpsmith(folder, "status"))
+        job = str(json.loads(warpsmith(folder, "status", "--json"))["lists"][0]["job"])
+        assert "cancelled" in warpsmith(folder, "cancel", "--job", job)
+        out, _ = run.communicate(timeout=DEADLINE)
+        assert run.returncode == 4 and f"warpsmith retry {job}" in out, out
+        assert "gets new work" in warpsmith(folder, "uncordon", place)
+        assert "correct" in warpsmith(folder, "retry", job)
+
+        run = subprocess.Popen([WARPSMITH, "batch", "kernels.jsonl", "--suite", SUITE, "--needs-model", "Z9000"],
+                               cwd=folder, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        await_("lists that no device will do for", lambda: 100 == sum(
+            waiting["candidates"] for waiting in json.loads(warpsmith(folder, "status", "--json"))["lists"]
+            if "(model Z9000)" in waiting["problem"]))
+        assert "suite start has no active work" in warpsmith(folder, "cancel", "--suite", "start")
+        assert "suite starter: cancelled; runs: 0" in warpsmith(folder, "cancel", "--suite", "starter")
+        assert run.wait(DEADLINE) != 0
+
+        (folder / "random.yaml").write_text(
+            f"run: random\nsuites: ['{SUITE}']\npolicy: {{kind: random}}\n"
+            "algorithm: {turns: 2, group: 2, batch_episodes: 4}\nbudget: {evaluations: 3000}\n"
+            "device: simulated\n")
+        run = subprocess.Popen([WARPSMITH, "run", "random.yaml"], cwd=folder, stdout=subprocess.PIPE,
+                               text=True)
+        await_("the run to begin", lambda: "random" in warpsmith(folder, "status"))
+        told = subprocess.run(["redis-cli", "-s", next(folder.rglob("redis.sock")), "CONFIG", "GET", "maxmemory"],
+                              capture_output=True, text=True, check=True)
+        assert int(told.stdout.split()[1]) > 0, "its Redis has a limit"
+        # Frozen, it cannot end the run before everybody has had their turn.
+        worker = next(c for c in children(house.pid) if "warpsmith-worker" in command_of(c))
+        os.kill(worker, signal.SIGSTOP)
+        assert json.loads(warpsmith(folder, "status", "1", "--json"))["state"] == "running"
+        for name in ("warpsmith-coordinator", "redis-server"):
+            victim = next(c for c in children(house.pid) if name in command_of(c))
+            os.kill(victim, signal.SIGKILL)
+            await_(f"a new {name}", lambda: [c for c in children(house.pid)
+                                             if name in command_of(c) and c != victim])
+        run.send_signal(signal.SIGINT)
+        out, _ = run.communicate(timeout=DEADLINE)
+        assert run.returncode == 0 and "warpsmith run --follow 1" in out, out
+        os.kill(worker, signal.SIGCONT)
+        run = subprocess.Popen([WARPSMITH, "run", "--follow", "1"], cwd=folder, stdout=subprocess.PIPE,
+                               text=True)
+        out, _ = run.communicate(timeout=DEADLINE)
+        assert run.returncode == 0, out
+        assert "run 1 (random, policy random, device simulated): complete" in out, out
+        assert CONFIRMED.search(out), out
+        assert "device simulated" in warpsmith(folder, "status", "1")
+        for shown in (out, warpsmith(folder, "status", "1"), warpsmith(folder, "status")):
+            assert re.search(r"\dx confirmed +(on )?starter/", shown), shown
+        assert CONFIRMED.search(warpsmith(folder, "best", "1", "--export", "kernels"))
+        assert list((folder / "kernels").glob("*.cu")), "no kernel was exported"
+        assert json.loads(warpsmith(folder, "best", "1", "--json"))["rows"][0]["evaluation"]["outcome"]["correct"]
+        record = json.loads((folder / "kernels/starter-softmax_rows.json").read_text())
+        assert record["depth"] == "confirm", "the record is that of the confirmation"
+        assert "no run 9" in warpsmith(folder, "status", "9", expect=2)
+        assert "numbered from 1 to" in warpsmith(folder, "explain", "1")
+        assert "a cost model" in warpsmith(folder, "explain", "1", "7")
+        assert "no evaluation 99999" in warpsmith(folder, "explain", "1", "99999", expect=2)
+        assert "nothing was run" in warpsmith(folder, "replay", "1", "7", expect=2)
+
+        everybody = family(house.pid)
+        assert len(everybody) >= 3, everybody
+        house.send_signal(signal.SIGINT)
+        assert house.wait(DEADLINE) == 0
+        left = [pid for pid in everybody if alive(pid)]
+        assert not left, [command_of(pid) for pid in left]
+        assert "no coordinator is known" in warpsmith(folder, "status", expect=2)
+        assert not (folder / "runs/house/up.pid").exists()
+        (folder / "runs/house/up.pid").write_text(str(os.getpid()))  # as if an `up` had no address yet
+        assert "is still starting" in warpsmith(folder, "status", expect=4)
+    except BaseException:
+        log.seek(0)
+        print(log.read())
+        for path in sorted((folder / "runs/house/logs").glob("*.log")):
+            print(f"== {path.name}\n{path.read_text(errors='replace')[-1500:]}")
+        raise
+    finally:
+        for process in (house, run):
+            if process is not None and process.poll() is None:
+                process.kill()
+                process.wait()
+
+
+if __name__ == "__main__":
+    os.environ.pop("WARPSMITH_COORDINATOR", None)
+    with tempfile.TemporaryDirectory() as scratch:
+        test(pathlib.Path(scratch))
+    print("up: as promised")

@@ -1,0 +1,223 @@
+// warpsmith eval: judges candidates of a task, here or by a coordinator.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "common/client/json.h"
+#include "common/model/outcome.h"
+#include "common/runtime/files.h"
+#include "common/suite/suite_file.h"
+#include "common/suite/text_file.h"
+#include "common/wire/json.h"
+#include "tools/warpsmith/commands.h"
+#include "tools/warpsmith/evaluation/explain.h"
+#include "tools/warpsmith/evaluation/judging.h"
+#include "tools/warpsmith/evaluation/one_case.h"
+#include "tools/warpsmith/evaluation/versus.h"
+#include "tools/warpsmith/evaluation/watched_file.h"
+#include "tools/warpsmith/process/waiting.h"
+#include "tools/warpsmith/terminal/sharing.h"
+#include "tools/warpsmith/terminal/show.h"
+#include "tools/warpsmith/terminal/table.h"
+
+namespace warpsmith {
+namespace {
+
+// A longer text is read whole only to be rejected, as the contract says.
+constexpr size_t kMaxFileBytes = 16 << 20;
+
+Result<Task> FindTask(const Suite& suite, const std::string& name) {
+  std::string known;
+  for (const auto& task : suite.tasks) {
+    if (task.id.value() == name || task.id.value() == suite.name + "/" + name) return task;
+    known += (known.empty() ? "" : ", ") + task.id.value().substr(suite.name.size() + 1);
+  }
+  return Fail(ErrorCode::kNotFound,
+              fmt::format("suite {} has no task {}; it has {}", suite.name, name, known));
+}
+
+Result<Depth> ParseDepth(const std::string& name) {
+  for (const auto depth : {Depth::kVerify, Depth::kScreen, Depth::kMeasure, Depth::kConfirm})
+    if (name == ToString(depth)) return depth;
+  return Fail(ErrorCode::kInvalidInput, "depth is verify, screen, measure or confirm, not " + name);
+}
+
+// All but the candidates, and who hears of them.
+Result<JudgingOrders> OrdersFor(const EvalOptions& options) {
+  ASSIGN_OR_RETURN(const Suite suite, LoadSuite(options.suite));
+  ASSIGN_OR_RETURN(Task task, FindTask(suite, options.task));
+  if (!options.only_case.empty()) {
+    ASSIGN_OR_RETURN(task, WithOneCase(std::move(task), options.only_case));
+  }
+  JudgingOrders orders{.task = std::make_shared<const Task>(std::move(task)),
+                       .seed = options.seed,
+                       .profile = options.profile,
+                       .claim = ClaimOf(options.claim),
+                       .baselines = options.baselines,
+                       .deadline = std::chrono::seconds(options.deadline_s)};
+  ASSIGN_OR_RETURN(orders.depth, ParseDepth(options.depth));
+  return orders;
+}
+
+// As a shell takes it for one word.
+std::string Word(const std::string& text) {
+  constexpr const char* kPlain =
+      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./:=";
+  if (!text.empty() && text.find_first_not_of(kPlain) == std::string::npos) return text;
+  std::string quoted = "'";
+  for (const char c : text) quoted += c == '\'' ? "'\\''" : std::string(1, c);
+  return quoted + "'";
+}
+
+// The command that judges a candidate again on just what it failed on. Empty: it needs no case to
+// be refused, or did not fail.
+std::string AgainCommand(const EvalOptions& options, const std::string& file,
+                         const JudgedCandidate& judged) {
+  const Evaluation& evaluation = judged.evaluation;
+  const bool drawn = evaluation.failed_on && !std::get_if<Rejected>(&evaluation.outcome) &&
+                     !IsInfrastructure(evaluation.outcome);
+  if (!drawn) return "";
+  const bool timed = std::ranges::any_of(
+      evaluation.stages, [](const StageTime& time) { return time.stage > Stage::kVerify; });
+  const std::string there =
+      options.claim.needs == DeviceFilter{} ? "" : " --needs-model " + Word(evaluation.device.name);
+  return fmt::format("warpsmith eval {} {} {} {} --depth {} --seed {} --case {}",
+                     Word(options.suite), Word(options.task), Word(file),
+                     options.coordinator.empty()
+                         ? std::string("--device ") + ToString(evaluation.device.kind)
+                         : "--coordinator " + Word(options.coordinator) + there,
+                     timed ? options.depth : "verify", evaluation.seed,
+                     Word(OneCase(judged.task, *evaluation.failed_on)));
+}
+
+// What is told of one candidate. `versus`: beside another one, `other`.
+Status Tell(const EvalOptions& options, const std::string& file, const JudgedCandidate& judged,
+            const std::optional<Versus>& versus, const std::string& other) {
+  const std::string again = AgainCommand(options, file, judged);
+  const std::string sentence = versus ? Sentence(*versus, other, file) : "";
+  if (options.json) {
+    Json beside = {{"file", file}};
+    if (!again.empty()) beside["again"] = again;
+    if (versus)
+      beside["versus"] = {{"file", other},
+                          {"speedup", versus->speedup},
+                          {"speedup_low", versus->low},
+                          {"speedup_high", versus->high},
+                          {"comparison", ToString(versus->comparison)},
+                          {"describe", sentence}};
+    return WriteStdout(EvaluationJson(judged, beside) + "\n");
+  }
+  std::string text = WithFileName(options.explain ? Explain(judged) : ShowEvaluation(judged), file);
+  if (!again.empty()) text += "\nto reproduce:\n  " + again + "\n";
+  if (versus) text += "\n" + sentence + "\n";
+  return WriteStdout(text);
+}
+
+Status CheckTask(const Evaluation& evaluation) {
+  const auto* trouble = std::get_if<Infrastructure>(&evaluation.outcome);
+  if (trouble != nullptr && trouble->kind == InfrastructureKind::kBadTask)
+    return Fail(ErrorCode::kInvalidInput, trouble->detail);
+  return {};
+}
+
+// One that is edited, with what became of it when it was saved last.
+struct Edited {
+  WatchedFile file;
+  std::optional<Evaluation> last;
+};
+
+// The first verdict is told whole, later ones in a line or two: what changed.
+Status TellChange(const EvalOptions& options, const Edited& edited, const JudgedCandidate& judged) {
+  const std::string& file = edited.file.path();
+  if (!edited.last || options.json || options.explain)
+    return Tell(options, file, judged, std::nullopt, "");
+  std::string text = file + ": " + WithFileName(Describe(judged.evaluation.outcome), file) + "\n";
+  if (const auto versus = Compared(*edited.last, judged.evaluation))
+    text += "  " + Sentence(*versus, "the previous version", "this version") + "\n";
+  if (const std::string again = AgainCommand(options, file, judged); !again.empty())
+    text += "  " + again + "\n";
+  return WriteStdout(Printable(text));
+}
+
+// Judges each file again when it is saved, and all of them when the suite is, until a signal comes.
+Result<int> WatchFiles(const EvalOptions& options) {
+  if (std::ranges::find(options.files, "-") != options.files.end())
+    return Fail(ErrorCode::kInvalidInput, "--watch needs a file, not the standard input");
+  const StopSignals signals;
+  ASSIGN_OR_RETURN(JudgingOrders orders, OrdersFor(options));
+  ASSIGN_OR_RETURN(const auto judge, StartJudge(options.device, options.baselines));
+  WatchedFile suite(options.suite);
+  std::vector<Edited> all;
+  for (const std::string& file : options.files) {
+    RETURN_IF_ERROR(ReadTextFile(file, kMaxFileBytes));
+    all.push_back({WatchedFile(file), std::nullopt});
+  }
+  constexpr Duration kLook = std::chrono::milliseconds(100);
+  for (; !signals.requested(); WaitForStop(signals, kLook)) {
+    if (suite.Take()) {
+      auto read = OrdersFor(options);
+      if (!read) {
+        fmt::print(stderr, "warpsmith: {}\n", read.error().message);
+        continue;
+      }
+      orders = std::move(*read);
+      for (Edited& edited : all) edited.file = WatchedFile(edited.file.path());
+    }
+    for (Edited& edited : all) {
+      const auto text = edited.file.Take();
+      if (!text) continue;
+      JudgingOrders order = orders;
+      order.candidates = {*text};
+      // Whether that is mended: luck with other content would say nothing.
+      if (edited.last && edited.last->failed_on && options.seed == 0) {
+        order.seed = edited.last->seed;
+        order.failed_on = edited.last->failed_on;
+      }
+      order.show = [&](size_t, const Evaluation& evaluation) -> Status {
+        RETURN_IF_ERROR(CheckTask(evaluation));
+        RETURN_IF_ERROR(TellChange(options, edited, {evaluation, *text, *orders.task}));
+        edited.last = evaluation;
+        return {};
+      };
+      if (const Status judged = JudgeBy(*judge, signals, std::move(order)); !judged) {
+        if (signals.requested()) return 0;
+        if (judged.error().code != ErrorCode::kInvalidInput) return tl::unexpected(judged.error());
+        fmt::print(stderr, "warpsmith: {}\n", judged.error().message);  // until the suite is mended
+      }
+    }
+  }
+  return 0;
+}
+
+}  // namespace
+
+Result<int> RunEval(const EvalOptions& options) {
+  if (options.watch) return WatchFiles(options);
+  ASSIGN_OR_RETURN(JudgingOrders orders, OrdersFor(options));
+  for (const std::string& file : options.files) {
+    ASSIGN_OR_RETURN(std::string text, ReadTextFile(file, kMaxFileBytes));
+    orders.candidates.push_back(std::move(text));
+  }
+  int status = 0;
+  std::optional<Evaluation> first;
+  orders.show = [&, task = orders.task, candidates = orders.candidates](
+                    size_t place, const Evaluation& evaluation) -> Status {
+    RETURN_IF_ERROR(CheckTask(evaluation));
+    status = std::max(status, EvaluationStatus(evaluation.outcome));
+    const std::string& file = options.files[place];
+    if (options.files.size() > 1 && !options.json)
+      RETURN_IF_ERROR(WriteStdout((place == 0 ? "" : "\n") + file + ": "));
+    RETURN_IF_ERROR(Tell(options, file, {evaluation, candidates[place], *task},
+                         first ? Compared(*first, evaluation) : std::nullopt, options.files[0]));
+    if (place == 0) first = evaluation;
+    return {};
+  };
+  RETURN_IF_ERROR(options.coordinator.empty()
+                      ? JudgeHere(std::move(orders), options.device)
+                      : JudgeByCoordinator(std::move(orders), options.device, options.coordinator));
+  return status;
+}
+
+}  // namespace warpsmith

@@ -1,0 +1,81 @@
+#include "tools/warpsmith/process/programs.h"
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <cstdlib>
+#include <sstream>
+
+#include "common/runtime/install.h"
+#include "common/runtime/subprocess.h"
+
+namespace warpsmith {
+namespace {
+
+bool CanRun(const std::filesystem::path& path) {
+  std::error_code error;
+  return std::filesystem::is_regular_file(path, error) && ::access(path.c_str(), X_OK) == 0;
+}
+
+bool Has(const std::string& python, const std::vector<std::string>& modules) {
+  SubprocessOptions options;
+  options.argv = {python, "-c",
+                  "import importlib.util, sys\n"
+                  "sys.exit(not all(map(importlib.util.find_spec, sys.argv[1:])))"};
+  options.argv.insert(options.argv.end(), modules.begin(), modules.end());
+  options.stdout_path = options.stderr_path = "/dev/null";
+  auto child = Subprocess::Start(options);
+  if (!child) return false;
+  const auto exit = child->Wait(std::chrono::seconds(60));
+  return exit && exit->status == 0;
+}
+
+}  // namespace
+
+Result<std::string> OwnProgram(const std::string& name) {
+  const auto path = ProgramDirectory() / name;
+  if (CanRun(path)) return path.string();
+  return Fail(ErrorCode::kMissing,
+              fmt::format("{} is not there: build everything (cmake --build --preset release)",
+                          path.string()));
+}
+
+Result<std::string> SystemProgram(const std::string& name) {
+  if (const auto beside = ProgramDirectory() / name; CanRun(beside)) return beside.string();
+  const char* path = std::getenv("PATH");
+  std::istringstream folders(path ? path : "/usr/local/bin:/usr/bin:/bin");
+  for (std::string folder; std::getline(folders, folder, ':');)
+    if (const auto candidate = std::filesystem::path(folder) / name; CanRun(candidate))
+      return candidate.string();
+  return Fail(ErrorCode::kMissing, name + " is not installed: run tools/setup");
+}
+
+namespace {
+
+// WARPSMITH_PYTHON, or the one that tools/setup made or the system's, whichever has the modules.
+Result<std::string> PythonWith(const std::string& what, const std::vector<std::string>& modules,
+                               const std::string& remedy = "run tools/setup") {
+  const char* set = std::getenv("WARPSMITH_PYTHON");
+  if (set && *set) return std::string(set);
+  if (std::string built = WARPSMITH_BUILD_VENV "/bin/python3"; CanRun(built) && Has(built, modules))
+    return built;
+  const auto python = SystemProgram("python3");
+  if (python && Has(*python, modules)) return python;
+  return Fail(ErrorCode::kMissing,
+              "no Python with " + what + ": " + remedy + ", or name one with WARPSMITH_PYTHON");
+}
+
+}  // namespace
+
+Result<std::string> PythonWithPictures() {
+  return PythonWith("matplotlib", {"matplotlib", "numpy"});
+}
+
+Result<std::string> PythonWithTorch() { return PythonWith("PyTorch", {"torch"}); }
+
+Result<std::string> PythonWithMcp() {
+  return PythonWith("Warpsmith's package for coding assistants", {"mcp", "warpsmith.mcp"},
+                    "pip install './python[mcp]' in Warpsmith's folder");
+}
+
+}  // namespace warpsmith

@@ -1,0 +1,30 @@
+#include "tools/warpsmith/tasks/references.h"
+
+#include <fmt/format.h>
+
+#include "common/runtime/subprocess.h"
+#include "tools/warpsmith/process/programs.h"
+
+namespace warpsmith {
+
+bool CanRunReferences() { return OwnProgram("warpsmith-oracle").has_value(); }
+
+// They run where libtorch is: in the oracle's program, which prints what it finds and limits the
+// time of each.
+Result<int> RunReferences(const std::vector<std::string>& suites, const std::string& device) {
+  ASSIGN_OR_RETURN(const std::string oracle, OwnProgram("warpsmith-oracle"));
+  SubprocessOptions options;
+  options.argv = {oracle, "--lint", device};
+  options.argv.insert(options.argv.end(), suites.begin(), suites.end());
+  ASSIGN_OR_RETURN(auto child, Subprocess::Start(options));
+  std::optional<ExitReport> exit;
+  while (!exit) exit = child.Wait(std::chrono::hours(1));
+  if (exit->signal != 0)
+    return Fail(ErrorCode::kInternal,
+                fmt::format("running the references was ended by signal {}", exit->signal));
+  if (exit->status == 127)  // the system's word, already said why
+    return Fail(ErrorCode::kMissing, oracle + " cannot be loaded: run tools/setup, then build");
+  return exit->status;
+}
+
+}  // namespace warpsmith

@@ -1,0 +1,85 @@
+// warpsmith cancel and retry: what becomes of runs and of lists of candidates.
+#include <fmt/format.h>
+
+#include "common/client/client.h"
+#include "common/runtime/files.h"
+#include "tools/warpsmith/commands.h"
+#include "tools/warpsmith/evaluation/judging.h"
+#include "tools/warpsmith/terminal/progress.h"
+#include "tools/warpsmith/terminal/show.h"
+
+namespace warpsmith {
+namespace {
+
+bool HasVerdict(const std::vector<Evaluation>& result) {
+  return !result.empty() && !IsInfrastructure(result[0].outcome);
+}
+
+}  // namespace
+
+Result<int> RunCancel(const CancelOptions& options) {
+  if (!options.run && !options.job && options.suite.empty())
+    return Fail(ErrorCode::kInvalidInput,
+                "name a run, or a job with --job, or a suite with --suite");
+  ASSIGN_OR_RETURN(auto client, Client::Connect(options.coordinator));
+  if (!options.suite.empty()) {
+    ASSIGN_OR_RETURN(const auto ended, client.Ask<SuiteCancelled>(CancelSuite{options.suite}));
+    RETURN_IF_ERROR(WriteStdout(
+        ended == SuiteCancelled{}
+            ? fmt::format("suite {} has no active work; `warpsmith status` lists what is active\n",
+                          options.suite)
+            : fmt::format("suite {}: cancelled; runs: {}, evaluation jobs: {}\n", options.suite,
+                          ended.runs, ended.lists)));
+    return 0;
+  }
+  if (options.job) {
+    ASSIGN_OR_RETURN(const auto job, client.Ask<JobStatus>(CancelEvaluation{JobId(*options.job)}));
+    RETURN_IF_ERROR(WriteStdout(ShowJob(job)));
+    return 0;
+  }
+  ASSIGN_OR_RETURN(const auto status, client.Ask<RunStatus>(CancelRun{RunId(*options.run)}));
+  RETURN_IF_ERROR(WriteStdout(Summary(status)));
+  return 0;
+}
+
+Result<int> RunRetry(const RetryOptions& options) {
+  ASSIGN_OR_RETURN(auto client, Client::Connect(options.coordinator));
+  ASSIGN_OR_RETURN(auto job,
+                   client.Ask<JobStatus>(GetJob{.job = JobId(options.job), .with_list = true},
+                                         std::chrono::seconds(30)));
+  if (!job.list)
+    return Fail(ErrorCode::kInvalidInput,
+                fmt::format("job {} is an episode of a run: only evaluation jobs from `eval` or "
+                            "`batch` can be retried",
+                            options.job));
+  if (job.state != "finished" && job.state != "cancelled")
+    return Fail(ErrorCode::kInvalidInput,
+                fmt::format("job {} is {}: it has not ended yet", options.job, job.state));
+  JudgingOrders orders{.task = std::make_shared<const Task>(job.list->task),
+                       .depth = job.list->depth,
+                       .seed = job.list->seed,
+                       .failed_on = job.list->failed_on,
+                       .profile = job.list->profile,
+                       .claim = job.list->claim};
+  std::vector<size_t> places;
+  for (size_t i = 0; i < job.results.size(); ++i) {
+    if (HasVerdict(job.results[i])) continue;
+    places.push_back(i);
+    orders.candidates.push_back(std::move(job.list->candidates[i]));
+  }
+  if (places.empty()) {
+    RETURN_IF_ERROR(WriteStdout("every candidate of this job has a verdict\n"));
+    return 0;
+  }
+  int status = 0;
+  orders.show = [&, task = orders.task, candidates = orders.candidates](
+                    size_t place, const Evaluation& evaluation) -> Status {
+    status = std::max(status, EvaluationStatus(evaluation.outcome));
+    return WriteStdout(fmt::format("candidate {}: {}\n", places[place],
+                                   ShowEvaluation({evaluation, candidates[place], *task})));
+  };
+  RETURN_IF_ERROR(JudgeByCoordinator(std::move(orders), job.device, client.address()));
+  return status;
+}
+
+}  // namespace warpsmith

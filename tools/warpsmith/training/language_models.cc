@@ -1,0 +1,49 @@
+// warpsmith export and warpsmith tiny-model, which run modules of the package in engine/.
+#include <fmt/format.h>
+
+#include "common/runtime/python_command.h"
+#include "learner/shell/checkpoints.h"
+#include "tools/warpsmith/commands.h"
+#include "tools/warpsmith/process/programs.h"
+
+namespace warpsmith {
+namespace {
+
+// Runs the module in the foreground and returns its exit status.
+Result<int> RunEngineModule(const std::string& module, const std::vector<std::string>& arguments) {
+  ASSIGN_OR_RETURN(Subprocess child, Subprocess::Start(EngineCommand(module, arguments)));
+  for (;;)
+    if (const auto ended = child.Wait(std::chrono::minutes(1)))
+      return ended->status >= 0 ? ended->status : ExitStatus(ErrorCode::kInternal);
+}
+
+}  // namespace
+
+Result<int> RunExportModel(const ExportModelOptions& options) {
+  const auto weights = CheckpointFolder::NewestWeights(
+      CheckpointFolder::PathOf(options.learner_directory, RunId(options.run)));
+  if (!weights && weights.error().code == ErrorCode::kNotFound)
+    return Fail(ErrorCode::kInvalidInput,
+                fmt::format("{}: run this on the learner's machine, and name its folder with "
+                            "--learner-directory",
+                            weights.error().message));
+  if (!weights) return tl::unexpected(weights.error());
+  std::vector<std::string> arguments{
+      *weights, options.output.empty() ? fmt::format("run-{}-model", options.run) : options.output};
+  if (options.merge) arguments.emplace_back("--merge");
+  return RunEngineModule("export", arguments);
+}
+
+Result<int> RunTinyModel(const TinyModelOptions& options) {
+  ASSIGN_OR_RETURN(const std::string self, OwnProgram("warpsmith"));
+  std::vector<std::string> arguments{
+      options.suite, options.output, "--program", self,
+      "--device",    options.device, "--seed",    std::to_string(options.seed)};
+  if (!options.coordinator.empty())
+    arguments.insert(arguments.end(), {"--coordinator", options.coordinator});
+  if (options.steps > 0)
+    arguments.insert(arguments.end(), {"--steps", std::to_string(options.steps)});
+  return RunEngineModule("tiny", arguments);
+}
+
+}  // namespace warpsmith

@@ -1,0 +1,146 @@
+// warpsmith report and leaderboard: what runs found, also as HTML pages. These are made by the
+// scripts in tools/report from what the coordinator tells; the commands fetch and hand over.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <filesystem>
+#include <set>
+
+#include "common/client/client.h"
+#include "common/client/json.h"
+#include "common/runtime/files.h"
+#include "common/runtime/install.h"
+#include "common/runtime/subprocess.h"
+#include "common/wire/json.h"
+#include "tools/warpsmith/commands.h"
+#include "tools/warpsmith/process/programs.h"
+#include "tools/warpsmith/terminal/show.h"
+
+namespace warpsmith {
+namespace {
+
+constexpr Duration kFetchLimit = std::chrono::seconds(60);
+constexpr Duration kDrawLimit = std::chrono::minutes(5);
+constexpr size_t kEpisodeBytes = 8 << 20;  // of a run in its report, which should fit in a mail
+
+Result<std::vector<RunId>> ChosenRuns(Client& client, const std::vector<uint64_t>& named) {
+  std::vector<RunId> runs;
+  for (const uint64_t run : named) runs.emplace_back(run);
+  if (!runs.empty()) return runs;
+  ASSIGN_OR_RETURN(const auto cluster, client.Ask<ClusterStatus>(GetCluster{}));
+  RunId learning;
+  RunId random;
+  for (const auto& run : cluster.runs) {
+    auto& newest = run.policy == "random" ? random : learning;
+    newest = std::max(newest, run.run);
+  }
+  if (learning.value() > 0) runs.push_back(learning);
+  if (random.value() > 0) runs.push_back(random);
+  if (runs.empty())
+    return Fail(ErrorCode::kNotFound,
+                "no run was submitted yet: start one with `warpsmith run FILE`");
+  return runs;
+}
+
+// Those of the best kernels, then the newest; each once.
+std::vector<TrajectoryId> EpisodesByInterest(const History& history, const BestTable& best) {
+  // A coordinator of release 0.1 numbers nothing, and does not answer who asks it for steps.
+  const auto placed = [](const EvaluationPoint& p) { return p.group.value() + p.episode > 0; };
+  if (std::ranges::none_of(history.evaluations, placed) &&
+      std::ranges::none_of(best.rows, &BestRow::number))
+    return {};
+  std::vector<TrajectoryId> episodes;
+  std::set<TrajectoryId> seen;
+  const auto add = [&](uint64_t number) {
+    if (number == 0 || number > history.evaluations.size()) return;
+    const EvaluationPoint& point = history.evaluations[number - 1];
+    const TrajectoryId id{best.run, point.group, point.episode};
+    if (seen.insert(id).second) episodes.push_back(id);
+  };
+  for (const BestRow& row : best.rows) add(row.number);
+  for (uint64_t number = history.evaluations.size(); number > 0; --number) add(number);
+  return episodes;
+}
+
+// Whole ones, until they are kEpisodeBytes or more.
+Result<Json> FetchEpisodes(Client& client, const std::vector<TrajectoryId>& wanted) {
+  Json episodes = Json::array();
+  size_t bytes = 0;
+  for (const TrajectoryId& id : wanted) {
+    StepsPage whole{.id = id};
+    for (bool more = true; more;) {
+      const AskSteps ask{id, static_cast<uint32_t>(whole.steps.size())};
+      ASSIGN_OR_RETURN(auto page, client.Ask<StepsPage>(ask, kFetchLimit));
+      more = !page.steps.empty();
+      std::ranges::move(page.steps, std::back_inserter(whole.steps));
+    }
+    episodes.push_back(StepsJson(whole));
+    bytes += JsonLine(episodes.back()).size();
+    if (bytes >= kEpisodeBytes) break;
+  }
+  return episodes;
+}
+
+// The exit status. `texts`: a file of JSON each.
+Result<int> DrawPage(const std::string& script, const std::string& output,
+                     const std::vector<std::string>& texts) {
+  ASSIGN_OR_RETURN(const auto python, PythonWithPictures());
+  ASSIGN_OR_RETURN(const auto scratch, TempDirectory::Make("warpsmith-report"));
+  SubprocessOptions draw;
+  draw.argv = {python, (ShareDirectory() / "report" / script).string(), "-o", output};
+  for (const std::string& text : texts) {
+    const auto path = scratch.path() / fmt::format("{}.json", draw.argv.size());
+    RETURN_IF_ERROR(WriteFileAtomically(path, text));
+    draw.argv.push_back(path.string());
+  }
+  ASSIGN_OR_RETURN(auto child, Subprocess::Start(draw));
+  const auto exit = child.Wait(kDrawLimit);
+  if (!exit) return Fail(ErrorCode::kTimeout, "drawing the page took over five minutes");
+  for (const auto said : {ErrorCode::kInvalidInput, ErrorCode::kMissing, ErrorCode::kExhausted})
+    if (exit->status == ExitStatus(said)) return exit->status;  // the script has said why
+  if (exit->status != 0)
+    return Fail(ErrorCode::kInternal,
+                fmt::format("drawing the page ended with status {}, signal {}: see the message "
+                            "above",
+                            exit->status, exit->signal));
+  RETURN_IF_ERROR(
+      WriteStdout(fmt::format("page: {}\n", std::filesystem::absolute(output).string())));
+  return 0;
+}
+
+}  // namespace
+
+Result<int> RunReport(const ReportOptions& options) {
+  ASSIGN_OR_RETURN(auto client, Client::Connect(options.coordinator));
+  ASSIGN_OR_RETURN(const auto runs, ChosenRuns(client, options.runs));
+  std::vector<std::string> texts;
+  for (const RunId run : runs) {
+    ASSIGN_OR_RETURN(const auto history, client.Ask<History>(GetHistory{run}, kFetchLimit));
+    ASSIGN_OR_RETURN(const auto best, client.Ask<BestTable>(GetBest{run}, kFetchLimit));
+    ASSIGN_OR_RETURN(Json episodes, FetchEpisodes(client, EpisodesByInterest(history, best)));
+    texts.push_back(RunJson(history, best, std::move(episodes)));
+  }
+  return DrawPage("report.py", options.output, texts);
+}
+
+Result<int> RunLeaderboard(const LeaderboardOptions& options) {
+  ASSIGN_OR_RETURN(auto client, Client::Connect(options.coordinator));
+  ASSIGN_OR_RETURN(auto found, client.Ask<Leaderboard>(GetLeaderboard{options.task}, kFetchLimit));
+  std::ranges::stable_sort(found.boards, {}, [](const Board& board) { return board.task.id; });
+  RETURN_IF_ERROR(WriteStdout(options.json ? JsonLine(ToJson(found)) + "\n"
+                                           : ShowLeaderboard(found, !options.task.empty())));
+  if (options.html.empty()) return 0;
+  // With all kernels, which are too much for one message.
+  std::set<TaskId> tasks;
+  for (const Board& board : found.boards) tasks.insert(board.task.id);
+  std::vector<std::string> texts;
+  for (const TaskId& task : tasks) {
+    ASSIGN_OR_RETURN(const auto whole,
+                     client.Ask<Leaderboard>(GetLeaderboard{task.value()}, kFetchLimit));
+    texts.push_back(JsonLine(ToJson(whole)));
+  }
+  return DrawPage("leaderboard.py", options.html, texts);
+}
+
+}  // namespace warpsmith

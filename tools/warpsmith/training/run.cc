@@ -1,0 +1,218 @@
+// warpsmith run: submits a run and follows it. The run is the coordinator's: this command can be
+// interrupted, and the coordinator restarted, without harm to it.
+#include "common/model/run.h"
+
+#include <fmt/format.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+#include <algorithm>
+
+#include "common/client/client.h"
+#include "common/model/device_kind.h"
+#include "common/runtime/files.h"
+#include "common/runtime/signals.h"
+#include "common/suite/recipe_file.h"
+#include "policy/grammar/writable.h"
+#include "tools/warpsmith/commands.h"
+#include "tools/warpsmith/process/waiting.h"
+#include "tools/warpsmith/tasks/references.h"
+#include "tools/warpsmith/terminal/progress.h"
+#include "tools/warpsmith/terminal/show.h"
+
+namespace warpsmith {
+namespace {
+
+constexpr Duration kSubmitLimit = std::chrono::seconds(60);
+constexpr Duration kAnswerLimit = std::chrono::seconds(5);
+constexpr Duration kBestLimit = std::chrono::seconds(30);
+constexpr Duration kLook = std::chrono::milliseconds(500);
+// Between lines where there is no terminal.
+constexpr Duration kQuietLine = std::chrono::seconds(10);
+
+// Something on the way, which must not end the command: main says at the end that it was lost.
+void Say(const std::string& text) { (void)WriteStdout(text); }
+
+// A bar that redraws itself on a terminal, or a line now and then elsewhere.
+class Display {
+ public:
+  Display() : terminal_(::isatty(STDOUT_FILENO) == 1) {}
+
+  void Show(const std::string& line, TimePoint now) {
+    if (terminal_) {
+      Say("\r\x1b[K" + line);
+    } else if (!shown_ || now - last_ >= kQuietLine) {
+      Say(line + "\n");
+      last_ = now;
+    }
+    shown_ = true;
+  }
+  void End() {
+    if (terminal_ && shown_) Say("\r\x1b[K");
+  }
+  size_t width() const {
+    winsize size{};
+    if (terminal_ && ::ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 20)
+      return size.ws_col - 1u;
+    return 160;
+  }
+
+ private:
+  const bool terminal_;
+  bool shown_ = false;
+  TimePoint last_{};
+};
+
+Result<int> Follow(Client& client, RunId run, StopSignals& signals) {
+  Display display;
+  ProgressLine progress;
+  std::optional<TimePoint> away_since;
+  bool answered = false;
+  while (!signals.requested()) {
+    const auto status = client.Ask<RunStatus>(GetRun{run}, kAnswerLimit);
+    const TimePoint now = std::chrono::steady_clock::now();
+    if (!status && !answered) return tl::unexpected(status.error());
+    answered = true;
+    if (status && HasEnded(status->state)) {
+      display.End();
+      BestTable best;
+      if (status->state == RunState::kComplete)
+        best = client.Ask<BestTable>(GetBest{run}, kBestLimit).value_or(BestTable{});
+      std::string summary = Summary(*status, HeadlineOf(best));
+      if (!best.rows.empty()) summary += "\n" + ShowBest(best);
+      RETURN_IF_ERROR(WriteStdout(summary));
+      return status->state == RunState::kComplete ? 0 : 1;
+    }
+    if (status) {
+      away_since.reset();
+      display.Show(progress.Text(*status, now, display.width()), now);
+    } else if (status.error().code == ErrorCode::kUnavailable) {
+      if (!away_since) away_since = now;
+      display.Show(fmt::format("the coordinator at {} has been unreachable for {}; waiting for it",
+                               client.address(), ForPeople(now - *away_since)),
+                   now);
+    } else {
+      display.End();
+      return tl::unexpected(status.error());
+    }
+    WaitForStop(signals, kLook);
+  }
+  display.End();
+  RETURN_IF_ERROR(
+      WriteStdout(fmt::format("detached: run {0} continues. Watch it again with: warpsmith run "
+                              "--follow {0}\nend it with: warpsmith cancel {0}\n",
+                              run.value())));
+  return 0;
+}
+
+// Before anything is spent: tasks that the policy cannot write for are named, all of them, and left
+// out where the user says so.
+Status KeepWritable(RunSpec& spec, bool skip) {
+  const auto unwritable = FindUnwritable(spec.policy, AllTasks(spec));
+  if (unwritable.empty()) return {};
+  std::string told;
+  for (const auto& [task, why] : unwritable) told += "\n  " + why;
+  size_t left = 0;
+  for (Suite& suite : spec.suites) {
+    std::erase_if(suite.tasks, [&](const Task& task) {
+      return std::ranges::find(unwritable, task.id, &Unwritable::task) != unwritable.end();
+    });
+    left += suite.tasks.size();
+  }
+  std::erase_if(spec.suites, [](const Suite& suite) { return suite.tasks.empty(); });
+  const std::string what = fmt::format("a {} policy does not support {} of the run's {} tasks",
+                                       spec.policy, unwritable.size(), unwritable.size() + left);
+  if (left == 0)
+    return Fail(ErrorCode::kInvalidInput,
+                fmt::format("{}: name another policy, as `policy: {{kind: llm}}`{}", what, told));
+  if (!skip)
+    return Fail(ErrorCode::kInvalidInput,
+                fmt::format("{}: name another policy, as `policy: {{kind: llm}}`, or skip those "
+                            "tasks with --skip-unwritable{}",
+                            what, told));
+  fmt::print(stderr, "{}, and continues without:{}\n", what, told);
+  return {};
+}
+
+// Submits all stages at once, so that the recipe goes on without this command.
+Result<std::vector<RunId>> Submit(Client& client, std::vector<RecipeStage> stages) {
+  std::vector<RunId> runs;
+  for (RecipeStage& stage : stages) {
+    const std::string& name = stage.name;
+    RunSpec& spec = stage.spec;
+    if (!runs.empty()) {
+      spec.after_run = runs.back();
+      spec.policy_settings["start_run"] = std::to_string(runs.back().value());
+    }
+    const SubmitRun submission{SubmissionKey("run"), std::move(spec)};
+    const auto accepted = client.Ask<RunAccepted>(submission, kSubmitLimit);
+    if (!accepted && runs.empty()) return tl::unexpected(accepted.error());
+    if (!accepted)
+      return Wrap(accepted.error(),
+                  fmt::format("stage {} was not submitted; the earlier stages continue, and "
+                              "--stages with --start-run {} submits the rest",
+                              name, runs.back().value()));
+    runs.push_back(accepted->run);
+    Say(fmt::format("run {} submitted to {}{}\n", accepted->run.value(), client.address(),
+                    name.empty() ? "" : " as stage " + name));
+  }
+  return runs;
+}
+
+}  // namespace
+
+Result<int> RunRun(const RunOptions& options) {
+  if (options.file.empty() && !options.follow)
+    return Fail(ErrorCode::kInvalidInput, "name a run file, or a run with --follow");
+  std::vector<RecipeStage> stages;
+  std::vector<std::string> suites;
+  if (!options.follow) {
+    ASSIGN_OR_RETURN(stages, LoadRecipe(options.file, options.stages, &suites));
+    for (RecipeStage& stage : stages) {
+      for (const std::string& warning : stage.warnings)
+        fmt::print(stderr, "warning: {}\n", warning);
+      RETURN_IF_ERROR(KeepWritable(stage.spec, options.skip_unwritable));
+    }
+    if (options.start_run)
+      stages.front().spec.policy_settings["start_run"] = std::to_string(*options.start_run);
+  }
+  ASSIGN_OR_RETURN(auto client, Client::Connect(options.coordinator));
+  std::vector<RunId> runs{RunId(options.follow.value_or(0))};
+  if (!stages.empty()) {
+    // As `warpsmith lint` does, before anything is spent on a task that cannot be used or can be
+    // cheated. A simulated device runs no reference.
+    if (const std::string& device = stages.front().spec.device;
+        device != ToString(DeviceKind::kSimulated) && CanRunReferences()) {
+      ASSIGN_OR_RETURN(const int found, RunReferences(suites, device));
+      if (found != 0) return found;
+    }
+    ASSIGN_OR_RETURN(runs, Submit(client, std::move(stages)));
+  }
+  if (options.detach) return 0;
+  StopSignals signals;
+  for (const RunId run : runs) {
+    ASSIGN_OR_RETURN(const int status, Follow(client, run, signals));
+    if (status != 0 || signals.requested()) return status;
+  }
+  return 0;
+}
+
+Result<int> RunRestart(const RestartOptions& options) {
+  ASSIGN_OR_RETURN(auto client, Client::Connect(options.coordinator));
+  ASSIGN_OR_RETURN(const auto status, client.Ask<RunStatus>(RestartRun{RunId(options.run)}));
+  RETURN_IF_ERROR(WriteStdout(Summary(status)));
+  return 0;
+}
+
+Result<int> RunDelete(const DeleteOptions& options) {
+  ASSIGN_OR_RETURN(auto client, Client::Connect(options.coordinator));
+  for (const uint64_t run : options.runs) {
+    ASSIGN_OR_RETURN(const auto last, client.Ask<RunStatus>(DeleteRun{RunId(run)}));
+    RETURN_IF_ERROR(WriteStdout(fmt::format(
+        "run {} ({}) is deleted{}\n", run, last.name,
+        last.trajectories_trained > 0 ? "; its weights stay in the learner's folder" : "")));
+  }
+  return 0;
+}
+
+}  // namespace warpsmith
