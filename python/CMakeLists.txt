@@ -7,3 +7,20 @@ set_tests_properties(Python.ClientAndAdapters PROPERTIES
 add_test(NAME Python.Types
   COMMAND ${WARPSMITH_VENV}/bin/python3 -m mypy
   WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+
+# The command runs the importer from the share folder. That copy of the package has an empty
+# __init__.py, so it needs PyTorch but none of the client's dependencies.
+set(package ${CMAKE_CURRENT_SOURCE_DIR}/src/warpsmith)
+set(installed ${CMAKE_BINARY_DIR}/share/warpsmith/python)
+file(GLOB importer CONFIGURE_DEPENDS ${package}/importer/*.py)
+set(headers ${package}/texts/bulk.cuh ${package}/texts/mma.cuh ${package}/texts/prelude.cuh)
+add_custom_command(OUTPUT ${installed}/__main__.py
+  COMMAND ${CMAKE_COMMAND} -E make_directory ${installed}/warpsmith/importer ${installed}/warpsmith/texts
+  COMMAND ${CMAKE_COMMAND} -E touch ${installed}/warpsmith/__init__.py
+  COMMAND ${CMAKE_COMMAND} -E copy ${package}/kernels.py ${installed}/warpsmith
+  COMMAND ${CMAKE_COMMAND} -E copy ${importer} ${installed}/warpsmith/importer
+  COMMAND ${CMAKE_COMMAND} -E copy ${headers} ${installed}/warpsmith/texts
+  COMMAND ${CMAKE_COMMAND} -E copy ${package}/importer/__main__.py ${installed}
+  DEPENDS ${importer} ${headers} ${package}/kernels.py)
+add_custom_target(importer_scripts ALL DEPENDS ${installed}/__main__.py)
+add_dependencies(warpsmith importer_scripts)

@@ -40,9 +40,9 @@ __global__ void pool(const float* sums, float* y) {}
 
 
 def made(name):
-    import check
-    import task
-    from problem import Problem
+    from warpsmith.importer import check
+    from warpsmith.importer import task
+    from warpsmith.importer.problem import Problem
     problem = Problem((PROBLEMS / f"{name}.py").read_text(), name)
     told = task.make(problem)
     check.check(problem, told)  # both run, at two sizes
@@ -51,8 +51,8 @@ def made(name):
 
 class Import(unittest.TestCase):
     def refused(self, source, kind, words):
-        import task
-        from problem import Problem, Unusable
+        from warpsmith.importer import task
+        from warpsmith.importer.problem import Problem, Unusable
         with self.assertRaises(Unusable) as why:
             task.make(Problem(source))
         self.assertEqual(why.exception.kind, kind, why.exception)
@@ -69,9 +69,9 @@ class Import(unittest.TestCase):
                      "content", "x: ")
 
     def test_a_reference_that_does_something_else_is_noticed(self):
-        import check
-        import task
-        from problem import Problem, Unusable
+        from warpsmith.importer import check
+        from warpsmith.importer import task
+        from warpsmith.importer.problem import Problem, Unusable
         problem = Problem((PROBLEMS / "bias_gelu.py").read_text())
         told = task.make(problem)
         told["lines"][0] = [piece if piece != " + " else " - " for piece in told["lines"][0]]
@@ -91,7 +91,7 @@ class Import(unittest.TestCase):
                          [{"batch_size": 32, "in_channels": 16, "out_channels": 64, "height": 128, "width": 128}])
 
     def test_sizes_that_follow_from_others_are_expressions_that_hold_elsewhere(self):
-        import check
+        from warpsmith.importer import check
         told = made("conv_norm_pool")
         dims = {"batch_size": 3, "in_channels": 5, "out_channels": 8, "height": 29, "width": 46}
         # (29 + 2 - 3) / 2 + 1 = 15 rows, 7 after pooling; 23 columns, 11 after pooling
@@ -105,8 +105,8 @@ class Import(unittest.TestCase):
         self.assertEqual(told["dims"], ["N"], "one size cannot change without the other")
 
     def test_one_random_number_may_scale_all_others(self):
-        import task
-        from problem import Problem
+        from warpsmith.importer import task
+        from warpsmith.importer.problem import Problem
         source = (PROBLEMS / "bias_gelu.py").read_text()
         told = task.make(Problem(source.replace("torch.rand(batch_size, features)",
                                                 "torch.rand(batch_size, features) * torch.rand(())")))
@@ -118,8 +118,8 @@ class Import(unittest.TestCase):
         self.assertEqual(told["outputs"]["out1"]["index_into"], "x")
 
     def test_what_is_updated_in_place_is_an_input_and_an_output(self):
-        import task
-        from problem import Problem
+        from warpsmith.importer import task
+        from warpsmith.importer.problem import Problem
         told = made("descent")
         self.assertEqual((list(told["inputs"]), list(told["outputs"])), (["weights", "gradient"], ["weights"]))
         source = (PROBLEMS / "descent.py").read_text()
@@ -218,7 +218,7 @@ class Solution(unittest.TestCase):
 
 
 def main():
-    sys.path[:0] = [str(HERE), str(HERE.parent / "inductor")]
+    sys.path[:0] = [str(HERE.parents[1] / "python" / "src")]
     unittest.main(argv=sys.argv[:1])
 
 

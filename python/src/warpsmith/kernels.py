@@ -50,12 +50,17 @@ def _value(node: ast.expr, names: Mapping[str, Any]) -> Any:
     raise ValueError(f"`{ast.unparse(node)}` is undefined; the known names are {', '.join(names)}")
 
 
-def values(field: Any, names: Mapping[str, Any]) -> list[Any]:
-    """Of a plan's field: expressions in one text or in a list."""
+def expressions(field: Any) -> list[ast.expr]:
+    """Parses a plan's field, which holds its expressions in one string or in a list."""
     text = ",".join(map(str, field)) if isinstance(field, list) else str(field)
     found = ast.parse(f"[{text}]", mode="eval").body
     assert isinstance(found, ast.List)
-    return [_value(part, names) for part in found.elts]
+    return found.elts
+
+
+def values(field: Any, names: Mapping[str, Any]) -> list[Any]:
+    """Of a plan's field: expressions in one text or in a list."""
+    return [_value(part, names) for part in expressions(field)]
 
 
 def plan_of(candidate: str) -> dict[str, Any]:

@@ -1,25 +1,22 @@
-// warpsmith import: suites made of other benchmarks' problems, by the scripts of tools/kernelbench,
-// which need PyTorch's Python half.
+// warpsmith import: suites made of other benchmarks' problems, by warpsmith.importer,
+// which needs PyTorch's Python half.
 #include <fmt/format.h>
 
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
 #include "common/runtime/subprocess.h"
 #include "common/suite/plan_file.h"
-#include "common/wire/json.h"
 #include "tools/warpsmith/commands.h"
 #include "tools/warpsmith/process/programs.h"
 
 namespace warpsmith {
 namespace {
 
-// A candidate as the scripts read it: its plan is parsed here alone.
-Status WriteCandidate(const std::string& from, const std::filesystem::path& to) {
-  ASSIGN_OR_RETURN(const std::string text, ReadFile(from, 1 << 20));
-  const auto candidate = AdmitWithPlan(text);
-  if (!candidate) return Wrap(candidate.error(), from);
-  return WriteFileAtomically(
-      to, Json{{"text", candidate->text}, {"plan", ToJson(candidate->plan)}}.dump());
+// The importer reads a plan without validating it.
+Status CheckCandidate(const std::string& path) {
+  ASSIGN_OR_RETURN(const std::string text, ReadFile(path, 1 << 20));
+  if (const auto candidate = AdmitWithPlan(text); !candidate) return Wrap(candidate.error(), path);
+  return {};
 }
 
 }  // namespace
@@ -29,15 +26,13 @@ Result<int> RunImport(const ImportOptions& options) {
     return Fail(ErrorCode::kInvalidInput, "--kernel and --to belong together; write both");
   ASSIGN_OR_RETURN(const auto python, PythonWithTorch());
   SubprocessOptions script;
-  script.argv = {python, (ShareDirectory() / options.format / "main.py").string()};
-  ASSIGN_OR_RETURN(const auto scratch, TempDirectory::Make("warpsmith-import"));
-  const auto candidate = scratch.path() / "candidate.json";
-  if (!options.kernel.empty()) RETURN_IF_ERROR(WriteCandidate(options.kernel, candidate));
+  script.argv = {python, (ShareDirectory() / "python").string()};
+  if (!options.kernel.empty()) RETURN_IF_ERROR(CheckCandidate(options.kernel));
   if (options.kernel.empty())
     script.argv.insert(script.argv.end(), {"--out", options.output});
   else
     script.argv.insert(script.argv.end(),
-                       {"--kernel", candidate.string(), "--to", options.solution});
+                       {"--kernel", options.kernel, "--to", options.solution});
   script.argv.push_back("--");
   script.argv.insert(script.argv.end(), options.inputs.begin(), options.inputs.end());
   ASSIGN_OR_RETURN(auto child, Subprocess::Start(script));

@@ -5,7 +5,7 @@ A line is a list of texts and whole numbers: the numbers may turn out to follow 
 import torch
 from torch.fx import Node
 
-from problem import Unusable
+from warpsmith.importer.problem import Unusable
 
 RANDOM = {"dropout", "dropout_", "feature_dropout", "alpha_dropout", "native_dropout", "bernoulli", "bernoulli_",
           "rand", "randn", "rand_like", "randn_like", "randint", "randperm", "multinomial", "rrelu", "rrelu_",

@@ -3,8 +3,8 @@ import re
 
 import torch
 
-from problem import Unusable
-from suite_text import reference
+from warpsmith.importer.problem import Unusable
+from warpsmith.importer.suite_text import reference
 
 # As the oracle numbers them (worker/oracle/reference.cc).
 NUMBERS = {"uint8": 0, "int8": 1, "int16": 2, "int32": 3, "int64": 4, "float16": 5, "float32": 6, "float64": 7,

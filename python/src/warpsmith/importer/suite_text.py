@@ -3,7 +3,7 @@ import json
 import re
 import textwrap
 
-from fit import Expression
+from warpsmith.importer.fit import Expression
 
 PLAIN = re.compile(r"[A-Za-z0-9_(][^,\[\]{}#:\"'&*!|>%@`]*(\*[^,\[\]{}#:\"'&*!|>%@`]*)*")
 WORDS = {"true", "false", "null", "yes", "no", "on", "off"}

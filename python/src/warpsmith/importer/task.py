@@ -3,9 +3,9 @@ import logging
 import random
 import re
 
-import fit
-from problem import Unusable
-from seen import Seen
+from warpsmith.importer import fit
+from warpsmith.importer.problem import Unusable
+from warpsmith.importer.seen import Seen
 
 HOST_COST = 1 << 20  # operations of a case for the host device: about a millisecond of one core
 HOST_ELEMENTS = 1 << 17

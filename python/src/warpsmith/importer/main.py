@@ -1,7 +1,7 @@
 """What `warpsmith import kernelbench` runs: tasks of KernelBench problems, or a solution of a kernel.
 
     main.py [--out SUITE.yaml] PROBLEM.py|FOLDER...
-    main.py --kernel CANDIDATE.json --to SOLUTION.py PROBLEM.py      {"text": ..., "plan": ...}
+    main.py --kernel CANDIDATE.cu --to SOLUTION.py PROBLEM.py
 
 Exit status: 0 success; 2 a problem is invalid or cannot be converted, and the suite holds the others.
 """
@@ -9,7 +9,6 @@ import argparse
 import concurrent.futures
 import errno
 import importlib.util
-import json
 import os
 import pathlib
 import re
@@ -56,10 +55,10 @@ def problems(inputs):
 
 def one(file, name):
     """The text of a problem's entry, or why it has none: (kind, text)."""
-    import check
-    import suite_text
-    import task
-    from problem import Problem, Unusable
+    from warpsmith.importer import check
+    from warpsmith.importer import suite_text
+    from warpsmith.importer import task
+    from warpsmith.importer.problem import Problem, Unusable
     try:
         problem = Problem(file.read_text(errors="replace"), file.name)
         made = task.make(problem)
@@ -79,7 +78,7 @@ def begin():
 
 
 def write_suite(inputs, output):
-    import suite_text
+    from warpsmith.importer import suite_text
     named = problems(inputs)
     if not named:
         end("no problem was named: write files, or folders with *.py")
@@ -107,12 +106,12 @@ def write_suite(inputs, output):
 def work(given):
     """In a process that can load PyTorch."""
     if given.to:
-        import solution
-        from problem import Unusable
+        from warpsmith.importer import solution
+        from warpsmith.importer.problem import Unusable
         if len(given.problems) != 1:
             end("--to takes one problem")
         try:
-            text = solution.write(pathlib.Path(given.problems[0]).read_text(), json.loads(given.kernel.read_text()))
+            text = solution.write(pathlib.Path(given.problems[0]).read_text(), given.kernel.read_text())
         except (OSError, Unusable) as why:
             print(why, file=sys.stderr)
             return BAD_INPUT
@@ -132,7 +131,3 @@ def main():
     if not importlib.util.find_spec("torch"):
         end(f"{sys.executable} has no PyTorch: run tools/setup, or set WARPSMITH_PYTHON", MISSING)
     return work(given)
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -8,9 +8,9 @@ import torch
 from torch._subclasses.fake_tensor import FakeTensorMode
 from torch.fx.experimental.proxy_tensor import make_fx
 
-from content import Unknown, Watch
-from operations import RANDOM, SAME, Emitter, cost, live, written
-from problem import Unusable
+from warpsmith.importer.content import Unknown, Watch
+from warpsmith.importer.operations import RANDOM, SAME, Emitter, cost, live, written
+from warpsmith.importer.problem import Unusable
 
 RESERVED = {"min", "max", "ceil_div", "sm_count", "warp_size", "max_shared", "torch", "reference", "float", "int"}
 DTYPES = {"float32", "float64", "float16", "bfloat16", "int64", "int32", "int16", "int8", "uint8", "bool"}

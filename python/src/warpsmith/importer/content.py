@@ -11,7 +11,7 @@ import torch
 from torch._subclasses.fake_tensor import FakeTensor
 from torch.utils._python_dispatch import TorchDispatchMode, _disable_current_modes
 
-from operations import RANDOM, SAME, Emitter
+from warpsmith.importer.operations import RANDOM, SAME, Emitter
 
 
 class Unknown(Exception):

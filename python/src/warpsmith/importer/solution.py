@@ -3,13 +3,13 @@
 The solution stands alone: it needs PyTorch and nvcc, which compiles the kernel at the first call, and nothing of
 Warpsmith. Weights are those of `Model`, made in the same order, so that one seed gives both the same.
 """
+import ast
 import json
-import keyword
-import pathlib
 import re
 
-import task as tasks
-from problem import Problem, Unusable
+from warpsmith import kernels
+from warpsmith.importer import task as tasks
+from warpsmith.importer.problem import Problem, Unusable
 
 HEADERS = """
 #include <c10/cuda/CUDAException.h>
@@ -92,10 +92,31 @@ REAL = re.compile(r"-?(\d+\.\d*|\.\d+|\d+)([eE][-+]?\d+)?")
 
 def _python(expression):
     """A plan's expression; none of its parts is negative where sizes are divided."""
-    for name in re.findall(r"[A-Za-z_]\w*", expression):
-        if keyword.iskeyword(name):
-            raise Unusable("name", f"`{name}` cannot be a name in Python; rename it in the plan")
     return re.sub(r"(?<!/)/(?!/)", "//", expression)
+
+
+def _texts(field: object) -> list[str]:
+    """Returns the expressions of a plan's field, as `load_kernel` reads them."""
+    try:
+        return [ast.unparse(part) for part in kernels.expressions(field)]
+    except SyntaxError:
+        raise Unusable("name", f"`{field}` is not valid in Python; rename the keyword in the plan") from None
+
+
+def _plan(text: str) -> dict:
+    """Returns a candidate's plan with every default filled in and every field split into expressions."""
+    plan = kernels.plan_of(text)
+    launches = []
+    for step in plan["launches"]:
+        launch = {"op": step.get("op", "none"), "kernel": step.get("kernel", ""), "out": step.get("out", ""),
+                  "shared": _texts(step.get("shared", 0))[0]}
+        launch |= {field: _texts(step.get(field, "")) for field in ("grid", "block", "cluster", "args")}
+        launch["settings"] = {field: _texts(value) for field, value in step.items() if field not in launch}
+        launches.append(launch)
+    return {"launches": launches, "zero": _texts(plan.get("zero", "")),
+            "let": [{"name": _texts(name)[0], "text": _texts(value)[0]} for name, value in plan.get("let", {}).items()],
+            "temps": [{"name": _texts(name)[0], "dtype": temp["dtype"], "shape": _texts(temp["shape"])}
+                      for name, temp in plan.get("temps", {}).items()]}
 
 
 def _tuple(expressions):
@@ -196,17 +217,16 @@ def _body(task, plan):
 
 def _device_code(text):
     """A candidate's text after what it finds without an include, and the parts that it includes by name."""
-    folder = pathlib.Path(__file__).parent
-
     def part(name):
-        return (folder / f"{name}.cuh").read_text().replace("#pragma once\n", "")
+        return (kernels.TEXTS / f"{name}.cuh").read_text().replace("#pragma once\n", "")
 
     text = re.sub(r"^\s*#\s*include\s*<warpsmith/(bulk|mma)\.cuh>.*$", lambda m: part(m[1]), text, flags=re.M)
     return part("prelude") + "\n// ---- the kernel\n\n" + text.rstrip() + "\n"
 
 
-def write(source, candidate):
-    """The solution's text. `candidate`: {"text", "plan"}. Unusable: why there is none."""
+def write(source, kernel):
+    """The solution's text. `kernel`: a candidate's source. Unusable: why there is none."""
+    candidate = {"text": kernel, "plan": _plan(kernel)}
     problem = Problem(source)
     task = tasks.make(problem)
     names = {*task["inputs"], *task["outputs"], *task["scalars"], *task["dims"]}
