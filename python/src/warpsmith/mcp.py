@@ -19,19 +19,21 @@ from warpsmith.client import Client
 from warpsmith.errors import WarpsmithError
 from warpsmith.judging import text_of
 from warpsmith.kernels import TEXTS
+from warpsmith.mcp_evaluation import PendingEvaluations
 
 server = MCPServer("warpsmith", log_level="WARNING", instructions="""\
 Warpsmith evaluates CUDA kernels: it compiles a candidate, checks it against a reference, and times it against PyTorch.
 Read `how_to_write` before the first kernel, and list the tasks with `tasks`. Then call `evaluate`, fix the problems
 that it reports, and call it again. `profile` shows the bottleneck of a correct kernel.""")
 program = "warpsmith"
+_pending = PendingEvaluations()
 
 
 @contextmanager
 def gateway() -> Iterator[Client]:
     """Errors that say what to do reach the assistant; all others stay in the log."""
     try:
-        with Client(patience_s=10) as client:
+        with Client() as client:
             yield client
     except (WarpsmithError, LookupError, ValueError, OSError) as error:
         raise ResourceError(str(error)) from error
@@ -82,7 +84,8 @@ def evaluate(task: str, candidate: str, suite: str | None = None, device: str = 
     device: auto, cuda or host. profile: also collect GPU performance counters."""
     with gateway() as client:
         [text] = client.candidates([text_of(candidate)])
-        [result] = client.evaluate(task, [text], suite=suite, device=device, profile=profile)
+        request = {"task": task, "candidates": [text], "device": device, "profile": profile}
+        result = _pending.evaluate(client, {**request, "suite": "" if suite is None else text_of(suite)})
         if result.error:
             raise ValueError(f"the candidate was not evaluated: {result.error}")
         record = result.model_dump()
@@ -149,6 +152,7 @@ def main() -> None:
                         help="serve HTTP on 127.0.0.1 at /mcp instead of using stdio")
     given = parser.parse_args()
     program = given.program
+    _pending.cancel_on_signals()
     if given.http is None:
         server.run()
     else:
