@@ -129,20 +129,31 @@ void AddJudging(CLI::App* app, Invocation* action) {
       ->capture_default_str();
 
   auto importing = Add<ImportOptions>(
-      app, action, "import", "convert KernelBench problems to tasks, or a kernel to a solution",
+      app, action, "import", "convert PyTorch code to tasks, or a kernel to a solution",
+      "warpsmith import torch model.py:Block --size rows=4096 --init 1024 --input "
+      "'torch.randn(rows, 1024)'\n  "
       "warpsmith import kernelbench KernelBench/level1 --out level1.yaml\n  warpsmith import "
-      "kernelbench 19_ReLU.py --kernel relu.cu --to relu_solution.py\n\nImporting executes the "
-      "problems' Python code: import only files that you trust.\nSee docs/tasks.md.",
+      "kernelbench 19_ReLU.py --kernel relu.cu --to relu_solution.py\n  warpsmith import suite "
+      "mine.yaml --out lowered.yaml   (lowers Python references)\n\nImporting executes the "
+      "problems' Python code: import only files that you trust.\nSee docs/import.md.",
       "0 every problem was converted; 2 some were not, with the reasons printed;\n3 PyTorch is "
       "missing; 5 out of disk or memory; 70 internal error.",
       RunImport);
   auto& i = *importing.options;
   importing.app->add_option("format", i.format, "format of the problems")
-      ->check(CLI::IsMember({"kernelbench"}))
+      ->check(CLI::IsMember({"kernelbench", "torch", "flashinfer-bench", "sol-execbench", "suite"}))
       ->required();
-  importing.app->add_option("problem", i.inputs, "files, or folders of them")->required();
+  importing.app->add_option("problem", i.inputs, "files or folders; FILE:CLASS for torch")
+      ->required();
   auto* output =
-      importing.app->add_option("-o,--out", i.output, "the suite to write")->capture_default_str();
+      importing.app->add_option("-o,--out", i.output, "the suite to write (FORMAT.yaml)");
+  importing.app->add_option("--size", i.sizes, "torch: a dimension and its GPU size, as rows=4096")
+      ->allow_extra_args(false);
+  importing.app->add_option("--init", i.init, "torch: a constructor argument, in Python")
+      ->allow_extra_args(false);
+  importing.app->add_option("--input", i.arguments, "torch: an argument of forward, in Python")
+      ->allow_extra_args(false);
+  importing.app->add_flag("--eval", i.evaluation_mode, "put modules in evaluation mode");
   auto* kernel =
       importing.app->add_option("--kernel", i.kernel, "candidate kernel for a single problem");
   importing.app
@@ -522,7 +533,7 @@ void AddRuns(CLI::App* app, Invocation* action) {
   auto report = Add<ReportOptions>(
       app, action, "report", "write an HTML report with charts of runs",
       "warpsmith report -o report.html",
-      "0 success; 2 bad input, no such run, or unwritable output; 3 no Python with\nmatplotlib; 4 "
+      "0 success; 2 bad input, no such run, or unwritable output; 3 no Python with\nNumPy; 4 "
       "coordinator unavailable; 5 disk full; 70 internal error.",
       RunReport);
   report.app

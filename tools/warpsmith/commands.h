@@ -26,11 +26,14 @@ struct LintOptions {
 Result<int> RunLint(const LintOptions& options);
 
 struct ImportOptions {
-  std::string format;               // kernelbench
+  std::string format;               // a word that warpsmith/importer/main.py knows
   std::vector<std::string> inputs;  // files and folders
-  std::string output = "kernelbench.yaml";
-  std::string kernel;    // with `solution`: a candidate that is to be written back
-  std::string solution;  // as this file
+  std::string output;               // empty: FORMAT.yaml
+  std::string kernel;               // with `solution`: a candidate that is to be written back
+  std::string solution;             // as this file
+  // For the format `torch`: NAME=SIZE, and Python expressions for the constructor and the inputs.
+  std::vector<std::string> sizes, init, arguments;
+  bool evaluation_mode = false;
 };
 Result<int> RunImport(const ImportOptions& options);
 

@@ -1,4 +1,4 @@
-// warpsmith import: suites made of other benchmarks' problems, by warpsmith.importer,
+// warpsmith import: suites made of PyTorch code, by warpsmith.importer,
 // which needs PyTorch's Python half.
 #include <fmt/format.h>
 
@@ -26,13 +26,19 @@ Result<int> RunImport(const ImportOptions& options) {
     return Fail(ErrorCode::kInvalidInput, "--kernel and --to belong together; write both");
   ASSIGN_OR_RETURN(const auto python, PythonWithTorch());
   SubprocessOptions script;
-  script.argv = {python, (ShareDirectory() / "python").string()};
+  script.argv = {python, (ShareDirectory() / "python").string(), options.format};
   if (!options.kernel.empty()) RETURN_IF_ERROR(CheckCandidate(options.kernel));
-  if (options.kernel.empty())
-    script.argv.insert(script.argv.end(), {"--out", options.output});
-  else
-    script.argv.insert(script.argv.end(),
-                       {"--kernel", options.kernel, "--to", options.solution});
+  const auto pass = [&](const std::string& flag, const std::vector<std::string>& values) {
+    for (const std::string& value : values)
+      if (!value.empty()) script.argv.push_back(flag + "=" + value);
+  };
+  pass("--out", {options.output});
+  pass("--kernel", {options.kernel});
+  pass("--to", {options.solution});
+  pass("--size", options.sizes);
+  pass("--init", options.init);
+  pass("--input", options.arguments);
+  if (options.evaluation_mode) script.argv.emplace_back("--eval");
   script.argv.push_back("--");
   script.argv.insert(script.argv.end(), options.inputs.begin(), options.inputs.end());
   ASSIGN_OR_RETURN(auto child, Subprocess::Start(script));

@@ -39,6 +39,15 @@ def _scaled(content, factor, offset):
     return None
 
 
+def _probability_below(content, number):
+    """Returns the probability that a drawn value is below `number`, or None for other kinds of content."""
+    if content["kind"] == "uniform" and "fan" not in content:
+        return min(1.0, max(0.0, (number - content["low"]) / (content["high"] - content["low"])))
+    if content["kind"] == "normal":
+        return (1 + math.erf(number / content["scale"] / math.sqrt(2))) / 2
+    return None
+
+
 class _Held:
     """What a tensor holds: content drawn into `source`, and what was made of it since."""
 
@@ -90,6 +99,9 @@ class Watch(TorchDispatchMode):
             views = function._schema.returns[0].alias_info
             if held and views and not views.is_write:
                 self._tensors[id(result)] = held
+            elif held and views and result.numel() * result.element_size() < result.untyped_storage().nbytes() \
+                    and held.content["kind"] == "constant" and self._held(result):
+                pass  # A constant part, such as an embedding's padding row, leaves the distribution as it is.
             elif held:
                 self._memory[result.untyped_storage()._cdata] = held
         return result
@@ -115,17 +127,29 @@ class Watch(TorchDispatchMode):
                 content = {"kind": "constant", "value": float(args[0])}
         elif name == "randint":
             content = {"kind": "integer", "low": numbers[0] if len(numbers) > 1 else 0, "high": numbers[-1] - 1}
+        elif name == "randperm":
+            content = {"kind": "index", "bound": numbers[0], "distinct": True}
+        elif name == "bernoulli_" and len(numbers) == len(args) - 1:
+            content = {"kind": "mask", "value": float(numbers[0]) if numbers else 0.5}
+        elif name == "bernoulli" and (self._held(args[0]) or _Held({}, ())).content.get("kind") == "constant":
+            content = {"kind": "mask", "value": self._held(args[0]).content["value"]}
+        elif name == "normal_":
+            content = {"kind": "normal", "scale": float(numbers[1]) if len(numbers) > 1 else 1.0}
+            return _Held(content, tuple(result.shape), f"x + {float(numbers[0])!r}", False)
         return content and _Held(content, tuple(result.shape))
 
     def _made(self, name, function, args, kwargs):
         """Operations on what was drawn before."""
         tensors = [a for a in args if isinstance(a, torch.Tensor)]
         held = [self._held(t) for t in tensors]
+        if name == "copy_":
+            held[0] = held[1]
         if not held or None in held or name in RANDOM:
             return None
         first = held[0]
-        if name in SAME or name in ("_to_copy", "clone"):
+        if name in SAME or name in ("_to_copy", "clone", "copy_"):
             return first
+        name = name.rstrip("_") if name in ("mul_", "div_", "add_", "sub_") else name
         if name == "mul" and len(tensors) == 2 and tensors[1].dim() == 0 and first.text == "x" == held[1].text:
             if held[1].content != first.content:
                 return None
@@ -137,6 +161,10 @@ class Watch(TorchDispatchMode):
                             {"add": number, "sub": -number}.get(name, 0))
             if plain:
                 return _Held(plain, first.source)
+        if first.text == "x" and number is not None and name in ("gt", "ge", "lt", "le"):
+            below = _probability_below(first.content, number)
+            if below is not None:
+                return _Held({"kind": "mask", "value": round(below if name[0] == "l" else 1 - below, 9)}, first.source)
         if any(h.content is not first.content for h in held):
             return None
         if name == "_softmax":

@@ -2,11 +2,14 @@
 
 Built at several sizes, a problem gives several trees of texts and numbers that differ in numbers only. Each number
 becomes the expression that is right for all of them: (a * size + b) / c, rounded down, as strides and paddings give
-it, or a product of such.
+it, a sum of such, or a product. A float may be a multiple of such a number, of its square root, or of their inverses.
 """
 import itertools
 import math
+import operator
 import re
+
+import torch
 
 MOST_DIVISOR = 64
 
@@ -21,6 +24,13 @@ class Expression(str):
     def script(self):
         """As TorchScript writes it."""
         return re.sub(r"(?<!/)/(?!/)", "//", self)
+
+
+class RealExpression(Expression):
+    """A float that follows from the sizes, already written as TorchScript."""
+
+    def script(self):
+        return str(self)
 
 
 def _line(name, a, b, c):
@@ -74,6 +84,8 @@ class Fit:
         self.names = list(points[0])
         self.lines = {name: {name: [p[name] for p in points]} for name in self.names}  # name -> text -> values
         self.found = {}
+        self.sums = {}  # text -> values
+        self.hints = []  # The sums among these numbers may be factors of others.
 
     def number(self, values):
         """The expression for one number a point; an int where it never changes. Differs: there is none."""
@@ -95,21 +107,92 @@ class Fit:
                 if text:
                     self.lines[name][text] = list(values)
 
+    def learn_sum(self, values):
+        """Returns a sum of multiples of sizes that gives `values`, as a concatenation makes it, or None."""
+        terms = [term for lines in self.lines.values() for term in lines.items()]
+        rows = torch.tensor([known for _, known in terms] + [[1] * len(values)], dtype=torch.float64)
+        wanted = torch.tensor(values, dtype=torch.float64)
+        plain = tuple(i for i, (text, _) in enumerate(terms) if text in self.names)
+        for chosen in [plain, *itertools.combinations(range(len(terms)), 2)]:
+            if len(chosen) + 3 > len(values):  # So few points would fit any numbers.
+                continue
+            matrix = rows[[*chosen, -1]].T
+            factors = torch.linalg.lstsq(matrix, wanted[:, None], driver="gelsd").solution[:, 0].round()
+            if torch.equal(matrix @ factors, wanted):
+                parts = [(int(f), _factor(terms[i][0])) for f, i in zip(factors, chosen)] + [(int(factors[-1]), "")]
+                text = ""
+                for factor, term in sorted((part for part in parts if part[0]), key=lambda part: part[0] < 0):
+                    product = term if abs(factor) == 1 and term else f"{abs(factor)} * {term}".removesuffix(" * ")
+                    text += f" {'+' if factor > 0 else '-'} {product}"
+                text = text.removeprefix(" + ").strip()
+                self.sums[text] = list(values)
+                return text
+        return None
+
+    def power(self, values, exponents):
+        """Returns (c, text, p) where `values` are c * text ** p, for the first exponent that fits."""
+        bases = [term for lines in self.lines.values() for term in lines.items()]
+        bases += [(text, known) for known, text in self.found.items() if text]
+        for (one, us), (other, vs) in itertools.combinations([(n, self.lines[n][n]) for n in self.names], 2):
+            bases += [(f"{one} + {other}", list(map(operator.add, us, vs))),
+                      (f"{one} * {other}", list(map(operator.mul, us, vs)))]
+        for exponent, (text, known) in itertools.product(exponents, bases):
+            factors = [value / base ** exponent for value, base in zip(values, known) if base > 0]
+            if len(factors) == len(values) and all(math.isclose(f, factors[0], rel_tol=1e-12) for f in factors):
+                return float(f"{factors[0]:.14g}"), Expression(text), exponent
+        raise Differs(f"no expression of {', '.join(self.names)} gives {', '.join(map(str, values[:4]))}, ...")
+
+    def real(self, values):
+        """Returns the expression for one float a point, or the float if it never changes."""
+        if len(set(values)) == 1:
+            return values[0]
+        factor, base, exponent = self.power(values, (-0.5, 0.5, -1, 1))
+        text = f"float({base.script()})" if abs(exponent) == 1 else f"torch.sqrt(float({base.script()}))"
+        return RealExpression(f"{factor!r} {'*' if exponent > 0 else '/'} {text}")
+
+    def content(self, contents):
+        """Returns a distribution whose width shrinks with the sizes, using `fan`. None if it does not change."""
+        first = contents[0]
+        changing = [key for key in first if type(first[key]) is float and any(c[key] != first[key] for c in contents)]
+        if not changing:
+            return None
+        fitted = {key: self.power([content[key] for content in contents], (-0.5,)) for key in changing}
+        fans = {fan for _, fan, _ in fitted.values()}
+        fixed = [first[key] for key in ("low", "high") if key in first and key not in changing]
+        if first["kind"] not in ("normal", "uniform") or "fan" in first or len(fans) > 1 or any(fixed):
+            raise Differs("the distribution of an input changes with the sizes")
+        return {**first, **{key: factor for key, (factor, _, _) in fitted.items()}, "fan": fans.pop()}
+
     def _search(self, values):
+        found = self._product(values, self.lines) or self.learn_sum(values)
+        if found:
+            return found
+        for hint in self.hints:
+            if len(set(hint)) > 1 and not self._product(hint, self.lines):
+                self.learn_sum(hint)
+        self.hints = []
+        return self._product(values, {**self.lines, "": self.sums}) if self.sums else None
+
+    def _product(self, values, groups):
         self.learn(values)
         for name in self.names:
             for text, known in self.lines[name].items():
                 if tuple(known) == values:
                     return text
-        for count in range(2, len(self.names) + 1):
-            for chosen in itertools.combinations(self.names, count):
-                for texts in itertools.product(*(self.lines[name] for name in chosen)):
+        for count in range(2, len(groups) + 1):
+            for chosen in itertools.combinations(groups, count):
+                for texts in itertools.product(*(groups[name] for name in chosen)):
                     products = [math.prod(column) for column in
-                                zip(*(self.lines[name][text] for name, text in zip(chosen, texts)))]
+                                zip(*(groups[name][text] for name, text in zip(chosen, texts)))]
                     if products[0] and values[0]:
                         times = self._times(products, values)
                         if times is not None:
                             return " * ".join(map(_factor, texts)) + times
+        for name in self.names:  # a square, such as the patches of an image
+            for text, known in self.lines[name].items():
+                times = self._times([size * size for size in known], values) if known[0] and values[0] else None
+                if times is not None:
+                    return f"{_factor(text)} * {_factor(text)}{times}"
         return None
 
     @staticmethod
@@ -135,15 +218,15 @@ def _numbers(trees):
             yield from _numbers(list(column))
 
 
-def like(one, other):
-    """Whether two trees differ in whole numbers only."""
+def like(one, other, reals=False):
+    """Whether two trees differ in whole numbers only, or with `reals` also in floats."""
     if type(one) is not type(other):
         return False
     if isinstance(one, dict):
-        return one.keys() == other.keys() and all(like(one[key], other[key]) for key in one)
+        return one.keys() == other.keys() and all(like(one[key], other[key], reals and key != "scalars") for key in one)
     if isinstance(one, list):
-        return len(one) == len(other) and all(map(like, one, other))
-    return type(one) is int or one == other
+        return len(one) == len(other) and all(like(a, b, reals) for a, b in zip(one, other))
+    return type(one) is int or (reals and type(one) is float) or one == other
 
 
 def unite(trees, points, hints):
@@ -152,11 +235,16 @@ def unite(trees, points, hints):
     fit = Fit(points)
     for numbers in itertools.chain(_numbers(trees), zip(*hints)):
         fit.learn(list(numbers))
+    fit.hints = list(dict.fromkeys(zip(*hints)))
 
     def walk(nodes):
         first = nodes[0]
         if type(first) is int:
             return fit.number(nodes)
+        if type(first) is float:
+            return fit.real(nodes)
+        if isinstance(first, dict) and "kind" in first and (content := fit.content(nodes)):
+            return content
         if isinstance(first, dict):
             return {key: walk([node[key] for node in nodes]) for key in first}
         if isinstance(first, list):

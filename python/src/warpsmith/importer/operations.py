@@ -2,10 +2,13 @@
 
 A line is a list of texts and whole numbers: the numbers may turn out to follow from the sizes (fit.py).
 """
+import math
+import operator
+
 import torch
 from torch.fx import Node
 
-from warpsmith.importer.problem import Unusable
+from warpsmith.importer.problem import DTYPES, Unusable
 
 RANDOM = {"dropout", "dropout_", "feature_dropout", "alpha_dropout", "native_dropout", "bernoulli", "bernoulli_",
           "rand", "randn", "rand_like", "randn_like", "randint", "randperm", "multinomial", "rrelu", "rrelu_",
@@ -16,13 +19,25 @@ INFIX = {"add": "+", "sub": "-", "mul": "*", "div": "/", "gt": ">", "lt": "<", "
 METHODS = {"view", "expand", "permute", "contiguous", "to", "size", "repeat", "masked_fill", "type_as", "expand_as",
            "view_as", "unfold"}
 DROPPED = {"layout", "pin_memory", "memory_format"}  # what a reference says of its tensors' memory
+# TorchScript takes dtypes as integers, and the oracle replaces only the names of a task's dtypes.
+COMPLEX = {torch.complex64: "9", torch.complex128: "10"}
+
+
+class Widened(str):
+    """A piece of a line that the fp64 reference writes as `wide`."""
+
+    def __new__(cls, text, wide):
+        piece = super().__new__(cls, text)
+        piece.wide = wide
+        return piece
 
 
 class Emitter:
-    """Writes operations; `names` says what each node is called, `scalars` names numbers by their value."""
+    """Writes operations; `names` says what each node is called, `scalars` names numbers by their value.
+    The fp64 reference replaces the floating-point dtypes in `widened`."""
 
-    def __init__(self, names, scalars, device_of):
-        self.names, self.scalars, self.device_of = names, scalars, device_of
+    def __init__(self, names, scalars, device_of, widened=()):
+        self.names, self.scalars, self.device_of, self.widened = names, scalars, device_of, widened
 
     def value(self, argument):
         """One argument as texts and whole numbers."""
@@ -35,10 +50,17 @@ class Emitter:
         if isinstance(argument, float):
             if argument in self.scalars:
                 return [self.scalars[argument]]
-            text = repr(argument)
-            return [{"inf": "float('inf')", "-inf": "-float('inf')"}.get(text, text)]
+            words = {"inf": "float('inf')", "-inf": "-float('inf')", "nan": "float('nan')"}
+            return [words.get(repr(argument), argument)]
+        if isinstance(argument, complex):
+            return [f"complex({argument.real!r}, {argument.imag!r})"]
         if isinstance(argument, torch.dtype):
-            return [str(argument)]
+            if argument not in COMPLEX and str(argument).removeprefix("torch.") not in DTYPES:
+                raise Unusable("dtype", f"it computes in {argument}, which tasks do not support")
+            text = COMPLEX.get(argument, str(argument))
+            if argument in self.widened and (argument.is_floating_point or argument.is_complex):
+                return [Widened(text, "torch.float64" if argument.is_floating_point else COMPLEX[torch.complex128])]
+            return [text]
         if isinstance(argument, torch.device):
             return [f"{self.device_of}.device"]
         if isinstance(argument, (list, tuple)):
@@ -66,7 +88,7 @@ class Emitter:
         while args and last[len(args) - 1] and args[-1] == defaults[len(args) - 1] and \
                 type(args[-1]) is type(defaults[len(args) - 1]):
             args.pop()
-        if name in METHODS:
+        if name in METHODS and target._schema.arguments[0].name == "self":
             head, args = [*self.value(args[0]), f".{name}("], args[1:]
         else:
             head = [f"torch.{name}("]
@@ -79,7 +101,8 @@ class Emitter:
 def _writes(node):
     """The node whose memory an operation changes, or None."""
     schema = getattr(node.target, "_schema", None)
-    for argument, given in zip(schema.arguments if schema else [], node.args):
+    for place, argument in enumerate(schema.arguments if schema else []):
+        given = node.args[place] if place < len(node.args) else node.kwargs.get(argument.name)
         if argument.alias_info and argument.alias_info.is_write and isinstance(given, Node):
             return given
     return None
@@ -87,7 +110,12 @@ def _writes(node):
 
 def _origin(node):
     """The node whose memory this one shows, through views and operations in place."""
-    while node.op == "call_function" and hasattr(node.target, "_schema") and node.args:
+    while node.op == "call_function" and node.args:
+        if node.target is operator.getitem:  # one part of a split
+            whole = _origin(node.args[0])
+            return node if whole is node.args[0] else whole
+        if not hasattr(node.target, "_schema"):
+            break
         returns = node.target._schema.returns
         first = node.args[0]
         if not returns or not returns[0].alias_info or not isinstance(first, Node):
@@ -106,17 +134,19 @@ def live(graph, outputs):
     """The nodes that outputs depend on, in order: statistics kept for later are none of the outputs' business."""
     nodes = list(graph.nodes)
     needed = set(outputs)
+    origins = {_origin(node) for node in needed}
     changed = True
     while changed:
         changed = False
         for node in reversed(nodes):
             changes = written(node)
-            if node not in needed and changes is not None and changes in {_origin(n) for n in needed}:
+            if node not in needed and changes is not None and changes in origins:
                 needed.add(node)
                 changed = True
             if node in needed:
                 new = set(node.all_input_nodes) - needed
                 needed |= new
+                origins |= set(map(_origin, new))
                 changed = changed or bool(new)
     return [node for node in nodes if node in needed]
 
@@ -135,6 +165,8 @@ def cost(node):
         return elements * values[1].numel() // max(1, shapes[1][0])
     if name in ("linear", "matmul", "mm", "bmm", "addmm", "baddbmm", "mv", "einsum", "dot") and shapes[0]:
         return elements * shapes[0 if name != "addmm" else 1][-1]
+    if name in ("lstm", "gru", "rnn_tanh", "rnn_relu"):
+        return math.prod(shapes[0][:-1]) * sum(math.prod(shape) for shape in shapes[1:] if len(shape) == 2)
     if "attention" in name:
         return 2 * elements * shapes[1][-2]
     if "pool" in name:

@@ -5,9 +5,14 @@ Problems in this form say their sizes as numbers at the top level (`batch_size =
 computed from others follows them. Building a problem runs its Python: only import what you trust.
 """
 import ast
+import sys
+import types
+
+DTYPES = {"float32", "float64", "float16", "bfloat16", "int64", "int32", "int16", "int8", "uint8", "bool"}
+FACTORIES = {"rand", "randn", "randint", "randperm", "zeros", "ones", "empty"}
 
 
-class Unusable(Exception):
+class Unusable(ValueError):
     """Why a problem cannot become a task: `kind` for counting, the text for people."""
 
     def __init__(self, kind, text):
@@ -25,24 +30,62 @@ def _whole(node):
     return value if type(value) is int and value > 0 else None
 
 
-class Problem:
+class Importable:
+    """What the importer needs of any source of a task. `sizes` holds the numbers that may become dims."""
+
+    def __init__(self) -> None:
+        self.sizes = {}
+        self.required = []  # These sizes must become dims.
+        self.gpu_cases = {}  # By role; without any, `sizes` is the only GPU case.
+        self.output_names = []
+        self.keeps_strides = False  # If true, a strided input is refused instead of being made contiguous.
+        self.distributions = {}  # By label, for the parameters whose range was measured.
+
+    def instantiate(self, sizes):
+        """Returns the module and its arguments, as a list or by keyword, with `sizes` in place of its own."""
+        raise NotImplementedError
+
+
+class Problem(Importable):
     """The parsed source; `sizes` holds what can be changed, by name, in order of appearance."""
 
-    def __init__(self, source, name="problem"):
+    def __init__(self, source, name="problem", model="Model", evaluation=False):
+        super().__init__()
+        self._model, self._evaluation = model, evaluation
         try:
             self._tree = ast.parse(source)
         except SyntaxError as error:
             raise Unusable("no problem", f"line {error.lineno}: {error.msg}") from None
         self.name = name
-        self.sizes = {}
         body = []
         for statement in self._tree.body:
             body.extend(self._split(statement) if isinstance(statement, ast.Assign) else [statement])
         self._tree.body = body
         defined = {node.name for node in body if isinstance(node, (ast.ClassDef, ast.FunctionDef))}
-        missing = {"Model", "get_inputs", "get_init_inputs"} - defined
+        # A module under another name may be imported or assigned, and needs no constructor arguments.
+        missing = ({"Model", "get_inputs", "get_init_inputs"} if model == "Model" else {"get_inputs"}) - defined
         if missing:
             raise Unusable("no problem", f"it defines no {' and no '.join(sorted(missing))}")
+
+    def name_literal_sizes(self):
+        """Makes sizes of the integers in `get_inputs` and `get_init_inputs`. Returns whether there were any."""
+        before = len(self.sizes)
+        functions = {node.name: node for node in self._tree.body if isinstance(node, ast.FunctionDef)}
+
+        def sized(node):
+            if isinstance(node, (ast.Tuple, ast.List)):
+                node.elts = [sized(element) for element in node.elts]
+            elif (_whole(node) or 0) > 1:
+                return self._sized(f"size{len(self.sizes) - before}", node)
+            return node
+
+        for name in ("get_inputs", "get_init_inputs"):
+            for node in list(ast.walk(functions[name])) if name in functions else []:
+                if isinstance(node, (ast.Assign, ast.Return)) and node.value:
+                    node.value = sized(node.value)
+                elif isinstance(node, ast.Call) and getattr(node.func, "attr", "") in FACTORIES:
+                    node.args = [sized(argument) for argument in node.args]
+        return len(self.sizes) > before
 
     def _split(self, assign):
         """One assignment a name, with the sizes in it looked up when it runs."""
@@ -75,6 +118,21 @@ class Problem:
 
     def build(self, sizes=None):
         """The names that the source defines, run with these sizes in place of its own."""
-        names = {"__name__": self.name, "_sizes": {**self.sizes, **(sizes or {})}}
+        module = types.ModuleType("warpsmith_problem")  # A dataclass looks up its module.
+        sys.modules[module.__name__] = module
+        names = vars(module)
+        names.update(__file__=self.name, _sizes={**self.sizes, **(sizes or {})})
         exec(compile(ast.fix_missing_locations(self._tree), self.name, "exec"), names)
         return names
+
+    def instantiate(self, sizes):
+        names = self.build(sizes)
+        if self._model not in names:
+            raise Unusable("no problem", f"it defines no {self._model}")
+        model = names[self._model]
+        if isinstance(model, type):
+            arguments = names.get("get_init_inputs", list)()
+            model = model(**arguments) if isinstance(arguments, dict) else model(*arguments)
+        if self._evaluation and hasattr(model, "eval"):
+            model.eval()
+        return model, names["get_inputs"]()

@@ -1,177 +1,145 @@
 """A problem at one size, as a tree of texts and whole numbers: inputs with their content, one line an operation,
 outputs. Nothing is computed, and no memory taken, so that published sizes do as well as small ones."""
-import inspect
-import keyword
+import math
 import re
 
 import torch
 from torch._subclasses.fake_tensor import FakeTensorMode
-from torch.fx.experimental.proxy_tensor import make_fx
 
+from warpsmith.importer import distributions, index_expressions
+from warpsmith.importer.constants import History
 from warpsmith.importer.content import Unknown, Watch
-from warpsmith.importer.operations import RANDOM, SAME, Emitter, cost, live, written
-from warpsmith.importer.problem import Unusable
+from warpsmith.importer.instance import Instance
+from warpsmith.importer.lowering import Lowering, unique_name
+from warpsmith.importer.operations import cost
+from warpsmith.importer.problem import DTYPES, Unusable
+from warpsmith.importer.tracing import trace
 
-RESERVED = {"min", "max", "ceil_div", "sm_count", "warp_size", "max_shared", "torch", "reference", "float", "int"}
-DTYPES = {"float32", "float64", "float16", "bfloat16", "int64", "int32", "int16", "int8", "uint8", "bool"}
-RTOL = 1e-4  # as the benchmark's own
-
-
-def _name(text, taken):
-    """A name that suites allow and nothing else has."""
-    name = re.sub(r"\W", "_", text)[:60]
-    while name in taken or name in RESERVED or keyword.iskeyword(name):
-        name += "_"
-    taken.add(name)
-    return name
+RTOL = {"float32": 1e-4, "float64": 1e-4, "float16": 1e-2, "bfloat16": 1e-2}  # as KernelBench's own
+MAX_INPUTS = 32  # The suite reader accepts no more.
 
 
 def _dtype(tensor, what):
     word = str(tensor.dtype).removeprefix("torch.")
     if word not in DTYPES:
-        raise Unusable("dtype", f"{what} has dtype {word}")
+        raise Unusable("dtype", f"{what} has dtype {word}, which tasks do not support")
     return word
-
-
-def _is(output, given):
-    """Whether an output is the whole of this input's memory, whatever was written there."""
-    one, other = output.meta["val"], given.meta["val"]
-    return (one.untyped_storage()._cdata == other.untyped_storage()._cdata and one.shape == other.shape
-            and one.stride() == other.stride() and one.storage_offset() == other.storage_offset())
 
 
 class Seen:
     """`tree`: the task with numbers. `sizes_between`: of all tensors that are made on the way. `cost`, `elements`:
     about how much is computed, and held. `labels`: what the
-    problem calls each input and scalar. `parameters`: of its `forward`; `forward`: the inputs that come from there."""
+    problem calls each input and scalar. `parameters`: of its `forward`; `forward`: the inputs that come from there.
+    `initial` holds the value of each weight that starts as a constant and is drawn instead. `sources` holds the
+    author's source line for each line."""
 
     def __init__(self, problem, sizes):
+        self.problem, self.initial = problem, {}
         with FakeTensorMode(allow_non_fake_inputs=True), torch.no_grad():
-            watch = Watch()
-            with watch:
-                names = problem.build(sizes)
-                model = names["Model"](*names["get_init_inputs"]())
-                given = names["get_inputs"]()
-            state = {**dict(model.named_parameters()), **dict(model.named_buffers())}
+            watch, history = Watch(), History()
+            with history, watch:
+                instance = Instance(problem, sizes)
+            tensors = {label: value for label, value in instance.values.items() if isinstance(value, torch.Tensor)}
+            constants = {label: history.constant(value) for label, value in tensors.items()}
+            computed = {label: constant for label, constant in constants.items()
+                        if constant and self._is_structural(instance, label, constant)}
+            passed = {label: value for label, value in tensors.items() if label not in computed}
 
-            def call(state, *given):
-                return torch.func.functional_call(model, state, given)
+            def call(*values):
+                made = {label: constant.compute() for label, constant in computed.items()}
+                return instance.call({**dict(zip(passed, values)), **made})
 
-            module = make_fx(call, pre_dispatch=True)(state, *given)
-        parameters = list(inspect.signature(model.forward).parameters)
-        self.parameters = parameters + [f"input_{i}" for i in range(len(parameters), len(given))]
+            module = trace(call, list(passed.values()))
+        self.parameters = instance.parameters
         self.taken, self.labels = set(problem.sizes), {}
-        returned = next(node for node in module.graph.nodes if node.op == "output").args[0]
-        outputs = list(returned) if isinstance(returned, (list, tuple)) else [returned]
-        if not all(isinstance(output, torch.fx.Node) for output in outputs):
-            raise Unusable("output", "it returns a value that is not a tensor")
-        # Running statistics are written here, and read only where they are no longer learnt.
-        for node in module.graph.nodes:
-            if getattr(node.target, "__name__", "").startswith(("batch_norm", "instance_norm")) and node.args[5]:
-                node.args = (*node.args[:3], None, None, *node.args[5:])
-        nodes = live(module.graph, outputs)
-        tensors = list(state.items()) + list(zip(self.parameters, given))
-        placeholders = [node for node in module.graph.nodes if node.op == "placeholder"]
-        names, scalars, inputs = self._inputs(list(zip(placeholders, tensors)), nodes, len(state), watch)
-        lines, made = self._lines(module, nodes, Emitter(names, scalars, next(iter(inputs))))
-        told = self._outputs(outputs, names, lines, nodes)
+        lowering = Lowering(module, self.taken)
+        scalars = {}
+        for label, value in instance.given.items():
+            if type(value) is float:
+                scalars[value] = unique_name(label, self.taken)
+                self.labels[scalars[value]] = label
+        inputs = self._inputs(instance, lowering, passed, watch, constants)
+        lowering.emit(scalars)
+        lines, made, self.sources = lowering.lines, lowering.operations, lowering.sources
         used = {name: value for value, name in scalars.items() if re.search(rf"\b{name}\b", str(lines))}
         self.labels = {name: label for name, label in self.labels.items() if name in inputs or name in used}
-        self.tree = {"inputs": inputs, "scalars": used, "lines": lines, "outputs": told}
+        self.tree = {"inputs": inputs, "scalars": used, "lines": lines, "outputs": self._outputs(lowering)}
         shown = [node.meta.get("val") for node in made]
         self.sizes_between = [size for value in shown if isinstance(value, torch.Tensor) for size in value.shape]
         self.cost = sum(map(cost, made))
-        self.elements = sum(value.numel() for _, value in tensors if isinstance(value, torch.Tensor))
-        self.elements += sum(output.meta["val"].numel() for output in outputs)
+        self.elements = sum(value.numel() for value in tensors.values())
+        self.elements += sum(output.meta["val"].numel() for output in lowering.outputs)
 
-    def _inputs(self, placeholders, nodes, weights, watch):
-        """Names of nodes, names of numbers, and what tensors are: those of `forward` first, then weights."""
-        names, scalars, given, kept = {}, {}, {}, {}
-        for number, (node, (label, value)) in enumerate(placeholders):
-            if type(value) is float:
-                scalars[value] = _name(label, self.taken)
-                self.labels[scalars[value]] = label
-            if not isinstance(value, torch.Tensor) or node not in nodes:
+    @staticmethod
+    def _is_structural(instance, label, constant):
+        """Returns whether a tensor without random numbers is computed in the reference instead of being an input."""
+        value = instance.values[label]
+        if label in instance.given:
+            return not constant.is_uniform()
+        if value.requires_grad:
+            return False
+        registered = {*map(id, instance.module.parameters()), *map(id, instance.module.buffers())}
+        return not (id(value) in registered and value.is_floating_point() and constant.is_uniform())
+
+    def _inputs(self, instance, lowering, passed, watch, constants):
+        """What tensors are: those of `forward` first, then weights."""
+        inputs, self.forward = {}, set()
+        nodes = set(lowering.nodes)
+        distinct = index_expressions.write_indices(lowering.nodes)
+        for node, (label, value) in zip(lowering.placeholders, passed.items()):
+            if node not in nodes:
                 continue
-            names[node] = _name(label, self.taken)
-            self.labels[names[node]] = label
-            try:
-                content = watch.of(value)
-            except Unknown as why:
-                raise Unusable("content", f"{label}: {why}") from None
+            name = lowering.names[node] = unique_name(label, self.taken)
+            self.labels[name] = label
             dtype = _dtype(value, label)
+            if label in instance.given:
+                self.forward.add(name)
+                if not value.is_contiguous() and self.problem.keeps_strides:
+                    raise Unusable("strided input", f"{label} is strided, and tasks have contiguous inputs only")
+            content = self._content(name, value, watch, constants[label], label in instance.state)
             if content["kind"] in ("normal", "uniform") and not value.dtype.is_floating_point:
                 raise Unusable("content", f"{label}: drawn as real numbers, and kept as {dtype}")
             if content["kind"] == "integer" and content["low"] == 0 and "int" in dtype and "then" not in content:
                 content = {"kind": "index", "bound": content["high"] + 1}
-            told = {"dtype": dtype, "shape": list(value.shape), "init": content}
-            (kept if number < weights else given)[names[node]] = told
-        if not given and not kept:
+            if content["kind"] == "index" and node in distinct and "distinct" not in content:
+                if (value.shape[-1] if distinct[node] else value.numel()) <= content["bound"]:
+                    content = {**content, "distinct": "per_row" if distinct[node] else True}
+            inputs[name] = {"dtype": dtype, "shape": list(value.shape), "init": content}
+        if not inputs:
             raise Unusable("no input", "its output depends on no tensor that it is given")
-        self.forward = set(given)
-        return names, scalars, {**given, **kept}
+        if len(inputs) > MAX_INPUTS:
+            raise Unusable("too many inputs", f"it reads {len(inputs)} tensors, and a task has at most {MAX_INPUTS} "
+                           "inputs; import one of its submodules")
+        return inputs
 
-    def _lines(self, module, nodes, emitter):
-        names, lines, made = emitter.names, [], []
-        for node in nodes:
-            if node.op == "placeholder":
-                continue
-            if node.op == "get_attr":
-                constant = getattr(module, node.target)
-                constant = getattr(constant, "constant", None) if hasattr(constant, "constant") else constant
-                if constant is None or constant.numel() != 1:
-                    raise Unusable("constant tensor", "it creates a large constant tensor in `forward`")
-                names[node] = _name("constant", self.taken)
-                lines.append([names[node], " = ", f"torch.scalar_tensor({constant.item()!r}, dtype={constant.dtype}, "
-                              f"device={emitter.device_of}.device)"])
-                continue
-            if node.target.__name__ == "getitem":
-                names[node] = f"{names[node.args[0]]}[{node.args[1]}]"
-                continue
-            name = node.target.overloadpacket.__name__
-            if name in SAME:
-                names[node] = names[node.args[0]]
-                continue
-            if name in RANDOM and not ("dropout" in name and (node.args[1] == 0 or not node.args[2])):
-                raise Unusable("random", f"`{name}` draws random numbers at run time")
-            text = emitter.call(node.target, node.args, node.kwargs)
-            names[node] = _name(node.name, self.taken)
-            lines.append([names[node], " = ", *text])
-            made.append(node)
-        return lines, made
+    def _content(self, name, value, watch, constant, is_state):
+        label = self.labels[name]
+        if is_state and constant and not constant.is_uniform():
+            # The range comes from the first size, because a distribution must be the same at every size.
+            if label not in self.problem.distributions:
+                self.problem.distributions[label] = distributions.resembling(constant.compute(), is_state=True)
+            return self.problem.distributions[label]
+        try:
+            content = watch.of(value)
+        except Unknown as why:
+            raise Unusable("content", f"{label}: {why}") from None
+        if is_state and content["kind"] == "constant" and "then" not in content and math.isfinite(content["value"]):
+            self.initial[name] = content["value"]
+            return distributions.around(content["value"], value.requires_grad)
+        return content
 
-    def _outputs(self, outputs, names, lines, nodes):
-        told, returned = {}, []
-        inputs = [n for n in nodes if n.op == "placeholder"]
-        changed = {written(n) for n in nodes} & set(inputs)
-        for number, node in enumerate(outputs):
-            value = node.meta["val"]
-            text = names[node]
-            shown = value.untyped_storage()._cdata
-            name = next((names[n] for n in changed if _is(node, n) and names[n] not in told), None)
-            if name is None:  # else that input is updated in place
-                if any(shown == n.meta["val"].untyped_storage()._cdata for n in inputs):
-                    text += ".clone()"
-                elif not value.is_contiguous():
-                    text += ".contiguous()"
-                name = _name("out" if len(outputs) == 1 else f"out{number}", self.taken)
-            told[name] = {"dtype": _dtype(value, name), "shape": list(value.shape), **self._compare(node, names)}
-            returned.append(text)
-        unsaid = sorted({names[n] for n in changed} - set(told))
-        if unsaid:
-            raise Unusable("writes its input", f"it changes {', '.join(unsaid)}, and does not return that")
-        if lines and returned == [lines[-1][0]]:
-            lines[-1][:2] = ["return "]
-        else:
-            lines.append(["return ", ", ".join(returned)])
+    def _outputs(self, lowering):
+        told, count = {}, len(lowering.outputs)
+        names = self.problem.output_names or (["out"] if count == 1 else [f"out{i}" for i in range(count)])
+        if len(names) != count:
+            raise Unusable("output", f"it returns {count} tensors and declares {len(names)}")
+        for node, updated, name in zip(lowering.outputs, lowering.updated, names):
+            name = updated or unique_name(name, self.taken)
+            dtype = _dtype(node.meta["val"], name)
+            told[name] = {"dtype": dtype, "shape": list(node.meta["val"].shape)}
+            source = None if dtype in RTOL else index_expressions.indexed_tensor(node, lowering.nodes)
+            if source is not None:
+                told[name] |= {"compare": "index_by_value", "index_into": lowering.names[source]}
+            else:
+                told[name] |= {"rtol": RTOL[dtype]} if dtype in RTOL else {"compare": "exact"}
         return told
-
-    @staticmethod
-    def _compare(node, names):
-        """How an output is held against the expected one, as far as its operation says it."""
-        if node.meta["val"].dtype.is_floating_point:
-            return {"rtol": RTOL}
-        last = node.target.overloadpacket.__name__ if hasattr(node.target, "overloadpacket") else ""
-        if last in ("argmax", "argmin") and node.args[0].op == "placeholder" and len(node.args) > 1:
-            return {"compare": "index_by_value", "index_into": names[node.args[0]]}
-        return {"compare": "exact"}

@@ -159,7 +159,7 @@ def _body(task, plan):
     """The lines of `forward`, and those of the C++ function `launch`."""
     lines, launches = [], []
     forward = set(task["parameters"])
-    places = {name: label if label in forward else _member(label) for name, label in task["labels"].items()}
+    places = {name: label if label.partition("[")[0] in forward else _member(label) for name, label in task["labels"].items()}
     for dim in task["dims"]:
         found = [f"{places[name]}.shape[{axis}]" for name, spec in task["inputs"].items()
                  for axis, size in enumerate(spec["shape"]) if str(size) == dim]
@@ -232,7 +232,7 @@ def write(source, kernel):
     names = {*task["inputs"], *task["outputs"], *task["scalars"], *task["dims"]}
     for launch in candidate["plan"]["launches"]:
         known = names | {t["name"] for t in candidate["plan"]["temps"]} | {n["name"] for n in candidate["plan"]["let"]}
-        known |= {"ceil_div", "min", "max", "sm_count", "warp_size", "max_shared"}
+        known |= {"if", "else", "ceil_div", "min", "max", "sm_count", "warp_size", "max_shared"}
         texts = [*launch["args"], launch["out"], *launch["grid"], *launch["block"], *sum(launch["settings"].values(), [])]
         used = set(re.findall(r"(?<![\w.])[A-Za-z_]\w*", " ".join(texts)))
         if used - known:

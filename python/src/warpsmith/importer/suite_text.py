@@ -6,6 +6,7 @@ import textwrap
 from warpsmith.importer.fit import Expression
 
 PLAIN = re.compile(r"[A-Za-z0-9_(][^,\[\]{}#:\"'&*!|>%@`]*(\*[^,\[\]{}#:\"'&*!|>%@`]*)*")
+OPERATOR = re.compile(r" ([-+*/<>]|[<>=!]=|\*\*) ")
 WORDS = {"true", "false", "null", "yes", "no", "on", "off"}
 
 
@@ -33,14 +34,24 @@ def _init(content):
     return content
 
 
-def reference(task):
-    """`def reference(...)` with inputs, scalars and those sizes that it needs."""
+def statements(task, wide=False):
+    """Returns the lines of the reference, or with `wide` those of the fp64 reference."""
     lines = []
     for line in task["lines"]:
+        is_infix = any(isinstance(piece, str) and OPERATOR.fullmatch(piece) for piece in line)
         text = ""
         for piece in line:
-            text += piece.script() if isinstance(piece, Expression) else str(piece)
+            if isinstance(piece, Expression):
+                text += f"({piece.script()})" if is_infix and not piece.isidentifier() else piece.script()
+            else:
+                text += getattr(piece, "wide", str(piece)) if wide else str(piece)
         lines.append(text)
+    return lines
+
+
+def reference(task, wide=False):
+    """`def reference(...)` with inputs, scalars and those sizes that it needs."""
+    lines = statements(task, wide)
     used = [name for name in task["dims"] if re.search(rf"\b{name}\b", "\n".join(lines))]
     parameters = [f"{name}: Tensor" for name in task["inputs"]]
     parameters += [f"{name}: float" for name in task["scalars"]] + [f"{name}: int" for name in used]
@@ -54,7 +65,7 @@ def reference(task):
 
 def entry(task):
     """One element of a suite's `tasks`."""
-    lines = [f"  - id: {task['id']}"]
+    lines = [f"  - id: {_scalar(task['id'])}"]
     if task.get("description"):
         lines.append(f"    description: {json.dumps(task['description'], ensure_ascii=False)}")
     if task.get("tags"):
@@ -70,13 +81,20 @@ def entry(task):
         lines.append(f"      {name}: {flow(spec)}")
     lines.append("    reference: |")
     lines.append(textwrap.indent(reference(task).rstrip("\n"), " " * 6))
+    if reference(task, wide=True) != reference(task):
+        lines.append("    reference64: |")
+        lines.append(textwrap.indent(reference(task, wide=True).rstrip("\n"), " " * 6))
     lines.append("    cases:")
     for device, roles in task["cases"].items():
         lines.append(f"      {device}: {flow(roles)}")
     return "\n".join(lines) + "\n"
 
 
-def suite(name, entries):
+def suite(name, entries, maker):
     """A whole suite file of such elements."""
-    return (f"# Made by `warpsmith import kernelbench`. `gpu` cases have the published sizes.\n"
-            f"suite: {name}\ntasks:\n") + "\n".join(entries)
+    return f"# Made by `{maker}`. `gpu` cases have the given sizes.\nsuite: {name}\ntasks:\n" + "\n".join(entries)
+
+
+def slug(text):
+    """Returns `text` as a name that suites and tasks may have."""
+    return re.sub(r"[^A-Za-z0-9_-]+", "_", text)[:60].strip("_-") or "task"

@@ -3,21 +3,30 @@ import logging
 import random
 import re
 
-from warpsmith.importer import fit
+from warpsmith.importer import fit, index_expressions, suite_text
 from warpsmith.importer.problem import Unusable
 from warpsmith.importer.seen import Seen
+from warpsmith.importer.tracing import refusal
 
 HOST_COST = 1 << 20  # operations of a case for the host device: about a millisecond of one core
 HOST_ELEMENTS = 1 << 17
+HOST_SLACK = 2  # A host case grows while it is below both limits by this factor.
 STEPS = (1, 2, 3, 4, 8, 16, 32, 64, 128, 256, 512, 1024)
 logging.getLogger("torch._subclasses.fake_tensor").setLevel(logging.CRITICAL)  # sizes that do not fit are tried
+
+
+def _load(seen):
+    """Returns the work of a case as a multiple of the most that a host case should have."""
+    return max(seen.cost / HOST_COST, seen.elements / HOST_ELEMENTS)
 
 
 class Finder:
     """Which numbers are a task's dims, what steps they take, and the sizes of its cases."""
 
-    def __init__(self, problem):
+    def __init__(self, problem, reals):
         self.problem = problem
+        self.reals = reals  # Floats may follow from the sizes.
+        self.saw_reals = False
         self.tied = {}  # a size, and those that only change with it
         self.steps = {}
         self.known = {}
@@ -31,11 +40,8 @@ class Finder:
         """The problem at these sizes. Unusable: it cannot be built, or not written down."""
         try:
             return Seen(self.problem, self.whole(sizes))
-        except Unusable:
-            raise
         except Exception as error:  # whatever a problem's own Python may do
-            text = str(error).strip().splitlines()
-            raise Unusable("does not run", f"{type(error).__name__}: {text[0] if text else ''}") from None
+            raise refusal(error) from None
 
     def alike(self, sizes):
         """The problem at these sizes, where it is the same task; else None."""
@@ -43,7 +49,8 @@ class Finder:
         if key not in self.known:
             try:
                 seen = self.see(sizes)
-                self.known[key] = seen if fit.like(self.published.tree, seen.tree) else None
+                self.known[key] = seen if fit.like(self.published.tree, seen.tree, self.reals) else None
+                self.saw_reals |= bool(self.known[key]) and not fit.like(self.published.tree, seen.tree)
             except Unusable:
                 self.known[key] = None
         return self.known[key]
@@ -57,15 +64,28 @@ class Finder:
                                if other != name and self.problem.sizes[other] == self.problem.sizes[name]]
             if not self.tied[name] or not self._find_step(name):
                 del self.tied[name]
-        if not self.steps:
-            raise Unusable("no size", "no top-level constant determines a tensor shape")
+        for name in self.problem.required:
+            if name not in self.steps and not any(name in others for others in self.tied.values()):
+                raise Unusable("sizes", f"`{name}` cannot vary: {self._why_fixed(name)}")
         return self.steps
+
+    def _why_fixed(self, name):
+        size = self.problem.sizes[name]
+        if size < 2:
+            return f"its example is {size}; use at least 2"
+        try:
+            same = fit.like(self.published.tree, self.see({name: 2 * size}).tree, self.reals)
+        except Unusable as why:
+            return f"at {2 * size}, {why}"
+        return "no input's shape depends on it" if same else f"at {2 * size}, other operations run"
 
     def _find_step(self, name):
         """Whether a size can change at all; where it is a tensor's, by how much at a time."""
         size = self.problem.sizes[name]
         for step in STEPS:
             seen = self.alike({name: size + step}) if step <= size else None
+            if not seen and step < size and name in self.problem.required:  # The example may be the maximum.
+                seen = self.alike({name: size - step})
             if seen and self._shapes(seen):
                 self.steps[name] = step
             if seen:
@@ -89,20 +109,32 @@ class Finder:
         """Sizes for the host device: halved until one core does them in about a millisecond."""
         sizes = {name: self.problem.sizes[name] for name in self.steps}
         seen, stuck = self.published, set()
-        while seen.cost > HOST_COST or seen.elements > HOST_ELEMENTS:
+        while _load(seen) > 1:
             free = [name for name in sizes if name not in stuck and sizes[name] >= 2 * self.steps[name]]
             if not free:
                 break
             name = max(free, key=lambda n: sizes[n] / self.steps[n])
-            far = max(seen.cost / HOST_COST, seen.elements / HOST_ELEMENTS) > 256
+            far = _load(seen) > 256
             for share in (8, 2) if far else (2,):
                 fewer = sizes[name] // share // self.steps[name] * self.steps[name]
                 smaller = self.alike({**sizes, name: fewer}) if fewer else None
-                if smaller:
+                if smaller and _load(smaller) < 0.95 * _load(seen) or smaller and fewer >= 16 * self.steps[name]:
                     sizes, seen = {**sizes, name: fewer}, smaller
                     break
             else:
                 stuck.add(name)
+        return self._grown(sizes, seen)
+
+    def _grown(self, sizes, seen):
+        """Doubles sizes until a run is long enough to be timed."""
+        free = list(sizes)
+        while free and _load(seen) * HOST_SLACK < 1:
+            name = min(free, key=lambda n: sizes[n] / self.steps[n])
+            larger = self.alike({**sizes, name: 2 * sizes[name]})
+            if larger and _load(seen) < _load(larger) <= 1:
+                sizes, seen = {**sizes, name: 2 * sizes[name]}, larger
+            else:
+                free.remove(name)
         return sizes
 
     def odd(self, sizes):
@@ -132,13 +164,55 @@ class Finder:
         return seen
 
 
+def _finder(problem, reals):
+    finder = Finder(problem, reals)
+    if not finder.find_dims() and hasattr(problem, "name_literal_sizes") and problem.name_literal_sizes():
+        finder = Finder(problem, reals)
+        finder.find_dims()
+    if not finder.steps:
+        raise Unusable("no size", "no top-level constant or literal size can change a tensor's shape")
+    return finder
+
+
 def make(problem):
     """A task as a dict: inputs, scalars, outputs with expressions for sizes; lines; cases. Unusable: why not."""
-    finder = Finder(problem)
-    finder.find_dims()
+    finder = _finder(problem, reals=True)
+    try:
+        return _fitted(finder)
+    except Unusable as why:
+        if why.kind != "sizes" or not finder.saw_reals:
+            raise
+    return _fitted(_finder(problem, reals=False))  # The sizes that a float depends on stay constant.
+
+
+def _gpu_cases(finder):
+    """Returns the problem's own cases by role, without those that differ in a size that is not a dim."""
+    roles, own = {}, finder.problem.sizes
+    for role, cases in finder.problem.gpu_cases.items():
+        for case in cases:
+            dims = {name: case[name] for name in finder.steps}
+            if {**own, **finder.whole(dims)} == case and finder.alike(dims):
+                roles.setdefault(role, []).append(dims)
+    return roles if "train" in roles else {"train": [{name: own[name] for name in finder.steps}]}
+
+
+def _inline_index_sources(task):
+    """Writes `index_into` as one expression. Where that is too long, the indices must match exactly."""
+    for output in task["outputs"].values():
+        if "index_into" in output:
+            text = index_expressions.inlined(output.pop("index_into"), suite_text.statements(task))
+            if text:
+                output["index_into"] = text
+            else:
+                output["compare"] = "exact"
+
+
+def _fitted(finder):
+    gpu = _gpu_cases(finder)
     small = finder.small()
     odd = finder.odd(small)
     seen = finder.points([small] if odd == small else [small, odd])
+    seen += [(dims, finder.alike(dims)) for cases in gpu.values() for dims in cases if dims != seen[0][0]]
     if any(found is None for _, found in seen):
         raise Unusable("sizes", "at small sizes it is another task")
     try:
@@ -148,6 +222,8 @@ def make(problem):
         raise Unusable("sizes", str(why)) from None
     task["dims"] = list(finder.steps)
     task["sizes"], task["labels"], task["parameters"] = finder.whole, seen[0][1].labels, seen[0][1].parameters
-    task["cases"] = {"gpu": {"train": [seen[0][0]]},
+    task["forward"], task["initial"], task["sources"] = seen[0][1].forward, seen[0][1].initial, seen[0][1].sources
+    _inline_index_sources(task)
+    task["cases"] = {"gpu": gpu,
                      "host": {"train": [small], **({"edge": [odd]} if odd != small else {})}}
     return task

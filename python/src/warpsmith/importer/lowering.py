@@ -1,0 +1,202 @@
+"""Lowers a traced graph to the lines of a TorchScript function. All importers share this step."""
+
+from __future__ import annotations
+
+import keyword
+import operator
+import re
+from collections.abc import Callable
+from typing import Any
+
+import torch
+from torch.utils._python_dispatch import _disable_current_modes
+
+from warpsmith.importer.operations import RANDOM, SAME, Emitter, Widened, live, written
+from warpsmith.importer.problem import Unusable
+from warpsmith.importer.tracing import located
+
+# Launch plans and TorchScript reserve these names.
+_RESERVED = {"min", "max", "ceil_div", "sm_count", "warp_size", "max_shared"}
+_RESERVED |= {"torch", "reference", "float", "int"}
+_MAX_LITERAL_ELEMENTS = 256
+_SYMBOLIC = (torch.SymInt, torch.SymFloat, torch.SymBool)
+_NARROWEST_WIDENED = {torch.float32, torch.complex64}
+
+Line = list[Any]
+
+
+def unique_name(text: str, taken: set[str]) -> str:
+    """Returns a name like `text` that suites allow, and adds it to `taken`."""
+    name = re.sub(r"\W", "_", text.replace("]", "").replace("'", ""), flags=re.ASCII)[:60]
+    name = f"_{name}" if name[0].isdigit() else name
+    while name in taken or name in _RESERVED or keyword.iskeyword(name):
+        name += "_"
+    taken.add(name)
+    return name
+
+
+def _is_random(node: Any) -> bool:
+    name = node.target.overloadpacket.__name__
+    names = [argument.name for argument in node.target._schema.arguments]
+    given = {**dict(zip(names, node.args, strict=False)), **node.kwargs}
+    if given.get("train") is False or given.get("training") is False:
+        return False
+    if "dropout" in name:
+        return bool(given["p"] != 0)
+    if "dropout" in names or "dropout_p" in names:
+        return bool(given.get("dropout") or given.get("dropout_p"))
+    return name in RANDOM or torch.Tag.nondeterministic_seeded in node.target.tags
+
+
+def _storage(node: Any) -> int:
+    return int(node.meta["val"].untyped_storage()._cdata)
+
+
+def _is_whole_input(output: Any, given: Any) -> bool:
+    one, other = output.meta["val"], given.meta["val"]
+    return _storage(output) == _storage(given) and all(
+        str(a) == str(b)
+        for a, b in zip(
+            (one.shape, one.stride(), one.storage_offset()),
+            (other.shape, other.stride(), other.storage_offset()),
+            strict=True,
+        )
+    )
+
+
+class Lowering:
+    """The operations of a graph that its outputs depend on.
+
+    The caller names the placeholders in `names` and then calls `emit`. A line is a list of
+    strings and numbers, and `sources` holds the author's source line for each.
+    """
+
+    def __init__(self, module: Any, taken: set[str]) -> None:
+        self._module, self._taken = module, taken
+        graph = module.graph
+        self.placeholders: list[Any] = [node for node in graph.nodes if node.op == "placeholder"]
+        self.outputs: list[Any] = list(graph.output_node().args[0])
+        if not self.outputs or not all(map(self._is_tensor, self.outputs)):
+            raise Unusable("output", "it returns a value that is not a tensor")
+        # A normalization in training mode writes its running statistics and never reads them.
+        for node in graph.nodes:
+            name = getattr(node.target, "__name__", "")
+            if name.startswith(("batch_norm.", "instance_norm.")) and node.args[5]:
+                node.args = (*node.args[:3], None, None, *node.args[5:])
+        self.nodes: list[Any] = live(graph, self.outputs)
+        self.names: dict[Any, str] = {}
+        self.lines: list[Line] = []
+        self.sources: list[str] = []
+        self.operations: list[Any] = []
+        # For each output, this holds the name of the input that it updates in place, or None.
+        self.updated: list[str | None] = []
+
+    @staticmethod
+    def _is_tensor(node: Any) -> bool:
+        return isinstance(node, torch.fx.Node) and isinstance(node.meta.get("val"), torch.Tensor)
+
+    def emit(self, scalars: dict[float, str], symbol: Callable[[Any], str] = str) -> None:
+        """Fills `lines`. `scalars` names floats by value, and `symbol` prints a symbolic size."""
+        inputs = [node for node in self.names if self._is_tensor(node)]
+        widened = {node.meta["val"].dtype for node in inputs} | _NARROWEST_WIDENED
+        emitter = Emitter(self.names, scalars, self.names[inputs[0]], widened)
+        for node in self.nodes:
+            if node in self.names:
+                continue
+            try:
+                if isinstance(node.meta.get("val"), _SYMBOLIC):
+                    self.names[node] = symbol(node.meta["val"])
+                else:
+                    self._emit_node(node, emitter)
+            except Unusable as why:
+                raise Unusable(why.kind, located(str(why), node.meta["source"])) from None
+        self._emit_return(inputs)
+
+    def _add(self, node: Any, name: str, pieces: Line) -> None:
+        self.names[node] = unique_name(name, self._taken)
+        self.lines.append([self.names[node], " = ", *pieces])
+        self.sources.append(node.meta["source"])
+
+    def _emit_node(self, node: Any, emitter: Any) -> None:
+        if node.op == "get_attr":
+            self._add(node, "constant", self._literal(getattr(self._module, node.target), emitter))
+            return
+        if node.target is operator.getitem:
+            self.names[node] = f"{self.names[node.args[0]]}[{node.args[1]}]"
+            return
+        if getattr(node.target, "namespace", "") != "aten":
+            raise Unusable("operation", f"`{node.target}` is not a built-in ATen operation")
+        name = node.target.overloadpacket.__name__
+        if name in SAME:
+            self.names[node] = self.names[node.args[0]]
+            return
+        if _is_random(node):
+            raise Unusable("random", f"`{name}` draws random numbers at run time")
+        target = node.target
+        if target is torch.ops.aten.view.dtype:
+            raise Unusable("operation", "`view(dtype)` has no TorchScript equivalent")
+        # Below autograd, a `view` relies on strides that can differ between devices.
+        if self._module.meta.get("autograd") and name in ("view", "_unsafe_view"):
+            target = torch.ops.aten.reshape.default
+        self._add(node, node.name, self._call(node, target, emitter))
+        self.operations.append(node)
+
+    def _call(self, node: Any, target: Any, emitter: Any) -> Line:
+        pieces: Line = emitter.call(target, node.args, node.kwargs)
+        operands = [n.meta["val"] for n in node.all_input_nodes if self._is_tensor(n)]
+        if (
+            not self._is_tensor(node)
+            or node.meta["val"].dtype != torch.float32
+            or any(isinstance(piece, Widened) for piece in pieces)
+            or any(operand.is_floating_point() or operand.is_complex() for operand in operands)
+        ):
+            return pieces
+        # The result has the default dtype, which the fp64 reference must not inherit.
+        if any(a.name == "dtype" and a.kwarg_only for a in target._schema.arguments):
+            return [*pieces[:-1], Widened("", ", dtype=torch.float64"), ")"]
+        return [Widened("", "("), *pieces, Widened("", ").to(torch.float64)")]
+
+    @staticmethod
+    def _literal(tensor: Any, emitter: Any) -> Line:
+        tensor = getattr(tensor, "constant", tensor)
+        if not isinstance(tensor, torch.Tensor) or not 0 < tensor.numel() <= _MAX_LITERAL_ELEMENTS:
+            raise Unusable(
+                "constant tensor",
+                f"it uses a constant tensor of more than {_MAX_LITERAL_ELEMENTS} elements; "
+                "compute that with torch operations, or pass it as an argument",
+            )
+        with _disable_current_modes():
+            values = tensor.reshape(-1).tolist()
+        # `torch.tensor` would copy from the host, which synchronizes a GPU and cannot be timed.
+        options = {"dtype": tensor.dtype, "device": tensor.device}
+        pieces: Line = []
+        for value in values:
+            pieces += [", ", *emitter.call(torch.ops.aten.scalar_tensor.default, [value], options)]
+        if tensor.dim() == 0:
+            return pieces[1:]
+        return ["torch.stack([", *pieces[1:], "]).reshape(", *emitter.value(tensor.shape), ")"]
+
+    def _emit_return(self, inputs: list[Any]) -> None:
+        writers = {written(node): node for node in self.nodes}
+        changed = [node for node in inputs if node in writers]
+        returned = []
+        for node in self.outputs:
+            text = self.names[node]
+            updated = next((n for n in changed if _is_whole_input(node, n)), None)
+            if updated is not None:
+                changed.remove(updated)
+            elif any(_storage(node) == _storage(given) for given in inputs):
+                text += ".clone()" if node.meta["val"].is_contiguous() else ".contiguous().clone()"
+            elif self._module.meta.get("autograd") or not node.meta["val"].is_contiguous():
+                text += ".contiguous()"
+            self.updated.append(updated and self.names[updated])
+            returned.append(text)
+        if changed:
+            names = ", ".join(sorted(self.names[node] for node in changed))
+            text = f"it changes {names}, and does not return that"
+            raise Unusable("writes its input", located(text, writers[changed[0]].meta["source"]))
+        if self.lines and returned == [self.lines[-1][0]]:
+            self.lines[-1][:2] = ["return "]
+        else:
+            self.lines.append(["return ", ", ".join(returned)])
+            self.sources.append("")
