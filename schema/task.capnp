@@ -20,6 +20,8 @@ enum InitKind {
   oneHot @4;
   mask @5;
   constant @6;
+  distinctIndex @7;  # like index, without repeats in the tensor
+  distinctIndexPerRow @8;  # like index, without repeats along the last dimension
 }
 
 struct Init {
@@ -35,7 +37,7 @@ struct Init {
   low @2 :Float64;
   high @3 :Float64 $Record.init("1");
   value @4 :Float64;
-  bound @5 :Text;  # expression, for kIndex
+  bound @5 :Text;  # expression, for the index kinds
   fan @6 :Text;  # expression over the dims
   then @7 :Text;  # TorchScript over the drawn tensor `x`, of the same shape; such content is never rearranged
 }
@@ -59,7 +61,7 @@ enum CompareKind {
   value @0;  # |got - expected| <= atol + rtol * |expected|, and the frozen error bounds
   exact @1;  # equal bits (NaN equal to NaN where equal_nan)
   indexByValue @2;  # indices may differ where the values they point at are equal (argmax, top-k)
-  ulp @3;  # at most `ulps` representable numbers apart
+  ulp @3;  # at most `ulps` representable numbers apart; for integers, that is their difference
 }
 
 struct OutputSpec {
@@ -70,7 +72,7 @@ struct OutputSpec {
   atol @4 :List(Float64) $Record.optional;  # default: rtol * RMS(expected)
   compare @5 :CompareKind;
   ulps @6 :Int32;
-  indexInto @7 :Text;  # for kIndexByValue: the input that the indices point into
+  indexInto @7 :Text;  # for kIndexByValue: what the indices point into, an input or TorchScript over the inputs
   orderFree @8 :Bool;  # two runs need not agree bit for bit (atomics)
   equalNan @9 :Bool;
 }
@@ -123,6 +125,7 @@ struct Task {
   description @11 :Text;  # for people and policies: what it computes, where it comes from
   tags @12 :List(Text);  # words to choose tasks by
   ops @13 :LibraryUse;
+  referenceSource @14 :Text;  # the Python that `reference` was lowered from, for prompts; never executed
 }
 
 struct Suite {

@@ -144,9 +144,10 @@ Result<std::vector<RecipeStage>> ParseRecipe(std::string_view text, std::string_
   return stages;
 }
 
-Result<std::vector<RecipeStage>> LoadRecipe(const std::filesystem::path& path,
-                                            const std::vector<std::string>& wanted,
-                                            std::vector<std::string>* suites) {
+Result<std::vector<RecipeStage>> LoadRecipe(
+    const std::filesystem::path& path, const std::vector<std::string>& wanted,
+    std::vector<std::string>* suites,
+    const std::function<Result<Suite>(const std::filesystem::path&)>& load) {
   ASSIGN_OR_RETURN(const std::string text, ReadTextFile(path, kMaxRunBytes));
   const auto find = [&](const std::string& name) {
     const auto beside = path.parent_path() / name;
@@ -157,7 +158,7 @@ Result<std::vector<RecipeStage>> LoadRecipe(const std::filesystem::path& path,
   const auto load_suite = [&](const std::string& name) {
     if (!loaded.contains(name)) {
       if (suites != nullptr) suites->push_back(find(name).string());
-      loaded.emplace(name, LoadSuite(find(name)));
+      loaded.emplace(name, load(find(name)));
     }
     return loaded.at(name);
   };

@@ -16,6 +16,7 @@
 
 #include "common/base/result.h"
 #include "common/suite/run_file.h"
+#include "common/suite/suite_file.h"
 
 namespace warpsmith {
 
@@ -37,9 +38,11 @@ struct RecipeLoaders {
                                                            const std::vector<std::string>& wanted,
                                                            const RecipeLoaders& loaders);
 
-// kNotFound: the run file does not exist. `suites`, if given, gets the paths of the suite files.
+// kNotFound: the run file does not exist. `suites`, if given, gets the paths of the suite files,
+// and `load` reads each of them.
 [[nodiscard]] Result<std::vector<RecipeStage>> LoadRecipe(
     const std::filesystem::path& path, const std::vector<std::string>& wanted = {},
-    std::vector<std::string>* suites = nullptr);
+    std::vector<std::string>* suites = nullptr,
+    const std::function<Result<Suite>(const std::filesystem::path&)>& load = LoadSuite);
 
 }  // namespace warpsmith

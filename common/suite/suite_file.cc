@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "common/suite/plan_file.h"
+#include "common/suite/reference_text.h"
 #include "common/suite/suite_parts.h"
 #include "common/suite/text_file.h"
 
@@ -46,7 +47,8 @@ void ReadStarter(const YamlNode& node, const StarterLoader& loader, Task* task,
   task->starter = std::move(*text);
 }
 
-std::string ReadReference(const YamlNode* node, const char* name, YamlProblems* problems) {
+std::string ReadReference(const YamlNode* node, const char* name, PythonReferences python,
+                          YamlProblems* problems) {
   if (!node) return "";
   auto text = ReadText(*node, name, problems).value_or("");
   if (text.empty())
@@ -54,6 +56,11 @@ std::string ReadReference(const YamlNode* node, const char* name, YamlProblems* 
                   fmt::format("{} is empty; write def reference(x: Tensor) -> Tensor: and its "
                               "body",
                               name));
+  if (python == PythonReferences::kRefuse && IsPythonReference(text))
+    problems->Add(*node, fmt::format("{} is Python, which services never execute; submit the suite "
+                                     "with the warpsmith command or the Python client, or lower it "
+                                     "first with `warpsmith import suite FILE --out LOWERED.yaml`",
+                                     name));
   return text;
 }
 
@@ -67,7 +74,7 @@ Word ReadChoice(const YamlNode* node, std::string_view name, YamlProblems* probl
 }
 
 Task ReadTask(const YamlNode& node, const std::string& suite, const StarterLoader& loader,
-              YamlProblems* problems) {
+              PythonReferences python, YamlProblems* problems) {
   Task task;
   const auto* id_node = [&]() -> const YamlNode* {
     for (const auto& [key, value] : node.entries)
@@ -76,10 +83,11 @@ Task ReadTask(const YamlNode& node, const std::string& suite, const StarterLoade
   }();
   const std::string what =
       id_node && id_node->is_scalar() ? "task " + Shown(id_node->text) : "task";
-  const Fields fields(node, what,
-                      {"id", "description", "tags", "inputs", "scalars", "outputs", "reference",
-                       "reference64", "precision", "ops", "work", "cases", "starter"},
-                      problems);
+  const Fields fields(
+      node, what,
+      {"id", "description", "tags", "inputs", "scalars", "outputs", "reference", "reference64",
+       "reference_source", "precision", "ops", "work", "cases", "starter"},
+      problems);
   if (const auto* id = fields.Require("id", "id: softmax_rows"))
     task.id = TaskId(suite + "/" + ReadSlug(*id, "id", problems));
   if (const auto* description = fields.Find("description"))
@@ -97,8 +105,10 @@ Task ReadTask(const YamlNode& node, const std::string& suite, const StarterLoade
   }
   task.reference = ReadReference(
       fields.Require("reference", "reference: | and then def reference(x: Tensor) -> Tensor:"),
-      "reference", problems);
-  task.reference64 = ReadReference(fields.Find("reference64"), "reference64", problems);
+      "reference", python, problems);
+  task.reference64 = ReadReference(fields.Find("reference64"), "reference64", python, problems);
+  if (const auto* source = fields.Find("reference_source"))
+    task.reference_source = ReadText(*source, "reference_source", problems).value_or("");
   task.precision = ReadChoice<Precision>(fields.Find("precision"), "precision", problems);
   task.ops = ReadChoice<LibraryUse>(fields.Find("ops"), "ops", problems);
   if (const auto* work = fields.Find("work")) task.work = ReadWork(*work, problems);
@@ -111,7 +121,8 @@ Task ReadTask(const YamlNode& node, const std::string& suite, const StarterLoade
 
 }  // namespace
 
-CheckedSuite CheckSuite(std::string_view text, std::string_view file, const StarterLoader& loader) {
+CheckedSuite CheckSuite(std::string_view text, std::string_view file, const StarterLoader& loader,
+                        PythonReferences python) {
   YamlProblems problems;
   CheckedSuite checked;
   Suite& suite = checked.suite;
@@ -129,7 +140,7 @@ CheckedSuite CheckSuite(std::string_view text, std::string_view file, const Star
     for (size_t i = 0; tasks && i < std::min(tasks->items.size(), kMaxTasksOfSuite); ++i) {
       const YamlNode& node = tasks->items[i];
       const size_t before = problems.count();
-      Task task = ReadTask(node, suite.name, loader, &problems);
+      Task task = ReadTask(node, suite.name, loader, python, &problems);
       ids.Claim(node, task.id.value(), "task", &problems);
       if (problems.count() > before) continue;
       checked.lines.push_back(LinesOf(node));
@@ -147,11 +158,12 @@ Result<Suite> ParseSuite(std::string_view text, std::string_view file,
   return std::move(checked.suite);
 }
 
-Result<CheckedSuite> CheckSuiteFile(const std::filesystem::path& path) {
+Result<CheckedSuite> CheckSuiteFile(const std::filesystem::path& path, PythonReferences python) {
   ASSIGN_OR_RETURN(const std::string text, ReadTextFile(path, kMaxSuiteBytes));
-  return CheckSuite(text, path.string(), [&](const std::string& name) {
+  const auto starter = [&](const std::string& name) {
     return ReadTextFile(path.parent_path() / name, kMaxCandidateBytes);
-  });
+  };
+  return CheckSuite(text, path.string(), starter, python);
 }
 
 Result<Suite> LoadSuite(const std::filesystem::path& path) {

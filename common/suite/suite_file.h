@@ -19,14 +19,14 @@
 //       description: softmax of each row                   # optional; also tags: [rows]
 //
 // init is a word, or a map with its numbers:
-//   normal {scale}   uniform {low, high}   integer {low, high}   index {bound}   one_hot
+//   normal {scale}   uniform {low, high}   integer {low, high}   index {bound, distinct}   one_hot
 //   mask {value}     constant {value}
 // normal and uniform also take `fan`, all take `then` (schema/task.capnp).
 // outputs take rtol, atol, compare (value, exact, index_by_value, ulp(n)), index_into, order_free
 // and equal_nan. `cases` without gpu and host hold for both.
 //
 // This is the static lint: unknown fields, duplicate keys and ids, quoted or non-finite numbers,
-// anchors, names that hide each other, expressions that fail for a case, and starters without a
+// names that hide each other, expressions that fail for a case, and starters without a
 // plan are problems; all of them come out at once, each "file:line:column: problem; write X
 // instead". References are not compiled here.
 #pragma once
@@ -59,14 +59,19 @@ Result<Suite> ParseSuite(std::string_view text, std::string_view file, const Sta
 // not.
 Result<Suite> LoadSuite(const std::filesystem::path& path);
 
+// A Python reference (reference_text.h) is a problem, unless the caller lowers it afterwards.
+enum class PythonReferences : uint8_t { kRefuse, kKeep };
+
 // As much of a suite as is fine, for whoever wants to find more than the first kind of problem.
 struct CheckedSuite {
   Suite suite;                   // the tasks without a problem of their own
   std::vector<TaskLines> lines;  // one a task
   std::string problems;          // every one, a line each; empty: the suite can be used
 };
-CheckedSuite CheckSuite(std::string_view text, std::string_view file, const StarterLoader& loader);
+CheckedSuite CheckSuite(std::string_view text, std::string_view file, const StarterLoader& loader,
+                        PythonReferences python = PythonReferences::kRefuse);
 // kNotFound and the like: the file itself cannot be read.
-Result<CheckedSuite> CheckSuiteFile(const std::filesystem::path& path);
+Result<CheckedSuite> CheckSuiteFile(const std::filesystem::path& path,
+                                    PythonReferences python = PythonReferences::kRefuse);
 
 }  // namespace warpsmith

@@ -31,6 +31,7 @@ ARROWS = {
     "common/queue": PURE,
     "common/suite": PURE,
     "common/wire": PURE,
+    "common/lowering": PURE + ["common/runtime", "common/suite", "common/wire"],
     "common/client": PURE + ["common/net", "common/runtime", "common/wire"],
     "policy/core": PURE,
     "policy/grammar": ["policy/core"] + COMMON,

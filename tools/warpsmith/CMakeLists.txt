@@ -7,7 +7,7 @@ warpsmith_library(cli
        process/programs.cc process/waiting.cc
        tasks/references.cc
        terminal/headline.cc terminal/progress.cc terminal/sharing.cc terminal/show.cc terminal/table.cc
-  DEPS client judgement model net suite wire runtime warpsmith::cuda_headers nlohmann_json::nlohmann_json fmt::fmt)
+  DEPS client judgement lint_support model net suite wire runtime warpsmith::cuda_headers nlohmann_json::nlohmann_json fmt::fmt)
 target_compile_definitions(warpsmith_cli PRIVATE WARPSMITH_BUILD_VENV="${WARPSMITH_VENV}")
 warpsmith_test(cli_test THREADED
   SRCS help_test.cc
@@ -25,7 +25,7 @@ warpsmith_program(warpsmith
        process/mcp.cc
        tasks/import.cc tasks/lint.cc
        training/best.cc training/jobs.cc training/language_models.cc training/report.cc training/run.cc
-  DEPS checkpoints cli model_list policy_grammar suite clockd_client coordinator_store process_evaluator sandbox)
+  DEPS checkpoints cli lowering model_list policy_grammar suite clockd_client coordinator_store process_evaluator sandbox)
 set_source_files_properties(arguments.cc PROPERTIES
   COMPILE_DEFINITIONS WARPSMITH_VERSION="${PROJECT_VERSION}")
 

@@ -2,9 +2,9 @@
 
 #include <iostream>
 
+#include "common/lowering/own_suite.h"
 #include "common/model/device_kind.h"
 #include "common/runtime/sha256.h"
-#include "common/suite/suite_file.h"
 #include "common/suite/task_shapes.h"
 #include "common/wire/json.h"
 #include "worker/oracle/lint.h"
@@ -62,7 +62,7 @@ Status PrintOrders(const Task& task, DeviceKind kind, const std::string& platfor
 
 int PrintOrders(std::span<const std::string> suites, DeviceKind kind, const std::string& platform) {
   for (const std::string& path : suites) {
-    const auto suite = LoadSuite(path);
+    const auto suite = LoadOwnSuite(path);
     if (!suite) {
       std::cerr << suite.error().message << "\n";
       return ExitStatus(suite.error().code);

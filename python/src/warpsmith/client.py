@@ -2,18 +2,21 @@
 from __future__ import annotations
 
 import asyncio
+import difflib
+import functools
 import os
 import pathlib
 import sys
 import time
 import uuid
-from collections.abc import AsyncIterator, Callable, Iterator, Sequence
+from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Sequence
 from typing import Any
 from urllib.parse import urlsplit
 
 import httpx
 
-from warpsmith.errors import NoGateway, Unavailable, error_of
+from warpsmith.errors import NoGateway, Refused, Unavailable, error_of
+from warpsmith.importer.python_references import lowered_suite
 from warpsmith.judging import Judging, Lines, SuiteText, portions, text_of
 from warpsmith.models import Evaluation
 from warpsmith.prompts import Message, prompt_of
@@ -68,6 +71,13 @@ def _teller(progress: Progress, wanted: int) -> Callable[[int, int], None]:
     return line
 
 
+def _suggestion(task: str, known: Iterable[str]) -> str:
+    """Returns "; did you mean ...?" with the nearest of the "suite/task" ids, or nothing if none is near."""
+    by_name = {name.rpartition("/")[2].lower(): name for name in known}
+    nearest = difflib.get_close_matches(task.rpartition("/")[2].lower(), by_name)
+    return f"; did you mean {' or '.join(by_name[name] for name in nearest)}?" if nearest else ""
+
+
 def _run_files(file: SuiteText) -> dict[str, Any]:
     """A run file with the suites that it names and their starters, from its own folder or this one."""
     text = text_of(file)
@@ -79,7 +89,7 @@ def _run_files(file: SuiteText) -> dict[str, Any]:
             name = path.relative_to(place).as_posix()
             if name not in text or name in files:
                 continue
-            files[name] = suite = path.read_text(encoding="utf-8")
+            files[name] = suite = lowered_suite(text_of(path))
             for kernel in path.parent.rglob("*.cu"):
                 starter = kernel.relative_to(path.parent).as_posix()
                 if starter in suite:
@@ -93,6 +103,8 @@ class Client:
 
     def __init__(self, url: str | None = None, token: str | None = None, *, patience_s: float = 60) -> None:
         self._http = httpx.Client(**_settings(url, token))
+        # A data set asks for the prompt of every task, and must not send the suite each time.
+        self._suite_tasks = functools.lru_cache(maxsize=8)(self._parse_suite)
         self._patience_s = patience_s
 
     def __enter__(self) -> Client:
@@ -160,9 +172,16 @@ class Client:
         return [candidate for _, portion in portions(replies)
                 for candidate in self.request("POST", "/v1/candidates", json={"replies": portion})]
 
-    def tasks(self) -> list[str]:
-        """The tasks that the gateway has."""
-        return [task for suite in self.request("GET", "/v1/suites") for task in suite["tasks"]]
+    def _parse_suite(self, text: str) -> dict[str, dict[str, Any]]:
+        """Returns the suite's tasks by their names without the suite."""
+        tasks = self.request("POST", "/v1/tasks", json={"suite": lowered_suite(text)})
+        return {task["id"].partition("/")[2]: task for task in tasks}
+
+    def tasks(self, *, suite: SuiteText | None = None) -> list[str]:
+        """Returns the ids of the gateway's tasks, or of those in `suite`, which is a path or YAML text."""
+        if suite is not None:
+            return [task["id"] for task in self._suite_tasks(text_of(suite)).values()]
+        return [task for own in self.request("GET", "/v1/suites") for task in own["tasks"]]
 
     def device(self) -> dict[str, Any]:
         """What a worker tells of its device."""
@@ -172,9 +191,23 @@ class Client:
                               "retry when `warpsmith status` lists one")
         return dict(devices[0])
 
-    def prompt(self, task: str) -> list[Message]:
-        """One of the gateway's tasks as a conversation that a language model can answer."""
-        return prompt_of(self.request("GET", f"/v1/suites/{task}"), self.device())
+    def prompt(self, task: str, *, suite: SuiteText | None = None) -> list[Message]:
+        """Returns a task as a conversation that a language model can answer. The task is one of the gateway's, or
+        one in `suite`, which is a path or YAML text. Its name may omit the suite."""
+        if suite is None and "/" in task:
+            return prompt_of(self.request("GET", f"/v1/suites/{task}"), self.device())
+        if suite is None:
+            ids = self.tasks()
+            for own in ids:
+                if own.endswith(f"/{task}"):
+                    return self.prompt(own)
+        else:
+            tasks = self._suite_tasks(text_of(suite))
+            found = tasks.get(task.rpartition("/")[2])
+            if found and ("/" not in task or found["id"] == task):
+                return prompt_of(found, self.device())
+            ids = [known["id"] for known in tasks.values()]
+        raise Refused(404, f"there is no task {task}{_suggestion(task, ids) or '; `tasks` lists them'}")
 
     def submit_run(self, file: SuiteText) -> int:
         """Submits a training run, as `warpsmith run --detach FILE`, and gives its number. An answer that was lost
@@ -205,11 +238,13 @@ class Client:
     def champion(self, run: int, task: str) -> dict[str, Any]:
         """The best kernel of one task with all that belongs to it: `candidate`, `evaluation`, `task`. `load_kernel`
         makes a function of it."""
-        for row in self.champions(run):
+        rows = self.champions(run)
+        for row in rows:
             again = (row["confirmation"] or row["evaluation"])["outcome"]  # one that failed then is none
             if row["task"] == task and row["candidate"] and again.keys() & {"correct", "infrastructure"}:
                 return dict(self.request("GET", f"/v1/runs/{run}/evaluations/{row['number']}"))
-        raise LookupError(f"run {run} has no correct kernel of {task}")
+        ids = [row["task"] for row in rows]
+        raise LookupError(f"run {run} has no correct kernel of {task}{'' if task in ids else _suggestion(task, ids)}")
 
 
 class AsyncClient:

@@ -13,6 +13,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from warpsmith.errors import Refused, Unavailable, WarpsmithError
+from warpsmith.importer.python_references import lowered_suite
 from warpsmith.models import Evaluation
 
 MOST_CANDIDATES = 16_384  # of one request
@@ -25,7 +26,8 @@ def text_of(suite: SuiteText) -> str:
     """A suite's text, of its path or as it is."""
     if isinstance(suite, str) and "\n" in suite:
         return suite
-    return pathlib.Path(suite).read_text(encoding="utf-8")
+    data = pathlib.Path(suite).read_bytes()
+    return data.decode("utf-16" if data.startswith((b"\xff\xfe", b"\xfe\xff")) else "utf-8")
 
 
 def portions(candidates: Sequence[str]) -> Iterator[tuple[int, list[str]]]:
@@ -63,7 +65,7 @@ class Judging:
                  patience_s: float, options: dict[str, Any]) -> None:
         body: dict[str, Any] = {"task": task, "candidates": candidates, **options}
         if suite is not None:
-            body["suite"] = text_of(suite)
+            body["suite"] = lowered_suite(text_of(suite))
         self.body = json.dumps(body, ensure_ascii=False).encode(errors="replace")
         self.headers = {"Content-Type": "application/json", "Accept": "text/event-stream",
                         "Idempotency-Key": uuid.uuid4().hex}

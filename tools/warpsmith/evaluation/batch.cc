@@ -3,9 +3,9 @@
 
 #include <iostream>
 
+#include "common/lowering/own_suite.h"
 #include "common/runtime/files.h"
 #include "common/runtime/signals.h"
-#include "common/suite/suite_file.h"
 #include "tools/warpsmith/commands.h"
 #include "tools/warpsmith/evaluation/bulk.h"
 #include "tools/warpsmith/process/waiting.h"
@@ -17,7 +17,7 @@ namespace warpsmith {
 Result<int> RunBatch(const BatchOptions& options) {
   std::vector<Task> tasks;
   for (const std::string& file : options.suites) {
-    ASSIGN_OR_RETURN(Suite suite, LoadSuite(file));
+    ASSIGN_OR_RETURN(Suite suite, LoadOwnSuite(file));
     std::ranges::move(suite.tasks, std::back_inserter(tasks));
   }
   BulkOptions bulk{.device = options.device,

@@ -6,9 +6,10 @@
 #include <utility>
 
 #include "common/client/json.h"
+#include "common/lowering/own_suite.h"
 #include "common/model/outcome.h"
 #include "common/runtime/files.h"
-#include "common/suite/suite_file.h"
+#include "common/suite/task_names.h"
 #include "common/suite/text_file.h"
 #include "common/wire/json.h"
 #include "tools/warpsmith/commands.h"
@@ -29,13 +30,13 @@ namespace {
 constexpr size_t kMaxFileBytes = 16 << 20;
 
 Result<Task> FindTask(const Suite& suite, const std::string& name) {
-  std::string known;
+  std::vector<std::string_view> ids;
   for (const auto& task : suite.tasks) {
     if (task.id.value() == name || task.id.value() == suite.name + "/" + name) return task;
-    known += (known.empty() ? "" : ", ") + task.id.value().substr(suite.name.size() + 1);
+    ids.emplace_back(task.id.value());
   }
-  return Fail(ErrorCode::kNotFound,
-              fmt::format("suite {} has no task {}; it has {}", suite.name, name, known));
+  return Fail(ErrorCode::kNotFound, fmt::format("suite {} has no task {}; {}", suite.name, name,
+                                                SuggestTasks(name, ids)));
 }
 
 Result<Depth> ParseDepth(const std::string& name) {
@@ -46,7 +47,7 @@ Result<Depth> ParseDepth(const std::string& name) {
 
 // All but the candidates, and who hears of them.
 Result<JudgingOrders> OrdersFor(const EvalOptions& options) {
-  ASSIGN_OR_RETURN(const Suite suite, LoadSuite(options.suite));
+  ASSIGN_OR_RETURN(const Suite suite, LoadOwnSuite(options.suite));
   ASSIGN_OR_RETURN(Task task, FindTask(suite, options.task));
   if (!options.only_case.empty()) {
     ASSIGN_OR_RETURN(task, WithOneCase(std::move(task), options.only_case));

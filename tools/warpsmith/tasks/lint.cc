@@ -1,9 +1,9 @@
 // warpsmith lint: what is wrong with suites, by their texts and then by running their references.
 #include <fmt/format.h>
 
+#include "common/lowering/own_suite.h"
 #include "common/model/policy_kind.h"
 #include "common/runtime/files.h"
-#include "common/suite/suite_file.h"
 #include "policy/grammar/writable.h"
 #include "tools/warpsmith/commands.h"
 #include "tools/warpsmith/tasks/references.h"
@@ -29,7 +29,7 @@ Result<int> RunLint(const LintOptions& options) {
   std::vector<std::string> readable;
   std::string fine;
   for (const auto& path : options.suites) {
-    const auto checked = CheckSuiteFile(path);
+    const auto checked = CheckOwnSuite(path);
     const std::string problems = checked ? checked->problems : checked.error().message;
     if (!problems.empty()) {
       fmt::print(stderr, "{}\n", problems);

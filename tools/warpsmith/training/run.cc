@@ -9,6 +9,7 @@
 #include <algorithm>
 
 #include "common/client/client.h"
+#include "common/lowering/own_suite.h"
 #include "common/model/device_kind.h"
 #include "common/runtime/files.h"
 #include "common/runtime/signals.h"
@@ -166,11 +167,16 @@ Result<int> RunRun(const RunOptions& options) {
     return Fail(ErrorCode::kInvalidInput, "name a run file, or a run with --follow");
   std::vector<RecipeStage> stages;
   std::vector<std::string> suites;
+  bool needs_lint = false;
   if (!options.follow) {
-    ASSIGN_OR_RETURN(stages, LoadRecipe(options.file, options.stages, &suites));
+    ASSIGN_OR_RETURN(stages, LoadRecipe(options.file, options.stages, &suites, LoadOwnSuite));
     for (RecipeStage& stage : stages) {
       for (const std::string& warning : stage.warnings)
         fmt::print(stderr, "warning: {}\n", warning);
+      // A simulated device runs no reference.
+      if (const std::string& device = stages.front().spec.device;
+          !needs_lint && device != ToString(DeviceKind::kSimulated))
+        needs_lint = !PassedLintEarlier(AllTasks(stage.spec), device);
       RETURN_IF_ERROR(KeepWritable(stage.spec, options.skip_unwritable));
     }
     if (options.start_run)
@@ -180,10 +186,9 @@ Result<int> RunRun(const RunOptions& options) {
   std::vector<RunId> runs{RunId(options.follow.value_or(0))};
   if (!stages.empty()) {
     // As `warpsmith lint` does, before anything is spent on a task that cannot be used or can be
-    // cheated. A simulated device runs no reference.
-    if (const std::string& device = stages.front().spec.device;
-        device != ToString(DeviceKind::kSimulated) && CanRunReferences()) {
-      ASSIGN_OR_RETURN(const int found, RunReferences(suites, device));
+    // cheated.
+    if (needs_lint && CanRunReferences()) {
+      ASSIGN_OR_RETURN(const int found, RunReferences(suites, stages.front().spec.device));
       if (found != 0) return found;
     }
     ASSIGN_OR_RETURN(runs, Submit(client, std::move(stages)));

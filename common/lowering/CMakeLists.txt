@@ -1,0 +1,3 @@
+warpsmith_library(lowering
+  SRCS own_suite.cc
+  DEPS model runtime suite wire nlohmann_json::nlohmann_json fmt::fmt)
