@@ -40,7 +40,7 @@ tasks:
   - id: t
     inputs: {x: {dtype: float32, shape: [n]}}
     outputs: {y: {dtype: float32, shape: [n], rtol: 1e-4}}
-    reference: "def reference(x): return F.silu(x)"
+    reference: 'def reference(x): return F.silu(x)'
     cases: {train: [{n: 8}]}
 )";
   const CheckedSuite refused = CheckSuite(kPythonSuite, "mine.yaml", nullptr);

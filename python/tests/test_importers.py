@@ -102,6 +102,26 @@ def test_structural_constants_are_computed_in_the_reference():
     assert "torch.tril(" in suite_text.reference(made)
 
 
+def test_more_weights_than_a_task_has_inputs_are_packed(tmp_path):
+    layers = "self.layers = nn.ModuleList(nn.LayerNorm(n) for _ in range(17))"
+    made = converted(problem("sum(layer(x) for layer in self.layers)", layers))
+    assert inits(made).keys() == {"x", "weights0", "weights1"}
+    assert made["inputs"]["weights0"]["shape"] == ["17 * n"]
+    assert_lint_passes(suite_text.suite("s", [suite_text.entry(made | {"id": "t"})], ""), tmp_path)
+
+
+def test_a_recurrent_layer_stays_one_operation_and_its_state_is_not_an_output():
+    made = converted(
+        problem(
+            "self.lstm(x, (self.h.mul_(0.5), self.h))[0]",
+            "self.lstm, self.h = nn.LSTM(n, 8, batch_first=True), torch.randn(1, 2, 8)",
+            "torch.randn(2, 300, n)",
+        )
+    )
+    assert "torch.lstm(x, " in suite_text.reference(made)
+    assert list(made["outputs"]) == ["out"]
+
+
 def test_masks_tuples_permutations_and_half_precision_are_converted():
     made = converted(
         problem(

@@ -147,6 +147,15 @@ def test_a_cached_lowering_does_not_execute_the_reference(monkeypatch):
         lowered("return F.relu(x)")
 
 
+def test_a_task_does_not_inherit_a_lowering_through_a_merge_key():
+    text = suite("return F.silu(x.float())").replace("- id: t", "- &base\n    id: t")
+    text += "  - {<<: *base, id: u, reference: 'def reference(x: Tensor): return -x'}\n"
+    text += "  - {<<: *base, id: v, reference: 'def reference(x): return F.relu(x)'}\n"
+    t, u, v = yaml.safe_load(python_references.lowered_suite(text))["tasks"]
+    assert "reference64" in t and "reference64" not in u and "reference_source" not in u
+    assert "torch.relu(x)" in v["reference"]
+
+
 def test_torchscript_suites_are_sent_unchanged():
     for file in [ROOT / "suites/starter.yaml", ROOT / "suites/exploits/tasks.yaml"]:
         assert python_references.lowered_suite(file.read_text()) == file.read_text()

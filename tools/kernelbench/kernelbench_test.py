@@ -63,7 +63,8 @@ class Import(unittest.TestCase):
         self.refused("x = (", "no problem", "line 1")
         self.refused("x = 1", "no problem", "no Model")
         self.refused(drops, "random", "dropout")
-        self.refused(drops.replace("self.dropout(x)", "x * x").replace("512", "int('512')"), "no size", "top-level constant")
+        self.refused(drops.replace("self.dropout(x)", "x * x").replace("512", "int('512')").replace("64", "int('64')"),
+                     "no size", "top-level constant")
         self.refused(drops.replace("self.dropout(x)", "x @ x"), "does not run", "RuntimeError")
         self.refused(drops.replace("self.dropout(x)", "x * x").replace("randn(rows, 64)", "poisson(torch.rand(rows))"),
                      "content", "x: ")

@@ -4,7 +4,7 @@ import re
 import torch
 from torch.utils._pytree import tree_leaves
 
-from warpsmith.importer import weights
+from warpsmith.importer import packing, weights
 from warpsmith.importer.instance import Instance
 from warpsmith.importer.problem import Unusable
 from warpsmith.importer.suite_text import reference
@@ -12,7 +12,8 @@ from warpsmith.importer.tracing import located
 
 # As the oracle numbers them (worker/oracle/reference.cc).
 NUMBERS = {"uint8": 0, "int8": 1, "int16": 2, "int32": 3, "int64": 4, "float16": 5, "float32": 6, "float64": 7,
-           "bool": 11, "bfloat16": 15}
+           "bool": 11, "bfloat16": 15, "short": 2, "int": 3, "long": 4, "half": 5, "float": 6, "double": 7}
+MAX_PROBED_ELEMENTS = 1 << 25  # Probing runs the reference in fp64 once for each weight.
 
 
 def compiled(text, sources=()):
@@ -60,10 +61,11 @@ def _compare(name, told, want, got, dims):
 
 def check(problem, task, seed=0):
     """Unusable: the reference does not compile, fails, or computes something else. Weights without effect become
-    constants: whoever writes a kernel may leave them out, and lint need not wonder."""
+    constants: whoever writes a kernel may leave them out, and lint need not wonder. Too many weights are packed."""
     native = compiled(reference(task), task["sources"])
     wide = compiled(reference(task, wide=True), task["sources"])
     idle = None  # weights that no case needs
+    is_large = len(task["inputs"]) > packing.MAX_INPUTS
     for cases in task["cases"]["host"].values():
         for dims in cases:
             torch.manual_seed(seed + 1)
@@ -76,7 +78,8 @@ def check(problem, task, seed=0):
                          for name, value in arguments.items()} | dims
             arguments |= weights.redraw(task, lambda **given: run(native, given), arguments, dims)
             got = run(native, arguments)
-            found = weights.without_effect(task, lambda **given: run(wide, given), arguments, dims)
+            is_costly = sum(v.numel() for v in arguments.values() if isinstance(v, torch.Tensor)) > MAX_PROBED_ELEMENTS
+            found = set() if is_large or is_costly else weights.without_effect(task, lambda **given: run(wide, given), arguments, dims)
             idle = found if idle is None else idle & found
             # The module runs last, because it may update the arguments in place.
             want = tree_leaves(instance.call(values | {label: arguments[name] for name, label in task["labels"].items()}))
@@ -84,3 +87,7 @@ def check(problem, task, seed=0):
                 _compare(name, told, one, other, dims)
     for name in idle or ():
         task["inputs"][name]["init"] = {"kind": "constant", "value": task["initial"].get(name, 0.0)}
+    if is_large:
+        arguments = packing.pack(task, arguments)
+        for (name, told), one, other in zip(task["outputs"].items(), got, run(compiled(reference(task)), arguments)):
+            _compare(name, told, one, other, dims)

@@ -85,6 +85,8 @@ class Lowering:
                 node.args = (*node.args[:3], None, None, *node.args[5:])
         self.nodes: list[Any] = live(graph, self.outputs)
         self.names: dict[Any, str] = {}
+        # The reference works on a copy of these placeholders if it changes them and does not return them.
+        self.scratch: set[Any] = set()
         self.lines: list[Line] = []
         self.sources: list[str] = []
         self.operations: list[Any] = []
@@ -191,6 +193,10 @@ class Lowering:
                 text += ".contiguous()"
             self.updated.append(updated and self.names[updated])
             returned.append(text)
+        for node in [node for node in changed if node in self.scratch]:
+            changed.remove(node)
+            self.lines.insert(0, [self.names[node], " = ", f"{self.names[node]}.clone()"])
+            self.sources.insert(0, "")
         if changed:
             names = ", ".join(sorted(self.names[node] for node in changed))
             text = f"it changes {names}, and does not return that"

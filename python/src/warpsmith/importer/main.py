@@ -16,6 +16,7 @@ import pathlib
 import re
 import sys
 import time
+import warnings
 
 BAD_INPUT, MISSING, USED_UP = 2, 3, 5  # as `warpsmith --help` has them
 FORMATS = ("kernelbench", "torch", "flashinfer-bench", "sol-execbench", "suite", "references")
@@ -118,6 +119,7 @@ def results(named, given):
 def begin():
     import torch
     torch.set_num_threads(1)
+    warnings.simplefilter("ignore")  # Most come from the sizes that are only tried.
 
 
 def write_suite(given):

@@ -75,7 +75,6 @@ class _Live(Importable):
 
     def __init__(self, target: Any, arguments: dict[str, Any], dynamic: dict[str, Any] | None):
         super().__init__()
-        self.keeps_strides = True
         self._target = target
         self._ranges: dict[str, tuple[Any, Any]] = {}
         self._taken = set(arguments)

@@ -9,6 +9,7 @@ import sys
 import types
 
 DTYPES = {"float32", "float64", "float16", "bfloat16", "int64", "int32", "int16", "int8", "uint8", "bool"}
+WIDE_LAYER = 2048
 FACTORIES = {"rand", "randn", "randint", "randperm", "zeros", "ones", "empty"}
 
 
@@ -38,7 +39,6 @@ class Importable:
         self.required = []  # These sizes must become dims.
         self.gpu_cases = {}  # By role; without any, `sizes` is the only GPU case.
         self.output_names = []
-        self.keeps_strides = False  # If true, a strided input is refused instead of being made contiguous.
         self.distributions = {}  # By label, for the parameters whose range was measured.
 
     def instantiate(self, sizes):
@@ -104,6 +104,10 @@ class Problem(Importable):
         return statements
 
     def _sized(self, name, value):
+        if isinstance(value, ast.List):  # Lists also hold depths, and only wide layers matter to a host case.
+            value.elts = [self._sized(f"{name}_{i}", element) if (_whole(element) or 0) >= WIDE_LAYER else element
+                          for i, element in enumerate(value.elts)]
+            return value
         if isinstance(value, ast.Tuple):
             alone = len(value.elts) == 1
             elements = [self._sized(name if alone else f"{name}_{i}", element)

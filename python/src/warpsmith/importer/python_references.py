@@ -123,6 +123,24 @@ def _request(task: Mapping[str, Any], fields: list[str]) -> dict[str, Any]:
     return specs | {f: task.get(f, "") for f in _FIELDS} | {"cases": cases, "fields": fields}
 
 
+def _entries(node: Any) -> list[tuple[Any, Any]]:
+    """Returns the entries of a YAML map, with its merge keys (`<<`) expanded."""
+    entries = [(key, value) for key, value in node.value if key.value != "<<"]
+    for merged in (value for key, value in node.value if key.value == "<<"):
+        for base in merged.value if merged.id == "sequence" else [merged]:
+            if base.id != "mapping":
+                raise ValueError(f"line {base.start_mark.line + 1}: `<<` takes a map")
+            own = [key.value for key, _ in entries]
+            entries += [(key, value) for key, value in _entries(base) if key.value not in own]
+    return entries
+
+
+def _plain(node: Any) -> Any:
+    if node.id == "mapping":
+        return {key.value: _plain(value) for key, value in _entries(node)}
+    return [_plain(item) for item in node.value] if node.id == "sequence" else node.value
+
+
 def _lower_in_place(node: Any) -> bool:
     """Replaces the Python references in a task's YAML node. Returns whether it had any."""
     import yaml
@@ -132,7 +150,7 @@ def _lower_in_place(node: Any) -> bool:
     fields = [field for field, text in texts.items() if is_python(text)]
     if not fields:
         return False
-    task = yaml.constructor.BaseConstructor().construct_object(node, deep=True)
+    task = _plain(node)
     try:
         request = _request(task, fields)
     except (AttributeError, KeyError, TypeError, ValueError) as error:
@@ -174,6 +192,9 @@ def lowered_suite(text: str) -> str:
     entries = root.value if isinstance(root, yaml.MappingNode) else []
     lists = [v for k, v in entries if k.value == "tasks" and isinstance(v, yaml.SequenceNode)]
     tasks = [task for node in lists for task in node.value if isinstance(task, yaml.MappingNode)]
+    # A task must not inherit another task's lowering through a merge key.
+    for task in tasks:
+        task.value = _entries(task)
     if not sum(map(_lower_in_place, tasks)):
         return text
     return str(yaml.serialize(root, Dumper=yaml.BaseDumper, allow_unicode=True, width=1 << 30))

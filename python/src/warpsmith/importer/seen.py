@@ -16,7 +16,6 @@ from warpsmith.importer.problem import DTYPES, Unusable
 from warpsmith.importer.tracing import trace
 
 RTOL = {"float32": 1e-4, "float64": 1e-4, "float16": 1e-2, "bfloat16": 1e-2}  # as KernelBench's own
-MAX_INPUTS = 32  # The suite reader accepts no more.
 
 
 def _dtype(tensor, what):
@@ -94,8 +93,8 @@ class Seen:
             dtype = _dtype(value, label)
             if label in instance.given:
                 self.forward.add(name)
-                if not value.is_contiguous() and self.problem.keeps_strides:
-                    raise Unusable("strided input", f"{label} is strided, and tasks have contiguous inputs only")
+            else:
+                lowering.scratch.add(node)
             content = self._content(name, value, watch, constants[label], label in instance.state)
             if content["kind"] in ("normal", "uniform") and not value.dtype.is_floating_point:
                 raise Unusable("content", f"{label}: drawn as real numbers, and kept as {dtype}")
@@ -107,9 +106,6 @@ class Seen:
             inputs[name] = {"dtype": dtype, "shape": list(value.shape), "init": content}
         if not inputs:
             raise Unusable("no input", "its output depends on no tensor that it is given")
-        if len(inputs) > MAX_INPUTS:
-            raise Unusable("too many inputs", f"it reads {len(inputs)} tensors, and a task has at most {MAX_INPUTS} "
-                           "inputs; import one of its submodules")
         return inputs
 
     def _content(self, name, value, watch, constant, is_state):

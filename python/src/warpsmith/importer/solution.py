@@ -9,6 +9,7 @@ import re
 
 from warpsmith import kernels
 from warpsmith.importer import task as tasks
+from warpsmith.importer.packing import MAX_INPUTS
 from warpsmith.importer.problem import Problem, Unusable
 
 HEADERS = """
@@ -229,6 +230,8 @@ def write(source, kernel):
     candidate = {"text": kernel, "plan": _plan(kernel)}
     problem = Problem(source)
     task = tasks.make(problem)
+    if len(task["inputs"]) > MAX_INPUTS:
+        raise Unusable("packed", "this problem's weights are packed into flat inputs, which a solution cannot pass")
     names = {*task["inputs"], *task["outputs"], *task["scalars"], *task["dims"]}
     for launch in candidate["plan"]["launches"]:
         known = names | {t["name"] for t in candidate["plan"]["temps"]} | {n["name"] for n in candidate["plan"]["let"]}

@@ -1,4 +1,5 @@
 """From a problem to a task of a suite: seen at several sizes (seen.py), its numbers are told as expressions of them."""
+import contextlib
 import logging
 import random
 import re
@@ -10,7 +11,9 @@ from warpsmith.importer.tracing import refusal
 
 HOST_COST = 1 << 20  # operations of a case for the host device: about a millisecond of one core
 HOST_ELEMENTS = 1 << 17
+MAX_HOST_ELEMENTS = 1 << 28
 HOST_SLACK = 2  # A host case grows while it is below both limits by this factor.
+LARGE_GRAPH_LINES = 60  # A trace of more takes about a second, so fewer sizes are sampled.
 STEPS = (1, 2, 3, 4, 8, 16, 32, 64, 128, 256, 512, 1024)
 logging.getLogger("torch._subclasses.fake_tensor").setLevel(logging.CRITICAL)  # sizes that do not fit are tried
 
@@ -68,6 +71,14 @@ class Finder:
             if name not in self.steps and not any(name in others for others in self.tied.values()):
                 raise Unusable("sizes", f"`{name}` cannot vary: {self._why_fixed(name)}")
         return self.steps
+
+    def batch_dim(self):
+        """Returns the dim that changes the first axis of the first input, or None."""
+        def leading(seen):
+            return next(iter(seen.tree["inputs"].values()))["shape"][:1]
+
+        larger = {name: self.alike({name: self.problem.sizes[name] + step}) for name, step in self.steps.items()}
+        return next((name for name, seen in larger.items() if seen and leading(seen) != leading(self.published)), None)
 
     def _why_fixed(self, name):
         size = self.problem.sizes[name]
@@ -150,6 +161,8 @@ class Finder:
 
     def points(self, cases, count=12):
         """Sizes, with what is seen there, that tell one expression from another."""
+        if len(self.published.tree["lines"]) > LARGE_GRAPH_LINES:
+            count = min(count, len(self.steps) + 2)
         draw = random.Random(1)
         seen = [({name: self.problem.sizes[name] for name in self.steps}, self.published)]
         seen += [(sizes, self.alike(sizes)) for sizes in cases]
@@ -180,9 +193,17 @@ def make(problem):
     try:
         return _fitted(finder)
     except Unusable as why:
-        if why.kind != "sizes" or not finder.saw_reals:
+        if why.kind != "sizes":
             raise
-    return _fitted(_finder(problem, reals=False))  # The sizes that a float depends on stay constant.
+        first_failure = why
+    if finder.saw_reals:
+        with contextlib.suppress(Unusable):
+            return _fitted(_finder(problem, reals=False))  # The sizes that a float depends on stay constant.
+    batch = finder.batch_dim()
+    if batch is None or set(problem.required) - {batch}:
+        raise first_failure
+    finder.steps = {batch: finder.steps[batch]}  # All other sizes stay constant.
+    return _fitted(finder)
 
 
 def _gpu_cases(finder):
@@ -210,6 +231,9 @@ def _inline_index_sources(task):
 def _fitted(finder):
     gpu = _gpu_cases(finder)
     small = finder.small()
+    if (elements := (finder.alike(small) or finder.published).elements) > MAX_HOST_ELEMENTS:
+        raise Unusable("too large", f"its smallest case has {elements} elements, too many to check on the host; "
+                       "write its layer widths as top-level constants")
     odd = finder.odd(small)
     seen = finder.points([small] if odd == small else [small, odd])
     seen += [(dims, finder.alike(dims)) for cases in gpu.values() for dims in cases if dims != seen[0][0]]

@@ -13,9 +13,9 @@ from typing import Any
 from unittest import mock
 
 import torch
-from torch.fx.experimental.proxy_tensor import make_fx
+from torch.fx.experimental import proxy_tensor
 from torch.nn.attention import SDPBackend, sdpa_kernel
-from torch.utils._pytree import tree_leaves
+from torch.utils._pytree import tree_leaves, tree_map_only
 
 from warpsmith.importer.problem import Unusable
 
@@ -29,6 +29,7 @@ _NOT_THE_AUTHOR = (
     "<",
 )
 _AUTOGRAD = (torch.autograd.grad, torch.autograd.backward, torch.Tensor.backward)
+_RECURRENCES = (torch.lstm, torch.gru, torch.rnn_tanh, torch.rnn_relu)
 _DATA_DEPENDENT = (
     "DataDependentOutputException",
     "DynamicOutputShapeException",
@@ -93,6 +94,33 @@ class _ExplicitSlices(torch.overrides.TorchFunctionMode):  # type: ignore[misc]
         return function(*args, **(kwargs or {}))
 
 
+class _WholeRecurrences(torch.overrides.TorchFunctionMode):  # type: ignore[misc]
+    """Records an LSTM, GRU or RNN without running its time steps, which takes minutes."""
+
+    def __torch_function__(
+        self, function: Any, types: Any, args: Sequence[Any] = (), kwargs: Any = None
+    ) -> Any:
+        # The other overload takes a packed sequence, and has the weights as its fourth argument.
+        if function not in _RECURRENCES or kwargs or not isinstance(args[3], bool):
+            return function(*args, **(kwargs or {}))
+        tracer = proxy_tensor.get_proxy_mode().tracer
+        sequence, states, bidirectional = args[0], tree_leaves(args[1]), args[7]
+        with proxy_tensor.disable_proxy_modes_tracing():
+            width = states[0].shape[-1] * (2 if bidirectional else 1)
+            steps_first = sequence.transpose(0, 1) if args[8] else sequence
+            output = sequence.new_empty([*steps_first.shape[:2], width])
+            output = output.transpose(0, 1) if args[8] else output
+            results = (output, *(state.new_empty(state.shape) for state in states))
+            # A wrong input width must fail here as it does in the operation.
+            torch.nn.functional.linear(sequence, args[2][0])
+        operands = tree_map_only(
+            torch.Tensor, lambda t: proxy_tensor.get_proxy_slot(t, tracer).proxy, tuple(args)
+        )
+        operation = getattr(torch.ops.aten, function.__name__).input
+        proxy = tracer.create_proxy("call_function", operation, operands, {})
+        return proxy_tensor.track_tensor_tree(results, proxy, constant=None, tracer=tracer)
+
+
 def _is_plain_slice(part: Any) -> bool:
     bounds = (part.start, part.stop) if isinstance(part, slice) and part.step is None else ("",)
     return all(bound is None or type(bound) is int for bound in bounds)
@@ -114,7 +142,7 @@ def trace(function: Callable[..., Any], arguments: Sequence[Any]) -> Any:
         return node
 
     def above_autograd(given: list[Any]) -> list[Any]:
-        with _AutogradDetector(), _ExplicitSlices():
+        with _AutogradDetector(), _ExplicitSlices(), _WholeRecurrences():
             return list(tree_leaves(function(*given)))
 
     def below_autograd(given: list[Any]) -> list[Any]:
@@ -129,10 +157,10 @@ def trace(function: Callable[..., Any], arguments: Sequence[Any]) -> Any:
     with mock.patch.object(torch.fx.Graph, "create_node", create_located_node):
         try:
             with torch.no_grad():
-                return make_fx(above_autograd, pre_dispatch=True)(leaves())
+                return proxy_tensor.make_fx(above_autograd, pre_dispatch=True)(leaves())
         except _UsesAutograd:
             pass
         with torch.enable_grad():
-            module = make_fx(below_autograd)(leaves())
+            module = proxy_tensor.make_fx(below_autograd)(leaves())
     module.meta["autograd"] = True
     return module
