@@ -220,8 +220,7 @@ TEST(SuiteFile, AliasBombsAreRefusedBeforeTheyGrow) {
             ", *a" + std::to_string(i - 1) + "]\n";
   const auto suite = Parse(bomb);
   ASSERT_FALSE(suite);
-  EXPECT_THAT(suite.error().message,
-              HasSubstr("mine.yaml:1:8: anchors and aliases are not allowed"));
+  EXPECT_THAT(suite.error().message, HasSubstr("this alias makes the file nested too deeply"));
 }
 
 TEST(SuiteFile, TheReferenceSpeaksOfThisTask) {

@@ -6,8 +6,10 @@
 #include <cctype>
 #include <cmath>
 
+#include "common/base/edit_distance.h"
 #include "common/base/parse.h"
 #include "common/suite/expression.h"
+#include "common/suite/yaml_text.h"
 
 namespace warpsmith {
 namespace {
@@ -22,21 +24,6 @@ const char* KindName(const YamlNode& node) {
   return "";
 }
 
-size_t Distance(std::string_view a, std::string_view b) {
-  std::vector<size_t> row(b.size() + 1);
-  for (size_t j = 0; j < row.size(); ++j) row[j] = j;
-  for (size_t i = 1; i <= a.size(); ++i) {
-    size_t diagonal = row[0];
-    row[0] = i;
-    for (size_t j = 1; j <= b.size(); ++j) {
-      const size_t up = row[j];
-      row[j] = std::min({up + 1, row[j - 1] + 1, diagonal + (a[i - 1] != b[j - 1])});
-      diagonal = up;
-    }
-  }
-  return row[b.size()];
-}
-
 }  // namespace
 
 std::string Shown(std::string_view text) {
@@ -45,7 +32,7 @@ std::string Shown(std::string_view text) {
   // Not in the middle of a character of UTF-8.
   while (end < text.size() && end > 0 && (static_cast<unsigned char>(text[end]) & 0xc0) == 0x80)
     --end;
-  std::string shown(text.substr(0, end));
+  std::string shown = RevealInvisibleSpaces(text.substr(0, end));
   for (char& c : shown)
     if (static_cast<unsigned char>(c) < 32 || c == 127) c = ' ';
   return shown + (text.size() > end ? "..." : "");
@@ -57,7 +44,7 @@ std::optional<std::string_view> Nearest(std::string_view word,
   if (word.size() > 64) return best;
   size_t least = word.size() / 3 + 1;  // farther away is no misspelling
   for (const auto known : words) {
-    const size_t distance = Distance(word, known);
+    const size_t distance = EditDistance(word, known);
     if (distance <= least) {
       if (!best || distance < least) best = known;
       least = distance;
@@ -164,8 +151,8 @@ std::optional<int64_t> ReadInteger(const YamlNode& node, std::string_view name, 
 
 std::optional<bool> ReadBool(const YamlNode& node, std::string_view name, YamlProblems* problems) {
   if (node.is_scalar() && !node.quoted) {
-    if (node.text == "true") return true;
-    if (node.text == "false") return false;
+    if (node.text == "true" || node.text == "True" || node.text == "TRUE") return true;
+    if (node.text == "false" || node.text == "False" || node.text == "FALSE") return false;
   }
   problems->Add(node, fmt::format("{} is {}; write true or false", name,
                                   node.is_scalar() ? "`" + Shown(node.text) + "`"

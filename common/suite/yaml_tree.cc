@@ -12,8 +12,13 @@
 #include <streambuf>
 #include <tuple>
 
+#include "common/suite/yaml_anchors.h"
+#include "common/suite/yaml_text.h"
+
 namespace warpsmith {
 namespace {
+
+constexpr size_t kAliasExpansion = 16;
 
 // Leaves the parser at once; caught in ParseYaml.
 struct Stop {
@@ -26,30 +31,34 @@ YamlPlace PlaceOf(const YAML::Mark& mark) { return {mark.line + 1, mark.column +
 class TreeBuilder : public YAML::EventHandler {
  public:
   TreeBuilder(const YamlLimits& limits, YamlProblems* problems)
-      : limits_(limits), problems_(problems) {}
+      : limits_(limits), problems_(problems), anchors_(kAliasExpansion * limits.max_bytes) {}
 
   YamlNode root;
 
   void OnDocumentStart(const YAML::Mark&) override {}
   void OnDocumentEnd() override {}
-  void OnAnchor(const YAML::Mark& mark, const std::string&) override { NoAnchors(mark); }
-  void OnAlias(const YAML::Mark& mark, YAML::anchor_t) override { NoAnchors(mark); }
+  void OnAnchor(const YAML::Mark& mark, const std::string&) override {
+    if (limits_.strict) NoAnchors(mark);
+  }
+  void OnAlias(const YAML::Mark& mark, YAML::anchor_t anchor) override {
+    auto node = anchors_.Expand(anchor, limits_.max_depth - static_cast<int>(open_.size()));
+    if (!node) throw Stop{PlaceOf(mark), node.error().message};
+    node->place = PlaceOf(mark);
+    Place(std::move(*node), YAML::NullAnchor);
+  }
 
   void OnNull(const YAML::Mark& mark, YAML::anchor_t anchor) override {
-    if (anchor) NoAnchors(mark);
-    Place(YamlNode{.kind = YamlNode::Kind::kNull, .place = PlaceOf(mark)});
+    Place(YamlNode{.kind = YamlNode::Kind::kNull, .place = PlaceOf(mark)}, anchor);
   }
 
   void OnScalar(const YAML::Mark& mark, const std::string& tag, YAML::anchor_t anchor,
                 const std::string& value) override {
-    if (anchor) NoAnchors(mark);
-    // yaml-cpp marks what was quoted or written as a block with the tag "!", and plain text with
-    // "?".
-    if (tag != "?" && tag != "!" && !tag.empty()) NoTags(mark);
+    RejectTag(mark, tag);
     Place(YamlNode{.kind = YamlNode::Kind::kScalar,
                    .place = PlaceOf(mark),
                    .text = value,
-                   .quoted = tag == "!"});
+                   .quoted = tag == "!"},
+          anchor);
   }
 
   void OnSequenceStart(const YAML::Mark& mark, const std::string& tag, YAML::anchor_t anchor,
@@ -67,6 +76,7 @@ class TreeBuilder : public YAML::EventHandler {
  private:
   struct Frame {
     YamlNode node;
+    YAML::anchor_t anchor = YAML::NullAnchor;
     std::optional<YamlNode> key;  // a map's key that waits for its value
     std::map<std::string, YamlPlace> keys;
   };
@@ -76,27 +86,39 @@ class TreeBuilder : public YAML::EventHandler {
                "anchors and aliases are not allowed; write the value out, or quote a string that "
                "begins with & or *"};
   }
-  [[noreturn]] static void NoTags(const YAML::Mark& mark) {
+  static void RejectTag(const YAML::Mark& mark, const std::string& tag) {
+    // yaml-cpp marks what was quoted or written as a block with the tag "!", and plain text with
+    // "?".
+    if (tag == "?" || tag == "!" || tag.empty()) return;
+    if (tag.find("python/") != std::string::npos)
+      throw Stop{PlaceOf(mark),
+                 "a tag for a Python object; save the file with yaml.safe_dump instead of "
+                 "yaml.dump, and convert NumPy and PyTorch values to plain numbers and lists"};
     throw Stop{PlaceOf(mark), "tags are not allowed; write the plain value"};
   }
 
   void Open(YamlNode::Kind kind, const YAML::Mark& mark, const std::string& tag,
             YAML::anchor_t anchor) {
-    if (anchor) NoAnchors(mark);
-    if (tag != "?" && tag != "!" && !tag.empty()) NoTags(mark);
+    RejectTag(mark, tag);
     if (static_cast<int>(open_.size()) >= limits_.max_depth)
       throw Stop{PlaceOf(mark), fmt::format("nested more than {} deep", limits_.max_depth)};
-    open_.push_back({.node = {.kind = kind, .place = PlaceOf(mark)}});
+    open_.push_back({.node = {.kind = kind, .place = PlaceOf(mark)}, .anchor = anchor});
   }
 
   void Close() {
     YamlNode node = std::move(open_.back().node);
+    const YAML::anchor_t anchor = open_.back().anchor;
     open_.pop_back();
-    Place(std::move(node));
+    if (!limits_.strict) ApplyMergeKey(node, problems_);
+    Place(std::move(node), anchor);
   }
 
   // Puts a finished node where it belongs.
-  void Place(YamlNode node) {
+  void Place(YamlNode node, YAML::anchor_t anchor) {
+    if (anchor != YAML::NullAnchor) {
+      const Status defined = anchors_.Define(anchor, node);
+      if (!defined) throw Stop{node.place, defined.error().message};
+    }
     if (open_.empty()) {
       root = std::move(node);
       return;
@@ -120,6 +142,7 @@ class TreeBuilder : public YAML::EventHandler {
 
   const YamlLimits limits_;
   YamlProblems* problems_;
+  YamlAnchors anchors_;
   std::vector<Frame> open_;
 };
 
@@ -155,15 +178,21 @@ void YamlProblems::Add(YamlPlace place, std::string text) {
 }
 
 std::string YamlProblems::ToString(std::string_view file) const {
-  auto sorted = problems_;
+  const bool explained = likely_cause_ && !empty();
+  auto sorted = explained ? std::vector{*likely_cause_} : problems_;
   std::stable_sort(sorted.begin(), sorted.end(), [](const auto& a, const auto& b) {
     return std::tie(a.place.line, a.place.column) < std::tie(b.place.line, b.place.column);
   });
+  // A mistake in an anchored value is found once for each alias.
+  const auto same = [](const YamlProblem& a, const YamlProblem& b) {
+    return a.place.line == b.place.line && a.place.column == b.place.column && a.text == b.text;
+  };
+  sorted.erase(std::unique(sorted.begin(), sorted.end(), same), sorted.end());
   std::string text;
   for (const auto& p : sorted)
     text += fmt::format("{}{}:{}:{}: {}", text.empty() ? "" : "\n", file, p.place.line,
                         p.place.column, p.Told());
-  if (more_ > 0) text += fmt::format("\n{}: and {} more problems", file, more_);
+  if (more_ > 0 && !explained) text += fmt::format("\n{}: and {} more problems", file, more_);
   return text;
 }
 
@@ -174,11 +203,14 @@ std::optional<YamlNode> ParseYaml(std::string_view text, const YamlLimits& limit
                   fmt::format("{} bytes; at most {} are allowed", text.size(), limits.max_bytes));
     return std::nullopt;
   }
+  const std::string normalized = limits.strict ? std::string(text) : NormalizeYamlText(text);
+  text = normalized;
   if (const auto nul = text.find('\0'); nul != std::string_view::npos) {
     const int line = static_cast<int>(std::count(text.begin(), text.begin() + nul, '\n')) + 1;
     problems->Add(YamlPlace{line, 1}, "a NUL byte; write plain text in UTF-8");
     return std::nullopt;
   }
+  if (!limits.strict) problems->SetLikelyCause(FindPastingMistake(text));
   try {
     ViewBuffer buffer(text);
     std::istream stream(&buffer);
@@ -190,7 +222,10 @@ std::optional<YamlNode> ParseYaml(std::string_view text, const YamlLimits& limit
     }
     YamlProblems ignored;
     TreeBuilder second(limits, &ignored);
-    if (parser.HandleNextDocument(second)) {
+    // A closing `---` begins an empty document, which is harmless. The count is bounded because
+    // yaml-cpp returns empty documents forever at some stray tokens.
+    for (int empty = 0; parser.HandleNextDocument(second); ++empty) {
+      if (second.root.kind == YamlNode::Kind::kNull && empty == 0 && !limits.strict) continue;
       problems->Add(second.root, "a second document begins here; keep one per file");
       return std::nullopt;
     }

@@ -1,7 +1,7 @@
 // YAML as suites, runs and plans use it: a tree of plain values with places, and nothing clever.
-// Anchors, aliases, tags, duplicate keys, more than one document, and texts that are too big or too
-// deep are refused, so that no file can mean more than what a reader sees. Pure; yaml-cpp and its
-// exceptions stay inside.
+// Tags, duplicate keys, more than one document, and texts that are too big or too deep are refused.
+// Aliases and merge keys are expanded within a budget. Pure; yaml-cpp and its exceptions stay
+// inside.
 #pragma once
 
 #include <optional>
@@ -40,6 +40,9 @@ struct YamlEntry {
 struct YamlLimits {
   size_t max_bytes = 1 << 20;
   int max_depth = 16;
+  // A strict text, such as a launch plan, is parsed as it is and has no aliases. In other texts,
+  // aliases may expand to 16 times `max_bytes` in memory.
+  bool strict = false;
 };
 
 struct YamlProblem {
@@ -60,6 +63,9 @@ class YamlProblems {
   void Add(const YamlNode& node, std::string text) { Add(node.place, std::move(text)); }
   // Of something that may stand once: its message names both lines.
   void AddTwice(const YamlNode& again, YamlPlace first, std::string text);
+  // Names a mistake that makes other messages misleading. It is no problem by itself, but if there
+  // are problems, ToString returns it in their place.
+  void SetLikelyCause(std::optional<YamlProblem> cause) { likely_cause_ = std::move(cause); }
   bool empty() const { return problems_.empty(); }
   size_t count() const { return problems_.size() + more_; }
   const std::vector<YamlProblem>& list() const { return problems_; }
@@ -69,6 +75,7 @@ class YamlProblems {
  private:
   std::vector<YamlProblem> problems_;
   size_t more_ = 0;
+  std::optional<YamlProblem> likely_cause_;
 };
 
 // The tree, or nothing and a problem. Duplicate keys are problems, but the tree is still returned

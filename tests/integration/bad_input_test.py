@@ -107,7 +107,7 @@ class Files(Case):
             (("float32, shape: [n]}}", "float31, shape: [n]}}"), "float31"),
             (("    reference: |\n", "    references: |\n"), "lacks `reference`"),
             (("- id: copy", "- id: copy\n    id: other"), "id"),
-            (("suite: small", "suite: &a small"), "anchor"),
+            (("suite: small", "suite: *a"), "anchor"),
         ]:
             text = TASK.replace(*change)
             self.assertNotEqual(text, TASK, change)
@@ -146,9 +146,9 @@ class Files(Case):
         crlf = b"\xef\xbb\xbf" + TASK.replace("\n", "\r\n").encode()
         self.says(0, "is fine", run=["lint", "--static", self.write("crlf.yaml", crlf)])
         deep = "a: " + "[" * 100000 + "]" * 100000
-        bomb = "a: &a [x, x]\nb: &b [*a, *a]\nc: &c [*b, *b]\n"
+        bomb = "a0: &a0 x\n" + "".join(f"a{i + 1}: &a{i + 1} [{f'*a{i}, ' * 9}]\n" for i in range(9))
         for name, content, words in [
-            ("utf16.yaml", TASK.encode("utf-16"), "NUL byte"),
+            ("utf16.yaml", TASK.encode("utf-16-le"), "NUL byte"),
             ("latin.yaml", TASK.replace("copy", "K\xf6rper").encode("latin-1"), "letters, digits"),
             ("escape.yaml", TASK.replace("id: copy", 'id: "\\e[2J"'), "letters, digits"),
             ("deep.yaml", deep, "nested more than"),
