@@ -33,6 +33,11 @@ struct RepliesRequest {
   replies @0 :List(Text);
 }
 
+struct SuiteRequest {
+  # A suite that the gateway is to parse.
+  suite @0 :Text;  # the text of a suite file
+}
+
 struct EvaluationPage {
   # Some of the candidates of an EvaluationRequest, with what is known of them.
   id @0 :Text;

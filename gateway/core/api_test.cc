@@ -72,7 +72,7 @@ TEST_F(Gateway, ARequestThatIsNotUnderstoodSaysWhatToWrite) {
               HasSubstr("unknown member `tsak` in this request; its members may"));
   EXPECT_THAT(detail({{"task", "starter/softmax_rows"}}), HasSubstr("send 1 to"));
   EXPECT_THAT(detail({{"task", "soft"}, {"candidates", Json::array({"x"})}}),
-              HasSubstr("there are: starter/softmax_rows"));
+              HasSubstr("did you mean starter/softmax_rows?"));
   EXPECT_THAT(detail({{"task", "soft"}, {"candidates", Json::array({1})}}),
               HasSubstr("candidates: [0]: not a string"));
   EXPECT_THAT(
@@ -84,6 +84,20 @@ TEST_F(Gateway, ARequestThatIsNotUnderstoodSaysWhatToWrite) {
               HasSubstr("deadline"));
   EXPECT_THAT(detail({{"task", "a"}, {"candidates", Json::array({"x"})}, {"seed", -1}}),
               HasSubstr("seed"));
+}
+
+TEST_F(Gateway, SuggestsTheNearestTaskForAMistypedPath) {
+  const HttpReply reply = Ask("GET", "/v1/suites/starter/softmax_row");
+  EXPECT_EQ(reply.status, 404);
+  EXPECT_THAT(Detail(reply), HasSubstr("did you mean starter/softmax_rows?"));
+}
+
+TEST_F(Gateway, ReturnsTheTasksOfASentSuite) {
+  const Json tasks = JsonOf(Ask("POST", "/v1/tasks", {{"suite", kSuite}}));
+  ASSERT_EQ(tasks.size(), 1U);
+  EXPECT_EQ(tasks[0]["id"], "mine/twice");
+  EXPECT_EQ(tasks[0]["starter"], "");
+  EXPECT_THAT(Detail(Ask("POST", "/v1/tasks", {{"suite", "suite: mine"}})), HasSubstr("tasks"));
 }
 
 TEST_F(Gateway, ATaskOfOnesOwnIsJudgedWithoutItsStarter) {

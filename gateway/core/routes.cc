@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <span>
 
 #include "common/client/json.h"
 #include "common/model/device_kind.h"
@@ -9,6 +10,7 @@
 #include "common/runtime/sha256.h"
 #include "common/suite/run_file.h"
 #include "common/suite/suite_file.h"
+#include "common/suite/task_names.h"
 #include "gateway/core/asking.h"
 #include "gateway/core/judging.h"
 #include "gateway/core/reading.h"
@@ -73,13 +75,19 @@ Route Passes(Route route, std::vector<std::string> required) {
 
 // ---- tasks
 
-Result<Task> TaskOf(const Suite& suite, const std::string& name) {
-  std::string all;
-  for (const Task& task : suite.tasks) {
-    if (task.id.value() == name || task.id.value().ends_with("/" + name)) return task;
-    all += (all.empty() ? "" : ", ") + task.id.value();
-  }
-  return Fail(ErrorCode::kInvalidInput, "there is no task `" + name + "`; there are: " + all);
+std::string UnknownTask(std::span<const Suite> suites, const std::string& name) {
+  std::vector<std::string_view> ids;
+  for (const Suite& suite : suites)
+    for (const Task& task : suite.tasks) ids.emplace_back(task.id.value());
+  return "there is no task " + name + "; " + SuggestTasks(name, ids);
+}
+
+Result<Task> TaskOf(std::span<const Suite> suites, const std::string& name) {
+  const std::string suffix = "/" + name;
+  for (const Suite& suite : suites)
+    for (const Task& task : suite.tasks)
+      if (task.id.value() == name || task.id.value().ends_with(suffix)) return task;
+  return Fail(ErrorCode::kInvalidInput, UnknownTask(suites, name));
 }
 
 // A starter lies beside a suite's file, where only its owner sees it, and judging needs none. This
@@ -88,20 +96,19 @@ constexpr const char* kNoStarter =
     "/* warpsmith\nlaunches:\n  - {kernel: none, grid: 1, block: 1, args: \"\"}\n*/\n"
     "__global__ void none() {}\n";
 
-Result<Task> FindTask(const Call& call, const EvaluationRequest& wanted) {
-  if (wanted.suite.empty()) {
-    Suite all;
-    for (const Suite& suite : call.suites)
-      all.tasks.insert(all.tasks.end(), suite.tasks.begin(), suite.tasks.end());
-    return TaskOf(all, wanted.task);
-  }
-  ASSIGN_OR_RETURN(const Suite suite,
-                   ParseSuite(wanted.suite, "suite", [](const std::string&) -> Result<std::string> {
+Result<Suite> ParseSentSuite(const std::string& text) {
+  ASSIGN_OR_RETURN(Suite suite,
+                   ParseSuite(text, "suite", [](const std::string&) -> Result<std::string> {
                      return kNoStarter;
                    }));
-  ASSIGN_OR_RETURN(Task task, TaskOf(suite, wanted.task));
-  task.starter.clear();
-  return task;
+  for (Task& task : suite.tasks) task.starter.clear();
+  return suite;
+}
+
+Result<Task> FindTask(const Call& call, const EvaluationRequest& wanted) {
+  if (wanted.suite.empty()) return TaskOf(call.suites, wanted.task);
+  ASSIGN_OR_RETURN(const Suite suite, ParseSentSuite(wanted.suite));
+  return TaskOf({&suite, 1}, wanted.task);
 }
 
 template <typename T>
@@ -123,7 +130,13 @@ Result<ExchangePtr> ShowTask(const Call& call) {
   for (const Suite& suite : call.suites)
     for (const Task& task : suite.tasks)
       if (task.id.value() == id) return Show(task);
-  return Fail(ErrorCode::kNotFound, "there is no task " + id + ": GET /v1/suites lists the tasks");
+  return Fail(ErrorCode::kNotFound, UnknownTask(call.suites, id));
+}
+
+Result<ExchangePtr> ShowSentTasks(const Call& call) {
+  ASSIGN_OR_RETURN(const SuiteRequest request, ReadBody<SuiteRequest>(call));
+  ASSIGN_OR_RETURN(const Suite suite, ParseSentSuite(request.suite));
+  return Show(suite.tasks);
 }
 
 // ---- evaluations
@@ -341,7 +354,16 @@ std::vector<Route> RoutesOfEvaluations() {
            .name = "get_task",
            .about = "Returns a task with its reference, cases and starter kernel.",
            .answer = Writes<Task>(),
-           .begin = ShowTask}};
+           .begin = ShowTask},
+          {.method = "POST",
+           .path = "/v1/tasks",
+           .name = "parse_tasks",
+           .access = Access::kSubmitter,
+           .about = "Parses a suite file and returns its tasks, without their starter kernels. The "
+                    "gateway does not store the suite.",
+           .answer = Writes<std::vector<Task>>(),
+           .body = [](JsonSchemas& s) { return s.Read<SuiteRequest>({"suite"}); },
+           .begin = ShowSentTasks}};
 }
 
 std::vector<Route> RoutesOfRuns() {

@@ -40,7 +40,7 @@ def test_mistakes_are_answered_with_what_to_do(house, tmp_path):
     answers = ask(house, ("tasks", {"task": "a/b"}), ("evaluate", {"task": "soft", "candidate": "x\n"}),
                   ("evaluate", {"task": TASK, "candidate": "no.cu"}), ("explain", {"run": 9, "evaluation": 1}),
                   ("best_kernel", {"task": "none"}))
-    for (said, wrong), expected in zip(answers, ("no task a/b", f"there are: .*{TASK}", "no.cu", "no run 9",
+    for (said, wrong), expected in zip(answers, ("no task a/b", f"did you mean {TASK}", "no.cu", "no run 9",
                                                  "was confirmed yet"), strict=True):
         assert wrong and re.search(expected, said), said
 

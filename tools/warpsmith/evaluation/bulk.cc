@@ -9,6 +9,7 @@
 #include "common/client/json.h"
 #include "common/model/outcome.h"
 #include "common/runtime/sha256.h"
+#include "common/suite/task_names.h"
 #include "common/wire/json.h"
 #include "common/wire/meaning.h"
 
@@ -67,12 +68,25 @@ Result<int> Bulk::Judge(BulkReader& reader) {
   return exit_;
 }
 
+std::string Bulk::Suggestion(const std::string& name) {
+  // A search reads every task's name, so an input with many unknown names gets only a few searches.
+  constexpr size_t kMaxSearches = 100;
+  if (!suggestions_.contains(name) && suggestions_.size() >= kMaxSearches) return "";
+  std::string& suggestion = suggestions_[name];
+  if (!suggestion.empty()) return suggestion;
+  std::vector<std::string_view> ids;
+  for (const auto& [id, numbered] : tasks_)
+    if (id == numbered->task.id.value()) ids.emplace_back(id);
+  return suggestion = "; " + SuggestTasks(name, ids);
+}
+
 Status Bulk::Take(BulkItem item) {
   if (!item.problem.empty()) return Refuse(item, item.problem);
   const auto task = std::ranges::find_if(
       item.tasks, [&](const std::string& name) { return tasks_.contains(name); });
   if (task == item.tasks.end())
-    return Refuse(item, fmt::format("no suite has a task {}", fmt::join(item.tasks, " or ")));
+    return Refuse(item, fmt::format("no suite has a task {}{}", fmt::join(item.tasks, " or "),
+                                    item.tasks.empty() ? "" : Suggestion(item.tasks.front())));
   const TaskPtr& of = tasks_.at(*task);
   List& list = waiting_.try_emplace(of->number, List{of}).first->second;
   list.bytes += item.candidate.size();

@@ -55,6 +55,8 @@ class Bulk {
   };
   Result<int> Judge(BulkReader& reader);
   Status Take(BulkItem item);
+  // Returns the end of the error message for an unknown task name.
+  std::string Suggestion(const std::string& name);
   // What is full, or must not wait any longer, is to be sent.
   void Pack(uint64_t task);
   void PackLargest();
@@ -74,7 +76,8 @@ class Bulk {
   size_t CancelSent(bool tell);
 
   Client& client_;
-  std::map<std::string, TaskPtr> tasks_;  // by all their names
+  std::map<std::string, TaskPtr> tasks_;            // by all their names
+  std::map<std::string, std::string> suggestions_;  // by unknown name
   BulkOptions options_;
   World world_;
   std::map<uint64_t, List> waiting_;  // by the task's number

@@ -161,7 +161,8 @@ TEST_F(BulkTest, AVerdictIsASuccessAndWhatHasNoneIsToldAndTheOthersGoOn) {
   EXPECT_EQ(results.at(1).at("label"), "correct");
   results.clear();
   EXPECT_EQ(*Run("nonsense\n" + Line("c", "fine") + Line("a", "fine")), 2);
-  EXPECT_THAT(results.at(1).at("error").get<std::string>(), HasSubstr("no suite has a task c"));
+  EXPECT_THAT(results.at(1).at("error").get<std::string>(),
+              HasSubstr("no suite has a task c; there are: "));
   EXPECT_EQ(results.at(2).at("index"), 2);
 }
 
