@@ -1,15 +1,25 @@
-# The oracle: owns inputs and expected values, judges what a runner did with them. libtorch's headers
-# are included by arrangement.cc, captured_graph.cc, comparator.cc, compiled_baseline.cc, guesses.cc,
-# local_tolerance.cc and reference.cc only.
+# The oracle: owns inputs and expected values, judges what a runner did with them. Public headers
+# do not include libtorch's, except torch_values.h and row_orders.h.
 warpsmith_library(oracle TORCH
   SRCS arrangement.cc baseline.cc bench.cc bounds.cc case_buffers.cc case_judge.cc comparator.cc
-       compiled_baseline.cc evaluate.cc graph_baseline.cc guesses.cc hand_over.cc lint.cc lint_suites.cc
+       compiled_baseline.cc evaluate.cc graph_baseline.cc guesses.cc hand_over.cc lint.cc
        local_tolerance.cc oracle_server.cc packages.cc pointed_axis.cc profile.cc reference.cc runner_link.cc
        timed_baseline.cc timing.cc verify.cc
-  DEPS judgement device suite wire frames model runtime base)
+       distinct_indices.cc index_targets.cc row_orders.cc write_conflicts.cc
+  DEPS judgement device lowering suite wire frames model runtime base)
+warpsmith_library(lint_support SRCS forked_pool.cc lint_cache.cc lint_progress.cc DEPS model runtime wire)
+warpsmith_test(lint_support_test SRCS lint_support_test.cc DEPS lint_support)
+warpsmith_library(lint_suites TORCH SRCS lint_suites.cc DEPS lint_support oracle)
 warpsmith_test(oracle_test TORCH
   SRCS attacks_test.cc oracle_test.cc profile_test.cc reference_test.cc replay_test.cc
   DEPS oracle fake_oracle_device)
+warpsmith_test(false_rewards_test TORCH
+  SRCS input_patterns_test.cc task_combinations_test.cc
+  DEPS oracle fake_oracle_device)
+if(TARGET false_rewards_test)
+  # libtorch's include folder has its own fmt, whose library is not linked.
+  target_compile_definitions(false_rewards_test PRIVATE FMT_HEADER_ONLY)
+endif()
 warpsmith_test(baselines_test TORCH
   SRCS baselines_test.cc
   DEPS oracle fake_oracle_device)
@@ -19,13 +29,13 @@ warpsmith_test(baselines_gpu_test TORCH
   LABELS gpu SERIAL)
 warpsmith_test(lint_test TORCH
   SRCS lint_test.cc local_tolerance_test.cc pointed_axis_test.cc
-  DEPS oracle fake_oracle_device)
+  DEPS lint_suites oracle fake_oracle_device)
 set(release ${PROJECT_BINARY_DIR}/generated/release.cc)
 add_custom_target(revision
   COMMAND ${CMAKE_COMMAND} -D VERSION=${PROJECT_VERSION} -D SOURCE=${PROJECT_SOURCE_DIR} -D OUTPUT=${release}
           -P ${PROJECT_SOURCE_DIR}/cmake/Revision.cmake
   BYPRODUCTS ${release})
-warpsmith_program(warpsmith-oracle TORCH SRCS main.cc ${release} DEPS oracle host cuda_device sandbox runtime)
+warpsmith_program(warpsmith-oracle TORCH SRCS main.cc ${release} DEPS lint_suites oracle host cuda_device sandbox runtime)
 # Opened by the oracle where there is a GPU, once libtorch's CUDA half is there to give it its symbols.
 if(WARPSMITH_TORCH)
   add_library(warpsmith_graphs MODULE captured_graph.cc)

@@ -1,29 +1,33 @@
 #include "worker/oracle/lint_suites.h"
 
-#include <poll.h>
-#include <sys/prctl.h>
+#include <fcntl.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <cerrno>
+#include <algorithm>
 #include <chrono>
-#include <csignal>
 #include <iostream>
+#include <map>
 #include <numeric>
 #include <utility>
 #include <vector>
 
 #include "common/base/unique_fd.h"
-#include "common/suite/suite_file.h"
+#include "common/lowering/own_suite.h"
 #include "common/suite/task_shapes.h"
+#include "worker/oracle/forked_pool.h"
 #include "worker/oracle/lint.h"
+#include "worker/oracle/lint_cache.h"
+#include "worker/oracle/lint_progress.h"
 
 namespace warpsmith {
 namespace {
 
 // Of a GPU case's inputs and outputs: beyond it a CPU takes seconds for each look.
 constexpr uint64_t kMostOnCpu = 8 << 20;
+// Parallel processes share the memory limit, and each gets at least this much.
+constexpr uint64_t kMinProcessMemory = uint64_t{1} << 30;
 
 // A task with the cases to look at, as the device that they run on takes them.
 struct Look {
@@ -31,7 +35,9 @@ struct Look {
   TaskLines lines;
   Task task;
   DeviceKind device = DeviceKind::kHost;
-  std::vector<int> case_lines;  // of the cases for that device
+  std::vector<int> case_lines;    // of the cases for that device
+  size_t task_index = 0;          // It counts the tasks of all suites.
+  std::vector<std::string> keys;  // These enter the cache if the task passes.
 
   int LineOf(const TaskProblem& problem) const {
     const auto at = [&](const std::vector<int>& from) {
@@ -59,31 +65,40 @@ uint64_t BytesOfCase(const Task& task, const Case& of) {
       [](uint64_t sum, const BufferSpec& buffer) { return sum + BytesOf(buffer); });
 }
 
-// What to look at in one suite, for one kind of case.
+// What to look at in one suite.
 class Choice {
  public:
-  Choice(const std::string& path, const CheckedSuite& suite) : path_(path), suite_(suite) {}
+  // `first_task` is the number of tasks in earlier suites.
+  Choice(const std::string& path, const CheckedSuite& suite, size_t first_task, LintCache& cache)
+      : path_(path), suite_(suite), first_task_(first_task), cache_(cache) {}
 
-  // `chosen`: these alone.
-  void Add(DeviceKind cases, bool chosen, bool has_gpu, std::vector<Look>& looks) const {
+  void Add(const std::vector<DeviceKind>& kinds, bool has_gpu, std::vector<Look>& looks) {
     size_t none = 0, large = 0;
     for (size_t i = 0; i < suite_.suite.tasks.size(); ++i) {
-      Look look{path_, suite_.lines[i], suite_.suite.tasks[i], cases, {}};
-      const bool host = cases == DeviceKind::kHost;
-      look.case_lines = host ? look.lines.host_cases : look.lines.cuda_cases;
-      if (CasesOf(look.task, cases).empty()) {
-        ++none;
-        continue;
+      const Task& task = suite_.suite.tasks[i];
+      for (const DeviceKind cases : kinds) {
+        const std::string key = LintKey(task, cases);
+        Look look{path_, suite_.lines[i], task, cases, {}, first_task_ + i, {key}};
+        const bool host = cases == DeviceKind::kHost;
+        look.case_lines = host ? look.lines.host_cases : look.lines.cuda_cases;
+        none += CasesOf(task, cases).empty();
+        if (!host && !has_gpu && kinds.size() > 1 && task.cuda_cases == task.host_cases) {
+          // The host's cases stand for these. They are pending, or else they have passed.
+          if (!looks.empty() && looks.back().task_index == look.task_index)
+            looks.back().keys.push_back(key);
+          else
+            cache_.Add(key);
+          continue;
+        }
+        if (!host && !has_gpu) large += KeepSmall(look);
+        if (CasesOf(look.task, look.device).empty())
+          cache_.Add(key);
+        else if (!cache_.Contains(key))
+          looks.push_back(std::move(look));
       }
-      if (!host && !has_gpu) {
-        if (look.task.cuda_cases == look.task.host_cases) continue;  // looked at already
-        large += KeepSmall(look);
-        if (look.task.host_cases.empty()) continue;
-      }
-      looks.push_back(std::move(look));
     }
-    if (none > 0 && chosen)
-      Note(std::string("tasks without a case for device ") + ToString(cases) + ": " +
+    if (none > 0 && kinds.size() == 1)
+      Note(std::string("tasks without a case for device ") + ToString(kinds[0]) + ": " +
            std::to_string(none));
     if (large > 0) Note("gpu cases too large to run here without a GPU: " + std::to_string(large));
   }
@@ -107,16 +122,14 @@ class Choice {
 
   const std::string& path_;
   const CheckedSuite& suite_;
+  const size_t first_task_;
+  LintCache& cache_;
 };
 
 // ---- in the process that runs references
 
-// What it tells its parent: where it is, and how that look ended.
-struct Place {
-  uint32_t look = 0;
-  int32_t number = -1;  // of the case that begins; -1: none yet
-  int32_t status = -1;  // of a look that has ended
-};
+// LookAt returns this in place of an exit status if the task has warnings and no errors.
+constexpr int kOnlyWarnings = 100;
 
 int LookAt(const Look& look, OracleDevice& device, const std::function<void(size_t)>& begins) {
   const DeviceFacts& facts = device.facts();
@@ -133,117 +146,140 @@ int LookAt(const Look& look, OracleDevice& device, const std::function<void(size
     say(look.lines.task, reference.error().code, text);
     return status;
   }
-  for (const TaskProblem& problem : FindTaskProblems(look.task, *reference, device, begins))
-    say(look.LineOf(problem), problem.code, problem.text);
+  for (const TaskProblem& problem : FindTaskProblems(look.task, *reference, device, begins)) {
+    if (!problem.warning) {
+      say(look.LineOf(problem), problem.code, problem.text);
+      continue;
+    }
+    look.Say(look.LineOf(problem), "warning: " + problem.text);
+    if (status == 0) status = kOnlyWarnings;
+  }
   return status;
 }
 
-[[noreturn]] void RunLooks(const std::vector<Look>& looks, size_t first, int pipe,
-                           const LintSettings& settings) {
-  ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-  const auto tell = [&](const Place& place) {
-    if (::write(pipe, &place, sizeof place) != sizeof place) ::_exit(1);
-  };
-  std::unique_ptr<OracleDevice> device;
-  for (size_t i = first; i < looks.size(); ++i) {
-    const auto number = static_cast<uint32_t>(i);
-    tell({.look = number});
-    if (!device || device->facts().kind != looks[i].device) {
-      device.reset();
-      auto opened = settings.open(looks[i].device);
-      if (!opened) {
-        std::cerr << opened.error().message << "\n";
-        ::_exit(ExitStatus(opened.error().code));
-      }
-      device = std::move(*opened);
-      // A driver maps more than any reference takes.
-      const rlimit memory{settings.memory, settings.memory};
-      if (looks[i].device == DeviceKind::kHost) ::setrlimit(RLIMIT_DATA, &memory);
-    }
-    const int status = LookAt(looks[i], *device, [&](size_t of) {
-      tell({.look = number, .number = static_cast<int32_t>(of)});
-    });
-    tell({.look = number, .status = status});
+// Opens the device unless it is open, and ends the process if that fails.
+void OpenInChild(DeviceKind kind, const LintSettings& settings, uint64_t memory,
+                 std::unique_ptr<OracleDevice>& device) {
+  if (device && device->facts().kind == kind) return;
+  device.reset();
+  auto opened = settings.open(kind);
+  if (!opened) {
+    std::cerr << opened.error().message << "\n";
+    ::_exit(ExitStatus(opened.error().code));
   }
-  ::_exit(0);
+  device = std::move(*opened);
+  // A driver maps more than any reference takes.
+  const rlimit limit{memory, memory};
+  if (kind == DeviceKind::kHost) ::setrlimit(RLIMIT_DATA, &limit);
 }
 
 // ---- in the process that waits for it
 
+// Host cases first run in parallel and silently. A task that fails there runs again alone, with all
+// the memory, so that its messages do not depend on the number of processes. GPU cases always run
+// alone, because they are timed.
 class Watch {
  public:
-  Watch(const std::vector<Look>& looks, const LintSettings& settings)
-      : looks_(looks), settings_(settings) {}
+  Watch(const std::vector<Look>& looks, const LintSettings& settings, LintCache& cache)
+      : looks_(looks),
+        settings_(settings),
+        cache_(cache),
+        unfinished_(CountByTask(looks)),
+        tasks_(unfinished_.size()),
+        progress_(std::cerr, ::isatty(STDERR_FILENO) == 1, tasks_,
+                  std::chrono::steady_clock::now()) {}
 
   int Run() {
-    for (size_t next = 0; next < looks_.size();) next = RunFrom(next);
+    const size_t processes =
+        std::min<uint64_t>(settings_.processes, settings_.memory / kMinProcessMemory);
+    // If the parallel pass stops early, the serial pass runs the rest and reports the cause.
+    if (processes > 1) (void)RunPass(Pending(DeviceKind::kHost), processes);
+    progress_.StopRedrawing();
+    for (const DeviceKind device : {DeviceKind::kHost, DeviceKind::kCuda}) {
+      const Result<int> stopped = RunPass(Pending(device), 1);
+      if (!stopped) {
+        std::cerr << "the references cannot be run: " << stopped.error().message << "\n";
+        return ExitStatus(stopped.error().code);
+      }
+      if (*stopped != 0) return *stopped;  // The child has printed the cause.
+    }
     return status_;
   }
 
  private:
-  // The first look that is still to be made.
-  size_t RunFrom(size_t first) {
-    int ends[2];
-    if (::pipe(ends) != 0) return Fail("no pipe");
-    UniqueFd read_end(ends[0]), write_end(ends[1]);
-    std::cerr.flush();
-    const pid_t child = ::fork();
-    if (child < 0) return Fail("no process");
-    if (child == 0) {
-      read_end.Reset();
-      RunLooks(looks_, first, write_end.get(), settings_);
-    }
-    write_end.Reset();
-    Place place{.look = static_cast<uint32_t>(first)};
-    bool late = false;
-    for (Place news; !late;) {
-      pollfd ready{read_end.get(), POLLIN, 0};
-      const auto limit = std::chrono::duration_cast<std::chrono::milliseconds>(settings_.limit);
-      const int polled = ::poll(&ready, 1, static_cast<int>(limit.count()));
-      if (polled < 0 && errno == EINTR) continue;
-      late = polled == 0;
-      if (late || ::read(read_end.get(), &news, sizeof news) != sizeof news) break;
-      place = news;
-      if (news.status > 0) status_ = news.status;
-    }
-    if (late) ::kill(child, SIGKILL);
-    int ended = 0;
-    while (::waitpid(child, &ended, 0) < 0 && errno == EINTR) {
-    }
-    if (!late && WIFEXITED(ended) && WEXITSTATUS(ended) == 0) return looks_.size();
-    if (!late && WIFEXITED(ended)) {  // said why
-      status_ = WEXITSTATUS(ended);
-      return looks_.size();
-    }
-    Blame(place, late, ended);
-    return place.look + 1;
+  static std::map<size_t, int> CountByTask(const std::vector<Look>& looks) {
+    std::map<size_t, int> counts;
+    for (const Look& look : looks) ++counts[look.task_index];
+    return counts;
   }
 
-  void Blame(const Place& place, bool late, int ended) {
-    const Look& look = looks_[place.look];
+  std::vector<size_t> Pending(DeviceKind device) const {
+    std::vector<size_t> pending;
+    for (size_t i = 0; i < looks_.size(); ++i)
+      if (looks_[i].device == device && !passed_[i]) pending.push_back(i);
+    return pending;
+  }
+
+  Result<int> RunPass(const std::vector<size_t>& pending, size_t processes) {
+    const bool silent = processes > 1;
+    std::unique_ptr<OracleDevice> device;  // Each child opens its own.
+    const auto run = [&](size_t item, const BeginStep& begin_case) {
+      const Look& look = looks_[pending[item]];
+      // A timeout is not worth waiting for twice.
+      if (const auto late = timed_out_.find(pending[item]); late != timed_out_.end())
+        return Blame(look, late->second);
+      if (silent && !device) ::dup2(UniqueFd(::open("/dev/null", O_WRONLY)).get(), STDERR_FILENO);
+      OpenInChild(look.device, settings_, settings_.memory / processes, device);
+      return LookAt(look, *device, begin_case);
+    };
+    const auto ended = [&](const ItemResult& result) {
+      Ended(pending[result.item], result, silent);
+    };
+    return RunForked({pending.size(), processes, settings_.limit, run, ended});
+  }
+
+  void Ended(size_t index, const ItemResult& result, bool silent) {
+    const Look& look = looks_[index];
+    const bool returned = result.end == ItemResult::End::kReturned;
+    if (returned && result.value == 0) {
+      passed_[index] = true;
+      for (const std::string& key : look.keys) cache_.Add(key);
+    } else if (silent) {
+      if (result.end == ItemResult::End::kTimedOut) timed_out_[index] = result;
+      return;
+    } else if (!returned || result.value != kOnlyWarnings) {  // Warnings are never cached.
+      status_ = returned ? result.value : Blame(look, result);
+    }
+    if (--unfinished_[look.task_index] == 0) unfinished_.erase(look.task_index);
+    progress_.Update(tasks_ - unfinished_.size(), std::chrono::steady_clock::now());
+  }
+
+  // Reports a timeout or a crash, and returns the exit status.
+  int Blame(const Look& look, const ItemResult& result) const {
     const auto& cases = CasesOf(look.task, look.device);
-    const auto number = static_cast<size_t>(place.number);
-    const bool known = place.number >= 0 && number < cases.size();
+    const size_t number = result.step.value_or(cases.size());
+    const bool known = number < cases.size();
     const std::string where = known ? CaseLabel(cases[number]) + ": " : "";
     const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(settings_.limit).count();
-    const std::string signal = std::to_string(WIFSIGNALED(ended) ? WTERMSIG(ended) : 0);
+    const bool late = result.end == ItemResult::End::kTimedOut;
+    const std::string signal = std::to_string(result.value);
     const std::string what = late ? "its reference took more than " + std::to_string(seconds) +
                                         " s; make it finish, or the case smaller"
                                   : "its reference crashed the process that ran it (signal " +
                                         signal + "): check for unbounded recursion or memory use";
     const bool has_line = known && number < look.case_lines.size();
     look.Say(has_line ? look.case_lines[number] : look.lines.task, where + what);
-    status_ = ExitStatus(ErrorCode::kInvalidInput);
-  }
-
-  size_t Fail(const char* what) {
-    std::cerr << "the references cannot be run: " << what << "\n";
-    status_ = ExitStatus(ErrorCode::kExhausted);
-    return looks_.size();
+    return ExitStatus(ErrorCode::kInvalidInput);
   }
 
   const std::vector<Look>& looks_;
   const LintSettings& settings_;
+  LintCache& cache_;
+  std::vector<bool> passed_ = std::vector<bool>(looks_.size());
+  std::map<size_t, ItemResult> timed_out_;  // The keys are indices of `looks_`.
+  std::map<size_t, int> unfinished_;        // It counts the unfinished entries of `looks_` by task.
+  const size_t tasks_;
+  LintProgress progress_;
   int status_ = 0;
 };
 
@@ -266,22 +302,22 @@ bool HasGpu(const LintSettings& settings) {
 int LintSuites(std::span<const std::string> paths, const LintSettings& given) {
   LintSettings settings = given;
   if (settings.memory == 0) settings.memory = HalfOfMemory();
-  const bool host = settings.device != "cuda", gpu = settings.device != "host";
-  const bool has_gpu = gpu && HasGpu(settings);
+  const bool has_gpu = settings.device != "host" && HasGpu(settings);
+  LintCache cache(settings.cache);
+  size_t tasks = 0;
   std::vector<Look> looks;
   int status = 0;
   for (const std::string& path : paths) {
-    const auto suite = CheckSuiteFile(path);
+    const auto suite = CheckOwnSuite(path);
     if (!suite) {
       std::cerr << suite.error().message << "\n";
       status = ExitStatus(suite.error().code);
       continue;
     }
-    const Choice choice(path, *suite);
-    if (host) choice.Add(DeviceKind::kHost, !gpu, has_gpu, looks);
-    if (gpu) choice.Add(DeviceKind::kCuda, !host, has_gpu, looks);
+    Choice(path, *suite, tasks, cache).Add(LintedDevices(settings.device), has_gpu, looks);
+    tasks += suite->suite.tasks.size();
   }
-  const int found = Watch(looks, settings).Run();
+  const int found = Watch(looks, settings, cache).Run();
   return found != 0 ? found : status;
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <chrono>
+#include <filesystem>
 #include <functional>
 #include <memory>
 #include <span>
@@ -19,7 +20,9 @@ struct LintSettings {
   // one; else those that a CPU can do are, and the others are said to be left out.
   std::string device = "auto";
   Duration limit = std::chrono::seconds(60);  // a case
-  uint64_t memory = 0;  // bytes a reference may take on the CPU; 0: half of it
+  uint64_t memory = 0;          // bytes a reference may take on the CPU; 0: half of it
+  size_t processes = 1;         // At most this many run references on the CPU at once.
+  std::filesystem::path cache;  // This is a LintCache's file. An empty path lints every task.
   std::function<Result<std::unique_ptr<OracleDevice>>(DeviceKind)> open;
   std::function<bool()> has_gpu = [] { return false; };
 };
@@ -28,6 +31,7 @@ struct LintSettings {
 // was left out. References run in a process of their own, which is ended and replaced when one
 // takes too long or kills it, so that every task is looked at. What the suites' texts say wrongly
 // is not its business: such tasks are passed over. The exit status: that of the last problem, or 0.
+// Tasks that the cache holds are skipped. Messages have the order of the tasks.
 // Call it from a process with one thread.
 int LintSuites(std::span<const std::string> paths, const LintSettings& settings);
 

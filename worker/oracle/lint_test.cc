@@ -202,6 +202,9 @@ class SuitesOfTasks : public testing::Test {
     std::string said = testing::internal::GetCapturedStderr();
     for (size_t at = said.find(folder_); at != std::string::npos; at = said.find(folder_))
       said.erase(at, std::string(folder_).size() + 1);
+    // A slow machine also prints progress.
+    for (size_t at = said.find("linted "); at != std::string::npos; at = said.find("linted "))
+      said.erase(at, said.find('\n', at) + 1 - at);
     return {status, said};
   }
 
@@ -227,6 +230,35 @@ TEST_F(SuitesOfTasks, EveryTaskIsLookedAtWhateverTheOnesBeforeDid) {
                           HasSubstr("task s/edge: case {n: 10}: output `y`: the reference returns "
                                     "shape [9], the task declares [10]"),
                           Not(HasSubstr("s/fine"))));
+}
+
+TEST_F(SuitesOfTasks, ParallelLintPrintsTheMessagesOfASerialLint) {
+  for (int i = 0; i < 12; ++i)
+    Add("t" + std::to_string(i),
+        i % 3 == 0 ? "          return x * 0\n" : "          return x * 2\n");
+  settings_.memory = uint64_t{16} << 30;
+  const auto serial = Lint();
+  EXPECT_THAT(serial.second, AllOf(HasSubstr("s/t0: zeros"), HasSubstr("s/t9: zeros")));
+  settings_.processes = 3;
+  EXPECT_EQ(Lint(), serial);
+}
+
+TEST_F(SuitesOfTasks, OnlyTasksThatPassedAreSkippedLater) {
+  settings_.cache = std::string(folder_) + "/cache/a.passed";
+  settings_.device = "auto";
+  Add("fine", "          return x * 2\n");
+  const std::string passing = text_;
+  Add("zeros", "          return x * 0\n");
+  for (int i = 0; i < 2; ++i) EXPECT_THAT(Lint().second, HasSubstr("s/zeros: zeros would pass"));
+
+  settings_.open = [](DeviceKind) { return Fail(ErrorCode::kMissing, "a reference was run"); };
+  text_ = passing;
+  for (const char* device : {"auto", "host", "cuda"}) {
+    settings_.device = device;
+    EXPECT_EQ(Lint(), (std::pair<int, std::string>{0, ""})) << device;
+  }
+  text_.replace(text_.find("x * 2"), 5, "x * 3");
+  EXPECT_EQ(Lint(), (std::pair<int, std::string>{3, "a reference was run\n"}));
 }
 
 TEST_F(SuitesOfTasks, CasesOfAGpuAreLookedAtOnTheCpuWhereTheyAreSmall) {

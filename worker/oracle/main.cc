@@ -34,6 +34,7 @@
 #include "worker/oracle/baseline.h"
 #include "worker/oracle/compiled_baseline.h"
 #include "worker/oracle/graph_baseline.h"
+#include "worker/oracle/lint_cache.h"
 #include "worker/oracle/lint_suites.h"
 #include "worker/oracle/oracle_server.h"
 #include "worker/oracle/packages.h"
@@ -147,6 +148,8 @@ Status ListTaskPackages(const std::string& device, const std::string& architectu
 int Lint(const std::string& device, const std::vector<std::string>& suites) {
   ConfigureTorch(1);
   LintSettings settings{.device = device};
+  settings.processes = static_cast<size_t>(LaneCores());
+  settings.cache = LintCacheFile("/proc/self/exe");
   // Each process of references opens one device, and can then do no more than any oracle.
   settings.open = [&](DeviceKind kind) {
     auto opened = Open(kind, 0);

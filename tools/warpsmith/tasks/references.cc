@@ -4,10 +4,21 @@
 
 #include "common/runtime/subprocess.h"
 #include "tools/warpsmith/process/programs.h"
+#include "worker/oracle/lint_cache.h"
 
 namespace warpsmith {
 
 bool CanRunReferences() { return OwnProgram("warpsmith-oracle").has_value(); }
+
+bool PassedLintEarlier(const std::vector<const Task*>& tasks, const std::string& device) {
+  const auto oracle = OwnProgram("warpsmith-oracle");
+  if (!oracle) return false;
+  const LintCache cache(LintCacheFile(*oracle));
+  for (const DeviceKind cases : LintedDevices(device))
+    for (const Task* task : tasks)
+      if (!cache.Contains(LintKey(*task, cases))) return false;
+  return true;
+}
 
 // They run where libtorch is: in the oracle's program, which prints what it finds and limits the
 // time of each.

@@ -5,11 +5,17 @@
 #include <vector>
 
 #include "common/base/result.h"
+#include "common/model/task.h"
 
 namespace warpsmith {
 
 // A build without libtorch cannot.
 bool CanRunReferences();
+
+// Returns whether the lint cache holds every one of the tasks, so that RunReferences would have
+// nothing to run. This saves loading libtorch and parsing the suites again.
+[[nodiscard]] bool PassedLintEarlier(const std::vector<const Task*>& tasks,
+                                     const std::string& device);
 
 // The exit status: 0, or that of the last problem; each was printed to standard error. `device`:
 // whose cases: auto, host or cuda.
