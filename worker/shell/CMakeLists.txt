@@ -1,12 +1,12 @@
 # Compilers and lanes: what `warpsmith eval` and the worker judge candidates with.
 warpsmith_library(process_evaluator
   SRCS baseline_builder.cc compile_cache.cc compiled.cc compiler_identity.cc compiler_pool.cc cores.cc lane.cc measuring_clock.cc
-       process_evaluator.cc runner_child.cc
+       process_evaluator.cc runner_child.cc task_quarantine.cc
   DEPS device judgement suite wire frames runtime model base)
 set(inductor_script ${PROJECT_BINARY_DIR}/share/warpsmith/inductor/compile.py)
 add_custom_command(OUTPUT ${inductor_script}
-  COMMAND ${CMAKE_COMMAND} -E copy ${PROJECT_SOURCE_DIR}/tools/inductor/compile.py ${inductor_script}
-  DEPENDS ${PROJECT_SOURCE_DIR}/tools/inductor/compile.py)
+  COMMAND ${CMAKE_COMMAND} -E copy ${PROJECT_SOURCE_DIR}/python/src/warpsmith/baselines/compile.py ${inductor_script}
+  DEPENDS ${PROJECT_SOURCE_DIR}/python/src/warpsmith/baselines/compile.py)
 add_custom_target(inductor_files ALL DEPENDS ${inductor_script})
 add_dependencies(warpsmith_process_evaluator inductor_files)
 warpsmith_program(worker_fake_child SRCS testing/fake_child.cc DEPS wire frames runtime)

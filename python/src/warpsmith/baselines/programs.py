@@ -1,10 +1,13 @@
-"""The programs of this tree's newest build, or of the bundle that this file lies in."""
+"""The programs of this tree's newest build, of the bundle that this file lies in, or else on PATH."""
 import json
 import pathlib
+import shutil
 import subprocess
 import sys
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+HERE = pathlib.Path(__file__).resolve().parent
+# A bundle has this file in tools/, and the source tree has it in python/src/warpsmith/baselines/.
+ROOT = HERE.parent if (HERE.parent / "exec").exists() else HERE.parent.parent.parent.parent
 
 
 def command(name):
@@ -12,6 +15,8 @@ def command(name):
     if (ROOT / "exec").exists():
         return [str(ROOT / "exec"), name]
     built = sorted(ROOT.glob(f"build/*/bin/{name}"), key=lambda path: path.stat().st_mtime)
+    if not built and shutil.which(name):
+        return [name]
     if not built:
         sys.exit(f"no {name} is built: run cmake --preset release && cmake --build --preset release")
     return [str(built[-1])]

@@ -1,0 +1,96 @@
+#!/usr/bin/env python3
+"""Compiles the references of suites, so that confirmations also time candidates against torch.compile.
+
+    tools/baselines suites/starter.yaml                   into ./baselines, for this machine's GPU, else its CPU
+    tools/baselines --device host -o DIR SUITE...         for the host device
+    warpsmith eval SUITE TASK FILE --depth confirm --baselines DIR
+
+Builds one AOTInductor package per timed case, in parallel. Existing packages are kept, so a
+second call does nothing; DIR can be copied to machines with the same PyTorch and the same kind of device.
+A failed build is listed with its log, and the others continue. It needs a python3 with PyTorch: the one from
+tools/setup is enough for CPUs, and a GPU needs a complete PyTorch installation.
+"""
+import argparse
+import concurrent.futures
+import difflib
+import json
+import os
+import pathlib
+import subprocess
+import sys
+
+HERE = pathlib.Path(__file__).resolve().parent
+sys.path.insert(0, str(HERE))
+import programs  # noqa: E402
+
+LIMIT_S = 1800  # a package; a search for the best kernel takes a minute or two
+
+
+def python():
+    own = pathlib.Path(os.environ.get("WARPSMITH_VENV", programs.ROOT / ".venv")) / "bin" / "python3"
+    return str(own) if own.exists() else "python3"
+
+
+def require_torch(interpreter):
+    found = subprocess.run([interpreter, "-c", "import importlib.util as u; u.find_spec('torch').origin"],
+                           capture_output=True)
+    if found.returncode != 0:
+        sys.exit(f"baselines: {interpreter} has no PyTorch: run tools/setup, or name another (--python)")
+
+
+def compile_one(order, folder, interpreter):
+    """Why it failed; nothing: it is there."""
+    log = folder.with_suffix(".log")
+    folder.parent.mkdir(parents=True, exist_ok=True)
+    with open(log, "w") as out:
+        try:
+            done = subprocess.run([interpreter, HERE / "compile.py", folder],
+                                  input=json.dumps(order), text=True, stdout=out, stderr=out, timeout=LIMIT_S)
+        except subprocess.TimeoutExpired:
+            return f"not done after {LIMIT_S} s ({log})"
+    if done.returncode == 0:
+        log.unlink()
+        return None
+    lines = [line for line in log.read_text(errors="replace").splitlines() if line.strip()]
+    return f"{lines[-1] if lines else f'ended by {done.returncode}'} ({log})"
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("suites", nargs="+", metavar="SUITE")
+    parser.add_argument("-o", "--output", default="baselines", type=pathlib.Path, metavar="DIR")
+    parser.add_argument("--device", default="auto", choices=["auto", "cuda", "host"])
+    parser.add_argument("--task", action="append", help="compile only this task; may be repeated")
+    parser.add_argument("--jobs", type=int, default=min(16, os.cpu_count() or 1), help="parallel builds")
+    parser.add_argument("--python", default=python(), help="Python with the PyTorch that the oracle loads")
+    given = parser.parse_args()
+
+    wanted = {}
+    orders = programs.orders(given.device, given.suites)
+    for order in orders:
+        if not given.task or {order["task"], order["task"].split("/")[-1]} & set(given.task):
+            wanted.setdefault(given.output.absolute() / order["folder"], order)
+    if not wanted:
+        names = {order["task"].split("/")[-1] for order in orders}
+        near = [name for task in given.task or [] for name in difflib.get_close_matches(task.split("/")[-1], names)]
+        sys.exit("baselines: no case to compile: does the suite have such a task, with cases for this device?"
+                 + (f" Did you mean {' or '.join(near)}?" if near else ""))
+    missing = {folder: order for folder, order in wanted.items() if not folder.exists()}
+    print(f"{len(wanted)} packages, {len(missing)} to make", flush=True)
+    if not missing:
+        return 0
+    require_torch(given.python)
+    failed = 0
+    with concurrent.futures.ThreadPoolExecutor(max(1, given.jobs)) as pool:
+        begun = {pool.submit(compile_one, order, folder, given.python): order for folder, order in missing.items()}
+        for done in concurrent.futures.as_completed(begun):
+            order, why = begun[done], done.result()
+            failed += why is not None
+            print(f"{order['task']}, {order['case']}: {'made' if why is None else 'FAILED: ' + why}", flush=True)
+    if failed:
+        print(f"{failed} of {len(missing)} failed; the others are in {given.output}", file=sys.stderr)
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
