@@ -39,6 +39,13 @@ if(TARGET warpsmith)
     LABELS full TIMEOUT 1200 SKIP_RETURN_CODE 77 RUN_SERIAL TRUE)
 endif()
 
+if(WARPSMITH_TORCH)
+  add_test(NAME benchmark.tasks
+           COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/tasks/run --tasks 120 --repetitions 1
+                   --bin $<TARGET_FILE_DIR:warpsmith>)
+  set_tests_properties(benchmark.tasks PROPERTIES TIMEOUT 600 LABELS benchmark)
+endif()
+
 warpsmith_program(fleet_simulation
   SRCS scaling/fleet_simulation.cc
   DEPS benchmark_fixtures coordinator_core worker_jobs wire fmt::fmt nlohmann_json::nlohmann_json)

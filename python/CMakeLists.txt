@@ -24,3 +24,13 @@ add_custom_command(OUTPUT ${installed}/__main__.py
   DEPENDS ${importer} ${headers} ${package}/kernels.py)
 add_custom_target(importer_scripts ALL DEPENDS ${installed}/__main__.py)
 add_dependencies(warpsmith importer_scripts)
+
+# The command writes its HTML pages with the same copy of the package. They need only NumPy.
+set(folder ${CMAKE_BINARY_DIR}/share/warpsmith/python/warpsmith/report)
+file(GLOB report CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/warpsmith/report/*.py)
+add_custom_command(OUTPUT ${folder}/runs.py
+  COMMAND ${CMAKE_COMMAND} -E make_directory ${folder}
+  COMMAND ${CMAKE_COMMAND} -E copy ${report} ${folder}
+  DEPENDS ${report})
+add_custom_target(report_script ALL DEPENDS ${folder}/runs.py)
+add_dependencies(warpsmith report_script)

@@ -1,3 +1,2 @@
 add_subdirectory(warpsmith)
-add_subdirectory(report)
 add_subdirectory(kernelbench)

@@ -88,13 +88,29 @@ Status ChooseBest(Database& db, RunId run, std::vector<Finalist> finalists, Best
                 "task = ? AND outcome = 'correct' ORDER BY speedup DESC, ord LIMIT ? OFFSET ?",
                 offer, run.value(), best.task.value(), count, from));
   }
-  return db.Each(
-      "SELECT count(*) FROM evaluations WHERE run = ? AND ord <= ?",
-      [&](const Row& row) -> Status {
-        best.number = row.Id(0);
-        return {};
-      },
-      run.value(), best.number);
+  return {};
+}
+
+// Replaces each row's `number`, which ChooseBest leaves as the store's `ord`, with its number in
+// the run. The ranges between the rows are counted, so the run's evaluations are read only once.
+Status NumberWithinRun(Database& db, RunId run, std::vector<BestRow>& rows) {
+  std::multimap<uint64_t, BestRow*> by_ord;
+  for (BestRow& row : rows)
+    if (row.number > 0) by_ord.emplace(row.number, &row);
+  uint64_t counted_to = 0, number = 0;
+  const auto add = [&](const Row& row) -> Status {
+    number += row.Id(0);
+    return {};
+  };
+  for (const auto& [ord, row] : by_ord) {
+    RETURN_IF_ERROR(
+        db.Each("SELECT count(*) FROM evaluations INDEXED BY evaluations_in_order "
+                "WHERE run = ? AND ord > ? AND ord <= ?",
+                add, run.value(), counted_to, ord));
+    counted_to = ord;
+    row->number = number;
+  }
+  return {};
 }
 
 Result<ClientReply> Best(Database& db, RunId run) {
@@ -113,11 +129,14 @@ Result<ClientReply> Best(Database& db, RunId run) {
   RETURN_IF_ERROR(
       UnlessBroken(ReadSpec(db, run).map([&](RunSpec read) { spec = std::move(read); })));
   BestTable table{run, {}};
+  for (const Task* task : AllTasks(spec))
+    if (const auto row = rows.find(task->id.value()); row != rows.end())
+      row->second.starter = task->starter;
   for (auto& [task, best] : rows) {
-    if (const Task* of = FindTask(spec, best.task)) best.starter = of->starter;
     RETURN_IF_ERROR(ChooseBest(db, run, std::move(finalists[best.task]), best));
     table.rows.push_back(std::move(best));
   }
+  RETURN_IF_ERROR(NumberWithinRun(db, run, table.rows));
   return table;
 }
 

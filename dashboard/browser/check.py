@@ -69,6 +69,9 @@ def main():
         done = house.command(binaries, "report", "1", "2", "-o", str(report))
         assert done.returncode == 0, done.stderr
         look(report.as_uri(), "report", pictures)
+        done = house.command(binaries, "leaderboard", "--html", str(report))
+        assert done.returncode == 0, done.stderr
+        look(report.as_uri(), "leaderboard", pictures)
 
         (house.house / "tokens").write_text(TOKENS)
         look(house.gateway("gateway-2", "--tokens", str(house.house / "tokens")), "token", pictures, "reader" * 6, "operator" * 6)

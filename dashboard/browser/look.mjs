@@ -2,7 +2,7 @@
 //
 //   node look.mjs ADDRESS STATE FOLDER [READER-TOKEN OPERATOR-TOKEN]
 //
-// STATE: empty, busy, broken, or token: what the cluster is in, and so what the pages must say; report: ADDRESS is a file.
+// STATE: empty, busy, broken, or token: what the cluster is in, and so what the pages must say; report or leaderboard: ADDRESS is a file.
 import assert from "node:assert/strict";
 import { inspect, launch, open } from "./chromium.mjs";
 
@@ -130,7 +130,8 @@ async function report() {
       await page.screenshot({ path: `${folder}/report-${name}-${size}.png` });
     };
     await page.goto(address);
-    await sees(/offline report[^]*random search/, "summary");
+    await sees(/offline report[^]*random search[^]*Fraction correct[^]*Mean reward by task[^]*Entropy[^]*Outcomes/, "summary");
+    assert.ok((await page.locator("#summary canvas").count()) >= 12);
     await page.getByRole("link", { name: "turn by turn" }).last().click();
     await sees(/Run 2[^]*Entropy[^]*Mean reward[^]*newest first/, "run");
     assert.equal(await page.getByRole("button", { name: "Cancel run" }).count(), 0);
@@ -146,6 +147,19 @@ async function report() {
     assert.deepEqual(page.said, []);
     await page.context().close();
   }
+}
+
+async function savedLeaderboards() {
+  const page = await open(browser, "laptop", "light");
+  page.on("request", (request) => /^(file|data):/.test(request.url()) || page.said.push(request.url()));
+  await page.goto(address);
+  await page.getByRole("link", { name: /^starter\// }).first().click();
+  await page.getByText("Measurements and source").first().click();
+  await until(page, /offline report[^]*run 1 \(random\)[^]*Candidate µs[^]*__global__/);
+  await inspect(page, "leaderboard");
+  await page.screenshot({ path: `${folder}/report-leaderboard.png` });
+  assert.deepEqual(page.said, []);
+  await page.context().close();
 }
 
 // What only GPUs give is put into the answers about simulated devices.
@@ -263,6 +277,7 @@ async function sources() {
 try {
   if (state === "token") await tokens();
   else if (state === "report") await report();
+  else if (state === "leaderboard") await savedLeaderboards();
   else await looks();
   if (state === "busy") await keyboard();
   if (state === "busy") await gpus();

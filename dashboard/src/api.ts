@@ -1,6 +1,6 @@
 // Questions to the gateway, and what is followed while somebody looks.
 import { useEffect, useRef, useState } from "preact/hooks";
-import { saved, savedAnswer } from "./saved";
+import { saved, savedAnswer, savedBoards, savedLeaderboard } from "./saved";
 
 export class Problem extends Error {
   constructor(
@@ -36,7 +36,7 @@ async function request(path: string, how: RequestInit, more: Record<string, stri
 
 async function ask<T>(path: string, signal: AbortSignal): Promise<T> {
   if (!saved) return (await request(path, { signal })).json();
-  const answer = savedAnswer(saved, path);
+  const answer = savedBoards ? savedLeaderboard(savedBoards, path) : savedAnswer(saved, path);
   if (answer) return answer as T;
   throw new Problem(404, "This episode is not in the report", "A report holds the newest episodes and those of the best kernels. The live dashboard has all of them.");
 }

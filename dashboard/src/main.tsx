@@ -8,12 +8,13 @@ import { clock } from "./format";
 import { Episode } from "./pages/episode";
 import { Leaderboards, TaskBoard } from "./pages/leaderboards";
 import { Overview } from "./pages/overview";
+import { ReportSummary } from "./pages/report";
 import { Run } from "./pages/run";
 import { Runs } from "./pages/runs";
 import { Workers } from "./pages/workers";
 import { Page, ProblemNote, TokenForm } from "./parts";
 import type { ClusterStatus, RunStatus } from "./records";
-import { saved } from "./saved";
+import { saved, savedBoards, type SavedRun } from "./saved";
 import "./style.css";
 
 const kMostSamples = 900; // half an hour
@@ -80,18 +81,22 @@ function pageOfRuns(runs: RunStatus[], rest: string[]) {
 }
 
 // `summary`: what the file shows without scripts.
-function Report({ runs, summary }: { runs: RunStatus[]; summary: Element }) {
+function Report({ runs, summary }: { runs: SavedRun[]; summary: Element }) {
   const [name = "", ...rest] = useAddress();
   return (
     <>
       <Header pages={{ "": "Summary", runs: "Runs" }} at={name} state="offline report" />
-      {name === "runs" ? (
-        pageOfRuns(runs, rest)
-      ) : (
-        <Page title="Report">
-          <div ref={(place) => place?.append(summary)} />
-        </Page>
-      )}
+      {name === "runs" ? pageOfRuns(runs.map((run) => run.status), rest) : <ReportSummary runs={runs} summary={summary} />}
+    </>
+  );
+}
+
+function SavedLeaderboards() {
+  const task = useAddress().slice(1).join("/");
+  return (
+    <>
+      <Header pages={{ leaderboards: "Leaderboards" }} at="leaderboards" state="offline report" />
+      {task ? <TaskBoard key={task} task={task} /> : <Leaderboards />}
     </>
   );
 }
@@ -142,6 +147,6 @@ function App() {
   );
 }
 
-const whole = saved ? <Report runs={saved.map((run) => run.status)} summary={document.getElementById("summary")!} /> : <App />;
+const whole = savedBoards ? <SavedLeaderboards /> : saved ? <Report runs={saved} summary={document.getElementById("summary")!} /> : <App />;
 document.body.replaceChildren();
 render(whole, document.body);

@@ -97,6 +97,18 @@ export function Table<Row>(props: {
   );
 }
 
+// A search field for long lists of tasks. `onChange` gets the text in lower case, and `children` describe the matches.
+export function TaskFilter({ onChange, children }: { onChange: (filter: string) => void; children: ComponentChildren }) {
+  return (
+    <div class="tools filter">
+      <label>
+        Find a task <input type="search" onInput={(event) => onChange(event.currentTarget.value.trim().toLowerCase())} />
+      </label>
+      <span class="soft">{children}</span>
+    </div>
+  );
+}
+
 // What stands between backticks is to be typed.
 const withCode = (text: string) => text.split("`").map((part, i) => (i % 2 ? <code key={i}>{part}</code> : part));
 

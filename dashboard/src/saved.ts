@@ -1,6 +1,6 @@
-// A report is this page in one file, with the runs that it is about inside (tools/report/one_file.py). They answer in
+// A report is this page in one file, with the runs that it is about inside (warpsmith.report.one_file). They answer in
 // a gateway's place.
-import type { BestRow, EvaluationPoint, RunStatus, Step, TrainingHistory } from "./records";
+import type { BestRow, Board, EvaluationPoint, RunStatus, Step, TrainingHistory } from "./records";
 
 export interface SavedRun extends TrainingHistory {
   status: RunStatus;
@@ -11,6 +11,15 @@ export interface SavedRun extends TrainingHistory {
 
 // Null: a gateway serves this page.
 export const saved: SavedRun[] | null = JSON.parse(globalThis.document?.getElementById("saved")?.textContent ?? "null");
+
+// It is null unless `warpsmith leaderboard --html` wrote this page.
+export const savedBoards: Board[] | null = JSON.parse(globalThis.document?.getElementById("saved-boards")?.textContent ?? "null");
+
+// Answers a request for `v1/leaderboard`.
+export function savedLeaderboard(boards: Board[], path: string) {
+  const task = new URLSearchParams(path.split("?")[1]).get("task");
+  return { boards: boards.filter((board) => !task || board.task.id === task), left_out: 0 };
+}
 
 // Undefined: that was not saved.
 export function savedAnswer(runs: SavedRun[], path: string): object | undefined {

@@ -46,7 +46,7 @@ function Legend({ runs, remove }: { runs: RunStatus[]; remove: (run: number) => 
   );
 }
 
-function Charts({ runs, histories, smoothing }: { runs: RunStatus[]; histories: (TrainingHistory | undefined)[]; smoothing: number }) {
+export function Charts({ runs, histories, smoothing }: { runs: RunStatus[]; histories: (TrainingHistory | undefined)[]; smoothing: number }) {
   const { steps, reports } = alignSteps(histories.map((history) => history?.steps ?? []));
   if (steps.length === 0) return <p class="empty">{histories[0] ? "This run has no training steps." : "Loading …"}</p>;
   return (

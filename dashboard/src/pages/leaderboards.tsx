@@ -4,6 +4,7 @@ import { Evidence } from "../evidence";
 import { fixed, moment, speedup } from "../format";
 import { type Column, Page, ProblemNote, Table } from "../parts";
 import type { Board, RankedKernel } from "../records";
+import { saved } from "../saved";
 import { Source } from "../source";
 
 interface Answer {
@@ -13,11 +14,17 @@ interface Answer {
 
 const nameOf = (board: Board) => [board.device || board.kind, board.toolkit].filter(Boolean).join(", ");
 
+// The board that changed last comes first, so a later board of the same task and device belongs to an earlier definition.
+function titleOf(board: Board, boards: Board[]) {
+  const newest = boards.find((other) => other.task.id === board.task.id && nameOf(other) === nameOf(board));
+  return nameOf(board) + (newest === board ? "" : " (an earlier definition)");
+}
+
 function authorOf(kernel: RankedKernel) {
   const policy = [kernel.policy.kind, kernel.policy.settings["model"]].filter(Boolean).join(" ");
   return (
     <>
-      {kernel.run > 0 ? <a href={`#/runs/${kernel.run}`}>{kernel.run_name}</a> : "direct submission"}
+      {kernel.run === 0 ? "direct submission" : saved ? `run ${kernel.run} (${kernel.run_name})` : <a href={`#/runs/${kernel.run}`}>{kernel.run_name}</a>}
       {policy && `, ${policy}`}
       {kernel.tenant !== "default" && kernel.tenant && `, ${kernel.tenant}`}
     </>
@@ -49,7 +56,7 @@ export function Leaderboards() {
           caption="Fastest confirmed kernel per task"
           columns={[
             { head: "Task", cell: (board: Board) => <a href={`#/leaderboards/${board.task.id}`}>{board.task.id}</a> },
-            { head: "Device and toolkit", cell: nameOf },
+            { head: "Device and toolkit", cell: (board: Board) => titleOf(board, rows) },
             ...kKernels.map((column) => ({ ...column, cell: (board: Board) => column.cell(board.kernels[0]!) })),
           ]}
           rows={rows}
@@ -57,7 +64,7 @@ export function Leaderboards() {
           empty={kEmpty}
         />
       )}
-      <p class="soft">Speed-ups are over eager PyTorch, as the geometric mean of a task's timed cases. Each device and toolkit has its own ranking.</p>
+      <p class="soft">Speed-ups are over eager PyTorch, as the geometric mean of a task's timed cases. Each device and toolkit has its own ranking. Kernels whose 95 % intervals overlap share a rank.</p>
     </Page>
   );
 }
@@ -73,12 +80,21 @@ export function TaskBoard({ task }: { task: string }) {
       {boards.map((board, place) => (
         <section key={place}>
           <Table
-            caption={nameOf(board)}
+            caption={titleOf(board, boards)}
             columns={[{ head: "Rank", number: true, cell: (kernel) => kernel.rank }, ...kKernels, { head: "Record", cell: (kernel) => kernel.record && "fastest when submitted" }]}
             rows={board.kernels}
             keyOf={(kernel) => kernel.evaluation.device.index + kernel.candidate}
             empty={kEmpty}
           />
+          {board.kernels.filter((kernel) => kernel.record).length > 1 && (
+            <Table
+              caption={`Record history on ${titleOf(board, boards)}`}
+              columns={kKernels}
+              rows={board.kernels.filter((kernel) => kernel.record).sort((a, b) => a.confirmed_at_ms - b.confirmed_at_ms)}
+              keyOf={(kernel) => kernel.candidate}
+              empty=""
+            />
+          )}
           {board.kernels.map((kernel, i) => (
             <details key={i}>
               <summary>

@@ -6,13 +6,14 @@ import { count, duration, figure, fixed, moment, percent, speedup, words } from 
 import { isUsual } from "../fleet";
 import { headlineOf } from "../headline";
 import { History, summaryOf, type TaskSummary } from "../learning";
-import { Act, type Column, Figures, Mix, MixLegend, Page, ProblemNote, Progress, Table, Troubles } from "../parts";
+import { Act, type Column, Figures, Mix, MixLegend, Page, ProblemNote, Progress, Table, TaskFilter, Troubles } from "../parts";
 import type { BestRow, EvaluationPoint, RunStatus } from "../records";
 import { saved } from "../saved";
 import { Training } from "../training_charts";
 import { headlineNote, isLive, stateOf } from "./runs";
 
 const kPage = 50; // evaluations that are listed at once
+const kMaxTaskLines = 40; // A run with more tasks gets a search field instead of a line for each task.
 const kAtOnce = 10_000; // that travel together: a browser reads them without a hitch
 
 const kWaitTitles: Record<string, string> = { cap: "job limit", refused: "rejected by workers", silent: "unresponsive workers" };
@@ -78,12 +79,15 @@ function Evaluations({ run, list, task }: { run: string; list: Growing<History>;
 function Learning({ run, list, best }: { run: string; list: Growing<History>; best: Look<{ rows: BestRow[] }> }) {
   const history = list.kept;
   const [chosen, choose] = useState("");
+  const [filter, setFilter] = useState("");
   const curve = useMemo(() => history.means(), [list]);
   const all = [...curve.tasks.values()].flat().filter((value) => value !== null);
-  const low = Math.min(...all);
-  const high = Math.max(...all);
+  const low = all.reduce((a, b) => Math.min(a, b), Infinity);
+  const high = all.reduce((a, b) => Math.max(a, b), -Infinity);
   const rows = best.value?.rows ?? [];
   const tasks = useMemo(() => rows.map(summaryOf), [best.value]);
+  const many = tasks.length > kMaxTaskLines;
+  const matching = tasks.filter(({ task }) => task.toLowerCase().includes(filter));
   const rowOf = (task: string) => rows.find((row) => row.task === task);
   const confirmed = (task: string) => {
     const outcome = rowOf(task)?.confirmation?.outcome;
@@ -120,7 +124,7 @@ function Learning({ run, list, best }: { run: string; list: Growing<History>; be
           unit={`${history.size} evaluations per point`}
           x={curve.x}
           lines={[
-            ...[...curve.tasks].filter(([task]) => task !== chosen).map(([name, values]) => ({ name, values, tone: "faint" as const })),
+            ...[...curve.tasks].filter(([task]) => !many && task !== chosen).map(([name, values]) => ({ name, values, tone: "faint" as const })),
             { name: "all tasks", values: curve.all, tone: chosen ? "second" : "main" },
             ...(chosen ? [{ name: chosen, values: curve.tasks.get(chosen) ?? [], tone: "main" as const }] : []),
           ]}
@@ -130,13 +134,14 @@ function Learning({ run, list, best }: { run: string; list: Growing<History>; be
       )}
       <div class="beside">
         <div>
+          {many && <TaskFilter onChange={setFilter}>{count(matching.length)} tasks</TaskFilter>}
           <Table
             caption="Tasks"
             columns={columns}
-            rows={tasks}
+            rows={matching}
             keyOf={({ task }) => task}
             marked={({ task }) => task === chosen}
-            empty={best.value ? "No evaluations yet." : "Loading …"}
+            empty={filter ? "No task matches." : best.value ? "No evaluations yet." : "Loading …"}
           />
           {tasks.length > 0 && <MixLegend />}
         </div>

@@ -97,9 +97,9 @@ void Programs(Findings* findings) {
     findings->Good("linker", FirstLineOf(*mold, "--version"));
   else
     findings->Lacks("linker", "no mold: candidates of the host device link more slowly", false);
-  const auto python = PythonWithPictures();
+  const auto python = PythonWithNumpy();
   if (python)
-    findings->Good("report", *python + " with matplotlib");
+    findings->Good("report", *python + " with NumPy");
   else
     findings->Lacks("report", python.error().message, false);
 }

@@ -67,9 +67,7 @@ Result<std::string> PythonWith(const std::string& what, const std::vector<std::s
 
 }  // namespace
 
-Result<std::string> PythonWithPictures() {
-  return PythonWith("matplotlib", {"matplotlib", "numpy"});
-}
+Result<std::string> PythonWithNumpy() { return PythonWith("NumPy", {"numpy"}); }
 
 Result<std::string> PythonWithTorch() { return PythonWith("PyTorch", {"torch"}); }
 

@@ -1,17 +1,20 @@
-// warpsmith report and leaderboard: what runs found, also as HTML pages. These are made by the
-// scripts in tools/report from what the coordinator tells; the commands fetch and hand over.
+// warpsmith report and leaderboard: what runs found, also as HTML pages. The commands fetch the
+// data, and the package warpsmith.report embeds it in the dashboard, which draws it.
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <cstdlib>
 #include <filesystem>
 #include <set>
+#include <tuple>
 
 #include "common/client/client.h"
 #include "common/client/json.h"
+#include "common/model/outcome.h"
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
 #include "common/runtime/subprocess.h"
+#include "common/suite/task_names.h"
 #include "common/wire/json.h"
 #include "tools/warpsmith/commands.h"
 #include "tools/warpsmith/process/programs.h"
@@ -23,6 +26,10 @@ namespace {
 constexpr Duration kFetchLimit = std::chrono::seconds(60);
 constexpr Duration kDrawLimit = std::chrono::minutes(5);
 constexpr size_t kEpisodeBytes = 8 << 20;  // of a run in its report, which should fit in a mail
+// A large run's figures already take megabytes, so its report holds few episodes. The summary lists
+// the same number of kernels (warpsmith/report/trimming.py).
+constexpr size_t kMaxListedTasks = 100;
+constexpr size_t kMaxEpisodesOfLargeRun = 200;
 
 Result<std::vector<RunId>> ChosenRuns(Client& client, const std::vector<uint64_t>& named) {
   std::vector<RunId> runs;
@@ -58,8 +65,19 @@ std::vector<TrajectoryId> EpisodesByInterest(const History& history, const BestT
     const TrajectoryId id{best.run, point.group, point.episode};
     if (seen.insert(id).second) episodes.push_back(id);
   };
-  for (const BestRow& row : best.rows) add(row.number);
+  // Confirmed kernels rank above screened ones, as in the summary.
+  std::vector<std::tuple<bool, double, uint64_t>> kernels;
+  for (const BestRow& row : best.rows) {
+    const double speedup =
+        SpeedupOf((row.confirmation ? *row.confirmation : row.evaluation).outcome);
+    kernels.emplace_back(row.confirmation && speedup > 0, speedup, row.number);
+  }
+  std::ranges::sort(kernels, std::greater());
+  kernels.resize(std::min(kernels.size(), kMaxListedTasks));
+  for (const auto& [confirmed, speedup, number] : kernels) add(number);
   for (uint64_t number = history.evaluations.size(); number > 0; --number) add(number);
+  if (best.rows.size() > kMaxListedTasks)
+    episodes.resize(std::min(episodes.size(), kMaxEpisodesOfLargeRun));
   return episodes;
 }
 
@@ -83,15 +101,21 @@ Result<Json> FetchEpisodes(Client& client, const std::vector<TrajectoryId>& want
 }
 
 // The exit status. `texts`: a file of JSON each.
-Result<int> DrawPage(const std::string& script, const std::string& output,
+Result<int> DrawPage(const std::string& module, const std::string& output,
                      const std::vector<std::string>& texts) {
-  ASSIGN_OR_RETURN(const auto python, PythonWithPictures());
+  ASSIGN_OR_RETURN(const auto python, PythonWithNumpy());
   ASSIGN_OR_RETURN(const auto scratch, TempDirectory::Make("warpsmith-report"));
   SubprocessOptions draw;
-  draw.argv = {python, (ShareDirectory() / "report" / script).string(), "-o", output};
+  draw.argv = {python, "-m" + module, "-o", output};
+  std::string packages = ShareDirectory() / "python";
+  if (const char* inherited = std::getenv("PYTHONPATH"); inherited && *inherited)
+    packages += std::string(":") + inherited;
+  // PYTHONSAFEPATH keeps files in the user's folder from hiding Python's modules.
+  draw.env = {
+      {"PYTHONPATH", packages}, {"PYTHONSAFEPATH", "1"}, {"WARPSMITH_SHARE", ShareDirectory()}};
   for (const std::string& text : texts) {
     const auto path = scratch.path() / fmt::format("{}.json", draw.argv.size());
-    RETURN_IF_ERROR(WriteFileAtomically(path, text));
+    RETURN_IF_ERROR(WriteFileAtomically(path, text, Sync::kNo));
     draw.argv.push_back(path.string());
   }
   ASSIGN_OR_RETURN(auto child, Subprocess::Start(draw));
@@ -109,6 +133,16 @@ Result<int> DrawPage(const std::string& script, const std::string& output,
   return 0;
 }
 
+// A task without a board may be correctly named, so this is a hint and not an error.
+void SuggestBoards(Client& client, const std::string& task) {
+  const auto all = client.Ask<Leaderboard>(GetLeaderboard{}, kFetchLimit);
+  if (!all) return;
+  std::vector<std::string_view> ids;
+  for (const Board& board : all->boards) ids.emplace_back(board.task.id.value());
+  if (!NearestTasks(task, ids).empty())
+    fmt::print(stderr, "{} has no leaderboard; {}\n", task, SuggestTasks(task, ids));
+}
+
 }  // namespace
 
 Result<int> RunReport(const ReportOptions& options) {
@@ -121,7 +155,7 @@ Result<int> RunReport(const ReportOptions& options) {
     ASSIGN_OR_RETURN(Json episodes, FetchEpisodes(client, EpisodesByInterest(history, best)));
     texts.push_back(RunJson(history, best, std::move(episodes)));
   }
-  return DrawPage("report.py", options.output, texts);
+  return DrawPage("warpsmith.report.runs", options.output, texts);
 }
 
 Result<int> RunLeaderboard(const LeaderboardOptions& options) {
@@ -130,6 +164,7 @@ Result<int> RunLeaderboard(const LeaderboardOptions& options) {
   std::ranges::stable_sort(found.boards, {}, [](const Board& board) { return board.task.id; });
   RETURN_IF_ERROR(WriteStdout(options.json ? JsonLine(ToJson(found)) + "\n"
                                            : ShowLeaderboard(found, !options.task.empty())));
+  if (found.boards.empty() && !options.task.empty()) SuggestBoards(client, options.task);
   if (options.html.empty()) return 0;
   // With all kernels, which are too much for one message.
   std::set<TaskId> tasks;
@@ -140,7 +175,7 @@ Result<int> RunLeaderboard(const LeaderboardOptions& options) {
                      client.Ask<Leaderboard>(GetLeaderboard{task.value()}, kFetchLimit));
     texts.push_back(JsonLine(ToJson(whole)));
   }
-  return DrawPage("leaderboard.py", options.html, texts);
+  return DrawPage("warpsmith.report.leaderboard", options.html, texts);
 }
 
 }  // namespace warpsmith

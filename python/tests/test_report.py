@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """The page must say what the figures say: made-up runs whose truth is known."""
 import json
-import math
+import os
 import pathlib
 import random
 import re
@@ -9,13 +8,13 @@ import subprocess
 import sys
 import tempfile
 import unittest
-import unittest.mock
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE))
-import leaderboard  # noqa: E402
-import one_file  # noqa: E402
-import report  # noqa: E402
+import numpy as np
+
+from warpsmith.report import one_file, resampling, trimming
+from warpsmith.report import runs as report
+
+REPORT = [sys.executable, "-m", "warpsmith.report.runs"]
 
 
 def made_up(number, policy, mean, device="host", evaluations=240, budget=240, seed=1):
@@ -133,20 +132,20 @@ class Page(unittest.TestCase):
             for i, run in enumerate(runs):
                 paths.append(folder / f"{i}.json")
                 paths[-1].write_text(json.dumps(run))
-            done = subprocess.run([sys.executable, HERE / "report.py", "-o", folder / "out.html", *paths],
+            done = subprocess.run([*REPORT, "-o", folder / "out.html", *paths],
                                   capture_output=True, text=True)
             self.assertEqual(done.returncode, 0, done.stderr)
             return (folder / "out.html").read_text()
 
-    def test_holds_pictures_tables_and_escaped_source(self):
+    def test_holds_chart_placeholders_tables_and_escaped_source(self):
         text = self.draw(made_up(1, "grammar", 1.0), made_up(2, "random", 0.3))
-        self.assertGreaterEqual(text.count("data:image/png;base64,"), 5)
+        self.assertEqual(re.findall(r"data-charts=(\w+)", text), ["all", "0", "1"])
+        self.assertIn("There are no charts, because the dashboard is not built", text)
         self.assertIn("&lt;kernel&gt; &amp; more", text)
         self.assertNotIn("<kernel>", text)
         self.assertIn("1.300x", text)
         self.assertIn("a machine (host)", text)
         self.assertNotIn("http://", text)  # nothing is fetched when it is opened
-        self.assertEqual(text.count("<img "), len(re.findall('<img alt="[^"]{40,}"', text)), "a picture without words")
         self.assertEqual(text.count("<table>"), text.count("<div class=wide tabindex=0><table>"), "a table that widens the page")
 
     def test_a_best_kernel_has_the_speedup_of_its_confirmation_of(self):
@@ -172,35 +171,18 @@ class Page(unittest.TestCase):
         run["best"][0]["confirmation"]["outcome"]["correct"]["measurements"][0]["speedup_high"] = None
         self.assertIn("nan", self.draw(run, made_up(2, "random", 0.3)))
 
-    def test_each_task_has_a_line_for_each_policy_and_a_band_over_its_seeds(self):
-        runs = [made_up(i, "grammar", 1.0, seed=i) for i in range(3)] + [made_up(3, "random", 0.3)]
-        with unittest.mock.patch.object(report, "picture", lambda figure, says: (figure, says)):
-            figure, says = report.draw_tasks(report.repetitions([report.Run(run) for run in runs]))
-        self.assertEqual([panel.get_title() for panel in figure.axes], [f"starter/t{i}" for i in range(4)])
-        for panel in figure.axes:
-            self.assertEqual((len(panel.lines), len(panel.collections)), (2, 1))
-        self.assertRegex(says, r"starter/t3: grammar \(runs 0, 1, 2\) from 0\.\d+ to [01]\.\d+, random \(run 3\)")
-
-    def test_more_runs_than_colours_are_all_drawn(self):
-        many = [[report.Run(made_up(i, "grammar", 1.0))] for i in range(len(report.COLORS) + 1)]
-        with unittest.mock.patch.object(report, "picture", lambda figure, says: figure):
-            self.assertEqual(len(report.draw_learning(many).axes[0].lines), len(many))
-
-    def test_kernels_are_held_against_peaks_where_these_are_known(self):
-        run = made_up(1, "grammar", 1.0, device="cuda")
-        self.assertEqual(report.draw_roofline(report.Run(run)), "", "a device without known peaks")
-        evaluation = run["best"][0]["evaluation"]
-        evaluation["device"].update(peak_bandwidth_bytes_per_s=4e12, peak_flops_per_s=1e15)
-        self.assertEqual(report.draw_roofline(report.Run(run)), "", "a record that says no work")
-        slow = evaluation["outcome"]["correct"]["measurements"][0]
-        slow.update(bytes=2e7, flops=0)  # in 10 us: half of the peak
-        evaluation["outcome"]["correct"]["measurements"].append(dict(slow, candidate_us=1.0))
-        (task, memory, compute), = report.achieved(report.Run(run))
-        self.assertEqual((task, round(memory, 9)), ("starter/t0", 0.5))
-        self.assertTrue(math.isnan(compute))
-        self.assertIn("data:image/png", report.draw_roofline(report.Run(run)))
-        slow["flops"] = 1e9
-        self.assertAlmostEqual(report.achieved(report.Run(run))[0][2], 0.1)
+    def test_a_large_run_lists_its_fastest_kernels_and_summarizes_all(self):
+        run = judged_again(made_up(1, "grammar", 1.0), faster(1), [f"big{i}" for i in range(600)])
+        for i, row in enumerate(run["best"][:600]):
+            row["confirmation"]["outcome"] = faster(0.701 + i / 1000)
+        run["best"][599]["confirmation"]["outcome"] = {"wrong_output": {}}
+        text = self.draw(run)
+        self.assertEqual(re.findall(r"<td>starter/big(\d+)</td>", text), [str(i) for i in range(598, 498, -1)])
+        self.assertIn("Of 601 evaluated tasks, 599 have a correct kernel and 599 have a confirmed one", text)
+        self.assertIn("median is 1.000x", text)
+        trimmed = trimming.trim_run(run)["best"]
+        self.assertEqual(list(map(trimming.standing, trimmed)), list(map(trimming.standing, run["best"])))
+        self.assertEqual(sum("<kernel>" in row["candidate"] for row in trimmed), 100)
 
     def test_a_page_that_cannot_be_written_leaves_the_old_one(self):
         with tempfile.TemporaryDirectory() as folder:
@@ -208,9 +190,9 @@ class Page(unittest.TestCase):
             run.write_text(json.dumps(made_up(1, "grammar", 1.0)))
             (pathlib.Path(folder) / "old").mkdir()
             for output, words in [(f"{folder}/none/out.html", "No such file"), (f"{folder}/old", "directory")]:
-                done = subprocess.run([sys.executable, HERE / "report.py", "-o", output, run],
+                done = subprocess.run([*REPORT, "-o", output, run],
                                       capture_output=True, text=True)
-                self.assertEqual(done.returncode, report.INPUT, done.stderr)
+                self.assertEqual(done.returncode, one_file.INPUT, done.stderr)
                 self.assertIn(words, done.stderr)
                 self.assertEqual(len(done.stderr.splitlines()), 1, done.stderr)
             self.assertEqual(sorted(p.name for p in pathlib.Path(folder).iterdir()), ["old", "run.json"])
@@ -234,32 +216,34 @@ class OneFile(unittest.TestCase):
         self.assertEqual(script, r'say("\x3c/script>", 1<2)')
 
 
+class Resampling(unittest.TestCase):
+    def test_exact_and_normal_draws_have_the_mean_and_variance_of_the_stratified_bootstrap(self):
+        generator = np.random.default_rng(1)
+        for tasks in (20, resampling.MAX_RESAMPLED_REWARDS):
+            by_task = [generator.normal(task % 5, 1 + task % 2, 2 + task % 7) for task in range(tasks)]
+            draws = resampling.resampled_means(by_task, 20000, generator)
+            deviation = sum(rewards.var() / len(rewards) for rewards in by_task) ** 0.5 / tasks
+            self.assertAlmostEqual(draws.std() / deviation, 1, delta=0.03)
+            self.assertAlmostEqual(draws.mean(), np.mean([rewards.mean() for rewards in by_task]), delta=deviation / 20)
+
+
 class Leaderboard(unittest.TestCase):
-    def test_shows_ranks_history_evidence_and_text_that_stays_text(self):
-        figures = {"speedup_low": 1.4, "speedup_high": 1.6}
+    def test_embeds_the_boards_in_the_dashboard_or_reports_that_it_is_missing(self):
+        boards = [{"task": {"id": "a/b"}, "kernels": [{"candidate": "</script><script>alert(1)</script>"}]}]
+        with tempfile.TemporaryDirectory() as folder:
+            share = pathlib.Path(folder)
+            (share / "b.json").write_text(json.dumps({"boards": boards}))
 
-        def kernel(rank, speedup, day, record):
-            measured = {"timed_case": {"role": "train", "dims": {"rows": 3}}, "baseline": "eager", "speedup": speedup,
-                        "candidate_us": 10, "baseline_us": 15, "comparison": "faster", **figures}
-            return {"rank": rank, "record": record, "speedup": speedup, **figures, "confirmed_at_ms": day * 86400000,
-                    "tenant": "vision", "run": 3, "run_name": "<b>first",
-                    "policy": {"kind": "llm", "settings": {"model": "coder"}},
-                    "candidate": "</pre><script>alert(1)</script>",
-                    "evaluation": {"outcome": {"correct": {"measurements": [measured]}}, "verified": 9,
-                                   "device": {"driver": "580", "toolkit": "NVRTC 13", "evaluator": "0.2"}}}
+            def write():
+                return subprocess.run([sys.executable, "-m", "warpsmith.report.leaderboard", "-o", share / "out.html",
+                                       share / "b.json"], env={**os.environ, "WARPSMITH_SHARE": folder},
+                                      capture_output=True, text=True)
 
-        boards = [{"task": {"id": "a/b", "description": "sums & more"}, "kind": "cuda", "device": "H200",
-                   "toolkit": "NVRTC 13",
-                   "kernels": [kernel(1, 1.9, 3, True), kernel(2, 1.5, 1, True), kernel(3, 1.2, 2, False)]}]
-        text = leaderboard.page(boards + boards)
-        self.assertRegex(text, "llm coder, run 3 \\(&lt;b&gt;first\\), tenant vision")
-        self.assertRegex(text, "Record history.*1970-01-02.*1.500x.*1970-01-04.*1.900x.*Evidence")
-        self.assertIn("an earlier definition", text)
-        self.assertIn("sums &amp; more", text)
-        for foreign in ("<script", "http://", "https://", " src="):
-            self.assertNotIn(foreign, text)
-        self.assertIn("No kernel was confirmed", leaderboard.page([]))
-
-
-if __name__ == "__main__":
-    unittest.main()
+            done = write()
+            self.assertEqual(done.returncode, one_file.MISSING)
+            self.assertIn("run tools/setup", done.stderr)
+            (share / "dashboard/assets").mkdir(parents=True)
+            (share / "dashboard/assets/index.js").write_text("start()")
+            self.assertEqual(write().returncode, 0)
+            saved = re.search("id=saved-boards>(.*?)</script>", (share / "out.html").read_text())
+        self.assertEqual(json.loads(saved[1]), boards)

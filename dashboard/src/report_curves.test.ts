@@ -1,0 +1,35 @@
+import assert from "node:assert/strict";
+import test from "node:test";
+import type { Evaluation } from "./records";
+import { curveOf, meanCurve, repetitionsOf, tasksByEvaluations, utilizationOf } from "./report_curves";
+
+test("a curve has the mean of each twelfth, and skips values that were not finite", () => {
+  const values: (number | null)[] = Array.from({ length: 24 }, (_, i) => i);
+  values[0] = null;
+  assert.deepEqual(curveOf(values).slice(0, 3), [1, 2.5, 4.5]);
+  assert.equal(curveOf(values)[11], 22.5);
+});
+
+test("a short run leaves gaps and loses no value", () => {
+  assert.deepEqual(curveOf([1, 2, 3]).filter((value) => value !== null), [1, 2, 3]);
+  assert.ok(curveOf([]).every((value) => value === null));
+  assert.deepEqual(meanCurve([[1, null], [3, 5]]).slice(0, 3), [2, 5, null]);
+});
+
+test("runs are grouped by name, policy and device", () => {
+  const run = (name: string, device: string) => ({ status: { name, policy: "grammar", device } });
+  const groups = repetitionsOf([run("a", "host"), run("b", "host"), run("a", "cuda"), run("a", "host")]);
+  assert.deepEqual(groups.map((group) => group.length), [2, 1, 1]);
+});
+
+test("the most evaluated task comes first", () => {
+  assert.deepEqual(tasksByEvaluations([[{ task: "c" }, { task: "b" }], [{ task: "c" }, { task: "a" }]]), ["c", "a", "b"]);
+});
+
+test("utilization uses the slowest case and needs the device's peaks", () => {
+  const measurements = [1, 10].map((candidate_us) => ({ candidate_us, bytes: 2e7, flops: 1e9 }));
+  const row = (device: object) => ({ task: "t", evaluation: { outcome: { correct: { measurements } }, device } as Evaluation });
+  const [found] = utilizationOf([row({ peak_bandwidth_bytes_per_s: 4e12, peak_flops_per_s: 1e15 })]);
+  assert.deepEqual([found?.memory.toFixed(6), found?.compute.toFixed(6)], ["0.500000", "0.100000"]);
+  assert.deepEqual(utilizationOf([row({})]), []);
+});
