@@ -239,6 +239,7 @@ struct RunStatus {
   waits @24 :List(Wait);  # all reasons; none: it is worked on, or has ended
   spent @25 :Spending;
   limits @26 :Spending;
+  cutOffReplies @27 :Int64;  # A language model's replies that reached their token limit.
 }
 
 struct CordonStatus {

@@ -45,5 +45,16 @@ TEST_F(CoordinatorTest, AWorkerCannotEarnTokens) {
   EXPECT_EQ(StatusOf(run).finished_evaluations, 0);
 }
 
+TEST_F(CoordinatorTest, CutOffRepliesAreCountedOnceAndDurably) {
+  const RunId run = Submit(Episodes(8));
+  Registers(kAnna);
+  StepsDone some = Turns(Assigned(kAnna), 1);
+  std::get<Generation>(some.steps[0]).stop = GenerationStop::kLength;
+  Says(kAnna, some);
+  Says(kAnna, some);
+  Restart();
+  EXPECT_EQ(StatusOf(run).cut_off_replies, 1);
+}
+
 }  // namespace
 }  // namespace warpsmith

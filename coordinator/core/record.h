@@ -78,6 +78,7 @@ struct RunChanged {
   Priority priority = Priority::kNormal;
   bool paused = false;
   Spending spent = {};
+  int64_t cut_off_replies = 0;
   bool live() const { return state == RunState::kRunning || state == RunState::kFinishing; }
   bool operator==(const RunChanged&) const = default;
 };

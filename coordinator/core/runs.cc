@@ -72,10 +72,15 @@ std::string TrainingRun::LimitReached() const {
 bool TrainingRun::Spend(const std::vector<Step>& steps) {
   const Spending before = changed_.spent;
   const bool reached = !LimitReached().empty();
+  const int64_t cut_off = std::ranges::count_if(steps, [](const Step& step) {
+    const auto* generation = std::get_if<Generation>(&step);
+    return generation != nullptr && generation->stop == GenerationStop::kLength;
+  });
+  changed_.cut_off_replies += cut_off;
   for (const Step& step : steps) Count(step, changed_.spent);
   if (const std::string limit = LimitReached(); !reached && !limit.empty())
     Note("ended by its budget: " + limit);
-  return changed_.spent != before;
+  return changed_.spent != before || cut_off > 0;
 }
 
 int64_t TrainingRun::Capacity() const {
@@ -207,6 +212,7 @@ RunStatus TrainingRun::Status() const {
   status.paused = paused();
   status.spent = changed_.spent;
   status.limits = spec().limits;
+  status.cut_off_replies = changed_.cut_off_replies;
   return status;
 }
 

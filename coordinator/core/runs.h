@@ -80,7 +80,8 @@ class TrainingRun {
   }
   // Which limit beside its evaluations, in words; empty: none.
   std::string LimitReached() const;
-  // What its policy wrote and called; a limit that it reaches is noted. Whether it cost anything.
+  // Counts the cost of the steps and their cut-off replies, and notes a limit that they reach.
+  // Returns whether a count changed.
   bool Spend(const std::vector<Step>& steps);
   // May be negative. Without bound for runs that do not learn.
   int64_t Capacity() const;

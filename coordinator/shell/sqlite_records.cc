@@ -19,18 +19,19 @@ Status Write(Database& db, const RunAdded& record) {
   const std::string spec = Encode(record.spec);
   RETURN_IF_ERROR(db.Run("INSERT INTO specs VALUES (?, ?, ?)", record.run.value(),
                          PayloadChecksum(spec), Blob{spec}));
-  return db.Run("INSERT INTO runs VALUES (?, ?, ?, ?, 0, 'auto', 0, 0, 0, '', 0, 0, 0, 0, 0)",
+  return db.Run("INSERT INTO runs VALUES (?, ?, ?, ?, 0, 'auto', 0, 0, 0, '', 0, 0, 0, 0, 0, 0)",
                 record.run.value(), record.key, record.spec.name, record.started_at_ms);
 }
 
 Status Write(Database& db, const RunChanged& record) {
   RETURN_IF_ERROR(db.Run(
       "UPDATE runs SET state = ?, device = ?, admitted_evaluations = ?, next_group = ?, "
-      "ended_at_ms = ?, problem = ?, priority = ?, paused = ?, tokens = ?, cost = ?, calls = ? "
-      "WHERE run = ?",
+      "ended_at_ms = ?, problem = ?, priority = ?, paused = ?, tokens = ?, cost = ?, calls = ?, "
+      "cut_off_replies = ? WHERE run = ?",
       Number(record.state), record.device, record.admitted_evaluations, record.next_group,
       record.ended_at_ms, record.problem, Number(record.priority), record.paused,
-      record.spent.tokens, record.spent.cost, record.spent.calls, record.run.value()));
+      record.spent.tokens, record.spent.cost, record.spent.calls, record.cut_off_replies,
+      record.run.value()));
   return record.live() ? Status() : UnlessBroken(SumUpRun(db, record.run));
 }
 

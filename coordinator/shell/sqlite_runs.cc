@@ -171,7 +171,8 @@ Result<RunSpec> ReadSpec(Database& db, RunId run) {
 Status ReadRuns(Database& db, Snapshot& snapshot) {
   RETURN_IF_ERROR(
       db.Each("SELECT run, key, started_at_ms, state, device, admitted_evaluations, next_group, "
-              "ended_at_ms, problem, priority, paused, tokens, cost, calls FROM runs ORDER BY run",
+              "ended_at_ms, problem, priority, paused, tokens, cost, calls, cut_off_replies "
+              "FROM runs ORDER BY run",
               [&](const Row& row) -> Status {
                 RunSnapshot run;
                 const RunId id(row.Id(0));
@@ -185,7 +186,8 @@ Status ReadRuns(Database& db, Snapshot& snapshot) {
                                row.Text(8),
                                static_cast<Priority>(row.Int(9)),
                                row.Int(10) != 0,
-                               {row.Int(11), row.Real(12), row.Int(13)}};
+                               {row.Int(11), row.Real(12), row.Int(13)},
+                               row.Int(14)};
                 snapshot.runs.push_back(std::move(run));
                 return {};
               }));

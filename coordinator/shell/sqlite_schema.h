@@ -8,7 +8,7 @@ namespace warpsmith {
 
 // Raised with every change of a table. A file of an earlier format is brought to this one when it
 // is opened (kMigrations), one of a later format is refused; neither is ever misread.
-constexpr int kSchemaVersion = 10;
+constexpr int kSchemaVersion = 11;
 
 // Ids and places are 64-bit integers; states and fates are the numbers of their enums; payload
 // and evaluation are wire-encoded records. `ord` is the order of acceptance.
@@ -21,7 +21,7 @@ CREATE TABLE runs (
   admitted_evaluations INTEGER NOT NULL, next_group INTEGER NOT NULL, ended_at_ms INTEGER NOT NULL,
   problem TEXT NOT NULL, priority INTEGER NOT NULL DEFAULT 0, paused INTEGER NOT NULL DEFAULT 0,
   tokens INTEGER NOT NULL DEFAULT 0, cost REAL NOT NULL DEFAULT 0,
-  calls INTEGER NOT NULL DEFAULT 0);
+  calls INTEGER NOT NULL DEFAULT 0, cut_off_replies INTEGER NOT NULL DEFAULT 0);
 
 -- An episode's job has run, grp, episode, task, turns and what is known of its steps so far; a list
 -- of candidates has key, device, and its body among the records; a run's finalist is a list without
@@ -241,6 +241,7 @@ constexpr std::initializer_list<const char*> kMigrations[] = {
     {kHistoryIndex},
     {kWithoutLists},
     {kSpecTable, kToChecksums, kSummaryTable, kWithoutTriggers},
+    {"ALTER TABLE runs ADD COLUMN cut_off_replies INTEGER NOT NULL DEFAULT 0"},
 };
 static_assert(std::size(kMigrations) == kSchemaVersion - 1);
 

@@ -87,6 +87,9 @@ std::string Summary(const RunStatus& status, const std::optional<Headline>& head
       judged > 0 ? 100.0 * status.correct_evaluations / judged : 0.0,
       status.infrastructure_evaluations);
   if (const std::string spent = SpentText(status); !spent.empty()) text += "  " + spent + "\n";
+  if (status.cut_off_replies > 0)
+    text += fmt::format("  replies cut off at the token limit: {}; raise policy.max_tokens\n",
+                        status.cut_off_replies);
   if (status.trajectories_consumed > 0)
     text += fmt::format("  {} trajectories trained, {} stale; policy version {}\n",
                         status.trajectories_trained, status.trajectories_stale,

@@ -60,7 +60,8 @@ std::string AuthorOf(const RankedKernel& kernel) {
   std::string author = "tenant " + kernel.tenant;
   if (kernel.run != RunId{})
     author = fmt::format("run {} ({}), {}", kernel.run.value(), kernel.run_name, author);
-  const auto& [kind, settings] = kernel.policy;
+  const std::string& kind = kernel.policy.kind;
+  const auto& settings = kernel.policy.settings;
   if (const auto model = settings.find("model"); model != settings.end())
     return kind + " " + model->second + ", " + author;
   return kind.empty() ? author : kind + ", " + author;
@@ -198,11 +199,14 @@ std::string ShowCluster(const ClusterStatus& cluster, const std::map<RunId, Head
       best = fmt::format("{:.2f}x confirmed", found->second.speedup);
       task = found->second.task;
     }
+    std::string note = r.problem;
+    if (r.cut_off_replies > 0)
+      note += fmt::format("{}replies cut off: {}", note.empty() ? "" : "; ", r.cut_off_replies);
     runs.Add({std::to_string(r.run.value()), r.name, r.policy, r.device,
               r.paused ? "paused" : ToString(r.state),
               fmt::format("{}/{}", r.finished_evaluations, r.budget_evaluations),
               std::to_string(r.correct_evaluations), std::to_string(r.infrastructure_evaluations),
-              best, task.value(), ToString(r.version), r.problem});
+              best, task.value(), ToString(r.version), note});
   }
   text += runs.empty() ? "\nno runs yet\n" : "\n" + runs.ToString();
   Table lists({">job", "task", "state", ">judged", "note"});
