@@ -52,6 +52,7 @@ struct PolicySpec {
   # What writes the candidates. Which kinds and settings there are: common/model/policy_kind.h.
   kind @0 :Text;
   settings @1 :List(PolicySetting) $Record.map;
+  unsetSampling @2 :List(Text);  # as in RunSpec
 }
 
 enum Priority {
@@ -102,6 +103,9 @@ struct RunSpec $Record.message(17) {
   # that one does. 0: none.
   baselines @12 :List(Text);  # that screenings time beside eager PyTorch
   demonstrations @13 :List(Demonstration);
+  unsetSampling @14 :List(Text);
+  # The sampling fields that the run file leaves to a served model: temperature, top_p or seed. Runs
+  # of earlier releases have none, and send all three.
 }
 
 enum RunState {

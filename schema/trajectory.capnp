@@ -74,6 +74,11 @@ struct Generation {
   user @11 :Text;
   # A language model's prompt. A stored text is empty where it equals the previous generation's.
   demonstration @12 :Bool;  # The reply was given, not sampled, so it has no ids.
+  message @13 :Text;
+  # The JSON of a reply that calls a tool, as its server sent it: an assistant message, or a list of
+  # output items. Later requests return it with its reasoning, signatures and call ids.
+  candidateFromTool @14 :Bool;
+  # The reply had no candidate, so `next` holds a kernel that an earlier tool call found correct.
 }
 
 struct ToolCall {
@@ -82,6 +87,8 @@ struct ToolCall {
   arguments @1 :Text;
   result @2 :Text;
   failed @3 :Bool;  # the result says why
+  correct @4 :Bool;  # The call's kernel passed the correctness tests.
+  speedup @5 :Float64;  # over eager PyTorch; 0 unless the call timed a correct kernel
 }
 
 struct Judged {

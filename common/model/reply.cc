@@ -11,8 +11,11 @@ namespace {
 
 constexpr size_t kNowhere = std::string_view::npos;
 constexpr std::string_view kBlanks = " \t\r";
-constexpr std::array<std::pair<std::string_view, std::string_view>, 3> kReasoningTags = {
-    {{"<think>", "</think>"}, {"<thinking>", "</thinking>"}, {"[THINK]", "[/THINK]"}}};
+constexpr std::array<std::pair<std::string_view, std::string_view>, 4> kReasoningTags = {
+    {{"<think>", "</think>"},
+     {"<thinking>", "</thinking>"},
+     {"<thought>", "</thought>"},
+     {"[THINK]", "[/THINK]"}}};
 
 bool Contains(std::string_view text, std::string_view part) { return text.find(part) != kNowhere; }
 
@@ -134,6 +137,8 @@ std::string CandidateIn(std::string_view reply) {
   const size_t fence = reply.find("\n```");
   return std::string(fence == kNowhere ? reply : reply.substr(0, fence + 1));
 }
+
+bool HasCandidate(std::string_view reply) { return RankOfBlock(CandidateIn(reply)) == 2; }
 
 std::string NoteIn(std::string_view reply) {
   reply = WithoutReasoning(reply);

@@ -17,6 +17,9 @@ namespace warpsmith {
 // A fence may be indented, unclosed, or on one line with prose. A bare candidate is returned as is.
 std::string CandidateIn(std::string_view reply);
 
+// Returns whether the reply has a plan with its kernels. A quoted plan or a snippet does not count.
+[[nodiscard]] bool HasCandidate(std::string_view reply);
+
 // Returns the prose before the reply's first code, without its reasoning, on one line.
 std::string NoteIn(std::string_view reply);
 

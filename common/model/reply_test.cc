@@ -42,6 +42,7 @@ TEST(CandidateIn, IgnoresADraftInReasoningThatWasCutOff) {
   EXPECT_EQ(CandidateIn("<think>A draft:\n```cuda\n" + kKernel + "```\nBut wait"), "");
   EXPECT_EQ(CandidateIn("A draft:\n```cuda\n" + kKernel + "```\n</think>I give up."), "I give up.");
   EXPECT_EQ(CandidateIn("[THINK]" + kKernel), "");
+  EXPECT_EQ(CandidateIn("<thought>" + kKernel), "");
 }
 
 TEST(CandidateIn, ReturnsABareCandidateUnchanged) {

@@ -9,7 +9,9 @@
 
 namespace warpsmith {
 
-inline PolicySpec PolicyOf(const RunSpec& spec) { return {spec.policy, spec.policy_settings}; }
+inline PolicySpec PolicyOf(const RunSpec& spec) {
+  return {spec.policy, spec.policy_settings, spec.unset_sampling};
+}
 // Whether a learner trains this run's policy.
 bool Learns(const RunSpec& spec);
 // Whether that policy is a language model.

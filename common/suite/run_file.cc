@@ -229,6 +229,11 @@ RunSpec ReadRun(const YamlNode& root, const SuiteLoader& loader, YamlProblems* p
   if (const auto* seed = fields.Find("seed"))
     spec.seed = static_cast<uint64_t>(
         ReadInteger(*seed, "seed", 0, std::numeric_limits<int64_t>::max(), problems).value_or(1));
+  if (const PolicyKind* kind = FindPolicyKind(spec.policy); kind->calls_tools && !kind->learns) {
+    for (const char* name : {"temperature", "top_p"})
+      if (!spec.policy_settings.contains(name)) spec.unset_sampling.emplace_back(name);
+    if (fields.Find("seed") == nullptr) spec.unset_sampling.emplace_back("seed");
+  }
   ReadClaim(fields, &spec.claim, problems);
   return spec;
 }

@@ -146,5 +146,17 @@ TEST(RunFile, SurvivesSeededDamage) {
   EXPECT_GT(parsed, 50);
 }
 
+TEST(RunFile, RecordsWhichSamplingFieldsAServedModelChooses) {
+  const auto unset = [](std::string_view policy, std::string_view more) {
+    return RunOf("run: r\nsuites: [suites/starter.yaml]\nbudget: {evaluations: 1}\npolicy: " +
+                 std::string(policy) + "\n" + std::string(more))
+        .value()
+        .unset_sampling;
+  };
+  EXPECT_THAT(unset("{kind: llm}", ""), testing::ElementsAre("temperature", "top_p", "seed"));
+  EXPECT_THAT(unset("{kind: llm, temperature: 1}", "seed: 1"), testing::ElementsAre("top_p"));
+  EXPECT_THAT(unset("{kind: trained_llm}", ""), SizeIs(0));
+}
+
 }  // namespace
 }  // namespace warpsmith

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/base/check.h"
+#include "policy/llm/core/refusal.h"
 
 namespace warpsmith {
 namespace {

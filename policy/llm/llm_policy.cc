@@ -12,6 +12,7 @@
 #include "common/wire/json.h"
 #include "policy/llm/core/prompt_data.h"
 #include "policy/llm/core/replica_choice.h"
+#include "policy/llm/core/tool_messages.h"
 #include "policy/llm/core/weights_name.h"
 #include "policy/llm/http_call.h"
 
@@ -38,6 +39,24 @@ Result<const ModelServer*> ServerFor(const PolicySpec& spec, const ModelRoom& ro
                     "name it in the list of models (docs/llm-clusters.md)",
                     server->name));
   return server;
+}
+
+bool IsUnset(const PolicySpec& spec, std::string_view field) {
+  return std::ranges::find(spec.unset_sampling, field) != spec.unset_sampling.end();
+}
+
+// A model with `checkpoints` has an external trainer, which assumes the run's values and not the
+// defaults of a server.
+std::optional<double> SamplingField(const PolicySpec& spec, std::string_view field,
+                                    const Result<const ModelServer*>& server) {
+  if (IsUnset(spec, field) && server && (*server)->checkpoints.empty()) return std::nullopt;
+  return RealOf(spec, field);
+}
+
+// A seed makes a retry repeatable and does not change the distribution. Only the hosted APIs behind
+// the dialect openai may reject one.
+bool SendsSeed(const PolicySpec& spec, const Result<const ModelServer*>& server) {
+  return !IsUnset(spec, "seed") || (server && (*server)->dialect->name != "openai");
 }
 
 Status PushTo(const ModelServer& server, size_t replica, const WeightsAnnouncement& weights,
@@ -87,10 +106,12 @@ Generation MoveOf(ModelReply reply, const ModelServer& server, bool may_call, in
                   .versions = std::move(reply.versions),
                   .stop = reply.stop,
                   .text = std::move(reply.reasoning)};
-  if (reply.call && may_call)
+  if (reply.call && may_call) {
     move.next = *std::move(reply.call);
-  else
+    move.message = std::move(reply.message);
+  } else {
     move.next = Candidate{CandidateIn(reply.text)};
+  }
   if (!move.text.empty()) move.text += "\n</think>\n";
   move.text += reply.text;
   move.mask.assign(move.ids.size(), 1);
@@ -98,21 +119,24 @@ Generation MoveOf(ModelReply reply, const ModelServer& server, bool may_call, in
   return move;
 }
 
-int64_t TokensOf(const ToolCall& call) {
-  return MostTokens(call.arguments) + MostTokens(call.result);
+int64_t TokensOf(const ToolExchange& exchange) {
+  return MostTokens(exchange.message.empty() ? exchange.call.arguments : exchange.message) +
+         MostTokens(exchange.call.result);
 }
 
 // A call that takes too much room alone: what the model wrote is left out, and the end of the
 // answer.
-ToolCall Cut(ToolCall call, int64_t room) {
+ToolExchange Cut(ToolExchange exchange, int64_t room) {
+  ToolCall& call = exchange.call;
   call.arguments = "{}";
+  exchange.message = AbridgedMessage(exchange.message);
   const auto most = static_cast<size_t>(3 * std::max<int64_t>(room - 2 * MostTokens(""), 0));
   if (call.result.size() > most) call.result = call.result.substr(0, most) + "\n...";
-  return call;
+  return exchange;
 }
 
 // The newest calls for which there is room.
-std::span<const ToolCall> Newest(std::span<const ToolCall> calls, int64_t room) {
+std::span<const ToolExchange> Newest(std::span<const ToolExchange> calls, int64_t room) {
   size_t count = 0;
   while (count < calls.size() && (room -= TokensOf(calls[calls.size() - count - 1])) >= 0) ++count;
   return calls.last(count);
@@ -125,8 +149,9 @@ LlmPolicy::LlmPolicy(const PolicySpec& spec, Answer answer, ModelRoom& room)
       server_(ServerFor(spec, room)),
       max_tokens_(NumberOf(spec, "max_tokens")),
       context_tokens_(NumberOf(spec, "context_tokens")),
-      temperature_(RealOf(spec, "temperature")),
-      top_p_(RealOf(spec, "top_p")),
+      temperature_(SamplingField(spec, "temperature", server_)),
+      top_p_(SamplingField(spec, "top_p", server_)),
+      sends_seed_(SendsSeed(spec, server_)),
       tools_(ToolsOf(spec)),
       tool_calls_(tools_.empty() ? 0 : NumberOf(spec, "tool_calls")),
       prelude_page_(PromptRenderer::PreludePage()),
@@ -181,7 +206,7 @@ void LlmPolicy::Tell(uint64_t episode, std::span<const Step> steps) {
 
 Result<ModelRequest> LlmPolicy::Prompt(const Episode& episode, uint32_t turns_left) {
   if (!prelude_page_) return tl::unexpected(prelude_page_.error());
-  const std::vector<ToolCall>& calls = episode.attempts.calls();
+  const std::vector<ToolExchange>& calls = episode.attempts.calls();
   const int64_t room =
       context_tokens_ - max_tokens_ - kToolTokens * static_cast<int64_t>(tools_.size());
   const int64_t last_call = calls.empty() ? 0 : TokensOf(calls.back());
@@ -198,6 +223,7 @@ Result<ModelRequest> LlmPolicy::Prompt(const Episode& episode, uint32_t turns_le
                .top_p = top_p_,
                .tools = tools_,
                .may_call = episode.attempts.called() < tool_calls_,
+               .field_names = (*server_)->field_names,
                .extra = (*server_)->extra};
     ASSIGN_OR_RETURN(request.system, renderer_.Render("system.jinja", data));
     ASSIGN_OR_RETURN(request.user, renderer_.Render("user.jinja", data));
@@ -229,13 +255,13 @@ void LlmPolicy::Ask(const AskMove& question) {
     desk_->answer(question.id, Fail(ErrorCode::kInvalidInput, error.message));
   };
   if (!server_) return refuse(server_.error());
-  if (!tools_.empty() && !(*server_)->dialect->chat)
+  if (!tools_.empty() && (*server_)->dialect->api == ModelApi::kCompletions)
     return refuse({ErrorCode::kInvalidInput, "policy.tools: tools need a chat dialect"});
   if (const std::string why = room_.UpdateFailure(**server_); !why.empty())
     return desk_->answer(question.id, Fail(ErrorCode::kUnavailable, why));
   Result<ModelRequest> prompt = Prompt(episode, question.turns_left);
   if (!prompt) return refuse(prompt.error());
-  prompt->seed = question.seed;
+  if (sends_seed_) prompt->seed = question.seed;
   const std::lock_guard lock(desk_->mutex);
   desk_->episodes.at(question.episode).asked = question.id;
   Dispatch(desk_,
@@ -307,6 +333,7 @@ void LlmPolicy::Finish(Desk& desk, const Request& request, Result<Generation> mo
   Episode& episode = desk.episodes.at(request.question.episode);
   episode.asked = 0;
   if (move) {
+    episode.attempts.SubmitTestedKernel(*move);
     move->system = request.prompt.system;
     move->user = request.prompt.user;
     episode.texts.Compress(*move);
@@ -336,6 +363,7 @@ Result<Generation> LlmPolicy::MoveFor(Desk& desk, const Request& request, ModelA
     move = MoveOf(std::move(*reply), *desk.server, may_call, request.prompt_tokens);
     if (move.stop == GenerationStop::kInterrupted) {
       move.next = Candidate{};
+      move.message.clear();
       move.text = "it aborted its reply";
     }
   } else {

@@ -87,7 +87,8 @@ class LlmPolicy : public Policy {
   ModelRoom& room_;
   const Result<const ModelServer*> server_;
   const int64_t max_tokens_, context_tokens_;
-  const double temperature_, top_p_;
+  const std::optional<double> temperature_, top_p_;
+  const bool sends_seed_;
   const std::vector<const Tool*> tools_;
   const int64_t tool_calls_;  // an episode
   const Result<std::string> prelude_page_;

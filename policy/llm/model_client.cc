@@ -9,6 +9,7 @@
 
 #include "common/base/check.h"
 #include "common/runtime/log.h"
+#include "policy/llm/core/refusal.h"
 #include "policy/llm/http_call.h"
 
 namespace warpsmith {
@@ -151,7 +152,7 @@ struct Ended {
 
 // How the try ended, from what libcurl and the server say of it.
 Ended Judge(CURL* easy, CURLcode code, bool too_large, const std::string& received,
-            const std::string& key) {
+            const Dialect& dialect, const std::string& key) {
   Ended ended;
   if (too_large) {
     ended.end.kind = TryEnd::Kind::kBroken;
@@ -175,11 +176,14 @@ Ended Judge(CURL* easy, CURLcode code, bool too_large, const std::string& receiv
         kLongestRetryAfter, std::chrono::seconds(std::min<curl_off_t>(retry_after, 3600)));
   if (ended.end.kind != TryEnd::Kind::kReplied) {
     ended.why = DescribeRefusal({ended.end.status, received}, key);
+    const std::string advice = RejectedFieldAdvice(dialect, ended.why);
+    ended.end.rejects_field = !advice.empty();
+    if (ended.end.rejects_field) ended.why += (ended.why.ends_with('.') ? " " : ". ") + advice;
     if (IsUnknownAdapter(received)) ended.end.status = 404;
-    ended.end.out_of_quota = received.find("insufficient_quota") != std::string::npos;
+    ended.end.out_of_quota = IsOutOfQuota(received);
     return ended;
   }
-  Result<ModelReply> reply = ReadReply(received);
+  Result<ModelReply> reply = ReadReply(received, dialect.api);
   if (reply) {
     ended.reply = std::move(*reply);
   } else {
@@ -221,7 +225,7 @@ void ModelClient::Run() {
       CURL* easy = message->easy_handle;
       const std::shared_ptr<Question> question = loop.open.at(easy);
       Ended ended = Judge(easy, message->data.result, question->too_large, question->received,
-                          question->replica->server.key);
+                          *question->server->dialect, question->replica->server.key);
       if (message->data.result == CURLE_OPERATION_TIMEDOUT &&
           ended.end.kind == TryEnd::Kind::kBroken)
         ++question->timeouts;

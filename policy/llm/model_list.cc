@@ -1,6 +1,7 @@
 #include "policy/llm/model_list.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <fnmatch.h>
 
 #include <algorithm>
@@ -38,6 +39,8 @@ class Reader {
                                    "backoff_s",
                                    "prompts",
                                    "request",
+                                   "omit",
+                                   "rename",
                                    "prompt_price",
                                    "reply_price",
                                    "checkpoints",
@@ -69,6 +72,7 @@ class Reader {
     server.dialect = FindDialect(dialect);
     if (server.dialect == nullptr)
       Problem(fmt::format("dialect: '{}' is not one of {}", dialect, DialectNames()));
+    if (server.dialect != nullptr) server.field_names = ReadFieldNames(table, *server.dialect);
     server.model = Text(table, "model");
     server.concurrency = static_cast<int>(
         Number(table, "concurrency", (server.embedded ? 64 : 16) * use_.devices, 1, 4096));
@@ -127,6 +131,38 @@ class Reader {
     if (number && *number >= least && *number <= most) return *number;
     Problem(fmt::format("{}: write a number from {} to {}", name, least, most));
     return otherwise;
+  }
+  std::map<std::string, std::string> ReadFieldNames(const toml::table& table,
+                                                    const Dialect& dialect) {
+    const std::vector<std::string_view> optional = OptionalFields(dialect);
+    std::map<std::string, std::string> names;
+    const auto add = [&](const char* setting, const std::string& field, const std::string& name) {
+      if (std::ranges::find(optional, field) == optional.end())
+        Problem(
+            fmt::format("{}: '{}' is not one of {}", setting, field, fmt::join(optional, ", ")));
+      else if (!names.emplace(field, name).second)
+        Problem(fmt::format("{}: '{}' is already omitted", setting, field));
+    };
+    if (const toml::array* omit = table["omit"].as_array())
+      for (const toml::node& field : *omit) add("omit", field.value_or(std::string()), "");
+    else if (table.contains("omit"))
+      Problem("omit: write a list of request fields, as [\"top_p\"]");
+    const toml::table* rename = table["rename"].as_table();
+    if (rename == nullptr) {
+      if (table.contains("rename")) Problem("rename: write a table, as {seed = \"random_seed\"}");
+      return names;
+    }
+    std::set<std::string> taken = {"",      "model",        "messages", "prompt",
+                                   "input", "instructions", "tools"};
+    for (const std::string_view field : optional) taken.emplace(field);
+    for (const auto& [key, value] : *rename) {
+      const std::string field(key.str()), name = value.value_or(std::string());
+      if (taken.insert(name).second)
+        add("rename", field, name);
+      else
+        Problem(fmt::format("rename: give {} a name that no other request field has", field));
+    }
+    return names;
   }
   ModelTraining ReadTraining(const toml::table& table) {
     ModelTraining training{.base = Text(table, "base")};

@@ -16,6 +16,8 @@
 //   reply_price = 1.5
 //   prompts = "my-prompts"                  # folder of templates that replace those that ship
 //   checkpoints = "/runs/grpo"              # of its trainer: the server moves on to the newest
+//   omit = ["top_p"]                        # request fields that the server rejects
+//   rename = {seed = "random_seed"}         # request fields that it knows by another name
 //   [qwen.request]                          # fields that go with each request as they are
 //   chat_template_kwargs = {enable_thinking = false}
 //
@@ -74,8 +76,9 @@ struct ModelServer {
   Duration timeout = std::chrono::minutes(10);
   TryRules rules;
   std::string prompts;
-  std::string checkpoints;  // folder; empty: the server keeps its weights
-  std::string extra;        // of a request: a JSON object
+  std::string checkpoints;                         // folder; empty: the server keeps its weights
+  std::string extra;                               // of a request: a JSON object
+  std::map<std::string, std::string> field_names;  // `rename`, and `omit` with empty names
 };
 
 using ModelList = std::map<std::string, ModelServer>;

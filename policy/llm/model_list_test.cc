@@ -136,5 +136,23 @@ TEST_F(ModelListTest, ScalesTheDefaultConcurrencyWithGpusAndListsAssignedOnes) {
   EXPECT_THAT(AssignedGpus(*models), testing::ElementsAre(0, 1, 5));
 }
 
+TEST_F(ModelListTest, OmitAndRenameTakeOnlyTheDialectsOptionalFields) {
+  const std::string entry = "[a]\nurl = 'http://x'\n";
+  const auto models = Load(entry + "omit = ['top_p']\nrename = {seed = 'random_seed'}\n");
+  ASSERT_TRUE(models) << models.error().message;
+  EXPECT_EQ(models->at("a").field_names,
+            (std::map<std::string, std::string>{{"top_p", ""}, {"seed", "random_seed"}}));
+  for (const auto& [settings, problem] : std::map<std::string, std::string>{
+           {"omit = ['messages']", "'messages' is not one of temperature"},
+           {"omit = 'seed'", "write a list"},
+           {"rename = ['seed']", "write a table"},
+           {"rename = {seed = 3}", "give seed a name"},
+           {"rename = {seed = 'top_p'}", "give seed a name"},
+           {"rename = {seed = 'a', top_p = 'a'}", "give top_p a name"},
+           {"omit = ['seed']\nrename = {seed = 'a'}", "already omitted"},
+           {"dialect = 'responses'\nomit = ['max_tokens']", "max_output_tokens"}})
+    EXPECT_THAT(Problems(entry + settings), HasSubstr(problem)) << settings;
+}
+
 }  // namespace
 }  // namespace warpsmith

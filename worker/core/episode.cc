@@ -95,7 +95,7 @@ void Episode::AnswerAtOnce(std::vector<Step>& steps) {
   const auto* generation = std::get_if<Generation>(&steps.back());
   if (generation == nullptr) return;
   if (const auto* request = std::get_if<ToolRequest>(&generation->next)) {
-    std::optional<ToolCall> call = Call(*request);
+    std::optional<ToolCall> call = Call(*request, generation->stop == GenerationStop::kLength);
     if (!call) return;
     steps.push_back(*std::move(call));
   } else if (generation->stop == GenerationStop::kInterrupted && state_ == State::kJudging) {
@@ -109,7 +109,7 @@ void Episode::AnswerAtOnce(std::vector<Step>& steps) {
   Take(steps.back());
 }
 
-std::optional<ToolCall> Episode::Call(const ToolRequest& request) {
+std::optional<ToolCall> Episode::Call(const ToolRequest& request, bool cut_off) {
   ToolCall call{.name = request.name, .arguments = request.arguments};
   const auto refused = [&](std::string why) {
     call.failed = true;
@@ -121,6 +121,9 @@ std::optional<ToolCall> Episode::Call(const ToolRequest& request) {
                               kMaxSteps - done_.steps);
     return call;
   }
+  if (cut_off && request.name != "prelude" && !ReadCall(request))
+    return refused(
+        "your reply was cut off at its token limit, inside this call: write a shorter one");
   if (std::ranges::find(tools_, request.name, &Tool::name) == tools_.end()) {
     std::string names(kBudgetTool);
     for (const Tool* tool : tools_) names += ", " + std::string(tool->name);
@@ -148,7 +151,12 @@ Episode::Verdict Episode::Evaluated(Evaluation evaluation, Step& next) {
   }
   const bool rewarded = IsRewarded(evaluation.outcome);
   if (called_) {
-    next = ToolCall{called_->name, called_->arguments, ToldOf(wanted_, evaluation), !rewarded};
+    next = ToolCall{.name = called_->name,
+                    .arguments = called_->arguments,
+                    .result = ToldOf(wanted_, evaluation),
+                    .failed = !rewarded,
+                    .correct = !wanted_.compile_only && IsCorrect(evaluation.outcome),
+                    .speedup = wanted_.depth == Depth::kVerify ? 0 : SpeedupOf(evaluation.outcome)};
   } else {
     const double reward = rewarded ? Reward(reward_, evaluation.outcome) : 0;
     next = Judged{std::move(evaluation), reward, kRewardVersion};

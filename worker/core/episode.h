@@ -59,7 +59,7 @@ class Episode {
   // Where the last step leaves the episode.
   State After(const Step& last) const;
   // The tool's answer. Nothing: a device has to find it out.
-  std::optional<ToolCall> Call(const ToolRequest& request);
+  std::optional<ToolCall> Call(const ToolRequest& request, bool cut_off);
   // Adds what follows from the last of the steps without a device: the answer of the tool that it
   // calls, or an infrastructure outcome for a reply that the model's server interrupted.
   void AnswerAtOnce(std::vector<Step>& steps);

@@ -89,5 +89,28 @@ TEST_F(WorkerStory, AReplyThatTheServerInterruptedIsMaskedWithoutAnEvaluation) {
   EXPECT_TRUE(Sent<StepsDone>().back().ended);
 }
 
+TEST_F(WorkerStory, ACallRecordsThatItsKernelIsCorrectUnlessItOnlyCompiled) {
+  Welcome();
+  Assign(5, WithTools(Rollout(0, 1)));
+  for (const char* tool : {"compile", "look", "measure"}) {
+    PolicyAnswers({.next = ToolRequest{tool, kArguments}});
+    Judge(CorrectAt(2));
+  }
+  const Steps steps = StepsOf(5);
+  ASSERT_EQ(steps.size(), 6u);
+  EXPECT_FALSE(std::get<ToolCall>(steps[1]).correct);
+  EXPECT_TRUE(std::get<ToolCall>(steps[3]).correct);
+  EXPECT_EQ(std::get<ToolCall>(steps[3]).speedup, 0);
+  EXPECT_EQ(std::get<ToolCall>(steps[5]).speedup, 2);
+}
+
+TEST_F(WorkerStory, ACallThatWasCutOffIsReportedAsThat) {
+  Welcome();
+  Assign(5, WithTools(Rollout(0, 1)));
+  PolicyAnswers(
+      {.next = ToolRequest{"measure", "{\"candidate\": \"cu"}, .stop = GenerationStop::kLength});
+  EXPECT_THAT(std::get<ToolCall>(StepsOf(5).at(1)).result, HasSubstr("cut off at its token limit"));
+}
+
 }  // namespace
 }  // namespace warpsmith

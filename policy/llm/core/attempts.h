@@ -1,5 +1,6 @@
 // What a model is told of an episode so far: the last and the best candidate with all that is known
-// of them, a line of every other, and the tools that it called since. Reasoning is not kept. Pure.
+// of them, a line of every other, and the tools that it called since. Only the replies that made
+// those calls keep their reasoning. Pure.
 #pragma once
 
 #include <cstdint>
@@ -26,6 +27,12 @@ struct AttemptLine {
   std::string note;
 };
 
+// A tool call with the reply that made it.
+struct ToolExchange {
+  ToolCall call;
+  std::string message = {};  // Generation::message; empty in the records of earlier releases
+};
+
 class Attempts {
  public:
   // In the order of the episode.
@@ -36,8 +43,13 @@ class Attempts {
   const std::optional<Attempt>& best() const { return best_; }      // correct, highest speed-up
   const std::vector<AttemptLine>& lines() const { return lines_; }  // the newest kMostLines
 
-  const std::vector<ToolCall>& calls() const { return calls_; }  // for the next candidate
-  int64_t called() const { return called_; }                     // in all
+  const std::vector<ToolExchange>& calls() const { return calls_; }  // for the next candidate
+  int64_t called() const { return called_; }                         // in all
+
+  // If `reply` ends its turn without a candidate, this makes it submit the fastest kernel that the
+  // turn's tool calls found correct, or the last one if none was timed. A reply that was cut off or
+  // interrupted has not chosen to stop, and is left unchanged.
+  void SubmitTestedKernel(Generation& reply) const;
 
   static constexpr size_t kMostLines = 20;
 
@@ -46,7 +58,8 @@ class Attempts {
   uint32_t turns_ = 0;
   std::optional<Attempt> last_, best_;
   std::vector<AttemptLine> lines_;
-  std::vector<ToolCall> calls_;
+  std::string message_;  // of the newest generation
+  std::vector<ToolExchange> calls_;
   int64_t called_ = 0;
 };
 

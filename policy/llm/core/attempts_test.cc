@@ -53,5 +53,45 @@ TEST(Attempts, LongEpisodesAreBounded) {
   EXPECT_EQ(attempts.lines().back().turn, 100u);
 }
 
+void CallTool(Attempts& attempts, const std::string& kernel, bool correct, double speedup) {
+  const std::string arguments = R"({"candidate": ")" + kernel + R"("})";
+  attempts.Add(Generation{.next = ToolRequest{"measure", arguments}, .message = "of " + kernel});
+  attempts.Add(ToolCall{.arguments = arguments, .correct = correct, .speedup = speedup});
+}
+
+std::string Submitted(const Attempts& attempts, const std::string& text,
+                      GenerationStop stop = GenerationStop::kDone) {
+  Generation reply{.next = Candidate{text}, .stop = stop};
+  attempts.SubmitTestedKernel(reply);
+  const std::string submitted = std::get<Candidate>(reply.next).text;
+  EXPECT_EQ(reply.candidate_from_tool, submitted != text);
+  return submitted;
+}
+
+TEST(Attempts, StoppingSubmitsTheFastestCorrectKernelOfTheTurn) {
+  Attempts attempts;
+  CallTool(attempts, "wrong", false, 0);
+  EXPECT_EQ(Submitted(attempts, "Done."), "Done.");
+  CallTool(attempts, "verified", true, 0);
+  EXPECT_EQ(Submitted(attempts, "Done."), "verified");
+  CallTool(attempts, "fast", true, 2);
+  CallTool(attempts, "slow", true, 0.5);
+  CallTool(attempts, "untimed", true, 0);
+  EXPECT_EQ(attempts.calls()[2].message, "of fast");
+  for (const char* reply : {"", "Done.", "y[i] = x[i];", "/* warpsmith\n- {kernel: k}\n*/"})
+    EXPECT_EQ(Submitted(attempts, reply), "fast");
+  Play(attempts, "fast", Correct{.speedup = 2});
+  EXPECT_EQ(Submitted(attempts, "Done."), "Done.") << "A kernel is not rewarded twice.";
+}
+
+TEST(Attempts, AnOwnCandidateOrAnUnfinishedReplySubmitsNoTestedKernel) {
+  Attempts attempts;
+  CallTool(attempts, "fast", true, 2);
+  const std::string own = "/* warpsmith\n- {kernel: k}\n*/\n__global__ void k() {}";
+  EXPECT_EQ(Submitted(attempts, own), own);
+  EXPECT_EQ(Submitted(attempts, "", GenerationStop::kLength), "");
+  EXPECT_EQ(Submitted(attempts, "", GenerationStop::kInterrupted), "");
+}
+
 }  // namespace
 }  // namespace warpsmith

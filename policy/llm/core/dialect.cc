@@ -4,40 +4,32 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <cmath>
 #include <limits>
 
 #include "common/base/parse.h"
 #include "common/wire/json.h"
+#include "policy/llm/core/refusal.h"
+#include "policy/llm/core/reply_json.h"
+#include "policy/llm/core/responses_api.h"
+#include "policy/llm/core/tool_messages.h"
 
 namespace warpsmith {
 namespace {
 
 constexpr std::array kDialects = {
     Dialect{"openai", "/chat/completions"},
-    Dialect{"completions", "/completions", false},
-    Dialect{"vllm", "/chat/completions", true, R"("logprobs": true, "return_token_ids": true)",
-            "/weight_info", "model", "/v1"},
-    Dialect{"sglang", "/chat/completions", true, R"("logprobs": true, "return_token_ids": true)",
-            "/model_info", "lora_path"},
-    Dialect{"llama.cpp", "/chat/completions", true, R"("logprobs": true, "top_logprobs": 1)"},
+    Dialect{"responses", "/responses", ModelApi::kResponses},
+    Dialect{"completions", "/completions", ModelApi::kCompletions},
+    Dialect{"vllm", "/chat/completions", ModelApi::kChat,
+            R"("logprobs": true, "return_token_ids": true)", "/weight_info", "model", "/v1"},
+    Dialect{"sglang", "/chat/completions", ModelApi::kChat,
+            R"("logprobs": true, "return_token_ids": true)", "/model_info", "lora_path"},
+    Dialect{"llama.cpp", "/chat/completions", ModelApi::kChat,
+            R"("logprobs": true, "top_logprobs": 1)"},
 };
 
 constexpr int32_t kMostId = 4'000'000;
-constexpr size_t kMostRefusal = 400;
-
-// The member, or null where it is not there or of another type.
-const Json* Member(const Json& json, const char* name, Json::value_t type) {
-  if (!json.is_object()) return nullptr;
-  const auto found = json.find(name);
-  return found == json.end() || found->type() != type ? nullptr : &*found;
-}
-
-std::string TextIn(const Json& json, const char* name) {
-  const Json* text = Member(json, name, Json::value_t::string);
-  return text ? text->get<std::string>() : "";
-}
 
 // Empty where one of them is no token's id.
 std::vector<int32_t> IdsIn(const Json& json, const char* name) {
@@ -83,66 +75,55 @@ void Believe(ModelReply& reply) {
   reply.log_probs.clear();
 }
 
-Json Function(const Tool& tool) {
-  Json properties = Json::object(), required = Json::array();
-  const auto take = [&](const char* name, Json type) {
-    properties[name] = std::move(type);
-    required.push_back(name);
-  };
-  if (tool.takes_candidate)
-    take("candidate",
-         {{"type", "string"}, {"description", "the complete source, with its launch plan"}});
-  if (tool.takes_index)
-    take("index", {{"type", "array"},
-                   {"items", {{"type", "integer"}}},
-                   {"description", "the index of an element in each dimension"}});
-  return {
-      {"type", "function"},
-      {"function",
-       {{"name", tool.name},
-        {"description", tool.what},
-        {"parameters", {{"type", "object"}, {"properties", properties}, {"required", required}}}}}};
+void WriteChatInput(const ModelRequest& request, Json& body) {
+  Json messages = Json::array({{{"role", "system"}, {"content", request.system}},
+                               {{"role", "user"}, {"content", request.user}}});
+  for (const ToolExchange& exchange : request.calls) AppendChatMessages(exchange, messages);
+  body["messages"] = std::move(messages);
+  for (const Tool* tool : request.tools)
+    body["tools"].push_back({{"type", "function"}, {"function", FunctionDeclaration(*tool)}});
 }
 
-// Servers take a tool's name of these letters only; a model may have invented any.
-std::string PlainName(std::string name) {
-  std::ranges::replace_if(
-      name, [](unsigned char c) { return c > 127 || (!std::isalnum(c) && c != '-'); }, '_');
-  return name.empty() ? "_" : name.substr(0, 64);
-}
-
-// A call and its answer, as messages.
-void AddCall(const ToolCall& call, Json& messages) {
-  const std::string id = "call_" + std::to_string(messages.size());
-  // Servers read what a model wrote: a call that was none must not make them refuse all that
-  // follows.
-  const bool readable = Json::parse(call.arguments, nullptr, false).is_object();
-  messages.push_back({{"role", "assistant"},
-                      {"content", ""},
-                      {"tool_calls",
-                       {{{"id", id},
-                         {"type", "function"},
-                         {"function",
-                          {{"name", PlainName(call.name)},
-                           {"arguments", readable ? call.arguments : std::string("{}")}}}}}}});
-  messages.push_back({{"role", "tool"}, {"tool_call_id", id}, {"content", call.result}});
+void RenameFields(const std::map<std::string, std::string>& names, Json& body) {
+  for (const auto& [field, name] : names) {
+    if (!body.contains(field)) continue;
+    Json value = std::move(body[field]);
+    body.erase(field);
+    if (!name.empty()) body[name] = std::move(value);
+  }
 }
 
 std::optional<ToolRequest> CallIn(const Json& message) {
   const Json* calls = Member(message, "tool_calls", Json::value_t::array);
-  if (calls == nullptr || calls->empty()) return std::nullopt;
-  const Json* function = Member(calls->front(), "function", Json::value_t::object);
-  if (function == nullptr) return std::nullopt;
-  const Json* arguments = Member(*function, "arguments", Json::value_t::object);  // some servers'
-  return ToolRequest{TextIn(*function, "name"),
-                     arguments ? arguments->dump() : TextIn(*function, "arguments")};
+  if (calls == nullptr) return std::nullopt;
+  for (const Json& call : *calls) {
+    const Json* function = Member(call, "function", Json::value_t::object);
+    if (function == nullptr) continue;
+    const Json* arguments = Member(*function, "arguments", Json::value_t::object);  // some servers'
+    return ToolRequest{TextIn(*function, "name"),
+                       arguments ? arguments->dump() : TextIn(*function, "arguments")};
+  }
+  return std::nullopt;
 }
 
-int64_t CountIn(const Json& usage, const char* name) {
-  const auto count = usage.find(name);
-  const bool can_be = count != usage.end() && count->is_number_integer() && *count >= 0 &&
-                      *count < 100 * int64_t{kMostId};
-  return can_be ? count->get<int64_t>() : 0;
+// Mistral puts the reasoning into parts of the content, and other servers into a member.
+std::string ReasoningIn(const Json& message) {
+  std::string reasoning = ContentIn(message, "reasoning_content");
+  if (reasoning.empty()) reasoning = ContentIn(message, "reasoning");
+  if (const Json* parts = Member(message, "content", Json::value_t::array))
+    for (const Json& part : *parts)
+      if (TextIn(part, "type") == "thinking") reasoning += ContentIn(part, "thinking");
+  return reasoning;
+}
+
+// Servers have many words for a normal end, and an interrupted reply is never judged.
+GenerationStop StopOfChoice(const Json& choice) {
+  const std::string stop = TextIn(choice, "finish_reason");
+  if (stop == "length" || stop == "model_length") return GenerationStop::kLength;
+  const bool interrupted = stop == "abort" || stop == "error" ||
+                           stop.starts_with("content_filter") ||
+                           stop == "insufficient_system_resource";
+  return interrupted ? GenerationStop::kInterrupted : GenerationStop::kDone;
 }
 
 // [{"version": "500", "start": 0, "end": 90}]: vLLM's stand in the choice, SGLang's in `metadata`,
@@ -185,6 +166,19 @@ std::string DialectNames() {
   return names;
 }
 
+std::vector<std::string_view> OptionalFields(const Dialect& dialect) {
+  std::vector<std::string_view> fields = {"temperature", "top_p", "stream"};
+  if (dialect.api == ModelApi::kResponses)
+    fields.insert(fields.end(), {"max_output_tokens", "store", "include"});
+  else
+    fields.insert(fields.end(), {"max_tokens", "seed"});
+  if (dialect.api != ModelApi::kCompletions)
+    fields.insert(fields.end(), {"tool_choice", "parallel_tool_calls"});
+  for (const std::string_view own : {"top_logprobs", "logprobs", "return_token_ids"})
+    if (dialect.wants.find(own) != std::string_view::npos) fields.push_back(own);
+  return fields;
+}
+
 std::optional<uint64_t> NumberIn(std::string_view name) {
   constexpr std::string_view kDigits = "0123456789";
   const size_t last = name.find_last_of(kDigits);
@@ -197,24 +191,23 @@ std::optional<uint64_t> NumberIn(std::string_view name) {
 std::string WriteRequest(const Dialect& dialect, const ModelRequest& request) {
   Json json = Json::parse("{" + std::string(dialect.wants) + "}");
   if (!request.model.empty()) json["model"] = request.model;
-  if (dialect.chat) {
-    Json& messages = json["messages"];
-    messages = Json::array({{{"role", "system"}, {"content", request.system}},
-                            {{"role", "user"}, {"content", request.user}}});
-    for (const ToolCall& call : request.calls) AddCall(call, messages);
-  } else {
-    json["prompt"] = request.system + "\n\n" + request.user + "\n";
+  switch (dialect.api) {
+    case ModelApi::kChat: WriteChatInput(request, json); break;
+    case ModelApi::kResponses: WriteResponsesInput(request, json); break;
+    case ModelApi::kCompletions: json["prompt"] = request.system + "\n\n" + request.user + "\n";
   }
-  for (const Tool* tool : request.tools) json["tools"].push_back(Function(*tool));
   if (!request.tools.empty()) {
     json["tool_choice"] = request.may_call ? "auto" : "none";
     json["parallel_tool_calls"] = false;
   }
-  json["max_tokens"] = request.max_tokens;
-  json["temperature"] = request.temperature;
-  json["top_p"] = request.top_p;
-  json["seed"] = request.seed & 0x7fffffff;  // some servers keep 32 bits
+  if (dialect.api != ModelApi::kResponses) {
+    json["max_tokens"] = request.max_tokens;
+    if (request.seed) json["seed"] = *request.seed & 0x7fffffff;  // some servers keep 32 bits
+  }
+  if (request.temperature) json["temperature"] = *request.temperature;
+  if (request.top_p) json["top_p"] = *request.top_p;
   json["stream"] = false;
+  if (!request.exact_sampling) RenameFields(request.field_names, json);
   if (!request.extra.empty()) {
     const Json extra = Json::parse(request.extra, nullptr, false);
     if (extra.is_object()) {
@@ -226,8 +219,8 @@ std::string WriteRequest(const Dialect& dialect, const ModelRequest& request) {
   if (!request.adapter.empty()) json[std::string(dialect.adapter_field)] = request.adapter;
   if (request.names_weights && dialect.name == "vllm") json["return_weight_versions"] = true;
   if (request.exact_sampling)
-    json.update({{"temperature", request.temperature},
-                 {"top_p", request.top_p},
+    json.update({{"temperature", request.temperature.value_or(1)},
+                 {"top_p", request.top_p.value_or(1)},
                  {"top_k", -1},
                  {"min_p", 0},
                  {"repetition_penalty", 1},
@@ -236,31 +229,28 @@ std::string WriteRequest(const Dialect& dialect, const ModelRequest& request) {
   return json.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 
-Result<ModelReply> ReadReply(std::string_view body) {
-  const Json json = Json::parse(body, nullptr, false);
+Result<ModelReply> ReadReply(std::string_view body, ModelApi api) {
+  const Json json = ParseServerJson(body);
   if (json.is_discarded()) return NoReply("the reply is not JSON");
+  if (api == ModelApi::kResponses) return ReadResponsesOutput(json);
   const Json* choices = Member(json, "choices", Json::value_t::array);
-  if (choices == nullptr || choices->empty() || !choices->front().is_object())
-    return NoReply("the reply has no `choices`");
+  if (choices == nullptr || choices->empty() || !choices->front().is_object()) {
+    const std::string message = RefusalText(body);
+    return NoReply("the reply has no `choices`" + (message.empty() ? "" : ": " + message));
+  }
   const Json& choice = choices->front();
-  ModelReply reply;
+  ModelReply reply{.stop = StopOfChoice(choice)};
   if (const Json* message = Member(choice, "message", Json::value_t::object)) {
-    reply.text = TextIn(*message, "content");
-    reply.reasoning = TextIn(*message, "reasoning_content");
-    if (reply.reasoning.empty()) reply.reasoning = TextIn(*message, "reasoning");
+    reply.text = ContentIn(*message, "content");
+    if (reply.text.empty()) reply.text = TextIn(*message, "refusal");
+    reply.reasoning = ReasoningIn(*message);
     reply.call = CallIn(*message);
+    if (reply.call) reply.message = message->dump();
   } else if (Member(choice, "text", Json::value_t::string)) {
     reply.text = TextIn(choice, "text");
-  } else {
+  } else if (reply.stop != GenerationStop::kLength) {  // Hidden reasoning may use every token.
     return NoReply("the reply's first choice has neither `message` nor `text`");
   }
-  const std::string stop = TextIn(choice, "finish_reason");
-  // Servers have many words for a normal end, and an interrupted reply is never judged.
-  const bool interrupted = stop == "abort" || stop == "error" || stop == "content_filter" ||
-                           stop == "insufficient_system_resource";
-  reply.stop = stop == "length" ? GenerationStop::kLength
-               : interrupted    ? GenerationStop::kInterrupted
-                                : GenerationStop::kDone;
   reply.ids = IdsIn(choice, "token_ids");
   if (reply.ids.empty()) reply.ids = IdsIn(choice, "response_token_ids");
   reply.prompt_ids = IdsIn(json, "prompt_token_ids");
@@ -276,25 +266,11 @@ Result<ModelReply> ReadReply(std::string_view body) {
   if (const Json* usage = Member(json, "usage", Json::value_t::object)) {
     reply.prompt_tokens = CountIn(*usage, "prompt_tokens");
     reply.tokens = CountIn(*usage, "completion_tokens");
+    // Gemini bills its reasoning as output, but counts it only in the total.
+    if (reply.prompt_tokens > 0)
+      reply.tokens = std::max(reply.tokens, CountIn(*usage, "total_tokens") - reply.prompt_tokens);
   }
   return reply;
-}
-
-std::string RefusalText(std::string_view body) {
-  const Json json = Json::parse(body, nullptr, false);
-  std::string text;
-  if (const Json* error = Member(json, "error", Json::value_t::object))
-    text = TextIn(*error, "message");
-  for (const char* name : {"error", "message", "error_message", "detail"})
-    if (text.empty()) text = TextIn(json, name);
-  return text.size() <= kMostRefusal ? text : text.substr(0, kMostRefusal) + "...";
-}
-
-bool IsUnknownAdapter(std::string_view body) {
-  return std::ranges::any_of(
-      std::array{"LoRA adapter that has never been loaded", "LoRA adapters are not loaded",
-                 "Failed to implicitly load LoRA adapter"},
-      [&](const char* words) { return body.find(words) != std::string_view::npos; });
 }
 
 }  // namespace warpsmith

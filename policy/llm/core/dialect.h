@@ -1,6 +1,7 @@
 // The dialects of HTTP that model servers speak: one request, one whole reply. Pure.
 //
 //   openai       POST URL/chat/completions, with what every such server knows
+//   responses    POST URL/responses: OpenAI's Responses API (responses_api.h)
 //   completions  POST URL/completions: one text, for models without a chat template
 //   vllm         openai, with token ids and log-probabilities (return_token_ids, from 0.10.2 on)
 //   sglang       the same, with the ids under other names in the reply
@@ -8,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -15,14 +17,17 @@
 
 #include "common/base/result.h"
 #include "common/model/tool.h"
+#include "policy/llm/core/attempts.h"
 #include "schema/trajectory.h"
 
 namespace warpsmith {
 
+enum class ModelApi { kChat, kResponses, kCompletions };  // Completions have no tools.
+
 struct Dialect {
   std::string_view name;
-  std::string_view path;          // behind the server's address
-  bool chat = true;               // messages, and calls of tools; else one text
+  std::string_view path;  // behind the server's address
+  ModelApi api = ModelApi::kChat;
   std::string_view wants = {};    // fields of its own in a request: the inside of a JSON object
   std::string_view weights = {};  // where it names those that it serves; empty: it takes no others
   // The request field that selects a LoRA adapter. It is empty unless the server reports exact ids
@@ -34,6 +39,8 @@ struct Dialect {
 // Null: there is none of this name.
 const Dialect* FindDialect(std::string_view name);
 std::string DialectNames();  // "openai, completions, ..."
+// Returns the request fields that an operator may omit or rename.
+std::vector<std::string_view> OptionalFields(const Dialect& dialect);
 
 // The last number in a name of weights: checkpoint-500, global_step_12/actor. Nothing: there is
 // none.
@@ -43,15 +50,18 @@ struct ModelRequest {
   std::string model;  // as the server calls it; empty: left out
   std::string system, user;
   int64_t max_tokens = 0;
-  double temperature = 1, top_p = 1;
-  uint64_t seed = 0;
-  // Turns off the sampling filters and penalties that a server or `extra` would otherwise apply.
+  std::optional<double> temperature, top_p;  // A field without a value is not sent.
+  std::optional<uint64_t> seed;
+  // Turns off the sampling defaults, filters and penalties that a server or `extra` would otherwise
+  // apply, and ignores `field_names`.
   bool exact_sampling = false;
-  std::string adapter;             // empty: none
-  bool names_weights = false;      // The reply is to name the server's weights.
-  std::vector<const Tool*> tools;  // that it may call
-  std::vector<ToolCall> calls;     // that it made since the prompt, with their answers
-  bool may_call = true;            // once more
+  std::string adapter;              // empty: none
+  bool names_weights = false;       // The reply is to name the server's weights.
+  std::vector<const Tool*> tools;   // that it may call
+  std::vector<ToolExchange> calls;  // that it made since the prompt, with their answers
+  bool may_call = true;             // once more
+  // The operator's names for optional fields. An empty name omits the field.
+  std::map<std::string, std::string> field_names;
   std::string extra;  // a JSON object whose fields are added, and count more; empty: none
 };
 
@@ -63,6 +73,7 @@ struct ModelReply {
   std::string text;  // without its reasoning, where the server keeps that apart
   std::string reasoning;
   std::optional<ToolRequest> call;  // the first, where it made several
+  std::string message;              // with a call: the JSON for Generation::message
   GenerationStop stop = GenerationStop::kDone;
   std::vector<int32_t> prompt_ids, ids;
   std::vector<float> log_probs;
@@ -77,11 +88,6 @@ struct ModelReply {
 
 // kCorrupt: it is no such reply; the message says why. Servers are not trusted: figures that cannot
 // be are left out.
-Result<ModelReply> ReadReply(std::string_view body);
-
-// What a server says in the body of a refusal; "" where it says nothing readable.
-std::string RefusalText(std::string_view body);
-// Whether a refusal is one of SGLang's for an adapter that it does not hold. They have status 400.
-bool IsUnknownAdapter(std::string_view body);
+Result<ModelReply> ReadReply(std::string_view body, ModelApi api = ModelApi::kChat);
 
 }  // namespace warpsmith

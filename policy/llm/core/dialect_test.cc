@@ -7,6 +7,7 @@
 #include <sstream>
 
 #include "common/wire/json.h"
+#include "policy/llm/core/refusal.h"
 
 namespace warpsmith {
 namespace {
@@ -55,7 +56,8 @@ TEST(ReadReply, AServerThatCountsWrongTeachesNothing) {
   }
   EXPECT_THAT(with("[64, 151645]", "[64, -1]").ids, IsEmpty());
   EXPECT_THAT(with("[64, 151645]", "[64, 99999999999]").ids, IsEmpty());
-  EXPECT_EQ(with("\"completion_tokens\": 2", "\"completion_tokens\": -2").tokens, 0);
+  EXPECT_EQ(
+      with("\"completion_tokens\": 2, \"total_tokens\": 5", "\"completion_tokens\": -2").tokens, 0);
 }
 
 TEST(ReadReply, TokensOfEachDialect) {
@@ -126,8 +128,8 @@ TEST(WriteRequest, SaysWhatTheDialectKnowsAndTheOperatorAdds) {
 TEST(WriteRequest, ToolsAndWhatTheyAnswered) {
   const std::vector<const Tool*> tools = {&kTools[0], &kTools[4]};
   ModelRequest request{.tools = tools,
-                       .calls = {{"compile", R"({"candidate": "x"})", "it compiles"},
-                                 {"look", "{\"candidate\": \"cut", "no JSON object", true}},
+                       .calls = {{{"compile", R"({"candidate": "x"})", "it compiles"}},
+                                 {{"look", "{\"candidate\": \"cut", "no JSON object", true}}},
                        .may_call = false};
   const Json json = Json::parse(WriteRequest(*FindDialect("openai"), request));
   EXPECT_EQ(json["tools"][1]["function"]["parameters"]["required"], Json({"candidate", "index"}));

@@ -11,7 +11,8 @@ TryEnd::Kind KindOfStatus(int status) {
     case 429:
     case 502:
     case 503:
-    case 504: return TryEnd::Kind::kAway;
+    case 504:
+    case 529: return TryEnd::Kind::kAway;
     default: break;
   }
   if (status >= 200 && status < 300) return TryEnd::Kind::kReplied;
@@ -26,7 +27,7 @@ AfterTry Tries::After(TimePoint now, const TryEnd& end, std::optional<TimePoint>
   switch (end.kind) {
     case TryEnd::Kind::kReplied: return AfterTry::kDone;
     case TryEnd::Kind::kRefused: {
-      const bool hopeless = end.status >= 401 && end.status <= 404;
+      const bool hopeless = end.rejects_field || (end.status >= 401 && end.status <= 404);
       return hopeless || !last_reply ? AfterTry::kRefused : AfterTry::kLost;
     }
     case TryEnd::Kind::kBroken:

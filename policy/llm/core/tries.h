@@ -2,10 +2,11 @@
 //
 //   how it ended                         what then
 //   a whole reply                        done
-//   no connection, 429, 502, 503, 504    again, as long as patience lasts
+//   no connection, 429, 502-504, 529     again, as long as patience lasts
 //   500, or a reply that breaks off,     again, `broken` times; then the turn is lost, and is
 //   is late, too large or none at all    masked
-//   401 to 404, or an exhausted quota    refused: nothing helps but the operator
+//   401 to 404, an exhausted quota or    refused: nothing helps but the operator
+//   an unsupported field
 //   any other 4xx                        lost, if this server ever replied; else refused
 #pragma once
 
@@ -29,6 +30,7 @@ struct TryEnd {
   int status = 0;                       // of HTTP; 0: there was none
   std::optional<Duration> retry_after;  // as the server asks
   bool out_of_quota = false;            // Waiting would not help, though the status may be 429.
+  bool rejects_field = false;           // Every request of the run has the field.
 };
 // By the status of a whole answer; 2xx is kReplied, whatever the body holds.
 TryEnd::Kind KindOfStatus(int status);

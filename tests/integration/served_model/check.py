@@ -299,6 +299,8 @@ def test_checkpoints(folder, server, dialect):
     with urllib.request.urlopen(f"{gateway}/v1/runs/{run}/history") as history:
         steps = [point["step"] for point in json.load(history)["evaluations"]]
     assert sorted(steps) == [0, 0, 7, 7], steps
+    sampling = {(asked["temperature"], asked["top_p"]) for asked in server.requests if "messages" in asked}
+    assert sampling == {(1, 1)}, "the trainer's distribution does not depend on the server's defaults"
     told = [asked["path"] for asked in server.requests if "completions" not in asked["path"]]
     update = {"sglang": ["/update_weights_from_disk"],
               "vllm": ["/resume", "/pause?mode=wait", "/update_weight_version", "/collective_rpc",

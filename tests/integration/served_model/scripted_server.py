@@ -29,6 +29,7 @@ class ScriptedServer(http.server.ThreadingHTTPServer):
     ("says", text)            a whole reply
     ("json", dict)            a whole reply, as it stands
     ("status", N, headers)    a refusal
+    ("error", N, body)        a refusal with this JSON body
     ("quota",)                OpenAI's refusal for an account without credit
     ("raw", bytes)            what is no reply
     ("half", text)            the connection ends in the middle of a reply
@@ -94,6 +95,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             return self.answer(200, json.dumps(rest[0]).encode())
         if kind == "status":
             return self.answer(rest[0], b'{"error": {"message": "by the script"}}', rest[1])
+        if kind == "error":
+            return self.answer(rest[0], json.dumps(rest[1]).encode())
         if kind == "quota":
             error = {"message": "No credit.", "type": "insufficient_quota", "code": "insufficient_quota"}
             return self.answer(429, json.dumps({"error": error}).encode())

@@ -89,8 +89,9 @@ std::string Calls(const std::vector<ToolCall>& calls) {
 
 // A language model's prompt and reply. A grammar's generation has no text.
 std::string Reply(const std::optional<Generation>& generation) {
-  if (!generation || generation->text.empty()) return "";
+  if (!generation || (generation->text.empty() && !generation->candidate_from_tool)) return "";
   std::string title = "the model's reply";
+  if (generation->candidate_from_tool) title += ", which submits the kernel of a tool call";
   if (generation->stop == GenerationStop::kLength) title += ", cut off at its token limit";
   if (!generation->ids.empty())
     title += fmt::format(" ({} tokens after a prompt of {}; --json has ids and log-probabilities)",
