@@ -122,6 +122,19 @@ def test_a_recurrent_layer_stays_one_operation_and_its_state_is_not_an_output():
     assert list(made["outputs"]) == ["out"]
 
 
+def test_a_reference_does_not_rely_on_the_strides_that_attention_has_on_the_cpu():
+    attention = "nn.functional.scaled_dot_product_attention(x, x, x)"
+    made = converted(
+        problem(f"{attention}.contiguous().view(-1)", inputs="torch.randn(2, 2, n, 8)")
+    )
+    assert ".view(" not in suite_text.reference(made)
+
+
+def test_a_size_without_an_expression_leaves_one_dim():
+    source = PROBLEM.format(init="", forward="x.repeat(1, k * k + 1)", inputs="torch.randn(n, k)")
+    assert converted(Problem(source + "k = 3\n"))["dims"] == ["n"]
+
+
 def test_masks_tuples_permutations_and_half_precision_are_converted():
     made = converted(
         problem(

@@ -91,3 +91,7 @@ def check(problem, task, seed=0):
         arguments = packing.pack(task, arguments)
         for (name, told), one, other in zip(task["outputs"].items(), got, run(compiled(reference(task)), arguments)):
             _compare(name, told, one, other, dims)
+        wide = compiled(reference(task, wide=True))
+        for name in () if is_costly else weights.without_effect(task, lambda **given: run(wide, given), arguments, dims):
+            init = task["inputs"][name]["init"]
+            task["inputs"][name]["init"] = {"kind": "constant", "value": (init.get("low", 0) + init.get("high", 0)) / 2}

@@ -84,8 +84,12 @@ class Lowering:
             if name.startswith(("batch_norm.", "instance_norm.")) and node.args[5]:
                 node.args = (*node.args[:3], None, None, *node.args[5:])
         self.nodes: list[Any] = live(graph, self.outputs)
+        # Attention, recurrences and backward operations return other strides on other devices.
+        self._strides_vary = module.meta.get("autograd") or any(
+            re.search("attention|lstm|gru|rnn", str(node.target)) for node in self.nodes
+        )
         self.names: dict[Any, str] = {}
-        # The reference works on a copy of these placeholders if it changes them and does not return them.
+        # The reference may change these placeholders without returning them, and then uses a copy.
         self.scratch: set[Any] = set()
         self.lines: list[Line] = []
         self.sources: list[str] = []
@@ -137,8 +141,7 @@ class Lowering:
         target = node.target
         if target is torch.ops.aten.view.dtype:
             raise Unusable("operation", "`view(dtype)` has no TorchScript equivalent")
-        # Below autograd, a `view` relies on strides that can differ between devices.
-        if self._module.meta.get("autograd") and name in ("view", "_unsafe_view"):
+        if self._strides_vary and name in ("view", "_unsafe_view"):
             target = torch.ops.aten.reshape.default
         self._add(node, node.name, self._call(node, target, emitter))
         self.operations.append(node)
@@ -189,7 +192,7 @@ class Lowering:
                 changed.remove(updated)
             elif any(_storage(node) == _storage(given) for given in inputs):
                 text += ".clone()" if node.meta["val"].is_contiguous() else ".contiguous().clone()"
-            elif self._module.meta.get("autograd") or not node.meta["val"].is_contiguous():
+            elif self._strides_vary or not node.meta["val"].is_contiguous():
                 text += ".contiguous()"
             self.updated.append(updated and self.names[updated])
             returned.append(text)

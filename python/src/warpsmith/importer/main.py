@@ -93,7 +93,8 @@ def one(file, name, member, given):
         return None, suite_text.entry(made)
     except (Exception, SystemExit) as error:  # whatever a problem's own Python may do
         why = tracing.refusal(error)
-        return why.kind, str(why)
+        may_be_dropout = why.kind == "random" and given.format == "torch" and not given.eval
+        return why.kind, str(why) + ("; --eval turns dropout off" if may_be_dropout else "")
 
 
 def results(named, given):

@@ -7,6 +7,7 @@ import operator
 
 import torch
 from torch.fx import Node
+from torch.utils._pytree import tree_leaves
 
 from warpsmith.importer.problem import DTYPES, Unusable
 
@@ -153,7 +154,7 @@ def live(graph, outputs):
 
 def cost(node):
     """About how many multiplications and additions an operation takes."""
-    values = [a.meta.get("val") for a in node.all_input_nodes]
+    values = [a.meta.get("val") for a in tree_leaves((node.args, node.kwargs)) if isinstance(a, Node)]
     shapes = [tuple(v.shape) for v in values if isinstance(v, torch.Tensor)]
     made = node.meta.get("val")
     made = made[0] if isinstance(made, (tuple, list)) else made

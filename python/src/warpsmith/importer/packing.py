@@ -20,12 +20,22 @@ from warpsmith.importer.problem import Unusable
 MAX_INPUTS = 32
 # Weights of constant size start at multiples of this many elements, so vector loads are aligned.
 _ALIGNMENT = 8
+_HE_BOUND = round(math.sqrt(6), 2)
 
 
 def _shared_init(init: Mapping[str, Any]) -> dict[str, Any]:
-    """Rounds a constant fan-in to a power of two, which changes the scale by less than 20 %."""
-    fan = init.get("fan")
-    return {**init, "fan": 2 ** round(math.log2(fan))} if type(fan) is int else dict(init)
+    """Returns the distribution that a weight has once it is packed.
+
+    A constant fan-in is rounded to a power of two, which changes the scale by less than 20 %.
+    PyTorch's default becomes He initialization, because the input of a deep network without
+    normalization would otherwise vanish before it reaches the output.
+    """
+    shared = dict(init)
+    if type(init.get("fan")) is int:
+        shared["fan"] = 2 ** round(math.log2(init["fan"]))
+    if "fan" in init and (init.get("low"), init.get("high")) == (-1, 1):
+        shared |= {"low": -_HE_BOUND, "high": _HE_BOUND}
+    return shared
 
 
 def _elements(shape: Sequence[Any]) -> Any:

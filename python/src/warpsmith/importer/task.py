@@ -199,11 +199,13 @@ def make(problem):
     if finder.saw_reals:
         with contextlib.suppress(Unusable):
             return _fitted(_finder(problem, reals=False))  # The sizes that a float depends on stay constant.
-    batch = finder.batch_dim()
-    if batch is None or set(problem.required) - {batch}:
-        raise first_failure
-    finder.steps = {batch: finder.steps[batch]}  # All other sizes stay constant.
-    return _fitted(finder)
+    steps, batch = finder.steps, finder.batch_dim()
+    for name in sorted(steps, key=lambda name: name != batch):
+        if set(problem.required) <= {name}:
+            finder.steps = {name: steps[name]}  # All other sizes stay constant.
+            with contextlib.suppress(Unusable):
+                return _fitted(finder)
+    raise first_failure
 
 
 def _gpu_cases(finder):
