@@ -242,12 +242,13 @@ struct warpsmith_word<1> { using type = unsigned char; };
 // The host device copies all of it at once: words stored one by one and then read back as one
 // vector would stall the CPU.
 #ifdef WARPSMITH_HOST_DEVICE
-#define WARPSMITH_MOVE(to, from, one_word)                           \
+#define WARPSMITH_MOVE(to, from, kind, one_word)                     \
+  warpsmith_check_alignment(p, sizeof(word), kind);                  \
   __builtin_memcpy(__builtin_assume_aligned((to), sizeof(word)),     \
                    __builtin_assume_aligned((from), sizeof(word)),   \
                    static_cast<unsigned long>(bytes))
 #else
-#define WARPSMITH_MOVE(to, from, one_word)                                             \
+#define WARPSMITH_MOVE(to, from, kind, one_word)                                       \
   _Pragma("unroll") for (int i = 0; i < bytes / static_cast<int>(sizeof(word)); ++i) { \
     one_word;                                                                          \
   }
@@ -258,7 +259,7 @@ struct warpsmith_word<1> { using type = unsigned char; };
     constexpr int bytes = static_cast<int>(sizeof(vec<T, N>));                       \
     using word = typename warpsmith_word<(bytes < 16 ? bytes : 16)>::type;           \
     vec<T, N> result;                                                                \
-    WARPSMITH_MOVE(&result, p,                                                       \
+    WARPSMITH_MOVE(&result, p, warpsmith_read,                                       \
                    reinterpret_cast<word*>(&result)[i] =                             \
                        load(reinterpret_cast<const word*>(p) + i));                  \
     return result;                                                                   \
@@ -272,7 +273,7 @@ struct warpsmith_word<1> { using type = unsigned char; };
   __device__ __forceinline__ void name(T* p, const vec<T, N>& value, Yield...) {     \
     constexpr int bytes = static_cast<int>(sizeof(vec<T, N>));                       \
     using word = typename warpsmith_word<(bytes < 16 ? bytes : 16)>::type;           \
-    WARPSMITH_MOVE(p, &value,                                                        \
+    WARPSMITH_MOVE(p, &value, warpsmith_write,                                       \
                    store(reinterpret_cast<word*>(p) + i,                             \
                          reinterpret_cast<const word*>(&value)[i]));                 \
   }                                                                                  \
@@ -311,6 +312,8 @@ __device__ __forceinline__ void copy_async(T* shared, const T* from, bool valid 
   constexpr int bytes = static_cast<int>(sizeof(T)) * N;
   static_assert(bytes == 4 || bytes == 8 || bytes == 16, "copy_async takes 4, 8 or 16 bytes");
 #ifdef WARPSMITH_HOST_DEVICE
+  warpsmith_check_alignment(shared, bytes, warpsmith_write);
+  if (valid) warpsmith_check_alignment(from, bytes, warpsmith_read);
   if (valid)
     __builtin_memcpy(shared, from, bytes);
   else

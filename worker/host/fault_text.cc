@@ -27,9 +27,37 @@ std::string BufferText(const Fault& fault, const ResolvedPlan& plan) {
   return "buffer " + name;
 }
 
+const char* AccessName(const Fault& fault) {
+  if (fault.access == host::AccessKind::kAtomic) return "atomic";
+  return fault.access == host::AccessKind::kRead ? "read" : "write";
+}
+
+bool NamesBuffer(const Fault& fault, const ResolvedPlan& plan) {
+  return fault.buffer >= 0 && static_cast<size_t>(fault.buffer) < plan.buffers.size();
+}
+
+std::string MisalignedText(const Fault& fault, const ResolvedPlan& plan) {
+  const std::string rule = fmt::format("misaligned address: the {} needs {}-byte alignment",
+                                       AccessName(fault), fault.bytes);
+  if (NamesBuffer(fault, plan))
+    return fmt::format("{}: {}, byte offset {}", rule, BufferText(fault, plan), fault.offset);
+  return fmt::format("{}: {}, {} bytes past an aligned address", rule,
+                     fault.in_shared_memory != 0 ? "shared memory" : "a variable",
+                     fault.address % std::max<uint64_t>(fault.bytes, 1));
+}
+
+std::string SharedOutOfRangeText(const Fault& fault, const ResolvedPlan& plan) {
+  const bool known = fault.launch < plan.launches.size();
+  return fmt::format(
+      "illegal memory access: out-of-range {} of {} bytes in dynamic shared memory: byte offset "
+      "{}, but the plan's `shared` is {}",
+      AccessName(fault), fault.bytes, fault.offset,
+      known ? plan.launches[fault.launch].shared_bytes : 0);
+}
+
 std::string AccessText(const Fault& fault, const ResolvedPlan& plan) {
-  const char* verb = fault.write != 0 ? "write" : "read";
-  if (fault.buffer < 0 || static_cast<size_t>(fault.buffer) >= plan.buffers.size()) {
+  const char* verb = AccessName(fault);
+  if (!NamesBuffer(fault, plan)) {
     if (fault.address < kNullPageBytes)
       return fmt::format("{} through a null pointer: address {:#x}", verb, fault.address);
     return fmt::format("{} of unmapped memory: address {:#x}", verb, fault.address);
@@ -57,7 +85,9 @@ std::string OwnText(const Fault& fault) {
 std::string FaultText(const Fault& fault, const ResolvedPlan& plan) {
   switch (fault.kind) {
     case FaultKind::kAccess: return AccessText(fault, plan);
-    case FaultKind::kMisaligned: return "misaligned access, or an invalid address";
+    case FaultKind::kProtection: return "misaligned address, or an invalid address";
+    case FaultKind::kMisaligned: return MisalignedText(fault, plan);
+    case FaultKind::kSharedOutOfRange: return SharedOutOfRangeText(fault, plan);
     case FaultKind::kIllegal: return "an array index is out of its bounds";
     case FaultKind::kDivision: return "integer division by zero";
     case FaultKind::kStackOverflow: return "stack overflow";

@@ -393,8 +393,8 @@ CompileResult CompileUnit(const Tools& tools, const std::filesystem::path& folde
                                    (runtime / "shared_begin.o").string(),
                                    "unit.o"};
   if (!dynamic.empty()) {
-    if (auto status =
-            WriteText(folder / "shared.o", MakeSharedMemoryObject(dynamic, host::kMaxHostShared));
+    if (auto status = WriteText(folder / "shared.o",
+                                MakeSharedMemoryObject(dynamic, host::kReservedSharedBytes));
         !status)
       return Infrastructure{InfrastructureKind::kDisk, status.error().message};
     link.push_back("shared.o");

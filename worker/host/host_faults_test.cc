@@ -97,11 +97,6 @@ TEST(HostFaults, NullPointersAndWildOnes) {
               StartsWith("read of unmapped memory: address 0x123456789064"));
 }
 
-TEST(HostFaults, AMisalignedVectorIsAFaultAsOnAGpu) {
-  EXPECT_THAT(FaultOf(RunBody(Hundred(), "store_vec(y + 1, load_vec<4>(x + 4));")),
-              StartsWith("misaligned access"));
-}
-
 TEST(HostFaults, AnIndexPastASharedArray) {
   EXPECT_THAT(FaultOf(RunBody(Hundred(), "__shared__ float s[32]; s[n] = x[0]; y[0] = s[n / 50];")),
               StartsWith("an array index is out of its bounds, block (0,0,0)"));

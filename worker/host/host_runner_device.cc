@@ -57,6 +57,7 @@ std::variant<host::Program, Failed> MakeProgram(const LoadModule& module, int wo
     to.kernel = from.kernel;
     std::copy(from.grid.begin(), from.grid.end(), to.grid);
     std::copy(from.block.begin(), from.block.end(), to.block);
+    to.shared_bytes = from.shared_bytes;
     to.argument_count = static_cast<uint32_t>(from.arguments.size());
     for (size_t a = 0; a < from.arguments.size(); ++a) {
       const int buffer = from.arguments[a].buffer;

@@ -44,8 +44,10 @@ Outcome TestLane::Run(const std::string& text, int runs) {
   request.text = text;
   CompileReply reply = compiler.Compile(request);
   if (auto* outcome = std::get_if<Outcome>(&reply.result)) return *outcome;
-  auto& candidate = std::get<CompiledCandidate>(reply.result);
+  return Run(std::get<CompiledCandidate>(reply.result), runs);
+}
 
+Outcome TestLane::Run(const CompiledCandidate& candidate, int runs) {
   HostOracleDevice oracle;
   auto resolved = ResolvePlan(candidate.plan, candidate.kernels, task_, dims_, oracle.facts());
   if (auto* outcome = std::get_if<Outcome>(&resolved)) return *outcome;

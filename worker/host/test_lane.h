@@ -49,6 +49,7 @@ class TestLane {
   // Compiles, loads, binds and runs the plan `runs` times untimed. What it came to: Correct{} when
   // all went well, else the outcome. Outputs are poisoned before each run.
   Outcome Run(const std::string& text, int runs = 1);
+  Outcome Run(const CompiledCandidate& candidate, int runs = 1);
 
   template <typename T>
   std::vector<T> Get(const std::string& output) const {

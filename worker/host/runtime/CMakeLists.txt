@@ -69,15 +69,31 @@ execute_process(COMMAND ${CMAKE_CXX_COMPILER} -print-file-name=plugin
 set(plugin_output)
 if(EXISTS ${plugin}/include/gcc-plugin.h)
   set(plugin_output ${share}/runtime/gcc_plugin.so)
+  set(plugin_sources gcc_memory_checks.cc gcc_plugin.cc gcc_pointer_origin.cc gcc_points.cc)
+  set(plugin_objects)
+  foreach(unit IN LISTS plugin_sources)
+    add_custom_command(
+      OUTPUT ${work}/${unit}.o
+      COMMAND ${CMAKE_CXX_COMPILER} -std=c++17 -O1 -fPIC -fno-rtti -w -I${plugin}/include -I${PROJECT_SOURCE_DIR}
+              -c ${source}/${unit} -o ${work}/${unit}.o
+      DEPENDS ${source}/${unit} ${headers}
+      VERBATIM)
+    list(APPEND plugin_objects ${work}/${unit}.o)
+  endforeach()
   add_custom_command(
     OUTPUT ${plugin_output}
-    COMMAND ${CMAKE_CXX_COMPILER} -std=c++17 -O1 -fPIC -shared -fno-rtti -w -I${plugin}/include
-            -I${PROJECT_SOURCE_DIR} ${source}/gcc_plugin.cc ${source}/gcc_points.cc -o ${plugin_output}
-    DEPENDS ${source}/gcc_plugin.cc ${source}/gcc_points.cc ${source}/protocol.h ${share}/runtime/shared_begin.o
+    COMMAND ${CMAKE_CXX_COMPILER} -shared ${plugin_objects} -o ${plugin_output}
+    DEPENDS ${plugin_objects} ${share}/runtime/shared_begin.o
     VERBATIM)
+  # This target is never built. It puts the plugin's include path into compile_commands.json for clang-tidy.
+  add_library(warpsmith_gcc_plugin_sources OBJECT EXCLUDE_FROM_ALL ${plugin_sources})
+  target_include_directories(warpsmith_gcc_plugin_sources PRIVATE ${PROJECT_SOURCE_DIR})
+  target_include_directories(warpsmith_gcc_plugin_sources SYSTEM PRIVATE ${plugin}/include)
+  set_target_properties(warpsmith_gcc_plugin_sources PROPERTIES UNITY_BUILD OFF)
 else()
   message(WARNING "no headers for plugins of g++: casts that overflow will not saturate on the host device, "
-                  "__launch_bounds__ will not be looked at, and lost updates will not show; run tools/setup")
+                  "__launch_bounds__ will not be looked at, and lost updates, misaligned accesses and overruns "
+                  "of dynamic shared memory will not show; run tools/setup")
 endif()
 
 set(copies)

@@ -47,27 +47,42 @@ Fault* ClaimFault() {
   return &fault;
 }
 
+// Records the address, and the buffer in or beside which it lies.
+void Locate(uintptr_t address, Fault& fault) {
+  fault.address = address;
+  fault.in_shared_memory = address >= reinterpret_cast<uintptr_t>(warpsmith_shared_begin) &&
+                           address < reinterpret_cast<uintptr_t>(warpsmith_shared_end);
+  for (uint32_t i = 0; i < running_count; ++i) {
+    const Region& region = running_regions[i];
+    const auto begin = reinterpret_cast<uintptr_t>(region.reserved);
+    if (address < begin || address - begin >= region.reserved_bytes) continue;
+    fault.buffer = static_cast<int32_t>(i);
+    fault.offset = static_cast<int64_t>(address - reinterpret_cast<uintptr_t>(region.data));
+  }
+}
+
+Fault& ClaimCheckFault(FaultKind kind, uint64_t bytes, uint64_t access) {
+  Fault& fault = *ClaimFault();
+  fault.kind = kind;
+  fault.bytes = bytes;
+  fault.access = static_cast<AccessKind>(access);
+  return fault;
+}
+
 void OnSignal(int signal, siginfo_t* info, void* context) {
   Fault& fault = *ClaimFault();
   const auto* machine = &static_cast<const ucontext_t*>(context)->uc_mcontext;
   const auto address = reinterpret_cast<uintptr_t>(info->si_addr);
-  fault.address = address;
-  fault.write = (machine->gregs[REG_ERR] & 2) != 0;
+  Locate(address, fault);
+  fault.access = (machine->gregs[REG_ERR] & 2) != 0 ? AccessKind::kWrite : AccessKind::kRead;
   if (signal == SIGILL) {
     fault.kind = FaultKind::kIllegal;
   } else if (signal == SIGFPE) {
     fault.kind = FaultKind::kDivision;
   } else if (signal == SIGSEGV && info->si_code == SI_KERNEL) {
-    fault.kind = FaultKind::kMisaligned;
+    fault.kind = FaultKind::kProtection;
   } else {
     fault.kind = FaultKind::kAccess;
-    for (uint32_t i = 0; i < running_count; ++i) {
-      const Region& region = running_regions[i];
-      const auto begin = reinterpret_cast<uintptr_t>(region.reserved);
-      if (address < begin || address - begin >= region.reserved_bytes) continue;
-      fault.buffer = static_cast<int32_t>(i);
-      fault.offset = static_cast<int64_t>(address - reinterpret_cast<uintptr_t>(region.data));
-    }
     const int64_t depth = static_cast<int64_t>(address) - machine->gregs[REG_RSP];
     if (fault.buffer < 0 && depth > -kStackReach && depth < kStackReach)
       fault.kind = FaultKind::kStackOverflow;
@@ -116,6 +131,20 @@ using warpsmith::host::Die;
 using warpsmith::host::FaultKind;
 
 void warpsmith_trap(const char* why) { Die(FaultKind::kTrap, why); }
+
+uint64_t warpsmith_dynamic_shared_bytes = 0;
+
+void warpsmith_misaligned(uint64_t address, uint64_t alignment, uint64_t kind) {
+  using namespace warpsmith::host;
+  Locate(address, ClaimCheckFault(FaultKind::kMisaligned, alignment, kind));
+  Leave();
+}
+
+void warpsmith_shared_out_of_range(uint64_t offset, uint64_t bytes, uint64_t kind) {
+  using namespace warpsmith::host;
+  ClaimCheckFault(FaultKind::kSharedOutOfRange, bytes, kind).offset = static_cast<int64_t>(offset);
+  Leave();
+}
 
 int warpsmith_printf(const char* format, ...) {
   char line[1024];

@@ -5,7 +5,7 @@
 // - __launch_bounds__(n), whose n may hang on template parameters, is told to HostCompiler: beside
 //   each function warpsmith_bound_<i> (shim/entry.h) the object gets an absolute symbol
 //   warpsmith_threads_<i> of value n.
-// Its other half, gcc_points.cc, lets races show.
+// gcc_points.cc adds race detection, and gcc_memory_checks.cc checks memory accesses.
 
 // g++'s headers need this order.
 // clang-format off
@@ -26,6 +26,8 @@
 #include <plugin-version.h>
 // clang-format on
 
+#include "worker/host/runtime/gcc_memory_checks.h"
+#include "worker/host/runtime/gcc_pointer_origin.h"
 #include "worker/host/runtime/gcc_points.h"
 
 int plugin_is_GPL_compatible;
@@ -68,6 +70,9 @@ tree Saturated(gimple_seq* out, tree whole_type, tree number) {
 tree KeepLaunchBounds(tree*, tree, tree, int, bool*) { return NULL_TREE; }
 const attribute_spec kLaunchBounds = {"launch_bounds",  1,      3, true, false, false, false,
                                       KeepLaunchBounds, nullptr};
+// __global__ expands to this attribute, which gcc_pointer_origin.cc reads.
+const attribute_spec kGlobal = {
+    "warpsmith_global", 0, 0, true, false, false, false, nullptr, nullptr};
 
 // The kernel that warpsmith_entry<kernel>::warpsmith_thread, which `statement` calls, is for.
 tree KernelOfEntry(gimple* statement) {
@@ -109,9 +114,7 @@ class CandidatePass : public gimple_opt_pass {
     const char* name = DECL_NAME(of->decl) ? IDENTIFIER_POINTER(DECL_NAME(of->decl)) : "";
     if (strncmp(name, kBound, sizeof(kBound) - 1) == 0)
       TellLaunchBounds(of, name + sizeof(kBound) - 1);
-    const char* file = DECL_SOURCE_FILE(of->decl);
-    const size_t length = strlen(file);
-    if (length < 3 || strcmp(file + length - 3, ".cu") != 0) return 0;
+    if (!warpsmith::host::IsInCandidateSource(of->decl)) return 0;
     basic_block block;
     FOR_EACH_BB_FN(block, of)
     for (gimple_stmt_iterator at = gsi_start_bb(block); !gsi_end_p(at); gsi_next(&at)) {
@@ -145,7 +148,12 @@ int plugin_init(plugin_name_args* plugin, plugin_gcc_version* version) {
   register_callback(plugin->base_name, PLUGIN_PASS_MANAGER_SETUP, nullptr, &pass);
   register_callback(
       plugin->base_name, PLUGIN_ATTRIBUTES,
-      [](void*, void*) { register_attribute(&kLaunchBounds); }, nullptr);
+      [](void*, void*) {
+        register_attribute(&kLaunchBounds);
+        register_attribute(&kGlobal);
+      },
+      nullptr);
+  RegisterMemoryChecks(plugin->base_name);
   RegisterPreemptionPoints(plugin->base_name);
   return 0;
 }

@@ -115,6 +115,7 @@ void RunLaunch(uint32_t index, const Set& set, const Command& command) {
     arguments[i] = &values[i];
   }
   SetRunning(index, set.regions, program.buffer_count);
+  warpsmith_dynamic_shared_bytes = launch.shared_bytes;
   work.kernel = &warpsmith_kernels[launch.kernel];
   work.launch = &launch;
   work.arguments = arguments;

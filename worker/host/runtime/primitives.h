@@ -63,5 +63,9 @@ unsigned int warpsmith_barrier(unsigned int kind, unsigned int predicate);
 unsigned long warpsmith_warp(unsigned int kind, unsigned int mask, unsigned long value,
                              unsigned int a, unsigned int b);
 [[noreturn]] void warpsmith_trap(const char* why);
+// The memory checks (gcc_memory_checks.h) read this size and report here. `kind` is an AccessKind.
+extern uint64_t warpsmith_dynamic_shared_bytes;
+[[noreturn]] void warpsmith_misaligned(uint64_t address, uint64_t alignment, uint64_t kind);
+[[noreturn]] void warpsmith_shared_out_of_range(uint64_t offset, uint64_t bytes, uint64_t kind);
 int warpsmith_printf(const char* format, ...) __attribute__((format(printf, 1, 2)));
 }

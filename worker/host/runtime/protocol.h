@@ -23,6 +23,8 @@ constexpr uint32_t kMaxHostThreads = 1024;  // of a block
 constexpr uint32_t kMaxHostWorkers = 256;
 constexpr uint32_t kMaxHostShared = 99 * 1024;        // dynamic shared memory, bytes
 constexpr uint32_t kMaxHostStaticShared = 48 * 1024;  // as on every GPU before sm_90
+// Room for dynamic shared memory, with a margin in which an overrun of the largest size shows.
+constexpr uint32_t kReservedSharedBytes = kMaxHostShared + 1024;
 constexpr uint32_t kOutputBytes = 64 * 1024;
 constexpr uint32_t kMaxFilterSteps = 256;
 constexpr uint64_t kGuardBytes = uint64_t{32} << 30;  // address space before and after each buffer
@@ -52,6 +54,7 @@ struct Launch {
   int32_t kernel = 0;  // -1: a step that the runner does
   uint32_t grid[3] = {1, 1, 1};
   uint32_t block[3] = {1, 1, 1};
+  uint32_t shared_bytes = 0;  // Dynamic shared memory.
   uint32_t argument_count = 0;
   Argument arguments[kMaxHostArguments];
 };
@@ -66,19 +69,26 @@ struct Program {
 
 enum class FaultKind : uint32_t {
   kNone,
-  kAccess,      // SIGSEGV or SIGBUS: see the fields
-  kMisaligned,  // an access that the type's alignment forbids
-  kIllegal,     // SIGILL: an array index out of its bounds
-  kDivision,    // SIGFPE
+  kAccess,            // SIGSEGV or SIGBUS: see the fields
+  kProtection,        // The CPU refused an address and did not report it.
+  kMisaligned,        // `bytes` is the alignment that the access needs.
+  kSharedOutOfRange,  // `bytes` at `offset` are outside the launch's dynamic shared memory.
+  kIllegal,           // SIGILL: an array index out of its bounds
+  kDivision,          // SIGFPE
   kStackOverflow,
   kDivergence,  // `text` says who waits where
   kTrap,        // `text`: the trap or the assertion
   kProtocol,    // the runtime refused: `text`
 };
 
+// In step with warpsmith_access_kind in worker/host/shim/types.h.
+enum class AccessKind : uint32_t { kRead, kWrite, kAtomic };
+
 struct Fault {
   FaultKind kind = FaultKind::kNone;
-  uint32_t write = 0;
+  AccessKind access = AccessKind::kRead;
+  uint32_t in_shared_memory = 0;
+  uint64_t bytes = 0;
   int32_t buffer = -1;  // the buffer in or beside which the address lies
   int64_t offset = 0;   // from the buffer's first byte
   uint64_t address = 0;

@@ -23,12 +23,16 @@ __forceinline__ T warpsmith_update(T* p, F next) {
 }
 
 #define WARPSMITH_ATOMIC(name, type, ...)                                          \
-  inline type atomic##name(type* p, type v) { return __VA_ARGS__; }                \
+  inline type atomic##name(type* p, type v) {                                      \
+    warpsmith_check_alignment(p, sizeof(type), warpsmith_atomic);                  \
+    return __VA_ARGS__;                                                            \
+  }                                                                                \
   inline type atomic##name##_block(type* p, type v) { return atomic##name(p, v); } \
   inline type atomic##name##_system(type* p, type v) { return atomic##name(p, v); }
 #define WARPSMITH_ATOMIC_EXCHANGES(type)                                                     \
   WARPSMITH_ATOMIC(Exch, type, __atomic_exchange_n(p, v, __ATOMIC_RELAXED))                  \
   inline type atomicCAS(type* p, type expected, type v) {                                    \
+    warpsmith_check_alignment(p, sizeof(type), warpsmith_atomic);                            \
     __atomic_compare_exchange_n(p, &expected, v, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED); \
     return expected;                                                                         \
   }                                                                                          \
@@ -70,15 +74,13 @@ WARPSMITH_ATOMIC(Dec, unsigned int, warpsmith_update(p, [v](unsigned int old) {
                    return old == 0 || old > v ? v : old - 1;
                  }));
 inline unsigned short atomicCAS(unsigned short* p, unsigned short expected, unsigned short v) {
+  warpsmith_check_alignment(p, sizeof(v), warpsmith_atomic);
   __atomic_compare_exchange_n(p, &expected, v, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED);
   return expected;
 }
 
 // Of vectors each number for itself, as on a GPU.
-#define WARPSMITH_ATOMIC_VECTOR(name, ...)                                 \
-  inline name atomicAdd(name* p, name v) { return name{__VA_ARGS__}; }     \
-  inline name atomicAdd_block(name* p, name v) { return atomicAdd(p, v); } \
-  inline name atomicAdd_system(name* p, name v) { return atomicAdd(p, v); }
+#define WARPSMITH_ATOMIC_VECTOR(name, ...) WARPSMITH_ATOMIC(Add, name, name{__VA_ARGS__})
 WARPSMITH_ATOMIC_VECTOR(float2, atomicAdd(&p->x, v.x), atomicAdd(&p->y, v.y));
 WARPSMITH_ATOMIC_VECTOR(float4, atomicAdd(&p->x, v.x), atomicAdd(&p->y, v.y), atomicAdd(&p->z, v.z),
                         atomicAdd(&p->w, v.w));

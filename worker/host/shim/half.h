@@ -72,7 +72,7 @@ inline double warpsmith_double(T x) {
   struct name##_raw {                                                         \
     unsigned short x;                                                         \
   };                                                                          \
-  struct name##2_raw {                                                        \
+  struct __attribute__((aligned(4))) name##2_raw {                            \
     unsigned short x, y;                                                      \
   };                                                                          \
   struct __attribute__((aligned(2))) name {                                   \

@@ -30,6 +30,12 @@ function declares(name) {
     line = substr(line, RSTART + RLENGTH)
     if (token == "(" && braces == 0 && parens == 0) declares(last)
     if (braces == 0 && (last == "namespace" || last == "struct" || last == "using")) declares(token)
+    # The name in `struct __attribute__((aligned(32))) name {` follows the attribute.
+    if (last == "struct") attributed = token == "__attribute__" && braces == 0
+    if (attributed && last == ")" && parens == 0) {
+      declares(token)
+      attributed = 0
+    }
     if (token == "(") ++parens
     if (token == ")") --parens
     if (token == "{") ++braces

@@ -9,7 +9,7 @@
 #define __CUDACC__ 1
 #define __CUDA_ARCH__ 900
 
-#define __global__
+#define __global__ __attribute__((warpsmith_global))  // runtime/gcc_plugin.cc
 #define __device__
 #define __host__
 #define __constant__
@@ -102,7 +102,17 @@ unsigned int warpsmith_barrier(unsigned int kind, unsigned int predicate);
 unsigned long warpsmith_warp(unsigned int kind, unsigned int mask, unsigned long value,
                              unsigned int a, unsigned int b);
 [[noreturn]] void warpsmith_trap(const char* why);
+[[noreturn]] void warpsmith_misaligned(size_t address, size_t alignment, size_t kind);
 int warpsmith_printf(const char* format, ...) __attribute__((format(printf, 1, 2)));
+}
+
+// In step with AccessKind in worker/host/runtime/protocol.h.
+enum warpsmith_access_kind { warpsmith_read, warpsmith_write, warpsmith_atomic };
+// Faults as a GPU does. The plugin checks plain loads and stores; copies and atomics call this.
+__forceinline__ void warpsmith_check_alignment(const void* p, size_t alignment,
+                                               warpsmith_access_kind kind) {
+  const size_t address = reinterpret_cast<size_t>(p);
+  if (address % alignment != 0) warpsmith_misaligned(address, alignment, kind);
 }
 
 // Keeps what stands before it before what follows it, in memory.
