@@ -31,6 +31,8 @@ TEST(CandidateText, NoWayOfWritingAnIncludeReachesAHostFile) {
                            "#inc\\\nlude \"/etc/passwd\"\n",
                            "#include \\\n\"/etc/passwd\"\n",
                            "/* a */ # /* b */ include /* \"cuda_fp16.h\" */ \"/etc/passwd\"\n",
+                           "# /*\n*/ include \"/etc/passwd\"\n",
+                           "int a; /*\n*/ #include \"/etc/passwd\"\n",
                            "%:include \"/etc/passwd\"\n",
                            "?\?=include \"/etc/passwd\"\n",
                            "#define F \"/etc/passwd\"\n#include F\n",

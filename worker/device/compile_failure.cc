@@ -1,6 +1,7 @@
 #include "worker/device/compile_failure.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
@@ -17,6 +18,7 @@ namespace {
 
 struct DeviceFunction {
   std::string name;
+  std::string scope;    // Its namespaces, as in "a::b::".
   bool kernel = false;  // __global__, else __device__
   std::optional<std::string> parameters_of_template;
   std::string parameters;  // without blanks; what tells overloads apart
@@ -73,6 +75,50 @@ std::optional<DeviceFunction> FunctionAfter(std::string_view code, size_t at) {
   return std::nullopt;
 }
 
+// Returns the namespace that a declaration opens, as "a::b::", or "" for any other declaration.
+// Members of an inline namespace need no qualifier, so it counts as none.
+std::string NamespaceOpenedBy(std::string_view declaration) {
+  constexpr std::string_view kKeyword = "namespace";
+  const size_t word = declaration.find(kKeyword);
+  if (word == std::string_view::npos) return "";
+  const size_t name = word + kKeyword.size();
+  if (SkipSpaces(declaration, name) == name ||
+      declaration.find('(', name) != std::string_view::npos ||
+      WithoutBlanks(declaration.substr(0, word)).ends_with("inline"))
+    return "";
+  const std::string names = WithoutBlanks(declaration.substr(name));
+  return names.empty() ? "" : names + "::";
+}
+
+// Follows the namespaces of a source from its start to its end.
+class NamespaceTracker {
+ public:
+  explicit NamespaceTracker(std::string_view code) : code_(code) {}
+
+  // `position` must not decrease between calls. The scope is cut at the length of a kernel's name.
+  std::string ScopeAt(size_t position) {
+    for (; at_ < position; ++at_) {
+      const char c = code_[at_];
+      if (c == '{') {
+        outer_sizes_.push_back(scope_.size());
+        scope_ += NamespaceOpenedBy(code_.substr(declaration_, at_ - declaration_));
+      } else if (c == '}' && !outer_sizes_.empty()) {
+        scope_.resize(outer_sizes_.back());
+        outer_sizes_.pop_back();
+      }
+      if (c == '{' || c == '}' || c == ';') declaration_ = at_ + 1;
+    }
+    return scope_.substr(0, 256);
+  }
+
+ private:
+  std::string_view code_;
+  size_t at_ = 0;
+  size_t declaration_ = 0;
+  std::string scope_;
+  std::vector<size_t> outer_sizes_;
+};
+
 std::vector<DeviceFunction> DeviceFunctions(std::string_view text) {
   const auto stripped = StripText(text);
   if (!std::holds_alternative<StrippedText>(stripped)) return {};
@@ -84,11 +130,13 @@ std::vector<DeviceFunction> DeviceFunctions(std::string_view text) {
     at = end + 1;
   }
   std::vector<DeviceFunction> functions;
-  for (const std::string_view qualifier : {"__global__", "__device__"})
+  for (const std::string_view qualifier : {"__global__", "__device__"}) {
+    NamespaceTracker namespaces(code);
     for (size_t at = code.find(qualifier); at != std::string::npos;
          at = code.find(qualifier, at + 1)) {
       auto function = FunctionAfter(code, at + qualifier.size());
       if (!function) continue;
+      function->scope = namespaces.ScopeAt(at);
       function->kernel = qualifier == "__global__";
       const size_t before = code.find_last_of(";{}", at);
       const size_t begin = before == std::string::npos ? 0 : before + 1;
@@ -99,6 +147,7 @@ std::vector<DeviceFunction> DeviceFunctions(std::string_view text) {
             code.substr(open + 1, PastBracket(code, open) - open - 2);
       functions.push_back(std::move(*function));
     }
+  }
   return functions;
 }
 
@@ -124,22 +173,41 @@ std::string ExampleArguments(std::string_view parameters) {
   return example;
 }
 
+// Returns whether `written`, a name without template arguments, finds the function. `compact` is
+// the source without blanks, in which a `using` may make a namespace optional.
+bool Finds(const std::string& written, const DeviceFunction& function, std::string_view compact) {
+  const std::string full = function.scope + function.name;
+  if (full == written) return true;
+  if (!full.ends_with("::" + written)) return false;
+  const std::string omitted = full.substr(0, full.size() - written.size() - 2);
+  return compact.find("usingnamespace" + omitted + ";") != std::string_view::npos ||
+         compact.find("using" + full + ";") != std::string_view::npos;
+}
+
 // What is wrong with one name of the plan, as far as the text shows it.
 std::optional<std::string> NameProblem(const std::string& kernel,
-                                       const std::vector<DeviceFunction>& functions) {
-  std::string base = kernel.substr(0, kernel.find('<'));
-  if (const size_t scope = base.rfind("::"); scope != std::string::npos) base.erase(0, scope + 2);
-  while (!base.empty() && base.back() == ' ') base.pop_back();
+                                       const std::vector<DeviceFunction>& functions,
+                                       std::string_view compact) {
+  const size_t arguments = std::min(kernel.find('<'), kernel.size());
+  const std::string base = WithoutBlanks(kernel.substr(0, arguments));
   std::string known;
-  std::set<std::string> overloads;
+  std::set<std::string> overloads, elsewhere;
   const DeviceFunction* found = nullptr;
   for (const DeviceFunction& function : functions) {
-    if (function.kernel) known += (known.empty() ? "" : ", ") + function.name;
-    if (function.name != base) continue;
+    const std::string full = function.scope + function.name;
+    if (function.kernel) known += (known.empty() ? "" : ", ") + full;
+    if (function.name != base.substr(base.rfind(':') + 1)) continue;
+    if (!Finds(base, function, compact)) {
+      if (function.kernel) elsewhere.insert(fmt::format("`{}{}`", full, kernel.substr(arguments)));
+      continue;
+    }
     if (found == nullptr || function.kernel) found = &function;
     overloads.insert(function.parameters);
   }
   const bool named_arguments = kernel.find('<') != std::string::npos;
+  if ((found == nullptr || !found->kernel) && !elsewhere.empty())
+    return fmt::format("kernel `{}` is in another namespace; write {}", kernel,
+                       fmt::join(elsewhere, " or "));
   if (found == nullptr) {
     // A macro may define kernels that no reader sees.
     if (known.empty()) return std::nullopt;
@@ -209,9 +277,10 @@ CompileError ExplainFailure(std::string_view log, std::string_view text,
   if (first_of_ours.empty()) return {std::string(log)};
 
   const std::vector<DeviceFunction> functions = DeviceFunctions(text);
+  const std::string compact = WithoutBlanks(text);
   std::string problems;
   for (const std::string& kernel : kernels)
-    if (const auto problem = NameProblem(kernel, functions))
+    if (const auto problem = NameProblem(kernel, functions, compact))
       problems += fmt::format("{}launch plan: {}", problems.empty() ? "" : "\n", *problem);
   if (problems.empty())
     problems = "launch plan: " + first_of_ours.substr(first_of_ours.find("error"));

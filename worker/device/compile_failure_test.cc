@@ -50,6 +50,23 @@ TEST(ExplainFailure, APlanThatNamesSeveralFunctionsOrNoneIsToldWhich) {
             "launch plan: `f` is a __device__ function, not a kernel; write __global__");
 }
 
+TEST(ExplainFailure, AKernelInAnotherNamespaceIsNamedInFull) {
+  const std::string two =
+      "namespace a { struct S {}; __global__ void k(float* y) { if (y) {} } }\n"
+      "namespace b::c { namespace { inline namespace v1 { __global__ void k(int* y) {} } } }\n"
+      "__global__ void outer() {}";
+  EXPECT_EQ(Named("k", two),
+            "launch plan: kernel `k` is in another namespace; write `a::k` or `b::c::k`");
+  EXPECT_EQ(Named("a::outer", two),
+            "launch plan: kernel `a::outer` is in another namespace; write `outer`");
+  EXPECT_EQ(Named("q", two),
+            "launch plan: the source defines no kernel `q`; it defines a::k, b::c::k, outer");
+  EXPECT_THAT(Named("a::k", two), Not(HasSubstr("overloads")));
+  const std::string one = "namespace a { template <int N> __global__ void k() {} }\n";
+  EXPECT_THAT(Named("k<4>", one), HasSubstr("write `a::k<4>`"));
+  EXPECT_THAT(Named("k", one + "using namespace a;"), HasSubstr("is a template"));
+}
+
 TEST(ExplainFailure, WhatTheTextDoesNotShowIsSaidByTheCompilersWords) {
   EXPECT_EQ(Named("k", "#define KERNEL(name) __global__ void name(float* y)\nKERNEL(k) {}"),
             "launch plan: error: unable to deduce 'auto' from 'k'");

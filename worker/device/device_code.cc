@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
+#include <map>
 #include <set>
 #include <utility>
 #include <vector>
@@ -19,8 +20,8 @@ struct Token {
 
 using Names = std::set<std::string, std::less<>>;
 
-// Without directives. A macro that holds a qualifier is one.
-std::vector<Token> Tokens(const StrippedText& stripped, Names& qualifiers, Names& macros) {
+// Without directives.
+std::vector<Token> Tokens(const StrippedText& stripped) {
   const std::string& code = stripped.code;
   std::vector<Token> tokens;
   bool line_start = true;
@@ -32,27 +33,7 @@ std::vector<Token> Tokens(const StrippedText& stripped, Names& qualifiers, Names
       continue;
     }
     if (line_start && (c == '#' || code.compare(i, 2, "%:") == 0)) {
-      const size_t end = std::min(code.find('\n', i), code.size());
-      const std::string_view directive(code.data() + i, end - i);
-      const size_t define = directive.find("define");
-      if (define != std::string_view::npos) {
-        const size_t name = directive.find_first_not_of(" \t", define + 6);
-        size_t stop = name;
-        while (stop < directive.size() && IsIdentifierCharacter(directive[stop])) ++stop;
-        if (name < directive.size()) macros.emplace(directive.substr(name, stop - name));
-      }
-      const bool marks = std::any_of(
-          qualifiers.begin(), qualifiers.end(),
-          [&](const std::string& q) { return directive.find(q) != std::string_view::npos; });
-      if (define != std::string_view::npos && marks) {
-        size_t at = define + 6;
-        while (at < directive.size() && std::isspace(static_cast<unsigned char>(directive[at])))
-          ++at;
-        size_t stop = at;
-        while (stop < directive.size() && IsIdentifierCharacter(directive[stop])) ++stop;
-        if (stop > at) qualifiers.emplace(directive.substr(at, stop - at));
-      }
-      i = end;
+      i = std::min(code.find('\n', i), code.size());
       continue;
     }
     line_start = false;
@@ -110,6 +91,7 @@ class HostCodeFinder {
         if (body == Body::kScope)
           in_class.push_back(!Has(declaration, "namespace") && !Has(declaration, "extern"));
         if (body != Body::kInitializer) declaration.clear();
+        if (body == Body::kSkip) SkipMemberInitializers();
       } else {
         declaration.push_back(token);
       }
@@ -119,6 +101,16 @@ class HostCodeFinder {
   void SkipBody() {
     for (int depth = 1; at_ < tokens_.size() && depth > 0; ++at_)
       depth += tokens_[at_].text == "{" ? 1 : tokens_[at_].text == "}" ? -1 : 0;
+  }
+
+  // In `S() : a{0}, b(1) {}` the first braces are not the body, and `b` is not a function.
+  void SkipMemberInitializers() {
+    while (at_ < tokens_.size() && tokens_[at_].text == ",") {
+      while (at_ < tokens_.size() && tokens_[at_].text != "{" && tokens_[at_].text != ";") ++at_;
+      if (at_ == tokens_.size() || tokens_[at_++].text == ";") return;
+      SkipBody();
+      while (at_ < tokens_.size() && tokens_[at_].text == ")") ++at_;
+    }
   }
 
   static bool Has(const std::vector<Token>& declaration, std::string_view word) {
@@ -152,7 +144,8 @@ class HostCodeFinder {
     const Token* name = nullptr;
     int words = 0;
     for (const Token& token : declaration) {
-      if (token.text == "=") break;
+      // After the body of `typedef struct {...} A, *B;` only the names remain.
+      if (token.text == "=" || (token.text == "," && words < 2)) break;
       // What a macro stands for is not read here.
       if (qualifiers_.count(token.text) || macros_.count(token.text)) return;
       if (token.text == "[" && words >= 2) break;
@@ -166,8 +159,8 @@ class HostCodeFinder {
     if (parens != 0) return Body::kInitializer;
     if (Has(declaration, "namespace")) return Body::kScope;
     if (declaration.size() <= 3 && Has(declaration, "extern")) return Body::kScope;
-    const bool marked = std::any_of(qualifiers_.begin(), qualifiers_.end(),
-                                    [&](const std::string& q) { return Has(declaration, q); });
+    const bool marked = std::any_of(declaration.begin(), declaration.end(),
+                                    [&](const Token& t) { return qualifiers_.contains(t.text); });
     const Token* name = FunctionName(declaration);
     if (name == nullptr) {
       const bool type =
@@ -180,21 +173,27 @@ class HostCodeFinder {
     return Body::kSkip;
   }
 
-  // The identifier before the first bracket that is not an attribute's.
-  static const Token* FunctionName(const std::vector<Token>& declaration) {
-    constexpr std::array<std::string_view, 9> kNotNames = {
-        "__launch_bounds__", "__align__",   "alignas", "__attribute__", "decltype",
-        "noexcept",          "enable_if_t", "sizeof",  "__maxnreg__"};
+  // The identifier before the first bracket that is not an attribute's. In the head of a class,
+  // a macro such as ALIGN(16) is not a name either.
+  const Token* FunctionName(const std::vector<Token>& declaration) const {
+    constexpr std::array<std::string_view, 12> kNotNames = {
+        "__launch_bounds__", "__align__",         "alignas",     "__attribute__",
+        "decltype",          "noexcept",          "enable_if_t", "sizeof",
+        "__maxnreg__",       "__builtin_align__", "_Pragma",     "requires"};
+    const bool of_class = Has(declaration, "struct") || Has(declaration, "class") ||
+                          Has(declaration, "union") || Has(declaration, "enum");
     int angles = 0, nested = 0;
     for (size_t i = 0; i < declaration.size(); ++i) {
       const std::string_view text = declaration[i].text;
       if (nested == 0 && text == "<") ++angles;
       if (nested == 0 && text == ">" && angles > 0) --angles;
-      if (text == ")") --nested;
+      if (text == ")" || text == "]") --nested;
+      if (text == "[") ++nested;
       if (text != "(") continue;
       ++nested;
       if (i == 0 || nested > 1 || angles > 0) continue;
       const std::string_view before = declaration[i - 1].text;
+      if (of_class && macros_.contains(before) && !qualifiers_.contains(before)) continue;
       const bool is_name = std::find(kNotNames.begin(), kNotNames.end(), before) == kNotNames.end();
       if (is_name && IsIdentifierCharacter(before.front())) return &declaration[i - 1];
       if (!IsIdentifierCharacter(before.front()) && before != ">")
@@ -225,6 +224,25 @@ std::vector<Macro> Macros(const StrippedText& stripped) {
     macros.push_back({directive.line, rest.substr(at, end - at), rest.substr(end)});
   }
   return macros;
+}
+
+// Adds every macro whose body holds a qualifier, directly or through other macros.
+void AddQualifierMacros(const std::vector<Macro>& macros, Names& qualifiers) {
+  std::multimap<std::string_view, std::string_view> users;  // From a word to the macros with it.
+  for (const Macro& macro : macros) {
+    const std::string_view body = macro.body;
+    for (size_t at = 0, end = 0; at < body.size(); at = ++end) {
+      while (end < body.size() && IsIdentifierCharacter(body[end])) ++end;
+      if (end > at) users.emplace(body.substr(at, end - at), macro.name);
+    }
+  }
+  std::vector<std::string_view> pending(qualifiers.begin(), qualifiers.end());
+  while (!pending.empty()) {
+    const auto [first, last] = users.equal_range(pending.back());
+    pending.pop_back();
+    for (auto user = first; user != last; ++user)
+      if (qualifiers.emplace(user->second).second) pending.push_back(user->second);
+  }
 }
 
 bool BracketsMatch(std::string_view text) {
@@ -366,9 +384,12 @@ bool CanPaste(const StrippedText& stripped, std::string_view word) {
 }
 
 std::optional<std::string> FindHostCode(const StrippedText& stripped) {
-  Names qualifiers = {"__device__", "__global__"}, macros;
-  std::vector<Token> tokens = Tokens(stripped, qualifiers, macros);
-  return HostCodeFinder(std::move(tokens), std::move(qualifiers), std::move(macros)).Find();
+  // Both compilers take a constexpr function for device code.
+  Names qualifiers = {"__device__", "__global__", "constexpr", "consteval"}, names;
+  const std::vector<Macro> macros = Macros(stripped);
+  for (const Macro& macro : macros) names.insert(macro.name);
+  AddQualifierMacros(macros, qualifiers);
+  return HostCodeFinder(Tokens(stripped), std::move(qualifiers), std::move(names)).Find();
 }
 
 std::optional<Rejected> CheckDeviceCode(const StrippedText& stripped) {

@@ -15,11 +15,11 @@ namespace warpsmith {
 
 std::optional<Rejected> CheckDeviceCode(const StrippedText& stripped);
 
-// The first function with a body that is neither __device__ nor __global__, or variable outside of
-// functions that is neither device memory nor constant, by name and line: "f (line 3)". Reads what
-// a reader sees without expanding macros, but knows macros that stand for a qualifier. A brace too
-// many counts as one: it would end the namespace that the text stands in. Nothing also where braces
-// stay open, which is the compiler's to report.
+// The first function with a body that is not __device__, __global__ or constexpr, or variable
+// outside of functions that is neither device memory nor constant, by name and line: "f (line 3)".
+// Reads what a reader sees without expanding macros, but knows macros that stand for a qualifier. A
+// brace too many counts as one: it would end the namespace that the text stands in. Nothing also
+// where braces stay open, which is the compiler's to report.
 std::optional<std::string> FindHostCode(const StrippedText& stripped);
 
 // Whether a preprocessor could put the word together with ## from pieces that stand in the text.

@@ -60,7 +60,37 @@ TEST(FindHostCode, KnowsHostVariables) {
   EXPECT_EQ(HostFunction("float kept;"), "kept (line 1)");
   EXPECT_EQ(HostFunction("namespace a {\nstatic int n = 3;\n}"), "n (line 2)");
   EXPECT_EQ(HostFunction("int t[3] = {1, 2, 3};"), "t (line 1)");
-  EXPECT_EQ(HostFunction("constexpr int up(int a) { return a + 1; }"), "up (line 1)");
+}
+
+TEST(CheckDeviceCode, AcceptsOrdinaryHelpersAndClasses) {
+  for (const char* text :
+       {"constexpr int up(int a) { return a + 1; }",
+        "template <class T> static inline consteval T twice(T a) { return 2 * a; }",
+        "struct S { int n; constexpr S(int a) : n(a) {} constexpr int get() const { return n; } };",
+        "#define HELPER INLINE int\n#define INLINE inline constexpr\nHELPER f() { return 1; }",
+        "struct S { int a, b, c; __device__ S() : a{0}, b(1), c{2} {} };",
+        "struct S { int a; int2 b; __device__ S() : a{0}, b(int2{1, 2}) {} };",
+        "#define ALIGN(n) __align__(n)\nstruct ALIGN(16) V { float v[4]; };",
+        "struct __builtin_align__(16) V { float v[ceil_div(7, 2)]{}; };",
+        "#define CHECK(n) static_assert(n);\nCHECK(1)\nstruct S { int a; };",
+        "template <int N> requires(N > 0) struct S { int a; };",
+        "typedef struct { int a; } S, *Pointer;"})
+    EXPECT_EQ(Refusal(text), "none") << text;
+  EXPECT_EQ(HostFunction("struct S { int a, b; __device__ S() : a{0}, b(1) {}\nint f() {} };"),
+            "f (line 2)");
+  EXPECT_EQ(HostFunction("#define A(n) alignas(n)\nstruct A(8) S { int f() {} };"), "f (line 2)");
+  EXPECT_EQ(HostFunction("int a, b;"), "b (line 1)");
+}
+
+TEST(CheckDeviceCode, OnlyBracketsInCodeCountInAMacro) {
+  for (const char* text :
+       {"#define RANGE \"index in [0, n)\"", "#define SAY(x) printf(\"(\" x \"]\", \"\\\")\")",
+        "#define OPEN '('", "#define RANGE R\"x([0, n)\")x\"", "#define N 4  // in [0, 8)",
+        "#define F(x) (x /* in [0, 8)\n or not */ + 1)", "#define F(x) f(x, \\\n \":-)\", \\\n 1)"})
+    EXPECT_EQ(Refusal(text), "none") << text;
+  for (const char* text :
+       {"#define N \"(\" )", "#define N 8 /*\n*/ ), section(\"x\"", "#define N R\"(()\" )"})
+    EXPECT_THAT(Refusal(text), HasSubstr("the brackets of the macro N do not match")) << text;
 }
 
 TEST(CheckDeviceCode, OnlyHarmlessAttributesAreAllowed) {
@@ -102,7 +132,8 @@ TEST(CheckDeviceCode, NobodyLearnsWhichFilesThereAre) {
 }
 
 TEST(CheckDeviceCode, ATextSaysNotWhichFileItIs) {
-  for (const char* text : {"#line 1 \"/etc/passwd\"", "# 1 \"/etc/passwd\"", "%: line 3"})
+  for (const char* text :
+       {"#line 1 \"/etc/passwd\"", "# 1 \"/etc/passwd\"", "#/*\n*/line 1", "%: line 3"})
     EXPECT_THAT(Refusal(text), HasSubstr("#line is not allowed")) << text;
   EXPECT_EQ(Refusal("#\n# \n#if 1\n#endif"), "none");
 }

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cctype>
 
 namespace warpsmith {
@@ -31,6 +32,48 @@ std::optional<std::string_view> Word(std::string_view text) {
       return std::nullopt;
   }
   return text.substr(0, end);
+}
+
+bool StartsWithHash(std::string_view text) {
+  return text.starts_with('#') || text.starts_with("%:");
+}
+
+bool EndsInDirective(std::string_view code) {
+  const size_t first = code.find_first_not_of(" \t\v\f", code.rfind('\n') + 1);
+  return first != std::string_view::npos && StartsWithHash(code.substr(first));
+}
+
+bool IsRawStringPrefix(std::string_view word) {
+  return word == "R" || word == "LR" || word == "uR" || word == "UR" || word == "u8R";
+}
+
+struct RawString {
+  std::string_view content;
+  size_t size = 0;  // From its opening quote to its closing quote.
+};
+
+// `text` begins with the opening quote. Returns nothing if the literal is malformed.
+std::optional<RawString> ReadRawString(std::string_view text) {
+  constexpr size_t kMaxDelimiter = 16;
+  size_t open = 1;
+  while (open < text.size() && IsIdentifierCharacter(text[open])) ++open;
+  if (open > kMaxDelimiter + 1 || !text.substr(open).starts_with('(')) return std::nullopt;
+  const std::string close = fmt::format("){}\"", text.substr(1, open - 1));
+  const size_t end = text.find(close, open + 1);
+  if (end == std::string_view::npos) return std::nullopt;
+  return RawString{text.substr(open + 1, end - open - 1), end + close.size()};
+}
+
+// Returns the first `#` that could begin a directive for a compiler that ends a raw string
+// elsewhere: one that follows `*/`, or that starts a line of a comment or literal.
+std::optional<size_t> FindHiddenDirective(std::string_view text, const std::vector<bool>& is_code) {
+  std::string_view before;  // The text up to the last character that is not blank.
+  for (size_t i = 0; i < text.size(); ++i) {
+    const bool suspect = before.ends_with("*/") || (before.ends_with('\n') && !is_code[i]);
+    if (suspect && StartsWithHash(text.substr(i))) return i;
+    if (!IsBlank(text[i])) before = text.substr(0, i + 1);
+  }
+  return std::nullopt;
 }
 
 }  // namespace
@@ -71,7 +114,11 @@ std::variant<StrippedText, Rejected> StripText(std::string_view text) {
     if (ends) ++line;
   }
 
+  std::vector<bool> is_code(spliced.size());
+  bool has_raw_string = false;
+  size_t last_long_comment = 0;  // Where the last comment of several lines stands in `out.code`.
   const auto put = [&](char c, size_t at) {
+    is_code[at] = true;
     out.code.push_back(c);
     out.line.push_back(lines[at]);
   };
@@ -85,16 +132,21 @@ std::variant<StrippedText, Rejected> StripText(std::string_view text) {
     }
     if (c == '/' && i + 1 < n && spliced[i + 1] == '*') {
       const size_t end = spliced.find("*/", i + 2);
+      // A directive continues after a comment of several lines.
       const size_t stop = end == std::string::npos ? n : end + 2;
+      if (lines[stop - 1] != lines[i]) last_long_comment = out.code.size();
       put(' ', i);
-      for (; i < stop; ++i)
-        if (spliced[i] == '\n') put('\n', i);
+      i = stop;
       continue;
     }
+    // After code and a comment of several lines, NVRTC sees a directive here and g++ does not.
+    if (StartsWithHash(std::string_view(spliced).substr(i))) {
+      const size_t last = out.code.find_last_not_of(" \t\v\f");
+      if (last != std::string::npos && out.code[last] != '\n' && last < last_long_comment)
+        return Rejected{fmt::format(
+            "line {}: # follows a comment of several lines: start a new line before it", lines[i])};
+    }
     if (c == '"' || c == '\'') {
-      if (c == '"' && i > 0 && spliced[i - 1] == 'R')
-        return Rejected{
-            fmt::format("line {}: raw string literals are not allowed: write \"...\"", lines[i])};
       const size_t open = out.code.size();
       put(c, i++);
       std::string literal;
@@ -113,7 +165,26 @@ std::variant<StrippedText, Rejected> StripText(std::string_view text) {
       if (!word)
         return Rejected{
             fmt::format("line {}: a quote in a number that separates no digits", lines[i])};
+      const bool after_literal = out.code.ends_with('"') || out.code.ends_with('\'');
+      const int first_line = lines[i];
       for (const char letter : *word) put(letter == '\'' ? ' ' : letter, i++);
+      if (!IsRawStringPrefix(*word) || spliced[i] != '"') continue;
+      const auto reject = [&](std::string_view why) {
+        return Rejected{fmt::format("line {}: a raw string {}", first_line, why)};
+      };
+      const auto raw = ReadRawString(std::string_view(spliced).substr(i));
+      if (!raw) return reject("needs a delimiter of at most 16 letters or digits, and an end");
+      if (after_literal) return reject("must not touch the literal before it: add a space");
+      const auto newlines = std::ranges::count(raw->content, '\n');
+      if (lines[i + raw->size - 1] - first_line != newlines)
+        return reject("must not have a backslash at the end of a line");
+      if (newlines > 0 && EndsInDirective(out.code))
+        return reject("in a directive must end on its line");
+      has_raw_string = true;
+      out.literals.emplace(out.code.size(), raw->content);
+      put('"', i);
+      i += raw->size;
+      put('"', i - 1);
       continue;
     }
     // Compilers differ on what may belong to a name, and a backslash could begin such a character.
@@ -124,6 +195,11 @@ std::variant<StrippedText, Rejected> StripText(std::string_view text) {
                                               : "a non-ASCII character")};
     put(c, i++);
   }
+  if (const auto hash = has_raw_string ? FindHiddenDirective(spliced, is_code) : std::nullopt)
+    return Rejected{
+        fmt::format("line {}: in a source with a raw string, # must not follow */ or start a line "
+                    "of a comment or literal",
+                    lines[*hash])};
   return out;
 }
 
@@ -146,7 +222,7 @@ std::vector<Directive> Directives(const StrippedText& stripped) {
         while (at < end && IsIdentifierCharacter(code[at])) directive.name.push_back(code[at++]);
         directive.rest = code.substr(at, end - at);
         // The name inside quotes was set apart.
-        const size_t quote = code.find('"', at);
+        const size_t quote = directive.name == "include" ? code.find('"', at) : end;
         if (quote < end) {
           const auto literal = stripped.literals.find(quote);
           if (literal != stripped.literals.end())

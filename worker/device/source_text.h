@@ -17,20 +17,21 @@ namespace warpsmith {
 
 // Line splices undone, comments blanked, strings kept apart.
 struct StrippedText {
-  std::string code;       // comments and literals' insides are gone or spaces; newlines are kept
+  std::string code;       // A block comment is one space, and a literal is only its quotes.
   std::vector<int> line;  // the author's line of each character of `code`
   std::map<size_t, std::string> literals;  // the string literal whose quote stands at code[key]
 };
 
 // Rejected: whatever compilers read in more than one way, for a text could hide in the difference:
-// trigraphs, lone carriage returns, raw strings, spaces after a line's last backslash, stray quotes
-// in numbers, and outside of comments and literals all but plain ASCII.
+// trigraphs, lone carriage returns, spaces after a line's last backslash, stray quotes in numbers,
+// raw strings that could hide a directive, and outside of comments and literals all but plain
+// ASCII.
 std::variant<StrippedText, Rejected> StripText(std::string_view text);
 
 struct Directive {
   int line = 0;
   std::string name;  // "include"
-  std::string rest;  // what follows on its line
+  std::string rest;  // what follows on its line; only an #include's string keeps its content
 };
 std::vector<Directive> Directives(const StrippedText& stripped);
 

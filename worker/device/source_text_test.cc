@@ -53,6 +53,36 @@ TEST(SourceText, CommentsAndLiteralsMayHoldAnything) {
   EXPECT_EQ(Code("char c = '\\'', d = '\"', e = u8'a';"), "char c = '', d = '', e = u8'';");
 }
 
+TEST(SourceText, ADirectiveContinuesAfterACommentOfSeveralLines) {
+  const auto found =
+      Directives(std::get<StrippedText>(StripText("/*\n*/ # /*\n*/ include \"a.h\"")));
+  ASSERT_EQ(found.size(), 1u);
+  EXPECT_EQ(found[0].line, 2);
+  EXPECT_EQ(found[0].name, "include");
+  EXPECT_EQ(found[0].rest, " \"a.h\"");
+}
+
+TEST(SourceText, RejectsAHashThatOnlySomeCompilersTakeForADirective) {
+  for (const char* text :
+       {"int a; /*\n*/ #include <x>", "int a; /*\n*/ /**/ %:include <x>", "#if 0\n#x /*\n*/ #else"})
+    EXPECT_THAT(WhyRejected(text), HasSubstr("# follows a comment of several lines")) << text;
+  EXPECT_EQ(WhyRejected("int a; /*\n*/\n#define S(x) /**/ #x /*\n*/ x ## y"), "");
+}
+
+TEST(SourceText, ARawStringIsALiteral) {
+  EXPECT_EQ(Code("f(R\"x(\")\" /* \\ }\n)x\", u8R\"()\");"), "f(R\"\", u8R\"\");");
+  EXPECT_EQ(Code("f(ERROR\"(\");"), "f(ERROR\"\");");
+  EXPECT_EQ(std::get<StrippedText>(StripText("R\"(a\nb)\"")).literals.at(1), "a\nb");
+}
+
+TEST(SourceText, RejectsRawStringsThatCouldHideADirective) {
+  for (const char* text :
+       {"R\"(never ends", "R\"a b(x)a b\"", "R\"(a)\\\n\" /*)\"", "R\\\n\"\\\n(a)\"",
+        "\"a\"R\"(\" /*)\"", "#define A R\"(\n)\"", "R\"(\n #include <x>\n)\"",
+        "R\"(\")\" /*\n%:include <x>\n*/", "R\"(\n/*)\"\n// */ #include <x>"})
+    EXPECT_THAT(WhyRejected(text), HasSubstr("raw string")) << text;
+}
+
 TEST(SourceText, NumbersKeepTheirShapes) {
   for (const char* text :
        {"1 + 2", ".5f + 1.e-3f", "0x1.8p+3", "0xe+1", "a.b.c", "x1(2).y", "1..2"})

@@ -209,8 +209,7 @@ TEST(HostCompiler, WhatDeviceCodeDoesNotHave) {
     ASSERT_NE(error, nullptr) << body << ": " << Describe(outcome);
     EXPECT_THAT(error->log, HasSubstr("candidate.cu:11:"));
   }
-  for (const char* text :
-       {"float kept;", "constexpr int up(int a) { return a + 1; }", "static int n = 3;"})
+  for (const char* text : {"float kept;", "int up(int a) { return a + 1; }", "static int n = 3;"})
     EXPECT_THAT(WhyRejected(CompileOutcome(With(text))), HasSubstr("host code is not allowed"))
         << text;
 }
