@@ -18,6 +18,27 @@ bool IsSpace(char c) { return c == ' ' || c == '\t' || c == '\n' || c == '\r'; }
 
 constexpr std::array<std::string_view, 3> kFunctions{"ceil_div", "min", "max"};
 
+struct BinaryOperator {
+  std::string_view token;
+  int precedence;
+};
+// A token comes before its own prefixes.
+constexpr std::array<BinaryOperator, 15> kBinaryOperators{{{"||", 1},
+                                                           {"&&", 2},
+                                                           {"==", 3},
+                                                           {"!=", 3},
+                                                           {"<<", 5},
+                                                           {">>", 5},
+                                                           {"<=", 4},
+                                                           {">=", 4},
+                                                           {"<", 4},
+                                                           {">", 4},
+                                                           {"+", 6},
+                                                           {"-", 6},
+                                                           {"*", 7},
+                                                           {"/", 7},
+                                                           {"%", 7}}};
+
 // Parses and computes in one pass. Without names (`names` null) every name and every value counts
 // as 1 and arithmetic is not checked, so that only the grammar can fail.
 class Parser {
@@ -29,7 +50,7 @@ class Parser {
       return Fail(ErrorCode::kInvalidInput,
                   fmt::format("expression of {} bytes; at most {} are allowed", text_.size(),
                               kMaxExpressionBytes));
-    const int64_t value = Sum(0);
+    const int64_t value = Conditional(0);
     SkipSpace();
     if (!problem_ && at_ < text_.size())
       Stop(fmt::format("unexpected '{}'", Printable(text_[at_])));
@@ -78,8 +99,10 @@ class Parser {
     return 1;
   }
 
+  bool Computes() const { return names_ != nullptr && !problem_ && skipped_operands_ == 0; }
+
   int64_t Apply(char op, int64_t a, int64_t b) {
-    if (!names_ || problem_) return 1;
+    if (!Computes()) return 1;
     int64_t r = 0;
     bool overflow = false;
     switch (op) {
@@ -97,29 +120,75 @@ class Parser {
     return overflow ? Overflow() : r;
   }
 
-  int64_t Sum(int depth) {
-    int64_t value = Product(depth);
-    for (char op = Peek(); op == '+' || op == '-'; op = Peek()) {
-      ++at_;
-      value = Apply(op, value, Product(depth));
+  int64_t Shift(bool left, int64_t value, int64_t bits) {
+    if (!Computes()) return 1;
+    if (bits < 0 || bits > 62) {
+      Stop(fmt::format("a shift by {} bits; write 0 to 62", bits));
+      return 1;
     }
+    return left ? Apply('*', value, int64_t{1} << bits) : value >> bits;
+  }
+
+  int64_t Combine(std::string_view op, int64_t a, int64_t b) {
+    if (op == "||") return a != 0 || b != 0;
+    if (op == "&&") return a != 0 && b != 0;
+    if (op == "==") return a == b;
+    if (op == "!=") return a != b;
+    if (op == "<=") return a <= b;
+    if (op == ">=") return a >= b;
+    if (op == "<") return a < b;
+    if (op == ">") return a > b;
+    if (op == "<<" || op == ">>") return Shift(op == "<<", a, b);
+    return Apply(op.front(), a, b);
+  }
+
+  // An operand that is not needed must be well formed, but its arithmetic cannot fail.
+  template <typename Parse>
+  int64_t Operand(bool needed, Parse parse) {
+    skipped_operands_ += needed ? 0 : 1;
+    const int64_t value = parse();
+    skipped_operands_ -= needed ? 0 : 1;
     return value;
   }
 
-  int64_t Product(int depth) {
+  int64_t Conditional(int depth) {
+    const int64_t condition = Binary(depth, 1);
+    if (!Take('?')) return condition;
+    const auto branch = [&] { return Conditional(depth + 1); };
+    const int64_t if_true = Operand(condition != 0, branch);
+    if (!Take(':')) Stop("a ':' is missing; write `condition ? a : b`");
+    const int64_t if_false = Operand(condition == 0, branch);
+    return condition != 0 ? if_true : if_false;
+  }
+
+  int64_t Binary(int depth, int least_precedence) {
     int64_t value = Unary(depth);
-    for (char op = Peek(); op == '*' || op == '/' || op == '%'; op = Peek()) {
-      ++at_;
-      value = Apply(op, value, Unary(depth));
+    for (;;) {
+      SkipSpace();
+      const auto op = std::ranges::find_if(kBinaryOperators, [&](const BinaryOperator& known) {
+        return text_.substr(at_).starts_with(known.token);
+      });
+      if (op == kBinaryOperators.end() || op->precedence < least_precedence) return value;
+      at_ += op->token.size();
+      const bool decided = op->token == (value != 0 ? "||" : "&&");
+      value = Combine(op->token, value,
+                      Operand(!decided, [&] { return Binary(depth, op->precedence + 1); }));
     }
-    return value;
   }
 
   int64_t Unary(int depth) {
-    bool negative = false;
-    while (Take('-')) negative = !negative;
-    const int64_t value = Primary(depth);
-    return negative ? Apply('-', 0, value) : value;
+    std::string prefixes;
+    for (char op = Peek(); op == '-' || op == '!'; op = Peek()) {
+      ++at_;
+      if (op == '-' && prefixes.ends_with('-'))
+        prefixes.pop_back();
+      else
+        prefixes += op;
+    }
+    int64_t value = Primary(depth);
+    for (; !prefixes.empty(); prefixes.pop_back())
+      value = prefixes.back() == '-' ? Apply('-', 0, value) : int64_t{value == 0};
+    return value;
   }
 
   int64_t Primary(int depth) {
@@ -131,7 +200,7 @@ class Parser {
     if (IsDigit(c)) return Number();
     if (IsLetter(c)) return NameOrCall(depth);
     if (Take('(')) {
-      const int64_t value = Sum(depth + 1);
+      const int64_t value = Conditional(depth + 1);
       if (!Take(')')) Stop("a ')' is missing");
       return value;
     }
@@ -190,7 +259,7 @@ class Parser {
     }
     Take('(');
     std::vector<int64_t> arguments;
-    do arguments.push_back(Sum(depth + 1));
+    do arguments.push_back(Conditional(depth + 1));
     while (Take(','));
     if (!Take(')')) Stop(fmt::format("a ')' is missing after the arguments of {}", name));
     if (problem_) return 1;
@@ -203,7 +272,7 @@ class Parser {
     if (name == "max") return *std::max_element(arguments.begin(), arguments.end());
     const int64_t quotient = Apply('/', arguments[0], arguments[1]);
     const int64_t rest = Apply('%', arguments[0], arguments[1]);
-    if (!names_ || problem_) return 1;
+    if (!Computes()) return 1;
     // Towards plus infinity also for negative values: a rest of the divisor's sign was cut off
     // below.
     return quotient + (rest != 0 && (rest > 0) == (arguments[1] > 0) ? 1 : 0);
@@ -212,6 +281,7 @@ class Parser {
   std::string_view text_;
   const Names* names_;
   size_t at_ = 0;
+  int skipped_operands_ = 0;
   std::optional<std::string> problem_;
 };
 
@@ -275,8 +345,7 @@ Result<std::vector<std::string>> SplitList(std::string_view text) {
     if (c == '(') open += ')';
     if (c == '[') open += ']';
     if (c == '{') open += '}';
-    if (c == '<') open += '>';
-    if (c == ')' || c == ']' || c == '}' || c == '>') {
+    if (c == ')' || c == ']' || c == '}') {
       if (open.empty() || open.back() != c)
         return Fail(ErrorCode::kInvalidInput, fmt::format("unmatched '{}'", c));
       open.pop_back();

@@ -1,10 +1,14 @@
 // Whole-number expressions of plans and suites: `ceil_div(rows, rows_per_block) * 2`.
 //
-//   sum     := product (('+' | '-') product)*
-//   product := unary (('*' | '/' | '%') unary)*
-//   unary   := '-' unary | primary
-//   primary := number | name | function '(' sum (',' sum)* ')' | '(' sum ')'
-//   functions: ceil_div(a, b), min(a, b, ...), max(a, b, ...)
+//   expression := binary ['?' expression ':' expression]
+//   binary     := unary (operator unary)*
+//   unary      := ('-' | '!') unary | primary
+//   primary    := number | name | function '(' expression (',' expression)* ')' | '(' expression
+//   ')' operators, from the weakest: ||, &&, == !=, < <= > >=, << >>, + -, * / % functions:
+//   ceil_div(a, b), min(a, b, ...), max(a, b, ...)
+//
+// As in C, a comparison is 0 or 1, and `?:`, `&&` and `||` evaluate only the operands that they
+// need.
 //
 // Values are 64-bit; `/` and `%` truncate towards zero as in C. Overflow, division by zero and a
 // name that is not in scope are errors, never a wrapped value. Texts over kMaxExpressionBytes and
@@ -46,7 +50,7 @@ bool IsIdentifier(std::string_view text);
 // Names that no dim, scalar, buffer or `let` may take: functions and device facts.
 bool IsReservedName(std::string_view name);
 
-// Splits "ceil_div(a, b), 1" at the commas that stand outside (), [], {} and <>; trims each part.
+// Splits "ceil_div(a, b), 1" at the commas that stand outside (), [] and {}; trims each part.
 // An empty part or an unbalanced bracket is an error.
 Result<std::vector<std::string>> SplitList(std::string_view text);
 

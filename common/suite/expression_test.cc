@@ -29,6 +29,44 @@ TEST(Expression, ComputesAsCDoes) {
   EXPECT_EQ(EvaluateExpression(" rows*cols ", kNames), 700);
 }
 
+TEST(Expression, ConditionalsComparisonsAndShiftsFollowC) {
+  const std::map<std::string, int64_t> expected = {
+      {"rows > 64 ? 256 : 32", 256},
+      {"rows <= 64?256:32", 32},
+      {"cols < 2 ? 1 : cols < 9 ? cols == 7 ? 5 : 6 : 3", 5},
+      {"3 > 2 > 1", 0},
+      {"1 == 2 < 3", 1},
+      {"rows != 100", 0},
+      {"rows >= 100", 1},
+      {"1 || 0 && 0", 1},
+      {"rows && cols", 1},
+      {"!zero + 1", 2},
+      {"!!rows", 1},
+      {"-!-zero", -1},
+      {"1 << 2 + 1 >> 1", 4},
+      {"-7 >> 1", -4},
+      {"1 << 2 < 5", 1},
+      {"max(rows > 4 ? 8 : 1, 2)", 8}};
+  for (const auto& [text, value] : expected)
+    EXPECT_EQ(EvaluateExpression(text, kNames), value) << text;
+  EXPECT_THAT(Problem("rows ? 1"), HasSubstr("a ':' is missing"));
+  EXPECT_THAT(Problem("rows = 1"), HasSubstr("unexpected '='"));
+  EXPECT_THAT(Problem("big << 1"), HasSubstr("64 bits"));
+  EXPECT_THAT(Problem("1 << -1"), HasSubstr("a shift by -1 bits"));
+}
+
+TEST(Expression, AnOperandThatIsNotNeededCannotFailButMustBeKnown) {
+  EXPECT_EQ(EvaluateExpression("zero ? ceil_div(rows, zero) : 1", kNames), 1);
+  EXPECT_EQ(EvaluateExpression("rows ? 1 : big * 2 << 99", kNames), 1);
+  EXPECT_EQ(EvaluateExpression("zero && rows / zero", kNames), 0);
+  EXPECT_EQ(EvaluateExpression("!zero || rows % zero", kNames), 1);
+  EXPECT_THAT(Problem("(rows ? 1 : 2) / zero"), HasSubstr("division by zero"));
+  EXPECT_THAT(Problem("rows ? 1 : rowz"), HasSubstr("`rowz` is not known"));
+  std::string chain;
+  for (int i = 0; i < 200; ++i) chain += "1?1:";
+  EXPECT_THAT(Problem(chain + "1"), HasSubstr("nested"));
+}
+
 TEST(Expression, RoundsCeilDivUp) {
   EXPECT_EQ(EvaluateExpression("ceil_div(rows, cols)", kNames), 15);
   EXPECT_EQ(EvaluateExpression("ceil_div(98, cols)", kNames), 14);
@@ -94,7 +132,7 @@ TEST(Expression, ARealNumberStandsAlone) {
 
 TEST(Expression, ListsSplitOutsideBracketsOnly) {
   EXPECT_THAT(*SplitList("ceil_div(a, b), 1"), ElementsAre("ceil_div(a, b)", "1"));
-  EXPECT_THAT(*SplitList("k<1, true>"), ElementsAre("k<1, true>"));
+  EXPECT_THAT(*SplitList("a < b, c > d"), ElementsAre("a < b", "c > d"));
   EXPECT_FALSE(SplitList("a,,b"));
   EXPECT_FALSE(SplitList("a,"));
   EXPECT_FALSE(SplitList("f(a, b"));
@@ -104,7 +142,8 @@ TEST(Expression, ListsSplitOutsideBracketsOnly) {
 
 TEST(Expression, SurvivesAnyText) {
   Random random(7);
-  const std::string alphabet = "09ab_+-*/%(), .<\xff" + std::string(1, '\0') + "min(max(ceil_div(";
+  const std::string alphabet =
+      "09ab_+-*/%(), .<?:!\xff" + std::string(1, '\0') + "min(max(ceil_div(";
   int values = 0;
   for (int i = 0; i < 20000; ++i) {
     std::string text;

@@ -8,55 +8,13 @@
 
 #include "common/suite/expression.h"
 #include "common/suite/library_step.h"
+#include "common/suite/plan_comment.h"
 #include "common/suite/yaml_fields.h"
 
 namespace warpsmith {
 namespace {
 
 constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
-constexpr std::string_view kMarker = "warpsmith";
-
-// Just past the end of a literal that begins at `at` with its quote.
-size_t SkipLiteral(std::string_view text, size_t at) {
-  const char quote = text[at++];
-  while (at < text.size() && text[at] != quote && text[at] != '\n') at += text[at] == '\\' ? 2 : 1;
-  return std::min(at + 1, text.size());
-}
-
-struct PlanText {
-  std::string_view yaml;
-  int line = 1;  // of the candidate, where the YAML begins
-};
-
-// What stands in the first block comment after the word `warpsmith`.
-Result<PlanText> FindPlan(std::string_view text) {
-  constexpr std::string_view kAdvice =
-      "begin the source with a comment `/* warpsmith` that holds `launches:` in YAML and ends with "
-      "`*/`";
-  size_t at = 0;
-  while (at < text.size() && !text.substr(at).starts_with("/*")) {
-    if (text.substr(at).starts_with("//"))
-      at = std::min(text.find('\n', at), text.size());
-    else if (text[at] == '"' || text[at] == '\'')
-      at = SkipLiteral(text, at);
-    else
-      ++at;
-  }
-  if (at >= text.size())
-    return Fail(ErrorCode::kInvalidInput, fmt::format("no launch plan: {}", kAdvice));
-  const size_t end = text.find("*/", at + 2);
-  if (end == std::string_view::npos)
-    return Fail(ErrorCode::kInvalidInput,
-                "the first block comment never ends: write `*/` after it");
-  auto body = text.substr(at + 2, end - at - 2);
-  const size_t word = body.find_first_not_of(" \t\r\n*");
-  if (word == std::string_view::npos || !body.substr(word).starts_with(kMarker))
-    return Fail(ErrorCode::kInvalidInput,
-                fmt::format("the first block comment is not the launch plan: {}", kAdvice));
-  const size_t begin = at + 2 + word + kMarker.size();
-  return PlanText{text.substr(begin, end - begin),
-                  1 + static_cast<int>(std::count(text.begin(), text.begin() + begin, '\n'))};
-}
 
 void ReadLet(const YamlNode& node, Plan* plan, YamlProblems* problems) {
   if (!node.is_map()) {
@@ -247,10 +205,9 @@ Result<std::string> AdmitCandidate(std::string_view text) {
 
 Result<Plan> ParsePlan(std::string_view candidate_text) {
   ASSIGN_OR_RETURN(const std::string text, AdmitCandidate(candidate_text));
-  ASSIGN_OR_RETURN(const PlanText found, FindPlan(text));
+  ASSIGN_OR_RETURN(const PlanComment found, FindLaunchPlanComment(text));
   YamlProblems problems;
-  const auto root =
-      ParseYaml(found.yaml, {kMaxPlanBytes, static_cast<int>(kMaxPlanDepth)}, &problems);
+  const auto root = ParsePlanYaml(found.body, &problems);
   if (!root) return Fail(ErrorCode::kInvalidInput, Describe(problems, found.line));
 
   Plan plan;

@@ -1,4 +1,4 @@
-// The launch plan inside a candidate's text (docs/kernels.md): the first block comment,
+// The launch plan inside a candidate's text (docs/kernels.md) is a block comment:
 //
 //   /* warpsmith
 //   let:

@@ -104,9 +104,48 @@ TEST(PlanFile, TextsThatCannotBeCandidatesAreNotAdmitted) {
   EXPECT_THAT(Problem(""), HasSubstr("empty"));
   EXPECT_THAT(Problem("__global__ void f() {}"),
               HasSubstr("no launch plan: begin the source with"));
-  EXPECT_THAT(Problem("/* licence */ /* warpsmith launches: [] */"),
-              HasSubstr("first block comment"));
+  EXPECT_THAT(Problem("/* licence */ /* launches: [] */"), HasSubstr("no launch plan"));
   EXPECT_THAT(Problem("/* warpsmith\nlaunches:"), HasSubstr("never ends"));
+}
+
+TEST(PlanFile, OtherCommentsMayPrecedeThePlan) {
+  const std::string licence = "/*\n * Don't use \"warpsmith\" // here.\n */ /**/\n";
+  EXPECT_TRUE(ParsePlan(licence + kSoftmax));
+  EXPECT_THAT(Problem(licence + WithPlan("launchs: []\n")),
+              HasSubstr("line 5: the launch plan has"));
+}
+
+TEST(PlanFile, ExpressionsNeedNoQuotes) {
+  const auto plan = ParsePlan(WithPlan(R"(let:
+  small: !(n > 4)  # Is it small? Yes: mostly.
+  threads: small ? 32 : n < 99 ? 64 : 128
+launches:
+  - {kernel: a::k, grid: ceil_div(n, small ? 1 : 2), block: small ? 32 : 64, args: [x, n > 1 ? 1 : 2]}
+  - kernel: k
+    grid: n < 4 ? 1 : 2, n > 4 ? 3 : 4
+    block: "n ? 1 : 2"
+    args: x
+)"));
+  ASSERT_TRUE(plan) << plan.error().message;
+  EXPECT_TRUE(CheckPlan(*plan));
+  EXPECT_EQ(plan->let[0].text, "!(n > 4)");
+  EXPECT_EQ(plan->let[1].text, "small ? 32 : n < 99 ? 64 : 128");
+  EXPECT_THAT(plan->launches[0].grid, ElementsAre("ceil_div(n, small ? 1 : 2)"));
+  EXPECT_THAT(plan->launches[0].block, ElementsAre("small ? 32 : 64"));
+  EXPECT_THAT(plan->launches[0].args, ElementsAre("x", "n > 1 ? 1 : 2"));
+  EXPECT_THAT(plan->launches[1].grid, ElementsAre("n < 4 ? 1 : 2", "n > 4 ? 3 : 4"));
+  EXPECT_THAT(plan->launches[1].block, ElementsAre("n ? 1 : 2"));
+  EXPECT_THAT(Problem(WithPlan("launches:\n- {kernel: k, grid: n ? 1, block: 1, args: x}\n")),
+              HasSubstr("line 3: launch 1 (k): grid: in `n ? 1`: a ':' is missing"));
+  EXPECT_THAT(Problem(WithPlan("let: {a: 1 \x1c 2}\n")), HasSubstr("line 2: a control character"));
+}
+
+TEST(PlanFile, EveryLineOfThePlanMayStartWithAStar) {
+  const auto plan = ParsePlan(
+      "/**\n * warpsmith\n * launches:\n *\n *   - {kernel: k, grid: 2 * n, block: 1, args: x}\n "
+      "*/");
+  ASSERT_TRUE(plan) << plan.error().message;
+  EXPECT_THAT(plan->launches[0].grid, ElementsAre("2 * n"));
 }
 
 TEST(PlanFile, CommentMarksInLiteralsAreNoComments) {
@@ -134,7 +173,7 @@ TEST(PlanFile, CleverYamlIsRefused) {
   EXPECT_THAT(Problem(WithPlan("let: &a {x: 1}\n")), HasSubstr("anchors and aliases"));
   EXPECT_THAT(Problem(WithPlan("let: {x: &a 1, y: *a}\n")), HasSubstr("anchors and aliases"));
   EXPECT_THAT(Problem(WithPlan("let: !!map {x: 1}\n")), HasSubstr("tags"));
-  EXPECT_THAT(Problem(WithPlan("let: {x: !int 1}\n")), HasSubstr("tags"));
+  EXPECT_THAT(Problem(WithPlan("let: {x: !!int 1}\n")), HasSubstr("tags"));
   EXPECT_THAT(Problem(WithPlan("let: [[[[[[[[[[1]]]]]]]]]]\n")), HasSubstr("nested more than 8"));
   EXPECT_THAT(Problem(WithPlan("launches: []\n---\nlaunches: []\n")), HasSubstr("second document"));
   EXPECT_THAT(Problem(WithPlan("# " + std::string(kMaxPlanBytes, 'x') + "\n")), HasSubstr("16384"));

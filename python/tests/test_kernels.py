@@ -11,6 +11,27 @@ SUITES = pathlib.Path(__file__).resolve().parents[2] / "suites"
 TASK = {"inputs": [{"name": "x", "shape": ["groups * size", "cols"]}, {"name": "w", "shape": ["cols"]}]}
 
 
+@pytest.mark.parametrize(("text", "expected"), [
+    ("n > 4 ? 2 : 1, n > 9 ? 2 : 1", [2, 1]), ("n < 2 ? 1 : n < 9 ? n == 5 ? 7 : 8 : 3", [7]), ("3 > 2 > 1", [0]),
+    ("1 == 2 < 3", [1]), ("z ? n / z : -1, z && n / z, n || n / z", [-1, 0, 1]), ("!z + 1, !!n, -!-z", [2, 1, -1]),
+    ("!min (n, z) * 3, max(n > 4 ? 8 : 1, 2)", [3, 8]), ("1 << n + 1 >> 2, 1e-5", [16, 1e-5]), ("1 || 0 && 0", [1])])
+def test_conditionals_and_comparisons_evaluate_as_in_c(text, expected):
+    assert kernels.values(text, {"n": 5, "z": 0}) == expected
+
+
+def test_a_plan_may_follow_a_licence_and_hold_unquoted_expressions():
+    plan = kernels.plan_of("""/* Don't remove this licence. */
+// /* warpsmith launches: [] */
+/** warpsmith
+ * let:
+ *   small: !(n > 4)
+ * launches:
+ *   - {kernel: a::k, grid: ceil_div(n, 4), block: small ? 32 : 64, args: "x, n ? 1 : 2"}
+ */""")
+    assert plan == {"let": {"small": "!(n > 4)"}, "launches": [
+        {"kernel": "a::k", "grid": "ceil_div(n, 4)", "block": "small ? 32 : 64", "args": "x, n ? 1 : 2"}]}
+
+
 def test_a_plan_reckons_as_the_programs_do():
     names = {"rows": 65, "x": "the tensor"}
     assert kernels.values("ceil_div(rows, 32), min(rows, 8) * 2, -7 / 2, -7 % 2", names) == [3, 16, -3, -1]

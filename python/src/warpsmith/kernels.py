@@ -32,7 +32,9 @@ def _quotient(a: int, b: int) -> int:
 
 OPERATORS: dict[type[ast.AST], Callable[..., Any]] = {
     ast.Add: operator.add, ast.Sub: operator.sub, ast.Mult: operator.mul, ast.Div: _quotient,
-    ast.Mod: lambda a, b: a - b * _quotient(a, b), ast.USub: operator.neg}
+    ast.Mod: lambda a, b: a - b * _quotient(a, b), ast.USub: operator.neg, ast.LShift: operator.lshift,
+    ast.RShift: operator.rshift, ast.Eq: operator.eq, ast.NotEq: operator.ne, ast.Lt: operator.lt, ast.LtE: operator.le,
+    ast.Gt: operator.gt, ast.GtE: operator.ge}
 FUNCTIONS: dict[str, Callable[..., int]] = {"ceil_div": lambda a, b: -(-a // b), "min": min, "max": max}
 
 
@@ -45,15 +47,60 @@ def _value(node: ast.expr, names: Mapping[str, Any]) -> Any:
         return OPERATORS[type(node.op)](_value(node.operand, names))
     if isinstance(node, ast.BinOp) and type(node.op) in OPERATORS:
         return OPERATORS[type(node.op)](_value(node.left, names), _value(node.right, names))
+    if isinstance(node, ast.Compare) and type(node.ops[0]) in OPERATORS:
+        return OPERATORS[type(node.ops[0])](_value(node.left, names), _value(node.comparators[0], names))
+    if isinstance(node, ast.IfExp):
+        return _value(node.body if _value(node.test, names) else node.orelse, names)
     if isinstance(node, ast.Call) and isinstance(node.func, ast.Name) and node.func.id in FUNCTIONS:
         return FUNCTIONS[node.func.id](*(_value(argument, names) for argument in node.args))
     raise ValueError(f"`{ast.unparse(node)}` is undefined; the known names are {', '.join(names)}")
 
 
+def _group_as_python(tokens: list[str]) -> str:
+    """Rewrites C's conditionals, logic and comparisons as Python. A part in parentheses is one token."""
+    if "," in tokens:
+        at = tokens.index(",")
+        return f"{_group_as_python(tokens[:at])}, {_group_as_python(tokens[at + 1:])}"
+    if "?" in tokens:
+        at = tokens.index("?")
+        for end in range(at, len(tokens)):
+            if tokens[:end + 1].count("?") == tokens[:end + 1].count(":"):
+                test, if_true, if_false = map(_group_as_python, (tokens[:at], tokens[at + 1:end], tokens[end + 1:]))
+                return f"({if_true} if {test} else {if_false})"
+    for operators, form in ((("||",), "(1 if {a} else 1 if {b} else 0)"), (("&&",), "((1 if {b} else 0) if {a} else 0)"),
+                            (("==", "!="), "(1 if {a} {op} {b} else 0)"),
+                            (("<", "<=", ">", ">="), "(1 if {a} {op} {b} else 0)")):
+        for at in reversed(range(len(tokens))):
+            if tokens[at] in operators:
+                return form.format(a=_group_as_python(tokens[:at]), op=tokens[at], b=_group_as_python(tokens[at + 1:]))
+    rest: list[str] = []
+    for token in reversed(tokens):
+        if token == "!" and rest:
+            end = next((at for at, part in enumerate(rest) if part != "-"), 0) + 1
+            rest[:end] = [f"(0 if {' '.join(rest[:end])} else 1)"]
+        else:
+            rest.insert(0, token)
+    return " ".join(rest)
+
+
+def _as_python(text: str) -> str:
+    """Returns a plan's comma-separated expressions in Python's syntax."""
+    groups: list[list[str]] = [[]]
+    for token in re.findall(r"[\d.]+[eE][-+]\d+|\w*\s*\(|[\w.]+|\|\||&&|[<>=!]=|<<|>>|\*\*|\S", text):
+        if token.endswith("("):
+            groups.append([token])
+        elif token == ")" and len(groups) > 1:
+            opening, *inside = groups.pop()
+            groups[-1].append(f"{opening}{_group_as_python(inside)})")
+        else:
+            groups[-1].append(token)
+    return _group_as_python([token for group in groups for token in group])
+
+
 def expressions(field: Any) -> list[ast.expr]:
     """Parses a plan's field, which holds its expressions in one string or in a list."""
     text = ",".join(map(str, field)) if isinstance(field, list) else str(field)
-    found = ast.parse(f"[{text}]", mode="eval").body
+    found = ast.parse(f"[{_as_python(text)}]", mode="eval").body
     assert isinstance(found, ast.List)
     return found.elts
 
@@ -63,13 +110,43 @@ def values(field: Any, names: Mapping[str, Any]) -> list[Any]:
     return [_value(part, names) for part in expressions(field)]
 
 
+# Inside an expression, private-use characters stand in for the characters that YAML would interpret.
+_MASKS = {"?": "\ue000", ":": "\ue001", ",": "\ue002", "!": "\ue003"}
+
+
+def _masked(body: str) -> str:
+    """Returns a plan as valid YAML, by the rules of common/suite/plan_comment.cc."""
+    if all(line.lstrip().startswith("*") for line in body.split("\n")[1:] if line.strip()):
+        body = re.sub(r"(\n\s*)\*", r"\1 ", body)
+    masked, conditionals, parentheses, line_start = [], 0, 0, True
+    for c in body:
+        parentheses = 0 if c in "\n\"'" else max(parentheses + (c == "(") - (c == ")"), 0)
+        if c in "\n\"'" or (c == "," and not parentheses):
+            conditionals = 0
+        in_expression = {"?": not line_start, "!": True, ":": conditionals > 0, ",": parentheses > 0}.get(c, False)
+        conditionals += in_expression * ((c == "?") - (c == ":"))
+        line_start = line_start if c == " " else c == "\n"
+        masked.append(_MASKS[c] if in_expression else c)
+    return "".join(masked)
+
+
+def _unmasked(node: Any) -> Any:
+    if isinstance(node, dict):
+        return {key: _unmasked(value) for key, value in node.items()}
+    if isinstance(node, list):
+        return [_unmasked(item) for item in node]
+    return str(node).translate({ord(mask): c for c, mask in _MASKS.items()})
+
+
 def plan_of(candidate: str) -> dict[str, Any]:
-    """What the first comment of a candidate says."""
+    """Returns the plan in the first block comment that starts with `warpsmith`."""
     import yaml
-    found = re.search(r"/\*[\s*]*warpsmith\b(.*?)\*/", candidate, re.DOTALL)
-    if not found:
-        raise ValueError("the source does not begin with a launch plan: /* warpsmith ... */")
-    return dict(yaml.load(found[1], Loader=yaml.BaseLoader))  # all texts: `no` may be a name
+    comments_and_literals = r"""//[^\n]*|"(?:\\.|[^"\\\n])*"?|'(?:\\.|[^'\\\n])*'?|/\*(.*?)\*/"""
+    for comment in re.findall(comments_and_literals, candidate, re.DOTALL):
+        if found := re.match(r"[\s*]*warpsmith(.*)", comment, re.DOTALL):
+            # BaseLoader keeps every scalar a string, because `no` may be a name.
+            return dict(_unmasked(yaml.load(_masked(found[1]), Loader=yaml.BaseLoader)))
+    raise ValueError("the source does not begin with a launch plan: /* warpsmith ... */")
 
 
 def dims_of(task: Mapping[str, Any], shapes: Mapping[str, tuple[int, ...]], **given: Any) -> dict[str, Any]:
