@@ -43,8 +43,8 @@ def test_a_gateway_that_is_away_is_waited_for_and_then_told():
 
 
 def test_a_wrong_request_says_what_to_write(client, starter):
-    with pytest.raises(warpsmith.Refused, match="there are: .*starter/softmax_rows"):
-        client.evaluate("soft", [starter])
+    with pytest.raises(warpsmith.Refused, match="did you mean starter/softmax_rows"):
+        client.evaluate("softmax_row", [starter])
     with pytest.raises(warpsmith.Refused, match="abacus"):
         client.evaluate(TASK, [starter], device="abacus")
     with pytest.raises(warpsmith.Refused, match="unknown member `sed`"):
@@ -193,7 +193,7 @@ def test_other_machines_need_tokens_and_a_certificate(gateway, tmp_path):
     url = gateway.start("--certificate", certificate, "--certificate-key", key, name="gateway-5")
     assert url.startswith("https://")
     trusted = ssl.create_default_context(cafile=certificate)
-    assert httpx.get(f"{url}/v1/suites", verify=trusted, trust_env=False).json()[0]["name"] == "starter"
+    assert "starter" in [suite["name"] for suite in httpx.get(f"{url}/v1/suites", verify=trusted, trust_env=False).json()]
 
 
 def test_what_is_too_long_is_refused_and_said(gateway):

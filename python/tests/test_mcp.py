@@ -37,7 +37,7 @@ def test_without_the_package_it_says_what_to_install(tmp_path):
 def test_mistakes_are_answered_with_what_to_do(house, tmp_path):
     [(said, wrong)] = ask(tmp_path, ("tasks", {}))
     assert wrong and "warpsmith up" in said
-    answers = ask(house, ("tasks", {"task": "a/b"}), ("evaluate", {"task": "soft", "candidate": "x\n"}),
+    answers = ask(house, ("tasks", {"task": "a/b"}), ("evaluate", {"task": "softmax_row", "candidate": "x\n"}),
                   ("evaluate", {"task": TASK, "candidate": "no.cu"}), ("explain", {"run": 9, "evaluation": 1}),
                   ("best_kernel", {"task": "none"}))
     for (said, wrong), expected in zip(answers, ("no task a/b", f"did you mean {TASK}", "no.cu", "no run 9",

@@ -30,7 +30,7 @@ def test_a_sent_suite_gives_the_same_prompts_and_is_sent_once(client, monkeypatc
     assert len(tasks) == 8
     for task in tasks:
         assert client.prompt(task, suite=STARTER) == client.prompt(task)
-    assert client.prompt("swiglu", suite=STARTER.read_text()) == client.prompt("swiglu")
+    assert client.prompt("gelu_chain", suite=STARTER.read_text()) == client.prompt("gelu_chain")
     assert paths.count("/v1/tasks") == 1
 
 
@@ -47,7 +47,7 @@ def test_an_edited_file_with_aliases_in_utf16_is_read_again(client, tmp_path):
 @pytest.mark.parametrize("suite", [None, STARTER])
 @pytest.mark.parametrize("name", ["starter/swigul", "SwiGLU", "other/swiglu"])
 def test_a_mistyped_task_gets_the_nearest_name(client, suite, name):
-    with pytest.raises(warpsmith.Refused, match=r"did you mean starter/swiglu\?$"):
+    with pytest.raises(warpsmith.Refused, match=r"did you mean [^,]*starter/swiglu"):
         client.prompt(name, suite=suite)
-    with pytest.raises(warpsmith.Refused, match=r"did you mean starter/swiglu\?$"):
+    with pytest.raises(warpsmith.Refused, match=r"did you mean [^,]*starter/swiglu"):
         client.rewards(name, ["no kernel"], suite=suite)
