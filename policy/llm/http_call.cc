@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "common/base/check.h"
-#include "policy/llm/core/refusal.h"
 
 namespace warpsmith {
 namespace {

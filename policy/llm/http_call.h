@@ -11,6 +11,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/result.h"
+#include "policy/llm/core/refusal.h"
 #include "policy/llm/model_list.h"
 
 namespace warpsmith {
