@@ -94,7 +94,7 @@ def test_structural_constants_are_computed_in_the_reference():
             "self.register_buffer('mask', torch.ones(n, n).tril())\n"
             "self.table = torch.arange(n).cos()\n"
             "self.register_buffer('first', torch.ones(n))\n"
-            "self.first[:2] = 3",
+            "self.first[:2] = torch.linspace(0, 3, 4)[-1].item()",
             "torch.randn(n, n)",
         )
     )

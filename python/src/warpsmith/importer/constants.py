@@ -11,7 +11,7 @@ from typing import Any
 
 import torch
 from torch._subclasses.fake_tensor import FakeTensor
-from torch.utils._python_dispatch import TorchDispatchMode
+from torch.utils._python_dispatch import TorchDispatchMode, _disable_current_modes
 from torch.utils._pytree import tree_leaves, tree_map_only
 
 # These operations leave all elements equal if all elements of their operands were equal.
@@ -84,6 +84,11 @@ class History(TorchDispatchMode):  # type: ignore[misc]
     ) -> Any:
         if function.namespace != "aten":
             return function(*args, **(kwargs or {}))
+        # A constructor may read a constant's value, as in a schedule made by `linspace`.
+        if function is torch.ops.aten._local_scalar_dense.default:
+            if constant := self.constant(args[0]):
+                with _disable_current_modes():
+                    return constant.compute().item()
         arguments = tree_map_only(FakeTensor, _view, (args, kwargs or {}))
         result = function(*args, **(kwargs or {}))
         tensors = [leaf for leaf in tree_leaves(result) if isinstance(leaf, torch.Tensor)]
