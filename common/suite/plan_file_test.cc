@@ -120,7 +120,8 @@ TEST(PlanFile, ExpressionsNeedNoQuotes) {
   small: !(n > 4)  # Is it small? Yes: mostly.
   threads: small ? 32 : n < 99 ? 64 : 128
 launches:
-  - {kernel: a::k, grid: ceil_div(n, small ? 1 : 2), block: small ? 32 : 64, args: [x, n > 1 ? 1 : 2]}
+  - {kernel: a::k, grid: ceil_div(n, small ? 1 : 2), block: small ? 32 : 64,
+     args: [x, n > 1 ? 1 : 2]}
   - kernel: k
     grid: n < 4 ? 1 : 2, n > 4 ? 3 : 4
     block: "n ? 1 : 2"
