@@ -13,6 +13,7 @@ import torch.nn.functional as F
 import yaml
 
 import warpsmith
+from processes import await_
 from warpsmith.importer import check, python_references, references
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -174,6 +175,7 @@ def test_the_gateway_refuses_python_and_the_client_lowers_it(gateway, tmp_path):
         with pytest.raises(warpsmith.Refused, match="warpsmith import suite"):
             client.request("POST", "/v1/tasks", json={"suite": text})
         assert not witness.exists()
+        await_("the worker", lambda: client.request("GET", "/v1/workers"))
         assert "F.silu(x) * s" in client.prompt("t", suite=text)[-1]["content"]
     assert witness.exists()
 

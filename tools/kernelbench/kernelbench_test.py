@@ -87,6 +87,8 @@ class Import(unittest.TestCase):
         self.assertEqual(weight["shape"], ["out_channels", "in_channels", 3, 3])
         self.assertEqual(weight["init"], {"kind": "uniform", "low": -1.0, "high": 1.0, "fan": "9 * in_channels"})
         self.assertEqual(told["inputs"]["conv_bias"]["init"], {"kind": "constant", "value": 0.0}, "bn takes it away")
+        self.assertEqual(told["inputs"]["norm_weight"]["init"], {"kind": "uniform", "low": 0.5, "high": 1.5})
+        self.assertEqual(told["inputs"]["norm_bias"]["init"], {"kind": "uniform", "low": -0.5, "high": 0.5})
         self.assertNotIn("bn_running_mean", told["inputs"], "it is not read while it is learnt")
         self.assertEqual(told["cases"]["gpu"]["train"],
                          [{"batch_size": 32, "in_channels": 16, "out_channels": 64, "height": 128, "width": 128}])

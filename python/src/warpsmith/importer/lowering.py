@@ -141,7 +141,8 @@ class Lowering:
         target = node.target
         if target is torch.ops.aten.view.dtype:
             raise Unusable("operation", "`view(dtype)` has no TorchScript equivalent")
-        if self._strides_vary and name in ("view", "_unsafe_view"):
+        # A trace omits a `contiguous` that did nothing, so a `view` could fail on other strides.
+        if name in ("view", "_unsafe_view"):
             target = torch.ops.aten.reshape.default
         self._add(node, node.name, self._call(node, target, emitter))
         self.operations.append(node)
