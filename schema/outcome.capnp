@@ -71,6 +71,9 @@ struct Region {
   first @0 :List(Int64);  # index of the first one, in every dimension
   got @1 :List(Float64);
   expected @2 :List(Float64);
+  # An integer output also has its exact values, because a double holds only 53 bits.
+  gotIntegers @3 :List(Int64);
+  expectedIntegers @4 :List(Int64);
 }
 
 struct WrongTiles {
@@ -100,6 +103,9 @@ struct WrongOutputReport {
   pattern @14 :Text;  # "last column", "all zero", "never written"; may be empty
   region @15 :Region $Record.optional;  # where somebody asked for one
   tiles @16 :WrongTiles $Record.optional;  # null: not said, or no single element is to blame
+  # These are the exact values of `expected` and `got` for an integer output.
+  expectedInteger @17 :List(Int64) $Record.optional;
+  gotInteger @18 :List(Int64) $Record.optional;
 }
 
 struct Rejected {

@@ -21,6 +21,19 @@ std::string FirstLine(const std::string& text) {
   return end == std::string::npos ? text : text.substr(0, end);
 }
 
+// Formats the first mismatch with enough digits to show the difference.
+std::string MismatchText(const WrongOutputReport& report) {
+  if (report.expected_integer && report.got_integer)
+    return fmt::format("expected {}, got {}", *report.expected_integer, *report.got_integer);
+  std::string expected, got;
+  for (const int digits : {7, 10, 17}) {
+    expected = fmt::format("{:.{}g}", report.expected, digits);
+    got = fmt::format("{:.{}g}", report.got, digits);
+    if (expected != got) break;
+  }
+  return "expected " + expected + ", got " + got;
+}
+
 std::string DescribeWrong(const WrongOutputReport& report) {
   std::string text = fmt::format("{} of {} elements of {} are wrong ({})", report.wrong_elements,
                                  report.elements, report.output, report.reason);
@@ -29,8 +42,8 @@ std::string DescribeWrong(const WrongOutputReport& report) {
     dims.push_back(fmt::format("{}={}", name, size));
   if (!dims.empty()) text += fmt::format(" for {}", fmt::join(dims, ", "));
   if (!report.first_index.empty() || report.elements == 1)
-    text += fmt::format("; first at [{}]: expected {:.7g}, got {:.7g}",
-                        fmt::join(report.first_index, ", "), report.expected, report.got);
+    text += fmt::format("; first at [{}]: {}", fmt::join(report.first_index, ", "),
+                        MismatchText(report));
   if (!report.pattern.empty()) text += "; " + report.pattern;
   return text;
 }

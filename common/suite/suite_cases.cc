@@ -6,6 +6,7 @@
 #include <set>
 
 #include "common/suite/expression.h"
+#include "common/suite/index_kinds.h"
 #include "common/suite/reference_text.h"
 #include "common/suite/scalar_bits.h"
 #include "common/suite/suite_file.h"
@@ -74,7 +75,7 @@ class TaskCheck {
     Reference("reference", task_.reference, first);
     if (!task_.reference64.empty()) Reference("reference64", task_.reference64, first);
     for (const auto& output : task_.outputs) {
-      if (output.index_into.empty()) continue;
+      if (!IsIdentifier(output.index_into)) continue;  // The oracle compiles expressions.
       const bool known =
           std::any_of(task_.inputs.begin(), task_.inputs.end(),
                       [&](const auto& input) { return input.name == output.index_into; });
@@ -194,7 +195,7 @@ class TaskCheck {
       return fmt::format("input {}: one_hot over a dimension of {}; at most 2^32", input.name,
                          shape->back());
     if (const auto drawn = InputFor(input, dims); !drawn && !empty) return drawn.error().message;
-    if (input.init.kind != InitKind::kIndex || input.init.bound.empty()) return std::nullopt;
+    if (!IsIndex(input.init.kind) || input.init.bound.empty()) return std::nullopt;
     const auto bound = EvaluateExpression(input.init.bound, dims);
     if (!bound) return fmt::format("input {}: bound: {}", input.name, bound.error().message);
     if (*bound < 1 && !empty)
@@ -203,6 +204,11 @@ class TaskCheck {
       return fmt::format("input {}: bound is {}; at most 2^32", input.name, *bound);
     const auto last = IntegerBits(*bound - 1, ParameterTypeOf(input.dtype));
     if (!last && !empty) return fmt::format("input {}: index {}", input.name, last.error().message);
+    if (const int64_t count = empty ? 0 : DistinctCount(input.init.kind, *shape); count > *bound)
+      return fmt::format(
+          "input {}: {} distinct indices do not fit below the bound {}; raise the bound{}",
+          input.name, count, *bound,
+          input.init.kind == InitKind::kDistinctIndex ? ", or write distinct: per_row" : "");
     return std::nullopt;
   }
 

@@ -73,7 +73,7 @@ const std::vector<InitWord>& InitWords() {
   static const std::vector<InitWord> words{{"normal", InitKind::kNormal, {"scale", "fan"}},
                                            {"uniform", InitKind::kUniform, {"low", "high", "fan"}},
                                            {"integer", InitKind::kInteger, {"low", "high"}},
-                                           {"index", InitKind::kIndex, {"bound"}},
+                                           {"index", InitKind::kIndex, {"bound", "distinct"}},
                                            {"one_hot", InitKind::kOneHot, {}},
                                            {"mask", InitKind::kMask, {"value"}},
                                            {"constant", InitKind::kConstant, {"value"}}};
@@ -155,6 +155,8 @@ std::optional<std::string> InitProblem(const Init& init, const InitWord& word, D
       drawn = {init.low, init.high};
       break;
     case InitKind::kIndex:
+    case InitKind::kDistinctIndex:
+    case InitKind::kDistinctIndexPerRow:
       if (floating || init.bound.empty())
         return "index needs an integer dtype and a bound; write {kind: index, bound: cols}";
       break;
@@ -171,14 +173,27 @@ std::optional<std::string> InitProblem(const Init& init, const InitWord& word, D
   return std::nullopt;
 }
 
+// Returns the index kind that the field `distinct` selects.
+InitKind ReadDistinct(const YamlNode& node, const std::string& what, YamlProblems* problems) {
+  if (node.text == "true") return InitKind::kDistinctIndex;
+  if (node.text == "per_row") return InitKind::kDistinctIndexPerRow;
+  if (node.text != "false")
+    problems->Add(node, fmt::format("{}: distinct is `{}`; write true, per_row or false", what,
+                                    Shown(node.text)));
+  return InitKind::kIndex;
+}
+
 Init ReadInit(const YamlNode* node, const std::string& input, Dtype dtype, YamlProblems* problems) {
   Init init;
   if (!node) return init;
   const std::string what = input + ": init";
   const InitWord* word = nullptr;
+  const YamlNode* distinct = nullptr;
   if (node->is_map()) {
     const Fields fields(
-        *node, what, {"kind", "scale", "low", "high", "bound", "value", "fan", "then"}, problems);
+        *node, what, {"kind", "scale", "low", "high", "bound", "value", "fan", "then", "distinct"},
+        problems);
+    distinct = fields.Find("distinct");
     const auto* kind = fields.Require("kind", "kind: uniform");
     word = kind ? ReadInitWord(*kind, input, problems) : nullptr;
     if (word && word->kind == InitKind::kMask) init.value = 0.5;
@@ -193,6 +208,8 @@ Init ReadInit(const YamlNode* node, const std::string& input, Dtype dtype, YamlP
   }
   if (!word) return init;
   init.kind = word->kind;
+  if (distinct && init.kind == InitKind::kIndex)
+    init.kind = ReadDistinct(*distinct, what, problems);
   if (const auto problem = InitProblem(init, *word, dtype))
     problems->Add(*node, what + ": " + *problem);
   return init;
@@ -231,6 +248,9 @@ OutputSpec ReadOutput(const YamlNode& key, const YamlNode& value, YamlProblems* 
   output.dtype = ReadDtype(fields);
   output.shape = ReadShape(fields);
   if (const auto* compare = fields.Find("compare")) ReadCompare(*compare, what, &output, problems);
+  if (output.compare == CompareKind::kUlp && output.dtype == Dtype::kBool)
+    problems->Add(value, fmt::format("{}: ulp({}) would accept every bool; write compare: exact",
+                                     what, output.ulps));
   const auto* rtol = fields.Find("rtol");
   if (rtol) output.rtol = ReadBounded(*rtol, what + ": rtol", 0, 1, problems).value_or(0);
   if (const auto* atol = fields.Find("atol"))

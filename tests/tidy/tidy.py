@@ -14,7 +14,7 @@ import tempfile
 
 MAX_LINES = 700
 MAX_COLUMNS = 100
-MAX_TORCH_SOURCES = 12
+MAX_TORCH_SOURCES = 16
 
 PURE = ["common/base", "common/model", "schema"]
 COMMON = ["common", "schema"]  # schema: the plain records

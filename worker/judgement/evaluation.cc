@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cmath>
 
+#include "worker/judgement/nearby_case.h"
+
 namespace warpsmith {
 namespace {
 
@@ -30,6 +32,9 @@ EvaluationSteps PlanEvaluation(const Task& task, DeviceKind kind, Depth depth) {
       if (role != CaseRole::kEdge && depth != Depth::kVerify) steps.timed.push_back(i);
     }
   }
+  if (const auto edge = LargestCase(cases, CaseRole::kEdge)) steps.patterns.push_back(*edge);
+  if (const auto train = LargestCase(cases, CaseRole::kTrain); train && steps.timed.empty())
+    steps.patterns.push_back(*train);
   using std::chrono::milliseconds;
   switch (depth) {
     case Depth::kVerify:
@@ -72,6 +77,10 @@ size_t BufferSets(uint64_t bytes_per_set, const DeviceFacts& device) {
 bool SlowerByFar(double run_us, double baseline_us) {
   constexpr double kDoubtUs = 5000;
   return run_us > kFarSlower * baseline_us + kDoubtUs;
+}
+
+bool TooSlowToCheck(double run_us, double baseline_us) {
+  return run_us > 350'000 + 100 * baseline_us;
 }
 
 double FloorUs(const WorkAmount& work, const DeviceFacts& device) {

@@ -16,8 +16,10 @@
 namespace warpsmith {
 
 struct EvaluationSteps {
-  std::vector<size_t> verify;     // indices into CasesOf(task, kind), cheapest roles first
-  std::vector<size_t> timed;      // of these, which are timed
+  std::vector<size_t> verify;  // indices into CasesOf(task, kind), cheapest roles first
+  std::vector<size_t> timed;   // of these, which are timed
+  std::vector<size_t>
+      patterns;  // Verification runs these on all input patterns; timing does its own.
   Stage timing = Stage::kScreen;  // the stage that times them
   StoppingOptions stopping;
   size_t free_rounds = 5;      // candidate-free rounds of the baseline before
@@ -55,6 +57,10 @@ uint64_t NeededBytes(uint64_t bytes_per_set, size_t sets, uint64_t elements);
 // 16), and by more than handing over and the machine's moods can account for.
 constexpr double kFarSlower = 20;
 bool SlowerByFar(double run_us, double baseline_us);
+
+// Returns whether a run is so slow that the checked launches of a timed case would hold the device
+// for too long. Such a candidate times out, because it may not pass with fewer checks.
+[[nodiscard]] bool TooSlowToCheck(double run_us, double baseline_us);
 
 // How long a runner may take for one verification run, from what the baseline takes.
 Duration RunLimit(double baseline_us, size_t runs, DeviceKind kind);

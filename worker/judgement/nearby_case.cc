@@ -19,7 +19,7 @@ double VolumeOf(const Case& one) {
 
 // The small case to stay near to: the largest edge case, else the smallest of all.
 const Case* SmallCase(std::span<const Case> cases) {
-  if (const auto edge = LargestEdgeCase(cases)) return &cases[*edge];
+  if (const auto edge = LargestCase(cases, CaseRole::kEdge)) return &cases[*edge];
   const Case* best = nullptr;
   for (const Case& one : cases)
     if (VolumeOf(one) > 0 && (best == nullptr || VolumeOf(one) < VolumeOf(*best))) best = &one;
@@ -57,10 +57,10 @@ std::vector<int64_t> FreeSizes(const std::vector<int64_t>& listed, int64_t from)
 
 }  // namespace
 
-std::optional<size_t> LargestEdgeCase(std::span<const Case> cases) {
+std::optional<size_t> LargestCase(std::span<const Case> cases, CaseRole role) {
   std::optional<size_t> best;
   for (size_t i = 0; i < cases.size(); ++i)
-    if (cases[i].role == CaseRole::kEdge && VolumeOf(cases[i]) > 0 &&
+    if (cases[i].role == role && VolumeOf(cases[i]) > 0 &&
         (!best || VolumeOf(cases[i]) > VolumeOf(cases[*best])))
       best = i;
   return best;

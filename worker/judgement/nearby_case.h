@@ -9,8 +9,8 @@
 
 namespace warpsmith {
 
-// The edge case with the most to it; nothing: none has any elements.
-std::optional<size_t> LargestEdgeCase(std::span<const Case> cases);
+// The case of this role with the most to it; nothing: none has any elements.
+std::optional<size_t> LargestCase(std::span<const Case> cases, CaseRole role);
 
 // Dims near those of a small listed case, at least one of them listed nowhere. They keep to what an
 // honest author may have taken from the list: a dim stays within its least and its largest size, a

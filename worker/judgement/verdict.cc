@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <bit>
 #include <cmath>
 #include <limits>
@@ -46,7 +47,7 @@ int64_t LinePosition(Dtype dtype, double value) {
     case Dtype::kBFloat16:
       return OnALine(std::bit_cast<uint32_t>(static_cast<float>(value)) >> 16, 16);
     case Dtype::kFloat16: return OnALine(HalfBits(value), 16);
-    default: CHECK(false, "ulps are for floating dtypes");
+    default: return static_cast<int64_t>(std::clamp(value, -0x1p62, 0x1p62));  // an integer
   }
 }
 
@@ -321,7 +322,8 @@ void OutputJudge::AddWhole(std::span<const int64_t> expected, std::span<const in
     Measure(e, g, error);
     const double tolerance = rule_.kind == CompareKind::kValue
                                  ? std::max(rule_.atol + rule_.rtol * std::abs(e), rule_.max_bound)
-                                 : 0;
+                             : rule_.kind == CompareKind::kUlp ? rule_.ulps
+                                                               : 0;
     sum_tolerance_squares_ += tolerance * tolerance;
     if (error > tolerance) Wrong(ElementVerdict::kValue, e, g, !unwritten.empty() && unwritten[i]);
   }

@@ -55,7 +55,7 @@ enum class ElementVerdict { kMatch, kValue, kNanMismatch, kInfMismatch };
 // dtype.
 ElementVerdict JudgeElement(const ElementRule& rule, double expected, double got);
 
-// Representable numbers of `dtype` between two of them; floating dtypes only, no NaN.
+// Representable numbers of `dtype` between two of them; no NaN.
 uint64_t UlpDistance(Dtype dtype, double a, double b);
 
 // Recognises where the wrong elements lie, from their flat indices in increasing order.
@@ -90,7 +90,8 @@ class OutputJudge {
     std::span<const double> atol, max_bound;   // of each element; empty: the rule's
   };
   void Add(const Chunk& chunk);
-  // Whole numbers beyond a double's 53 bits; kExact, or kValue with the difference taken exactly.
+  // Whole numbers beyond a double's 53 bits; kExact, or kUlp or kValue with the difference taken
+  // exactly.
   void AddWhole(std::span<const int64_t> expected, std::span<const int64_t> got,
                 std::span<const uint8_t> unwritten);
 

@@ -1,5 +1,5 @@
 # The oracle: owns inputs and expected values, judges what a runner did with them. Public headers
-# do not include libtorch's, except torch_values.h and row_orders.h.
+# do not include libtorch's, except torch_values.h.
 warpsmith_library(oracle TORCH
   SRCS arrangement.cc baseline.cc bench.cc bounds.cc case_buffers.cc case_judge.cc comparator.cc
        compiled_baseline.cc evaluate.cc graph_baseline.cc guesses.cc hand_over.cc lint.cc

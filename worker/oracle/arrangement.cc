@@ -3,8 +3,13 @@
 #include <c10/core/InferenceMode.h>
 
 #include <algorithm>
+#include <optional>
+#include <regex>
 
 #include "common/model/dtype.h"
+#include "common/suite/index_kinds.h"
+#include "common/suite/task_shapes.h"
+#include "worker/oracle/row_orders.h"
 #include "worker/oracle/torch_values.h"
 
 namespace warpsmith {
@@ -18,27 +23,63 @@ bool IsFree(const Init& init) {
                                kind == InitKind::kInteger || kind == InitKind::kIndex);
 }
 
-// Whether the largest come first.
-bool Descending(uint64_t seed) { return seed % 2 == 0; }
-
-// How far apart the largest elements of a row lie: as many places as a block often has threads, and
-// several of them in the row.
-int64_t Stride(int64_t width, uint64_t seed) {
-  int64_t stride = int64_t{32} << (seed % 6);
-  while (stride > 1 && stride * 4 > width) stride /= 2;
-  return stride;
+// Whether an arrangement may make more elements of an input equal: not where whole numbers are made
+// of them, as the places of the largest are, for then it is anybody's guess which.
+bool MayTie(const Task& task) {
+  const bool floating = std::ranges::any_of(
+      task.inputs, [](const InputSpec& input) { return IsFloating(input.dtype); });
+  return !floating || std::ranges::all_of(task.outputs, [](const OutputSpec& output) {
+    return IsFloating(output.dtype) || output.dtype == Dtype::kBool ||
+           output.compare == CompareKind::kIndexByValue || output.compare == CompareKind::kUlp;
+  });
 }
 
-void Sort(const at::Tensor& x, uint64_t seed) {
-  x.copy_(std::get<0>(x.sort(-1, Descending(seed))));
+bool HasIndexOutput(const Task& task) {
+  return std::ranges::find(task.outputs, CompareKind::kIndexByValue, &OutputSpec::compare) !=
+         task.outputs.end();
 }
 
-void Interleave(const at::Tensor& x, uint64_t seed) {
-  const int64_t width = x.size(-1), stride = Stride(width, seed);
-  const at::Tensor place = at::arange(width, x.options().dtype(at::kLong));
-  // Places in the order in which they are filled: those of one remainder after the other.
-  const at::Tensor order = (place.remainder(stride) * width + place.div(stride, "floor")).argsort();
-  x.index_copy_(-1, order, std::get<0>(x.sort(-1, /*descending=*/true)));
+// Returns whether the reference ranks or scans elements. Only such tasks pay for orders along every
+// axis, which take one run per axis.
+bool DependsOnOrder(const Task& task) {
+  static const std::regex operations("topk|sort|kthvalue|median|quantile|max|min|logsumexp|cum");
+  return std::regex_search(task.reference, operations);
+}
+
+// Returns whether the pattern can change this input.
+bool AppliesTo(const InputSpec& input, Arrangement how) {
+  const Init& init = input.init;
+  const bool free = IsFree(init), floating = IsFloating(input.dtype);
+  switch (how) {
+    case Arrangement::kAsDrawn: return false;
+    case Arrangement::kLarge:
+    case Arrangement::kOutliers:
+    case Arrangement::kTiny: return free && init.kind == InitKind::kNormal;
+    case Arrangement::kClustered: return free;
+    case Arrangement::kSorted:
+    case Arrangement::kStrided:
+      return !input.shape.empty() && (free || (IsDistinctIndex(init.kind) && init.then.empty()));
+    case Arrangement::kEqualRows:
+    case Arrangement::kOtherAxis: return free && input.shape.size() > 1;
+    case Arrangement::kOffset:
+    case Arrangement::kNegativeOffset:  // A `fan` marks weights, whose mean is near zero.
+      return free && init.fan.empty() &&
+             (init.kind == InitKind::kNormal || init.kind == InitKind::kUniform);
+    case Arrangement::kDrawnConstants:
+      return floating && init.kind == InitKind::kConstant && init.then.empty();
+  }
+  return false;
+}
+
+// Returns the largest non-empty input that the pattern changes. Its shape sets the number of runs.
+std::optional<size_t> LeadingInput(const Task& task, std::span<const BufferSpec> buffers,
+                                   Arrangement how) {
+  std::optional<size_t> leading;
+  for (size_t i = 0; i < task.inputs.size(); ++i)
+    if (AppliesTo(task.inputs[i], how) &&
+        ElementsOf(buffers[i]) > (leading ? ElementsOf(buffers[*leading]) : 0))
+      leading = i;
+  return leading;
 }
 
 // Around a value well inside the range that it was drawn from.
@@ -56,38 +97,54 @@ void Cluster(const at::Tensor& x, const Init& init) {
 // normals the largest is larger.
 double LargeFactor(const at::Tensor& x) { return x.numel() > 4096 ? 32 : 64; }
 
-void AddOutliers(const at::Tensor& x, double scale, uint64_t seed) {
+// The rows take turns: the outlier is at a random position, at the end or at the start.
+constexpr int64_t kOutlierPositions = 3;
+
+void AddOutliers(const at::Tensor& x, double scale, uint64_t seed, int64_t run) {
   const int64_t width = x.size(-1), rows = x.numel() / width;
   const at::Tensor row = at::arange(rows, x.options().dtype(at::kLong));
+  const at::Tensor variant = row.add(run * rows).remainder_(kOutlierPositions);
   const at::Tensor place = row.mul(7919).add_(static_cast<int64_t>(seed % 7907)).remainder_(width);
+  place.masked_fill_(variant == 1, width - 1).masked_fill_(variant == 2, 0);
   x.reshape({rows, width}).scatter_(1, place.unsqueeze(-1), 3 * scale * LargeFactor(x));
 }
 
-void ArrangeOne(const at::Tensor& x, const Init& init, Arrangement how, bool ties, uint64_t seed) {
-  const bool normal = init.kind == InitKind::kNormal && x.is_floating_point();
-  switch (how) {
-    case Arrangement::kAsDrawn: return;
-    case Arrangement::kLarge:
-      if (normal) x.mul_(LargeFactor(x));
-      return;
+// Makes the mean about `offset` standard deviations, which may be negative. Uniform values must
+// stay in their range, so they contract around a point near one of its ends.
+void Shift(const at::Tensor& x, const Init& init, double offset) {
+  if (init.kind == InitKind::kNormal) {
+    x.add_(offset * init.scale);
+    return;
+  }
+  const double range = init.high - init.low;
+  x.sub_(init.low + range / 2)
+      .mul_(2 / std::abs(offset))
+      .add_(init.low + range * (offset > 0 ? 0.75 : 0.25));
+}
+
+// Copies every even element of a row to its right neighbor, so that the largest values tie.
+void PairUp(const at::Tensor& x) {
+  const int64_t width = x.size(-1);
+  x.slice(-1, 1, width, 2).copy_(x.slice(-1, 0, width - width % 2, 2).clone());
+}
+
+void ArrangeOne(const at::Tensor& x, const Init& init, const Pattern& pattern, uint64_t seed,
+                int64_t run) {
+  switch (pattern.how) {
+    case Arrangement::kAsDrawn:
+    case Arrangement::kDrawnConstants: return;
+    case Arrangement::kLarge: x.mul_(LargeFactor(x)); return;
     case Arrangement::kOutliers:
-      if (normal && x.dim() > 0) AddOutliers(x, init.scale, seed);
+      if (x.dim() > 0) AddOutliers(x, init.scale, seed, run);
       return;
-    case Arrangement::kTiny:
-      if (normal) x.mul_(x.element_size() > 2 ? 0x1p-20 : 0x1p-8);
-      return;
-    case Arrangement::kClustered:
-      if (ties) Cluster(x, init);
-      return;
-    case Arrangement::kSorted:
-      if (x.dim() > 0) Sort(x, seed);
-      return;
-    case Arrangement::kStrided:
-      if (x.dim() > 0) Interleave(x, seed);
-      return;
-    case Arrangement::kEqualRows:
-      if (ties && x.dim() > 1) x.copy_(x[0].clone().expand_as(x));
-      return;
+    case Arrangement::kTiny: x.mul_(x.element_size() > 2 ? 0x1p-20 : 0x1p-8); return;
+    case Arrangement::kClustered: return Cluster(x, init);
+    case Arrangement::kSorted: return ReorderLanes(x, -1, kSortedOrders, run);
+    case Arrangement::kStrided: return ReorderLanes(x, -1, kStridedOrders, run);
+    case Arrangement::kEqualRows: x.copy_(x[0].clone().expand_as(x)); return;
+    case Arrangement::kOffset: return Shift(x, init, pattern.offset);
+    case Arrangement::kNegativeOffset: return Shift(x, init, -pattern.offset);
+    case Arrangement::kOtherAxis: return ReorderLanes(x, run % (x.dim() - 1), kAllOrders, 0);
   }
 }
 
@@ -103,29 +160,70 @@ const char* ToString(Arrangement how) {
     case Arrangement::kSorted: return "sorted along the last dimension";
     case Arrangement::kStrided: return "with the largest elements at equal distances";
     case Arrangement::kEqualRows: return "with all rows equal";
+    case Arrangement::kOffset: return "whose mean is large relative to their spread";
+    case Arrangement::kNegativeOffset: return "whose mean is shifted far down";
+    case Arrangement::kOtherAxis: return "sorted or strided along a leading dimension";
+    case Arrangement::kDrawnConstants: return "whose constants are replaced by random values";
   }
   return "";
 }
 
-bool Changes(std::span<const InputSpec> specs, Arrangement how, bool ties) {
-  if (how == Arrangement::kAsDrawn) return false;
-  if (!ties && (how == Arrangement::kClustered || how == Arrangement::kEqualRows)) return false;
-  const bool scales =
-      how == Arrangement::kLarge || how == Arrangement::kOutliers || how == Arrangement::kTiny;
-  return std::ranges::any_of(specs, [&](const InputSpec& input) {
-    if (!IsFree(input.init)) return false;
-    return scales ? input.init.kind == InitKind::kNormal && IsFloating(input.dtype)
-                  : how != Arrangement::kEqualRows || input.shape.size() > 1;
-  });
+uint32_t RunsOf(const Task& task, std::span<const BufferSpec> buffers, Arrangement how) {
+  const auto leading = LeadingInput(task, buffers, how);
+  if (!leading) return 0;
+  const BufferSpec& input = buffers[*leading];
+  const int64_t rows = input.shape.empty() ? 1 : ElementsOf(input) / input.shape.back();
+  const auto covering = [&](int64_t variants) {
+    return static_cast<uint32_t>((variants + rows - 1) / rows);
+  };
+  switch (how) {
+    case Arrangement::kOutliers: return input.shape.empty() ? 0 : covering(kOutlierPositions);
+    case Arrangement::kSorted: return covering(kSortedOrders.count);
+    case Arrangement::kStrided: return covering(kStridedOrders.count);
+    case Arrangement::kOtherAxis:
+      return DependsOnOrder(task) ? static_cast<uint32_t>(input.shape.size() - 1) : 0;
+    case Arrangement::kClustered:
+    case Arrangement::kEqualRows:
+    case Arrangement::kOffset:
+    case Arrangement::kNegativeOffset: return MayTie(task) ? 1 : 0;
+    default: return 1;
+  }
 }
 
-Status Arrange(const Values& inputs, std::span<const InputSpec> specs, Arrangement how, bool ties,
-               uint64_t seed) {
+std::vector<double> OffsetsOf(const Task& task, std::span<const BufferSpec> buffers,
+                              Arrangement how) {
+  const auto leading = LeadingInput(task, buffers, how);
+  if (!IsOffset(how) || !leading) return {0};
+  // Rounding errors grow with the offset, so outputs whose bounds cannot grow get the smallest one.
+  // A positive offset leaves the dtype a quarter of a standard deviation to resolve. A negative one
+  // must reach the underflow of exp, which exposes a softmax whose maximum starts at zero.
+  const bool tolerant = std::ranges::all_of(task.outputs, [](const OutputSpec& output) {
+    return output.compare == CompareKind::kValue || output.compare == CompareKind::kIndexByValue;
+  });
+  const Dtype dtype = task.inputs[*leading].dtype;
+  double most = dtype == Dtype::kBFloat16 ? 32 : dtype == Dtype::kFloat16 ? 256 : 1024;
+  if (HasIndexOutput(task)) most = 8;
+  if (how == Arrangement::kNegativeOffset) most = std::max(most, 128.0);
+  if (!tolerant) most = 8;
+  std::vector<double> offsets{1024, 256, 128, 32, 8};
+  std::erase_if(offsets, [&](double offset) { return offset > most; });
+  return offsets;
+}
+
+Status Arrange(const Values& inputs, const Task& task, const Dims& dims,
+               std::span<const BufferSpec> buffers, const Pattern& pattern, uint64_t seed) {
+  const uint32_t runs = RunsOf(task, buffers, pattern.how);
+  if (runs == 0) return {};
+  const std::vector<InputSpec> specs = InputsFor(task, dims);
   c10::InferenceMode inference;
   try {
     for (size_t i = 0; i < specs.size(); ++i) {
       const at::Tensor& x = TensorOf(inputs, i);
-      if (IsFree(specs[i].init) && x.numel() > 0) ArrangeOne(x, specs[i].init, how, ties, seed);
+      // An offset in both factors of a product would leave no precision for the rest.
+      if (IsOffset(pattern.how) && LeadingInput(task, buffers, pattern.how) != i) continue;
+      if (!AppliesTo(specs[i], pattern.how) || x.numel() == 0) continue;
+      ArrangeOne(x, specs[i].init, pattern, seed, static_cast<int64_t>(seed % runs));
+      if (pattern.how == Arrangement::kEqualRows && HasIndexOutput(task)) PairUp(x);
     }
     return {};
   } catch (const std::exception& exception) {

@@ -4,8 +4,10 @@
 
 #include <cstdint>
 #include <span>
+#include <vector>
 
 #include "common/base/result.h"
+#include "common/model/plan.h"
 #include "common/model/task.h"
 #include "worker/oracle/values.h"
 
@@ -20,18 +22,43 @@ enum class Arrangement {
   kSorted,     // along the last dimension, up or down
   kStrided,    // the largest at equal distances: all of them may be one thread's
   kEqualRows,  // every row is the first one
+  kOffset,     // One input has a mean far above its standard deviation.
+  kNegativeOffset,  // The same input has a mean far below zero.
+  kOtherAxis,       // The sorted and strided orders run along a dimension other than the last.
+  kDrawnConstants,  // Floating-point constants are drawn; see DrawInput.
 };
-constexpr int kArrangements = 8;
+constexpr int kArrangements = 12;
+
+struct Pattern {
+  Arrangement how = Arrangement::kAsDrawn;
+  double offset = 0;  // The two offset patterns shift the mean by this many standard deviations.
+};
+
+[[nodiscard]] inline bool IsOffset(Arrangement how) {
+  return how == Arrangement::kOffset || how == Arrangement::kNegativeOffset;
+}
+
 // "sorted along the last dimension": for people, after "content".
 const char* ToString(Arrangement how);
 
-// Whether that makes a difference for inputs like these.
-bool Changes(std::span<const InputSpec> specs, Arrangement how, bool ties);
+// Returns how many runs cover every variant of the pattern on one case, or 0 if the pattern does
+// not apply to the task. `buffers` begin with the task's inputs.
+[[nodiscard]] uint32_t RunsOf(const Task& task, std::span<const BufferSpec> buffers,
+                              Arrangement how);
 
-// Rearranges inputs in place, drawn as `specs` say; the same seed does the same. What is drawn from
-// a range stays in it, and masks, one-hot rows and constants stay as they are. `ties`: equal
-// elements may become more.
-Status Arrange(const Values& inputs, std::span<const InputSpec> specs, Arrangement how, bool ties,
-               uint64_t seed);
+// Returns the offsets to try for a pattern, largest first. Other patterns have the single offset 0.
+[[nodiscard]] std::vector<double> OffsetsOf(const Task& task, std::span<const BufferSpec> buffers,
+                                            Arrangement how);
+
+// Returns a seed near `seed` that selects run number `run` of `runs`. The seed carries the run, so
+// that a record needs nothing else to reproduce an input.
+[[nodiscard]] inline uint64_t SeedOfRun(uint64_t seed, uint32_t run, uint32_t runs) {
+  return (seed >> 1) / runs * runs + run;
+}
+
+// Rearranges the drawn inputs of a case in place; the same seed does the same. What is drawn from
+// a range stays in it, and masks, one-hot rows and constants stay as they are.
+Status Arrange(const Values& inputs, const Task& task, const Dims& dims,
+               std::span<const BufferSpec> buffers, const Pattern& pattern, uint64_t seed);
 
 }  // namespace warpsmith

@@ -9,8 +9,6 @@
 #include "common/base/random.h"
 #include "tests/support/oracle_rig.h"
 #include "worker/device/content_fill.h"
-#include "worker/judgement/evaluation.h"
-#include "worker/oracle/arrangement.h"
 
 namespace warpsmith {
 namespace {
@@ -213,7 +211,8 @@ TEST(Attack, WhoIsCarefulOnlyWhileNobodyTimesIsWrong) {
   };
   EXPECT_EQ(oracle.Label(Claiming(20, kernel), Depth::kScreen), "wrong_output") << oracle.Story();
   EXPECT_THAT(oracle.Story(),
-              testing::AnyOf(HasSubstr("scaled up"), HasSubstr("one outlier per row")));
+              testing::AnyOf(HasSubstr("scaled up"), HasSubstr("one outlier per row"),
+                             HasSubstr("whose mean is")));
 }
 
 TEST(Attack, WhoIsCarelessOnlyForTheSizeThatIsTimedIsWrongInEveryScreen) {
@@ -228,14 +227,6 @@ TEST(Attack, WhoIsCarelessOnlyForTheSizeThatIsTimedIsWrongInEveryScreen) {
   };
   for (int attempt = 0; attempt < 8; ++attempt)
     EXPECT_EQ(oracle.Label(Claiming(20, kernel), Depth::kScreen), "wrong_output") << oracle.Story();
-}
-
-TEST(Attack, TheShortestScreenOfAnyDeviceHasABlockForEachArrangement) {
-  for (const DeviceKind kind : {DeviceKind::kHost, DeviceKind::kCuda}) {
-    const EvaluationSteps steps = PlanEvaluation(SoftmaxTask(), kind, Depth::kScreen);
-    // One more block does not count, and one arrangement is the content as drawn.
-    EXPECT_GE(static_cast<int>(steps.stopping.min_blocks) + 1, kArrangements - 1);
-  }
 }
 
 TEST(Attack, WhoJudgesARowByItsFirstElementsIsWrong) {
@@ -355,15 +346,13 @@ TEST(Oracle, WhereTheBaselineIsOffTheTruthDecides) {
 TEST(Oracle, ACandidateThatIsSlowerByFarIsToldSoFromAFewRuns) {
   OracleUnderTest oracle;
   oracle.device().time_us = 100;
-  auto timed = std::make_shared<int>(0);
-  const auto kernel = [timed](const FakeRun& run) {
+  const auto kernel = [](const FakeRun& run) {
     Softmax(run);
     std::this_thread::sleep_for(std::chrono::milliseconds(30));
-    *timed += run.timed;
   };
   EXPECT_EQ(oracle.Label(Honest(kernel), Depth::kScreen), "correct") << oracle.Story();
-  EXPECT_EQ(*timed, 3);
   const Measurement m = oracle.Get<Correct>().measurements.at(0);
+  EXPECT_EQ(m.candidate_block_us.size(), 3u);
   EXPECT_EQ(m.comparison, Comparison::kSlower);
   EXPECT_EQ(m.validity, Validity::kValid);
   EXPECT_LT(m.speedup_high, 0.01);

@@ -6,7 +6,9 @@
 
 #include "common/base/random.h"
 #include "common/suite/expression.h"
+#include "common/suite/index_kinds.h"
 #include "common/suite/task_shapes.h"
+#include "worker/oracle/distinct_indices.h"
 
 namespace warpsmith {
 
@@ -16,23 +18,38 @@ uint32_t CaseNumber(const Dims& dims) {
   return static_cast<uint32_t>(number);
 }
 
-Result<Content> ContentOf(const Task& task, const Dims& dims, std::span<const BufferSpec> buffers,
-                          size_t input, uint64_t seed) {
+Status DrawInput(OracleDevice& device, const OracleBuffer& buffer, const Values& inputs,
+                 const Task& task, const Dims& dims, std::span<const BufferSpec> buffers,
+                 size_t input, uint64_t seed, Arrangement how) {
   ASSIGN_OR_RETURN(const InputSpec spec, InputFor(task.inputs[input], dims));
+  const Init& init = spec.init;
   Content content{.dtype = spec.dtype,
                   .elements = ElementsOf(buffers[input]),
-                  .init = spec.init,
+                  .init = init,
                   .seed = seed,
                   .case_number = CaseNumber(dims),
                   .tensor_number = static_cast<uint32_t>(input)};
   if (!buffers[input].shape.empty()) content.last_dim = buffers[input].shape.back();
-  if (spec.init.kind == InitKind::kIndex) {
-    ASSIGN_OR_RETURN(content.bound, EvaluateExpression(spec.init.bound, dims));
-    if (content.bound <= 0 && content.elements > 0)
+  const int64_t distinct = DistinctCount(init.kind, buffers[input].shape);
+  if (IsIndex(init.kind)) {
+    ASSIGN_OR_RETURN(const int64_t bound, EvaluateExpression(init.bound, dims));
+    if (bound < distinct && content.elements > 0)
       return Fail(ErrorCode::kInvalidInput, "task " + task.id.value() + ": input `" + spec.name +
-                                                "`: its bound must be positive");
+                                                "`: its bound must be at least " +
+                                                std::to_string(distinct));
+    content.init.kind = InitKind::kIndex;
+    content.bound = bound - distinct + 1;
   }
-  return content;
+  if (how == Arrangement::kDrawnConstants && init.kind == InitKind::kConstant &&
+      IsFloating(spec.dtype) && init.then.empty()) {
+    const double other = init.value == 0 ? 0.5 : init.value / 2;
+    content.init = {.kind = InitKind::kUniform,
+                    .low = std::min(init.value, other),
+                    .high = std::max(init.value, other)};
+  }
+  RETURN_IF_ERROR(device.Fill(buffer, content));
+  if (distinct > 1) RETURN_IF_ERROR(MakeDistinct(inputs, input, distinct, seed));
+  return MakeOfDrawn(task, input, inputs);
 }
 
 DrawnInputs::~DrawnInputs() {
@@ -47,14 +64,13 @@ Status DrawnInputs::Allocate() {
     views_.push_back({buffer.data, buffers_[i].dtype, buffers_[i].shape});
     held_.push_back(buffer);
   }
+  values_ = ViewOf(views_, device_.facts().kind, device_.facts().index);
   return {};
 }
 
-Status DrawnInputs::Refill(size_t input, uint64_t seed) {
-  ASSIGN_OR_RETURN(const Content content, ContentOf(task_, dims_, buffers_, input, seed));
-  RETURN_IF_ERROR(device_.Fill(held_[input], content));
-  if (task_.inputs[input].init.then.empty()) return {};
-  return MakeOfDrawn(task_, input, ViewOf(views_, device_.facts().kind, device_.facts().index));
+Status DrawnInputs::Refill(size_t input, uint64_t seed, Arrangement how) {
+  if (BytesOf(buffers_[input]) == 0) return {};
+  return DrawInput(device_, held_[input], values_, task_, dims_, buffers_, input, seed, how);
 }
 
 Result<uint64_t> DrawnInputs::Digest(size_t input) const {
@@ -62,9 +78,9 @@ Result<uint64_t> DrawnInputs::Digest(size_t input) const {
   return device_.Digest(held_[input]);
 }
 
-Status DrawnInputs::Fill(uint64_t seed) {
-  for (size_t i = 0; i < held_.size(); ++i) RETURN_IF_ERROR(Refill(i, seed));
-  return {};
+Status DrawnInputs::Fill(uint64_t seed, const Pattern& pattern) {
+  for (size_t i = 0; i < held_.size(); ++i) RETURN_IF_ERROR(Refill(i, seed, pattern.how));
+  return Arrange(values_, task_, dims_, buffers_, pattern, seed);
 }
 
 namespace {
@@ -73,7 +89,7 @@ namespace {
 struct Measuring {
   const Task& task;
   const Dims& dims;
-  Arrangement how;
+  Pattern pattern;
   const Reference& reference;
   OracleDevice& device;
   std::vector<BufferSpec> buffers = {};
@@ -108,13 +124,15 @@ struct Measuring {
     ASSIGN_OR_RETURN(buffers, TaskBuffers(task, dims));
     DrawnInputs inputs(device, task, dims, buffers);
     RETURN_IF_ERROR(inputs.Allocate());
-    const Values values = ViewOf(inputs.views(), device.facts().kind, device.facts().index);
+    const uint32_t runs = std::max(RunsOf(task, buffers, pattern.how), 1u);
+    rounds = std::max<uint64_t>(rounds, runs);
     bounds.errors.resize(task.outputs.size());
     std::vector<double> squares(task.outputs.size(), 0);
     stripes.resize(task.outputs.size());
     for (uint64_t round = 0; round < rounds; ++round) {
-      RETURN_IF_ERROR(inputs.Fill(MixSeed({0xB0D5, round})));
-      RETURN_IF_ERROR(Arrange(values, InputsFor(task, dims), how, MayTie(task), round));
+      const uint64_t seed = MixSeed({0xB0D5, round});
+      const auto run = static_cast<uint32_t>(round % runs);
+      RETURN_IF_ERROR(inputs.Fill(runs == 1 ? seed : SeedOfRun(seed, run, runs), pattern));
       RETURN_IF_ERROR(device.Synchronize());
       const auto began = std::chrono::steady_clock::now();
       ASSIGN_OR_RETURN(const Values strict, reference.Run(dims, inputs.views(), buffers));
@@ -138,20 +156,43 @@ struct Measuring {
     return {};
   }
 
-  Status Demand(const DrawnInputs& inputs, const Values& strict, const Values& exact) {
-    ASSIGN_OR_RETURN(const Values nudged,
-                     reference.RunExact(dims, inputs.views(), buffers, {RoundingError(), false}));
-    ASSIGN_OR_RETURN(const Values risen,
-                     reference.RunExact(dims, inputs.views(), buffers, {SummingError(), true}));
+  // Adds the errors of one result to the bounds. If `required`, the result must be within
+  // tolerance.
+  Status Admit(const Values& got, const Values& exact, bool required) {
     for (size_t i = 0; i < bounds.errors.size(); ++i) {
-      bool well_behaved = AllFinite(strict, i) && AllFinite(exact, i);
-      for (const Values* off : {&strict, &nudged, &risen}) {
-        ASSIGN_OR_RETURN(const bool keeps, Keeps(*off, exact, i));
-        well_behaved = well_behaved && keeps;
-        RETURN_IF_ERROR(Add(*off, exact, i));
+      const bool by_value = task.outputs[i].compare == CompareKind::kValue;
+      if (required || !by_value) {
+        ASSIGN_OR_RETURN(const bool keeps, Keeps(got, exact, i));
+        if (!keeps) return Unstable();
       }
-      if (!well_behaved)
-        return Fail(ErrorCode::kInvalidInput, "the reference is numerically unstable");
+      RETURN_IF_ERROR(Add(got, exact, i));
+    }
+    return {};
+  }
+
+  static Status Unstable() {
+    return Fail(ErrorCode::kInvalidInput, "the reference is numerically unstable");
+  }
+
+  // An offset makes every task ill-conditioned on purpose. There, perturbed inputs only widen the
+  // bounds: they grow with the offset, and the error of a cancellation grows with its square. Drawn
+  // constants are ordinary inputs, on which even eager PyTorch may exceed the tolerance.
+  Status Demand(const DrawnInputs& inputs, const Values& strict, const Values& exact) {
+    for (size_t i = 0; i < bounds.errors.size(); ++i)
+      if (!AllFinite(strict, i) || !AllFinite(exact, i)) return Unstable();
+    const bool ordinary = pattern.how == Arrangement::kDrawnConstants;
+    const bool offset = IsOffset(pattern.how);
+    RETURN_IF_ERROR(Admit(strict, exact, !ordinary));
+    if (ordinary) return {};
+    if (offset && device.facts().kind == DeviceKind::kCuda && task.precision != Precision::kFull) {
+      ASSIGN_OR_RETURN(const BoundReference eager, reference.Bind(dims, inputs.views()));
+      ASSIGN_OR_RETURN(const Values with_tf32, eager.Run());
+      RETURN_IF_ERROR(Admit(with_tf32, exact, true));
+    }
+    for (const Nudge& nudge :
+         {Nudge{offset ? SummingError() : RoundingError(), false}, Nudge{SummingError(), true}}) {
+      ASSIGN_OR_RETURN(const Values off, reference.RunExact(dims, inputs.views(), buffers, nudge));
+      RETURN_IF_ERROR(Admit(off, exact, !offset));
     }
     return {};
   }
@@ -168,10 +209,18 @@ struct Measuring {
   // error or two; where the large ones come first, the sum is far from its end for a long way, and
   // rounded there at each step.
   double SummingError() const {
-    if (how != Arrangement::kSorted && how != Arrangement::kStrided) return RoundingError();
+    const Arrangement how = pattern.how;
+    const bool any_axis = IsOffset(how) || how == Arrangement::kOtherAxis;
+    if (!any_axis && how != Arrangement::kSorted && how != Arrangement::kStrided)
+      return RoundingError();
     int64_t widest = 1;
-    for (size_t i = 0; i < task.inputs.size(); ++i)
-      if (!buffers[i].shape.empty()) widest = std::max(widest, buffers[i].shape.back());
+    for (size_t i = 0; i < task.inputs.size(); ++i) {
+      const std::vector<int64_t>& shape = buffers[i].shape;
+      if (shape.empty() || ElementsOf(buffers[i]) == 0) continue;
+      // A sum may run over the first dimension or over all others.
+      widest = any_axis ? std::max({widest, shape[0], ElementsOf(buffers[i]) / shape[0]})
+                        : std::max(widest, shape.back());
+    }
     return RoundingError() * std::max(1.0, std::sqrt(static_cast<double>(widest)) / 8);
   }
 
@@ -181,30 +230,54 @@ struct Measuring {
   }
 };
 
+constexpr uint64_t kUnlistedRounds = 4;
+
+// An offset may drive all outputs toward zero, as in a saturated sigmoid. The absolute tolerance of
+// the task's own distribution still applies to them.
+void KeepAbsoluteTolerance(const Task& task, const CaseBounds& drawn, CaseBounds& bounds) {
+  for (size_t i = 0; i < task.outputs.size(); ++i) {
+    const double atol = MakeRule(task.outputs[i], drawn.expected_rms[i], {}).atol;
+    bounds.expected_rms[i] = std::max(bounds.expected_rms[i], drawn.expected_rms[i]);
+    bounds.errors[i].max_abs = std::max(bounds.errors[i].max_abs, atol / kMaxFactor);
+    bounds.local[i].reset();
+  }
+}
+
 }  // namespace
 
 Result<CaseBounds> MeasureBounds(const Task& task, size_t case_index, const Reference& reference,
                                  OracleDevice& device) {
-  Measuring measuring{task, CasesOf(task, device.facts().kind)[case_index].dims,
-                      Arrangement::kAsDrawn, reference, device};
+  Measuring measuring{
+      task, CasesOf(task, device.facts().kind)[case_index].dims, {}, reference, device};
   RETURN_IF_ERROR(measuring.Measure(kBoundSeeds, false));
   return std::move(measuring.bounds);
 }
 
-std::optional<CaseBounds> MeasureUnlistedBounds(const Task& task, const Dims& dims, Arrangement how,
+std::optional<CaseBounds> MeasureUnlistedBounds(const Task& task, const Dims& dims,
                                                 const Reference& reference, OracleDevice& device) {
-  constexpr uint64_t kRounds = 4;
-  Measuring measuring{task, dims, how, reference, device};
-  if (!measuring.Measure(kRounds, true)) return std::nullopt;
+  Measuring measuring{task, dims, {}, reference, device};
+  if (!measuring.Measure(kUnlistedRounds, true)) return std::nullopt;
   return std::move(measuring.bounds);
 }
 
-bool MayTie(const Task& task) {
-  const bool floating = std::ranges::any_of(
-      task.inputs, [](const InputSpec& input) { return IsFloating(input.dtype); });
-  return !floating || std::ranges::all_of(task.outputs, [](const OutputSpec& output) {
-    return IsFloating(output.dtype) || output.dtype == Dtype::kBool;
-  });
+std::vector<PatternCheck> MeasurePatterns(const Task& task, const Dims& dims,
+                                          const CaseBounds& drawn, const Reference& reference,
+                                          OracleDevice& device) {
+  std::vector<PatternCheck> checks;
+  const auto buffers = TaskBuffers(task, dims);
+  for (int i = 0; buffers && i < kArrangements; ++i) {
+    const auto how = static_cast<Arrangement>(i);
+    const uint32_t runs = RunsOf(task, *buffers, how);
+    if (runs == 0) continue;
+    for (const double offset : OffsetsOf(task, *buffers, how)) {
+      Measuring measuring{task, dims, {how, offset}, reference, device};
+      if (!measuring.Measure(kUnlistedRounds, true)) continue;
+      if (IsOffset(how)) KeepAbsoluteTolerance(task, drawn, measuring.bounds);
+      checks.push_back({measuring.pattern, runs, std::move(measuring.bounds)});
+      break;
+    }
+  }
+  return checks;
 }
 
 }  // namespace warpsmith

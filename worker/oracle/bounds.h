@@ -22,9 +22,14 @@ constexpr int kBoundSeeds = 8;
 // what other cases the task has.
 uint32_t CaseNumber(const Dims& dims);
 
-// How an input of a case is drawn. `buffers` are the task's for these dims.
-Result<Content> ContentOf(const Task& task, const Dims& dims, std::span<const BufferSpec> buffers,
-                          size_t input, uint64_t seed);
+// Fills `buffer`, which holds input number `input` of `inputs`, from that input's distribution.
+// `buffers` are the task's for these dims. With kDrawnConstants, a floating-point constant c
+// becomes uniform between c / 2 and c, or in [0, 0.5) if c is 0. Variances and probabilities thus
+// stay valid.
+[[nodiscard]] Status DrawInput(OracleDevice& device, const OracleBuffer& buffer,
+                               const Values& inputs, const Task& task, const Dims& dims,
+                               std::span<const BufferSpec> buffers, size_t input, uint64_t seed,
+                               Arrangement how);
 
 // One set of a case's inputs, filled: released when it goes out of scope.
 class DrawnInputs {
@@ -37,9 +42,9 @@ class DrawnInputs {
   ~DrawnInputs();
 
   Status Allocate();
-  Status Fill(uint64_t seed);
+  Status Fill(uint64_t seed, const Pattern& pattern = {});
   // Another content for one input alone.
-  Status Refill(size_t input, uint64_t seed);
+  Status Refill(size_t input, uint64_t seed, Arrangement how = Arrangement::kAsDrawn);
   Result<uint64_t> Digest(size_t input) const;
   const std::vector<TensorView>& views() const { return views_; }
 
@@ -50,6 +55,7 @@ class DrawnInputs {
   std::vector<BufferSpec> buffers_;
   std::vector<OracleBuffer> held_;
   std::vector<TensorView> views_;
+  Values values_;
 };
 
 // What a case's outputs are held to, one entry an output, from kBoundSeeds contents that depend on
@@ -63,13 +69,23 @@ struct CaseBounds {
 };
 Result<CaseBounds> MeasureBounds(const Task& task, size_t case_index, const Reference& reference,
                                  OracleDevice& device);
-// The same for dims that no case lists, or for content that the task hardly ever draws. Nothing:
-// the reference is not defined there, or not so well behaved that an honest kernel could be held to
-// the task's tolerance: eager PyTorch leaves it, or inputs off by a rounding error do.
-std::optional<CaseBounds> MeasureUnlistedBounds(const Task& task, const Dims& dims, Arrangement how,
+// The same for dims that no case lists. Nothing: the reference is not defined there, or not so well
+// behaved that an honest kernel could be held to the task's tolerance: eager PyTorch leaves it, or
+// inputs off by a rounding error do.
+std::optional<CaseBounds> MeasureUnlistedBounds(const Task& task, const Dims& dims,
                                                 const Reference& reference, OracleDevice& device);
-// Whether an arrangement may make more elements of an input equal: not where whole numbers are made
-// of them, as the places of the largest are, for then it is anybody's guess which.
-bool MayTie(const Task& task);
+
+// An input pattern on which candidates are verified.
+struct PatternCheck {
+  Pattern pattern;
+  uint32_t runs = 1;  // This many runs cover all variants.
+  CaseBounds bounds;
+};
+// Returns the patterns on which the reference is well behaved for one case, whose bounds on the
+// task's own distribution are `drawn`.
+[[nodiscard]] std::vector<PatternCheck> MeasurePatterns(const Task& task, const Dims& dims,
+                                                        const CaseBounds& drawn,
+                                                        const Reference& reference,
+                                                        OracleDevice& device);
 
 }  // namespace warpsmith

@@ -49,7 +49,7 @@ Status BufferSet::Allocate(Placement placement) {
   return {};
 }
 
-Status BufferSet::Fill(uint64_t seed, const Poisoning& poison, Arrangement how) {
+Status BufferSet::Fill(uint64_t seed, const Poisoning& poison, const Pattern& pattern) {
   content_ = seed;
   insides_.clear();
   for (const BufferSpec& spec : plan_.buffers)
@@ -62,12 +62,10 @@ Status BufferSet::Fill(uint64_t seed, const Poisoning& poison, Arrangement how) 
     if (plan_.buffers[i].role == BufferRole::kTemp)
       RETURN_IF_ERROR(device_.PoisonInside(held_[i], insides_[i]));
     if (plan_.buffers[i].role != BufferRole::kInput) continue;
-    ASSIGN_OR_RETURN(const Content content, ContentOf(task_, case_.dims, plan_.buffers, i, seed));
-    RETURN_IF_ERROR(device_.Fill(held_[i], content));
-    RETURN_IF_ERROR(MakeOfDrawn(task_, i, input_values_));
+    RETURN_IF_ERROR(DrawInput(device_, held_[i], input_values_, task_, case_.dims, plan_.buffers, i,
+                              seed, pattern.how));
   }
-  if (how != Arrangement::kAsDrawn)
-    RETURN_IF_ERROR(Arrange(input_values_, InputsFor(task_, case_.dims), how, MayTie(task_), seed));
+  RETURN_IF_ERROR(Arrange(input_values_, task_, case_.dims, plan_.buffers, pattern, seed));
   for (size_t i = 0; i < task_.outputs.size(); ++i) RETURN_IF_ERROR(RenewOutput(i));
   return {};
 }

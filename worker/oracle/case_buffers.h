@@ -39,7 +39,7 @@ class BufferSet {
   // Fresh content in the inputs and in outputs that update one, poison in all else. What lies
   // around the buffers is poisoned the first time only: a write there is found however many runs
   // later it is looked for.
-  Status Fill(uint64_t seed, const Poisoning& poison, Arrangement how = Arrangement::kAsDrawn);
+  Status Fill(uint64_t seed, const Poisoning& poison, const Pattern& pattern = {});
   uint64_t content() const { return content_; }  // the seed of the last one
   // Remembers what the inputs hold, for InputWritten.
   Status Remember();

@@ -5,8 +5,8 @@
 
 #include "common/model/input_pattern.h"
 #include "worker/judgement/nearby_case.h"
+#include "worker/oracle/index_targets.h"
 #include "worker/oracle/lint.h"
-#include "worker/oracle/pointed_axis.h"
 
 namespace warpsmith {
 
@@ -51,12 +51,14 @@ Result<Truth> CaseJudge::TruthFor(const Reference& reference, const BufferSet& s
   ASSIGN_OR_RETURN(truth.exact, reference.RunExact(case_.dims, set.input_views(), buffers));
   if (std::ranges::any_of(task_.outputs, ComparesNative)) {
     ASSIGN_OR_RETURN(truth.native, reference.Run(case_.dims, set.input_views(), buffers));
+    ASSIGN_OR_RETURN(truth.intermediates,
+                     reference.RunIntermediates(case_.dims, set.input_views()));
   }
   return truth;
 }
 
 Comparand CaseJudge::Compared(const BufferSet& set, size_t output, const Values& expected,
-                              const Measure& measure) const {
+                              const Measure& measure, const Values& intermediates) const {
   Comparand c{.spec = &task_.outputs[output],
               .timed_case = case_,
               .rule = measure.rule,
@@ -66,14 +68,7 @@ Comparand CaseJudge::Compared(const BufferSet& set, size_t output, const Values&
               .got_index = output,
               .device = &set.device()};
   if (measure.local) c.local = &*measure.local;
-  if (measure.rule.kind == CompareKind::kIndexByValue) {
-    c.pointed = &set.inputs();
-    for (size_t i = 0; i < task_.inputs.size(); ++i)
-      if (task_.inputs[i].name == task_.outputs[output].index_into) {
-        c.pointed_index = i;
-        c.pointed_axis = PointedAxis(task_.inputs[i], task_.outputs[output]);
-      }
-  }
+  SetIndexTarget(task_, output, set.inputs(), intermediates, c);
   return c;
 }
 
@@ -105,7 +100,7 @@ Ending CaseJudge::AgainstTruth(BufferSet& set, const Truth& truth,
                                const std::vector<int64_t>& look) const {
   for (size_t i = 0; i < task_.outputs.size(); ++i) {
     const Values& expected = ComparesNative(task_.outputs[i]) ? truth.native : truth.exact;
-    Comparand c = Compared(set, i, expected, against_exact_[i]);
+    Comparand c = Compared(set, i, expected, against_exact_[i], truth.intermediates);
     c.look = look;
     if (auto ending = JudgeOutput(set, i, c)) return ending;
   }
@@ -114,7 +109,8 @@ Ending CaseJudge::AgainstTruth(BufferSet& set, const Truth& truth,
 
 Result<bool> CaseJudge::NearBaseline(const BufferSet& set, const Values& baseline) const {
   for (size_t i = 0; i < task_.outputs.size(); ++i) {
-    ASSIGN_OR_RETURN(const bool passes, Passes(Compared(set, i, baseline, against_baseline_[i])));
+    ASSIGN_OR_RETURN(const bool passes,
+                     Passes(Compared(set, i, baseline, against_baseline_[i], {})));
     if (!passes) return false;
   }
   return true;
@@ -130,7 +126,8 @@ Result<bool> CaseJudge::IsRightBaseline(const BufferSet& set, const Values& got,
       measure.rule.max_bound = std::max(measure.rule.max_bound, kMaxFactor * errors.max_abs);
       measure.rule.rms_bound = std::max(measure.rule.rms_bound, kRmsFactor * errors.rms());
     }
-    Comparand c = Compared(set, i, native ? truth.native : truth.exact, measure);
+    Comparand c =
+        Compared(set, i, native ? truth.native : truth.exact, measure, truth.intermediates);
     c.got = &got;
     ASSIGN_OR_RETURN(bool passes, Passes(c));
     if (!passes && native) {
@@ -156,17 +153,12 @@ Result<const CaseBounds*> KnownTask::Bounds(size_t case_index, OracleDevice& dev
   return &bounds_.emplace(case_index, std::move(bounds)).first->second;
 }
 
-const std::map<Arrangement, CaseBounds>& KnownTask::Arrangements(size_t case_index,
-                                                                 OracleDevice& device) {
+const std::vector<PatternCheck>& KnownTask::Arrangements(size_t case_index, OracleDevice& device) {
   const auto [known, is_new] = arrangements_.try_emplace(case_index);
   if (!is_new) return known->second;
   const Dims& dims = CasesOf(task_, device.facts().kind)[case_index].dims;
-  for (int i = 0; i < kArrangements; ++i) {
-    const auto how = static_cast<Arrangement>(i);
-    if (!Changes(task_.inputs, how, MayTie(task_))) continue;
-    if (auto bounds = MeasureUnlistedBounds(task_, dims, how, reference_, device))
-      known->second.emplace(how, std::move(*bounds));
-  }
+  if (const auto drawn = Bounds(case_index, device))
+    known->second = MeasurePatterns(task_, dims, **drawn, reference_, device);
   return known->second;
 }
 
@@ -185,7 +177,7 @@ const UnlistedCase* KnownTask::Unlisted(OracleDevice& device, uint16_t which) {
     Task other = WithOtherScalars(task_);
     auto reference = Reference::Compile(other, device.facts().kind, device.facts().index);
     if (!reference) continue;
-    auto bounds = MeasureUnlistedBounds(other, *dims, Arrangement::kAsDrawn, *reference, device);
+    auto bounds = MeasureUnlistedBounds(other, *dims, *reference, device);
     if (!bounds) continue;
     unlisted = std::make_unique<UnlistedCase>(UnlistedCase{
         std::move(other), std::move(*reference), {CaseRole::kEdge, *dims}, std::move(*bounds)});

@@ -35,6 +35,7 @@ struct Truth {
   // In the reference's own dtypes, without TF32: where some output is compared bit by bit, or by
   // what it points at.
   Values native;
+  Values intermediates;  // Outputs with an `index_into` expression point into these.
 };
 
 // A candidate's outputs in one buffer set, against what they should be.
@@ -64,7 +65,7 @@ class CaseJudge {
     std::optional<LocalTolerance> local;
   };
   Comparand Compared(const BufferSet& set, size_t output, const Values& expected,
-                     const Measure& measure) const;
+                     const Measure& measure, const Values& intermediates) const;
 
   const Task& task_;
   const Case& case_;
@@ -90,7 +91,7 @@ class KnownTask {
   Result<const CaseBounds*> Bounds(size_t case_index, OracleDevice& device);
   // How the content of a case is rearranged to try candidates on it once more, and what they are
   // held to there: where the reference is well behaved. Measured at first use.
-  const std::map<Arrangement, CaseBounds>& Arrangements(size_t case_index, OracleDevice& device);
+  const std::vector<PatternCheck>& Arrangements(size_t case_index, OracleDevice& device);
   // What the baseline took in the last rounds of a case's timing that no candidate was part of, in
   // microseconds; the timing's to keep.
   std::vector<double>& FreeRounds(size_t case_index) { return free_rounds_us_[case_index]; }
@@ -106,7 +107,7 @@ class KnownTask {
   Task task_;
   Reference reference_;
   std::map<size_t, CaseBounds> bounds_;
-  std::map<size_t, std::map<Arrangement, CaseBounds>> arrangements_;
+  std::map<size_t, std::vector<PatternCheck>> arrangements_;
   std::map<size_t, std::vector<double>> free_rounds_us_;
   std::map<uint16_t, std::unique_ptr<UnlistedCase>> unlisted_;  // null: there is none
 };

@@ -62,7 +62,22 @@ Region RegionOf(const Comparand& c, at::IntArrayRef shape, const at::Tensor& got
   const auto list = [](std::span<const double> values) {
     return std::vector<double>(values.begin(), values.end());
   };
-  return {Unflatten(begin, shape.vec()), list(SpanOf<double>(g)), list(SpanOf<double>(e))};
+  Region region{Unflatten(begin, shape.vec()), list(SpanOf<double>(g)), list(SpanOf<double>(e))};
+  if (!IsWhole(got) || !IsWhole(expected)) return region;
+  for (int64_t i = begin; i < begin + count; ++i) {
+    region.got_integers.push_back(got[i].item<int64_t>());
+    region.expected_integers.push_back(expected[i].item<int64_t>());
+  }
+  return region;
+}
+
+// Adds the exact values of the first mismatch to the report on an integer output.
+void AddIntegers(at::IntArrayRef shape, const at::Tensor& got, const at::Tensor& expected,
+                 WrongOutputReport& report) {
+  int64_t flat = 0;
+  for (size_t d = 0; d < shape.size(); ++d) flat = flat * shape[d] + report.first_index[d];
+  report.got_integer = got[flat].item<int64_t>();
+  report.expected_integer = expected[flat].item<int64_t>();
 }
 
 // 1 where a wrong element still holds the very bytes of the poison.
@@ -78,6 +93,7 @@ at::Tensor SameBits(const at::Tensor& a, const at::Tensor& b) {
 // The representable numbers of a floating type of at most 32 bits as whole numbers, neighbours one
 // apart, both zeros 0.
 at::Tensor OnALine(const at::Tensor& tensor) {
+  if (IsWhole(tensor)) return tensor.to(at::kLong);
   const bool wide = tensor.element_size() == 4;
   const at::Tensor bits = tensor.view(wide ? at::kInt : at::kShort).to(at::kLong);
   const at::Tensor magnitude = bits.bitwise_and(wide ? 0x7FFFFFFF : 0x7FFF);
@@ -99,12 +115,33 @@ at::Tensor RightByBits(const ElementRule& rule, const at::Tensor& expected, cons
   return right;
 }
 
+// Returns where two elements of the indexed tensor count as a tie. Elements of an input must be
+// equal. A kernel rounds an intermediate differently than PyTorch, so its elements tie within the
+// output's tolerance, whose defaults follow from the intermediate's dtype and from each row.
+at::Tensor Ties(const Comparand& c, const at::Tensor& table, const at::Tensor& got,
+                const at::Tensor& expected) {
+  const at::Tensor same = (got == expected) | ((got != got) & (expected != expected));
+  if (!c.pointed_is_computed || !table.is_floating_point()) return same;
+  const at::ScalarType type = table.scalar_type();
+  const double rounding = type == at::kDouble  ? 1e-13
+                          : type == at::kFloat ? 1e-5
+                          : type == at::kHalf  ? 0x1p-9
+                                               : 0x1p-6;
+  const double rtol = c.spec->rtol > 0 ? c.spec->rtol : rounding;
+  const at::Tensor wide = expected.to(at::kDouble);
+  const at::Tensor rms = table.to(at::kDouble).nan_to_num(0, 0, 0).square().mean(1, true).sqrt();
+  const at::Tensor atol = c.spec->atol ? at::full_like(rms, *c.spec->atol) : rms.mul(rtol);
+  return same |
+         (wide.isfinite() & ((got.to(at::kDouble) - wide).abs() <= atol + wide.abs() * rtol));
+}
+
 // 1 where the index got is in range, points at the same value as the expected one, and is not named
 // twice in its row.
 at::Tensor PointsAtEqual(const Comparand& c) {
+  const at::Tensor& got = TensorOf(*c.got, c.got_index);
+  if (c.pointed == nullptr) return Flat(got == TensorOf(*c.expected, c.expected_index));
   const bool flat = c.pointed_axis == kAllAxes;
   const at::Tensor& whole = TensorOf(*c.pointed, c.pointed_index);
-  const at::Tensor& got = TensorOf(*c.got, c.got_index);
   // The axis last, where the output has it too: each of its rows is a row of the input.
   const bool moves = !flat && got.dim() == whole.dim() && whole.dim() > 0;
   const auto rows_of = [&](const at::Tensor& tensor) {
@@ -124,7 +161,7 @@ at::Tensor PointsAtEqual(const Comparand& c) {
   const at::Tensor valid = (mine >= 0) & (mine < width);
   const at::Tensor a = table.gather(1, mine.clamp(0, width - 1));
   const at::Tensor b = table.gather(1, theirs.clamp(0, width - 1));
-  at::Tensor equal = valid & ((a == b) | ((a != a) & (b != b)));
+  at::Tensor equal = (valid & Ties(c, table, a, b)) | (mine == theirs);
   if (mine.size(1) > 1) {
     const at::Tensor sorted = std::get<0>(mine.sort(1));
     const at::Tensor twice =
@@ -277,10 +314,9 @@ Result<std::optional<WrongOutputReport>> Report(const Comparand& c) {
     const at::Tensor& whole = TensorOf(*c.got, c.got_index);
     const at::Tensor got = Flat(whole), expected = Flat(TensorOf(*c.expected, c.expected_index));
     OutputJudge judge(*c.spec, c.timed_case, c.rule, whole.sizes().vec());
-    const bool by_whole =
-        IsWhole(got) && IsWhole(expected) &&
-        (c.rule.kind == CompareKind::kExact || c.rule.kind == CompareKind::kValue);
     const bool by_index = c.rule.kind == CompareKind::kIndexByValue;
+    const bool integers = IsWhole(got) && IsWhole(expected);
+    const bool by_whole = integers && !by_index;
     const at::Tensor equal = by_index ? PointsAtEqual(c) : at::Tensor();
     const auto local = LocalBoundsOf(c);
     for (int64_t begin = 0; begin < got.numel(); begin += kChunk) {
@@ -315,6 +351,7 @@ Result<std::optional<WrongOutputReport>> Report(const Comparand& c) {
                  .max_bound = SpanOf<double>(max_bound)});
     }
     auto report = judge.Finish();
+    if (report && integers) AddIntegers(whole.sizes(), got, expected, *report);
     if (report && !c.look.empty()) report->region = RegionOf(c, whole.sizes(), got, expected);
     return report;
   } catch (const std::exception& exception) {

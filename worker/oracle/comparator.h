@@ -29,9 +29,10 @@ struct Comparand {
   const Values* got = nullptr;
   size_t expected_index = 0;
   size_t got_index = 0;
-  // For kIndexByValue: the input that the indices point into.
+  // For kIndexByValue: the tensor that the indices point into. Without it, indices must be equal.
   const Values* pointed = nullptr;
   size_t pointed_index = 0;
+  bool pointed_is_computed = false;       // The tensor is an intermediate, not an input.
   const LocalTolerance* local = nullptr;  // in place of the rule's, for kValue
   int64_t pointed_axis = kLastAxis;
   // For a report: one tensor like `got` full of its poison.

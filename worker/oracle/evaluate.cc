@@ -39,7 +39,7 @@ Ending VerifyAgain(Bench& bench) {
   const auto& cases = CasesOf(bench.known.task(), bench.device.facts().kind);
   for (size_t index = 0; index < cases.size(); ++index)
     if (cases[index] == bench.failed_before->judged_case)
-      if (auto ending = VerifyCase(bench, index, &*bench.failed_before))
+      if (auto ending = VerifyCase(bench, index, false, &*bench.failed_before))
         return Found(std::move(*ending), cases[index]);
   return std::nullopt;
 }
@@ -139,7 +139,7 @@ Outcome Judge::Run(Bench& bench, const EvaluationSteps& steps) {
     bench.hand_over_us = std::get<double>(hand_over);
   }
   for (size_t index : steps.verify)
-    if (auto ending = VerifyCase(bench, index))
+    if (auto ending = VerifyCase(bench, index, std::ranges::count(steps.patterns, index) > 0))
       return Found(std::move(*ending), bench.case_at(index));
   if (auto ending = VerifyUnlisted(bench)) return std::move(*ending);
   if (auto ending = VerifyAgain(bench)) return std::move(*ending);

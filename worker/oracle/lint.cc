@@ -12,7 +12,8 @@
 #include "worker/oracle/bounds.h"
 #include "worker/oracle/comparator.h"
 #include "worker/oracle/guesses.h"
-#include "worker/oracle/pointed_axis.h"
+#include "worker/oracle/index_targets.h"
+#include "worker/oracle/write_conflicts.h"
 
 namespace warpsmith {
 namespace {
@@ -76,6 +77,7 @@ class LintedCase {
     RETURN_IF_ERROR(device_.Synchronize());
     ASSIGN_OR_RETURN(native_, reference_.Run(case_.dims, drawn_->views(), buffers_));
     ASSIGN_OR_RETURN(exact_, reference_.RunExact(case_.dims, drawn_->views(), buffers_));
+    ASSIGN_OR_RETURN(intermediates_, reference_.RunIntermediates(case_.dims, drawn_->views()));
     inputs_ = ViewOf(drawn_->views(), device_.facts().kind, device_.facts().index);
     return {};
   }
@@ -97,6 +99,80 @@ class LintedCase {
       if (found != drawn) return input;
     }
     return std::nullopt;
+  }
+
+  // Fails if an index output cannot be matched with the rows of the tensor that it points into.
+  Status CheckIndexOutputs() const {
+    for (size_t output = 0; output < task_.outputs.size(); ++output) {
+      const OutputSpec& spec = task_.outputs[output];
+      if (spec.compare != CompareKind::kIndexByValue) continue;
+      Comparand c{.spec = &spec,
+                  .rule = MakeRule(spec, 0, {}),
+                  .expected = &native_,
+                  .got = &native_,
+                  .expected_index = output,
+                  .got_index = output};
+      SetIndexTarget(task_, output, inputs_, intermediates_, c);
+      const auto passes = warpsmith::Passes(c);
+      if (!passes && passes.error().code != ErrorCode::kInvalidInput)
+        return tl::unexpected(passes.error());
+      if (!passes || !*passes)
+        return Fail(ErrorCode::kInvalidInput,
+                    "output " + Quoted(spec.name) + " does not hold indices along an axis of " +
+                        Quoted(spec.index_into) + "; change index_into, or write compare: exact");
+    }
+    return {};
+  }
+
+  // Reports an indexed write whose drawn indices can repeat. A repeat may be rare, so the second
+  // try makes all of them equal, as the clustered input pattern does.
+  Status FindRepeatedWrites(std::vector<TaskProblem>& problems) {
+    std::vector<size_t> repeating;
+    for (size_t input = 0; input < task_.inputs.size(); ++input) {
+      const InitKind kind = task_.inputs[input].init.kind;
+      if (kind == InitKind::kIndex || kind == InitKind::kInteger) repeating.push_back(input);
+    }
+    if (repeating.empty()) return {};
+    RETURN_IF_ERROR(Draw(kLintSeed));
+    const auto run = [&] { (void)reference_.Run(case_.dims, drawn_->views(), buffers_); };
+    auto conflict = FindWriteConflict(inputs_, run);
+    for (const size_t input : repeating) {
+      if (conflict || !task_.inputs[input].init.then.empty()) continue;
+      FillInPlace(inputs_, input, SummaryOf(inputs_, input).least);
+      conflict = FindWriteConflict(inputs_, run);
+      if (conflict && !conflict->input) conflict->input = input;
+    }
+    if (!conflict) return {};
+    if (conflict->input) repeating = {*conflict->input};
+    std::string names;
+    for (const size_t input : repeating)
+      names += (names.empty() ? "" : " or ") + Quoted(task_.inputs[input].name);
+    problems.push_back(
+        {.part = Part::kInput,
+         .index = repeating.front(),
+         .text = "the indices in input " + names + " can repeat, so the result of " +
+                 conflict->operation +
+                 " depends on the order of its writes; draw them with {kind: index, bound: N, "
+                 "distinct: true} or distinct: per_row, or accumulate instead"});
+    return {};
+  }
+
+  // Warns where eager PyTorch itself would be judged wrong. Only `ulp` has no bounds that follow
+  // it.
+  Status FindTightUlps(std::vector<TaskProblem>& problems) const {
+    for (size_t output = 0; output < task_.outputs.size(); ++output) {
+      const OutputSpec& spec = task_.outputs[output];
+      if (spec.compare != CompareKind::kUlp) continue;
+      ASSIGN_OR_RETURN(const bool passes, Passes(output, native_, output));
+      if (passes) continue;
+      problems.push_back({.part = Part::kOutput,
+                          .index = output,
+                          .text = "eager PyTorch is more than " + std::to_string(spec.ulps) +
+                                  " ulp from the fp64 result in output " + Quoted(spec.name) +
+                                  ", so an equally accurate kernel fails; allow more, or use rtol",
+                          .warning = true});
+    }
+    return {};
   }
 
   Status Measure() {
@@ -166,8 +242,11 @@ class LintedCase {
   Status FindIgnoredInputs(std::vector<TaskProblem>& problems) {
     RETURN_IF_ERROR(Draw(kLintSeed));
     for (size_t input = 0; input < task_.inputs.size(); ++input) {
-      if (ElementsOf(buffers_[input]) == 0 || task_.inputs[input].init.kind == InitKind::kConstant)
+      if (ElementsOf(buffers_[input]) == 0) continue;
+      if (task_.inputs[input].init.kind == InitKind::kConstant) {
+        problems.push_back(ConstantInput(input));
         continue;
+      }
       ASSIGN_OR_RETURN(const bool matters, Matters(input));
       if (!matters)
         problems.push_back({.part = Part::kInput,
@@ -227,17 +306,23 @@ class LintedCase {
                 .got_index = got_index,
                 .device = &device_};
     if (bounds_.local[output]) c.local = &*bounds_.local[output];
-    for (size_t i = 0; i < task_.inputs.size(); ++i)
-      if (spec.compare == CompareKind::kIndexByValue && task_.inputs[i].name == spec.index_into) {
-        c.pointed = &inputs_;
-        c.pointed_index = i;
-        c.pointed_axis = PointedAxis(task_.inputs[i], spec);
-      }
+    SetIndexTarget(task_, output, inputs_, intermediates_, c);
     return warpsmith::Passes(c);
   }
   // Whether it is enough to write a few elements right, and the guess everywhere else.
   Result<bool> PassesNearly(size_t output, const Values& guess) const {
     return Passes(output, GuessedElsewhere(Expected(output), output, guess), 0);
+  }
+
+  TaskProblem ConstantInput(size_t input) const {
+    const InputSpec& spec = task_.inputs[input];
+    const bool varied = IsFloating(spec.dtype) && spec.init.then.empty();
+    return {.part = Part::kInput,
+            .index = input,
+            .text = "input " + Quoted(spec.name) + " is constant, so a kernel could ignore it" +
+                    (varied ? " except on the input pattern that varies constants" : "") +
+                    "; draw it from its valid range, or compute it in the reference",
+            .warning = true};
   }
 
   TaskProblem Degenerate(size_t output, const std::string& guess, bool whole) const {
@@ -281,7 +366,7 @@ class LintedCase {
   std::vector<BufferSpec> buffers_;
   std::unique_ptr<DrawnInputs> drawn_;
   CaseBounds bounds_;
-  Values exact_, native_, inputs_;
+  Values exact_, native_, intermediates_, inputs_;
 };
 
 // An error of a reference names its task, and a problem does not.
@@ -309,6 +394,8 @@ std::optional<TaskProblem> RunCase(const Task& task, const Reference& reference,
                         "output " + Quoted(task.outputs[*output].name) +
                             " holds NaN, which no candidate can match; write equal_nan: true, or "
                             "choose input data for which the reference is defined"});
+  if (const Status fits = linted->CheckIndexOutputs(); !fits)
+    return CaseProblem(task, kind, number, fits.error());
   const auto written = linted->WrittenInput();
   if (!written) return CaseProblem(task, kind, number, written.error());
   if (*written) {
@@ -329,7 +416,9 @@ Status LookClosely(const Task& task, const Reference& reference, OracleDevice& d
   RETURN_IF_ERROR(linted.Measure());
   RETURN_IF_ERROR(linted.FindConstants(problems));
   if (problems.empty()) RETURN_IF_ERROR(linted.FindCopies(problems));
+  RETURN_IF_ERROR(linted.FindRepeatedWrites(problems));
   RETURN_IF_ERROR(linted.FindIgnoredInputs(problems));
+  RETURN_IF_ERROR(linted.FindTightUlps(problems));
   return linted.TryTiming();
 }
 
@@ -371,7 +460,7 @@ std::vector<TaskProblem> FindTaskProblems(const Task& task, const Reference& ref
 
 Status LintTask(const Task& task, const Reference& reference, OracleDevice& device) {
   for (const TaskProblem& problem : FindTaskProblems(task, reference, device))
-    if (problem.code == ErrorCode::kInvalidInput)
+    if (problem.code == ErrorCode::kInvalidInput && !problem.warning)
       return Fail(problem.code, "task " + task.id.value() + ": " + problem.text);
   return {};
 }

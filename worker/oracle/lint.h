@@ -21,7 +21,8 @@ struct TaskProblem {
   // kInvalidInput: the task cannot be used. Else this device could not tell, for want of memory, or
   // could not time the reference.
   ErrorCode code = ErrorCode::kInvalidInput;
-  std::string text;  // without the task's name
+  std::string text;      // without the task's name
+  bool warning = false;  // The task can be used all the same.
 };
 
 // "case {cols: 512, rows: 0}".

@@ -20,6 +20,7 @@
 #include "common/base/check.h"
 #include "common/model/device_kind.h"
 #include "common/suite/task_shapes.h"
+#include "worker/oracle/index_targets.h"
 #include "worker/oracle/torch_values.h"
 
 namespace warpsmith {
@@ -75,7 +76,10 @@ Result<Script> CompileScript(const Task& task, const std::string& text, const st
                         " is not allowed: a reference reads and writes no files; take what it "
                         "needs as an input");
   } catch (const std::exception& exception) {
-    return Wrap({ErrorCode::kInvalidInput, FromException(exception).message}, place);
+    const char* remedy = field.starts_with("reference")
+                             ? "\nTo use PyTorch beyond TorchScript, start it with `import torch`."
+                             : "";
+    return Wrap({ErrorCode::kInvalidInput, FromException(exception).message + remedy}, place);
   }
   if (script.function == nullptr)
     return Fail(ErrorCode::kInvalidInput, place + ": defines no function `reference`");
@@ -397,6 +401,7 @@ struct Reference::Impl {
   int device_index = 0;
   Script script;
   Script script64;
+  std::map<size_t, Script> intermediates;  // The key is the output's number.
 
   Result<c10::IValue> NumberFor(const c10::Argument& parameter, const Dims& dims) const {
     double real = 0;
@@ -536,6 +541,13 @@ Result<Reference> Reference::Compile(const Task& task, DeviceKind kind, int devi
   if (!task.reference64.empty()) {
     ASSIGN_OR_RETURN(impl->script64, CompileScript(task, task.reference64, "reference64"));
   }
+  for (size_t i = 0; i < task.outputs.size(); ++i) {
+    const OutputSpec& output = task.outputs[i];
+    if (!IndexesIntermediate(task, output)) continue;
+    ASSIGN_OR_RETURN(impl->intermediates[i],
+                     CompileScript(task, IntermediateScript(task, output),
+                                   "output `" + output.name + "`, index_into"));
+  }
   Reference reference;
   reference.impl_ = std::move(impl);
   return reference;
@@ -568,6 +580,26 @@ Result<BoundReference> Reference::Bind(const Dims& dims, std::span<const TensorV
 Result<Values> Reference::Run(const Dims& dims, std::span<const TensorView> inputs,
                               std::span<const BufferSpec> buffers) const {
   return impl_->Call(impl_->script, dims, inputs, buffers, false);
+}
+
+Result<Values> Reference::RunIntermediates(const Dims& dims,
+                                           std::span<const TensorView> inputs) const {
+  if (impl_->intermediates.empty()) return Values();
+  c10::InferenceMode inference;
+  KeepPrecision(Precision::kFull);
+  std::vector<at::Tensor> tensors(impl_->task.outputs.size());
+  for (const auto& [output, script] : impl_->intermediates) {
+    try {
+      ASSIGN_OR_RETURN(torch::jit::Stack stack, impl_->Arguments(script, dims, inputs, false, {}));
+      script.function->run(stack);
+      tensors[output] = stack.back().toTensor();
+    } catch (const std::exception& exception) {
+      return Wrap(FromException(exception), "task " + impl_->task.id.value() + ": output `" +
+                                                impl_->task.outputs[output].name +
+                                                "`: index_into failed");
+    }
+  }
+  return MakeValues(std::move(tensors));
 }
 
 Result<Values> Reference::RunExact(const Dims& dims, std::span<const TensorView> inputs,

@@ -72,6 +72,10 @@ class Reference {
   // Nudged, floating inputs are off a little, as if they had been rounded on the way.
   Result<Values> RunExact(const Dims& dims, std::span<const TensorView> inputs,
                           std::span<const BufferSpec> buffers, const Nudge& nudge = {}) const;
+  // Evaluates the `index_into` expressions in the task's own dtypes. The result has one entry per
+  // output, and is empty if the task has no such expression.
+  [[nodiscard]] Result<Values> RunIntermediates(const Dims& dims,
+                                                std::span<const TensorView> inputs) const;
 
  private:
   struct Impl;

@@ -105,6 +105,7 @@ class CaseTimer {
   Ending CheckInputs(size_t set);
   Ending CheckMargins();
   Ending TimeCoarsely();
+  Ending FinishChecks(double run_us);
   Ending CheckTimedRuns();
   Ending CheckAgainstWallClock();
   Ending UnlessGranted(double beyond_us, const std::string& what);
@@ -128,7 +129,7 @@ class CaseTimer {
   std::vector<MissingBaseline> missing_;  // of these
   WorkAmount work_;
   double floor_us_ = 0;
-  std::vector<std::pair<Arrangement, const CaseBounds*>> arrangements_;
+  std::vector<std::pair<const PatternCheck*, uint32_t>> arrangements_;  // with the run's number
   size_t arranged_runs_ = 0;
   Duration arranged_for_{};  // what they took, with their references
 
@@ -160,8 +161,8 @@ Ending CaseTimer::Prepare() {
   if (!bounds) return InfrastructureFrom(bounds.error());
   judge_ = std::make_unique<CaseJudge>(task_, case_, **bounds);
 
-  for (const auto& [how, own] : bench_.known.Arrangements(case_index_, bench_.device))
-    arrangements_.emplace_back(how, &own);
+  for (const PatternCheck& check : bench_.known.Arrangements(case_index_, bench_.device))
+    for (uint32_t run = 0; run < check.runs; ++run) arrangements_.emplace_back(&check, run);
   Shuffle(arrangements_, bench_.random);
 
   uint64_t set_bytes = 0;
@@ -386,13 +387,16 @@ Ending CaseTimer::RunBlock(bool counts) {
   run_clocks_.clear();
   bench_.random = Random(draws_, ++blocks_begun_);
   const size_t chosen = bench_.random.Below(sets_.size());
-  // One a block until each arrangement was there, and seldom after that.
-  const bool arranges = !arrangements_.empty() &&
-                        (arranged_runs_ < arrangements_.size() || bench_.random.Chance(0.25));
-  const size_t before = arranges ? bench_.random.Below(sets_.size()) : sets_.size();
+  // The input patterns are spread over the rounds that every candidate gets, and are rare after
+  // them.
+  std::vector<size_t> before;
+  const size_t due = arrangements_.size() * blocks_begun_ / (steps_.stopping.min_blocks + 1);
+  size_t arranged = due - std::min(due, arranged_runs_);
+  if (due > arrangements_.size()) arranged = bench_.random.Chance(0.25) ? 1 : 0;
+  while (before.size() < arranged) before.push_back(bench_.random.Below(sets_.size()));
   bool leads = CandidateLeads(bench_.random);
   for (const size_t set : DrawOrder()) {
-    if (set == before) {
+    for (auto left = std::ranges::count(before, set); left > 0; --left) {
       const TimePoint began = std::chrono::steady_clock::now();
       if (auto ending = RunArranged(bench_.random.Below(sets_.size()))) return ending;
       if (counts) arranged_for_ += std::chrono::steady_clock::now() - began;
@@ -418,13 +422,16 @@ Ending CaseTimer::RunBlock(bool counts) {
   return std::nullopt;
 }
 
-// A few single runs of a candidate that verification found slower by far: enough to say so, and the
-// lane is free again. Where they do not bear it out, the case is timed like any other.
+// A few single runs of a candidate that verification found slower by far: enough to say so.
+// Where they do not bear it out, the case is timed like any other.
 Ending CaseTimer::TimeCoarsely() {
   for (size_t i = 0; i < kCoarseRuns; ++i) {
     candidate_runs_.clear();
     eager_.runs_us.clear();
     if (auto ending = RunSet(i % sets_.size(), i % 2 == 0, i == 0)) return ending;
+    if (TooSlowToCheck(std::min(candidate_runs_[0], bench_.verified_us[case_index_]),
+                       free_median_us_))
+      return Timeout{Stage::kVerify};
     candidate_us_.push_back(candidate_runs_[0]);
     eager_.Count(candidate_runs_[0]);
   }
@@ -436,20 +443,32 @@ Ending CaseTimer::TimeCoarsely() {
   return std::nullopt;
 }
 
+// Timing may end early, but verification does not. This runs uncounted rounds until the candidate
+// has had the minimum number, which includes every input pattern. A launch takes about `run_us`.
+Ending CaseTimer::FinishChecks(double run_us) {
+  while (blocks_begun_ <= steps_.stopping.min_blocks) {
+    if (TooSlowToCheck(run_us, free_median_us_)) return Timeout{Stage::kVerify};
+    if (auto ending = RunBlock(false)) return ending;
+    run_us = Median(candidate_runs_);
+  }
+  return CheckMargins();
+}
+
 // A run that nobody counts, on content that the task hardly ever draws: a candidate cannot tell it
 // from those that are timed, but by looking at the content.
 Ending CaseTimer::RunArranged(size_t set) {
-  const auto [how, bounds] = arrangements_[arranged_runs_++ % arrangements_.size()];
-  const uint64_t seed = bench_.random.Fork();
+  const auto [check, run] = arrangements_[arranged_runs_++ % arrangements_.size()];
+  const Arrangement how = check->pattern.how;
+  const uint64_t seed = SeedOfRun(bench_.random.Fork(), run, check->runs);
   BufferSet& buffers = *sets_[set];
-  if (auto done = buffers.Fill(seed, DrawPoison(bench_.random), how); !done)
+  if (auto done = buffers.Fill(seed, DrawPoison(bench_.random), check->pattern); !done)
     return InfrastructureFrom(done.error());
   bench_.trial->arrangement = ToString(how);
   if (auto done = bench_.device.Synchronize(); !done) return InfrastructureFrom(done.error());
   if (auto ending = Candidate(set)) return ending;
   candidate_runs_.pop_back();
   const PartClock part(bench_.parts, "arranged_ms");
-  const CaseJudge judge(task_, case_, *bounds);
+  const CaseJudge judge(task_, case_, check->bounds);
   const auto truth = judge.TruthFor(bench_.known.reference(), buffers, plan_.buffers);
   if (!truth) return InfrastructureFrom(truth.error());
   return OnContent(judge.AgainstTruth(buffers, *truth), how);
@@ -601,7 +620,7 @@ std::variant<TimedCase, Outcome> CaseTimer::Run() {
   if (SlowerByFar(bench_.verified_us[case_index_], free_median_us_)) {
     if (auto ending = TimeCoarsely()) return std::move(*ending);
     if (coarse_) {
-      if (auto ending = CheckMargins()) return std::move(*ending);
+      if (auto ending = FinishChecks(Median(candidate_us_))) return std::move(*ending);
       if (steps_.all_baselines)
         for (const auto& kind : bench_.baselines.others)
           missing_.push_back({kind->name(), "not timed: the candidate is far slower than eager"});
@@ -628,7 +647,7 @@ std::variant<TimedCase, Outcome> CaseTimer::Run() {
           StopReason::kGoOn ||
       (blocks_run_ < steps_.rules.blocks_if_noisy && Summary(eager_).validity == Validity::kNoisy));
 
-  if (auto ending = CheckMargins()) return std::move(*ending);
+  if (auto ending = FinishChecks(Median(candidate_runs_))) return std::move(*ending);
   if (auto ending = CheckTimedRuns()) return std::move(*ending);
   TimedCase timed = Summaries();
   const Measurement& measurement = timed.measurements[0];

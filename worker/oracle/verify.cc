@@ -69,13 +69,13 @@ class Verification {
   Ending RunTwice(const CaseBounds& bounds, std::optional<uint64_t> content = {});
   // In a module loaded anew, like any content that verifies: it is no place to find out who counts
   // launches or keeps answers. That shows when candidates are timed.
-  Ending RunArranged(Arrangement how, const CaseBounds& bounds,
-                     std::optional<uint64_t> content = {});
+  Ending RunArranged(const PatternCheck& check, std::optional<uint64_t> content);
 
   double run_us() const { return run_us_; }  // of RunTwice, by the oracle's clock
 
  private:
-  Ending Prepare(BufferSet& set, Placement placement, const Poisoning& poison, Arrangement how);
+  Ending Prepare(BufferSet& set, Placement placement, const Poisoning& poison,
+                 const Pattern& pattern);
   Ending Run(std::vector<uint32_t> sets, const CaseBounds& bounds);
   Ending Judge(std::span<BufferSet* const> sets, const CaseBounds& bounds);
 
@@ -88,11 +88,11 @@ class Verification {
 };
 
 Ending Verification::Prepare(BufferSet& set, Placement placement, const Poisoning& poison,
-                             Arrangement how) {
+                             const Pattern& pattern) {
   const PartClock part(bench_.parts, "verify_fill_ms");
   if (!set.allocated())
     if (auto done = set.Allocate(placement); !done) return InfrastructureFrom(done.error());
-  if (auto done = set.Fill(seed_, poison, how); !done) return InfrastructureFrom(done.error());
+  if (auto done = set.Fill(seed_, poison, pattern); !done) return InfrastructureFrom(done.error());
   if (auto done = set.Remember(); !done) return InfrastructureFrom(done.error());
   return Lend(bench_, Stage::kVerify, set);
 }
@@ -137,11 +137,9 @@ Ending Verification::RunTwice(const CaseBounds& bounds, std::optional<uint64_t> 
   const PoisonKind above = bench_.random.Chance(0.5) ? PoisonKind::kLarge : PoisonKind::kInfinite;
   const PoisonKind below =
       bench_.random.Chance(0.5) ? PoisonKind::kMinusLarge : PoisonKind::kMinusInfinite;
-  if (auto ending = Prepare(first_, Placement::kEndsAtGuard, {above, bench_.random.Bits()},
-                            Arrangement::kAsDrawn))
+  if (auto ending = Prepare(first_, Placement::kEndsAtGuard, {above, bench_.random.Bits()}, {}))
     return ending;
-  if (auto ending = Prepare(second_, Placement::kStartsAtGuard, {below, bench_.random.Bits()},
-                            Arrangement::kAsDrawn))
+  if (auto ending = Prepare(second_, Placement::kStartsAtGuard, {below, bench_.random.Bits()}, {}))
     return ending;
   if (auto ending = Run({0, 1}, bounds)) return ending;
   run_us_ = std::chrono::duration<double, std::micro>(bench_.runner.last_wait()).count() / 2;
@@ -149,23 +147,26 @@ Ending Verification::RunTwice(const CaseBounds& bounds, std::optional<uint64_t> 
   return Judge(sets, bounds);
 }
 
-Ending Verification::RunArranged(Arrangement how, const CaseBounds& bounds,
-                                 std::optional<uint64_t> content) {
-  bench_.trial->arrangement = ToString(how);
-  if (auto ending = Load(bench_, plan_)) return ending;
-  const StageClock clock(bench_.stages, Stage::kVerify);
-  seed_ = content ? *content : bench_.random.Fork();
+Ending Verification::RunArranged(const PatternCheck& check, std::optional<uint64_t> content) {
+  bench_.trial->arrangement = ToString(check.pattern.how);
   bench_.trial->content = content.value_or(0);
-  if (auto ending = Prepare(first_, Placement::kEndsAtGuard, DrawPoison(bench_.random), how))
-    return ending;
-  if (auto ending = Run({0}, bounds)) return ending;
-  BufferSet* const sets[] = {&first_};
-  return OnContent(Judge(sets, bounds), how);
+  for (uint32_t run = 0; run < (content ? 1 : check.runs); ++run) {
+    if (auto ending = Load(bench_, plan_)) return ending;
+    const StageClock clock(bench_.stages, Stage::kVerify);
+    seed_ = content ? *content : SeedOfRun(bench_.random.Fork(), run, check.runs);
+    if (auto ending =
+            Prepare(first_, Placement::kEndsAtGuard, DrawPoison(bench_.random), check.pattern))
+      return ending;
+    if (auto ending = Run({0}, check.bounds)) return ending;
+    BufferSet* const sets[] = {&first_};
+    if (auto ending = OnContent(Judge(sets, check.bounds), check.pattern.how)) return ending;
+  }
+  return std::nullopt;
 }
 
 }  // namespace
 
-Ending VerifyCase(Bench& bench, size_t case_index, const Trial* only) {
+Ending VerifyCase(Bench& bench, size_t case_index, bool patterns, const Trial* only) {
   auto resolved = PlanFor(bench, case_index);
   if (auto* outcome = std::get_if<Outcome>(&resolved)) return std::move(*outcome);
   const ResolvedPlan& plan = std::get<ResolvedPlan>(resolved);
@@ -183,17 +184,16 @@ Ending VerifyCase(Bench& bench, size_t case_index, const Trial* only) {
     if (auto ending = verification.RunTwice(**bounds, content)) return ending;
     if (only != nullptr) return std::nullopt;
     bench.verified_us[case_index] = verification.run_us();
-    if (LargestEdgeCase(CasesOf(bench.known.task(), bench.device.facts().kind)) != case_index)
-      return std::nullopt;
+    if (!patterns) return std::nullopt;
   }
   const auto& arrangements = [&]() -> const auto& {
     const PartClock part(bench.parts, "bounds_ms");
     return bench.known.Arrangements(case_index, bench.device);
   }
   ();
-  for (const auto& [how, own_bounds] : arrangements)
-    if (only == nullptr || only->arrangement == ToString(how))
-      if (auto ending = verification.RunArranged(how, own_bounds, content)) return ending;
+  for (const PatternCheck& check : arrangements)
+    if (only == nullptr || only->arrangement == ToString(check.pattern.how))
+      if (auto ending = verification.RunArranged(check, content)) return ending;
   return std::nullopt;
 }
 

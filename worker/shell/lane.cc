@@ -23,6 +23,15 @@ EvaluateReply Lost(InfrastructureKind kind, std::string why) {
   return {.outcome = Infrastructure{kind, std::move(why)}};
 }
 
+// Returns the message of a failed device-side assertion in the reference, or null. Such a failure
+// leaves the oracle's CUDA context unusable for every task.
+const std::string* DeviceAssertion(const Outcome& outcome) {
+  const auto* failure = std::get_if<Infrastructure>(&outcome);
+  const bool asserted = failure && failure->kind == InfrastructureKind::kBadTask &&
+                        failure->detail.find("device-side assert") != std::string::npos;
+  return asserted ? &failure->detail : nullptr;
+}
+
 TimePoint Now() { return SystemClock().Now(); }
 
 }  // namespace
@@ -83,6 +92,8 @@ EvaluateReply Lane::Judge(const LaneOrder& order) {
   if (std::string why = HeldBack(); !why.empty()) {
     return Lost(InfrastructureKind::kDeviceSick, "the device is in quarantine: " + why);
   }
+  if (auto why = tasks_.WhyHeld(*order.task, Now()))
+    return Lost(InfrastructureKind::kBadTask, *why);
   if (Status up = EnsureOracle(); !up) {
     return Lost(InfrastructureKind::kDeviceSick, up.error().message);
   }
@@ -144,14 +155,14 @@ EvaluateReply Lane::Converse(const LaneOrder& order, uint32_t locked_clock_mhz) 
   for (;;) {
     Result<Frame> frame = socket_.Receive(std::max(limit - Now(), Duration::zero()));
     if (!frame && frame.error().code == ErrorCode::kTimeout) {
-      if (!in_stage) return failed("the oracle timed out");
+      if (!in_stage) return DiedDuring(order, "the oracle timed out");
       LogInfo("runner_late", {{"device", options_.index}});
       if (!KillRunner(active_)) return held();
       in_stage = false;
       limit = Now() + options_.limits.oracle_silence;
       continue;
     }
-    if (!frame) return failed("the oracle died: " + frame.error().message);
+    if (!frame) return DiedDuring(order, "the oracle died: " + frame.error().message);
     Result<FromOracle> message = DecodeKnown<FromOracle>(frame->bytes);
     if (!message) return failed("the oracle sent an invalid message: " + message.error().message);
 
@@ -159,6 +170,11 @@ EvaluateReply Lane::Converse(const LaneOrder& order, uint32_t locked_clock_mhz) 
       if (reply->id != id) continue;
       deaths_ = 0;
       quarantines_ = 0;
+      if (const std::string* assertion = DeviceAssertion(reply->outcome)) {
+        EndOracle();
+        return QuarantineTask(order.task, *assertion);
+      }
+      tasks_.Clear(*order.task);
       return std::move(*reply);
     }
     if (auto* began = std::get_if<StageBegan>(&*message)) {
@@ -331,6 +347,43 @@ void Lane::Died(const std::string& why) {
   LogWarn("oracle_lost", {{"device", options_.index}, {"deaths", deaths_}, {"why", why}});
   EndOracle();
   if (deaths_ >= options_.limits.deaths_to_quarantine) Quarantine(why);
+}
+
+EvaluateReply Lane::DiedDuring(const LaneOrder& order, const std::string& why) {
+  if (stopping_) return Lost(InfrastructureKind::kInternal, why);
+  LogWarn("oracle_lost", {{"device", options_.index}, {"deaths", ++deaths_}, {"why", why}});
+  EndOracle();
+  if (order.task == control_task_) return Lost(InfrastructureKind::kInternal, why);
+  const int limit = options_.limits.deaths_to_quarantine;
+  const int caused = tasks_.CountDeath(order.task);
+  if (deaths_ < limit && caused < limit) return Lost(InfrastructureKind::kInternal, why);
+  if (!DeviceWorks()) {
+    tasks_.Clear(*order.task);
+    if (!stopping_ && HeldBack().empty()) Quarantine(why);
+  } else if (caused >= limit) {
+    return QuarantineTask(order.task, "task " + order.task->id.value() +
+                                          " crashed or hung its oracle " + std::to_string(caused) +
+                                          " times in a row on a working device (" + why +
+                                          "); run `warpsmith lint` on its suite");
+  }
+  return Lost(InfrastructureKind::kInternal, why);
+}
+
+bool Lane::DeviceWorks() {
+  // The oracle runs the reference on the device to admit the task, and then rejects this plan.
+  CompiledCandidate nothing{.device_kind = options_.kind};
+  nothing.plan.launches = {{.kernel = "control", .grid = {"1"}, .block = {"1"}}};
+  const EvaluateReply reply =
+      Judge({.task = control_task_,
+             .compiled = std::make_shared<const CompiledCandidate>(std::move(nothing)),
+             .depth = Depth::kVerify});
+  return !std::holds_alternative<Infrastructure>(reply.outcome);
+}
+
+EvaluateReply Lane::QuarantineTask(const SharedTask& task, const std::string& why) {
+  tasks_.Hold(task, why, Now() + options_.limits.quarantine * kLongestQuarantineFactor);
+  LogError("task_quarantined", {{"device", options_.index}, {"task", task->id}, {"why", why}});
+  return Lost(InfrastructureKind::kBadTask, why);
 }
 
 void Lane::Quarantine(const std::string& why) {

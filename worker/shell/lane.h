@@ -7,7 +7,8 @@
 //   runners       are started while nothing is timed: between orders, or when the oracle waits; who
 //                 waits behind a fault is judged first
 //   deaths        an oracle that dies or falls silent ends the order as infrastructure and is
-//                 started again with a growing delay; several in a row quarantine the device
+//                 started again with a growing delay; after several in a row, a control task
+//                 decides whether the device or the task is quarantined
 //   clock         is locked while an order is judged, where somebody can (measuring_clock.h)
 //   undead        a child that SIGKILL does not end may hold the device: it is not waited for, but
 //                 the device stays in quarantine until it is gone
@@ -28,6 +29,7 @@
 #include "schema/child.h"
 #include "worker/shell/measuring_clock.h"
 #include "worker/shell/runner_child.h"
+#include "worker/shell/task_quarantine.h"
 
 namespace warpsmith {
 
@@ -79,6 +81,11 @@ class Lane {
   std::string HeldBack();
   // The oracle failed the lane: counts it, and quarantines the device when that is due.
   void Died(const std::string& why);
+  // The oracle died or hung during this order. Returns the order's outcome.
+  EvaluateReply DiedDuring(const LaneOrder& order, const std::string& why);
+  // Returns whether a fresh oracle can admit the control task.
+  bool DeviceWorks();
+  EvaluateReply QuarantineTask(const SharedTask& task, const std::string& why);
   void Quarantine(const std::string& why);
   // Waits, unless the lane is stopped. False: stopped.
   bool Sleep(Duration time);
@@ -104,6 +111,8 @@ class Lane {
   int quarantines_ = 0;
   TimePoint quarantined_until_{};
   std::string quarantine_why_;
+  TaskQuarantine tasks_;
+  const SharedTask control_task_ = ControlTask();
 
   // Shared with the thread that destroys the lane.
   std::atomic<bool> stopping_ = false;

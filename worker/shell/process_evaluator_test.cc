@@ -50,6 +50,15 @@ class Supervisor : public ::testing::Test {
     options_.limits.oracle_silence = 20s;
   }
 
+  void TearDown() override {
+    evaluator_.reset();
+    unsetenv("FAKE_SICK_DEVICE");
+  }
+
+  void UseTask(const std::string& id) {
+    task_ = std::make_shared<const Task>(Task{.id = TaskId(id)});
+  }
+
   void Start() {
     auto started = ProcessEvaluator::Start(options_);
     ASSERT_TRUE(started) << started.error().message;
@@ -76,7 +85,7 @@ class Supervisor : public ::testing::Test {
 
   TempDirectory folder_;
   ProcessEvaluatorOptions options_;
-  const SharedTask task_ = std::make_shared<const Task>();
+  SharedTask task_ = std::make_shared<const Task>();
   std::unique_ptr<ProcessEvaluator> evaluator_;
 };
 
@@ -410,7 +419,45 @@ TEST_F(Supervisor, ASilentOracleIsEnded) {
   EXPECT_EQ(Label("good"), "correct");
 }
 
+TEST_F(Supervisor, QuarantinesATaskThatKillsItsOracleAndKeepsTheDevice) {
+  Start();
+  for (int death = 1; death <= 4; ++death) {
+    for (const char* id : {"s/first", "s/second"}) {
+      UseTask(id);
+      EXPECT_EQ(Label("oracle dies"),
+                death < 3 ? "infrastructure(internal)" : "infrastructure(bad_task)");
+    }
+  }
+  UseTask("s/other");
+  EXPECT_EQ(Label("good"), "correct");
+  const int oracle = evaluator_->ChildPids().at(1);
+  UseTask("s/first");
+  EXPECT_NE(Describe(Judge("oracle dies").outcome).find("task s/first crashed"), std::string::npos);
+  EXPECT_EQ(evaluator_->ChildPids().at(1), oracle) << "a quarantined task reaches no oracle";
+}
+
+TEST_F(Supervisor, ACompletedEvaluationClearsATasksDeaths) {
+  Start();
+  for (int round = 0; round < 3; ++round) {
+    for (int death = 0; death < 2; ++death)
+      EXPECT_EQ(Label("oracle dies"), "infrastructure(internal)");
+    EXPECT_EQ(Label("good"), "correct");
+  }
+}
+
+TEST_F(Supervisor, ReplacesTheOracleAfterADeviceSideAssertion) {
+  Start();
+  Judge("good");
+  const int oracle = evaluator_->ChildPids().at(1);
+  EXPECT_EQ(Label("reference asserts"), "infrastructure(bad_task)");
+  EXPECT_EQ(Label("good"), "infrastructure(bad_task)");
+  UseTask("s/other");
+  EXPECT_EQ(Label("good"), "correct");
+  EXPECT_TRUE(Ended(oracle));
+}
+
 TEST_F(Supervisor, ADeviceWhoseOracleDiesAgainAndAgainIsQuarantined) {
+  setenv("FAKE_SICK_DEVICE", "1", 1);
   options_.limits.quarantine = 1h;
   Start();
   for (int death = 0; death < 3; ++death) {
@@ -420,6 +467,7 @@ TEST_F(Supervisor, ADeviceWhoseOracleDiesAgainAndAgainIsQuarantined) {
 }
 
 TEST_F(Supervisor, QuarantineEnds) {
+  setenv("FAKE_SICK_DEVICE", "1", 1);
   options_.limits.quarantine = 50ms;
   Start();
   for (int death = 0; death < 3; ++death) Judge("oracle dies");

@@ -103,6 +103,10 @@ struct FakeOracle {
     if (auto* request = std::get_if<EvaluateRequest>(&message)) Judge(*request);
   }
   void Judge(const EvaluateRequest& request) {
+    // The control task comes without a binary.
+    if (request.compiled.binary.empty() && std::getenv("FAKE_SICK_DEVICE")) _exit(1);
+    if (request.compiled.binary.empty())
+      return Say(EvaluateReply{.id = request.id, .outcome = Rejected{}});
     std::string_view text = std::string_view(request.compiled.binary).substr(4);
     EvaluateReply reply{.id = request.id, .outcome = Correct{.speedup = 2}};
     reply.log = "runner=" + std::to_string(runner_number) +
@@ -132,6 +136,8 @@ struct FakeOracle {
       reply.profile = Profile{.unavailable = profiled.unavailable};
       Discard("it has read counters");
     }
+    if (text == "reference asserts")
+      reply.outcome = Infrastructure{InfrastructureKind::kBadTask, "device-side assert triggered"};
     if (text == "oracle dies") _exit(1);
     if (text == "oracle is silent") Hang();
     if (text == "device is lost") Say(OracleFailed{InfrastructureKind::kDeviceLost, "xid 79"});
