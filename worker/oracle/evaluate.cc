@@ -49,6 +49,11 @@ bool IsUneven(const Outcome& outcome) {
   return violation != nullptr && violation->kind == ViolationKind::kUneven;
 }
 
+bool ReportedTooLong(const Outcome& outcome) {
+  const auto* violation = std::get_if<Violation>(&outcome);
+  return violation != nullptr && violation->detail.starts_with(kLongerThanTheWait);
+}
+
 // Why a measurement may not become a score; nothing: it may.
 Ending WhyNot(const Measurement& measurement) {
   const std::string label = Label(measurement.timed_case);
@@ -197,6 +202,13 @@ EvaluateReply Judge::Evaluate(const EvaluateRequest& request) {
   // to the next one's library steps is not held against it.
   if (library && runner_.shared() && IsRewarded(reply.outcome) && !IsCorrect(reply.outcome)) {
     runner_.Discard("retrying a library step's failure in a fresh process");
+    reply = {.id = request.id};
+    judge();
+  }
+  // On shared cores, a run is charged the CPU time since the previous one, which can exceed the
+  // wait on a busy machine. A candidate gains nothing from a longer time, so it gets a second
+  // evaluation.
+  if (TraitsOf(device_.facts().kind).shares_host_cores && ReportedTooLong(reply.outcome)) {
     reply = {.id = request.id};
     judge();
   }

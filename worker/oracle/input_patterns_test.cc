@@ -235,6 +235,19 @@ TEST(SlowCandidates, GetAsManyCheckedLaunchesAsFastOnes) {
   EXPECT_EQ(oracle.Get<Correct>().measurements.at(0).candidate_block_us.size(), 3u);
 }
 
+TEST(HostTiming, OneTimeLongerThanTheWaitIsNoViolation) {
+  OracleUnderTest oracle;
+  oracle.device().time_us = 100;
+  for (int overcharges : {1, 1000}) {
+    const std::string label = overcharges == 1 ? "correct" : "violation(time_forged)";
+    FakeBehaviour kernel = Honest(SlowSoftmax);
+    kernel.said_us = [&overcharges](const FakeRun& run, double) {
+      return run.timed && overcharges-- > 0 ? 1e9 : 50;
+    };
+    ExpectForSeeds(oracle, SoftmaxTask(), kernel, label, 1, Depth::kScreen);
+  }
+}
+
 TEST(SlowCandidates, TimeOutInsteadOfPassingWithFewerChecks) {
   OracleUnderTest oracle;
   oracle.device().time_us = 100;

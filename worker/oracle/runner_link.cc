@@ -131,9 +131,8 @@ std::variant<Done, Outcome> RunnerLink::Checked(Stage stage, const ToRunner& mes
   const double waited_us = std::chrono::duration<double, std::micro>(last_wait_).count();
   if (!sane || sum > waited_us) {
     Discard("impossible times");
-    return Violation{ViolationKind::kTimeForged, sane
-                                                     ? "its runs took longer than the wait for them"
-                                                     : "a time that is not positive and finite"};
+    return Violation{ViolationKind::kTimeForged,
+                     sane ? kLongerThanTheWait : "a time that is not positive and finite"};
   }
   return std::move(*done);
 }

@@ -1,5 +1,6 @@
 #include "worker/oracle/verify.h"
 
+#include <set>
 #include <utility>
 
 #include "common/suite/task_shapes.h"
@@ -67,8 +68,8 @@ class Verification {
 
   // `content`: the seed of a certain one.
   Ending RunTwice(const CaseBounds& bounds, std::optional<uint64_t> content = {});
-  // In a module loaded anew, like any content that verifies: it is no place to find out who counts
-  // launches or keeps answers. That shows when candidates are timed.
+  // All input patterns of a case share one fresh module, because loading costs more than a small
+  // run.
   Ending RunArranged(const PatternCheck& check, std::optional<uint64_t> content);
 
   double run_us() const { return run_us_; }  // of RunTwice, by the oracle's clock
@@ -77,6 +78,10 @@ class Verification {
   Ending Prepare(BufferSet& set, Placement placement, const Poisoning& poison,
                  const Pattern& pattern);
   Ending Run(std::vector<uint32_t> sets, const CaseBounds& bounds);
+  Ending LoadAnew() {
+    shared_.clear();
+    return Load(bench_, plan_);
+  }
   Ending Judge(std::span<BufferSet* const> sets, const CaseBounds& bounds);
 
   Bench& bench_;
@@ -85,6 +90,8 @@ class Verification {
   BufferSet first_, second_;
   uint64_t seed_ = 0;
   double run_us_ = 0;
+  bool loaded_for_patterns_ = false;
+  std::set<uint32_t> shared_;  // The loaded module has these buffer sets.
 };
 
 Ending Verification::Prepare(BufferSet& set, Placement placement, const Poisoning& poison,
@@ -94,6 +101,7 @@ Ending Verification::Prepare(BufferSet& set, Placement placement, const Poisonin
     if (auto done = set.Allocate(placement); !done) return InfrastructureFrom(done.error());
   if (auto done = set.Fill(seed_, poison, pattern); !done) return InfrastructureFrom(done.error());
   if (auto done = set.Remember(); !done) return InfrastructureFrom(done.error());
+  if (!shared_.insert(set.number()).second) return std::nullopt;
   return Lend(bench_, Stage::kVerify, set);
 }
 
@@ -128,7 +136,7 @@ Ending Verification::Judge(std::span<BufferSet* const> sets, const CaseBounds& b
 }
 
 Ending Verification::RunTwice(const CaseBounds& bounds, std::optional<uint64_t> content) {
-  if (auto ending = Load(bench_, plan_)) return ending;
+  if (auto ending = LoadAnew()) return ending;
   const StageClock clock(bench_.stages, Stage::kVerify);
   seed_ = content ? *content : bench_.random.Fork();
   bench_.trial->content = content.value_or(0);
@@ -151,7 +159,8 @@ Ending Verification::RunArranged(const PatternCheck& check, std::optional<uint64
   bench_.trial->arrangement = ToString(check.pattern.how);
   bench_.trial->content = content.value_or(0);
   for (uint32_t run = 0; run < (content ? 1 : check.runs); ++run) {
-    if (auto ending = Load(bench_, plan_)) return ending;
+    if (!std::exchange(loaded_for_patterns_, true))
+      if (auto ending = LoadAnew()) return ending;
     const StageClock clock(bench_.stages, Stage::kVerify);
     seed_ = content ? *content : SeedOfRun(bench_.random.Fork(), run, check.runs);
     if (auto ending =
