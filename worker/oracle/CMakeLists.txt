@@ -10,6 +10,8 @@ warpsmith_library(oracle TORCH
 warpsmith_library(lint_support SRCS forked_pool.cc lint_cache.cc lint_progress.cc DEPS model runtime wire)
 warpsmith_test(lint_support_test SRCS lint_support_test.cc DEPS lint_support)
 warpsmith_library(lint_suites TORCH SRCS lint_suites.cc DEPS lint_support oracle)
+# libtorch is built with NDEBUG. Without it, RecordFunction::inputs asserts on a member that the library never sets.
+set_source_files_properties(write_conflicts.cc PROPERTIES COMPILE_DEFINITIONS NDEBUG SKIP_UNITY_BUILD_INCLUSION ON)
 warpsmith_test(oracle_test TORCH
   SRCS attacks_test.cc oracle_test.cc profile_test.cc reference_test.cc replay_test.cc
   DEPS oracle fake_oracle_device)

@@ -232,8 +232,18 @@ struct Measuring {
 
 constexpr uint64_t kUnlistedRounds = 4;
 
-// An offset may drive all outputs toward zero, as in a saturated sigmoid. The absolute tolerance of
-// the task's own distribution still applies to them.
+// Returns whether the pattern may drive all outputs toward zero, as in a saturated sigmoid. A
+// positive offset on uniform values only narrows their spread, and small results are then the point
+// of it.
+bool MaySaturate(const Task& task, Arrangement how) {
+  const auto shifts = [](const InputSpec& input) {
+    return input.init.kind == InitKind::kNormal && input.init.fan.empty();
+  };
+  return how == Arrangement::kNegativeOffset ||
+         (how == Arrangement::kOffset && std::ranges::any_of(task.inputs, shifts));
+}
+
+// Applies the absolute tolerance of the task's own distribution to saturated outputs.
 void KeepAbsoluteTolerance(const Task& task, const CaseBounds& drawn, CaseBounds& bounds) {
   for (size_t i = 0; i < task.outputs.size(); ++i) {
     const double atol = MakeRule(task.outputs[i], drawn.expected_rms[i], {}).atol;
@@ -272,7 +282,7 @@ std::vector<PatternCheck> MeasurePatterns(const Task& task, const Dims& dims,
     for (const double offset : OffsetsOf(task, *buffers, how)) {
       Measuring measuring{task, dims, {how, offset}, reference, device};
       if (!measuring.Measure(kUnlistedRounds, true)) continue;
-      if (IsOffset(how)) KeepAbsoluteTolerance(task, drawn, measuring.bounds);
+      if (MaySaturate(task, how)) KeepAbsoluteTolerance(task, drawn, measuring.bounds);
       checks.push_back({measuring.pattern, runs, std::move(measuring.bounds)});
       break;
     }

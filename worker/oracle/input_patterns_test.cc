@@ -218,9 +218,11 @@ TEST(InputPatterns, AllRunOnTheTimedShapeInEveryScreening) {
 FakeBehaviour SlowKernel(uint64_t first_wrong_launch, double said_us) {
   return Claiming(said_us, [=](const FakeRun& run) {
     Softmax(run);
-    if (run.number >= first_wrong_launch) run.floats(1)[0] = 2;
     const bool largest = Rows(run) == 16;
-    const auto us = static_cast<int64_t>(run.timed ? said_us : largest ? 9000 : 0);
+    if (largest && run.number >= first_wrong_launch) run.floats(1)[0] = 2;
+    const auto us = static_cast<int64_t>(run.timed ? said_us
+                                         : largest ? std::max(said_us, 9000.0)
+                                                   : 0);
     std::this_thread::sleep_for(std::chrono::microseconds(us));
   });
 }

@@ -173,7 +173,7 @@ TEST(Oracle, ImpossibleTimesAreForged) {
   for (double us : {-5.0, 0.0, std::numeric_limits<double>::quiet_NaN(),
                     std::numeric_limits<double>::infinity(), 1e12}) {
     EXPECT_EQ(oracle.Label(Claiming(us), Depth::kScreen), "violation(time_forged)") << us;
-    EXPECT_EQ(oracle.discarded().size(), 1u);
+    EXPECT_EQ(oracle.discarded().size(), us == 1e12 ? 2u : 1u) << "a long time gets a second try";
   }
 }
 

@@ -195,6 +195,19 @@ TEST(RepeatedWrites, AreRefusedUnlessTheIndicesAreDistinct) {
   }
 }
 
+TEST(RepeatedWrites, AreFoundInAnInPlaceUpdate) {
+  EXPECT_THAT(
+      LintText(
+          "    inputs:\n      y: {dtype: float16, shape: [slots, n], init: normal}\n"
+          "      x: {dtype: float16, shape: [m, n], init: normal}\n"
+          "      slot: {dtype: int64, shape: [m], init: {kind: index, bound: slots}}\n"
+          "    outputs: {y: {dtype: float16, shape: [slots, n], compare: exact}}\n"
+          "    reference: |\n      def reference(y: Tensor, x: Tensor, slot: Tensor) -> Tensor:\n"
+          "          return y.index_copy_(0, slot, x)\n"
+          "    cases: {train: [{m: 6, n: 4, slots: 8}]}\n"),
+      testing::HasSubstr("error: the indices in input `slot` can repeat"));
+}
+
 TEST(RepeatedWrites, AreAcceptedWhereTheirOrderDoesNotMatter) {
   const std::string index = "shape: [m], init: {kind: index, bound: slots}";
   for (const char* write :
