@@ -264,3 +264,12 @@ def test_workloads_become_gpu_cases(tmp_path, traced):
 def test_a_definition_with_an_unsupported_dtype_is_refused_by_name(tmp_path):
     with pytest.raises(ValueError, match="x has dtype float4_e2m1"):
         definitions.Definition(definition(tmp_path, "float4_e2m1"))
+
+
+@pytest.mark.parametrize("value", ["4096.5", '"4096"', "null"])
+def test_a_definition_whose_size_is_no_integer_names_the_axis(tmp_path, value):
+    file = definition(tmp_path)
+    text = file.read_text().replace('"value": 4096', f'"value": {value}')
+    file.write_text(text, encoding="utf-8-sig")  # A byte order mark does not hide the cause.
+    with pytest.raises(ValueError, match="axis `hidden`"):
+        definitions.Definition(file)

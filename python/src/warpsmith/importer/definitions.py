@@ -54,7 +54,7 @@ def _parsed(text: str, what: str) -> Any:
 
 def _workloads(file: pathlib.Path) -> list[dict[str, Any]]:
     workloads = []
-    for number, line in enumerate(file.read_text(encoding="utf-8").splitlines(), 1):
+    for number, line in enumerate(file.read_text(encoding="utf-8-sig").splitlines(), 1):
         if line.strip():
             record = _parsed(line, f"{file.name}, line {number},")
             # flashinfer-bench wraps each workload in a trace.
@@ -85,7 +85,7 @@ class Definition(Importable):
 
     def __init__(self, file: pathlib.Path) -> None:
         super().__init__()
-        self._record = record = _parsed(file.read_text(encoding="utf-8"), "it")
+        self._record = record = _parsed(file.read_text(encoding="utf-8-sig"), "it")
         _members(record, "it", axes=dict, inputs=dict, outputs=dict, reference=str)
         for name, spec in (record["inputs"] | record["outputs"]).items():
             _members(spec, f"`{name}`", dtype=str)
@@ -120,6 +120,7 @@ class Definition(Importable):
         for name, axis in self._record["axes"].items():
             _members(axis, f"axis `{name}`", type=str)
             if axis["type"] == "const":
+                _members(axis, f"axis `{name}`", value=int)
                 sizes[name] = axis["value"]
             elif axis["type"] == "var":
                 _members(workload["axes"], "a workload", **{name: int})
