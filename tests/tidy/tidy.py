@@ -14,7 +14,7 @@ import tempfile
 
 MAX_LINES = 700
 MAX_COLUMNS = 100
-MAX_TORCH_SOURCES = 16
+MAX_TORCH_SOURCES = 15
 
 PURE = ["common/base", "common/model", "schema"]
 COMMON = ["common", "schema"]  # schema: the plain records
@@ -226,8 +226,9 @@ def self_test():
         ({"worker/oracle/a.cc": '#include "worker/judgement/b.h"\n'}, ""),
         ({"policy/core/a_test.cc": "#include <thread>\n"}, ""),
         ({"policy/torch/a.h": header + "#include <torch/torch.h>\n"}, "heavy"),
-        ({f"policy/torch/a{i}.cc": "#include <torch/torch.h>\n" for i in range(13)}, "files include"),
-        ({f"policy/torch/a{i}.cc": "#include <torch/torch.h>\n" for i in range(12)}, ""),
+        ({f"policy/torch/a{i}.cc": "#include <torch/torch.h>\n" for i in range(MAX_TORCH_SOURCES + 1)},
+         "files include"),
+        ({f"policy/torch/a{i}.cc": "#include <torch/torch.h>\n" for i in range(MAX_TORCH_SOURCES)}, ""),
         ({"tools/a.cc": "int a;\n" * 701}, "701 lines"),
         ({"tools/a.cc": "int a;\n" * 700}, ""),
         ({"tools/a.cc": "// " + "x" * 98 + "\n"}, "101 columns"),
