@@ -49,7 +49,8 @@ class Pages(unittest.TestCase):
         headlines = manual.sections("README.md")["headline-figures"]
         results = re.findall(r"(?m)^\|[^|]*\|[^|\d]*(\d[\d.,]*(?: of \d+)?)", headlines)
         self.assertTrue(results)
-        performance = "".join(page.read_text() for page in (ROOT / "docs").glob("*performance.md"))
+        pages = ("docs/performance.md", "docs/cluster-performance.md")
+        performance = "".join(map(manual.read, pages))
         self.assertEqual([figure for figure in results if figure not in performance], [])
 
     def test_code_blocks_are_executable_or_state_what_they_need(self):
