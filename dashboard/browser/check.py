@@ -61,7 +61,7 @@ def main():
             house.start(binaries, name)
         house.submit("random", 200)
         await_("a run that ends", lambda: (house.status(binaries, "1") or {}).get("state") == "complete")
-        house.submit("grammar", 100_000)
+        house.submit("grammar", 1_000_000)
         await_("a run that learns", lambda: (house.status(binaries, "2") or {}).get("finished_evaluations", 0) > 600)
         look(address, "busy", pictures)
 
