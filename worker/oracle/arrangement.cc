@@ -23,8 +23,8 @@ bool IsFree(const Init& init) {
                                kind == InitKind::kInteger || kind == InitKind::kIndex);
 }
 
-// Whether an arrangement may make more elements of an input equal: not where whole numbers are made
-// of them, as the places of the largest are, for then it is anybody's guess which.
+// Returns whether a pattern may create ties. An integer output of floating-point inputs, such as an
+// argmax, may depend on how ties are broken, so it needs `index_by_value` or `ulp` to allow them.
 bool MayTie(const Task& task) {
   const bool floating = std::ranges::any_of(
       task.inputs, [](const InputSpec& input) { return IsFloating(input.dtype); });

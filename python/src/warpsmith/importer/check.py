@@ -60,8 +60,8 @@ def _compare(name, told, want, got, dims):
 
 
 def check(problem, task, seed=0):
-    """Unusable: the reference does not compile, fails, or computes something else. Weights without effect become
-    constants: whoever writes a kernel may leave them out, and lint need not wonder. Too many weights are packed."""
+    """Raises Unusable if the reference does not compile, fails or differs from the module. Weights without effect
+    become constants, which a kernel may ignore. Weights beyond the limit on inputs are packed."""
     native = compiled(reference(task), task["sources"])
     wide = compiled(reference(task, wide=True), task["sources"])
     idle = None  # weights that no case needs

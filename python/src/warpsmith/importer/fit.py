@@ -219,7 +219,7 @@ def _numbers(trees):
 
 
 def like(one, other, reals=False):
-    """Whether two trees differ in whole numbers only, or with `reals` also in floats."""
+    """Returns whether two trees differ only in integers or, with `reals`, also in floats."""
     if type(one) is not type(other):
         return False
     if isinstance(one, dict):
