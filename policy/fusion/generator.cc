@@ -76,6 +76,8 @@ void WriteLoopKernel(Program& program, const Group& group, Choices& choices) {
   const std::string method =
       choices.Pick(choices.NextScope("reduction") + ".threads", {"per_row", "per_column"},
                    RowsAreContiguous(program, group) ? "per_row" : "per_column");
+  // Both kinds of scope count every reduction, so that a method does not rename later kernels.
+  choices.NextScope(method == "per_row" ? "columns" : "rows");
   if (method == "per_row")
     WriteRowKernel(program, group, choices);
   else

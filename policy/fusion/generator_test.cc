@@ -61,6 +61,22 @@ TEST_F(GeneratorTest, SoftmaxAndItsInputAreOneKernelThatLoadsOnce) {
   EXPECT_THAT(Write({{"rows0.cache", "none"}}).value().source, HasSubstr("row_sum *= expf("));
 }
 
+TEST_F(GeneratorTest, AReductionsMethodDoesNotRenameLaterKernels) {
+  graph_.AddOutput("y", graph_.Reduce("sum", Input("x", {a_, c_}), {1}));
+  graph_.AddOutput("z", graph_.Reduce("sum", Input("w", {b_, c_}), {1}));
+  const TestProblem problem = ProblemOf(graph_, train_);
+  const auto later_names = [&](const std::string& method) {
+    Choices choices(std::map<std::string, std::string>{{"reduction0.threads", method}});
+    EXPECT_TRUE(Generate(problem.graph, problem.task, gpu_, choices));
+    std::vector<std::string> names;
+    for (const Decision& decision : choices.decisions())
+      if (!names.empty() || decision.name == "reduction1.threads") names.push_back(decision.name);
+    return names;
+  };
+  EXPECT_THAT(later_names("per_column"), ::testing::Contains("rows1.threads"));
+  EXPECT_EQ(later_names("per_column"), later_names("per_row"));
+}
+
 TEST_F(GeneratorTest, GroupNormalizationFusesThroughItsReshapes) {
   const Shape image = {a_, b_ * 8, c_};
   const NodeId x = Input("x", image);
