@@ -42,14 +42,15 @@ void Toggle(const Feature& feature, Features& features) {
     features.insert(at, feature);
 }
 
-}  // namespace
-
+// Returns whether the decision's values are numbers, or only two.
 bool IsOrdered(const fusion::Decision& decision) {
   return decision.values.size() == 2 ||
          std::ranges::all_of(decision.values, [](const std::string& value) {
            return ParseWhole<int64_t>(value).has_value();
          });
 }
+
+}  // namespace
 
 void ToggleFeatures(const fusion::Decision& decision, size_t value, Features& features) {
   if (value == decision.heuristic) return;

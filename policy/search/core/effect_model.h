@@ -24,8 +24,6 @@ struct Feature {
 };
 using Features = std::vector<Feature>;  // Sorted by id.
 
-// Returns whether the decision's values are numbers, or only two.
-bool IsOrdered(const fusion::Decision& decision);
 // Adds the features of one value of a decision, or removes them if they are present.
 void ToggleFeatures(const fusion::Decision& decision, size_t value, Features& features);
 Features FeaturesOf(std::span<const fusion::Decision> decisions);

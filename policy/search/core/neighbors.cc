@@ -9,15 +9,11 @@ namespace {
 
 // The bound lies this many standard deviations above the mean.
 constexpr double kOptimism = 1;
-// A number moves by at most this many of its values at once.
-constexpr size_t kLongestStep = 2;
 
 struct Neighbor {
   Changes changes;
   Features features;
   Prediction prediction;
-
-  [[nodiscard]] double bound() const { return prediction.mean + kOptimism * prediction.deviation; }
 
   // Gives a decision, which has its base's value, another value.
   [[nodiscard]] Neighbor With(const fusion::Decision& decision, size_t value,
@@ -45,10 +41,9 @@ void AddNeighbors(const Decisions& decisions, const EffectModel& model,
   std::vector<Improvement> improvements;
   for (const fusion::Decision& decision : decisions) {
     Improvement best{&decision, decision.taken, base.prediction.mean};
-    const size_t reach = IsOrdered(decision) ? kLongestStep : decision.values.size();
+    // A number may move to any value, because slow values can lie between two fast ones.
     for (size_t value = 0; value < decision.values.size(); ++value) {
-      const size_t distance = std::max(value, decision.taken) - std::min(value, decision.taken);
-      if (distance == 0 || distance > reach) continue;
+      if (value == decision.taken) continue;
       neighbors.push_back(base.With(decision, value, model));
       if (const double mean = neighbors.back().prediction.mean; mean > best.mean)
         best = {&decision, value, mean};
@@ -72,14 +67,16 @@ Changes ChangesOf(const Decisions& decisions) {
   return changes;
 }
 
-std::vector<Changes> RankNeighbors(std::span<const Decisions* const> bases,
-                                   const EffectModel& model) {
+double UpperBound(const Prediction& prediction) {
+  return prediction.mean + kOptimism * prediction.deviation;
+}
+
+Ranking RankNeighbors(std::span<const Decisions* const> bases, const EffectModel& model) {
   std::vector<Neighbor> neighbors;
   for (const Decisions* base : bases) AddNeighbors(*base, model, neighbors);
-  std::ranges::stable_sort(neighbors, std::greater(), &Neighbor::bound);
-  std::vector<Changes> ranked;
-  ranked.reserve(neighbors.size());
-  for (Neighbor& neighbor : neighbors) ranked.push_back(std::move(neighbor.changes));
+  Ranking ranked;
+  for (Neighbor& neighbor : neighbors)
+    ranked.emplace(UpperBound(neighbor.prediction), std::move(neighbor.changes));
   return ranked;
 }
 

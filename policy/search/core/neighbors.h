@@ -1,6 +1,7 @@
 // The candidates that a climb considers next. Pure.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <span>
 #include <string>
@@ -18,9 +19,13 @@ using Changes = std::map<std::string, std::string>;
 
 Changes ChangesOf(const Decisions& decisions);
 
-// Returns neighbors of the bases, in descending order of the model's upper confidence bound. A
-// neighbor changes one decision, or combines the changes that the model expects to help.
-std::vector<Changes> RankNeighbors(std::span<const Decisions* const> bases,
-                                   const EffectModel& model);
+// Candidates in descending order of their upper confidence bound, and then of their insertion.
+using Ranking = std::multimap<double, Changes, std::greater<>>;
+
+double UpperBound(const Prediction& prediction);
+
+// Returns neighbors of the bases. A neighbor changes one decision, or combines the changes that the
+// model expects to help. Its bound assumes that the base's other decisions are still offered.
+Ranking RankNeighbors(std::span<const Decisions* const> bases, const EffectModel& model);
 
 }  // namespace warpsmith::search

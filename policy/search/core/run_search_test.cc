@@ -114,6 +114,50 @@ TEST_F(RunSearchTest, ClimbsFromTheHeuristicToTheOptimum) {
   EXPECT_EQ(CandidateOf(std::get<Generation>(steps_[0])), "3201");
 }
 
+TEST_F(RunSearchTest, ReachesFastValuesBeyondSlowOnes) {
+  RunSearch search(Strategy::kClimb, [](const SharedTask&, const DeviceFacts&) -> Result<Space> {
+    return [](fusion::Choices& choices) -> Result<std::string> {
+      const int64_t vector = choices.PickNumber("columns0.vector", {1, 2, 4, 8, 16}, 16);
+      return WriteKernels(choices, 1).map([&](const std::string& rest) {
+        return fmt::format("{:02}{}", vector, rest);
+      });
+    };
+  });
+  Open(search, 0, "s/a");
+  const std::map<int, double> by_vector = {{1, 0.3}, {2, 0}, {4, -0.3}, {8, -0.2}, {16, 0}};
+  double best = 0;
+  for (int i = 0; i < 16; ++i) {
+    const std::string source = Next(search, 0);
+    const double score =
+        by_vector.at(std::stoi(source.substr(0, 2))) + TrueScore(source.substr(2), "3201");
+    Report(search, 0, Correct{.speedup = std::exp(score)});
+    best = std::max(best, score);
+  }
+  EXPECT_GT(best, 0.2);
+}
+
+TEST_F(RunSearchTest, AMethodGetsNoCreditForTheScheduleThatItReplaces) {
+  RunSearch search(Strategy::kClimb, [](const SharedTask&, const DeviceFacts&) -> Result<Space> {
+    return [](fusion::Choices& choices) -> Result<std::string> {
+      const bool rows = choices.PickFlag("reduction0.per_row", true);
+      const bool tuned = rows && choices.PickNumber("tuned0.vector", {1, 2, 4, 8, 16}, 16) == 1;
+      return WriteKernels(choices, 2).map([&](const std::string& rest) {
+        return (tuned ? "T" : rows ? "R" : "C") + rest;
+      });
+    };
+  });
+  Open(search, 0, "s/a");
+  const std::map<char, double> by_method = {{'T', 0.8}, {'C', 0.2}, {'R', 0}};
+  std::string methods;
+  for (int i = 0; i < 64; ++i) {
+    const std::string source = Next(search, 0);
+    Report(search, 0, Correct{.speedup = std::exp(by_method.at(source[0]))});
+    methods += source[0];
+  }
+  ASSERT_THAT(methods, HasSubstr("T"));
+  EXPECT_LE(std::ranges::count(methods.substr(methods.find('T')), 'C'), 5) << methods;
+}
+
 TEST_F(RunSearchTest, BeatsRandomDrawsAndTheHeuristicUnderNoise) {
   for (const std::string optimum : {"131041000220", "430122105001"}) {
     RunSearch climb = Make(Strategy::kClimb, 3);

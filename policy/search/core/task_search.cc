@@ -1,6 +1,8 @@
 #include "policy/search/core/task_search.h"
 
 #include <algorithm>
+#include <cmath>
+#include <limits>
 #include <utility>
 
 #include "common/model/outcome.h"
@@ -8,8 +10,9 @@
 namespace warpsmith::search {
 namespace {
 
-// The limit bounds the time of a proposal where most choices are refused or give known sources.
-constexpr int kMaxAttempts = 256;
+// The limits bound the time of a proposal where most choices are refused or give known sources.
+constexpr int kMaxNeighbors = 128;
+constexpr int kMaxDraws = 256;
 // The model fits the latest results only, because its cost is cubic in their number.
 constexpr size_t kMaxSamples = 256;
 // The climb keeps several bases, because noise makes their order uncertain.
@@ -47,6 +50,11 @@ TaskSearch::TaskSearch(Space space, Strategy strategy, SharedEffects& shared, De
 
 std::optional<Proposal> TaskSearch::Try(fusion::Choices choices) {
   Result<std::string> source = space_(choices);
+  return Record(choices, std::move(source));
+}
+
+std::optional<Proposal> TaskSearch::Record(const fusion::Choices& choices,
+                                           Result<std::string> source) {
   explored_.Add(choices.decisions());
   tried_.insert(ChangesOf(choices.decisions()));
   if (!source || !attempts_.try_emplace(SourceId(*source), Attempt{choices.decisions()}).second)
@@ -64,6 +72,25 @@ std::vector<const Decisions*> TaskSearch::Bases(const EffectModel& model) const 
     if (bases.size() < kBases) bases.push_back(decisions);
   if (bases.empty()) bases.push_back(&heuristic_);
   return bases;
+}
+
+std::optional<Proposal> TaskSearch::TryInOrder(Ranking ranked, const EffectModel& model) {
+  for (int attempts = 0; attempts < kMaxNeighbors && !ranked.empty();) {
+    const auto next = ranked.extract(ranked.begin());
+    if (tried_.contains(next.mapped())) continue;
+    ++attempts;
+    fusion::Choices choices(next.mapped());
+    Result<std::string> source = space_(choices);
+    Changes taken = ChangesOf(choices.decisions());
+    // A change can remove other decisions, and with them the gains that the bound counted.
+    if (taken != next.mapped() && std::isfinite(next.key()) && !tried_.contains(taken)) {
+      ranked.emplace(UpperBound(model.Predict(FeaturesOf(choices.decisions()))), std::move(taken));
+      continue;
+    }
+    tried_.insert(next.mapped());
+    if (auto proposal = Record(choices, std::move(source))) return proposal;
+  }
+  return std::nullopt;
 }
 
 std::optional<Proposal> TaskSearch::Draw(const Changes& near, double stay, Random& random) {
@@ -84,7 +111,6 @@ std::optional<Proposal> TaskSearch::Draw(const Changes& near, double stay, Rando
 
 std::optional<Proposal> TaskSearch::Propose(uint64_t seed) {
   if (explored_.exhausted()) return std::nullopt;
-  int attempts = 0;
   Changes best;
   double stay = 0;
   if (strategy_ == Strategy::kClimb) {
@@ -93,21 +119,18 @@ std::optional<Proposal> TaskSearch::Propose(uint64_t seed) {
     const std::vector<const Decisions*> bases = Bases(model);
     best = ChangesOf(*bases[0]);
     stay = 1 - kChangesPerDraw / (kChangesPerDraw + static_cast<double>(bases[0]->size()));
-    std::vector<Changes> ranked = RankNeighbors(bases, model);
+    Ranking ranked = RankNeighbors(bases, model);
+    constexpr double kFirst = std::numeric_limits<double>::infinity();
+    ranked.emplace(kFirst, Changes());
     const bool all_failed = !observed_.empty() && bases[0] == &heuristic_;
-    if (all_failed) ranked.insert(ranked.begin(), PlainChanges(heuristic_));
-    ranked.insert(ranked.begin(), Changes());
-    if (attempts_.size() > kFirstJump && attempts_.size() % kJumpPeriod == 0) {
-      ranked.clear();
+    if (all_failed) ranked.emplace(kFirst, PlainChanges(heuristic_));
+    if (attempts_.size() > kFirstJump && attempts_.size() % kJumpPeriod == 0)
       stay = 0.5;
-    }
-    for (const Changes& changes : ranked) {
-      if (!tried_.insert(changes).second) continue;
-      if (auto proposal = Try(fusion::Choices(changes))) return proposal;
-      if (++attempts == kMaxAttempts / 2) break;
-    }
+    else if (auto proposal = TryInOrder(std::move(ranked), model))
+      return proposal;
   }
-  for (Random random(seed); attempts < kMaxAttempts && !explored_.exhausted(); ++attempts)
+  Random random(seed);
+  for (int draws = 0; draws < kMaxDraws && !explored_.exhausted(); ++draws)
     if (auto proposal = Draw(best, stay, random)) return proposal;
   return std::nullopt;
 }

@@ -63,8 +63,12 @@ class TaskSearch {
 
   // Returns the proposal if the space accepts the choices and their source is new.
   std::optional<Proposal> Try(fusion::Choices choices);
+  // Records choices that the space has been given, and returns the proposal as `Try` does.
+  std::optional<Proposal> Record(const fusion::Choices& choices, Result<std::string> source);
   // Returns the decisions of the best correct candidates, or else the heuristic's.
   [[nodiscard]] std::vector<const Decisions*> Bases(const EffectModel& model) const;
+  // Returns the new candidate with the highest bound.
+  std::optional<Proposal> TryInOrder(Ranking ranked, const EffectModel& model);
   // Draws an unexplored path. Each decision keeps its value in `near` with the probability `stay`.
   std::optional<Proposal> Draw(const Changes& near, double stay, Random& random);
 
