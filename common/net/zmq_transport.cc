@@ -8,6 +8,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cstring>
 #include <thread>
@@ -86,6 +87,11 @@ Status CheckAddress(const std::string& endpoint) {
     return Fail(
         ErrorCode::kInvalidInput,
         fmt::format("`{}` is not an address; write tcp://host:port or ipc:///path", endpoint));
+  // An address with dots, such as [::ffff:10.0.0.1], resolves to IPv4.
+  if (endpoint.starts_with("tcp://[") && endpoint.find('.') == std::string::npos &&
+      std::ranges::count(endpoint, ':') > 2)
+    return Fail(ErrorCode::kInvalidInput,
+                endpoint + ": IPv6 is not supported; use an IPv4 address, or a name that has one");
   const std::string port = endpoint.substr(endpoint.rfind(':') + 1);
   if (!endpoint.starts_with("tcp://") || port == "*" || ParseWhole<uint16_t>(port)) return {};
   return Fail(ErrorCode::kInvalidInput,

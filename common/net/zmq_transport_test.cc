@@ -109,6 +109,15 @@ TEST(ZmqTransport, WhatIsNoAddressIsRefused) {
         << port;
 }
 
+TEST(ZmqTransport, RejectsIpv6AddressesByName) {
+  for (const char* endpoint : {"tcp://[::1]:7070", "tcp://[::]:7070"}) {
+    EXPECT_THAT(RouterTransport::Bind(endpoint).error().message, HasSubstr("IPv6 is not"));
+    const auto dealer = DealerTransport::Connect(endpoint, "w");
+    ASSERT_FALSE(dealer);
+    EXPECT_THAT(dealer.error().message, HasSubstr("IPv6 is not"));
+  }
+}
+
 TEST(ZmqTransport, SendingToNobodyIsUnavailableAtOnce) {
   auto coordinator = Coordinator();
   EXPECT_EQ(coordinator->Send({"w9", "x"}).error().code, ErrorCode::kUnavailable);

@@ -120,6 +120,9 @@ Status RedisQueue::Connection::CheckServer() {
     return Fail(ErrorCode::kInvalidInput, "Redis at " + options_.address + " is version " +
                                               std::string(version) +
                                               ", which lacks streams: install 5.0 or newer");
+  if (InfoValue(info, "redis_mode") == "sentinel")
+    return Fail(ErrorCode::kInvalidInput,
+                options_.address + " is a Sentinel: give an address that follows the primary");
   if (policy.starts_with("allkeys") && InfoValue(info, "maxmemory") != "0")
     return Fail(ErrorCode::kInvalidInput,
                 "Redis at " + options_.address + " evicts trajectories when it is full (" +
@@ -172,7 +175,8 @@ tl::unexpected<Error> RedisQueue::Connection::ServerError(std::string_view text)
       std::any_of(std::begin(kElsewhere), std::end(kElsewhere), is)) {
     // Another server may be the master by now: resolve the name again.
     Drop();
-    return Fail(ErrorCode::kUnavailable, message);
+    return Fail(ErrorCode::kUnavailable,
+                message + (is("MOVED") ? "; a Redis Cluster must have one shard" : ""));
   }
   return Fail(ErrorCode::kInternal, message);
 }

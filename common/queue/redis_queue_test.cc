@@ -379,6 +379,22 @@ TEST(RedisErrors, AServerWithoutStreamsIsToldByItsVersion) {
   EXPECT_THAT(status.error().message, HasSubstr("5.0"));
 }
 
+TEST(RedisErrors, RejectsASentinelByName) {
+  const std::string info = "# Server\r\nredis_version:7.0.15\r\nredis_mode:sentinel\r\n";
+  CannedServer server("$" + std::to_string(info.size()) + "\r\n" + info + "\r\n");
+  const auto status = (*RedisQueue::Make({.address = "unix:" + server.path()}))->Ping();
+  ASSERT_FALSE(status);
+  EXPECT_EQ(status.error().code, ErrorCode::kInvalidInput);
+  EXPECT_THAT(status.error().message, HasSubstr("is a Sentinel"));
+}
+
+TEST(RedisErrors, ARedirectionNamesTheLimitOfOneShard) {
+  CannedServer server("-MOVED 3999 127.0.0.1:6381\r\n");
+  const auto status = (*RedisQueue::Make({.address = "unix:" + server.path()}))->Ping();
+  ASSERT_FALSE(status);
+  EXPECT_THAT(status.error().message, HasSubstr("one shard"));
+}
+
 TEST(RedisErrors, AreToldApartByWhatACallerDoes) {
   const std::pair<const char*, ErrorCode> answers[] = {
       {"-LOADING Redis is loading the dataset in memory\r\n", ErrorCode::kUnavailable},

@@ -1,7 +1,11 @@
 """What the chart renders for GPU pools, pod settings and monitoring."""
 
+import re
+
 import pytest
-from rendering import Object, built_images, example, images, pods, render
+from rendering import ROOT, Object, built_images, example, images, pods, render
+
+import manual
 
 EVERY_POD = {"coordinator", "learner", "gateway", "redis", "worker-host", "clockd", "keys", "test"}
 
@@ -91,3 +95,20 @@ def test_the_store_is_limited_unless_the_limit_is_zero() -> None:
 
     assert limits({}) == ["70"]
     assert limits({"coordinator": {"keepStorePercent": 0}}) == []
+
+
+def test_the_manual_lists_the_ports_of_the_chart_and_of_systemd() -> None:
+    objects = render({"training": {"enabled": True, "base": "/cache/model", "nodes": 2}})
+    services = [each for (kind, _), each in objects.items() if kind == "Service"]
+    containers = [each for pod in pods(objects).values() for each in pod["spec"]["containers"]]
+    used = {port["port"] for each in services for port in each["spec"]["ports"]}
+    used |= {port["containerPort"] for each in containers for port in each.get("ports", [])}
+    for unit in (ROOT / "systemd").glob("*.service"):
+        used |= {int(port) for port in re.findall(r":(\d{4})\b", unit.read_text())}
+
+    table = manual.sections("docs/network.md")["ports"]
+    cells = " ".join(re.findall(r"^\| ([^|]*)", table, re.MULTILINE))
+    listed = {int(port) for port in re.findall(r"\d+", cells)}
+    for first, last in re.findall(r"(\d+) to (\d+)", cells):
+        listed |= set(range(int(first), int(last)))
+    assert {443, 7411, 7413, 9467} <= used <= listed
