@@ -11,12 +11,15 @@ add_test(NAME Chart.RendersEveryKindOfValues COMMAND ${chart_test} render)
 add_test(NAME Chart.PlainManifestsAreFresh COMMAND ${PROJECT_SOURCE_DIR}/k8s/render --check)
 add_test(NAME Chart.RendersPodSettings COMMAND ${chart_pytest} ${tests}/k8s/test_pods.py ${tests}/k8s/test_training.py)
 add_test(NAME Chart.TrainsAsLocalProcesses COMMAND ${chart_pytest} ${tests}/k8s/test_training_pods.py)
+add_test(NAME Chart.TrainsOnACluster COMMAND ${chart_pytest} -rs ${tests}/k8s/test_training_cluster.py)
 add_test(NAME Chart.WorksOnAControlPlane COMMAND ${chart_pytest} ${tests}/k8s/test_control_plane.py)
 add_test(NAME Chart.LosesNothingOnACluster COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run)
 
 set_tests_properties(Chart.RendersEveryKindOfValues Chart.PlainManifestsAreFresh Chart.RendersPodSettings
-  Chart.TrainsAsLocalProcesses Chart.WorksOnAControlPlane PROPERTIES SKIP_RETURN_CODE 77 ENVIRONMENT_MODIFICATION "${chart_environment}")
+  Chart.TrainsAsLocalProcesses Chart.TrainsOnACluster Chart.WorksOnAControlPlane
+  PROPERTIES SKIP_RETURN_CODE 77 ENVIRONMENT_MODIFICATION "${chart_environment}")
 set_tests_properties(Chart.WorksOnAControlPlane PROPERTIES LABELS full TIMEOUT 1800)
-set_tests_properties(Chart.TrainsAsLocalProcesses PROPERTIES LABELS full TIMEOUT 3600 RUN_SERIAL TRUE)
+set_tests_properties(Chart.TrainsAsLocalProcesses Chart.TrainsOnACluster PROPERTIES LABELS full TIMEOUT 3600 RUN_SERIAL TRUE)
+set_tests_properties(Chart.TrainsOnACluster PROPERTIES SKIP_REGULAR_EXPRESSION "1 skipped")
 set_tests_properties(Chart.LosesNothingOnACluster PROPERTIES LABELS full TIMEOUT 3600 SKIP_RETURN_CODE 77 RUN_SERIAL TRUE
   ENVIRONMENT_MODIFICATION "PATH=path_list_append:${WARPSMITH_VENV}/bin;PATH=path_list_prepend:${PROJECT_BINARY_DIR}/bin")

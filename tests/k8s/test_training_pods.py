@@ -11,12 +11,12 @@ from pathlib import Path
 
 import httpx
 import pytest
-import yaml
 from exactly_once import check_consumed_once
 from files_test import panels
 from local_pods import BIN, LocalPods
 from programs import program
-from rendering import ROOT, TRAINING_PAGE, Object, example, render
+from rendering import TRAINING_PAGE, Object, example, render
+from tiny_training import EVALUATIONS, PRETRAINING, RUN, SUITE, TIMEOUT_S, write_run
 
 from processes import await_, die_with_parent, free_port
 
@@ -25,8 +25,6 @@ VALUES = {
     "gateway": {"replicas": 0},
     "workerPools": {"host": {"modelsSecret": "hosted"}},
 }
-EVALUATIONS = 480
-TIMEOUT_S = 1800  # This only guards against hangs.
 
 
 class Release:
@@ -113,18 +111,11 @@ def check_dashboard(release: Release) -> None:
 
 
 def test_training_loses_nothing_when_each_pod_is_deleted_once(release: Release) -> None:
-    suite = yaml.safe_load((ROOT / "suites/tiny/train.yaml").read_text())
-    suite["tasks"] = [task for task in suite["tasks"] if task["id"] in ("scale", "relu")]
-    (release.folder / "two.yaml").write_text(yaml.safe_dump(suite, sort_keys=False))
+    write_run(release.folder)
     coordinator = f"--coordinator=tcp://{release.pods.address['coordinator-0']}:7411"
     await_("the coordinator", (release.pods.claims / "data-coordinator-0/address").exists)
-    release.call("tiny-model", "two.yaml", "claims/models/tiny", "--steps=300", coordinator)
-
-    spec = yaml.safe_load((ROOT / "suites/runs/tiny.yaml").read_text())
-    spec.update(suites=["two.yaml"], budget={"evaluations": EVALUATIONS}, device="host")
-    spec["algorithm"].update(group=4, batch_episodes=4)
-    (release.folder / "run.yaml").write_text(yaml.safe_dump(spec))
-    release.call("run", "--detach", "run.yaml")
+    release.call("tiny-model", SUITE, "claims/models/tiny", PRETRAINING, coordinator)
+    release.call("run", "--detach", RUN)
     release.await_run("the first step", lambda run: run["version"]["step"])
     check_dashboard(release)
 
