@@ -73,7 +73,7 @@ TEST_F(GeneratorTest, AReductionsMethodDoesNotRenameLaterKernels) {
       if (!names.empty() || decision.name == "reduction1.threads") names.push_back(decision.name);
     return names;
   };
-  EXPECT_THAT(later_names("per_column"), ::testing::Contains("rows1.threads"));
+  EXPECT_THAT(later_names("per_column"), ::testing::Contains("rows1.vector"));
   EXPECT_EQ(later_names("per_column"), later_names("per_row"));
 }
 
