@@ -20,6 +20,7 @@
 #include "tests/support/fake_runner.h"
 #include "worker/judgement/nearby_case.h"
 #include "worker/oracle/oracle_server.h"
+#include "worker/oracle/reference.h"
 #include "worker/oracle/testing_tasks.h"
 
 namespace warpsmith {
@@ -78,6 +79,9 @@ class OracleUnderTest {
     supervisor_ = std::move(ends->first);
     thread_ =
         std::thread([this, end = std::move(ends->second), kinds = std::move(baselines)]() mutable {
+          // On busy cores, several threads inflate the baseline's time and the limits that follow
+          // it.
+          ConfigureTorch(1);
           OracleServer server(
               std::move(end), device_, "the tests", std::move(kinds),
               {.grace = std::chrono::milliseconds(300), .profile = std::chrono::milliseconds(500)});
