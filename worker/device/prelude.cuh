@@ -114,6 +114,20 @@ __device__ __forceinline__ float fast_tanh(float x, Yield...) {
 template <typename... Yield>
 __device__ __forceinline__ float fast_exp(float x, Yield...) { return __expf(x); }
 
+// A GPU has no faster forms of these functions. The host device's forms can be vectorized.
+#ifdef WARPSMITH_HOST_DEVICE
+#define WARPSMITH_FAST(name) warpsmith_##name
+#else
+#define WARPSMITH_FAST(name) name##f
+#endif
+template <typename... Yield>
+__device__ __forceinline__ float fast_expm1(float x, Yield...) { return WARPSMITH_FAST(expm1)(x); }
+template <typename... Yield>
+__device__ __forceinline__ float fast_log1p(float x, Yield...) { return WARPSMITH_FAST(log1p)(x); }
+template <typename... Yield>
+__device__ __forceinline__ float fast_erf(float x, Yield...) { return WARPSMITH_FAST(erf)(x); }
+#undef WARPSMITH_FAST
+
 // std::numeric_limits of the half types, beside those of all others. By a template, of which only
 // what a text uses costs time to compile.
 template <typename T, unsigned short Min, unsigned short Max, unsigned short Epsilon,

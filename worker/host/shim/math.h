@@ -1,9 +1,9 @@
 // Host device: CUDA's mathematics that kernels use most, in terms of libm; the rest is in headers
-// of its own. Of the fast-math intrinsics, __expf and __tanhf are short formulas that a compiler
-// turns into vector code, as the real ones are short instructions; the others are exact here.
+// of its own. The fast-math intrinsics that vector_math.h does not define are exact here.
 #pragma once
 
 #include "std.h"
+#include "vector_math.h"
 
 #define WARPSMITH_MATH1(name)                                               \
   extern "C" float name##f(float) noexcept;                                 \
@@ -158,38 +158,13 @@ inline float rsqrtf(float x) { return 1.0f / sqrtf(x); }
 inline double rsqrt(double x) { return 1.0 / sqrt(x); }
 inline float rsqrt(float x) { return rsqrtf(x); }
 
-// Relative error below 3e-7. exp(x) = 2^n exp(r), |r| <= log(2) / 2; the polynomial is that of
-// Cephes' expf (Moshier, 1992). No branch and no call, so loops over it vectorise.
-inline float __expf(float x) {
-  const float low = -87.3f, high = 88.37f;
-  const float bounded = x < low ? low : x > high ? high : x;
-  const float magic = 12582912.0f;  // 1.5 * 2^23: adding it rounds to a whole number
-  const float n = (bounded * 1.44269504088896341f + magic) - magic;
-  const float r = (bounded - n * 0.693359375f) + n * 2.12194440e-4f;
-  float p = 1.9875691500e-4f;
-  p = p * r + 1.3981999507e-3f;
-  p = p * r + 8.3334519073e-3f;
-  p = p * r + 4.1665795894e-2f;
-  p = p * r + 1.6666665459e-1f;
-  p = p * r + 5.0000001201e-1f;
-  const float e = p * r * r + r + 1.0f;
-  const int whole = static_cast<int>(n == n ? n : 0.0f);
-  const int bits = (whole + 127) << 23;
-  float scale;
-  __builtin_memcpy(&scale, &bits, sizeof(scale));
-  const float result = e * scale;
-  return x < low ? 0.0f : x > high ? __builtin_inff() : result;
-}
 inline float __exp10f(float x) { return exp10f(x); }
-inline float __logf(float x) { return logf(x); }
 inline float __log2f(float x) { return log2f(x); }
 inline float __log10f(float x) { return log10f(x); }
 inline float __powf(float x, float y) { return powf(x, y); }
 inline float __sinf(float x) { return sinf(x); }
 inline float __cosf(float x) { return cosf(x); }
 inline float __tanf(float x) { return tanf(x); }
-// Absolute error below 2e-7.
-inline float __tanhf(float x) { return 1.0f - 2.0f / (1.0f + __expf(2.0f * x)); }
 inline void __sincosf(float x, float* s, float* c) { sincosf(x, s, c); }
 // A huge divisor makes 0, as on a GPU.
 inline float __fdividef(float a, float b) { return fabsf(b) > 0x1p126f ? a * 0.0f : a / b; }
