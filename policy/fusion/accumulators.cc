@@ -33,12 +33,13 @@ Accumulators::Accumulators(KernelText& text, const RowPass& pass, Layout layout,
 std::string Accumulators::Declare(const std::string& name, const std::string& type,
                                   const std::string& start, bool array) {
   std::string fresh = text_->Fresh(name);
+  // The host device checks the bounds of a plain array, which keeps g++ from vectorizing its loop.
   if (!array) {
     text_->Line(fmt::format("{} {} = {};", type, fresh, start));
   } else if (start == "0" || start == "0.0f") {
-    text_->Line(fmt::format("{} {}[kVec] = {{}};", type, fresh));
+    text_->Line(fmt::format("vec<{}, kVec> {} = {{}};", type, fresh));
   } else {
-    text_->Line(fmt::format("{} {}[kVec];", type, fresh));
+    text_->Line(fmt::format("vec<{}, kVec> {};", type, fresh));
     text_->Line(fmt::format("for (int e = 0; e < kVec; ++e) {}[e] = {};", fresh, start));
   }
   return fresh;

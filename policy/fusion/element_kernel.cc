@@ -62,8 +62,8 @@ ElementSchedule PickElementSchedule(const Program& program, const Group& group, 
   else
     schedule.blocks_per_sm =
         choices.PickNumber(scope + ".blocks_per_sm", PowersOfTwo(1, 16), host ? 1 : 8);
-  if (group.reduces_rows)
-    schedule.unroll = choices.PickNumber(scope + ".unroll", PowersOfTwo(1, 8), host ? 1 : 4);
+  if (group.reduces_rows && target.unrolls_on_request())
+    schedule.unroll = choices.PickNumber(scope + ".unroll", PowersOfTwo(1, 8), 4);
   if (HasSoftmax(group))
     schedule.online_softmax = choices.PickFlag(scope + ".online_softmax", !host);
   if (!host && schedule.width > 1)

@@ -31,8 +31,8 @@ Status CheckGraph(const Graph& graph, const Task& task, DeviceKind device) {
   return {};
 }
 
-// The approximate functions are exact enough for 16-bit results. On the host device, all but tanh
-// are also exact enough for float32, and g++ can vectorize them, unlike libm's.
+// The approximate functions are exact enough for 16-bit results. On the host device, they are also
+// exact enough for float32, and g++ can vectorize them, unlike libm's.
 bool PickFastMath(const Graph& graph, const Target& target, Choices& choices) {
   bool narrow = true;
   for (const OutputSpec& output : target.task().outputs) {
@@ -40,14 +40,13 @@ bool PickFastMath(const Graph& graph, const Target& target, Choices& choices) {
     narrow = narrow && SizeOf(output.dtype) == 2;
   }
   if (!narrow && !target.is_host()) return false;
-  bool gains = false;
   for (NodeId id = 0; id < graph.size(); ++id) {
     const Node& node = graph[id];
-    if (node.kind != Node::Kind::kPointwise || FindOperation(node.name)->fast.empty()) continue;
-    if (node.name == "tanh" && !narrow) return false;
-    gains = gains || node.name != "div" || !target.is_host();
+    if (node.kind == Node::Kind::kPointwise &&
+        FindOperation(node.name)->HasFastForm(target.device().kind))
+      return choices.PickFlag("math.fast", true);
   }
-  return gains && choices.PickFlag("math.fast", narrow);
+  return false;
 }
 
 // Returns whether more of a group's loads are adjacent along its rows than across them.

@@ -46,7 +46,7 @@ std::string PatternOf(const Operation& operation, Dtype operands, bool fast) {
   if (!IsFloating(operands))
     return std::string(operation.integer.empty() ? operation.real : operation.integer);
   const bool single = operands == Dtype::kFloat32;
-  std::string pattern(fast && single && !operation.fast.empty() ? operation.fast : operation.real);
+  std::string pattern(fast && single ? operation.fast : operation.real);
   ReplaceAll(pattern, "$", single ? "f" : "");
   return pattern;
 }
@@ -303,8 +303,10 @@ std::string KernelText::Name(ValueId id) {
 std::string KernelText::OperationText(const Value& value) {
   if (value.name == "cast")
     return fmt::format("{}({})", TypeName(value.dtype), Expression(value.operands[0]));
-  const std::string pattern = PatternOf(
-      *FindOperation(value.name), values()[value.operands.back()].dtype, program_->fast_math());
+  const Operation& operation = *FindOperation(value.name);
+  const std::string pattern =
+      PatternOf(operation, values()[value.operands.back()].dtype,
+                program_->fast_math() && operation.HasFastForm(program_->target().device().kind));
   std::string text = pattern;
   for (size_t i = 0; i < value.operands.size(); ++i) {
     const std::string slot = fmt::format("{{{}}}", i);

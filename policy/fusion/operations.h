@@ -18,6 +18,11 @@ struct Operation {
   bool predicate = false;  // The result is a bool.
   int cost = 1;            // Roughly the number of instructions.
   std::string_view fast;   // A faster and less exact float32 form, if there is one.
+
+  // The host device's approximate division is no faster than its exact one.
+  [[nodiscard]] bool HasFastForm(DeviceKind device) const {
+    return !fast.empty() && (name != "div" || device != DeviceKind::kHost);
+  }
 };
 
 // Returns null for an unknown name.

@@ -28,6 +28,7 @@ constexpr std::string_view kReservedWords =
     " blockDim blockIdx gridDim threadIdx warpSize vec min max ceil_div fabs fmod floor ceil trunc "
     "rint"
     " sqrt rsqrt exp expm1 log log1p pow tanh erf sin cos std linux unix NAN INFINITY NULL"
+    " fast_erf fast_exp fast_expm1 fast_log1p fast_tanh"
     " sm_count warp_size max_shared ";
 
 std::string Quoted(const std::vector<std::string>& texts) {

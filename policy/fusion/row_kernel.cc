@@ -113,9 +113,9 @@ RowSchedule PickRowSchedule(Program& program, const Group& group, Choices& choic
       PickRowThreads(target, scope, PowersOfTwo(1, vectors),
                      std::max(std::min(kWarpSize, vectors), vectors / kVectorsPerThread), choices);
   PickCache(program, group, scope, schedule, choices);
-  if (schedule.cache != "registers")
+  if (schedule.cache != "registers" && target.unrolls_on_request())
     schedule.unroll = choices.PickNumber(
-        scope + ".unroll", PowersOfTwo(1, std::min<int64_t>(8, 32 / schedule.width)), host ? 1 : 4);
+        scope + ".unroll", PowersOfTwo(1, std::min<int64_t>(8, 32 / schedule.width)), 4);
   if (HasSoftmax(group))
     schedule.online_softmax =
         choices.PickFlag(scope + ".online_softmax", !host && schedule.cache == "none");

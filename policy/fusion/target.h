@@ -22,6 +22,8 @@ class Target {
   [[nodiscard]] const DeviceFacts& device() const { return *device_; }
   // The host device runs a block's threads in sequence, so it favors other schedules than a GPU.
   [[nodiscard]] bool is_host() const { return device_->kind == DeviceKind::kHost; }
+  // g++ ignores `#pragma unroll`.
+  [[nodiscard]] bool unrolls_on_request() const { return !is_host(); }
   [[nodiscard]] const std::vector<Dims>& cases() const { return cases_; }
 
   // Returns a size in the first train case.

@@ -180,7 +180,7 @@ void VectorText::EmitUniformBranch(ValueId id) {
   }
   for (const Index& size : boundaries) multiples_.emplace(size.key(), size);
   const std::string name = text_->Fresh("selected");
-  text_->Line(fmt::format("{} {}[kVec];", TypeName(branch.dtype), name));
+  text_->Line(fmt::format("vec<{}, kVec> {};", TypeName(branch.dtype), name));
   std::vector<Index> conditions;
   const std::string start = variable_ + "_start";
   text_->Bind(start, first_);
