@@ -13,11 +13,11 @@ namespace {
 
 // These are in units of the log speed-up.
 constexpr double kLevelDeviation = 1;
-constexpr double kEffectDeviation = 0.15;
 constexpr double kInteractionDeviation = 0.06;
-constexpr double kStepPenalty = 0.03;  // The heuristic is more often right than its neighbors.
-// Interactions decorrelate over this many differing features.
-constexpr double kInteractionLength = 3;
+// The heuristic is more often right than its neighbors, by this many standard deviations per step.
+constexpr double kStepPenalty = 0.2;
+// Interactions decorrelate over this many differing decisions.
+constexpr double kInteractionLength = 1.5;
 // Other tasks' evidence is shrunk as if this much evidence said that there is no effect.
 constexpr double kShrinkage = 0.5;
 // This share of an effect's variance is specific to a task, whatever other tasks have shown.
@@ -27,11 +27,12 @@ double Dot(const std::vector<double>& a, const std::vector<double>& b) {
   return std::inner_product(a.begin(), a.end(), b.begin(), 0.0);
 }
 
-Feature NamedFeature(const std::string& decision, const std::string& step, double sign) {
+Feature NamedFeature(const std::string& decision, const std::string& step, double share,
+                     double sign) {
   std::string kind = decision;
   std::erase_if(kind, [](char c) { return c >= '0' && c <= '9'; });
   const std::hash<std::string> hash;
-  return {hash(decision + "=" + step), hash(kind + "=" + step), sign};
+  return {hash(decision + "=" + step), hash(kind + "=" + step), hash(kind), share, sign};
 }
 
 void Toggle(const Feature& feature, Features& features) {
@@ -56,12 +57,13 @@ void ToggleFeatures(const fusion::Decision& decision, size_t value, Features& fe
   if (value == decision.heuristic) return;
   const std::vector<std::string>& values = decision.values;
   if (!IsOrdered(decision)) {
-    Toggle(NamedFeature(decision.name, values[value], 1), features);
+    Toggle(NamedFeature(decision.name, values[value], 1, 1), features);
     return;
   }
+  const double share = 1 / static_cast<double>(values.size() - 1);
   const double sign = value > decision.heuristic ? 1 : -1;
   for (size_t i = std::min(value, decision.heuristic); i < std::max(value, decision.heuristic); ++i)
-    Toggle(NamedFeature(decision.name, values[i] + ">" + values[i + 1], sign), features);
+    Toggle(NamedFeature(decision.name, values[i] + ">" + values[i + 1], share, sign), features);
 }
 
 Features FeaturesOf(std::span<const fusion::Decision> decisions) {
@@ -92,24 +94,26 @@ EffectModel::EffectModel(std::span<const Sample> samples, Prior prior) : prior_(
 EffectModel::Point EffectModel::Prepare(const Features& features) const {
   Point point{.features = features};
   for (const Feature& feature : features) {
-    const Evidence known = prior_ ? prior_(feature) : Evidence();
+    const auto [known, range] = prior_ ? prior_(feature) : Belief();
+    const double deviation = range * std::sqrt(feature.share);
     const double unknown = kShrinkage / (known.weight + kShrinkage);
-    point.mean += feature.sign * known.effect / (known.weight + kShrinkage) - kStepPenalty;
-    point.deviations.push_back(kEffectDeviation *
-                               std::sqrt(std::lerp(kTaskSpecificShare, 1.0, unknown)));
+    point.mean +=
+        feature.sign * known.effect / (known.weight + kShrinkage) - kStepPenalty * deviation;
+    point.length += feature.share;
+    point.deviations.push_back(deviation * std::sqrt(std::lerp(kTaskSpecificShare, 1.0, unknown)));
   }
   return point;
 }
 
 double EffectModel::Covariance(const Point& a, const Point& b) {
   double effects = 0;
-  auto distance = static_cast<double>(a.features.size() + b.features.size());
+  double distance = a.length + b.length;
   for (size_t i = 0, j = 0; i < a.features.size() && j < b.features.size();) {
     const Feature& x = a.features[i];
     const Feature& y = b.features[j];
     if (x.id == y.id) {
       effects += x.sign * y.sign * a.deviations[i] * b.deviations[j];
-      distance -= 2 * x.sign * y.sign;
+      distance -= 2 * x.sign * y.sign * std::sqrt(x.share * y.share);
     }
     i += x.id <= y.id ? 1 : 0;
     j += y.id <= x.id ? 1 : 0;

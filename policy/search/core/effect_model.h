@@ -19,8 +19,10 @@ namespace warpsmith::search {
 // Any other decision has one feature per value.
 struct Feature {
   uint64_t id = 0;
-  uint64_t kind = 0;  // It is equal for "rows0.threads" and "rows1.threads".
-  double sign = 1;    // It is negative for a step down.
+  uint64_t kind = 0;       // It is equal for "rows0.threads" and "rows1.threads".
+  uint64_t parameter = 0;  // It is equal for all steps of "rows0.threads" and "rows1.threads".
+  double share = 1;        // The steps of an ordered decision divide its variance among them.
+  double sign = 1;         // It is negative for a step down.
 };
 using Features = std::vector<Feature>;  // Sorted by id.
 
@@ -40,6 +42,14 @@ struct Evidence {
   double weight = 0;  // One task contributes at most 1.
 };
 
+// The standard deviation of a whole decision's effect on the log speed-up, before any result.
+inline constexpr double kInitialRange = 0.3;
+
+struct Belief {
+  Evidence evidence;
+  double range = kInitialRange;
+};
+
 struct Prediction {
   double mean = 0;
   double deviation = 0;
@@ -47,9 +57,9 @@ struct Prediction {
 
 class EffectModel {
  public:
-  using Prior = std::function<Evidence(const Feature&)>;
+  using Prior = std::function<Belief(const Feature&)>;
 
-  // `prior` returns other tasks' evidence. It may be null.
+  // `prior` returns what is known without the samples. It may be null.
   EffectModel(std::span<const Sample> samples, Prior prior);
 
   [[nodiscard]] Prediction Predict(const Features& features) const;
@@ -63,6 +73,7 @@ class EffectModel {
     Features features;
     std::vector<double> deviations;  // The prior's, of each feature's effect.
     double mean = 0;
+    double length = 0;  // The sum of the features' shares.
   };
 
   [[nodiscard]] Point Prepare(const Features& features) const;

@@ -7,9 +7,6 @@
 namespace warpsmith::search {
 namespace {
 
-// The bound lies this many standard deviations above the mean.
-constexpr double kOptimism = 1;
-
 struct Neighbor {
   Changes changes;
   Features features;
@@ -67,16 +64,17 @@ Changes ChangesOf(const Decisions& decisions) {
   return changes;
 }
 
-double UpperBound(const Prediction& prediction) {
-  return prediction.mean + kOptimism * prediction.deviation;
+double UpperBound(const Prediction& prediction, double optimism) {
+  return prediction.mean + optimism * prediction.deviation;
 }
 
-Ranking RankNeighbors(std::span<const Decisions* const> bases, const EffectModel& model) {
+Ranking RankNeighbors(std::span<const Decisions* const> bases, const EffectModel& model,
+                      double optimism) {
   std::vector<Neighbor> neighbors;
   for (const Decisions* base : bases) AddNeighbors(*base, model, neighbors);
   Ranking ranked;
   for (Neighbor& neighbor : neighbors)
-    ranked.emplace(UpperBound(neighbor.prediction), std::move(neighbor.changes));
+    ranked.emplace(UpperBound(neighbor.prediction, optimism), std::move(neighbor.changes));
   return ranked;
 }
 

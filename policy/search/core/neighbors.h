@@ -22,10 +22,12 @@ Changes ChangesOf(const Decisions& decisions);
 // Candidates in descending order of their upper confidence bound, and then of their insertion.
 using Ranking = std::multimap<double, Changes, std::greater<>>;
 
-double UpperBound(const Prediction& prediction);
+// The bound lies `optimism` standard deviations above the mean.
+double UpperBound(const Prediction& prediction, double optimism);
 
 // Returns neighbors of the bases. A neighbor changes one decision, or combines the changes that the
 // model expects to help. Its bound assumes that the base's other decisions are still offered.
-Ranking RankNeighbors(std::span<const Decisions* const> bases, const EffectModel& model);
+Ranking RankNeighbors(std::span<const Decisions* const> bases, const EffectModel& model,
+                      double optimism);
 
 }  // namespace warpsmith::search

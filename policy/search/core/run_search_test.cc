@@ -158,6 +158,46 @@ TEST_F(RunSearchTest, AMethodGetsNoCreditForTheScheduleThatItReplaces) {
   EXPECT_LE(std::ranges::count(methods.substr(methods.find('T')), 'C'), 5) << methods;
 }
 
+TEST_F(RunSearchTest, TunesAMethodThatLostWithItsDefaultSchedule) {
+  RunSearch search(Strategy::kClimb, [](const SharedTask&, const DeviceFacts&) -> Result<Space> {
+    return [](fusion::Choices& choices) -> Result<std::string> {
+      const bool library = choices.PickFlag("matmul0.library", true);
+      const bool tuned = !library && choices.PickNumber("tiles0.vector", {1, 2, 4}, 4) == 1;
+      const std::string method = library ? "L" : (tuned ? "T" : "U");
+      return WriteKernels(choices, 2).map([&](const std::string& rest) { return method + rest; });
+    };
+  });
+  Open(search, 0, "s/a");
+  const std::map<char, double> by_method = {{'T', 0.4}, {'L', 0}, {'U', -0.3}};
+  std::string methods;
+  for (int i = 0; i < 32; ++i) {
+    const std::string source = Next(search, 0);
+    Report(search, 0, Correct{.speedup = std::exp(by_method.at(source[0]))});
+    methods += source[0];
+  }
+  EXPECT_THAT(methods, HasSubstr("T"));
+}
+
+TEST(SharedEffectsTest, AParameterWithoutEffectsGetsANarrowerRangeInOtherTasks) {
+  const auto decisions = [](int64_t threads, int64_t vector) {
+    fusion::Choices choices(Changes{{"rows0.threads", std::to_string(threads)},
+                                    {"rows0.vector", std::to_string(vector)}});
+    choices.PickNumber("rows0.threads", {0, 1, 2, 3}, 0);
+    choices.PickNumber("rows0.vector", {0, 1, 2, 3}, 0);
+    return choices.decisions();
+  };
+  SharedEffects effects;
+  const size_t measured = effects.AddTask(decisions(0, 0));
+  const size_t other = effects.AddTask(decisions(0, 0));
+  std::vector<Sample> samples;
+  for (int threads = 0; threads < 4; ++threads)
+    for (int vector = 0; vector < 4; ++vector)
+      samples.push_back({FeaturesOf(decisions(threads, vector)), 0.3 * vector, 0.04});
+  effects.Publish(measured, samples);
+  EXPECT_LT(effects.PriorFor(other, FeaturesOf(decisions(1, 0))[0]).range, 0.6 * kInitialRange);
+  EXPECT_GT(effects.PriorFor(other, FeaturesOf(decisions(0, 1))[0]).range, kInitialRange);
+}
+
 TEST_F(RunSearchTest, BeatsRandomDrawsAndTheHeuristicUnderNoise) {
   for (const std::string optimum : {"131041000220", "430122105001"}) {
     RunSearch climb = Make(Strategy::kClimb, 3);

@@ -1,8 +1,7 @@
 #include "policy/search/core/task_search.h"
 
 #include <algorithm>
-#include <cmath>
-#include <limits>
+#include <string_view>
 #include <utility>
 
 #include "common/model/outcome.h"
@@ -17,9 +16,15 @@ constexpr int kMaxDraws = 256;
 constexpr size_t kMaxSamples = 256;
 // The climb keeps several bases, because noise makes their order uncertain.
 constexpr size_t kBases = 3;
-// After this many candidates, every few proposals leave the neighborhood of the best ones.
-constexpr size_t kFirstJump = 16;
-constexpr size_t kJumpPeriod = 6;
+// It also keeps the best candidate that offers each other decision, up to this total.
+constexpr size_t kMaxBases = 10;
+// After this many candidates, every second proposal explores. Half of these jump out of the
+// neighborhood of the best ones, and the others take a neighbor by a higher confidence bound.
+constexpr size_t kFirstExploration = 16;
+constexpr double kOptimism = 1;
+constexpr double kExploringOptimism = 2.5;
+// A jump takes the most promising of these draws, because most draws repeat a known mistake.
+constexpr int kDrawsPerJump = 24;
 // A draw near the best candidate changes this many decisions on average.
 constexpr double kChangesPerDraw = 2;
 
@@ -48,18 +53,18 @@ TaskSearch::TaskSearch(Space space, Strategy strategy, SharedEffects& shared, De
       number_(shared.AddTask(heuristic)),
       heuristic_(std::move(heuristic)) {}
 
-std::optional<Proposal> TaskSearch::Try(fusion::Choices choices) {
+TaskSearch::Written TaskSearch::Write(fusion::Choices choices) const {
   Result<std::string> source = space_(choices);
-  return Record(choices, std::move(source));
+  return {choices.decisions(), std::move(source)};
 }
 
-std::optional<Proposal> TaskSearch::Record(const fusion::Choices& choices,
-                                           Result<std::string> source) {
-  explored_.Add(choices.decisions());
-  tried_.insert(ChangesOf(choices.decisions()));
-  if (!source || !attempts_.try_emplace(SourceId(*source), Attempt{choices.decisions()}).second)
+std::optional<Proposal> TaskSearch::Record(Written written) {
+  auto& [decisions, source] = written;
+  explored_.Add(decisions);
+  tried_.insert(ChangesOf(decisions));
+  if (!source || !attempts_.try_emplace(SourceId(*source), Attempt{decisions}).second)
     return std::nullopt;
-  return Proposal{*std::move(source), PathOf(choices.decisions())};
+  return Proposal{*std::move(source), PathOf(decisions)};
 }
 
 std::vector<const Decisions*> TaskSearch::Bases(const EffectModel& model) const {
@@ -68,34 +73,40 @@ std::vector<const Decisions*> TaskSearch::Bases(const EffectModel& model) const 
     if (const Attempt& attempt = attempts_.at(source); attempt.timing)
       ranked.emplace(model.Predict(FeaturesOf(attempt.decisions)).mean, &attempt.decisions);
   std::vector<const Decisions*> bases;
-  for (const auto& [mean, decisions] : ranked)
-    if (bases.size() < kBases) bases.push_back(decisions);
+  std::set<std::string_view> offered;
+  for (const auto& [mean, decisions] : ranked) {
+    const size_t known = offered.size();
+    for (const fusion::Decision& decision : *decisions) offered.insert(decision.name);
+    // A method that lost with its default schedule may win with another one.
+    if (bases.size() < (offered.size() > known ? kMaxBases : kBases)) bases.push_back(decisions);
+  }
   if (bases.empty()) bases.push_back(&heuristic_);
   return bases;
 }
 
-std::optional<Proposal> TaskSearch::TryInOrder(Ranking ranked, const EffectModel& model) {
+std::optional<Proposal> TaskSearch::TryInOrder(Ranking ranked, const EffectModel& model,
+                                               double optimism) {
   for (int attempts = 0; attempts < kMaxNeighbors && !ranked.empty();) {
     const auto next = ranked.extract(ranked.begin());
     if (tried_.contains(next.mapped())) continue;
     ++attempts;
-    fusion::Choices choices(next.mapped());
-    Result<std::string> source = space_(choices);
-    Changes taken = ChangesOf(choices.decisions());
+    Written written = Write(fusion::Choices(next.mapped()));
+    Changes taken = ChangesOf(written.decisions);
     // A change can remove other decisions, and with them the gains that the bound counted.
-    if (taken != next.mapped() && std::isfinite(next.key()) && !tried_.contains(taken)) {
-      ranked.emplace(UpperBound(model.Predict(FeaturesOf(choices.decisions()))), std::move(taken));
+    if (taken != next.mapped() && !tried_.contains(taken)) {
+      ranked.emplace(UpperBound(model.Predict(FeaturesOf(written.decisions)), optimism),
+                     std::move(taken));
       continue;
     }
     tried_.insert(next.mapped());
-    if (auto proposal = Record(choices, std::move(source))) return proposal;
+    if (auto proposal = Record(std::move(written))) return proposal;
   }
   return std::nullopt;
 }
 
-std::optional<Proposal> TaskSearch::Draw(const Changes& near, double stay, Random& random) {
+TaskSearch::Written TaskSearch::Draw(const Changes& near, double stay, Random& random) const {
   Path path;
-  return Try(fusion::Choices([&](const fusion::Decision& decision) {
+  return Write(fusion::Choices([&](const fusion::Decision& decision) {
     const std::vector<size_t> open = explored_.OpenValues(path, decision.values.size());
     const auto changed = near.find(decision.name);
     const auto kept = std::ranges::find_if(open, [&](size_t value) {
@@ -109,30 +120,45 @@ std::optional<Proposal> TaskSearch::Draw(const Changes& near, double stay, Rando
   }));
 }
 
+std::optional<Proposal> TaskSearch::DrawNew(const Changes& near, double stay, Random& random) {
+  for (int draws = 0; draws < kMaxDraws && !explored_.exhausted(); ++draws)
+    if (auto proposal = Record(Draw(near, stay, random))) return proposal;
+  return std::nullopt;
+}
+
+Ranking TaskSearch::RankJumps(const Changes& near, const EffectModel& model, Random& random) const {
+  Ranking ranked;
+  for (int draws = 0; draws < kDrawsPerJump && !explored_.exhausted(); ++draws) {
+    const Decisions decisions = Draw(near, 0.5, random).decisions;
+    ranked.emplace(UpperBound(model.Predict(FeaturesOf(decisions)), kOptimism),
+                   ChangesOf(decisions));
+  }
+  return ranked;
+}
+
+std::optional<Proposal> TaskSearch::Climb(Random& random) {
+  const EffectModel model(
+      samples_, [&](const Feature& feature) { return shared_->PriorFor(number_, feature); });
+  const std::vector<const Decisions*> bases = Bases(model);
+  std::vector<Changes> first = {{}};
+  if (!observed_.empty() && bases[0] == &heuristic_) first.push_back(PlainChanges(heuristic_));
+  for (const Changes& changes : first)
+    if (tried_.insert(changes).second)
+      if (auto proposal = Record(Write(fusion::Choices(changes)))) return proposal;
+  const Changes best = ChangesOf(*bases[0]);
+  const bool explore = attempts_.size() >= kFirstExploration && attempts_.size() % 2 == 0;
+  const bool jump = explore && attempts_.size() % 4 != 0;
+  const double optimism = explore && !jump ? kExploringOptimism : kOptimism;
+  Ranking ranked = jump ? RankJumps(best, model, random) : RankNeighbors(bases, model, optimism);
+  if (auto proposal = TryInOrder(std::move(ranked), model, optimism)) return proposal;
+  const auto count = static_cast<double>(bases[0]->size());
+  return DrawNew(best, count / (kChangesPerDraw + count), random);
+}
+
 std::optional<Proposal> TaskSearch::Propose(uint64_t seed) {
   if (explored_.exhausted()) return std::nullopt;
-  Changes best;
-  double stay = 0;
-  if (strategy_ == Strategy::kClimb) {
-    const EffectModel model(
-        samples_, [&](const Feature& feature) { return shared_->PriorFor(number_, feature); });
-    const std::vector<const Decisions*> bases = Bases(model);
-    best = ChangesOf(*bases[0]);
-    stay = 1 - kChangesPerDraw / (kChangesPerDraw + static_cast<double>(bases[0]->size()));
-    Ranking ranked = RankNeighbors(bases, model);
-    constexpr double kFirst = std::numeric_limits<double>::infinity();
-    ranked.emplace(kFirst, Changes());
-    const bool all_failed = !observed_.empty() && bases[0] == &heuristic_;
-    if (all_failed) ranked.emplace(kFirst, PlainChanges(heuristic_));
-    if (attempts_.size() > kFirstJump && attempts_.size() % kJumpPeriod == 0)
-      stay = 0.5;
-    else if (auto proposal = TryInOrder(std::move(ranked), model))
-      return proposal;
-  }
   Random random(seed);
-  for (int draws = 0; draws < kMaxDraws && !explored_.exhausted(); ++draws)
-    if (auto proposal = Draw(best, stay, random)) return proposal;
-  return std::nullopt;
+  return strategy_ == Strategy::kClimb ? Climb(random) : DrawNew({}, 0, random);
 }
 
 void TaskSearch::Restore(const Proposal& proposal) {
@@ -143,8 +169,8 @@ void TaskSearch::Restore(const Proposal& proposal) {
         const size_t value = next < path.size() ? static_cast<size_t>(path[next++]) : SIZE_MAX;
         return value < decision.values.size() ? value : decision.heuristic;
       });
-  if (fusion::Choices replay = along_path; space_(replay) == proposal.source)
-    Try(along_path);
+  if (Written replayed = Write(along_path); replayed.source == proposal.source)
+    Record(std::move(replayed));
   else  // Another release or device gave the path another meaning, so its result is of no use.
     attempts_[source].observed = true;
 }

@@ -59,18 +59,29 @@ class TaskSearch {
     std::optional<Timing> timing;
   };
 
+  struct Written {
+    Decisions decisions;
+    Result<std::string> source;
+  };
+
   TaskSearch(Space space, Strategy strategy, SharedEffects& shared, Decisions heuristic);
 
-  // Returns the proposal if the space accepts the choices and their source is new.
-  std::optional<Proposal> Try(fusion::Choices choices);
-  // Records choices that the space has been given, and returns the proposal as `Try` does.
-  std::optional<Proposal> Record(const fusion::Choices& choices, Result<std::string> source);
-  // Returns the decisions of the best correct candidates, or else the heuristic's.
+  [[nodiscard]] Written Write(fusion::Choices choices) const;
+  // Returns the proposal if the space accepted the decisions and their source is new.
+  std::optional<Proposal> Record(Written written);
+  // Returns the decisions of the correct candidates to climb from, the best first, or else
+  // the heuristic's.
   [[nodiscard]] std::vector<const Decisions*> Bases(const EffectModel& model) const;
   // Returns the new candidate with the highest bound.
-  std::optional<Proposal> TryInOrder(Ranking ranked, const EffectModel& model);
+  std::optional<Proposal> TryInOrder(Ranking ranked, const EffectModel& model, double optimism);
   // Draws an unexplored path. Each decision keeps its value in `near` with the probability `stay`.
-  std::optional<Proposal> Draw(const Changes& near, double stay, Random& random);
+  Written Draw(const Changes& near, double stay, Random& random) const;
+  // Draws until a source is new.
+  std::optional<Proposal> DrawNew(const Changes& near, double stay, Random& random);
+  // Returns candidates that differ from `near` in about half of their decisions.
+  Ranking RankJumps(const Changes& near, const EffectModel& model, Random& random) const;
+  // Proposes the heuristic, then its plain form if nothing is correct, then neighbors and jumps.
+  std::optional<Proposal> Climb(Random& random);
 
   Space space_;
   Strategy strategy_;
