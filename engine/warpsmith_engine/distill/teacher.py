@@ -106,7 +106,7 @@ class Teacher:
         write_suite(suite, tasks)
         folder.mkdir()
         command = [self.program, "generate", str(suite), f"--device={self.device}"]
-        command += [f"--out={folder}"] + [
+        command += [f"--out={folder}", "--choice=math.fast=no"] + [
             f"--choice={scope}{ordinal}.{choice}"
             for scope, choices in _SCALAR_SCHEDULE.items()
             for ordinal in range(_SCOPES_PER_KIND)

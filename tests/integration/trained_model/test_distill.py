@@ -52,6 +52,7 @@ def test_compact_kernels_are_correct_and_follow_the_reference(student):
     assert verdicts["running"]["outcome"] == "no_compact_form"
     assert "const float t3 = t2 + t1;\nout[row] = t3;\n" in verdicts["skip"]["source"]
     assert "const float t1 = temp0[row];\n" in verdicts["product"]["source"]
+    assert "erff(" in verdicts["skip"]["source"]
 
 
 def test_bad_input_is_refused_and_a_finished_model_is_kept(cluster, student):
