@@ -12,6 +12,7 @@
 
 #include "common/base/parse.h"
 #include "common/base/random.h"
+#include "common/runtime/files.h"
 #include "common/suite/resolve.h"
 #include "policy/fusion/generator.h"
 #include "policy/fusion/interpreter.h"
@@ -20,6 +21,8 @@
 #include "worker/cuda/nvrtc_compiler.h"
 #include "worker/host/cpu_facts.h"
 #include "worker/host/test_lane.h"
+#include "worker/host/tool_process.h"
+#include "worker/host/toolchain.h"
 
 namespace warpsmith::fusion {
 namespace {
@@ -132,6 +135,33 @@ TEST(GeneratedKernels, RandomGraphsCompileForGpus) {
     problem = ProblemOf(problem.graph, {{"a", 64}, {"b", 64}, {"c", 1024}});
     ExpectLaunchableOnAGpu(problem, SourceWith(problem, LikeAnH200(), RandomChoices(seed)),
                            seed % 2 == 0 ? "sm_80" : "sm_90a");
+  }
+}
+
+// Returns whether a candidate has an instruction that takes eight square roots at once.
+bool HasVectorSquareRoot(const std::string& source) {
+  const TempDirectory folder = TempDirectory::Make("warpsmith-disassembly-").value();
+  EXPECT_TRUE(WriteText(folder.path() / "candidate", MustCompile(source).binary));
+  return RunTool({"/bin/sh", "-c", "objdump -d candidate | grep -q 'vsqrtps.*ymm'"}, folder.path(),
+                 {})
+      .ok;
+}
+
+TEST(GeneratedKernels, DefaultReductionsOfFastFunctionsAreVectorizedOnTheHost) {
+  if (!HasVectorsOfV3()) GTEST_SKIP() << "this CPU lacks AVX2";
+  size_t axis = 0;
+  for (const char* name : {"exp", "expm1", "log", "log1p", "tanh", "erf", "sigmoid"}) {
+    Graph graph;
+    const NodeId x =
+        graph.Input("x", Dtype::kFloat32, {Index::Dimension("b"), Index::Dimension("c")});
+    const NodeId root = graph.Pointwise("sqrt", {graph.Pointwise(name, {x})});
+    graph.AddOutput("y", graph.Reduce("sum", root, {axis++ % 2}));
+    const TestProblem problem = ProblemOf(graph, {{"a", 1}, {"b", 64}, {"c", 128}});
+    const std::string source = SourceWith(problem, HostFacts(), Choices());
+    EXPECT_TRUE(HasVectorSquareRoot(source)) << source;
+    if (axis > 1) continue;
+    Choices with_libm(std::map<std::string, std::string>{{"math.fast", "no"}});
+    EXPECT_FALSE(HasVectorSquareRoot(SourceWith(problem, HostFacts(), with_libm)));
   }
 }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <algorithm>
+#include <cmath>
 #include <limits>
 #include <string>
 #include <utility>
@@ -138,6 +139,24 @@ __global__ void k(const float* x, float* y) {
   for (int part = 3; part < 7; ++part) y[64 * part + i] = tile[64 * part + i];
 })",
           64, y};
+}
+
+// The results are rounded to hundredths, at which all devices agree.
+inline PreludeKernel FastFunctions() {
+  PreludeValues x = PreludeInput();
+  x.resize(32);
+  PreludeValues y;
+  for (const float value : x)
+    for (const float result : {std::expm1(value), std::log1p(std::abs(value)), std::erf(value)})
+      y.push_back(std::rint(100 * result));
+  return {"fast functions", R"(
+__global__ void k(const float* x, float* y) {
+  const int i = thread_rank();
+  y[3 * i] = rintf(100 * fast_expm1(x[i]));
+  y[3 * i + 1] = rintf(100 * fast_log1p(fabsf(x[i])));
+  y[3 * i + 2] = rintf(100 * fast_erf(x[i]));
+})",
+          32, y};
 }
 
 inline PreludeKernel Limits() {
@@ -322,6 +341,7 @@ inline std::vector<PreludeKernel> PreludeKernels() {
   std::vector<PreludeKernel> all = {WarpReductions(),
                                     LoadsAndStores(),
                                     AsyncCopies(),
+                                    FastFunctions(),
                                     Limits(),
                                     BulkCopies(),
                                     Tf32Product(),
