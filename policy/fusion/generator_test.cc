@@ -165,6 +165,15 @@ TEST_F(GeneratorTest, LargeTensorsGetWideIndices) {
   EXPECT_THAT(Write().value().source, HasSubstr("int64_t a"));
 }
 
+TEST_F(GeneratorTest, EachDeviceGetsOnlyTheFastFormsThatHelpIt) {
+  const NodeId x = Input("x", {a_, c_});
+  const NodeId quotient = graph_.Pointwise("div", {graph_.Pointwise("log", {x}), x});
+  graph_.AddOutput("y", graph_.Cast(quotient, Dtype::kBFloat16));
+  EXPECT_THAT(Write().value().source, HasSubstr("__fdividef(logf("));
+  gpu_.kind = DeviceKind::kHost;
+  EXPECT_THAT(Write().value().source, HasSubstr("__logf(x_value) / x_value"));
+}
+
 TEST_F(GeneratorTest, RefusesALargeTopK) {
   graph_.AddOutput("y", graph_.TopK(Input("x", {a_, c_}), 1, 100, true));
   EXPECT_THAT(Write().error().message, HasSubstr("topk"));

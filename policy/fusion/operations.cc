@@ -18,8 +18,8 @@ constexpr Operation Predicate(std::string_view name, int arity, std::string_view
   return {name, arity, text, text, true, 1, ""};
 }
 constexpr Operation Function(std::string_view name, int arity, std::string_view text, int cost,
-                             std::string_view fast = "") {
-  return {name, arity, text, "", false, cost, fast};
+                             std::string_view fast = "", std::optional<DeviceKind> only_on = {}) {
+  return {name, arity, text, "", false, cost, fast, only_on};
 }
 
 // Maximum and minimum propagate NaN, as PyTorch's do.
@@ -30,7 +30,8 @@ constexpr std::array kOperations = {
     Arithmetic("mul", 2, "{0} * {1}"),
     Arithmetic("neg", 1, "-{0}"),
     Arithmetic("where", 3, "{0} ? {1} : {2}"),
-    Operation{"div", 2, "{0} / {1}", "{0} / {1}", false, 8, "__fdividef({0}, {1})"},
+    Operation{"div", 2, "{0} / {1}", "{0} / {1}", false, 8, "__fdividef({0}, {1})",
+              DeviceKind::kCuda},
     Operation{"fmod", 2, "fmod$({0}, {1})", "{0} % {1}", false, 20, ""},
     Operation{"abs", 1, "fabs$({0})", "{0} < 0 ? -{0} : {0}", false, 1, ""},
     Operation{"max", 2, "{0} > {1} || {0} != {0} ? {0} : {1}", "{0} > {1} ? {0} : {1}", false, 1,
@@ -58,14 +59,14 @@ constexpr std::array kOperations = {
     Function("sqrt", 1, "sqrt$({0})", 8),
     Function("rsqrt", 1, "rsqrt$({0})", 4),
     Function("exp", 1, "exp$({0})", 10, "fast_exp({0})"),
-    Function("expm1", 1, "expm1$({0})", 20, "fast_expm1({0})"),
-    Function("log", 1, "log$({0})", 20, "__logf({0})"),
-    Function("log1p", 1, "log1p$({0})", 20, "fast_log1p({0})"),
+    Function("expm1", 1, "expm1$({0})", 20, "fast_expm1({0})", DeviceKind::kHost),
+    Function("log", 1, "log$({0})", 20, "__logf({0})", DeviceKind::kHost),
+    Function("log1p", 1, "log1p$({0})", 20, "fast_log1p({0})", DeviceKind::kHost),
     Function("pow", 2, "pow$({0}, {1})", 50),
     Function("tanh", 1, "tanh$({0})", 20, "fast_tanh({0})"),
     Function("sigmoid", 1, "1.0$ / (1.0$ + exp$(-{0}))", 20,
              "__fdividef(1.0f, 1.0f + fast_exp(-{0}))"),
-    Function("erf", 1, "erf$({0})", 20, "fast_erf({0})"),
+    Function("erf", 1, "erf$({0})", 20, "fast_erf({0})", DeviceKind::kHost),
     Function("sin", 1, "sin$({0})", 30),
     Function("cos", 1, "cos$({0})", 30),
     Function("exp2", 1, "exp2$({0})", 8),

@@ -1,6 +1,7 @@
 // The element-wise functions of a graph, with their CUDA text. Pure.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -15,13 +16,13 @@ struct Operation {
   // nothing for float64. An empty text means that the operation lacks such operands.
   std::string_view real;
   std::string_view integer;
-  bool predicate = false;  // The result is a bool.
-  int cost = 1;            // Roughly the number of instructions.
-  std::string_view fast;   // A faster and less exact float32 form, if there is one.
+  bool predicate = false;                  // The result is a bool.
+  int cost = 1;                            // Roughly the number of instructions.
+  std::string_view fast;                   // A faster and less exact float32 form, if there is one.
+  std::optional<DeviceKind> fast_only_on;  // It is set if other devices gain nothing by that form.
 
-  // The host device's approximate division is no faster than its exact one.
   [[nodiscard]] bool HasFastForm(DeviceKind device) const {
-    return !fast.empty() && (name != "div" || device != DeviceKind::kHost);
+    return !fast.empty() && fast_only_on.value_or(device) == device;
   }
 };
 

@@ -24,7 +24,7 @@ std::vector<float> Arguments() {
                            88.8F, Limits::max(), Limits::infinity()})
     values.insert(values.end(), {size, -size});
   Random random(1);
-  for (const double range : {1.5, 6.0, 100.0})
+  for (const double range : {1.5, 6.0, 110.0})
     for (int i = 0; i < 40000; ++i)
       values.insert(values.end(), {std::bit_cast<float>(static_cast<uint32_t>(random.Fork())),
                                    static_cast<float>(range * (2 * random.Uniform() - 1))});
@@ -62,12 +62,8 @@ testing::AssertionResult IsClose(float got, double exact) {
 
 TEST(FastFunctions, HaveSmallRelativeErrorsAndTheSameBitsInVectors) {
   const std::pair<const char*, double (*)(double)> functions[] = {
-      {"fast_exp", [](double x) { return x < -87.3F ? 0 : std::exp(x); }},
-      {"fast_expm1", std::expm1},
-      {"fast_tanh", std::tanh},
-      {"__logf", std::log},
-      {"fast_log1p", std::log1p},
-      {"fast_erf", std::erf}};
+      {"fast_exp", std::exp}, {"fast_expm1", std::expm1}, {"fast_tanh", std::tanh},
+      {"__logf", std::log},   {"fast_log1p", std::log1p}, {"fast_erf", std::erf}};
   const std::vector<float> x = Arguments();
   for (const auto& [name, exact] : functions) {
     const std::vector<float> scalars = Results(name, x, 1);

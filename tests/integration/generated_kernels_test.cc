@@ -149,20 +149,20 @@ bool HasVectorSquareRoot(const std::string& source) {
 
 TEST(GeneratedKernels, DefaultReductionsOfFastFunctionsAreVectorizedOnTheHost) {
   if (!HasVectorsOfV3()) GTEST_SKIP() << "this CPU lacks AVX2";
-  size_t axis = 0;
-  for (const char* name : {"exp", "expm1", "log", "log1p", "tanh", "erf", "sigmoid"}) {
+  const auto source_of = [](const std::string& function, size_t axis, Choices choices) {
     Graph graph;
     const NodeId x =
         graph.Input("x", Dtype::kFloat32, {Index::Dimension("b"), Index::Dimension("c")});
-    const NodeId root = graph.Pointwise("sqrt", {graph.Pointwise(name, {x})});
-    graph.AddOutput("y", graph.Reduce("sum", root, {axis++ % 2}));
-    const TestProblem problem = ProblemOf(graph, {{"a", 1}, {"b", 64}, {"c", 128}});
-    const std::string source = SourceWith(problem, HostFacts(), Choices());
-    EXPECT_TRUE(HasVectorSquareRoot(source)) << source;
-    if (axis > 1) continue;
-    Choices with_libm(std::map<std::string, std::string>{{"math.fast", "no"}});
-    EXPECT_FALSE(HasVectorSquareRoot(SourceWith(problem, HostFacts(), with_libm)));
-  }
+    const NodeId root = graph.Pointwise("sqrt", {graph.Pointwise(function, {x})});
+    graph.AddOutput("y", graph.Reduce("sum", root, {axis}));
+    return SourceWith(ProblemOf(graph, {{"a", 1}, {"b", 64}, {"c", 128}}), HostFacts(),
+                      std::move(choices));
+  };
+  size_t count = 0;
+  for (const char* function : {"exp", "expm1", "log", "log1p", "tanh", "erf", "sigmoid"})
+    EXPECT_TRUE(HasVectorSquareRoot(source_of(function, count++ % 2, Choices()))) << function;
+  const Choices with_libm(std::map<std::string, std::string>{{"math.fast", "no"}});
+  EXPECT_FALSE(HasVectorSquareRoot(source_of("exp", 0, with_libm)));
 }
 
 // The host device has no tensor cores. This function computes the same product from the fragments

@@ -94,8 +94,8 @@ EffectModel::EffectModel(std::span<const Sample> samples, Prior prior) : prior_(
 EffectModel::Point EffectModel::Prepare(const Features& features) const {
   Point point{.features = features};
   for (const Feature& feature : features) {
-    const auto [known, range] = prior_ ? prior_(feature) : Belief();
-    const double deviation = range * std::sqrt(feature.share);
+    const auto [known, whole] = prior_ ? prior_(feature) : Belief();
+    const double deviation = whole * std::sqrt(feature.share);
     const double unknown = kShrinkage / (known.weight + kShrinkage);
     point.mean +=
         feature.sign * known.effect / (known.weight + kShrinkage) - kStepPenalty * deviation;

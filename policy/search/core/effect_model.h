@@ -43,11 +43,11 @@ struct Evidence {
 };
 
 // The standard deviation of a whole decision's effect on the log speed-up, before any result.
-inline constexpr double kInitialRange = 0.3;
+inline constexpr double kInitialDeviation = 0.3;
 
 struct Belief {
   Evidence evidence;
-  double range = kInitialRange;
+  double deviation = kInitialDeviation;
 };
 
 struct Prediction {
@@ -59,7 +59,7 @@ class EffectModel {
  public:
   using Prior = std::function<Belief(const Feature&)>;
 
-  // `prior` returns what is known without the samples. It may be null.
+  // `prior` returns what the run's tasks have shown. It may be null.
   EffectModel(std::span<const Sample> samples, Prior prior);
 
   [[nodiscard]] Prediction Predict(const Features& features) const;

@@ -178,7 +178,7 @@ TEST_F(RunSearchTest, TunesAMethodThatLostWithItsDefaultSchedule) {
   EXPECT_THAT(methods, HasSubstr("T"));
 }
 
-TEST(SharedEffectsTest, AParameterWithoutEffectsGetsANarrowerRangeInOtherTasks) {
+TEST(SharedEffectsTest, AParameterWithoutEffectsGetsASmallerDeviationInOtherTasks) {
   const auto decisions = [](int64_t threads, int64_t vector) {
     fusion::Choices choices(Changes{{"rows0.threads", std::to_string(threads)},
                                     {"rows0.vector", std::to_string(vector)}});
@@ -194,8 +194,9 @@ TEST(SharedEffectsTest, AParameterWithoutEffectsGetsANarrowerRangeInOtherTasks) 
     for (int vector = 0; vector < 4; ++vector)
       samples.push_back({FeaturesOf(decisions(threads, vector)), 0.3 * vector, 0.04});
   effects.Publish(measured, samples);
-  EXPECT_LT(effects.PriorFor(other, FeaturesOf(decisions(1, 0))[0]).range, 0.6 * kInitialRange);
-  EXPECT_GT(effects.PriorFor(other, FeaturesOf(decisions(0, 1))[0]).range, kInitialRange);
+  EXPECT_LT(effects.PriorFor(other, FeaturesOf(decisions(1, 0))[0]).deviation,
+            0.6 * kInitialDeviation);
+  EXPECT_GT(effects.PriorFor(other, FeaturesOf(decisions(0, 1))[0]).deviation, kInitialDeviation);
 }
 
 TEST_F(RunSearchTest, BeatsRandomDrawsAndTheHeuristicUnderNoise) {

@@ -10,8 +10,8 @@ namespace {
 
 constexpr double kDissimilarWeight = 0.25;
 // The bounds keep a few results from closing a parameter, or from making it the only one tried.
-constexpr double kLeastRange = 0.05;
-constexpr double kMostRange = 0.45;
+constexpr double kLeastDeviation = 0.05;
+constexpr double kMostDeviation = 0.45;
 
 void Accumulate(Evidence& total, const Evidence& part, double factor) {
   total.effect += factor * part.effect;
@@ -41,18 +41,20 @@ void SharedEffects::Count(const Contributor& task, double sign) {
     Accumulate(squares_[parameter], evidence, sign);
 }
 
-// This is MacKay's update for automatic relevance determination. The initial range has weight 1.
-double SharedEffects::RangeOf(const Feature& feature) const {
+// This is MacKay's update for automatic relevance determination. The initial deviation has
+// weight 1.
+double SharedEffects::DeviationOf(const Feature& feature) const {
   const Evidence squares = Lookup(squares_, feature.parameter);
-  const double variance = (squares.effect + kInitialRange * kInitialRange) / (squares.weight + 1);
-  return std::clamp(std::sqrt(variance), kLeastRange, kMostRange);
+  const double variance =
+      (squares.effect + kInitialDeviation * kInitialDeviation) / (squares.weight + 1);
+  return std::clamp(std::sqrt(variance), kLeastDeviation, kMostDeviation);
 }
 
 void SharedEffects::Publish(size_t task, std::span<const Sample> samples) {
   Contributor& contributor = tasks_.at(task);
   // The fit has no prior means, so that other tasks' evidence does not return to them as new.
-  const EffectModel model(samples,
-                          [&](const Feature& one) { return Belief{.range = RangeOf(one)}; });
+  const EffectModel model(
+      samples, [&](const Feature& one) { return Belief{.deviation = DeviationOf(one)}; });
   Tables own;
   for (const Sample& sample : samples) {
     for (const Feature& feature : sample.features) {
@@ -76,7 +78,7 @@ Belief SharedEffects::PriorFor(size_t task, const Feature& feature) const {
   Accumulate(general, Lookup(contributor.own.by_kind, feature.kind), -1);
   // The cap keeps many dissimilar tasks from outweighing one similar task.
   Accumulate(prior, general, std::min(kDissimilarWeight, 1 / std::max(general.weight, 1.0)));
-  return {prior, RangeOf(feature)};
+  return {prior, DeviationOf(feature)};
 }
 
 }  // namespace warpsmith::search

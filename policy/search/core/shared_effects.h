@@ -21,7 +21,7 @@ class SharedEffects {
   size_t AddTask(std::span<const fusion::Decision> decisions);
   // Replaces the task's contribution.
   void Publish(size_t task, std::span<const Sample> samples);
-  // Returns the evidence of the other tasks, and the range that all tasks have shown.
+  // Returns the evidence of the other tasks, and the deviation that all tasks have shown.
   [[nodiscard]] Belief PriorFor(size_t task, const Feature& feature) const;
 
  private:
@@ -36,7 +36,7 @@ class SharedEffects {
   };
 
   void Count(const Contributor& task, double sign);
-  [[nodiscard]] double RangeOf(const Feature& feature) const;
+  [[nodiscard]] double DeviationOf(const Feature& feature) const;
 
   std::vector<Contributor> tasks_;
   std::map<uint64_t, Table> by_structure_;

@@ -16,7 +16,7 @@ constexpr int kMaxDraws = 256;
 constexpr size_t kMaxSamples = 256;
 // The climb keeps several bases, because noise makes their order uncertain.
 constexpr size_t kBases = 3;
-// It also keeps the best candidate that offers each other decision, up to this total.
+// Up to this total, it adds candidates that offer a decision which all better ones lack.
 constexpr size_t kMaxBases = 10;
 // After this many candidates, every second proposal explores. Half of these jump out of the
 // neighborhood of the best ones, and the others take a neighbor by a higher confidence bound.

@@ -10,10 +10,10 @@ struct warpsmith_exp_parts {
   float expm1_of_r;
 };
 
-// The polynomial is that of Cephes' expf (Moshier, 1992).
-__forceinline__ warpsmith_exp_parts warpsmith_split_exp(float x, float lowest) {
+// x is at least -104. The polynomial is that of Cephes' expf (Moshier, 1992).
+__forceinline__ warpsmith_exp_parts warpsmith_split_exp(float x) {
   const float highest = 89.0f;  // Its exp overflows.
-  const float bounded = x < lowest ? lowest : x > highest ? highest : x;
+  const float bounded = x > highest ? highest : x;
   // Adding 1.5 * 2^23 rounds to an integer, and leaves that integer in the low bits.
   const float shifter = 12582912.0f;
   const float shifted = bounded * 1.44269504088896341f + shifter;
@@ -32,19 +32,19 @@ __forceinline__ float warpsmith_power_of_two(int exponent) {
   return __builtin_bit_cast(float, static_cast<unsigned int>(exponent + 127) << 23);
 }
 
-// Results below 1.2e-38 are zero.
 __forceinline__ float __expf(float x) {
-  const float lowest = -87.3f;
-  const warpsmith_exp_parts parts = warpsmith_split_exp(x, lowest);
-  // The scale has two factors, because 2^128 is not a float.
+  // A product that underflows is slow on some CPUs, and masked logits would all cause one.
+  const bool underflows = x < -104.0f;
+  const warpsmith_exp_parts parts = warpsmith_split_exp(underflows ? 0.0f : x);
+  // The scale has two factors, because 2^128 and 2^-127 are not normal floats.
   const int half = parts.exponent >> 1;
   const float result = (parts.expm1_of_r + 1.0f) * warpsmith_power_of_two(half) *
                        warpsmith_power_of_two(parts.exponent - half);
-  return x < lowest ? 0.0f : result;
+  return underflows ? 0.0f : result;
 }
 
 __forceinline__ float warpsmith_expm1(float x) {
-  const warpsmith_exp_parts parts = warpsmith_split_exp(x, -18.0f);
+  const warpsmith_exp_parts parts = warpsmith_split_exp(x < -18.0f ? -18.0f : x);
   const float half_scale = warpsmith_power_of_two(parts.exponent - 1);
   const float result = 2.0f * (half_scale * parts.expm1_of_r + (half_scale - 0.5f));
   return __builtin_fabsf(x) < 0x1p-25f ? x : result;
