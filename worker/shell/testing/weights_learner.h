@@ -44,6 +44,8 @@ struct Learner {
       auto envelope = router->Receive(std::chrono::milliseconds(20));
       if (!envelope) continue;
       auto request = std::get<ChunkRequest>(*Decode<WeightsRequest>(envelope->bytes));
+      // A retransmitted request for an earlier, larger version can arrive after the weights change.
+      if (request.offset > weights.size()) continue;
       ++served;
       peer = envelope->peer;
       Chunk chunk{.run = request.run,
