@@ -76,11 +76,19 @@ def _recipe(size: Size, device: str) -> dict[str, Any]:
     }
 
 
+def _control(size: Size, device: str) -> dict[str, Any]:
+    """Returns single-turn RL with shuffled rewards, on the whole budget of the recipe."""
+    spec = _recipe(size, device)
+    evaluations = sum(stage["budget"]["evaluations"] for stage in spec.pop("stages"))
+    spec["algorithm"]["advantage"] = "shuffled"
+    return {**spec, "run": "shuffled", "budget": {"evaluations": evaluations}}
+
+
 class Benchmark:
     def __init__(self, program: Path, folder: Path, size: Size, device: str) -> None:
         self._program, self._folder, self._size, self._device = program, folder, size, device
 
-    def run(self) -> dict[str, Any]:
+    def run(self, control: bool) -> dict[str, Any]:
         method = {"device": self._device, **dataclasses.asdict(self._size)}
         if self._once("method", lambda: method) != method:
             raise InputError(f"{self._folder} holds a benchmark with other options")
@@ -91,13 +99,17 @@ class Benchmark:
             before = self._sample(cluster, "supervised", 0, sets)
             last, recipe = self._run_recipe(cluster)
             after = self._sample(cluster, "recipe", last, sets) if last else {}
+            shuffled = self._run_control(cluster, sets) if control else {}
+        models = {"supervised": before, "recipe": after, "shuffled": shuffled}
         for name, figures in sets.items():
-            for model, points in (("supervised", before), ("recipe", after)):
+            for model, points in models.items():
                 if name in points:
                     outcomes = collections.Counter(point["outcome"] for point in points[name])
                     figures[model] = {**correctness({0: points[name]}), "outcomes": outcomes}
             if name in after:
                 figures["recipe_gain"] = compare({0: after[name]}, {0: before[name]})
+            if name in after and name in shuffled:
+                figures["gain_over_shuffled"] = compare({0: after[name]}, {0: shuffled[name]})
         return {"method": method, "student": student, "recipe": recipe, **sets}
 
     def _once(self, name: str, compute: Callable[[], Any]) -> Any:
@@ -153,6 +165,13 @@ class Benchmark:
             outcomes = (point["outcome"] for point in cluster.history(run)["evaluations"])
             stages[status["name"].partition("/")[2]] = collections.Counter(outcomes)
         return runs[-1], {"stages": stages, "problem": None}
+
+    def _run_control(self, cluster: Cluster, sets: dict[str, Any]) -> dict[str, Any]:
+        """Trains the control, and returns its samples by test set."""
+        [run] = self._once("control", lambda: cluster.submit(_control(self._size, self._device)))
+        for _ in cluster.poll(run, until={"complete"}):
+            pass
+        return self._sample(cluster, "shuffled", run, sets)
 
     def _sample(
         self, cluster: Cluster, model: str, start_run: int, sets: dict[str, Any]
