@@ -94,16 +94,20 @@ set_tests_properties(benchmark.learning_statistics PROPERTIES
   LABELS benchmark ENVIRONMENT "PYTHONPATH=${PROJECT_SOURCE_DIR}/python/src;PYTHONDONTWRITEBYTECODE=1")
 if(WARPSMITH_TORCH)
   # The manual runs these scripts directly, so each must find the project's Python environment itself.
-  foreach(name decode http learning optimize scaling search solutions synthesize tasks)
+  foreach(name decode http learning optimize scaling search solutions synthesize tasks training)
     add_test(NAME benchmark.starts.${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${name}/run --help)
     set_tests_properties(benchmark.starts.${name} PROPERTIES
       LABELS benchmark ENVIRONMENT "WARPSMITH_VENV=${WARPSMITH_VENV};PYTHONDONTWRITEBYTECODE=1")
   endforeach()
+  add_test(NAME benchmark.training
+           COMMAND ${WARPSMITH_VENV}/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/training/run --tokens 64 --device cpu
+                   --bin $<TARGET_FILE_DIR:warpsmith-loss>)
+  set_tests_properties(benchmark.training PROPERTIES LABELS benchmark TIMEOUT 300)
   add_test(NAME benchmark.learning
            COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/learning/run --quick
                    --bin $<TARGET_FILE_DIR:warpsmith>)
   add_test(NAME benchmark.synthesized_learning
-           COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/learning/synthesized --quick
+           COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/learning/synthesized --quick --control
                    --bin $<TARGET_FILE_DIR:warpsmith>)
   set_tests_properties(benchmark.learning benchmark.synthesized_learning PROPERTIES LABELS full TIMEOUT 3600 RUN_SERIAL TRUE)
 endif()
