@@ -61,6 +61,13 @@ def figure(what, value, unit="", least=None, most=None):
             "good": good}
 
 
+def held(figures, complete=True):
+    """How a part ended whose figures have goals."""
+    said = [f"{one['what']}: " + ("not measured" if one["is"] is None else f"{one['is']:g} {one['unit']}".rstrip()) +
+            ("" if one["good"] else f", MISSED {one['goal']}") for one in figures]
+    return complete and all(one["good"] for one in figures), "; ".join(said + ["not complete"][complete:]), figures
+
+
 def told(figures, complete, device):
     """The last line of such a program, which tests/gpu/run takes into its summary; and the exit status."""
     good = complete and all(one["good"] for one in figures)

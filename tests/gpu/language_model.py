@@ -1,0 +1,77 @@
+"""The parts of tests/gpu/run that measure the language model.
+
+Each report is kept in the output folder, so a later call runs only the missing ones. On the host
+device, the parts use small models, which only shows that they work.
+"""
+
+import json
+import sys
+from typing import Any
+
+from judging import ROOT, figure, held
+
+
+def _report(bench: Any, name: str, benchmark: str, *arguments: object) -> Any:
+    """Returns a benchmark's JSON report, or None if it failed or ran out of time."""
+    kept = bench.args.out / f"{name}.json"
+    if not kept.exists() and bench.seconds_left() > 10:
+        command = (sys.executable, ROOT / "benchmarks" / benchmark, "--json", *arguments)
+        status, output = bench.run(*command, at_most=bench.seconds_left())
+        if status is not None and output:
+            kept.write_text(output)
+    return json.loads(kept.read_text()) if kept.exists() else None
+
+
+def _device(bench: Any) -> str:
+    return "--device=cuda" if bench.args.device == "cuda" else "--device=cpu"
+
+
+def decode(bench: Any) -> tuple:
+    figures = []
+    for size in ("135m", "1b") if bench.args.device == "cuda" else ("tiny",):
+        arguments = (_device(bench), f"--size={size}", "--batch=256", "--tokens=128")
+        if not (report := _report(bench, f"decode-{size}", "decode/run", *arguments)):
+            return held(figures, complete=False)
+        [result] = report["results"]
+        ours, peer = (result[name]["tokens_per_s"] for name in ("scheduler", "generate"))
+        figures += [
+            figure(f"{size}: decode rate", ours, "tokens/s"),
+            figure(f"{size}: rate over generate's", ours / peer, least=5),
+        ]
+    return held(figures)
+
+
+def lora(bench: Any) -> tuple:
+    figures = []
+    for size, tokens in (
+        (("0.5b", 4096), ("7b", 4096)) if bench.args.device == "cuda" else (("tiny", 64),)
+    ):
+        arguments = (_device(bench), f"--size={size}", f"--tokens={tokens}", f"--bin={ROOT}/bin")
+        if not (report := _report(bench, f"lora-{size}", "training/run", *arguments)):
+            return held(figures, complete=False)
+        ours = report["results"].pop("engine")
+        peer = max(report["results"].values(), key=lambda row: row["tokens_per_s"])
+        speed = ours["tokens_per_s"] / peer["tokens_per_s"]
+        figures += [
+            figure(f"{size}: training rate", ours["tokens_per_s"], "tokens/s"),
+            figure(f"{size}: rate over the faster plain loop's", speed, least=1),
+        ]
+        if ours["peak_gib"]:
+            memory = ours["peak_gib"] / peer["peak_gib"]
+            figures.append(figure(f"{size}: memory over that loop's", memory, most=1))
+    return held(figures)
+
+
+def recipe(bench: Any) -> tuple:
+    """Each gain is the lower end of its 95 % interval on the tasks with unseen graphs."""
+    arguments = [f"--device={bench.args.device}", f"--out={bench.args.out}/recipe", f"--bin={ROOT}"]
+    arguments += ["--control"] if bench.args.device == "cuda" else ["--control", "--quick"]
+    if not (report := _report(bench, "recipe", "learning/synthesized", *arguments)):
+        return held([], complete=False)
+    figures = []
+    for name, key in (("supervised", "recipe_gain"), ("shuffled", "gain_over_shuffled")):
+        gain = report["test"].get(key, {})
+        for measure, least in (("correct", 0), ("speed", 1)):
+            low = gain.get(f"{measure}_low")
+            figures.append(figure(f"{measure}: gain over the {name} model", low, least=least))
+    return held(figures)
