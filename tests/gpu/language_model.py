@@ -28,8 +28,9 @@ def _device(bench: Any) -> str:
 
 def decode(bench: Any) -> tuple:
     figures = []
-    for size in ("135m", "1b") if bench.args.device == "cuda" else ("tiny",):
-        arguments = (_device(bench), f"--size={size}", "--batch=256", "--tokens=128")
+    sizes, batch = (("135m", "1b"), 256) if bench.args.device == "cuda" else (("tiny",), 4)
+    for size in sizes:
+        arguments = (_device(bench), f"--size={size}", f"--batch={batch}", "--tokens=128")
         if not (report := _report(bench, f"decode-{size}", "decode/run", *arguments)):
             return held(figures, complete=False)
         [result] = report["results"]
