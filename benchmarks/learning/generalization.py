@@ -99,7 +99,8 @@ class Benchmark:
             before = self._sample(cluster, "supervised", 0, sets)
             last, recipe = self._run_recipe(cluster)
             after = self._sample(cluster, "recipe", last, sets) if last else {}
-            shuffled = self._run_control(cluster, sets) if control else {}
+            run, problem = self._run_control(cluster) if control else (0, None)
+            shuffled = self._sample(cluster, "shuffled", run, sets) if run else {}
         models = {"supervised": before, "recipe": after, "shuffled": shuffled}
         for name, figures in sets.items():
             for model, points in models.items():
@@ -110,7 +111,8 @@ class Benchmark:
                 figures["recipe_gain"] = compare({0: after[name]}, {0: before[name]})
             if name in after and name in shuffled:
                 figures["gain_over_shuffled"] = compare({0: after[name]}, {0: shuffled[name]})
-        return {"method": method, "student": student, "recipe": recipe, **sets}
+        training = {"student": student, "recipe": recipe, "control": {"problem": problem}}
+        return {"method": method, **training, **sets}
 
     def _once(self, name: str, compute: Callable[[], Any]) -> Any:
         path = self._folder / "steps" / f"{name}.json"
@@ -166,12 +168,11 @@ class Benchmark:
             stages[status["name"].partition("/")[2]] = collections.Counter(outcomes)
         return runs[-1], {"stages": stages, "problem": None}
 
-    def _run_control(self, cluster: Cluster, sets: dict[str, Any]) -> dict[str, Any]:
-        """Trains the control, and returns its samples by test set."""
+    def _run_control(self, cluster: Cluster) -> tuple[int, str | None]:
+        """Returns the control's run, or 0 and the reason why it failed."""
         [run] = self._once("control", lambda: cluster.submit(_control(self._size, self._device)))
-        for _ in cluster.poll(run, until={"complete"}):
-            pass
-        return self._sample(cluster, "shuffled", run, sets)
+        *_, status = cluster.poll(run, until={"complete", "failed"})
+        return (0, status["problem"]) if status["state"] == "failed" else (run, None)
 
     def _sample(
         self, cluster: Cluster, model: str, start_run: int, sets: dict[str, Any]
