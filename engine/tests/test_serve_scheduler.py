@@ -45,8 +45,9 @@ def save_adapter(model: PreTrainedModel, folder: Path, **settings: Any) -> PeftM
 
 
 def teacher_forced(model: torch.nn.Module, sequence: Sequence) -> list[float]:
+    ids = torch.tensor([sequence.prompt + sequence.token_ids], device=model.device)
     with torch.no_grad():
-        logits = model(input_ids=torch.tensor([sequence.prompt + sequence.token_ids])).logits
+        logits = model(input_ids=ids).logits.cpu()
     logprobs = logits[0, len(sequence.prompt) - 1 : -1].float().log_softmax(-1)
     return logprobs.gather(1, torch.tensor(sequence.token_ids)[:, None])[:, 0].tolist()
 

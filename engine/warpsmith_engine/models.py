@@ -5,10 +5,12 @@ never run.
 """
 
 import re
+from contextlib import AbstractContextManager
 from pathlib import Path
 
 import torch
 from safetensors import SafetensorError
+from torch.nn.attention import SDPBackend, sdpa_kernel
 from transformers import (
     AutoConfig,
     AutoModelForCausalLM,
@@ -41,6 +43,13 @@ def pick_device(name: str) -> torch.device:
             "devices; use cpu, or check the driver and CUDA_VISIBLE_DEVICES"
         )
     return torch.device("cuda", index)
+
+
+def attention_for_varying_lengths() -> AbstractContextManager[None]:
+    """Excludes cuDNN's attention, which compiles a plan for each new sequence length."""
+    backends = [SDPBackend.FLASH_ATTENTION, SDPBackend.EFFICIENT_ATTENTION, SDPBackend.MATH]
+    context: AbstractContextManager[None] = sdpa_kernel(backends)
+    return context
 
 
 def load_tokenizer(base: str) -> PreTrainedTokenizerBase:

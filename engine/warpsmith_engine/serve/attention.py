@@ -5,6 +5,7 @@ the whole prompts of the joining ones. Only attention mixes tokens, so the rest 
 model runs unchanged, and no linear layer computes on padding.
 """
 
+from itertools import accumulate
 from typing import Any
 
 import torch
@@ -12,86 +13,78 @@ from torch import Tensor
 from torch.nn.functional import scaled_dot_product_attention
 from transformers import AttentionInterface
 
+from warpsmith_engine.serve.kv_cache import KvCache, next_power_of_two
+
 IMPLEMENTATION = "warpsmith_packed"
 
-_MIN_ROWS = 4
-_LENGTH_STEP = 128
+_PADDING_DEVICES = ("cuda",)
 
 
-class KvCache:
-    """Keys and values of shape [row, head, position, channel] per layer, which grow on demand.
+class _PromptGroup:
+    """Prompts that share one attention call. Causal attention ignores padding on the right."""
 
-    Positions past a sequence's end must hold finite values, because masking does not remove NaN.
-    """
+    def __init__(self, spans: list[range], device: torch.device) -> None:
+        width = max(map(len, spans))
+        starts, ends = torch.tensor([(span.start, span.stop) for span in spans]).T.unsqueeze(2)
+        grid = starts + torch.arange(width)
+        real = (grid < ends).flatten().nonzero()[:, 0]
+        # The padding repeats the prompt's own last token, so no NaN crosses between prompts.
+        self._padded = torch.minimum(grid, ends - 1).to(device)
+        self._real = real.to(device)
+        self.tokens = grid.flatten()[real].to(device)
 
-    def __init__(self) -> None:
-        self._layers: list[tuple[Tensor, Tensor]] = []
-        self._rows = 0
-        self._length = 0
+    def attend(self, inputs: list[Tensor], window: int | None, scale: float | None) -> Tensor:
+        """Maps queries, keys and values [token, head, channel] to the output at `tokens`."""
+        query, key, value = (each[self._padded].transpose(1, 2) for each in inputs)
+        length, mask = query.shape[2], None
+        if window is not None and window < length:
+            mask = query.new_ones(length, length, dtype=torch.bool).tril_().triu_(1 - window)
+        output = scaled_dot_product_attention(
+            query, key, value, attn_mask=mask, is_causal=mask is None, scale=scale, enable_gqa=True
+        )
+        return output.transpose(1, 2).flatten(0, 1)[self._real]
 
-    def reserve(self, rows: int, length: int) -> None:
-        """Makes room for `rows` sequences of `length` tokens."""
-        if rows <= self._rows and length <= self._length:
-            return
-        self._rows = max(self._rows, _MIN_ROWS, 1 << (rows - 1).bit_length())
-        if length > self._length:
-            wanted = max(length, self._length * 5 // 4)
-            self._length = -(-wanted // _LENGTH_STEP) * _LENGTH_STEP
-        for index, (keys, values) in enumerate(self._layers):
-            self._layers[index] = (self._grown(keys), self._grown(values))
 
-    def layer(self, index: int, key: Tensor, value: Tensor) -> tuple[Tensor, Tensor]:
-        """Returns a layer's keys and values. The first call takes their shapes from its input."""
-        if index == len(self._layers):
-            self._layers.append((self._allocate(key), self._allocate(value)))
-        return self._layers[index]
-
-    def move(self, source: int, target: int, length: int) -> None:
-        """Copies the first `length` positions of row `source` to row `target`."""
-        for layer in self._layers:
-            for tensor in layer:
-                tensor[target, :, :length] = tensor[source, :, :length]
-
-    def erase(self, row: int) -> None:
-        """Zeroes a row."""
-        for layer in self._layers:
-            for tensor in layer:
-                tensor[row] = 0
-
-    def _allocate(self, like: Tensor) -> Tensor:
-        return like.new_zeros(self._rows, like.shape[1], self._length, like.shape[3])
-
-    def _grown(self, old: Tensor) -> Tensor:
-        new = self._allocate(old)
-        new[: old.shape[0], :, : old.shape[2]] = old
-        return new
+def _group_prompts(first: int, lengths: list[int], device: torch.device) -> list[_PromptGroup]:
+    """Groups by length. A GPU's time goes into launches, so its groups span a factor of two."""
+    groups: dict[int, list[range]] = {}
+    for start, length in zip(accumulate(lengths, initial=first), lengths, strict=False):
+        size = next_power_of_two(length) if device.type in _PADDING_DEVICES else length
+        groups.setdefault(size, []).append(range(start, start + length))
+    return [_PromptGroup(spans, device) for spans in groups.values()]
 
 
 class PackedBatch:
     """The layout of one forward pass.
 
-    Row i of the cache decodes the token at `positions[i]`. The prompts take the following rows.
+    `positions` holds each token's position in its sequence. Row i of the cache decodes token i, and
+    the prompts take the following rows. All decoding positions lie in `extent`. Without prompts,
+    the host never reads `positions`, so a CUDA graph can capture the pass.
     """
 
     def __init__(
         self,
         cache: KvCache,
         windows: list[int | None],
-        positions: list[int],
+        positions: Tensor,
+        extent: range,
         prompt_lengths: list[int],
-        device: torch.device,
     ) -> None:
         self._cache = cache
         self._windows = windows
-        self._prompt_lengths = prompt_lengths
-        self._decoding = len(positions)
-        self._longest = max(positions, default=0) + 1
-        self._shortest = min(positions, default=0) + 1
-        self._rows = torch.arange(len(positions), device=device)
-        self._positions = torch.tensor(positions, dtype=torch.long, device=device)
+        self.positions = positions
+        self._extent = extent
+        self._decoding = len(positions) - sum(prompt_lengths)
+        rows, device = self._decoding + len(prompt_lengths), positions.device
+        if prompt_lengths:
+            counts = torch.tensor([1] * self._decoding + prompt_lengths)
+            self._rows = torch.repeat_interleave(counts).to(device)
+        else:
+            self._rows = torch.arange(rows, device=device)
+        self._groups = _group_prompts(self._decoding, prompt_lengths, device)
         self._masks: dict[int | None, Tensor | None] = {}
         self._calls = 0
-        cache.reserve(len(positions) + len(prompt_lengths), max([self._longest, *prompt_lengths]))
+        cache.reserve(rows, max([extent.stop, *prompt_lengths]))
 
     def attend(
         self, layer: int, query: Tensor, key: Tensor, value: Tensor, scale: float | None
@@ -101,67 +94,43 @@ class PackedBatch:
         keys, values = self._cache.layer(self._calls, key, value)
         self._calls += 1
         window = self._windows[layer]
-        start = self._decoding
-        if not self._prompt_lengths:
-            return self._decode(query, key, value, keys, values, window, scale)
-        outputs = []
-        if start > 0:
-            q, k, v = query[:, :, :start], key[:, :, :start], value[:, :, :start]
-            outputs.append(self._decode(q, k, v, keys, values, window, scale))
-        for row, length in enumerate(self._prompt_lengths, self._decoding):
-            q, k, v = (tensor.narrow(2, start, length) for tensor in (query, key, value))
-            keys[row, :, :length] = k[0]
-            values[row, :, :length] = v[0]
-            outputs.append(_prefill(q, k, v, window, scale))
-            start += length
-        return torch.cat(outputs, dim=1)
+        query, key, value = (each[0].transpose(0, 1) for each in (query, key, value))
+        keys[self._rows, :, self.positions] = key
+        values[self._rows, :, self.positions] = value
+        if not self._groups:
+            return self._decode(query, keys, values, window, scale).unsqueeze(0)
+        output = query.new_empty(*query.shape[:2], value.shape[2])
+        if rows := self._decoding:
+            output[:rows] = self._decode(query[:rows], keys, values, window, scale)
+        for group in self._groups:
+            output[group.tokens] = group.attend([query, key, value], window, scale)
+        return output.unsqueeze(0)
 
     def _decode(
-        self,
-        query: Tensor,
-        key: Tensor,
-        value: Tensor,
-        keys: Tensor,
-        values: Tensor,
-        window: int | None,
-        scale: float | None,
+        self, query: Tensor, keys: Tensor, values: Tensor, window: int | None, scale: float | None
     ) -> Tensor:
-        rows, heads = self._decoding, query.shape[1]
-        keys[self._rows, :, self._positions] = key[0].transpose(0, 1)
-        values[self._rows, :, self._positions] = value[0].transpose(0, 1)
+        rows, heads, channels = query.shape
         # The query heads that share a key head act as several queries, so no key is repeated.
         output = scaled_dot_product_attention(
-            query.transpose(1, 2).reshape(rows, key.shape[1], -1, query.shape[3]),
-            keys[:rows, :, : self._longest],
-            values[:rows, :, : self._longest],
+            query.reshape(rows, keys.shape[1], -1, channels),
+            keys[:rows, :, : self._extent.stop],
+            values[:rows, :, : self._extent.stop],
             attn_mask=self._decode_mask(window, query),
             scale=scale,
         )
-        return output.reshape(1, rows, heads, -1)
+        return output.reshape(rows, heads, -1)
 
     def _decode_mask(self, window: int | None, like: Tensor) -> Tensor | None:
         """Returns the additive mask of the decoding rows, or None if they see all positions."""
-        if self._shortest == self._longest and (window is None or window >= self._longest):
+        length = self._extent.stop
+        if len(self._extent) == 1 and (window is None or window >= length):
             return None
         if window not in self._masks:
-            age = self._positions.view(-1, 1, 1, 1) - torch.arange(
-                self._longest, device=like.device
-            )
+            own = self.positions[: self._decoding].view(-1, 1, 1, 1)
+            age = own - torch.arange(length, device=like.device)
             hidden = age < 0 if window is None else (age < 0) | (age >= window)
             self._masks[window] = like.new_zeros(hidden.shape).masked_fill_(hidden, -torch.inf)
         return self._masks[window]
-
-
-def _prefill(
-    query: Tensor, key: Tensor, value: Tensor, window: int | None, scale: float | None
-) -> Tensor:
-    length, mask = query.shape[2], None
-    if window is not None and window < length:
-        mask = query.new_ones(length, length, dtype=torch.bool).tril_().triu_(1 - window)
-    output = scaled_dot_product_attention(
-        query, key, value, attn_mask=mask, is_causal=mask is None, scale=scale, enable_gqa=True
-    )
-    return output.transpose(1, 2)
 
 
 def _attention(

@@ -64,7 +64,8 @@ class _LoraLinear:
         hidden = linear(inputs, down)
         if self.mask is not None:
             hidden.mul_(self.mask)
-        return outputs.add_(linear(hidden, up))
+        outputs.view(-1, len(up)).addmm_(hidden.view(-1, len(down)), up.T)
+        return outputs
 
 
 class LoraLayers:
@@ -80,6 +81,9 @@ class LoraLayers:
         self._distinct: set[Adapter | None] = set()
         self._stacked: list[Adapter] = []
         self._selected: list[Adapter | None] = []
+        self._mask_buffer = torch.empty(0, 0)
+        # This object is replaced whenever the factors or the mask move in memory.
+        self.placement = object()
         head = model.get_output_embeddings()
         for name, module in model.named_modules():
             # A subclass of Linear may compute something else, as the routers of some MoEs do.
@@ -112,6 +116,7 @@ class LoraLayers:
             merge = self._may_merge and len(distinct) == 1
             # If stacking runs out of memory halfway, the next call must start again.
             self._distinct, self._selected = set(), []
+            self.placement, self._mask_buffer = object(), torch.empty(0, 0)
             for name, layer in self._layers.items():
                 layer.use(_stack(used, name, layer.weight), merge)
             self._distinct, self._stacked = distinct, used
@@ -125,7 +130,11 @@ class LoraLayers:
         index: dict[Adapter | None, int] = {adapter: i for i, adapter in enumerate(self._stacked)}
         tokens = torch.tensor([index.get(adapter, -1) for adapter in adapters])
         columns = torch.tensor([i for i, a in enumerate(self._stacked) for _ in range(a.rank)])
-        return (tokens[:, None] == columns).to(self._device, self._dtype)
+        if len(tokens) > len(self._mask_buffer):
+            self.placement = object()
+            shape = (len(tokens), len(columns))
+            self._mask_buffer = torch.empty(shape, dtype=self._dtype, device=self._device)
+        return self._mask_buffer[: len(tokens)].copy_(tokens[:, None] == columns)
 
     def _match(
         self, tensors: dict[str, Tensor], rank: int, scale: float

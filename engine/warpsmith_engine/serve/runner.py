@@ -4,8 +4,11 @@ import torch
 from torch import Tensor
 from transformers import PreTrainedModel
 
+from warpsmith_engine.models import attention_for_varying_lengths
 from warpsmith_engine.serve.architecture import attention_windows, model_limits, unsupported
-from warpsmith_engine.serve.attention import IMPLEMENTATION, KvCache, PackedBatch
+from warpsmith_engine.serve.attention import IMPLEMENTATION, PackedBatch
+from warpsmith_engine.serve.decode_graphs import DecodeGraphs, recorder_for
+from warpsmith_engine.serve.kv_cache import KvCache, next_power_of_two, padded_length
 from warpsmith_engine.serve.lora import Adapter, LoraLayers
 from warpsmith_engine.serve.weights import copy_weights, read_weights
 
@@ -29,6 +32,7 @@ class ModelRunner:
         expected = model(input_ids=inputs, use_cache=False).logits[0, -2:].float().log_softmax(-1)
         model.set_attn_implementation(IMPLEMENTATION)
         self._lora = LoraLayers(model)
+        self._graphs = DecodeGraphs(self._decode_padded, recorder_for(self._device))
         self._self_test(probe, expected)
         self.release()
         self.synchronize()
@@ -62,8 +66,32 @@ class ModelRunner:
         Row i appends `tokens[i]` at `positions[i]`. Each prompt starts a further row. `adapters`
         has one entry per row. The caller must be in inference mode.
         """
-        lengths = [len(prompt) for prompt in prompts]
-        batch = PackedBatch(self.cache, self._windows, positions, lengths, self._device)
+        if prompts or not self._graphs.enabled:
+            logits = self._run_eagerly(tokens, positions, prompts, adapters)
+        else:
+            logits = self._run_graph(tokens, positions, adapters)
+        return logits.log_softmax(-1, dtype=torch.float32)
+
+    def release(self) -> None:
+        """Drops all adapters. On CUDA it also frees the cache, for programs that share the GPU."""
+        self._lora.select([])
+        self._graphs.clear()
+        if self._device.type == "cuda":
+            self.cache = KvCache()
+            torch.cuda.empty_cache()
+
+    def synchronize(self) -> None:
+        """Waits until the device has finished all queued work."""
+        if self._device.type == "cuda":
+            torch.cuda.synchronize(self._device)
+
+    def _run_eagerly(
+        self,
+        tokens: list[int],
+        positions: list[int],
+        prompts: list[list[int]],
+        adapters: list[Adapter | None],
+    ) -> Tensor:
         decoding = len(tokens)
         ids, places, owners = list(tokens), list(positions), adapters[:decoding]
         last = list(range(decoding))
@@ -73,26 +101,41 @@ class ModelRunner:
             owners += [adapter] * len(prompt)
             last.append(len(ids) - 1)
         self._lora.select(owners)
-        logits: Tensor = self._model(
-            input_ids=torch.tensor([ids], device=self._device),
-            position_ids=torch.tensor([places], device=self._device),
-            use_cache=False,
-            logits_to_keep=torch.tensor(last, device=self._device) if prompts else 0,
-            packed_batch=batch,
-        ).logits
-        return logits[0].log_softmax(-1, dtype=torch.float32)
+        inputs = torch.tensor([ids, places], device=self._device)
+        extent = range(min(positions, default=0), max(positions, default=0) + 1)
+        batch = PackedBatch(self.cache, self._windows, inputs[1], extent, list(map(len, prompts)))
+        kept = torch.tensor(last, device=self._device) if prompts else 0
+        return self._logits(inputs[0], batch, kept)
 
-    def release(self) -> None:
-        """Drops all adapters. On CUDA it also frees the cache, for programs that share the GPU."""
-        self._lora.select([])
-        if self._device.type == "cuda":
-            self.cache = KvCache()
-            torch.cuda.empty_cache()
+    def _run_graph(
+        self, tokens: list[int], positions: list[int], adapters: list[Adapter | None]
+    ) -> Tensor:
+        """Pads the batch to one of a few shapes, because each shape needs its own graph.
 
-    def synchronize(self) -> None:
-        """Waits until the device has finished all queued work."""
-        if self._device.type == "cuda":
-            torch.cuda.synchronize(self._device)
+        A padding row writes position 0 of an unused cache row, which the next prompt overwrites.
+        """
+        rows, length = next_power_of_two(len(tokens)), padded_length(max(positions) + 1)
+        padding = [0] * (rows - len(tokens))
+        self.cache.reserve(rows, length)
+        self._lora.select(adapters + adapters[-1:] * len(padding))
+        inputs = torch.tensor([tokens + padding, positions + padding], device=self._device)
+        placement = (self.cache.placement, self._lora.placement)
+        return self._graphs.run(inputs, length, placement)[: len(tokens)]
+
+    def _decode_padded(self, inputs: Tensor, length: int) -> Tensor:
+        batch = PackedBatch(self.cache, self._windows, inputs[1], range(length), [])
+        return self._logits(inputs[0], batch, 0)
+
+    def _logits(self, ids: Tensor, batch: PackedBatch, kept: Tensor | int) -> Tensor:
+        with attention_for_varying_lengths():
+            logits: Tensor = self._model(
+                input_ids=ids[None],
+                position_ids=batch.positions[None],
+                use_cache=False,
+                logits_to_keep=kept,
+                packed_batch=batch,
+            ).logits
+        return logits[0]
 
     def _self_test(self, probe: list[int], expected: Tensor) -> None:
         """Prefills and decodes `probe` behind another sequence, which must not affect it."""

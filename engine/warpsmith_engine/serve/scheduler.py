@@ -13,7 +13,7 @@ from typing import Literal
 import torch
 from transformers import PreTrainedModel
 
-from warpsmith_engine.serve.attention import KvCache
+from warpsmith_engine.serve.kv_cache import KvCache
 from warpsmith_engine.serve.lora import Adapter
 from warpsmith_engine.serve.protocol import SamplingParams
 from warpsmith_engine.serve.runner import ModelRunner

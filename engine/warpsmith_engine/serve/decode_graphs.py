@@ -1,0 +1,102 @@
+"""Replays decode steps as CUDA graphs, because their time is mostly launch overhead."""
+
+import logging
+from collections.abc import Callable
+from functools import partial
+
+import torch
+from torch import Tensor
+
+_log = logging.getLogger(__name__)
+
+# Each graph keeps its activations and logits, so the least recently used ones are dropped.
+_MAX_GRAPHS = 8
+
+Pass = Callable[[], Tensor]
+# A recorder turns a pass into a function that repeats its kernels on the same memory.
+Recorder = Callable[[Pass], Pass]
+
+
+def recorder_for(device: torch.device) -> Recorder | None:
+    return partial(_capture, torch.cuda.Stream(device)) if device.type == "cuda" else None
+
+
+def _capture(stream: torch.cuda.Stream, forward: Pass) -> Pass:
+    """Raises RuntimeError if the pass waits for the device, as the routers of some MoEs do."""
+    graph = torch.cuda.CUDAGraph()
+    stream.wait_stream(torch.cuda.current_stream(stream.device))
+    with torch.cuda.device(stream.device), torch.cuda.stream(stream):
+        # The warm-up allocates cuBLAS's workspace, and fails more cleanly than a capture would.
+        torch.cuda.set_sync_debug_mode("error")
+        try:
+            forward()
+        finally:
+            torch.cuda.set_sync_debug_mode("default")
+            stream.synchronize()
+        graph.capture_begin(capture_error_mode="thread_local")
+        try:
+            output = forward()
+        finally:
+            graph.capture_end()
+
+    def replay() -> Tensor:
+        graph.replay()
+        return output
+
+    return replay
+
+
+class DecodeGraphs:
+    """Keeps one graph per batch size and attention length.
+
+    `decode` maps token ids and positions [2, row] and a length to logits. Repeating it with the
+    same inputs must not change any state.
+    """
+
+    def __init__(self, decode: Callable[[Tensor, int], Tensor], recorder: Recorder | None) -> None:
+        self._decode = decode
+        self._recorder = recorder
+        self._placement: object = None
+        self._previous: tuple[int, int] | None = None
+        self._graphs: dict[tuple[int, int], tuple[Tensor, Pass]] = {}
+
+    @property
+    def enabled(self) -> bool:
+        return self._recorder is not None
+
+    def run(self, inputs: Tensor, length: int, placement: object) -> Tensor:
+        """Returns logits that stay valid until the next call.
+
+        `placement` must differ from the last one if any other tensor that `decode` uses has moved.
+        A shape is captured in its second consecutive step, because a capture costs several steps.
+        """
+        if placement != self._placement:
+            self.clear()
+            self._placement = placement
+        shape = (inputs.shape[1], length)
+        repeated, self._previous = shape == self._previous, shape
+        if repeated and self.enabled and shape not in self._graphs:
+            self._record(shape, inputs.clone())
+        if shape not in self._graphs:
+            return self._decode(inputs, length)
+        recorded_inputs, replay = self._graphs[shape] = self._graphs.pop(shape)
+        recorded_inputs.copy_(inputs)
+        return replay()
+
+    def clear(self) -> None:
+        self._graphs.clear()
+        self._previous = None
+
+    def _record(self, shape: tuple[int, int], inputs: Tensor) -> None:
+        assert self._recorder is not None
+        if len(self._graphs) == _MAX_GRAPHS:
+            del self._graphs[next(iter(self._graphs))]
+        try:
+            self._graphs[shape] = inputs, self._recorder(partial(self._decode, inputs, shape[1]))
+        except torch.OutOfMemoryError:
+            self._graphs.clear()
+        except RuntimeError as error:
+            _log.warning(
+                "Decoding continues without CUDA graphs, because capture failed: %s", error
+            )
+            self._recorder = None
