@@ -123,6 +123,46 @@ def test_activation_checkpointing_repeats_the_forward_pass_with_equal_bits(
     assert_equal_bits(client.tensors(), expected)
 
 
+@pytest.mark.parametrize(("layers_that_fit", "expected_calls"), [(0.5, 4), (1.5, 3), (9, 2)])
+def test_only_layers_that_exceed_free_memory_are_recomputed(
+    client: Client, monkeypatch: pytest.MonkeyPatch, layers_that_fit: float, expected_calls: int
+) -> None:
+    calls = spy_on_layers(monkeypatch)
+    client.update(BATCH[:3])
+    expected = client.tensors()
+    free = int(layers_that_fit * calls[0] * 32 * network._ACTIVATIONS_PER_UNIT * 4)
+    monkeypatch.setattr(network, "RECOMPUTE_ABOVE_BYTES", 0)
+    monkeypatch.setattr(network, "FREE_MEMORY_SHARE", {"cpu": 1.0})
+    monkeypatch.setattr(network, "free_memory", lambda _: free)
+    client.load()
+    calls.clear()
+    client.update(BATCH[:3])
+    assert len(calls) == expected_calls
+    assert_equal_bits(client.tensors(), expected)
+
+
+def test_single_sample_is_retried_with_checkpointing_before_it_is_refused(
+    client: Client, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    client.update(BATCH[:1])
+    expected = client.tensors()
+    forward, calls = LlamaMLP.forward, []
+
+    def fail_once(self: LlamaMLP, x: torch.Tensor) -> Any:
+        calls.append(x)
+        if len(calls) == 1:
+            torch.empty(2**60, dtype=torch.uint8)
+        return forward(self, x)
+
+    monkeypatch.setattr(network, "RECOMPUTE_ABOVE_BYTES", 0)
+    monkeypatch.setattr(network, "FREE_MEMORY_SHARE", {"cpu": 1.0})
+    client.load()
+    monkeypatch.setattr(LlamaMLP, "forward", fail_once)
+    client.update(BATCH[:1])
+    assert len(calls) == 1 + 4
+    assert_equal_bits(client.tensors(), expected)
+
+
 @pytest.mark.parametrize("after_calls", [0, 3, 7])
 def test_out_of_memory_retries_with_the_same_result(
     client: Client, monkeypatch: pytest.MonkeyPatch, after_calls: int

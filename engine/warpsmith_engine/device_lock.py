@@ -31,8 +31,11 @@ def shared_lock(folder: Path, uuid: str) -> Iterator[None]:
 
 
 @contextlib.contextmanager
-def using(device: torch.device) -> Iterator[None]:
-    """Holds the GPU's lock until the body's kernels have finished. A CPU needs no lock."""
+def using(device: torch.device, release_cache: bool = False) -> Iterator[None]:
+    """Holds the GPU's lock until the body's kernels have finished. A CPU needs no lock.
+
+    With `release_cache`, PyTorch's unused memory then becomes available to the GPU's other users.
+    """
     folder = os.environ.get("WARPSMITH_DEVICE_LOCKS")
     if not folder or device.type != "cuda":
         yield
@@ -42,3 +45,5 @@ def using(device: torch.device) -> Iterator[None]:
             yield
         finally:
             torch.cuda.synchronize(device)
+            if release_cache:
+                torch.cuda.empty_cache()

@@ -60,7 +60,8 @@ class Engine:
         if route not in self._routes:
             return 404, {"error": f"unknown route {route}; use one of {', '.join(self._routes)}"}
         self._at_risk = False
-        lock = nullcontext() if route in _UNLOCKED_ROUTES else using(self._group.device)
+        device = self._group.device
+        lock = nullcontext() if route in _UNLOCKED_ROUTES else using(device, release_cache=True)
         try:
             with lock, self._group.together():
                 return 200, self._routes[route](Fields.parse(body))

@@ -4,10 +4,10 @@ from typing import Any
 
 import torch
 from peft import LoraConfig, get_peft_model
-from peft.tuners.lora import LoraLayer
 from transformers import PreTrainedModel
 
 from warpsmith_engine.train.errors import BadRequestError
+from warpsmith_engine.train.fused_lora import fuse_lora_layers
 from warpsmith_engine.train.group import Group
 from warpsmith_engine.train.layout import VALUE_BIAS, VALUE_WEIGHT, Layout, Role
 from warpsmith_engine.train.network import Network, by_sample
@@ -90,10 +90,7 @@ class LoraNetwork(Network):
             else:
                 model.add_adapter(role, config)
             self._bind_adapter(model, role)
-        for module in model.modules():
-            if isinstance(module, LoraLayer):
-                # Autocast makes PEFT's float32 copy of every input unnecessary.
-                module.cast_input_dtype_enabled = False
+        fuse_lora_layers(model)
         return model
 
     def _bind_adapter(self, model: Any, role: Role) -> None:

@@ -16,11 +16,15 @@ from warpsmith_engine.train.group import Group
 from warpsmith_engine.train.head import Head
 from warpsmith_engine.train.layout import Layout, Role, decoder_layers
 from warpsmith_engine.train.protocol import Load, Sample
+from warpsmith_engine.train.resources import free_memory
 
 # A decoder layer keeps about this many values per token and hidden unit for the backward pass.
 _ACTIVATIONS_PER_UNIT = 40
 # Activation checkpointing only costs time for a micro-batch whose activations are below this size.
 RECOMPUTE_ABOVE_BYTES = 2**30
+# Activations may fill this share of a device's free memory. The rest is for the output head and for
+# a server on the same GPU.
+FREE_MEMORY_SHARE = {"cuda": 0.65}
 
 
 def release_memory() -> None:
@@ -41,7 +45,8 @@ class Network(ABC):
 
     def __init__(self, request: Load, layout: Layout, dtype: torch.dtype, group: Group) -> None:
         self._request, self._layout, self._dtype, self._group = request, layout, dtype, group
-        self._recompute = False
+        self._memory_share = FREE_MEMORY_SHARE.get(group.device.type, 0.0)
+        self._recomputed_layers = 0
         # The float32 tensors that the optimizers update, by their names in the checkpoint.
         self.trainable: dict[Role, dict[str, torch.nn.Parameter]] = {}
 
@@ -58,9 +63,7 @@ class Network(ABC):
         predicts = torch.zeros_like(ids, dtype=torch.bool)
         for i, each in enumerate(micro_batch):
             predicts[i, len(each.prompt) - 1 : each.tokens - 1] = True
-        units = ids.numel() * self._layout.layers * self._layout.hidden_size
-        activation_bytes = units * _ACTIVATIONS_PER_UNIT * self._dtype.itemsize
-        self._recompute = torch.is_grad_enabled() and activation_bytes > RECOMPUTE_ABOVE_BYTES
+        self._recomputed_layers = self._layers_to_recompute(ids.numel())
         device = self._group.device
         with self._autocast():
             hidden = self._decode(role, ids.to(device))
@@ -79,6 +82,11 @@ class Network(ABC):
         for chunk in self.head.chunks(len(ids)):
             values[chunk] = self.head.log_softmax(hidden[chunk]).gather(1, ids[chunk])[:, 0]
         return by_sample(micro_batch, values)
+
+    def conserve_memory(self) -> bool:
+        """Stops filling free memory with activations. Returns false if it has already stopped."""
+        share, self._memory_share = self._memory_share, 0.0
+        return share > 0
 
     def recover(self) -> None:
         """Makes the model usable after an interrupted pass, and keeps the `trainable` tensors.
@@ -108,13 +116,22 @@ class Network(ABC):
 
     def _build(self, base: PreTrainedModel) -> None:
         self.head = Head(base)
-        for layer in decoder_layers(base):
-            layer.forward = partial(self._run_layer, layer.forward)
+        for index, layer in enumerate(decoder_layers(base)):
+            layer.forward = partial(self._run_layer, index, layer.forward)
         self._model: Any = self._place(base)
         self.refresh()
 
-    def _run_layer(self, forward: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
-        if self._recompute:
+    def _layers_to_recompute(self, tokens: int) -> int:
+        layers = self._layout.layers
+        each = tokens * self._layout.hidden_size * _ACTIVATIONS_PER_UNIT * self._dtype.itemsize
+        if not torch.is_grad_enabled() or layers * each <= RECOMPUTE_ABOVE_BYTES:
+            return 0
+        kept = int(self._memory_share * free_memory(self._group)) // each
+        return max(layers - kept, 0)
+
+    def _run_layer(self, index: int, forward: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
+        # The first layers are recomputed, because by then the backward pass has freed the others.
+        if index < self._recomputed_layers:
             return checkpoint(partial(forward, **kwargs), *args, use_reentrant=False)
         return forward(*args, **kwargs)
 

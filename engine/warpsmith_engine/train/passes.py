@@ -36,6 +36,8 @@ class Passes:
             # The exception's traceback holds the activations until the handler has ended.
             with self._group.together():
                 network.recover()
+            if network.conserve_memory():
+                continue
             divisible = [each for share in shares for each in share if len(each) > 1]
             if not divisible:
                 longest = max(each.tokens for each in samples)

@@ -30,7 +30,7 @@ def check_memory(request: Load, layout: Layout, dtype: torch.dtype, group: Group
         needed += sizes["policy"] * _TRAINING_BYTES
     if request.critic or not request.full:
         needed += _frozen_bytes(layout, dtype, group)
-    free = _free_memory(group)
+    free = free_memory(group)
     if needed > free:
         setting = "LoRA instead of full training" if request.full else "a lower lora_rank"
         raise NoSpaceError(
@@ -43,7 +43,7 @@ def check_memory(request: Load, layout: Layout, dtype: torch.dtype, group: Group
 def check_memory_for_frozen_copy(
     request: Load, layout: Layout, dtype: torch.dtype, group: Group
 ) -> None:
-    needed, free = _frozen_bytes(layout, dtype, group), _free_memory(group)
+    needed, free = _frozen_bytes(layout, dtype, group), free_memory(group)
     if needed > free:
         raise NoSpaceError(
             f"too little memory: the frozen copy of {request.base} needs {_size(needed)} per rank "
@@ -84,7 +84,7 @@ def _frozen_bytes(layout: Layout, dtype: torch.dtype, group: Group) -> int:
     return (replicated + layout.layer_parameters // group.size) * dtype.itemsize
 
 
-def _free_memory(group: Group) -> int:
+def free_memory(group: Group) -> int:
     if group.device.type == "cuda":
         cached = torch.cuda.memory_reserved() - torch.cuda.memory_allocated()
         return torch.cuda.mem_get_info(group.device)[0] + cached
