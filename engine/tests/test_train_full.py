@@ -111,10 +111,10 @@ def test_checks_count_all_weights_and_the_frozen_copy(
     client: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     parameters = client.load(full=True)["parameters"]
-    monkeypatch.setattr(resources, "_free_memory", lambda _: parameters)
+    monkeypatch.setattr(resources, "free_memory", lambda _: parameters)
     assert "frozen copy" in client.update(BATCH, 507, kl=0.1)["error"]
     client.update(BATCH)
-    monkeypatch.setattr(resources, "_free_memory", lambda _: 18 * parameters)
+    monkeypatch.setattr(resources, "free_memory", lambda _: 18 * parameters)
     client.load(full=True)
     path = client.save()
     assert "too little memory" in client.load(507, full=True, critic=True)["error"]

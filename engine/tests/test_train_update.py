@@ -141,6 +141,21 @@ def test_only_layers_that_exceed_free_memory_are_recomputed(
     assert_equal_bits(client.tensors(), expected)
 
 
+def test_no_pass_uses_attention_that_compiles_for_each_length(
+    client: Client, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    forward, allowed = LlamaMLP.forward, []
+
+    def spy(self: LlamaMLP, x: torch.Tensor) -> Any:
+        allowed.append(torch.backends.cuda.cudnn_sdp_enabled())
+        return forward(self, x)
+
+    monkeypatch.setattr(LlamaMLP, "forward", spy)
+    monkeypatch.setattr(network, "RECOMPUTE_ABOVE_BYTES", 0)
+    client.update(BATCH[:3])
+    assert allowed == [False] * 4
+
+
 def test_single_sample_is_retried_with_checkpointing_before_it_is_refused(
     client: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -18,6 +18,7 @@ from transformers.utils import logging
 from warpsmith_engine.distill.examples import Example
 from warpsmith_engine.distill.tokenizer import build_tokenizer
 from warpsmith_engine.errors import InputError
+from warpsmith_engine.models import attention_for_varying_lengths
 
 CHECKPOINT = "checkpoint.pt"
 _BATCH = 16
@@ -67,7 +68,10 @@ def _losses(model: LlamaForCausalLM, batch: Sequence[Sample]) -> torch.Tensor:
     ids = pad_sequence([ids for ids, _ in batch], batch_first=True).to(model.device)
     labels = pad_sequence([labels for _, labels in batch], True, _IGNORED).to(model.device)
     replies = labels != _IGNORED
-    with torch.autocast(model.device.type, torch.bfloat16, enabled=_has_bfloat16(model.device)):
+    with (
+        torch.autocast(model.device.type, torch.bfloat16, enabled=_has_bfloat16(model.device)),
+        attention_for_varying_lengths(),
+    ):
         hidden = model.model(input_ids=ids, use_cache=False).last_hidden_state
         logits = model.lm_head(hidden[replies])
     losses = cross_entropy(logits.float(), labels[replies], reduction="none")

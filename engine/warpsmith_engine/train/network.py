@@ -11,7 +11,7 @@ import torch
 from torch.utils.checkpoint import checkpoint
 from transformers import PreTrainedModel
 
-from warpsmith_engine.models import load_model
+from warpsmith_engine.models import attention_for_varying_lengths, load_model
 from warpsmith_engine.train.group import Group
 from warpsmith_engine.train.head import Head
 from warpsmith_engine.train.layout import Layout, Role, decoder_layers
@@ -117,7 +117,9 @@ class Network(ABC):
     def _build(self, base: PreTrainedModel) -> None:
         self.head = Head(base)
         for index, layer in enumerate(decoder_layers(base)):
-            layer.forward = partial(self._run_layer, index, layer.forward)
+            # The choice of attention must also hold when the backward pass recomputes the layer.
+            forward = partial(_call_with_varying_lengths, layer.forward)
+            layer.forward = partial(self._run_layer, index, forward)
         self._model: Any = self._place(base)
         self.refresh()
 
@@ -139,6 +141,11 @@ class Network(ABC):
         """Runs a float32 adapter's matrix products in the base model's precision."""
         enabled = self._dtype != torch.float32
         return torch.autocast(self._group.device.type, torch.bfloat16, enabled=enabled)
+
+
+def _call_with_varying_lengths(forward: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
+    with attention_for_varying_lengths():
+        return forward(*args, **kwargs)
 
 
 def by_sample(micro_batch: list[Sample], values: torch.Tensor) -> dict[Sample, torch.Tensor]:
