@@ -10,6 +10,14 @@ from typing import Any
 
 from judging import ROOT, figure, held
 
+# The benchmark's own size for a GPU takes hours. This one keeps its model and judges 1,400 tasks.
+_SHORT_RECIPE = (
+    "--families=elementwise,broadcast,matmul,convolution",
+    "--tasks=6000",
+    "--steps=2500",
+    "--rl-steps=4",
+)
+
 
 def _report(bench: Any, name: str, benchmark: str, *arguments: object) -> Any:
     """Returns a benchmark's JSON report, or None if it failed or ran out of time."""
@@ -66,7 +74,7 @@ def lora(bench: Any) -> tuple:
 def recipe(bench: Any) -> tuple:
     """Each gain is the lower end of its 95 % interval on the tasks with unseen graphs."""
     arguments = [f"--device={bench.args.device}", f"--out={bench.args.out}/recipe", f"--bin={ROOT}"]
-    arguments += ["--control"] if bench.args.device == "cuda" else ["--control", "--quick"]
+    arguments += ["--control", *(_SHORT_RECIPE if bench.args.device == "cuda" else ["--quick"])]
     if not (report := _report(bench, "recipe", "learning/synthesized", *arguments)):
         return held([], complete=False)
     figures = []
