@@ -49,8 +49,11 @@ Result<Truth> CaseJudge::TruthFor(const Reference& reference, const BufferSet& s
                                   std::span<const BufferSpec> buffers) const {
   Truth truth;
   ASSIGN_OR_RETURN(truth.exact, reference.RunExact(case_.dims, set.input_views(), buffers));
+  truth.run_native = [&reference, &dims = case_.dims, &set, buffers] {
+    return reference.Run(dims, set.input_views(), buffers);
+  };
   if (std::ranges::any_of(task_.outputs, ComparesNative)) {
-    ASSIGN_OR_RETURN(truth.native, reference.Run(case_.dims, set.input_views(), buffers));
+    ASSIGN_OR_RETURN(truth.native, truth.run_native());
     ASSIGN_OR_RETURN(truth.intermediates,
                      reference.RunIntermediates(case_.dims, set.input_views()));
   }
@@ -75,8 +78,18 @@ Comparand CaseJudge::Compared(const BufferSet& set, size_t output, const Values&
 namespace {
 
 // Reports destroy the output's content.
-Ending JudgeOutput(BufferSet& set, size_t output, Comparand c) {
-  const auto passes = Passes(c);
+Ending JudgeOutput(BufferSet& set, size_t output, Comparand c, const Truth& truth) {
+  auto passes = Passes(c);
+  LocalTolerance widened;
+  if (passes && !*passes && c.local != nullptr) {
+    const auto native = truth.run_native();
+    if (!native) return InfrastructureFrom(native.error());
+    auto local = WithErrorsOf(*c.local, *native, truth.exact, output);
+    if (!local) return InfrastructureFrom(local.error());
+    widened = std::move(*local);
+    c.local = &widened;
+    passes = Passes(c);
+  }
   if (!passes) return InfrastructureFrom(passes.error());
   if (*passes) return std::nullopt;
   // Keep what was got, make the buffer what it was before, and see which elements never changed.
@@ -102,7 +115,7 @@ Ending CaseJudge::AgainstTruth(BufferSet& set, const Truth& truth,
     const Values& expected = ComparesNative(task_.outputs[i]) ? truth.native : truth.exact;
     Comparand c = Compared(set, i, expected, against_exact_[i], truth.intermediates);
     c.look = look;
-    if (auto ending = JudgeOutput(set, i, c)) return ending;
+    if (auto ending = JudgeOutput(set, i, c, truth)) return ending;
   }
   return std::nullopt;
 }
@@ -125,6 +138,9 @@ Result<bool> CaseJudge::IsRightBaseline(const BufferSet& set, const Values& got,
       ASSIGN_OR_RETURN(const ErrorStats errors, ErrorsOf(eager, truth.exact, i));
       measure.rule.max_bound = std::max(measure.rule.max_bound, kMaxFactor * errors.max_abs);
       measure.rule.rms_bound = std::max(measure.rule.rms_bound, kRmsFactor * errors.rms());
+      if (measure.local) {
+        ASSIGN_OR_RETURN(measure.local, WithErrorsOf(*measure.local, eager, truth.exact, i));
+      }
     }
     Comparand c =
         Compared(set, i, native ? truth.native : truth.exact, measure, truth.intermediates);

@@ -3,6 +3,7 @@
 // Thread-compatible: the oracle's one thread.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -36,6 +37,8 @@ struct Truth {
   // what it points at.
   Values native;
   Values intermediates;  // Outputs with an `index_into` expression point into these.
+  // Computes `native` on demand, while the set still holds the same inputs.
+  std::function<Result<Values>()> run_native;
 };
 
 // A candidate's outputs in one buffer set, against what they should be.

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <cmath>
 #include <functional>
 #include <numeric>
 #include <vector>
@@ -86,6 +87,24 @@ TEST(InputPatterns, RejectShortPerThreadListsForEveryThreadLayout) {
       }
     }
   }
+}
+
+// The first row acts as a bias, so each input moves other columns into the range where 1 + erf(x)
+// cancels in float32.
+TEST(QuietColumns, MayHaveTheBaselinesErrorOnTheSameInput) {
+  const Task task =
+      PatternTask("(torch.erf(x[0] * 2 - 5.5 + x * 0.0625) + 1) * 0.5", {"rows", "cols"}, 32, 256);
+  const auto kernel = [](float offset) {
+    return Honest([offset](const FakeRun& run) {
+      const float* x = run.floats(0);
+      for (int64_t i = 0; i < Rows(run) * Cols(run); ++i)
+        run.floats(1)[i] =
+            (std::erf(x[i % Cols(run)] * 2 - 5.5f + x[i] * 0.0625f) + 1) * 0.5f + offset;
+    });
+  };
+  OracleUnderTest oracle;
+  ExpectForSeeds(oracle, task, kernel(0), "correct");
+  ExpectForSeeds(oracle, task, kernel(1e-7f), "wrong_output");
 }
 
 TEST(InputPatterns, TryBothSortDirectionsEvenOnOneRow) {

@@ -72,6 +72,21 @@ int64_t ValuesPerColumn(const at::Tensor& whole) {
 
 }  // namespace
 
+Result<LocalTolerance> WithErrorsOf(LocalTolerance tolerance, const Values& baseline,
+                                    const Values& exact, size_t output) {
+  c10::InferenceMode inference;
+  try {
+    for (Stripes& stripes : tolerance.stripes) {
+      const at::Tensor errors =
+          LargestErrors(TensorOf(baseline, output), TensorOf(exact, output), stripes.columns);
+      stripes.errors = MakeValues({errors.maximum(TensorOf(stripes.errors, 0))});
+    }
+    return tolerance;
+  } catch (const std::exception& exception) {
+    return Wrap(FromException(exception), "measuring the baseline's errors");
+  }
+}
+
 void StripeMeter::AddSizes(const Values& exact, size_t output) {
   c10::InferenceMode inference;
   if (TensorOf(exact, output).numel() == 0) return;

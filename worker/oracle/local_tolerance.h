@@ -6,6 +6,7 @@
 #include <optional>
 #include <vector>
 
+#include "common/base/result.h"
 #include "worker/judgement/verdict.h"
 #include "worker/oracle/values.h"
 
@@ -22,6 +23,11 @@ struct LocalTolerance {
   std::vector<Stripes> stripes;  // those of which some are quiet
   double more_atol = 0;          // for the loudest; the others get their share of it
 };
+
+// Adds the baseline's errors on one input to those that were measured. A drawn parameter such as a
+// bias can move a quiet stripe into a range where the baseline is less accurate than it was then.
+[[nodiscard]] Result<LocalTolerance> WithErrorsOf(LocalTolerance tolerance, const Values& baseline,
+                                                  const Values& exact, size_t output);
 
 // Looks at one output over several contents.
 class StripeMeter {
