@@ -66,8 +66,11 @@ struct ValidityEvidence {
   std::span<const double> candidate_us;  // blocks that count
   std::span<const double> baseline_us;
   size_t void_blocks = 0;
-  double noise = 0;                    // of AaNoise
-  bool decided = false;                // the comparison is no tie, for all the noise
+  double noise = 0;      // of AaNoise
+  bool decided = false;  // the comparison is no tie, for all the noise
+  // The comparison is SLOWER. The candidate's own spread then does not invalidate the measurement,
+  // because a losing kernel could otherwise vary its time to have its reward masked.
+  bool slower = false;
   std::span<const double> clocks_mhz;  // seen while the candidate ran; zeros are unknown
   double locked_mhz = 0;               // 0: clocks are observed
 };

@@ -232,6 +232,17 @@ TEST(Validity, SaysWhatDisturbedTheMeasurement) {
   EXPECT_EQ(JudgeValidity(evidence, strict), Validity::kNoisy) << "no samples are no number";
 }
 
+TEST(Validity, ASlowerCandidateCannotMaskItsResultWithItsOwnNoise) {
+  const std::vector<double> quiet = {100, 101, 99, 100, 101, 99};
+  const std::vector<double> loud = {700, 900, 1100, 800, 1000, 1200};
+  ValidityEvidence evidence{.candidate_us = loud, .baseline_us = quiet, .decided = true};
+  EXPECT_EQ(JudgeValidity(evidence, {}), Validity::kNoisy);
+  evidence.slower = true;
+  EXPECT_EQ(JudgeValidity(evidence, {}), Validity::kValid);
+  evidence.baseline_us = loud;
+  EXPECT_EQ(JudgeValidity(evidence, {}), Validity::kNoisy) << "the machine itself is noisy";
+}
+
 TEST(Uneven, TheFirstLaunchDoesTheWorkOfAll) {
   const std::vector<std::vector<double>> even(6, {100, 101, 99, 100});
   const std::vector<std::vector<double>> shifted(6, {400, 20, 21, 20});

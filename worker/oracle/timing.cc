@@ -600,6 +600,7 @@ Measurement CaseTimer::Summary(const TimedBaseline& baseline) const {
                               .void_blocks = void_blocks_,
                               .noise = m.noise,
                               .decided = m.comparison != Comparison::kTie,
+                              .slower = m.comparison == Comparison::kSlower,
                               .clocks_mhz = clocks_,
                               .locked_mhz = locked_mhz},
                              steps_.rules.noise);
