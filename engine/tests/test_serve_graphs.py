@@ -53,9 +53,8 @@ def test_graphs_match_peft_while_cache_and_adapters_change(
     assert len(set(recorded)) > 1
 
 
-@pytest.mark.filterwarnings("ignore:fan_in_fan_out")
 @pytest.mark.parametrize(
-    ("kind", "settings"), [("gpt2", {}), ("mistral", {**GQA, "sliding_window": 5})]
+    ("kind", "settings"), [("qwen2", GQA), ("mistral", {**GQA, "sliding_window": 5})]
 )
 def test_graphs_of_other_architectures_match_peft(
     device: torch.device, recorded: list, kind: str, settings: dict[str, int], tmp_path: Path
