@@ -121,6 +121,23 @@ def test_graph_is_reused_until_its_memory_moves_or_it_is_evicted(recorded: list)
     assert recorded.count((1, 128)) == 3
 
 
+def test_smaller_batch_borrows_a_graph_until_its_shape_has_lasted(recorded: list) -> None:
+    graphs = DecodeGraphs(lambda inputs, _: inputs[0], lambda forward: forward)
+
+    def step(rows: int, length: int) -> tuple[int, int]:
+        shape = graphs.shape_for(rows, length, "here")
+        graphs.run(torch.zeros(2, shape[0]), shape[1], "here")
+        return shape
+
+    draining = [(8, 256), (8, 256), (4, 256), (4, 256), (2, 128), (2, 128)]
+    assert {step(*shape) for shape in draining} == {(8, 256)}
+    assert step(2, 384) == (2, 384)
+    lasting = [step(1, 128) for _ in range(decode_graphs._BORROWED_STEPS + 2)]
+    assert lasting[-3:] == [(8, 256), (1, 128), (1, 128)]
+    assert recorded == [(8, 256), (1, 128)]
+    assert graphs.shape_for(4, 128, "moved") == (4, 128)
+
+
 @pytest.mark.parametrize(("error", "tries"), [(RuntimeError, 1), (torch.OutOfMemoryError, 3)])
 def test_failed_capture_falls_back_to_a_plain_pass(error: type[Exception], tries: int) -> None:
     calls = []

@@ -11,6 +11,8 @@ _log = logging.getLogger(__name__)
 
 # Each graph keeps its activations and logits, so the least recently used ones are dropped.
 _MAX_GRAPHS = 8
+# A capture costs about ten replays, so a larger graph serves a new shape for this many steps.
+_BORROWED_STEPS = 16
 
 Pass = Callable[[], Tensor]
 # A recorder turns a pass into a function that repeats its kernels on the same memory.
@@ -18,32 +20,42 @@ Recorder = Callable[[Pass], Pass]
 
 
 def recorder_for(device: torch.device) -> Recorder | None:
-    return partial(_capture, torch.cuda.Stream(device)) if device.type == "cuda" else None
+    return _Capture(torch.cuda.Stream(device)) if device.type == "cuda" else None
 
 
-def _capture(stream: torch.cuda.Stream, forward: Pass) -> Pass:
-    """Raises RuntimeError if the pass waits for the device, as the routers of some MoEs do."""
-    graph = torch.cuda.CUDAGraph()
-    stream.wait_stream(torch.cuda.current_stream(stream.device))
-    with torch.cuda.device(stream.device), torch.cuda.stream(stream):
-        # The warm-up allocates cuBLAS's workspace, and fails more cleanly than a capture would.
+class _Capture:
+    def __init__(self, stream: torch.cuda.Stream) -> None:
+        self._stream = stream
+        self._warm = False
+
+    def __call__(self, forward: Pass) -> Pass:
+        """Raises RuntimeError if the pass waits for the device, as the routers of some MoEs do."""
+        graph, stream = torch.cuda.CUDAGraph(), self._stream
+        stream.wait_stream(torch.cuda.current_stream(stream.device))
+        with torch.cuda.device(stream.device), torch.cuda.stream(stream):
+            if not self._warm:
+                self._warm_up(forward)
+            graph.capture_begin(capture_error_mode="thread_local")
+            try:
+                output = forward()
+            finally:
+                graph.capture_end()
+
+        def replay() -> Tensor:
+            graph.replay()
+            return output
+
+        return replay
+
+    def _warm_up(self, forward: Pass) -> None:
+        """Allocates the stream's cuBLAS workspace, and fails more cleanly than a capture would."""
         torch.cuda.set_sync_debug_mode("error")
         try:
             forward()
         finally:
             torch.cuda.set_sync_debug_mode("default")
-            stream.synchronize()
-        graph.capture_begin(capture_error_mode="thread_local")
-        try:
-            output = forward()
-        finally:
-            graph.capture_end()
-
-    def replay() -> Tensor:
-        graph.replay()
-        return output
-
-    return replay
+            self._stream.synchronize()
+        self._warm = True
 
 
 class DecodeGraphs:
@@ -59,10 +71,22 @@ class DecodeGraphs:
         self._placement: object = None
         self._previous: tuple[int, int] | None = None
         self._graphs: dict[tuple[int, int], tuple[Tensor, Pass]] = {}
+        self._wanted: tuple[int, int] | None = None
+        self._wanted_steps = 0
 
     @property
     def enabled(self) -> bool:
         return self._recorder is not None
+
+    def shape_for(self, rows: int, length: int, placement: object) -> tuple[int, int]:
+        """Returns the shape to pad the next step to. A draining batch keeps its larger graph."""
+        wanted = (rows, length)
+        self._wanted_steps = self._wanted_steps + 1 if wanted == self._wanted else 1
+        self._wanted = wanted
+        if self._wanted_steps > _BORROWED_STEPS or placement != self._placement:
+            return wanted
+        fitting = [shape for shape in self._graphs if shape[0] >= rows and shape[1] >= length]
+        return min(fitting, default=wanted)
 
     def run(self, inputs: Tensor, length: int, placement: object) -> Tensor:
         """Returns logits that stay valid until the next call.

@@ -4,6 +4,7 @@ import torch
 from torch import Tensor
 from transformers import PreTrainedModel
 
+from warpsmith_engine.fused_norm import fuse_rms_norms
 from warpsmith_engine.models import attention_for_varying_lengths
 from warpsmith_engine.serve.architecture import attention_windows, model_limits, unsupported
 from warpsmith_engine.serve.attention import IMPLEMENTATION, PackedBatch
@@ -17,7 +18,7 @@ _SELF_TEST_TOLERANCE = {torch.float32: 1e-3, torch.bfloat16: 0.5}
 
 
 class ModelRunner:
-    """Owns a model, whose attention and linear layers it replaces, and the model's KV cache."""
+    """Owns a model, whose attention, norms and linear layers it replaces, and its KV cache."""
 
     @torch.inference_mode()
     def __init__(self, model: PreTrainedModel) -> None:
@@ -31,6 +32,7 @@ class ModelRunner:
         inputs = torch.tensor([probe], device=self._device)
         expected = model(input_ids=inputs, use_cache=False).logits[0, -2:].float().log_softmax(-1)
         model.set_attn_implementation(IMPLEMENTATION)
+        fuse_rms_norms(model)
         self._lora = LoraLayers(model)
         self._graphs = DecodeGraphs(self._decode_padded, recorder_for(self._device))
         self._self_test(probe, expected)
@@ -114,13 +116,17 @@ class ModelRunner:
 
         A padding row writes position 0 of an unused cache row, which the next prompt overwrites.
         """
-        rows, length = next_power_of_two(len(tokens)), padded_length(max(positions) + 1)
+        rows, length = self._graphs.shape_for(
+            next_power_of_two(len(tokens)), padded_length(max(positions) + 1), self._placement()
+        )
         padding = [0] * (rows - len(tokens))
         self.cache.reserve(rows, length)
         self._lora.select(adapters + adapters[-1:] * len(padding))
         inputs = torch.tensor([tokens + padding, positions + padding], device=self._device)
-        placement = (self.cache.placement, self._lora.placement)
-        return self._graphs.run(inputs, length, placement)[: len(tokens)]
+        return self._graphs.run(inputs, length, self._placement())[: len(tokens)]
+
+    def _placement(self) -> object:
+        return self.cache.placement, self._lora.placement
 
     def _decode_padded(self, inputs: Tensor, length: int) -> Tensor:
         batch = PackedBatch(self.cache, self._windows, inputs[1], range(length), [])
