@@ -164,6 +164,7 @@ struct BufferHandle {
   offset @1 :UInt64;
   size @2 :UInt64;
   access @3 :Access;
+  memory @4 :UInt64;  # Identifies the allocation, whose access never changes. 0 means unknown.
 }
 
 struct LoadModule {
@@ -172,6 +173,7 @@ struct LoadModule {
   binary @0 :Data;
   kernels @1 :List(KernelInfo);
   plan @2 :ResolvedPlan;
+  reusableMemory @3 :List(UInt64);  # The runner may keep its mappings of these allocations.
 }
 
 struct BindBuffers {

@@ -100,22 +100,25 @@ Result<OracleBuffer> CudaOracleDevice::Allocate(uint64_t bytes, Access access,
   if (bytes == 0) return buffer;
 
   const uint64_t mapping_bytes = RoundUp(bytes, granularity_);
-  const auto kept = std::ranges::find(kept_, mapping_bytes, &Memory::bytes);
+  // The runner keeps its mappings, so an output's memory must never become an input's.
+  const auto kept = std::ranges::find_if(
+      kept_, [&](const Memory& one) { return one.bytes == mapping_bytes && one.access == access; });
   Memory memory;
   if (kept != kept_.end()) {
     memory = *kept;
     kept_.erase(kept);
     kept_bytes_ -= mapping_bytes;
   } else {
-    auto made = MakeMemory(mapping_bytes);
+    auto made = MakeMemory(mapping_bytes, access);
     if (!made && !kept_.empty()) {
       FreeKept();
-      made = MakeMemory(mapping_bytes);
+      made = MakeMemory(mapping_bytes, access);
     }
     if (!made) return tl::unexpected<Error>(ToError(made.error()));
     memory = *made;
   }
   buffer.fd = memory.fd;
+  buffer.handle.memory = memory.id;
   buffer.handle.mapping_bytes = mapping_bytes;
   buffer.handle.offset =
       placement == Placement::kEndsAtGuard ? mapping_bytes - RoundUp(bytes, kEndAlignment) : 0;
@@ -125,7 +128,7 @@ Result<OracleBuffer> CudaOracleDevice::Allocate(uint64_t bytes, Access access,
   return buffer;
 }
 
-CudaResult<CudaOracleDevice::Memory> CudaOracleDevice::MakeMemory(uint64_t bytes) {
+CudaResult<CudaOracleDevice::Memory> CudaOracleDevice::MakeMemory(uint64_t bytes, Access access) {
   const Driver& driver = context_->driver();
   const std::string doing = fmt::format("allocating {} bytes", bytes);
   const CUmemAllocationProp properties = SharedMemoryProperties(context_->device());
@@ -143,7 +146,7 @@ CudaResult<CudaOracleDevice::Memory> CudaOracleDevice::MakeMemory(uint64_t bytes
     close(fd);
     return tl::unexpected<CudaFailure>(mapping.error());
   }
-  return Memory{*mapping, fd, bytes, age_};
+  return Memory{*mapping, fd, bytes, age_, ++last_memory_id_, access};
 }
 
 void CudaOracleDevice::Release(const OracleBuffer& buffer) {
@@ -176,6 +179,12 @@ void CudaOracleDevice::FreeKept() {
 void CudaOracleDevice::RetireLent() {
   ++age_;
   FreeKept();
+}
+
+std::vector<uint64_t> CudaOracleDevice::ReusableMemory() const {
+  std::vector<uint64_t> ids;
+  for (const Memory& memory : kept_) ids.push_back(memory.id);
+  return ids;
 }
 
 CudaStatus CudaOracleDevice::Launch(CUfunction kernel, uint64_t items, void** arguments) {
@@ -246,7 +255,7 @@ Result<std::optional<uint64_t>> CudaOracleDevice::FindDamage(const OracleBuffer&
   const auto search = [&]() -> CudaStatus {
     const Driver& driver = context_->driver();
     const char* doing = "searching a buffer for damage";
-    CUDA_TRY(driver.cuMemcpyHtoD(scratch_, &first, sizeof(first)), doing);
+    CUDA_TRY(driver.cuMemsetD32Async(scratch_, UINT32_MAX, 2, kStream), doing);
     void* words = buffer.mapping;
     unsigned long long count = buffer.handle.mapping_bytes / 4;
     unsigned long long begin = buffer.handle.offset, end = begin + buffer.handle.size;
@@ -266,7 +275,7 @@ Result<uint64_t> CudaOracleDevice::Digest(const OracleBuffer& buffer) {
   const auto sum = [&]() -> CudaStatus {
     const Driver& driver = context_->driver();
     const char* doing = "digesting a buffer";
-    CUDA_TRY(driver.cuMemcpyHtoD(scratch_, &digest, sizeof(digest)), doing);
+    CUDA_TRY(driver.cuMemsetD32Async(scratch_, 0, 2, kStream), doing);
     void* data = buffer.data;
     unsigned long long bytes = buffer.handle.size;
     void* arguments[] = {&data, &bytes, &scratch_};

@@ -25,6 +25,7 @@ class CudaOracleDevice : public OracleDevice {
   Result<OracleBuffer> Allocate(uint64_t bytes, Access access, Placement placement) override;
   void Release(const OracleBuffer& buffer) override;
   void RetireLent() override;
+  std::vector<uint64_t> ReusableMemory() const override;
   Status Fill(const OracleBuffer& buffer, const Content& content) override;
   Status Poison(const OracleBuffer& buffer, uint32_t word) override;
   Status PoisonInside(const OracleBuffer& buffer, uint32_t word) override;
@@ -44,12 +45,14 @@ class CudaOracleDevice : public OracleDevice {
     int fd = -1;
     uint64_t bytes = 0;
     int age = 0;
+    uint64_t id = 0;
+    Access access = Access::kReadOnly;
   };
 
   CudaOracleDevice(std::unique_ptr<CudaContext> context) : context_(std::move(context)) {}
 
   CudaStatus Prepare(const std::string& cubin);
-  CudaResult<Memory> MakeMemory(uint64_t bytes);
+  CudaResult<Memory> MakeMemory(uint64_t bytes, Access access);
   void Free(Memory& memory);
   void FreeKept();
   // Launches one of our kernels over `items` items, in grid-stride form.
@@ -67,6 +70,7 @@ class CudaOracleDevice : public OracleDevice {
   unsigned compare_blocks_ = 0;
   CUdeviceptr sums_ = 0;  // ValueSums, one a block of a comparison
   int next_id_ = 0;
+  uint64_t last_memory_id_ = 0;
   int age_ = 0;                 // goes on with each RetireLent
   std::map<int, Memory> lent_;  // by the buffer's id
   std::deque<Memory> kept_;     // released since then, the oldest first

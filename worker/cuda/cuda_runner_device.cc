@@ -83,14 +83,8 @@ CudaRunnerDevice::~CudaRunnerDevice() {
   if (own_module_ != nullptr) context_->driver().cuModuleUnload(own_module_);
 }
 
-void CudaRunnerDevice::Forget(BoundSet& set) {
-  for (Bound& bound : set.buffers) bound.mapping.Unmap(context_->driver());
-  set = {};
-}
-
 void CudaRunnerDevice::ForgetAll() {
   context_->driver().cuCtxSynchronize();
-  for (auto& [number, set] : sets_) Forget(set);
   sets_.clear();
   symbols_ = {};
   if (module_ != nullptr) context_->driver().cuModuleUnload(module_);
@@ -99,6 +93,7 @@ void CudaRunnerDevice::ForgetAll() {
 
 RunnerDevice::Reply CudaRunnerDevice::Load(const LoadModule& module) {
   ForgetAll();
+  memory_.KeepOnly(module.reusable_memory);
   if (const auto mistake = MalformedStep(module.plan, module.kernels.size()))
     return OracleMistake(*mistake);
   plan_ = module.plan;
@@ -184,28 +179,19 @@ RunnerDevice::Reply CudaRunnerDevice::Bind(const BindBuffers& buffers, std::span
   BoundSet set;
   CudaStatus bound = MapBuffers(buffers, fds, set.buffers);
   for (const int fd : fds) close(fd);
-  if (!bound) {
-    Forget(set);
-    return FailWith(OutcomeOf(bound.error(), CudaMoment::kMemory));
-  }
-  if (buffers.buffers.size() != plan_.buffers.size()) {
-    Forget(set);
+  if (!bound) return FailWith(OutcomeOf(bound.error(), CudaMoment::kMemory));
+  if (buffers.buffers.size() != plan_.buffers.size())
     return OracleMistake("a buffer set and the plan have different numbers of buffers");
-  }
   std::vector<uint64_t> addresses;
   for (const Bound& buffer : set.buffers) addresses.push_back(buffer.data);
   auto steps = BoundSteps::Create(context_->driver(), plan_, symbols_, addresses);
   if (!steps) {
-    Forget(set);
     // The driver rejects the parameters of a tensor map here, and those are the candidate's.
     const bool memory = steps.error().code == CUDA_ERROR_OUT_OF_MEMORY;
     return FailWith(OutcomeOf(steps.error(), memory ? CudaMoment::kMemory : CudaMoment::kLaunch));
   }
   set.steps = std::move(*steps);
-  if (const auto old = sets_.find(buffers.set); old != sets_.end()) {
-    context_->driver().cuCtxSynchronize();
-    Forget(old->second);
-  }
+  if (sets_.contains(buffers.set)) context_->driver().cuCtxSynchronize();
   const BoundSet& kept = sets_[buffers.set] = std::move(set);
   if (LibrarySteps(plan_) == 0) return Done{};
   auto refused = library_->MakeReady(Addresses(kept.buffers));
@@ -216,7 +202,6 @@ RunnerDevice::Reply CudaRunnerDevice::Bind(const BindBuffers& buffers, std::span
 
 CudaStatus CudaRunnerDevice::MapBuffers(const BindBuffers& buffers, std::span<const int> fds,
                                         std::vector<Bound>& set) {
-  const Driver& driver = context_->driver();
   size_t next_fd = 0;
   for (const BufferHandle& handle : buffers.buffers) {
     Bound bound;
@@ -225,16 +210,9 @@ CudaStatus CudaRunnerDevice::MapBuffers(const BindBuffers& buffers, std::span<co
       if (next_fd >= fds.size() || handle.offset > handle.mapping_bytes ||
           handle.mapping_bytes - handle.offset < handle.size)
         return tl::unexpected<CudaFailure>({CUDA_ERROR_INVALID_VALUE, "mapping a buffer"});
-      CUmemGenericAllocationHandle memory = 0;
-      CUDA_TRY(driver.cuMemImportFromShareableHandle(
-                   &memory, reinterpret_cast<void*>(static_cast<uintptr_t>(fds[next_fd++])),
-                   CU_MEM_HANDLE_TYPE_POSIX_FILE_DESCRIPTOR),
-               "importing a buffer");
-      auto mapping = GuardedMapping::Map(driver, context_->device(), memory, handle.mapping_bytes,
-                                         handle.access == Access::kReadWrite);
-      CUDA_RETURN_IF_FAILED(mapping);
-      bound.mapping = *mapping;
-      bound.data = mapping->address() + handle.offset;
+      const auto address = memory_.Map(handle, fds[next_fd++]);
+      CUDA_RETURN_IF_FAILED(address);
+      bound.data = *address + handle.offset;
     }
     set.push_back(bound);
   }

@@ -12,6 +12,7 @@
 #include "worker/cuda/bound_steps.h"
 #include "worker/cuda/cuda_context.h"
 #include "worker/cuda/device_timer.h"
+#include "worker/cuda/imported_memory.h"
 #include "worker/cuda/outcomes.h"
 #include "worker/device/library.h"
 #include "worker/device/runner_device.h"
@@ -42,7 +43,6 @@ class CudaRunnerDevice : public RunnerDevice {
 
  private:
   struct Bound {
-    GuardedMapping mapping;
     CUdeviceptr data = 0;
     uint64_t size = 0;
   };
@@ -52,10 +52,9 @@ class CudaRunnerDevice : public RunnerDevice {
   };
 
   CudaRunnerDevice(std::unique_ptr<CudaContext> context, Use use)
-      : context_(std::move(context)), use_(use) {}
+      : context_(std::move(context)), use_(use), memory_(context_->driver(), context_->device()) {}
 
   CudaStatus Prepare(const std::string& cubin);
-  void Forget(BoundSet& set);
   void ForgetAll();
   CudaStatus LoadKernels(const LoadModule& module, CudaMoment& moment, std::string& problem);
   CudaStatus FindVariables();
@@ -69,6 +68,7 @@ class CudaRunnerDevice : public RunnerDevice {
 
   std::unique_ptr<CudaContext> context_;
   const Use use_;
+  ImportedMemory memory_;
   std::unique_ptr<DeviceTimer> timer_;
   CUmodule own_module_ = nullptr;
   CUfunction dirty_shared_ = nullptr;

@@ -299,6 +299,10 @@ TEST_F(CudaDevice, MemoryServesAgainUntilItIsRetired) {
   };
   const OracleBuffer first = make(5 << 20);
   oracle.Release(first);
+  EXPECT_THAT(oracle.ReusableMemory(), testing::Contains(first.handle.memory));
+  const auto input = oracle.Allocate(5 << 20, Access::kReadOnly, Placement::kAligned256).value();
+  EXPECT_NE(input.handle.memory, first.handle.memory) << "the runner may still write there";
+  oracle.Release(input);
   const OracleBuffer other_size = make(9 << 20), second = make(5 << 20);
   EXPECT_NE(other_size.fd, first.fd);
   EXPECT_EQ(second.fd, first.fd);

@@ -94,7 +94,8 @@ Ending Load(Bench& bench, const ResolvedPlan& plan) {
   const StageClock clock(bench.stages, Stage::kLoad);
   const PartClock part(bench.parts, "load_ms");
   if (LibrarySteps(plan) > 0) bench.runner.RequireLibrary();
-  const LoadModule message{bench.compiled.binary, bench.compiled.kernels, plan};
+  const LoadModule message{bench.compiled.binary, bench.compiled.kernels, plan,
+                           bench.device.ReusableMemory()};
   return EndingOf(bench.runner.Call(Stage::kLoad, message, {}, kLoadLimit));
 }
 
