@@ -34,6 +34,14 @@ def _device(bench: Any) -> str:
     return "--device=cuda" if bench.args.device == "cuda" else "--device=cpu"
 
 
+def graphs(bench: Any) -> tuple:
+    cases = "cuda or waits" if bench.args.device == "cuda" else "cpu"
+    pytest = (sys.executable, "-m", "pytest", "-q", "-k", cases, f"-opythonpath={ROOT}/engine")
+    status, output = bench.run(*pytest, ROOT / "tests/engine/test_serve_graphs.py")
+    summary = output.strip().rpartition("\n")[2]
+    return status == 0 and "skipped" not in summary, summary
+
+
 def decode(bench: Any) -> tuple:
     figures = []
     sizes, batch = (("135m", "1b"), 256) if bench.args.device == "cuda" else (("tiny",), 4)
