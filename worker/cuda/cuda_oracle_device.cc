@@ -184,6 +184,7 @@ void CudaOracleDevice::RetireLent() {
 std::vector<uint64_t> CudaOracleDevice::ReusableMemory() const {
   std::vector<uint64_t> ids;
   for (const Memory& memory : kept_) ids.push_back(memory.id);
+  for (const auto& [buffer, memory] : lent_) ids.push_back(memory.id);
   return ids;
 }
 

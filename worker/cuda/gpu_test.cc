@@ -302,6 +302,7 @@ TEST_F(CudaDevice, MemoryServesAgainUntilItIsRetired) {
   EXPECT_THAT(oracle.ReusableMemory(), testing::Contains(first.handle.memory));
   const auto input = oracle.Allocate(5 << 20, Access::kReadOnly, Placement::kAligned256).value();
   EXPECT_NE(input.handle.memory, first.handle.memory) << "the runner may still write there";
+  EXPECT_THAT(oracle.ReusableMemory(), testing::Contains(input.handle.memory));
   oracle.Release(input);
   const OracleBuffer other_size = make(9 << 20), second = make(5 << 20);
   EXPECT_NE(other_size.fd, first.fd);

@@ -55,7 +55,7 @@ class OracleDevice {
   virtual void Release(const OracleBuffer& buffer) = 0;
   // Nothing that was lent so far serves again: whoever had it may still write there.
   virtual void RetireLent() {}
-  // Returns `BufferHandle::memory` of the released allocations that may be shared again.
+  // Returns `BufferHandle::memory` of the allocations that may be shared again.
   virtual std::vector<uint64_t> ReusableMemory() const { return {}; }
 
   // All work below is ordered; Synchronize waits for it.
