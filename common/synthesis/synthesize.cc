@@ -1,8 +1,10 @@
 #include "common/synthesis/synthesize.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
+#include <optional>
 #include <unordered_set>
 #include <utility>
 
@@ -19,6 +21,7 @@ namespace {
 // 4 MiB that release 0.2 reads.
 constexpr size_t kTasksPerTrainFile = 2000, kTasksPerTestFile = 15'000;
 constexpr size_t kMaxFailuresInARow = 100;
+constexpr size_t kMaxDrawsPerRequest = 100'000;
 
 struct DrawnTask {
   FilterVerdict verdict;
@@ -36,7 +39,16 @@ class Synthesizer {
       const size_t batch = std::min(settings_.max_batch, Missing() + Missing() / 4 + 4);
       std::vector<DrawnTask> drawn;
       std::vector<FilterRequest> requests;
-      while (requests.size() < batch) drawn.push_back(Draw(requests));
+      for (size_t fruitless = 0; requests.size() < batch && fruitless < kMaxDrawsPerRequest;) {
+        std::optional<DrawnTask> task = Draw(requests);
+        fruitless = task && !task->verdict ? 0 : fruitless + 1;
+        if (task) drawn.push_back(std::move(*task));
+      }
+      if (requests.empty())
+        return Fail(ErrorCode::kInvalidInput,
+                    fmt::format("these families give only {} distinct tasks; lower the count or "
+                                "add a family",
+                                result_.counts.kept()));
       ASSIGN_OR_RETURN(const std::vector<FilterVerdict> verdicts, settings_.execute(requests));
       CHECK(verdicts.size() == requests.size(), "each request has one verdict");
       RETURN_IF_ERROR(Record(drawn, verdicts));
@@ -49,16 +61,21 @@ class Synthesizer {
   size_t Missing() const { return settings_.count - result_.counts.kept(); }
 
   // Draws the next graph. If it passes the filters that execute nothing, it gets a request.
-  DrawnTask Draw(std::vector<FilterRequest>& requests) {
+  // Returns nothing if it has an operator of an unwanted family.
+  std::optional<DrawnTask> Draw(std::vector<FilterRequest>& requests) {
     Random random(settings_.seed, next_stream_++);
     const TypedGraph graph = DrawGraph(random);
+    const auto wanted = [&](const TypedOperator& applied) {
+      return settings_.families.empty() || settings_.families.contains(applied.family);
+    };
+    if (!std::ranges::all_of(graph.operators, wanted)) return std::nullopt;
     const GraphCases cases = ChooseCases(graph, random);
-    if (!GpuTimeInRange(graph, cases)) return {Filter::kEagerTime};
+    if (!GpuTimeInRange(graph, cases)) return DrawnTask{Filter::kEagerTime};
     const auto canonical = CanonicalGraphOf(ReferenceText(graph));
     CHECK(canonical.has_value(), "a synthesized reference has a canonical graph");
-    if (settings_.excluded.Contaminate(*canonical)) return {Filter::kContaminated};
+    if (settings_.excluded.Contaminate(*canonical)) return DrawnTask{Filter::kContaminated};
     const uint64_t hash = GraphHash(*canonical);
-    if (!seen_.insert(hash).second) return {Filter::kDuplicate};
+    if (!seen_.insert(hash).second) return DrawnTask{Filter::kDuplicate};
 
     // The lint cache knows a task by its full name, so the suite is chosen before the lint runs.
     const Split split = SplitOf(*canonical);
@@ -108,6 +125,11 @@ class Synthesizer {
 }  // namespace
 
 Result<SynthesizedSuites> Synthesize(const SynthesisSettings& settings) {
+  for (const std::string& family : settings.families)
+    if (std::ranges::count(kOperatorFamilies, family) == 0)
+      return Fail(ErrorCode::kInvalidInput,
+                  fmt::format("{} is not a family; choose from {}", family,
+                              fmt::join(kOperatorFamilies, ", ")));
   return Synthesizer(settings).Run();
 }
 

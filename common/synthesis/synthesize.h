@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -32,6 +33,8 @@ struct SynthesisCounts {
 struct SynthesisSettings {
   uint64_t seed = 0;
   size_t count = 0;
+  // Graphs with an operator of another family are skipped and not counted. An empty set allows all.
+  std::set<std::string> families;
   ExcludedGraphs excluded;
   // It runs the filters that execute references, and returns one verdict per request.
   std::function<Result<std::vector<FilterVerdict>>(std::span<const FilterRequest>)> execute;
@@ -46,7 +49,8 @@ struct SynthesizedSuites {
 };
 
 // Keeps the first `count` graphs of the seed that pass, so a smaller count gives a subset of the
-// graphs. Returns the errors of `execute`, and kInternal if it rejects nearly every task.
+// graphs. Returns the errors of `execute`, and kInternal if it rejects nearly every task. Returns
+// kInvalidInput for an unknown family, and if the families have too few distinct graphs.
 [[nodiscard]] Result<SynthesizedSuites> Synthesize(const SynthesisSettings& settings);
 
 }  // namespace warpsmith::synthesis

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "common/synthesis/testing.h"
+#include "common/synthesis/typed_graph.h"
 
 namespace warpsmith::synthesis {
 namespace {
@@ -52,6 +53,32 @@ TEST(Synthesize, ResultDependsOnTheSeedAndNotOnTheBatchSize) {
   for (const Filter filter : {Filter::kContaminated, Filter::kDuplicate, Filter::kPrecision})
     EXPECT_GT(counts.dropped[static_cast<size_t>(filter)], 0u);
   for (const auto& [name, text] : whole.files) EXPECT_EQ(text.find("torch.tanh"), text.npos);
+}
+
+TEST(Synthesize, DrawsOnlyTheChosenFamilies) {
+  SynthesisSettings settings = SettingsWithoutTanh(3, 60);
+  settings.families = {"elementwise", "reduction"};
+  const SynthesizedSuites suites = Synthesize(settings).value();
+  EXPECT_EQ(suites.counts.kept(), 60u);
+  std::set<std::string> families;
+  for (const auto& [name, text] : suites.files) {
+    const Suite suite = ParseSynthesizedSuite(text).value();
+    for (const Task& task : suite.tasks)
+      for (const std::string& tag : task.tags)
+        if (std::ranges::count(kOperatorFamilies, tag) > 0) families.insert(tag);
+  }
+  EXPECT_EQ(families, settings.families);
+}
+
+TEST(Synthesize, RejectsAnUnknownFamilyAndOneWithTooFewGraphs) {
+  SynthesisSettings settings = SettingsWithoutTanh(3, 60);
+  for (const auto& [family, message] : {std::pair{"gemm", "not a family"}, {"scan", "give only"}}) {
+    settings.families = {family};
+    const auto suites = Synthesize(settings);
+    ASSERT_FALSE(suites.has_value());
+    EXPECT_EQ(suites.error().code, ErrorCode::kInvalidInput);
+    EXPECT_NE(suites.error().message.find(message), std::string::npos) << suites.error().message;
+  }
 }
 
 TEST(Synthesize, TestSetsStayUnseenAcrossSeeds) {

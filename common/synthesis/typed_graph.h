@@ -2,6 +2,7 @@
 // float32.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -62,9 +63,13 @@ struct TypedTensor {
   std::string init;  // This is an input's distribution as YAML. It is empty for a result.
 };
 
+constexpr auto kOperatorFamilies =
+    std::to_array<std::string_view>({"elementwise", "broadcast", "matmul", "convolution",
+                                     "reduction", "scan", "softmax", "norm", "layout", "pooling"});
+
 struct TypedOperator {
   std::string name;
-  std::string family;
+  std::string family;              // This is one of kOperatorFamilies.
   std::string expression;          // This is TorchScript over the names of tensors.
   std::vector<size_t> operands;    // Removing the operator passes one of these tensors through.
   std::vector<size_t> parameters;  // These are the other tensors that it reads.

@@ -629,6 +629,10 @@ void AddSynthesize(CLI::App* app, Invocation* action) {
   command->add_option("--seed", o->seed, "seed (default: 1)")->transform(WholeNumber("a seed"));
   command->add_option("--count", o->count, "number of tasks")->transform(WholeNumber("a count"));
   auto* out = command->add_option("-o,--out", o->output, "new or empty folder for the suites");
+  command
+      ->add_option("--families", o->families,
+                   "use only operators of these families, as in elementwise,reduction")
+      ->delimiter(',');
   command->add_option("--exclude", o->excluded, "more suites to decontaminate against");
   command->add_option("--graphs", o->graphs, "only list the graphs of these suites")->excludes(out);
   command->add_option("--device", o->device, "device to lint the suites for (default: auto, both)")

@@ -91,10 +91,12 @@ std::string SynthesisText(const synthesis::SynthesisCounts& counts, const std::s
 }  // namespace
 
 Result<int> RunSynthesize(const SynthesizeOptions& options) {
-  synthesis::SynthesisSettings settings{.seed = options.seed,
-                                        .count = options.count,
-                                        .excluded = synthesis::ExcludedGraphs::KernelBench(),
-                                        .execute = RunExecutedFilters};
+  synthesis::SynthesisSettings settings{
+      .seed = options.seed,
+      .count = options.count,
+      .families = {options.families.begin(), options.families.end()},
+      .excluded = synthesis::ExcludedGraphs::KernelBench(),
+      .execute = RunExecutedFilters};
   ASSIGN_OR_RETURN(const std::vector<TaskGraph> problems, LoadTaskGraphs(options.excluded));
   for (const TaskGraph& problem : problems) settings.excluded.Add(problem.graph);
   if (!options.graphs.empty()) {
