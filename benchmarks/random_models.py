@@ -7,7 +7,7 @@ from pathlib import Path
 import torch
 from transformers import LlamaConfig, LlamaForCausalLM
 
-from warpsmith_engine.tiny.tokenizer import train_tokenizer
+from warpsmith_engine.distill.tokenizer import build_tokenizer
 
 # Each size gives layers, hidden size, MLP size, heads, key-value heads and vocabulary. The sizes
 # 135m and 1b are those of SmolLM2 and Llama 3.2, and 0.5b and 7b are those of Qwen2.5.
@@ -45,7 +45,7 @@ def save_random_model(size: str, context: int, folder: Path, device: torch.devic
         model = LlamaForCausalLM(config)
     torch.nn.Module.bfloat16(model)
     model.save_pretrained(folder)
-    train_tokenizer([]).save_pretrained(folder)  # The engine refuses a model without one.
+    build_tokenizer([]).save_pretrained(folder)  # The engine refuses a model without one.
 
 
 def device_name(device: torch.device) -> str:

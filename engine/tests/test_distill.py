@@ -1,97 +1,164 @@
-"""The compact form of generated kernels, the tokenizer, and resuming a distillation."""
+"""The data, tokenizer and training of `warpsmith distill`, with verdicts from a fake judge."""
 
+import dataclasses
+import itertools
+import math
+import os
 import random
+from pathlib import Path
 
 import pytest
 import torch
 from safetensors.torch import load_file
 
 from warpsmith_engine.distill import training
-from warpsmith_engine.distill.compact import compact
-from warpsmith_engine.distill.examples import example_of
-from warpsmith_engine.distill.expressions import UnsupportedError, parse, show
-from warpsmith_engine.distill.tasks import parse_families, select
-from warpsmith_engine.distill.tokenizer import build_tokenizer
+from warpsmith_engine.distill.drafts import BUGS, TaskDrafts
+from warpsmith_engine.distill.examples import examples_of, first_answers
+from warpsmith_engine.distill.muon import Muon
+from warpsmith_engine.distill.sample import Estimates, choose_tasks, judge_sample
+from warpsmith_engine.distill.shapes import UnsupportedError, broadcast_index, evaluate
+from warpsmith_engine.distill.tasks import is_validation, load_tasks, parse_families, select
+from warpsmith_engine.distill.tokenizer import build_tokenizer, prompt_pieces
+from warpsmith_engine.distill.verdicts import CommandError
 from warpsmith_engine.errors import InputError
 
-TASK = {
-    "inputs": {"x": {"shape": ["rows", "cols"]}, "bias": {"shape": ["cols"]}},
-    "outputs": {"out": {"shape": ["rows"]}},
-    "reference": """def reference(x: Tensor, bias: Tensor) -> Tensor:
-    t1 = x - bias
-    t2 = torch.silu(t1)
-    t3 = torch.sum(t2, [1], False)
-    return torch.silu(t3)
-""",
-    "cases": {"host": {"train": [{"rows": 4, "cols": 8}]}},
-}
-PATTERNS = {
-    "a - b": parse("a - b", {}),
-    "torch.silu(a)": parse("a * (1.0f / (1.0f + expf(-a)))", {}),
-}
-GENERATED = """/* warpsmith
-launches:
-  - kernel: columns::kernel
-    grid: "ceil_div(rows, 64)"
-    block: 64
-    args: "x, bias, out, rows, cols"
-*/
-namespace columns {
-constexpr int kThreads = 64;
+SUITES = Path(__file__).resolve().parents[2] / "suites"
 
-// Each thread reduces its own columns.
-__global__ void __launch_bounds__(kThreads) kernel(const float* __restrict__ x,
-    const float* __restrict__ bias, float* __restrict__ out, int rows, int cols) {
-  for (int row = blockIdx.x * kThreads + threadIdx.x; row < rows; row += gridDim.x * kThreads) {
-    float row_sum = 0.0f;
-#pragma unroll 4
-    for (int col = 0; col < cols; ++col) {
-      const float t0 = x[row * cols + col] - bias[col];
-      row_sum += t0 * (1.0f / (1.0f + expf(-t0)));
+
+def drafts(*lines, cols=256, name="task", tensor="x"):
+    buffer = {"dtype": "float32", "shape": ["rows", "cols"]}
+    body = "".join(f"    {line}\n" for line in lines)
+    task = {
+        "id": name,
+        "inputs": {tensor: buffer},
+        "outputs": {"out": buffer},
+        "reference": f"def reference({tensor}: Tensor) -> Tensor:\n{body}",
+        "cases": {"train": [{"rows": 64, "cols": cols}]},
     }
-    out[row] = row_sum * (1.0f / (1.0f + expf(-row_sum)));
-  }
-}
-}  // namespace columns
-"""
-EXAMPLE = example_of(TASK, compact(GENERATED, TASK, PATTERNS))
+    return TaskDrafts(task, "host")
+
+
+def row_sum(cols, name):
+    return drafts("t1 = torch.relu(x)", "return torch.sum(t1, [1], False)", cols=cols, name=name)
+
+
+def estimates_of(tasks, speedup, failure="wrong_output"):
+    """The fake judge gives `speedup(task, schedule)` to intact drafts, and `failure` to others."""
+    intact = {
+        (task.name, draft.source): speedup(task, schedule)
+        for task in tasks
+        for schedule, draft in task.by_schedule.items()
+    }
+
+    def outcomes(candidates):
+        found = (intact.get((task["id"], source)) for task, source in candidates)
+        return [{"correct": {"speedup": one}} if one else {failure: {}} for one in found]
+
+    return Estimates(judge_sample(tasks, outcomes))
+
+
+def long_rows_like_accumulators(task, schedule):
+    best = "vector32" if task.sizes["cols"] > 64 else "vector1"
+    return 3.0 if schedule.name == best else 1.0
+
+
+def test_the_shipped_tasks_have_kernels_and_none_is_held_out():
+    train, held_out = (load_tasks([SUITES / f"tiny/{one}.yaml"]) for one in ("train", "held_out"))
+    assert not any(map(is_validation, train))
+    sources = [
+        one.source
+        for task in train + held_out
+        for one in TaskDrafts(task, "cuda").by_schedule.values()
+    ]
+    assert len(set(sources)) == 24 * 4
+
+
+def test_a_nested_expression_keeps_its_order_of_operations():
+    source = first_answers(drafts("return x / (torch.abs(x) + 1)"))[0].reply
+    assert "t1_1_0 = fabsf(x[i]);\nconst float t1_1 = t1_1_0 + 1.0f;\n" in source
+    assert "t1 = x[i] / t1_1;\n" in source
 
 
 @pytest.mark.parametrize(
-    "text",
+    ("lines", "message"),
     [
-        "a - (b - c) - d",
-        "a / (b * c) % d",
-        "-(-a) * -(b + 1e-05f)",
-        "(a > 0.0f ? b : c) ? d ? e : f : g ? h : i",
-        "(a || b) && !c || std::min<int>(x[i + 1], 2) >= 3",
+        (["return torch.sin(x)"], r"torch\.sin"),
+        (["return torch.sum(x, dim=1)"], r"torch\.sum"),
+        (["return torch.clamp(x, 0.5)"], r"torch\.clamp"),
+        (["x += 1", "return x"], r"x \+= 1"),
+        (["a = x + 1", "a = a * 2", "return a"], "two tensors"),
+        (["size = x + 1", "return size * 2"], "`size`"),
+        (["return x"], "computes nothing"),
     ],
 )
-def test_printing_keeps_exactly_the_parentheses_that_matter(text):
-    assert show(parse(f"(({text}))", {})) == text
+def test_an_unsupported_reference_is_refused_with_its_cause(lines, message):
+    with pytest.raises(UnsupportedError, match=message):
+        drafts(*lines)
 
 
-def test_statements_get_the_names_of_the_references_steps():
-    silu = "[](float a) { return a * (1.0f / (1.0f + expf(-a))); }"
-    assert EXAMPLE.reply.partition("int cols, int rows) {\n")[2].splitlines()[1:-3] == [
-        "float row_sum = 0.0f;",
-        "for (int col = 0; col < cols; ++col) {",
-        "const float t1 = x[row * cols + col] - bias[col];",
-        f"const float t2 = {silu}(t1);",
-        "row_sum += t2;",
-        "}",
-        "const float t3 = row_sum;",
-        f"const float t4 = {silu}(t3);",
-        "out[row] = t4;",
-    ]
-    assert 'block: "64", args: "x, bias, out, cols, rows"' in EXAMPLE.reply
-    assert EXAMPLE.prompt.endswith("t3 = sum(t2, [1], False)\nt4 = silu(t3)\n")
+def test_broadcast_indices_match_pytorch():
+    rng = random.Random(1)
+    for _ in range(200):
+        sizes = {f"d{axis}": rng.randint(2, 4) for axis in range(4)}
+        space = tuple(rng.choice([name, name, f"{name} + 1", "1"]) for name in sizes)
+        shape = tuple(rng.choice([extent, "1"]) for extent in space[rng.randrange(4) :])
+        whole, own = ([evaluate(extent, sizes) for extent in one] for one in (space, shape))
+        expected = torch.arange(math.prod(own)).view(own).expand(whole).flatten().tolist()
+        index = broadcast_index(shape, space).replace("/", "//")
+        assert [eval(index, {**sizes, "i": i}) for i in range(len(expected))] == expected
 
 
-@pytest.mark.parametrize("line", ["__syncthreads();", "row_sum = (1.0f;", "row_sum = a << 2;"])
-def test_a_statement_without_a_compact_form_is_refused_and_not_dropped(line):
-    with pytest.raises(UnsupportedError):
-        compact(GENERATED.replace("#pragma unroll 4", line), TASK, PATTERNS)
+def test_the_sample_covers_rare_sizes():
+    tasks = [row_sum(256, f"long{k}") for k in range(30)]
+    tasks += [row_sum(8, "short"), drafts("return x * 2", name="map")]
+    assert {task.name for task in choose_tasks(tasks, 3)} == {"long0", "short", "map"}
+
+
+def test_an_unjudged_task_gets_the_fastest_schedule_of_tasks_with_its_sizes():
+    judged = [row_sum(cols, f"judged{cols}") for cols in (6, 8, 10, 200, 256, 300)]
+    estimates = estimates_of(judged, long_rows_like_accumulators)
+    for cols, best in ((12, "vector1"), (320, "vector32")):
+        examples = list(examples_of(row_sum(cols, "new"), estimates, True, random.Random(0)))
+        assert {one.answer.schedule.name for one in examples} == {best}
+        assert all(f"cols={cols}\n" in one.prompt for one in examples)
+    table = estimates.schedule_table()["reduction"]
+    assert [table[name]["fastest_on"] for name in ("vector1", "vector8", "vector32")] == [3, 0, 3]
+
+
+def test_later_answers_depend_on_the_feedback():
+    task = row_sum(256, "sum")
+
+    def answers(kind, speedup, failure="wrong_output"):
+        examples = examples_of(
+            task, estimates_of([task], speedup, failure), False, random.Random(0)
+        )
+        return {one.last.source: one for one in examples if one.kind == kind}
+
+    wrong = answers("repair", long_rows_like_accumulators)
+    faulted = answers("repair", long_rows_like_accumulators, "device_fault")
+    assert len(wrong) == len(BUGS)
+    assert wrong.keys() == faulted.keys()
+    assert all(one.answer is task.by_schedule[one.last.schedule] for one in wrong.values())
+    assert {one.answer.schedule.name for one in faulted.values()} == {"vector1"}
+    assert all(one.prompt.endswith("*/\ndevice_fault\n") for one in faulted.values())
+
+    uneven, even = (
+        answers("improvement", one) for one in (long_rows_like_accumulators, lambda *_: 3)
+    )
+    assert {one.answer.schedule.name for one in uneven.values()} == {"vector32"}
+    assert all(one.answer is one.last for one in even.values())
+
+
+def test_a_kernel_that_was_judged_wrong_is_no_answer():
+    tasks = [row_sum(256, "first"), row_sum(256, "second")]
+    estimates = estimates_of(tasks, lambda task, one: (task.name, one.name) != ("first", "tile32"))
+    answers = {
+        one.answer.schedule.name
+        for one in examples_of(tasks[0], estimates, False, random.Random(0))
+    }
+    assert answers == {"vector1", "vector8", "vector32"}
+    with pytest.raises(CommandError, match="only 2 of 8"):
+        estimates_of(tasks, lambda _, one: one.name == "tile32")
 
 
 def test_families_select_tasks_that_have_no_other_operator():
@@ -102,18 +169,40 @@ def test_families_select_tasks_that_have_no_other_operator():
         parse_families("gemm")
 
 
-def test_an_operator_is_one_token_and_any_text_round_trips():
-    tokenizer = build_tokenizer([EXAMPLE.prompt, EXAMPLE.reply] * 3, EXAMPLE.buffers)
-    tokens = [tokenizer.decode([one]) for one in tokenizer.encode("t2 = silu(t1)\n")]
-    assert tokens == ["t2 = ", "silu(", "t1", ")\n"]
+def test_an_operator_or_a_schedule_is_one_token_and_any_text_round_trips():
+    example = first_answers(row_sum(256, "sum"))[1]
+    tokenizer = build_tokenizer([*prompt_pieces(example.prompt), *example.reply_pieces])
+
+    def tokens(text):
+        return [tokenizer.decode([one]) for one in tokenizer.encode(text)]
+
+    assert tokens("cols=256\nt1 = relu(x)\n") == ["cols=256\n", "t1 = ", "relu(", "x", ")\n"]
+    assert example.answer.schedule.loop() in tokens(example.reply)
     rng = random.Random(1)
     for _ in range(200):
         text = "".join(chr(rng.randrange(rng.choice((128, 0xD7FF)))) for _ in range(20))
         assert tokenizer.decode(tokenizer.encode(text)) == text
 
 
+def test_muon_takes_the_steps_of_pytorchs_muon():
+    torch.manual_seed(0)
+    shapes = [(16, 32), (32, 16), (16, 32)]
+    ours, theirs = ([torch.nn.Parameter(torch.ones(shape)) for shape in shapes] for _ in range(2))
+    optimizers = [
+        Muon(ours, 0.1, 0.1),
+        torch.optim.Muon(theirs, 0.1, 0.1, adjust_lr_fn="match_rms_adamw"),
+    ]
+    for _ in range(3):
+        for mine, other in zip(ours, theirs, strict=True):
+            mine.grad = other.grad = torch.randn_like(mine)
+        for optimizer in optimizers:
+            optimizer.step()
+    assert all((one - 1).abs().max() > 0.1 for one in ours)
+    torch.testing.assert_close(ours, theirs, rtol=0, atol=0.01)  # PyTorch rounds to bfloat16.
+
+
 def test_an_interrupted_training_resumes_to_the_same_weights(tmp_path, monkeypatch):
-    examples = [EXAMPLE, example_of(TASK, "other"), example_of(TASK, "a third")] * 6
+    examples = list(itertools.chain(*(first_answers(row_sum(cols, "t")) for cols in range(8, 13))))
     settings = training.Settings(width=32, layers=1, steps=6, seed=1, device="cpu")
     whole, resumed = tmp_path / "whole", tmp_path / "resumed"
     whole.mkdir()
@@ -122,9 +211,23 @@ def test_an_interrupted_training_resumes_to_the_same_weights(tmp_path, monkeypat
     training.train(examples, [], whole, settings)
     with monkeypatch.context() as patch, pytest.raises(ZeroDivisionError):
         patch.setattr(training, "_exact_match", lambda *_: 1 / 0)  # It runs after each checkpoint.
-        training.train(examples, [EXAMPLE], resumed, settings)
-    with pytest.raises(InputError, match="other data or options"):
-        training.train(examples[1:], [], resumed, settings)
+        training.train(examples, examples[:1], resumed, settings)
+    for data, options in (
+        (examples[1:], settings),
+        (examples, dataclasses.replace(settings, seed=2)),
+    ):
+        with pytest.raises(InputError, match="other data or options"):
+            training.train(data, [], resumed, options)
     training.train(examples, [], resumed, settings)
     expected, found = (load_file(one / "model.safetensors") for one in (whole, resumed))
     torch.testing.assert_close(found, expected, rtol=0, atol=0)
+
+
+def test_the_weights_are_as_readable_as_the_umask_allows(tmp_path):
+    previous = os.umask(0o022)
+    try:
+        settings = training.Settings(width=32, layers=1, steps=1, seed=1, device="cpu")
+        training.train(first_answers(row_sum(8, "sum")), [], tmp_path, settings)
+    finally:
+        os.umask(previous)
+    assert (tmp_path / "model.safetensors").stat().st_mode & 0o777 == 0o644

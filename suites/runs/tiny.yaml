@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../../schema/run.schema.json
-# Multi-turn RL of the tiny language model, after `warpsmith tiny-model` (docs/llm-training.md).
+# Multi-turn RL of the tiny language model, after `warpsmith tiny-model` (docs/distill.md).
 run: tiny
 suites: [suites/tiny/train.yaml]
 policy:
@@ -12,7 +12,7 @@ policy:
   # One broken kernel has ten times the gradient of a whole batch of correct ones. Unclipped, it
   # inflates Adam's second moment and slows the learning of schedules.
   max_grad_norm: 0.02
-algorithm: {turns: 2, group: 4, batch_episodes: 16, staleness: 1, learning_rate: 2e-3}
+algorithm: {turns: 2, group: 4, batch_episodes: 16, staleness: 1, learning_rate: 6e-4}
 reward: hybrid
 budget: {evaluations: 768}
 device: auto

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../../schema/suite.schema.json
-# The element-wise tasks that the tiny language model is trained on (docs/llm-training.md).
+# The element-wise tasks that the tiny language model is trained on (docs/distill.md).
 suite: tiny
 tasks:
   - id: scale

@@ -25,7 +25,7 @@ warpsmith_program(warpsmith
        tasks/executed_filters.cc tasks/find_task.cc tasks/generate.cc tasks/import.cc tasks/lint.cc tasks/optimize.cc
        tasks/shipped_files.cc tasks/synthesize.cc
        training/best.cc training/jobs.cc training/language_models.cc training/report.cc training/run.cc
-       training/submission.cc
+       training/distill.cc training/engine_module.cc training/submission.cc
   DEPS checkpoints cli graph_tracer lowering model_list packs policy_grammar policy_search suite synthesis clockd_client coordinator_store process_evaluator sandbox)
 set_source_files_properties(arguments.cc training/submission.cc PROPERTIES
   COMPILE_DEFINITIONS WARPSMITH_VERSION="${PROJECT_VERSION}")

@@ -20,6 +20,7 @@
 #include "tools/warpsmith/tasks/import.h"
 #include "tools/warpsmith/tasks/optimize.h"
 #include "tools/warpsmith/tasks/synthesize.h"
+#include "tools/warpsmith/training/distill.h"
 
 namespace warpsmith {
 namespace {
@@ -64,12 +65,6 @@ constexpr const char* kWorkerOrDevice =
     "worker name from `warpsmith status`, or a unique prefix; append :0 for its first device only";
 
 CLI::Validator RunNumber() { return WholeNumber("a run"); }
-
-void AddCoordinator(CLI::App* app, std::string* address) {
-  app->add_option("--coordinator", *address,
-                  "address of the coordinator (default: WARPSMITH_COORDINATOR, then "
-                  "runs/current/address)");
-}
 
 // Whose work it is on the coordinator's cluster.
 std::vector<CLI::Option*> AddClaim(CLI::App* app, ClaimOptions* claim) {
@@ -335,49 +330,6 @@ void AddLanguageModels(CLI::App* app, Invocation* action) {
       ->add_option("--learner-directory", model.options->learner_directory,
                    "folder of the learner's checkpoints")
       ->capture_default_str();
-
-  auto tiny = Add<TinyModelOptions>(
-      app, action, "tiny-model", "train the built-in tiny language model; needs `warpsmith up`",
-      "warpsmith tiny-model suites/tiny/train.yaml runs/tiny",
-      "0 written; 1 too little usable data; 2 bad input; 4 the coordinator is unreachable.",
-      RunTinyModel);
-  tiny.app->add_option("suite", tiny.options->suite, "suite of element-wise tasks")->required();
-  tiny.app->add_option("folder", tiny.options->output, "where the model is written")->required();
-  tiny.app->add_option("--seed", tiny.options->seed, "seed of the weights and the data order")
-      ->capture_default_str();
-  tiny.app->add_option("--steps", tiny.options->steps, "supervised training steps (0: the default)")
-      ->check(CLI::Range(0, 1'000'000));
-  tiny.app->add_option("--device", tiny.options->device, "device that evaluates the kernels")
-      ->check(CLI::IsMember(Texts(DeviceWords())))
-      ->capture_default_str();
-  AddCoordinator(tiny.app, &tiny.options->coordinator);
-
-  auto [distill, o] = Add<DistillOptions>(
-      app, action, "distill", "train a new language model on the generator's kernels",
-      "warpsmith distill synthetic/train-*.yaml --out student\n\nSee docs/distill.md.",
-      "0 written; 1 too little usable data; 2 bad input; 4 the coordinator is unreachable.",
-      RunDistill);
-  distill->add_option("suites", o->suites, "suites from `warpsmith synthesize`")->required();
-  distill->add_option("-o,--out", o->output, "new folder, or that of an interrupted call")
-      ->required();
-  distill->add_option("--families", o->families,
-                      "use only tasks whose operators are all of these families, as in "
-                      "elementwise,matmul (default: all tasks)");
-  distill->add_option("--width", o->width, "hidden size of the model, a multiple of 32")
-      ->check(CLI::Range(32, 4096))
-      ->capture_default_str();
-  distill->add_option("--layers", o->layers, "transformer layers")
-      ->check(CLI::Range(1, 64))
-      ->capture_default_str();
-  distill->add_option("--steps", o->steps, "training steps")
-      ->check(CLI::Range(1, 10'000'000))
-      ->capture_default_str();
-  distill->add_option("--seed", o->seed, "seed of the weights and the data order")
-      ->capture_default_str();
-  distill->add_option("--device", o->device, "device that the kernels are written for")
-      ->check(CLI::IsMember(Texts(RealDeviceWords())))
-      ->capture_default_str();
-  AddCoordinator(distill, &o->coordinator);
 }
 
 void AddOperating(CLI::App* app, Invocation* action) {
@@ -661,6 +613,7 @@ std::variant<Invocation, int> ParseArguments(int argc, const char* const* argv) 
   AddOptimize(&app, &action);
   AddSynthesize(&app, &action);
   AddGenerate(&app, &action);
+  AddDistill(&app, &action);
   AddBackups(&app, &action);
   AddKeys(&app, &action);
   AddServing(&app, &action);

@@ -261,29 +261,6 @@ struct ExportModelOptions {
 };
 Result<int> RunExportModel(const ExportModelOptions& options);
 
-struct TinyModelOptions {
-  std::string suite;
-  std::string output;
-  std::string device = "auto";
-  std::string coordinator;
-  uint64_t seed = 1;
-  int steps = 0;  // 0: the recipe's default
-};
-Result<int> RunTinyModel(const TinyModelOptions& options);
-
-struct DistillOptions {
-  std::vector<std::string> suites;
-  std::string output;
-  std::string families;  // The names are separated by commas. An empty list selects all tasks.
-  std::string device = "auto";
-  std::string coordinator;
-  uint64_t seed = 1;
-  int width = 128;
-  int layers = 4;
-  int steps = 2500;
-};
-Result<int> RunDistill(const DistillOptions& options);
-
 struct ReportOptions {
   std::vector<uint64_t> runs;  // none: the newest that learns, and the newest random one
   std::string output = "report.html";

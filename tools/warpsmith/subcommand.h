@@ -33,6 +33,12 @@ Subcommand<Options> Add(CLI::App* app, Invocation* action, const char* name, con
   return command;
 }
 
+inline void AddCoordinator(CLI::App* app, std::string* address) {
+  app->add_option("--coordinator", *address,
+                  "address of the coordinator (default: WARPSMITH_COORDINATOR, then "
+                  "runs/current/address)");
+}
+
 inline std::vector<std::string> Texts(const std::vector<std::string_view>& words) {
   return {words.begin(), words.end()};
 }

@@ -1,12 +1,13 @@
-"""Reads, selects and writes the tasks of `warpsmith synthesize`."""
+"""Reads, selects and writes tasks."""
 
 import zlib
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
 import yaml
 
+from warpsmith_engine.distill.shapes import Shape, UnsupportedError
 from warpsmith_engine.errors import InputError
 
 Task = dict[str, Any]
@@ -40,8 +41,6 @@ def load_tasks(suites: Iterable[Path]) -> list[Task]:
     tasks: dict[str, Task] = {}
     for suite in suites:
         for task in yaml.load(suite.read_bytes(), yaml.CSafeLoader)["tasks"]:
-            if "synthetic" not in task.get("tags", []):
-                raise InputError(f"{suite}: task {task['id']} is not from `warpsmith synthesize`")
             if tasks.setdefault(task["id"], task) is not task:
                 raise InputError(f"{suite}: task {task['id']} is also in an earlier suite")
     return list(tasks.values())
@@ -50,17 +49,26 @@ def load_tasks(suites: Iterable[Path]) -> list[Task]:
 def select(tasks: Iterable[Task], families: Collection[str]) -> list[Task]:
     """Returns the tasks whose operators all belong to `families`."""
     others = set(FAMILIES).difference(families)
-    return [task for task in tasks if others.isdisjoint(task["tags"])]
+    return [task for task in tasks if others.isdisjoint(task.get("tags", []))]
 
 
 def is_validation(task: Task) -> bool:
-    """Returns whether distillation holds the task out. The answer depends only on its id."""
-    return zlib.crc32(task["id"].encode()) % _VALIDATION_ONE_IN == 0
+    """Returns whether training holds the task out, as it does with one in 20 synthesized tasks."""
+    synthesized = "synthetic" in task.get("tags", [])
+    return synthesized and zlib.crc32(task["id"].encode()) % _VALIDATION_ONE_IN == 0
 
 
-def dimensions(task: Task) -> list[str]:
-    """Returns the names of the task's dimensions in alphabetical order."""
-    return sorted(task["cases"]["host"]["train"][0])
+def shape_of(buffer: Mapping[str, Any]) -> Shape:
+    return tuple(str(extent) for extent in buffer["shape"])
+
+
+def timed_sizes(task: Task, device: str) -> dict[str, int]:
+    """Returns the dimensions of the task's first training case on `cuda` or on `host`."""
+    cases = task["cases"]
+    own = cases.get("gpu" if device == "cuda" else "host", cases)
+    if "train" not in own:
+        raise UnsupportedError(f"it has no cases for the device {device}")
+    return dict(own["train"][0])
 
 
 def write_suite(path: Path, tasks: Sequence[Task]) -> None:

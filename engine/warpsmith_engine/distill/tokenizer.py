@@ -1,50 +1,43 @@
-"""Builds a tokenizer in which each decision of a compact kernel is one token."""
+"""Builds a tokenizer in which each piece of a kernel, and each part of a prompt, is one token."""
 
 import re
-from collections import Counter
 from collections.abc import Iterable
 
-from tokenizers import Regex, Tokenizer, decoders, models, pre_tokenizers
+from tokenizers import Tokenizer, decoders, models, pre_tokenizers
 from transformers import PreTrainedTokenizerFast
 
-from warpsmith_engine.tiny.tokenizer import SPECIAL_TOKENS, chat_tokenizer
+_END = "<|end|>"
+_SPECIAL_TOKENS = [_END, "<|system|>", "<|user|>", "<|assistant|>"]
+_CHAT_TEMPLATE = (
+    "{% for message in messages if message.content %}"
+    "<|{{ message.role }}|>{{ message.content }}<|end|>"
+    "{% endfor %}"
+    "{% if add_generation_prompt %}<|assistant|>{% endif %}"
+)
+# BPE would merge frequent neighbors, and the model would then learn pairs of operators instead of
+# single ones. The alternatives are a size, a shape or a list, a statement's target, a call, an
+# operator, a constant, a name, a phrase, and punctuation.
+_PROMPT_PART = re.compile(
+    r"\w+=\d+\n|\[[^\[\]\n]*\]\n?|t\d+ = |\w+\(| [-+*/] |-?\d+\.\d+"
+    r"|\w+\d|[A-Za-z_][A-Za-z_ -]+[a-z]|\w+|[^\w\[-]+|\W"
+)
 
-_LEAST_COUNT = 3  # A rarer piece is spelled in words.
-# A text is cut into these pieces, the text between them, and lines. BPE would instead merge
-# frequent neighbors, and the model would then learn pairs of operators and not single ones.
-_PIECES = [
-    r"(?:const float |(?<![\w ]))t\d = ",
-    r"\bt\d\b",
-    r"\[[^\]\n]+\]",  # This is an index, a shape, or a list of strides.
-    r"-?\d\.\d\d?(?=f?[;),\n])",
-    r"for \(.*\n",
-    r"__global__ void \w+\(",
-    r'  - \{\w+: "\w+"',
-    r', (?!args|out:)\w+: "[^"\n]*"',
-    r', (?:int )?size\d(?=[",)])',
-]
+
+def prompt_pieces(text: str) -> list[str]:
+    return _PROMPT_PART.findall(text)
 
 
-def build_tokenizer(texts: Iterable[str], buffers: Iterable[str]) -> PreTrainedTokenizerFast:
-    """Takes the names of the tasks' buffers. All 256 bytes are tokens, so it encodes any text."""
-    names = "|".join([r"temp\d+", *sorted(set(buffers))])
-    buffer = rf'(?:(?:const )?float\* __restrict__ )?(?<![\w.])(?:{names})\b(?!: ")(?:, )?'
-    splitter = pre_tokenizers.Sequence(
-        [
-            pre_tokenizers.Split(Regex("|".join([*_PIECES, buffer])), "isolated"),
-            pre_tokenizers.Split("\n", "merged_with_previous"),
-            pre_tokenizers.ByteLevel(add_prefix_space=False, use_regex=False),
-        ]
-    )
-    counts = Counter(piece for text in texts for piece, _ in splitter.pre_tokenize_str(text))
+def build_tokenizer(pieces: Iterable[str]) -> PreTrainedTokenizerFast:
+    """Returns a tokenizer with a chat template. All 256 bytes are tokens, so it takes any text."""
+    as_bytes = pre_tokenizers.ByteLevel(add_prefix_space=False, use_regex=False)
     vocabulary = set(pre_tokenizers.ByteLevel.alphabet())
-    for piece, count in counts.items():
-        words = re.findall(r"[A-Za-z_]+|\d|[^A-Za-z_\d]+", piece)
-        vocabulary.update([piece] if count >= _LEAST_COUNT else words)
+    vocabulary.update(text for piece in set(pieces) for text, _ in as_bytes.pre_tokenize_str(piece))
     # With equal scores, a unigram model finds the segmentation with the fewest tokens.
-    scores = [(token, -1.0) for token in [*SPECIAL_TOKENS, *sorted(vocabulary)]]
+    scores = [(token, -1.0) for token in [*_SPECIAL_TOKENS, *sorted(vocabulary)]]
     tokenizer = Tokenizer(models.Unigram(scores))
-    tokenizer.pre_tokenizer = splitter
+    tokenizer.pre_tokenizer = as_bytes
     tokenizer.decoder = decoders.ByteLevel()
-    tokenizer.add_special_tokens(SPECIAL_TOKENS)
-    return chat_tokenizer(tokenizer)
+    tokenizer.add_special_tokens(_SPECIAL_TOKENS)
+    return PreTrainedTokenizerFast(
+        tokenizer_object=tokenizer, eos_token=_END, chat_template=_CHAT_TEMPLATE
+    )

@@ -3,6 +3,7 @@
 import hashlib
 import itertools
 import random
+import shutil
 import time
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
@@ -16,7 +17,8 @@ from transformers import LlamaConfig, LlamaForCausalLM, PreTrainedTokenizerFast
 from transformers.utils import logging
 
 from warpsmith_engine.distill.examples import Example
-from warpsmith_engine.distill.tokenizer import build_tokenizer
+from warpsmith_engine.distill.muon import Muon
+from warpsmith_engine.distill.tokenizer import build_tokenizer, prompt_pieces
 from warpsmith_engine.errors import InputError
 from warpsmith_engine.models import attention_for_varying_lengths
 
@@ -24,6 +26,7 @@ CHECKPOINT = "checkpoint.pt"
 _BATCH = 16
 _BATCHES_PER_BUCKET = 8
 _HEAD_SIZE = 32
+_EMBEDDING_NORM = 3.0
 _LEARNING_RATE = 3e-3
 _WEIGHT_DECAY = 0.1
 _CHECKPOINT_STEPS = 250
@@ -40,6 +43,13 @@ class Settings:
     steps: int
     seed: int
     device: str
+
+
+def _pieces(example: Example) -> list[str]:
+    if not example.last:
+        return [*prompt_pieces(example.prompt), *example.reply_pieces]
+    feedback = example.prompt.partition(example.last.source)[2]
+    return [*example.last.pieces, *prompt_pieces(feedback)]
 
 
 def _encode(tokenizer: PreTrainedTokenizerFast, example: Example) -> Sample:
@@ -83,11 +93,11 @@ def _has_bfloat16(device: torch.device) -> bool:
 
 
 @torch.no_grad()
-def _exact_match(model: LlamaForCausalLM, samples: Sequence[Sample]) -> float:
-    """Returns the chance that a sample at temperature 1 equals the teacher's reply."""
+def _exact_match(model: LlamaForCausalLM, samples: Sequence[Sample], tasks: int) -> float:
+    """Returns the chance that a reply at temperature 1 equals one of its task's `samples`."""
     ordered = sorted(samples, key=lambda one: len(one[0]))
     losses = [_losses(model, ordered[at : at + _BATCH]) for at in range(0, len(ordered), _BATCH)]
-    return float(torch.cat(losses).neg().exp().mean())
+    return float(torch.cat(losses).neg().exp().sum()) / tasks
 
 
 def _new_model(tokenizer: PreTrainedTokenizerFast, settings: Settings) -> LlamaForCausalLM:
@@ -105,7 +115,12 @@ def _new_model(tokenizer: PreTrainedTokenizerFast, settings: Settings) -> LlamaF
         # The CPU's fused attention is slower than plain products for sequences this short.
         attn_implementation="eager" if settings.device == "cpu" else "sdpa",
     )
-    return LlamaForCausalLM(config).to(settings.device)
+    model = LlamaForCausalLM(config)
+    # A task's schedules are interchangeable in the data, so training never separates their tokens'
+    # embeddings. If those start close together, an adapter needs so large an update to prefer one
+    # schedule that it breaks the rest of the kernel.
+    torch.nn.init.normal_(model.lm_head.weight, std=_EMBEDDING_NORM / settings.width**0.5)
+    return model.to(settings.device)
 
 
 def _optimizers(model: LlamaForCausalLM) -> list[torch.optim.Optimizer]:
@@ -113,9 +128,16 @@ def _optimizers(model: LlamaForCausalLM) -> list[torch.optim.Optimizer]:
     matrices = [one for one in model.model.layers.parameters() if one.ndim == 2]
     others = [model.lm_head.weight, *(one for one in model.parameters() if one.ndim == 1)]
     return [
-        torch.optim.Muon(matrices, _LEARNING_RATE, _WEIGHT_DECAY, adjust_lr_fn="match_rms_adamw"),
+        Muon(matrices, _LEARNING_RATE, _WEIGHT_DECAY),
         torch.optim.AdamW(others, _LEARNING_RATE, (0.9, 0.98), weight_decay=0, fused=True),
     ]
+
+
+def _fingerprint(settings: Settings, examples: Sequence[Example]) -> str:
+    digest = hashlib.sha256(repr(settings).encode())
+    for example in examples:
+        digest.update((example.prompt + example.reply).encode())
+    return digest.hexdigest()
 
 
 def _resume(path: Path, fingerprint: str, parts: Sequence[Any]) -> int:
@@ -133,17 +155,20 @@ def _resume(path: Path, fingerprint: str, parts: Sequence[Any]) -> int:
 def train(
     training: Sequence[Example], validation: Sequence[Example], folder: Path, settings: Settings
 ) -> dict[str, Any]:
-    """Writes the model and its tokenizer to `folder`, and returns figures for the summary."""
-    texts = (text for one in training for text in (one.prompt, one.reply))
-    tokenizer = build_tokenizer(texts, (name for one in training for name in one.buffers))
+    """Writes the model and its tokenizer to `folder`, and returns figures for the summary.
+
+    `validation` has every right first answer for each held-out task.
+    """
+    tokenizer = build_tokenizer(piece for one in training for piece in _pieces(one))
     samples = [_encode(tokenizer, one) for one in training]
     held_out = [_encode(tokenizer, one) for one in validation]
+    tasks = len({one.task for one in validation})
     torch.set_num_threads(1)  # A model that suits a CPU is too small to gain from more.
     model = _new_model(tokenizer, settings)
     optimizers = _optimizers(model)
     print(f"{model.num_parameters():,} parameters, a vocabulary of {len(tokenizer)}", flush=True)
 
-    fingerprint = hashlib.sha256(repr((settings, training)).encode()).hexdigest()
+    fingerprint = _fingerprint(settings, training)
     done = _resume(folder / CHECKPOINT, fingerprint, [model, *optimizers])
     batches = itertools.islice(_batches(samples, random.Random(settings.seed)), done, None)
     began, losses = time.monotonic(), []
@@ -155,7 +180,8 @@ def train(
         progress = (step - 0.5) / settings.steps
         for optimizer in optimizers:
             rate = _LEARNING_RATE * min(progress / 0.05, 1, (1 - progress) / 0.7)
-            optimizer.param_groups[0]["lr"] = rate
+            for group in optimizer.param_groups:
+                group["lr"] = rate
             optimizer.step()
             optimizer.zero_grad()
         losses.append(loss.item())
@@ -168,15 +194,18 @@ def train(
                 f"step {step} of {settings.steps}: {sum(losses) / len(losses):.2f} nats per reply"
             )
             if held_out:
-                line += f", validation exact match {_exact_match(model, held_out):.1%}"
+                line += f", validation exact match {_exact_match(model, held_out, tasks):.1%}"
             print(f"{line}, {time.monotonic() - began:.0f} s", flush=True)
             losses.clear()
     logging.disable_progress_bar()
     model.save_pretrained(folder)
+    # safetensors ignores the umask, so a server under another user could not read the weights.
+    for weights in folder.glob("*.safetensors"):
+        shutil.copymode(folder / "config.json", weights)
     tokenizer.save_pretrained(folder)
     return {
         "parameters": model.num_parameters(),
         "vocabulary": len(tokenizer),
         "tokens_per_example": sum(len(ids) for ids, _ in samples) / len(samples),
-        "validation_exact_match": _exact_match(model, held_out) if held_out else None,
+        "validation_exact_match": _exact_match(model, held_out, tasks) if held_out else None,
     }

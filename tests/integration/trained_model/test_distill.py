@@ -1,13 +1,16 @@
-"""`warpsmith distill` with the real generator and evaluator."""
+"""`warpsmith distill` and its kernel writer, with the real synthesizer and evaluator."""
 
 import json
+import random
 
 import pytest
 import yaml
 from transformers import AutoTokenizer
 
 import warpsmith
-from warpsmith_engine.distill.examples import example_of
+from warpsmith_engine.distill.drafts import TaskDrafts
+from warpsmith_engine.distill.examples import prompt_of
+from warpsmith_engine.distill.tasks import FAMILIES, load_tasks, write_suite
 
 
 def task(name, family, shape, *lines):
@@ -28,60 +31,96 @@ def task(name, family, shape, *lines):
 
 TASKS = [
     task("skip", "elementwise", "rows cols", "t1 = x * y", "t2 = torch.gelu(t1)", "return t2 + t1"),
-    task(
-        "product", "matmul", "rows rows", "t1 = torch.linear(x, y, None)", "return torch.relu(t1)"
-    ),
     task("largest", "reduction", "rows", "t1 = x - y", "return torch.amax(t1, [1], False)"),
     task("running", "scan", "rows cols", "t1 = x + y", "return torch.cumsum(t1, 1)"),
+    task("sine", "layout", "rows cols", "t1 = x + y", "return torch.sin(t1)"),
 ]
 
 
 @pytest.fixture(scope="module")
 def student(cluster):
-    suite = yaml.safe_dump({"suite": "few", "tasks": TASKS}, sort_keys=False)
-    (cluster.folder / "few.yaml").write_text(suite)
-    cluster.call("distill", "few.yaml", "--out=student", "--width=32", "--layers=1", "--steps=2")
+    write_suite(cluster.folder / "few.yaml", TASKS)
+    size = ["--width=32", "--layers=1", "--steps=2", "--sample=2"]
+    assert "skipping 1 of 4" in cluster.call("distill", "few.yaml", "--out=student", *size)
     return cluster.folder / "student"
 
 
-def test_compact_kernels_are_correct_and_follow_the_reference(student):
-    rows = map(json.loads, (student / "verdicts.jsonl").read_text().splitlines())
-    verdicts = {row["task"]: row for row in rows}
+def synthesized(cluster, seed, count):
+    folder = cluster.folder / f"synthesized{seed}"
+    cluster.call("synthesize", f"--seed={seed}", f"--count={count}", "--device=host", "-o", folder)
+    return sorted(folder.glob("*.yaml"))
+
+
+def assert_correct(cluster, suite, candidates):
+    lines = (json.dumps({"task": name, "candidate": draft.source}) for name, draft in candidates)
+    (cluster.folder / "written.jsonl").write_text("\n".join(lines))
+    said = cluster.call("batch", "written.jsonl", "--suite", suite, "--depth=verify")
+    records = [json.loads(line) for line in said.splitlines() if line.startswith("{")]
+    assert len(records) == len(candidates)
+    assert [
+        (one["task"], one["outcome"]) for one in records if "correct" not in one["outcome"]
+    ] == []
+
+
+def test_only_a_sample_is_judged_and_all_supported_tasks_are_trained(student):
+    rows = [json.loads(line) for line in (student / "verdicts.jsonl").read_text().splitlines()]
     summary = json.loads((student / "summary.json").read_text())
-    assert summary["outcomes"] == {"correct": 3, "no_compact_form": 1}
-    assert verdicts["running"]["outcome"] == "no_compact_form"
-    assert "const float t3 = t2 + t1;\nout[row] = t3;\n" in verdicts["skip"]["source"]
-    assert "const float t1 = temp0[row];\n" in verdicts["product"]["source"]
-    assert "erff(" in verdicts["skip"]["source"]
+    assert {row["task"] for row in rows} == {"skip", "largest"}
+    assert summary["outcomes"] == {"correct": 8, "no_compact_form": 1}
+    assert (summary["training_tasks"], summary["judged_tasks"]) == (3, 2)
+    assert {kind: len(own) for kind, own in summary["schedules"].items()} == {
+        "elementwise": 4,
+        "reduction": 4,
+    }
 
 
 def test_bad_input_is_refused_and_a_finished_model_is_kept(cluster, student):
-    assert "finished model" in cluster.call("distill", "few.yaml", "--out", student, status=2)
-    assert "exists already" in cluster.call("distill", "few.yaml", "--out=tiny", status=2)
-    assert "is not from" in cluster.call("distill", "two.yaml", "--out=new", status=2)
-    assert "no task" in cluster.call(
-        "distill", "few.yaml", "--out=new", "--families=norm", status=2
-    )
+    def refusal(*arguments):
+        return cluster.call("distill", *arguments, status=2)
+
+    assert "finished model" in refusal("few.yaml", "--out", student)
+    assert "exists already" in refusal("few.yaml", "--out=runs")
+    assert "no task" in refusal("few.yaml", "--out=new", "--families=norm")
+    assert "task sine: `torch.sin(t1)`" in refusal("few.yaml", "--out=new", "--families=layout")
     assert not (cluster.folder / "new").exists()
 
 
-def test_full_workers_send_the_prompts_that_the_model_learned(cluster, student):
-    spec = {
-        "run": "student",
-        "suites": ["few.yaml"],
-        "policy": {
-            "kind": "trained_llm",
-            "model": "student",
-            "max_tokens": 16,
-            "context_tokens": 4096,
-        },
-        "algorithm": {"turns": 1, "group": 2, "batch_episodes": 2, "learning_rate": 0},
-        "budget": {"evaluations": 8},
-        "device": "host",
-    }
-    [run] = cluster.submit_recipe(spec)
+def test_kernels_for_random_tasks_are_correct(cluster):
+    rng = random.Random(1)
+    for suite in synthesized(cluster, seed=7, count=10):
+        tasks = [TaskDrafts(one, "host") for one in load_tasks([suite])]
+        chosen = [(one.name, rng.choice(list(one.by_schedule.values()))) for one in tasks]
+        assert_correct(cluster, suite, chosen)
+
+
+def test_full_kernels_of_all_families_are_correct_and_compile_for_a_gpu(cluster):
+    rng, families = random.Random(2), set()
+    for suite in synthesized(cluster, seed=8, count=150):
+        candidates = []
+        for one in load_tasks([suite]):
+            drafts = TaskDrafts(one, rng.choice(["host", "cuda"]))
+            candidates.append((drafts.name, rng.choice(list(drafts.by_schedule.values()))))
+            if not families.issuperset(one["tags"]):
+                families.update(one["tags"])
+                last = list(TaskDrafts(one, "cuda").by_schedule.values())[-1]
+                (cluster.folder / "gpu.cu").write_text(last.source)
+                cluster.call("eval", suite, drafts.name, "gpu.cu", "--compile-for=sm_90a")
+        assert_correct(cluster, suite, candidates)
+    assert families >= set(FAMILIES)
+
+
+def test_workers_send_the_prompts_that_the_model_learned(cluster):
+    run = cluster.submit(16, learning_rate=0)
     cluster.finish(run)
-    tokenizer = AutoTokenizer.from_pretrained(student)
+    tokenizer = AutoTokenizer.from_pretrained(cluster.folder / "tiny")
     records = warpsmith.records(cluster.client, run)
-    prompts = {tokenizer.decode(record.generation["prompt"]) for record in records}
-    assert prompts == {f"<|user|>{example_of(one, '').prompt}<|end|><|assistant|>" for one in TASKS}
+    sent = {tokenizer.decode(record.generation["prompt"]) for record in records}
+    lines = (cluster.folder / "tiny/supervised.jsonl").read_text().splitlines()
+
+    def without_figure(prompt):
+        return prompt.removeprefix("<|user|>").partition("<|end|>")[0].partition("speed-up")[0]
+
+    learned = {without_figure(json.loads(line)["prompt"]) for line in lines}
+    tasks = yaml.safe_load((cluster.folder / "two.yaml").read_text())["tasks"]
+    first = {prompt_of(TaskDrafts(one, "host")) for one in tasks}
+    assert first < set(map(without_figure, sent)) & learned

@@ -36,7 +36,7 @@ def test_the_supervised_data_has_first_answers_improvements_and_repairs(cluster)
         ({"model": "unlisted"}, "no model 'unlisted'"),
         ({"model": "hosted"}, "dialect openai"),
         ({"model": "absent"}, "absent"),
-        ({"context_tokens": 4096}, "2048"),
+        ({"context_tokens": 8192}, "4096"),
     ],
 )
 def test_a_model_that_cannot_be_trained_fails_the_run_before_any_episode(cluster, policy, said):

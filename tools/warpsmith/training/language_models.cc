@@ -1,24 +1,11 @@
-// warpsmith export, tiny-model and distill, which run modules of the package in engine/.
+// warpsmith export, which runs a module of the package in engine/.
 #include <fmt/format.h>
 
-#include "common/runtime/python_command.h"
 #include "learner/shell/checkpoints.h"
 #include "tools/warpsmith/commands.h"
-#include "tools/warpsmith/process/programs.h"
-#include "tools/warpsmith/tasks/shipped_files.h"
+#include "tools/warpsmith/training/engine_module.h"
 
 namespace warpsmith {
-namespace {
-
-// Runs the module in the foreground and returns its exit status.
-Result<int> RunEngineModule(const std::string& module, const std::vector<std::string>& arguments) {
-  ASSIGN_OR_RETURN(Subprocess child, Subprocess::Start(EngineCommand(module, arguments)));
-  for (;;)
-    if (const auto ended = child.Wait(std::chrono::minutes(1)))
-      return ended->status >= 0 ? ended->status : ExitStatus(ErrorCode::kInternal);
-}
-
-}  // namespace
 
 Result<int> RunExportModel(const ExportModelOptions& options) {
   const auto weights = CheckpointFolder::NewestWeights(
@@ -33,35 +20,6 @@ Result<int> RunExportModel(const ExportModelOptions& options) {
       *weights, options.output.empty() ? fmt::format("run-{}-model", options.run) : options.output};
   if (options.merge) arguments.emplace_back("--merge");
   return RunEngineModule("export", arguments);
-}
-
-Result<int> RunTinyModel(const TinyModelOptions& options) {
-  ASSIGN_OR_RETURN(const std::string self, OwnProgram("warpsmith"));
-  ASSIGN_OR_RETURN(const std::string suite, FindSuiteFile(options.suite));
-  std::vector<std::string> arguments{
-      suite,      options.output, "--program", self,
-      "--device", options.device, "--seed",    std::to_string(options.seed)};
-  if (!options.coordinator.empty())
-    arguments.insert(arguments.end(), {"--coordinator", options.coordinator});
-  if (options.steps > 0)
-    arguments.insert(arguments.end(), {"--steps", std::to_string(options.steps)});
-  return RunEngineModule("tiny", arguments);
-}
-
-Result<int> RunDistill(const DistillOptions& options) {
-  ASSIGN_OR_RETURN(const std::string self, OwnProgram("warpsmith"));
-  std::vector<std::string> arguments{"--program=" + self,
-                                     "--out=" + options.output,
-                                     "--families=" + options.families,
-                                     "--device=" + options.device,
-                                     "--coordinator=" + options.coordinator,
-                                     fmt::format("--seed={}", options.seed),
-                                     fmt::format("--width={}", options.width),
-                                     fmt::format("--layers={}", options.layers),
-                                     fmt::format("--steps={}", options.steps),
-                                     "--"};
-  arguments.insert(arguments.end(), options.suites.begin(), options.suites.end());
-  return RunEngineModule("distill", arguments);
 }
 
 }  // namespace warpsmith
