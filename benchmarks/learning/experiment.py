@@ -1,8 +1,9 @@
-"""One seed of the learning benchmark, run through the product's own commands."""
+"""One seed of a learning benchmark, run through the product's own commands."""
 
 import contextlib
+import dataclasses
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -10,65 +11,78 @@ import yaml
 from comparison import Curve
 from local_cluster import Cluster, Points, local_cluster
 
+from warpsmith_engine.distill.tasks import load_tasks
+
 SUITES = Path(__file__).resolve().parents[2] / "suites"
-_TINY = '[tiny]\nbase = "./tiny"\nprompts = "tiny/prompts"\n'
 Measured = dict[str, dict[str, dict[int, Points]]]
-"""Evaluations by suite, model and seed."""
+"""Evaluations by task set, model and seed."""
+
+
+@dataclasses.dataclass(frozen=True)
+class TaskSets:
+    training: Path
+    sampled: Mapping[str, Path]
+    """Frozen models are sampled on these suites. Each key is the name of its suite."""
+    samples_per_task: int
+
+
+def model_entry(name: str) -> str:
+    """Returns the model list's entry for a model from `warpsmith tiny-model`."""
+    return f'[{name}]\nbase = "./{name}"\nprompts = "{name}/prompts"\n'
 
 
 class Experiment:
-    def __init__(self, cluster: Cluster, seed: int, turns: int) -> None:
-        self._cluster, self._seed, self._turns = cluster, seed, turns
+    def __init__(self, cluster: Cluster, seed: int, tasks: TaskSets) -> None:
+        self.cluster, self._seed, self._tasks = cluster, seed, tasks
 
-    def supervised_start(self) -> None:
-        suite = SUITES / "tiny/train.yaml"
-        self._cluster.call("tiny-model", suite, "tiny", "--seed", str(self._seed))
+    def supervised_start(self, model: str = "tiny", *flags: str) -> None:
+        seed = f"--seed={self._seed}"
+        self.cluster.call("tiny-model", self._tasks.training, model, seed, *flags)
 
-    def training_spec(self, advantage: str) -> dict[str, Any]:
-        spec = self._spec("tiny", "train")
-        spec["algorithm"].update(advantage=advantage, turns=self._turns)
+    def training_spec(self, **algorithm: object) -> dict[str, Any]:
+        spec = self._spec("tiny", [self._tasks.training])
+        spec["algorithm"].update(algorithm)
         return spec
 
     def train(self, spec: dict[str, Any]) -> tuple[int, Curve]:
         """Returns the number of the completed run, and its training curve."""
         began, seconds = time.monotonic(), [0.0]
-        [run] = self._cluster.submit(spec)
-        for status in self._cluster.poll(run, until={"complete"}):
+        [run] = self.cluster.submit(spec)
+        for status in self.cluster.poll(run, until={"complete"}):
             seconds += [time.monotonic() - began] * (status["version"]["step"] + 1 - len(seconds))
-        steps = self._cluster.history(run)["steps"]
+        steps = self.cluster.history(run)["steps"]
         return run, [(seconds[one["step"]], one["mean_reward"]) for one in steps if one["episodes"]]
 
-    def sample(self, start_run: int, suite: str, temperature: float = 1) -> Points:
-        """Returns fresh evaluations of a run's final weights; 0 names the supervised model."""
-        spec = self._spec("tiny_frozen", suite)
-        spec["policy"].update(start_run=start_run, temperature=temperature)
-        algorithm = spec["algorithm"]
-        # The number of samples per task does not depend on the number of turns.
-        group = algorithm["group"] * algorithm["turns"] // self._turns
-        algorithm.update(group=group, turns=self._turns)
-        if temperature == 0:
-            algorithm["group"] = 2  # Greedy episodes differ only through their timing feedback.
-        tasks = len(yaml.safe_load(Path(spec["suites"][0]).read_bytes())["tasks"])
-        spec["budget"]["evaluations"] = tasks * algorithm["group"] * algorithm["turns"]
-        return self.evaluate(spec)
+    def sample(self, **policy: object) -> dict[str, Points]:
+        """Returns fresh first answers by task set. `policy` names the weights and the sampling."""
+        suites = list(self._tasks.sampled.values())
+        spec, group = self._spec("tiny_frozen", suites), self._tasks.samples_per_task
+        spec["policy"].update(policy)
+        spec["algorithm"].update(group=group, turns=1)
+        spec["budget"]["evaluations"] = len(load_tasks(suites)) * group
+        points = self.evaluate(spec)
+        return {
+            name: [point for point in points if point["task"].startswith(f"{name}/")]
+            for name in self._tasks.sampled
+        }
 
     def evaluate(self, spec: dict[str, Any]) -> Points:
         """Returns the evaluations of a run with frozen weights."""
-        [run] = self._cluster.submit(spec)
-        points = self._cluster.samples(run)
-        self._cluster.skip_confirmations(run)
+        [run] = self.cluster.submit(spec)
+        points = self.cluster.samples(run)
+        self.cluster.skip_confirmations(run)
         return points
 
-    def _spec(self, name: str, suite: str) -> dict[str, Any]:
+    def _spec(self, name: str, suites: list[Path]) -> dict[str, Any]:
         spec = dict(yaml.safe_load((SUITES / f"runs/{name}.yaml").read_bytes()))
-        suites = [str(SUITES / f"tiny/{suite}.yaml")]
-        return {**spec, "suites": suites, "seed": spec["seed"] + self._seed, "device": "host"}
+        seed = spec["seed"] + self._seed
+        return {**spec, "suites": list(map(str, suites)), "seed": seed, "device": "host"}
 
 
 @contextlib.contextmanager
 def local_experiment(
-    program: Path, folder: Path, seed: int, turns: int, model: str = _TINY
+    program: Path, folder: Path, seed: int, tasks: TaskSets, *models: str
 ) -> Iterator[Experiment]:
-    """Runs `warpsmith up` on the host device in `folder`, with `model` as its model list."""
-    with local_cluster(program, folder, model, "host") as cluster:
-        yield Experiment(cluster, seed, turns)
+    """Runs `warpsmith up` on the host device in `folder`, with these entries in its model list."""
+    with local_cluster(program, folder, models or [model_entry("tiny")], "host") as cluster:
+        yield Experiment(cluster, seed, tasks)

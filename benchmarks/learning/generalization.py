@@ -9,18 +9,18 @@ import json
 import shutil
 import subprocess
 import sys
-from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
 from comparison import compare, correctness
+from experiment import model_entry
 from local_cluster import Cluster, local_cluster
+from saved_steps import once
 
 from warpsmith_engine.distill.tasks import load_tasks, parse_families, select, write_suite
 from warpsmith_engine.errors import InputError
 
 TEST_SETS = ("test", "pairs")
-_MODEL = '[student]\nbase = "./student"\nprompts = "student/prompts"\n'
 _POLICY = {
     "kind": "trained_llm",
     "model": "student",
@@ -90,20 +90,21 @@ class Benchmark:
 
     def run(self, control: bool) -> dict[str, Any]:
         method = {"device": self._device, **dataclasses.asdict(self._size)}
-        if self._once("method", lambda: method) != method:
+        if once(self._folder, "method", lambda: method) != method:
             raise InputError(f"{self._folder} holds a benchmark with other options")
         self._synthesize()
-        sets = self._once("test_sets", self._write_test_sets)
-        with local_cluster(self._program, self._folder, _MODEL, self._device) as cluster:
+        sets = once(self._folder, "test_sets", self._write_test_sets)
+        models = [model_entry("student")]
+        with local_cluster(self._program, self._folder, models, self._device) as cluster:
             student = self._distill()
             before = self._sample(cluster, "supervised", 0, sets)
             last, recipe = self._run_recipe(cluster)
             after = self._sample(cluster, "recipe", last, sets) if last else {}
             run, problem = self._run_control(cluster) if control else (0, None)
             shuffled = self._sample(cluster, "shuffled", run, sets) if run else {}
-        models = {"supervised": before, "recipe": after, "shuffled": shuffled}
+        sampled = {"supervised": before, "recipe": after, "shuffled": shuffled}
         for name, figures in sets.items():
-            for model, points in models.items():
+            for model, points in sampled.items():
                 if name in points:
                     outcomes = collections.Counter(point["outcome"] for point in points[name])
                     figures[model] = {**correctness({0: points[name]}), "outcomes": outcomes}
@@ -113,15 +114,6 @@ class Benchmark:
                 figures["gain_over_shuffled"] = compare({0: after[name]}, {0: shuffled[name]})
         training = {"student": student, "recipe": recipe, "control": {"problem": problem}}
         return {"method": method, **training, **sets}
-
-    def _once(self, name: str, compute: Callable[[], Any]) -> Any:
-        path = self._folder / "steps" / f"{name}.json"
-        if not path.exists():
-            print(f"step: {name}", file=sys.stderr, flush=True)
-            path.parent.mkdir(exist_ok=True)
-            path.with_suffix(".partial").write_text(json.dumps(compute()), encoding="utf-8")
-            path.with_suffix(".partial").replace(path)
-        return json.loads(path.read_bytes())
 
     def _call(self, *arguments: str) -> None:
         command = [str(self._program), *arguments, f"--device={self._device}"]
@@ -158,7 +150,9 @@ class Benchmark:
 
     def _run_recipe(self, cluster: Cluster) -> tuple[int, dict[str, Any]]:
         """Returns the last stage's run, or 0 if a stage had no usable data, and a summary."""
-        runs = self._once("recipe", lambda: cluster.submit(_recipe(self._size, self._device)))
+        runs = once(
+            self._folder, "recipe", lambda: cluster.submit(_recipe(self._size, self._device))
+        )
         stages: dict[str, collections.Counter[str]] = {}
         for run in runs:
             *_, status = cluster.poll(run, until={"complete", "failed"})
@@ -170,7 +164,9 @@ class Benchmark:
 
     def _run_control(self, cluster: Cluster) -> tuple[int, str | None]:
         """Returns the control's run, or 0 and the reason why it failed."""
-        [run] = self._once("control", lambda: cluster.submit(_control(self._size, self._device)))
+        [run] = once(
+            self._folder, "control", lambda: cluster.submit(_control(self._size, self._device))
+        )
         *_, status = cluster.poll(run, until={"complete", "failed"})
         return (0, status["problem"]) if status["state"] == "failed" else (run, None)
 
@@ -194,8 +190,8 @@ class Benchmark:
             "device": self._device,
             "seed": 100 + start_run,
         }
-        [run] = self._once(f"{model}_run", lambda: cluster.submit(spec))
-        points = self._once(f"{model}_samples", lambda: cluster.samples(run))
+        [run] = once(self._folder, f"{model}_run", lambda: cluster.submit(spec))
+        points = once(self._folder, f"{model}_samples", lambda: cluster.samples(run))
         cluster.skip_confirmations(run)
         return {
             name: [point for point in points if point["task"].startswith(f"{name}/")]

@@ -5,7 +5,7 @@ import re
 import subprocess
 import sys
 import time
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -53,17 +53,25 @@ class Cluster:
             pass
         return list(self.history(run)["evaluations"])
 
+    def screen(self, suite: Path, task: str, source: str) -> dict[str, Any]:
+        """Evaluates one kernel as an episode would, and returns it as a point of a history."""
+        [result] = self._client.evaluate(task, [source], suite=suite, depth="screen")
+        figures = {"reward": result.reward("hybrid"), "speedup": result.speedup or 0}
+        place = {"task": f"{suite.stem}/{task}", "group": 0, "episode": 0}
+        return {**place, "outcome": next(iter(result.outcome), "infrastructure"), **figures}
+
     def skip_confirmations(self, run: int) -> None:
         """Ends a run whose samples are complete. Its confirmations would add no sample."""
         self.call("cancel", str(run), check=False)  # This fails if the run has ended meanwhile.
 
 
 @contextlib.contextmanager
-def local_cluster(program: Path, folder: Path, model: str, device: str) -> Iterator[Cluster]:
-    """Runs `warpsmith up` in `folder`, with `model` as its model list. It resumes earlier runs."""
-    if device == "host":
-        model += 'train_device = "cpu"\nserver_device = "cpu"\n'
-    (folder / "models.toml").write_text(model, encoding="utf-8")
+def local_cluster(
+    program: Path, folder: Path, models: Iterable[str], device: str
+) -> Iterator[Cluster]:
+    """Runs `warpsmith up` in `folder` with these model list entries. It resumes earlier runs."""
+    on_cpu = 'train_device = "cpu"\nserver_device = "cpu"\n' if device == "host" else ""
+    (folder / "models.toml").write_text("".join(one + on_cpu for one in models), encoding="utf-8")
     address = folder / "runs/current/address"
     address.unlink(missing_ok=True)  # A cluster that was killed leaves its address behind.
     command: list[str | Path] = [program, "up", "--device", device, "--models", "models.toml"]

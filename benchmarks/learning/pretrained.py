@@ -4,6 +4,7 @@ The budgets fit two CPU cores. The demonstrations give each task one slow, one m
 schedule, so that RL has a choice to learn.
 """
 
+import contextlib
 import json
 import sys
 import tempfile
@@ -11,28 +12,32 @@ from pathlib import Path
 from typing import Any
 
 import yaml
-from experiment import SUITES, local_experiment
+from experiment import SUITES, TaskSets, local_experiment
 from local_cluster import Points
 
-from warpsmith_engine.tiny.data import PROMPTS
-from warpsmith_engine.tiny.kernels import Schedule, write_kernel
-from warpsmith_engine.tiny.tasks import load_tasks
-
 BASE = "HuggingFaceTB/SmolLM2-135M-Instruct"
-_TASKS = ("scale", "shift", "square", "relu")
-_SCHEDULES = [Schedule(128, elements) for elements in (1, 4, 64)]
+_EXPRESSIONS = {
+    "scale": "x[i] * 3.0f",
+    "shift": "x[i] + 2.0f",
+    "square": "x[i] * x[i]",
+    "relu": "fmaxf(x[i], 0.0f)",
+}
+_ELEMENTS_PER_THREAD = (1, 4, 64)
+_PROMPT = 'y = {{ task.reference.split("return ")[-1].strip() }}\n\n'
 _SEED = 1
 
 
 def measure_pretrained(program: Path) -> dict[str, dict[int, Points]]:
     """Returns fresh samples of the training tasks before training and after each stage."""
-    model = f'[smol]\nbase = "{BASE}"\nprompts = "{PROMPTS}"\ndtype = "bfloat16"\n'
+    model = f'[smol]\nbase = "{BASE}"\nprompts = "prompts"\ndtype = "bfloat16"\n'
     found: dict[str, dict[int, Points]] = {}
-    with (
-        tempfile.TemporaryDirectory(prefix="warpsmith-learning-") as folder,
-        local_experiment(program, Path(folder), _SEED, turns=1, model=model) as experiment,
-    ):
-        _write_data(Path(folder))
+    with contextlib.ExitStack() as stack:
+        folder = Path(
+            stack.enter_context(tempfile.TemporaryDirectory(prefix="warpsmith-learning-"))
+        )
+        _write_data(folder)
+        tasks = TaskSets(folder / "tasks.yaml", {}, 0)
+        experiment = stack.enter_context(local_experiment(program, folder, _SEED, tasks, model))
         stages = {
             "supervised": _spec(
                 144,
@@ -59,14 +64,30 @@ def measure_pretrained(program: Path) -> dict[str, dict[int, Points]]:
 
 def _write_data(folder: Path) -> None:
     suite = yaml.safe_load((SUITES / "tiny/train.yaml").read_bytes())
-    suite["tasks"] = [task for task in suite["tasks"] if task["id"] in _TASKS]
+    suite["tasks"] = [task for task in suite["tasks"] if task["id"] in _EXPRESSIONS]
     (folder / "tasks.yaml").write_text(yaml.safe_dump(suite, sort_keys=False), encoding="utf-8")
     episodes = (
-        {"task": task.name, "candidates": [write_kernel(task, schedule)]}
-        for task in load_tasks(folder / "tasks.yaml")
-        for schedule in _SCHEDULES
+        {"task": task, "candidates": [_kernel(expression, count)]}
+        for task, expression in _EXPRESSIONS.items()
+        for count in _ELEMENTS_PER_THREAD
     )
     (folder / "kernels.jsonl").write_text("\n".join(map(json.dumps, episodes)), encoding="utf-8")
+    (folder / "prompts").mkdir()
+    (folder / "prompts/system.jinja").touch()
+    (folder / "prompts/user.jinja").write_text(_PROMPT, encoding="utf-8")
+
+
+def _kernel(expression: str, count: int) -> str:
+    """Returns a kernel that is short in a general tokenizer, with `count` elements per thread."""
+    loop = f"for (int i = t * {count}; i < min((t + 1) * {count}, n); ++i)"
+    launch = f'kernel: k, block: 128, grid: "ceil_div(n, 128 * {count})", args: "x, y, n"'
+    return (
+        f"/* warpsmith\nlaunches: [{{{launch}}}]\n*/\n"
+        "__global__ void k(const float* x, float* y, int n) {\n"
+        "  const int t = blockIdx.x * blockDim.x + threadIdx.x;\n"
+        f"  {loop if count > 1 else 'if (const int i = t; i < n)'}\n"
+        f"    y[i] = {expression};\n}}\n"
+    )
 
 
 def _spec(evaluations: int, start_run: int, **algorithm: float | str) -> dict[str, Any]:

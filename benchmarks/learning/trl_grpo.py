@@ -1,9 +1,10 @@
 """Trains the tiny model with TRL's GRPOTrainer, under the settings of one of our run files.
 
-    trl_grpo.py RUN_FILE MODEL OUTPUT
+    trl_grpo.py RUN_FILE PROMPTS MODEL OUTPUT
 
-It runs in TRL's environment, in the folder of a local cluster. OUTPUT becomes a copy of MODEL with
-the adapter merged in, and with `curve.json`: the monotonic time and the reward of each step.
+It runs in TRL's environment, in the folder of a local cluster. PROMPTS is a JSON object with each
+task's first prompt. OUTPUT becomes a copy of MODEL with the adapter merged in, and with
+`curve.json`: the monotonic time and the reward of each step.
 """
 
 import json
@@ -13,7 +14,6 @@ import time
 from pathlib import Path
 from typing import Any
 
-import jinja2
 import yaml
 from datasets import Dataset
 from peft import LoraConfig
@@ -33,13 +33,10 @@ class Curve(TrainerCallback):  # type: ignore[misc]
             self.steps.append((time.monotonic(), logs["reward"]))
 
 
-def prompts(suite: Path, model: Path) -> list[dict[str, Any]]:
-    """Returns each task's first prompt, rendered as our workers render it."""
-    source = (model / "prompts/user.jinja").read_text(encoding="utf-8")
-    template = jinja2.Template(source, trim_blocks=True, lstrip_blocks=True)
+def prompts(file: Path) -> list[dict[str, Any]]:
     return [
-        {"task": task["id"], "prompt": [{"role": "user", "content": template.render(task=task)}]}
-        for task in yaml.safe_load(suite.read_bytes())["tasks"]
+        {"task": task, "prompt": [{"role": "user", "content": prompt}]}
+        for task, prompt in json.loads(file.read_bytes()).items()
     ]
 
 
@@ -74,7 +71,7 @@ def settings(spec: dict[str, Any]) -> Any:
 
 
 def main() -> None:
-    run_file, model, output = map(Path, sys.argv[1:])
+    run_file, prompt_file, model, output = map(Path, sys.argv[1:])
     spec = yaml.safe_load(run_file.read_bytes())
     suite, policy, curve = Path(spec["suites"][0]), spec["policy"], Curve()
     trainer = GRPOTrainer(
@@ -83,7 +80,7 @@ def main() -> None:
         reward_funcs=reward_function(
             kind=spec["reward"], suite=suite, device=spec["device"], depth="screen"
         ),
-        train_dataset=Dataset.from_list(prompts(suite, model)),
+        train_dataset=Dataset.from_list(prompts(prompt_file)),
         peft_config=LoraConfig(
             r=policy["lora_rank"],
             lora_alpha=policy["lora_alpha"],
@@ -97,6 +94,7 @@ def main() -> None:
     # Only the weights are replaced, because TRL's transformers may be newer than the engine's.
     shutil.copytree(model, output)
     weights = trainer.model.merge_and_unload().state_dict()
+    del weights["lm_head.weight"]  # It is tied to the embeddings.
     save_file(weights, output / "model.safetensors", {"format": "pt"})
     (output / "curve.json").write_text(json.dumps(curve.steps), encoding="utf-8")
 
