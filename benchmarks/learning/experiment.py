@@ -24,6 +24,8 @@ class TaskSets:
     sampled: Mapping[str, Path]
     """Frozen models are sampled on these suites. Each key is the name of its suite."""
     samples_per_task: int
+    device: str = "host"
+    """The tasks run on this device, with its cases."""
 
 
 def model_entry(name: str) -> str:
@@ -76,13 +78,14 @@ class Experiment:
     def _spec(self, name: str, suites: list[Path]) -> dict[str, Any]:
         spec = dict(yaml.safe_load((SUITES / f"runs/{name}.yaml").read_bytes()))
         seed = spec["seed"] + self._seed
-        return {**spec, "suites": list(map(str, suites)), "seed": seed, "device": "host"}
+        device = self._tasks.device
+        return {**spec, "suites": list(map(str, suites)), "seed": seed, "device": device}
 
 
 @contextlib.contextmanager
 def local_experiment(
     program: Path, folder: Path, seed: int, tasks: TaskSets, *models: str
 ) -> Iterator[Experiment]:
-    """Runs `warpsmith up` on the host device in `folder`, with these entries in its model list."""
-    with local_cluster(program, folder, models or [model_entry("tiny")], "host") as cluster:
+    """Runs `warpsmith up` in `folder`, with these entries in its model list."""
+    with local_cluster(program, folder, models or [model_entry("tiny")], tasks.device) as cluster:
         yield Experiment(cluster, seed, tasks)

@@ -18,16 +18,21 @@ from saved_steps import once
 
 from warpsmith_engine.distill.drafts import TaskDrafts
 from warpsmith_engine.distill.tasks import Task, is_validation, load_tasks, write_suite
+from warpsmith_engine.errors import InputError
 
 # tools/quickstart synthesizes the same tasks.
-_SYNTHESIS = ("--seed=1", "--count=1250", "--families=elementwise,reduction", "--device=host")
+_SYNTHESIS = ("--seed=1", "--count=1250", "--families=elementwise,reduction")
 _HELD_OUT_TASKS = 100
 _SAMPLED_TRAINING_TASKS = 16
 
 
-def measure_transfer(program: Path, folder: Path, seeds: range, control: bool) -> Measured:
+def measure_transfer(
+    program: Path, folder: Path, seeds: range, control: bool, device: str
+) -> Measured:
     """Continues after the last step that `folder` holds."""
-    tasks = _task_sets(program, folder)
+    if (earlier := once(folder, "device", lambda: device)) != device:
+        raise InputError(f"{folder} holds a benchmark on the device {earlier}")
+    tasks = _task_sets(program, folder, device)
     found: Measured = {name: defaultdict(dict) for name in tasks.sampled}
     for seed in seeds:
         own = folder / f"seed-{seed}"
@@ -41,12 +46,18 @@ def measure_transfer(program: Path, folder: Path, seeds: range, control: bool) -
     return found
 
 
-def _task_sets(program: Path, folder: Path) -> TaskSets:
+def _task_sets(program: Path, folder: Path, device: str) -> TaskSets:
     synthesized = folder / "tasks"
     if not synthesized.exists():
         unfinished = folder / "tasks.partial"
         shutil.rmtree(unfinished, ignore_errors=True)
-        command = [str(program), "synthesize", *_SYNTHESIS, f"--out={unfinished}"]
+        command = [
+            str(program),
+            "synthesize",
+            *_SYNTHESIS,
+            f"--device={device}",
+            f"--out={unfinished}",
+        ]
         subprocess.run(command, stdout=sys.stderr, check=True)
         unfinished.rename(synthesized)
     training, test, pairs = (synthesized / f"{name}-01.yaml" for name in ("train", "test", "pairs"))
@@ -59,7 +70,7 @@ def _task_sets(program: Path, folder: Path) -> TaskSets:
         raise RuntimeError(f"the synthesis gave only {len(chosen['held_out'])} held-out tasks")
     for name, own in chosen.items():
         write_suite(folder / f"{name}.yaml", own)
-    return TaskSets(training, {name: folder / f"{name}.yaml" for name in chosen}, 2)
+    return TaskSets(training, {name: folder / f"{name}.yaml" for name in chosen}, 2, device)
 
 
 def _supervised_starts(experiment: Experiment, folder: Path, verdicts: Path) -> None:
@@ -108,7 +119,7 @@ def _fixed_schedule(
     """
 
     def judge(suite: Path, task: Task) -> dict[str, Any]:
-        drafts = TaskDrafts(task, "host")
+        drafts = TaskDrafts(task, tasks.device)
         own = schedules[drafts.kind]
         best = max(drafts.by_schedule, key=lambda schedule: own[schedule.name]["speedup"])
         return cluster.screen(suite, drafts.name, drafts.by_schedule[best].source)
