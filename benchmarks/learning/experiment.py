@@ -41,8 +41,10 @@ class Experiment:
         seed = f"--seed={self._seed}"
         self.cluster.call("tiny-model", self._tasks.training, model, seed, *flags)
 
-    def training_spec(self, **algorithm: object) -> dict[str, Any]:
-        spec = self._spec("tiny", [self._tasks.training])
+    def training_spec(self, run_file: str, **algorithm: object) -> dict[str, Any]:
+        """Returns a shipped run without its validation, so that it never sees a held-out task."""
+        spec = self._spec(run_file, [self._tasks.training])
+        spec.pop("validation", None)
         spec["algorithm"].update(algorithm)
         return spec
 

@@ -50,7 +50,7 @@ def measure_peer(program: Path) -> tuple[Measured, dict[str, Any]]:
             experiment.supervised_start()
             sample(experiment, "supervised", 0)
             sample(experiment, "supervised_greedy", 0, temperature=0)
-            spec = experiment.training_spec(turns=1, clip_low=0.2, clip_high=0.28)
+            spec = experiment.training_spec("tiny", turns=1, clip_low=0.2, clip_high=0.28)
 
         shutil.copytree(start / "tiny", ours / "tiny")
         with local_experiment(program, ours, _SEED, tasks) as experiment:

@@ -94,7 +94,7 @@ def _sample_models(
     experiment: Experiment, folder: Path, tasks: TaskSets, control: bool
 ) -> dict[str, dict[str, Points]]:
     def trained(advantage: str) -> dict[str, Points]:
-        spec = experiment.training_spec(advantage=advantage)
+        spec = experiment.training_spec("transfer", advantage=advantage)
         run, _ = once(folder, f"{advantage}_run", partial(experiment.train, spec))
         return experiment.sample(start_run=run)
 

@@ -1,6 +1,6 @@
 """The usual scores of a kernel-writing model, computed from a run's evaluations.
 
-    python -m warpsmith.scores RUN [RUN ...]
+    python -m warpsmith.scores RUN [RUN ...] [--validation]
 
 Masked evaluations do not count. The scores describe one set of weights only if the run was frozen.
 """
@@ -71,16 +71,44 @@ def _row(client: Client, run: int, k: int, p: float) -> list[str]:
     ]
 
 
+def _validation_rows(client: Client, run: int) -> list[list[str]]:
+    history = client.request("GET", f"/v1/runs/{run}/history")
+    if not (rounds := history.get("validations")):
+        raise ValueError(f"run {run} has no complete validation round")
+    return [
+        [
+            f"{run} {history['status']['name']}",
+            str(one["version"]["step"]),
+            str(one["evaluations"]),
+            f"{one['mean_reward']:.3f}",
+            f"{one['correct_rate']:.0%}",
+            f"{one['fast_p']:.0%}",
+            f"{one['speedup']:.2f}x" if one["timed_evaluations"] else "-",
+        ]
+        for one in rounds
+    ]
+
+
+def _table(client: Client, given: argparse.Namespace) -> list[list[str]]:
+    if given.validation:
+        rows = [row for run in given.runs for row in _validation_rows(client, run)]
+        return [["run", "step", "evaluations", "reward", "correct", "fast_p", "speed-up"], *rows]
+    names = ["evaluations", "reward", "correct", f"pass@{given.k}", f"fast_{given.p:g}", "speed-up"]
+    return [["run", *names], *(_row(client, run, given.k, given.p) for run in given.runs)]
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m warpsmith.scores", description=__doc__)
     parser.add_argument("runs", nargs="+", type=int, metavar="RUN")
     parser.add_argument("-k", type=int, default=4, help="of pass@k (default: 4)")
     parser.add_argument("-p", type=float, default=1.0, help="of fast_p (default: 1)")
+    parser.add_argument(
+        "--validation", action="store_true", help="print the runs' validation rounds instead"
+    )
     given = parser.parse_args()
-    names = ["evaluations", "reward", "correct", f"pass@{given.k}", f"fast_{given.p:g}", "speed-up"]
     try:
         with Client() as client:
-            rows = [["run", *names], *(_row(client, run, given.k, given.p) for run in given.runs)]
+            rows = _table(client, given)
     except (WarpsmithError, ValueError) as error:
         print(f"warpsmith.scores: {error}", file=sys.stderr)
         return 2
