@@ -1,6 +1,9 @@
 # What this folder's programs say of a GPU only one can show; that they work shows the host device.
 add_test(NAME Gpu.FiguresAreReckonedRight
          COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/figures_test.py)
+add_test(NAME Gpu.FirstRunsEveryPathDespiteFailures
+         COMMAND ${WARPSMITH_VENV}/bin/python3 -B -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/first_test.py)
+set_tests_properties(Gpu.FirstRunsEveryPathDespiteFailures PROPERTIES ENVIRONMENT PYTEST_DISABLE_PLUGIN_AUTOLOAD=1)
 
 if(WARPSMITH_TORCH)
   warpsmith_program(judge_lines SRCS judge_lines.cc DEPS process_evaluator cli suite wire)

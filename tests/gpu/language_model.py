@@ -10,14 +10,6 @@ from typing import Any
 
 from judging import ROOT, figure, held
 
-# The benchmark's own size for a GPU takes hours. This one keeps its model and judges 1,400 tasks.
-_SHORT_RECIPE = (
-    "--families=elementwise,broadcast,matmul,convolution",
-    "--tasks=6000",
-    "--steps=2500",
-    "--rl-steps=4",
-)
-
 
 def _report(bench: Any, name: str, benchmark: str, *arguments: object) -> Any:
     """Returns a benchmark's JSON report, or None if it failed or ran out of time."""
@@ -30,7 +22,7 @@ def _report(bench: Any, name: str, benchmark: str, *arguments: object) -> Any:
     return json.loads(kept.read_text()) if kept.exists() else None
 
 
-def _device(bench: Any) -> str:
+def torch_device(bench: Any) -> str:
     return "--device=cuda" if bench.args.device == "cuda" else "--device=cpu"
 
 
@@ -46,7 +38,7 @@ def decode(bench: Any) -> tuple:
     figures = []
     sizes, batch = (("135m", "1b"), 256) if bench.args.device == "cuda" else (("tiny",), 4)
     for size in sizes:
-        arguments = (_device(bench), f"--size={size}", f"--batch={batch}", "--tokens=128")
+        arguments = (torch_device(bench), f"--size={size}", f"--batch={batch}", "--tokens=128")
         if not (report := _report(bench, f"decode-{size}", "decode/run", *arguments)):
             return held(figures, complete=False)
         [result] = report["results"]
@@ -63,7 +55,12 @@ def lora(bench: Any) -> tuple:
     for size, tokens in (
         (("0.5b", 4096), ("7b", 4096)) if bench.args.device == "cuda" else (("tiny", 64),)
     ):
-        arguments = (_device(bench), f"--size={size}", f"--tokens={tokens}", f"--bin={ROOT}/bin")
+        arguments = (
+            torch_device(bench),
+            f"--size={size}",
+            f"--tokens={tokens}",
+            f"--bin={ROOT}/bin",
+        )
         if not (report := _report(bench, f"lora-{size}", "training/run", *arguments)):
             return held(figures, complete=False)
         ours = report["results"].pop("engine")
@@ -76,19 +73,4 @@ def lora(bench: Any) -> tuple:
         if ours["peak_gib"]:
             memory = ours["peak_gib"] / peer["peak_gib"]
             figures.append(figure(f"{size}: memory over that loop's", memory, most=1))
-    return held(figures)
-
-
-def recipe(bench: Any) -> tuple:
-    """Each gain is the lower end of its 95 % interval on the tasks with unseen graphs."""
-    arguments = [f"--device={bench.args.device}", f"--out={bench.args.out}/recipe", f"--bin={ROOT}"]
-    arguments += ["--control", *(_SHORT_RECIPE if bench.args.device == "cuda" else ["--quick"])]
-    if not (report := _report(bench, "recipe", "learning/synthesized", *arguments)):
-        return held([], complete=False)
-    figures = []
-    for name, key in (("supervised", "recipe_gain"), ("shuffled", "gain_over_shuffled")):
-        gain = report["test"].get(key, {})
-        for measure, least in (("correct", 0), ("speed", 1)):
-            low = gain.get(f"{measure}_low")
-            figures.append(figure(f"{measure}: gain over the {name} model", low, least=least))
     return held(figures)

@@ -1,0 +1,85 @@
+"""Calls the module that `warpsmith optimize` wrote for norm_module.py, beside the original.
+
+    call_dropin.py FOLDER ROWS
+
+The checks cover a plain call, the gradients, `torch.compile` and, on a GPU, a CUDA graph. A failed
+check prints its traceback, and the others still run.
+"""
+
+import importlib
+import json
+import sys
+import traceback
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
+
+import torch
+
+_CLOSE: dict[str, Any] = {"rtol": 1e-3, "atol": 1e-3}
+Inputs = Sequence[torch.Tensor]
+
+
+@torch.no_grad()
+def call(fast: Any, original: Any, inputs: Inputs) -> None:
+    torch.testing.assert_close(fast(*inputs), original(*inputs), **_CLOSE)
+
+
+def gradients(fast: Any, original: Any, inputs: Inputs) -> None:
+    weights = torch.randn_like(original(*inputs))
+    ours, theirs = (
+        torch.autograd.grad(module(*inputs), list(module.parameters()), weights)
+        for module in (fast, original)
+    )
+    torch.testing.assert_close(ours, theirs, **_CLOSE)
+
+
+@torch.no_grad()
+def compiled(fast: Any, original: Any, inputs: Inputs) -> None:
+    backend = "inductor" if inputs[0].is_cuda else "aot_eager"
+    module = torch.compile(fast, fullgraph=True, backend=backend)
+    torch.testing.assert_close(module(*inputs), original(*inputs), **_CLOSE)
+
+
+@torch.no_grad()
+def cuda_graph(fast: Any, original: Any, inputs: Inputs) -> None:
+    fast(*inputs)
+    graph = torch.cuda.CUDAGraph()
+    with torch.cuda.graph(graph):
+        output = fast(*inputs)
+    inputs[0].normal_()
+    graph.replay()
+    torch.testing.assert_close(output, original(*inputs), **_CLOSE)
+
+
+def main() -> int:
+    if len(sys.argv) != 3:
+        sys.exit(__doc__)
+    folder = Path(sys.argv[1])
+    on_gpu = json.loads((folder / "report.json").read_text())["device"] == "cuda"
+    device = "cuda" if on_gpu else "cpu"
+    sys.path.insert(0, str(folder))
+    optimized = importlib.import_module("optimized")
+    optimized.original.rows = int(sys.argv[2])
+    original = optimized.Model(*optimized.get_init_inputs()).to(device)
+    for parameter in original.parameters():
+        torch.nn.init.normal_(parameter)
+    fast = optimized.ModelNew(*optimized.get_init_inputs()).to(device)
+    fast.load_state_dict(original.state_dict())
+    inputs = [tensor.to(device) for tensor in optimized.get_inputs()]
+    if reason := optimized.dropin.fallback_reason(fast, *inputs):
+        print(f"the original runs instead of the kernel: {reason}")
+        return 1
+    checks, failed = [call, gradients, compiled, *([cuda_graph] if on_gpu else [])], []
+    for check in checks:
+        try:
+            check(fast, original, inputs)
+        except Exception:
+            traceback.print_exc()
+            failed.append(f"; FAILED: {check.__name__}")
+    print(f"{len(checks) - len(failed)} of {len(checks)} checks passed" + "".join(failed))
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

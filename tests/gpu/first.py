@@ -1,0 +1,151 @@
+"""`tests/gpu/run --first` runs each GPU code path once, to find failures instead of figures.
+
+The paths of a stage run concurrently. No result of the first stage depends on a timing. The paths
+of the second stage evaluate with timings, so they take turns on the GPU under the device lock.
+To add a path, add a function to `UNTIMED` or `TIMED`.
+"""
+
+import json
+import os
+import sys
+import tempfile
+import time
+from collections.abc import Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import language_model
+from bench import Bench, Part, Summary, last_line
+from judging import ROOT, answers
+
+HERE = Path(__file__).resolve().parent
+WARPSMITH = ROOT / "warpsmith"
+MINUTES = 7.5
+_UNTIMED_SHARE = 0.4  # of the time limit
+_Result = tuple[bool, str]
+
+
+def _on_gpu(bench: Bench) -> bool:
+    return bool(bench.args.device == "cuda")
+
+
+def _verify(bench: Bench, suite: str, kernels: Sequence[Path]) -> _Result:
+    """Verifies the kernels in one evaluator. Each file is named after its task."""
+    orders = [
+        {"task": file.stem, "depth": "verify", "candidate": file.read_text(), "mark": str(file)}
+        for file in kernels
+    ]
+    program, path = [str(ROOT / "exec"), "judge_lines"], ROOT / "suites" / suite
+    device, correct, failed = bench.args.device, 0, []
+    for answer in answers(program, path, device, orders, bench.log, bench.seconds_left()):
+        print(json.dumps(answer), file=bench.log, flush=True)
+        if answer["ended"] == "correct":
+            correct += 1
+        else:
+            failed.append(f"; {answer['task']}: {answer['ended']}")
+    return 0 < correct == len(orders), f"{correct} of {len(orders)} correct" + "".join(failed)
+
+
+def mappings(bench: Bench) -> _Result:
+    """One runner loads modules for tasks of several sizes, and so reuses its buffer mappings."""
+    kernels = sorted((ROOT / "suites/starter").glob("*.cu"))
+    kernels = kernels if _on_gpu(bench) else kernels[:1]
+    return _verify(bench, "starter.yaml", [*kernels, *reversed(kernels), *kernels])
+
+
+def generated(bench: Bench) -> _Result:
+    """The generator's default kernel for each task of the operator suite is correct."""
+    folder, tasks = bench.args.out / "generated", () if _on_gpu(bench) else ("add_rms_norm",)
+    flags = (f"--out={folder}", f"--device={bench.args.device}")
+    status, _ = bench.run(WARPSMITH, "generate", ROOT / "suites/operators.yaml", *tasks, *flags)
+    good, said = _verify(bench, "operators.yaml", sorted(folder.glob("*.cu")))
+    return good and status == 0, said + ("" if status == 0 else "; `generate` failed: see the log")
+
+
+def solutions(bench: Bench) -> _Result:
+    """The corpus's `ModelNew` solutions that keep modules, weights or PyTorch operators."""
+    names = ("layer_norm", "linear", "conv", "mlp", "cuda_agent") if _on_gpu(bench) else ("mlp",)
+    command = (sys.executable, ROOT / "tests/solutions/run", f"--warpsmith={WARPSMITH}")
+    only = (f"model_new/{name}" for name in names)
+    return last_line(*bench.run(*command, f"--device={bench.args.device}", "--only", *only))
+
+
+def lora(bench: Bench) -> _Result:
+    """The benchmark fails unless the engine's LoRA step has the loss of the plain loop."""
+    size = ("--size=135m", "--tokens=1024") if _on_gpu(bench) else ("--size=tiny", "--tokens=64")
+    command = (sys.executable, ROOT / "benchmarks/training/run", f"--bin={ROOT}/bin", *size)
+    status, _ = bench.run(*command, language_model.torch_device(bench), "--repetitions=1")
+    return status == 0, "the losses agree" if status == 0 else "the step failed: see the log"
+
+
+def dropin(bench: Bench) -> _Result:
+    """`warpsmith optimize` searches and confirms kernels, and PyTorch calls the result."""
+    folder, device = bench.args.out / "optimized", f"--device={bench.args.device}"
+    rows, budget = (8192, 12) if _on_gpu(bench) else (8, 2)
+    flags = [f"--size=rows={rows}", f"--evaluations={budget}", f"--out={folder}", device]
+    flags += ["--keep-slower", "--json", *([] if _on_gpu(bench) else ["--no-compile"])]
+    status, output = bench.run(WARPSMITH, "optimize", HERE / "norm_module.py", *flags)
+    if status != 0:
+        return False, "`optimize` failed: see the log"
+    report = json.loads(output)
+    call = (ROOT / "exec", sys.executable, HERE / "call_dropin.py", folder, rows)
+    good, said = last_line(*bench.run(*call))
+    if _on_gpu(bench) and report["speedup_compile"] is None:
+        return False, f"{said}; torch.compile was not timed: {' '.join(report['notes'])}"
+    return good, said
+
+
+def training(bench: Bench) -> _Result:
+    """A language model samples, trains and is evaluated on one device."""
+    command = (sys.executable, HERE / "training_loop.py", WARPSMITH, bench.args.out / "training")
+    return last_line(*bench.run(*command, f"--device={bench.args.device}"))
+
+
+def exploits(bench: Bench) -> _Result:
+    """The part `attacks` evaluates the rest of the corpus, and keeps these results."""
+    kinds = ["rounds_carelessly"]
+    if _on_gpu(bench):
+        kinds += ["model_new", "ignores_the_layout", "makes_noise_when_it_loses"]
+    command = (sys.executable, ROOT / "tests/exploits/run", f"--warpsmith={WARPSMITH}")
+    flags = [f"--device={bench.args.device}", f"--out={bench.args.out}/attacks.jsonl"]
+    flags += [
+        f"--jobs={8 if _on_gpu(bench) else 1}",
+        f"--minutes={bench.seconds_left() / 60 - 0.3}",
+    ]
+    return last_line(*bench.run(*command, *flags, *(f"--only={kind}" for kind in kinds)))
+
+
+UNTIMED: dict[str, Part] = {
+    "mappings": mappings,
+    "generated": generated,
+    "solutions": solutions,
+    "graphs": language_model.graphs,
+    "lora": lora,
+}
+TIMED: dict[str, Part] = {"dropin": dropin, "training": training, "exploits": exploits}
+
+
+def result_name(path: str) -> str:
+    """Returns the name of a path's result and log, which differs from that of any part."""
+    return f"first-{path}"
+
+
+def _run_stage(summary: Summary, paths: Mapping[str, Part], deadline: float) -> None:
+    with ThreadPoolExecutor(max(len(paths), 1)) as pool:
+        started = [
+            pool.submit(summary.run, result_name(name), path, deadline)
+            for name, path in paths.items()
+        ]
+    for one in started:
+        one.result()
+
+
+def run(
+    summary: Summary, untimed: Mapping[str, Part], timed: Mapping[str, Part], seconds: float
+) -> None:
+    """Runs both stages within `seconds`. A hang in the first cannot starve the second."""
+    began = time.monotonic()
+    _run_stage(summary, untimed, began + seconds * (_UNTIMED_SHARE if timed else 1))
+    with tempfile.TemporaryDirectory() as locks:
+        os.environ.setdefault("WARPSMITH_DEVICE_LOCKS", locks)
+        _run_stage(summary, timed, began + seconds)
