@@ -28,6 +28,15 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
   set_tests_properties(Compatibility.KeepsTheReleasedInterface PROPERTIES
     LABELS "integration,compatibility" TIMEOUT 300
     ENVIRONMENT "WARPSMITH_BINARIES=$<TARGET_FILE_DIR:warpsmith>;PYTEST_DISABLE_PLUGIN_AUTOLOAD=1")
+
+  # Language-model runs resume and export, and the folders of `warpsmith optimize` load.
+  add_test(NAME Compatibility.ModelsAndOptimizedModulesStillWork
+    COMMAND ${WARPSMITH_VENV}/bin/python3 -B -m pytest -q -p no:cacheprovider --tb=short
+            ${CMAKE_CURRENT_SOURCE_DIR}/test_models_and_modules.py)
+  set(path ${PROJECT_SOURCE_DIR}/python/src:${PROJECT_SOURCE_DIR}/engine)
+  set_tests_properties(Compatibility.ModelsAndOptimizedModulesStillWork PROPERTIES
+    LABELS "integration,compatibility" TIMEOUT 600
+    ENVIRONMENT "WARPSMITH_BINARIES=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${path};PYTEST_DISABLE_PLUGIN_AUTOLOAD=1")
 endif()
 
 # What may never change has not changed.

@@ -101,10 +101,31 @@ std::string Difference(const DynamicValue::Reader& expected, const DynamicValue:
   }
 }
 
+// Reads a dtype by name or by number. A critical field (schema/record.capnp) sets a high bit in a
+// dtype, and Cap'n Proto writes such a value as a number but does not read it back.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wnon-virtual-dtor"  // Cap'n Proto's base class has none.
+class DtypeHandler final : public capnp::JsonCodec::Handler<capnp::DynamicEnum> {
+ public:
+  void encode(const capnp::JsonCodec&, capnp::DynamicEnum input,
+              capnp::JsonValue::Builder output) const override {
+    output.setNumber(input.getRaw());
+  }
+  capnp::DynamicEnum decode(const capnp::JsonCodec&,
+                            capnp::JsonValue::Reader input) const override {
+    const capnp::EnumSchema schema = capnp::Schema::from<wire::Dtype>();
+    if (input.isNumber()) return {schema, static_cast<uint16_t>(input.getNumber())};
+    return schema.getEnumerantByName(input.getString());
+  }
+};
+#pragma GCC diagnostic pop
+
 // The golden JSON under this release's schema. A field that this schema does not know throws.
 template <typename Message>
 void ReadJson(const std::string& json, capnp::MallocMessageBuilder& message) {
+  DtypeHandler dtypes;
   capnp::JsonCodec codec;
+  codec.addTypeHandler(capnp::Schema::from<wire::Dtype>(), dtypes);
   codec.setRejectUnknownFields(true);
   codec.decode(kj::arrayPtr(json.data(), json.size()),
                message.initRoot<typename Kind<Message>::Struct>());

@@ -126,6 +126,8 @@ def resume(program, release, folder):
 
     system = System(program, folder)
     try:
+        pins = dict(rows(house, "SELECT scope, model FROM model_pins"))
+        expect_says(pins, expected.get("model_pins", {}), "model pins")
         check_ended_runs(system, expected["runs"])
         check_queries(system, expected.get("queries", {}))
         quotas = {tenant["name"]: tenant["quota"] for tenant in system.status()["tenants"]}

@@ -119,6 +119,7 @@ TEST(KilledStores, TellTheHistoryAndTheBestKernelsOfRunsThatHadEnded) {
       ASSERT_TRUE(std::holds_alternative<BestTable>(best));
       Json expected = told;
       expected.erase("status");    // the coordinator's; the store is asked for the rest
+      expected.erase("spec");      // The coordinator adds it too.
       expected.erase("episodes");  // They need other queries; resume_test.py checks them.
       ExpectSays(Json::parse(RunJson(std::get<History>(history), std::get<BestTable>(best))),
                  expected, "run");

@@ -34,6 +34,7 @@ SETTINGS = {
 }
 BATCH_EPISODES = 8
 TRAINING_BUDGET = 128
+PACKED_COPIES = 256
 
 
 class MockVllm(http.server.BaseHTTPRequestHandler):
@@ -77,6 +78,10 @@ def write_inputs(folder: Path, model_port: int) -> None:
     for name in ("small", "unfinished"):
         text = yaml.safe_dump({"suite": name, "tasks": tasks}, sort_keys=False)
         (folder / f"{name}.yaml").write_text(text)
+    # This suite is large enough to be stored in task packs.
+    copies = [task | {"id": f"{task['id']}_{i}"} for i in range(PACKED_COPIES) for task in tasks]
+    packed = yaml.safe_dump({"suite": "packed", "tasks": copies}, sort_keys=False)
+    (folder / "packed.yaml").write_text(packed)
     (folder / KERNEL.name).write_text(KERNEL.read_text())
     (folder / "models.toml").write_text(
         f'[mock]\nurl = "http://127.0.0.1:{model_port}/v1"\ndialect = "vllm"\nreply_price = 1000\n'
@@ -103,7 +108,7 @@ def submit(system: System, name: str, budget: int, **fields: Any) -> int:
 
 
 def await_state(system: System, run: int, state: str) -> None:
-    await_(f"run {run} to be {state}", lambda: system.status(run)["state"] == state, 60)
+    await_(f"run {run} to be {state}", lambda: system.status(run)["state"] == state)
 
 
 def eval_arguments(system: System, depth: str) -> list[str]:
@@ -154,10 +159,9 @@ def add_finished_work(system: System) -> dict[str, Any]:
 
 def add_operator_state(system: System, expected: dict[str, Any]) -> None:
     system.command("quota", "vision", "--min", "1", "--cap", "2", "--weight", "3")
-    paused = submit(
-        system, "paused", 48, suites=["unfinished.yaml"], tenant="vision", priority="low"
-    )
+    paused = submit(system, "paused", 48, suites=["packed.yaml"], tenant="vision", priority="low")
     system.command("pause", str(paused))
+    assert rows(system.house, "SELECT pack FROM run_packs WHERE run = ?", paused)
     await_("an idle cluster", lambda: system.status()["jobs_leased"] == 0)
     expected["queries"] |= query(system, f"status {paused} --json", "state", "paused", "claim")
     expected["quotas"] = {tenant["name"]: tenant["quota"] for tenant in system.status()["tenants"]}
@@ -220,6 +224,8 @@ def interrupt_training(system: System, expected: dict[str, Any]) -> None:
 
     await_("an unacknowledged checkpoint", unacknowledged_version, 20)
     send(system, "learner", signal.SIGSTOP)
+    expected["model_pins"] = dict(rows(system.house, "SELECT scope, model FROM model_pins"))
+    assert expected["model_pins"]
     expected["stream"] = {"run": run, "entries": status["trajectories_accepted"]}
     expected["interrupted"] = {
         "run": run,
@@ -241,23 +247,45 @@ def stored_only(value: Any) -> Any:
 
 def archive_entry(entry: tarfile.TarInfo) -> tarfile.TarInfo | None:
     """Drops logs and the caches that a worker empties at its start, and removes the owner."""
-    if {"log", "logs", "weights"} & set(Path(entry.name).parts):
+    if {"log", "logs", "weights", "__pycache__"} & set(Path(entry.name).parts):
         return None
     entry.uid = entry.gid = 0
     entry.uname = entry.gname = ""
     return entry
 
 
-def main() -> None:
+def archive(path: Path, folder: Path, *names: str) -> None:
+    with tarfile.open(path, "w:xz", preset=9) as file:
+        for name in names:
+            file.add(folder / name, name, filter=archive_entry)
+
+
+def kill_all(system: System) -> None:
+    """Stops all processes first, so that none of them can react to the death of another."""
+    processes = [system.up.pid, *descendants(system.up.pid)]
+    for number in (signal.SIGSTOP, signal.SIGKILL):
+        for pid in processes:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, number)
+    system.up.wait()
+
+
+def new_release(usage: str | None, file: str) -> tuple[Path, Path]:
+    """Returns the command line's program and release folder. Exits if the golden file exists."""
     if len(sys.argv) != 3:
-        sys.exit(__doc__)
+        sys.exit(usage)
     program, release = Path(sys.argv[1]).resolve(), Path(sys.argv[2])
-    if (release / "expected.json").exists():
-        sys.exit(f"{release} already has its golden files. They are never regenerated.")
+    if (release / file).exists():
+        sys.exit(f"{release / file} exists. Golden files are never regenerated.")
     release.mkdir(parents=True, exist_ok=True)
+    os.environ.pop("WARPSMITH_COORDINATOR", None)
+    return program, release
+
+
+def main() -> None:
+    program, release = new_release(__doc__, "expected.json")
     server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), MockVllm)
     threading.Thread(target=server.serve_forever, daemon=True).start()
-    os.environ.pop("WARPSMITH_COORDINATOR", None)
     with tempfile.TemporaryDirectory(prefix="warpsmith-golden-") as scratch:
         folder = Path(scratch)
         write_inputs(folder, server.server_port)
@@ -272,15 +300,8 @@ def main() -> None:
             system.show_logs()
             raise
         finally:
-            # All processes stop first, so that none of them can react to the death of another.
-            processes = [system.up.pid, *descendants(system.up.pid)]
-            for number in (signal.SIGSTOP, signal.SIGKILL):
-                for pid in processes:
-                    with contextlib.suppress(ProcessLookupError):
-                        os.kill(pid, number)
-            system.up.wait()
-        with tarfile.open(release / "up-directory.tar.xz", "w:xz", preset=9) as archive:
-            archive.add(system.house, "house", filter=archive_entry)
+            kill_all(system)
+        archive(release / "up-directory.tar.xz", folder, "house")
     (release / "expected.json").write_text(json.dumps(stored_only(expected), indent=1) + "\n")
 
 

@@ -73,8 +73,10 @@ void AddCovered(const DynamicValue::Reader& value, Features& features) {
     for (const auto element : value.as<capnp::DynamicList>()) AddCovered(element, features);
   } else if (value.getType() == DynamicValue::ENUM) {
     const auto word = value.as<capnp::DynamicEnum>();
-    const auto enumerant = word.getSchema().getEnumerants()[word.getRaw()];
-    features.insert(FeatureName(word.getSchema(), enumerant.getProto().getName()));
+    const auto enumerants = word.getSchema().getEnumerants();
+    // A critical field sets a high bit in an enum (schema/record.capnp), which then has no name.
+    if (word.getRaw() >= enumerants.size()) return;
+    features.insert(FeatureName(word.getSchema(), enumerants[word.getRaw()].getProto().getName()));
   } else if (value.getType() == DynamicValue::STRUCT) {
     const auto record = value.as<capnp::DynamicStruct>();
     for (const auto field : record.getSchema().getFields()) {

@@ -70,12 +70,16 @@ def accepted(program: Path, items: Iterable[str]) -> dict[str, str]:
 
 def arguments_in(help_text: str) -> Iterator[Argument]:
     """Yields the arguments in CLI11's help, as in `  -o,--out TEXT:{a,b} REQUIRED  Purpose`."""
-    row = r"^  (-[-\w,]+|[\w-]+(?= (?:TEXT|U?INT|FLOAT)))(\S*(?: \S+)*)"
+    row = r"^  (-[-\w,]+|[\w-]+(?= (?:TEXT|U?INT|FLOAT|REQUIRED)))(\S*(?: \S+)*)"
     for names, notes in re.findall(row, help_text, re.MULTILINE):
-        if choices := re.search(r"TEXT\S*:\{(.*?)\}", notes):
+        if choices := re.search(r"(?:TEXT\S*| ):\{(.*?)\}", notes):
             values = choices[1].split(",")
+        elif least := re.match(r" U?INT\S* in \[(\d+) - ", notes):
+            values = [str(max(int(least[1]), 1))]
         elif kind := re.match(r" (TEXT|U?INT|FLOAT)", notes):
             values = ["x" if kind[1] == "TEXT" else "1"]
+        elif not names.startswith("-") or re.match(r" (?!REQUIRED)[A-Z=]+\b", notes):
+            values = ["1"]  # The help names no type, or names the value, as in `--out DIR`.
         else:
             values = []
         if notes.startswith("{"):  # The value of `--http{7481}` is optional.

@@ -1,0 +1,34 @@
+#!/usr/bin/env python3
+"""Writes optimized.tar.xz of a new release: a folder from that release's `warpsmith optimize`.
+
+write_optimized.py WARPSMITH FOLDER
+"""
+
+import os
+import shutil
+import subprocess
+import tempfile
+from pathlib import Path
+
+from write_directory import archive, new_release
+
+MODULE = Path(__file__).resolve().parents[1] / "gpu" / "norm_module.py"
+
+
+def main() -> None:
+    program, release = new_release(__doc__, "optimized.tar.xz")
+    with tempfile.TemporaryDirectory(prefix="warpsmith-golden-") as scratch:
+        folder = Path(scratch)
+        (folder / "norm.py").write_text(MODULE.read_text().replace("8192, 4096", "16, 256"))
+        # optimized.py names the package that wrote it. That copy must not outlive this script.
+        shutil.copytree(program.parents[1] / "share/warpsmith", folder / "share")
+        flags = ["--device=host", "--evaluations=4", "--no-compile", "--keep-slower"]
+        environment = os.environ | {"WARPSMITH_SHARE": str(folder / "share")}
+        subprocess.run(
+            [program, "optimize", "norm.py", *flags], cwd=folder, env=environment, check=True
+        )
+        archive(release / "optimized.tar.xz", folder, "optimized")
+
+
+if __name__ == "__main__":
+    main()
