@@ -233,6 +233,40 @@ struct Wait {
   remedy @2 :Text;  # empty: time
 }
 
+enum ValidationState {
+  running @0;
+  complete @1;
+  abandoned @2;  # Its run has ended, or a restarted learner has lost its weights.
+}
+
+struct ValidationRound {
+  # One evaluation of one version of a run's weights on its held-out tasks. The scores cover all
+  # turns that were not masked, as those of `warpsmith.scores` do.
+  number @0 :UInt32;  # from 1 on
+  version @1 :PolicyVersion;
+  state @2 :ValidationState;
+  tasks @3 :UInt32;  # whose episodes were admitted so far
+  episodes @4 :Int64;  # of the whole round; 0 until its first task is admitted
+  finishedEpisodes @5 :Int64;
+  evaluations @6 :Int64;  # without the masked ones
+  maskedEvaluations @7 :Int64;
+  timedEvaluations @8 :Int64;  # correct ones that have a speed-up
+  meanReward @9 :Float64;
+  correctRate @10 :Float64;
+  fastP @11 :Float64;  # the share that is correct with a speed-up above `fastThreshold`
+  fastThreshold @12 :Float64;
+  speedup @13 :Float64;  # the geometric mean over the timed evaluations; 0 if there are none
+  spent @14 :Spending;  # It does not count toward the run's limits.
+  bestRound @15 :UInt32;  # the number of the round with the best checkpoint so far; 0: none
+}
+
+struct ValidationStatus {
+  first @0 :ValidationRound $Record.optional;  # the first complete round
+  latest @1 :ValidationRound $Record.optional;  # the last complete round
+  best @2 :ValidationRound $Record.optional;  # the round of the best checkpoint
+  running @3 :ValidationRound $Record.optional;
+}
+
 struct RunStatus {
   run @0 :UInt64 $Record.type("RunId");
   name @1 :Text;
@@ -262,6 +296,7 @@ struct RunStatus {
   spent @25 :Spending;
   limits @26 :Spending;
   cutOffReplies @27 :Int64;  # A language model's replies that reached their token limit.
+  validation @28 :ValidationStatus $Record.optional;  # null if the run has no validation
 }
 
 struct CordonStatus {
@@ -419,6 +454,7 @@ struct History {
   steps @2 :List(StepReport);
   first @3 :UInt64;  # which evaluation stands first; 0.1 begins with 0 whatever was asked
   spec @4 :RunSpec $Record.optional;  # with the first evaluations; without tasks and demonstrations
+  validations @5 :List(ValidationRound);  # the complete rounds, with the first evaluations
 }
 
 struct JudgedCandidate {

@@ -35,6 +35,7 @@ struct RegisterLearner {
   runs @2 :List(LearnerRunState);  # from the checkpoints it found
   directory @4 :Text;  # where it looked for them, for people
   fetchesTaskPacks @5 :Bool;  # It can train a run whose spec names task packs.
+  validates @6 :Bool;  # It can train a run that has validation.
 }
 
 enum Fate {
@@ -116,6 +117,22 @@ struct TaskPacksPage {
   packs @2 :List(TaskPack);
 }
 
+struct ValidateWeights {
+  # Asks for a validation round of the learner's newest weights. The learner repeats it, and trains no
+  # further, until WeightsValidated arrives.
+  run @0 :UInt64 $Record.type("RunId");
+  version @1 :PolicyVersion;
+  bestRound @2 :UInt32;  # the round whose weights the learner keeps as the best checkpoint; 0: none
+}
+
+struct WeightsValidated {
+  # The round of these weights is complete and durable.
+  run @0 :UInt64 $Record.type("RunId");
+  version @1 :PolicyVersion;
+  round @2 :UInt32;
+  best @3 :Bool;  # The learner must keep the weights as the run's best checkpoint.
+}
+
 struct LearnerMessage {
   union {
     registerLearner @0 :RegisterLearner;
@@ -127,6 +144,7 @@ struct LearnerMessage {
     askSteps @6 :AskSteps;
     runWaits @7 :RunWaits;
     askTaskPacks @8 :AskTaskPacks;
+    validateWeights @9 :ValidateWeights;
   }
 }
 
@@ -173,6 +191,7 @@ struct CoordinatorToLearner {
     forgetRun @7 :ForgetRun;
     stepsPage @8 :StepsPage;
     taskPacksPage @9 :TaskPacksPage;
+    weightsValidated @10 :WeightsValidated;
   }
 }
 

@@ -102,6 +102,13 @@ struct TaskPack {
   compressed @2 :Data;  # the encoded TaskPackContent, as a zstd frame
 }
 
+struct ValidationSettings {
+  # How a run evaluates its weights on held-out tasks (docs/recipe.md).
+  everySteps @0 :Int32 = 10;  # learner steps between two rounds
+  samples @1 :Int32 = 1;  # episodes per task and round
+  fastThreshold @2 :Float64 = 1;  # the p of fast_p
+}
+
 struct RunSpec $Record.message(17) {
   name @0 :Text;
   suites @1 :List(Suite);  # whole: the coordinator needs no file of the submitter's
@@ -127,6 +134,10 @@ struct RunSpec $Record.message(17) {
   taskPacks @16 :List(Text);
   # The digests of the packs that hold a large run's tasks, in order. Its `suites` have only names.
   packedTasks @17 :UInt64;  # the number of tasks in these packs
+  validation @18 :ValidationSettings $Record.optional;
+  validationSuites @19 :List(Text) $Record.critical("reward");
+  # The names of those `suites` that are held out. An earlier release would train on them, so it must
+  # refuse the run.
 }
 
 enum RunState {

@@ -54,8 +54,10 @@ constexpr std::array kTrainedReals = {
     kModelReals[0], kModelReals[1], PolicyReal{"max_grad_norm", 1, 1e-6, 1e6},
     PolicyReal{"max_sampler_gap", 0.1, 1e-6, 100},  // in nats per token; a larger one fails the run
 };
-constexpr std::array kTrainedWords = {kModelWords[0], kModelWords[1], kModelWords[2],
-                                      PolicyWord{"tuning", "lora"}};
+constexpr std::array<std::string_view, 2> kStartCheckpoints = {"final", "best"};
+constexpr std::array kTrainedWords = {
+    kModelWords[0], kModelWords[1], kModelWords[2], PolicyWord{"tuning", "lora"},
+    PolicyWord{"start_checkpoint", kStartCheckpoints[0], kStartCheckpoints}};
 constexpr int32_t kTokens = 4'000'000;  // more than any vocabulary has
 
 constexpr std::array kPolicyKinds = {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/model/policy_kind.h"
+#include "common/model/validation.h"
 
 namespace warpsmith {
 
@@ -45,14 +46,14 @@ bool ScreensAgainstCompile(const RunSpec& spec) {
   return std::ranges::find(spec.baselines, kCompileBaseline) != spec.baselines.end();
 }
 
-std::vector<std::string> DemonstrationFor(const RunSpec& spec, const TaskId& task,
+std::vector<std::string> DemonstrationFor(const RunSpec& spec, size_t tasks, const TaskId& task,
                                           const TrajectoryId& episode) {
   std::vector<const Demonstration*> own;
   for (const Demonstration& one : spec.demonstrations)
     if (one.task == task) own.push_back(&one);
   if (own.empty()) return {};
   // Each cycle of groups draws every task once.
-  const uint64_t cycle = episode.group.value() / TaskCount(spec);
+  const uint64_t cycle = episode.group.value() / tasks;
   const uint64_t number = cycle * static_cast<uint64_t>(spec.algorithm.group) + episode.episode;
   return own[number % own.size()]->candidates;
 }
@@ -81,6 +82,14 @@ std::vector<const Task*> AllTasks(const RunSpec& spec) {
   std::vector<const Task*> tasks;
   for (const auto& suite : spec.suites)
     for (const auto& task : suite.tasks) tasks.push_back(&task);
+  return tasks;
+}
+
+std::vector<const Task*> TrainingTasks(const RunSpec& spec) {
+  std::vector<const Task*> tasks;
+  for (const Suite& suite : spec.suites)
+    if (!IsValidationSuite(spec, suite.name))
+      for (const Task& task : suite.tasks) tasks.push_back(&task);
   return tasks;
 }
 

@@ -29,8 +29,9 @@ constexpr std::string_view kCompileBaseline = "compile";
 bool ScreensAgainstCompile(const RunSpec& spec);
 
 // Returns the kernels that an episode of supervised fine-tuning plays, or nothing if its task has
-// no demonstration. A task's episodes take its demonstrations in turn.
-std::vector<std::string> DemonstrationFor(const RunSpec& spec, const TaskId& task,
+// no demonstration. A task's episodes take its demonstrations in turn. `tasks` is the number
+// of the run's training tasks.
+std::vector<std::string> DemonstrationFor(const RunSpec& spec, size_t tasks, const TaskId& task,
                                           const TrajectoryId& episode);
 
 // Returns the run's settings without its tasks and demonstrations, which can be large.
@@ -42,5 +43,7 @@ size_t TaskCount(const RunSpec& spec);
 // These two see only the tasks in the spec itself, not those in packs.
 const Task* FindTask(const RunSpec& spec, const TaskId& id);  // null: none
 std::vector<const Task*> AllTasks(const RunSpec& spec);
+// Returns AllTasks without the validation tasks.
+std::vector<const Task*> TrainingTasks(const RunSpec& spec);
 
 }  // namespace warpsmith

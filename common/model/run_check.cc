@@ -81,7 +81,7 @@ Status CheckDemonstrations(const RunSpec& spec) {
                               one.task.value()));
     shown.insert(one.task);
   }
-  for (const Task* task : AllTasks(spec))
+  for (const Task* task : TrainingTasks(spec))
     if (!shown.contains(task->id))
       return Fail(ErrorCode::kInvalidInput,
                   fmt::format("demonstrations: task {} has none", task->id.value()));

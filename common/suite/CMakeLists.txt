@@ -15,6 +15,7 @@ target_link_libraries(warpsmith_suite PRIVATE yaml-cpp nlohmann_json::nlohmann_j
 warpsmith_test(suite_expression_test PARSES SRCS expression_test.cc DEPS suite)
 warpsmith_test(suite_plan_test PARSES SRCS aten_operators_test.cc compiler_options_test.cc input_layout_test.cc plan_file_test.cc resolve_test.cc scalar_bits_test.cc DEPS suite)
 warpsmith_test(suite_yaml_test PARSES SRCS task_names_test.cc yaml_tree_test.cc DEPS suite)
-warpsmith_test(suite_file_test PARSES SRCS suite_file_test.cc recipe_file_test.cc reference_text_test.cc run_file_test.cc DEPS suite)
+warpsmith_test(suite_file_test PARSES SRCS suite_file_test.cc recipe_file_test.cc reference_text_test.cc run_file_test.cc
+  run_file_validation_test.cc DEPS suite)
 target_compile_definitions(suite_file_test PRIVATE WARPSMITH_SUITES="${PROJECT_SOURCE_DIR}/suites")
 target_link_libraries(suite_file_test PRIVATE nlohmann_json::nlohmann_json)

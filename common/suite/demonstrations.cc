@@ -12,6 +12,7 @@
 
 #include "common/base/random.h"
 #include "common/model/run.h"
+#include "common/model/validation.h"
 
 namespace warpsmith {
 namespace {
@@ -44,7 +45,7 @@ Result<Demonstration> ReadDemonstration(std::string_view line) {
 Result<std::vector<std::string>> AddDemonstrations(std::string_view text, std::string_view file,
                                                    RunSpec& spec) {
   std::multimap<std::string, TaskId> by_name;
-  for (const Task* task : AllTasks(spec)) {
+  for (const Task* task : TrainingTasks(spec)) {
     const std::string& id = task->id.value();
     by_name.emplace(id, task->id);
     by_name.emplace(id.substr(id.find('/') + 1), task->id);
@@ -87,14 +88,15 @@ Result<std::vector<std::string>> AddDemonstrations(std::string_view text, std::s
     warnings.push_back(fmt::format(
         "{}: the run skips {} of {} lines because its suites lack their task, such as {}", file,
         skipped, skipped + found.size(), first_skipped));
-  const auto tasks = AllTasks(spec);
+  const auto tasks = TrainingTasks(spec);
   const auto lacks_lines = [&](const Task* task) { return !shown.contains(task->id); };
   if (const auto first = std::ranges::find_if(tasks, lacks_lines); first != tasks.end())
     warnings.push_back(
         fmt::format("{}: the run skips {} of {} tasks because they have no line, such as {}", file,
                     tasks.size() - shown.size(), tasks.size(), (*first)->id.value()));
   for (Suite& suite : spec.suites)
-    std::erase_if(suite.tasks, [&](const Task& task) { return !shown.contains(task.id); });
+    if (!IsValidationSuite(spec, suite.name))
+      std::erase_if(suite.tasks, [&](const Task& task) { return !shown.contains(task.id); });
   std::erase_if(spec.suites, [](const Suite& suite) { return suite.tasks.empty(); });
   return warnings;
 }

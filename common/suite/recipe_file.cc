@@ -9,6 +9,7 @@
 
 #include "common/model/policy_kind.h"
 #include "common/model/run_check.h"
+#include "common/model/validation.h"
 #include "common/suite/demonstrations.h"
 #include "common/suite/suite_file.h"
 #include "common/suite/text_file.h"
@@ -64,7 +65,7 @@ std::vector<StageTree> SplitStages(const YamlNode& root, YamlProblems* problems)
   for (const YamlNode& stage : stages->items) {
     const Fields fields(stage, "a stage",
                         {"stage", "suites", "policy", "algorithm", "reward", "baselines", "budget",
-                         "demonstrations", "device", "seed", "needs"},
+                         "demonstrations", "device", "seed", "needs", "validation"},
                         problems);
     const YamlNode* name = fields.Require("stage", "stage: single_turn");
     if (name == nullptr) continue;
@@ -114,6 +115,22 @@ Status CheckStage(const RunSpec& spec, const RunSpec& first) {
   return {};
 }
 
+// Checks what the last stage expects of the earlier ones, whose weights it inherits.
+Status CheckEarlierStages(const std::vector<RecipeStage>& stages) {
+  const RunSpec& spec = stages.back().spec;
+  for (size_t i = 0; i + 1 < stages.size(); ++i) {
+    const RecipeStage& earlier = stages[i];
+    if (const Status held_out = CheckHeldOut(spec, earlier.spec); !held_out)
+      return Wrap(held_out.error(), "it overlaps with stage " + earlier.name);
+    if (i + 2 == stages.size() && StartsFromBest(spec) && !earlier.spec.validation)
+      return Fail(ErrorCode::kInvalidInput,
+                  fmt::format("policy.start_checkpoint: stage {} has no validation, and so no best "
+                              "checkpoint; give it `validation`, or write final",
+                              earlier.name));
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<std::vector<RecipeStage>> ParseRecipe(std::string_view text, std::string_view file,
@@ -138,8 +155,9 @@ Result<std::vector<RecipeStage>> ParseRecipe(std::string_view text, std::string_
     ASSIGN_OR_RETURN(RecipeStage stage, ReadStage(tree, file, loaders, problems));
     stages.push_back(std::move(stage));
     if (!staged) break;
-    if (const Status fits = CheckStage(stages.back().spec, stages.front().spec); !fits)
-      return Wrap(fits.error(), fmt::format("{}: stage {}", file, tree.name));
+    Status fits = CheckStage(stages.back().spec, stages.front().spec);
+    if (fits) fits = CheckEarlierStages(stages);
+    if (!fits) return Wrap(fits.error(), fmt::format("{}: stage {}", file, tree.name));
   }
   return stages;
 }

@@ -4,8 +4,8 @@
 //   stages:                              # runs that each start from the weights of the one before
 //     - {stage: single_turn, algorithm: {turns: 1}, budget: {evaluations: 1000}}
 //
-// A stage inherits the file's other fields. It replaces them, except that `policy`, `algorithm` and
-// `budget` are merged key by key.
+// A stage inherits the file's other fields. It replaces them, except that `policy`, `algorithm`,
+// `budget` and `validation` are merged key by key.
 #pragma once
 
 #include <filesystem>

@@ -69,7 +69,7 @@ TEST(RecipeFile, TheSupervisedStagePlaysEachDemonstrationOfTheTasksThatHaveSome)
   const RunSpec spec = RecipeOf(kRecipe)->at(0).spec;
   ASSERT_EQ(AllTasks(spec).size(), 1U);
   const auto played = [&](uint32_t episode) {
-    return DemonstrationFor(spec, TaskId("s/a"), {.episode = episode});
+    return DemonstrationFor(spec, TaskCount(spec), TaskId("s/a"), {.episode = episode});
   };
   EXPECT_THAT((std::vector{played(0), played(1)}),
               testing::UnorderedElementsAre(ElementsAre("one", "two"), ElementsAre("three")));

@@ -11,6 +11,7 @@
 #include "common/model/device_kind.h"
 #include "common/model/policy_kind.h"
 #include "common/model/run_check.h"
+#include "common/model/validation.h"
 #include "common/suite/yaml_fields.h"
 
 namespace warpsmith {
@@ -54,12 +55,13 @@ void ReadAlgorithm(const YamlNode& node, Algorithm* algorithm, YamlProblems* pro
                               algorithm->batch_episodes, algorithm->group));
 }
 
-void ReadSuites(const YamlNode& node, const SuiteLoader& loader, RunSpec* spec,
-                YamlProblems* problems, std::string* suite_problems) {
+std::vector<Suite> ReadSuites(const YamlNode& node, const SuiteLoader& loader,
+                              YamlProblems* problems, std::string* suite_problems) {
   if (!node.is_list() || node.items.empty() || node.items.size() > 1024) {
     problems->Add(node, "suites: write a list of 1 to 1024 files, as [suites/starter.yaml]");
-    return;
+    return {};
   }
+  std::vector<Suite> suites;
   UniqueNames names;
   for (const auto& item : node.items) {
     const auto path = ReadText(item, "suites", problems);
@@ -71,10 +73,53 @@ void ReadSuites(const YamlNode& node, const SuiteLoader& loader, RunSpec* spec,
       continue;
     }
     names.Claim(item, suite->name, "suite", problems);
-    spec->suites.push_back(std::move(*suite));
+    suites.push_back(std::move(*suite));
   }
-  if (const Status counted = CheckTaskCount(*spec); !counted)
-    problems->Add(node, counted.error().message);
+  return suites;
+}
+
+// Appends a validation suite to the run. Suites are told apart by name, so kInvalidInput means that
+// a training suite has the same one.
+Status AddValidationSuite(Suite suite, RunSpec* spec) {
+  if (IsValidationSuite(*spec, suite.name)) return {};  // ReadSuites has reported the repetition.
+  const std::string name = suite.name;
+  if (std::ranges::count(spec->suites, name, &Suite::name) == 0) {
+    spec->validation_suites.push_back(name);
+    spec->suites.push_back(std::move(suite));
+    return {};
+  }
+  RETURN_IF_ERROR(CheckHeldOut({.suites = {std::move(suite)}, .validation_suites = {name}}, *spec));
+  return Fail(ErrorCode::kInvalidInput,
+              fmt::format("validation: a training suite is also named {}; rename one of the two",
+                          Shown(name)));
+}
+
+// The run's training suites and its policy must have been read.
+void ReadValidation(const YamlNode& node, const SuiteLoader& loader, RunSpec* spec,
+                    YamlProblems* problems, std::string* suite_problems) {
+  const Fields fields(node, "validation", {"suites", "every_steps", "samples", "fast_threshold"},
+                      problems);
+  ValidationSettings& settings = spec->validation.emplace();
+  const auto read_count = [&](const char* name, int32_t high, int32_t& count) {
+    if (const auto* value = fields.Find(name))
+      count = static_cast<int32_t>(
+          ReadInteger(*value, fmt::format("validation: {}", name), 1, high, problems)
+              .value_or(count));
+  };
+  read_count("every_steps", kMaxValidationInterval, settings.every_steps);
+  read_count("samples", kMaxValidationSamples, settings.samples);
+  if (const auto* threshold = fields.Find("fast_threshold"))
+    settings.fast_threshold =
+        ReadBounded(*threshold, "validation: fast_threshold", 0, kMaxFastThreshold, problems)
+            .value_or(settings.fast_threshold);
+  const YamlNode* suites = fields.Require("suites", "suites: [held_out.yaml]");
+  if (suites == nullptr) return;
+  for (Suite& suite : ReadSuites(*suites, loader, problems, suite_problems))
+    if (const Status added = AddValidationSuite(std::move(suite), spec); !added)
+      problems->Add(*suites, added.error().message);
+  if (spec->validation_suites.empty()) return;
+  if (const Status checked = CheckValidation(*spec); !checked)
+    problems->Add(node, checked.error().message);
 }
 
 // The setting as the record keeps it; nothing: it is no setting of this kind, or a problem was
@@ -182,11 +227,11 @@ void ReadClaim(const Fields& run, Claim* claim, YamlProblems* problems) {
 RunSpec ReadRun(const YamlNode& root, const SuiteLoader& loader, YamlProblems* problems,
                 std::string* suite_problems) {
   RunSpec spec;
-  const Fields fields(
-      root, "the run",
-      {"run", "suites", "policy", "algorithm", "reward", "budget", "device", "seed", "priority",
-       "tenant", "weight", "needs", "baselines", "stages", "demonstrations", "task_order"},
-      problems);
+  const Fields fields(root, "the run",
+                      {"run", "suites", "policy", "algorithm", "reward", "budget", "device", "seed",
+                       "priority", "tenant", "weight", "needs", "baselines", "stages",
+                       "demonstrations", "task_order", "validation"},
+                      problems);
   if (const auto* name = fields.Require("run", "run: first")) {
     spec.name = ReadText(*name, "run", problems).value_or("");
     // Printed on terminals and drawn on pages.
@@ -195,11 +240,15 @@ RunSpec ReadRun(const YamlNode& root, const SuiteLoader& loader, YamlProblems* p
     if (spec.name.empty() || spec.name.size() > 128 || !plain)
       problems->Add(*name, "run: write a name of 1 to 128 characters without control characters");
   }
-  if (const auto* suites = fields.Require("suites", "suites: [suites/starter.yaml]"))
-    ReadSuites(*suites, loader, &spec, problems, suite_problems);
+  const YamlNode* suites = fields.Require("suites", "suites: [suites/starter.yaml]");
+  if (suites != nullptr) spec.suites = ReadSuites(*suites, loader, problems, suite_problems);
   if (const auto* policy = fields.Require("policy", "policy: {kind: grammar}")) {
     ReadPolicy(*policy, &spec, problems);
   }
+  if (const auto* validation = fields.Find("validation"))
+    ReadValidation(*validation, loader, &spec, problems, suite_problems);
+  if (const Status counted = CheckTaskCount(spec); !counted)
+    problems->Add(suites != nullptr ? *suites : root, counted.error().message);
   spec.algorithm = DefaultAlgorithm(spec);
   if (const auto* algorithm = fields.Find("algorithm"))
     ReadAlgorithm(*algorithm, &spec.algorithm, problems);

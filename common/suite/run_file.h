@@ -7,6 +7,7 @@
 //   reward: hybrid                       # optional: milestone, hybrid, speedup
 //   baselines: [compile]                 # optional: screenings also time torch.compile
 //   budget: {evaluations: 10000}
+//   validation: {suites: [held_out.yaml], every_steps: 10, samples: 1}  # optional
 //   device: auto                         # optional: auto, cuda, host, simulated
 //   seed: 1                              # optional
 //   priority: normal                     # optional: low, normal, high

@@ -4,7 +4,7 @@ warpsmith_library(coordinator_core
        coordinator_waits.cc coordinator_worker.cc cordons.cc device_model_pins.cc dispatch.cc drains.cc finalists.cc
        jobs.cc leaderboard.cc learner.cc leases.cc ledger.cc record.cc repeats.cc runs.cc shares.cc
        store_image.cc submission_room.cc submissions.cc task_index.cc task_pack_cache.cc
-       task_sampler.cc task_shelf.cc vacancies.cc version_line.cc workers.cc
+       task_sampler.cc task_shelf.cc vacancies.cc validation_rounds.cc version_line.cc workers.cc
   DEPS base model fmt::fmt)
 warpsmith_test(coordinator_core_test
   SRCS coordinator_disk_test.cc coordinator_finalists_test.cc coordinator_fleet_test.cc coordinator_learning_test.cc
@@ -13,5 +13,5 @@ warpsmith_test(coordinator_core_test
        device_model_pins_test.cc
        dispatch_test.cc finalists_test.cc jobs_test.cc language_model_runs_test.cc leaderboard_test.cc learner_test.cc leases_test.cc ledger_test.cc runs_test.cc
        shares_test.cc submission_room_test.cc submissions_test.cc task_pack_cache_test.cc task_sampler_test.cc task_shelf_test.cc
-       version_line_test.cc workers_test.cc
+       validation_rounds_test.cc version_line_test.cc workers_test.cc
   DEPS coordinator_core)

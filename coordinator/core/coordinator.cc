@@ -328,7 +328,16 @@ void Coordinator::FinishJob(TimePoint now, Job& job) {
   jobs_.Finish(job);
   Put(job.Change());
   Durably(JobEndStored{job.id});
-  if (const EpisodePlan* episode = job.episode()) SettleRun(now, runs_.at(episode->id.run));
+  if (const EpisodePlan* episode = job.episode()) {
+    TrainingRun& run = runs_.at(episode->id.run);
+    if (IsValidationGroup(episode->id.group)) {
+      const auto verdict = run.validation.EndEpisode(job.masked);
+      Put(run.validation.Change());
+      if (verdict) jobs_.Touch(run.id());
+      if (verdict && learner_.alive(now)) Durably(SendLearner{learner_.peer(), *verdict});
+    }
+    SettleRun(now, run);
+  }
   FinalistEnded(now, job);
 }
 
@@ -352,6 +361,7 @@ void Coordinator::SettleRun(TimePoint now, TrainingRun& run) {
 
 bool Coordinator::TrainedToTheEnd(TimePoint now, const TrainingRun& run) const {
   if (!run.learns()) return true;
+  if (run.validation.running() != nullptr) return false;
   const auto* talk = learner_.FindTalk(run.id());
   if (!run.ledger.drained() || talk == nullptr || !talk->trained) return false;
   // What is known to be consumed from a watermark only is reported soon; once the run has ended,
@@ -359,9 +369,11 @@ bool Coordinator::TrainedToTheEnd(TimePoint now, const TrainingRun& run) const {
   return run.ledger.fateless() == 0 || now - *talk->trained >= kReportsAfterEnd * settings_.repeat;
 }
 
-void Coordinator::CancelEpisodes(TrainingRun& run, const std::string& why) {
+void Coordinator::CancelEpisodes(TrainingRun& run, const std::string& why,
+                                 bool (*chosen)(GroupId)) {
   for (JobId id : jobs_.OfRun(run.id())) {
     Job& job = *jobs_.Find(id);
+    if (chosen != nullptr && !chosen(job.episode()->id.group)) continue;
     CancelLease(job);
     run.GiveUp(job.episode()->id.group, 0);
     job.problem = why;
@@ -374,12 +386,14 @@ void Coordinator::CancelEpisodes(TrainingRun& run, const std::string& why) {
 // What is under way would go on spending: the run ends with what it has.
 void Coordinator::KeepToLimits(TimePoint now, TrainingRun& run) {
   if (run.state() != RunState::kRunning || run.LimitReached().empty()) return;
-  CancelEpisodes(run, "its run reached a limit");
+  CancelEpisodes(run, "its run reached a limit",
+                 [](GroupId group) { return !IsValidationGroup(group); });
   SettleRun(now, run);
 }
 
 void Coordinator::AbandonRun(TimePoint now, TrainingRun& run, RunState state,
                              const std::string& problem) {
+  if (run.validation.Abandon()) Put(run.validation.Change());
   CancelEpisodes(run, state == RunState::kFailed ? "its run failed" : "its run was cancelled");
   EndRun(now, run, state, problem);
   for (const JobId id : std::set(run.finals.jobs))

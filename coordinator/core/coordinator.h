@@ -19,6 +19,7 @@
 //  - after every step: submitted = queued + leased + finished + cancelled;
 //  - accepted trajectories of runs that learn get dense places in their run's stream, and each
 //    place is consumed once on the run's line of weights;
+//  - a validation round is sampled from one version of the weights, and is never trained on;
 //  - a run is complete once the best candidate of each task was judged again, or a record says why
 //    not;
 //  - who leaves, or is cordoned, gets nothing new; what a leaving worker hands back goes on
@@ -284,7 +285,8 @@ class Coordinator {
   bool TrainedToTheEnd(TimePoint now, const TrainingRun& run) const;
   // Ends a run that is not done: what it has queued or leased is cancelled.
   void AbandonRun(TimePoint now, TrainingRun& run, RunState state, const std::string& problem);
-  void CancelEpisodes(TrainingRun& run, const std::string& why);
+  // A `chosen` that is not null selects the groups.
+  void CancelEpisodes(TrainingRun& run, const std::string& why, bool (*chosen)(GroupId) = nullptr);
   // Ends one that has spent what it may, with what it has.
   void KeepToLimits(TimePoint now, TrainingRun& run);
   // Of a list of candidates.

@@ -53,6 +53,8 @@ std::optional<ClientReply> Coordinator::AnswerTo(TimePoint now, const ClientAske
   // A run that was deleted still has its weights, but none that is yet to come has any.
   if (const RunId start = StartRunOf(submission.spec); start.value() > last_run_)
     return NoRun(start);
+  if (const Status checked = CheckStartCheckpoint(submission.spec, runs_); !checked)
+    return Failed(checked.error());
   if (StoreStands()) return Failed({ErrorCode::kExhausted, WhyNoAdmission()});
   const size_t bytes = WeightOf(submission.spec) + packs->bytes();
   if (const Status room = room_.Check(asked.client, bytes, submission.spec.claim.needs); !room)

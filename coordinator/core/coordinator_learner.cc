@@ -52,6 +52,17 @@ void Coordinator::On(TimePoint now, LearnerSaid& event) {
         Emit(SendLearner{event.peer, PageOfPacks(run->packs(), message)});
       else
         Durably(SendLearner{event.peer, ForgetRun{message.run}});
+    } else if constexpr (std::is_same_v<Message, ValidateWeights>) {
+      // The learner repeats the request, so replies must not pile up while the store cannot write.
+      const auto live = live_.find(message.run);
+      if (live == live_.end() || StoreStands()) return;
+      TrainingRun& run = *live->second;
+      if (const auto verdict = run.validation.Answer(message, run.line)) {
+        Durably(SendLearner{event.peer, *verdict});
+      } else if (run.validation.Start(message, run.line)) {
+        Put(run.validation.Change());
+        jobs_.Touch(run.id());
+      }
     } else {
       OnLearner(now, message);
     }
@@ -157,6 +168,9 @@ void Coordinator::ForkLine(TrainingRun& run, const PolicyVersion& from) {
   run.line.Fork(from, learner_.incarnation());
   jobs_.Touch(run.id());
   Put(LineForked{run.id(), from, learner_.incarnation()});
+  if (!run.validation.AbandonIfWeightsLost(run.line)) return;
+  Put(run.validation.Change());
+  CancelEpisodes(run, "the learner lost the weights of its validation round", IsValidationGroup);
 }
 
 void Coordinator::OpenStreamOf(const TrainingRun& run) {
@@ -180,6 +194,10 @@ void Coordinator::TellLearner(TimePoint now, TrainingRun& run) {
   if (!train && !close) return;
   talk.told = now;
   if (!learner_.alive(now)) return;
+  if (run.spec().validation && !learner_.validates()) {
+    talk.waits = "its release does not support validation; upgrade the learner";
+    return;
+  }
   if (train) {
     auto spec = learner_.fetches_task_packs() ? run.spec() : UnpackedSpec(run.spec(), run.packs());
     if (!spec) {

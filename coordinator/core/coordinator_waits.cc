@@ -237,7 +237,7 @@ std::vector<Wait> Coordinator::WaitsOf(TimePoint now, const TrainingRun& run) co
   if (run.learns() && !redis_.ok)
     waits.push_back({WaitReason::kRedis, "waits for Redis: " + redis_.problem, ""});
   AddLearner(now, run, waits);
-  if (run.state() == RunState::kFinishing) {
+  if (!run.samples()) {
     AddFinishing(now, run, waits);
     return waits;
   }
@@ -260,7 +260,8 @@ std::vector<Wait> Coordinator::WaitsOf(TimePoint now, const TrainingRun& run) co
                          " more evaluations, and its next group has " +
                          std::to_string(next->evaluations()),
                      "`warpsmith quota " + tenant + " --evaluations N` allows more"});
-  if (!run.spent() && run.Capacity() <= 0 && run.running_episodes() == 0)
+  if (!run.spent() && run.Capacity() <= 0 && run.running_episodes() == 0 &&
+      run.validation.running() == nullptr)
     waits.push_back(
         {WaitReason::kStaleness, "waits for the learner to consume the accepted trajectories", ""});
   if (!waits.empty() || (!queued && !next)) return waits;

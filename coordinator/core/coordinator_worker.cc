@@ -275,16 +275,22 @@ std::optional<AckSteps> Coordinator::Take(TimePoint now, Worker& worker, StepsDo
     const EpisodePlan& plan = *job->episode();
     const int32_t device = leases_.Find(job->id)->device_index;
     worker.moved[device] = now;
+    const bool validates = IsValidationGroup(plan.id.group);
     for (const auto& step : steps)
       if (const auto* judged = std::get_if<Judged>(&step)) {
         DeviceJudged(now, worker, device, judged->evaluation.outcome);
-        runs_.at(plan.id.run).Evaluated(plan.task, *judged);
+        if (!validates) runs_.at(plan.id.run).Evaluated(plan.task, *judged);
         if (const std::string why = WhyBadTask(judged->evaluation.outcome); !why.empty())
           bad_task = why.find(plan.task.value()) == std::string::npos
                          ? "task " + plan.task.value() + ": " + why
                          : why;
       }
-    if (TrainingRun& run = runs_.at(plan.id.run); run.Spend(steps)) Put(run.Change());
+    if (TrainingRun& run = runs_.at(plan.id.run); validates) {
+      run.validation.Score(steps);
+      Put(run.validation.Change());
+    } else if (run.Spend(steps)) {
+      Put(run.Change());
+    }
     const size_t bytes = WeightOf(steps);
     PutResult(StepsAccepted{job->id, plan.id, plan.task, before, std::move(steps)}, bytes);
   }
@@ -447,7 +453,7 @@ void Coordinator::OnWorker(TimePoint now, Worker& worker, WeightsRefused& messag
                              {"why", why}});
     worker.refused[id] = std::move(message);
   }
-  if (run->state() == RunState::kRunning && AllRefuse(*run))
+  if (run->samples() && AllRefuse(*run))
     AbandonRun(now, *run, RunState::kFailed,
                "no worker's policy accepts its weights " + version + ": " + why);
 }

@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "common/base/check.h"
-#include "common/base/random.h"
 #include "common/model/device_kind.h"
 #include "common/model/earlier_release.h"
 #include "coordinator/core/coordinator.h"
@@ -90,7 +89,7 @@ void Coordinator::Rank() {
       share.claim = run.claim();
       if (key.kinds.empty()) {
         share.needs = run.needs();
-        share.open = run.state() == RunState::kRunning;  // it may have a group to begin
+        share.open = run.samples();  // it may have a group to begin
       }
       share.open = share.open && !run.paused();
     }
@@ -248,6 +247,7 @@ void Coordinator::AdmitGroup(TimePoint now, TrainingRun& run, const GroupPlan& p
                              const DeviceFacts& device) {
   run.Admit(plan, device.kind);
   Put(run.Change());
+  if (IsValidationGroup(plan.group)) Put(run.validation.Change());
   const auto task = run.ReadTask(plan.task);
   CHECK(task.has_value(), "a group's task is one of its run's");
   const TaskPtr shelved = tasks_.Put(*task);
@@ -342,11 +342,11 @@ EpisodeJob Coordinator::BodyOf(const Job& job, const EpisodePlan& plan) const {
   body.policy = PolicyOf(run.spec());
   body.turns = plan.turns;
   body.reward = run.spec().reward;
-  body.seed = MixSeed({run.spec().seed, plan.id.group.value()});
+  body.seed = SeedOfGroup(run.spec(), plan.id.group);
   if (run.learns()) body.min_version = run.line.required();
   body.done = job.done;
   body.compile_baseline = ScreensAgainstCompile(run.spec());
-  body.demonstration = DemonstrationFor(run.spec(), plan.task, plan.id);
+  body.demonstration = run.DemonstrationOf(plan);
   if (!body.demonstration.empty())
     body.turns = std::min(body.turns, static_cast<int32_t>(body.demonstration.size()));
   return body;

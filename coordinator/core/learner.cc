@@ -67,6 +67,7 @@ void LearnerSession::Readmit(TimePoint now, const RegisterLearner& registration)
   protocol_ = std::min(std::max(registration.protocol_version, registration.newest_protocol),
                        kNewestProtocol);
   fetches_task_packs_ = registration.fetches_task_packs;
+  validates_ = registration.validates;
   directory_ = registration.directory;
   // It may have missed what it was told; what it said stays true.
   for (auto& [run, talk] : talks_) {

@@ -64,6 +64,7 @@ class LearnerSession {
   uint64_t last_incarnation() const { return last_incarnation_; }  // ever given
   uint32_t protocol() const { return protocol_; }                  // that both speak
   bool fetches_task_packs() const { return fetches_task_packs_; }
+  bool validates() const { return validates_; }
   // Where it keeps checkpoints; empty: not said.
   const std::string& directory() const { return directory_; }
 
@@ -96,6 +97,7 @@ class LearnerSession {
   std::map<std::string, TimePoint> waiting_;  // others: when each first asked
   uint32_t protocol_ = kNewestProtocol;
   bool fetches_task_packs_ = false;
+  bool validates_ = false;
   std::string directory_;
   TimePoint heard_{};
   std::map<RunId, RunTalk> talks_;

@@ -203,12 +203,18 @@ struct ConsumptionUndone {
   uint64_t publish_seq = 0;
   bool operator==(const ConsumptionUndone&) const = default;
 };
+// It replaces the run's earlier record of the same round.
+struct ValidationChanged {
+  RunId run;
+  ValidationRound round;
+  bool operator==(const ValidationChanged&) const = default;
+};
 
-using Record =
-    std::variant<RunAdded, RunChanged, RunDeleted, TenantChanged, JobAdded, JobChanged,
-                 ListsDeleted, AttemptFailed, StepsAccepted, TrajectoryAccepted, EvaluationAccepted,
-                 KernelConfirmed, CordonChanged, LearnerRegistered, LearnerTookOver, LineForked,
-                 CheckpointRecorded, TrajectoryConsumed, ConsumptionUndone, DeviceModelPinned>;
+using Record = std::variant<RunAdded, RunChanged, RunDeleted, TenantChanged, JobAdded, JobChanged,
+                            ListsDeleted, AttemptFailed, StepsAccepted, TrajectoryAccepted,
+                            EvaluationAccepted, KernelConfirmed, CordonChanged, LearnerRegistered,
+                            LearnerTookOver, LineForked, CheckpointRecorded, TrajectoryConsumed,
+                            ConsumptionUndone, DeviceModelPinned, ValidationChanged>;
 
 // ---- after a restart
 
@@ -223,6 +229,7 @@ struct LedgerEntry {
   bool operator==(const LedgerEntry&) const = default;
 };
 
+// Validation episodes do not count.
 struct RunCounters {
   int64_t finished_evaluations = 0;
   int64_t correct_evaluations = 0;
@@ -252,10 +259,11 @@ struct RunSnapshot {
   RunChanged changed;
   RunCounters counters;
   TrainingSummary training;
-  std::vector<LedgerEntry> ledger;            // by publish_seq
-  std::vector<LineForked> forks;              // by incarnation
-  std::vector<PolicyVersion> checkpoints;     // ascending
-  std::map<TaskId, RewardTrend> trends = {};  // of a run that draws by learning progress
+  std::vector<LedgerEntry> ledger;                // by publish_seq
+  std::vector<LineForked> forks;                  // by incarnation
+  std::vector<PolicyVersion> checkpoints;         // ascending
+  std::map<TaskId, RewardTrend> trends = {};      // of a run that draws by learning progress
+  std::vector<ValidationRound> validations = {};  // by number
   bool operator==(const RunSnapshot&) const = default;
 };
 

@@ -19,7 +19,10 @@ constexpr std::string_view kEarlierStage = "an earlier stage";
 }  // namespace
 
 TrainingRun::TrainingRun(RunAdded added)
-    : added_(std::move(added)), tasks_(spec(), packs()), sampler_(spec(), tasks_.size()) {
+    : validation(added.run, added.spec.validation),
+      added_(std::move(added)),
+      tasks_(spec(), packs()),
+      sampler_(spec(), tasks_.size()) {
   changed_.run = added_.run;
   changed_.device = spec().device;
   changed_.priority = spec().claim.priority;
@@ -29,6 +32,8 @@ TrainingRun::TrainingRun(RunAdded added)
 TrainingRun::TrainingRun(RunSnapshot snapshot)
     : ledger(std::move(snapshot.ledger)),
       line(LineOf(snapshot)),
+      validation(snapshot.added.run, snapshot.added.spec.validation,
+                 std::move(snapshot.validations)),
       added_(std::move(snapshot.added)),
       changed_(std::move(snapshot.changed)),
       tasks_(spec(), packs()),
@@ -38,14 +43,22 @@ TrainingRun::TrainingRun(RunSnapshot snapshot)
       training_(snapshot.training) {
   for (const auto& [task, trend] : snapshot.trends)
     if (const auto number = tasks_.NumberOf(task)) sampler_.SetTrend(*number, trend);
+  // A round can start before its checkpoint is recorded, and must not be sampled from older
+  // weights.
+  if (const ValidationRound* round = validation.running()) line.Advance(round->version);
 }
 
 std::vector<DeviceKind> TrainingRun::KindsWithTasks() const {
   if (device()) return {*device()};
   std::vector<DeviceKind> kinds;
   for (const DeviceTraits& traits : AllDeviceTraits())
-    if (!tasks_.TrainTasks(traits.kind).empty()) kinds.push_back(traits.kind);
+    if (tasks_.RunsOn(traits.kind)) kinds.push_back(traits.kind);
   return kinds;
+}
+
+std::vector<std::string> TrainingRun::DemonstrationOf(const EpisodePlan& plan) const {
+  if (IsValidationGroup(plan.id.group)) return {};
+  return DemonstrationFor(spec(), tasks_.training_size(), plan.task, plan.id);
 }
 
 Claim TrainingRun::claim() const {
@@ -87,6 +100,11 @@ int64_t TrainingRun::Capacity() const {
 }
 
 std::optional<GroupPlan> TrainingRun::NextGroup(DeviceKind kind) const {
+  const std::span<const uint32_t> held_out = tasks_.ValidationTasks(kind);
+  if (const auto position = validation.NextTask(held_out.size()))
+    return GroupPlan{ValidationGroup(validation.running()->number, *position),
+                     tasks_.IdOf(held_out[*position]),
+                     static_cast<uint32_t>(spec().validation->samples), spec().algorithm.turns};
   if (state() != RunState::kRunning || spent()) return std::nullopt;
   const std::span<const uint32_t> tasks = tasks_.TrainTasks(kind);
   if (tasks.empty()) return std::nullopt;
@@ -115,17 +133,20 @@ std::optional<GroupPlan> TrainingRun::NextGroup(DeviceKind kind) const {
 }
 
 void TrainingRun::Admit(const GroupPlan& plan, DeviceKind kind) {
+  changed_.device = ToString(kind);
+  kinds_ = {kind};
+  if (IsValidationGroup(plan.group))
+    return validation.AdmitTask(tasks_.ValidationTasks(kind).size());
   CHECK(plan.group == GroupId(changed_.next_group), "groups are admitted in order");
   ++changed_.next_group;
   changed_.admitted_evaluations += plan.evaluations();
-  changed_.device = ToString(kind);
-  kinds_ = {kind};
   CHECK(changed_.admitted_evaluations <= spec().budget_evaluations, "a budget is never overdrawn");
   running_episodes_ += plan.episodes;
   live_groups_[plan.group] = plan.episodes;
 }
 
 void TrainingRun::Resume(GroupId group) {
+  if (IsValidationGroup(group)) return;
   ++running_episodes_;
   ++live_groups_[group];
 }
@@ -149,6 +170,7 @@ void TrainingRun::Hold(const TaskPtr& task) {
 }
 
 std::optional<uint64_t> TrainingRun::Accept(GroupId group, const EpisodeSummary& episode) {
+  if (IsValidationGroup(group)) return std::nullopt;
   EpisodeEnded(group);
   ++counters_.trajectories;
   if (!learns()) return std::nullopt;
@@ -156,6 +178,7 @@ std::optional<uint64_t> TrainingRun::Accept(GroupId group, const EpisodeSummary&
 }
 
 void TrainingRun::GiveUp(GroupId group, int64_t masked_evaluations) {
+  if (IsValidationGroup(group)) return;
   EpisodeEnded(group);
   counters_.masked_evaluations += masked_evaluations;
 }
@@ -213,6 +236,7 @@ RunStatus TrainingRun::Status() const {
   status.spent = changed_.spent;
   status.limits = spec().limits;
   status.cut_off_replies = changed_.cut_off_replies;
+  status.validation = validation.Status();
   return status;
 }
 
@@ -226,6 +250,21 @@ const TrainingRun* IncompleteStageBefore(const TrainingRun& run,
 RunId StartRunOf(const RunSpec& spec) {
   if (!TrainsLanguageModel(spec)) return {};
   return RunId(static_cast<uint64_t>(NumberOf(PolicyOf(spec), "start_run")));
+}
+
+Status CheckStartCheckpoint(const RunSpec& spec, const std::map<RunId, TrainingRun>& runs) {
+  if (!StartsFromBest(spec)) return {};
+  const RunId start = StartRunOf(spec);
+  if (start == RunId{})
+    return Fail(ErrorCode::kInvalidInput,
+                "policy.start_checkpoint: best needs a policy.start_run, or --start-run");
+  // A deleted run may still have its best checkpoint in the learner's folder.
+  const auto known = runs.find(start);
+  if (known == runs.end() || known->second.spec().validation) return {};
+  return Fail(ErrorCode::kInvalidInput,
+              fmt::format("policy.start_checkpoint: run {} has no validation, and so no best "
+                          "checkpoint; write final",
+                          start.value()));
 }
 
 std::string StageProblem(const TrainingRun& before) {

@@ -4,6 +4,9 @@
 // Admission capacity, in episodes (docs/training.md):
 //   (staleness + 1) * batch - (running + accepted, not yet consumed and still usable)
 // so that no episode is begun that would be too old when its batch is cut.
+//
+// Validation groups go first, because the learner waits for them. They count toward neither the
+// budget nor the capacity, and their trajectories never enter the run's stream.
 #pragma once
 
 #include <cstdint>
@@ -14,10 +17,12 @@
 #include <vector>
 
 #include "common/base/clock.h"
+#include "common/model/validation.h"
 #include "coordinator/core/ledger.h"
 #include "coordinator/core/record.h"
 #include "coordinator/core/shares.h"
 #include "coordinator/core/task_shelf.h"
+#include "coordinator/core/validation_rounds.h"
 #include "coordinator/core/version_line.h"
 #include "schema/client.h"
 
@@ -55,6 +60,7 @@ class TrainingRun {
   const RunPacks& packs() const { return added_.packs; }
   // Returns nothing if the run has ended or has no such task.
   std::optional<Task> ReadTask(const TaskId& id) const { return tasks_.Read(id, spec(), packs()); }
+  [[nodiscard]] std::vector<std::string> DemonstrationOf(const EpisodePlan& plan) const;
   bool learns() const { return Learns(spec()); }
   // A language model cannot be sampled before its learner has published a version.
   bool awaits_first_weights() const {
@@ -62,6 +68,10 @@ class TrainingRun {
   }
   RunState state() const { return changed_.state; }
   bool live() const { return changed_.live(); }
+  // Returns whether the run may have episodes to start. A finishing run only validates.
+  [[nodiscard]] bool samples() const {
+    return state() == RunState::kRunning || validation.running() != nullptr;
+  }
   // Nothing while "auto".
   std::optional<DeviceKind> device() const { return ParseWord<DeviceKind>(changed_.device); }
   // The kinds of device that may judge it, the best first.
@@ -119,6 +129,7 @@ class TrainingRun {
   Ledger ledger;  // while it lives
   VersionLine line;
   Finals finals;
+  ValidationRounds validation;
 
  private:
   std::vector<DeviceKind> KindsWithTasks() const;
@@ -142,6 +153,9 @@ const TrainingRun* IncompleteStageBefore(const TrainingRun& run,
                                          const std::map<RunId, TrainingRun>& runs);
 // Returns the run whose final weights this one starts from, or 0.
 RunId StartRunOf(const RunSpec& spec);
+// kInvalidInput: the run starts from a best checkpoint that its `start_run` cannot have.
+[[nodiscard]] Status CheckStartCheckpoint(const RunSpec& spec,
+                                          const std::map<RunId, TrainingRun>& runs);
 // Returns why a run ends whose previous stage has failed or was cancelled.
 std::string StageProblem(const TrainingRun& before);
 

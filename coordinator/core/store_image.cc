@@ -4,6 +4,7 @@
 #include <ranges>
 
 #include "common/base/check.h"
+#include "common/model/validation.h"
 #include "coordinator/core/finalists.h"
 #include "coordinator/core/leaderboard.h"
 #include "coordinator/core/ledger.h"
@@ -60,7 +61,8 @@ void StoreImage::On(const JobAdded& record) {
 
 void StoreImage::On(const JobChanged& record) {
   StoredJob& job = jobs_.at(record.job);
-  if (const auto* episode = std::get_if<EpisodePlan>(&job.added.plan))
+  if (const auto* episode = std::get_if<EpisodePlan>(&job.added.plan);
+      episode != nullptr && !IsValidationGroup(episode->id.group))
     Live(episode->id.run).masked += record.masked_evaluations - job.changed.masked_evaluations;
   job.changed = record;
 }
@@ -84,7 +86,7 @@ void StoreImage::On(const StepsAccepted& record) {
   CHECK(record.before == job.done, "steps are accepted once, in order");
   StoredRun& run = Live(record.id.run);
   for (const Step& step : record.steps) {
-    if (std::holds_alternative<Judged>(step))
+    if (std::holds_alternative<Judged>(step) && !IsValidationGroup(record.id.group))
       run.evaluations.emplace_back(record.job, static_cast<uint32_t>(job.steps.size()));
     job.steps.push_back(step);
     Count(step, job.done);
@@ -154,11 +156,21 @@ void StoreImage::On(const ConsumptionUndone& record) {
   entry.by = {};
 }
 
+void StoreImage::On(const ValidationChanged& record) {
+  std::vector<ValidationRound>& rounds = Live(record.run).validations;
+  if (record.round.number == rounds.size() + 1) rounds.emplace_back();
+  CHECK(record.round.number == rounds.size() && rounds.back().state == ValidationState::kRunning,
+        "only a run's last validation round changes, and only while it runs");
+  rounds.back() = record.round;
+}
+
 RunSnapshot StoreImage::SnapshotOf(const StoredRun& run) const {
   RunSnapshot row{run.added, run.changed, {}, {}, run.ledger, run.forks, {}};
   for (const RunEvaluation& evaluation : EvaluationsOf(run))
     CountEvaluation(row.counters, evaluation.plan.task, evaluation.turn.judged->evaluation.outcome);
-  row.counters.trajectories = static_cast<int64_t>(run.trajectories.size());
+  row.counters.trajectories = std::ranges::count_if(
+      run.trajectories, [](const auto& entry) { return !IsValidationGroup(entry.first.group); });
+  row.validations = run.validations;
   row.counters.masked_evaluations = run.masked;
   for (const auto& [version, checkpoint] : run.checkpoints) row.checkpoints.push_back(version);
   if (run.changed.live() && run.added.spec.task_order == TaskOrder::kLearningProgress)
@@ -170,7 +182,11 @@ RunSnapshot StoreImage::SnapshotOf(const StoredRun& run) const {
   row.added.spec.task_packs.clear();
   row.added.spec.suites.clear();
   row.added.spec.demonstrations.clear();
-  return {row.added, row.changed, row.counters, Summarize(Ledger(row.ledger), LineOf(row))};
+  return {.added = row.added,
+          .changed = row.changed,
+          .counters = row.counters,
+          .training = Summarize(Ledger(row.ledger), LineOf(row)),
+          .validations = row.validations};
 }
 
 Snapshot StoreImage::BeginEpoch() {
@@ -315,6 +331,8 @@ ClientReply StoreImage::HistoryOf(const QueryStore& query) const {
   if (ask.first > 0) return history;
   for (const auto& [version, checkpoint] : run.checkpoints)
     history.steps.push_back(checkpoint.report);
+  for (const ValidationRound& round : run.validations)
+    if (round.state == ValidationState::kComplete) history.validations.push_back(round);
   return history;
 }
 

@@ -46,6 +46,7 @@ class StoreImage {
     std::vector<LedgerEntry> ledger;                      // by publish_seq
     std::vector<LineForked> forks;
     std::map<PolicyVersion, CheckpointDurable> checkpoints;
+    std::vector<ValidationRound> validations;  // by number
     int64_t masked = 0;
     TaskIndex tasks;
 
@@ -91,6 +92,7 @@ class StoreImage {
   void On(const CheckpointRecorded& record);
   void On(const TrajectoryConsumed& record);
   void On(const ConsumptionUndone& record);
+  void On(const ValidationChanged& record);
 
   ClientReply Best(const QueryStore& query) const;
   ClientReply HistoryOf(const QueryStore& query) const;

@@ -11,6 +11,7 @@
 #include "common/model/known.h"
 #include "common/model/run_check.h"
 #include "common/model/task.h"
+#include "common/model/validation.h"
 
 namespace warpsmith {
 namespace {
@@ -70,12 +71,15 @@ Status CheckTasks(const RunSpec& spec, const RunPacks& packs) {
   if (!HoldsFor(spec.device, [&](DeviceKind kind) { return !tasks.TrainTasks(kind).empty(); }))
     return Fail(ErrorCode::kInvalidInput,
                 "suites: no task has a train case for device " + spec.device);
+  if (!HoldsFor(spec.device, [&](DeviceKind kind) { return tasks.RunsOn(kind); }))
+    return Fail(ErrorCode::kInvalidInput,
+                "validation: none of its tasks has a train case for device " + spec.device);
   if (spec.algorithm.objective != Objective::kSupervised) return {};
   // CheckPolicyAndAlgorithm cannot see the tasks in packs.
   std::set<TaskId> shown;
   for (const Demonstration& one : spec.demonstrations) shown.insert(one.task);
   for (uint32_t number = 0; number < tasks.size(); ++number)
-    if (!shown.contains(tasks.IdOf(number)))
+    if (!tasks.IsHeldOut(number) && !shown.contains(tasks.IdOf(number)))
       return Fail(ErrorCode::kInvalidInput,
                   "demonstrations: task " + tasks.IdOf(number).value() + " has none");
   return {};
@@ -92,6 +96,7 @@ Status CheckSubmission(const SubmitRun& submission, const RunPacks& packs) {
   RETURN_IF_ERROR(CheckDevice(spec.device));
   RETURN_IF_ERROR(CheckRange("budget.evaluations", spec.budget_evaluations, 1, 1'000'000'000));
   RETURN_IF_ERROR(CheckPolicyAndAlgorithm(spec));
+  RETURN_IF_ERROR(CheckValidation(spec));
   if (Learns(spec))
     RETURN_IF_ERROR(CheckRange("algorithm.group (at most (staleness + 1) * batch_episodes)",
                                algorithm.group, 1,

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/base/check.h"
+#include "common/model/validation.h"
 
 namespace warpsmith {
 namespace {
@@ -53,20 +54,25 @@ Result<std::shared_ptr<const IndexedPack>> IndexPack(TaskPack pack, TaskPackOpen
   return std::make_shared<const IndexedPack>(std::move(indexed));
 }
 
-TaskIndex::TaskIndex(const RunSpec& spec, const RunPacks& packs) {
+TaskIndex::TaskIndex(const RunSpec& spec, const RunPacks& packs)
+    : validates_(spec.validation.has_value()) {
   uint32_t part = 0;
-  const auto add = [&](const TaskEntry& task, uint32_t index) {
+  const auto add = [&](const TaskEntry& task, uint32_t index, bool held_out) {
     for (const DeviceTraits& traits : AllDeviceTraits())
       if (task.TrainsOn(traits.kind))
-        train_[traits.kind].push_back(static_cast<uint32_t>(tasks_.size()));
-    tasks_.push_back({task.id, part, index});
+        (held_out ? validation_ : train_)[traits.kind].push_back(
+            static_cast<uint32_t>(tasks_.size()));
+    tasks_.push_back({task.id, part, index, held_out});
+    training_size_ += held_out ? 0 : 1;
   };
   for (const Suite& suite : spec.suites) {
-    for (uint32_t i = 0; i < suite.tasks.size(); ++i) add(EntryOfTask(suite.tasks[i]), i);
+    const bool held_out = IsValidationSuite(spec, suite.name);
+    for (uint32_t i = 0; i < suite.tasks.size(); ++i) add(EntryOfTask(suite.tasks[i]), i, held_out);
     ++part;
   }
   for (const auto& pack : packs.all) {
-    for (uint32_t i = 0; i < pack->tasks.size(); ++i) add(pack->tasks[i], i);
+    const bool held_out = IsValidationSuite(spec, pack->suite);
+    for (uint32_t i = 0; i < pack->tasks.size(); ++i) add(pack->tasks[i], i, held_out);
     ++part;
   }
   by_id_.resize(tasks_.size());
@@ -91,6 +97,16 @@ std::span<const uint32_t> TaskIndex::TrainTasks(DeviceKind kind) const {
   const auto found = train_.find(kind);
   if (found == train_.end()) return {};
   return found->second;
+}
+
+std::span<const uint32_t> TaskIndex::ValidationTasks(DeviceKind kind) const {
+  const auto found = validation_.find(kind);
+  if (found == validation_.end()) return {};
+  return found->second;
+}
+
+bool TaskIndex::RunsOn(DeviceKind kind) const {
+  return train_.contains(kind) && (!validates_ || validation_.contains(kind));
 }
 
 std::optional<Task> TaskIndex::Read(const TaskId& id, const RunSpec& spec,

@@ -64,8 +64,15 @@ class TaskIndex {
   [[nodiscard]] std::optional<uint32_t> NumberOf(const TaskId& id) const;
   // Returns the id of a task that the run has twice, or null.
   [[nodiscard]] const TaskId* FindDuplicate() const;
-  // Returns the numbers of the tasks that have a train case on this kind of device.
+  // These return the numbers of the training tasks, and of the validation tasks, that have a train
+  // case on this kind of device.
   [[nodiscard]] std::span<const uint32_t> TrainTasks(DeviceKind kind) const;
+  [[nodiscard]] std::span<const uint32_t> ValidationTasks(DeviceKind kind) const;
+  // Returns whether this kind of device has training tasks, and validation tasks if the run
+  // validates.
+  [[nodiscard]] bool RunsOn(DeviceKind kind) const;
+  [[nodiscard]] bool IsHeldOut(uint32_t number) const { return tasks_[number].held_out; }
+  [[nodiscard]] size_t training_size() const { return training_size_; }
   // `spec` and `packs` must be those that the constructor was given.
   [[nodiscard]] std::optional<Task> Read(const TaskId& id, const RunSpec& spec,
                                          const RunPacks& packs) const;
@@ -75,11 +82,15 @@ class TaskIndex {
     TaskId id;
     uint32_t part = 0;  // The spec's suites come first, and then the packs.
     uint32_t index = 0;
+    bool held_out = false;
   };
 
   std::vector<Location> tasks_;
   std::vector<uint32_t> by_id_;
   std::map<DeviceKind, std::vector<uint32_t>> train_;
+  std::map<DeviceKind, std::vector<uint32_t>> validation_;
+  size_t training_size_ = 0;
+  bool validates_ = false;
 };
 
 }  // namespace warpsmith

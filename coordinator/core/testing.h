@@ -52,6 +52,20 @@ inline RunSpec GrammarSpec() {
   return spec;
 }
 
+// Adds two validation tasks.
+inline RunSpec WithValidation(RunSpec spec, int32_t every_steps, int32_t samples = 1) {
+  Suite suite{.name = "unseen"};
+  for (const char* name : {"relu", "tanh"}) {
+    Task task{.id = TaskId(std::string("unseen/") + name), .reference = name};
+    task.cuda_cases = task.host_cases = {Case{CaseRole::kTrain, {{"n", 64}}}};
+    suite.tasks.push_back(task);
+  }
+  spec.suites.push_back(suite);
+  spec.validation_suites = {suite.name};
+  spec.validation = ValidationSettings{.every_steps = every_steps, .samples = samples};
+  return spec;
+}
+
 // Turns of an episode from number `first` on: a generation and its evaluation each.
 inline Steps MakeTurns(const Task& task, int first, int turns, PolicyVersion version = {},
                        const DeviceFacts& device = {}) {

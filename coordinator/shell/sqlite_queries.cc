@@ -14,6 +14,7 @@
 #include "coordinator/shell/sqlite_lists.h"
 #include "coordinator/shell/sqlite_payloads.h"
 #include "coordinator/shell/sqlite_task_packs.h"
+#include "coordinator/shell/sqlite_validations.h"
 
 namespace warpsmith {
 namespace {
@@ -204,6 +205,10 @@ Result<ClientReply> HistoryOf(Database& db, const GetHistory& ask, const QuerySt
       status.run.value(), status.run.value(), ask.first,
       ask.count == 0 ? int64_t{-1} : static_cast<int64_t>(ask.count)));
   if (ask.first > 0) return history;
+  ASSIGN_OR_RETURN(history.validations, ReadValidations(db, status.run));
+  std::erase_if(history.validations, [](const ValidationRound& round) {
+    return round.state != ValidationState::kComplete;
+  });
   const auto add = [&](const Row& row) -> Status {
     ASSIGN_OR_RETURN(const auto checkpoint, ReadPayload<CheckpointDurable>(row, "a checkpoint"));
     history.steps.push_back(checkpoint.report);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/model/outcome.h"
+#include "common/model/validation.h"
 #include "common/wire/codec.h"
 #include "coordinator/shell/sqlite_blobs.h"
 #include "coordinator/shell/sqlite_deletion.h"
@@ -10,6 +11,7 @@
 #include "coordinator/shell/sqlite_payloads.h"
 #include "coordinator/shell/sqlite_runs.h"
 #include "coordinator/shell/sqlite_task_packs.h"
+#include "coordinator/shell/sqlite_validations.h"
 
 namespace warpsmith {
 namespace {
@@ -115,7 +117,8 @@ Status Write(Database& db, const StepsAccepted& record) {
     RETURN_IF_ERROR(WriteRecord(db, record.job.value(), place, Encode(step)));
     Count(step, done);
     const auto* judged = std::get_if<Judged>(&step);
-    if (judged == nullptr) continue;
+    // Histories, best kernels and demonstrations come from these rows, so validation has none.
+    if (judged == nullptr || IsValidationGroup(record.id.group)) continue;
     const Outcome& outcome = judged->evaluation.outcome;
     RETURN_IF_ERROR(db.Run(kInsertEvaluation, record.id.run.value(), record.job.value(), place,
                            record.task.value(), OutcomeName(outcome), SpeedupOf(outcome),
@@ -185,6 +188,8 @@ Status Write(Database& db, const ConsumptionUndone& record) {
       "trained_at_step = NULL WHERE run = ? AND publish_seq = ?",
       record.run.value(), record.publish_seq);
 }
+
+Status Write(Database& db, const ValidationChanged& record) { return WriteValidation(db, record); }
 
 // A task without a row is in the body. `tasks`: those that are known by now.
 Status ReadList(Database& db, int64_t task_row, std::map<int64_t, TaskPtr>& tasks,

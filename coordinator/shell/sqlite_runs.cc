@@ -1,9 +1,11 @@
 #include "coordinator/shell/sqlite_runs.h"
 
 #include "common/model/outcome.h"
+#include "common/model/validation.h"
 #include "coordinator/core/ledger.h"
 #include "coordinator/shell/sqlite_payloads.h"
 #include "coordinator/shell/sqlite_task_packs.h"
+#include "coordinator/shell/sqlite_validations.h"
 
 namespace warpsmith {
 namespace {
@@ -54,21 +56,22 @@ Status ReadCounters(Database& db, RunSnapshot& run, JobCounts& jobs) {
       },
       id));
   RETURN_IF_ERROR(db.Each(
-      "SELECT count(*) FROM trajectories WHERE run = ?",
+      "SELECT count(*) FROM trajectories WHERE run = ? AND grp < ?",
       [&](const Row& row) -> Status {
         counters.trajectories = row.Int(0);
         return {};
       },
-      id));
+      id, kFirstValidationGroup));
   return db.Each(
-      "SELECT sum(masked_evaluations), sum(state = 2), sum(state = 3) FROM jobs WHERE run = ?",
+      "SELECT sum(masked_evaluations * (grp < ?)), sum(state = 2), sum(state = 3) FROM jobs "
+      "WHERE run = ?",
       [&](const Row& row) -> Status {
         counters.masked_evaluations = row.Int(0);
         jobs.finished += row.Int(1);
         jobs.cancelled += row.Int(2);
         return {};
       },
-      id);
+      kFirstValidationGroup, id);
 }
 
 Status ReadLine(Database& db, RunSnapshot& run) {
@@ -208,9 +211,12 @@ Status ReadRuns(Database& db, Snapshot& snapshot) {
                 snapshot.runs.push_back(std::move(run));
                 return {};
               }));
-  for (RunSnapshot& run : snapshot.runs)
+  for (RunSnapshot& run : snapshot.runs) {
     RETURN_IF_ERROR(run.changed.live() ? ReadLiveRun(db, run, snapshot.counts)
                                        : ReadEndedRun(db, run, snapshot.counts));
+    if (!run.added.spec.validation) continue;
+    ASSIGN_OR_RETURN(run.validations, ReadValidations(db, run.added.run));
+  }
   return {};
 }
 

@@ -1,6 +1,7 @@
 // Runs in the store on disk: what is damaged of them, and what those that have ended cost a start.
 #include <gmock/gmock.h>
 
+#include "common/model/validation.h"
 #include "common/runtime/files.h"
 #include "common/wire/codec.h"
 #include "coordinator/core/store_image.h"
@@ -200,6 +201,37 @@ TEST_F(StoredRunsTest, AFinalistThatOutlivesItsRunIsCountedAndAllGoesWithTheRun)
   StartAgreesWithTheModel();
   EXPECT_TRUE(Connect()->Each("SELECT run FROM specs UNION SELECT run FROM summaries",
                               [](const Row&) { return Fail(ErrorCode::kInternal, "is left"); }));
+}
+
+TEST_F(StoredRunsTest, ValidationRoundsAreKeptApartFromTheRunsEvaluations) {
+  const TaskId task("unseen/relu");
+  const TrajectoryId id{kFirst, ValidationGroup(1, 0), 0};
+  const JobId job(++last_job);
+  const Steps steps = MakeTurns(task, 0, 1);
+  Trajectory trajectory{.id = id, .task = task, .left_out = EpisodeSummary{}};
+  for (const Step& step : steps) Count(step, *trajectory.left_out);
+  const ValidationRound round{1,   {2, 3}, ValidationState::kComplete,
+                              4,   5,      6,
+                              7,   8,      9,
+                              0.1, 0.2,    0.3,
+                              0.4, 0.5,    {10, 0.6, 11},
+                              12};
+  Write({RunAdded{kFirst, "key", WithValidation(GrammarSpec(), 1), 17},
+         ValidationChanged{kFirst, {.number = 1}}, JobAdded{job, EpisodePlan{id, task, 2}},
+         StepsAccepted{job, id, task, {}, steps}, TrajectoryAccepted{job, {}, trajectory},
+         JobChanged{job, JobState::kFinished, 1, 0, 1}, ValidationChanged{kFirst, round},
+         ValidationChanged{kFirst, {.number = 2}}});
+  StartAgreesWithTheModel();
+  EXPECT_EQ(Start()->runs.at(0).counters, RunCounters{});
+  End(kFirst);
+  StartAgreesWithTheModel();
+  const auto history = std::get<History>(*Ask(GetHistory{kFirst}));
+  EXPECT_EQ(history.validations, std::vector{round});
+  EXPECT_TRUE(history.evaluations.empty());
+  EXPECT_TRUE(std::get<BestTable>(*Ask(GetBest{kFirst})).rows.empty());
+  EXPECT_EQ(std::get<StepsPage>(*Ask(AskSteps{id})).steps, steps);
+  Write({RunDeleted{kFirst}});
+  EXPECT_TRUE(std::get<History>(*Ask(GetHistory{kFirst})).validations.empty());
 }
 
 }  // namespace

@@ -8,7 +8,7 @@ namespace warpsmith {
 
 // Raised with every change of a table. A file of an earlier format is brought to this one when it
 // is opened (kMigrations), one of a later format is refused; neither is ever misread.
-constexpr int kSchemaVersion = 11;
+constexpr int kSchemaVersion = 12;
 
 // Ids and places are 64-bit integers; states and fates are the numbers of their enums; payload
 // and evaluation are wire-encoded records. `ord` is the order of acceptance.
@@ -225,6 +225,22 @@ constexpr const char* kModelPinTable = R"sql(
 CREATE TABLE model_pins (scope TEXT PRIMARY KEY, model TEXT NOT NULL) WITHOUT ROWID;
 )sql";
 
+// The validation rounds of runs (sqlite_validations.h). Their episodes are ordinary jobs, but have
+// no rows in `evaluations`. Likewise.
+constexpr const char* kValidationTable = R"sql(
+CREATE TABLE validations (
+  run INTEGER NOT NULL, number INTEGER NOT NULL, incarnation INTEGER NOT NULL,
+  step INTEGER NOT NULL, state INTEGER NOT NULL, tasks INTEGER NOT NULL, episodes INTEGER NOT NULL,
+  finished_episodes INTEGER NOT NULL, evaluations INTEGER NOT NULL,
+  masked_evaluations INTEGER NOT NULL, timed_evaluations INTEGER NOT NULL,
+  mean_reward REAL NOT NULL, correct_rate REAL NOT NULL, fast_p REAL NOT NULL,
+  fast_threshold REAL NOT NULL, speedup REAL NOT NULL, tokens INTEGER NOT NULL, cost REAL NOT NULL,
+  calls INTEGER NOT NULL, best_round INTEGER NOT NULL, PRIMARY KEY (run, number)) WITHOUT ROWID;
+CREATE TRIGGER validations_gone AFTER DELETE ON runs BEGIN
+  DELETE FROM validations WHERE run = old.run;
+END;
+)sql";
+
 constexpr const char* kClaimColumns = R"sql(
 ALTER TABLE runs ADD COLUMN priority INTEGER NOT NULL DEFAULT 0;
 ALTER TABLE runs ADD COLUMN paused INTEGER NOT NULL DEFAULT 0;
@@ -273,6 +289,7 @@ constexpr std::initializer_list<const char*> kMigrations[] = {
     {kSpecTable, kToChecksums, kSummaryTable, kWithoutTriggers},
     {"ALTER TABLE runs ADD COLUMN cut_off_replies INTEGER NOT NULL DEFAULT 0", kTaskPackTables,
      kModelPinTable},
+    {kValidationTable},
 };
 static_assert(std::size(kMigrations) == kSchemaVersion - 1);
 

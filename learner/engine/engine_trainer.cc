@@ -11,6 +11,7 @@
 
 #include "common/model/policy_kind.h"
 #include "common/model/run_check.h"
+#include "common/model/validation.h"
 #include "common/runtime/log.h"
 #include "learner/core/batch_report.h"
 #include "learner/core/token_samples.h"
@@ -56,6 +57,8 @@ class EngineTrainer {
         algorithm_(spec.algorithm),
         seed_(spec.seed),
         full_(TrainsAllWeights(spec)),
+        starts_from_best_(StartsFromBest(spec)),
+        keeps_best_(spec.validation.has_value()),
         training_(std::move(training)),
         options_(std::move(options)) {}
 
@@ -66,10 +69,12 @@ class EngineTrainer {
     std::error_code ignored;
     if (std::filesystem::exists(folder, ignored) && !CheckpointFolder::HasFinished(folder))
       return Fail(ErrorCode::kUnavailable, fmt::format("run {} has not ended yet", start));
-    const auto weights = CheckpointFolder::NewestWeights(folder);
+    const auto weights = CheckpointFolder::NewestWeights(
+        starts_from_best_ ? CheckpointFolder::BestOf(folder) : folder);
     if (!weights)
       return Fail(ErrorCode::kInvalidInput,
-                  fmt::format("policy.start_run: this learner has no weights of run {}: {}", start,
+                  fmt::format("policy.start_run: this learner has no {} of run {}: {}",
+                              starts_from_best_ ? "best checkpoint" : "weights", start,
                               weights.error().message));
     return Load(*weights, true);
   }
@@ -78,19 +83,20 @@ class EngineTrainer {
   Status Load(const std::filesystem::path& checkpoint, bool weights_only) {
     engine_.reset();
     ASSIGN_OR_RETURN(engine_, EngineProcess::Start(training_));
-    ASSIGN_OR_RETURN(const json loaded,
-                     Call("/load", {{"base", training_.base},
-                                    {"dtype", training_.dtype},
-                                    {"lora_rank", NumberOf(policy_, "lora_rank")},
-                                    {"lora_alpha", NumberOf(policy_, "lora_alpha")},
-                                    {"full", full_},
-                                    {"critic", HasCritic(algorithm_.objective)},
-                                    {"seed", seed_},
-                                    {"context_tokens", NumberOf(policy_, "context_tokens")},
-                                    {"checkpoint", checkpoint.string()},
-                                    {"weights_only", weights_only},
-                                    {"disk_folder", options_.directory.string()},
-                                    {"checkpoints_kept", options_.checkpoints_kept}}));
+    ASSIGN_OR_RETURN(
+        const json loaded,
+        Call("/load", {{"base", training_.base},
+                       {"dtype", training_.dtype},
+                       {"lora_rank", NumberOf(policy_, "lora_rank")},
+                       {"lora_alpha", NumberOf(policy_, "lora_alpha")},
+                       {"full", full_},
+                       {"critic", HasCritic(algorithm_.objective)},
+                       {"seed", seed_},
+                       {"context_tokens", NumberOf(policy_, "context_tokens")},
+                       {"checkpoint", checkpoint.string()},
+                       {"weights_only", weights_only},
+                       {"disk_folder", options_.directory.string()},
+                       {"checkpoints_kept", options_.checkpoints_kept + (keeps_best_ ? 1 : 0)}}));
     step_ = static_cast<uint64_t>(FigureIn(loaded, "step"));
     updated_ = FigureIn(loaded, "updates") > 0;
     return {};
@@ -274,6 +280,8 @@ class EngineTrainer {
   const Algorithm algorithm_;
   const uint64_t seed_;
   const bool full_;
+  const bool starts_from_best_;
+  const bool keeps_best_;
   ModelTraining training_;
   const EngineTrainerOptions options_;
   std::optional<EngineProcess> engine_;

@@ -32,7 +32,7 @@ std::optional<PolicyVersion> ParseVersion(std::string_view text) {
 std::string ToManifest(const Checkpoint& checkpoint) {
   json ancestors = json::array();
   for (const PolicyVersion& version : checkpoint.ancestors) ancestors.push_back(ToString(version));
-  const json manifest = {
+  json manifest = {
       {"format", kManifestFormat},
       {"run", checkpoint.run.value()},
       {"version", ToString(checkpoint.version)},
@@ -44,6 +44,7 @@ std::string ToManifest(const Checkpoint& checkpoint) {
       {"weights_sha256", checkpoint.sha256},
       {"weights_bytes", checkpoint.size_bytes},
   };
+  if (checkpoint.validation_round > 0) manifest["validation_round"] = checkpoint.validation_round;
   return manifest.dump(2) + "\n";
 }
 
@@ -68,6 +69,7 @@ Checkpoint ParseManifest(const std::string& text) {
   checkpoint.spec_digest = manifest.value("spec_digest", "");
   checkpoint.sha256 = manifest.at("weights_sha256");
   checkpoint.size_bytes = manifest.at("weights_bytes");
+  checkpoint.validation_round = manifest.value("validation_round", uint32_t{0});
   return checkpoint;
 }
 
@@ -200,6 +202,10 @@ Status CheckpointFolder::Fork(PolicyVersion version, std::vector<PolicyVersion> 
   const fs::path weights = WeightsPath(checkpoint.version);
   checkpoint.parent = std::exchange(checkpoint.version, version);
   checkpoint.ancestors = std::move(ancestors);
+  return Link(std::move(checkpoint), weights);
+}
+
+Status CheckpointFolder::Link(Checkpoint checkpoint, const fs::path& weights) {
   const auto link = [&](const std::string& path) -> Status {
     std::error_code error;
     fs::create_hard_link(weights, path, error);

@@ -4,6 +4,7 @@
 //   <version>.json          the manifest; written last: a checkpoint exists when its manifest does
 //   published               what workers pull of the newest, a file or a folder of shards; made
 //                           anew at each start
+//   best/                   a folder of this kind with the best checkpoint of a validated run
 //   finished                the run has ended: whoever finds a run of this number again finds
 //                           another
 // A version is written "incarnation.step". A crash at any byte leaves the checkpoints before it
@@ -31,6 +32,7 @@ struct Checkpoint {
   std::string spec_digest;               // of what the RunSpec says; empty: of release 0.1
   std::string sha256;                    // of the weights file; Write fills it in
   uint64_t size_bytes = 0;
+  uint32_t validation_round = 0;  // Only a best checkpoint names its round.
 };
 
 class CheckpointFolder {
@@ -41,6 +43,9 @@ class CheckpointFolder {
   // The folders of runs under `directory` that have not finished.
   static std::vector<std::filesystem::path> OpenRuns(const std::filesystem::path& directory);
   static std::filesystem::path PathOf(const std::filesystem::path& directory, RunId run);
+  static std::filesystem::path BestOf(const std::filesystem::path& folder) {
+    return folder / "best";
+  }
   // These two change nothing in the folder, so a learner may be writing to it meanwhile. The first
   // returns the weights of the newest checkpoint after checking them against its manifest.
   [[nodiscard]] static Result<std::filesystem::path> NewestWeights(
@@ -58,6 +63,8 @@ class CheckpointFolder {
   // everything is as before.
   Status Write(Checkpoint checkpoint, const std::function<Status(const std::string& path)>& save,
                const std::optional<CheckpointDurable>& report);
+  // As Write, with a hard link to `weights`, or with a copy if the file system has no links.
+  [[nodiscard]] Status Link(Checkpoint checkpoint, const std::filesystem::path& weights);
   // The newest weights under a later version, as a new incarnation goes on from them.
   Status Fork(PolicyVersion version, std::vector<PolicyVersion> ancestors);
 

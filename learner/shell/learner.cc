@@ -8,6 +8,7 @@
 #include "common/wire/codec.h"
 #include "learner/core/steps_fetch.h"
 #include "learner/core/task_pack_fetch.h"
+#include "learner/core/validation_gate.h"
 
 namespace warpsmith {
 namespace {
@@ -21,7 +22,18 @@ constexpr Duration kQueueAgain = std::chrono::seconds(1);
 
 struct Learner::Run {
   // kUnopened and kUnsaved: failed in a way that may pass, tried again at next_attempt.
-  enum class State { kOpening, kUnopened, kReady, kFetching, kTraining, kUnsaved, kFailed };
+  // kKeeping writes the best checkpoint. After kUnkept, the next verdict tries that again.
+  enum class State {
+    kOpening,
+    kUnopened,
+    kReady,
+    kFetching,
+    kTraining,
+    kUnsaved,
+    kKeeping,
+    kUnkept,
+    kFailed
+  };
   struct Report {
     CheckpointDurable checkpoint;
     TimePoint next{};
@@ -50,6 +62,13 @@ struct Learner::Run {
   std::optional<StepsFetch> fetch;          // of what its batch lacks
   std::optional<TaskPackFetch> task_fetch;  // It precedes the opening.
   TimePoint next_attempt{};
+  ValidationGate gate;
+  uint32_t best_round = 0;
+  TimePoint next_validation_request{};
+
+  [[nodiscard]] bool AwaitsValidation() const {
+    return intake && gate.Holds(intake->line().current(), intake->complete());
+  }
 };
 
 Learner::Learner(LearnerOptions options, Transport& transport, const Clock& clock,
@@ -117,7 +136,9 @@ void Learner::TellMetrics() const {
       case Run::State::kOpening: return "opening";
       case Run::State::kReady: return "waiting";
       case Run::State::kFetching: return "fetching";
-      case Run::State::kTraining: return "training";
+      case Run::State::kTraining:
+      case Run::State::kKeeping: return "training";
+      case Run::State::kUnkept:
       case Run::State::kUnopened:
       case Run::State::kUnsaved:
       case Run::State::kFailed: break;
@@ -167,6 +188,7 @@ Status Learner::On(const WelcomeLearner& message) {
   for (auto& [id, run] : runs_) {  // it may know nothing of what was said before
     run->next_announcement = {};
     run->next_refusal = {};
+    run->next_validation_request = {};
     for (auto& [version, report] : run->reports) report.next = {};
   }
   return {};
@@ -187,6 +209,7 @@ Status Learner::On(const TrainRun& message) {
   auto run = std::make_unique<Run>();
   run->order = message;
   run->number = next_order_++;
+  run->gate = ValidationGate(message.spec);
   run->trainer = std::make_shared<RunTrainer>(message, welcome_->incarnation, FolderOf(message.run),
                                               options_.keep, make_trainer_);
   opened_.insert(message.run);
@@ -275,6 +298,26 @@ Status Learner::On(TaskPacksPage message) {
   return {};
 }
 
+Status Learner::On(const WeightsValidated& message) {
+  const auto found = runs_.find(message.run);
+  if (found == runs_.end()) return {};
+  Run& run = *found->second;
+  const bool idle = run.state == Run::State::kReady || run.state == Run::State::kUnkept;
+  if (!idle || !run.AwaitsValidation() || message.version != run.intake->line().current())
+    return {};
+  if (!message.best) {
+    OnKept(run, message, {});
+    return {};
+  }
+  run.state = Run::State::kKeeping;
+  Submit(run, [this, message](RunTrainer& trainer) -> Work {
+    return [this, message, kept = trainer.KeepAsBest(message.round)](Run& back) {
+      OnKept(back, message, kept);
+    };
+  });
+  return {};
+}
+
 // ---- saying
 
 bool Learner::Say(const LearnerMessage& message) {
@@ -287,7 +330,8 @@ void Learner::Register() {
       .name = options_.name,
       .runs = found_,
       .directory = std::filesystem::absolute(options_.directory, ignored).string(),
-      .fetches_task_packs = true};
+      .fetches_task_packs = true,
+      .validates = true};
   for (const auto& [id, run] : runs_) {
     if (!run->intake) continue;
     std::erase_if(registration.runs, [own = id](const auto& state) { return state.run == own; });
@@ -301,7 +345,8 @@ void Learner::Announce(Run& run) {
 }
 
 void Learner::ReportWait(Run& run) {
-  const bool stuck = run.state == Run::State::kUnopened || run.state == Run::State::kUnsaved;
+  const bool stuck = run.state == Run::State::kUnopened || run.state == Run::State::kUnsaved ||
+                     run.state == Run::State::kUnkept;
   const std::string& why = stuck ? run.waits : queue_problem_;
   // An empty reason withdraws the report of an unreachable queue.
   if (why.empty() && !run.reported_queue) return;
@@ -335,6 +380,12 @@ void Learner::SayWhatIsDue() {
       if (now < report.next) continue;
       if (!Say(report.checkpoint)) break;
       report.next = now + options_.repeat;
+    }
+    if (run->AwaitsValidation()) {
+      if (now >= run->next_validation_request &&
+          Say(ValidateWeights{id, run->intake->line().current(), run->best_round}))
+        run->next_validation_request = now + options_.repeat;
+      continue;
     }
     const bool trained = run->intake && run->intake->complete();
     if (trained && !run->why_untrained.empty())
@@ -393,6 +444,7 @@ void Learner::OnOpened(Run& run, Result<OpenedRun> opened) {
     run.reports[report.version] = {std::move(report)};
   run.state = Run::State::kReady;
   run.why_untrained = opened->why_untrained;
+  run.best_round = opened->best_round;
   Offer(run, checkpoint, opened->published);
 }
 
@@ -421,9 +473,12 @@ void Learner::Advance(Run& run) {
     case Run::State::kFetching: FetchSteps(run); return;
     case Run::State::kReady: break;
     case Run::State::kTraining:
+    case Run::State::kKeeping:
+    case Run::State::kUnkept:
     case Run::State::kOpening:
     case Run::State::kFailed: return;
   }
+  if (run.AwaitsValidation()) return;
   auto batch = run.intake->Cut();
   if (!batch) return;
   const TrainedLine& line = run.intake->line();
@@ -537,6 +592,24 @@ void Learner::OnSaved(Run& run, Result<SavedStep> saved) {
   run.why_untrained = saved->why_untrained;
   Offer(run, saved->checkpoint, saved->published);
   run.reports[report.version] = {std::move(saved->report)};
+  run.state = Run::State::kReady;
+  busy_ = true;
+}
+
+void Learner::OnKept(Run& run, const WeightsValidated& verdict, const Status& kept) {
+  if (!kept) {
+    LogError("best_checkpoint_not_kept", {{"run", verdict.run}, {"why", kept.error().message}});
+    run.state = Run::State::kUnkept;
+    run.waits = "it cannot keep the best checkpoint: " + kept.error().message;
+    return;
+  }
+  LogInfo("weights_validated", {{"run", verdict.run},
+                                {"version", ToString(verdict.version)},
+                                {"round", verdict.round},
+                                {"best", verdict.best}});
+  if (verdict.best) run.best_round = verdict.round;
+  run.gate.Pass(verdict.version);
+  run.next_validation_request = {};
   run.state = Run::State::kReady;
   busy_ = true;
 }

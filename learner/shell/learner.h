@@ -7,6 +7,9 @@
 // reported, again and again until acknowledged; the queue is told. Killed anywhere in between, the
 // next process goes on from the newest durable checkpoint, and no trajectory is trained twice on
 // its line.
+//
+// At a validation step it trains no further until the coordinator has scored the weights, and until
+// it has kept them if they are the best.
 #pragma once
 
 #include <filesystem>
@@ -71,6 +74,7 @@ class Learner {
   Status On(const ForgetRun& message);
   Status On(StepsPage message);
   Status On(TaskPacksPage message);
+  Status On(const WeightsValidated& message);
   Status On(const Unrecognized& message);
 
   // kCorrupt: what was found of this run, and told, cannot be of this coordinator, and is set
@@ -97,6 +101,7 @@ class Learner {
   void StartStep(Run& run);
   void OnOpened(Run& run, Result<OpenedRun> opened);
   void OnSaved(Run& run, Result<SavedStep> saved);
+  void OnKept(Run& run, const WeightsValidated& verdict, const Status& kept);
   void Offer(Run& run, const Checkpoint& checkpoint,
              std::shared_ptr<const PublishedWeights> published);
   // Runs `work` on the executor and then what it returns on this thread, if the run is still there.

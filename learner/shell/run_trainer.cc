@@ -102,13 +102,31 @@ Result<OpenedRun> RunTrainer::Open() {
         return OfFiles(forked.error());
     }
   }
+  if (order_.spec.validation) {
+    auto best = CheckpointFolder::Open(CheckpointFolder::BestOf(path_));
+    if (!best) return OfFiles(best.error());
+    for (const std::string& why : best->broken()) LogError("checkpoint_broken", {{"why", why}});
+    best_ = std::move(*best);
+    best_->Prune(1);
+  }
   folder.Prune(keep_);  // the disk may be nearly full
   auto published = WriteForWorkers(trainer, folder);
   if (!published) return OfFiles(published.error());
   folder_ = std::move(folder);
   trainer_ = std::move(trainer);
   return OpenedRun{*folder_->newest(), folder_->Unacknowledged(), std::move(*published),
-                   WhyUntrained()};
+                   WhyUntrained(),
+                   best_ && best_->newest() ? best_->newest()->validation_round : 0};
+}
+
+Status RunTrainer::KeepAsBest(uint32_t round) {
+  CHECK(folder_ && best_, "a run with validation is opened first");
+  if (best_->newest() && best_->newest()->validation_round == round) return {};
+  Checkpoint checkpoint = *folder_->newest();
+  checkpoint.validation_round = round;
+  RETURN_IF_ERROR(best_->Link(checkpoint, folder_->WeightsPath(checkpoint.version)));
+  best_->Prune(1);
+  return {};
 }
 
 Result<SavedStep> RunTrainer::Step(const StepJob& job) {

@@ -38,6 +38,7 @@ struct OpenedRun {
   std::vector<CheckpointDurable> unacknowledged;  // told again, of this and of earlier lives
   std::shared_ptr<const PublishedWeights> published;
   std::string why_untrained;  // as TrainerPort's
+  uint32_t best_round = 0;    // the validation round of the best checkpoint; 0: none
 };
 
 struct StepJob {
@@ -74,6 +75,10 @@ class RunTrainer {
   // is trained on the newest checkpoint's. kInvalidInput: the run cannot go on.
   Result<SavedStep> Step(const StepJob& job);
 
+  // Makes the newest checkpoint the run's best, durably, and then removes the previous best. A
+  // failed or repeated call changes nothing.
+  [[nodiscard]] Status KeepAsBest(uint32_t round);
+
   // After Open.
   const CheckpointFolder& folder() const { return *folder_; }
   // The run has ended: its folder is not opened again.
@@ -97,6 +102,7 @@ class RunTrainer {
   MakeTrainer make_trainer_;
   std::string spec_digest_;
   std::optional<CheckpointFolder> folder_;
+  std::optional<CheckpointFolder> best_;  // Only a run with validation has it.
   std::optional<TrainerPort> trainer_;
   std::optional<std::pair<PolicyVersion, StepReport>> trained_;  // not saved yet
   bool lost_ = false;  // The trainer must load the newest checkpoint again.

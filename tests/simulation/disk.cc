@@ -45,6 +45,8 @@ void Durable::Learn(const Record& record) {
     newest_learner = std::max(newest_learner, learner->incarnation);
   if (const auto* checkpoint = std::get_if<CheckpointRecorded>(&record))
     checkpoints.insert({checkpoint->checkpoint.run, checkpoint->checkpoint.version});
+  if (const auto* change = std::get_if<ValidationChanged>(&record))
+    validations[change->run][change->round.number] = change->round;
   LearnRewardModels(record);
 }
 

@@ -39,6 +39,7 @@ struct Durable {
   // share a pin.
   std::map<std::string, std::set<std::string>> reward_models;
   uint64_t removed_pins = 0;
+  std::map<RunId, std::map<uint32_t, ValidationRound>> validations;  // by number
 
   void Learn(const Record& record);
   void LearnRewardModels(const Record& record);

@@ -25,7 +25,14 @@ void Invariants::EveryEpisodeIsAsOrdered() {
 void Invariants::EpisodeIsAsOrdered(const EpisodePlan& plan) {
   const std::string name = "episode " + ToString(plan.id) + ": ";
   const RunSpec& spec = disk_.durable.runs.at(plan.id.run);
-  const uint64_t seed = MixSeed({spec.seed, plan.id.group.value()});
+  // A validation task has the seed of its group in the first round.
+  const uint64_t group = plan.id.group.value();
+  const uint64_t seed =
+      MixSeed({spec.seed, IsValidationGroup(plan.id.group)
+                              ? kFirstValidationGroup + group % kFirstValidationGroup
+                              : group});
+  Check(IsValidationGroup(plan.id.group) == plan.task.value().starts_with("unseen/"),
+        name + "validation groups, and only they, have validation tasks");
   const std::vector<Step> steps = disk_.image.Steps({plan.id, 0}, kMaxSteps).steps;
   Chain chain;
   uint64_t moves = 0;

@@ -8,10 +8,12 @@ namespace warpsmith::sim {
 
 namespace {
 
-// Episodes that the live jobs of a run lack.
+// Training episodes that the live jobs of a run lack.
 int64_t Missing(const Coordinator& core, RunId run) {
   int64_t missing = 0;
-  for (JobId job : core.jobs().OfRun(run)) missing += core.jobs().Find(job)->missing;
+  for (JobId id : core.jobs().OfRun(run))
+    if (const Job& job = *core.jobs().Find(id); !IsValidationGroup(job.episode()->id.group))
+      missing += job.missing;
   return missing;
 }
 
@@ -56,7 +58,8 @@ void Invariants::AfterStep(const Coordinator& core, TimePoint now, const Effects
       }
       const auto* added = std::get_if<JobAdded>(&record);
       const auto* episode = added == nullptr ? nullptr : std::get_if<EpisodePlan>(&added->plan);
-      if (episode != nullptr) Admitted(core, core.runs().at(episode->id.run));
+      if (episode != nullptr && !IsValidationGroup(episode->id.group))
+        Admitted(core, core.runs().at(episode->id.run));
     }
   }
   Check(!owes_status_, "a store that is full or late keeps nobody from learning that");
@@ -170,6 +173,8 @@ void Invariants::Promised(const Coordinator& core, const Effect& effect) {
       Check(durable.checkpoints.contains({ack->run, ack->version}) ||
                 durable.ended_runs.contains(ack->run),
             "a checkpoint is acknowledged only when its marks are durable");
+    if (const auto* verdict = std::get_if<WeightsValidated>(&send->message))
+      VerdictIsDurable(*verdict);
     if (const auto* close = std::get_if<CloseRun>(&send->message))
       Check(disk_.image.Stream(close->run, 0, close->end_seq + 1).size() == close->end_seq,
             "a run is closed at the end of its stream");
@@ -203,6 +208,7 @@ void Invariants::Promised(const Coordinator& core, const Effect& effect) {
 }
 
 void Invariants::Written(const Coordinator& core, const StepsAccepted& accepted) {
+  if (IsValidationGroup(accepted.id.group)) SampledFromItsRound(core, accepted);
   const Job* job = core.jobs().Find(accepted.job);
   const auto least = least_.find({accepted.job, job == nullptr ? 0 : job->attempt});
   if (least == least_.end()) return;
@@ -232,6 +238,8 @@ void Invariants::Loaded(const WorkerId& worker, RunId run, const PolicyVersion& 
 }
 
 void Invariants::Trained(const Trajectory& trajectory) {
+  Check(!trajectory.task.value().starts_with("unseen/"),
+        "episode " + ToString(trajectory.id) + " of a validation task is trained on");
   Check(trajectory.steps == disk_.image.Steps({trajectory.id, 0}, kMaxSteps).steps,
         "episode " + ToString(trajectory.id) + " is trained on other steps than were accepted");
 }

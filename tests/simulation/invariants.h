@@ -70,6 +70,9 @@ class Invariants {
   void Promised(const Coordinator& core, const Effect& effect);
   // With weights that are new enough.
   void Written(const Coordinator& core, const StepsAccepted& accepted);
+  // These two are in validation.cc.
+  void SampledFromItsRound(const Coordinator& core, const StepsAccepted& accepted);
+  void VerdictIsDurable(const WeightsValidated& verdict);
   // Tells nothing that could still vanish.
   void Told(const RunStatus& status);
   void EpisodeIsAsOrdered(const EpisodePlan& plan);

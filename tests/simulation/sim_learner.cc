@@ -73,6 +73,7 @@ void SimLearner::Turn() {
 void SimLearner::Register() {
   RegisterLearner message;
   message.name = peer_;
+  message.validates = true;
   for (const auto& [id, disk] : disk_)
     message.runs.push_back({id, disk.checkpoints.at(disk.newest).watermark, disk.newest});
   Say(message);
@@ -118,6 +119,7 @@ void SimLearner::On(const TrainRun& message) {
   }
   Open run;
   run.order = message;
+  run.gate = ValidationGate(message.spec);
   run.line = TrainedLine(next.version, next.ancestors);
   run.batches = std::make_unique<Batches>(message.spec.algorithm, next.watermark);
   // It consumed nothing, so there is nothing to tell of it.
@@ -144,7 +146,7 @@ void SimLearner::Work(RunId id, Open& run) {
   if (!world_.redis_away && stream != world_.streams.end())
     for (const auto& [seq, trajectory] : stream->second) run.batches->Add(seq, trajectory);
 
-  if (!run.training) {
+  if (!run.training && !run.AwaitsValidation()) {
     auto batch = run.batches->Cut(run.line);
     if (!batch && run.end && run.batches->HasAllBelow(*run.end))
       batch = run.batches->CutRest(run.line);
@@ -174,9 +176,9 @@ void SimLearner::Work(RunId id, Open& run) {
     if (!checkpoint.acknowledged && run.line.Contains(version))
       Say(CheckpointDurable{
           id, version, checkpoint.parent, checkpoint.consumed, checkpoint.watermark, {}});
-  const bool complete =
-      run.end && !run.training && run.batches->pending() == 0 && run.batches->HasAllBelow(*run.end);
-  if (complete) {
+  if (run.AwaitsValidation()) {
+    Say(ValidateWeights{id, run.line.current(), disk.best_round});
+  } else if (run.complete()) {
     disk.said_trained = true;
     Say(RunTrained{id, run.line.current()});
   }
@@ -185,6 +187,15 @@ void SimLearner::Work(RunId id, Open& run) {
 void SimLearner::On(const StepsPage& message) {
   const auto run = open_.find(message.id.run);
   if (run != open_.end() && run->second.fetch) run->second.fetch->Take(message);
+}
+
+void SimLearner::On(const WeightsValidated& message) {
+  const auto found = open_.find(message.run);
+  if (found == open_.end()) return;
+  Open& run = found->second;
+  if (!run.AwaitsValidation() || message.version != run.line.current()) return;
+  if (message.best) disk_.at(message.run).best_round = message.round;
+  run.gate.Pass(message.version);
 }
 
 void SimLearner::Train(RunId id, Open& run) {

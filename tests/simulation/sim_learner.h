@@ -13,6 +13,7 @@
 #include "common/base/random.h"
 #include "learner/core/batches.h"
 #include "learner/core/steps_fetch.h"
+#include "learner/core/validation_gate.h"
 #include "schema/coordinator.h"
 #include "tests/simulation/clockwork.h"
 #include "tests/simulation/invariants.h"
@@ -47,6 +48,7 @@ class SimLearner {
     std::map<PolicyVersion, Checkpoint> checkpoints;
     PolicyVersion newest;
     bool said_trained = false;
+    uint32_t best_round = 0;
   };
 
   explicit SimLearner(LearnerWorld& world) : world_(world) {}
@@ -73,6 +75,12 @@ class SimLearner {
     Checkpoint next;
     TimePoint say{};
     bool trained = false;
+    ValidationGate gate;
+
+    bool complete() const {
+      return end && !training && batches->pending() == 0 && batches->HasAllBelow(*end);
+    }
+    bool AwaitsValidation() const { return gate.Holds(line.current(), complete()); }
   };
 
   void On(const WelcomeLearner& message);
@@ -88,6 +96,7 @@ class SimLearner {
   void On(const AckCheckpoint& message);
   void On(const ForgetRun& message) { open_.erase(message.run); }
   void On(const StepsPage& message);
+  void On(const WeightsValidated& message);
   void On(const TaskPacksPage&) {}  // Simulated runs have no packs.
 
   void Turn();

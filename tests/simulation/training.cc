@@ -16,7 +16,8 @@ void World::CheckTraining() {
     Spending spent;
     for (const auto& [id, plan] : disk_.durable.plans)
       if (const auto* episode = std::get_if<EpisodePlan>(&plan);
-          episode != nullptr && episode->id.run == run.added.run)
+          episode != nullptr && episode->id.run == run.added.run &&
+          !IsValidationGroup(episode->id.group))
         for (const auto& step : disk_.image.Steps({episode->id, 0}, kMaxSteps).steps)
           Count(step, spent);
     if (spent != run.changed.spent)
@@ -51,6 +52,7 @@ void World::CheckTraining() {
       return version == PolicyVersion{} ||
              (last != last_step.end() && version.step <= last->second);
     };
+    if (run.added.spec.validation) CheckValidationRounds(run, disk->second, on_line);
     const auto staleness = static_cast<uint64_t>(run.added.spec.algorithm.staleness);
     std::map<GroupId, std::pair<int, int>> groups;  // episodes with a reward, and the dropped ones
     for (uint64_t seq = 0; seq < ledger.size(); ++seq) {

@@ -1,6 +1,7 @@
 // The cluster of a simulation and its faults.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -102,6 +103,9 @@ class World {
   bool Finished() const;
   void CheckLiveness();
   void CheckTraining();
+  // `on_line` returns whether a version led to the run's final weights.
+  void CheckValidationRounds(const RunSnapshot& run, const SimLearner::RunDisk& learner,
+                             const std::function<bool(const PolicyVersion&)>& on_line);
 
   void Tell(const std::string& what);
 

@@ -1,0 +1,44 @@
+// The held-out tasks of a run, and the groups that evaluate them (docs/recipe.md). Pure.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "common/base/result.h"
+#include "schema/run.h"
+
+namespace warpsmith {
+
+constexpr int32_t kMaxValidationInterval = 1'000'000'000;
+constexpr int32_t kMaxValidationSamples = 1024;
+constexpr double kMaxFastThreshold = 1000;
+
+// A validation group has its round's number in the upper half of its id, and its task's position in
+// the lower half. Training groups stay below this id, because a budget has at most 10^9 of them.
+constexpr uint64_t kFirstValidationGroup = uint64_t{1} << 32;
+
+[[nodiscard]] inline GroupId ValidationGroup(uint32_t round, uint32_t position) {
+  return GroupId(round * kFirstValidationGroup + position);
+}
+[[nodiscard]] inline bool IsValidationGroup(GroupId group) {
+  return group.value() >= kFirstValidationGroup;
+}
+// Returns the seed of a group's sampling. A validation task has the same seed in every round, so
+// that rounds differ only by their weights.
+[[nodiscard]] uint64_t SeedOfGroup(const RunSpec& spec, GroupId group);
+
+[[nodiscard]] bool IsValidationSuite(const RunSpec& spec, std::string_view suite);
+
+// Returns whether the run starts from the best checkpoint of its `start_run`.
+[[nodiscard]] bool StartsFromBest(const RunSpec& spec);
+
+// kInvalidInput names a validation task of `validated` that `trained` trains on. Two tasks are the
+// same if they have the same id, or the same computation and a common train case. The check does
+// not see tasks in packs.
+[[nodiscard]] Status CheckHeldOut(const RunSpec& validated, const RunSpec& trained);
+
+// kInvalidInput: a setting is out of range, the policy does not learn, or the run trains on one of
+// its validation tasks.
+[[nodiscard]] Status CheckValidation(const RunSpec& spec);
+
+}  // namespace warpsmith

@@ -1,0 +1,144 @@
+#include "coordinator/core/validation_rounds.h"
+
+#include <cmath>
+
+#include "common/base/check.h"
+#include "common/model/outcome.h"
+
+namespace warpsmith {
+namespace {
+
+// The rounding error of a running mean depends on the order of its values, and must break no tie.
+constexpr double kLeastRewardGain = 1e-9;
+
+double MeanWith(double mean, double value, int64_t count) {
+  return mean + (value - mean) / static_cast<double>(count);
+}
+
+// Rates are recomputed from their counts, so that they stay exact.
+double RateWith(double rate, bool hit, int64_t count) {
+  return (std::round(rate * static_cast<double>(count - 1)) + (hit ? 1 : 0)) /
+         static_cast<double>(count);
+}
+
+void AddEvaluation(const Judged& judged, ValidationRound& round) {
+  const Outcome& outcome = judged.evaluation.outcome;
+  if (!IsRewarded(outcome)) {
+    ++round.masked_evaluations;
+    return;
+  }
+  const int64_t count = ++round.evaluations;
+  const double speedup = SpeedupOf(outcome);
+  round.mean_reward = MeanWith(round.mean_reward, judged.reward, count);
+  round.correct_rate = RateWith(round.correct_rate, IsCorrect(outcome), count);
+  round.fast_p = RateWith(round.fast_p, speedup > round.fast_threshold, count);
+  if (speedup <= 0) return;
+  const double mean_log = round.timed_evaluations == 0 ? 0 : std::log(round.speedup);
+  round.speedup = std::exp(MeanWith(mean_log, std::log(speedup), ++round.timed_evaluations));
+}
+
+// The scores of a round that is mostly masked describe too few tasks to replace a checkpoint.
+bool Outscores(const ValidationRound& round, const ValidationRound* best) {
+  if (round.evaluations == 0 || round.masked_evaluations > round.evaluations) return false;
+  return best == nullptr || round.mean_reward > best->mean_reward + kLeastRewardGain;
+}
+
+// A restarted learner continues the same weights under a new version, which has no lag.
+bool HasNewestWeights(const ValidationRound& round, const VersionLine& line) {
+  return line.Lag(round.version) == std::optional<uint64_t>(0);
+}
+
+}  // namespace
+
+const ValidationRound* ValidationRounds::running() const {
+  const bool runs = !rounds_.empty() && rounds_.back().state == ValidationState::kRunning;
+  return runs ? &rounds_.back() : nullptr;
+}
+
+const ValidationRound* ValidationRounds::FindComplete(uint32_t number) const {
+  if (number == 0 || number > rounds_.size()) return nullptr;
+  const ValidationRound& round = rounds_[number - 1];
+  return round.state == ValidationState::kComplete ? &round : nullptr;
+}
+
+std::optional<ValidationStatus> ValidationRounds::Status() const {
+  if (!settings_) return std::nullopt;
+  ValidationStatus status;
+  const auto count = static_cast<uint32_t>(rounds_.size());
+  for (uint32_t number = 1; number <= count && !status.first; ++number)
+    if (const ValidationRound* round = FindComplete(number)) status.first = *round;
+  for (uint32_t number = count; number > 0 && !status.latest; --number)
+    if (const ValidationRound* round = FindComplete(number)) status.latest = *round;
+  if (const ValidationRound* best = FindComplete(status.latest ? status.latest->best_round : 0))
+    status.best = *best;
+  if (const ValidationRound* round = running()) status.running = *round;
+  return status;
+}
+
+WeightsValidated ValidationRounds::VerdictOn(const PolicyVersion& version) const {
+  const ValidationRound& round = rounds_.back();
+  return {run_, version, round.number, round.best_round == round.number};
+}
+
+std::optional<WeightsValidated> ValidationRounds::Answer(const ValidateWeights& request,
+                                                         const VersionLine& line) const {
+  const ValidationRound* last = FindComplete(static_cast<uint32_t>(rounds_.size()));
+  if (last == nullptr || request.version != line.newest() || !HasNewestWeights(*last, line))
+    return std::nullopt;
+  return VerdictOn(request.version);
+}
+
+bool ValidationRounds::Start(const ValidateWeights& request, const VersionLine& line) {
+  if (!settings_ || running() != nullptr || request.version != line.newest() ||
+      Answer(request, line))
+    return false;
+  // The round competes with the checkpoint that the learner really has, which may be older than the
+  // last verdict if the learner lost files.
+  rounds_.push_back({.number = static_cast<uint32_t>(rounds_.size() + 1),
+                     .version = request.version,
+                     .fast_threshold = settings_->fast_threshold,
+                     .best_round = FindComplete(request.best_round) ? request.best_round : 0});
+  return true;
+}
+
+std::optional<uint32_t> ValidationRounds::NextTask(size_t tasks) const {
+  const ValidationRound* round = running();
+  if (round == nullptr || round->tasks >= tasks) return std::nullopt;
+  return round->tasks;
+}
+
+void ValidationRounds::AdmitTask(size_t tasks) {
+  CHECK(NextTask(tasks).has_value(), "a round admits each task once");
+  ++rounds_.back().tasks;
+  rounds_.back().episodes = static_cast<int64_t>(tasks) * settings_->samples;
+}
+
+void ValidationRounds::Score(const Steps& steps) {
+  CHECK(running() != nullptr, "a validation episode belongs to the running round");
+  for (const Step& step : steps) {
+    Count(step, rounds_.back().spent);
+    if (const auto* judged = std::get_if<Judged>(&step)) AddEvaluation(*judged, rounds_.back());
+  }
+}
+
+std::optional<WeightsValidated> ValidationRounds::EndEpisode(int64_t masked_evaluations) {
+  CHECK(running() != nullptr, "a validation episode belongs to the running round");
+  ValidationRound& round = rounds_.back();
+  round.masked_evaluations += masked_evaluations;
+  if (++round.finished_episodes < round.episodes) return std::nullopt;
+  if (Outscores(round, FindComplete(round.best_round))) round.best_round = round.number;
+  round.state = ValidationState::kComplete;
+  return VerdictOn(round.version);
+}
+
+bool ValidationRounds::Abandon() {
+  if (running() == nullptr) return false;
+  rounds_.back().state = ValidationState::kAbandoned;
+  return true;
+}
+
+bool ValidationRounds::AbandonIfWeightsLost(const VersionLine& line) {
+  return running() != nullptr && !HasNewestWeights(rounds_.back(), line) && Abandon();
+}
+
+}  // namespace warpsmith

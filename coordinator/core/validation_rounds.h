@@ -1,0 +1,66 @@
+// The validation rounds of one run: which held-out task is admitted next, the running scores, and
+// which round has the best checkpoint.
+//
+// The learner asks for a round and trains no further until the round is complete and durable. All
+// episodes of a round are therefore sampled from the same weights. Only the last round can be
+// running. Pure; not shared among threads.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "common/model/trajectory.h"
+#include "coordinator/core/record.h"
+#include "coordinator/core/version_line.h"
+#include "schema/client.h"
+#include "schema/learner.h"
+
+namespace warpsmith {
+
+class ValidationRounds {
+ public:
+  // `rounds` are the stored ones, in order.
+  ValidationRounds(RunId run, std::optional<ValidationSettings> settings,
+                   std::vector<ValidationRound> rounds = {})
+      : run_(run), settings_(settings), rounds_(std::move(rounds)) {}
+
+  // Returns the running round, or null.
+  [[nodiscard]] const ValidationRound* running() const;
+  // Returns the record of the last round, which must be stored after each change.
+  [[nodiscard]] ValidationChanged Change() const { return {run_, rounds_.back()}; }
+  // Returns nothing if the run has no validation.
+  [[nodiscard]] std::optional<ValidationStatus> Status() const;
+
+  // Returns the reply to a request whose weights have a complete round.
+  [[nodiscard]] std::optional<WeightsValidated> Answer(const ValidateWeights& request,
+                                                       const VersionLine& line) const;
+  // Starts a round and returns true, unless one is running, the weights have been validated, or
+  // they are not the newest.
+  [[nodiscard]] bool Start(const ValidateWeights& request, const VersionLine& line);
+
+  // Returns the position of the next task to admit, of `tasks` in all.
+  [[nodiscard]] std::optional<uint32_t> NextTask(size_t tasks) const;
+  void AdmitTask(size_t tasks);
+  // Adds accepted steps of the running round to its scores.
+  void Score(const Steps& steps);
+  // Returns the message for the learner if this was the round's last episode.
+  [[nodiscard]] std::optional<WeightsValidated> EndEpisode(int64_t masked_evaluations);
+
+  // These return whether they abandoned a round. The caller must then cancel its episodes.
+  [[nodiscard]] bool Abandon();
+  [[nodiscard]] bool AbandonIfWeightsLost(const VersionLine& line);
+
+ private:
+  // Returns null unless the round exists and is complete.
+  [[nodiscard]] const ValidationRound* FindComplete(uint32_t number) const;
+  [[nodiscard]] WeightsValidated VerdictOn(const PolicyVersion& version) const;
+
+  RunId run_;
+  std::optional<ValidationSettings> settings_;
+  std::vector<ValidationRound> rounds_;  // Round n has index n - 1.
+};
+
+}  // namespace warpsmith

@@ -1,0 +1,199 @@
+#include "coordinator/core/validation_rounds.h"
+
+#include <gmock/gmock.h>
+
+#include "coordinator/core/testing_story.h"
+
+namespace warpsmith {
+namespace {
+
+Step ScoredStep(Outcome outcome, double reward) {
+  return warpsmith::Judged{.evaluation = {.outcome = std::move(outcome)}, .reward = reward};
+}
+
+class Rounds : public testing::Test {
+ protected:
+  Rounds() { line.Fork({}, 1); }
+  // Plays a round of one episode at this step, as a learner with this best round asks for it.
+  WeightsValidated Play(uint64_t step, uint32_t best_round, const Steps& steps,
+                        int64_t masked = 0) {
+    line.Advance({1, step});
+    EXPECT_TRUE(rounds.Start({RunId(1), {1, step}, best_round}, line));
+    rounds.AdmitTask(1);
+    rounds.Score(steps);
+    return rounds.EndEpisode(masked).value_or(WeightsValidated{});
+  }
+
+  VersionLine line;
+  ValidationRounds rounds{RunId(1), ValidationSettings{.fast_threshold = 1.5}};
+};
+
+TEST_F(Rounds, ScoresCoverTheEvaluationsThatAreNotMasked) {
+  Play(0, 0,
+       {ScoredStep(Correct{.speedup = 4}, 1.5), ScoredStep(Correct{.speedup = 1}, 1),
+        ScoredStep(Correct{}, 0.5), ScoredStep(WrongOutput{}, -1), ScoredStep(Infrastructure{}, 0)},
+       2);
+  const ValidationRound round = *rounds.Status()->latest;
+  EXPECT_EQ(round.evaluations, 4);
+  EXPECT_EQ(round.masked_evaluations, 3);
+  EXPECT_DOUBLE_EQ(round.mean_reward, 0.5);
+  EXPECT_EQ(round.correct_rate, 0.75);
+  EXPECT_EQ(round.fast_p, 0.25);
+  EXPECT_DOUBLE_EQ(round.speedup, 2);
+}
+
+TEST_F(Rounds, OnlyAHigherRewardOfAMostlyUnmaskedRoundReplacesTheBestCheckpoint) {
+  EXPECT_FALSE(Play(0, 0, {}, 1).best);
+  EXPECT_FALSE(rounds.Status()->best);
+  EXPECT_TRUE(Play(1, 0, {ScoredStep(WrongOutput{}, -0.5)}).best);
+  EXPECT_TRUE(Play(2, 2, {ScoredStep(Correct{}, 1)}).best);
+  EXPECT_FALSE(Play(3, 3, {ScoredStep(Correct{}, 1)}).best);
+  EXPECT_FALSE(Play(4, 3, {ScoredStep(Correct{}, 2)}, 2).best);
+  EXPECT_EQ(rounds.Status()->best->version.step, 2U);
+  // A learner that has lost its best checkpoint keeps the next one.
+  EXPECT_TRUE(Play(5, 0, {ScoredStep(Correct{}, 0.5)}).best);
+  EXPECT_EQ(rounds.Status()->best->version.step, 5U);
+}
+
+TEST_F(Rounds, ARestartedLearnerGetsTheSameVerdictUnlessItHasLostTheWeights) {
+  Play(4, 0, {ScoredStep(Correct{}, 1)});
+  EXPECT_FALSE(rounds.Start({RunId(1), {1, 2}}, line));
+  line.Fork({1, 4}, 2);
+  line.Advance({2, 4});
+  EXPECT_FALSE(rounds.Start({RunId(1), {2, 4}}, line));
+  EXPECT_EQ(rounds.Answer({RunId(1), {2, 4}}, line), (WeightsValidated{RunId(1), {2, 4}, 1, true}));
+  line.Fork({1, 3}, 3);
+  line.Advance({3, 4});
+  EXPECT_FALSE(rounds.Answer({RunId(1), {3, 4}}, line));
+  EXPECT_TRUE(rounds.Start({RunId(1), {3, 4}}, line));
+}
+
+class ValidatingCoordinator : public CoordinatorTest {
+ protected:
+  ValidatingCoordinator() { LearnerJoins("lena", {.validates = true}); }
+  void AsksForRound(RunId run, PolicyVersion version) {
+    LearnerSays(learner, Weights(run, version));
+    LearnerSays(learner, ValidateWeights{run, version});
+  }
+  // Finishes the worker's job, and returns its task.
+  std::string FinishesNext(PolicyVersion version) {
+    const AssignJob job = Assigned(kAnna);
+    const std::string task = TaskOf(job).id.value();
+    Finishes(kAnna, job, version);
+    return task;
+  }
+  std::string Refusal(const RunSpec& spec) {
+    const ClientReply reply = Ask(SubmitRun{"refused", spec});
+    return std::holds_alternative<RequestFailed>(reply) ? std::get<RequestFailed>(reply).why : "";
+  }
+};
+
+TEST_F(ValidatingCoordinator, ValidatesBeforeAndAfterTrainingOutsideTheBudgetAndTheStream) {
+  RunSpec spec = WithValidation(GrammarSpec(), 10);
+  spec.budget_evaluations = 2;
+  const RunId run = Submit(spec);
+  AsksForRound(run, {1, 0});
+  Registers(kAnna);
+  EXPECT_EQ(FinishesNext({1, 0}), "unseen/relu");
+  EXPECT_TRUE(LearnerHeard<WeightsValidated>("lena").empty());
+  EXPECT_EQ(FinishesNext({1, 0}), "unseen/tanh");
+  EXPECT_THAT(LearnerHeard<WeightsValidated>("lena"),
+              testing::ElementsAre(WeightsValidated{run, {1, 0}, 1, true}));
+  EXPECT_THAT(FinishesNext({1, 0}), testing::StartsWith("small/"));
+  LearnerSays("lena", Checkpoint(run, {1, 1}, {1, 0}, {0}));
+  AsksForRound(run, {1, 1});
+  EXPECT_EQ(StatusOf(run).state, RunState::kFinishing);
+  FinishesNext({1, 1});
+  FinishesNext({1, 1});
+  LearnerSays("lena", RunTrained{run, {1, 1}});
+  Restart();
+  const RunStatus status = StatusOf(run);
+  EXPECT_EQ(status.state, RunState::kComplete);
+  EXPECT_EQ(status.finished_evaluations, 2);
+  EXPECT_EQ(status.trajectories_accepted, 1);
+  EXPECT_EQ(status.validation->latest->version.step, 1U);
+  EXPECT_EQ(status.validation->latest->evaluations, 4);
+  EXPECT_EQ(image.Stream(run, 0, 10).size(), 1U);
+  Do(ClientAsked{ClientId("client"), {++calls, GetHistory{run}}});
+  const auto history = std::get<History>(image.Query(Done<QueryStore>().at(0)));
+  EXPECT_EQ(history.validations.size(), 2U);
+  EXPECT_EQ(history.evaluations.size(), 2U);
+}
+
+TEST_F(ValidatingCoordinator, ARoundResumesWithItsOwnWeightsAfterARestart) {
+  const RunId run = Submit(WithValidation(GrammarSpec(), 10));
+  AsksForRound(run, {1, 0});
+  Registers(kAnna);
+  FinishesNext({1, 0});
+  Assigned(kAnna);
+  Restart();
+  Registers(kAnna);
+  Says(kAnna, WeightsInUse{run, {1, 0}});
+  const AssignJob again = Assigned(kAnna);
+  EXPECT_EQ(std::get<EpisodeJob>(again.body).min_version, (PolicyVersion{1, 0}));
+  Finishes(kAnna, again, {1, 0});
+  EXPECT_EQ(StatusOf(run).validation->latest->evaluations, 4);
+}
+
+TEST_F(ValidatingCoordinator, ARoundIsAbandonedWithItsWeightsOrItsRun) {
+  const RunId run = Submit(WithValidation(GrammarSpec(), 10));
+  AsksForRound(run, {1, 0});
+  Registers(kAnna);
+  const AssignJob job = Assigned(kAnna);
+  LearnerJoins("lars", {.validates = true});
+  EXPECT_EQ(Heard<CancelJob>(kAnna).at(0).job, job.job);
+  EXPECT_FALSE(StatusOf(run).validation->running);
+  AsksForRound(run, {2, 0});
+  EXPECT_EQ(StatusOf(run).validation->running->number, 2U);
+  Ask(CancelRun{run});
+  Restart();
+  EXPECT_EQ(StatusOf(run).validation, ValidationStatus{});
+}
+
+TEST_F(ValidatingCoordinator, ARunThatReachesItsTokenLimitFinishesItsRound) {
+  RunSpec spec = WithValidation(GrammarSpec(), 10);
+  spec.algorithm.group = 2;
+  spec.limits.tokens = 5;
+  const RunId run = Submit(spec);
+  Registers(kAnna, 2);
+  const std::vector<AssignJob> training = Heard<AssignJob>(kAnna);
+  AsksForRound(run, {1, 0});
+  Says(kAnna, WeightsInUse{run, {1, 0}});
+  Finishes(kAnna, training.at(0));
+  const auto spend = [&](const AssignJob& job, PolicyVersion version) {
+    StepsDone steps = Rest(job, version);
+    std::get<Generation>(steps.steps[0]).spent.tokens = 7;
+    Says(kAnna, steps);
+  };
+  const AssignJob held_out = Assigned(kAnna);
+  spend(training.at(1), {});
+  spend(held_out, {1, 0});
+  FinishesNext({1, 0});
+  EXPECT_EQ(StatusOf(run).spent.tokens, 7);
+  EXPECT_EQ(StatusOf(run).validation->latest->spent.tokens, 7);
+}
+
+TEST_F(ValidatingCoordinator, WaitsForALearnerThatSupportsValidation) {
+  LearnerJoins("earlier");
+  const RunId run = Submit(WithValidation(GrammarSpec(), 10));
+  EXPECT_TRUE(LearnerHeard<TrainRun>("earlier").empty());
+  EXPECT_THAT(StatusOf(run).problem, testing::HasSubstr("upgrade the learner"));
+}
+
+TEST_F(ValidatingCoordinator, RefusesRunsThatCannotValidateOrHaveNoBestStart) {
+  EXPECT_THAT(Refusal(WithValidation(RandomSpec(), 1)), testing::HasSubstr("random policy"));
+  RunSpec spec = WithValidation(GrammarSpec(), 1);
+  spec.device = "host";
+  for (Task& task : spec.suites.back().tasks) task.host_cases.clear();
+  EXPECT_THAT(Refusal(spec), testing::HasSubstr("validation: none of its tasks has a train case"));
+  spec = GrammarSpec();
+  spec.policy = "trained_llm";
+  Submit(spec);
+  spec.policy_settings["start_checkpoint"] = "best";
+  EXPECT_THAT(Refusal(spec), testing::HasSubstr("best needs a policy.start_run"));
+  spec.policy_settings["start_run"] = "1";
+  EXPECT_THAT(Refusal(spec), testing::HasSubstr("run 1 has no validation"));
+}
+
+}  // namespace
+}  // namespace warpsmith

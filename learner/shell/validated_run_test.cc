@@ -1,0 +1,82 @@
+// The learner with a run that has validation.
+#include <gmock/gmock.h>
+
+#include "learner/shell/testing_story.h"
+
+namespace warpsmith {
+namespace {
+
+class ValidatedRun : public testing::Test, public LearnerStory {
+ protected:
+  ValidatedRun() {
+    spec.validation = ValidationSettings{.every_steps = 2};
+    spec.validation_suites = {"unseen"};
+  }
+  ValidateWeights LastRequest() {
+    EXPECT_TRUE(Passes());
+    const auto requests = Heard<ValidateWeights>();
+    return requests.empty() ? ValidateWeights{} : requests.back();
+  }
+  void Validate(PolicyVersion version, uint32_t round, bool best) {
+    EXPECT_EQ(LastRequest().version, version);
+    Tell(WeightsValidated{run, version, round, best});
+    EXPECT_TRUE(Passes());
+  }
+  std::string BestWeights() {
+    const auto path = CheckpointFolder::NewestWeights(CheckpointFolder::BestOf(RunFolder()));
+    return path ? ReadFile(*path).value_or("unreadable") : "none";
+  }
+};
+
+TEST_F(ValidatedRun, WaitsForEachRoundAndKeepsTheBestCheckpointBeyondPruning) {
+  WorkersFinishGroups(14);
+  EXPECT_EQ(LastRequest(), (ValidateWeights{run, {1, 0}, 0}));
+  EXPECT_TRUE(registered.validates);
+  EXPECT_TRUE(reports.empty());
+  Validate({1, 0}, 1, true);
+  EXPECT_EQ(BestWeights(), "start\n");
+  EXPECT_EQ(reports.size(), 2U);
+  const std::string second = WeightsOf({1, 2});
+  Validate({1, 2}, 2, true);
+  Validate({1, 4}, 3, false);
+  Validate({1, 6}, 4, false);
+  RunCloses();
+  EXPECT_EQ(LastRequest(), (ValidateWeights{run, {1, 7}, 2}));
+  EXPECT_FALSE(trained_version);
+  Validate({1, 7}, 5, false);
+  EXPECT_EQ(trained_version, (PolicyVersion{1, 7}));
+  EXPECT_EQ(WeightsOf({1, 2}), "none");
+  EXPECT_EQ(BestWeights(), second);
+  EXPECT_FALSE(std::filesystem::exists(RunFolder() / "best/1.0.safetensors"));
+}
+
+TEST_F(ValidatedRun, ARestartedLearnerAsksAgainAndIgnoresAVerdictOnOtherWeights) {
+  WorkersFinishGroups(6);
+  Validate({1, 0}, 1, true);
+  LearnerStarts();
+  EXPECT_EQ(LastRequest(), (ValidateWeights{run, {2, 2}, 1}));
+  Tell(WeightsValidated{run, {1, 0}, 1, true});
+  ASSERT_TRUE(Passes());
+  EXPECT_EQ(WeightsOf({2, 3}), "none");
+  Validate({2, 2}, 2, true);
+  EXPECT_EQ(BestWeights(), WeightsOf({2, 2}));
+  EXPECT_NE(WeightsOf({2, 3}), "none");
+}
+
+TEST_F(ValidatedRun, WaitsWhileItCannotKeepTheBestCheckpoint) {
+  WorkersFinishGroups(2);
+  ASSERT_TRUE(Passes());
+  const auto best = CheckpointFolder::BestOf(RunFolder());
+  std::filesystem::remove(best);
+  Validate({1, 0}, 1, true);
+  EXPECT_TRUE(reports.empty());
+  ASSERT_FALSE(Heard<RunWaits>().empty());
+  EXPECT_THAT(Heard<RunWaits>().back().why, testing::HasSubstr("cannot keep the best checkpoint"));
+  std::filesystem::create_directory(best);
+  Validate({1, 0}, 1, true);
+  EXPECT_EQ(BestWeights(), "start\n");
+  EXPECT_EQ(reports.size(), 1U);
+}
+
+}  // namespace
+}  // namespace warpsmith
