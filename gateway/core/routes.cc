@@ -469,7 +469,7 @@ std::vector<Route> RoutesOfRuns() {
       {.method = "GET",
        .path = "/v1/runs/{run}/history",
        .name = "get_history",
-       .about = "Returns every evaluation and every learner step, in order.",
+       .about = "Returns every evaluation, learner step and validation round, in order.",
        .answer = Writes<History>(),
        .begin = ShowHistory,
        .parameters = {{"first", "query", kCount, "index of the first evaluation, from 0"},

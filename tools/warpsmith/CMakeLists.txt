@@ -7,13 +7,14 @@ warpsmith_library(cli
        process/programs.cc process/waiting.cc
        tasks/references.cc
        terminal/headline.cc terminal/progress.cc terminal/sharing.cc terminal/show.cc terminal/table.cc
+       terminal/validation_text.cc
   DEPS client judgement lint_support model net suite wire runtime warpsmith::cuda_headers nlohmann_json::nlohmann_json fmt::fmt)
 warpsmith_test(cli_test THREADED
   SRCS help_test.cc
        cluster/kept_test.cc
        evaluation/bulk_input_test.cc evaluation/bulk_test.cc evaluation/explain_test.cc evaluation/kernels_test.cc
        evaluation/one_case_test.cc evaluation/versus_test.cc evaluation/watched_file_test.cc
-       terminal/headline_test.cc terminal/sharing_test.cc terminal/show_test.cc
+       terminal/headline_test.cc terminal/sharing_test.cc terminal/show_test.cc terminal/validation_text_test.cc
   DEPS cli)
 
 warpsmith_program(warpsmith

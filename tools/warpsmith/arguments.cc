@@ -331,6 +331,8 @@ void AddLanguageModels(CLI::App* app, Invocation* action) {
   model.app->add_option("-o,--output", model.options->output, "new folder (default: run-N-model)");
   model.app->add_flag("--merge", model.options->merge,
                       "write the whole model with the adapter merged in, instead of the adapter");
+  model.app->add_flag("--best", model.options->best,
+                      "write the best validated checkpoint instead of the newest");
   model.app
       ->add_option("--learner-directory", model.options->learner_directory,
                    "folder of the learner's checkpoints")

@@ -258,6 +258,7 @@ struct ExportModelOptions {
   std::string output;  // empty: run-N-model
   std::string learner_directory = "runs/current/learner";
   bool merge = false;
+  bool best = false;
 };
 Result<int> RunExportModel(const ExportModelOptions& options);
 

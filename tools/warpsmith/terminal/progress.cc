@@ -7,6 +7,7 @@
 #include "common/model/trajectory.h"
 #include "tools/warpsmith/terminal/sharing.h"
 #include "tools/warpsmith/terminal/table.h"
+#include "tools/warpsmith/terminal/validation_text.h"
 
 namespace warpsmith {
 
@@ -53,6 +54,7 @@ std::string ProgressLine::Text(const RunStatus& status, TimePoint now, size_t wi
     const Duration left((now - since_).count() / moved * (budget - finished));
     line += "  " + ForPeople(left) + " left";
   }
+  if (status.validation && status.validation->running) line += "  " + ValidationNote(status);
   if (status.device != "auto") line += "  on " + status.device;
   if (!status.problem.empty()) line += "  (" + status.problem + ")";
   return Printable(line.substr(0, width));
@@ -94,6 +96,7 @@ std::string Summary(const RunStatus& status, const std::optional<Headline>& head
     text += fmt::format("  {} trajectories trained, {} stale; policy version {}\n",
                         status.trajectories_trained, status.trajectories_stale,
                         ToString(status.version));
+  text += ValidationSummary(status);
   if (headline)
     text += fmt::format("  best: {:.3f}x confirmed on {} (95 % interval {:.3f} to {:.3f}, {})\n",
                         headline->speedup, headline->task.value(), headline->interval.low,

@@ -17,6 +17,7 @@
 #include "tools/warpsmith/terminal/progress.h"
 #include "tools/warpsmith/terminal/sharing.h"
 #include "tools/warpsmith/terminal/table.h"
+#include "tools/warpsmith/terminal/validation_text.h"
 
 namespace warpsmith {
 namespace {
@@ -207,6 +208,8 @@ std::string ShowCluster(const ClusterStatus& cluster, const std::map<RunId, Head
     std::string note = r.problem;
     if (r.cut_off_replies > 0)
       note += fmt::format("{}replies cut off: {}", note.empty() ? "" : "; ", r.cut_off_replies);
+    if (const std::string validation = ValidationNote(r); !validation.empty())
+      note += (note.empty() ? "" : "; ") + validation;
     runs.Add({std::to_string(r.run.value()), r.name, r.policy, r.device,
               r.paused ? "paused" : ToString(r.state),
               fmt::format("{}/{}", r.finished_evaluations, r.budget_evaluations),

@@ -1,6 +1,7 @@
 // warpsmith export, tiny-model and distill, which run modules of the package in engine/.
 #include <fmt/format.h>
 
+#include "common/runtime/files.h"
 #include "common/runtime/python_command.h"
 #include "learner/shell/checkpoints.h"
 #include "tools/warpsmith/commands.h"
@@ -21,14 +22,26 @@ Result<int> RunEngineModule(const std::string& module, const std::vector<std::st
 }  // namespace
 
 Result<int> RunExportModel(const ExportModelOptions& options) {
-  const auto weights = CheckpointFolder::NewestWeights(
-      CheckpointFolder::PathOf(options.learner_directory, RunId(options.run)));
+  const auto folder = CheckpointFolder::PathOf(options.learner_directory, RunId(options.run));
+  const auto weights =
+      CheckpointFolder::NewestWeights(options.best ? CheckpointFolder::BestOf(folder) : folder);
+  std::error_code ignored;
+  if (options.best && !weights && weights.error().code == ErrorCode::kNotFound &&
+      std::filesystem::exists(folder, ignored))
+    return Fail(
+        ErrorCode::kInvalidInput,
+        fmt::format("run {} has no best checkpoint, which needs `validation` in its run file "
+                    "and a complete round; leave out --best to export the newest one",
+                    options.run));
   if (!weights && weights.error().code == ErrorCode::kNotFound)
     return Fail(ErrorCode::kInvalidInput,
                 fmt::format("{}: run this on the learner's machine, and name its folder with "
                             "--learner-directory",
                             weights.error().message));
   if (!weights) return tl::unexpected(weights.error());
+  if (options.best)
+    RETURN_IF_ERROR(
+        WriteStdout(fmt::format("best checkpoint: version {}\n", weights->stem().string())));
   std::vector<std::string> arguments{
       *weights, options.output.empty() ? fmt::format("run-{}-model", options.run) : options.output};
   if (options.merge) arguments.emplace_back("--merge");

@@ -20,6 +20,7 @@
 #include "tools/warpsmith/tasks/unwritable.h"
 #include "tools/warpsmith/terminal/progress.h"
 #include "tools/warpsmith/terminal/show.h"
+#include "tools/warpsmith/terminal/validation_text.h"
 #include "tools/warpsmith/training/submission.h"
 
 namespace warpsmith {
@@ -64,16 +65,36 @@ class Display {
   TimePoint last_{};
 };
 
+// Prints a line for each validation round after number `shown`, and returns the last number.
+// Several rounds can end between two looks, and then only the history has them all.
+uint32_t ShowNewRounds(Client& client, const RunStatus& status, uint32_t shown, Display& display) {
+  if (!status.validation || !status.validation->latest) return shown;
+  std::vector<ValidationRound> rounds{*status.validation->latest};
+  if (rounds[0].number > shown + 1)
+    if (auto history = client.Ask<History>(GetHistory{.run = status.run, .count = 1}, kAnswerLimit))
+      rounds = std::move(history->validations);
+  for (const ValidationRound& round : rounds) {
+    if (round.number <= shown) continue;
+    shown = round.number;
+    display.End();
+    Say(fmt::format("validation at {}{}\n", RoundText(round),
+                    round.best_round == round.number ? " (best so far)" : ""));
+  }
+  return shown;
+}
+
 Result<int> Follow(Client& client, RunId run, StopSignals& signals) {
   Display display;
   ProgressLine progress;
   std::optional<TimePoint> away_since;
   bool answered = false;
+  uint32_t shown_round = 0;
   while (!signals.requested()) {
     const auto status = client.Ask<RunStatus>(GetRun{run}, kAnswerLimit);
     const TimePoint now = std::chrono::steady_clock::now();
     if (!status && !answered) return tl::unexpected(status.error());
     answered = true;
+    if (status) shown_round = ShowNewRounds(client, *status, shown_round, display);
     if (status && HasEnded(status->state)) {
       display.End();
       BestTable best;

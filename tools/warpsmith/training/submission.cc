@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/model/device_kind.h"
+#include "common/model/policy_kind.h"
 #include "common/model/run.h"
 #include "common/packs/run_upload.h"
 #include "common/runtime/files.h"
@@ -71,6 +72,9 @@ Result<SubmittedRuns> SubmitStages(Client& client, std::vector<RecipeStage> stag
     if (!runs.empty()) {
       submission.spec.after_run = runs.back();
       submission.spec.policy_settings["start_run"] = std::to_string(runs.back().value());
+    } else if (!name.empty() && NumberOf(PolicyOf(submission.spec), "start_run") == 0) {
+      // The first stage inherits this setting, but starts from the base model.
+      submission.spec.policy_settings.erase("start_checkpoint");
     }
     const Result<RunId> run = UploadAndSubmit(client, uploads[i]);
     if (!run && runs.empty()) return tl::unexpected(run.error());

@@ -1,0 +1,20 @@
+// The validation rounds of a run, as the commands print them. Pure.
+#pragma once
+
+#include <string>
+
+#include "schema/client.h"
+
+namespace warpsmith {
+
+// Returns "step 20: correct 61%, fast_1 12%, speed-up 0.93x, reward 0.412".
+[[nodiscard]] std::string RoundText(const ValidationRound& round);
+
+// Returns the progress of the running round, or else the scores of the latest one. The text is
+// empty if the run has no round.
+[[nodiscard]] std::string ValidationNote(const RunStatus& status);
+
+// Returns indented lines with the first, latest, best and running rounds.
+[[nodiscard]] std::string ValidationSummary(const RunStatus& status);
+
+}  // namespace warpsmith
