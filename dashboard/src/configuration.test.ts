@@ -26,6 +26,11 @@ test("a configuration lists what is set", () => {
   ]);
 });
 
+test("validation suites are not listed as training suites", () => {
+  const settings = compareSpecs([{ ...spec, validation_suites: ["tiny"] }]).map(({ name, values }) => `${name}: ${values[0]}`);
+  assert.deepEqual(settings.slice(1, 3), ["suites: starter", "validation.suites: tiny"]);
+});
+
 test("settings that differ are marked and stay in their section", () => {
   const other = { ...spec, policy_settings: { model: "tiny" }, algorithm: { kl: 0.1 }, after_run: 3 };
   assert.deepEqual(compareSpecs([spec, other]).filter(({ differs }) => differs).map(({ name, values }) => [name, ...values]), [

@@ -15,10 +15,11 @@ function flatten(name: string, value: unknown): [string, string][] {
 }
 
 // Members that this page does not know are listed too. Unused limits and device filters are left out.
-function settingsOf({ name, suites, policy, policy_settings, budget_evaluations, limits, claim, ...rest }: RunSpec) {
+function settingsOf({ name, suites, policy, policy_settings, budget_evaluations, limits, claim, validation_suites, ...rest }: RunSpec) {
   const isSet = ([, value]: [string, string]) => value !== "0" && value !== "false";
+  const trained = suites.map((suite) => suite.name).filter((suite) => !validation_suites?.includes(suite));
   return new Map([
-    ...flatten("", { run: name, suites: suites.map((suite) => suite.name), policy: { kind: policy, ...policy_settings } }),
+    ...flatten("", { run: name, suites: trained, validation: { suites: validation_suites }, policy: { kind: policy, ...policy_settings } }),
     ...flatten("", { ...rest, after_run: rest.after_run || undefined }),
     ...flatten("budget", { evaluations: budget_evaluations, ...limits }).filter(isSet),
     ...flatten("", claim).filter(isSet),

@@ -18,6 +18,21 @@ export interface Spending {
   calls: number;
 }
 
+export interface ValidationRound {
+  number: number;
+  version: Version;
+  episodes: number;
+  finished_episodes: number;
+  evaluations: number;
+  masked_evaluations: number;
+  mean_reward: number | null;
+  correct_rate: number | null;
+  fast_p: number | null;
+  fast_threshold: number;
+  speedup: number | null;
+  best_round: number;
+}
+
 export interface RunStatus {
   run: number;
   name: string;
@@ -42,6 +57,7 @@ export interface RunStatus {
   paused: boolean;
   waits: Wait[];
   spent: Spending;
+  validation?: { latest: ValidationRound | null; running: ValidationRound | null } | null;
 }
 
 export interface Device {
@@ -151,6 +167,7 @@ export interface RunSpec {
   budget_evaluations: number;
   limits: Spending;
   claim: object;
+  validation_suites?: string[]; // These are among `suites`.
   after_run?: number; // It is the run of the previous stage, or 0.
 }
 
@@ -158,6 +175,7 @@ export interface RunSpec {
 export interface TrainingHistory {
   steps?: StepReport[];
   spec?: RunSpec | null;
+  validations?: ValidationRound[];
 }
 
 export interface Measurement {

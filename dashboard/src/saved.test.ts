@@ -10,8 +10,8 @@ test("what was not saved is not made up", () => {
 });
 
 test("the first page of a history has the step reports and the configuration", () => {
-  const trained = [{ ...runs[0], steps: [{ step: 1 }], spec: null }] as SavedRun[];
-  assert.deepEqual(savedAnswer(trained, "v1/runs/2/history?count=1"), { evaluations: ["a", "b"], steps: [{ step: 1 }], spec: null });
+  const trained = [{ ...runs[0], steps: [{ step: 1 }], spec: null, validations: [{ number: 1 }] }] as SavedRun[];
+  assert.deepEqual(savedAnswer(trained, "v1/runs/2/history?count=1"), { evaluations: ["a", "b"], steps: [{ step: 1 }], spec: null, validations: [{ number: 1 }] });
 });
 
 test("lists go on where the page is, and end", () => {

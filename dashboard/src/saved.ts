@@ -28,7 +28,7 @@ export function savedAnswer(runs: SavedRun[], path: string): object | undefined 
   if (!run) return undefined;
   const first = Number(new URLSearchParams(query).get("first"));
   if (what === "champions") return { rows: run.best };
-  if (what === "history") return { evaluations: run.evaluations.slice(first), ...(first === 0 && { steps: run.steps, spec: run.spec }) };
+  if (what === "history") return { evaluations: run.evaluations.slice(first), ...(first === 0 && { steps: run.steps, spec: run.spec, validations: run.validations }) };
   const episode = run.episodes.find(({ id }) => what === `groups/${id.group}/episodes/${id.episode}`);
   return episode && { steps: episode.steps.slice(first) };
 }

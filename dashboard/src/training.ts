@@ -4,17 +4,17 @@ import type { StepReport } from "./records";
 
 export type Values = (number | null)[];
 
-export interface Metric {
+export interface Metric<Report = StepReport> {
   title: string;
   unit: string;
-  read: (report: StepReport) => number | null | undefined;
+  read: (report: Report) => number | null | undefined;
   format: (value: number) => string;
   // A learner that does not measure this metric reports 0 at every step.
   optional?: boolean;
 }
 
-const percentage = (value: number) => `${fixed(value, 1)} %`;
-const inPercent = (fraction: number | null) => (fraction === null ? null : 100 * fraction);
+export const percentage = (value: number) => `${fixed(value, 1)} %`;
+export const inPercent = (fraction: number | null) => (fraction === null ? null : 100 * fraction);
 const throughput = ({ tokens, seconds }: StepReport) => (tokens && seconds ? tokens / seconds : 0);
 
 export const kMetrics: Metric[] = [
@@ -38,8 +38,8 @@ export const kMetrics: Metric[] = [
 
 // Returns the reports that led to the newest weights. A restarted learner repeats step numbers, and each repeated step
 // replaces the earlier reports from that step on.
-export function currentLineage(reports: StepReport[]): StepReport[] {
-  const lineage: StepReport[] = [];
+export function currentLineage<Report extends { step: number }>(reports: Report[]): Report[] {
+  const lineage: Report[] = [];
   for (const report of reports) {
     while (lineage.length > 0 && lineage.at(-1)!.step >= report.step) lineage.pop();
     lineage.push(report);
@@ -48,14 +48,14 @@ export function currentLineage(reports: StepReport[]): StepReport[] {
 }
 
 // Returns the sorted union of the runs' step numbers, and each run's reports at those steps.
-export function alignSteps(runs: StepReport[][]): { steps: number[]; reports: (StepReport | undefined)[][] } {
+export function alignSteps<Report extends { step: number }>(runs: Report[][]): { steps: number[]; reports: (Report | undefined)[][] } {
   const byStep = runs.map((reports) => new Map(currentLineage(reports).map((report) => [report.step, report])));
   const steps = [...new Set(byStep.flatMap((run) => [...run.keys()]))].sort((a, b) => a - b);
   return { steps, reports: byStep.map((run) => steps.map((step) => run.get(step))) };
 }
 
 // Returns undefined if the run did not measure the metric at any step.
-export function seriesOf(metric: Metric, reports: (StepReport | undefined)[]): Values | undefined {
+export function seriesOf<Report>(metric: Metric<Report>, reports: (Report | undefined)[]): Values | undefined {
   const values = reports.map((report) => (report && metric.read(report)) ?? null);
   return values.some((value) => value !== null && (value !== 0 || !metric.optional)) ? values : undefined;
 }

@@ -8,6 +8,7 @@ import { count, fixed } from "./format";
 import { ProblemNote, Table } from "./parts";
 import type { RunSpec, RunStatus, TrainingHistory } from "./records";
 import { alignSteps, kMetrics, seriesOf, smooth } from "./training";
+import { ValidationCharts, ValidationTable } from "./validation_charts";
 
 // Step reports and the configuration come only with the first page of a history.
 const historyPath = (run: RunStatus) => `v1/runs/${run.run}/history?count=1`;
@@ -105,12 +106,19 @@ export function Training({ run, runs }: { run: RunStatus; runs: RunStatus[] }) {
   const shown = [run, ...compared];
   const { answers, problem } = useAnswers<TrainingHistory>(
     shown.map(historyPath),
-    (history, index) => (history.steps?.at(-1)?.step ?? 0) === shown[index]?.version.step,
+    (history, index) =>
+      (history.steps?.at(-1)?.step ?? 0) === shown[index]?.version.step &&
+      history.validations?.at(-1)?.number === shown[index]?.validation?.latest?.number,
   );
   const histories = shown.map((one) => answers.get(historyPath(one)));
   // The cluster's status changes every few seconds, and must not redraw the charts.
   const charts = useMemo(
-    () => <Charts runs={shown} histories={histories} smoothing={options.smoothing} />,
+    () => (
+      <>
+        <Charts runs={shown} histories={histories} smoothing={options.smoothing} />
+        <ValidationCharts runs={shown} histories={histories} />
+      </>
+    ),
     [answers, compare.join(), options.smoothing],
   );
   const specs = shown.flatMap((one, index) => {
@@ -153,6 +161,7 @@ export function Training({ run, runs }: { run: RunStatus; runs: RunStatus[] }) {
       {problem && <ProblemNote problem={problem} />}
       {specs.length > 0 && <Configuration runs={specs} />}
       {charts}
+      {run.validation && <ValidationTable run={run} rounds={histories[0]?.validations ?? []} />}
     </section>
   );
 }

@@ -64,7 +64,7 @@ class GrowingRun(contextlib.nullcontext):
     def __init__(self):
         super().__init__(self)
         self.status = {"run": 7, "name": "a/b", "state": "running", "started_at_ms": 1}
-        self.steps, self.evaluations = [], []
+        self.steps, self.evaluations, self.validations = [], [], []
 
     def grow(self, count, outcome, reward):
         point = {"task": "t", "group": 0, "episode": 0, "outcome": outcome, "reward": reward}
@@ -77,7 +77,8 @@ class GrowingRun(contextlib.nullcontext):
         first = params.get("first", 0)
         points = self.evaluations[first:][: params.get("count")]
         page = {"status": self.status, "first": first, "evaluations": points, "steps": []}
-        return page if first else {**page, "steps": self.steps, "spec": {"seed": 3}}
+        extras = {"steps": self.steps, "spec": {"seed": 3}, "validations": self.validations}
+        return page if first else {**page, **extras}
 
 
 def command(monkeypatch, *arguments):
@@ -105,6 +106,23 @@ def test_later_exports_add_each_point_once_even_after_a_partial_write(tmp_path):
         "evaluations/reward": [(32, 1.0), (64, 0.0), (100, -0.5)],
         "evaluations/correct_rate": [(32, 1.0), (64, 0.5), (100, 0.0)],
         "evaluations/speedup": [(32, 2.0), (64, 2.0)],
+    }
+
+
+def test_validation_rounds_are_written_by_step_without_missing_measurements(tmp_path):
+    run = GrowingRun()
+    scores = {"mean_reward": 0.5, "correct_rate": 0.75, "fast_p": 0.25, "speedup": 2.0}
+    for step, evaluations, timed in [(0, 4, 0), (2, 0, 0), (4, 4, 3)]:
+        counts = {"evaluations": evaluations, "timed_evaluations": timed}
+        run.validations.append({"version": {"step": step}, **counts, **scores})
+        tensorboard.Exporter(run, tmp_path).export([7])
+    curves = read(tmp_path / "7-a_b")
+    del curves["configuration"]
+    assert curves == {
+        "validation/reward": [(0, 0.5), (4, 0.5)],
+        "validation/correct_rate": [(0, 0.75), (4, 0.75)],
+        "validation/fast_p": [(0, 0.25), (4, 0.25)],
+        "validation/speedup": [(4, 2.0)],
     }
 
 

@@ -10,6 +10,7 @@ import type { EvaluationPoint } from "../records";
 import { curveOf, kProgress, meanCurve, repetitionsOf, tasksByEvaluations, utilizationOf } from "../report_curves";
 import type { SavedRun } from "../saved";
 import { Charts } from "../training_charts";
+import { ValidationCharts } from "../validation_charts";
 
 const kColours = kMaxCompared + 1;
 const kTaskCharts = 12;
@@ -57,8 +58,15 @@ function TaskCharts({ groups }: { groups: SavedRun[][] }) {
 function LearningCharts({ runs }: { runs: SavedRun[] }) {
   const groups = repetitionsOf(runs);
   const trained = runs.filter((run) => run.steps?.length).slice(0, kColours);
+  const validated = runs.filter((run) => run.validations?.length).slice(0, kColours);
   return (
     <>
+      {validated.length > 0 && (
+        <>
+          <h2>Validation</h2>
+          <ValidationCharts runs={validated.map((run) => run.status)} histories={validated} />
+        </>
+      )}
       <h2>Learning curves</h2>
       <p class="soft">A line is the mean of runs that differ only in their seeds. Faint lines are the single runs.</p>
       <div class="charts large">

@@ -4,7 +4,8 @@
 
 `train/*` has every number of the learner's step reports, by step. `evaluations/*` has the reward,
 correct rate and speed-up of each 32 evaluations, by evaluation count, so it also covers runs that
-do not learn. The text `configuration` has the run's settings. A later call adds only new points.
+do not learn. `validation/*` has the scores on held-out tasks, by step. The text `configuration` has
+the run's settings. A later call adds only new points.
 """
 
 import argparse
@@ -98,6 +99,17 @@ def _training_points(history: Mapping[str, Any]) -> Iterator[Point]:
                     yield f"train/{name}", report["step"], value
 
 
+def _validation_points(history: Mapping[str, Any]) -> Iterator[Point]:
+    for scores in history.get("validations", []):
+        step = scores["version"]["step"]
+        if scores["evaluations"] > 0:
+            yield "validation/reward", step, scores["mean_reward"]
+            yield "validation/correct_rate", step, scores["correct_rate"]
+            yield "validation/fast_p", step, scores["fast_p"]
+        if scores["timed_evaluations"] > 0:
+            yield "validation/speedup", step, scores["speedup"]
+
+
 def _evaluation_points(page: Mapping[str, Any]) -> Iterator[Point]:
     """Yields the scores of each window. The last one may be short once the run has ended."""
     points, ended = page["evaluations"], page["status"]["state"] in _ENDED
@@ -137,7 +149,8 @@ class Exporter:
             self._files[run] = self._open(history["status"])
         file = self._files[run]
         page = self._client.request("GET", path, params={"first": file.last_step(_REWARD)})
-        file.add([*_training_points(history), *_evaluation_points(page)])
+        file.add([*_training_points(history), *_validation_points(history)])
+        file.add(list(_evaluation_points(page)))
         if history["status"]["state"] in _ENDED:
             self._ended.add(run)
 

@@ -15,6 +15,7 @@ import sys
 
 from warpsmith.report import one_file
 from warpsmith.report.trimming import listed_rows, standing, trim_run
+from warpsmith.report.validation import validation_table
 
 try:
     import numpy as np
@@ -53,6 +54,7 @@ class Run:
         self.standings = [standing(row) for row in data["best"]]
         self.status = numbers(data["status"])
         self.best = numbers(data["best"])
+        self.validations = numbers(data.get("validations", []))
         self.points = [numbers(p) if None in p.values() else p for p in data["evaluations"]]
         self.rewarded = [p for p in self.points if p["outcome"] != "infrastructure"]
 
@@ -314,6 +316,7 @@ def page(runs, web_page):
         body.append(f"<h2>{e(run.title)}</h2>")
         if web_page:
             body.append(f"<p><a href='#/runs/{run.status['run']}'>Its evaluations and episodes, turn by turn</a></p>")
+        body.append(validation_table(run.validations))
         body.append(f"<div data-charts={index}></div>")
         body += ["<p class=soft>The best correct kernel of each task. Its speed-up was measured from scratch "
                  "once the run had ended; <i>screened</i> is the best of many short timings, which selected it and is "
