@@ -13,8 +13,9 @@ namespace {
 // Returns whether the round has a result or a masked evaluation for each of its turns, and whether
 // its scores follow from them.
 bool ScoresMatchSteps(const Disk& disk, const RunSnapshot& run, const ValidationRound& round) {
-  const auto samples = static_cast<uint32_t>(run.added.spec.validation->samples);
-  const auto tasks = static_cast<uint32_t>(run.added.spec.suites.back().tasks.size());
+  const RunSpec& spec = disk.durable.runs.at(run.added.run);
+  const auto samples = static_cast<uint32_t>(spec.validation->samples);
+  const auto tasks = static_cast<uint32_t>(spec.suites.back().tasks.size());
   int64_t evaluations = 0;
   double rewards = 0;
   for (uint32_t episode = 0; episode < tasks * samples; ++episode) {
