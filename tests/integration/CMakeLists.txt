@@ -68,6 +68,13 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
     ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${PROJECT_SOURCE_DIR}/python/src;PYTHONDONTWRITEBYTECODE=1;XDG_CACHE_HOME=${PROJECT_BINARY_DIR}/cache")
 endif()
 
+if(WARPSMITH_TORCH AND TARGET warpsmith)
+  add_test(NAME Validation.IsReportedAndSurvivesKills
+    COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/test_validation.py)
+  set_tests_properties(Validation.IsReportedAndSurvivesKills PROPERTIES LABELS integration TIMEOUT 600
+    ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${PROJECT_SOURCE_DIR}/python/src:${PROJECT_SOURCE_DIR}/tests/support;PYTHONDONTWRITEBYTECODE=1")
+endif()
+
 # Other machines connect with keys.
 if(WARPSMITH_TORCH AND TARGET warpsmith)
   add_test(NAME Keys.WhoHasOneBelongsToTheCluster

@@ -1,0 +1,152 @@
+"""Validation of a grammar run on the simulated device, through real programs."""
+
+import json
+import os
+import re
+import sqlite3
+from pathlib import Path
+
+import pytest
+import yaml
+
+import warpsmith
+from cluster import Cluster
+from processes import await_
+
+ROOT = Path(__file__).resolve().parents[2]
+BINARIES = Path(os.environ["WARPSMITH_BIN"])
+SETTINGS = {
+    "coordinator": "heartbeat_ms = 300\ntorpid_ms = 2000\ndead_ms = 3000\nlease_ms = 3000\n",
+    "worker": "simulated_delay_ms = 20\n",
+    "learner": "repeat_s = 1\n",
+}
+STARTER = yaml.safe_load((ROOT / "suites/starter.yaml").read_text())["tasks"]
+HELD_OUT_TASKS, SAMPLES, TURNS = 2, 6, 2
+
+
+def write_suite(cluster, name, tasks):
+    tasks = [{key: value for key, value in task.items() if key != "starter"} for task in tasks]
+    # The round trip copies shared objects, for which YAML would write anchors.
+    suite = json.loads(json.dumps({"suite": name, "tasks": tasks}))
+    (cluster.house / f"{name}.yaml").write_text(yaml.safe_dump(suite, sort_keys=False))
+
+
+def write_run(cluster, steps, every_steps, **fields):
+    spec = {
+        "run": "validated",
+        "suites": ["train.yaml"],
+        "policy": {"kind": "grammar"},
+        "algorithm": {"turns": TURNS, "group": 4, "batch_episodes": 4, "staleness": 1},
+        "budget": {"evaluations": 4 * TURNS * steps},
+        "validation": {"suites": ["unseen.yaml"], "every_steps": every_steps, "samples": SAMPLES},
+        "device": "simulated",
+        **fields,
+    }
+    path = cluster.house / "run.yaml"
+    path.write_text(yaml.safe_dump(spec))
+    return path
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory):
+    with Cluster(tmp_path_factory.mktemp("validation"), SETTINGS) as running:
+        for name in SETTINGS:
+            running.start(BINARIES, name)
+        write_suite(running, "train", STARTER[:2])
+        write_suite(running, "unseen", STARTER[2 : 2 + HELD_OUT_TASKS])
+        yield running
+
+
+@pytest.fixture(scope="module")
+def client(cluster):
+    flags = ["--coordinator", cluster.address, "--listen", "127.0.0.1:0", "--directory", "gateway"]
+    cluster.run("gateway", [BINARIES / "warpsmith-gateway", *flags])
+    file = cluster.house / "gateway/address"
+    url = await_("the gateway", lambda: file.exists() and file.read_text().strip())
+    with warpsmith.Client(url) as connected:
+        yield connected
+
+
+def episodes_of(client, run, number):
+    for task in range(HELD_OUT_TASKS):
+        for sample in range(SAMPLES):
+            group = (number << 32) + task
+            yield client.request("GET", f"/v1/runs/{run}/groups/{group}/episodes/{sample}")["steps"]
+
+
+def check_complete_run(cluster, client, run, every_steps):
+    """Checks the rounds against their episodes and the learner's folder, and returns them."""
+    history = client.request("GET", f"/v1/runs/{run}/history")
+    status, rounds = history["status"], history["validations"]
+    assert status["state"] == "complete"
+    last = status["version"]["step"]
+    assert [one["version"]["step"] for one in rounds] == [*range(0, last, every_steps), last]
+    for one in rounds:
+        steps = [step for own in episodes_of(client, run, one["number"]) for step in own]
+        rewards = [step["judged"]["reward"] for step in steps if "judged" in step]
+        assert len(rewards) == one["evaluations"] == HELD_OUT_TASKS * SAMPLES * TURNS
+        assert one["mean_reward"] == pytest.approx(sum(rewards) / len(rewards))
+        spans = [span for step in steps for span in step.get("generation", {}).get("versions", [])]
+        assert {span["version"]["step"] for span in spans} == {one["version"]["step"]}
+    best = max(rounds, key=lambda one: one["mean_reward"])
+    assert status["validation"]["best"] == best
+    [manifest] = (cluster.house / f"learner/run-{run}/best").glob("*.json")
+    assert manifest.stem.endswith(f".{best['version']['step']}")
+
+    assert len(history["evaluations"]) == status["budget_evaluations"]
+    assert not any(point["task"].startswith("unseen/") for point in history["evaluations"])
+    with sqlite3.connect(f"file:{cluster.house}/coordinator/store.sqlite?mode=ro", uri=True) as db:
+        query = "SELECT task FROM trajectories JOIN jobs USING (job) WHERE publish_seq IS NOT NULL"
+        assert not any(task.startswith("unseen/") for (task,) in db.execute(query))
+    return rounds
+
+
+def test_a_packed_run_shows_each_round_in_its_progress_status_and_report(cluster, client):
+    copies = [{**STARTER[0], "id": f"t{i}", "description": "x" * 1000} for i in range(300)]
+    write_suite(cluster, "large", copies)
+    done = cluster.command(BINARIES, "run", write_run(cluster, 3, 2, suites=["large.yaml"]))
+    assert done.returncode == 0, done.stdout + done.stderr
+    run = int(done.stdout.split()[1])
+    assert client.request("GET", f"/v1/runs/{run}/history")["spec"]["packed_tasks"] > 300
+    rounds = check_complete_run(cluster, client, run, 2)
+    scores = r"correct \d+%, fast_1 \d+%, speed-up"
+    printed = re.findall(rf"(?m)^validation at step (\d+): {scores}", done.stdout)
+    assert list(map(int, printed)) == [one["version"]["step"] for one in rounds]
+    assert re.search(scores, cluster.command(BINARIES, "status").stdout)
+    assert "best checkpoint at step" in cluster.command(BINARIES, "status", str(run)).stdout
+    assert cluster.command(BINARIES, "report", str(run), "-o", "report.html").returncode == 0
+    assert "<td>best</td>" in (cluster.house / "report.html").read_text()
+
+
+def test_rounds_survive_a_kill_of_each_process(cluster, client):
+    run = client.submit_run(write_run(cluster, 6, 1))
+
+    def round_under_way(after):
+        status = cluster.status(BINARIES, str(run))
+        assert not (status and status["ended_at_ms"]), "the run ended before every kill"
+        running = status and status["validation"]["running"]
+        begun = running and running["number"] > after and running["finished_episodes"] > 0
+        return begun and running["number"]
+
+    number = 0
+    for victim in ("learner", "coordinator", "worker"):
+        number = await_("a round", lambda number=number: round_under_way(number))
+        cluster.kill(victim)
+        cluster.start(BINARIES, victim)
+    await_("the end", lambda: (cluster.status(BINARIES, str(run)) or {}).get("ended_at_ms"))
+    check_complete_run(cluster, client, run, 1)
+
+
+def test_overlap_and_a_policy_that_does_not_learn_are_refused(cluster, client):
+    write_suite(cluster, "leaky", [STARTER[0], {**STARTER[2], "id": "renamed"}])
+    overlap = f"task unseen/{STARTER[2]['id']} is the same as the training task leaky/renamed"
+    for fields, problem in [
+        ({"suites": ["leaky.yaml"]}, overlap),
+        ({"policy": {"kind": "random"}}, "a random policy has no weights"),
+    ]:
+        path = write_run(cluster, 1, 1, **fields)
+        refused = cluster.command(BINARIES, "run", path)
+        assert refused.returncode == 2
+        assert problem in refused.stderr
+        with pytest.raises(warpsmith.Refused, match=problem):
+            client.submit_run(path)
