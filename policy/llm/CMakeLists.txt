@@ -1,6 +1,6 @@
 warpsmith_library(policy_llm_core
   SRCS core/attempts.cc core/dialect.cc core/prompt_data.cc core/refusal.cc core/replica_choice.cc core/reply_json.cc
-    core/responses_api.cc core/tool_messages.cc core/tries.cc core/weights_name.cc
+    core/responses_api.cc core/tool_messages.cc core/tries.cc core/weight_routes.cc core/weights_name.cc
   DEPS wire suite model base fmt::fmt nlohmann_json::nlohmann_json)
 # The learner, the puller and the command also use these.
 warpsmith_library(model_list
@@ -26,7 +26,7 @@ add_dependencies(warpsmith_policy_llm prompt_files)
 
 warpsmith_test(policy_llm_core_test PARSES
   SRCS core/attempts_test.cc core/dialect_test.cc core/hosted_models_test.cc core/replica_choice_test.cc
-    core/tries_test.cc core/weights_name_test.cc
+    core/tries_test.cc core/weight_routes_test.cc core/weights_name_test.cc
   DEPS policy_llm_core)
 target_compile_definitions(policy_llm_core_test PRIVATE WARPSMITH_REPLIES="${CMAKE_CURRENT_SOURCE_DIR}/replies")
 warpsmith_test(policy_llm_test PARSES THREADED

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/base/check.h"
+#include "policy/llm/core/weight_routes.h"
 
 namespace warpsmith {
 namespace {
@@ -34,6 +35,14 @@ size_t AppendReply(char* bytes, size_t size, size_t count, void* to) {
 
 int StopRequested(void* stop, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
   return static_cast<std::stop_token*>(stop)->stop_requested() ? 1 : 0;
+}
+
+Result<std::string> SuccessfulBody(HttpReply reply, const std::string& path,
+                                   const std::string& key) {
+  const TryEnd::Kind kind = KindOfStatus(reply.status);
+  if (kind == TryEnd::Kind::kReplied) return std::move(reply.body);
+  return Fail(kind == TryEnd::Kind::kAway ? ErrorCode::kUnavailable : ErrorCode::kInvalidInput,
+              path + ": " + DescribeRefusal(reply, key));
 }
 
 }  // namespace
@@ -86,10 +95,21 @@ Result<HttpReply> CallHttp(const HttpEndpoint& endpoint, const std::string& path
 Result<std::string> CallServer(const HttpEndpoint& endpoint, const std::string& path,
                                const std::string& body, std::stop_token stop) {
   ASSIGN_OR_RETURN(HttpReply reply, CallHttp(endpoint, path, body, kCallLimit, std::move(stop)));
-  const TryEnd::Kind kind = KindOfStatus(reply.status);
-  if (kind == TryEnd::Kind::kReplied) return std::move(reply.body);
-  return Fail(kind == TryEnd::Kind::kAway ? ErrorCode::kUnavailable : ErrorCode::kInvalidInput,
-              path + ": " + DescribeRefusal(reply, endpoint.key));
+  return SuccessfulBody(std::move(reply), path, endpoint.key);
+}
+
+Result<std::string> CallWeightRoute(const Dialect& dialect, const Replica& replica,
+                                    const std::string& path, const std::string& body,
+                                    std::stop_token stop) {
+  const HttpEndpoint& endpoint = NeedsAdminKey(path) ? replica.admin : replica.server;
+  ASSIGN_OR_RETURN(const HttpReply reply,
+                   CallHttp(endpoint, path, body, kCallLimit, std::move(stop)));
+  Result<std::string> result = SuccessfulBody(reply, path, endpoint.key);
+  if (result) return result;
+  // The advice comes first, because a long message is cut on its way to the user.
+  const std::string advice = WeightRouteAdvice(dialect, path, reply.status, reply.body);
+  if (!advice.empty()) return Wrap(result.error(), advice);
+  return result;
 }
 
 std::string DescribeRefusal(const HttpReply& reply, const std::string& key) {

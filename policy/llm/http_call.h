@@ -46,6 +46,12 @@ struct HttpReply {
 [[nodiscard]] Result<std::string> CallServer(const HttpEndpoint& endpoint, const std::string& path,
                                              const std::string& body, std::stop_token stop = {});
 
+// As CallServer, for a route that lists or loads weights. It sends the key that the route takes,
+// and an error begins with the flag or setting that is missing.
+[[nodiscard]] Result<std::string> CallWeightRoute(const Dialect& dialect, const Replica& replica,
+                                                  const std::string& path, const std::string& body,
+                                                  std::stop_token stop = {});
+
 // Returns "HTTP 401: message". Servers quote keys in their errors, so `key` is removed.
 std::string DescribeRefusal(const HttpReply& reply, const std::string& key);
 std::string WithoutKey(std::string text, const std::string& key);

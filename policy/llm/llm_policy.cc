@@ -225,6 +225,7 @@ Result<ModelRequest> LlmPolicy::Prompt(const Episode& episode, uint32_t turns_le
                .top_p = top_p_,
                .tools = tools_,
                .may_call = episode.attempts.called() < tool_calls_,
+               .single_call = (*server_)->checkpoints.empty(),  // else a trainer uses the sample
                .field_names = (*server_)->field_names,
                .extra = (*server_)->extra};
     ASSIGN_OR_RETURN(request.system, renderer_.Render("system.jinja", data));
@@ -293,6 +294,7 @@ void LlmPolicy::Dispatch(const std::shared_ptr<Desk>& desk, Request request) {
     else
       request.prompt.names_weights = true;
     request.weights = std::move(route->weights);
+    request.pin = std::move(route->pin);
   }
   std::string body = WriteRequest(*desk->server->dialect, request.prompt);
   request.prompt_tokens = MostTokens(body);

@@ -55,6 +55,7 @@ class LlmPolicy : public Policy {
     std::vector<size_t> replicas;
     int64_t prompt_tokens = 0;                   // an upper bound
     std::optional<WeightsAnnouncement> weights;  // that it was sent for; nothing: it is not trained
+    PushedWeights::Pin pin;                      // keeps those weights loaded
     int resends = 0;                             // because a server lacked those weights
     uint64_t failures_before = 0;                // Desk::failures when it was sent
   };

@@ -234,7 +234,8 @@ class Reader {
       Problem("puller: write one address for each `url`");
 
     const bool pulls = use_.pulls_for == what_;
-    const std::string key = use_.samples || pulls ? ReadKey(table, "key") : "";
+    const std::string key =
+        use_.samples || use_.samples_from == what_ || pulls ? ReadKey(table, "key") : "";
     const bool updates = pulls || (use_.samples && table.contains("checkpoints"));
     const std::string admin_key = updates ? ReadKey(table, "admin_key") : "";
     for (size_t i = 0; i < replicas.size(); ++i) {

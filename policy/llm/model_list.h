@@ -85,9 +85,10 @@ using ModelList = std::map<std::string, ModelServer>;
 
 // A program reads only the keys that it needs, because its machine need not have the others.
 struct ModelListUse {
-  bool samples = true;    // It needs every key, and the admin keys of models with `checkpoints`.
-  std::string pulls_for;  // It needs both keys of this model.
-  int devices = 1;        // of the worker, which scale the default `concurrency`
+  bool samples = true;       // It needs every key, and the admin keys of models with `checkpoints`.
+  std::string pulls_for;     // It needs both keys of this model.
+  int devices = 1;           // of the worker, which scale the default `concurrency`
+  std::string samples_from;  // It needs the API key of this model.
 };
 
 // kInvalidInput lists every problem; kNotFound: no such file. Relative paths are the file's.

@@ -1,5 +1,6 @@
 #include "policy/llm/pushed_weights.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace warpsmith {
@@ -24,6 +25,9 @@ PushedWeights::PushedWeights(size_t replicas, Push push, std::function<void()> c
 void PushedWeights::Follow(const WeightsAnnouncement& weights) {
   const std::lock_guard lock(mutex_);
   weights_ = weights;
+  pin_ = std::make_shared<const PolicyVersion>(weights.version);
+  std::erase_if(pins_, [](const auto& pin) { return pin.second.expired(); });
+  pins_.emplace(weights.version.step, pin_);
   PushAgain(true);
 }
 
@@ -49,11 +53,19 @@ void PushedWeights::PushAgain(bool keep_unreachable) {
   wake_.notify_all();
 }
 
+WeightsAnnouncement PushedWeights::CoveringPins(WeightsAnnouncement weights) const {
+  for (const auto& [step, pin] : pins_)
+    if (!pin.expired() && step < weights.version.step)
+      weights.staleness =
+          std::max(weights.staleness, static_cast<uint32_t>(weights.version.step - step));
+  return weights;
+}
+
 std::optional<PushedWeights::Route> PushedWeights::RouteFor(
     std::span<const size_t> preferred) const {
   const std::lock_guard lock(mutex_);
   if (!weights_) return std::nullopt;
-  Route route{.weights = *weights_};
+  Route route{.weights = *weights_, .pin = pin_};
   bool waits = false;
   std::string unreachable;
   for (const size_t index : preferred) {
@@ -86,7 +98,7 @@ void PushedWeights::Run(size_t replica, const std::stop_token& stop) {
       wake_.wait_for(lock, stop, replicas_[replica].due - now, new_round);
       continue;
     }
-    const WeightsAnnouncement weights = *weights_;
+    const WeightsAnnouncement weights = CoveringPins(*weights_);
     lock.unlock();
     Status pushed = push_(replica, weights, stop);
     lock.lock();

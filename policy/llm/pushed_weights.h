@@ -6,6 +6,8 @@
 
 #include <condition_variable>
 #include <functional>
+#include <map>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <span>
@@ -27,11 +29,16 @@ class PushedWeights {
   using Push =
       std::function<Status(size_t replica, const WeightsAnnouncement&, const std::stop_token&)>;
 
+  // While a copy of a version's pin exists, every push has a `staleness` that covers the version.
+  // The puller then keeps its adapter, however long a reply takes.
+  using Pin = std::shared_ptr<const void>;
+
   // Where a request can go now. With neither replicas nor a problem, it has to wait for a push.
   struct Route {
     WeightsAnnouncement weights;
     std::vector<size_t> replicas;  // that serve them, in order of preference
     std::string problem;           // A replica has rejected them, or none can be reached.
+    Pin pin;
   };
 
   // `changed` is called after each push, on that push's thread and with no lock held.
@@ -55,6 +62,7 @@ class PushedWeights {
 
   void Run(size_t replica, const std::stop_token& stop);
   void PushAgain(bool keep_unreachable);
+  [[nodiscard]] WeightsAnnouncement CoveringPins(WeightsAnnouncement weights) const;
 
   const Push push_;
   const std::function<void()> changed_;
@@ -62,6 +70,8 @@ class PushedWeights {
   mutable std::mutex mutex_;  // guards what follows
   std::condition_variable_any wake_;
   std::optional<WeightsAnnouncement> weights_;
+  Pin pin_;                                       // of `weights_`
+  std::multimap<uint64_t, Pin::weak_type> pins_;  // by step
   uint64_t round_ = 0;  // The result of a push that began in an earlier round is dropped.
   TimePoint alive_until_{};
   std::vector<ReplicaState> replicas_;

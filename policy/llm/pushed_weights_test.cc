@@ -77,5 +77,26 @@ TEST_F(PushedWeightsTest, OneRefusalHoldsTheRunUntilNewerWeightsLoad) {
   EXPECT_THAT(RouteFor({0, 1}).replicas, ElementsAre(0, 1));
 }
 
+TEST(PushedWeights, PushesCoverAnOldVersionUntilItsLastRequestEnds) {
+  BoundedQueue<WeightsAnnouncement> pushes(100);
+  const auto push = [&](size_t, const WeightsAnnouncement& one, const std::stop_token&) {
+    pushes.Push(one);
+    return Status();
+  };
+  PushedWeights weights(
+      1, push, [] {}, std::chrono::hours(1));
+  weights.KeepAlive();
+  const auto pushed_staleness = [&](uint64_t step) {
+    weights.Follow({.version = {1, step}, .staleness = 1});
+    return pushes.Pop().value_or(WeightsAnnouncement()).staleness;
+  };
+  EXPECT_EQ(pushed_staleness(2), 1U);
+  auto request = weights.RouteFor({});
+  EXPECT_EQ(pushed_staleness(3), 1U);
+  EXPECT_EQ(pushed_staleness(5), 3U);
+  request.reset();
+  EXPECT_EQ(pushed_staleness(6), 1U);
+}
+
 }  // namespace
 }  // namespace warpsmith

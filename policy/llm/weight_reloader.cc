@@ -1,6 +1,7 @@
 #include "policy/llm/weight_reloader.h"
 
 #include "common/wire/json.h"
+#include "policy/llm/core/reply_json.h"
 
 namespace warpsmith {
 namespace {
@@ -13,13 +14,18 @@ std::string TextAt(const std::string& body, const char* pointer) {
 
 }  // namespace
 
+Result<std::vector<std::string>> ListedModels(const ServerCall& call) {
+  ASSIGN_OR_RETURN(const std::string body, call("/v1/models", ""));
+  const Json list = ParseServerJson(body);
+  std::vector<std::string> names;
+  if (const Json* cards = Member(list, "data", Json::value_t::array))
+    for (const Json& card : *cards) names.push_back(TextIn(card, "id"));
+  return names;
+}
+
 Result<std::string> WeightReloader::Served() {
-  const auto info = call_(std::string(dialect_.weights), "");
-  if (info) return TextAt(*info, "/weight_version");
-  const bool refused = info.error().code == ErrorCode::kInvalidInput && Pauses();
-  return Fail(info.error().code,
-              info.error().message +
-                  (refused ? ": vLLM 0.33 or later takes them, with VLLM_SERVER_DEV_MODE=1" : ""));
+  ASSIGN_OR_RETURN(const std::string info, call_(std::string(dialect_.weights), ""));
+  return TextAt(info, "/weight_version");
 }
 
 void WeightReloader::ResumeIfLeftPaused(const std::string& served) {

@@ -11,15 +11,19 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "common/base/result.h"
 #include "policy/llm/core/dialect.h"
 
 namespace warpsmith {
 
-// As CallServer (http_call.h), for one server and with its admin key.
+// As CallWeightRoute (http_call.h), for one server.
 using ServerCall =
     std::function<Result<std::string>(const std::string& path, const std::string& body)>;
+
+// Returns the names of the server's model and its adapters.
+[[nodiscard]] Result<std::vector<std::string>> ListedModels(const ServerCall& call);
 
 // Thread-compatible.
 class WeightReloader {

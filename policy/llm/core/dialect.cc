@@ -198,7 +198,7 @@ std::string WriteRequest(const Dialect& dialect, const ModelRequest& request) {
   }
   if (!request.tools.empty()) {
     json["tool_choice"] = request.may_call ? "auto" : "none";
-    json["parallel_tool_calls"] = false;
+    if (request.single_call) json["parallel_tool_calls"] = false;
   }
   if (dialect.api != ModelApi::kResponses) {
     json["max_tokens"] = request.max_tokens;
@@ -218,7 +218,8 @@ std::string WriteRequest(const Dialect& dialect, const ModelRequest& request) {
   }
   if (!request.adapter.empty()) json[std::string(dialect.adapter_field)] = request.adapter;
   if (request.names_weights && dialect.name == "vllm") json["return_weight_versions"] = true;
-  if (request.exact_sampling)
+  if (request.exact_sampling) {
+    json.erase("parallel_tool_calls");
     json.update({{"temperature", request.temperature.value_or(1)},
                  {"top_p", request.top_p.value_or(1)},
                  {"top_k", -1},
@@ -226,6 +227,7 @@ std::string WriteRequest(const Dialect& dialect, const ModelRequest& request) {
                  {"repetition_penalty", 1},
                  {"presence_penalty", 0},
                  {"frequency_penalty", 0}});
+  }
   return json.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 

@@ -60,6 +60,9 @@ struct ModelRequest {
   std::vector<const Tool*> tools;   // that it may call
   std::vector<ToolExchange> calls;  // that it made since the prompt, with their answers
   bool may_call = true;             // once more
+  // Asks for at most one call per reply. vLLM enforces that by constrained decoding, which changes
+  // the log-probabilities, so `exact_sampling` overrides it.
+  bool single_call = true;
   // The operator's names for optional fields. An empty name omits the field.
   std::map<std::string, std::string> field_names;
   std::string extra;  // a JSON object whose fields are added, and count more; empty: none

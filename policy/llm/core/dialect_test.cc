@@ -179,6 +179,25 @@ TEST(Dialects, ExactSamplingOverridesTheOperatorsFilters) {
   EXPECT_THAT(body, HasSubstr(R"("model":"v7")"));
 }
 
+TEST(Dialects, RequestsForTrainingDoNotTurnOnConstrainedDecoding) {
+  const auto body = [](ModelRequest request) {
+    request.tools = {&kTools[0]};
+    return Json::parse(WriteRequest(*FindDialect("vllm"), request));
+  };
+  EXPECT_EQ(body({})["parallel_tool_calls"], false);
+  EXPECT_FALSE(body({.single_call = false}).contains("parallel_tool_calls"));
+  EXPECT_FALSE(body({.exact_sampling = true, .extra = R"({"parallel_tool_calls": false})"})
+                   .contains("parallel_tool_calls"));
+}
+
+TEST(Dialects, AServerWithoutAToolParserIsToldItsFlags) {
+  for (const char* message :
+       {"\"auto\" tool choice requires --enable-auto-tool-choice and --tool-call-parser to be set",
+        "tool parsing is disabled by frontend configuration"})
+    EXPECT_THAT(RejectedFieldAdvice(*FindDialect("vllm"), message),
+                HasSubstr("--tool-call-parser"));
+}
+
 TEST(Dialects, OnlyAServersFailureCountsAsAnInterruption) {
   const auto stop = [](const std::string& reason) {
     return ReadReply(R"({"choices": [{"text": "", "finish_reason": ")" + reason + R"("}]})")->stop;

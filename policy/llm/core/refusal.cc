@@ -66,6 +66,8 @@ bool IsOutOfQuota(std::string_view body) {
 }
 
 std::string RejectedFieldAdvice(const Dialect& dialect, std::string_view message) {
+  if (ContainsAny(message, {"tool choice requires", "tool parsing is disabled"}))
+    return "Start vLLM with --enable-auto-tool-choice and a --tool-call-parser.";
   if (!ContainsAny(message, {"Unsupported", "Unrecognized", "Unknown name", "Unknown parameter",
                              "Extra inputs", "cannot both be specified", "is deprecated"}))
     return "";

@@ -18,8 +18,8 @@ namespace warpsmith {
 // Returns whether the account's credit or daily quota is exhausted, so that a retry is pointless.
 [[nodiscard]] bool IsOutOfQuota(std::string_view body);
 
-// If `message` rejects one of the dialect's optional fields, returns a sentence that names the
-// remedy. Otherwise returns "".
+// If `message` rejects one of the dialect's optional fields or the tools, returns a sentence that
+// names the remedy. Otherwise returns "".
 [[nodiscard]] std::string RejectedFieldAdvice(const Dialect& dialect, std::string_view message);
 
 }  // namespace warpsmith
