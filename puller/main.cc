@@ -1,6 +1,7 @@
 // warpsmith-puller: loads the weights that the learner publishes into the model server beside it.
 #include <csignal>
 #include <iostream>
+#include <map>
 #include <mutex>
 #include <thread>
 
@@ -11,8 +12,10 @@
 #include "common/runtime/sha256.h"
 #include "common/runtime/subprocess.h"
 #include "common/wire/from_json.h"
+#include "policy/llm/core/reply_json.h"
 #include "puller/http_listener.h"
 #include "puller/server_weights.h"
+#include "puller/update_check.h"
 #include "worker/shell/weights_puller.h"
 
 namespace warpsmith {
@@ -81,17 +84,23 @@ HttpReply ErrorReply(int status, const std::string& message) {
   return {status, JsonLine(Json{{"error", message}})};
 }
 
-HttpReply Answer(const HttpRequest& request, const std::string& key,
-                 const std::function<Status(const WeightsAnnouncement&)>& ensure) {
+// The routes' handlers by path. Each takes the request's body.
+using PullerRoutes = std::map<std::string, std::function<Status(const Json&)>>;
+
+HttpReply Answer(const HttpRequest& request, const std::string& key, const PullerRoutes& routes,
+                 std::mutex& mutex) {
   if (request.path == "/healthz") return {200, "{}"};
   // Comparing digests reveals nothing about the key through timing.
   if (!key.empty() && Sha256Hex(request.authorization) != Sha256Hex("Bearer " + key))
     return ErrorReply(401, "the puller needs the model's key");
-  if (request.method != "POST" || request.path != "/v1/weights")
-    return ErrorReply(404, "the puller serves POST /v1/weights and GET /healthz");
-  WeightsAnnouncement weights;
-  Status done = FromJson(Json::parse(request.body, nullptr, false), weights);
-  if (done) done = ensure(weights);
+  const auto route = routes.find(request.path);
+  if (request.method != "POST" || route == routes.end())
+    return ErrorReply(404,
+                      "the puller serves POST /v1/weights, /v1/check/adapter and /v1/check/full, "
+                      "and GET /healthz");
+  const Json body = ParseServerJson(request.body);
+  const std::lock_guard guard(mutex);
+  const Status done = route->second(body);
   if (done) return {200, "{}"};
   return ErrorReply(done.error().code == ErrorCode::kInvalidInput ? 400 : 503,
                     done.error().message);
@@ -126,32 +135,40 @@ Status RunPuller(const PullerConfig& config) {
                    HttpListener::Open(config.listen, replica.puller.key.empty()));
 
   Fetcher fetcher(directory / "warpsmith-incoming", std::move(to_learner));
-  const auto call_to = [](const HttpEndpoint& server) {
-    return [server](const std::string& path, const std::string& body) {
-      return CallServer(server, path, body);
-    };
+  const ServerCall call = [&](const std::string& path, const std::string& body) {
+    return CallWeightRoute(*model->dialect, replica, path, body);
   };
   const SystemClock clock;
   ServerWeights weights(
       {.dialect = model->dialect,
        .base = model->training.base,
        .folder = directory / "served",
-       .call = call_to(replica.server),
-       .admin_call = call_to(replica.admin),
+       .call = call,
        .fetch = [&](const WeightsAnnouncement& one) { return fetcher.Fetch(one); }},
       clock);
-  std::mutex mutex;  // guards `weights`
-  const auto ensure = [&](const WeightsAnnouncement& one) {
-    const std::lock_guard guard(mutex);
-    return weights.Ensure(one);
+  const CheckedServer checked{model->dialect, model->training.base, directory, call};
+  const auto ensure = [&](const Json& body) -> Status {
+    WeightsAnnouncement announced;
+    RETURN_IF_ERROR(FromJson(body, announced));
+    return weights.Ensure(announced);
   };
+  // A check delays the workers' announcements, which must not expire their adapters.
+  const auto check_adapter = [&](const Json& body) {
+    return weights.WithLeasesPaused([&] { return CheckAdapterUpdate(checked, body); });
+  };
+  const PullerRoutes routes = {
+      {"/v1/weights", ensure},
+      {"/v1/check/adapter", check_adapter},
+      {"/v1/check/full", [&](const Json&) { return CheckFullUpdate(checked); }}};
+  std::mutex mutex;  // guards `weights` and the server
   LogInfo("listening", {{"address", config.listen}, {"model", model->name}});
   std::thread([&] {
-    listener->Serve(
-        [&](const HttpRequest& request) { return Answer(request, replica.puller.key, ensure); });
+    listener->Serve([&](const HttpRequest& request) {
+      return Answer(request, replica.puller.key, routes, mutex);
+    });
   }).detach();
   for (;;) {
-    std::this_thread::sleep_for(std::chrono::minutes(1));
+    std::this_thread::sleep_for(std::chrono::seconds(1));
     const std::lock_guard guard(mutex);
     weights.Sweep();
   }

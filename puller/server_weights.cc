@@ -11,28 +11,15 @@
 #include "common/wire/json.h"
 
 namespace warpsmith {
-namespace {
 
 namespace fs = std::filesystem;
 
-bool ListsModel(const std::string& models, const std::string& name) {
-  const Json list = Json::parse(models, nullptr, false);
-  if (!list.is_object() || !list.contains("data")) return false;
-  return std::any_of(list["data"].begin(), list["data"].end(), [&](const Json& card) {
-    return card.is_object() && card.contains("id") && card["id"] == name;
-  });
-}
-
-}  // namespace
-
 ServerWeights::ServerWeights(Options options, const Clock& clock)
-    : options_(std::move(options)),
-      clock_(clock),
-      reloader_(*options_.dialect, options_.admin_call) {
+    : options_(std::move(options)), clock_(clock), reloader_(*options_.dialect, options_.call) {
   std::error_code ignored;
   for (const auto& entry : fs::directory_iterator(options_.folder, ignored))
     if (const auto weights = ParseWeightsName(entry.path().string()))
-      held_[entry.path().filename()] = {*weights, clock_.Now()};
+      held_[entry.path().filename()] = {*weights, clock_.Now(), clock_.Now()};
 }
 
 Status ServerWeights::Ensure(const WeightsAnnouncement& weights) {
@@ -40,17 +27,34 @@ Status ServerWeights::Ensure(const WeightsAnnouncement& weights) {
   if (!adapter && weights.kind != WeightsKind::kModel)
     return Fail(ErrorCode::kInvalidInput, "these are not the weights of a language model");
   const std::string name = WeightsName(weights);
+  const auto covers = [&](const Held& held) {
+    return held.weights.run == weights.run &&
+           held.weights.version.step + weights.staleness >= weights.version.step;
+  };
+  for (auto& [other, held] : held_)
+    if (covers(held)) held.covered = clock_.Now();
   if (refusal_.name == name && clock_.Now() < refusal_.until) return tl::unexpected(refusal_.error);
   RETURN_IF_ERROR(CheckFree(weights));
-  Status loaded = adapter ? EnsureAdapter(weights, name) : EnsureModel(weights, name);
-  if (loaded) {
-    for (auto& [other, held] : held_)
-      if (held.weights.run == weights.run) held.asked = clock_.Now();
-  } else if (loaded.error().code == ErrorCode::kInvalidInput) {
+  Status loaded = WithLeasesPaused(
+      [&] { return adapter ? EnsureAdapter(weights, name) : EnsureModel(weights, name); });
+  for (auto& [other, held] : held_) {
+    if (!loaded || held.weights.run != weights.run) continue;
+    held.asked = clock_.Now();
+    held.superseded = !covers(held);
+  }
+  if (!loaded && loaded.error().code == ErrorCode::kInvalidInput) {
     LogWarn("weights_refused", {{"name", name}, {"why", loaded.error().message}});
     refusal_ = {name, loaded.error(), clock_.Now() + kRefusalLife};
   }
   return loaded;
+}
+
+Status ServerWeights::WithLeasesPaused(const std::function<Status()>& work) {
+  const TimePoint began = clock_.Now();
+  Status done = work();
+  const TimePoint now = clock_.Now();
+  for (auto& [name, held] : held_) held.covered = std::min(now, held.covered + (now - began));
+  return done;
 }
 
 Status ServerWeights::CheckFree(const WeightsAnnouncement& weights) const {
@@ -67,19 +71,16 @@ Status ServerWeights::CheckFree(const WeightsAnnouncement& weights) const {
 
 Status ServerWeights::EnsureAdapter(const WeightsAnnouncement& weights, const std::string& name) {
   RETURN_IF_ERROR(RestoreBase());
-  ASSIGN_OR_RETURN(const std::string models, options_.call("/v1/models", ""));
-  if (ListsModel(models, name) && held_.contains(name)) return {};
+  ASSIGN_OR_RETURN(const std::vector<std::string> models, ListedModels(options_.call));
+  const bool listed = std::ranges::find(models, name) != models.end();
+  if (listed && held_.contains(name)) return {};
   RETURN_IF_ERROR(Store(weights, name));
-  if (!ListsModel(models, name)) {
+  if (!listed) {
     const Json body = {{"lora_name", name}, {"lora_path", (options_.folder / name).string()}};
-    RETURN_IF_ERROR(options_.admin_call(
+    RETURN_IF_ERROR(options_.call(
         fmt::format("{}/load_lora_adapter", options_.dialect->adapter_routes), JsonLine(body)));
     LogInfo("weights_loaded", {{"name", name}});
   }
-  Remove([&](const std::string&, const Held& held) {
-    return held.weights.run == weights.run &&
-           held.weights.version.step + weights.staleness < weights.version.step;
-  });
   return {};
 }
 
@@ -140,13 +141,14 @@ Status ServerWeights::Store(const WeightsAnnouncement& weights, const std::strin
     if (error)
       return Fail(ErrorCode::kUnavailable, fmt::format("{}: {}", target.string(), error.message()));
   }
-  held_[name] = {{weights.kind, weights.run, weights.version}, clock_.Now()};
+  held_[name] = {{weights.kind, weights.run, weights.version}, clock_.Now(), clock_.Now()};
   return {};
 }
 
 void ServerWeights::Sweep() {
   Remove([&](const std::string&, const Held& held) {
-    return held.weights.kind == WeightsKind::kAdapter && clock_.Now() >= held.asked + kAdapterLife;
+    const TimePoint end = held.superseded ? held.covered + kLease : held.asked + kAdapterLife;
+    return held.weights.kind == WeightsKind::kAdapter && clock_.Now() >= end;
   });
 }
 
@@ -156,9 +158,9 @@ bool ServerWeights::Remove(
     const auto& [name, held] = one;
     if (!unwanted(name, held)) return false;
     if (held.weights.kind == WeightsKind::kAdapter) {
-      const auto unloaded = options_.admin_call(
-          fmt::format("{}/unload_lora_adapter", options_.dialect->adapter_routes),
-          JsonLine(Json{{"lora_name", name}}));
+      const auto unloaded =
+          options_.call(fmt::format("{}/unload_lora_adapter", options_.dialect->adapter_routes),
+                        JsonLine(Json{{"lora_name", name}}));
       // A server that has restarted rejects the name, which is as good as unloading it.
       if (!unloaded && unloaded.error().code != ErrorCode::kInvalidInput) return false;
     }

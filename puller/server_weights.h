@@ -1,7 +1,12 @@
 // The versions of trained weights that one model server holds.
 //
-// An adapter is loaded under its name (policy/llm/core/weights_name.h) while the server goes on. A
-// run keeps its newest `staleness + 1` adapters, until it has not been asked for in ten minutes.
+// An adapter is loaded under its name (policy/llm/core/weights_name.h) while the server goes on. An
+// announcement covers the adapters of its run that are at most `staleness` steps older, and a
+// worker raises `staleness` to cover its replies in flight. An adapter stays until no announcement
+// has covered it for a lease, or until its run has not been asked for in ten minutes. An adapter in
+// use must stay: SGLang loads nothing while an unload waits for replies, and vLLM dies if it has
+// evicted an adapter and cannot read its folder again.
+//
 // Whole weights replace the server's base model, so their run needs the server alone. Another run
 // gets the server once no request has renewed the lease, and the base model is then restored.
 #pragma once
@@ -29,8 +34,7 @@ class ServerWeights {
     const Dialect* dialect = nullptr;
     std::string base;              // the server's own model, as it loads it by path or name
     std::filesystem::path folder;  // absolute; holds one folder per loaded version
-    ServerCall call;               // with the server's ordinary key
-    ServerCall admin_call;
+    ServerCall call;
     // Returns a folder with the weights, on the same file system as `folder`.
     std::function<Result<std::filesystem::path>(const WeightsAnnouncement&)> fetch;
   };
@@ -41,13 +45,18 @@ class ServerWeights {
   // Returns when the server serves these weights, or newer whole weights of their run.
   // kInvalidInput: the server rejects them. Any other error may pass.
   [[nodiscard]] Status Ensure(const WeightsAnnouncement& weights);
-  // Unloads the adapters that have outlived kAdapterLife.
+  // Runs `work`, during which no announcement can arrive, and extends the adapters' leases by its
+  // duration.
+  [[nodiscard]] Status WithLeasesPaused(const std::function<Status()>& work);
+  // Unloads and deletes the adapters that no worker needs any more.
   void Sweep();
 
  private:
   struct Held {
     NamedWeights weights;
-    TimePoint asked{};
+    TimePoint asked{};        // for any version of its run
+    TimePoint covered{};      // by an announcement
+    bool superseded = false;  // The last announcement that loaded did not cover it.
   };
 
   [[nodiscard]] Status EnsureAdapter(const WeightsAnnouncement& weights, const std::string& name);

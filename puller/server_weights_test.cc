@@ -7,6 +7,7 @@
 #include "common/base/random.h"
 #include "common/runtime/files.h"
 #include "common/wire/json.h"
+#include "puller/update_check.h"
 
 namespace warpsmith {
 namespace {
@@ -15,7 +16,7 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
-// The routes of vLLM 0.33 and SGLang 0.5 that load weights.
+// The routes of vLLM 0.36 and SGLang 1.0.1 that load weights.
 struct FakeModelServer {
   std::string prefix;  // of the adapter routes
   std::set<std::string> adapters;
@@ -24,7 +25,7 @@ struct FakeModelServer {
   int loads = 0;
   int calls_until_down = -1;
 
-  Result<std::string> Call(const std::string& path, const std::string& text, bool admin) {
+  Result<std::string> Call(const std::string& path, const std::string& text) {
     if (calls_until_down == 0) return Fail(ErrorCode::kUnavailable, "connection refused");
     --calls_until_down;
     const Json body = Json::parse(text, nullptr, false);
@@ -33,7 +34,6 @@ struct FakeModelServer {
       for (const std::string& name : adapters) data.push_back({{"id", name}});
       return Json{{"data", data}}.dump();
     }
-    if (!admin) return Fail(ErrorCode::kInvalidInput, "HTTP 401");
     if (text.empty()) return Json{{"weight_version", version}}.dump();
     if (path == prefix + "/unload_lora_adapter")
       return Reply(adapters.erase(body["lora_name"].get<std::string>()) > 0);
@@ -57,7 +57,7 @@ struct FakeModelServer {
   bool Read(const std::string& path) {
     if (path == "base") return true;
     ++loads;
-    return !rejects && std::filesystem::exists(path + "/weights");
+    return !rejects && (std::filesystem::exists(path + "/weights") || DescribeAdapter(path));
   }
   static Result<std::string> Reply(bool accepted) {
     if (accepted) return "{}";
@@ -80,32 +80,35 @@ class ServerWeightsTest : public ::testing::TestWithParam<const char*> {
   ServerWeightsTest() { RestartPuller(); }
 
   void RestartPuller() {
-    const auto call = [this](bool admin) {
-      return [this, admin](const std::string& path, const std::string& body) {
-        return server_.Call(path, body, admin);
-      };
-    };
     const auto fetch = [this](const WeightsAnnouncement&) -> Result<std::filesystem::path> {
       ++pulls_;
+      clock_.Advance(pull_time_);
       RETURN_IF_ERROR(WriteFileAtomically(folder_.path() / "pulled/weights", "w", Sync::kNo));
       return folder_.path() / "pulled";
     };
     puller_ = std::make_unique<ServerWeights>(
-        ServerWeights::Options{FindDialect(GetParam()), "base", folder_.path() / "served",
-                               call(false), call(true), fetch},
+        ServerWeights::Options{FindDialect(GetParam()), "base", folder_.path() / "served", call_,
+                               fetch},
         clock_);
   }
 
   TempDirectory folder_ = std::move(*TempDirectory::Make("puller"));
   ManualClock clock_;
   FakeModelServer server_{.prefix = GetParam() == std::string("vllm") ? "/v1" : ""};
+  const ServerCall call_ = [this](const std::string& path, const std::string& body) {
+    return server_.Call(path, body);
+  };
+  const CheckedServer checked_{FindDialect(GetParam()), "base", folder_.path(), call_};
   int pulls_ = 0;
+  Duration pull_time_{};
   std::unique_ptr<ServerWeights> puller_;
 };
 INSTANTIATE_TEST_SUITE_P(Dialects, ServerWeightsTest, ::testing::Values("vllm", "sglang"));
 
 TEST_P(ServerWeightsTest, KeepsStalenessPlusOneAdaptersAndDropsThoseOfAnIdleRun) {
   for (const uint64_t step : {0, 1, 2, 2}) ASSERT_TRUE(puller_->Ensure(Adapter(1, step)));
+  clock_.Advance(ServerWeights::kLease);
+  puller_->Sweep();
   EXPECT_THAT(server_.adapters,
               ElementsAre(WeightsName(Adapter(1, 1)), WeightsName(Adapter(1, 2))));
   EXPECT_EQ(server_.loads, 3);
@@ -113,6 +116,58 @@ TEST_P(ServerWeightsTest, KeepsStalenessPlusOneAdaptersAndDropsThoseOfAnIdleRun)
   ASSERT_TRUE(puller_->Ensure(Adapter(2, 0)));
   puller_->Sweep();
   EXPECT_THAT(server_.adapters, ElementsAre(WeightsName(Adapter(2, 0))));
+}
+
+// SGLang's unload waits for replies in flight, and vLLM reads an evicted adapter's folder again.
+TEST_P(ServerWeightsTest, KeepsAnAdapterAndItsFolderWhileAnyWorkerSamplesWithIt) {
+  const std::string old = WeightsName(Adapter(1, 0));
+  const auto is_kept = [&] {
+    puller_->Sweep();
+    EXPECT_EQ(server_.adapters.contains(old),
+              std::filesystem::exists(folder_.path() / "served" / old));
+    return server_.adapters.contains(old);
+  };
+  ASSERT_TRUE(puller_->Ensure(Adapter(1, 0)));
+  pull_time_ = 10 * ServerWeights::kLease;
+  ASSERT_TRUE(puller_->Ensure(Adapter(1, 3)));
+  ASSERT_TRUE(is_kept()) << "a slow worker's announcement may be waiting";
+  WeightsAnnouncement of_slow_worker = Adapter(1, 3);
+  of_slow_worker.staleness = 3;
+  for (int i = 0; i < 5; ++i) {
+    ASSERT_TRUE(puller_->Ensure(of_slow_worker));
+    clock_.Advance(ServerWeights::kLease / 2);
+    ASSERT_TRUE(puller_->Ensure(Adapter(1, 3)));
+    ASSERT_TRUE(is_kept());
+  }
+  clock_.Advance(ServerWeights::kLease / 2);
+  EXPECT_FALSE(is_kept());
+  EXPECT_THAT(server_.adapters, ElementsAre(WeightsName(Adapter(1, 3))));
+}
+
+TEST_P(ServerWeightsTest, AnAdapterCheckLeavesNothingBehind) {
+  const Json adapter = Json::parse(R"({"config": {"r": 2}, "shapes": {"a": [2, 8], "b": [8, 2]}})");
+  EXPECT_TRUE(CheckAdapterUpdate(checked_, adapter));
+  server_.rejects = true;
+  EXPECT_EQ(CheckAdapterUpdate(checked_, adapter).error().code, ErrorCode::kInvalidInput);
+  for (const char* bad : {"7", R"({"config": {}})", R"({"config": {}, "shapes": {"a": [2, -8]}})",
+                          R"({"config": {}, "shapes": {"a": [2]}})",
+                          R"({"config": {}, "shapes": {"a": [16000000, 16000000]}})"})
+    EXPECT_EQ(CheckAdapterUpdate(checked_, Json::parse(bad)).error().code, ErrorCode::kInvalidInput)
+        << bad;
+  EXPECT_EQ(server_.loads, 2);
+  EXPECT_THAT(server_.adapters, IsEmpty());
+  EXPECT_TRUE(std::filesystem::is_empty(folder_.path()));
+}
+
+TEST_P(ServerWeightsTest, AFullCheckNeverReplacesARunsWeights) {
+  EXPECT_TRUE(CheckFullUpdate(checked_));
+  EXPECT_FALSE(server_.paused);
+  ASSERT_TRUE(puller_->Ensure(Adapter(1, 0)));
+  EXPECT_THAT(CheckFullUpdate(checked_).error().message, HasSubstr("weights of run 1"));
+  clock_.Advance(ServerWeights::kLease);
+  ASSERT_TRUE(puller_->Ensure(Model(2, 0)));
+  EXPECT_EQ(CheckFullUpdate(checked_).error().code, ErrorCode::kUnavailable);
+  EXPECT_EQ(server_.weights, WeightsName(Model(2, 0)));
 }
 
 TEST_P(ServerWeightsTest, LoadsAgainWithoutTheLearnerAfterBothRestart) {

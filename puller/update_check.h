@@ -1,0 +1,32 @@
+// Checks that a server takes weight updates, without changing what it samples. `warpsmith doctor`
+// runs the check itself for a server on its own machine, and otherwise asks the server's puller.
+#pragma once
+
+#include <filesystem>
+#include <string>
+
+#include "common/base/result.h"
+#include "common/wire/json.h"
+#include "policy/llm/weight_reloader.h"
+
+namespace warpsmith {
+
+struct CheckedServer {
+  const Dialect* dialect = nullptr;
+  std::string base;              // the server's own model, as it loads it by path or name
+  std::filesystem::path folder;  // absolute, and readable by the server
+  ServerCall call;
+};
+
+// Returns the description of the PEFT adapter in `folder`, as {config, shapes: {tensor: [m, n]}}.
+[[nodiscard]] Result<Json> DescribeAdapter(const std::filesystem::path& folder);
+
+// Loads and unloads an adapter of zeros that has this description. kInvalidInput: the description
+// is malformed, or the server rejects the adapter.
+[[nodiscard]] Status CheckAdapterUpdate(const CheckedServer& server, const Json& description);
+
+// Loads the base model again as full weights. kInvalidInput: the server rejects the update.
+// kUnavailable: it is down, or it holds a run's weights, which the check would disturb.
+[[nodiscard]] Status CheckFullUpdate(const CheckedServer& server);
+
+}  // namespace warpsmith
