@@ -1,6 +1,7 @@
 """Exported folders load in transformers and PEFT, and give the engine's log-probabilities."""
 
 import json
+import os
 import shutil
 from pathlib import Path
 
@@ -53,6 +54,19 @@ def test_merged_model_needs_no_base(trained: Client, tiny_base: Path, tmp_path: 
     assert not list(out.glob("adapter*"))
     assert_log_probs_match(AutoModelForCausalLM.from_pretrained(out), trained)
     assert AutoTokenizer.from_pretrained(out).chat_template
+
+
+@pytest.mark.parametrize("flags", [[], ["--merge"]])
+@pytest.mark.parametrize(("umask", "mode"), [(0o022, 0o644), (0o027, 0o640)])
+def test_file_permissions_follow_the_umask(
+    trained: Client, tmp_path: Path, flags: list[str], umask: int, mode: int
+) -> None:
+    previous = os.umask(umask)
+    try:
+        assert main([str(trained.save()), str(tmp_path), *flags]) == 0
+    finally:
+        os.umask(previous)
+    assert {each.stat().st_mode & 0o777 for each in tmp_path.iterdir()} == {mode}
 
 
 def test_bad_input_exits_with_one_line(

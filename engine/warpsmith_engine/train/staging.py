@@ -20,12 +20,20 @@ def new_file(path: Path) -> Iterator[Path]:
 
 @contextmanager
 def new_folder(path: Path) -> Iterator[Path]:
-    """Yields an empty folder that becomes `path` if the block succeeds."""
+    """Yields an empty folder that becomes `path` if the block succeeds.
+
+    Its files get the permissions that the umask allows. safetensors creates files that only their
+    owner can read, and a model server may run under another user.
+    """
     if path.exists() and (not path.is_dir() or any(path.iterdir())):
         raise BadRequestError(f"{path} exists and is not an empty folder; choose another path")
     with _staged(path) as staging:
         staging.mkdir()
         yield staging
+        file_mode = staging.stat().st_mode & 0o666
+        for each in staging.rglob("*"):
+            if each.is_file():
+                each.chmod(file_mode)
 
 
 @contextmanager
