@@ -49,6 +49,16 @@ def test_update_equals_plain_pytorch(
     assert metrics["gradient_norm"] == pytest.approx(sum(norms) / 3, rel=1e-4)
 
 
+def test_load_reports_whether_all_precision_is_float32(
+    client: Client, tiny_base: Path, tmp_path: Path
+) -> None:
+    assert client.load(dtype="float32")["float32"]
+    assert not client.load(dtype="bfloat16")["float32"]
+    rounded = shutil.copytree(tiny_base, tmp_path / "rounded")
+    AutoModelForCausalLM.from_pretrained(tiny_base).bfloat16().save_pretrained(rounded)
+    assert not client.load(base=rounded, dtype="float32")["float32"]
+
+
 def test_master_weights_keep_updates_that_bfloat16_rounds_away(client: Client) -> None:
     counts = client.load(full=True, dtype="bfloat16")
     assert counts["parameters"] == counts["trainable_parameters"]

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cmath>
 #include <limits>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -16,6 +15,7 @@
 #include "learner/core/token_samples.h"
 #include "learner/engine/engine_process.h"
 #include "learner/engine/sample_encoding.h"
+#include "learner/engine/sampler_gap.h"
 
 namespace warpsmith {
 namespace {
@@ -93,6 +93,8 @@ class EngineTrainer {
                                     {"checkpoints_kept", options_.checkpoints_kept}}));
     step_ = static_cast<uint64_t>(FigureIn(loaded, "step"));
     updated_ = FigureIn(loaded, "updates") > 0;
+    max_gap_ = policy_.settings.contains("max_sampler_gap") ? RealOf(policy_, "max_sampler_gap")
+                                                            : DefaultMaxSamplerGap(loaded);
     return {};
   }
 
@@ -116,8 +118,7 @@ class EngineTrainer {
                            std::ranges::any_of(samples, [&](const TokenSample& sample) {
                              return OldestVersion(*sample.generation).step == step_;
                            });
-    const double max_gap = RealOf(policy_, "max_sampler_gap");
-    const double gap_limit = on_policy ? max_gap : std::numeric_limits<float>::max();
+    const double gap_limit = on_policy ? max_gap_ : std::numeric_limits<float>::max();
     ASSIGN_OR_RETURN(const double probed_gap, ProbeSamplerGap(samples, gap_limit));
     ASSIGN_OR_RETURN(const GaeEstimate gae, EstimateWithCritic(samples));
 
@@ -149,7 +150,7 @@ class EngineTrainer {
             : static_cast<double>(report.tokens) / static_cast<double>(samples.size());
     report.reference_kl = FigureIn(done, "reference_kl");
     report.sampler_gap = std::max(probed_gap, FigureIn(done, "sampler_gap"));
-    if (report.sampler_gap > max_gap)
+    if (report.sampler_gap > RealOf(policy_, "max_sampler_gap"))
       LogWarn("sampler_gap_large", {{"step", step_}, {"gap", report.sampler_gap}});
     report.gradient_norm = FigureIn(done, "gradient_norm");
     if (algorithm_.objective == Objective::kValue)
@@ -207,17 +208,15 @@ class EngineTrainer {
                      sample.generation->log_probs.end());
     }
     ASSIGN_OR_RETURN(const json found, CallForList("/log_probs", "samples", probes, "log_probs"));
-    double gap = 0;
-    size_t token = 0;
-    for (const json& reply : found)
-      for (const double log_prob : reply)
-        gap += std::abs(log_prob - sampled.at(token++)) / static_cast<double>(sampled.size());
+    const double gap = SamplerGap(found, sampled);
     if (gap <= limit) return gap;
     return Fail(
         ErrorCode::kInvalidInput,
         fmt::format(
             "the sampler's log-probabilities differ from the engine's by {:.4g} nats per token, "
-            "above max_sampler_gap ({:g}); check that the server runs the same base model",
+            "above max_sampler_gap ({:g}); check that the server runs the same base model in the "
+            "same "
+            "precision",
             gap, limit));
   }
 
@@ -278,6 +277,7 @@ class EngineTrainer {
   const EngineTrainerOptions options_;
   std::optional<EngineProcess> engine_;
   uint64_t step_ = 0;
+  double max_gap_ = 0;    // for samples of the current weights
   bool updated_ = false;  // Some step of this run has changed the policy or the critic.
 };
 

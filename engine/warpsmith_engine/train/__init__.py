@@ -19,7 +19,7 @@ of ids, or {shared, ids}: the first `shared` ids of the previous prompt in its l
 
 POST /load {base, dtype, full, critic, lora_rank, lora_alpha, seed, context_tokens, checkpoint,
             weights_only, disk_folder, checkpoints_kept}
-        -> {step, updates, parameters, trainable_parameters}
+        -> {step, updates, parameters, trainable_parameters, float32}
     Loads the base model with an adapter from `seed`, or from `checkpoint` unless that is "".
     With `full`, the policy has no adapter and all its weights train. A checkpoint must have been
     saved with the same `full`. With `weights_only`, the optimizers, `step` and `updates` start
@@ -27,7 +27,8 @@ POST /load {base, dtype, full, critic, lora_rank, lora_alpha, seed, context_toke
     The critic is an adapter on the frozen base model with a scalar head. It comes from the
     checkpoint if that has one. Otherwise its head is zero, and its adapter is a copy of the
     policy's, or with `full` from `seed`. Without `critic`, a checkpoint's critic is dropped.
-    Both parameter counts include the adapter and the critic.
+    Both parameter counts include the adapter and the critic. `float32` is true if the engine
+    computes in float32 and the base model is stored in it.
     A well-formed request drops the previous model, even if it then fails.
 
 POST /update {step, settings: {likelihood, learning_rate, critic_learning_rate, epochs, clip_low,

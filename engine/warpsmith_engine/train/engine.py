@@ -84,6 +84,7 @@ class Engine:
             "updates": state.updates,
             "parameters": sum(sizes.values()) + (0 if request.full else state.layout.parameters),
             "trainable_parameters": sum(sizes.values()),
+            "float32": state.all_float32,
         }
 
     def _update(self, fields: Fields) -> Reply:

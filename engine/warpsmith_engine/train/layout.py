@@ -26,6 +26,7 @@ def decoder_layers(model: torch.nn.Module) -> list[torch.nn.Module]:
 @dataclass(frozen=True)
 class Layout:
     architecture: str
+    stored_in_float32: bool
     context_tokens: int | None
     hidden_size: int
     layers: int
@@ -41,6 +42,7 @@ class Layout:
         """Raises InputError or BadRequestError if `base` cannot be trained and served."""
         load_tokenizer(base)
         config = AutoConfig.from_pretrained(base, trust_remote_code=False)
+        stored_in_float32 = config.dtype == torch.float32
         with torch.device("meta"):
             model = AutoModelForCausalLM.from_config(config)
         head, layers = model.get_output_embeddings(), decoder_layers(model)
@@ -57,6 +59,7 @@ class Layout:
             )
         return Layout(
             architecture=model.config.model_type,
+            stored_in_float32=stored_in_float32,
             context_tokens=getattr(config.get_text_config(), "max_position_embeddings", None),
             hidden_size=head.in_features,
             layers=len(layers),

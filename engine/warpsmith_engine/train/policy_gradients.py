@@ -100,7 +100,8 @@ class PolicyGradients:
             raise SamplerGapError(
                 f"the sampler's log-probabilities differ from the engine's by {gap:.4g} nats per "
                 f"token, above max_sampler_gap ({self._settings.max_sampler_gap:g}); check that "
-                "the server runs the same base model and adapter at temperature 1"
+                "the server runs the same base model and adapter, in the same precision and at "
+                "temperature 1"
             )
         return gap
 

@@ -64,6 +64,11 @@ class State:
             self._frozen = frozen
         return self._frozen
 
+    @property
+    def all_float32(self) -> bool:
+        """Returns whether the engine computes in float32, and the base model is stored in it."""
+        return self._dtype == torch.float32 and self.layout.stored_in_float32
+
     @cached_property
     def chat(self) -> ChatEncoder:
         return ChatEncoder(self.request.base)

@@ -1,0 +1,34 @@
+#include "learner/engine/sampler_gap.h"
+
+#include <cmath>
+
+#include "common/base/check.h"
+
+namespace warpsmith {
+namespace {
+
+// Two float32 computations differ by about 1e-6. The margin admits a small model whose server
+// computes in bfloat16. A model that is stored in 16 bits gets the wider limit even from a float32
+// engine, because servers compute in the stored type by default.
+constexpr double kMaxGapInFloat32 = 0.01;
+constexpr double kMaxGapIn16Bits = 0.1;
+
+}  // namespace
+
+double SamplerGap(const nlohmann::json& computed, std::span<const float> sampled) {
+  double sum = 0;
+  size_t tokens = 0;
+  for (const nlohmann::json& reply : computed) {
+    for (const double log_prob : reply) {
+      CHECK(tokens < sampled.size(), "the engine returns one log-probability per token");
+      sum += std::abs(log_prob - sampled[tokens++]);
+    }
+  }
+  return tokens == 0 ? 0 : sum / static_cast<double>(tokens);
+}
+
+double DefaultMaxSamplerGap(const nlohmann::json& loaded) {
+  return loaded.value("float32", false) ? kMaxGapInFloat32 : kMaxGapIn16Bits;
+}
+
+}  // namespace warpsmith
