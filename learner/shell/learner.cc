@@ -428,8 +428,10 @@ void Learner::Advance(Run& run) {
   if (!batch) return;
   const TrainedLine& line = run.intake->line();
   const PolicyVersion next{welcome_->incarnation, line.current().step + 1};
-  run.job =
-      std::make_shared<StepJob>(StepJob{std::move(*batch), next, line, run.intake->watermark()});
+  // An empty last batch changes no weights. Its checkpoint only records what was dropped.
+  const bool publishes = !batch->trajectories.empty() || !run.intake->drained();
+  run.job = std::make_shared<StepJob>(
+      StepJob{std::move(*batch), next, line, run.intake->watermark(), publishes});
   run.fetch.emplace(run.job->batch.trajectories, options_.repeat);
   run.state = Run::State::kFetching;
   FetchSteps(run);
@@ -535,7 +537,8 @@ void Learner::OnSaved(Run& run, Result<SavedStep> saved) {
   run.job.reset();
   run.intake->Durable(report.version);
   run.why_untrained = saved->why_untrained;
-  Offer(run, saved->checkpoint, saved->published);
+  run.durable_watermark = saved->checkpoint.watermark;
+  if (saved->published) Offer(run, saved->checkpoint, saved->published);
   run.reports[report.version] = {std::move(saved->report)};
   run.state = Run::State::kReady;
   busy_ = true;

@@ -259,6 +259,19 @@ TEST_F(LearnerTest, AClosedRunEndsWithASmallerBatchAndIsForgotten) {
   EXPECT_THAT(registered.runs, IsEmpty());
 }
 
+TEST_F(LearnerTest, ALastBatchWithNothingToTrainOnPublishesNoWeights) {
+  ASSERT_TRUE(Passes());
+  WorkersFinishGroups(2);
+  trajectories.push_back(Encode(EpisodeOf(run, groups, 0, {})));  // It has no peer.
+  Publish({{"", 4, trajectories.back()}});
+  RunCloses();
+  ASSERT_TRUE(Passes());
+  ASSERT_TRUE(trained_version);
+  EXPECT_THAT(Consumed(), ElementsAre(0, 1, 2, 3, 4));
+  EXPECT_EQ(Heard<WeightsAnnouncement>().back().version, (PolicyVersion{1, 1}));
+  EXPECT_FALSE(weights.Ask(run, {1, 2}));
+}
+
 TEST_F(LearnerTest, ARunThatIsClosedWithoutAnythingLeftIsTrainedAtOnce) {
   ASSERT_TRUE(Passes());
   RunCloses();

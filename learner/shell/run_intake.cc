@@ -91,8 +91,10 @@ void RunIntake::Durable(PolicyVersion version) {
   cut_.reset();
 }
 
-bool RunIntake::complete() const {
-  return end_ && !cut_ && batches_.pending() == 0 && batches_.HasAllBelow(*end_);
+bool RunIntake::drained() const {
+  return end_ && batches_.pending() == 0 && batches_.HasAllBelow(*end_);
 }
+
+bool RunIntake::complete() const { return drained() && !cut_; }
 
 }  // namespace warpsmith

@@ -48,6 +48,8 @@ class RunIntake {
   // The batch that was cut last is in a durable checkpoint of this version.
   void Durable(PolicyVersion version);
 
+  // Returns whether the run is closed and no further batch will be cut.
+  bool drained() const;
   // Closed, and everything is in durable checkpoints.
   bool complete() const;
   TrainingWatermark watermark() const { return batches_.watermark(); }

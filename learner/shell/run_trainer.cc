@@ -140,7 +140,8 @@ Result<SavedStep> RunTrainer::Step(const StepJob& job) {
                               .watermark = job.watermark,
                               .spec_digest = spec_digest_};
   // First, so that nothing can fail once the checkpoint exists. Nobody hears of them before that.
-  auto published = WriteForWorkers(*trainer_, *folder_);
+  Result<std::shared_ptr<const PublishedWeights>> published;
+  if (job.publishes) published = WriteForWorkers(*trainer_, *folder_);
   if (!published) return NotSaved(published.error());
   if (auto written = folder_->Write(checkpoint, trainer_->save, report); !written)
     return NotSaved(written.error());

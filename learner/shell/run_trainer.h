@@ -45,6 +45,7 @@ struct StepJob {
   PolicyVersion version;  // of the weights that come out
   TrainedLine line;       // that they grow on
   TrainingWatermark watermark;
+  bool publishes = true;  // Otherwise SavedStep::published is null.
 };
 
 struct SavedStep {
