@@ -91,9 +91,11 @@ std::string Summary(const RunStatus& status, const std::optional<Headline>& head
     text += fmt::format("  replies cut off at the token limit: {}; raise policy.max_tokens\n",
                         status.cut_off_replies);
   if (status.trajectories_consumed > 0)
-    text += fmt::format("  {} trajectories trained, {} stale; policy version {}\n",
-                        status.trajectories_trained, status.trajectories_stale,
-                        ToString(status.version));
+    text += fmt::format(
+        "  {} trajectories trained, {} stale, {} dropped; policy version {}\n",
+        status.trajectories_trained, status.trajectories_stale,
+        status.trajectories_consumed - status.trajectories_trained - status.trajectories_stale,
+        ToString(status.version));
   if (headline)
     text += fmt::format("  best: {:.3f}x confirmed on {} (95 % interval {:.3f} to {:.3f}, {})\n",
                         headline->speedup, headline->task.value(), headline->interval.low,

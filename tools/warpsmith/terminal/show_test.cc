@@ -107,6 +107,14 @@ TEST(Progress, SurvivesOddNumbers) {
   EXPECT_THAT(progress.Text(status, TimePoint{}, 100), HasSubstr("100%"));
 }
 
+TEST(Progress, TheSummaryAccountsForEveryConsumedTrajectory) {
+  RunStatus status;
+  status.trajectories_consumed = 32;
+  status.trajectories_trained = 29;
+  status.trajectories_stale = 1;
+  EXPECT_THAT(Summary(status), HasSubstr("29 trajectories trained, 1 stale, 2 dropped"));
+}
+
 TEST(Progress, TimesForPeople) {
   EXPECT_EQ(ForPeople(seconds(59)), "59 s");
   EXPECT_EQ(ForPeople(seconds(200)), "3 min 20 s");

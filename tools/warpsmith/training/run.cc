@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 #include "common/client/client.h"
 #include "common/client/paging.h"
@@ -20,6 +21,7 @@
 #include "tools/warpsmith/tasks/unwritable.h"
 #include "tools/warpsmith/terminal/progress.h"
 #include "tools/warpsmith/terminal/show.h"
+#include "tools/warpsmith/terminal/table.h"
 #include "tools/warpsmith/training/submission.h"
 
 namespace warpsmith {
@@ -51,10 +53,15 @@ class Display {
   void End() {
     if (terminal_ && shown_) Say("\r\x1b[K");
   }
+  // A terminal cuts the bar, so a new problem that does not fit gets lines of its own.
+  void ShowProblem(const std::string& problem, const std::string& line) {
+    if (!terminal_ || line.size() < width() || std::exchange(problem_, problem) == problem) return;
+    if (!problem.empty()) Say("\r\x1b[K" + Printable(problem) + "\n");
+  }
   size_t width() const {
+    if (!terminal_) return std::string::npos;
     winsize size{};
-    if (terminal_ && ::ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 20)
-      return size.ws_col - 1u;
+    if (::ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 20) return size.ws_col - 1u;
     return 160;
   }
 
@@ -62,6 +69,7 @@ class Display {
   const bool terminal_;
   bool shown_ = false;
   TimePoint last_{};
+  std::string problem_;
 };
 
 Result<int> Follow(Client& client, RunId run, StopSignals& signals) {
@@ -86,7 +94,9 @@ Result<int> Follow(Client& client, RunId run, StopSignals& signals) {
     }
     if (status) {
       away_since.reset();
-      display.Show(progress.Text(*status, now, display.width()), now);
+      const std::string line = progress.Text(*status, now, display.width());
+      if (status->state == RunState::kRunning) display.ShowProblem(status->problem, line);
+      display.Show(line, now);
     } else if (status.error().code == ErrorCode::kUnavailable) {
       if (!away_since) away_since = now;
       display.Show(fmt::format("the coordinator at {} has been unreachable for {}; waiting for it",
