@@ -18,15 +18,15 @@ warpsmith_test(cli_test THREADED
 
 warpsmith_program(warpsmith
   SRCS arguments.cc main.cc
-       cluster/backup.cc cluster/doctor.cc cluster/keys.cc cluster/operate.cc cluster/status.cc cluster/up.cc
-       cluster/workers.cc
+       cluster/backup.cc cluster/doctor.cc cluster/embedded_server.cc cluster/keys.cc cluster/operate.cc
+       cluster/reference_engine.cc cluster/server_check.cc cluster/status.cc cluster/up.cc cluster/workers.cc
        evaluation/again.cc evaluation/batch.cc evaluation/compile_check.cc evaluation/eval.cc evaluation/eval_inputs.cc evaluation/judging.cc
        process/mcp.cc
        tasks/executed_filters.cc tasks/find_task.cc tasks/generate.cc tasks/import.cc tasks/lint.cc tasks/optimize.cc
        tasks/shipped_files.cc tasks/synthesize.cc
        training/best.cc training/jobs.cc training/language_models.cc training/report.cc training/run.cc
        training/submission.cc
-  DEPS checkpoints cli graph_tracer lowering model_list packs policy_grammar policy_search suite synthesis clockd_client coordinator_store process_evaluator sandbox)
+  DEPS checkpoints cli engine_process graph_tracer lowering model_list packs policy_grammar policy_search puller suite synthesis clockd_client coordinator_store process_evaluator sandbox)
 set_source_files_properties(arguments.cc training/submission.cc PROPERTIES
   COMPILE_DEFINITIONS WARPSMITH_VERSION="${PROJECT_VERSION}")
 

@@ -183,9 +183,19 @@ void AddJudging(CLI::App* app, Invocation* action) {
       "also collect GPU performance counters for a correct candidate (docs/kernels.md)");
 
   auto doctor = Add<DoctorOptions>(
-      app, action, "doctor", "check this machine's dependencies and devices", "warpsmith doctor",
-      "0 ready; 2 bad input; 3 missing dependency.", RunDoctor);
+      app, action, "doctor", "check this machine's dependencies and devices, or model servers",
+      "warpsmith doctor", "0 ready; 2 bad input; 3 missing dependency.", RunDoctor);
   AddCoordinator(doctor.app, &doctor.options->coordinator);
+  CLI::Option* models = doctor.app->add_option(
+      "--models", doctor.options->models,
+      "check each server of this model list instead: keys, token ids, weight updates and the "
+      "sampler gap");
+  doctor.app
+      ->add_option("--lora-rank", doctor.options->lora_rank,
+                   "rank of the adapter that the servers must accept")
+      ->check(CLI::Range(1, 512))
+      ->capture_default_str()
+      ->needs(models);
 }
 
 void AddRecord(CLI::App* app, RecordName* name, bool required = true) {

@@ -120,6 +120,8 @@ Result<int> RunProfile(const ProfileOptions& options);
 
 struct DoctorOptions {
   std::string coordinator;
+  std::string models;  // a model list, whose servers are checked in place of this machine
+  int lora_rank = 16;
 };
 Result<int> RunDoctor(const DoctorOptions& options);
 

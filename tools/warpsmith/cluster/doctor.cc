@@ -12,34 +12,17 @@
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
 #include "common/runtime/subprocess.h"
+#include "tools/warpsmith/cluster/findings.h"
+#include "tools/warpsmith/cluster/server_check.h"
 #include "tools/warpsmith/commands.h"
 #include "tools/warpsmith/process/programs.h"
 #include "tools/warpsmith/terminal/show.h"
-#include "tools/warpsmith/terminal/table.h"
 #include "worker/clockd/client.h"
 #include "worker/sandbox/sandbox.h"
 #include "worker/shell/process_evaluator.h"
 
 namespace warpsmith {
 namespace {
-
-// `needed`: without it nothing works here; the rest costs a feature.
-class Findings {
- public:
-  void Good(const std::string& what, const std::string& detail) {
-    table_.Add({"ok", what, detail});
-  }
-  void Lacks(const std::string& what, const std::string& advice, bool needed) {
-    table_.Add({needed ? "LACKS" : "note", what, advice});
-    broken_ = broken_ || needed;
-  }
-  bool broken() const { return broken_; }
-  std::string ToString() const { return table_.ToString(); }
-
- private:
-  Table table_{{"", "part", "result"}};
-  bool broken_ = false;
-};
 
 // The first line that a program prints about itself.
 std::string FirstLineOf(const std::string& program, const std::string& argument) {
@@ -199,6 +182,10 @@ void Coordinator(const std::string& flag, Findings* findings) {
 
 Result<int> RunDoctor(const DoctorOptions& options) {
   Findings findings;
+  if (!options.models.empty()) {
+    RETURN_IF_ERROR(CheckModelServers(options.models, options.lora_rank, findings));
+    return findings.Report("The model servers are");
+  }
   Machine(&findings);
   Programs(&findings);
   Toolkit(&findings);
@@ -206,11 +193,7 @@ Result<int> RunDoctor(const DoctorOptions& options) {
     if (!traits.modelled) Device(traits, &findings);
   Clocks(&findings);
   Coordinator(options.coordinator, &findings);
-  RETURN_IF_ERROR(WriteStdout(
-      fmt::format("{}\n{}\n", findings.ToString(),
-                  findings.broken() ? "This machine is not ready: see the lines with LACKS."
-                                    : "This machine is ready.")));
-  return findings.broken() ? ExitStatus(ErrorCode::kMissing) : 0;
+  return findings.Report("This machine is");
 }
 
 }  // namespace warpsmith

@@ -17,9 +17,9 @@
 #include "common/client/up_marker.h"
 #include "common/runtime/device_lock.h"
 #include "common/runtime/files.h"
-#include "common/runtime/python_command.h"
 #include "common/runtime/signals.h"
 #include "policy/llm/model_list.h"
+#include "tools/warpsmith/cluster/embedded_server.h"
 #include "tools/warpsmith/cluster/kept.h"
 #include "tools/warpsmith/commands.h"
 #include "tools/warpsmith/process/programs.h"
@@ -124,11 +124,7 @@ class House {
     std::string name = model.name + (index > 0 ? fmt::format(".{}", index) : "");
     std::ranges::replace(name, '/', '-');
     if (model.embedded) {
-      SubprocessOptions options =
-          EngineCommand("serve", {"--model", model.training.base, "--name",
-                                  model.model.empty() ? model.name : model.model, "--socket",
-                                  replica.server.socket, "--dtype", model.training.dtype,
-                                  "--device", replica.device});
+      SubprocessOptions options = EmbeddedServerCommand(model, replica);
       options.stdout_path = options.stderr_path = directory_ / "logs" / ("model-" + name + ".log");
       model_servers_.push_back(Keep("model-" + name, [options] { return options; }));
     }
