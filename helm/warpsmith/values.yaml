@@ -176,7 +176,7 @@ training:
     replicas: 1
     # Prepares vllm or sglang for runs with `tuning: full` instead of `tuning: lora`.
     fullWeights: false
-    # The largest `lora_rank` that vllm or sglang accepts.
+    # The largest `lora_rank` that vllm or sglang accepts. For vllm, it is rounded up to a rank that vLLM supports.
     maxLoraRank: 64
     # Extra flags of the server, such as --tensor-parallel-size=2.
     args: []

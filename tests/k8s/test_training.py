@@ -109,6 +109,7 @@ def test_scaling_the_servers_restarts_their_clients_but_no_server_or_trainer(
     ("kind", "full", "wanted"),
     [
         ("vllm", False, {"--enable-lora", "VLLM_ALLOW_RUNTIME_LORA_UPDATING", "VLLM_API_KEY"}),
+        ("vllm", False, {"--max-loras=4", "VLLM_RUNTIME_LORA_ALLOWED_PATH_PREFIXES"}),
         ("vllm", True, {"VLLM_SERVER_DEV_MODE", "VLLM_API_KEY"}),
         ("sglang", False, {"--enable-lora", "--lora-target-modules=all", "MODEL_ADMIN_KEY"}),
     ],
@@ -121,6 +122,12 @@ def test_servers_are_prepared_for_weight_updates(kind: str, full: bool, wanted: 
     assert ("VLLM_SERVER_DEV_MODE" in given) == full
     for models in rendered["ConfigMap", "models"]["data"].values():
         assert tomllib.loads(models)["coder"]["dialect"] == kind
+
+
+@pytest.mark.parametrize(("asked", "given"), [(1, 1), (2, 8), (24, 32), (64, 64), (321, 512)])
+def test_vllm_gets_a_rank_that_it_supports(asked: int, given: int) -> None:
+    server = pods(render(GPU_TRAINING, servers(maxLoraRank=asked)))["server"]["spec"]
+    assert f"--max-lora-rank={given}" in server["containers"][0]["args"]
 
 
 @pytest.mark.parametrize(

@@ -16,6 +16,16 @@ true
 {{- end }}
 {{- end }}
 
+{{/* Returns the smallest --max-lora-rank that vLLM accepts for the given rank. */}}
+{{- define "warpsmith.vllmLoraRank" -}}
+{{- $needed := int . }}
+{{- $chosen := 512 }}
+{{- range list 320 256 128 64 32 16 8 1 }}
+{{- if ge . $needed }}{{ $chosen = . }}{{ end }}
+{{- end }}
+{{- $chosen }}
+{{- end }}
+
 {{/* Renders the model list of the learner and the workers, given $. */}}
 {{- define "warpsmith.models" -}}
 {{- $name := include "warpsmith.name" . }}

@@ -63,7 +63,7 @@ spec:
             - --port=8000
             {{- if not $servers.fullWeights }}
             - --enable-lora
-            - --max-lora-rank={{ $servers.maxLoraRank }}
+            - --max-lora-rank={{ include "warpsmith.vllmLoraRank" $servers.maxLoraRank }}
             - --max-loras=4  # Several versions of the adapter are sampled at once.
             {{- end }}
           {{- else }}
@@ -94,6 +94,9 @@ spec:
             {{- end }}
             {{- if eq $servers.kind "vllm" }}
             - {name: {{ $servers.fullWeights | default false | ternary "VLLM_SERVER_DEV_MODE" "VLLM_ALLOW_RUNTIME_LORA_UPDATING" }}, value: "1"}
+            {{- if not $servers.fullWeights }}
+            - {name: VLLM_RUNTIME_LORA_ALLOWED_PATH_PREFIXES, value: /weights}  # Only the Rust front end reads it.
+            {{- end }}
             {{- end }}
             {{- include "warpsmith.append" (list $pod.env 12) }}
           ports:
