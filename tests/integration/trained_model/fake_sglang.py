@@ -1,7 +1,7 @@
-"""The routes of SGLang 0.5 that training uses, started with --api-key and --admin-api-key.
+"""The routes of SGLang 1.0.1 that training uses, started with --api-key and --admin-api-key.
 
-It follows SGLang's http_server.py, tokenizer_manager.py and serving_chat.py. Its replies are fixed
-texts with made-up token ids.
+Statuses and messages are those of the real server, which tests/servers compares with this one. Its
+replies are fixed texts with made-up token ids.
 """
 
 import http.server
@@ -10,11 +10,17 @@ import threading
 from pathlib import Path
 
 KEY, ADMIN_KEY = "ordinary-key", "admin-key"
+ADMIN_ROUTES = ("/load_lora_adapter", "/unload_lora_adapter", "/update_weights_from_disk")
 KERNEL = """/* warpsmith
 launches: [{kernel: k, block: 64, grid: 1, args: "x, y, n"}]
 */
 __global__ void k(const float* x, float* y, int n) {}
 """
+NOT_A_FOLDER = "Repo id must be in the form 'repo_name' or 'namespace/repo_name'"
+
+
+def refusal(message):
+    return 400, {"success": False, "error_message": message}
 
 
 class FakeSglang(http.server.ThreadingHTTPServer):
@@ -25,32 +31,55 @@ class FakeSglang(http.server.ThreadingHTTPServer):
         self.url = f"http://127.0.0.1:{self.server_port}/v1"
         self.lock = threading.Lock()
         self.adapters = set()
+        self.admin_key = ADMIN_KEY  # None stands for a server without --admin-api-key.
+        self.weight_version = "default"
         self.sampled_with = []
         self.most_loads = None
         self.rewards_differ = True
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def answer(self, path, key, body):
-        admin = path in ("/load_lora_adapter", "/unload_lora_adapter")
-        if key != f"Bearer {ADMIN_KEY if admin else KEY}":
+        admin = path in ADMIN_ROUTES
+        if admin and self.admin_key is None:
+            return 403, {"error": "Forbidden"}
+        if key != f"Bearer {self.admin_key if admin else KEY}":
             return 401, {"error": "Unauthorized"}
         if path == "/v1/models":
             return 200, {"data": [{"id": name} for name in ("base", *self.adapters)]}
+        if path == "/model_info":
+            return 200, {"weight_version": self.weight_version, "tool_call_parser": None}
         if path == "/unload_lora_adapter":
-            self.adapters.discard(body["lora_name"])
-            return 200, {"success": True}
+            return self.unload(body["lora_name"])
         if path == "/load_lora_adapter":
             return self.load(body["lora_name"], Path(body["lora_path"]))
+        if path == "/update_weights_from_disk":
+            return self.update(body["weight_version"], Path(body["model_path"]))
         if path == "/v1/chat/completions":
             return self.complete(body)
         return 404, {"detail": "Not Found"}
 
     def load(self, name, folder):
-        assert (folder / "adapter_model.safetensors").is_file()
+        if name in self.adapters:
+            return refusal(f"Failed to load LoRA adapter {name} because it is already loaded")
+        if not (folder / "adapter_model.safetensors").is_file():
+            return refusal(NOT_A_FOLDER)
         if self.most_loads == 0:
-            return 400, {"success": False, "error_message": "LoRA memory pool is full"}
+            return refusal(f"LoRA adapter {name} is incompatible with the current LoRA memory pool")
         self.most_loads = self.most_loads and self.most_loads - 1
         self.adapters.add(name)
+        return 200, {"success": True}
+
+    def unload(self, name):
+        if name not in self.adapters:
+            return refusal(f"LoRA with name {name} does not exist.")
+        self.adapters.remove(name)
+        return 200, {"success": True}
+
+    def update(self, version, folder):
+        if not (folder / "model.safetensors").is_file():
+            message = f"Failed to get weights iterator: {NOT_A_FOLDER}"
+            return 400, {"success": False, "message": message}
+        self.weight_version = version
         return 200, {"success": True}
 
     def complete(self, body):
@@ -67,7 +96,12 @@ class FakeSglang(http.server.ThreadingHTTPServer):
         }
         if body.get("return_token_ids"):
             choice |= {"prompt_token_ids": [5, 6], "response_token_ids": [7 + writes_kernel, 9]}
-        return 200, {"choices": [choice], "usage": {"prompt_tokens": 2, "completion_tokens": 2}}
+        span = {"version": self.weight_version, "start": 0, "end": 2}
+        return 200, {
+            "choices": [choice],
+            "usage": {"prompt_tokens": 2, "completion_tokens": 2},
+            "metadata": {"weight_version": self.weight_version, "weight_versions": [span]},
+        }
 
 
 class Handler(http.server.BaseHTTPRequestHandler):

@@ -1,5 +1,11 @@
 """Weights reach replicas and SGLang through their pullers, and a failed update holds the run."""
 
+import re
+import subprocess
+
+from conftest import PROGRAM
+from fake_sglang import ADMIN_KEY
+
 from processes import await_
 
 SGLANG = {"model": "sglang", "max_sampler_gap": 100}  # The fake's log-probabilities are made up.
@@ -8,7 +14,7 @@ SGLANG = {"model": "sglang", "max_sampler_gap": 100}  # The fake's log-probabili
 def test_a_refused_adapter_holds_the_run_until_sglang_takes_it(cluster, sglang):
     sglang.most_loads = 1
     run = cluster.submit(24, SGLANG, turns=1, staleness=0)
-    await_("the hold", lambda: "LoRA memory pool is full" in cluster.call("status", run))
+    await_("the hold", lambda: "--max-lora-rank" in cluster.call("status", run))
     held = cluster.client.run(run)
     assert (held["state"], held["finished_evaluations"]) == ("running", 4)
 
@@ -21,6 +27,44 @@ def test_a_refused_adapter_holds_the_run_until_sglang_takes_it(cluster, sglang):
     assert None not in sglang.sampled_with
     assert len(set(sglang.sampled_with)) == 6
     await_("older adapters to be unloaded", lambda: len(sglang.adapters) == 1)
+
+
+def test_sglang_takes_full_weights_once_it_has_an_admin_key(cluster, sglang):
+    sglang.admin_key = None
+    run = cluster.submit(4, {**SGLANG, "tuning": "full"}, turns=1, staleness=0)
+    await_("the hold", lambda: "--admin-api-key" in cluster.call("status", run))
+    command = [PROGRAM, "run", "--follow", str(run)]
+    with subprocess.Popen(command, cwd=cluster.folder, stdout=subprocess.PIPE, text=True) as follow:
+        line = follow.stdout.readline()
+        sglang.admin_key = ADMIN_KEY
+        summary = follow.stdout.read()
+    assert "start SGLang with --admin-api-key" in line and "HTTP 403: Forbidden" in line
+    assert "4 trajectories trained, 0 stale, 0 dropped" in summary
+    assert f"warpsmith-model-{run}-" in sglang.weight_version
+
+
+def test_doctor_reports_each_servers_problem(cluster, sglang):
+    external = f"base = './tiny'\ndialect = 'sglang'\nurl = '{sglang.url}'\n"
+    (cluster.folder / "doctor.toml").write_text(
+        "[embedded]\nbase = './tiny'\ntrain_device = 'cpu'\nserver_device = 'cpu'\n"
+        f"[locked]\n{external}key_file = 'admin_key'\n"
+        f"[keyless]\n{external}key_file = 'absent'\n"
+        f"[followed]\ndialect = 'sglang'\nurl = '{sglang.url}'\n"
+        "key_file = 'key'\ncheckpoints = '.'\n"
+    )
+    table = cluster.call("doctor", "--models", "doctor.toml", status=3)
+    for row in [
+        "ok +embedded token ids",
+        "ok +embedded sampler gap",
+        "ok +embedded tuning: lora",
+        "ok +embedded tuning: full",
+        "LACKS +locked key .*--api-key",
+        "LACKS +keyless key .*key_file",
+        "note +followed tools .*--tool-call-parser",
+        "LACKS +followed admin key .*--admin-api-key",
+    ]:
+        assert re.search(row, table), table
+    assert "absent.toml" in cluster.call("doctor", "--models", "absent.toml", status=2)
 
 
 def test_a_stage_without_usable_data_stops_the_recipe(cluster, sglang, recipe):
