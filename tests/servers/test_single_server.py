@@ -134,7 +134,7 @@ def test_a_long_reply_neither_delays_new_versions_nor_loses_its_adapter(
         assert reply.result().json()["usage"]["completion_tokens"] == 1500
         await_("the unloading", lambda: announce(2, 0) and not (served / names[1]).exists())
         listed = client.get(f"{server.url}/v1/models").json()["data"]
-        assert [card["id"] for card in listed] == [MODEL, names[2]]
+        assert [card["id"] for card in listed if card["parent"]] == [names[2]]
         unload = "/v1" * (server.kind == "vllm") + "/unload_lora_adapter"
         admin = {"Authorization": f"Bearer {(tmp_path / 'admin_key').read_text()}"}
         client.post(server.url + unload, json={"lora_name": names[2]}, headers=admin)

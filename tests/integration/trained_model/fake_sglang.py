@@ -16,6 +16,10 @@ launches: [{kernel: k, block: 64, grid: 1, args: "x, y, n"}]
 */
 __global__ void k(const float* x, float* y, int n) {}
 """
+NO_ADMIN_KEY = (
+    "This endpoint requires admin API key, but this server was started without one "
+    "(admin-api-key). Restart with --admin-api-key to enable."
+)
 NOT_A_FOLDER = "Repo id must be in the form 'repo_name' or 'namespace/repo_name'"
 
 
@@ -41,7 +45,7 @@ class FakeSglang(http.server.ThreadingHTTPServer):
     def answer(self, path, key, body):
         admin = path in ADMIN_ROUTES
         if admin and self.admin_key is None:
-            return 403, {"error": "Forbidden"}
+            return 403, {"error": NO_ADMIN_KEY}
         if key != f"Bearer {self.admin_key if admin else KEY}":
             return 401, {"error": "Unauthorized"}
         if path == "/v1/models":
@@ -88,7 +92,7 @@ class FakeSglang(http.server.ThreadingHTTPServer):
             message = f"Got LoRA adapter that has never been loaded: {adapter}"
             return 400, {"object": "error", "message": message, "code": 400}
         self.sampled_with.append(adapter)
-        writes_kernel = self.rewards_differ and body["seed"] % 2
+        writes_kernel = self.rewards_differ and body.get("seed", 0) % 2
         choice = {
             "message": {"role": "assistant", "content": KERNEL if writes_kernel else "No."},
             "finish_reason": "stop",

@@ -4,7 +4,7 @@ import re
 import subprocess
 
 from conftest import PROGRAM
-from fake_sglang import ADMIN_KEY
+from fake_sglang import ADMIN_KEY, NO_ADMIN_KEY
 
 from processes import await_
 
@@ -31,15 +31,15 @@ def test_a_refused_adapter_holds_the_run_until_sglang_takes_it(cluster, sglang):
 
 def test_sglang_takes_full_weights_once_it_has_an_admin_key(cluster, sglang):
     sglang.admin_key = None
-    run = cluster.submit(4, {**SGLANG, "tuning": "full"}, turns=1, staleness=0)
+    run = cluster.submit(24, {**SGLANG, "tuning": "full"}, turns=1, staleness=0)
     await_("the hold", lambda: "--admin-api-key" in cluster.call("status", run))
     command = [PROGRAM, "run", "--follow", str(run)]
     with subprocess.Popen(command, cwd=cluster.folder, stdout=subprocess.PIPE, text=True) as follow:
         line = follow.stdout.readline()
         sglang.admin_key = ADMIN_KEY
         summary = follow.stdout.read()
-    assert "start SGLang with --admin-api-key" in line and "HTTP 403: Forbidden" in line
-    assert "4 trajectories trained, 0 stale, 0 dropped" in summary
+    assert "start SGLang with --admin-api-key" in line and NO_ADMIN_KEY in line
+    assert "24 trajectories trained, 0 stale, 0 dropped" in summary
     assert f"warpsmith-model-{run}-" in sglang.weight_version
 
 

@@ -54,8 +54,8 @@ def test_a_sampler_that_disagrees_with_the_engine_fails_the_run(cluster):
     )
 
 
-def test_the_default_limit_of_the_gap_is_tighter_in_float32(cluster):
-    told = cluster.call("run", cluster.run_file(4, {"model": "sglang"}, turns=1), status=1)
+def test_full_the_default_limit_of_the_gap_is_tighter_in_float32(cluster):
+    told = cluster.call("run", cluster.run_file(24, {"model": "sglang"}, turns=1), status=1)
     assert "above max_sampler_gap (0.01)" in told
 
 
