@@ -81,10 +81,10 @@ def _examples(tokenizer: PreTrainedTokenizerFast) -> tuple[torch.Tensor, torch.T
     return pad(ids, batch_first=True), pad(labels, batch_first=True, padding_value=-100)
 
 
-def write_model(folder: Path, seed: int = 0) -> None:
+def write_model(folder: Path) -> None:
     """Trains the model, and writes it with its tokenizer and the folder `prompts`."""
     torch.set_num_threads(1)
-    torch.manual_seed(seed)
+    torch.manual_seed(0)
     tokenizer = _train_tokenizer()
     config = LlamaConfig(
         vocab_size=len(tokenizer),

@@ -9,11 +9,12 @@ from pathlib import Path
 
 import httpx
 import pytest
+import torch
 from fake_sglang import ADMIN_KEY, KEY, FakeSglang
 from local_cluster import call, running
 from peft import LoraConfig, get_peft_model
 from real_server import Command, RealServer, require
-from relu_model import PROMPT, write_model
+from relu_model import PROMPT
 from rendered import BIN, MODEL
 from transformers import AutoModelForCausalLM
 
@@ -88,8 +89,10 @@ def test_doctor_names_the_missing_flags(server: RealServer, base: Path, tmp_path
     check_doctor(tmp_path, rows, "--lora-rank=8", status=0)
 
 
-def test_doctor_finds_another_checkpoint(server: RealServer, tmp_path: Path):
-    write_model(tmp_path / "other", seed=1)
+def test_doctor_finds_another_checkpoint(server: RealServer, base: Path, tmp_path: Path):
+    model = AutoModelForCausalLM.from_pretrained(shutil.copytree(base, tmp_path / "other"))
+    model.lm_head.weight = torch.nn.Parameter(model.lm_head.weight * 0.7)
+    model.save_pretrained(tmp_path / "other")
     write_list(tmp_path, server, tmp_path / "other")
     check_doctor(tmp_path, ["LACKS +policy sampler gap .*max_sampler_gap of 0.01"], status=3)
 

@@ -38,7 +38,7 @@ Result<ReferenceEngine> ReferenceEngine::Start(ModelTraining training, int lora_
     engine.adapter_ = tl::unexpected(loaded.error());
     loaded = load(true);  // Some architectures support only full training.
   }
-  RETURN_IF_ERROR(loaded);
+  if (!loaded) return tl::unexpected(loaded.error());
   engine.max_gap_ = DefaultMaxSamplerGap(*loaded);
   return engine;
 }
