@@ -4,7 +4,7 @@ warpsmith_library(sample_encoding
 # `warpsmith doctor` also starts an engine.
 warpsmith_library(engine_process
   SRCS engine_process.cc sampler_gap.cc
-  DEPS model_list nlohmann_json::nlohmann_json)
+  DEPS model_list wire nlohmann_json::nlohmann_json)
 warpsmith_library(learner_engine
   SRCS engine_trainer.cc
   DEPS engine_process learner_shell model_list sample_encoding nlohmann_json::nlohmann_json)

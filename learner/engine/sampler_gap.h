@@ -2,8 +2,9 @@
 // log-probabilities of the same tokens, in nats per token.
 #pragma once
 
-#include <nlohmann/json.hpp>
 #include <span>
+
+#include "common/wire/json.h"
 
 namespace warpsmith {
 

@@ -13,6 +13,7 @@
 
 #include "common/base/parse.h"
 #include "common/model/device_kind.h"
+#include "tools/warpsmith/cluster/server_check.h"
 #include "tools/warpsmith/commands.h"
 #include "tools/warpsmith/help.h"
 #include "tools/warpsmith/subcommand.h"
@@ -186,16 +187,7 @@ void AddJudging(CLI::App* app, Invocation* action) {
       app, action, "doctor", "check this machine's dependencies and devices, or model servers",
       "warpsmith doctor", "0 ready; 2 bad input; 3 missing dependency.", RunDoctor);
   AddCoordinator(doctor.app, &doctor.options->coordinator);
-  CLI::Option* models = doctor.app->add_option(
-      "--models", doctor.options->models,
-      "check each server of this model list instead: keys, token ids, weight updates and the "
-      "sampler gap");
-  doctor.app
-      ->add_option("--lora-rank", doctor.options->lora_rank,
-                   "rank of the adapter that the servers must accept")
-      ->check(CLI::Range(1, 512))
-      ->capture_default_str()
-      ->needs(models);
+  AddServerCheckFlags(*doctor.app, *doctor.options);
 }
 
 void AddRecord(CLI::App* app, RecordName* name, bool required = true) {

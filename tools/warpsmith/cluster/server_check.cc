@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <CLI/CLI.hpp>
 #include <cstdlib>
 #include <optional>
 #include <utility>
@@ -278,6 +279,17 @@ ModelListUse KeysToCheck(const ModelServer& model) {
 }
 
 }  // namespace
+
+void AddServerCheckFlags(CLI::App& doctor, DoctorOptions& options) {
+  CLI::Option* models = doctor.add_option("--models", options.models,
+                                          "check each server of this model list instead: keys, "
+                                          "token ids, weight updates and the sampler gap");
+  doctor
+      .add_option("--lora-rank", options.lora_rank, "rank of the adapter that servers must accept")
+      ->check(CLI::Range(1, 512))
+      ->capture_default_str()
+      ->needs(models);
+}
 
 Status CheckModelServers(const std::filesystem::path& list, int lora_rank, Findings& findings) {
   // With this variable, the list gives sockets to embedded servers and to pullers of this machine.
