@@ -13,6 +13,7 @@
 
 #include "common/base/parse.h"
 #include "common/model/device_kind.h"
+#include "tools/warpsmith/cluster/server_check.h"
 #include "tools/warpsmith/commands.h"
 #include "tools/warpsmith/help.h"
 #include "tools/warpsmith/subcommand.h"
@@ -178,9 +179,10 @@ void AddJudging(CLI::App* app, Invocation* action) {
       "also collect GPU performance counters for a correct candidate (docs/kernels.md)");
 
   auto doctor = Add<DoctorOptions>(
-      app, action, "doctor", "check this machine's dependencies and devices", "warpsmith doctor",
-      "0 ready; 2 bad input; 3 missing dependency.", RunDoctor);
+      app, action, "doctor", "check this machine's dependencies and devices, or model servers",
+      "warpsmith doctor", "0 ready; 2 bad input; 3 missing dependency.", RunDoctor);
   AddCoordinator(doctor.app, &doctor.options->coordinator);
+  AddServerCheckFlags(*doctor.app, *doctor.options);
 }
 
 void AddRecord(CLI::App* app, RecordName* name, bool required = true) {
