@@ -484,7 +484,9 @@ void Learner::Advance(Run& run) {
   const TrainedLine& line = run.intake->line();
   const PolicyVersion next{welcome_->incarnation, line.current().step + 1};
   // An empty last batch changes no weights. Its checkpoint only records what was dropped.
-  const bool publishes = !batch->trajectories.empty() || !run.intake->drained();
+  // A run with validation still needs that version on the workers for its last round.
+  const bool publishes = !batch->trajectories.empty() || !run.intake->drained() ||
+                         run.order.spec.validation.has_value();
   run.job = std::make_shared<StepJob>(
       StepJob{std::move(*batch), next, line, run.intake->watermark(), publishes});
   run.fetch.emplace(run.job->batch.trajectories, options_.repeat);

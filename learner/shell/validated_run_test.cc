@@ -63,6 +63,16 @@ TEST_F(ValidatedRun, ARestartedLearnerAsksAgainAndIgnoresAVerdictOnOtherWeights)
   EXPECT_NE(WeightsOf({2, 3}), "none");
 }
 
+TEST_F(ValidatedRun, PublishesTheVersionOfAnEmptyLastBatchForItsLastRound) {
+  Validate({1, 0}, 1, true);
+  WorkersFinishGroups(2);
+  trajectories.push_back(Encode(EpisodeOf(run, groups, 0, {})));  // It has no peer.
+  Publish({{"", 4, trajectories.back()}});
+  RunCloses();
+  EXPECT_EQ(LastRequest().version, (PolicyVersion{1, 2}));
+  EXPECT_EQ(Heard<WeightsAnnouncement>().back().version, (PolicyVersion{1, 2}));
+}
+
 TEST_F(ValidatedRun, WaitsWhileItCannotKeepTheBestCheckpoint) {
   WorkersFinishGroups(2);
   ASSERT_TRUE(Passes());
