@@ -4,6 +4,8 @@ import json
 import os
 import re
 import sqlite3
+import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -114,6 +116,13 @@ def test_a_packed_run_shows_each_round_in_its_progress_status_and_report(cluster
     assert list(map(int, printed)) == [one["version"]["step"] for one in rounds]
     assert re.search(scores, cluster.command(BINARIES, "status").stdout)
     assert "best checkpoint at step" in cluster.command(BINARIES, "status", str(run)).stdout
+    command = [sys.executable, "-m", "warpsmith.scores", "--validation", str(run)]
+    url = (cluster.house / "gateway/address").read_text().strip()
+    table = subprocess.check_output(command, env={**os.environ, "WARPSMITH_URL": url}, text=True)
+    assert [line.split()[-6:-3] for line in table.splitlines()[1:]] == [
+        [str(one["version"]["step"]), str(one["evaluations"]), f"{one['mean_reward']:.3f}"]
+        for one in rounds
+    ]
     assert cluster.command(BINARIES, "report", str(run), "-o", "report.html").returncode == 0
     assert "<td>best</td>" in (cluster.house / "report.html").read_text()
 
