@@ -17,7 +17,13 @@ from warpsmith_engine.distill.examples import examples_of, first_answers
 from warpsmith_engine.distill.muon import Muon
 from warpsmith_engine.distill.sample import Estimates, choose_tasks, judge_sample
 from warpsmith_engine.distill.shapes import UnsupportedError, broadcast_index, evaluate
-from warpsmith_engine.distill.tasks import is_validation, load_tasks, parse_families, select
+from warpsmith_engine.distill.tasks import (
+    is_validation,
+    load_tasks,
+    parse_families,
+    select,
+    shape_of,
+)
 from warpsmith_engine.distill.tokenizer import build_tokenizer, prompt_pieces
 from warpsmith_engine.distill.verdicts import CommandError
 from warpsmith_engine.errors import InputError
@@ -94,6 +100,13 @@ def test_a_nested_expression_keeps_its_order_of_operations():
 def test_an_unsupported_reference_is_refused_with_its_cause(lines, message):
     with pytest.raises(UnsupportedError, match=message):
         drafts(*lines)
+
+
+def test_a_shape_may_be_a_list_a_text_or_a_number():
+    expected = ("rows", "min(a, b)", "8")
+    assert shape_of({"shape": ["rows", "min(a, b)", 8]}) == expected
+    assert shape_of({"shape": "rows, min(a, b),8"}) == expected
+    assert shape_of({"shape": 8}) == ("8",)
 
 
 def test_broadcast_indices_match_pytorch():

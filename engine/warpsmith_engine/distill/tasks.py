@@ -1,5 +1,6 @@
 """Reads, selects and writes tasks."""
 
+import re
 import zlib
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from pathlib import Path
@@ -59,7 +60,10 @@ def is_validation(task: Task) -> bool:
 
 
 def shape_of(buffer: Mapping[str, Any]) -> Shape:
-    return tuple(str(extent) for extent in buffer["shape"])
+    """Takes a list of extents, or their text with commas between them."""
+    shape = buffer["shape"]
+    extents = shape if isinstance(shape, list) else re.split(r",(?![^(]*\))", str(shape))
+    return tuple(str(extent).strip() for extent in extents)
 
 
 def timed_sizes(task: Task, device: str) -> dict[str, int]:
