@@ -24,7 +24,6 @@ MODELS = {
     "tiny": TINY,
     "sharded": {**TINY, "ranks": 2},
     "replicated": {**TINY, "server_device": ["cpu", "cpu"]},
-    "rounded": {**TINY, "dtype": "bfloat16"},
     "student": {"base": "./student", "prompts": "student/prompts", **ON_CPU},
     "absent": {"base": "./absent"},
     "hosted": {

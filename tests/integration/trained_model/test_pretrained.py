@@ -6,15 +6,28 @@ import huggingface_hub
 import pytest
 
 
+def kernel(expression, count):
+    """The tiny model's kernels would take a general tokenizer twice as many tokens."""
+    launch = f'kernel: k, block: 128, grid: "ceil_div(n, 128 * {count})", args: "x, y, n"'
+    return (
+        f"/* warpsmith\nlaunches: [{{{launch}}}]\n*/\n"
+        "__global__ void k(const float* x, float* y, int n) {\n"
+        "  for (int i = blockIdx.x * 128 + threadIdx.x; i < n; i += gridDim.x * 128)\n"
+        f"    y[i] = {expression};\n}}\n"
+    )
+
+
 def test_full_smollm2_is_updated_by_every_stage_and_its_export_matches(cluster, recipe):
     try:
         huggingface_hub.hf_hub_download("HuggingFaceTB/SmolLM2-135M-Instruct", "config.json")
     except OSError as error:
         pytest.skip(f"HuggingFaceTB/SmolLM2-135M-Instruct cannot be downloaded: {error}")
     # A CPU has time for the model to learn one first answer and one improvement of each task.
-    lines = (cluster.folder / "tiny/demonstrations.jsonl").read_text().splitlines()
-    few = {episode["task"]: episode for episode in map(json.loads, lines)}
-    (cluster.folder / "few.jsonl").write_text("\n".join(map(json.dumps, few.values())))
+    few = [
+        {"task": task, "candidates": [kernel(expression, 1), kernel(expression, 64)]}
+        for task, expression in (("scale", "x[i] * 3.0f"), ("relu", "fmaxf(x[i], 0.0f)"))
+    ]
+    (cluster.folder / "few.jsonl").write_text("\n".join(map(json.dumps, few)))
 
     policy = {"model": "smol", "max_tokens": 192}
     recipe["policy"].update(policy, max_grad_norm=1)

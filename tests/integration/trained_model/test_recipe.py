@@ -24,9 +24,9 @@ def test_each_stage_updates_the_weights_of_the_one_before(cluster, recipe):
     assert ppo[0]["reference_kl"] > 0, "a new adapter would equal the base model"
 
     shown = [record.generation for record in warpsmith.records(cluster.client, runs[0])]
-    assert all(one["demonstration"] and one["user"].startswith("y = ") for one in shown)
+    assert all(one["demonstration"] and one["user"].startswith("n=16384\n") for one in shown)
     assert any("__global__" in one["user"] for one in shown), "second turns see the first kernel"
-    assert "the prompt:\ny = " in cluster.call("explain", runs[-1], 1)
+    assert "the prompt:\nn=16384\n" in cluster.call("explain", runs[-1], 1)
 
 
 def test_full_screenings_time_a_compile_baseline_that_is_built_once(cluster):

@@ -47,11 +47,8 @@ def test_a_model_that_cannot_be_trained_fails_the_run_before_any_episode(cluster
 
 
 def test_a_sampler_that_disagrees_with_the_engine_fails_the_run(cluster):
-    # In bfloat16, a cached decode step and a whole forward pass round differently.
-    policy = {"model": "rounded", "max_sampler_gap": 1e-6}
-    assert "max_sampler_gap" in cluster.call(
-        "run", cluster.run_file(16, policy, advantage="trloo"), status=1
-    )
+    run_file = cluster.run_file(8, {"model": "sglang"}, turns=1)  # The fake makes up its numbers.
+    assert "max_sampler_gap" in cluster.call("run", run_file, status=1)
 
 
 def test_full_the_default_limit_of_the_gap_is_tighter_in_float32(cluster):
