@@ -6,7 +6,7 @@ import shutil
 import subprocess
 import sys
 from collections import defaultdict
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
@@ -99,7 +99,7 @@ def _sample_models(
         return experiment.sample(start_run=run)
 
     schedules = json.loads((folder / "tiny/summary.json").read_bytes())["schedules"]
-    samplers = {
+    samplers: dict[str, Callable[[], dict[str, Points]]] = {
         "supervised": experiment.sample,
         "rl": partial(trained, "trloo_discounted"),
         **({"shuffled": partial(trained, "shuffled")} if control else {}),
