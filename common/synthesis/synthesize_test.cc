@@ -1,5 +1,6 @@
 #include "common/synthesis/synthesize.h"
 
+#include <algorithm>
 #include <numeric>
 #include <set>
 
