@@ -4,7 +4,7 @@
 #   warpsmith tiny-model tasks/train-01.yaml tiny
 run: transfer
 suites: [tasks/train-01.yaml]
-# The interval exceeds the run's 48 steps, so only the first and the final weights are validated.
+# The interval exceeds the run's 24 steps, so only the first and the final weights are validated.
 validation: {suites: [tasks/test-01.yaml, tasks/pairs-01.yaml], every_steps: 100, samples: 2}
 policy:
   kind: trained_llm
@@ -18,7 +18,7 @@ policy:
   max_grad_norm: 0.02
 # The supervised model already improves on a second turn, so one turn gives RL more signal per
 # evaluation. A higher learning rate finds faster schedules, but breaks some kernels.
-algorithm: {turns: 1, group: 8, batch_episodes: 16, staleness: 1, learning_rate: 3.5e-4}
+algorithm: {turns: 1, group: 8, batch_episodes: 32, staleness: 1, learning_rate: 7e-4}
 reward: hybrid
 budget: {evaluations: 768}
 device: auto
