@@ -73,7 +73,7 @@ def collect(root: Path, *, all_imports: bool = False) -> dict[str, str]:
     """Returns each module's public definitions, and the names that `__init__.py` imports.
 
     With `all_imports`, every module's imports count. A definition may then move to another module
-    if its old module imports it.
+    if its old module imports it. The new module may be in a sub-package.
     """
     trees = {
         f"warpsmith.{path.stem}".removesuffix(".__init__"): ast.parse(path.read_text())
@@ -83,10 +83,14 @@ def collect(root: Path, *, all_imports: bool = False) -> dict[str, str]:
     for module, tree in trees.items():
         if is_public(module.rpartition(".")[2]) or all_imports:
             defined.update(scope_items(module, tree.body))
+    origins = dict(defined)
+    for path in sorted(root.glob("python/src/warpsmith/*/*.py")) if all_imports else []:
+        module = f"warpsmith.{path.parent.name}.{path.stem}"
+        origins.update(scope_items(module, ast.parse(path.read_text()).body))
     imported = {}
     for module, tree in trees.items():
         if module == "warpsmith" or all_imports:
-            imported.update(imported_items(module, tree, defined))
+            imported.update(imported_items(module, tree, origins))
     return imported | defined
 
 
