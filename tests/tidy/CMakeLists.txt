@@ -5,6 +5,11 @@ add_test(NAME tidy.tree
 add_test(NAME tidy.format COMMAND ${PROJECT_SOURCE_DIR}/tools/format --check)
 set_tests_properties(tidy.format PROPERTIES ENVIRONMENT WARPSMITH_VENV=${WARPSMITH_VENV})
 set_tests_properties(tidy.rules tidy.tree tidy.format PROPERTIES TIMEOUT 180)
+add_test(NAME tidy.python_imports
+         COMMAND ${WARPSMITH_VENV}/bin/python3 -B -m pytest -q -p no:cacheprovider
+                 ${CMAKE_CURRENT_SOURCE_DIR}/python_imports_test.py)
+set_tests_properties(tidy.python_imports PROPERTIES
+  TIMEOUT 180 ENVIRONMENT PYTEST_DISABLE_PLUGIN_AUTOLOAD=1)
 
 # tidy.lint.* run the standard linters on the tree, and tidy.lint_test checks tools/lint itself.
 set(lint ${WARPSMITH_VENV}/bin/python3 ${PROJECT_SOURCE_DIR}/tools/lint --build ${PROJECT_BINARY_DIR})
