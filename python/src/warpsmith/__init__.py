@@ -1,8 +1,17 @@
-"""Verdicts and rewards for CUDA kernels, from a Warpsmith gateway.
+"""The client of a Warpsmith gateway, its trainer adapters, and the PyTorch side of Warpsmith.
 
     import warpsmith
     client = warpsmith.Client()
     client.rewards("starter/softmax_rows", [kernel, another])
+
+The top-level modules are the client, the trainer adapters and the commands that read run data. `kernels` is the entry
+point for running a kernel.
+
+The sub-packages are the PyTorch side. `importer` converts PyTorch code to tasks, `graphs` traces references, `recorder`
+records solutions, `plans` reads launch plans, `execution` runs them, `optimizer` finds a kernel for a module, `dropin`
+wraps that kernel as a module, and `baselines` builds torch.compile baselines. `report` writes HTML pages.
+
+Importing this package does not load PyTorch.
 """
 import importlib.util
 from typing import Any
