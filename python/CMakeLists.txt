@@ -26,15 +26,18 @@ add_test(NAME Python.Types
 set(package ${CMAKE_CURRENT_SOURCE_DIR}/src/warpsmith)
 set(installed ${CMAKE_BINARY_DIR}/share/warpsmith/python)
 file(GLOB importer CONFIGURE_DEPENDS ${package}/importer/*.py)
+file(GLOB plans CONFIGURE_DEPENDS ${package}/plans/*.py)
 set(headers ${package}/texts/bulk.cuh ${package}/texts/mma.cuh ${package}/texts/prelude.cuh)
 add_custom_command(OUTPUT ${installed}/__main__.py
-  COMMAND ${CMAKE_COMMAND} -E make_directory ${installed}/warpsmith/importer ${installed}/warpsmith/texts
+  COMMAND ${CMAKE_COMMAND} -E make_directory ${installed}/warpsmith/importer ${installed}/warpsmith/plans
+          ${installed}/warpsmith/texts
   COMMAND ${CMAKE_COMMAND} -E touch ${installed}/warpsmith/__init__.py
-  COMMAND ${CMAKE_COMMAND} -E copy ${package}/kernels.py ${installed}/warpsmith
+  COMMAND ${CMAKE_COMMAND} -E copy ${package}/installation.py ${installed}/warpsmith
+  COMMAND ${CMAKE_COMMAND} -E copy ${plans} ${installed}/warpsmith/plans
   COMMAND ${CMAKE_COMMAND} -E copy ${importer} ${installed}/warpsmith/importer
   COMMAND ${CMAKE_COMMAND} -E copy ${headers} ${installed}/warpsmith/texts
   COMMAND ${CMAKE_COMMAND} -E copy ${package}/importer/__main__.py ${installed}
-  DEPENDS ${importer} ${headers} ${package}/kernels.py)
+  DEPENDS ${importer} ${plans} ${headers} ${package}/installation.py)
 add_custom_target(importer_scripts ALL DEPENDS ${installed}/__main__.py)
 add_dependencies(warpsmith importer_scripts)
 
@@ -65,7 +68,7 @@ add_dependencies(warpsmith_process_evaluator recorder_scripts)
 # `warpsmith optimize` and the modules that it writes use the same copy of the package.
 file(GLOB optimizer RELATIVE ${package} CONFIGURE_DEPENDS
   ${package}/dropin/*.py ${package}/execution/*.py ${package}/optimizer/*.py)
-list(APPEND optimizer compiler_options.py installation.py
+list(APPEND optimizer compiler_options.py kernels.py
   texts/nvrtc_prelude.cuh texts/standard_headers.inc texts/standard_names.cuh)
 set(copies)
 foreach(file IN LISTS optimizer)

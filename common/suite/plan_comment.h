@@ -1,5 +1,5 @@
 // Finds the comment that holds a candidate's launch plan, and reads it as YAML. All functions are
-// pure. python/src/warpsmith/kernels.py follows the same rules.
+// pure. python/src/warpsmith/plans/comment.py follows the same rules.
 #pragma once
 
 #include <optional>

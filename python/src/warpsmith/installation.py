@@ -7,6 +7,8 @@ import pathlib
 import shutil
 
 _PACKAGE = pathlib.Path(__file__).resolve().parent
+# This folder holds the prompt templates and device headers that ship with the package.
+TEXTS = pathlib.Path(__file__).with_name("texts")
 
 
 def programs() -> pathlib.Path:

@@ -17,8 +17,8 @@ from mcp.server.mcpserver.exceptions import ResourceError
 
 from warpsmith.client import Client
 from warpsmith.errors import WarpsmithError
+from warpsmith.installation import TEXTS
 from warpsmith.judging import text_of
-from warpsmith.kernels import TEXTS
 from warpsmith.mcp_evaluation import PendingEvaluations
 
 server = MCPServer("warpsmith", log_level="WARNING", instructions="""\

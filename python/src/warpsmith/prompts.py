@@ -8,7 +8,7 @@ from typing import Any
 
 import jinja2
 
-from warpsmith.kernels import TEXTS
+from warpsmith.installation import TEXTS
 
 Message = dict[str, str]
 FORMS = ("plan", "launcher", "model_new")

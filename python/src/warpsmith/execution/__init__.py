@@ -1,1 +1,15 @@
-"""Runs a candidate's launch plan on PyTorch's tensors, on a GPU or on the CPU."""
+"""Runs a candidate's launch plan on PyTorch's tensors, on a GPU or on the CPU.
+
+`warpsmith.load_kernel` and the modules that `warpsmith optimize` writes run their kernels here.
+
+| Module | Job |
+|---|---|
+| `executor` | Runs one candidate on any inputs that its task accepts. |
+| `plan` | Resolves a launch plan to numbers once per shape, and runs its steps. |
+| `cuda`, `nvrtc` | Compile and launch kernels on a GPU. |
+| `host` | Compiles and launches kernels on the CPU. |
+| `compiler_options` | Applies a candidate's compiler options. |
+| `custom_op` | Registers the `torch.library` operator through which every kernel runs. |
+
+Importing this package does not load PyTorch.
+"""

@@ -9,8 +9,8 @@ from typing import Any
 import torch
 from cuda.bindings import driver
 
+from warpsmith.execution.nvrtc import _checked, compile_kernels
 from warpsmith.execution.plan import Launch
-from warpsmith.kernels import _checked, compile_kernels
 
 
 class CudaKernels:

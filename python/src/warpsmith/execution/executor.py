@@ -9,10 +9,12 @@ from typing import Any
 
 import torch
 
-from warpsmith import compiler_options
+from warpsmith.execution import compiler_options
 from warpsmith.execution.host import HostKernels
 from warpsmith.execution.plan import CompiledKernels, ResolvedPlan
-from warpsmith.kernels import bind_inputs, dims_of, plan_of, values
+from warpsmith.plans.arithmetic import values
+from warpsmith.plans.comment import plan_of
+from warpsmith.plans.inputs import bind_inputs, dims_of
 
 _MAX_CACHED_PLANS = 256
 

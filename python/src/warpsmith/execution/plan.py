@@ -11,7 +11,7 @@ from typing import Any, Protocol
 
 import torch
 
-from warpsmith.kernels import values
+from warpsmith.plans.arithmetic import values
 
 _WORD_BYTES = 8
 

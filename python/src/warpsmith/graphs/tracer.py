@@ -15,7 +15,6 @@ from torch._dispatch.python import enable_python_dispatcher
 from torch._subclasses.fake_tensor import FakeTensorMode
 from torch.utils._pytree import tree_leaves
 
-from warpsmith import kernels
 from warpsmith.graphs import Unsupported
 from warpsmith.graphs.expressions import Writer
 from warpsmith.graphs.graph import Graph, Value
@@ -24,6 +23,7 @@ from warpsmith.graphs.recorder import Recorder
 from warpsmith.graphs.symbols import Dims, Strictness, Symbols
 from warpsmith.importer import check
 from warpsmith.importer.problem import Unusable
+from warpsmith.plans import arithmetic
 
 Spec = Mapping[str, Any]
 
@@ -31,7 +31,7 @@ Spec = Mapping[str, Any]
 logging.getLogger("torch._subclasses.fake_tensor").setLevel(logging.CRITICAL)
 
 _MARKER_SPACINGS = (0.0314159265, 0.0718281828)
-_OPERATORS = {**kernels.OPERATORS, ast.Div: operator.floordiv, ast.Mod: operator.mod}
+_OPERATORS = {**arithmetic.OPERATORS, ast.Div: operator.floordiv, ast.Mod: operator.mod}
 _FUNCTIONS: dict[str, Callable[[Any, Any], Any]] = {
     "ceil_div": lambda a, b: (a + b - 1) // b,
     "min": torch.sym_min,
@@ -46,18 +46,18 @@ def _evaluate(node: ast.expr, dims: Spec) -> Any:
     if isinstance(node, ast.Call) and isinstance(node.func, ast.Name):
         operands = [_evaluate(operand, dims) for operand in node.args]
         return functools.reduce(_FUNCTIONS[node.func.id], operands)
-    return kernels._value(node, dims)
+    return arithmetic._value(node, dims)
 
 
 def _sizes(expressions: Any, dims: Spec) -> list[Any]:
-    return [_evaluate(node, dims) for node in kernels.expressions(expressions)]
+    return [_evaluate(node, dims) for node in arithmetic.expressions(expressions)]
 
 
 def _cases(task: Spec) -> list[Dims]:
     """Returns the cases that the graph must hold for. Any graph is right for empty outputs."""
     shapes = [output["shape"] for output in task["outputs"]]
     cases: list[Dims] = task["cases"]
-    return [c for c in cases if any(all(kernels.values(shape, c)) for shape in shapes)] or cases
+    return [c for c in cases if any(all(arithmetic.values(shape, c)) for shape in shapes)] or cases
 
 
 def _example(cases: list[Dims]) -> Dims:

@@ -8,7 +8,7 @@ from typing import Any
 
 import torch
 
-from warpsmith import kernels
+from warpsmith.plans import arithmetic
 
 Init = dict[str, Any]
 
@@ -63,7 +63,7 @@ def draw(init: Mapping[str, Any], shape: Sequence[int], dims: Mapping[str, int])
         return float(init.get(name, default))
 
     def size(name: str) -> int:
-        return max(1, int(kernels.values(init.get(name) or 1, dims)[0]))
+        return max(1, int(arithmetic.values(init.get(name) or 1, dims)[0]))
 
     kind, shape = init["kind"], list(shape)
     if kind == "normal":

@@ -60,7 +60,7 @@ def _version() -> str:
     """Returns a digest of PyTorch's version and of the code that lowers."""
     folder = pathlib.Path(__file__).parent
     digest = hashlib.sha256(importlib.metadata.version("torch").encode())
-    for file in sorted([*folder.glob("*.py"), folder.parent / "kernels.py"]):
+    for file in sorted([*folder.glob("*.py"), *folder.parent.glob("plans/*.py")]):
         digest.update(file.read_bytes())
     return digest.hexdigest()
 

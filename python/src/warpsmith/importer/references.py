@@ -20,12 +20,12 @@ import torch
 from torch._subclasses.fake_tensor import FakeTensorMode
 from torch.utils._pytree import tree_leaves
 
-from warpsmith import kernels
 from warpsmith.importer import check, distributions, suite_text, tracing, weights
 from warpsmith.importer.instance import without_gpu
 from warpsmith.importer.lowering import Lowering
 from warpsmith.importer.problem import Unusable
 from warpsmith.importer.symbols import FloatMarkers, Symbols
+from warpsmith.plans import arithmetic
 
 Dims = dict[str, int]
 Spec = Mapping[str, Any]
@@ -88,9 +88,9 @@ class _Reference:
         return {name: None for name, flag in self._optional.items() if dims[flag] == 0}
 
     def _empty(self, spec: Spec, dims: Spec) -> Any:
-        shape, dtype = kernels.values(spec["shape"], dims), self._dtype(spec)
+        shape, dtype = arithmetic.values(spec["shape"], dims), self._dtype(spec)
         if spec.get("strides"):
-            return torch.empty_strided(shape, kernels.values(spec["strides"], dims), dtype=dtype)
+            return torch.empty_strided(shape, arithmetic.values(spec["strides"], dims), dtype=dtype)
         return torch.empty(shape, dtype=dtype)
 
     def _function(self) -> Any:
@@ -116,7 +116,7 @@ class _Reference:
         for scalar in self._task["scalars"]:
             name, dtype = scalar["name"], getattr(torch, scalar["dtype"])
             if scalar.get("expression"):
-                [value] = kernels.values(scalar["expression"], dims)
+                [value] = arithmetic.values(scalar["expression"], dims)
                 numbers[name] = torch.sym_float(value) if dtype.is_floating_point else value
             elif dtype.is_floating_point:
                 numbers[name] = real(name, torch.tensor(float(scalar["value"]), dtype=dtype).item())
@@ -187,7 +187,7 @@ class _Reference:
     def _inputs(self, dims: Dims) -> dict[str, Any]:
         inputs = {}
         for spec in self._task["inputs"]:
-            shape, dtype = kernels.values(spec["shape"], dims), getattr(torch, spec["dtype"])
+            shape, dtype = arithmetic.values(spec["shape"], dims), getattr(torch, spec["dtype"])
             values = distributions.draw(spec["init"], shape, dims).to(dtype)
             if spec["init"].get("then") and values.numel():
                 then = f"def reference(x: Tensor):\n    return {spec['init']['then']}\n"
@@ -219,7 +219,7 @@ class _Reference:
 
     def _elements(self, dims: Dims) -> int:
         specs = [*self._task["inputs"], *self._task["outputs"]]
-        return sum(math.prod(kernels.values(spec["shape"], dims)) for spec in specs)
+        return sum(math.prod(arithmetic.values(spec["shape"], dims)) for spec in specs)
 
     def _small_cases(self) -> Iterator[Dims]:
         cases = sorted(self._task["cases"], key=self._elements)[:_MAX_CHECKED_CASES]

@@ -7,10 +7,12 @@ import ast
 import json
 import re
 
-from warpsmith import kernels
 from warpsmith.importer import task as tasks
 from warpsmith.importer.packing import MAX_INPUTS
 from warpsmith.importer.problem import Problem, Unusable
+from warpsmith.installation import TEXTS
+from warpsmith.plans import arithmetic
+from warpsmith.plans.comment import plan_of
 
 HEADERS = """
 #include <c10/cuda/CUDAException.h>
@@ -146,14 +148,14 @@ def _python(expression):
 def _texts(field: object) -> list[str]:
     """Returns the expressions of a plan's field, as `load_kernel` reads them."""
     try:
-        return [ast.unparse(part) for part in kernels.expressions(field)]
+        return [ast.unparse(part) for part in arithmetic.expressions(field)]
     except SyntaxError:
         raise Unusable("name", f"`{field}` is not valid in Python; rename the keyword in the plan") from None
 
 
 def _plan(text: str) -> dict:
     """Returns a candidate's plan with every default filled in and every field split into expressions."""
-    plan = kernels.plan_of(text)
+    plan = plan_of(text)
     launches = []
     for step in plan["launches"]:
         launch = {"op": step.get("op", "none"), "kernel": step.get("kernel", ""), "out": step.get("out", ""),
@@ -266,7 +268,7 @@ def _body(task, plan):
 def _device_code(text):
     """A candidate's text after what it finds without an include, and the parts that it includes by name."""
     def part(name):
-        return (kernels.TEXTS / f"{name}.cuh").read_text().replace("#pragma once\n", "")
+        return (TEXTS / f"{name}.cuh").read_text().replace("#pragma once\n", "")
 
     text = re.sub(r"^\s*#\s*include\s*<warpsmith/(bulk|mma)\.cuh>.*$", lambda m: part(m[1]), text, flags=re.M)
     return part("prelude") + "\n// ---- the kernel\n\n" + text.rstrip() + "\n"

@@ -6,8 +6,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from warpsmith.kernels import plan_of
 from warpsmith.optimizer.confirmation import measurement
+from warpsmith.plans.comment import plan_of
 
 _BASELINES = {"eager": "eager PyTorch", "graph": "CUDA graph", "compile": "torch.compile"}
 _VERDICTS = {"faster": "faster", "slower": "slower", "tie": "a tie"}
