@@ -65,8 +65,8 @@ class Candidates(unittest.TestCase):
         with tempfile.TemporaryDirectory() as folder:
             (pathlib.Path(folder) / "examples.yaml").write_text(suite)
             said(["lint", "examples.yaml", "--device", "host"], folder)
-            for kernel in kernels:  # named after its task, the last of its kernels
-                judged.append(re.findall(r"__global__ void (\w+)", kernel)[-1])
+            for kernel in kernels:  # Its first line names its file after its task.
+                judged.append(re.match(r"// (\w+)\.cu\n", kernel).group(1))
                 (pathlib.Path(folder) / "kernel.cu").write_text(kernel)
                 self.assertRegex(said(["eval", "examples.yaml", judged[-1], "kernel.cu", "--device", "host", "--depth",
                                        "verify"], folder), "^correct")
