@@ -1,4 +1,4 @@
-# The values of the chart. docs/kubernetes.md explains the workloads.
+# The values of the chart. docs/deploy.md explains the workloads.
 image:
   # The registry that holds the images from images/build, such as registry.example.com/team.
   registry: ""
@@ -48,7 +48,8 @@ redis:
   # See `podDefaults`.
   pod: {}
 
-# Changes the owner of both volumes as root, for storage that ignores fsGroup. It is needed once and violates the `restricted` standard.
+# Changes the owner of both volumes as root, for storage that ignores fsGroup. The symptom is `open /data/lock: Permission denied`.
+# It is needed for one installation or upgrade, and requires a `baseline` namespace.
 chownVolumes: false
 
 coordinator:
@@ -57,11 +58,12 @@ coordinator:
   # When the store exceeds this share of its volume, the steps of the oldest episodes are deleted. 0 keeps everything.
   keepStorePercent: 70
   storage:
-    # The size of the volume. docs/kubernetes.md describes how to grow it.
+    # The size of the volume, which bounds the history of steps. docs/performance.md gives the bytes per evaluation, and
+    # docs/deploy.md describes how to grow the volume.
     size: 20Gi
     # Empty means the cluster's default storage class.
     className: ""
-    # Retain or Delete the volume on `helm uninstall`.
+    # Retain or Delete the volume on `helm uninstall`. A reinstall resumes from a retained volume, with new keys.
     whenDeleted: Retain
   resources:
     requests: {cpu: 500m, memory: 512Mi}
@@ -73,11 +75,12 @@ learner:
   # Extra flags; see `warpsmith-learner --help`.
   args: []
   storage:
-    # The size of the volume. docs/kubernetes.md describes how to grow it.
+    # The size of the volume; docs/deploy.md describes how to grow it. With `tuning: full`, each of the three retained
+    # checkpoints takes 12 bytes per parameter, and the next checkpoint and the published weights need room too.
     size: 20Gi
     # Empty means the cluster's default storage class.
     className: ""
-    # Retain or Delete the volume on `helm uninstall`.
+    # Retain or Delete the volume on `helm uninstall`. A reinstall resumes from a retained volume, with new keys.
     whenDeleted: Retain
   resources:
     requests: {cpu: "1", memory: 1Gi}
@@ -112,6 +115,8 @@ workerDefaults:
   # The number of pods. Each pod uses the devices in its resource limits.
   replicas: 1
   # KEDA autoscaling instead of `replicas`. {min: 1, max: 8, jobs: 16} starts one worker per 16 queued or leased jobs.
+  # It follows `warpsmith_demand_jobs`, which is per device kind, so pools of different GPU models both grow when work needs
+  # only one. Keep `min: 1` until you have seen KEDA scale from zero.
   autoscale: {}
   # The Kueue LocalQueue that admits the pods.
   queue: ""
@@ -121,14 +126,15 @@ workerDefaults:
   tagSuffix: ""
   # Extra flags; see `warpsmith-worker --help`.
   args: []
-  # How long a terminating worker may finish its work before other workers take over.
+  # How long a terminating worker may finish its work before other workers take over. The pod's grace period is 15 s longer,
+  # and a rollout replaces a quarter of a pool's pods at a time.
   drainSeconds: 120
   # The disruption budget, as a number or a percentage. A node drain stalls if the node holds more of the pool's pods
   # than this and their replacements find no free GPU. An evicted worker loses no result.
   maxUnavailable: 100%
   # Locks GPU clocks during measurements. It needs `clockd.enabled` and mounts a host directory.
   lockClocks: false
-  # A Secret with `models.toml` (docs/language-models.md) and the API key files that it names as /models/NAME.
+  # A Secret with `models.toml` (docs/scoring.md) and the API key files that it names as /models/NAME.
   modelsSecret: ""
   # Extra pod labels.
   labels: {}
@@ -136,22 +142,26 @@ workerDefaults:
   resources:
     requests: {cpu: "2", memory: 2Gi}
     limits: {memory: 8Gi}
-  # Ephemeral space for logs, weights and the compile cache.
+  # Ephemeral space for logs (/work/log, which also lists missing sandbox layers), weights and the compile cache.
   scratchSize: 10Gi
   # See `podDefaults`. A GPU pool without a runtimeClassName gets clockd's; "" prevents that.
   pod: {}
 
-# Language-model training; see docs/kubernetes-training.md.
+# Language-model training; see docs/deploy.md.
 training:
   # Runs the learner from the image warpsmith-engine, starts model servers, and gives the model to all worker pools.
+  # A pool with a `modelsSecret` keeps its other models.
   enabled: false
   # The name that run files give as `policy.model`.
   model: policy
   # A model on the Hugging Face hub, or the absolute path of a folder, such as /cache/my-model.
+  # Pods with separate caches may download different revisions of a hub model.
   base: ""
-  # Further settings of the model list, such as {micro_batch_tokens: 16384}.
+  # Further settings of the model list, such as {micro_batch_tokens: 16384}. If `prompts` lies in the shared cache, workers
+  # mount it read-only. A change restarts the learner and the workers, and the runs continue.
   settings: {}
   # The number of pods that run ranks, including the learner's. All of them take `learner.resources` and `learner.pod`.
+  # An agent in each further pod starts its ranks, without ssh or an API token. Runs wait until all of these pods run.
   nodes: 1
   # Ranks per pod. Give `learner.resources` as many GPUs.
   ranks: 1
@@ -163,22 +173,26 @@ training:
   hubEgress: [{ports: [{port: 443}]}]
   # The volume at /cache, which keeps downloaded models across restarts.
   cache:
-    # A ReadWriteMany claim that all pods share. If empty, each pod gets its own volume.
+    # A ReadWriteMany claim that all pods share. If empty, each pod gets its own volume, which `helm uninstall` deletes.
+    # Choose when you enable training, because a StatefulSet's claim templates are immutable.
     existingClaim: ""
     size: 100Gi
     # Empty means the cluster's default storage class.
     className: ""
   servers:
-    # embedded, vllm or sglang.
+    # embedded, vllm or sglang. The embedded server has no authentication. vllm checks `model-key` only on routes under /v1.
+    # sglang checks `model-key`, and `model-admin-key` for weight updates.
     kind: embedded
     # The server's image. It is required for vllm and sglang.
     image: ""
+    # Each replica is a server with its puller. A change restarts the learner and the workers, and the runs continue.
     replicas: 1
     # Prepares vllm or sglang for runs with `tuning: full` instead of `tuning: lora`.
     fullWeights: false
     # The largest `lora_rank` that vllm or sglang accepts. For vllm, it is rounded up to a rank that vLLM supports.
     maxLoraRank: 64
-    # Extra flags of the server, such as --tensor-parallel-size=2.
+    # Extra flags of the server, such as --tensor-parallel-size=2 or a tool parser. vllm samples from four adapters at once
+    # unless you add a larger --max-loras.
     args: []
     # Ephemeral space for pulled weights. Full training needs room for three copies of the model.
     scratchSize: 50Gi
@@ -201,17 +215,21 @@ test:
 
 networkPolicy:
   # Creates one NetworkPolicy per component. If false, every pod can reach all ports, and only keys protect them.
+  # Keep it enabled for training, because ranks accept pickled objects from any peer. The policies let the learner and the
+  # trainers reach each other on all ports, since torch.distributed picks its ports at run time.
   enabled: true
   # NetworkPolicy peers that serve DNS.
   dns:
     - namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: kube-system}}
   # Further NetworkPolicy peers that may connect to the coordinator, with a key.
   clients: []
-  # Further egress rules for workers, such as for a language model server.
+  # Further egress rules for workers, such as for a language model server. Without any, workers reach only DNS, the
+  # coordinator, the learner, and the chart's model servers and pullers.
   workerEgress: []
 
 metrics:
-  # NetworkPolicy peers that may read metrics.
+  # NetworkPolicy peers that may read metrics. They must include Prometheus' namespace. Like workers, they can also reach the
+  # routes that replace the weights of vllm and of the embedded server.
   readers:
     - namespaceSelector: {matchExpressions: [{key: kubernetes.io/metadata.name, operator: In, values: [monitoring, keda]}]}
   # Creates a PodMonitor and alert rules if the Prometheus operator is installed.
@@ -219,5 +237,5 @@ metrics:
   # Labels of the PodMonitor and the rules. By default, kube-prometheus-stack selects only objects whose `release` is
   # the name of its own Helm release.
   labels: {release: kube-prometheus-stack}
-  # Creates ConfigMaps with the label `grafana_dashboard`.
+  # Creates Grafana dashboards, as ConfigMaps with the label `grafana_dashboard`.
   dashboards: false

@@ -61,10 +61,10 @@ class Chart:
 
 
 def operating():
-    """The commands for Kubernetes of docs/operations.md, by section."""
-    found = {page: [line for block in commands("docs/operations.md", page, "Kubernetes")
-                    for line in block.replace("\\\n", "").splitlines()] for page in sections("docs/operations.md")}
-    assert any(found.values()), "docs/operations.md has no commands for Kubernetes"
+    """The commands for Kubernetes of helm/warpsmith/README.md, by section."""
+    found = {page: [line for block in commands("helm/warpsmith/README.md", page, "Kubernetes")
+                    for line in block.replace("\\\n", "").splitlines()] for page in sections("helm/warpsmith/README.md")}
+    assert any(found.values()), "helm/warpsmith/README.md has no commands for Kubernetes"
     return found
 
 
@@ -75,7 +75,7 @@ def test_values(chart):
         assert any(word in problem for problem in chart.problems(values)), (values, chart.problems(values))
     for group in yaml.safe_load((chart.folder / "files/alerts.yaml").read_text())["groups"]:
         for rule in group["rules"]:
-            assert rule["alert"].lower() in sections("docs/alerts.md"), f"{rule['alert']} has no runbook"
+            assert rule["alert"].lower() in sections("docs/reference/alerts.md"), f"{rule['alert']} has no runbook"
 
 
 def helm(*arguments, expect=0):

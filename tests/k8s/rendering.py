@@ -15,8 +15,8 @@ import manual
 
 ROOT = Path(__file__).resolve().parents[2]
 CHART = ROOT / "helm/warpsmith"
-PAGE = "docs/kubernetes.md"
-TRAINING_PAGE = "docs/kubernetes-training.md"
+PAGE = "docs/deploy.md"
+RUNBOOKS = "helm/warpsmith/README.md"
 Object = dict[str, Any]
 
 
@@ -40,9 +40,9 @@ def merged(*values: Object) -> Object:
     return result
 
 
-def example(section: str, page: str = PAGE) -> Object:
+def example(section: str) -> Object:
     """Returns the first YAML block of a section of the manual."""
-    blocks = manual.blocks(manual.sections(page)[section])
+    blocks = manual.blocks(manual.sections(PAGE)[section])
     values: Object = yaml.safe_load(next(each.text for each in blocks if each.language == "yaml"))
     return values
 
@@ -77,7 +77,7 @@ def pods(objects: dict[tuple[str, str], Object]) -> dict[str, Object]:
 
 def built_images() -> set[str]:
     """Returns the images that the manual's `images/build` commands make."""
-    lines = (manual.read(PAGE) + manual.read(TRAINING_PAGE)).splitlines()
+    lines = manual.read(PAGE).splitlines()
     builds = [line.split() for line in lines if line.startswith("images/build ")]
     commands = [[program, "--list", *arguments] for program, *arguments in builds]
     return {

@@ -11,16 +11,16 @@ from pathlib import Path
 
 import pytest
 from control_plane import ControlPlane, gpu_cluster
-from rendering import CHART, PAGE, ROOT, TRAINING_PAGE, Object, example, merged
+from rendering import CHART, PAGE, ROOT, RUNBOOKS, Object, example, merged
 
 import manual
 from processes import await_
 
 NODES = 16
 RELEASE_0_2 = "e5dc997"
-TOLERANT = example("pods")
+TOLERANT = example("pod-settings")
 GPUS = example("gpu-pools")
-TRAINING = example("example", TRAINING_PAGE)
+TRAINING = example("training-on-kubernetes")
 _numbers = itertools.count()
 
 
@@ -136,7 +136,7 @@ def test_the_released_chart_blocks_a_drain_until_it_is_upgraded(
     release.upgrade("--reuse-values")
     release.await_running(clockd=NODES)
     assert set(release.get("deployments")) == {"gateway", "redis", "worker-h200"}
-    (drain, _) = manual.commands("docs/operations.md", "replace-a-gpu-node", "Kubernetes")
+    (drain, _) = manual.commands(RUNBOOKS, "replace-a-gpu-node", "Kubernetes")
     release.shell(f"{drain.strip()} --dry-run=server --timeout=2m")
 
 

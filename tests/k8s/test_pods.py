@@ -106,7 +106,7 @@ def test_the_manual_lists_the_ports_of_the_chart_and_of_systemd() -> None:
     for unit in (ROOT / "systemd").glob("*.service"):
         used |= {int(port) for port in re.findall(r":(\d{4})\b", unit.read_text())}
 
-    table = manual.sections("docs/network.md")["ports"]
+    table = manual.sections("docs/deploy.md")["ports"]
     cells = " ".join(re.findall(r"^\| ([^|]*)", table, re.MULTILINE))
     listed = {int(port) for port in re.findall(r"\d+", cells)}
     for first, last in re.findall(r"(\d+) to (\d+)", cells):

@@ -4,10 +4,10 @@ import itertools
 import tomllib
 
 import pytest
-from rendering import TRAINING_PAGE, Object, built_images, example, images, pods, render
+from rendering import Object, built_images, example, images, pods, render
 
-GPU_TRAINING = example("example", TRAINING_PAGE)
-TINY = example("model-cache", TRAINING_PAGE)
+GPU_TRAINING = example("training-on-kubernetes")
+TINY = example("local-models")
 Objects = dict[tuple[str, str], Object]
 
 
@@ -104,7 +104,7 @@ def test_scaling_the_servers_restarts_their_clients_but_no_server_or_trainer(
     assert {name for name in before if before[name] != after[name]} == {"learner", "worker-h200"}
 
 
-# docs/llm-clusters.md lists what each server needs for each kind of tuning.
+# docs/training-at-scale.md lists what each server needs for each kind of tuning.
 @pytest.mark.parametrize(
     ("kind", "full", "wanted"),
     [

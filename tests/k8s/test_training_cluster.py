@@ -16,7 +16,7 @@ from pathlib import Path
 import pytest
 from exactly_once import check_consumed_once
 from local_pods import BIN
-from rendering import CHART, TRAINING_PAGE, Object, example, helm_path, merged
+from rendering import CHART, Object, example, helm_path, merged
 from tiny_training import EVALUATIONS, PRETRAINING, RUN, SUITE, TIMEOUT_S, write_run
 
 from processes import await_, die_with_parent
@@ -108,7 +108,7 @@ def pretrain(folder: Path) -> None:
 
 def install(registry: str, model: Path) -> None:
     kubectl("apply", "--filename=-", stdin=json.dumps(CLAIM).encode())
-    values = merged(example("model-cache", TRAINING_PAGE), VALUES)
+    values = merged(example("local-models"), VALUES)
     # The first revision takes ownership of the volumes, in case the storage ignores fsGroup.
     helm("install", values=values | {"image": {"registry": registry}, "chownVolumes": True})
     kubectl("rollout", "status", "statefulset/warpsmith-learner", f"--timeout={TIMEOUT_S}s")

@@ -15,7 +15,7 @@ from exactly_once import check_consumed_once
 from files_test import panels
 from local_pods import BIN, LocalPods
 from programs import program
-from rendering import TRAINING_PAGE, Object, example, render
+from rendering import Object, example, render
 from tiny_training import EVALUATIONS, PRETRAINING, RUN, SUITE, TIMEOUT_S, write_run
 
 from processes import await_, die_with_parent, free_port
@@ -30,7 +30,7 @@ VALUES = {
 class Release:
     def __init__(self, folder: Path) -> None:
         self.folder = folder
-        self.pods = LocalPods(render(example("model-cache", TRAINING_PAGE), VALUES), folder)
+        self.pods = LocalPods(render(example("local-models"), VALUES), folder)
         self._keys = self.pods.secrets / "warpsmith-keys"
         self.call("keys", "create", str(self._keys))
         for name in ("redis-password", "model-key", "model-admin-key", "trainer-token"):

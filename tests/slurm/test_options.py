@@ -97,7 +97,7 @@ def test_plan_prints_each_nodes_roles(arguments: str, placement: list[str], tmp_
 
 
 def test_manual_shows_the_placement_of_its_example(tmp_path: Path):
-    page = (ROOT / "docs/slurm.md").read_text()
+    page = (ROOT / "docs/deploy.md").read_text()
     example = re.search(r"warpsmith-slurm (--plan .*?)\n```\n\n```text\n(.*?)```", page, re.DOTALL)
     assert example
     assert call(example[1].replace("\\\n", ""), tmp_path).stdout == example[2]
