@@ -47,7 +47,7 @@ if(WARPSMITH_TORCH)
 endif()
 
 warpsmith_program(compile_for_gpus
-  SRCS optimize/compile_for_gpus.cc DEPS cuda_compiler graph_tracer lowering policy_fusion suite wire fmt::fmt)
+  SRCS optimize/compile_for_gpus.cc DEPS cuda_compiler graph_tracer lowering generator_fusion suite wire fmt::fmt)
 if(WARPSMITH_TORCH)
   add_test(NAME benchmark.optimize
            COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/optimize/run --quick

@@ -1,7 +1,5 @@
 add_subdirectory(core)
 add_subdirectory(grammar)
-add_subdirectory(fusion)
-add_subdirectory(aten)
 add_subdirectory(search)
 add_subdirectory(torch)
 add_subdirectory(llm)

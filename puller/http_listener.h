@@ -7,7 +7,7 @@
 #include <string>
 
 #include "common/base/result.h"
-#include "policy/llm/http_call.h"
+#include "common/serving/http_call.h"
 
 namespace warpsmith {
 

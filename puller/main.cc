@@ -11,12 +11,12 @@
 #include "common/runtime/log.h"
 #include "common/runtime/sha256.h"
 #include "common/runtime/subprocess.h"
+#include "common/serving/core/reply_json.h"
+#include "common/weights/weights_puller.h"
 #include "common/wire/from_json.h"
-#include "policy/llm/core/reply_json.h"
 #include "puller/http_listener.h"
 #include "puller/server_weights.h"
 #include "puller/update_check.h"
-#include "worker/shell/weights_puller.h"
 
 namespace warpsmith {
 namespace {
@@ -63,7 +63,7 @@ class Fetcher {
                  .keys = std::move(keys),
                  .silence = std::chrono::seconds(10),
                  .runs_kept = 1},
-                [this](WorkerEvent event) {
+                [this](PullEvent event) {
                   if (const auto* pulled = std::get_if<WeightsPulled>(&event))
                     results_.Push(fs::path(pulled->path));
                   if (const auto* failed = std::get_if<WeightsPullFailed>(&event))

@@ -1,11 +1,11 @@
 // The versions of trained weights that one model server holds.
 //
-// An adapter is loaded under its name (policy/llm/core/weights_name.h) while the server goes on. An
-// announcement covers the adapters of its run that are at most `staleness` steps older, and a
-// worker raises `staleness` to cover its replies in flight. An adapter stays until no announcement
-// has covered it for a lease, or until its run has not been asked for in ten minutes. An adapter in
-// use must stay: SGLang loads nothing while an unload waits for replies, and vLLM dies if it has
-// evicted an adapter and cannot read its folder again.
+// An adapter is loaded under its name (common/serving/core/weights_name.h) while the server goes
+// on. An announcement covers the adapters of its run that are at most `staleness` steps older, and
+// a worker raises `staleness` to cover its replies in flight. An adapter stays until no
+// announcement has covered it for a lease, or until its run has not been asked for in ten minutes.
+// An adapter in use must stay: SGLang loads nothing while an unload waits for replies, and vLLM
+// dies if it has evicted an adapter and cannot read its folder again.
 //
 // Whole weights replace the server's base model, so their run needs the server alone. Another run
 // gets the server once no request has renewed the lease, and the base model is then restored.
@@ -18,8 +18,8 @@
 
 #include "common/base/clock.h"
 #include "common/base/result.h"
-#include "policy/llm/core/weights_name.h"
-#include "policy/llm/weight_reloader.h"
+#include "common/serving/core/weights_name.h"
+#include "common/serving/weight_reloader.h"
 
 namespace warpsmith {
 

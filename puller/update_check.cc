@@ -7,8 +7,8 @@
 #include <cstring>
 
 #include "common/runtime/files.h"
-#include "policy/llm/core/reply_json.h"
-#include "policy/llm/core/weights_name.h"
+#include "common/serving/core/reply_json.h"
+#include "common/serving/core/weights_name.h"
 
 namespace warpsmith {
 namespace {

@@ -6,8 +6,8 @@
 #include <string>
 
 #include "common/base/result.h"
+#include "common/serving/weight_reloader.h"
 #include "common/wire/json.h"
-#include "policy/llm/weight_reloader.h"
 
 namespace warpsmith {
 

@@ -15,8 +15,8 @@
 #include "common/model/outcome.h"
 #include "common/suite/resolve.h"
 #include "common/wire/json.h"
-#include "policy/aten/shell/graph_tracer.h"
-#include "policy/fusion/generator.h"
+#include "generator/aten/shell/graph_tracer.h"
+#include "generator/fusion/generator.h"
 #include "tests/support/like_an_h200.h"
 #include "worker/cuda/nvrtc_compiler.h"
 

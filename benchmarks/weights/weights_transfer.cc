@@ -28,10 +28,10 @@
 #include "common/runtime/keyring.h"
 #include "common/runtime/log.h"
 #include "common/runtime/signals.h"
+#include "common/weights/weights_puller.h"
 #include "common/wire/codec.h"
 #include "learner/shell/publisher.h"
 #include "schema/coordinator.h"
-#include "worker/shell/weights_puller.h"
 
 namespace warpsmith {
 namespace {
@@ -67,8 +67,8 @@ Status Pull(const std::string& folder) {
   if (keyring) {
     ASSIGN_OR_RETURN(options.keys, keyring->ConnectTo(Role::kLearner));
   }
-  BoundedQueue<WorkerEvent> ended(1);
-  WeightsPuller puller(options, [&](WorkerEvent event) {
+  BoundedQueue<PullEvent> ended(1);
+  WeightsPuller puller(options, [&](PullEvent event) {
     if (!std::holds_alternative<WeightsComing>(event)) ended.Push(std::move(event));
   });
   std::string newest, spare;  // as the worker's core keeps them
@@ -76,7 +76,7 @@ Status Pull(const std::string& folder) {
     ASSIGN_OR_RETURN(const std::string bytes, ReadFile(announcement));
     ASSIGN_OR_RETURN(const auto message, Decode<ToCoordinator>(bytes));
     puller.Pull({std::get<WeightsAnnouncement>(std::get<LearnerMessage>(message)), spare});
-    const WorkerEvent event = *ended.Pop();
+    const PullEvent event = *ended.Pop();
     if (const auto* failed = std::get_if<WeightsPullFailed>(&event))
       return Fail(ErrorCode::kInternal, failed->why);
     spare = std::exchange(newest, std::get<WeightsPulled>(event).path);

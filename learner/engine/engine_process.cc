@@ -6,7 +6,7 @@
 #include "common/runtime/install.h"
 #include "common/runtime/log.h"
 #include "common/runtime/python_command.h"
-#include "policy/llm/http_call.h"
+#include "common/serving/http_call.h"
 
 namespace warpsmith {
 namespace {

@@ -8,8 +8,8 @@
 #include <set>
 
 #include "common/runtime/files.h"
+#include "common/serving/core/dialect.h"
 #include "common/wire/json.h"
-#include "policy/llm/core/dialect.h"
 
 namespace warpsmith {
 namespace {

@@ -9,12 +9,12 @@
 #include "common/model/policy_kind.h"
 #include "common/model/reply.h"
 #include "common/runtime/log.h"
+#include "common/serving/core/tool_messages.h"
+#include "common/serving/core/weights_name.h"
+#include "common/serving/http_call.h"
 #include "common/wire/json.h"
 #include "policy/llm/core/prompt_data.h"
 #include "policy/llm/core/replica_choice.h"
-#include "policy/llm/core/tool_messages.h"
-#include "policy/llm/core/weights_name.h"
-#include "policy/llm/http_call.h"
 
 namespace warpsmith {
 namespace {

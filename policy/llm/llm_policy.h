@@ -15,8 +15,8 @@
 
 #include "common/base/result.h"
 #include "common/model/token_context.h"
+#include "common/serving/core/attempts.h"
 #include "policy/core/policy.h"
-#include "policy/llm/core/attempts.h"
 #include "policy/llm/model_room.h"
 #include "policy/llm/prompt_renderer.h"
 #include "policy/llm/pushed_weights.h"

@@ -9,8 +9,8 @@
 
 #include "common/base/check.h"
 #include "common/runtime/log.h"
-#include "policy/llm/core/refusal.h"
-#include "policy/llm/http_call.h"
+#include "common/serving/core/refusal.h"
+#include "common/serving/http_call.h"
 
 namespace warpsmith {
 namespace {

@@ -14,7 +14,7 @@
 #include <variant>
 #include <vector>
 
-#include "policy/llm/model_list.h"
+#include "common/serving/model_list.h"
 
 namespace warpsmith {
 

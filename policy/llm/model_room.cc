@@ -4,7 +4,7 @@
 #include <mutex>
 
 #include "common/runtime/log.h"
-#include "policy/llm/http_call.h"
+#include "common/serving/http_call.h"
 
 namespace warpsmith {
 namespace {

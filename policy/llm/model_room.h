@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "common/base/result.h"
+#include "common/serving/model_list.h"
 #include "policy/llm/model_client.h"
-#include "policy/llm/model_list.h"
 #include "policy/llm/weight_updates.h"
 
 namespace warpsmith {

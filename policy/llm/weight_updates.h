@@ -13,9 +13,9 @@
 #include <string>
 
 #include "common/base/result.h"
+#include "common/serving/model_list.h"
+#include "common/serving/weight_reloader.h"
 #include "policy/llm/checkpoints.h"
-#include "policy/llm/model_list.h"
-#include "policy/llm/weight_reloader.h"
 
 namespace warpsmith {
 

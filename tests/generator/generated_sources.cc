@@ -13,8 +13,8 @@
 #include "common/base/random.h"
 #include "common/lowering/own_suite.h"
 #include "common/runtime/files.h"
-#include "policy/aten/shell/graph_tracer.h"
-#include "policy/fusion/generator.h"
+#include "generator/aten/shell/graph_tracer.h"
+#include "generator/fusion/generator.h"
 #include "tests/support/like_an_h200.h"
 #include "worker/host/cpu_facts.h"
 

@@ -1,4 +1,5 @@
-// References that cover each lowering in policy/aten. aten_lowering_test.cc defines their inputs.
+// References that cover each lowering in generator/aten. aten_lowering_test.cc defines their
+// inputs.
 #pragma once
 
 #include <vector>

@@ -12,8 +12,8 @@
 #include "common/model/plan.h"
 #include "common/runtime/files.h"
 #include "common/suite/task_shapes.h"
-#include "policy/aten/shell/graph_tracer.h"
-#include "policy/fusion/interpreter.h"
+#include "generator/aten/shell/graph_tracer.h"
+#include "generator/fusion/interpreter.h"
 #include "tests/integration/aten_examples.h"
 #include "worker/oracle/reference.h"
 

@@ -4,9 +4,9 @@
 
 #include "common/net/zmq_transport.h"
 #include "common/runtime/files.h"
+#include "common/weights/weights_puller.h"
 #include "learner/shell/publisher.h"
 #include "policy/torch/safetensors.h"
-#include "worker/shell/weights_puller.h"
 
 namespace warpsmith {
 namespace {
@@ -33,10 +33,10 @@ class WeightsOnTheirWay : public testing::Test {
     table_.Put(RunId(1), {1, ++step_}, weights);
     return weights->Announce(RunId(1), {1, step_}, endpoint_);
   }
-  WorkerEvent Pull(const WeightsAnnouncement& announcement, const std::string& spare = "") {
+  PullEvent Pull(const WeightsAnnouncement& announcement, const std::string& spare = "") {
     puller_.Pull({announcement, spare});
     for (;;)
-      if (WorkerEvent event = *told_.Pop(); !std::holds_alternative<WeightsComing>(event))
+      if (PullEvent event = *told_.Pop(); !std::holds_alternative<WeightsComing>(event))
         return event;
   }
   // Where the worker has it.
@@ -55,9 +55,9 @@ class WeightsOnTheirWay : public testing::Test {
   SystemClock clock_;
   WeightsTable table_{clock_};
   Publisher publisher_{*RouterTransport::Bind(endpoint_), table_};
-  BoundedQueue<WorkerEvent> told_{1000};
+  BoundedQueue<PullEvent> told_{1000};
   WeightsPuller puller_{{.directory = folder_.path() / "worker"},
-                        [this](WorkerEvent event) { told_.Push(std::move(event)); }};
+                        [this](PullEvent event) { told_.Push(std::move(event)); }};
   uint64_t step_ = 0;
 };
 

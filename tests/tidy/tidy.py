@@ -35,14 +35,17 @@ ARROWS = {
     "common/lowering": PURE + ["common/runtime", "common/suite", "common/wire"],
     "common/packs": PURE + ["common/runtime/compression.h", "common/runtime/sha256.h", "common/wire"],
     "common/client": PURE + ["common/net", "common/runtime", "common/wire"],
+    "common/serving/core": PURE + ["common/suite", "common/wire"],
+    "common/serving": PURE + ["common/runtime", "common/wire"],
+    "common/weights": PURE + ["common/net", "common/runtime", "common/wire"],
+    "generator/fusion": PURE + ["common/suite"],
+    "generator/aten": PURE + ["common/suite", "common/wire/json.h", "generator/fusion"],
+    "generator/aten/shell": ["generator/aten", "generator/fusion"] + COMMON,
     "policy/core": PURE,
     "policy/grammar": ["policy/core"] + COMMON,
-    "policy/fusion": PURE + ["common/suite"],
-    "policy/aten": PURE + ["common/suite", "common/wire/json.h", "policy/fusion"],
-    "policy/aten/shell": ["policy/aten", "policy/fusion"] + COMMON,
-    "policy/search/core": PURE + ["policy/fusion/choices.h"],
-    "policy/search/shell": ["policy/search", "policy/core", "policy/fusion", "policy/aten/shell"] + COMMON,
-    "policy/llm/core": PURE + ["common/suite", "common/wire"],
+    "policy/search/core": PURE + ["generator/fusion/choices.h"],
+    "policy/search/shell": ["policy/search", "policy/core", "generator/fusion", "generator/aten/shell"] + COMMON,
+    "policy/llm/core": PURE + ["common/serving/core", "common/suite", "common/wire"],
     "policy/llm": ["policy/core"] + COMMON,
     "policy/torch": ["policy/core", "policy/grammar"] + COMMON,  # its network is the grammar's
     "policy/shell": ["policy"] + COMMON,
@@ -68,11 +71,11 @@ ARROWS = {
     "worker/runner": ["worker/device", "worker/cuda/torch_cuda.h"] + COMMON,
     "worker/simulated": ["worker/device", "worker/source/form.h"] + COMMON,
     "worker/shell": ["worker"] + COMMON,
-    "puller": ["policy/llm", "worker/shell/weights_puller.h"] + COMMON,
+    "puller": COMMON,
     "learner/core": PURE,
     "learner/torch": ["learner/core", "policy/core", "policy/grammar", "policy/torch"] + COMMON,
     "learner/loss": ["learner/core"] + PURE,
-    "learner/engine": ["learner", "policy/llm/model_list.h", "policy/llm/http_call.h"] + COMMON,
+    "learner/engine": ["learner"] + COMMON,
     "learner/shell": ["learner"] + COMMON,
     "gateway/core": ["common/packs", "common/wire", "common/suite", "common/runtime/sha256.h", "common/client/json.h"] + PURE,
     "gateway/shell": ["gateway/core"] + COMMON,
@@ -82,7 +85,7 @@ ARROWS = {
 }
 
 # core/ folders and judgement are pure: these bring I/O, clocks, threads or ambient randomness.
-PURE_FOLDERS = re.compile(r"(\w+/)+core/|worker/judgement/|worker/source/|policy/(aten|fusion)/[^/]+$")
+PURE_FOLDERS = re.compile(r"(\w+/)+core/|worker/judgement/|worker/source/|generator/(aten|fusion)/[^/]+$")
 IMPURE_HEADERS = re.compile(
     r"^(thread|mutex|condition_variable|future|fstream|iostream|cstdio|filesystem|random|ctime"
     r"|unistd\.h|fcntl\.h|sys/.*|spdlog/.*|zmq.*|hiredis/.*|sqlite3\.h)$")
@@ -117,10 +120,10 @@ def rights(name):
     allowed = list(ARROWS[own]) + [own] if own else None
     if base == "main.cc":  # wiring: all of its own house
         own, allowed = own or top, (allowed or []) + [top] + COMMON
-    if base.endswith("_test.cc") and top in ("common", "policy", "coordinator", "worker", "learner",
-                                                   "gateway"):
+    if base.endswith("_test.cc") and top in ("common", "generator", "policy", "coordinator", "worker",
+                                             "learner", "gateway"):
         allowed = (allowed or []) + [top, "tests/support"] + COMMON
-        if top == "policy":  # what it writes is compiled and resolved
+        if top in ("generator", "policy"):  # what it writes is compiled and resolved
             allowed += ["worker/device"]
     return own, allowed
 
@@ -139,8 +142,8 @@ def check_include(name, header):
     return f'includes "{header}"; {own} may include {", ".join(sorted(set(allowed)))}'
 
 
-TOPS = {"common", "policy", "coordinator", "worker", "learner", "gateway", "tools", "tests", "schema",
-        "benchmarks"}
+TOPS = {"common", "generator", "policy", "coordinator", "worker", "learner", "gateway", "tools", "tests",
+        "schema", "benchmarks"}
 
 
 def check_cpp(name, lines, problem):

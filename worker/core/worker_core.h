@@ -53,6 +53,7 @@
 #include "common/base/clock.h"
 #include "common/base/core.h"
 #include "common/model/task.h"
+#include "common/model/weights_pull.h"
 #include "schema/child.h"
 #include "schema/worker.h"
 
@@ -102,17 +103,6 @@ struct PolicyLost {  // a fresh child is there, unloaded
 struct BaselinePrepared {  // answers PrepareBaseline
   JobId job;
   std::string problem;  // why this worker cannot time the baseline; empty: it can
-};
-struct WeightsComing {};  // now and then, while chunks of a long pull come
-struct WeightsPulled {    // answers PullWeights
-  RunId run;
-  PolicyVersion version;
-  std::string path;  // stays until it is given as a pull's spare, or two newer ones came
-};
-struct WeightsPullFailed {
-  RunId run;
-  PolicyVersion version;
-  std::string why;
 };
 // Stop: begin nothing more, and hand back within the grace what has not ended.
 struct DrainRequested {
@@ -171,11 +161,6 @@ struct AskPolicy {
   ToPolicy message;
   uint64_t life = 0;  // how often the policy was lost before: meant for this very process
   bool operator==(const AskPolicy&) const = default;
-};
-struct PullWeights {
-  WeightsAnnouncement announcement;
-  std::string spare = {};  // earlier weights that nobody reads any more; empty: none
-  bool operator==(const PullWeights&) const = default;
 };
 // The worker has nothing left to do. 0: as asked; 2: the coordinator refused it; 3: its devices are
 // sick.

@@ -18,10 +18,6 @@ add_dependencies(process_evaluator_test worker_fake_child)
 warpsmith_test(compiler_pool_test SRCS compiler_pool_test.cc DEPS process_evaluator)
 add_dependencies(compiler_pool_test warpsmith-compiler)
 
-warpsmith_library(weights_puller
-  SRCS weights_assembly.cc weights_puller.cc DEPS net wire runtime model base)
-warpsmith_test(weights_puller_test THREADED SRCS weights_puller_test.cc DEPS weights_puller)
-
 # The worker around them.
 warpsmith_library(worker_shell
   SRCS clockd_watch.cc config.cc gpu_watch.cc loop.cc metrics.cc policy_child.cc worker.cc

@@ -16,6 +16,7 @@
 #include "common/runtime/install.h"
 #include "common/runtime/keyring.h"
 #include "common/runtime/log.h"
+#include "common/weights/weights_puller.h"
 #include "worker/clockd/clockd_lock.h"
 #include "worker/shell/clockd_watch.h"
 #include "worker/shell/cores.h"
@@ -23,7 +24,6 @@
 #include "worker/shell/loop.h"
 #include "worker/shell/policy_child.h"
 #include "worker/shell/process_evaluator.h"
-#include "worker/shell/weights_puller.h"
 #include "worker/simulated/simulated_evaluator.h"
 
 namespace warpsmith {
@@ -32,7 +32,7 @@ namespace {
 namespace fs = std::filesystem;
 
 // A served model may think for longer than a grammar ever computes; its requests have limits of
-// their own, below this one (policy/llm/model_list.h).
+// their own, below this one (common/serving/model_list.h).
 constexpr Duration kLongestThought = std::chrono::minutes(60);
 
 // What a worker keeps in these folders is emptied when it starts. Where no worker has lived yet,
@@ -160,7 +160,8 @@ Result<Exit> RunWorkerProcess(const WorkerConfig& config, StopSignals& signals) 
     child.emplace(std::move(options), tell);
   }
   WeightsPuller puller(
-      {.directory = fs::path(config.directory) / "weights", .keys = std::move(to_learner)}, tell);
+      {.directory = fs::path(config.directory) / "weights", .keys = std::move(to_learner)},
+      [&](PullEvent event) { std::visit([&](auto& one) { tell(std::move(one)); }, event); });
   const std::jthread gpu_watch = WatchGpus(evaluator->Devices(), config.gpu_watch, tell);
   const std::jthread clockd_watch = WatchClockd(config.clockd, config.gpu_watch, tell);
   signals.Watch([transport] { transport->Wake(); });

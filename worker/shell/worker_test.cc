@@ -14,12 +14,12 @@
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
 #include "common/runtime/subprocess.h"
+#include "common/weights/testing_learner.h"
 #include "common/wire/codec.h"
 #include "schema/coordinator.h"
 #include "tests/support/clockd_host.h"
 #include "tests/support/proc.h"
 #include "worker/shell/config.h"
-#include "worker/shell/testing/weights_learner.h"
 
 namespace warpsmith {
 namespace {

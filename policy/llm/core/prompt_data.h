@@ -23,7 +23,7 @@
 #include <string>
 #include <string_view>
 
-#include "policy/llm/core/attempts.h"
+#include "common/serving/core/attempts.h"
 #include "schema/device.h"
 #include "schema/plan.h"
 #include "schema/task.h"

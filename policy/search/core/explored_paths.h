@@ -10,7 +10,7 @@
 #include <span>
 #include <vector>
 
-#include "policy/fusion/choices.h"
+#include "generator/fusion/choices.h"
 
 namespace warpsmith::search {
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "policy/fusion/choices.h"
+#include "generator/fusion/choices.h"
 #include "policy/search/core/effect_model.h"
 
 namespace warpsmith::search {

@@ -13,7 +13,7 @@
 
 #include "common/base/random.h"
 #include "common/base/result.h"
-#include "policy/fusion/choices.h"
+#include "generator/fusion/choices.h"
 #include "policy/search/core/explored_paths.h"
 #include "policy/search/core/neighbors.h"
 #include "policy/search/core/scores.h"

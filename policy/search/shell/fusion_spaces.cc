@@ -4,8 +4,8 @@
 #include <memory>
 #include <utility>
 
-#include "policy/aten/shell/graph_tracer.h"
-#include "policy/fusion/generator.h"
+#include "generator/aten/shell/graph_tracer.h"
+#include "generator/fusion/generator.h"
 
 namespace warpsmith {
 namespace {

@@ -1,7 +1,7 @@
 #include "tools/warpsmith/cluster/embedded_server.h"
 
 #include "common/runtime/python_command.h"
-#include "policy/llm/http_call.h"
+#include "common/serving/http_call.h"
 #include "tools/warpsmith/cluster/kept.h"
 
 namespace warpsmith {

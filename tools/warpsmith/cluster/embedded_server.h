@@ -5,7 +5,7 @@
 
 #include "common/base/result.h"
 #include "common/runtime/subprocess.h"
-#include "policy/llm/model_list.h"
+#include "common/serving/model_list.h"
 
 namespace warpsmith {
 

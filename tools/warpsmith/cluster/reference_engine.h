@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "common/base/result.h"
+#include "common/serving/core/dialect.h"
 #include "common/wire/json.h"
 #include "learner/engine/engine_process.h"
-#include "policy/llm/core/dialect.h"
 
 namespace warpsmith {
 

@@ -7,10 +7,10 @@
 #include <optional>
 #include <utility>
 
-#include "policy/llm/core/reply_json.h"
-#include "policy/llm/core/weight_routes.h"
-#include "policy/llm/core/weights_name.h"
-#include "policy/llm/http_call.h"
+#include "common/serving/core/reply_json.h"
+#include "common/serving/core/weight_routes.h"
+#include "common/serving/core/weights_name.h"
+#include "common/serving/http_call.h"
 #include "puller/update_check.h"
 #include "tools/warpsmith/cluster/embedded_server.h"
 #include "tools/warpsmith/cluster/reference_engine.h"

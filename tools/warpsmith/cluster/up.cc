@@ -18,7 +18,7 @@
 #include "common/runtime/device_lock.h"
 #include "common/runtime/files.h"
 #include "common/runtime/signals.h"
-#include "policy/llm/model_list.h"
+#include "common/serving/model_list.h"
 #include "tools/warpsmith/cluster/embedded_server.h"
 #include "tools/warpsmith/cluster/kept.h"
 #include "tools/warpsmith/commands.h"

@@ -12,8 +12,8 @@
 
 #include "common/model/device_kind.h"
 #include "common/runtime/files.h"
-#include "policy/aten/shell/graph_tracer.h"
-#include "policy/fusion/generator.h"
+#include "generator/aten/shell/graph_tracer.h"
+#include "generator/fusion/generator.h"
 #include "tools/warpsmith/evaluation/judging.h"
 #include "tools/warpsmith/tasks/find_task.h"
 #include "tools/warpsmith/tasks/shipped_files.h"

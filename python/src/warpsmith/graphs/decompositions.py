@@ -31,7 +31,7 @@ POINTWISE = COMPARISONS | frozenset(
     bitwise_or bitwise_xor bitwise_left_shift bitwise_right_shift
     """.split()
 )
-# policy/aten lowers these operations.
+# generator/aten lowers these operations.
 _KEPT = (
     RESHAPES
     | POINTWISE

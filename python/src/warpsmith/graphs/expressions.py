@@ -1,4 +1,4 @@
-"""Writes symbolic numbers as the JSON expressions of policy/aten/trace.h."""
+"""Writes symbolic numbers as the JSON expressions of generator/aten/trace.h."""
 
 from __future__ import annotations
 

@@ -1,0 +1,52 @@
+#include "common/serving/core/attempts.h"
+
+#include <utility>
+
+#include "common/model/outcome.h"
+#include "common/model/reply.h"
+#include "common/model/trajectory.h"
+#include "common/serving/core/reply_json.h"
+
+namespace warpsmith {
+
+void Attempts::Add(const Step& step) {
+  if (const auto* generation = std::get_if<Generation>(&step)) {
+    message_ = generation->message;
+    open_ = {.candidate = CandidateOf(*generation),
+             .cut_off = generation->stop == GenerationStop::kLength};
+    if (generation->stop == GenerationStop::kInterrupted && open_.candidate.empty())
+      open_.lost = generation->text;
+    else if (generation->text != open_.candidate)
+      open_.note = NoteIn(generation->text);
+    return;
+  }
+  if (const auto* call = std::get_if<ToolCall>(&step)) {
+    calls_.push_back({*call, std::exchange(message_, {})});
+    ++called_;
+  }
+  const auto* judged = std::get_if<Judged>(&step);
+  if (judged == nullptr) return;
+  calls_.clear();
+  last_ = std::exchange(open_, {});
+  last_->turn = ++turns_;
+  last_->evaluation = judged->evaluation;
+  const Outcome& outcome = judged->evaluation.outcome;
+  lines_.push_back({turns_, Describe(outcome), last_->note});
+  if (lines_.size() > kMostLines) lines_.erase(lines_.begin());
+  if (IsCorrect(outcome) && (!best_ || SpeedupOf(outcome) > SpeedupOf(best_->evaluation.outcome)))
+    best_ = last_;
+}
+
+void Attempts::SubmitTestedKernel(Generation& reply) const {
+  const auto* candidate = std::get_if<Candidate>(&reply.next);
+  if (candidate == nullptr || reply.stop != GenerationStop::kDone) return;
+  const ToolCall* best = nullptr;
+  for (const ToolExchange& exchange : calls_)
+    if (exchange.call.correct && (best == nullptr || exchange.call.speedup >= best->speedup))
+      best = &exchange.call;
+  if (best == nullptr || HasCandidate(candidate->text)) return;
+  reply.next = Candidate{CandidateIn(TextIn(ParseServerJson(best->arguments), "candidate"))};
+  reply.candidate_from_tool = true;
+}
+
+}  // namespace warpsmith

@@ -1,0 +1,278 @@
+#include "common/serving/core/dialect.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <cmath>
+#include <limits>
+
+#include "common/base/parse.h"
+#include "common/serving/core/refusal.h"
+#include "common/serving/core/reply_json.h"
+#include "common/serving/core/responses_api.h"
+#include "common/serving/core/tool_messages.h"
+#include "common/wire/json.h"
+
+namespace warpsmith {
+namespace {
+
+constexpr std::array kDialects = {
+    Dialect{"openai", "/chat/completions"},
+    Dialect{"responses", "/responses", ModelApi::kResponses},
+    Dialect{"completions", "/completions", ModelApi::kCompletions},
+    Dialect{"vllm", "/chat/completions", ModelApi::kChat,
+            R"("logprobs": true, "return_token_ids": true)", "/weight_info", "model", "/v1"},
+    Dialect{"sglang", "/chat/completions", ModelApi::kChat,
+            R"("logprobs": true, "return_token_ids": true)", "/model_info", "lora_path"},
+    Dialect{"llama.cpp", "/chat/completions", ModelApi::kChat,
+            R"("logprobs": true, "top_logprobs": 1)"},
+};
+
+constexpr int32_t kMostId = 4'000'000;
+
+// Empty where one of them is no token's id.
+std::vector<int32_t> IdsIn(const Json& json, const char* name) {
+  std::vector<int32_t> ids;
+  const Json* list = Member(json, name, Json::value_t::array);
+  if (list == nullptr) return ids;
+  for (const Json& id : *list) {
+    if (!id.is_number_integer() || id < 0 || id >= kMostId) return {};
+    ids.push_back(id.get<int32_t>());
+  }
+  return ids;
+}
+
+// Of the chosen tokens: {"content": [{"id": 7, "logprob": -0.1}]}, the ids by llama.cpp only.
+void ReadLogProbs(const Json& choice, ModelReply& reply) {
+  const Json* logprobs = Member(choice, "logprobs", Json::value_t::object);
+  const Json* content = logprobs ? Member(*logprobs, "content", Json::value_t::array) : nullptr;
+  if (content == nullptr) return;
+  std::vector<int32_t> ids;
+  for (const Json& token : *content) {
+    const auto found = token.is_object() ? token.find("logprob") : token.end();
+    const bool readable = token.is_object() && found != token.end() && found->is_number();
+    reply.log_probs.push_back(readable ? found->get<float>()
+                                       : std::numeric_limits<float>::quiet_NaN());
+    const auto id = token.is_object() ? token.find("id") : token.end();
+    if (token.is_object() && id != token.end() && id->is_number_integer() && *id >= 0 &&
+        *id < kMostId)
+      ids.push_back(id->get<int32_t>());
+  }
+  if (reply.ids.empty() && ids.size() == content->size()) reply.ids = std::move(ids);
+}
+
+// A learner trains on these: a server that counts wrong must not reach it.
+void Believe(ModelReply& reply) {
+  // Rounding may lift a certain token's a little above 0.
+  const bool probable = std::ranges::all_of(
+      reply.log_probs, [](float value) { return std::isfinite(value) && value <= 1e-4F; });
+  if (reply.ids.size() == reply.log_probs.size() && probable) return;
+  if (!reply.ids.empty())
+    reply.disbelieved = fmt::format("{} token ids with {} log-probabilities{}", reply.ids.size(),
+                                    reply.log_probs.size(), probable ? "" : " that cannot be");
+  reply.ids.clear();
+  reply.log_probs.clear();
+}
+
+void WriteChatInput(const ModelRequest& request, Json& body) {
+  Json messages = Json::array({{{"role", "system"}, {"content", request.system}},
+                               {{"role", "user"}, {"content", request.user}}});
+  for (const ToolExchange& exchange : request.calls) AppendChatMessages(exchange, messages);
+  body["messages"] = std::move(messages);
+  for (const Tool* tool : request.tools)
+    body["tools"].push_back({{"type", "function"}, {"function", FunctionDeclaration(*tool)}});
+}
+
+void RenameFields(const std::map<std::string, std::string>& names, Json& body) {
+  for (const auto& [field, name] : names) {
+    if (!body.contains(field)) continue;
+    Json value = std::move(body[field]);
+    body.erase(field);
+    if (!name.empty()) body[name] = std::move(value);
+  }
+}
+
+std::optional<ToolRequest> CallIn(const Json& message) {
+  const Json* calls = Member(message, "tool_calls", Json::value_t::array);
+  if (calls == nullptr) return std::nullopt;
+  for (const Json& call : *calls) {
+    const Json* function = Member(call, "function", Json::value_t::object);
+    if (function == nullptr) continue;
+    const Json* arguments = Member(*function, "arguments", Json::value_t::object);  // some servers'
+    return ToolRequest{TextIn(*function, "name"),
+                       arguments ? arguments->dump() : TextIn(*function, "arguments")};
+  }
+  return std::nullopt;
+}
+
+// Mistral puts the reasoning into parts of the content, and other servers into a member.
+std::string ReasoningIn(const Json& message) {
+  std::string reasoning = ContentIn(message, "reasoning_content");
+  if (reasoning.empty()) reasoning = ContentIn(message, "reasoning");
+  if (const Json* parts = Member(message, "content", Json::value_t::array))
+    for (const Json& part : *parts)
+      if (TextIn(part, "type") == "thinking") reasoning += ContentIn(part, "thinking");
+  return reasoning;
+}
+
+// Servers have many words for a normal end, and an interrupted reply is never judged.
+GenerationStop StopOfChoice(const Json& choice) {
+  const std::string stop = TextIn(choice, "finish_reason");
+  if (stop == "length" || stop == "model_length") return GenerationStop::kLength;
+  const bool interrupted = stop == "abort" || stop == "error" ||
+                           stop.starts_with("content_filter") ||
+                           stop == "insufficient_system_resource";
+  return interrupted ? GenerationStop::kInterrupted : GenerationStop::kDone;
+}
+
+// [{"version": "500", "start": 0, "end": 90}]: vLLM's stand in the choice, SGLang's in `metadata`,
+// where older releases name the last version only.
+void ReadVersions(const Json& json, const Json& choice, ModelReply& reply) {
+  // A span that begins where no token is says nothing.
+  const auto add = [&](int64_t first, const std::string& name) {
+    const bool begins = reply.versions.empty();
+    if (begins ? first != 0
+               : first <= reply.versions.back().first || first >= std::ssize(reply.ids))
+      return;
+    reply.weights = name;
+    const auto number = NumberIn(name);
+    reply.versions.push_back(
+        {static_cast<uint32_t>(first), number ? PolicyVersion{1, *number} : PolicyVersion{}});
+  };
+  const Json* metadata = Member(json, "metadata", Json::value_t::object);
+  const Json* spans = Member(choice, "weight_versions", Json::value_t::array);
+  if (!spans && metadata) spans = Member(*metadata, "weight_versions", Json::value_t::array);
+  if (spans)
+    for (const Json& span : *spans)
+      if (span.is_object()) add(CountIn(span, "start"), TextIn(span, "version"));
+  const std::string last = metadata ? TextIn(*metadata, "weight_version") : "";
+  if (reply.versions.empty() && !last.empty()) add(0, last);
+}
+
+tl::unexpected<Error> NoReply(const std::string& why) { return Fail(ErrorCode::kCorrupt, why); }
+
+}  // namespace
+
+const Dialect* FindDialect(std::string_view name) {
+  const auto found = std::ranges::find(kDialects, name, &Dialect::name);
+  return found == kDialects.end() ? nullptr : &*found;
+}
+
+std::string DialectNames() {
+  std::string names;
+  for (const Dialect& dialect : kDialects)
+    names += (names.empty() ? "" : ", ") + std::string(dialect.name);
+  return names;
+}
+
+std::vector<std::string_view> OptionalFields(const Dialect& dialect) {
+  std::vector<std::string_view> fields = {"temperature", "top_p", "stream"};
+  if (dialect.api == ModelApi::kResponses)
+    fields.insert(fields.end(), {"max_output_tokens", "store", "include"});
+  else
+    fields.insert(fields.end(), {"max_tokens", "seed"});
+  if (dialect.api != ModelApi::kCompletions)
+    fields.insert(fields.end(), {"tool_choice", "parallel_tool_calls"});
+  for (const std::string_view own : {"top_logprobs", "logprobs", "return_token_ids"})
+    if (dialect.wants.find(own) != std::string_view::npos) fields.push_back(own);
+  return fields;
+}
+
+std::optional<uint64_t> NumberIn(std::string_view name) {
+  constexpr std::string_view kDigits = "0123456789";
+  const size_t last = name.find_last_of(kDigits);
+  if (last == std::string_view::npos) return std::nullopt;
+  const size_t before = name.find_last_not_of(kDigits, last);
+  const size_t first = before == std::string_view::npos ? 0 : before + 1;
+  return ParseWhole<uint64_t>(name.substr(first, last + 1 - first));
+}
+
+std::string WriteRequest(const Dialect& dialect, const ModelRequest& request) {
+  Json json = Json::parse("{" + std::string(dialect.wants) + "}");
+  if (!request.model.empty()) json["model"] = request.model;
+  switch (dialect.api) {
+    case ModelApi::kChat: WriteChatInput(request, json); break;
+    case ModelApi::kResponses: WriteResponsesInput(request, json); break;
+    case ModelApi::kCompletions: json["prompt"] = request.system + "\n\n" + request.user + "\n";
+  }
+  if (!request.tools.empty()) {
+    json["tool_choice"] = request.may_call ? "auto" : "none";
+    if (request.single_call) json["parallel_tool_calls"] = false;
+  }
+  if (dialect.api != ModelApi::kResponses) {
+    json["max_tokens"] = request.max_tokens;
+    if (request.seed) json["seed"] = *request.seed & 0x7fffffff;  // some servers keep 32 bits
+  }
+  if (request.temperature) json["temperature"] = *request.temperature;
+  if (request.top_p) json["top_p"] = *request.top_p;
+  json["stream"] = false;
+  if (!request.exact_sampling) RenameFields(request.field_names, json);
+  if (!request.extra.empty()) {
+    const Json extra = Json::parse(request.extra, nullptr, false);
+    if (extra.is_object()) {
+      // Newer models of some servers know only the other name.
+      if (extra.contains("max_completion_tokens")) json.erase("max_tokens");
+      json.update(extra);
+    }
+  }
+  if (!request.adapter.empty()) json[std::string(dialect.adapter_field)] = request.adapter;
+  if (request.names_weights && dialect.name == "vllm") json["return_weight_versions"] = true;
+  if (request.exact_sampling) {
+    json.erase("parallel_tool_calls");
+    json.update({{"temperature", request.temperature.value_or(1)},
+                 {"top_p", request.top_p.value_or(1)},
+                 {"top_k", -1},
+                 {"min_p", 0},
+                 {"repetition_penalty", 1},
+                 {"presence_penalty", 0},
+                 {"frequency_penalty", 0}});
+  }
+  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+}
+
+Result<ModelReply> ReadReply(std::string_view body, ModelApi api) {
+  const Json json = ParseServerJson(body);
+  if (json.is_discarded()) return NoReply("the reply is not JSON");
+  if (api == ModelApi::kResponses) return ReadResponsesOutput(json);
+  const Json* choices = Member(json, "choices", Json::value_t::array);
+  if (choices == nullptr || choices->empty() || !choices->front().is_object()) {
+    const std::string message = RefusalText(body);
+    return NoReply("the reply has no `choices`" + (message.empty() ? "" : ": " + message));
+  }
+  const Json& choice = choices->front();
+  ModelReply reply{.stop = StopOfChoice(choice)};
+  if (const Json* message = Member(choice, "message", Json::value_t::object)) {
+    reply.text = ContentIn(*message, "content");
+    if (reply.text.empty()) reply.text = TextIn(*message, "refusal");
+    reply.reasoning = ReasoningIn(*message);
+    reply.call = CallIn(*message);
+    if (reply.call) reply.message = message->dump();
+  } else if (Member(choice, "text", Json::value_t::string)) {
+    reply.text = TextIn(choice, "text");
+  } else if (reply.stop != GenerationStop::kLength) {  // Hidden reasoning may use every token.
+    return NoReply("the reply's first choice has neither `message` nor `text`");
+  }
+  reply.ids = IdsIn(choice, "token_ids");
+  if (reply.ids.empty()) reply.ids = IdsIn(choice, "response_token_ids");
+  reply.prompt_ids = IdsIn(json, "prompt_token_ids");
+  if (reply.prompt_ids.empty()) reply.prompt_ids = IdsIn(choice, "prompt_token_ids");
+  ReadLogProbs(choice, reply);
+  Believe(reply);
+  ReadVersions(json, choice, reply);
+  reply.served = TextIn(json, "model");
+  for (const std::string& version :
+       {TextIn(json, "system_fingerprint"),
+        json.contains("metadata") ? TextIn(json["metadata"], "weight_version") : ""})
+    if (!version.empty()) reply.served += (reply.served.empty() ? "" : " ") + version;
+  if (const Json* usage = Member(json, "usage", Json::value_t::object)) {
+    reply.prompt_tokens = CountIn(*usage, "prompt_tokens");
+    reply.tokens = CountIn(*usage, "completion_tokens");
+    // Gemini bills its reasoning as output, but counts it only in the total.
+    if (reply.prompt_tokens > 0)
+      reply.tokens = std::max(reply.tokens, CountIn(*usage, "total_tokens") - reply.prompt_tokens);
+  }
+  return reply;
+}
+
+}  // namespace warpsmith

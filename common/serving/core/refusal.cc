@@ -1,0 +1,80 @@
+#include "common/serving/core/refusal.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <initializer_list>
+
+#include "common/serving/core/reply_json.h"
+
+namespace warpsmith {
+namespace {
+
+constexpr size_t kMaxRefusalLength = 400;
+
+bool ContainsAny(std::string_view text, std::initializer_list<std::string_view> phrases) {
+  return std::ranges::any_of(
+      phrases, [&](std::string_view phrase) { return text.find(phrase) != text.npos; });
+}
+
+// Formats one of pydantic's validation errors, as in "body.seed: Extra inputs are not permitted".
+std::string ValidationError(const Json& error) {
+  std::string location;
+  if (const Json* path = Member(error, "loc", Json::value_t::array))
+    for (const Json& step : *path)
+      location += (location.empty() ? "" : ".") +
+                  (step.is_string() ? step.get<std::string>() : step.dump());
+  return (location.empty() ? "" : location + ": ") + TextIn(error, "msg");
+}
+
+std::string ErrorMessageIn(const Json& json) {
+  if (json.is_string()) return json.get<std::string>();
+  if (json.is_array()) {
+    std::string joined;
+    for (const Json& item : json)
+      if (const std::string message = ErrorMessageIn(item); !message.empty())
+        joined += (joined.empty() ? "" : "; ") + message;
+    return joined;
+  }
+  if (!json.is_object()) return "";
+  if (json.contains("msg")) return ValidationError(json);
+  for (const char* name : {"error", "message", "error_message", "detail"})
+    if (const auto found = json.find(name); found != json.end())
+      if (std::string message = ErrorMessageIn(*found); !message.empty()) return message;
+  return "";
+}
+
+}  // namespace
+
+std::string RefusalText(std::string_view body) {
+  const std::string text = ErrorMessageIn(ParseServerJson(body));
+  if (text.size() <= kMaxRefusalLength) return text;
+  size_t end = kMaxRefusalLength;
+  while (end > 0 && (text[end] & 0xC0) == 0x80) --end;  // The cut must not split a UTF-8 sequence.
+  return text.substr(0, end) + "...";
+}
+
+bool IsUnknownAdapter(std::string_view body) {
+  return ContainsAny(body,
+                     {"LoRA adapter that has never been loaded", "LoRA adapters are not loaded",
+                      "Failed to implicitly load LoRA adapter"});
+}
+
+// These phrases are OpenAI's, Anthropic's and Gemini's.
+bool IsOutOfQuota(std::string_view body) {
+  return ContainsAny(body, {"insufficient_quota", "credit balance is too low", "RequestsPerDay"});
+}
+
+std::string RejectedFieldAdvice(const Dialect& dialect, std::string_view message) {
+  if (ContainsAny(message, {"tool choice requires", "tool parsing is disabled"}))
+    return "Start vLLM with --enable-auto-tool-choice and a --tool-call-parser.";
+  if (!ContainsAny(message, {"Unsupported", "Unrecognized", "Unknown name", "Unknown parameter",
+                             "Extra inputs", "cannot both be specified", "is deprecated"}))
+    return "";
+  for (const std::string_view field : OptionalFields(dialect))
+    if (ContainsAny(message, {field}))
+      return fmt::format("The model's entry in the model list can `omit` or `rename` {}.", field);
+  return "";
+}
+
+}  // namespace warpsmith

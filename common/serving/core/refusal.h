@@ -1,0 +1,25 @@
+// Reads the error bodies of model servers. Pure.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "common/serving/core/dialect.h"
+
+namespace warpsmith {
+
+// Returns the server's message, or "" if the body has none. The body may be an object or, as
+// Gemini's is, a list. A list of validation errors, as Mistral sends, is joined with its fields.
+[[nodiscard]] std::string RefusalText(std::string_view body);
+
+// Returns whether SGLang refused an adapter that it does not hold. Such refusals have status 400.
+[[nodiscard]] bool IsUnknownAdapter(std::string_view body);
+
+// Returns whether the account's credit or daily quota is exhausted, so that a retry is pointless.
+[[nodiscard]] bool IsOutOfQuota(std::string_view body);
+
+// If `message` rejects one of the dialect's optional fields or the tools, returns a sentence that
+// names the remedy. Otherwise returns "".
+[[nodiscard]] std::string RejectedFieldAdvice(const Dialect& dialect, std::string_view message);
+
+}  // namespace warpsmith

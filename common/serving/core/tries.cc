@@ -1,0 +1,41 @@
+#include "common/serving/core/tries.h"
+
+#include <algorithm>
+
+namespace warpsmith {
+
+TryEnd::Kind KindOfStatus(int status) {
+  switch (status) {
+    case 408:
+    case 425:
+    case 429:
+    case 502:
+    case 503:
+    case 504:
+    case 529: return TryEnd::Kind::kAway;
+    default: break;
+  }
+  if (status >= 200 && status < 300) return TryEnd::Kind::kReplied;
+  return status >= 400 && status < 500 ? TryEnd::Kind::kRefused : TryEnd::Kind::kBroken;
+}
+
+AfterTry Tries::After(TimePoint now, const TryEnd& end, std::optional<TimePoint> last_reply) {
+  if (end.out_of_quota) return AfterTry::kRefused;
+  wait_ = std::min(rules_.longest_backoff, rules_.backoff * (1 << std::min(count_++, 20)));
+  if (end.retry_after) wait_ = std::max(wait_, *end.retry_after);
+  const bool patient = now + wait_ - began_ <= rules_.patience;
+  switch (end.kind) {
+    case TryEnd::Kind::kReplied: return AfterTry::kDone;
+    case TryEnd::Kind::kRefused: {
+      const bool hopeless = end.rejects_field || (end.status >= 401 && end.status <= 404);
+      return hopeless || !last_reply ? AfterTry::kRefused : AfterTry::kLost;
+    }
+    case TryEnd::Kind::kBroken:
+      return ++broken_ < rules_.broken && patient ? AfterTry::kAgain : AfterTry::kLost;
+    case TryEnd::Kind::kAway: break;
+  }
+  if (patient) return AfterTry::kAgain;
+  return last_reply && *last_reply > began_ ? AfterTry::kLost : AfterTry::kRefused;
+}
+
+}  // namespace warpsmith

@@ -1,0 +1,72 @@
+#include "common/serving/core/tries.h"
+
+#include <gtest/gtest.h>
+
+namespace warpsmith {
+namespace {
+
+using namespace std::chrono_literals;
+using Kind = TryEnd::Kind;
+
+constexpr TryRules kRules{.broken = 3, .backoff = 1s, .longest_backoff = 8s, .patience = 60s};
+
+class TriesTest : public ::testing::Test {
+ protected:
+  // Ends a try, and waits as long as it is told.
+  AfterTry End(const TryEnd& end, bool replied_before = false) {
+    const AfterTry after =
+        tries_.After(now_, end, replied_before ? std::optional(now_) : std::nullopt);
+    now_ += tries_.wait();
+    return after;
+  }
+  TimePoint now_{};
+  Tries tries_{kRules, now_};
+};
+
+TEST_F(TriesTest, AServerThatIsAwayIsWaitedForUntilPatienceEnds) {
+  int tries = 0;
+  while (End({Kind::kAway, 503, {}}) == AfterTry::kAgain) ++tries;
+  EXPECT_EQ(tries, 9) << "after 1, 2, 4 and then 8 seconds each";
+}
+
+TEST_F(TriesTest, WhoHadNoLuckWithAServerThatRepliesToOthersLosesATurn) {
+  AfterTry after = AfterTry::kAgain;
+  while (after == AfterTry::kAgain) after = End({Kind::kAway, 429, {}}, true);
+  EXPECT_EQ(after, AfterTry::kLost);
+}
+
+TEST_F(TriesTest, ItWaitsAsTheServerAsks) {
+  EXPECT_EQ(End({Kind::kAway, 429, 30s}), AfterTry::kAgain);
+  EXPECT_EQ(now_, TimePoint{} + 30s);
+  EXPECT_EQ(End({Kind::kAway, 429, 31s}), AfterTry::kRefused) << "longer than patience lasts";
+}
+
+TEST_F(TriesTest, BrokenRepliesLoseTheTurnAndNoMore) {
+  EXPECT_EQ(End({Kind::kBroken, 200, {}}), AfterTry::kAgain);
+  EXPECT_EQ(End({Kind::kBroken, 500, {}}), AfterTry::kAgain);
+  EXPECT_EQ(End({Kind::kBroken, 0, {}}), AfterTry::kLost);
+}
+
+TEST_F(TriesTest, ARefusalIsHopelessUnlessTheServerRepliedBefore) {
+  EXPECT_EQ(End({Kind::kRefused, 401, {}}, true), AfterTry::kRefused);
+  EXPECT_EQ(End({Kind::kRefused, 400, {}}, false), AfterTry::kRefused);
+  EXPECT_EQ(End({Kind::kRefused, 400, {}}, true), AfterTry::kLost);
+}
+
+TEST(KindOfStatus, WhatHelps) {
+  EXPECT_EQ(KindOfStatus(200), Kind::kReplied);
+  EXPECT_EQ(KindOfStatus(302), Kind::kBroken);
+  EXPECT_EQ(KindOfStatus(404), Kind::kRefused);
+  EXPECT_EQ(KindOfStatus(429), Kind::kAway);
+  EXPECT_EQ(KindOfStatus(500), Kind::kBroken);
+  EXPECT_EQ(KindOfStatus(503), Kind::kAway);
+}
+
+TEST_F(TriesTest, AnExhaustedQuotaIsNotWaitedFor) {
+  EXPECT_EQ(End({KindOfStatus(402), 402, {}}, true), AfterTry::kRefused);
+  EXPECT_EQ(End({.kind = KindOfStatus(429), .status = 429, .out_of_quota = true}, true),
+            AfterTry::kRefused);
+}
+
+}  // namespace
+}  // namespace warpsmith

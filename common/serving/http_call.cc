@@ -1,0 +1,128 @@
+#include "common/serving/http_call.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "common/base/check.h"
+#include "common/serving/core/weight_routes.h"
+
+namespace warpsmith {
+namespace {
+
+constexpr Duration kConnectLimit = std::chrono::seconds(20);
+// A weight update waits for the replies under way, and then reads a whole model.
+constexpr Duration kCallLimit = std::chrono::minutes(30);
+constexpr size_t kMostCallBytes = size_t{1} << 30;
+
+long Milliseconds(Duration duration) {
+  return static_cast<long>(std::chrono::ceil<std::chrono::milliseconds>(duration).count());
+}
+
+CURL* NewEasyHandle() {
+  static const bool ready = curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK;
+  CURL* easy = ready ? curl_easy_init() : nullptr;
+  CHECK(easy != nullptr, "libcurl does not start");
+  return easy;
+}
+
+size_t AppendReply(char* bytes, size_t size, size_t count, void* to) {
+  auto& body = *static_cast<std::string*>(to);
+  if (body.size() > kMostCallBytes) return 0;  // This ends the transfer.
+  body.append(bytes, size * count);
+  return size * count;
+}
+
+int StopRequested(void* stop, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
+  return static_cast<std::stop_token*>(stop)->stop_requested() ? 1 : 0;
+}
+
+Result<std::string> SuccessfulBody(HttpReply reply, const std::string& path,
+                                   const std::string& key) {
+  const TryEnd::Kind kind = KindOfStatus(reply.status);
+  if (kind == TryEnd::Kind::kReplied) return std::move(reply.body);
+  return Fail(kind == TryEnd::Kind::kAway ? ErrorCode::kUnavailable : ErrorCode::kInvalidInput,
+              path + ": " + DescribeRefusal(reply, key));
+}
+
+}  // namespace
+
+HttpTransfer::HttpTransfer(const HttpEndpoint& endpoint, const std::string& url,
+                           const std::string& body, Duration timeout, curl_write_callback write,
+                           void* to)
+    : headers_(nullptr, curl_slist_free_all), easy_(NewEasyHandle(), curl_easy_cleanup) {
+  curl_slist* headers = curl_slist_append(nullptr, "Content-Type: application/json");
+  headers = curl_slist_append(headers, "Expect:");  // Some servers never answer it.
+  if (!endpoint.key.empty())
+    headers = curl_slist_append(headers, ("Authorization: Bearer " + endpoint.key).c_str());
+  headers_.reset(headers);
+  curl_easy_setopt(easy(), CURLOPT_URL, url.c_str());
+  if (!endpoint.socket.empty()) {
+    curl_easy_setopt(easy(), CURLOPT_UNIX_SOCKET_PATH, endpoint.socket.c_str());
+    curl_easy_setopt(easy(), CURLOPT_PROXY, "");
+  }
+  curl_easy_setopt(easy(), CURLOPT_PROTOCOLS_STR, "http,https");
+  curl_easy_setopt(easy(), CURLOPT_HTTPHEADER, headers);
+  if (!body.empty()) {
+    curl_easy_setopt(easy(), CURLOPT_POSTFIELDS, body.data());
+    curl_easy_setopt(easy(), CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(body.size()));
+  }
+  curl_easy_setopt(easy(), CURLOPT_WRITEFUNCTION, write);
+  curl_easy_setopt(easy(), CURLOPT_WRITEDATA, to);
+  curl_easy_setopt(easy(), CURLOPT_NOSIGNAL, 1L);
+  curl_easy_setopt(easy(), CURLOPT_CONNECTTIMEOUT_MS, Milliseconds(kConnectLimit));
+  curl_easy_setopt(easy(), CURLOPT_TIMEOUT_MS, Milliseconds(timeout));
+  curl_easy_setopt(easy(), CURLOPT_TCP_KEEPALIVE, 1L);
+}
+
+Result<HttpReply> CallHttp(const HttpEndpoint& endpoint, const std::string& path,
+                           const std::string& body, Duration timeout, std::stop_token stop) {
+  std::string url = endpoint.url;
+  if (url.ends_with("/v1")) url.resize(url.size() - 3);
+  HttpReply reply;
+  const HttpTransfer transfer(endpoint, url + path, body, timeout, AppendReply, &reply.body);
+  curl_easy_setopt(transfer.easy(), CURLOPT_NOPROGRESS, 0L);
+  curl_easy_setopt(transfer.easy(), CURLOPT_XFERINFODATA, &stop);
+  curl_easy_setopt(transfer.easy(), CURLOPT_XFERINFOFUNCTION, StopRequested);
+  if (const CURLcode code = curl_easy_perform(transfer.easy()); code != CURLE_OK)
+    return Fail(ErrorCode::kUnavailable, path + ": " + curl_easy_strerror(code));
+  long status = 0;
+  curl_easy_getinfo(transfer.easy(), CURLINFO_RESPONSE_CODE, &status);
+  reply.status = static_cast<int>(status);
+  return reply;
+}
+
+Result<std::string> CallServer(const HttpEndpoint& endpoint, const std::string& path,
+                               const std::string& body, std::stop_token stop) {
+  ASSIGN_OR_RETURN(HttpReply reply, CallHttp(endpoint, path, body, kCallLimit, std::move(stop)));
+  return SuccessfulBody(std::move(reply), path, endpoint.key);
+}
+
+Result<std::string> CallWeightRoute(const Dialect& dialect, const Replica& replica,
+                                    const std::string& path, const std::string& body,
+                                    std::stop_token stop) {
+  const HttpEndpoint& endpoint = NeedsAdminKey(path) ? replica.admin : replica.server;
+  ASSIGN_OR_RETURN(const HttpReply reply,
+                   CallHttp(endpoint, path, body, kCallLimit, std::move(stop)));
+  Result<std::string> result = SuccessfulBody(reply, path, endpoint.key);
+  if (result) return result;
+  // The advice comes first, because a long message is cut on its way to the user.
+  const std::string advice = WeightRouteAdvice(dialect, path, reply.status, reply.body);
+  if (!advice.empty()) return Wrap(result.error(), advice);
+  return result;
+}
+
+std::string DescribeRefusal(const HttpReply& reply, const std::string& key) {
+  const std::string message = RefusalText(WithoutKey(reply.body, key));
+  return fmt::format("HTTP {}{}{}", reply.status, message.empty() ? "" : ": ", message);
+}
+
+std::string WithoutKey(std::string text, const std::string& key) {
+  constexpr std::string_view kMask = "(key)";
+  for (size_t at = key.empty() ? std::string::npos : text.find(key); at != std::string::npos;
+       at = text.find(key, at + kMask.size()))
+    text.replace(at, key.size(), kMask);
+  return text;
+}
+
+}  // namespace warpsmith

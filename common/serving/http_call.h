@@ -1,0 +1,59 @@
+// HTTP requests with JSON bodies to a model's server, its puller or the training engine, by
+// libcurl. Redirects are not followed, so that a key reaches no other host. Thread-safe.
+#pragma once
+
+#include <curl/curl.h>
+
+#include <cstdint>
+#include <memory>
+#include <stop_token>
+#include <string>
+
+#include "common/base/clock.h"
+#include "common/base/result.h"
+#include "common/serving/core/refusal.h"
+#include "common/serving/model_list.h"
+
+namespace warpsmith {
+
+// One transfer that is set up but not performed. `body` and `to` must outlive it.
+class HttpTransfer {
+ public:
+  // Sends GET if `body` is empty. The reply's bytes go to `write` with `to`.
+  HttpTransfer(const HttpEndpoint& endpoint, const std::string& url, const std::string& body,
+               Duration timeout, curl_write_callback write, void* to);
+
+  [[nodiscard]] CURL* easy() const { return easy_.get(); }
+
+ private:
+  std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)> headers_;
+  std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> easy_;
+};
+
+struct HttpReply {
+  int status = 0;
+  std::string body;
+};
+
+// Makes one request to `path` behind the endpoint's address without its /v1. kUnavailable: no whole
+// reply came within the timeout, or before `stop`.
+[[nodiscard]] Result<HttpReply> CallHttp(const HttpEndpoint& endpoint, const std::string& path,
+                                         const std::string& body, Duration timeout,
+                                         std::stop_token stop = {});
+
+// As CallHttp, and returns the body of a successful reply. kInvalidInput: the server rejects the
+// request, with its message. kUnavailable also stands for a status that asks for a retry.
+[[nodiscard]] Result<std::string> CallServer(const HttpEndpoint& endpoint, const std::string& path,
+                                             const std::string& body, std::stop_token stop = {});
+
+// As CallServer, for a route that lists or loads weights. It sends the key that the route takes,
+// and an error begins with the flag or setting that is missing.
+[[nodiscard]] Result<std::string> CallWeightRoute(const Dialect& dialect, const Replica& replica,
+                                                  const std::string& path, const std::string& body,
+                                                  std::stop_token stop = {});
+
+// Returns "HTTP 401: message". Servers quote keys in their errors, so `key` is removed.
+std::string DescribeRefusal(const HttpReply& reply, const std::string& key);
+std::string WithoutKey(std::string text, const std::string& key);
+
+}  // namespace warpsmith

@@ -1,0 +1,106 @@
+// The models that a worker's policies may ask: the operator's file, which is the only place that
+// knows addresses and keys. A run file names a model of it, so that nobody who may submit a run can
+// make workers call whatever address he likes.
+//
+//   [qwen]                                  # the name that run files use
+//   url = "http://127.0.0.1:8000/v1"        # or a list, one for each replica
+//   dialect = "vllm"                        # core/dialect.h; default: openai
+//   model = "Qwen/Qwen3-Coder-30B-A3B"      # as the server calls it; default: the only one it has
+//   key_env = "QWEN_KEY"                    # the variable that holds the key, or key_file = "..."
+//   admin_key_env = "QWEN_ADMIN_KEY"        # for weight updates, or admin_key_file; default: key
+//   concurrency = 16                        # requests at once per replica; default: 16 per GPU
+//   timeout_s = 600                         # for one whole reply
+//   patience_s = 1200                       # with a server that is away
+//   backoff_s = 1                           # before the second try; doubles up to a minute
+//   prompt_price = 0.5                      # of a million tokens; counted against a run's budget
+//   reply_price = 1.5
+//   prompts = "my-prompts"                  # folder of templates that replace those that ship
+//   checkpoints = "/runs/grpo"              # of its trainer: the server moves on to the newest
+//   omit = ["top_p"]                        # request fields that the server rejects
+//   rename = {seed = "random_seed"}         # request fields that it knows by another name
+//   [qwen.request]                          # fields that go with each request as they are
+//   chat_template_kwargs = {enable_thinking = false}
+//
+// A model with a `base` can be trained, and needs no `url` under `warpsmith up`, which then starts
+// the embedded server for it. docs/llm-training.md lists the settings of training.
+#pragma once
+
+#include <filesystem>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/base/result.h"
+#include "common/serving/core/dialect.h"
+#include "common/serving/core/tries.h"
+
+namespace warpsmith {
+
+// The variable in which `warpsmith up` names the folder of its servers' and pullers' sockets.
+constexpr const char* kModelSocketsVariable = "WARPSMITH_MODEL_SOCKETS";
+
+struct ModelTraining {
+  std::string base;  // a folder, or a name on Hugging Face's hub; empty: it cannot be trained
+  std::string dtype = "auto";
+  std::string device = "auto";     // of the training engine
+  int ranks = 1;                   // per host
+  std::vector<std::string> hosts;  // beside the learner's
+  std::string remote_shell = "ssh -T";
+  std::string address;  // of the learner's host, as the others reach it
+  int64_t micro_batch_tokens = 8192;
+  Duration step_timeout = std::chrono::hours(1);
+};
+
+struct HttpEndpoint {
+  std::string url;     // empty: there is no such endpoint
+  std::string socket;  // a Unix socket to use instead of the URL's host; or empty
+  std::string key;     // never logged, printed or recorded
+};
+
+struct Replica {
+  HttpEndpoint server;
+  HttpEndpoint admin;   // the same server with the key for weight updates
+  HttpEndpoint puller;  // With a socket, `warpsmith up` starts it.
+  std::string device;   // of an embedded server
+};
+
+struct ModelServer {
+  std::string name, model;
+  bool embedded = false;  // It has no `url`, so `warpsmith up` starts its replicas on sockets.
+  std::vector<Replica> replicas;
+  ModelTraining training;
+  const Dialect* dialect = nullptr;
+  int concurrency = 16;
+  double prompt_price = 0, reply_price = 0;  // of a million tokens
+  Duration timeout = std::chrono::minutes(10);
+  TryRules rules;
+  std::string prompts;
+  std::string checkpoints;                         // folder; empty: the server keeps its weights
+  std::string extra;                               // of a request: a JSON object
+  std::map<std::string, std::string> field_names;  // `rename`, and `omit` with empty names
+};
+
+using ModelList = std::map<std::string, ModelServer>;
+
+// A program reads only the keys that it needs, because its machine need not have the others.
+struct ModelListUse {
+  bool samples = true;       // It needs every key, and the admin keys of models with `checkpoints`.
+  std::string pulls_for;     // It needs both keys of this model.
+  int devices = 1;           // of the worker, which scale the default `concurrency`
+  std::string samples_from;  // It needs the API key of this model.
+};
+
+// kInvalidInput lists every problem; kNotFound: no such file. Relative paths are the file's.
+Result<ModelList> LoadModels(const std::filesystem::path& path, const ModelListUse& use = {});
+
+// Returns the indices of the GPUs that the list assigns to training or to embedded servers.
+std::vector<int> AssignedGpus(const ModelList& models);
+
+// kInvalidInput says why the learner cannot train this model.
+[[nodiscard]] Status CheckTrainable(const ModelServer& server);
+
+// kInvalidInput: it is not there; the message names those that are. Empty: the only one.
+Result<const ModelServer*> FindModel(const ModelList& models, const std::string& name);
+
+}  // namespace warpsmith

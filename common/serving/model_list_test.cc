@@ -1,0 +1,158 @@
+#include "common/serving/model_list.h"
+
+#include <gmock/gmock.h>
+
+#include <cstdlib>
+
+#include "common/runtime/files.h"
+
+namespace warpsmith {
+namespace {
+
+using ::testing::HasSubstr;
+using ::testing::Not;
+
+class ModelListTest : public ::testing::Test {
+ protected:
+  Result<ModelList> Load(const std::string& text) {
+    EXPECT_TRUE(WriteFileAtomically(folder_.path() / "models.toml", text));
+    return LoadModels(folder_.path() / "models.toml");
+  }
+  std::string Problems(const std::string& text) {
+    const auto models = Load(text);
+    return models ? "" : models.error().message;
+  }
+  TempDirectory folder_ = std::move(*TempDirectory::Make("models"));
+};
+
+TEST_F(ModelListTest, AllProblemsAtOnce) {
+  const std::string problems = Problems(
+      "loose = 1\n[a]\nurl = \"file:///etc/passwd\"\ndialect = \"gopher\"\ncolour = 1\n"
+      "[b]\nurl = \"http://x\"\ntimeout_s = \"long\"\nkey_env = \"WARPSMITH_NO_SUCH_KEY\"\n");
+  for (const char* said :
+       {"`loose`", "[a] url", "'gopher'", "`colour`", "[b] timeout_s", "WARPSMITH_NO_SUCH_KEY"})
+    EXPECT_THAT(problems, HasSubstr(said));
+  EXPECT_THAT(Problems("[a\n"), HasSubstr("models.toml:"));
+}
+
+TEST_F(ModelListTest, KeysComeFromTheEnvironmentOrAFileAndHaveOneLine) {
+  ::setenv("WARPSMITH_TEST_KEY", "sesame", 1);
+  ASSERT_TRUE(WriteFileAtomically(folder_.path() / "key", "open\n"));
+  const auto models = Load(
+      "[a]\nurl = \"http://x/v1/\"\nkey_env = \"WARPSMITH_TEST_KEY\"\n[a.request]\ntop_k = 20\n"
+      "[b]\nurl = \"https://y\"\nkey_file = \"key\"\ndialect = \"vllm\"\n");
+  ASSERT_TRUE(models) << models.error().message;
+  EXPECT_EQ(models->at("a").replicas[0].server.key, "sesame");
+  EXPECT_EQ(models->at("a").replicas[0].server.url, "http://x/v1");
+  EXPECT_THAT(models->at("a").extra, HasSubstr("\"top_k\""));
+  EXPECT_EQ(models->at("b").replicas[0].admin.key, "open");
+  ASSERT_TRUE(WriteFileAtomically(folder_.path() / "key", "open\r\nX-Admin: yes"));
+  const std::string problem = Problems("[b]\nurl = \"https://y\"\nkey_file = \"key\"\n");
+  EXPECT_THAT(problem, HasSubstr("more than one line"));
+  EXPECT_THAT(problem, Not(HasSubstr("open")));
+}
+
+TEST_F(ModelListTest, CheckpointsAreForServersThatTakeThem) {
+  const auto models = Load("[a]\nurl = \"http://x\"\ndialect = \"vllm\"\ncheckpoints = \"grpo\"\n");
+  ASSERT_TRUE(models) << models.error().message;
+  EXPECT_EQ(models->at("a").checkpoints, folder_.path() / "grpo");
+  EXPECT_THAT(models->at("a").extra, HasSubstr("return_weight_versions"));
+  EXPECT_THAT(Problems("[a]\nurl = \"http://x\"\ncheckpoints = \"grpo\"\n"),
+              HasSubstr("dialect openai cannot load"));
+}
+
+TEST_F(ModelListTest, ARunNamesAModelThatIsThere) {
+  const ModelList one = *Load("[a]\nurl = \"http://x\"\n");
+  EXPECT_EQ((*FindModel(one, ""))->name, "a");
+  EXPECT_THAT(FindModel(one, "http://evil").error().message, HasSubstr("write one of a"));
+  const ModelList two = *Load("[a]\nurl = \"http://x\"\n[b]\nurl = \"http://y\"\n");
+  EXPECT_THAT(FindModel(two, "").error().message, HasSubstr("a, b"));
+  EXPECT_THAT(FindModel({}, "a").error().message, HasSubstr("docs/language-models.md"));
+}
+
+TEST_F(ModelListTest, AModelWithABaseAndNoUrlUsesTheEmbeddedServer) {
+  const auto models = Load("[a]\nbase = './tiny'\n[b]\nbase = 'Owner/Model'\nranks = 2\n");
+  ASSERT_TRUE(models) << models.error().message;
+  EXPECT_TRUE(models->at("a").embedded);
+  EXPECT_EQ(models->at("a").training.base, folder_.path() / "tiny");
+  EXPECT_EQ(models->at("b").training.base, "Owner/Model");
+  EXPECT_EQ(models->at("b").training.ranks, 2);
+  EXPECT_TRUE(CheckTrainable(models->at("a")));
+}
+
+TEST_F(ModelListTest, RejectsBadTrainingSettings) {
+  const std::string problems = Problems(
+      "[a]\nbase = 'm'\ndialect = 'sglang'\ndtype = 'int4'\ntrain_device = 'cuda:0,'\n"
+      "server_device = 'cuda:0,1'\nranks = 0\n[b]\nmodel = 'm'\n");
+  for (const char* said :
+       {"add a `url`", "dtype", "train_device", "server_device", "ranks", "[b] url"})
+    EXPECT_THAT(problems, HasSubstr(said));
+}
+
+TEST_F(ModelListTest, NamesTheDialectThatCannotBeTrained) {
+  const auto models =
+      Load("[a]\nurl = 'http://x'\nbase = 'm'\n[b]\nurl = 'http://x'\ndialect = 'vllm'\n");
+  ASSERT_TRUE(models) << models.error().message;
+  EXPECT_THAT(CheckTrainable(models->at("a")).error().message, HasSubstr("dialect openai"));
+  EXPECT_THAT(CheckTrainable(models->at("b")).error().message, HasSubstr("no `base`"));
+}
+
+TEST_F(ModelListTest, EachReplicaHasAPullerAndOnlyThePullerReadsTheAdminKey) {
+  ASSERT_TRUE(WriteFileAtomically(folder_.path() / "key", "ordinary"));
+  const auto at_worker = Load(
+      "[a]\nbase = 'm'\ndialect = 'sglang'\nurl = ['http://x/v1', 'http://y/v1']\n"
+      "puller = ['http://x:1', 'http://y:1']\nkey_file = 'key'\nadmin_key_file = 'admin'\n");
+  ASSERT_TRUE(at_worker) << at_worker.error().message;
+  EXPECT_TRUE(CheckTrainable(at_worker->at("a")));
+  EXPECT_EQ(at_worker->at("a").replicas.at(1).puller.url, "http://y:1");
+  const auto at_puller = [&] {
+    return LoadModels(folder_.path() / "models.toml", {.samples = false, .pulls_for = "a"});
+  };
+  EXPECT_THAT(at_puller().error().message, HasSubstr("admin_key_file"));
+  ASSERT_TRUE(WriteFileAtomically(folder_.path() / "admin", "secret\n"));
+  const Replica replica = at_puller()->at("a").replicas.at(0);
+  EXPECT_EQ(replica.admin.key, "secret");
+  EXPECT_EQ(replica.server.key, "ordinary");
+}
+
+TEST_F(ModelListTest, RejectsBadReplicasAndHosts) {
+  const std::string problems = Problems(
+      "[a]\nurl = ['http://x', 3]\npuller = 'http://x:1'\n[b]\nurl = []\n"
+      "[c]\nbase = 'm'\ntrain_hosts = ['-oProxyCommand=x']\n"
+      "[d]\nbase = 'm'\nranks = 2\ntrain_device = 'cuda:0,1,2'\n");
+  for (const char* said :
+       {"[a] url", "[a] puller", "[b] url", "[c] train_hosts", "[c] train_address", "[d] ranks"})
+    EXPECT_THAT(problems, HasSubstr(said));
+}
+
+TEST_F(ModelListTest, ScalesTheDefaultConcurrencyWithGpusAndListsAssignedOnes) {
+  ASSERT_TRUE(
+      Load("[a]\nurl = 'http://x'\n[b]\nurl = 'http://x'\nconcurrency = 3\n"
+           "[c]\nbase = 'm'\ntrain_device = 'cuda:0,1'\nserver_device = ['cuda:5', 'cuda:1']\n"));
+  const auto models = LoadModels(folder_.path() / "models.toml", {.devices = 8});
+  EXPECT_EQ(models->at("a").concurrency, 128);
+  EXPECT_EQ(models->at("b").concurrency, 3);
+  EXPECT_EQ(models->at("c").replicas.size(), 2U);
+  EXPECT_THAT(AssignedGpus(*models), testing::ElementsAre(0, 1, 5));
+}
+
+TEST_F(ModelListTest, OmitAndRenameTakeOnlyTheDialectsOptionalFields) {
+  const std::string entry = "[a]\nurl = 'http://x'\n";
+  const auto models = Load(entry + "omit = ['top_p']\nrename = {seed = 'random_seed'}\n");
+  ASSERT_TRUE(models) << models.error().message;
+  EXPECT_EQ(models->at("a").field_names,
+            (std::map<std::string, std::string>{{"top_p", ""}, {"seed", "random_seed"}}));
+  for (const auto& [settings, problem] : std::map<std::string, std::string>{
+           {"omit = ['messages']", "'messages' is not one of temperature"},
+           {"omit = 'seed'", "write a list"},
+           {"rename = ['seed']", "write a table"},
+           {"rename = {seed = 3}", "give seed a name"},
+           {"rename = {seed = 'top_p'}", "give seed a name"},
+           {"rename = {seed = 'a', top_p = 'a'}", "give top_p a name"},
+           {"omit = ['seed']\nrename = {seed = 'a'}", "already omitted"},
+           {"dialect = 'responses'\nomit = ['max_tokens']", "max_output_tokens"}})
+    EXPECT_THAT(Problems(entry + settings), HasSubstr(problem)) << settings;
+}
+
+}  // namespace
+}  // namespace warpsmith

@@ -1,0 +1,2 @@
+add_subdirectory(fusion)
+add_subdirectory(aten)

@@ -1,0 +1,9 @@
+warpsmith_library(generator_aten
+  SRCS call.cc indexing.cc lower_aten.cc piecewise.cc pointwise.cc pooling.cc products.cc reductions.cc
+       sources.cc trace_reader.cc views.cc
+  DEPS generator_fusion suite model base nlohmann_json::nlohmann_json fmt::fmt)
+warpsmith_library(graph_tracer
+  SRCS shell/graph_tracer.cc shell/tracer_process.cc
+  DEPS generator_aten runtime)
+add_dependencies(warpsmith_graph_tracer tracer_scripts)
+warpsmith_test(generator_aten_test PARSES SRCS lower_aten_test.cc DEPS generator_aten)

@@ -1,0 +1,122 @@
+// Writes one kernel's CUDA text: statements for its values, its parameters and its launch. Pure.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <set>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "generator/fusion/groups.h"
+#include "generator/fusion/program.h"
+
+namespace warpsmith::fusion {
+
+// Returns the text that combines two values of a reduction or scan: sum, prod, max or min.
+std::string CombineText(const std::string& reduction, Dtype dtype, const std::string& a,
+                        const std::string& b);
+// Returns the value that leaves any other unchanged in such a reduction, or in argmax or argmin.
+std::string IdentityText(const std::string& reduction, Dtype dtype);
+// Returns a type for accumulators of a compute type that warp shuffles accept.
+std::string AccumulatorType(Dtype dtype);
+// Returns a call that reduces `value` over the threads of a row, which all get the result.
+std::string AllReduceText(const std::string& reduction, Dtype dtype, const std::string& value,
+                          int64_t threads);
+
+class KernelText {
+ public:
+  // `locals` are the names that the caller's own statements declare. The arguments outlive this.
+  KernelText(Program& program, const Group& group, const std::vector<std::string>& locals);
+
+  [[nodiscard]] Program& program() const { return *program_; }
+  [[nodiscard]] const Values& values() const { return group_->values; }
+  [[nodiscard]] const std::string& index_type() const { return program_->index_type(); }
+  // Returns a name for a local variable.
+  std::string Fresh(const std::string& wanted) {
+    return *locals_.insert(names_.Fresh(wanted)).first;
+  }
+
+  // Adds `constexpr int name = value;` before the kernel's functions.
+  void Constant(const std::string& name, int64_t value);
+  void Line(const std::string& text);
+  // Opens a braced scope. Bindings and emitted values last until it is closed.
+  void Open(const std::string& head);
+  void Else();
+  void Close();
+  // Emits `first` under the condition that it returns, and `second` otherwise. An empty condition
+  // holds.
+  void Branch(const std::function<std::string()>& first, const std::function<void()>& second);
+  // Declares a loop variable of the group under its own name.
+  void Declare(const std::string& variable, const std::string& text);
+  void Bind(const std::string& variable, const std::string& text);
+  void Define(ValueId id, const std::string& text);
+  void DefineAnchor(const std::string& text);
+  [[nodiscard]] bool IsBound(const std::string& variable) const;
+  [[nodiscard]] bool IsDefined(ValueId id) const;
+  // Returns whether the value's variables are bound and its reductions are complete.
+  [[nodiscard]] bool IsComputable(ValueId id) const;
+  [[nodiscard]] bool ReductionsAreComplete(ValueId id) const;
+
+  // Each emits the statements that its result needs. All variables in it must be bound.
+  std::string IndexText(const Index& index);
+  // Returns the index in parentheses unless it is a single name or number.
+  std::string Operand(const Index& index);
+  // Returns the test that all the indices are non-negative.
+  std::string ConditionText(const std::vector<Index>& non_negative);
+  std::string Expression(ValueId id);
+  // Returns a name or a literal for the value.
+  std::string Name(ValueId id);
+  // Returns the text that converts between a buffer's dtype and its compute type.
+  [[nodiscard]] std::string Loaded(NodeId node, const std::string& element) const;
+  [[nodiscard]] std::string Stored(NodeId node, const std::string& value) const;
+  void EmitStore(const Store& store);
+  // Emits the statement that adds an element to the total of a sum, prod, max or min.
+  void Accumulate(const std::string& reduction, const std::string& total, ValueId element);
+
+  // Returns the values that the roots need whatever their branches select, in ascending order.
+  [[nodiscard]] std::vector<ValueId> Unconditional(std::span<const ValueId> roots) const;
+  // Emits those of them that are computable now, so that a following loop does not repeat them.
+  void Hoist(std::span<const ValueId> roots);
+
+  // Returns the parameter for a node's buffer.
+  std::string Buffer(NodeId node);
+
+  // Moves the statements so far into a device function that has the kernel's parameters and the
+  // given ones. Returns the start of a call, to which the caller appends its arguments and ");".
+  std::string EndFunction(const std::string& name, const std::string& parameters,
+                          const std::string& comment);
+  // Makes the remaining statements the kernel, and adds it and its launch to the program.
+  void EndKernel(const std::string& name, const std::string& comment, LaunchSpec launch);
+
+ private:
+  struct Scope {
+    std::map<std::string, std::string> atoms;  // Variables by name, and divisions by key.
+    std::map<ValueId, std::string> values;
+  };
+  struct Parameter {
+    int order = 0;
+    std::string type, name, argument;
+  };
+
+  std::string AddParameter(int order, const std::string& type, const std::string& argument);
+  std::string AtomText(const Atom& atom);
+  std::string OperationText(const Value& value);
+  std::string EmitBranch(const Value& branch);
+  std::string EmitWindow(const Value& window);
+  std::string Assign(ValueId id, const std::string& text);
+
+  Program* program_;
+  const Group* group_;
+  Identifiers names_;
+  Identifiers shared_names_;  // The names that every function of the kernel starts with.
+  std::set<std::string> locals_;
+  int temporaries_ = 0;
+  std::vector<size_t> uses_;
+  std::vector<Scope> scopes_ = {{}};
+  std::vector<Parameter> parameters_;
+  std::string constants_, functions_, body_;
+};
+
+}  // namespace warpsmith::fusion

@@ -1,0 +1,282 @@
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <bit>
+#include <optional>
+#include <string>
+
+#include "common/model/dtype.h"
+#include "common/suite/resolve.h"
+#include "generator/fusion/kernels.h"
+#include "generator/fusion/operations.h"
+#include "generator/fusion/vector_text.h"
+
+namespace warpsmith::fusion {
+namespace {
+
+// A block computes tile_m x tile_n results. Without tensor cores each thread holds a part of
+// per_m x per_n of them, and with tensor cores each warp does.
+struct MatmulSchedule {
+  bool tensor_cores = false;
+  int64_t tile_m = 1, tile_n = 1, tile_k = 1;
+  int64_t per_m = 1, per_n = 1;
+  int64_t width = 1;
+
+  [[nodiscard]] int64_t threads() const {
+    return (tile_m / per_m) * (tile_n / per_n) * (tensor_cores ? 32 : 1);
+  }
+};
+
+MatmulSchedule PickMatmulSchedule(const Program& program, const Group& group, Choices& choices) {
+  const Target& target = program.target();
+  const bool host = target.is_host();
+  const std::string scope = choices.NextScope("tiles");
+  const Dtype dtype = program.graph()[program.graph()[group.anchor].operands[0]].dtype;
+  MatmulSchedule schedule;
+  constexpr int kAmpere = 80;
+  if (!host && (dtype == Dtype::kFloat16 || dtype == Dtype::kBFloat16) &&
+      ComputeCapability(target.device().architecture).value_or(0) >= kAmpere)
+    schedule.tensor_cores = choices.PickFlag(scope + ".tensor_cores", true);
+  const int64_t widest = dtype == Dtype::kFloat64 ? 64 : 128;
+  const auto pick_side = [&](const char* side, int64_t heuristic) {
+    const auto size =
+        std::bit_ceil(static_cast<uint64_t>(target.LargestTimed(group.extents.at(side))));
+    return choices.PickNumber(fmt::format("{}.tile_{}", scope, side),
+                              PowersOfTwo(16, std::min(widest, static_cast<int64_t>(size))),
+                              heuristic);
+  };
+  const bool large = target.Typical(group.extents.at("batch") * group.extents.at("m") *
+                                    group.extents.at("n")) >= target.Parallelism() * 32;
+  schedule.tile_m = pick_side("m", host ? 16 : (large ? 128 : 64));
+  schedule.tile_n = pick_side("n", host ? 16 : (large ? 128 : 64));
+  // Both tiles together stay within the 48 KiB of static shared memory.
+  schedule.tile_k =
+      choices.PickNumber(scope + ".tile_k", PowersOfTwo(16, schedule.tensor_cores ? 64 : 32),
+                         schedule.tensor_cores ? 64 : 16);
+  if (schedule.tensor_cores) {
+    schedule.per_m = choices.PickNumber(scope + ".per_warp_m",
+                                        PowersOfTwo(std::max<int64_t>(16, schedule.tile_m / 4),
+                                                    std::min<int64_t>(64, schedule.tile_m)),
+                                        schedule.tile_m / 2);
+    schedule.per_n = choices.PickNumber(scope + ".per_warp_n",
+                                        PowersOfTwo(std::max<int64_t>(8, schedule.tile_n / 4),
+                                                    std::min<int64_t>(32, schedule.tile_n)),
+                                        schedule.tile_m > 16 ? 32 : 16);
+  } else {
+    const int64_t most = host ? 16 : 8;
+    schedule.per_m =
+        choices.PickNumber(scope + ".per_thread_m", PowersOfTwo(schedule.tile_m / 16, most),
+                           host ? 16 : schedule.tile_m / 16);
+    schedule.per_n =
+        choices.PickNumber(scope + ".per_thread_n", PowersOfTwo(schedule.tile_n / 16, most),
+                           host ? 16 : schedule.tile_n / 16);
+  }
+  std::vector<int64_t> widths = PowersOfTwo(1, 16 / static_cast<int64_t>(SizeOf(dtype)));
+  schedule.width = choices.PickNumber(scope + ".vector", widths, widths.back());
+  return schedule;
+}
+
+// Returns the variable along which an operand's loads are adjacent: `side` or "k".
+std::string AdjacentVariable(const Group& group, ValueId operand, const std::string& side) {
+  for (const ValueId id : group.values.Reachable(std::span(&operand, 1), false))
+    if (group.values[id].kind == Value::Kind::kLoad &&
+        IsContiguous(group.values, group.values[id].indices[0], side))
+      return side;
+  return "k";
+}
+
+// Emits the loop that copies an operand's tile to shared memory, with zeros beyond the matrix.
+void WriteTileLoad(KernelText& text, const Group& group, const MatmulSchedule& schedule,
+                   size_t which) {
+  const ValueId operand = group.operands[which];
+  const Node& anchor = text.program().graph()[group.anchor];
+  const std::string side = which == 0 ? "m" : "n";
+  const std::string fast = AdjacentVariable(group, operand, side);
+  const std::string slow = fast == "k" ? side : "k";
+  const auto tile = [](const std::string& variable) {
+    return fmt::format("kTile{:c}", std::toupper(variable[0]));
+  };
+  const auto assign = [&](const std::string& offset, const std::string& value) {
+    const std::string along = "tile_" + side + (fast == side ? offset : "");
+    const std::string deep = "tile_k" + (fast == "k" ? offset : "");
+    // Tensor cores read pairs along k, and plain threads read along m and n.
+    if (schedule.tensor_cores)
+      text.Line(fmt::format("{}_tile[{}][{}] = {};", which == 0 ? 'a' : 'b', along, deep,
+                            text.Stored(anchor.operands[which], value)));
+    else
+      text.Line(fmt::format("{}_tile[{}][{}] = {};", which == 0 ? 'a' : 'b', deep, along, value));
+  };
+  text.Open(fmt::format(
+      "for (int cell = threadIdx.x * kVec; cell < {} * kTileK; cell += kThreads * kVec)",
+      tile(side)));
+  text.Line(fmt::format("const int tile_{} = cell / {}, tile_{} = cell % {};", slow, tile(fast),
+                        fast, tile(fast)));
+  text.Declare(slow, fmt::format("first_{0} + tile_{0}", slow));
+  text.Line(fmt::format("const {0} {1} = first_{1} + tile_{1};", text.index_type(), fast));
+  const std::string inside = fmt::format("{} < {}", slow, text.IndexText(group.extents.at(slow)));
+  const std::string length = text.IndexText(group.extents.at(fast));
+  const auto one_by_one = [&] {
+    text.Open("for (int e = 0; e < kVec; ++e)");
+    text.Bind(fast, fast + " + e");
+    text.Line(fmt::format("{} element = 0;", TypeName(group.values[operand].dtype)));
+    text.Open(fmt::format("if ({} && {} + e < {})", inside, fast, length));
+    text.Line(fmt::format("element = {};", text.Expression(operand)));
+    text.Close();
+    assign(" + e", "element");
+    text.Close();
+  };
+  VectorText vector(text, group, schedule.width);
+  if (schedule.width == 1) {
+    one_by_one();
+  } else {
+    text.Branch(
+        [&] {
+          vector.Begin(fast, fast, true);
+          vector.ForEach(std::span(&operand, 1), {},
+                         [&] { assign(" + e", text.Expression(operand)); });
+          const std::string aligned = vector.Condition();
+          return fmt::format("{} && {} + kVec <= {}{}", inside, fast, length,
+                             aligned.empty() ? "" : " && " + aligned);
+        },
+        one_by_one);
+  }
+  text.Close();
+}
+
+void OpenUnrolled(KernelText& text, const std::string& variable, const std::string& count,
+                  int step = 1) {
+  text.Line("#pragma unroll");
+  text.Open(fmt::format("for (int {0} = 0; {0} < {1}; {2})", variable, count,
+                        step == 1 ? "++" + variable : fmt::format("{} += {}", variable, step)));
+}
+
+void WritePlainProduct(KernelText& text) {
+  if (!text.program().target().is_host()) text.Line("#pragma unroll");
+  text.Open("for (int step = 0; step < kTileK; ++step)");
+  if (!text.program().target().is_host()) text.Line("#pragma unroll");
+  text.Open("for (int i = 0; i < kPerM; ++i)");
+  OpenUnrolled(text, "j", "kPerN");
+  text.Line("sums[i][j] += a_tile[step][own_m + i] * b_tile[step][own_n + j];");
+  text.Close();
+  text.Close();
+  text.Close();
+}
+
+// The fragment layouts are those of PTX's mma.m16n8k16.
+void WriteTensorCoreProduct(KernelText& text, Dtype dtype) {
+  OpenUnrolled(text, "step", "kTileK", 16);
+  text.Line("const int pair = step + lane % 4 * 2;");
+  text.Line(
+      "const auto word = [](const auto& half) { return *reinterpret_cast<const unsigned*>(&half); "
+      "};");
+  OpenUnrolled(text, "i", "kPerM / 16");
+  text.Line("const int top = own_m + i * 16 + lane / 4;");
+  text.Line(
+      "const unsigned a_fragment[4] = {word(a_tile[top][pair]), word(a_tile[top + 8][pair]), "
+      "word(a_tile[top][pair + 8]), word(a_tile[top + 8][pair + 8])};");
+  OpenUnrolled(text, "j", "kPerN / 8");
+  text.Line("const int left = own_n + j * 8 + lane / 4;");
+  text.Line(
+      "const unsigned b_fragment[2] = {word(b_tile[left][pair]), word(b_tile[left][pair + 8])};");
+  text.Line(fmt::format("mma_m16n8k16_{}(sums[i][j], a_fragment, b_fragment);",
+                        dtype == Dtype::kFloat16 ? "f16" : "bf16"));
+  text.Close();
+  text.Close();
+  text.Close();
+}
+
+void WriteEpilogue(KernelText& text, const Group& group, bool tensor_cores) {
+  // The host device would take long to compile an unrolled epilogue, and gains nothing from it.
+  const auto open = [&](const std::string& variable, const std::string& count) {
+    if (!text.program().target().is_host()) text.Line("#pragma unroll");
+    text.Open(fmt::format("for (int {0} = 0; {0} < {1}; ++{0})", variable, count));
+  };
+  open("i", tensor_cores ? "kPerM / 16" : "kPerM");
+  open("j", tensor_cores ? "kPerN / 8" : "kPerN");
+  if (tensor_cores) open("e", "4");
+  text.Declare("m", tensor_cores ? "first_m + own_m + i * 16 + lane / 4 + e / 2 * 8"
+                                 : "first_m + own_m + i");
+  text.Declare(
+      "n", tensor_cores ? "first_n + own_n + j * 8 + lane % 4 * 2 + e % 2" : "first_n + own_n + j");
+  const std::string rows = text.IndexText(group.extents.at("m"));
+  text.Open(fmt::format("if (m < {} && n < {})", rows, text.IndexText(group.extents.at("n"))));
+  text.DefineAnchor(tensor_cores ? "sums[i][j][e]" : "sums[i][j]");
+  for (const Store& store : group.stores) text.EmitStore(store);
+  for (int i = 0; i < (tensor_cores ? 4 : 3); ++i) text.Close();
+}
+
+}  // namespace
+
+void WriteMatmulKernel(Program& program, const Group& group, Choices& choices) {
+  const MatmulSchedule schedule = PickMatmulSchedule(program, group, choices);
+  const Node& anchor = program.graph()[group.anchor];
+  const Dtype dtype = program.graph()[anchor.operands[0]].dtype;
+  KernelText text(
+      program, group,
+      {"a_tile", "b_tile", "a_fragment", "b_fragment", "sums",    "cell",    "element", "tile_m",
+       "tile_n", "tile_k", "first_m",    "first_n",    "first_k", "tiles_m", "tiles_n", "own_m",
+       "own_n",  "lane",   "step",       "pair",       "word",    "top",     "left",    "i",
+       "j",      "kTileM", "kTileN",     "kTileK",     "kPerM",   "kPerN",   "kParts"});
+  const std::string& index = text.index_type();
+  for (const auto& [name, value] :
+       std::initializer_list<std::pair<const char*, int64_t>>{{"kThreads", schedule.threads()},
+                                                              {"kTileM", schedule.tile_m},
+                                                              {"kTileN", schedule.tile_n},
+                                                              {"kTileK", schedule.tile_k},
+                                                              {"kPerM", schedule.per_m},
+                                                              {"kPerN", schedule.per_n},
+                                                              {"kVec", schedule.width},
+                                                              {"kParts", anchor.parts}})
+    text.Constant(name, value);
+  text.Line(fmt::format("const {} tiles_m = ceil_div({}, kTileM);", index,
+                        text.IndexText(group.extents.at("m"))));
+  text.Line(fmt::format("const {} tiles_n = ceil_div({}, kTileN);", index,
+                        text.IndexText(group.extents.at("n"))));
+  text.Line(fmt::format("const {} first_n = blockIdx.x % tiles_n * kTileN;", index));
+  text.Line(fmt::format("const {} first_m = blockIdx.x / tiles_n % tiles_m * kTileM;", index));
+  if (group.extents.at("batch") != 1) text.Declare("batch", "blockIdx.x / tiles_n / tiles_m");
+  text.Declare("part", "blockIdx.y");
+  const std::string owner = schedule.tensor_cores ? "threadIdx.x / 32" : "threadIdx.x";
+  text.Line(fmt::format(
+      "const int own_m = {0} / (kTileN / kPerN) * kPerM, own_n = {0} % (kTileN / kPerN) * kPerN;",
+      owner));
+  text.Line("// The padding avoids bank conflicts.");
+  if (schedule.tensor_cores) {
+    program.Include("warpsmith/mma.cuh");
+    text.Line(fmt::format(
+        "__shared__ __align__(16) {} a_tile[kTileM][kTileK + 8], b_tile[kTileN][kTileK + 8];",
+        TypeName(dtype)));
+    text.Line("const int lane = threadIdx.x % 32;");
+    text.Line("float sums[kPerM / 16][kPerN / 8][4] = {};");
+  } else {
+    const std::string type = TypeName(ComputeType(dtype));
+    text.Line(fmt::format(
+        "__shared__ __align__(16) {} a_tile[kTileK][kTileM + 4], b_tile[kTileK][kTileN + 4];",
+        type));
+    text.Line(fmt::format("{} sums[kPerM][kPerN] = {{}};", type));
+  }
+  text.Open(
+      fmt::format("for ({} first_k = part * kTileK; first_k < {}; first_k += kParts * kTileK)",
+                  index, text.IndexText(group.extents.at("k"))));
+  WriteTileLoad(text, group, schedule, 0);
+  WriteTileLoad(text, group, schedule, 1);
+  if (schedule.threads() > 1) text.Line("__syncthreads();");
+  if (schedule.tensor_cores)
+    WriteTensorCoreProduct(text, dtype);
+  else
+    WritePlainProduct(text);
+  if (schedule.threads() > 1) text.Line("__syncthreads();");
+  text.Close();
+  WriteEpilogue(text, group, schedule.tensor_cores);
+  const std::string batch = program.SizeText(group.extents.at("batch"));
+  const std::string rows = program.SizeText(group.extents.at("m"));
+  text.EndKernel("matmul_tiles",
+                 "Each block multiplies one tile from operands that it stages in shared memory.",
+                 {.grid = {fmt::format("{} * ceil_div({}, {}) * ceil_div({}, {})", batch, rows,
+                                       schedule.tile_m, program.SizeText(group.extents.at("n")),
+                                       schedule.tile_n),
+                           std::to_string(anchor.parts)},
+                  .block = {std::to_string(schedule.threads())}});
+}
+
+}  // namespace warpsmith::fusion

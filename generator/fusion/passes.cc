@@ -1,0 +1,269 @@
+#include "generator/fusion/passes.h"
+
+#include <algorithm>
+#include <numeric>
+#include <string>
+#include <utility>
+
+#include "common/model/plan.h"
+#include "generator/fusion/operations.h"
+
+namespace warpsmith::fusion {
+namespace {
+
+// A thread reduces at most about this many elements, whatever the number of results.
+constexpr int64_t kLongestChain = 8192;
+constexpr int64_t kMaxParts = 1024;
+
+std::vector<size_t> TrailingAxes(size_t rank, size_t count) {
+  std::vector<size_t> axes(count);
+  std::iota(axes.begin(), axes.end(), rank - count);
+  return axes;
+}
+
+NodeId SumOfProducts(Graph& graph, NodeId a, NodeId b, size_t reduced) {
+  const Dtype dtype = graph[a].dtype;
+  const NodeId product = graph.Pointwise(
+      "mul", {graph.Cast(a, ComputeType(dtype)), graph.Cast(b, ComputeType(dtype))});
+  return graph.Cast(graph.Reduce("sum", product, TrailingAxes(graph[a].shape.size(), reduced)),
+                    dtype);
+}
+
+NodeId AddBias(Graph& graph, NodeId result, const Node& original) {
+  if (original.operands.size() < 3) return result;
+  const Shape shape = graph[result].shape;
+  const size_t axis = original.kind == Node::Kind::kMatmul ? shape.size() - 1 : 1;
+  return graph.Pointwise("add",
+                         {result, graph.View(original.operands[2], shape, {Axis(shape, axis)})});
+}
+
+// Returns the node that `id` reshapes, or `id` itself.
+NodeId BeforeReshape(const Graph& graph, NodeId id) {
+  const Node& view = graph[id];
+  if (view.kind != Node::Kind::kView || view.operands.size() != 1) return id;
+  const Shape& from = graph[view.operands[0]].shape;
+  return Product(from) == Product(view.shape) &&
+                 Linearize(view.indices, from) == Linearize(Axes(view.shape), view.shape)
+             ? view.operands[0]
+             : id;
+}
+
+NodeId LibraryMatmul(Graph& graph, const Node& original, bool with_bias) {
+  Node step = original;
+  step.op = step.shape.size() == 3 ? LibraryOp::kBmm : LibraryOp::kMm;
+  step.operands.resize(2);
+  if (step.op == LibraryOp::kMm) {
+    // `linear` takes the transposed weight and an input of any rank, so neither needs a copy.
+    const NodeId weight = graph.Permute(step.operands[1], {1, 0});
+    const NodeId input = BeforeReshape(graph, step.operands[0]);
+    const Shape& from = graph[input].shape;
+    const bool batched = from.size() > 2 && from.back() == graph[step.operands[0]].shape.back();
+    if (batched || graph[weight].kind != Node::Kind::kView) {
+      if (batched) {
+        step.operands[0] = input;
+        step.shape = from;
+        step.shape.back() = original.shape.back();
+      }
+      step.operands[1] = weight;
+      step.op = LibraryOp::kLinear;
+    }
+  }
+  with_bias = with_bias && original.operands.size() == 3 && step.op != LibraryOp::kBmm;
+  if (with_bias && step.op == LibraryOp::kLinear) step.operands.push_back(original.operands[2]);
+  if (with_bias && step.op == LibraryOp::kMm) {
+    step.op = LibraryOp::kAddmm;
+    step.operands.insert(step.operands.begin(), original.operands[2]);
+  }
+  const NodeId result = graph.Reshape(graph.Add(std::move(step)), original.shape);
+  return with_bias ? result : AddBias(graph, result, original);
+}
+
+NodeId MatmulAsReduction(Graph& graph, const Node& product) {
+  Shape shape = product.shape;
+  shape.push_back(graph[product.operands[0]].shape.back());
+  const std::vector<Index> axes = Axes(shape);
+  const size_t m = shape.size() - 3;
+  std::vector<Index> in_a(axes.begin(), axes.begin() + static_cast<std::ptrdiff_t>(m));
+  std::vector<Index> in_b = in_a;
+  in_a.insert(in_a.end(), {axes[m], axes[m + 2]});
+  in_b.insert(in_b.end(), {axes[m + 2], axes[m + 1]});
+  const NodeId a = graph.View(product.operands[0], shape, in_a);
+  return SumOfProducts(graph, a, graph.View(product.operands[1], shape, in_b), 1);
+}
+
+// Returns the number of parts of a reduction of `length` elements that `threads` would share.
+int64_t PickParts(const std::string& scope, int64_t length, int64_t threads, int64_t chain,
+                  const Target& target, Choices& choices) {
+  constexpr int64_t kShortestPart = 32;
+  const int64_t least = std::min(kMaxParts, chain / kLongestChain);
+  const int64_t wanted = std::max(least, target.Parallelism() / std::max<int64_t>(threads, 1));
+  if (wanted < 2) return 1;
+  const std::vector<int64_t> values =
+      PowersOfTwo(1, std::min({kMaxParts, length / kShortestPart, wanted * 4}));
+
+  return choices.PickNumber(scope + ".parts", values,
+                            std::min(wanted, std::max(least, chain / 16)));
+}
+
+NodeId FinishParts(Graph& graph, Node partial, int64_t parts, const std::string& operation) {
+  const Dtype dtype = partial.dtype;
+  const size_t rank = partial.shape.size();
+  partial.parts = parts;
+  partial.dtype = ComputeType(dtype);
+  partial.shape.emplace_back(parts);
+  return graph.Cast(graph.Reduce(operation, graph.Add(std::move(partial)), {rank}), dtype);
+}
+
+NodeId ChooseMatmul(Graph& graph, const Node& product, bool has_epilogue, const Target& target,
+                    Choices& choices) {
+  const std::string scope = choices.NextScope("matmul");
+  const int64_t m = target.Typical(product.shape[product.shape.size() - 2]);
+  const int64_t n = target.Typical(product.shape.back());
+  const int64_t k = target.Typical(graph[product.operands[0]].shape.back());
+  const bool vector = std::min(m, n) <= 2;
+  const bool floating = IsFloating(product.dtype);
+  const bool library =
+      target.task().ops == LibraryUse::kAllowed && floating && !IsFloat8(product.dtype);
+  std::vector<std::string> methods;
+  if (library) methods.emplace_back("library");
+  if (floating) methods.emplace_back("tiles");
+  // Without tiles, a GPU reads both operands once per result.
+  if (!floating || std::min(m, n) <= 16 || target.is_host()) methods.emplace_back("reduction");
+  const std::string method = choices.Pick(scope + ".method", methods,
+                                          vector ? "reduction" : (library ? "library" : "tiles"));
+  if (method == "library") return LibraryMatmul(graph, product, !has_epilogue);
+  if (method == "reduction") return AddBias(graph, MatmulAsReduction(graph, product), product);
+  Node tiled = product;
+  tiled.operands.resize(2);
+  constexpr int64_t kResultsPerThread = 16;
+  const int64_t parts = PickParts(
+      scope, k / 4, target.Typical(Product(product.shape)) / kResultsPerThread, k, target, choices);
+  return AddBias(graph, parts > 1 ? FinishParts(graph, tiled, parts, "sum") : graph.Add(tiled),
+                 product);
+}
+
+// Sums over a group's input channels and the taps, for every output element.
+NodeId ConvolutionAsReduction(Graph& graph, const Node& convolution) {
+  const Shape input = graph[convolution.operands[0]].shape;
+  const Shape weight = graph[convolution.operands[1]].shape;
+  const Convolution& by = convolution.convolution;
+  const bool transposed = IsTransposed(convolution.op);
+  const size_t rank = input.size();
+  const Index groups = convolution.indices.empty() ? by.groups : convolution.indices[0];
+  const Index inputs_per_group = transposed ? input[1] / groups : weight[1];
+  const Index outputs_per_group = transposed ? weight[1] : weight[0] / groups;
+  Shape shape = convolution.shape;
+  shape.push_back(AsSize(inputs_per_group));
+  shape.insert(shape.end(), weight.begin() + 2, weight.end());
+  const std::vector<Index> axes = Axes(shape);
+  // A depthwise convolution's `groups` may be a dimension, so its shapes tell it apart.
+  const bool depthwise = !transposed && weight[1] == 1 && weight[0] == input[1];
+  const Index group = depthwise ? axes[1] : (by.groups == 1 ? 0 : axes[1] / outputs_per_group);
+  const Index channel = group * inputs_per_group + axes[rank];
+  std::vector<Index> in_input = {axes[0], channel};
+  std::vector<Index> in_weight = {axes[1], axes[rank]};
+  if (transposed) in_weight = {channel, by.groups == 1 ? axes[1] : axes[1] % outputs_per_group};
+  std::vector<Index> inside;
+  for (size_t i = 0; i + 2 < rank; ++i) {
+    const Index& tap = axes[rank + 1 + i];
+    in_weight.push_back(tap);
+    Index at = axes[2 + i] * by.stride[i] + tap * by.dilation[i] - by.padding[i];
+    if (transposed) {
+      const Index spread = axes[2 + i] + by.padding[i] - tap * by.dilation[i];
+      at = spread / by.stride[i];
+      inside.insert(inside.end(), {spread, 0 - spread % by.stride[i], input[2 + i] - 1 - at});
+    } else if (by.padding[i] > 0) {
+      inside.insert(inside.end(), {at, input[2 + i] - 1 - at});
+    }
+    in_input.push_back(at);
+  }
+  const NodeId window = graph.View(convolution.operands[0], shape, in_input);
+  const NodeId padded = graph.Branch(inside, window, graph.Constant(0, convolution.dtype, shape));
+  return SumOfProducts(graph, padded, graph.View(convolution.operands[1], shape, in_weight),
+                       rank - 1);
+}
+
+NodeId ChooseConvolution(Graph& graph, const Node& convolution, bool has_epilogue,
+                         const Target& target, Choices& choices) {
+  constexpr int64_t kMostDirectTaps = 256;
+  const Shape& weight = graph[convolution.operands[1]].shape;
+  const int64_t taps =
+      target.Typical(Product(weight)) / std::max<int64_t>(1, target.Typical(convolution.shape[1]));
+  const bool depthwise = weight[1] == 1 && !IsTransposed(convolution.op);
+  std::vector<std::string> methods;
+  if (target.task().ops == LibraryUse::kAllowed && IsFloating(convolution.dtype))
+    methods.emplace_back("library");
+  if (methods.empty() || taps <= kMostDirectTaps) methods.emplace_back("reduction");
+  const std::string method = choices.Pick(choices.NextScope("convolution") + ".method", methods,
+                                          depthwise && !target.is_host() ? "reduction" : "library");
+  if (method == "reduction")
+    return AddBias(graph, ConvolutionAsReduction(graph, convolution), convolution);
+  if (!has_epilogue) return graph.Add(convolution);
+  Node step = convolution;
+  step.operands.resize(2);
+  return AddBias(graph, graph.Add(std::move(step)), convolution);
+}
+
+// Returns whether a kernel reads the node anyway, and can add its bias for free.
+bool HasEpilogue(const Graph& graph, const std::vector<std::vector<NodeId>>& users, NodeId id) {
+  return std::ranges::any_of(users[id], [&](NodeId user) {
+    const Node::Kind kind = graph[user].kind;
+    if (kind == Node::Kind::kView) return HasEpilogue(graph, users, user);
+    return kind != Node::Kind::kMatmul && kind != Node::Kind::kConvolution;
+  });
+}
+
+}  // namespace
+
+Shape ReducedShape(const Graph& graph, const Node& reduction) {
+  Shape shape;
+  for (const size_t axis : reduction.axes)
+    shape.push_back(graph[reduction.operands[0]].shape[axis]);
+  return shape;
+}
+
+bool IsWindow(const Graph& graph, const Node& reduction) {
+  constexpr int64_t kLongestRow = 16;
+  constexpr int64_t kLargestWindow = 128;
+  const Shape shape = ReducedShape(graph, reduction);
+  const auto length = Product(shape).constant();
+  const auto axes = std::ranges::count_if(shape, [](const Index& size) { return size != 1; });
+  return reduction.parts == 1 && length && *length <= (axes > 1 ? kLargestWindow : kLongestRow);
+}
+
+Graph ChooseProductMethods(const Graph& graph, const Target& target, Choices& choices) {
+  const auto users = Users(graph);
+  return Transform(graph, [&](Graph& into, const Node& node, NodeId id) -> std::optional<NodeId> {
+    if (node.kind == Node::Kind::kMatmul)
+      return ChooseMatmul(into, node, HasEpilogue(graph, users, id), target, choices);
+    if (node.kind == Node::Kind::kConvolution)
+      return ChooseConvolution(into, node, HasEpilogue(graph, users, id), target, choices);
+    return std::nullopt;
+  });
+}
+
+Graph SplitReductions(const Graph& graph, const Target& target, Choices& choices) {
+  constexpr int64_t kThreadsPerRow = 512;
+  constexpr int64_t kShortestRow = 256;
+  return Transform(graph, [&](Graph& into, const Node& node, NodeId) -> std::optional<NodeId> {
+    if (node.kind != Node::Kind::kReduce || node.name.starts_with("arg") ||
+        into[node.operands[0]].parts > 1)
+      return std::nullopt;
+    const int64_t length = target.Typical(Product(ReducedShape(into, node)));
+    if (length < kShortestRow) return std::nullopt;
+    // Threads share a row only where its elements are adjacent.
+    const bool shared =
+        !target.is_host() && node.axes.back() + 1 == into[node.operands[0]].shape.size();
+    // A row per multiprocessor keeps the device busy, and a whole row can be fused with its users.
+    if (shared && target.Typical(Product(node.shape)) >= target.device().sm_count)
+      return std::nullopt;
+    const int64_t threads = shared ? kThreadsPerRow : 1;
+    const int64_t parts =
+        PickParts(choices.NextScope("reduce"), length / threads,
+                  target.Typical(Product(node.shape)) * threads, length / threads, target, choices);
+    if (parts == 1) return std::nullopt;
+    return FinishParts(into, node, parts, node.name);
+  });
+}
+
+}  // namespace warpsmith::fusion

@@ -1,0 +1,26 @@
+#include "generator/fusion/rewrites.h"
+
+#include "generator/fusion/algebra/algebra.h"
+#include "generator/fusion/algebra/rewrite_passes.h"
+
+namespace warpsmith::fusion {
+namespace {
+
+bool HasProductNode(const Graph& graph) {
+  for (NodeId id = 0; id < graph.size(); ++id)
+    if (IsProductNode(graph[id])) return true;
+  return false;
+}
+
+}  // namespace
+
+Graph ApplyRewrites(const Graph& graph, Choices& choices) {
+  // The passes count the users of a node, so dead nodes go first.
+  Graph rewritten = Transform(graph, nullptr);
+  for (const auto pass :
+       {ScaleByDiagonals, MoveSumsThroughProducts, SplitTriangularProducts, FoldIntoWeights})
+    if (HasProductNode(rewritten)) rewritten = pass(rewritten, choices);
+  return FoldConstants(rewritten, choices);
+}
+
+}  // namespace warpsmith::fusion

@@ -1,0 +1,288 @@
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <bit>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "common/model/dtype.h"
+#include "generator/fusion/accumulators.h"
+#include "generator/fusion/kernels.h"
+#include "generator/fusion/operations.h"
+#include "generator/fusion/row_threads.h"
+#include "generator/fusion/vector_text.h"
+
+namespace warpsmith::fusion {
+namespace {
+
+struct RowSchedule {
+  int64_t width = 1;
+  RowThreads threads;
+  int64_t unroll = 1;
+  bool online_softmax = false;
+  bool streaming = false;
+  std::string cache = "none";  // Where loads stay between passes: "registers" or "shared".
+  int64_t items = 0;           // The vectors per thread that the cache holds.
+  std::set<ValueId> cached;
+};
+
+// Returns the variables of the passes, each once.
+std::set<std::string> PassVariables(const Group& group) {
+  std::set<std::string> variables;
+  for (const RowPass& pass : RowPasses(group, false))
+    if (!pass.variable.empty()) variables.insert(pass.variable);
+  return variables;
+}
+
+// Returns the loads along `col` that differ between rows and that several passes need.
+std::set<ValueId> RepeatedLoads(Program& program, const Group& group, int64_t width) {
+  KernelText scratch(program, group, {});
+  VectorText vector(scratch, group, width);
+  scratch.Bind("row", "row");
+  vector.Begin("col", "col");
+  std::set<ValueId> seen;
+  std::set<ValueId> repeated;
+  for (const RowPass& pass : RowPasses(group, false)) {
+    if (pass.variable != "col" || pass.partial) continue;
+    for (const ValueId load : vector.VectorLoads(pass.Roots(group.values)))
+      if (std::ranges::binary_search(group.values[load].variables, "row") &&
+          !seen.insert(load).second)
+        repeated.insert(load);
+  }
+  return repeated;
+}
+
+int64_t BytesPerColumn(const Program& program, const Group& group, const std::set<ValueId>& loads) {
+  int64_t bytes = 0;
+  for (const ValueId load : loads)
+    bytes += static_cast<int64_t>(SizeOf(program.graph()[group.values[load].node].dtype));
+  return bytes;
+}
+
+void PickCache(Program& program, const Group& group, const std::string& scope,
+               RowSchedule& schedule, Choices& choices) {
+  const Target& target = program.target();
+  const std::set<ValueId> loads = RepeatedLoads(program, group, schedule.width);
+  if (loads.empty()) return;
+  const int64_t per_pass = schedule.threads.per_row * schedule.width;
+  const int64_t items = (target.LargestTimed(group.extents.at("col")) + per_pass - 1) / per_pass;
+  const int64_t bytes_per_thread = items * schedule.width * BytesPerColumn(program, group, loads);
+  // A multiprocessor has 256 KiB of registers, and the cache may take half of a block's share.
+  const int64_t register_bytes =
+      std::min<int64_t>(256, (128 << 10) / (schedule.threads.per_row * schedule.threads.rows));
+  constexpr int64_t kMostUnrolled = 128;
+  constexpr int64_t kStaticSharedBytes = 4096;
+  std::vector<std::string> places = {"none"};
+  if (items <= 16 && items * schedule.width <= kMostUnrolled && bytes_per_thread <= register_bytes)
+    places.emplace_back("registers");
+  if (schedule.threads.per_row > kWarpSize &&
+      bytes_per_thread * schedule.threads.per_row <=
+          target.device().max_shared_bytes - kStaticSharedBytes)
+    places.emplace_back("shared");
+  schedule.cache =
+      choices.Pick(scope + ".cache", places,
+                   target.is_host() ? "none" : places.at(std::min<size_t>(1, places.size() - 1)));
+  if (schedule.cache == "none") return;
+  schedule.items = items;
+  schedule.cached = loads;
+}
+
+RowSchedule PickRowSchedule(Program& program, const Group& group, Choices& choices) {
+  const Target& target = program.target();
+  const bool host = target.is_host();
+  const std::string scope = choices.NextScope("rows");
+  RowSchedule schedule;
+  std::vector<int64_t> widths = PowersOfTwo(1, host ? 64 : 16);
+  int64_t length = 1;
+  for (const std::string& variable : PassVariables(group)) {
+    widths.resize(std::min(
+        widths.size(),
+        VectorWidths(target, group.extents.at(InnerVariable(group, variable)), false).size()));
+    length = std::max(length, target.LargestTimed(group.extents.at(variable)));
+  }
+  for (const RowPass& pass : RowPasses(group, false))
+    if (pass.variable.empty()) widths = {1};
+  length /= group.extents.at("part").constant().value_or(1);
+  schedule.width = choices.PickNumber(scope + ".vector", widths, NaturalWidth(program, group));
+  constexpr int64_t kVectorsPerThread = 4;
+  const auto vectors =
+      static_cast<int64_t>(std::bit_ceil(static_cast<uint64_t>(length / schedule.width)));
+  schedule.threads =
+      PickRowThreads(target, scope, PowersOfTwo(1, vectors),
+                     std::max(std::min(kWarpSize, vectors), vectors / kVectorsPerThread), choices);
+  PickCache(program, group, scope, schedule, choices);
+  if (schedule.cache != "registers" && target.unrolls_on_request())
+    schedule.unroll = choices.PickNumber(
+        scope + ".unroll", PowersOfTwo(1, std::min<int64_t>(8, 32 / schedule.width)), 4);
+  if (HasSoftmax(group))
+    schedule.online_softmax =
+        choices.PickFlag(scope + ".online_softmax", !host && schedule.cache == "none");
+  if (!host && schedule.width > 1)
+    schedule.streaming = choices.PickFlag(scope + ".streaming", false);
+  return schedule;
+}
+
+// Writes the passes of one row. Without a vector it is the plain form, which suits any size.
+class RowWriter {
+ public:
+  RowWriter(KernelText& text, const Group& group, const RowSchedule& schedule, VectorText& vector)
+      : text_(&text), group_(&group), schedule_(&schedule), vector_(&vector) {}
+
+  void Write() {
+    text_->Bind("row", "row");
+    if (group_->extents.at("part") != 1) text_->Declare("part", "blockIdx.y");
+    if (vector_->vectorized()) DeclareCaches();
+    for (const RowPass& pass : RowPasses(*group_, schedule_->online_softmax)) WritePass(pass);
+    const std::vector<Store> stores = RowStores(*group_);
+    if (stores.empty()) return;
+    if (Shared()) text_->Open(fmt::format("if ({}lane == 0)", Active()));
+    for (const Store& store : stores) text_->EmitStore(store);
+    if (Shared()) text_->Close();
+  }
+
+ private:
+  [[nodiscard]] bool Shared() const { return schedule_->threads.per_row > 1; }
+  [[nodiscard]] const char* Active() const {
+    return schedule_->threads.masked() ? "active && " : "";
+  }
+
+  void DeclareCaches() {
+    if (schedule_->cache == "shared")
+      text_->Line("extern __shared__ __align__(16) unsigned char row_cache[];");
+    std::set<ValueId> earlier;
+    for (const ValueId load : schedule_->cached) {
+      const NodeId node = group_->values[load].node;
+      const std::string type =
+          fmt::format("vec<{}, kVec>", TypeName(text_->program().graph()[node].dtype));
+      const std::string name = caches_[load] = text_->Fresh(text_->Buffer(node) + "_cache");
+      if (schedule_->cache == "registers")
+        text_->Line(fmt::format("{} {}[kItems];", type, name));
+      else
+        text_->Line(fmt::format(
+            "auto* {} = reinterpret_cast<{}*>(row_cache{});", name, type,
+            earlier.empty()
+                ? ""
+                : fmt::format(" + ceil_div({}, 16) * {}",
+                              text_->IndexText(group_->extents.at("col")),
+                              16 * BytesPerColumn(text_->program(), *group_, earlier))));
+      earlier.insert(load);
+    }
+  }
+
+  // Returns the number of scopes that it opened.
+  int OpenLoop(const RowPass& pass, const std::string& col, bool cached) {
+    const std::string length =
+        pass.variable.empty() ? "1" : text_->IndexText(group_->extents.at(col));
+    const std::string scale = vector_->vectorized() ? " * kVec" : "";
+    if (cached && schedule_->cache == "registers") {
+      text_->Line("#pragma unroll");
+      text_->Open("for (int item = 0; item < kItems; ++item)");
+      text_->Line(fmt::format("const {} col = (item * kThreadsPerRow + lane) * kVec;",
+                              text_->index_type()));
+      text_->Open(fmt::format("if ({}col < {})", Active(), length));
+      return 2;
+    }
+    if (schedule_->unroll > 1 && (vector_->vectorized() || schedule_->width == 1))
+      text_->Line(fmt::format("#pragma unroll {}", schedule_->unroll));
+    text_->Open(fmt::format("for ({0} {1} = {2}{3}; {4}{1} < {5}; {1} += {6}kThreadsPerRow{3})",
+                            text_->index_type(), col,
+                            pass.partial ? "(part * kThreadsPerRow + lane)" : "lane", scale,
+                            Active(), length, pass.partial ? "kParts * " : ""));
+    return 1;
+  }
+
+  void WritePass(const RowPass& pass) {
+    const std::vector<ValueId> roots = pass.Roots(group_->values);
+    text_->Hoist(roots);
+    const bool simd = vector_->vectorized() && text_->program().target().is_host();
+    Accumulators accumulators(
+        *text_, pass, simd ? Accumulators::Layout::kPerElement : Accumulators::Layout::kSingle,
+        pass.Length(*group_, text_->program().target()) / schedule_->threads.per_row /
+            (simd ? schedule_->width : 1));
+    const std::string col = pass.variable.empty() ? "col" : pass.variable;
+    const bool cached = !caches_.empty() && pass.variable == "col" && !pass.partial;
+    int scopes = OpenLoop(pass, col, cached);
+    if (!pass.variable.empty()) vector_->Begin(col, col);
+    for (const ValueId load : cached ? vector_->VectorLoads(roots) : std::vector<ValueId>{}) {
+      if (!caches_.contains(load)) continue;
+      // A thread reads back only what it wrote, so shared memory needs no barrier.
+      const std::string slot =
+          caches_[load] + (schedule_->cache == "registers" ? "[item]" : "[col / kVec]");
+      if (filled_.insert(load).second)
+        vector_->EmitLoad(load, slot);
+      else
+        vector_->Reuse(load, slot);
+    }
+    vector_->ForEach(roots, pass.stores,
+                     [&] { accumulators.Update(vector_->vectorized() ? col + " + e" : col); });
+    while (scopes-- > 0) text_->Close();
+    accumulators.Finish(schedule_->threads.per_row);
+  }
+
+  KernelText* text_;
+  const Group* group_;
+  const RowSchedule* schedule_;
+  VectorText* vector_;
+  std::map<ValueId, std::string> caches_;
+  std::set<ValueId> filled_;
+};
+
+}  // namespace
+
+void WriteRowKernel(Program& program, const Group& original, Choices& choices) {
+  Group group = original;
+  for (const std::string& variable : PassVariables(original))
+    if (const auto divisor = InnermostDivisor(group, variable))
+      group = SplitVariable(group, variable, *divisor);
+  const RowSchedule schedule = PickRowSchedule(program, group, choices);
+  const Index& rows = group.extents.at("row");
+  const int64_t parts = group.extents.at("part").constant().value_or(1);
+  KernelText text(program, group, {"lane", "active", "item", "row_cache", "kItems", "kParts"});
+  VectorText scalar(text, group, std::nullopt);
+  LaunchSpec launch = schedule.threads.Launch(program, rows);
+  if (parts > 1) {
+    text.Constant("kParts", parts);
+    launch.grid.push_back(std::to_string(parts));
+  }
+  if (schedule.width == 1 && schedule.cache == "none") {
+    schedule.threads.Declare(text, rows);
+    RowWriter(text, group, schedule, scalar).Write();
+  } else {
+    const bool masked = schedule.threads.masked();
+    const std::string parameters =
+        text.index_type() + " row, int lane" + (masked ? ", bool active" : "");
+    const std::string arguments = masked ? "row, lane, active);" : "row, lane);";
+    VectorText vector(text, group, schedule.width);
+    vector.set_streaming(schedule.streaming);
+    RowWriter(text, group, schedule, vector).Write();
+    const std::string fast = text.EndFunction(
+        "vectorized", parameters,
+        schedule.cache == "none" ? "Processes a row in aligned vectors."
+                                 : "Processes a row in aligned vectors, which it loads only once.");
+    std::string condition = vector.Condition();
+    if (schedule.cache != "none") {
+      text.Constant("kItems", schedule.items);
+      condition +=
+          fmt::format("{}{} <= kItems * kThreadsPerRow * kVec", condition.empty() ? "" : " && ",
+                      text.IndexText(group.extents.at("col")));
+    }
+    if (schedule.cache == "shared")
+      launch.shared =
+          fmt::format("ceil_div(min({}, {}), 16) * {}", program.SizeText(group.extents.at("col")),
+                      schedule.items * schedule.threads.per_row * schedule.width,
+                      16 * BytesPerColumn(program, group, schedule.cached));
+    std::string slow;
+    if (!condition.empty()) {
+      RowWriter(text, group, schedule, scalar).Write();
+      slow = text.EndFunction("general", parameters, "Processes a row of any length.");
+    }
+    schedule.threads.Declare(text, rows);
+    text.Constant("kVec", schedule.width);
+    CallEither(text, condition, fast + arguments, slow + arguments);
+  }
+  text.EndKernel("reduce_rows", "Each row has kThreadsPerRow threads.", std::move(launch));
+}
+
+}  // namespace warpsmith::fusion

@@ -1,0 +1,36 @@
+// How a kernel divides its blocks among rows. Pure.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "generator/fusion/choices.h"
+#include "generator/fusion/kernel_text.h"
+
+namespace warpsmith::fusion {
+
+constexpr int64_t kWarpSize = 32;
+
+// A row has a whole block, or a part of a warp.
+struct RowThreads {
+  int64_t per_row = 1;
+  int64_t rows = 1;  // Per block.
+
+  // Returns whether a warp holds several rows. The kernel then has the flag `active`, which is
+  // false in the threads beyond the last row.
+  [[nodiscard]] bool masked() const { return per_row > 1 && per_row < kWarpSize; }
+  // Emits the constants kThreads and kThreadsPerRow, and the variables `row` and `lane`.
+  void Declare(KernelText& text, const Index& count) const;
+  [[nodiscard]] LaunchSpec Launch(Program& program, const Index& count) const;
+};
+
+// Picks one of the thread counts that the device allows. `heuristic` is the default on a GPU.
+RowThreads PickRowThreads(const Target& target, const std::string& scope,
+                          std::vector<int64_t> per_row, int64_t heuristic, Choices& choices);
+
+// Emits the first statement under the condition and the second otherwise. An empty condition holds.
+void CallEither(KernelText& text, const std::string& condition, const std::string& first,
+                const std::string& second);
+
+}  // namespace warpsmith::fusion

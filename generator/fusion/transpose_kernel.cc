@@ -1,0 +1,147 @@
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <string>
+
+#include "common/model/dtype.h"
+#include "generator/fusion/kernels.h"
+#include "generator/fusion/operations.h"
+#include "generator/fusion/vector_text.h"
+
+namespace warpsmith::fusion {
+namespace {
+
+// A group over `batch`, `across` and `along`. Its stores are contiguous along `along`, and the
+// `loads` along `across`.
+struct Transposition {
+  Group group;
+  std::vector<ValueId> loads;
+};
+
+// Tries the stored tensor's axes from `axis` up to `split` as `across`, and the rest as `along`.
+std::optional<Transposition> TryAxes(Program& program, const Group& original, size_t axis,
+                                     size_t split) {
+  const std::span<const Index> shape = program.graph()[original.anchor].shape;
+  const Index before = Product(shape.first(axis));
+  const Index between = Product(shape.subspan(axis + 1, split - axis - 1));
+  Group group = original;
+  group.extents.insert({{"batch", before * between},
+                        {"across", shape[axis]},
+                        {"along", Product(shape.subspan(split))}});
+  constexpr int64_t kShortestSide = 8;
+  const Target& target = program.target();
+  if (std::min(target.Typical(shape[axis]), target.Typical(group.extents.at("along"))) <
+      kShortestSide)
+    return std::nullopt;
+  const std::vector<Index> batch = Delinearize(group.Variable("batch"), Shape{before, between});
+  group = group.Substitute(
+      {{"row", Linearize(std::vector{batch[0], group.Variable("across"), batch[1],
+                                     group.Variable("along")},
+                         Shape{before, shape[axis], between, group.extents.at("along")})}});
+  std::vector<ValueId> loads;
+  for (const ValueId id : KernelText(program, group, {}).Unconditional(group.Roots())) {
+    const Value& load = group.values[id];
+    if (load.kind == Value::Kind::kLoad && IsContiguous(group.values, load.indices[0], "across") &&
+        load.indices[0].Uses("along") && group.values.Inputs(id).empty() &&
+        std::ranges::none_of(load.variables,
+                             [](const std::string& name) { return name.starts_with("tap"); }))
+      loads.push_back(id);
+  }
+  constexpr size_t kMostTiles = 2;
+  if (loads.empty() || loads.size() > kMostTiles) return std::nullopt;
+  return Transposition{std::move(group), std::move(loads)};
+}
+
+std::optional<Transposition> FindTransposition(Program& program, const Group& group) {
+  const size_t rank = program.graph()[group.anchor].shape.size();
+  for (size_t axis = 0; axis + 1 < rank; ++axis)
+    for (const size_t split : {axis + 1, rank - 1})
+      if (auto found = TryAxes(program, group, axis, split)) return found;
+  return std::nullopt;
+}
+
+// Opens loops over the tile in which adjacent threads take adjacent values of `fast`.
+void OpenTile(KernelText& text, const Group& group, const std::string& slow,
+              const std::string& fast) {
+  text.Line("#pragma unroll 4");
+  text.Open("for (int cell = threadIdx.x; cell < kTile * kTile; cell += kThreads)");
+  text.Line("const int tile_row = cell / kTile, tile_col = cell % kTile;");
+  text.Declare(slow, fmt::format("first_{} + tile_row", slow));
+  text.Declare(fast, fmt::format("first_{} + tile_col", fast));
+  const std::string across = text.IndexText(group.extents.at("across"));
+  text.Open(fmt::format("if (across < {} && along < {})", across,
+                        text.IndexText(group.extents.at("along"))));
+}
+
+}  // namespace
+
+bool WriteTransposeKernel(Program& program, const Group& original, Choices& choices) {
+  const auto found = FindTransposition(program, original);
+  if (!found) return false;
+  const bool host = program.target().is_host();
+  const std::string scope = choices.NextScope("transpose");
+  if (!choices.PickFlag(scope + ".tiled", true)) return false;
+  const Group& group = found->group;
+  int64_t bytes = 0;
+  for (const ValueId load : found->loads)
+    bytes += static_cast<int64_t>(SizeOf(program.graph()[group.values[load].node].dtype));
+  constexpr int64_t kStaticSharedBytes = 40 << 10;
+  const int64_t tile = choices.PickNumber(
+      scope + ".tile", PowersOfTwo(16, 64 * 64 * bytes <= kStaticSharedBytes ? 64 : 32),
+      host ? 32 : 64);
+  const int64_t threads = choices.PickNumber(
+      scope + ".threads", PowersOfTwo(host ? 1 : 32, std::min<int64_t>(tile * tile, 512)),
+      host ? 1 : 256);
+
+  KernelText text(program, group,
+                  {"cell", "tile_row", "tile_col", "first_across", "first_along", "tiles_across",
+                   "tiles_along", "kTile"});
+  const std::string& index = text.index_type();
+  text.Constant("kThreads", threads);
+  text.Constant("kTile", tile);
+  for (const char* side : {"across", "along"})
+    text.Line(fmt::format("const {} tiles_{} = ceil_div({}, kTile);", index, side,
+                          text.IndexText(group.extents.at(side))));
+  text.Line(fmt::format("const {} first_along = blockIdx.x % tiles_along * kTile;", index));
+  text.Line(fmt::format("const {} first_across = blockIdx.x / tiles_along % tiles_across * kTile;",
+                        index));
+  if (group.extents.at("batch") != 1)
+    text.Declare("batch", "blockIdx.x / tiles_along / tiles_across");
+  std::vector<std::string> tiles;
+  text.Line("// The padding spreads a tile's column over all banks.");
+  for (const ValueId load : found->loads) {
+    const NodeId node = group.values[load].node;
+    const Dtype dtype = program.graph()[node].dtype;
+    tiles.push_back(text.Fresh(text.Buffer(node) + "_tile"));
+    text.Line(fmt::format("__shared__ {} {}[kTile][kTile + {}];", TypeName(dtype), tiles.back(),
+                          std::max<size_t>(1, 4 / SizeOf(dtype))));
+  }
+  OpenTile(text, group, "along", "across");
+  for (size_t i = 0; i < tiles.size(); ++i) {
+    const Value& load = group.values[found->loads[i]];
+    text.Line(fmt::format("{}[tile_row][tile_col] = {}[{}];", tiles[i], text.Buffer(load.node),
+                          text.IndexText(load.indices[0])));
+  }
+  text.Close();
+  text.Close();
+  if (threads > 1) text.Line("__syncthreads();");
+  OpenTile(text, group, "across", "along");
+  for (size_t i = 0; i < tiles.size(); ++i)
+    text.Define(found->loads[i],
+                text.Loaded(group.values[found->loads[i]].node, tiles[i] + "[tile_col][tile_row]"));
+  VectorText(text, group, std::nullopt).ForEach({}, group.stores, nullptr);
+  text.Close();
+  text.Close();
+  const std::string across = program.SizeText(group.extents.at("across"));
+  const std::string along = program.SizeText(group.extents.at("along"));
+  text.EndKernel(
+      "transpose_tiles",
+      "Each block transposes one tile, so that loads and stores are both coalesced.",
+      {.grid = {fmt::format("{0} * ceil_div({1}, {3}) * ceil_div({2}, {3})",
+                            program.SizeText(group.extents.at("batch")), across, along, tile)},
+       .block = {std::to_string(threads)}});
+  return true;
+}
+
+}  // namespace warpsmith::fusion

@@ -1,0 +1,85 @@
+// Writes the statements that process several adjacent positions of a loop in one thread. Pure.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "generator/fusion/kernel_text.h"
+
+namespace warpsmith::fusion {
+
+// Returns the innermost size by which the group's indices divide a variable, if they do.
+std::optional<Index> InnermostDivisor(const Group& group, const std::string& variable);
+
+// Rewrites `variable` as VARIABLE_outer * divisor + VARIABLE_inner. Offsets then become linear in
+// the inner variable, which makes vector accesses and hoisting possible.
+Group SplitVariable(const Group& group, const std::string& variable, const Index& divisor);
+
+// Returns the variable that advances by one between adjacent positions: the inner one after a
+// split.
+std::string InnerVariable(const Group& group, const std::string& variable);
+
+// Returns whether an offset grows by one with the variable.
+bool IsContiguous(const Values& values, const Index& offset, const std::string& variable);
+
+// Returns the vector widths that divide the extent in every timed case, or all if `tails` is set.
+std::vector<int64_t> VectorWidths(const Target& target, const Index& extent, bool tails);
+// Returns the width that moves 16 bytes of the group's largest tensor at once.
+int64_t NaturalWidth(const Program& program, const Group& group);
+
+class VectorText {
+ public:
+  // Without a width, the statements handle one position and have no loop over elements. The
+  // arguments outlive this.
+  VectorText(KernelText& text, const Group& group, std::optional<int64_t> width)
+      : text_(&text), group_(&group), width_(width) {}
+
+  [[nodiscard]] bool vectorized() const { return width_.has_value(); }
+
+  // Starts a vector at `first`, which is a variable that holds a multiple of the width. Unless
+  // `tails` is set, the loop's extent must be a multiple too, which Condition() then checks.
+  void Begin(const std::string& variable, const std::string& first, bool tails = false);
+
+  // Returns the loads among the roots' inputs that can move as vectors.
+  std::vector<ValueId> VectorLoads(std::span<const ValueId> roots);
+  // Emits a load as a vector into a new variable, or into `target`, and defines its value.
+  void EmitLoad(ValueId load, const std::string& target = "");
+  // Defines a load as the elements of a vector that is already in `source`.
+  void Reuse(ValueId load, const std::string& source);
+  // Emits the roots' invariant values and their remaining vector loads.
+  void Prepare(std::span<const ValueId> roots);
+  // Emits a loop over the elements around `body`, and the stores after it.
+  void ForEach(std::span<const ValueId> roots, std::span<const Store> stores,
+               const std::function<void()>& body);
+
+  // Returns the kernel's run-time check that the vector accesses are aligned, or "" if they always
+  // are. Call it when the statements are complete.
+  std::string Condition();
+
+  // Loads that read each element once bypass the L1 cache, and stores are marked as streaming.
+  void set_streaming(bool streaming) { streaming_ = streaming; }
+
+ private:
+  // Returns the sizes that must be multiples of the width, or nothing if no vector can move.
+  [[nodiscard]] std::optional<std::vector<Index>> Alignment(const Index& offset) const;
+  std::string Address(NodeId node, const Index& offset);
+  // Emits a branch once for the whole vector if all its elements take the same side, so that each
+  // side can load vectors.
+  void EmitUniformBranch(ValueId id);
+
+  KernelText* text_;
+  const Group* group_;
+  std::optional<int64_t> width_;
+  bool streaming_ = false;
+  std::string variable_;  // The inner variable of the current vector.
+  std::string first_;
+  std::map<std::string, Index> multiples_;
+};
+
+}  // namespace warpsmith::fusion
