@@ -1,2 +1,3 @@
 add_subdirectory(warpsmith)
 add_subdirectory(kernelbench)
+add_subdirectory(reference_pages)

@@ -1,4 +1,5 @@
-// docs/metrics.md tells of each metric and its labels; a test holds the two together.
+// tools/reference generates docs/reference/metrics.md from this table. Each metric also needs an
+// entry for its labels in tools/reference_pages/descriptions/metrics.toml.
 #include "common/metrics/sheet.h"
 
 namespace warpsmith {

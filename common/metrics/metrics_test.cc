@@ -117,7 +117,7 @@ TEST(Metrics, WhatIsNotToldAnyMoreIsGone) {
 }
 
 TEST(Metrics, ThePageForPeopleTellsOfEachAndOfNoOther) {
-  const std::string page = ReadFile(WARPSMITH_DOCS "/metrics.md").value();
+  const std::string page = ReadFile(WARPSMITH_DOCS "/reference/metrics.md").value();
   const char* types[] = {"counter", "gauge", "summary", "untyped", "histogram"};
   for (const MetricDescription& metric : AllMetrics())
     EXPECT_THAT(page, HasSubstr("| `" + std::string(metric.name) + "` | " +

@@ -23,16 +23,17 @@ def panels():
 
 
 def main():
-    sections = (ROOT / "docs/alerts.md").read_text(encoding="utf-8").split("\n## ")[1:]
+    sections = (ROOT / "docs/reference/alerts.md").read_text(encoding="utf-8").split("\n## ")[1:]
     pages = dict(section.split("\n", 1) for section in sections)
     tests = yaml.safe_load((ROOT / "tests/monitoring/alerts_test.yaml").read_text(encoding="utf-8"))["tests"]
     assert set(alerts()) == set(pages) == {test["name"] for test in tests}, "an alert lacks its page or its test"
-    known = set(re.findall(r"(?m)^\| `(warpsmith_\w+)` \|", (ROOT / "docs/metrics.md").read_text(encoding="utf-8")))
+    metrics = (ROOT / "docs/reference/metrics.md").read_text(encoding="utf-8")
+    known = set(re.findall(r"(?m)^\| `(warpsmith_\w+)` \|", metrics))
     texts = {**alerts(), **{f"runbook of {name}": text for name, text in pages.items()},
              **{title: " ".join(queries) for title, queries in panels()}}
     for name, text in texts.items():
         used = {re.sub("_(bucket|sum|count)$", "", metric) for metric in re.findall(r"\bwarpsmith_\w+", text)}
-        assert used <= known, f"{name}: docs/metrics.md has no {used - known}"
+        assert used <= known, f"{name}: docs/reference/metrics.md has no {used - known}"
 
 
 if __name__ == "__main__":

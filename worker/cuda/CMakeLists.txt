@@ -54,7 +54,7 @@ warpsmith_test(cuda_compiler_test
   SRCS candidate_text_test.cc device_unit_test.cc nvrtc_compiler_test.cc prelude_page_test.cc
   DEPS cuda_compiler)
 target_compile_definitions(cuda_compiler_test
-  PRIVATE WARPSMITH_PRELUDE_PAGE="${PROJECT_SOURCE_DIR}/docs/prelude.md")
+  PRIVATE WARPSMITH_PRELUDE_PAGE="${PROJECT_SOURCE_DIR}/worker/device/prelude.md")
 warpsmith_test(cuda_device_test SRCS bound_steps_test.cc device_timer_test.cc device_without_gpu_test.cc gpu_requirements_test.cc
   imported_memory_test.cc DEPS cuda_device)
 # CUPTI opens its own library in a way that the sanitizer's runtime forbids.

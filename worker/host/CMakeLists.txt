@@ -19,4 +19,4 @@ warpsmith_test(host_compiler_test SRCS host_compiler_test.cc shim_parts_test.cc 
 warpsmith_test(host_devices_test SRCS host_devices_test.cc DEPS host_test_lane)
 warpsmith_test(host_prelude_test SRCS host_prelude_test.cc DEPS host_test_lane)
 target_compile_definitions(host_prelude_test
-  PRIVATE WARPSMITH_PRELUDE_PAGE="${PROJECT_SOURCE_DIR}/docs/prelude.md")
+  PRIVATE WARPSMITH_PRELUDE_PAGE="${PROJECT_SOURCE_DIR}/worker/device/prelude.md")

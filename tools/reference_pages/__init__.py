@@ -1,0 +1,1 @@
+"""The generator of docs/reference/. `tools/reference` runs it."""
