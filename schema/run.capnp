@@ -103,7 +103,7 @@ struct TaskPack {
 }
 
 struct ValidationSettings {
-  # How a run evaluates its weights on held-out tasks (docs/recipe.md).
+  # How a run evaluates its weights on held-out tasks (docs/training.md#validation).
   everySteps @0 :Int32 = 10;  # learner steps between two rounds
   samples @1 :Int32 = 1;  # episodes per task and round
   fastThreshold @2 :Float64 = 1;  # the p of fast_p

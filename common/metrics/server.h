@@ -1,5 +1,5 @@
 // /metrics, /healthz and /readyz of a process, over plain HTTP on a port of their own
-// (docs/metrics.md).
+// (docs/reference/metrics.md).
 #pragma once
 
 #include <functional>

@@ -1,5 +1,5 @@
 // What a process tells Prometheus at one moment: every series with its value, made anew each time,
-// so that what has ended is not told any more. docs/metrics.md is the list for people.
+// so that what has ended is not told any more. docs/reference/metrics.md is the list for people.
 #pragma once
 
 #include <prometheus/histogram.h>

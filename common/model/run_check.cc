@@ -71,8 +71,9 @@ Status CheckDemonstrations(const RunSpec& spec) {
                 "demonstrations: only a run with algorithm.objective supervised uses them");
   }
   if (spec.demonstrations.empty())
-    return Fail(ErrorCode::kInvalidInput,
-                "demonstrations: supervised fine-tuning needs a file of kernels (docs/recipe.md)");
+    return Fail(
+        ErrorCode::kInvalidInput,
+        "demonstrations: supervised fine-tuning needs a file of kernels (docs/training.md#stages)");
   std::set<TaskId> shown;
   for (const Demonstration& one : spec.demonstrations) {
     if (one.candidates.empty() || std::ranges::any_of(one.candidates, &std::string::empty))

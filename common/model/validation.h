@@ -1,4 +1,5 @@
-// The held-out tasks of a run, and the groups that evaluate them (docs/recipe.md). Pure.
+// The held-out tasks of a run, and the groups that evaluate them (docs/training.md#validation).
+// Pure.
 #pragma once
 
 #include <cstdint>

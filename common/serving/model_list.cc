@@ -320,7 +320,7 @@ Status CheckTrainable(const ModelServer& server) {
                 fmt::format("model {} cannot be trained: {}", server.name, why));
   };
   if (server.training.base.empty())
-    return refuse("its entry in the list of models has no `base` (docs/llm-training.md)");
+    return refuse("its entry in the list of models has no `base` (docs/training.md)");
   if (server.dialect->adapter_field.empty())
     return refuse(fmt::format(
         "training needs exact token ids and LoRA adapters that are loaded at run time, which the "
@@ -339,7 +339,7 @@ Result<const ModelServer*> FindModel(const ModelList& models, const std::string&
   if (models.empty())
     return Fail(ErrorCode::kInvalidInput,
                 "this worker has no language models: list them in a file, and name it in the "
-                "worker's setting `models` (docs/language-models.md)");
+                "worker's setting `models` (docs/scoring.md)");
   return Fail(
       ErrorCode::kInvalidInput,
       fmt::format("policy: the list of models has no model '{}': write one of {}", name, names));

@@ -22,7 +22,7 @@
 //   chat_template_kwargs = {enable_thinking = false}
 //
 // A model with a `base` can be trained, and needs no `url` under `warpsmith up`, which then starts
-// the embedded server for it. docs/llm-training.md lists the settings of training.
+// the embedded server for it. docs/reference/settings.md lists the settings of training.
 #pragma once
 
 #include <filesystem>

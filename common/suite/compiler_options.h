@@ -1,4 +1,4 @@
-// The nvcc options that a candidate may ask for (docs/fast-kernels.md). They come from the
+// The nvcc options that a candidate may ask for (docs/kernels.md#tuned-kernels). They come from the
 // `options` key of a launch plan, or from `// nvcc-options:` lines in a source of any form. Pure.
 #pragma once
 

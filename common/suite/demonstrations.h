@@ -1,5 +1,6 @@
-// Reads the demonstrations of supervised fine-tuning (docs/recipe.md). Each line of the file is one
-// episode: {"task": "SUITE/ID" or "ID", "candidates": ["kernel of turn 1", ...]}. Pure.
+// Reads the demonstrations of supervised fine-tuning (docs/training.md#demonstrations). Each line
+// of the file is one episode: {"task": "SUITE/ID" or "ID", "candidates": ["kernel of turn 1",
+// ...]}. Pure.
 #pragma once
 
 #include <cstddef>

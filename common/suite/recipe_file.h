@@ -1,4 +1,5 @@
-// Run files with the fields that `warpsmith run` adds to those of run_file.h (docs/recipe.md):
+// Run files with the fields that `warpsmith run` adds to those of run_file.h
+// (docs/training.md#stages):
 //
 //   demonstrations: kernels.jsonl        # for supervised fine-tuning; found like a suite
 //   stages:                              # runs that each start from the weights of the one before

@@ -3,7 +3,7 @@
 // reference's text, so they cannot disagree about an operator's name. Pure.
 //
 // A change to the canonical form changes the hashes. Regenerate kernelbench_graphs.txt then, as
-// docs/synthesize.md describes.
+// common/synthesis/README.md describes.
 #pragma once
 
 #include <cstdint>

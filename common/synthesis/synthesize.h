@@ -1,5 +1,5 @@
 // Draws graphs until enough of them pass all filters, and writes them as suites
-// (docs/synthesize.md). It is pure except for the two callbacks.
+// (docs/tasks.md#synthesizing). It is pure except for the two callbacks.
 #pragma once
 
 #include <array>

@@ -1,5 +1,5 @@
-// What the coordinator tells Prometheus (docs/metrics.md), from what its core says anyway: records,
-// effects, and what can be asked of it.
+// What the coordinator tells Prometheus (docs/reference/metrics.md), from what its core says
+// anyway: records, effects, and what can be asked of it.
 #pragma once
 
 #include <array>

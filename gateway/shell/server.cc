@@ -285,7 +285,7 @@ class Server::Parts {
                    "send `Authorization: Bearer TOKEN` with one of the gateway's tokens");
   }
 
-  // For Prometheus (docs/metrics.md).
+  // For Prometheus (docs/reference/metrics.md).
   std::string Metrics() const {
     MetricSheet sheet;
     for (const auto& [status, count] : answered_)

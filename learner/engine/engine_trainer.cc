@@ -296,7 +296,7 @@ Result<TrainerPort> MakeEngineTrainer(const RunSpec& spec, const EngineTrainerOp
   if (options.models.empty())
     return Fail(ErrorCode::kMissing,
                 "the learner has no list of language models: start it, or `warpsmith up`, with "
-                "--models FILE (docs/llm-training.md)");
+                "--models FILE (docs/training.md)");
   const auto models = LoadModels(options.models, {.samples = false});
   if (!models) return Fail(ErrorCode::kMissing, models.error().message);
   ASSIGN_OR_RETURN(const ModelServer* model, FindModel(*models, WordOf(PolicyOf(spec), "model")));

@@ -1,4 +1,4 @@
-// What the learner tells Prometheus (docs/metrics.md).
+// What the learner tells Prometheus (docs/reference/metrics.md).
 #pragma once
 
 #include <functional>

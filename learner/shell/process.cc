@@ -33,7 +33,7 @@ Result<ConfigAction> LoadConfig(int argc, const char* const* argv, LearnerConfig
       "directory", &config->directory,
       {.purpose = "folder for checkpoints; use one per learner and coordinator", .required = true});
   table.Add("models", &config->models,
-            {.purpose = "file of the language models that runs may train (docs/llm-training.md)",
+            {.purpose = "file of the language models that runs may train (docs/training.md)",
              .environment = "WARPSMITH_MODELS"});
   table.Add("weights_endpoint", &config->weights_endpoint,
             {.purpose = "endpoint from which workers pull weights: tcp://interface:port (port * "

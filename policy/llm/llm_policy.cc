@@ -36,7 +36,7 @@ Result<const ModelServer*> ServerFor(const PolicySpec& spec, const ModelRoom& ro
     return Fail(
         ErrorCode::kInvalidInput,
         fmt::format("model {} has no `puller`: start warpsmith-puller beside its server, and "
-                    "name it in the list of models (docs/llm-clusters.md)",
+                    "name it in the list of models (docs/training-at-scale.md)",
                     server->name));
   return server;
 }

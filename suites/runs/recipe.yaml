@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../../schema/run.schema.json
-# All five stages of the recipe (docs/recipe.md), sized for the tiny model in ./tiny.
+# All five stages of the recipe (docs/training.md#stages), sized for the tiny model in ./tiny.
 run: recipe
 suites: [suites/tiny/train.yaml]
 policy:

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../../schema/run.schema.json
-# Multi-turn RL of the tiny language model, after `warpsmith tiny-model` (docs/distill.md).
+# Multi-turn RL of the tiny language model, after `warpsmith tiny-model` (docs/training.md#training-from-random-weights).
 run: tiny
 suites: [suites/tiny/train.yaml]
 policy:

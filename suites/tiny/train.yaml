@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../../schema/suite.schema.json
-# The element-wise tasks that the tiny language model is trained on (docs/distill.md).
+# The element-wise tasks that the tiny language model is trained on (docs/training.md#training-from-random-weights).
 suite: tiny
 tasks:
   - id: scale

@@ -3,7 +3,7 @@
     PYTHON main_job.py WARPSMITH
 
 PYTHON is the installation's. Nothing is activated, and no variable names the installation.
-bias_gelu.py and kernelbench.md lie beside this script.
+bias_gelu.py and kernels.md lie beside this script.
 """
 
 import contextlib
@@ -93,7 +93,7 @@ def evaluate() -> None:
     verify = ["--device", "host", "--depth", "verify"]
     call("eval", "starter", "softmax_rows", "suites/starter/softmax_rows.cu", *verify)
     # A ModelNew needs the recorder, its precompiled headers and the Python sandbox.
-    solution = re.search(r"```python\n(.*?)```", (HERE / "kernelbench.md").read_text(), re.S)
+    solution = re.search(r"```python\n(.*?)```", (HERE / "kernels.md").read_text(), re.S)
     assert solution
     pathlib.Path("solution.py").write_text(solution[1])
     call("eval", shutil.copy(HERE / "bias_gelu.py", "."), "solution.py", *verify)

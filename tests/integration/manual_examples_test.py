@@ -111,6 +111,10 @@ class Reader:
 def check_readme(output: str) -> None:
     """Checks the results that the README's prose promises."""
     assert re.search(r"(?m)^correct", output) and re.search(r"(?m)^wrong_output", output), output
+
+
+def check_rewards(output: str) -> None:
+    """Checks the rewards that the API page prints for a correct and a rejected candidate."""
     good, bad = json.loads(re.findall(r"(?m)^\[.*\]$", output)[0])
     assert 0 <= good <= 2 and bad == -1, output
 
@@ -145,7 +149,9 @@ def main() -> None:
                 output = reader.follow(page)
                 if page == "README.md":
                     check_readme(output)
-                if page == "docs/language-models.md":
+                if page == "docs/api.md":
+                    check_rewards(output)
+                if page == "docs/scoring.md":
                     assert reader.model.requests, "the run never called the model"
                 print(f"{time.monotonic() - began:5.1f} s  {page}", flush=True)
         finally:

@@ -10,6 +10,14 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 import manual
 
 MAX_WORDS = 2500
+MAX_MANUAL_WORDS = 29000
+GENERATED = "docs/reference/"
+# C++ tests compile the examples of these pages.
+PRELUDE_PAGES = {"docs/reference/prelude.md", "worker/device/prelude.md"}
+
+
+def written_pages() -> list[str]:
+    return [page for page in manual.pages() if not page.startswith(GENERATED)]
 
 
 def broken_links(page: str, text: str) -> list[str]:
@@ -36,26 +44,34 @@ class Pages(unittest.TestCase):
         self.assertEqual(broken_links("README.md", text), ["#gone", "gone.md", "docs/api.md#gone"])
 
     def test_pages_are_within_the_word_limit(self):
-        for page in manual.pages():
+        for page in written_pages():
             with self.subTest(page):
                 self.assertLessEqual(len(manual.read(page).split()), MAX_WORDS)
 
+    def test_the_manual_is_within_its_word_limit(self):
+        pages = ["README.md", "CONTRIBUTING.md", *(p for p in written_pages() if p.startswith("docs/"))]
+        self.assertLessEqual(sum(len(manual.read(page).split()) for page in pages), MAX_MANUAL_WORDS)
+
+    def test_every_screenshot_is_on_a_page(self):
+        text = "".join(map(manual.read, manual.pages()))
+        images = (manual.ROOT / "docs").rglob("*.png")
+        self.assertEqual([image.name for image in images if f"/{image.name})" not in text], [])
+
     def test_readme_links_every_page_of_the_manual(self):
         readme = manual.read("README.md")
-        unlinked = [p for p in manual.pages() if p.startswith("docs/") and f"({p})" not in readme]
+        unlinked = [p for p in written_pages() if p.startswith("docs/") and f"({p})" not in readme]
         self.assertEqual(unlinked, [])
 
     def test_readme_figures_come_from_the_performance_page(self):
         headlines = manual.sections("README.md")["headline-figures"]
         results = re.findall(r"(?m)^\|[^|]*\|[^|\d]*(\d[\d.,]*(?: of \d+)?)", headlines)
         self.assertTrue(results)
-        pages = ("docs/performance.md", "docs/cluster-performance.md")
-        performance = "".join(map(manual.read, pages))
+        performance = manual.read("docs/performance.md")
         self.assertEqual([figure for figure in results if figure not in performance], [])
 
     def test_code_blocks_are_executable_or_state_what_they_need(self):
         """manual_examples_test.py runs the shell and Python blocks and saves the named files."""
-        for page in set(manual.pages()) - {"docs/prelude.md"}:  # C++ tests compile the prelude's.
+        for page in set(manual.pages()) - PRELUDE_PAGES:
             for block in manual.blocks(manual.read(page)):
                 with self.subTest(page):
                     known = block.language in ("sh", "python", "text")

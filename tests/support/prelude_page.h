@@ -1,4 +1,4 @@
-// The examples of docs/prelude.md as candidates, and the functions that it describes.
+// The examples of worker/device/prelude.md as candidates, and the functions that it describes.
 #pragma once
 
 #include <cctype>

@@ -579,7 +579,8 @@ void AddWorkers(CLI::App* app, Invocation* action) {
 void AddSynthesize(CLI::App* app, Invocation* action) {
   auto [command, o] = Add<SynthesizeOptions>(
       app, action, "synthesize", "generate training and test tasks from random operator graphs",
-      "warpsmith synthesize --seed 1 --count 6000 --out synthetic\n\nSee docs/synthesize.md.",
+      "warpsmith synthesize --seed 1 --count 6000 --out synthetic\n\nSee "
+      "docs/tasks.md#synthesizing.",
       "0 success; 2 bad input; 3 missing dependency; 5 out of disk or memory;\n70 internal error.",
       RunSynthesize);
   command->add_option("--seed", o->seed, "seed (default: 1)")->transform(WholeNumber("a seed"));

@@ -1,4 +1,5 @@
-// docs/prelude.md and the prelude say the same, and the page's examples compile for sm_90a.
+// worker/device/prelude.md and the prelude say the same, and the page's examples compile for
+// sm_90a.
 #include "tests/support/prelude_page.h"
 
 #include <gtest/gtest.h>

@@ -22,7 +22,7 @@ Result<ConfigAction> LoadConfig(int argc, const char* const* argv, WorkerConfig*
       "device", &config->device,
       {.purpose = "auto (every GPU, else the host), cuda, host, or simulated", .required = true});
   table.Add("capacity", &config->capacity,
-            {.purpose = "episodes and evaluation jobs held at once; 0: 32 per GPU",
+            {.purpose = "episodes and evaluation jobs held at once, at most 1024; 0: 32 per GPU",
              .least = 0,
              .most = 1024});
   table.Add("reserved_gpus", &config->reserved_gpus,
@@ -70,7 +70,7 @@ Result<ConfigAction> LoadConfig(int argc, const char* const* argv, WorkerConfig*
             {.purpose = "kinds of policy that this worker runs; empty: evaluations only"});
   table.Add("models", &config->models,
             {.purpose = "file of the language models that this worker may sample; enables llm "
-                        "policies (docs/language-models.md)",
+                        "policies (docs/scoring.md)",
              .environment = "WARPSMITH_MODELS"});
   table.Add("policy_program", &config->policy_program,
             {.purpose = "path of warpsmith-policy; empty: beside this program"});

@@ -1,4 +1,5 @@
-// What a worker tells Prometheus (docs/metrics.md), from the events and effects of its core.
+// What a worker tells Prometheus (docs/reference/metrics.md), from the events and effects of its
+// core.
 #pragma once
 
 #include <map>

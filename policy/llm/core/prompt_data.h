@@ -39,7 +39,7 @@ struct TurnLimits {
   int64_t max_tokens = 0;
 };
 
-// `prelude_page`: docs/prelude.md, whose comments say what functions there are.
+// `prelude_page`: worker/device/prelude.md, whose comments say what functions there are.
 std::string PromptData(const Task& task, const DeviceFacts& device, const Attempts& attempts,
                        std::string_view prelude_page, const TurnLimits& limits, Detail detail,
                        bool shows_starter = false, CandidateForm form = CandidateForm::kPlan);

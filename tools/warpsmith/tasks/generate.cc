@@ -149,7 +149,8 @@ Result<int> RunGenerate(const GenerateOptions& options) {
 void AddGenerate(CLI::App* app, Invocation* action) {
   auto [command, o] = Add<GenerateOptions>(
       app, action, "generate", "write fused kernels for tasks, without a model",
-      "warpsmith generate suites/operators.yaml rms_norm --device host\n\nSee docs/generator.md.",
+      "warpsmith generate suites/operators.yaml rms_norm --device host\n\nSee "
+      "docs/optimize.md#kernel-generator.",
       "0 every task has a candidate; 2 bad input, or a task was refused;\n3 missing dependency; 5 "
       "out of disk or memory; 70 internal error.",
       RunGenerate);

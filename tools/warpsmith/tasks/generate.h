@@ -1,4 +1,5 @@
-// `warpsmith generate`: writes the fusion generator's candidates for tasks (docs/generator.md).
+// `warpsmith generate`: writes the fusion generator's candidates for tasks
+// (docs/optimize.md#kernel-generator).
 #pragma once
 
 #include "tools/warpsmith/subcommand.h"

@@ -61,7 +61,7 @@ void AddImport(CLI::App* app, Invocation* action) {
       "warpsmith import kernelbench KernelBench/level1 --out level1.yaml\n  warpsmith import "
       "kernelbench 19_ReLU.py --kernel relu.cu --to relu_solution.py\n  warpsmith import suite "
       "mine.yaml --out lowered.yaml   (lowers Python references)\n\nImporting executes the "
-      "problems' Python code: import only files that you trust.\nSee docs/import.md.",
+      "problems' Python code: import only files that you trust.\nSee docs/tasks.md#importing.",
       "0 every problem was converted; 2 some were not, with the reasons printed;\n3 PyTorch is "
       "missing; 5 out of disk or memory; 70 internal error.",
       RunImport);

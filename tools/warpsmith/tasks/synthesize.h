@@ -1,4 +1,4 @@
-// `warpsmith synthesize`: writes suites of random operator graphs (docs/synthesize.md).
+// `warpsmith synthesize`: writes suites of random operator graphs (docs/tasks.md#synthesizing).
 #pragma once
 
 #include <cstdint>

@@ -81,10 +81,11 @@ void AddPipelineFlags(CLI::App* command, DistillOptions* options,
 }  // namespace
 
 void AddDistill(CLI::App* app, Invocation* action) {
-  auto tiny = Add<TinyModelOptions>(
-      app, action, "tiny-model", "train the built-in tiny language model; needs `warpsmith up`",
-      "warpsmith tiny-model tasks/train-01.yaml tiny\n\nSee docs/distill.md.", kDistillExitStatus,
-      RunTinyModel);
+  auto tiny = Add<TinyModelOptions>(app, action, "tiny-model",
+                                    "train the built-in tiny language model; needs `warpsmith up`",
+                                    "warpsmith tiny-model tasks/train-01.yaml tiny\n\nSee "
+                                    "docs/training.md#training-from-random-weights.",
+                                    kDistillExitStatus, RunTinyModel);
   DistillOptions& pipeline = tiny.options->pipeline;
   tiny.app->add_option("suite", tiny.options->suite, "suite of training tasks")->required();
   tiny.app->add_option("folder", pipeline.output, "new folder, or that of an interrupted call")
@@ -95,7 +96,8 @@ void AddDistill(CLI::App* app, Invocation* action) {
 
   auto [distill, options] = Add<DistillOptions>(
       app, action, "distill", "train a language model of any size from random weights",
-      "warpsmith distill synthetic/train-*.yaml --out student\n\nSee docs/distill.md.",
+      "warpsmith distill synthetic/train-*.yaml --out student\n\nSee "
+      "docs/training.md#training-from-random-weights.",
       kDistillExitStatus, RunDistill);
   distill->add_option("suites", options->suites, "suites from `warpsmith synthesize`")->required();
   distill->add_option("-o,--out", options->output, "new folder, or that of an interrupted call")

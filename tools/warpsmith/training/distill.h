@@ -1,5 +1,6 @@
 // `warpsmith distill` and `warpsmith tiny-model` train a language model from random weights
-// (docs/distill.md). They run the same pipeline and differ in the model's default size.
+// (docs/training.md#training-from-random-weights). They run the same pipeline and differ in the
+// model's default size.
 #pragma once
 
 #include <functional>

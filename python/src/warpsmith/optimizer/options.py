@@ -42,7 +42,7 @@ def _check_model(name: str) -> None:
     path = os.environ.get("WARPSMITH_MODELS")
     if not path:
         raise ValueError(
-            f"model `{name}` needs a model list: set WARPSMITH_MODELS (docs/language-models.md)"
+            f"model `{name}` needs a model list: set WARPSMITH_MODELS (docs/scoring.md)"
         )
     try:
         text = pathlib.Path(path).read_text(encoding="utf-8", errors="replace")
