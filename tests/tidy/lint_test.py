@@ -20,6 +20,7 @@ COPIED = (
     "python/pyproject.toml",
     "ruff.toml",
     "tools/lint",
+    "tools/lint_cache.py",
     "tools/lint_compat.h",
 )
 NODE_MODULES = ROOT / "dashboard" / "node_modules"
@@ -119,6 +120,25 @@ def test_checks_every_new_source_of_a_unity_file(project: Project) -> None:
     assert "a/first.cc:1:" in output
     assert "a/last.cc:1:" in output
     assert "old.cc" not in output
+
+
+def test_a_unit_that_passed_is_checked_again_only_after_a_change(project: Project) -> None:
+    project.write("a/pointer.h", f"#pragma once\n{NULL_AS_ZERO}")
+    project.write("a/use.cc", '#include "a/pointer.h"\n')
+    project.exempt("a/pointer.h")
+    project.lint(status=0)
+    [listing] = (project.root / "build/ci/clang_tidy_cache").glob("*.d")
+    listing.unlink()
+    project.lint(status=0)
+    assert not listing.exists()
+
+    project.exempt()
+    assert "a/pointer.h:2:" in project.lint(status=1)
+    assert "a/pointer.h:2:" in project.lint(status=1)
+    project.write("a/pointer.h", "#pragma once\n")
+    project.lint(status=0)
+    project.write("a/pointer.h", f"#pragma once\n{NULL_AS_ZERO}")
+    assert "a/pointer.h:2:" in project.lint(status=1)
 
 
 def test_clang_parses_capnproto_headers(project: Project) -> None:
