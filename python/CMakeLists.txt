@@ -7,9 +7,12 @@ add_test(NAME Python.ClientAndAdapters
 add_test(NAME Python.Importers
   COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_importers.py
           ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_tensor_types.py)
-set_tests_properties(Python.ClientAndAdapters PROPERTIES LABELS integration)
+add_test(NAME Python.ImportsAModuleAndADefinition
+  COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_importers.py
+          -k "task_from_names_dims or workloads_become or a_refusal_names")
+set_tests_properties(Python.ClientAndAdapters Python.ImportsAModuleAndADefinition PROPERTIES LABELS integration)
 set_tests_properties(Python.Importers PROPERTIES LABELS full)
-set_tests_properties(Python.ClientAndAdapters Python.Importers PROPERTIES
+set_tests_properties(Python.ClientAndAdapters Python.ImportsAModuleAndADefinition Python.Importers PROPERTIES
   TIMEOUT 600
   ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith-gateway>;PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}/src;PYTHONDONTWRITEBYTECODE=1")
 add_test(NAME Python.Optimize

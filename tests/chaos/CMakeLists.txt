@@ -4,15 +4,15 @@ target_link_libraries(disturb PRIVATE ${CMAKE_DL_LIBS})
 set_target_properties(disturb PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 add_test(NAME Chaos.ADeletedStoreIsNoticedAndRestored
   COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/deleted_store.py $<TARGET_FILE_DIR:warpsmith>)
-set_tests_properties(Chaos.ADeletedStoreIsNoticedAndRestored PROPERTIES LABELS chaos TIMEOUT 400 RUN_SERIAL TRUE)
+set_tests_properties(Chaos.ADeletedStoreIsNoticedAndRestored PROPERTIES LABELS chaos TIMEOUT 400)
 if(WARPSMITH_TORCH)
   add_test(NAME Chaos.NothingIsLostInPartitions
     COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/partitions.py $<TARGET_FILE_DIR:warpsmith>)
   set_tests_properties(Chaos.NothingIsLostInPartitions PROPERTIES
-    LABELS chaos TIMEOUT 400 SKIP_RETURN_CODE 77 RUN_SERIAL TRUE)
+    LABELS chaos TIMEOUT 400 SKIP_RETURN_CODE 77)
   set(run ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/run --bin $<TARGET_FILE_DIR:warpsmith>)
   add_test(NAME Chaos.NothingIsLost COMMAND ${run} --faults 20)
-  set_tests_properties(Chaos.NothingIsLost PROPERTIES LABELS chaos TIMEOUT 400 RUN_SERIAL TRUE)
+  set_tests_properties(Chaos.NothingIsLost PROPERTIES LABELS chaos TIMEOUT 400)
   add_test(NAME Chaos.NothingIsLostInAHundredFaults COMMAND ${run} --faults 100 --minutes 10 --seed 2)
   set_tests_properties(Chaos.NothingIsLostInAHundredFaults PROPERTIES
     LABELS "chaos,full" TIMEOUT 2400 RUN_SERIAL TRUE)
@@ -21,6 +21,6 @@ if(WARPSMITH_TORCH)
       COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/killed_up.py
               --warpsmith $<TARGET_FILE:warpsmith> --device ${device})
     set_tests_properties(Chaos.AKilledUpLeavesNothingBehind.${device} PROPERTIES
-      LABELS chaos TIMEOUT 400 RUN_SERIAL TRUE)
+      LABELS chaos TIMEOUT 400)
   endforeach()
 endif()

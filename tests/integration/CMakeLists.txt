@@ -7,7 +7,7 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
     COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/evaluation/check.py
             --warpsmith $<TARGET_FILE:warpsmith> --device host)
   set_tests_properties(Evaluation.EndsAsTheListSaysOnTheHostDevice PROPERTIES
-    LABELS integration TIMEOUT 300 RUN_SERIAL TRUE ${cache})
+    LABELS "integration,timed" TIMEOUT 300 RUN_SERIAL TRUE ${cache})
 endif()
 
 # A kernel engineer's own: replay of a failure, comparison, a file that is watched.
@@ -23,7 +23,7 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
     COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/baselines/check.py
             --warpsmith $<TARGET_FILE:warpsmith> --device host)
   set_tests_properties(Baselines.AreCompiledAndTimedOnTheHostDevice PROPERTIES
-    LABELS integration TIMEOUT 600 RUN_SERIAL TRUE ${cache})
+    LABELS "integration,timed" TIMEOUT 600 RUN_SERIAL TRUE ${cache})
   add_test(NAME Baselines.AreCompiledAndTimedOnAGpu
     COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/baselines/check.py
             --warpsmith $<TARGET_FILE:warpsmith> --device cuda)
@@ -64,7 +64,7 @@ endif()
 if(WARPSMITH_TORCH AND TARGET warpsmith)
   add_test(NAME Search.EndsWhenItsSpaceIsExhausted
     COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/search_test.py)
-  set_tests_properties(Search.EndsWhenItsSpaceIsExhausted PROPERTIES LABELS "integration,full" TIMEOUT 300
+  set_tests_properties(Search.EndsWhenItsSpaceIsExhausted PROPERTIES LABELS integration TIMEOUT 300
     ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${PROJECT_SOURCE_DIR}/python/src;PYTHONDONTWRITEBYTECODE=1;XDG_CACHE_HOME=${PROJECT_BINARY_DIR}/cache")
 endif()
 

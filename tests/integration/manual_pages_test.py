@@ -49,8 +49,14 @@ class Pages(unittest.TestCase):
                 self.assertLessEqual(len(manual.read(page).split()), MAX_WORDS)
 
     def test_the_manual_is_within_its_word_limit(self):
-        pages = ["README.md", "CONTRIBUTING.md", *(p for p in written_pages() if p.startswith("docs/"))]
-        self.assertLessEqual(sum(len(manual.read(page).split()) for page in pages), MAX_MANUAL_WORDS)
+        pages = [
+            "README.md",
+            "CONTRIBUTING.md",
+            *(p for p in written_pages() if p.startswith("docs/")),
+        ]
+        self.assertLessEqual(
+            sum(len(manual.read(page).split()) for page in pages), MAX_MANUAL_WORDS
+        )
 
     def test_every_screenshot_is_on_a_page(self):
         text = "".join(map(manual.read, manual.pages()))

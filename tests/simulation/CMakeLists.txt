@@ -5,6 +5,6 @@ warpsmith_library(simulation
   DEPS coordinator_core worker_jobs learner_core)
 warpsmith_test(simulation_test SRCS simulation_test.cc DEPS simulation TIMEOUT 300)
 warpsmith_program(warpsmith-simulate SRCS main.cc DEPS simulation)
-add_test(NAME Simulation.AThousandSeeds COMMAND warpsmith-simulate --seeds 301..1300)
+add_test(NAME Simulation.AThousandSeeds COMMAND warpsmith-simulate --seeds 76..1300)
 set_tests_properties(Simulation.AThousandSeeds PROPERTIES LABELS full TIMEOUT 3600)
 add_subdirectory(mutations)

@@ -10,7 +10,7 @@ constexpr FaultOptions kNoFaults = {{}, {}, {}, {}, {}, {}, {}, {}, {}, {}, {}, 
 
 class Seeds : public testing::TestWithParam<uint64_t> {};
 
-// Twelve tests of 25 stories: they share the cores, and a failure names few seeds.
+// Each test plays 25 seeds. Simulation.AThousandSeeds plays the later ones, with the label `full`.
 TEST_P(Seeds, EveryInvariantHoldsAndEverythingEnds) {
   for (uint64_t seed = GetParam(); seed < GetParam() + 25; ++seed) {
     SimulationOptions options;
@@ -21,7 +21,7 @@ TEST_P(Seeds, EveryInvariantHoldsAndEverythingEnds) {
   }
 }
 
-INSTANTIATE_TEST_SUITE_P(Simulation, Seeds, testing::Range<uint64_t>(1, 301, 25));
+INSTANTIATE_TEST_SUITE_P(Simulation, Seeds, testing::Range<uint64_t>(1, 76, 25));
 
 TEST(Simulation, TwoStoriesOfASeedAreTheSameToTheLastDraw) {
   for (uint64_t seed : {3, 17}) {

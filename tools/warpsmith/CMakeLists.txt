@@ -41,7 +41,7 @@ if(WARPSMITH_TORCH)
   add_test(NAME Generate.WritesCandidatesAndListsRefusals
            COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/tasks/generate_test.py
                    $<TARGET_FILE:warpsmith>)
-  set_tests_properties(Generate.WritesCandidatesAndListsRefusals PROPERTIES LABELS full TIMEOUT 300)
+  set_tests_properties(Generate.WritesCandidatesAndListsRefusals PROPERTIES LABELS integration TIMEOUT 300)
   add_test(NAME Synthesize.WritesLintedAndDecontaminatedSuites
            COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/tasks/synthesize_test.py
                    $<TARGET_FILE:warpsmith>)
