@@ -1,3 +1,6 @@
+# Only some targets inherit these macros, and a precompiled header must agree with its users on them.
+set(WARPSMITH_PRECOMPILED_MACROS _FILE_OFFSET_BITS=64 $<TARGET_PROPERTY:fmt::fmt,INTERFACE_COMPILE_DEFINITIONS>)
+
 # warpsmith_precompile(TARGET KIND)
 #   Lets TARGET reuse the precompiled standard headers of its KIND: library, program or test. The kinds differ in
 #   flags that a precompiled header must match. Only unity builds use them, so the preset `dev` still finds a
@@ -7,6 +10,7 @@ function(warpsmith_precompile target kind)
     return()
   endif()
   target_precompile_headers(${target} REUSE_FROM precompiled_${kind})
+  target_compile_definitions(${target} PRIVATE ${WARPSMITH_PRECOMPILED_MACROS})
   target_compile_options(${target} PRIVATE -fpch-preprocess)  # ccache needs it.
 endfunction()
 
@@ -20,6 +24,7 @@ add_executable(precompiled_test EXCLUDE_FROM_ALL ${PROJECT_BINARY_DIR}/precompil
 foreach(kind library program test)
   set_target_properties(precompiled_${kind} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
   target_link_libraries(precompiled_${kind} PRIVATE fmt::fmt)
+  target_compile_definitions(precompiled_${kind} PRIVATE ${WARPSMITH_PRECOMPILED_MACROS})
   target_precompile_headers(precompiled_${kind} PRIVATE
     <algorithm> <array> <atomic> <chrono> <cmath> <condition_variable> <deque> <filesystem> <fstream> <functional>
     <map> <memory> <mutex> <numeric> <optional> <ranges> <set> <span> <sstream> <string> <string_view> <thread>
