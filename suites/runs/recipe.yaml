@@ -10,14 +10,14 @@ policy:
   lora_rank: 8
   lora_alpha: 16
   max_grad_norm: 0.02
-algorithm: {turns: 2, group: 4, batch_episodes: 16, learning_rate: 1e-3, critic_learning_rate: 3e-3}
+algorithm: {turns: 2, group: 4, batch_episodes: 16, learning_rate: 6e-4, critic_learning_rate: 3e-3}
 budget: {evaluations: 256}
 stages:
   - stage: supervised
     demonstrations: tiny/demonstrations.jsonl
     algorithm: {objective: supervised}
   - stage: single_turn
-    algorithm: {turns: 1, learning_rate: 2e-3}
+    algorithm: {turns: 1}
   - stage: rejection
     algorithm: {objective: rejection, min_reward: 0.75}
   - stage: value
