@@ -36,7 +36,6 @@ def test_full_smollm2_is_updated_by_every_stage_and_its_export_matches(cluster, 
     supervised, single_turn, _, value, _ = recipe["stages"]
     supervised.update(demonstrations="few.jsonl", budget={"evaluations": 24})
     supervised["algorithm"].update(group=2, batch_episodes=2, epochs=6, learning_rate=2e-3)
-    single_turn["algorithm"].pop("learning_rate")
     value["algorithm"].pop("epochs")
     runs = cluster.submit_recipe(recipe)
     for run in runs:
