@@ -10,7 +10,7 @@ set(modules ${CMAKE_CURRENT_SOURCE_DIR}/node_modules/.package-lock.json)
 file(GLOB_RECURSE sources src/* public/*)
 list(FILTER sources EXCLUDE REGEX "\\.test\\.ts$")
 add_custom_command(OUTPUT ${modules}
-  COMMAND test ${modules} -nt package-lock.json  # tools/setup has installed them.
+  COMMAND test ${modules} -nt package-lock.json -a ${modules} -nt package.json  # tools/setup has installed them.
           || ${NPM} ci --ignore-scripts --no-audit --no-fund --loglevel=error --fetch-retries=1
           --fetch-retry-mintimeout=1000
           || ${CMAKE_COMMAND} -E echo "npm has not installed what the web page needs, so the gateway serves none: build again once npm can"

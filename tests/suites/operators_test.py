@@ -75,7 +75,8 @@ class Quick(OperatorTest):
                 self.assertIn(f"`{name}`", readme)
                 for device in ("gpu", "host"):
                     self.assertEqual(set(task["cases"][device]), {"train", "holdout", "edge"})
-        self.assertEqual({path.stem for path in (SUITES / "operators").glob("*.cu")}, set(TASKS))
+        files = {path.name for path in (SUITES / "operators").iterdir()}
+        self.assertEqual(files, {"README.md", *(f"{name}.cu" for name in TASKS)})
 
     def test_ids_differ_from_those_of_the_starter_suite(self):
         """The gateway serves both suites, and clients may name a task without its suite."""
