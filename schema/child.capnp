@@ -22,6 +22,7 @@ using import "outcome.capnp".Profile;
 using import "outcome.capnp".Stage;
 using import "outcome.capnp".StageTime;
 using import "trajectory.capnp".Action;
+using import "trajectory.capnp".ArchivedKernel;
 using import "trajectory.capnp".Generation;
 using import "trajectory.capnp".PolicyVersion;
 using import "trajectory.capnp".Step;
@@ -245,6 +246,7 @@ struct OpenEpisode {
   policy @2 :PolicySpec;
   task @3 :UInt64;  # given before
   device @4 :DeviceFacts;
+  archive @5 :List(ArchivedKernel);  # the fastest first
 }
 
 struct TellSteps {

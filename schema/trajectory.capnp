@@ -149,6 +149,12 @@ struct StepsPage {
   steps @2 :List(Step);
 }
 
+struct ArchivedKernel {
+  # A correct kernel of an earlier group, which an episode of the same task starts from.
+  candidate @0 :Text;
+  evaluation @1 :Evaluation;  # without its log
+}
+
 struct Action {
   # Release 0.1's word for a generation and the candidate that came of it.
   ids @0 :List(Int32);

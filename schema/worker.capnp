@@ -7,6 +7,7 @@ using import "device.capnp".DeviceFacts;
 using import "device.capnp".GpuState;
 using import "outcome.capnp".Evaluation;
 using import "outcome.capnp".InfrastructureKind;
+using import "trajectory.capnp".ArchivedKernel;
 using import "trajectory.capnp".AskSteps;
 using import "trajectory.capnp".PolicyVersion;
 using import "trajectory.capnp".Step;
@@ -73,6 +74,11 @@ struct AskTask {
   number @0 :UInt64;
 }
 
+struct AskArchive {
+  # Requests the kernels that an episode starts from. It is retransmitted until ArchiveGiven arrives.
+  job @0 :UInt64 $Record.type("JobId");
+}
+
 struct TrajectoryResult {
   # Release 0.1: one episode ended. Repeated until acknowledged.
   job @0 :UInt64 $Record.type("JobId");
@@ -136,6 +142,7 @@ struct WorkerMessage {
     stepsDone @9 :StepsDone;
     askTask @10 :AskTask;
     askSteps @11 :AskSteps;
+    askArchive @12 :AskArchive;
   }
 }
 
@@ -172,6 +179,11 @@ struct TaskGiven {
   number @0 :UInt64;
   task @1 :Task;
   epoch @2 :UInt64;  # of the coordinator whose number it is; 0: not said
+}
+
+struct ArchiveGiven {
+  job @0 :UInt64 $Record.type("JobId");
+  kernels @1 :List(ArchivedKernel);  # the fastest first
 }
 
 struct AckSteps {
@@ -255,5 +267,6 @@ struct CoordinatorToWorker {
     taskGiven @10 :TaskGiven;
     stepsPage @11 :StepsPage;
     leave @12 :Leave;
+    archiveGiven @13 :ArchiveGiven;
   }
 }
