@@ -11,10 +11,12 @@ using import "plan.capnp".CompiledCandidate;
 using import "plan.capnp".KernelInfo;
 using import "plan.capnp".ResolvedPlan;
 using import "plan.capnp".CandidateForm;
+using import "plan.capnp".TritonKernel;
 using import "recording.capnp".Recording;
 using import "recording.capnp".RecordRequest;
 using import "outcome.capnp".Depth;
 using import "outcome.capnp".Trial;
+using import "outcome.capnp".TunedKernel;
 using import "outcome.capnp".InfrastructureKind;
 using import "outcome.capnp".KernelProfile;
 using import "outcome.capnp".Outcome;
@@ -37,6 +39,7 @@ struct CompileRequest $Record.message(5) {
   deviceKind @2 :DeviceKind $Record.init("DeviceKind::kHost");
   architecture @3 :Text;  # "sm_90a"; ignored on the host device
   form @4 :CandidateForm;  # With `modelNew`, the text holds the sources of the solution's extensions.
+  triton @5 :TritonKernel $Record.optional;  # If set, it is compiled for a GPU in place of a text.
 }
 
 struct CompileResult {
@@ -86,6 +89,7 @@ struct RecordedCase {
   request @0 :RecordRequest;
   recording @1 :Recording;
   failure @2 :Outcome $Record.optional;  # If set, there is no recording.
+  code @3 :CompiledCandidate $Record.optional;  # This is the candidate's code plus the case's Triton kernels.
 }
 
 struct ToOracle $Record.message(7) {
@@ -132,6 +136,7 @@ struct EvaluateReply {
   failedOn @5 :Trial $Record.optional;
   profile @6 :Profile $Record.optional;
   operatorTimeShare @7 :Float64;
+  tuned @8 :List(TunedKernel);
 }
 
 struct OracleFailed {
@@ -175,6 +180,7 @@ struct LoadModule {
   kernels @1 :List(KernelInfo);
   plan @2 :ResolvedPlan;
   reusableMemory @3 :List(UInt64);  # The runner may keep its mappings of these allocations.
+  modules @4 :List(Data);  # These are as in CompiledCandidate.
 }
 
 struct BindBuffers {

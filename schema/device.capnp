@@ -54,6 +54,7 @@ struct DeviceFacts {
   driver @15 :Text;  # version texts, for the record
   toolkit @16 :Text;
   evaluator @17 :Text;  # release and revision of the programs that judge there
+  triton @18 :Text;  # This is the version of Triton at the device's worker, or empty if it has none.
 }
 
 enum ClockHold {

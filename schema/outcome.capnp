@@ -262,6 +262,14 @@ struct Trial {
   # evaluation's seed says it.
 }
 
+struct TunedKernel {
+  # The configuration of an autotuned kernel that was verified and timed on one case.
+  tunedCase @0 :Case;
+  kernel @1 :Text;
+  config @2 :Text;  # An example is "BLOCK=1024, num_warps=4, num_ctas=1, num_stages=3".
+  compared @3 :UInt32;  # This many configurations were compared.
+}
+
 struct Evaluation $Record.message(19) {
   # The record of one evaluation.
   candidateHash @0 :Text;  # SHA-256 of the text, hex
@@ -283,6 +291,7 @@ struct Evaluation $Record.message(19) {
   form @14 :CandidateForm;
   operators @15 :List(Text);  # These are the ATen operators that a ModelNew keeps, each once.
   operatorTimeShare @16 :Float64;  # They take this share of the candidate's time, from 0 to 1.
+  tuned @17 :List(TunedKernel);
 }
 
 enum RewardKind {

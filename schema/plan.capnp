@@ -84,6 +84,35 @@ enum ParameterType {
   aggregate @17;  # A struct that is passed by value. Only a recorded launch can supply it.
 }
 
+struct TritonKernel {
+  # One specialization of a Triton kernel, as Triton's front end emits it. It is untrusted.
+  name @0 :Text;
+  ir @1 :Text;
+  parameters @2 :List(ParameterType);  # A tensor descriptor is an aggregate of 128 bytes.
+  warps @3 :UInt32 = 4;
+  ctas @4 :UInt32 = 1;
+  stages @5 :UInt32 = 3;
+  maxRegisters @6 :UInt32;  # The value 0 sets no limit.
+  fuseFloats @7 :Bool = true;  # The compiler may emit fused multiply-adds.
+  tf32 @8 :Bool;  # A float32 `tl.dot` rounds its inputs to TF32. Only feedback uses this.
+}
+
+struct DescriptorLayout {
+  # The compiler chooses these parts of the tensor map for a Triton tensor descriptor.
+  dataType @0 :UInt32;
+  box @1 :List(UInt32);  # The innermost dimension comes first.
+  swizzle @2 :UInt32;
+}
+
+struct TritonLayout {
+  # How a compiled Triton kernel is launched.
+  module @0 :UInt32;  # This is an index into CompiledCandidate::modules.
+  threads @1 :UInt32 = 1;
+  sharedBytes @2 :UInt32;  # This shared memory is dynamic.
+  scratchBytes @3 :UInt32;  # Each block needs this much global memory.
+  descriptors @4 :List(DescriptorLayout);  # There is one per tensor descriptor among the parameters.
+}
+
 struct KernelInfo {
   name @0 :Text;  # as the plan writes it
   symbol @1 :Text;  # lowered name in the binary
@@ -98,12 +127,14 @@ struct KernelInfo {
   # One a parameter: the type of the numbers that a pointer points at; unsupported where it is no
   # pointer, or one to something else. Empty: not told.
   parameterBytes @9 :List(UInt32);  # This is each parameter's size. Empty: no aggregate parameter.
+  triton @10 :TritonLayout $Record.optional;
 }
 
 enum CandidateForm {
   plan @0;  # Device code with a launch plan in a comment.
   launcher @1;  # CUDA with a host function that takes the task's buffers and sizes.
   modelNew @2;  # A KernelBench solution.
+  pythonFunction @3;  # Python with a function `solve` that takes the task's tensors.
 }
 
 struct DeviceVariable {
@@ -124,6 +155,7 @@ struct CompiledCandidate {
   form @6 :CandidateForm;  # Unless it is `plan`, the plan is empty and each case is recorded.
   hostCode @7 :Data;  # This is a launcher's recorder program, or a ModelNew's extension library.
   variables @8 :List(DeviceVariable);
+  modules @9 :List(Data);  # Each holds a Triton kernel: a cubin, or IR text on the host device.
 }
 
 enum BufferRole {
@@ -261,4 +293,5 @@ struct ResolvedPlan {
   buffers @0 :List(BufferSpec);
   launches @1 :List(ResolvedLaunch);
   precision @2 :Precision;  # the task's: library steps round to TF32 only where it is tf32
+  code @3 :UInt32;  # This selects the kernels in CasePlans::CodeOf. The value 0 is the candidate's binary.
 }

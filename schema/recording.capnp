@@ -10,6 +10,7 @@ using import "task.capnp".NamedSize;
 using import "plan.capnp".BufferSpec;
 using import "plan.capnp".OperatorArgumentKind;
 using import "plan.capnp".StepKind;
+using import "plan.capnp".TritonKernel;
 $Cxx.namespace("warpsmith::wire");
 
 struct AddressedBuffer {
@@ -98,6 +99,16 @@ struct RecordedStep {
   operatorName @19 :Text;  # This is an ATen name with its overload, such as "add.Tensor".
   operands @20 :List(RecordedOperand);  # They follow the operator's schema.
   results @21 :List(RecordedTensor);
+  triton @22 :Bool;  # In this launch, `kernel` is an index into Recording::tritonKernels.
+  descriptors @23 :List(RecordedTensorMap);  # Each stands for one empty argument of a Triton launch.
+  tuning @24 :Int32 = -1;  # The step runs only if this entry of Recording::tunings selects `config`.
+  config @25 :UInt32;
+}
+
+struct Tuning {
+  # One choice of `triton.autotune`. It holds for all launches with the same tuning key.
+  kernel @0 :Text;
+  configs @1 :List(Text);  # Each describes a configuration. An empty text marks one that is skipped.
 }
 
 struct Recording {
@@ -108,4 +119,7 @@ struct Recording {
   problem @4 :Text;  # If set, the candidate is rejected for this reason, which names the line.
   error @5 :Text;  # If set, the host code raised or aborted with this message.
   output @6 :Text;  # This is what the host code printed.
+  tritonKernels @7 :List(TritonKernel);
+  tunings @8 :List(Tuning);
+  compileError @9 :Text;  # If set, Triton's front end failed with this message.
 }

@@ -69,6 +69,7 @@ struct DeviceFilter $Record.ordered {
   memoryGb @2 :UInt32;  # at least; a device's own is rounded up
   devices @3 :UInt16;  # at least so many at its worker
   lockedClocks @4 :Bool;
+  triton @5 :Bool;  # The worker must have Triton.
 }
 
 struct Claim $Record.ordered {

@@ -21,6 +21,11 @@ constexpr size_t kMaxParameterBytes = 4096;  // This limits all parameters of a 
 
 size_t SizeOf(ParameterType type);  // bytes; 0 where it cannot be handed over
 
+// Returns whether the Python recorder runs the candidate's host code.
+constexpr bool IsPythonForm(CandidateForm form) {
+  return form == CandidateForm::kModelNew || form == CandidateForm::kPythonFunction;
+}
+
 // Of a convolution; 0: the routine is none.
 constexpr size_t SpatialDimensions(LibraryOp op) {
   return op < LibraryOp::kConv1d
