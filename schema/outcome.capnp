@@ -54,6 +54,9 @@ struct Measurement {
   precision @22 :Precision;  # of the baseline
   bytes @23 :Float64;  # the least that any kernel moves, and computes, on this case
   flops @24 :Float64;
+  # These are the energy of one call, from the device's counter. Only confirmations have them.
+  candidateJoules @25 :List(Float64) $Record.optional;
+  baselineJoules @26 :List(Float64) $Record.optional;
 }
 
 enum Stage {
