@@ -173,6 +173,8 @@ struct BufferSpec {
   zero @4 :Bool;
   strides @5 :List(Int64);  # in elements, one per dimension; empty: contiguous and row-major
   absent @6 :Bool;  # an optional input that the case omits; kernels get a null pointer
+  value @7 :List(Float64) $Record.optional;
+  # A one-element input holds this value in every run, because host code reads it.
 }
 
 struct EmbeddedPointer {

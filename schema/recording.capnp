@@ -34,6 +34,7 @@ struct RecordRequest {
   device @4 :DeviceFacts;
   scratchAddress @5 :UInt64;  # Allocation i starts at scratchAddress + i * scratchStride.
   scratchStride @6 :UInt64;
+  calls @7 :UInt32;  # A ModelNew is called at most this often, and at least once.
 }
 
 struct Allocation {
@@ -111,6 +112,13 @@ struct Tuning {
   configs @1 :List(Text);  # Each describes a configuration. An empty text marks one that is skipped.
 }
 
+struct RecordedCall {
+  # A call of a ModelNew after its first.
+  arguments @0 :List(UInt64);  # This is each input's address in this call, or 0 for a weight.
+  steps @1 :List(RecordedStep);
+  results @2 :List(RecordedTensor);
+}
+
 struct Recording {
   allocations @0 :List(Allocation);
   steps @1 :List(RecordedStep);
@@ -122,4 +130,6 @@ struct Recording {
   tritonKernels @7 :List(TritonKernel);
   tunings @8 :List(Tuning);
   compileError @9 :Text;  # If set, Triton's front end failed with this message.
+  laterCalls @10 :List(RecordedCall);  # `steps` and `results` are those of the first call.
+  readInputs @11 :List(UInt32);  # Host code has used the `value` of these inputs.
 }
