@@ -24,7 +24,7 @@ std::unique_ptr<Policy> Make(const PolicySpec& spec, Policy::Answer answer, Mode
   if (spec.kind == "search")
     return std::make_unique<SearchPolicy>(spec, std::move(answer), OpenFusionSpaces);
   if (spec.kind == "llm" || spec.kind == kTrainedLlm)
-    return std::make_unique<LlmPolicy>(spec, std::move(answer), models);
+    return std::make_unique<LlmPolicy>(spec, std::move(answer), models, OpenDefaultKernels);
   return nullptr;
 }
 

@@ -30,12 +30,13 @@ constexpr std::array kModelNumbers = {
     PolicyNumber{"max_tokens", 8192, 16, 1'000'000},          // of a reply, reasoning included
     PolicyNumber{"context_tokens", 32768, 1024, 10'000'000},  // of prompt and reply together
     PolicyNumber{"tool_calls", 30, 0, 150},                   // an episode
+    PolicyNumber{"archive", 0, 0, 8},                         // kernels that a prompt shows
 };
 constexpr std::array kModelReals = {
     PolicyReal{"temperature", 1, 0, 2},
     PolicyReal{"top_p", 1, 0.01, 1},
 };
-constexpr std::array<std::string_view, 2> kStarterUses = {"hidden", "shown"};
+constexpr std::array<std::string_view, 3> kStarterUses = {"hidden", "shown", "generated"};
 constexpr std::array<std::string_view, 3> kPromptForms = {"plan", "launcher", "model_new"};
 constexpr std::array kModelWords = {
     PolicyWord{"model", ""},  // by its name in the workers' lists; empty: the only one there
@@ -46,6 +47,7 @@ constexpr std::array kTrainedNumbers = {
     kModelNumbers[0],
     kModelNumbers[1],
     kModelNumbers[2],
+    kModelNumbers[3],
     PolicyNumber{"lora_rank", 16, 1, 512},
     PolicyNumber{"lora_alpha", 32, 1, 1024},
     PolicyNumber{"start_run", 0, 0, INT32_MAX},  // whose final weights it starts from; 0: the base
@@ -186,6 +188,11 @@ std::vector<const Tool*> ToolsOf(const PolicySpec& policy) {
     for (const std::string_view name : Split(*given))
       if (const Tool* tool = Find<Tool>(kTools, name)) tools.push_back(tool);
   return tools;
+}
+
+size_t ArchiveSizeOf(const PolicySpec& policy) {
+  const std::string* given = Given(policy, "archive");
+  return given ? ParseWhole<size_t>(*given).value_or(0) : 0;
 }
 
 bool IsPolicyWord(std::string_view text) {

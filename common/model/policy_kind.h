@@ -63,6 +63,9 @@ double RealOf(const PolicySpec& policy, std::string_view name);
 std::string WordOf(const PolicySpec& policy, std::string_view name);
 // Those that it may call. Of any policy.
 std::vector<const Tool*> ToolsOf(const PolicySpec& policy);
+// Returns how many kernels of earlier groups an episode starts from. It is 0 without an archive,
+// and for the kinds that cannot have one.
+size_t ArchiveSizeOf(const PolicySpec& policy);
 
 // Whether a text can be such a name.
 bool IsPolicyWord(std::string_view text);

@@ -1,5 +1,5 @@
 warpsmith_library(coordinator_core
-  SRCS coordinator.cc coordinator_client.cc coordinator_finalists.cc coordinator_fleet.cc
+  SRCS archive.cc coordinator.cc coordinator_client.cc coordinator_finalists.cc coordinator_fleet.cc
        coordinator_learner.cc coordinator_operator.cc coordinator_retention.cc coordinator_trust.cc
        coordinator_waits.cc coordinator_worker.cc cordons.cc device_model_pins.cc dispatch.cc drains.cc finalists.cc
        jobs.cc leaderboard.cc learner.cc leases.cc ledger.cc record.cc repeats.cc runs.cc shares.cc
@@ -7,7 +7,7 @@ warpsmith_library(coordinator_core
        task_sampler.cc task_shelf.cc vacancies.cc validation_rounds.cc version_line.cc workers.cc
   DEPS base model fmt::fmt)
 warpsmith_test(coordinator_core_test
-  SRCS coordinator_disk_test.cc coordinator_finalists_test.cc coordinator_fleet_test.cc coordinator_learning_test.cc
+  SRCS archive_test.cc coordinator_disk_test.cc coordinator_finalists_test.cc coordinator_fleet_test.cc coordinator_learning_test.cc
        coordinator_limits_test.cc coordinator_operator_test.cc coordinator_restart_test.cc coordinator_retention_test.cc
        coordinator_test.cc coordinator_trust_test.cc coordinator_waits_test.cc cordons_test.cc
        device_model_pins_test.cc

@@ -63,7 +63,7 @@ Coordinator::Coordinator(CoordinatorSettings settings, Snapshot snapshot, TimePo
       TrainingRun& run = runs_.at(episode->id.run);
       const auto task = run.ReadTask(episode->task);
       CHECK(task.has_value(), "an episode's task is one of its run's");
-      run.Resume(episode->id.group);
+      run.Resume(*episode);
       jobs_.SetDeadline(jobs_.Restore(std::move(stored), tasks_.Put(*task), now),
                         now + settings_.group_deadline);
     } else {

@@ -5,6 +5,7 @@
 #include "common/model/known.h"
 #include "common/model/plausible.h"
 #include "common/model/weight.h"
+#include "coordinator/core/archive.h"
 #include "coordinator/core/coordinator.h"
 
 namespace warpsmith {
@@ -37,7 +38,15 @@ void Coordinator::On(TimePoint now, WorkerSaid& event) {
   }
   if (workers_.torpid(*worker, now)) vacancies_.Changed(*worker);
   worker->Heard(now);
-  std::visit([&](auto& message) { OnWorker(now, *worker, message); }, event.message);
+  const auto handle = [&]<typename Message>(Message& message) {
+    if constexpr (std::is_same_v<Message, AskArchive>) {
+      if (auto read = AnswerArchiveRequest(now, worker->id, message, jobs_, leases_, runs_))
+        Emit(*std::move(read));
+    } else {
+      OnWorker(now, *worker, message);
+    }
+  };
+  std::visit(handle, event.message);
 }
 
 void Coordinator::On(TimePoint now, GrantUnsent& event) {

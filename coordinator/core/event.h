@@ -102,6 +102,19 @@ struct ReadSteps {
   StepsReader reader;
   AskSteps ask;
 };
+// Selects the kernels that the episodes of a group start from (archive.h).
+struct ArchiveQuery {
+  RunId run;
+  TaskId task;
+  GroupId group;
+  size_t count = 0;
+};
+// The store sends ArchiveGiven to the worker.
+struct ReadArchive {
+  WorkerId worker;
+  JobId job;
+  ArchiveQuery query;
+};
 // How the names of all streams of a store begin, in any life of its coordinator.
 inline std::string StreamPrefix(const std::string& cluster) { return "warpsmith:" + cluster + ":"; }
 // From now on the run's stream has this name; trajectories in [base, end) are stored and some of
@@ -127,8 +140,9 @@ struct CloseStream {
   RunId run;
 };
 
-using Effect = std::variant<StoreRecords, SendWorker, SendLearner, AnswerClient, QueryStore,
-                            ReadSteps, OpenStream, ExtendStream, TrimStream, CloseStream, LogLine>;
+using Effect =
+    std::variant<StoreRecords, SendWorker, SendLearner, AnswerClient, QueryStore, ReadSteps,
+                 ReadArchive, OpenStream, ExtendStream, TrimStream, CloseStream, LogLine>;
 using Effects = std::vector<Effect>;
 
 }  // namespace warpsmith

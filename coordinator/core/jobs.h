@@ -67,6 +67,7 @@ struct Job {
   std::optional<TimePoint> deadline;  // an episode's next step; a list's result, where it has one
   uint32_t read_from = 0;             // leased: the last place that its worker asked steps from
   TimePoint read_at = TimePoint::min();
+  TimePoint archive_read_at = TimePoint::min();
   int64_t masked = 0;  // evaluations given up
   std::string problem;
   InfrastructureKind trouble = InfrastructureKind::kWorkerLost;  // that ended the last attempt

@@ -129,6 +129,7 @@ std::optional<GroupPlan> TrainingRun::NextGroup(DeviceKind kind) const {
   plan.episodes = static_cast<uint32_t>(std::min(episodes, left / plan.turns));
 
   plan.task = tasks_.IdOf(sampler_.Draw(changed_.next_group, tasks));
+  if (busy_tasks_.contains(plan.task)) return std::nullopt;
   return plan;
 }
 
@@ -141,21 +142,28 @@ void TrainingRun::Admit(const GroupPlan& plan, DeviceKind kind) {
   ++changed_.next_group;
   changed_.admitted_evaluations += plan.evaluations();
   CHECK(changed_.admitted_evaluations <= spec().budget_evaluations, "a budget is never overdrawn");
-  running_episodes_ += plan.episodes;
-  live_groups_[plan.group] = plan.episodes;
+  EpisodesStarted(plan.group, plan.task, plan.episodes);
 }
 
-void TrainingRun::Resume(GroupId group) {
-  if (IsValidationGroup(group)) return;
-  ++running_episodes_;
-  ++live_groups_[group];
+void TrainingRun::Resume(const EpisodePlan& episode) {
+  if (!IsValidationGroup(episode.id.group)) EpisodesStarted(episode.id.group, episode.task, 1);
+}
+
+void TrainingRun::EpisodesStarted(GroupId group, const TaskId& task, uint32_t count) {
+  running_episodes_ += count;
+  live_groups_[group] += count;
+  if (ArchiveSizeOf(PolicyOf(spec())) == 0) return;
+  busy_tasks_.insert(task);
+  task_of_group_.emplace(group, task);
 }
 
 void TrainingRun::EpisodeEnded(GroupId group) {
   const auto live = live_groups_.find(group);
   CHECK(live != live_groups_.end() && running_episodes_ > 0, "an episode ends once");
   --running_episodes_;
-  if (--live->second == 0) live_groups_.erase(live);
+  if (--live->second > 0) return;
+  live_groups_.erase(live);
+  if (const auto task = task_of_group_.extract(group)) busy_tasks_.erase(task.mapped());
 }
 
 void TrainingRun::Evaluated(const TaskId& task, const Judged& judged) {

@@ -5,6 +5,8 @@
 //   (staleness + 1) * batch - (running + accepted, not yet consumed and still usable)
 // so that no episode is begun that would be too old when its batch is cut.
 //
+// With an archive (archive.h) a task has one group at a time, and later groups wait behind it.
+//
 // Validation groups go first, because the learner waits for them. They count toward neither the
 // budget nor the capacity, and their trajectories never enter the run's stream.
 #pragma once
@@ -102,12 +104,13 @@ class TrainingRun {
   // May be negative. Without bound for runs that do not learn.
   int64_t Capacity() const;
   // Returns the group that would be admitted now on this kind of device. Returns nothing if the
-  // budget or the capacity is used up, or if no task has train cases there.
+  // budget or the capacity is used up, if no task has train cases there, or if the group must wait
+  // for the archive of its task.
   std::optional<GroupPlan> NextGroup(DeviceKind kind) const;
   void Admit(const GroupPlan& plan, DeviceKind kind);
 
   // A live episode of the store, after a restart.
-  void Resume(GroupId group);
+  void Resume(const EpisodePlan& episode);
   void Evaluated(const TaskId& task, const Judged& judged);
   // Keeps the number of a task that its jobs use, so that workers need not fetch it again.
   void Hold(const TaskPtr& task);
@@ -133,6 +136,7 @@ class TrainingRun {
 
  private:
   std::vector<DeviceKind> KindsWithTasks() const;
+  void EpisodesStarted(GroupId group, const TaskId& task, uint32_t count);
   void EpisodeEnded(GroupId group);
 
   RunAdded added_;
@@ -145,6 +149,9 @@ class TrainingRun {
   TrainingSummary training_;  // once it has ended
   int64_t running_episodes_ = 0;
   LiveGroups live_groups_;
+  // These hold the tasks of the live groups, if the run has an archive.
+  std::set<TaskId> busy_tasks_;
+  std::map<GroupId, TaskId> task_of_group_;
 };
 
 // Returns the previous stage of the run's recipe unless it has none, or that stage is complete or

@@ -5,6 +5,7 @@
 
 #include "common/base/check.h"
 #include "common/model/validation.h"
+#include "coordinator/core/archive.h"
 #include "coordinator/core/finalists.h"
 #include "coordinator/core/leaderboard.h"
 #include "coordinator/core/ledger.h"
@@ -239,6 +240,31 @@ StepsPage StoreImage::Steps(const AskSteps& ask, size_t limit) const {
   for (size_t i = ask.first; i < steps.size() && page.steps.size() < limit; ++i)
     page.steps.push_back(steps[i]);
   return page;
+}
+
+std::vector<ArchivedKernel> StoreImage::Archive(const ArchiveQuery& query) const {
+  const auto run = runs_.find(query.run);
+  if (run == runs_.end()) return {};
+  const auto evaluation = [&](const JudgedStep& step) -> const Evaluation& {
+    return std::get<Judged>(jobs_.at(step.job).steps[step.index]).evaluation;
+  };
+  std::vector<JudgedStep> ranked;
+  for (const auto& [job, index] : run->second.evaluations) {
+    const auto& plan = std::get<EpisodePlan>(jobs_.at(job).added.plan);
+    if (plan.task == query.task && plan.id.group < query.group &&
+        IsCorrect(evaluation({job, index}).outcome))
+      ranked.push_back({job, index});
+  }
+  std::ranges::stable_sort(ranked, std::greater(), [&](const JudgedStep& step) {
+    return SpeedupOf(evaluation(step).outcome);
+  });
+  ranked.resize(std::min(ranked.size(), kArchiveRankedEvaluations));
+  std::vector<ArchivedKernel> pool;
+  for (const JudgedStep& step : ArchivePool(ranked)) {
+    const auto* written = std::get_if<Generation>(&jobs_.at(step.job).steps[step.index - 1]);
+    pool.push_back({written != nullptr ? CandidateOf(*written) : "", evaluation(step)});
+  }
+  return ChooseArchive(std::move(pool), query.count);
 }
 
 std::vector<StoreImage::RunEvaluation> StoreImage::EvaluationsOf(const StoredRun& run) const {

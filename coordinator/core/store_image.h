@@ -32,6 +32,7 @@ class StoreImage {
   const std::vector<LedgerEntry>& LedgerOf(RunId run) const { return runs_.at(run).ledger; }
   // An episode's steps, ended or not.
   StepsPage Steps(const AskSteps& ask, size_t limit) const;
+  std::vector<ArchivedKernel> Archive(const ArchiveQuery& query) const;
   // GetBest, GetHistory, GetEvaluation, AskSteps, GetJob, GetLeaderboard.
   ClientReply Query(const QueryStore& query) const;
 

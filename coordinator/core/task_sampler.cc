@@ -7,6 +7,8 @@
 #include <utility>
 
 #include "common/base/random.h"
+#include "common/model/policy_kind.h"
+#include "common/model/run.h"
 
 namespace warpsmith {
 namespace {
@@ -35,15 +37,19 @@ void RewardTrend::Add(double reward, const Algorithm& algorithm) {
 }
 
 TaskSampler::TaskSampler(const RunSpec& spec, size_t tasks)
-    : order_(spec.task_order), seed_(spec.seed), algorithm_(spec.algorithm) {
+    : order_(spec.task_order),
+      seed_(spec.seed),
+      repeats_order_(ArchiveSizeOf(PolicyOf(spec)) > 0 && !Learns(spec)),
+      algorithm_(spec.algorithm) {
   if (order_ != TaskOrder::kLearningProgress) return;
   trends_.resize(tasks);
   sums_.resize(tasks + 1);
 }
 
 uint32_t TaskSampler::Shuffled(uint64_t draw, size_t count) const {
-  if (permutation_.size() != count || cycle_ != draw / count) {
-    cycle_ = draw / count;
+  const uint64_t cycle = repeats_order_ ? 0 : draw / count;
+  if (permutation_.size() != count || cycle_ != cycle) {
+    cycle_ = cycle;
     permutation_.resize(count);
     std::iota(permutation_.begin(), permutation_.end(), 0);
     Random random(MixSeed({seed_, cycle_}));

@@ -1,7 +1,9 @@
 // Draws the task of each group of a run. A draw depends only on the run's seed, the group's number
 // and the rewards so far, so a restarted coordinator draws the same. Pure.
 //
-// TaskOrder::kShuffled: each cycle draws every task once, in an order of its own.
+// TaskOrder::kShuffled: each cycle draws every task once, in an order of its own. A run with an
+// archive that does not learn repeats the first order. Its next group then needs the task that has
+// had the longest time to finish its previous one.
 //
 // TaskOrder::kLearningProgress: even groups follow that cycle, so every task keeps being drawn. Odd
 // groups draw a task in proportion to its absolute learning progress: the difference between a fast
@@ -50,6 +52,7 @@ class TaskSampler {
 
   TaskOrder order_ = TaskOrder::kShuffled;
   uint64_t seed_ = 0;
+  bool repeats_order_ = false;
   Algorithm algorithm_;
   std::vector<RewardTrend> trends_;
   // A Fenwick tree of the tasks' progress, indexed from 1. Its integers accumulate no rounding

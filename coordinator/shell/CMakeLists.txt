@@ -1,5 +1,5 @@
 warpsmith_library(coordinator_store
-  SRCS file_system.cc memory_store.cc sqlite.cc sqlite_blobs.cc sqlite_deletion.cc sqlite_leaderboard.cc sqlite_lists.cc sqlite_queries.cc sqlite_records.cc sqlite_runs.cc
+  SRCS file_system.cc memory_store.cc sqlite.cc sqlite_archive.cc sqlite_blobs.cc sqlite_deletion.cc sqlite_leaderboard.cc sqlite_lists.cc sqlite_queries.cc sqlite_records.cc sqlite_runs.cc
        sqlite_store.cc step_pruner.cc sqlite_task_packs.cc sqlite_validations.cc store_care.cc store_identity.cc
   DEPS coordinator_core packs runtime wire fmt::fmt PkgConfig::sqlite3)
 warpsmith_test(coordinator_store_test THREADED

@@ -70,6 +70,9 @@ StoreListener CoordinatorInbox::ListenToStore() {
               Post(SendWorker{*worker, std::move(page)});
             else
               Post(SendLearner{std::get<std::string>(reader), std::move(page)});
+          },
+          [this](const WorkerId& worker, ArchiveGiven archive) {
+            Post(SendWorker{worker, std::move(archive)});
           }};
 }
 

@@ -18,6 +18,7 @@ struct StoreListener {
   std::function<void(StoreHealth)> health;
   std::function<void(const ClientId&, ClientAnswer)> answered;  // no client: the core asked
   std::function<void(const StepsReader&, StepsPage)> read;
+  std::function<void(const WorkerId&, ArchiveGiven)> archive = {};
 };
 
 // Which trajectories of a run's stream: up to `limit` from place `from` on.
@@ -59,6 +60,8 @@ class JobStore {
   virtual void Query(QueryStore query) = 0;
   // Likewise, by `read`. What cannot be read is not answered: it is asked for again.
   virtual void Read(ReadSteps query) = 0;
+  // Likewise, by `archive`.
+  virtual void LoadArchive(ReadArchive read) = 0;
 
   virtual Result<std::unique_ptr<StreamReader>> OpenReader() = 0;
 };

@@ -38,6 +38,7 @@ class CoordinatorLoop {
   void Do(AnswerClient&) {}
   void Do(QueryStore& effect) { parts_.store.Query(std::move(effect)); }
   void Do(ReadSteps& effect) { parts_.store.Read(std::move(effect)); }
+  void Do(ReadArchive& effect) { parts_.store.LoadArchive(std::move(effect)); }
   void Do(OpenStream& effect) { parts_.publisher.Do(std::move(effect)); }
   void Do(ExtendStream& effect) { parts_.publisher.Do(effect); }
   void Do(TrimStream& effect) { parts_.publisher.Do(effect); }

@@ -52,6 +52,15 @@ void MemoryStore::Read(ReadSteps query) {
   listener_.read(query.reader, std::move(page));
 }
 
+void MemoryStore::LoadArchive(ReadArchive read) {
+  ArchiveGiven archive{read.job, {}};
+  {
+    const std::lock_guard lock(mutex_);
+    archive.kernels = image_.Archive(read.query);
+  }
+  listener_.archive(read.worker, std::move(archive));
+}
+
 Result<std::unique_ptr<StreamReader>> MemoryStore::OpenReader() {
   return std::make_unique<MemoryReader>(this);
 }

@@ -20,6 +20,7 @@ class MemoryStore : public JobStore {
   void Write(StoreRecords batch) override;
   void Query(QueryStore query) override;
   void Read(ReadSteps query) override;
+  void LoadArchive(ReadArchive read) override;
   Result<std::unique_ptr<StreamReader>> OpenReader() override;  // must not outlive the store
 
   std::vector<StreamEntry> ReadStream(const StreamPart& part);

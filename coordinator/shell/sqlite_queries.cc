@@ -315,6 +315,12 @@ Result<ClientReply> AnswerQuery(Database& database, const QueryStore& query) {
   return JobOf(database, query);
 }
 
+Result<ArchivedKernel> ReadKernel(Database& database, JobId episode, uint32_t index) {
+  ArchivedKernel kernel;
+  RETURN_IF_ERROR(ReadJudged(database, episode.value(), index, kernel));
+  return kernel;
+}
+
 Result<StepsPage> StepsOf(Database& db, const AskSteps& ask) {
   StepsPage page{ask.id, ask.first, {}};
   size_t bytes = 0;

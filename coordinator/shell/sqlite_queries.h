@@ -9,6 +9,8 @@
 namespace warpsmith {
 
 Result<ClientReply> AnswerQuery(Database& database, const QueryStore& query);
+// Returns the candidate and the evaluation of the `Judged` step with this index in its episode.
+[[nodiscard]] Result<ArchivedKernel> ReadKernel(Database& database, JobId episode, uint32_t index);
 // As many as travel well together, and one where there is one.
 Result<StepsPage> StepsOf(Database& database, const AskSteps& ask);
 Result<std::vector<StreamEntry>> ReadStream(Database& database, const StreamPart& part);

@@ -7,6 +7,7 @@
 #include "common/runtime/files.h"
 #include "common/runtime/log.h"
 #include "coordinator/shell/file_system.h"
+#include "coordinator/shell/sqlite_archive.h"
 #include "coordinator/shell/sqlite_deletion.h"
 #include "coordinator/shell/sqlite_queries.h"
 #include "coordinator/shell/sqlite_records.h"
@@ -182,6 +183,11 @@ void SqliteStore::Read(ReadSteps query) {
     LogWarn("steps_not_read", {{"why", "too many concurrent queries"}});
 }
 
+void SqliteStore::LoadArchive(ReadArchive read) {
+  if (!queries_.TryPush(std::move(read)))  // The worker retransmits its request.
+    LogWarn("query_failed", {{"why", "too many concurrent queries"}});
+}
+
 Result<std::unique_ptr<StreamReader>> SqliteStore::OpenReader() {
   ASSIGN_OR_RETURN(auto database, Database::Open(path_.string(), true));
   return std::make_unique<SqliteReader>(std::move(database));
@@ -296,6 +302,13 @@ void SqliteStore::Answer(Database& database, const ReadSteps& query) {
   if (!page && page.error().code != ErrorCode::kCorrupt) return;  // it is asked for again
   listener_.read(query.reader,
                  page ? *std::move(page) : StepsPage{query.ask.id, query.ask.first, {}});
+}
+
+void SqliteStore::Answer(Database& database, const ReadArchive& read) {
+  if (auto kernels = ArchiveOf(database, read.query))
+    listener_.archive(read.worker, {read.job, *std::move(kernels)});
+  else  // The worker retransmits its request.
+    LogWarn("query_failed", {{"why", kernels.error().message}});
 }
 
 }  // namespace warpsmith

@@ -43,6 +43,7 @@ class SqliteStore : public JobStore {
   void Write(StoreRecords batch) override;
   void Query(QueryStore query) override;
   void Read(ReadSteps query) override;
+  void LoadArchive(ReadArchive read) override;
   Result<std::unique_ptr<StreamReader>> OpenReader() override;
 
   // A limit on the file's size, as if the disk ended there; 0: none. Thread-safe.
@@ -58,6 +59,7 @@ class SqliteStore : public JobStore {
   void QueryLoop();
   void Answer(Database& database, const QueryStore& query);
   void Answer(Database& database, const ReadSteps& query);
+  void Answer(Database& database, const ReadArchive& read);
 
   std::filesystem::path path_;
   Options options_;
@@ -76,7 +78,7 @@ class SqliteStore : public JobStore {
   std::deque<StoreRecords> batches_;
   bool stopping_ = false;
 
-  BoundedQueue<std::variant<QueryStore, ReadSteps>> queries_{1024};
+  BoundedQueue<std::variant<QueryStore, ReadSteps, ReadArchive>> queries_{1024};
   std::jthread writer_;
   std::jthread reader_;
 };

@@ -1,12 +1,16 @@
 #include "coordinator/shell/step_pruner.h"
 
 #include <algorithm>
+#include <optional>
 #include <set>
 #include <utility>
 #include <vector>
 
+#include "common/model/policy_kind.h"
 #include "common/runtime/log.h"
+#include "coordinator/shell/sqlite_archive.h"
 #include "coordinator/shell/sqlite_blobs.h"
+#include "coordinator/shell/sqlite_runs.h"
 
 namespace warpsmith {
 namespace {
@@ -15,10 +19,10 @@ namespace {
 constexpr int kRecordsPerSlice = 64;
 constexpr int kSlicesPerCall = 64;
 
-// This query returns a row if the job is an episode whose steps may be deleted. A run with a
+// This query returns the run if the job is an episode whose steps may be deleted. A run with a
 // summary has ended. A run confirms at most three candidates per task (BestOfTask).
 constexpr const char* kExpendableEpisode = R"sql(
-SELECT 1 FROM jobs WHERE job = ?1 AND run IS NOT NULL AND state >= 2
+SELECT run FROM jobs WHERE job = ?1 AND run IS NOT NULL AND state >= 2
   AND (EXISTS (SELECT 1 FROM summaries WHERE run = jobs.run) OR NOT EXISTS (
     SELECT 1 FROM trajectories WHERE run = jobs.run AND grp = jobs.grp AND episode = jobs.episode
       AND publish_seq IS NOT NULL AND NOT consumed))
@@ -44,9 +48,29 @@ Result<int64_t> UsedBytes(Database& db) {
   return (pages - free_pages) * page_bytes;
 }
 
-// Prunes the episodes that own the next records after `after`, until the store is within the limit.
-// Returns the last record that it visited, which is `after` if there is none.
-Result<int64_t> PruneSlice(Database& db, int64_t after, int64_t limit_bytes) {
+}  // namespace
+
+Result<bool> StepPruner::IsExpendable(Database& db, uint64_t job) {
+  std::optional<uint64_t> run;
+  RETURN_IF_ERROR(db.Each(
+      kExpendableEpisode,
+      [&](const Row& row) -> Status {
+        run = row.Id(0);
+        return {};
+      },
+      job));
+  if (!run) return false;
+  if (!has_archive_.contains(*run)) {
+    const Result<RunSpec> spec = ReadSpec(db, RunId(*run));
+    RETURN_IF_ERROR(UnlessBroken(spec.map([](const RunSpec&) {})));
+    has_archive_[*run] = spec && ArchiveSizeOf(PolicyOf(*spec)) > 0;
+  }
+  if (!has_archive_[*run]) return true;
+  ASSIGN_OR_RETURN(const bool is_needed, FeedsUnfinishedGroup(db, JobId(job)));
+  return !is_needed;
+}
+
+Result<int64_t> StepPruner::PruneSlice(Database& db, int64_t after, int64_t limit_bytes) {
   std::vector<std::pair<int64_t, uint64_t>> records;
   RETURN_IF_ERROR(db.Each(
       "SELECT record, job FROM records WHERE record > ? ORDER BY record LIMIT ?",
@@ -58,14 +82,7 @@ Result<int64_t> PruneSlice(Database& db, int64_t after, int64_t limit_bytes) {
   std::set<uint64_t> visited;
   for (const auto& [record, job] : records) {
     if (!visited.insert(job).second) continue;
-    bool expendable = false;
-    RETURN_IF_ERROR(db.Each(
-        kExpendableEpisode,
-        [&](const Row&) -> Status {
-          expendable = true;
-          return {};
-        },
-        job));
+    ASSIGN_OR_RETURN(const bool expendable, IsExpendable(db, job));
     if (!expendable) continue;
     RETURN_IF_ERROR(DeleteRecords(db, job, job));
     ASSIGN_OR_RETURN(const int64_t used_bytes, UsedBytes(db));
@@ -73,8 +90,6 @@ Result<int64_t> PruneSlice(Database& db, int64_t after, int64_t limit_bytes) {
   }
   return records.empty() ? after : records.back().first;
 }
-
-}  // namespace
 
 int64_t StoreLimit::BytesIn(const std::filesystem::path& directory) const {
   if (percent == 0) return bytes;
@@ -94,6 +109,7 @@ Result<bool> StepPruner::Prune(Database& database, int64_t limit_bytes) {
     last_record_ = 0;
     received_bytes_ = 0;
     exhausted_ = false;
+    has_archive_.clear();
   }
   for (int slice = 0; slice < kSlicesPerCall && !exhausted_ && used_bytes_ > limit_bytes; ++slice) {
     ASSIGN_OR_RETURN(const int64_t last, PruneSlice(database, last_record_, limit_bytes));

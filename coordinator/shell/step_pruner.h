@@ -2,12 +2,14 @@
 // kernels and evaluation details) of the oldest finished episodes, and SQLite reuses their pages.
 //
 // It keeps episodes that a learner has yet to consume, the episodes with each task's best kernels,
-// and every row that counters, charts and the training ledger are computed from. A restart
-// therefore reads the same snapshot as without pruning.
+// the episodes from which an unfinished group draws its archive, and every row that counters,
+// charts and the training ledger are computed from. A restart therefore reads the same snapshot as
+// without pruning.
 #pragma once
 
 #include <cstdint>
 #include <filesystem>
+#include <map>
 
 #include "coordinator/shell/sqlite.h"
 
@@ -30,6 +32,12 @@ class StepPruner {
   [[nodiscard]] Result<bool> Prune(Database& database, int64_t limit_bytes);
 
  private:
+  // Prunes the episodes that own the next records after `after`, until the store is within the
+  // limit. Returns the last record that it visited, which is `after` if there is none.
+  Result<int64_t> PruneSlice(Database& db, int64_t after, int64_t limit_bytes);
+  Result<bool> IsExpendable(Database& db, uint64_t job);
+
+  std::map<uint64_t, bool> has_archive_;  // by run, for this sweep, because a spec is large
   // A sweep visits the records in the order of writing. A new sweep starts after the store has
   // received a tenth of its limit, because episodes that were skipped may be expendable by then.
   int64_t last_record_ = 0;

@@ -6,6 +6,7 @@
 #include "common/wire/codec.h"
 #include "coordinator/core/store_image.h"
 #include "coordinator/core/testing.h"
+#include "coordinator/shell/sqlite_archive.h"
 #include "coordinator/shell/sqlite_queries.h"
 #include "coordinator/shell/sqlite_store.h"
 #include "coordinator/shell/store_care.h"
@@ -18,7 +19,9 @@ class StepPrunerTest : public testing::Test {
   static constexpr int64_t kLimitBytes = 512 << 10;
   static constexpr size_t kLogBytes = 32 << 10;
 
-  StepPrunerTest() { Write({RunAdded{run_, "key", GrammarSpec(), 17}, LineForked{run_, {}, 1}}); }
+  explicit StepPrunerTest(const RunSpec& spec = GrammarSpec()) {
+    Write({RunAdded{run_, "key", spec, 17}, LineForked{run_, {}, 1}});
+  }
 
   // Commits the records and closes the store.
   void Write(std::vector<Record> records) {
@@ -102,6 +105,30 @@ TEST_F(StepPrunerTest, BoundsTheFileOfARunningRunAndKeepsItsCounters) {
 
   const Snapshot snapshot = *(*SqliteStore::Open(home_.path(), {}))->BeginEpoch();
   EXPECT_EQ(snapshot.runs, image_.BeginEpoch().runs);
+}
+
+class ArchivePruningTest : public StepPrunerTest {
+ protected:
+  ArchivePruningTest()
+      : StepPrunerTest({.policy = "trained_llm", .policy_settings = {{"archive", "8"}}}) {}
+};
+
+TEST_F(ArchivePruningTest, KeepsTheArchiveOfAnUnfinishedGroup) {
+  for (int i = 0; i < 8; ++i) AddEpisodes(1, Progress::kConsumed, 1 + i % 5);
+  const ArchiveQuery query{run_, TaskId("small/add"), GroupId(episodes_), 8};
+  AddEpisodes(1, Progress::kRunning, 9);
+  const std::vector<ArchivedKernel> archive = image_.Archive(query);
+  ASSERT_EQ(archive.size(), 8U);
+  EXPECT_EQ(archive[0].candidate, "candidate 4");
+  Overflow();
+  EXPECT_FALSE(HasSteps(20));
+  EXPECT_EQ(*ArchiveOf(*Connect(), query), archive);
+
+  Write({JobChanged{JobId(9), JobState::kCancelled}});
+  Overflow();
+  const std::vector<ArchivedKernel> pruned = *ArchiveOf(*Connect(), query);
+  EXPECT_LT(pruned.size(), archive.size());
+  EXPECT_EQ(pruned.at(0), archive[0]);
 }
 
 TEST_F(StepPrunerTest, PrunesNoMoreThanTheLimitRequires) {

@@ -1,6 +1,6 @@
 warpsmith_library(policy_llm
-  SRCS checkpoints.cc core/prompt_data.cc core/replica_choice.cc llm_policy.cc model_client.cc model_room.cc prompt_renderer.cc
-    pushed_weights.cc weight_updates.cc
+  SRCS checkpoints.cc core/prompt_data.cc core/replica_choice.cc generated_starters.cc llm_policy.cc model_client.cc model_room.cc
+    prompt_renderer.cc pushed_weights.cc weight_updates.cc
   DEPS model_list policy_core runtime model base fmt::fmt nlohmann_json::nlohmann_json)
 
 # Templates, their renderer and the page of helpers lie in the installation's share folder.
@@ -17,6 +17,6 @@ add_custom_target(prompt_files ALL DEPENDS ${prompts})
 add_dependencies(warpsmith_policy_llm prompt_files)
 
 warpsmith_test(policy_llm_test PARSES THREADED
-  SRCS core/replica_choice_test.cc prompt_test.cc pushed_weights_test.cc weight_updates_test.cc
+  SRCS core/replica_choice_test.cc generated_starters_test.cc prompt_test.cc pushed_weights_test.cc weight_updates_test.cc
   DEPS policy_llm shipped_tasks)
 target_compile_definitions(policy_llm_test PRIVATE WARPSMITH_GOLDEN="${CMAKE_CURRENT_SOURCE_DIR}/golden")

@@ -144,7 +144,8 @@ std::span<const ToolExchange> Newest(std::span<const ToolExchange> calls, int64_
 
 }  // namespace
 
-LlmPolicy::LlmPolicy(const PolicySpec& spec, Answer answer, ModelRoom& room)
+LlmPolicy::LlmPolicy(const PolicySpec& spec, Answer answer, ModelRoom& room,
+                     GeneratedStarters::OpenGenerator open_generator)
     : room_(room),
       server_(ServerFor(spec, room)),
       max_tokens_(NumberOf(spec, "max_tokens")),
@@ -161,6 +162,7 @@ LlmPolicy::LlmPolicy(const PolicySpec& spec, Answer answer, ModelRoom& room)
       desk_(std::make_shared<Desk>()) {
   desk_->answer = std::move(answer);
   desk_->client = &room.client();
+  if (WordOf(spec, "starter") == "generated") starters_.emplace(std::move(open_generator));
   if (!server_) return;
   desk_->server = *server_;
   if (spec.kind != kTrainedLlm) return;
@@ -185,11 +187,20 @@ LlmPolicy::~LlmPolicy() {
 }
 
 void LlmPolicy::Open(uint64_t episode, const Task& task, const DeviceFacts& device) {
+  GeneratedStarters::Starter generated;
+  if (starters_) generated = starters_->Request(task, device);
   const std::lock_guard lock(desk_->mutex);
   std::vector<size_t> open(server_ ? (*server_)->replicas.size() : 1);
   for (const auto& [id, other] : desk_->episodes) ++open[other.replicas.front()];
-  desk_->episodes[episode] = {
-      .task = &task, .device = device, .replicas = RankReplicas(task.id.value(), open)};
+  desk_->episodes[episode] = {.task = &task,
+                              .device = device,
+                              .replicas = RankReplicas(task.id.value(), open),
+                              .generated = std::move(generated)};
+}
+
+void LlmPolicy::ShowArchive(uint64_t episode, std::span<const ArchivedKernel> archive) {
+  const std::lock_guard lock(desk_->mutex);
+  desk_->episodes.at(episode).archive.assign(archive.begin(), archive.end());
 }
 
 void LlmPolicy::Tell(uint64_t episode, std::span<const Step> steps) {
@@ -208,17 +219,24 @@ void LlmPolicy::Tell(uint64_t episode, std::span<const Step> steps) {
 
 Result<ModelRequest> LlmPolicy::Prompt(const Episode& episode, uint32_t turns_left) {
   if (!prelude_page_) return tl::unexpected(prelude_page_.error());
+  StartingKernels start{.archive = episode.archive};
+  if (episode.generated.valid()) {
+    const Result<std::string>& generated = episode.generated.get();
+    if (!generated) return Wrap(generated.error(), "policy.starter: the generator cannot run");
+    start.generated = *generated;
+  }
   const std::vector<ToolExchange>& calls = episode.attempts.calls();
   const int64_t room =
       context_tokens_ - max_tokens_ - kToolTokens * static_cast<int64_t>(tools_.size());
   const int64_t last_call = calls.empty() ? 0 : TokensOf(calls.back());
   int64_t needed = 0;
   ModelRequest request;
-  for (const Detail detail : {Detail::kAll, Detail::kShortLogs, Detail::kNoGuide,
-                              Detail::kNoHelpers, Detail::kNoBestText, Detail::kNoTexts}) {
+  for (const Detail detail :
+       {Detail::kAll, Detail::kShortLogs, Detail::kFastestOfArchive, Detail::kNoGuide,
+        Detail::kNoHelpers, Detail::kNoBestText, Detail::kNoTexts}) {
     const std::string data =
         PromptData(*episode.task, episode.device, episode.attempts, *prelude_page_,
-                   {tool_calls_, turns_left, max_tokens_}, detail, shows_starter_, form_);
+                   {tool_calls_, turns_left, max_tokens_}, detail, shows_starter_, form_, start);
     request = {.model = (*server_)->model,
                .max_tokens = max_tokens_,
                .temperature = temperature_,
@@ -254,6 +272,9 @@ void LlmPolicy::Ask(const AskMove& question) {
     if (found == desk_->episodes.end()) return;
     episode = found->second;
   }
+  if (episode.generated.valid() &&
+      episode.generated.wait_for(Duration::zero()) != std::future_status::ready)
+    return awaiting_starter_.push_back(question);
   const auto refuse = [&](const Error& error) {
     desk_->answer(question.id, Fail(ErrorCode::kInvalidInput, error.message));
   };
@@ -391,12 +412,14 @@ Result<Generation> LlmPolicy::MoveFor(Desk& desk, const Request& request, ModelA
 }
 
 void LlmPolicy::Work() {
+  for (const AskMove& question : std::exchange(awaiting_starter_, {})) Ask(question);
   const std::lock_guard lock(desk_->mutex);
   const auto samples = [](const auto& episode) { return episode.second.asked != 0; };
   if (weights_ && std::ranges::any_of(desk_->episodes, samples)) weights_->KeepAlive();
 }
 
 void LlmPolicy::Close(uint64_t episode) {
+  std::erase_if(awaiting_starter_, [&](const AskMove& move) { return move.episode == episode; });
   uint64_t asked = 0;
   {
     const std::lock_guard lock(desk_->mutex);

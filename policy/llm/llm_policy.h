@@ -17,6 +17,7 @@
 #include "common/model/token_context.h"
 #include "common/serving/core/attempts.h"
 #include "policy/core/policy.h"
+#include "policy/llm/generated_starters.h"
 #include "policy/llm/model_room.h"
 #include "policy/llm/prompt_renderer.h"
 #include "policy/llm/pushed_weights.h"
@@ -27,10 +28,12 @@ namespace warpsmith {
 class LlmPolicy : public Policy {
  public:
   // `spec` was checked (common/model/policy_kind.h).
-  LlmPolicy(const PolicySpec& spec, Answer answer, ModelRoom& room);
+  LlmPolicy(const PolicySpec& spec, Answer answer, ModelRoom& room,
+            GeneratedStarters::OpenGenerator open_generator);
   ~LlmPolicy() override;
 
   void Open(uint64_t episode, const Task& task, const DeviceFacts& device) override;
+  void ShowArchive(uint64_t episode, std::span<const ArchivedKernel> archive) override;
   void Tell(uint64_t episode, std::span<const Step> steps) override;
   void Ask(const AskMove& question) override;
   void Close(uint64_t episode) override;
@@ -47,6 +50,8 @@ class LlmPolicy : public Policy {
     TokenContext tokens;
     PromptTexts texts;
     std::vector<size_t> replicas;  // in order of preference, for all of its turns
+    std::vector<ArchivedKernel> archive;
+    GeneratedStarters::Starter generated;  // It is valid only with `starter: generated`.
   };
   // One request, as its answer needs to know it.
   struct Request {
@@ -98,6 +103,8 @@ class LlmPolicy : public Policy {
   PromptRenderer renderer_;
   const std::shared_ptr<Desk> desk_;
   std::optional<PushedWeights> weights_;  // of a model that is trained
+  std::optional<GeneratedStarters> starters_;
+  std::vector<AskMove> awaiting_starter_;
 };
 
 }  // namespace warpsmith

@@ -69,6 +69,31 @@ TEST_F(PromptTest, ShowsTheStarterOnRequestUntilTheModelHasACorrectKernel) {
   EXPECT_THAT(prompt(true), Not(HasSubstr(task.starter)));
 }
 
+TEST_F(PromptTest, ShowsTheArchiveWithTimingsAndShrinksItToFit) {
+  const Case timed{.role = CaseRole::kTrain, .dims = {{"rows", 64}, {"cols", 512}}};
+  const Measurement time{.timed_case = timed, .candidate_us = 40, .baseline_us = 120};
+  const std::vector<ArchivedKernel> archive = {
+      {"// the fastest", {.outcome = Correct{.measurements = {time}, .speedup = 3}}},
+      {"// another method", {.outcome = Correct{.speedup = 2}}}};
+  const auto prompt = [&](Detail detail) {
+    const auto data = PromptData(Softmax(), H200(), attempts_, "", {}, detail, false,
+                                 CandidateForm::kPlan, {archive, "// the generator's"});
+    return renderer_.Render("user.jinja", data).value_or("");
+  };
+  for (const char* shown : {"## Kernel 1\n```cuda\n// the fastest", "40.0 us, eager PyTorch 120.0",
+                            "## Kernel 2\n```cuda\n// another method", "// the generator's"})
+    EXPECT_THAT(prompt(Detail::kShortLogs), HasSubstr(shown));
+  EXPECT_THAT(prompt(Detail::kFastestOfArchive), Not(HasSubstr("// another method")));
+  EXPECT_THAT(prompt(Detail::kNoBestText), HasSubstr("// the fastest"));
+  EXPECT_THAT(prompt(Detail::kNoBestText), Not(HasSubstr("// the generator's")));
+  EXPECT_THAT(prompt(Detail::kNoTexts), Not(HasSubstr("// the fastest")));
+  Play(attempts_, "// my own", Correct{.speedup = 1});
+  EXPECT_THAT(prompt(Detail::kAll), HasSubstr("// the fastest"));
+  EXPECT_THAT(prompt(Detail::kAll), Not(HasSubstr("// the generator's")));
+  EXPECT_THAT(prompt(Detail::kNoBestText), Not(HasSubstr("// the fastest")));
+  EXPECT_THAT(prompt(Detail::kNoBestText), HasSubstr("// my own"));
+}
+
 TEST_F(PromptTest, DescribesStridesOptionalInputsAndQuantizedOutputs) {
   Task task = Softmax();
   task.inputs[0].strides = {"1", "rows"};

@@ -68,6 +68,7 @@ Status PolicyServer::On(OpenEpisode& message) {
   if (entry == nullptr) return {};
   ++entry->open;
   entry->policy->Open(message.episode, task->second, message.device);
+  entry->policy->ShowArchive(message.episode, message.archive);
   return {};
 }
 

@@ -1,6 +1,6 @@
 # A whole cluster in one thread, with faults from a seed.
 warpsmith_library(simulation
-  SRCS attempts.cc clients.cc disk.cc episodes.cc faults.cc imp.cc invariants.cc leases.cc sharing.cc
+  SRCS archive.cc attempts.cc clients.cc disk.cc episodes.cc faults.cc imp.cc invariants.cc leases.cc sharing.cc
        sim_learner.cc sim_worker.cc training.cc validation.cc world.cc
   DEPS coordinator_core worker_jobs learner_core)
 warpsmith_test(simulation_test SRCS simulation_test.cc DEPS simulation TIMEOUT 300)

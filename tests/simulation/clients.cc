@@ -23,6 +23,7 @@ RunSpec World::DrawSpec() {
       spec.limits.tokens = 1 + static_cast<int64_t>(random_.Below(300));
   }
   spec.seed = random_.Bits64();
+  if (spec.policy == "llm" && spec.seed % 3 != 0) spec.policy_settings["archive"] = "3";
   Algorithm& algorithm = spec.algorithm;
   algorithm.turns = 1 + static_cast<int>(random_.Below(random_.Chance(0.2) ? 16 : 3));
   algorithm.staleness = static_cast<int>(random_.Below(4));

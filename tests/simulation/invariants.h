@@ -54,6 +54,8 @@ class Invariants {
   }
   // Of a worker's policy: weights never go back.
   void Loaded(const WorkerId& worker, RunId run, const PolicyVersion& version);
+  // Checks the archive with which a worker's policy opens an episode (archive.cc).
+  void Opens(JobId job, const std::vector<ArchivedKernel>& archive);
   // Of a learner's batch: whole, and as it is in the store.
   void Trained(const Trajectory& trajectory);
   // Of all submissions with one key.
@@ -107,6 +109,7 @@ class Invariants {
   Attempts attempts_;
   std::map<std::pair<WorkerId, RunId>, PolicyVersion> loaded_;
   std::map<std::string, RunId> keys_;
+  std::map<std::pair<RunId, GroupId>, std::vector<ArchivedKernel>> archives_;
   std::vector<std::string> broken_;
 };
 

@@ -154,6 +154,7 @@ void SimWorker::Do(AskPolicy& effect) {
   } else if (const auto* give = std::get_if<GiveTask>(&effect.message)) {
     tasks_[give->number] = give->task.id;
   } else if (const auto* open = std::get_if<OpenEpisode>(&effect.message)) {
+    world_.invariants.Opens(JobId(open->episode), open->archive);
     episodes_[open->episode] = {open->run, tasks_.at(open->task), {}};
   } else if (const auto* tell = std::get_if<TellSteps>(&effect.message)) {
     for (const auto& step : tell->steps) episodes_.at(tell->episode).chain.Add(step);

@@ -249,6 +249,11 @@ void World::Do(ReadSteps& effect) {
   }
 }
 
+void World::Do(ReadArchive& effect) {
+  SendWorker answer{effect.worker, ArchiveGiven{effect.job, disk_.image.Archive(effect.query)}};
+  Do(answer);
+}
+
 void World::Do(LogLine& effect) {
   for (const auto& [key, value] : effect.fields)
     result_.leases_lost += value == "the lease expired without progress";

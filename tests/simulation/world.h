@@ -56,6 +56,7 @@ class World {
   void Do(AnswerClient& effect);
   void Do(QueryStore& effect);
   void Do(ReadSteps& effect);
+  void Do(ReadArchive& effect);
   void Do(OpenStream& effect);
   void Do(ExtendStream& effect);
   void Do(TrimStream& effect);

@@ -170,6 +170,9 @@ struct WorkerCore::Impl {
   void On(const WeightsPulled& event);
   void On(const WeightsPullFailed& event);
   void On(StepsPage page);
+  void On(ArchiveGiven given);
+  // Sends a request that the store answers, unless it is too early or too many are unanswered.
+  void AskStore(EpisodeWork& work, WorkerMessage request);
   void Replied(Move move);
   void Replied(const WeightsLoaded& reply);
   void Replied(const Unrecognized&) {}  // the shell lets none through

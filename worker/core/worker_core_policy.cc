@@ -2,12 +2,13 @@
 #include <utility>
 
 #include "common/model/known.h"
+#include "common/model/policy_kind.h"
 #include "worker/core/worker_core_impl.h"
 
 namespace warpsmith {
 namespace {
 
-constexpr long kPagesAtOnce = 4;  // of steps that only the coordinator has
+constexpr long kPagesAtOnce = 4;  // of steps or archives that only the coordinator has
 
 }  // namespace
 
@@ -63,25 +64,34 @@ void WorkerCore::Impl::Close(WorkerJob& job) {
   Ask(CloseEpisode{job.id.value()});
 }
 
+void WorkerCore::Impl::AskStore(EpisodeWork& work, WorkerMessage request) {
+  if (now < work.ask_again || !link.registered()) return;
+  const auto pages = std::count_if(jobs.begin(), jobs.end(), [&](const auto& item) {
+    const EpisodeWork* other = item.second.episode();
+    return other != nullptr && other->ask_again > now;
+  });
+  if (pages >= kPagesAtOnce) return;
+  Send(std::move(request));
+  work.ask_again = now + options.resend_after;
+}
+
 bool WorkerCore::Impl::CatchUp(WorkerJob& job, EpisodeWork& work) {
+  if (!work.archive && ArchiveSizeOf(work.job.policy) > 0) {
+    AskStore(work, AskArchive{job.id});
+    return false;
+  }
   if (!work.open) {
     if (tasks_of_policy.insert(job.task->number).second)
       Ask(GiveTask{job.task->number, job.task->task});
     Ask(OpenEpisode{job.id.value(), work.job.id.run, work.job.policy, job.task->number,
-                    options.devices[static_cast<size_t>(job.device_index)]});
+                    options.devices[static_cast<size_t>(job.device_index)],
+                    work.archive.value_or(std::vector<ArchivedKernel>())});
     work.open = true;
     work.told = 0;
     work.ask_again = now;
   }
   if (work.told < work.log.first()) {  // only the coordinator has these
-    const auto pages = std::count_if(jobs.begin(), jobs.end(), [&](const auto& item) {
-      const EpisodeWork* other = item.second.episode();
-      return other != nullptr && other->ask_again > now;
-    });
-    if (now >= work.ask_again && link.registered() && pages < kPagesAtOnce) {
-      Send(AskSteps{work.job.id, work.told});
-      work.ask_again = now + options.resend_after;
-    }
+    AskStore(work, AskSteps{work.job.id, work.told});
     return false;
   }
   Steps steps;
@@ -89,6 +99,17 @@ bool WorkerCore::Impl::CatchUp(WorkerJob& job, EpisodeWork& work) {
     steps.push_back(work.log.at(place));
   if (!steps.empty()) Tell(job, work, std::move(steps));
   return true;
+}
+
+void WorkerCore::Impl::On(ArchiveGiven given) {
+  WorkerJob* job = Find(given.job);
+  EpisodeWork* work = job != nullptr ? job->episode() : nullptr;
+  if (work == nullptr || work->archive) return;
+  if (const Status known = CheckKnown(given.kernels); !known)
+    return FailJob(given.job, InfrastructureKind::kInternal, known.error().message);
+  work->archive = std::move(given.kernels);
+  work->ask_again = now;
+  Moved(*job);
 }
 
 void WorkerCore::Impl::On(StepsPage page) {

@@ -3,6 +3,7 @@
 
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 #include <variant>
 #include <vector>
@@ -21,7 +22,8 @@ struct EpisodeWork {
   StepsLog log;
   bool open = false;      // the policy has heard of it ...
   uint32_t told = 0;      // ... and knows so many of its steps
-  TimePoint ask_again{};  // for the steps that it does not know: not before
+  TimePoint ask_again{};  // for its archive, or the steps that it does not know: not before
+  std::optional<std::vector<ArchivedKernel>> archive = {};  // once the coordinator has sent it
   bool baseline_asked = false;
   bool baseline_prepared = false;
 

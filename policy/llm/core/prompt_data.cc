@@ -79,12 +79,27 @@ Json AttemptData(const std::optional<Attempt>& attempt, bool with_text, Detail d
           {"cut_off", attempt->cut_off}};
 }
 
+// In a brief prompt, the episode's last candidate takes the room of the archive.
+Json ArchiveData(std::span<const ArchivedKernel> archive, const Attempts& attempts, Detail detail) {
+  Json kernels = Json::array();
+  if (detail >= (attempts.last() ? Detail::kNoBestText : Detail::kNoTexts)) return kernels;
+  for (const ArchivedKernel& kernel : archive) {
+    const Attempt attempt{.candidate = kernel.candidate, .evaluation = kernel.evaluation};
+    kernels.push_back(AttemptData(attempt, true, detail));
+    if (detail >= Detail::kFastestOfArchive) break;
+  }
+  return kernels;
+}
+
 }  // namespace
 
 std::string PromptData(const Task& task, const DeviceFacts& device, const Attempts& attempts,
                        std::string_view prelude_page, const TurnLimits& limits, Detail detail,
-                       bool shows_starter, CandidateForm form) {
-  const bool has_starter = shows_starter && !attempts.best() && detail < Detail::kNoTexts;
+                       bool shows_starter, CandidateForm form, const StartingKernels& start) {
+  Json archive = ArchiveData(start.archive, attempts, detail);
+  // In a brief prompt, a measured kernel of the archive takes the room of the starter.
+  const bool needs_starter =
+      !attempts.best() && detail < (archive.empty() ? Detail::kNoTexts : Detail::kNoBestText);
   Json lines = Json::array();
   for (const AttemptLine& line : attempts.lines())
     lines.push_back({{"turn", line.turn},
@@ -98,7 +113,9 @@ std::string PromptData(const Task& task, const DeviceFacts& device, const Attemp
                      {"turn", attempts.turns() + 1},
                      {"last", AttemptData(attempts.last(), detail < Detail::kNoTexts, detail)},
                      {"best", AttemptData(attempts.best(), detail < Detail::kNoBestText, detail)},
-                     {"starter", has_starter ? task.starter : ""},
+                     {"starter", needs_starter && shows_starter ? task.starter : ""},
+                     {"generated", needs_starter ? start.generated : ""},
+                     {"archive", std::move(archive)},
                      {"lines", std::move(lines)},
                      {"tools", limits.tool_calls},
                      {"turns_left", limits.turns_left},

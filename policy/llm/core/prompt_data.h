@@ -11,6 +11,8 @@
 //             {turn, candidate, lost, told, advice, evaluation, note, cut_off}
 //   best      the same of the best correct one; null where there is none
 //   starter   the kernel to improve on, until the model has a correct one; empty: none is shown
+//   generated the same with `starter: generated`: the generator's kernel, which was not evaluated
+//   archive   correct kernels of earlier episodes, the fastest first; like `last`, with turn 0
 //   lines     all earlier turns: {turn, told, note}
 //   tools     how often it may call one in this episode; 0: it has none
 //   turns_left, max_tokens   including this turn, and of a reply; 0: unknown
@@ -20,6 +22,7 @@
 // Pure.
 #pragma once
 
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -31,7 +34,15 @@
 namespace warpsmith {
 
 // What is left out when a prompt is too long, each with all before it.
-enum class Detail { kAll, kShortLogs, kNoGuide, kNoHelpers, kNoBestText, kNoTexts };
+enum class Detail {
+  kAll,
+  kShortLogs,
+  kFastestOfArchive,
+  kNoGuide,
+  kNoHelpers,
+  kNoBestText,
+  kNoTexts
+};
 
 struct TurnLimits {
   int64_t tool_calls = 0;
@@ -39,10 +50,17 @@ struct TurnLimits {
   int64_t max_tokens = 0;
 };
 
+// Kernels from outside the episode that its prompts show.
+struct StartingKernels {
+  std::span<const ArchivedKernel> archive = {};
+  std::string_view generated = {};
+};
+
 // `prelude_page`: worker/device/prelude.md, whose comments say what functions there are.
 std::string PromptData(const Task& task, const DeviceFacts& device, const Attempts& attempts,
                        std::string_view prelude_page, const TurnLimits& limits, Detail detail,
-                       bool shows_starter = false, CandidateForm form = CandidateForm::kPlan);
+                       bool shows_starter = false, CandidateForm form = CandidateForm::kPlan,
+                       const StartingKernels& start = {});
 
 // At least as many as any tokenizer makes of such a text.
 int64_t MostTokens(std::string_view text);

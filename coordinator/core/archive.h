@@ -1,0 +1,53 @@
+// The kernel archive of a run (docs/scoring.md#archive). An episode starts from the fastest and
+// most different correct kernels that earlier groups wrote for its task.
+//
+// The archive has no state of its own. A store derives it from the run's evaluations, so it uses no
+// memory here and survives restarts. A task's next group is admitted only after its previous one
+// has ended, so every episode of a group gets the same kernels, whenever and wherever it starts.
+// Validation episodes are not among a run's evaluations, so they neither fill nor see an archive.
+//
+// Pure.
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "coordinator/core/event.h"
+#include "coordinator/core/jobs.h"
+#include "coordinator/core/leases.h"
+#include "coordinator/core/runs.h"
+
+namespace warpsmith {
+
+// A store ranks at most this many of a task's correct evaluations.
+constexpr size_t kArchiveRankedEvaluations = 256;
+// A longer kernel is never shown.
+constexpr size_t kMaxArchivedKernelBytes = 64 << 10;
+
+// The position of a `Judged` step in the store.
+struct JudgedStep {
+  JobId job;
+  uint32_t index = 0;
+};
+
+// Returns the fastest kernel of each of the 32 fastest episodes. The turns of one episode resemble
+// each other, so the others would only displace different kernels. `ranked` has the fastest first.
+[[nodiscard]] std::vector<JudgedStep> ArchivePool(std::span<const JudgedStep> ranked);
+
+// Returns up to `count` kernels of `pool`. Both have the fastest first. The fastest kernel is
+// always chosen. Each further one maximizes its speed-up times its distance to the nearest chosen
+// kernel, which is the Jaccard distance of their token trigrams. A kernel at distance 0 is never
+// chosen.
+[[nodiscard]] std::vector<ArchivedKernel> ChooseArchive(std::vector<ArchivedKernel> pool,
+                                                        size_t count);
+
+// Returns the store read that answers a worker's request. Returns nothing if the worker does not
+// hold the episode, or has just been answered.
+[[nodiscard]] std::optional<ReadArchive> AnswerArchiveRequest(
+    TimePoint now, const WorkerId& worker, const AskArchive& request, JobTable& jobs,
+    const LeaseTable& leases, const std::map<RunId, TrainingRun>& runs);
+
+}  // namespace warpsmith
