@@ -156,6 +156,9 @@ struct CompiledCandidate {
   hostCode @7 :Data;  # This is a launcher's recorder program, or a ModelNew's extension library.
   variables @8 :List(DeviceVariable);
   modules @9 :List(Data);  # Each holds a Triton kernel: a cubin, or IR text on the host device.
+  # These two let another process compile the device part of a candidate with host code.
+  deviceSource @10 :Text;  # It ends with its compiler options, in a `// nvcc-options:` line.
+  deviceKernels @11 :List(Text);  # These are the name expressions of `kernels` in that source.
 }
 
 enum BufferRole {
