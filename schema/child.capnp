@@ -74,9 +74,10 @@ struct EvaluateRequest {
   failedOn @7 :Trial $Record.optional;  # before: verified on that too
   profile @8 :Bool;  # with the device's counters, after the verdict
   look @9 :List(Int64);  # index of an output's element: a wrong one is shown from there on
-  compileBaseline @10 :Bool;  # torch.compile is timed too, at any depth
+  compileBaseline @10 :Bool $Record.retired;
   holdout @11 :Bool;  # A screening also verifies and times the holdout cases.
   recorded @12 :List(RecordedCase);  # The oracle asks for each other case that it needs.
+  baselines @13 :List(Text);  # These compiled baselines are timed too, at any depth.
 }
 
 struct RunnerAttached {

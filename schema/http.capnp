@@ -29,6 +29,7 @@ struct EvaluationRequest {
   suiteDigest @12 :Text;  # in place of `suite`: the SHA-256 of a text that was sent earlier, in hex
   problem @13 :Text;  # In place of `suite`, this is the source of a KernelBench problem.
   exactSizes @14 :Bool;  # The host device also judges at the problem's own sizes.
+  baselines @15 :List(Text);  # These are timed beside eager PyTorch: `compile`, `max-autotune`.
 }
 
 struct RepliesRequest {

@@ -158,8 +158,9 @@ struct EpisodeJob {
   seed @4 :UInt64;  # of the group's sampling, not of any content
   minVersion @5 :PolicyVersion;  # a worker with older weights must not start it
   done @6 :EpisodeSummary;  # durable already: the episode goes on after these steps (AskSteps)
-  compileBaseline @7 :Bool;  # Its screenings also time torch.compile.
+  compileBaseline @7 :Bool;  # `baselines` has `compile`. Release 0.3 knows only this field.
   demonstration @8 :List(Text);  # the kernels that the policy plays instead of sampling, one per turn
+  baselines @9 :List(Text);  # Its screenings also time these compiled baselines.
 }
 
 struct RolloutJob {
@@ -191,6 +192,7 @@ struct EvaluationJob {
   leaveOut @9 :List(UInt32);
   # Of a grant: places of candidates that this attempt need not judge. They have a result, or their
   # turn comes later.
+  baselines @10 :List(Text);  # The worker builds these compiled baselines, and times them at any depth.
 }
 
 struct JobBody $Record.message(18) {

@@ -79,6 +79,7 @@ struct Generation {
   # output items. Later requests return it with its reasoning, signatures and call ids.
   candidateFromTool @14 :Bool;
   # The reply had no candidate, so `next` holds a kernel that an earlier tool call found correct.
+  schedule @15 :List(Text);  # The search's decisions for this candidate, each as NAME=VALUE.
 }
 
 struct ToolCall {

@@ -1,5 +1,5 @@
 warpsmith_library(model
-  SRCS advice.cc claim.cc device_filter.cc device_kind.cc dtype.cc earlier_release.cc outcome.cc plan.cc plausible.cc
+  SRCS advice.cc baselines.cc claim.cc device_filter.cc device_kind.cc dtype.cc earlier_release.cc outcome.cc plan.cc plausible.cc
        policy_kind.cc reply.cc reward.cc run.cc run_check.cc token_context.cc trajectory.cc validation.cc
   DEPS base records fmt::fmt)
 warpsmith_test(model_test PARSES SRCS advice_test.cc device_kind_test.cc plausible_test.cc reply_test.cc reward_test.cc

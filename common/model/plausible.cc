@@ -77,7 +77,8 @@ Status CheckMeasurement(const Measurement& m, DeviceKind kind, const Task& task)
     return Cannot("a measurement of a case that the task does not time on this device");
   if (m.device_kind != kind) return Cannot("a measurement of another kind of device");
   for (const double value : {m.candidate_us, m.baseline_us, m.speedup, m.speedup_low,
-                             m.speedup_high, m.noise, m.floor_us, m.bytes, m.flops})
+                             m.speedup_high, m.noise, m.floor_us, m.bytes, m.flops,
+                             m.candidate_joules.value_or(0), m.baseline_joules.value_or(0)})
     if (!std::isfinite(value) || value < 0)
       return Cannot("a measurement with a non-finite or negative value");
   // Another baseline may have no figure.

@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "common/base/check.h"
+#include "common/model/baselines.h"
 
 namespace warpsmith {
 namespace {
@@ -11,7 +12,7 @@ namespace {
 double Milestone(const Outcome& outcome) {
   const auto* correct = std::get_if<Correct>(&outcome);
   if (!correct) return -1;
-  const auto beats = [&](const char* baseline, auto does) {
+  const auto beats = [&](std::string_view baseline, auto does) {
     bool any = false;
     for (const auto& m : correct->measurements) {
       if (m.baseline != baseline) continue;
@@ -23,8 +24,15 @@ double Milestone(const Outcome& outcome) {
   const auto faster = [](const Measurement& m) { return m.comparison == Comparison::kFaster; };
   if (!beats("eager", faster)) return 1;
   // Without a figure over the compiler's kernels in every case the last milestone is out of reach.
-  if (!(SpeedupOver(*correct, "compile") > 0)) return 2;
-  return beats("compile", [](const Measurement& m) { return m.speedup_low > 1.05; }) ? 3 : 2;
+  bool compared = false;
+  for (const std::string_view baseline : kCompiledBaselines) {
+    if (MeasurementsAgainst(*correct, baseline).empty()) continue;
+    if (!(SpeedupOver(*correct, baseline) > 0) ||
+        !beats(baseline, [](const Measurement& m) { return m.speedup_low > 1.05; }))
+      return 2;
+    compared = true;
+  }
+  return compared ? 3 : 2;
 }
 
 // How far a candidate came that is not correct: later stages are worth more, so that a policy that

@@ -18,6 +18,19 @@ TEST(Reward, InfrastructureIsNeverOne) {
   EXPECT_DEATH(Reward(RewardKind::kHybrid, Infrastructure{}), "never a reward");
 }
 
+TEST(Reward, TheLastMilestoneNeedsAWinOverEveryTimedCompiler) {
+  auto all = std::get<Correct>(CorrectAt(1.5, Comparison::kFaster));
+  all.measurements.resize(3, all.measurements[0]);
+  all.measurements[1].baseline = "compile";
+  all.measurements[2].baseline = "max-autotune";
+  EXPECT_EQ(Reward(RewardKind::kMilestone, all), 3);
+  all.measurements[2].speedup_low = 1.04;
+  EXPECT_EQ(Reward(RewardKind::kMilestone, all), 2);
+  all.measurements.pop_back();
+  all.measurements[1].baseline = "max-autotune";
+  EXPECT_EQ(Reward(RewardKind::kMilestone, all), 3);
+}
+
 TEST(Reward, MilestonesFollowCudaAgent) {
   EXPECT_EQ(Reward(RewardKind::kMilestone, WrongOutput{}), -1);
   EXPECT_EQ(Reward(RewardKind::kMilestone, CorrectAt(0.8, Comparison::kSlower)), 1);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/model/baselines.h"
 #include "common/model/policy_kind.h"
 #include "common/model/validation.h"
 

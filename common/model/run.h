@@ -24,8 +24,7 @@ bool TrainsAllWeights(const RunSpec& spec);
 bool HasCritic(Objective objective);
 bool Imitates(Objective objective);
 
-// The only baseline that a run can add to its screenings.
-constexpr std::string_view kCompileBaseline = "compile";
+// Returns whether the run names the baseline `compile`.
 bool ScreensAgainstCompile(const RunSpec& spec);
 
 // Returns the kernels that an episode of supervised fine-tuning plays, or nothing if its task has

@@ -7,6 +7,7 @@
 #include <array>
 #include <set>
 
+#include "common/model/baselines.h"
 #include "common/model/policy_kind.h"
 #include "common/model/task_packs.h"
 #include "common/model/trajectory.h"
@@ -142,8 +143,7 @@ Status CheckPolicyAndAlgorithm(const RunSpec& spec) {
   }
   for (const auto& [name, value, low, high] : kReals)
     RETURN_IF_ERROR(CheckNumber(name, spec.algorithm.*value, low, high));
-  for (const std::string& baseline : spec.baselines)
-    RETURN_IF_ERROR(CheckWord("baselines", baseline, std::array{kCompileBaseline}));
+  RETURN_IF_ERROR(CheckBaselines(spec.baselines));
   if (const char* setting = LanguageModelSetting(spec); setting && !TrainsLanguageModel(spec))
     return Fail(ErrorCode::kInvalidInput,
                 fmt::format("{}: only a {} policy has this setting", setting, kTrainedLlm));

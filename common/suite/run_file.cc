@@ -6,6 +6,7 @@
 #include <limits>
 #include <span>
 
+#include "common/model/baselines.h"
 #include "common/model/claim.h"
 #include "common/model/device_filter.h"
 #include "common/model/device_kind.h"
@@ -263,7 +264,8 @@ RunSpec ReadRun(const YamlNode& root, const SuiteLoader& loader, YamlProblems* p
   if (const auto* baselines = fields.Find("baselines")) {
     if (!baselines->is_list()) problems->Add(*baselines, "baselines: write a list, as [compile]");
     for (const YamlNode& item : baselines->items)
-      if (const auto word = ReadWord(item, "baselines", {kCompileBaseline}, problems))
+      if (const auto word = ReadWord(
+              item, "baselines", {kCompiledBaselines.begin(), kCompiledBaselines.end()}, problems))
         spec.baselines.push_back(*word);
   }
   if (const auto* budget = fields.Require("budget", "budget: {evaluations: 10000}")) {

@@ -50,7 +50,8 @@ void Coordinator::AddFinalist(TimePoint now, TrainingRun& run, const BestRow& be
                                .depth = Depth::kConfirm,
                                .finalist_of = run.id(),
                                .avoid_device = best.evaluation.device.uuid,
-                               .claim = {.needs = run.spec().claim.needs}},
+                               .claim = {.needs = run.spec().claim.needs},
+                               .baselines = run.spec().baselines},
                       .model = best.evaluation.device.name};
   Job& job = jobs_.Add(plan, tasks_.Put(*task), now);
   Put(JobAdded{job.id, std::move(plan), job.task});

@@ -346,6 +346,7 @@ EpisodeJob Coordinator::BodyOf(const Job& job, const EpisodePlan& plan) const {
   if (run.learns()) body.min_version = run.line.required();
   body.done = job.done;
   body.compile_baseline = ScreensAgainstCompile(run.spec());
+  body.baselines = run.spec().baselines;
   body.demonstration = run.DemonstrationOf(plan);
   if (!body.demonstration.empty())
     body.turns = std::min(body.turns, static_cast<int32_t>(body.demonstration.size()));

@@ -78,7 +78,7 @@ TEST_F(LanguageModelRuns, ARunWaitsForItsStartRunAndCannotNameItself) {
 TEST_F(LanguageModelRuns, AnEpisodeCarriesItsDemonstrationAndTheHistoryOnlyTheSettings) {
   RunSpec spec = Stage();
   spec.algorithm.objective = Objective::kSupervised;
-  spec.baselines = {"compile"};
+  spec.baselines = {"compile", "max-autotune"};
   for (const Task* task : AllTasks(spec)) spec.demonstrations.push_back({task->id, {"kernel"}});
   const RunId run = Submit(spec);
   LearnerSays("lena", Weights(run, {1, 0}));
@@ -86,6 +86,7 @@ TEST_F(LanguageModelRuns, AnEpisodeCarriesItsDemonstrationAndTheHistoryOnlyTheSe
   EXPECT_THAT(episode.demonstration, testing::ElementsAre("kernel"));
   EXPECT_EQ(episode.turns, 1);
   EXPECT_TRUE(episode.compile_baseline);
+  EXPECT_EQ(episode.baselines, spec.baselines);
   Do(ClientAsked{ClientId("client"), {++calls, GetHistory{run}}});
   const RunSpec shown =
       std::get<History>(image.Query(Done<QueryStore>().at(0))).spec.value_or(RunSpec{});

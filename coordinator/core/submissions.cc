@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <set>
 
+#include "common/model/baselines.h"
 #include "common/model/claim.h"
 #include "common/model/device_kind.h"
 #include "common/model/known.h"
@@ -108,6 +109,7 @@ Status CheckSubmission(const SubmitEvaluation& submission) {
   RETURN_IF_ERROR(CheckKey(submission.key));
   RETURN_IF_ERROR(CheckKnown(submission.job));
   RETURN_IF_ERROR(CheckClaim(submission.job.claim));
+  RETURN_IF_ERROR(CheckBaselines(submission.job.baselines));
   RETURN_IF_ERROR(CheckDevice(submission.device));
   if (submission.job.finalist_of != RunId{})
     return Fail(

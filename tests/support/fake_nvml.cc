@@ -5,6 +5,7 @@
 //   GPU-.../bus_id      its PCI bus id
 //   GPU-.../locked      the clock that it is locked at; no file: it is not
 //   GPU-.../clock       the clock that it really has, whatever was set
+//   GPU-.../watts       the power that its energy counter integrates; no file: it has no counter
 //   GPU-.../idle        it rests: its clock is 345 MHz
 //   GPU-.../locks, resets, looks   the code that locking, resetting, reading it ends with
 //   code                the code of every call
@@ -14,6 +15,7 @@
 //   calls               what was changed: a line "lock GPU-... 1980" or "reset GPU-..."
 #include <unistd.h>
 
+#include <chrono>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
@@ -29,7 +31,7 @@ namespace {
 namespace fs = std::filesystem;
 using warpsmith::NvmlDevice;
 
-constexpr int kInvalidArgument = 2, kNotFound = 6, kInsufficientSize = 7;
+constexpr int kInvalidArgument = 2, kNotSupported = 3, kNotFound = 6, kInsufficientSize = 7;
 constexpr unsigned kClocks[] = {1980, 1965, 1410, 345};
 
 fs::path Root() { return std::getenv("FAKE_NVML"); }
@@ -178,6 +180,14 @@ int nvmlDeviceGetTemperature(NvmlDevice device, int, unsigned* degrees) {
 }
 int nvmlDeviceGetPowerUsage(NvmlDevice device, unsigned* milliwatts) {
   *milliwatts = 123'500;
+  return Looks(device);
+}
+int nvmlDeviceGetTotalEnergyConsumption(NvmlDevice device, unsigned long long* millijoules) {
+  if (!Is(FolderOf(device) / "watts")) return kNotSupported;
+  constexpr std::chrono::milliseconds kPeriod(20);  // The counter changes only this often.
+  const auto updates = std::chrono::steady_clock::now().time_since_epoch() / kPeriod;
+  *millijoules = Read(FolderOf(device) / "watts", 0ULL) *
+                 static_cast<unsigned long long>(updates * kPeriod.count());
   return Looks(device);
 }
 int nvmlDeviceGetTotalEccErrors(NvmlDevice device, int, int, unsigned long long* errors) {

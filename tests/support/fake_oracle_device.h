@@ -29,13 +29,15 @@ class FakeOracleDevice : public OracleDevice {
     return CompareOnHost(got, expected, rule);
   }
   Status Synchronize() override { return {}; }
+  std::optional<double> EnergyJoules() const override { return energy ? energy() : std::nullopt; }
   Result<std::vector<double>> Time(size_t count, const std::function<void(size_t)>& run) override;
 
-  DeviceFacts facts_;              // tests may change what it says of itself
-  uint64_t memory_left = 1 << 30;  // beyond it Allocate says kExhausted
-  double time_us = 0;              // what Time says of each run; 0: what it took
-  size_t timed_runs = 0;           // of baselines
-  size_t late_timings = 0;         // so many calls of Time say kTimeout
+  DeviceFacts facts_;                             // tests may change what it says of itself
+  uint64_t memory_left = 1 << 30;                 // beyond it Allocate says kExhausted
+  double time_us = 0;                             // what Time says of each run; 0: what it took
+  size_t timed_runs = 0;                          // of baselines
+  size_t late_timings = 0;                        // so many calls of Time say kTimeout
+  std::function<std::optional<double>()> energy;  // If set, this is the energy counter.
   size_t held() const { return mappings_.size(); }
 
  private:

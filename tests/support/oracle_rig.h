@@ -116,7 +116,8 @@ class OracleUnderTest {
                         .locked_clock_mhz = locked_clock_mhz,
                         .seed = seed_,
                         .failed_on = failed_on_,
-                        .profile = profiles});
+                        .profile = profiles,
+                        .baselines = named_baselines});
     for (;;) {
       const FromOracle message = Hear();
       if (const auto* reply = std::get_if<EvaluateReply>(&message)) {
@@ -163,9 +164,10 @@ class OracleUnderTest {
   const std::vector<std::string>& discarded() const { return discarded_; }
   uint32_t locked_clock_mhz = 0;  // that the supervisor tells of
   bool profiles = false;          // what it asks for
-  int profilers = 0;              // that the oracle asked it for
-  bool has_library = true;        // it has runners that do library steps
-  Duration longest_limit{};       // of the last evaluation's stages
+  std::vector<std::string> named_baselines;
+  int profilers = 0;         // that the oracle asked it for
+  bool has_library = true;   // it has runners that do library steps
+  Duration longest_limit{};  // of the last evaluation's stages
   // A supervisor that does not keep to its limits.
   void NeverKills() { kills_ = false; }
   // Nobody tells the oracle.

@@ -168,6 +168,11 @@ void AddJudging(CLI::App* app, Invocation* action) {
                    "folder of compiled baselines from tools/baselines, which confirmations also "
                    "time (default: WARPSMITH_BASELINES)")
       ->excludes(coordinator);
+  eval.app
+      ->add_option("--against", o.against,
+                   "also time these baselines, and build them if needed: compile,max-autotune")
+      ->delimiter(',')
+      ->allow_extra_args(false);
   for (CLI::Option* option : AddClaim(eval.app, &o.claim)) option->needs(coordinator);
   eval.app
       ->add_option("--compile-for", o.compile_for,

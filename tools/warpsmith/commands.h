@@ -68,8 +68,9 @@ struct EvalOptions {
   bool watch = false;       // judge again whenever a file is saved
   std::string coordinator;  // empty: judged here
   ClaimOptions claim;
-  std::string baselines;   // folder of compiled references; empty: WARPSMITH_BASELINES, or none
-  int64_t deadline_s = 0;  // by the coordinator's workers; 0: none
+  std::string baselines;  // folder of compiled references; empty: WARPSMITH_BASELINES, or none
+  std::vector<std::string> against;  // These compiled baselines are timed at any depth.
+  int64_t deadline_s = 0;            // by the coordinator's workers; 0: none
   bool json = false;
   bool explain = false;
   bool profile = false;  // with the device's counters

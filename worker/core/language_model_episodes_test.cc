@@ -19,7 +19,7 @@ TEST_F(LanguageModelEpisodes, OnlyItsOwnEvaluationWaitsForABaselineAndItsLeaseIs
   PolicyActs();
   PolicyActs();
   ASSERT_EQ(evaluate_.size(), 1U);
-  EXPECT_FALSE(evaluate_.front().compile_baseline);
+  EXPECT_TRUE(evaluate_.front().baselines.empty());
   Judge(CorrectAt(1));
   PassInTouch(600s);
   sent_.clear();
@@ -29,7 +29,20 @@ TEST_F(LanguageModelEpisodes, OnlyItsOwnEvaluationWaitsForABaselineAndItsLeaseIs
   ASSERT_EQ(prepare_.size(), 1U);
   Happens(BaselinePrepared{JobId(1)});
   ASSERT_EQ(evaluate_.size(), 1U);
-  EXPECT_TRUE(evaluate_.front().compile_baseline);
+  EXPECT_EQ(evaluate_.front().baselines, std::vector<std::string>{"compile"});
+}
+
+TEST_F(LanguageModelEpisodes, AnEvaluationJobWaitsForItsBaselinesButIsEvaluatedWithoutThem) {
+  Welcome();
+  const std::vector<std::string> named{"compile", "max-autotune"};
+  Assign(1, EvaluationJob{.candidates = {"a"}, .baselines = named});
+  ASSERT_EQ(prepare_.size(), 1U);
+  EXPECT_EQ(prepare_.front().baselines, named);
+  EXPECT_TRUE(evaluate_.empty());
+  Happens(BaselinePrepared{JobId(1), "no packages"});
+  EXPECT_TRUE(Sent<JobFailed>().empty());
+  ASSERT_EQ(evaluate_.size(), 1U);
+  EXPECT_EQ(evaluate_.front().baselines, named);
 }
 
 TEST_F(LanguageModelEpisodes, AWorkerWithoutTheBaselineRefusesTheRun) {

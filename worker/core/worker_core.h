@@ -145,7 +145,7 @@ struct Evaluate {
   bool profile = false;
   bool compile_only = false;  // and what a tool of an episode asks for (tool_work.h)
   std::vector<int64_t> look = {};
-  bool compile_baseline = false;
+  std::vector<std::string> baselines = {};
   bool holdout = false;
   bool operator==(const Evaluate&) const = default;
 };
@@ -155,6 +155,7 @@ struct PrepareBaseline {
   JobId job;
   SharedTask task;
   int device_index = 0;
+  std::vector<std::string> baselines = {};
   bool operator==(const PrepareBaseline&) const = default;
 };
 struct AskPolicy {

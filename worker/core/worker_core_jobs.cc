@@ -204,7 +204,7 @@ bool WorkerCore::Impl::Stands(const WorkerJob& job) const {
     return true;
   const EpisodeWork* work = job.episode();
   // Each build has a timeout, and the job's total deadline still applies.
-  if (work && work->baseline_asked && work->AwaitsBaseline()) return true;
+  if (job.baseline_asked && job.AwaitsBaseline()) return true;
   const auto since = work ? desk.Since(job.id, work->job.id.run) : std::nullopt;
   return since && within(*since);
 }

@@ -11,6 +11,7 @@ void WorkerCore::Impl::Start(WorkerJob& job, size_t index) {
   lanes.Started(now, id, {job.id, index, job.device_index});
   Evaluate effect{.id = id, .device_index = job.device_index};
   effect.task = SharedTask(job.task, &job.task->task);
+  effect.baselines = job.Baselines();
   if (const EpisodeWork* work = job.episode()) {
     const WantedEvaluation& wanted = work->episode.wanted();
     effect.candidate = wanted.candidate;
@@ -18,7 +19,6 @@ void WorkerCore::Impl::Start(WorkerJob& job, size_t index) {
     effect.compile_only = wanted.compile_only;
     effect.profile = wanted.profile;
     effect.look = wanted.look;
-    effect.compile_baseline = work->job.compile_baseline;
     const PolicyKind* policy = FindPolicyKind(work->job.policy.kind);
     effect.holdout = policy != nullptr && policy->screens_holdout;
   } else {
@@ -48,10 +48,11 @@ void WorkerCore::Impl::On(Evaluated&& event) {
 
 void WorkerCore::Impl::On(const BaselinePrepared& event) {
   WorkerJob* job = Find(event.job);
-  if (!job || !job->episode() || !job->episode()->AwaitsBaseline()) return;
-  if (!event.problem.empty())
+  if (!job || !job->AwaitsBaseline()) return;
+  // A run's rewards may depend on the baseline. An evaluation job's records list it as missing.
+  if (!event.problem.empty() && job->episode() != nullptr)
     return FailJob(job->id, InfrastructureKind::kInternal, event.problem, true);
-  job->episode()->baseline_prepared = true;
+  job->baseline_prepared = true;
   Moved(*job);
 }
 
@@ -91,10 +92,9 @@ void WorkerCore::Impl::DeviceGone(WorkerJob& job, const std::string& label) {
 void WorkerCore::Impl::PollLanes() {
   for (const JobId id : agenda.touched()) {
     WorkerJob& job = jobs.at(id);
-    EpisodeWork* work = job.episode();
-    if (work && job.task && work->AwaitsBaseline() && !std::exchange(work->baseline_asked, true))
-      effects.emplace_back(
-          PrepareBaseline{id, SharedTask(job.task, &job.task->task), job.device_index});
+    if (job.task && job.AwaitsBaseline() && !std::exchange(job.baseline_asked, true))
+      effects.emplace_back(PrepareBaseline{id, SharedTask(job.task, &job.task->task),
+                                           job.device_index, job.Baselines()});
     lanes.LineUp(job);
   }
   if (Draining()) return;

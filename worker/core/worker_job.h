@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "common/base/clock.h"
+#include "common/model/baselines.h"
 #include "common/model/task.h"
 #include "schema/worker.h"
 #include "worker/core/episode.h"
@@ -24,10 +25,6 @@ struct EpisodeWork {
   uint32_t told = 0;      // ... and knows so many of its steps
   TimePoint ask_again{};  // for its archive, or the steps that it does not know: not before
   std::optional<std::vector<ArchivedKernel>> archive = {};  // once the coordinator has sent it
-  bool baseline_asked = false;
-  bool baseline_prepared = false;
-
-  bool AwaitsBaseline() const { return job.compile_baseline && !baseline_prepared; }
 };
 
 struct EvaluationWork {
@@ -54,12 +51,22 @@ struct WorkerJob {
   std::variant<EvaluationWork, EpisodeWork> work;
   // Evaluations that wait for the lane: 0 for an episode's, or the places of candidates.
   std::deque<size_t> ready;
+  bool baseline_asked = false;
+  bool baseline_prepared = false;
 
   EpisodeWork* episode() { return std::get_if<EpisodeWork>(&work); }
   const EpisodeWork* episode() const { return std::get_if<EpisodeWork>(&work); }
+  // Returns the compiled baselines that the job names.
+  std::vector<std::string> Baselines() const {
+    const EpisodeWork* one = episode();
+    if (one == nullptr) return std::get<EvaluationWork>(work).job.baselines;
+    if (one->job.baselines.empty() && one->job.compile_baseline)
+      return {std::string(kCompileBaseline)};
+    return one->job.baselines;
+  }
+  bool AwaitsBaseline() const { return !baseline_prepared && !Baselines().empty(); }
   bool WaitsFor(int lane) const {
-    return device_index == lane && task && !ready.empty() &&
-           !(episode() != nullptr && episode()->AwaitsBaseline());
+    return device_index == lane && task && !ready.empty() && !AwaitsBaseline();
   }
   // Nothing left to run; results may still wait for their acknowledgement.
   bool Finished() const {

@@ -10,6 +10,7 @@
 
 #include "worker/cuda/cuda_context.h"
 #include "worker/cuda/device_timer.h"
+#include "worker/cuda/nvml.h"
 #include "worker/device/oracle_device.h"
 
 namespace warpsmith {
@@ -35,6 +36,7 @@ class CudaOracleDevice : public OracleDevice {
   Result<ValueSums> CompareValues(const FloatingView& got, const FloatingView& expected,
                                   const ValueRule& rule) override;
   Status Synchronize() override;
+  std::optional<double> EnergyJoules() const override { return ReadEnergyJoules(facts().uuid); }
   // May call run(i) again when the first pass loaded or allocated something and was too slow for
   // the hold. kTimeout when it stays so: `run` waits for the device.
   Result<std::vector<double>> Time(size_t count, const std::function<void(size_t)>& run) override;

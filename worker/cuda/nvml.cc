@@ -49,4 +49,14 @@ std::optional<NvmlFacts> ReadNvml(const std::string& pci_bus_id) {
   return facts;
 }
 
+std::optional<double> ReadEnergyJoules(const std::string& uuid) {
+  const auto nvml = LoadNvml();
+  NvmlDevice device = nullptr;
+  unsigned long long millijoules = 0;
+  if (!nvml || (*nvml)->ByUuid(uuid.c_str(), &device) != kNvmlSuccess ||
+      (*nvml)->Energy(device, &millijoules) != kNvmlSuccess)
+    return std::nullopt;
+  return 1e-3 * static_cast<double>(millijoules);
+}
+
 }  // namespace warpsmith

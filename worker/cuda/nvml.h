@@ -41,6 +41,7 @@ constexpr int kNvmlClockSm = 1;
   X(ClockReasons, nvmlDeviceGetCurrentClocksThrottleReasons, (NvmlDevice, unsigned long long*))   \
   X(Temperature, nvmlDeviceGetTemperature, (NvmlDevice, int, unsigned*))                          \
   X(Power, nvmlDeviceGetPowerUsage, (NvmlDevice, unsigned*))                                      \
+  X(Energy, nvmlDeviceGetTotalEnergyConsumption, (NvmlDevice, unsigned long long*))               \
   X(EccErrors, nvmlDeviceGetTotalEccErrors, (NvmlDevice, int, int, unsigned long long*))
 
 // What the driver's library lacks answers kNvmlNoSuchCall.
@@ -63,5 +64,9 @@ struct NvmlFacts {
 // What NVML knows of the device at "0000:3b:00.0"; nothing where NVML is not there or does not know
 // it. Any thread.
 std::optional<NvmlFacts> ReadNvml(const std::string& pci_bus_id);
+
+// Returns the energy that a GPU has used since its driver was loaded. Returns nothing without NVML,
+// or for a device without the counter, such as a MIG instance. Any thread may call it.
+std::optional<double> ReadEnergyJoules(const std::string& uuid);
 
 }  // namespace warpsmith

@@ -25,8 +25,8 @@ struct EvaluationOrder {
   bool profile = false;            // with the device's counters, where the candidate is correct
   bool compile_only = false;       // what compiles is `correct`, and nothing else is known of it
   std::vector<int64_t> look = {};  // a wrong output is shown from this element on
-  bool compile_baseline = false;   // torch.compile is timed too; see PrepareBaseline
-  bool holdout = false;            // A screening also verifies and times the holdout cases.
+  std::vector<std::string> baselines = {};  // These are timed too; see PrepareBaseline.
+  bool holdout = false;  // A screening also verifies and times the holdout cases.
 };
 
 class Evaluator {
@@ -41,11 +41,12 @@ class Evaluator {
   // while another runs; orders of one lane run in the order given. May be called from any thread.
   virtual void Submit(EvaluationOrder order, std::function<void(Evaluation)> done) = 0;
 
-  // Builds torch.compile's packages for a task's timed cases unless they exist, while evaluations
-  // go on. `done` is called at most once, on any thread. An error means that this evaluator cannot
-  // time the baseline for any run; a reference that fails to compile is only missing from the
-  // records.
+  // Builds the named baselines' packages for a task's timed cases unless they exist, while
+  // evaluations go on. `done` is called at most once, on any thread. An error means that this
+  // evaluator cannot time the baseline for any run; a reference that fails to compile is only
+  // missing from the records.
   virtual void PrepareBaseline(SharedTask /*task*/, int /*device_index*/,
+                               const std::vector<std::string>& /*baselines*/,
                                const std::function<void(Status)>& done) {
     done({});
   }

@@ -76,6 +76,9 @@ class OracleDevice {
                                           const ValueRule& rule) = 0;
   virtual Status Synchronize() = 0;
 
+  // Returns the energy that the device has used since some earlier time, if it has such a counter.
+  virtual std::optional<double> EnergyJoules() const { return std::nullopt; }
+
   // Times `run(i)` for i in [0, count) in the very form in which a runner times a plan: cold cache
   // before each, the same clock. Microseconds each. kTimeout: `run` waits for the device, or is
   // too slow to be enqueued ahead of it.

@@ -64,7 +64,7 @@ EvaluationSteps PlanEvaluation(const Task& task, DeviceKind kind, Depth depth, b
                         .budget = milliseconds(10000)};
       steps.free_rounds = 10;
       steps.fresh_process = true;
-      steps.all_baselines = true;
+      steps.default_baselines = true;
       break;
   }
   return steps;

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "common/base/clock.h"
@@ -22,13 +23,12 @@ struct EvaluationSteps {
       patterns;  // Verification runs these on all input patterns; timing does its own.
   Stage timing = Stage::kScreen;  // the stage that times them
   StoppingOptions stopping;
-  size_t free_rounds = 5;      // candidate-free rounds of the baseline before
-  int attempts = 3;            // of a case whose measurement is not valid
-  TimingRules rules;           // of the kind of device
-  bool fresh_process = false;  // a confirmation trusts no process that ran anything before
-  bool all_baselines = false;  // timed beside eager
-  bool compile_baseline =
-      false;  // Without all baselines, only torch.compile is timed beside eager.
+  size_t free_rounds = 5;              // candidate-free rounds of the baseline before
+  int attempts = 3;                    // of a case whose measurement is not valid
+  TimingRules rules;                   // of the kind of device
+  bool fresh_process = false;          // a confirmation trusts no process that ran anything before
+  bool default_baselines = false;      // Every baseline that need not be named is timed too.
+  std::vector<std::string> baselines;  // The request names these to be timed beside eager.
 };
 
 // verify: every edge and train case, nothing timed. screen: train cases, coarse (2 %). measure:

@@ -2,7 +2,7 @@
 # do not include libtorch's, except torch_values.h.
 warpsmith_library(oracle TORCH
   SRCS arrangement.cc baseline.cc bench.cc bounds.cc case_buffers.cc case_judge.cc case_plans.cc comparator.cc
-       compiled_baseline.cc evaluate.cc graph_baseline.cc guesses.cc hand_over.cc lint.cc
+       compiled_baseline.cc energy.cc evaluate.cc graph_baseline.cc guesses.cc hand_over.cc lint.cc
        local_tolerance.cc operator_share.cc oracle_server.cc packages.cc pointed_axis.cc profile.cc reference.cc runner_link.cc
        timed_baseline.cc timing.cc verify.cc
        distinct_indices.cc index_targets.cc row_orders.cc unrounded_graph.cc values.cc write_conflicts.cc
@@ -23,8 +23,8 @@ if(TARGET false_rewards_test)
   target_compile_definitions(false_rewards_test PRIVATE FMT_HEADER_ONLY)
 endif()
 warpsmith_test(baselines_test TORCH
-  SRCS baselines_test.cc
-  DEPS oracle fake_oracle_device)
+  SRCS baselines_test.cc energy_test.cc
+  DEPS oracle fake_oracle_device clockd_host nvml)
 warpsmith_test(baselines_gpu_test TORCH
   SRCS baselines_gpu_test.cc
   DEPS oracle cuda_device

@@ -1,6 +1,6 @@
 // What a candidate is timed against: the reference, run in one of several ways. Verdicts and scores
 // are relative to eager PyTorch alone; the others are timed beside it when a candidate is
-// confirmed, or when its run asks for it. Thread-compatible: the oracle's one thread.
+// confirmed, or when its job names them. Thread-compatible: the oracle's one thread.
 #pragma once
 
 #include <memory>
@@ -46,6 +46,8 @@ class BaselineKind {
  public:
   virtual ~BaselineKind() = default;
   virtual std::string name() const = 0;  // as in Measurement::baseline
+  // Returns whether a confirmation times this baseline although its request does not name it.
+  virtual bool is_default() const { return true; }
   // An error's message says what there is to do about it.
   virtual Result<std::unique_ptr<Baseline>> MakeReady(const BaselineCase& of) = 0;
 };

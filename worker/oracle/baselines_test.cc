@@ -152,7 +152,7 @@ std::string WhyNoPackage(const std::filesystem::path& packages) {
   const Task task = SoftmaxTask();
   const auto reference = *Reference::Compile(task, DeviceKind::kHost, 0);
   const auto buffers = *TaskBuffers(task, task.host_cases[0].dims);
-  const auto ready = CompiledBaseline(AHost(), packages)
+  const auto ready = CompiledBaseline("compile", AHost(), packages)
                          ->MakeReady({task, task.host_cases[0], reference, buffers, {}});
   return ready ? "" : ready.error().message;
 }
@@ -163,17 +163,31 @@ TEST(Baselines, APackageThatIsNotThereOrBrokenSaysWhatToDo) {
   EXPECT_THAT(WhyNoPackage(folder.path()), HasSubstr("run tools/baselines for the suite"));
 
   const Task task = SoftmaxTask();
-  const auto order =
-      *OrderPackage(task, task.host_cases[0], DeviceKind::kHost, PackagePlatform(AHost()));
+  const auto order = *OrderPackage(task, task.host_cases[0], DeviceKind::kHost,
+                                   PackagePlatform(AHost()), "compile");
   std::filesystem::create_directories(folder.path() / order.folder);
   std::ofstream(folder.path() / order.folder / "model.so") << "cut";
   EXPECT_THAT(WhyNoPackage(folder.path()), HasSubstr("delete it and run tools/baselines again"));
 }
 
+TEST(Baselines, MaxAutotuneIsTimedOrMissedOnlyWhereItIsNamed) {
+  BaselineKinds kinds = Beside({Other("graph"), Other("compile")});
+  kinds.others.push_back(CompiledBaseline("max-autotune", AHost(), ""));
+  OracleUnderTest oracle(std::move(kinds));
+  oracle.device().time_us = 200;
+  ASSERT_EQ(oracle.Label(Claiming(100), Depth::kConfirm), "correct") << oracle.Story();
+  EXPECT_TRUE(oracle.Get<Correct>().missing.empty());
+  oracle.named_baselines = {"compile", "max-autotune"};
+  ASSERT_EQ(oracle.Label(Claiming(100), Depth::kScreen), "correct") << oracle.Story();
+  EXPECT_THAT(Names(oracle.Get<Correct>()), ElementsAre("eager", "compile"));
+  EXPECT_THAT(oracle.Get<Correct>().missing,
+              ElementsAre(testing::Field(&MissingBaseline::baseline, "max-autotune")));
+}
+
 TEST(Baselines, APackageServesOneCaseOfOneReferenceAtOnePrecision) {
   const Task task = SoftmaxTask();
   const auto folder = [](const Task& of, size_t index, const std::string& platform = "here") {
-    return OrderPackage(of, of.host_cases[index], DeviceKind::kHost, platform)->folder;
+    return OrderPackage(of, of.host_cases[index], DeviceKind::kHost, platform, "compile")->folder;
   };
   Task same = task, text = task, precision = task;
   same.id = TaskId("another/softmax_rows");
@@ -186,6 +200,9 @@ TEST(Baselines, APackageServesOneCaseOfOneReferenceAtOnePrecision) {
   EXPECT_NE(folder(task, 0), folder(text, 0));
   EXPECT_NE(folder(task, 0), folder(precision, 0));
   EXPECT_NE(folder(task, 0), folder(task, 0, "there"));
+  EXPECT_NE(
+      folder(task, 0),
+      OrderPackage(task, task.host_cases[0], DeviceKind::kHost, "here", "max-autotune")->folder);
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include <utility>
 
 #undef CHECK  // libtorch's logging has one of its own
+#include "common/model/baselines.h"
 #include "common/model/device_kind.h"
 #include "worker/oracle/packages.h"
 #include "worker/oracle/torch_values.h"
@@ -83,10 +84,14 @@ class Compiled : public Baseline {
 
 class CompiledKind : public BaselineKind {
  public:
-  CompiledKind(const DeviceFacts& device, fs::path packages)
-      : device_(device), packages_(std::move(packages)), platform_(PackagePlatform(device)) {}
+  CompiledKind(std::string_view name, const DeviceFacts& device, fs::path packages)
+      : name_(name),
+        device_(device),
+        packages_(std::move(packages)),
+        platform_(PackagePlatform(device)) {}
 
-  std::string name() const override { return "compile"; }
+  std::string name() const override { return name_; }
+  bool is_default() const override { return name_ == kCompileBaseline; }
 
   Result<std::unique_ptr<Baseline>> MakeReady(const BaselineCase& of) override {
     if (packages_.empty())
@@ -94,12 +99,14 @@ class CompiledKind : public BaselineKind {
                   "no folder of packages is named: make one with tools/baselines, and name it by "
                   "--baselines or WARPSMITH_BASELINES");
     ASSIGN_OR_RETURN(const PackageOrder order,
-                     OrderPackage(of.task, of.timed_case, device_.kind, platform_));
+                     OrderPackage(of.task, of.timed_case, device_.kind, platform_, name_));
     const fs::path folder = packages_ / order.folder;
     const fs::path library = LibraryIn(folder);
     if (library.empty())
-      return Fail(ErrorCode::kMissing, "no package " + folder.string() +
-                                           ": run tools/baselines for the suite on such a device");
+      return Fail(ErrorCode::kMissing,
+                  "no package " + folder.string() +
+                      ": run tools/baselines for the suite on such a device, with --against " +
+                      name_);
     const bool cuda = TraitsOf(device_.kind).memory == BufferMemory::kDevice;
     const std::string type = cuda ? "cuda" : "cpu";
     // libtorch's two halves tell each how to run a package.
@@ -121,6 +128,7 @@ class CompiledKind : public BaselineKind {
   }
 
  private:
+  const std::string name_;
   const DeviceFacts device_;
   const fs::path packages_;
   const std::string platform_;
@@ -135,8 +143,9 @@ std::string PackagePlatform(const DeviceFacts& device) {
   return torch + "-x86-64-v3";  // the instructions that candidates are compiled for as well
 }
 
-std::unique_ptr<BaselineKind> CompiledBaseline(const DeviceFacts& device, fs::path packages) {
-  return std::make_unique<CompiledKind>(device, std::move(packages));
+std::unique_ptr<BaselineKind> CompiledBaseline(std::string_view name, const DeviceFacts& device,
+                                               fs::path packages) {
+  return std::make_unique<CompiledKind>(name, device, std::move(packages));
 }
 
 }  // namespace warpsmith

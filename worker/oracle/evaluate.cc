@@ -109,7 +109,7 @@ Outcome Judge::Run(const EvaluateRequest& request, PartTimes& parts, EvaluateRep
   if (!known) return InfrastructureFrom(known.error());
   EvaluationSteps steps =
       PlanEvaluation(request.task, device_.facts().kind, request.depth, request.holdout);
-  steps.compile_baseline = request.compile_baseline;
+  steps.baselines = request.baselines;
   if (steps.fresh_process) runner_.Discard("a confirmation needs a fresh process");
 
   CasePlans plans(request, device_.facts(), ask_);

@@ -21,6 +21,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/model/baselines.h"
 #include "common/model/device_kind.h"
 #include "common/runtime/child_flags.h"
 #include "common/runtime/files.h"
@@ -84,7 +85,8 @@ BaselineKinds BaselinesOf(const DeviceFacts& device, const std::filesystem::path
   BaselineKinds kinds{.eager = EagerBaseline(), .others = {}};
   if (TraitsOf(device.kind).memory == BufferMemory::kDevice)
     kinds.others.push_back(GraphBaseline(device.index));
-  kinds.others.push_back(CompiledBaseline(device, packages));
+  for (const std::string_view name : kCompiledBaselines)
+    kinds.others.push_back(CompiledBaseline(name, device, packages));
   return kinds;
 }
 

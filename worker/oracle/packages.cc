@@ -3,6 +3,7 @@
 #include <iostream>
 
 #include "common/lowering/own_suite.h"
+#include "common/model/baselines.h"
 #include "common/model/device_kind.h"
 #include "common/runtime/sha256.h"
 #include "common/suite/task_shapes.h"
@@ -13,18 +14,22 @@
 namespace warpsmith {
 namespace {
 
-// Raised when tools/baselines makes other packages from the same order.
-constexpr int kRecipe = 1;
+// Raised when tools/baselines makes other packages from the same order, together with RECIPE in
+// python/src/warpsmith/baselines/compile.py. The script of recipe 1 does not check the number, but
+// it fails on an order without the member `precision`.
+constexpr int kRecipe = 2;
 
 }  // namespace
 
 Result<PackageOrder> OrderPackage(const Task& task, const Case& timed_case, DeviceKind kind,
-                                  const std::string& platform) {
+                                  const std::string& platform, std::string_view baseline) {
   ASSIGN_OR_RETURN(const auto buffers, TaskBuffers(task, timed_case.dims));
   Json order = {{"recipe", kRecipe},
+                {"baseline", baseline},
                 {"device", TraitsOf(kind).memory == BufferMemory::kDevice ? "cuda" : "cpu"},
                 {"reference", NumberDtypes(task.reference)},
-                {"precision", ToString(task.precision)},
+                {"tf32_matmul", task.precision == Precision::kTf32},
+                {"tf32_cudnn", task.precision != Precision::kFull},
                 {"inputs", Json::array()},
                 {"numbers", Json::object()}};
   for (size_t i = 0; i < task.inputs.size(); ++i) {
@@ -58,8 +63,10 @@ Result<PackageOrder> OrderPackage(const Task& task, const Case& timed_case, Devi
 Status PrintOrders(const Task& task, DeviceKind kind, const std::string& platform) {
   for (const Case& of : CasesOf(task, kind)) {
     if (of.role == CaseRole::kEdge) continue;
-    ASSIGN_OR_RETURN(const PackageOrder order, OrderPackage(task, of, kind, platform));
-    std::cout << order.json << "\n";
+    for (const std::string_view baseline : kCompiledBaselines) {
+      ASSIGN_OR_RETURN(const PackageOrder order, OrderPackage(task, of, kind, platform, baseline));
+      std::cout << order.json << "\n";
+    }
   }
   return {};
 }

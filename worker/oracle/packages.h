@@ -5,6 +5,7 @@
 
 #include <span>
 #include <string>
+#include <string_view>
 
 #include "common/base/result.h"
 #include "common/model/task.h"
@@ -17,11 +18,11 @@ struct PackageOrder {
   std::string json;    // one line
 };
 
-// `platform`: PackagePlatform() of compiled_baseline.h.
+// `platform`: PackagePlatform() of compiled_baseline.h. `baseline` is one of kCompiledBaselines.
 Result<PackageOrder> OrderPackage(const Task& task, const Case& timed_case, DeviceKind kind,
-                                  const std::string& platform);
+                                  const std::string& platform, std::string_view baseline);
 
-// Prints the orders of a task's timed cases, a line each.
+// Prints one line for each timed case of a task and each compiled baseline.
 [[nodiscard]] Status PrintOrders(const Task& task, DeviceKind kind, const std::string& platform);
 
 // Prints the orders of every case that is timed, a line each. The exit status.

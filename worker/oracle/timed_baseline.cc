@@ -41,13 +41,21 @@ void TimedBaseline::Forget() {
   log_ratios.clear();
 }
 
-std::vector<TimedBaseline> MakeOthersReady(const BaselineKinds& kinds, const BaselineCase& of,
+std::vector<BaselineKind*> OthersToTime(const BaselineKinds& kinds, const EvaluationSteps& steps) {
+  std::vector<BaselineKind*> timed;
+  for (const auto& kind : kinds.others)
+    if ((steps.default_baselines && kind->is_default()) ||
+        std::ranges::count(steps.baselines, kind->name()) > 0)
+      timed.push_back(kind.get());
+  return timed;
+}
+
+std::vector<TimedBaseline> MakeOthersReady(std::span<BaselineKind* const> kinds,
+                                           const BaselineCase& of,
                                            const std::function<Result<bool>(const Values&)>& right,
-                                           std::vector<MissingBaseline>& missing,
-                                           std::string_view only) {
+                                           std::vector<MissingBaseline>& missing) {
   std::vector<TimedBaseline> ready;
-  for (const auto& kind : kinds.others) {
-    if (!only.empty() && kind->name() != only) continue;
+  for (BaselineKind* kind : kinds) {
     const auto lacks = [&](const std::string& why) { AddMissing(missing, {kind->name(), why}); };
     auto made = kind->MakeReady(of);
     if (!made) {

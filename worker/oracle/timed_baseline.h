@@ -4,11 +4,13 @@
 
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
 #include <vector>
 
 #include "common/model/outcome.h"
 #include "worker/device/oracle_device.h"
+#include "worker/judgement/evaluation.h"
 #include "worker/oracle/baseline.h"
 
 namespace warpsmith {
@@ -29,13 +31,15 @@ struct TimedBaseline {
   void Forget();           // all blocks that counted
 };
 
+// Returns the baselines that an evaluation times beside eager PyTorch.
+std::vector<BaselineKind*> OthersToTime(const BaselineKinds& kinds, const EvaluationSteps& steps);
+
 // Those of the kinds that can run the case, and give right values on what the first set holds now.
-// Why the others are missing is added to `missing`. `only`, unless empty, names the one kind to
-// try.
-std::vector<TimedBaseline> MakeOthersReady(const BaselineKinds& kinds, const BaselineCase& of,
+// Why the others are missing is added to `missing`.
+std::vector<TimedBaseline> MakeOthersReady(std::span<BaselineKind* const> kinds,
+                                           const BaselineCase& of,
                                            const std::function<Result<bool>(const Values&)>& right,
-                                           std::vector<MissingBaseline>& missing,
-                                           std::string_view only = "");
+                                           std::vector<MissingBaseline>& missing);
 
 // Once for each baseline and reason, however many cases have it.
 void AddMissing(std::vector<MissingBaseline>& missing, MissingBaseline one);

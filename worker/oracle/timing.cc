@@ -8,9 +8,9 @@
 #include <numeric>
 #include <utility>
 
-#include "common/model/run.h"
 #include "common/suite/expression.h"
 #include "common/suite/task_shapes.h"
+#include "worker/oracle/energy.h"
 #include "worker/oracle/timed_baseline.h"
 
 namespace warpsmith {
@@ -201,8 +201,8 @@ Ending CaseTimer::Eager(size_t set) {
 
 // On a content that counts for nobody.
 Ending CaseTimer::MakeOthersReady() {
-  if (!(steps_.all_baselines || steps_.compile_baseline) || bench_.baselines.others.empty())
-    return std::nullopt;
+  const std::vector<BaselineKind*> kinds = OthersToTime(bench_.baselines, steps_);
+  if (kinds.empty()) return std::nullopt;
   const PartClock part(bench_.parts, "others_ready_ms");
   if (auto ending = Fill(0)) return ending;
   const auto truth = judge_->TruthFor(bench_.known.reference(), *sets_[0], plan_.buffers);
@@ -210,9 +210,9 @@ Ending CaseTimer::MakeOthersReady() {
   const auto eager = eager_.baseline->RunAnew(0);
   if (!eager) return InfrastructureFrom(eager.error());
   others_ = warpsmith::MakeOthersReady(
-      bench_.baselines, ToRun(),
+      kinds, ToRun(),
       [&](const Values& got) { return judge_->IsRightBaseline(*sets_[0], got, *eager, *truth); },
-      missing_, steps_.all_baselines ? "" : kCompileBaseline);
+      missing_);
   return std::nullopt;
 }
 
@@ -624,9 +624,8 @@ std::variant<TimedCase, Outcome> CaseTimer::Run() {
     if (auto ending = TimeCoarsely()) return std::move(*ending);
     if (coarse_) {
       if (auto ending = FinishChecks(Median(candidate_us_))) return std::move(*ending);
-      if (steps_.all_baselines)
-        for (const auto& kind : bench_.baselines.others)
-          missing_.push_back({kind->name(), "not timed: the candidate is far slower than eager"});
+      for (const BaselineKind* kind : OthersToTime(bench_.baselines, steps_))
+        missing_.push_back({kind->name(), "not timed: the candidate is far slower than eager"});
       return Summaries();
     }
   }
@@ -660,6 +659,9 @@ std::variant<TimedCase, Outcome> CaseTimer::Run() {
       return Outcome(Violation{ViolationKind::kUneven,
                                "run " + std::to_string(*position + 1) +
                                    " of each round takes a different time than the others"});
+  if (steps_.timing == Stage::kConfirm && measurement.validity == Validity::kValid)
+    if (auto ending = AddEnergy(bench_, sets_.size(), eager_, others_, timed.measurements))
+      return std::move(*ending);
   if (measurement.below_floor || steps_.timing == Stage::kConfirm)
     if (!candidate_us_.empty())
       if (auto ending = CheckAgainstWallClock()) {

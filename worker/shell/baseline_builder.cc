@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <sstream>
@@ -20,7 +21,7 @@ namespace {
 constexpr Duration kBuildLimit = std::chrono::minutes(10);
 
 tl::unexpected<Error> NoBaseline(const std::string& why) {
-  return Fail(ErrorCode::kMissing, "the run names the baseline compile, but " + why);
+  return Fail(ErrorCode::kMissing, "a compiled baseline is named, but " + why);
 }
 
 std::string LastLineOf(std::string log) {
@@ -30,13 +31,15 @@ std::string LastLineOf(std::string log) {
 
 }  // namespace
 
-void BaselineBuilder::Prepare(const Task& task, const DeviceFacts& device, const Done& done) {
+void BaselineBuilder::Prepare(const Task& task, const DeviceFacts& device,
+                              const std::vector<std::string>& baselines, const Done& done) {
   if (options_.folder.empty())
     return done(NoBaseline(
         "this worker has no packages of torch.compile: start it with --baseline-builders 1, or "
         "with --baselines and a folder that tools/baselines has made"));
-  Request request{.task = JsonLine(ToJson(task)), .device = device};
-  request.key = Sha256Hex(request.task) + device.architecture;
+  Request request{.task = JsonLine(ToJson(task)), .device = device, .baselines = baselines};
+  request.key = fmt::format("{} {} {}", Sha256Hex(request.task), device.architecture,
+                            fmt::join(baselines, " "));
   std::unique_lock lock(mutex_);
   const auto [found, fresh] = tasks_.try_emplace(request.key, std::vector<Done>());
   auto& waiting = found->second;
@@ -80,6 +83,7 @@ Status BaselineBuilder::Build(const Request& request, const std::stop_token& sto
   for (std::string line; std::getline(lines, line);) {
     const Json order = Json::parse(line, nullptr, false);
     if (!order.is_object()) return NoBaseline("the oracle's list of packages is not JSON");
+    if (std::ranges::count(request.baselines, order.value("baseline", "")) == 0) continue;
     const std::filesystem::path package = options_.folder / order.value("folder", "");
     std::error_code ignored;
     if (std::filesystem::exists(package, ignored)) continue;

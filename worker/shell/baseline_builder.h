@@ -1,4 +1,4 @@
-// Builds the packages of the torch.compile baseline (worker/oracle/packages.h) in the background,
+// Builds the packages of the compiled baselines (worker/oracle/packages.h) in the background,
 // once per task and kind of device. The folder is the cache, so workers may share it.
 #pragma once
 
@@ -35,13 +35,15 @@ class BaselineBuilder {
   explicit BaselineBuilder(Options options) : options_(std::move(options)) {}
 
   // As Evaluator::PrepareBaseline. `done` must not block.
-  void Prepare(const Task& task, const DeviceFacts& device, const Done& done);
+  void Prepare(const Task& task, const DeviceFacts& device,
+               const std::vector<std::string>& baselines, const Done& done);
 
  private:
   struct Request {
     std::string key;
     std::string task;  // as JSON
     DeviceFacts device;
+    std::vector<std::string> baselines;
   };
 
   void Work(const std::stop_token& stop);

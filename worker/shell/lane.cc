@@ -153,9 +153,9 @@ EvaluateReply Lane::Converse(const LaneOrder& order, uint32_t locked_clock_mhz) 
                                      .failed_on = order.failed_on,
                                      .profile = order.profile,
                                      .look = order.look,
-                                     .compile_baseline = order.compile_baseline,
                                      .holdout = order.holdout,
-                                     .recorded = order.recorded})) {
+                                     .recorded = order.recorded,
+                                     .baselines = order.baselines})) {
     return failed("the oracle does not accept requests");
   }
   bool in_stage = false;

@@ -42,7 +42,7 @@ struct LaneOrder {
   std::optional<Trial> failed_on;
   bool profile = false;
   std::vector<int64_t> look;
-  bool compile_baseline = false;
+  std::vector<std::string> baselines;
   bool holdout = false;
   std::vector<RecordedCase> recorded;
   std::shared_ptr<CaseRecorder> recorder;  // The lane's thread records further cases with it.

@@ -89,7 +89,7 @@ class Loop {
                              .profile = effect.profile,
                              .compile_only = effect.compile_only,
                              .look = std::move(effect.look),
-                             .compile_baseline = effect.compile_baseline,
+                             .baselines = std::move(effect.baselines),
                              .holdout = effect.holdout},
                             [&inbox = parts_.inbox, id = effect.id](Evaluation&& evaluation) {
                               inbox.Tell(Evaluated{id, std::move(evaluation), WallClockMs()});
@@ -97,7 +97,7 @@ class Loop {
   }
   void Do(PrepareBaseline effect) {
     parts_.evaluator.PrepareBaseline(
-        std::move(effect.task), effect.device_index,
+        std::move(effect.task), effect.device_index, effect.baselines,
         [&inbox = parts_.inbox, job = effect.job](const Status& status) {
           inbox.Tell(BaselinePrepared{job, status ? "" : status.error().message});
         });

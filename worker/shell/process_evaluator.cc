@@ -228,8 +228,10 @@ Outcome ProcessEvaluator::TryCompiler(int device_index) {
 }
 
 void ProcessEvaluator::PrepareBaseline(SharedTask task, int device_index,
+                                       const std::vector<std::string>& baselines,
                                        const std::function<void(Status)>& done) {
-  impl_->builder->Prepare(*task, impl_->devices.at(static_cast<size_t>(device_index)), done);
+  impl_->builder->Prepare(*task, impl_->devices.at(static_cast<size_t>(device_index)), baselines,
+                          done);
 }
 
 void ProcessEvaluator::Submit(EvaluationOrder order, std::function<void(Evaluation)> done) {
@@ -255,7 +257,7 @@ void ProcessEvaluator::Submit(EvaluationOrder order, std::function<void(Evaluati
   auto compiled = [lane, log_bytes, record = std::move(record), task = std::move(order.task),
                    failed_on = std::move(order.failed_on), profile = order.profile,
                    compile_only = order.compile_only, look = std::move(order.look),
-                   compile_baseline = order.compile_baseline, holdout = order.holdout,
+                   baselines = std::move(order.baselines), holdout = order.holdout,
                    done = std::move(done)](PreparedCandidate result) mutable {
     record.form = result.form;
     record.stages.push_back({Stage::kCompile, result.ms});
@@ -287,7 +289,7 @@ void ProcessEvaluator::Submit(EvaluationOrder order, std::function<void(Evaluati
                   .failed_on = std::move(failed_on),
                   .profile = profile,
                   .look = std::move(look),
-                  .compile_baseline = compile_baseline,
+                  .baselines = std::move(baselines),
                   .holdout = holdout,
                   .recorded = std::move(result.recorded.cases),
                   .recorder = std::move(result.recorder),

@@ -45,6 +45,7 @@ Result<Generation> RunSearch::Move(uint64_t episode, uint64_t seed) {
   move.log_probs.resize(proposal->path.size());
   move.mask.resize(proposal->path.size());
   move.ids = std::move(proposal->path);
+  move.schedule = std::move(proposal->schedule);
   move.next = Candidate{std::move(proposal->source)};
   return move;
 }

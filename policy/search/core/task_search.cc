@@ -64,7 +64,10 @@ std::optional<Proposal> TaskSearch::Record(Written written) {
   tried_.insert(ChangesOf(decisions));
   if (!source || !attempts_.try_emplace(SourceId(*source), Attempt{decisions}).second)
     return std::nullopt;
-  return Proposal{*std::move(source), PathOf(decisions)};
+  Proposal proposal{*std::move(source), PathOf(decisions)};
+  for (const fusion::Decision& decision : decisions)
+    proposal.schedule.push_back(decision.name + "=" + decision.values[decision.taken]);
+  return proposal;
 }
 
 std::vector<const Decisions*> TaskSearch::Bases(const EffectModel& model) const {

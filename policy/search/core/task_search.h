@@ -33,6 +33,7 @@ enum class Strategy : uint8_t {
 struct Proposal {
   std::string source;
   Path path;
+  std::vector<std::string> schedule = {};  // It has every decision as NAME=VALUE.
 };
 
 // Identifies a source within this process.

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/client/json.h"
+#include "common/model/baselines.h"
 #include "common/model/outcome.h"
 #include "common/runtime/files.h"
 #include "common/wire/json.h"
@@ -34,6 +35,7 @@ Result<Depth> ParseDepth(const std::string& name) {
 
 // All but the candidates, and who hears of them.
 Result<JudgingOrders> OrdersFor(const EvalOptions& options) {
+  RETURN_IF_ERROR(CheckBaselines(options.against));
   ASSIGN_OR_RETURN(Task task, LoadEvalTask(options));
   if (!options.only_case.empty()) {
     ASSIGN_OR_RETURN(task, WithOneCase(std::move(task), options.only_case));
@@ -43,6 +45,7 @@ Result<JudgingOrders> OrdersFor(const EvalOptions& options) {
                        .profile = options.profile,
                        .claim = ClaimOf(options.claim),
                        .baselines = options.baselines,
+                       .against = options.against,
                        .deadline = std::chrono::seconds(options.deadline_s)};
   ASSIGN_OR_RETURN(orders.depth, ParseDepth(options.depth));
   return orders;
@@ -164,7 +167,7 @@ Result<int> WatchFiles(const EvalOptions& options) {
     return Fail(ErrorCode::kInvalidInput, "--watch needs candidates that are one file each");
   const StopSignals signals;
   ASSIGN_OR_RETURN(JudgingOrders orders, OrdersFor(options));
-  ASSIGN_OR_RETURN(const auto judge, StartJudge(options.device, options.baselines));
+  ASSIGN_OR_RETURN(const auto judge, StartJudge(options.device, orders));
   WatchedFile suite(options.suite);
   std::vector<Edited> all;
   for (const std::string& file : options.files) {

@@ -259,8 +259,8 @@ std::string Explain(const JudgedCandidate& judged) {
   if (const std::string library = LibraryText(evaluation); !library.empty()) text += library + "\n";
   text += Calls(judged.calls) + Stages(judged);
   if (const auto* correct = std::get_if<Correct>(&evaluation.outcome))
-    text +=
-        Timings(correct->measurements) + OverBaselines(*correct) + Doubts(correct->measurements);
+    text += Timings(correct->measurements) + OverBaselines(*correct) + ShowEnergy(*correct) +
+            Doubts(correct->measurements);
   const std::string why = std::visit([](const auto& o) { return Why(o); }, evaluation.outcome);
   text += "\nwhy: " + why + ".\n";
   if (const std::string advice = SpeedAdvice(evaluation); !advice.empty())

@@ -4,12 +4,14 @@
 
 #include <condition_variable>
 #include <cstdlib>
+#include <future>
 #include <memory>
 #include <mutex>
 #include <utility>
 
 #include "common/client/client.h"
 #include "common/model/run.h"
+#include "common/runtime/files.h"
 #include "common/runtime/install.h"
 #include "common/runtime/signals.h"
 #include "tools/warpsmith/process/waiting.h"
@@ -45,17 +47,37 @@ class Arrivals {
   std::vector<std::optional<Evaluation>> evaluations_;
 };
 
+// Waits until the packages of the named baselines exist.
+Status BuildBaselines(Evaluator& judge, const StopSignals& signals, const JudgingOrders& orders) {
+  if (orders.against.empty() || orders.depth == Depth::kVerify) return {};
+  const auto built = std::make_shared<std::promise<Status>>();
+  std::future<Status> status = built->get_future();
+  judge.PrepareBaseline(orders.task, 0, orders.against,
+                        [built](Status result) { built->set_value(std::move(result)); });
+  if (status.wait_for(std::chrono::seconds(5)) != std::future_status::ready)
+    fmt::print(stderr, "building the compiled baselines, one package per timed case\n");
+  while (status.wait_for(kSignalLook) != std::future_status::ready)
+    if (signals.requested())
+      return Fail(ErrorCode::kUnavailable, "interrupted before the baselines were built");
+  return status.get();
+}
+
 }  // namespace
 
 Result<std::unique_ptr<Evaluator>> StartJudge(const std::string& device,
-                                              const std::string& baselines) {
+                                              const JudgingOrders& orders) {
   ProcessEvaluatorOptions options;
   options.device = device;
   options.compilers = 1;
   options.cache_directory = CacheDirectory();
-  options.baselines = baselines;
-  if (const char* named = std::getenv("WARPSMITH_BASELINES"); named && baselines.empty())
+  options.baselines = orders.baselines;
+  if (const char* named = std::getenv("WARPSMITH_BASELINES"); named && orders.baselines.empty())
     options.baselines = named;
+  if (!orders.against.empty()) {
+    if (options.baselines.empty()) options.baselines = options.cache_directory / "baselines";
+    RETURN_IF_ERROR(MakeDirectories(options.baselines));
+    options.baseline_builders = 1;
+  }
   if (const char* clockd = std::getenv("WARPSMITH_CLOCKD"))
     options.clock_lock = LocksOfClockd(clockd, 0);
   ASSIGN_OR_RETURN(auto evaluator, ProcessEvaluator::Start(std::move(options)));
@@ -69,6 +91,7 @@ Status JudgeBy(Evaluator& judge, const StopSignals& signals, JudgingOrders order
                   fmt::format("task {} has no case for device {}: add one under `cases`, or choose "
                               "another --device",
                               orders.task->id.value(), ToString(facts.kind)));
+  RETURN_IF_ERROR(BuildBaselines(judge, signals, orders));
   // The judge may still call back when nobody waits any more.
   const auto arrivals = std::make_shared<Arrivals>(orders.candidates.size());
   for (size_t i = 0; i < orders.candidates.size(); ++i)
@@ -77,7 +100,8 @@ Status JudgeBy(Evaluator& judge, const StopSignals& signals, JudgingOrders order
                   .depth = orders.depth,
                   .seed = orders.seed,
                   .failed_on = orders.failed_on,
-                  .profile = orders.profile},
+                  .profile = orders.profile,
+                  .baselines = orders.against},
                  [arrivals, i](Evaluation e) { arrivals->Put(i, std::move(e)); });
   for (size_t i = 0; i < orders.candidates.size(); ++i) {
     const auto evaluation = arrivals->Take(i, signals);
@@ -90,7 +114,7 @@ Status JudgeBy(Evaluator& judge, const StopSignals& signals, JudgingOrders order
 
 Status JudgeHere(JudgingOrders orders, const std::string& device) {
   const StopSignals signals;
-  ASSIGN_OR_RETURN(const auto judge, StartJudge(device, orders.baselines));
+  ASSIGN_OR_RETURN(const auto judge, StartJudge(device, orders));
   return JudgeBy(*judge, signals, std::move(orders));
 }
 
@@ -106,7 +130,8 @@ Status JudgeByCoordinator(JudgingOrders orders, const std::string& device,
                     .seed = orders.seed,
                     .failed_on = std::move(orders.failed_on),
                     .profile = orders.profile,
-                    .claim = orders.claim};
+                    .claim = orders.claim,
+                    .baselines = orders.against};
   const SubmitEvaluation submission{SubmissionKey("evaluation"), std::move(job), device,
                                     orders.deadline};
   ASSIGN_OR_RETURN(const auto accepted,

@@ -26,6 +26,9 @@ struct JudgingOrders {
   Claim claim = {};  // of a coordinator's cluster
   // Folder of compiled references, to time candidates against here; empty: WARPSMITH_BASELINES.
   std::string baselines = "";
+  // These compiled baselines are timed at any depth. Missing packages are built first, into
+  // `baselines` or else into the cache.
+  std::vector<std::string> against = {};
   // After which a coordinator gives up what nobody has judged. 0: none.
   Duration deadline{};
   // Hears of each evaluation with its candidate's place, in their order; those that get none are
@@ -33,9 +36,9 @@ struct JudgingOrders {
   std::function<Status(size_t place, const Evaluation&)> show;
 };
 
-// What judges on this machine; `device`: "auto" or a kind. `baselines`: as in JudgingOrders.
+// What judges on this machine; `device`: "auto" or a kind. It uses the baselines of `orders`.
 Result<std::unique_ptr<Evaluator>> StartJudge(const std::string& device,
-                                              const std::string& baselines);
+                                              const JudgingOrders& orders);
 // kUnavailable: a signal came before all were judged.
 Status JudgeBy(Evaluator& judge, const StopSignals& signals, JudgingOrders orders);
 

@@ -46,7 +46,7 @@ class TaskWriter {
       preferred_[choice.substr(0, equals)] = choice.substr(equals + 1);
     }
     if (options.graph) return {};
-    ASSIGN_OR_RETURN(const auto judge, StartJudge(options.device, ""));
+    ASSIGN_OR_RETURN(const auto judge, StartJudge(options.device, {}));
     device_ = judge->Devices().at(0);
     return {};
   }

@@ -43,7 +43,7 @@ std::string ShowMeasurements(const Correct& correct) {
                ToString(m.validity), fmt::format("{:.1f}", 1e-3 * m.bytes / m.candidate_us),
                m.floor_us > 0 ? fmt::format("{:.0f} %", 100 * m.floor_us / m.candidate_us) : "-"});
   }
-  return table.ToString() + OverBaselines(correct);
+  return table.ToString() + OverBaselines(correct) + ShowEnergy(correct);
 }
 
 // What a time on a CPU does not say, beside a time that looks absurd for it.
@@ -89,6 +89,18 @@ std::string OverBaselines(const Correct& correct) {
   for (const MissingBaseline& missing : correct.missing)
     text += fmt::format("no speed-up over {}: {}\n", missing.baseline, missing.why);
   return text;
+}
+
+std::string ShowEnergy(const Correct& correct) {
+  const auto millijoules = [](const std::optional<double>& joules) {
+    return joules ? fmt::format("{:.3f}", 1e3 * *joules) : "-";
+  };
+  Table table({"energy per call", "baseline", ">baseline mJ", ">candidate mJ"});
+  for (const Measurement& m : correct.measurements)
+    if (m.candidate_joules)
+      table.Add({CaseText(m.timed_case), BaselineText(m), millijoules(m.baseline_joules),
+                 millijoules(m.candidate_joules)});
+  return table.empty() ? "" : "\n" + table.ToString();
 }
 
 std::string DeviceName(const DeviceFacts& device) {

@@ -44,6 +44,8 @@ std::string ShowLeaderboard(const Leaderboard& leaderboard, bool whole);
 std::string BaselineText(const Measurement& measurement);
 // Speed-ups over each baseline, where there are several, and why one has no figure.
 std::string OverBaselines(const Correct& correct);
+// Returns a table of the energy per call, or nothing if the energy was not measured.
+std::string ShowEnergy(const Correct& correct);
 std::string DeviceName(const DeviceFacts& device);
 
 // The exit status that an evaluation's outcome gives: see commands.h.

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "common/client/json.h"
+#include "tools/warpsmith/evaluation/explain.h"
 #include "tools/warpsmith/terminal/progress.h"
 #include "tools/warpsmith/terminal/table.h"
 
@@ -161,6 +162,17 @@ TEST(Show, AnEvaluationNamesItsDeviceKindAndItsCases) {
   EXPECT_THAT(text, HasSubstr("holdout  cols=512 rows=64"));
   EXPECT_THAT(text, HasSubstr("1.250x"));
   EXPECT_THAT(text, HasSubstr("softmax_rows<8>"));
+}
+
+TEST(Show, EvalAndExplainShowEnergyOnlyWhereItWasMeasured) {
+  Correct correct{{Timed(2)}, 2};
+  EXPECT_THAT(Shown(EndedAs(correct)), testing::Not(HasSubstr("energy")));
+  correct.measurements[0].candidate_joules = 0.0125;
+  correct.measurements[0].baseline_joules = 0.031;
+  for (const std::string& text : {Shown(EndedAs(correct)), Explain({EndedAs(correct)})}) {
+    EXPECT_THAT(text, testing::ContainsRegex("energy per call .*baseline mJ +candidate mJ"));
+    EXPECT_THAT(text, testing::ContainsRegex("eager +31.000 +12.500"));
+  }
 }
 
 TEST(Show, AConfirmationIsOneTableOfAllBaselines) {

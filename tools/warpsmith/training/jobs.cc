@@ -60,7 +60,8 @@ Result<int> RunRetry(const RetryOptions& options) {
                        .seed = job.list->seed,
                        .failed_on = job.list->failed_on,
                        .profile = job.list->profile,
-                       .claim = job.list->claim};
+                       .claim = job.list->claim,
+                       .against = job.list->baselines};
   std::vector<size_t> places;
   for (size_t i = 0; i < job.results.size(); ++i) {
     if (HasVerdict(job.results[i])) continue;

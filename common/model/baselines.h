@@ -1,0 +1,28 @@
+// The baselines that PyTorch's compiler builds, and that runs and evaluation jobs can name.
+#pragma once
+
+#include <array>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "common/base/result.h"
+#include "schema/task.h"
+
+namespace warpsmith {
+
+// These are `torch.compile` in its default mode and with `mode="max-autotune"`.
+constexpr std::string_view kCompileBaseline = "compile";
+constexpr std::string_view kMaxAutotuneBaseline = "max-autotune";
+constexpr std::array kCompiledBaselines = {kCompileBaseline, kMaxAutotuneBaseline};
+
+// Returns kInvalidInput, with the known names, if a name is not that of a compiled baseline.
+[[nodiscard]] Status CheckBaselines(std::span<const std::string> names);
+
+// Returns the precision under which baselines may use TF32 only where candidates may. PyTorch's
+// default allows it in the baselines' convolutions, but not in a candidate's library steps.
+constexpr Precision EqualPrecision(Precision precision) {
+  return precision == Precision::kPytorch ? Precision::kFull : precision;
+}
+
+}  // namespace warpsmith
