@@ -6,6 +6,7 @@ using Record = import "record.capnp";
 using import "device.capnp".DeviceFacts;
 using import "device.capnp".DeviceKind;
 using import "device.capnp".GpuState;
+using import "outcome.capnp".Depth;
 using import "outcome.capnp".Evaluation;
 using import "outcome.capnp".InfrastructureKind;
 using import "task.capnp".Task;
@@ -137,6 +138,60 @@ struct GetLeaderboard {
   # Its id, or what stands there after the "/". Empty: all tasks, without texts, logs and single blocks.
 }
 
+struct ListJobs {
+  # Asks for the evaluation jobs that clients submitted and that have ended. Answered by JobList.
+  before @0 :UInt64 $Record.type("JobId");  # Only lower job numbers are listed. 0: all
+  score @1 :Text;  # Only the jobs of the score with this name are listed. Empty: all
+}
+
+struct ScoreFigure {
+  # An estimate with its 95 % confidence interval (common/model/scores.h).
+  at @0 :Float64;  # This is the k of pass@k or the p of fast_p, and otherwise 0.
+  value @1 :Float64;
+  low @2 :Float64;
+  high @3 :Float64;
+}
+
+struct ScoreRow {
+  # The scores of a set of problems. A sample is an answer, or an episode by its best turn.
+  level @0 :Text;  # It is empty for all problems together.
+  scored @1 :Int64;  # This many problems have a sample.
+  samples @2 :Int64;
+  fewestSamples @3 :Int64;  # For a larger k, pass@k uses fewer than k samples of some problems.
+  compiled @4 :ScoreFigure $Record.optional;
+  passAtK @5 :List(ScoreFigure);
+  fastP @6 :List(ScoreFigure);
+  eagerSpeedup @7 :ScoreFigure $Record.optional;  # This and the next are geometric means.
+  compileSpeedup @8 :ScoreFigure $Record.optional;
+}
+
+struct ScoreSummary $Record.message(26) {
+  # The result of one `warpsmith score`.
+  name @0 :Text;
+  source @1 :Text;  # It names the model or the answers.
+  device @2 :Text;
+  problems @3 :Int64;
+  unusable @4 :Int64;
+  missingAnswers @5 :Int64;
+  infrastructureFailures @6 :Int64;
+  spent @7 :Spending;
+  all @8 :ScoreRow;
+  levels @9 :List(ScoreRow);
+  publishedAtMs @10 :Int64;  # The coordinator sets it from the wall clock.
+}
+
+struct PutScore {
+  # Publishes a score, and replaces one of the same name. Answered by an empty ScoreList.
+  score @0 :ScoreSummary;
+}
+
+struct ListScores {}
+
+struct GetRunScores {
+  # Scores all episodes of a run so far. Answered by ScoreRow.
+  run @0 :UInt64 $Record.type("RunId");
+}
+
 struct PauseRun {
   # An operator's: the run gets no new jobs; what is under way ends normally.
   run @0 :UInt64 $Record.type("RunId");
@@ -193,6 +248,10 @@ struct ClientRequest {
     cancelSuite @19 :CancelSuite;
     findTaskPacks @20 :FindTaskPacks;
     putTaskPacks @21 :PutTaskPacks;
+    listJobs @22 :ListJobs;
+    putScore @23 :PutScore;
+    listScores @24 :ListScores;
+    getRunScores @25 :GetRunScores;
   }
 }
 
@@ -388,6 +447,29 @@ struct OutcomeCount {
   count @1 :Int64;
 }
 
+struct JobSummary {
+  # An evaluation job that has ended.
+  job @0 :UInt64 $Record.type("JobId");
+  task @1 :Text $Record.type("TaskId");
+  state @2 :Text;  # It is finished, cancelled or damaged.
+  depth @3 :Depth;
+  candidates @4 :Int64;
+  outcomes @5 :List(OutcomeCount);  # They omit candidates without a result.
+  bestSpeedup @6 :Float64;  # 0: no candidate was correct and timed
+  device @7 :Text;
+  problem @8 :Text;
+  score @9 :Text;  # It names the score that the job belongs to, if any.
+}
+
+struct JobList {
+  jobs @0 :List(JobSummary);  # The newest comes first.
+  more @1 :Bool;  # Older jobs follow the last one.
+}
+
+struct ScoreList {
+  scores @0 :List(ScoreSummary);  # The newest comes first.
+}
+
 struct BestRow {
   task @0 :Text $Record.type("TaskId");
   outcomes @1 :List(OutcomeCount);
@@ -488,5 +570,8 @@ struct ClientReply {
     stepsPage @12 :StepsPage;
     suiteCancelled @13 :SuiteCancelled;
     taskPacksFound @14 :TaskPacksFound;
+    jobList @15 :JobList;
+    scoreList @16 :ScoreList;
+    scoreRow @17 :ScoreRow;
   }
 }

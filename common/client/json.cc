@@ -4,6 +4,7 @@
 #include "common/model/advice.h"
 #include "common/model/outcome.h"
 #include "common/model/reward.h"
+#include "common/model/score_rows.h"
 #include "common/model/trajectory.h"
 
 namespace warpsmith {
@@ -118,6 +119,13 @@ Json StepsJson(const StepsPage& page) {
   return json;
 }
 
+Json JobJson(const JobStatus& status) {
+  Json json = ToJson(status);
+  for (size_t i = 0; i < status.results.size(); ++i)
+    if (!status.results[i].empty()) json["results"][i][0] = WithLabels(status.results[i].front());
+  return json;
+}
+
 std::string BestJson(const BestTable& best) { return JsonLine(ToJson(best)); }
 std::string StatusJson(const RunStatus& status) { return JsonLine(RunStatusRecord(status)); }
 std::string StatusJson(const JobStatus& status) { return JsonLine(ToJson(status)); }
@@ -131,6 +139,7 @@ std::string StatusJson(const ClusterStatus& status) {
 std::string RunJson(const History& history, const BestTable& best, Json episodes) {
   Json json = ToJson(history);
   json["best"] = ToJson(best.rows);
+  json["scores"] = ToJson(ScoreRowOf("", SamplesOfRun(history.evaluations)));
   json["episodes"] = std::move(episodes);
   return JsonLine(json);
 }

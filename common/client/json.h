@@ -23,8 +23,11 @@ std::map<std::string, double> RewardsOf(const Outcome& outcome);
 // Each evaluation with what follows from it, as above, and with its "rewards".
 Json StepsJson(const StepsPage& page);
 
-// All that a report shows of one run: the History, the rows of the BestTable as "best", and
-// "episodes", a StepsJson each.
+// Returns the job with each evaluation labelled as above.
+Json JobJson(const JobStatus& status);
+
+// All that a report shows of one run: the History, the rows of the BestTable as "best", a ScoreRow
+// as "scores", and "episodes", a StepsJson each.
 std::string RunJson(const History& history, const BestTable& best, Json episodes = Json::array());
 
 // `best --json`.

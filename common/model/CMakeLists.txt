@@ -4,3 +4,4 @@ warpsmith_library(model
   DEPS base records fmt::fmt)
 warpsmith_test(model_test PARSES SRCS advice_test.cc device_kind_test.cc plausible_test.cc reply_test.cc reward_test.cc
   run_check_test.cc token_context_test.cc trajectory_test.cc validation_test.cc DEPS model)
+warpsmith_library(scores SRCS score_rows.cc scores.cc DEPS base records)

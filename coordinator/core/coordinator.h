@@ -207,13 +207,7 @@ class Coordinator {
   std::optional<ClientReply> AnswerTo(TimePoint now, const ClientAsked& asked, const GetCluster&);
   std::optional<ClientReply> AnswerTo(TimePoint now, const ClientAsked& asked, const GetRun&);
   std::optional<ClientReply> AnswerTo(TimePoint now, const ClientAsked& asked, const GetJob&);
-  std::optional<ClientReply> AnswerTo(TimePoint now, const ClientAsked& asked, const GetBest&);
-  std::optional<ClientReply> AnswerTo(TimePoint now, const ClientAsked& asked, const GetHistory&);
   std::optional<ClientReply> AnswerTo(TimePoint now, const ClientAsked& asked, const AskSteps&);
-  std::optional<ClientReply> AnswerTo(TimePoint now, const ClientAsked& asked,
-                                      const GetEvaluation&);
-  std::optional<ClientReply> AnswerTo(TimePoint now, const ClientAsked& asked,
-                                      const GetLeaderboard&);
   std::optional<ClientReply> AnswerTo(TimePoint now, const ClientAsked& asked, const PauseRun&);
   std::optional<ClientReply> AnswerTo(TimePoint now, const ClientAsked& asked, const SetPriority&);
   std::optional<ClientReply> AnswerTo(TimePoint now, const ClientAsked& asked, const SetQuota&);

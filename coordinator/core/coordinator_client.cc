@@ -8,6 +8,9 @@ namespace {
 
 constexpr size_t kMostLists = 20;  // in the status of a cluster
 
+template <typename Request, typename... Kinds>
+constexpr bool kIsOneOf = (std::is_same_v<Request, Kinds> || ...);
+
 bool PromisesNothing(const ClientRequest& request, const ClientReply& reply) {
   return std::holds_alternative<GetCluster>(request) || std::holds_alternative<GetRun>(request) ||
          std::holds_alternative<GetJob>(request) || std::holds_alternative<RequestFailed>(reply);
@@ -23,10 +26,23 @@ RequestFailed Coordinator::NoRun(RunId run) {
 void Coordinator::On(TimePoint now, ClientAsked& event) {
   Rank();  // what is told of tenants is true now
   const auto anew = [&](auto& request) -> std::optional<ClientReply> {
-    if constexpr (requires { task_packs_.Answer(request); })
+    using Request = std::decay_t<decltype(request)>;
+    if constexpr (requires { task_packs_.Answer(request); }) {
       return task_packs_.Answer(request);
-    else
+    } else if constexpr (kIsOneOf<Request, GetLeaderboard, ListJobs, ListScores>) {
+      AskStore({event.client, event.call, {}, "", ""});
+      return std::nullopt;
+    } else if constexpr (kIsOneOf<Request, GetBest, GetHistory, GetEvaluation, GetRunScores>) {
+      return QueryRun(now, event, request.run);
+    } else if constexpr (std::is_same_v<Request, PutScore>) {
+      if (const Status checked = CheckSubmission(request); !checked) return Failed(checked.error());
+      if (StoreStands()) return Failed({ErrorCode::kExhausted, WhyNoAdmission()});
+      request.score.published_at_ms = WallMs(now);
+      Put(ScorePublished{std::move(request.score)});
+      return ScoreList{};
+    } else {
       return AnswerTo(now, event, request);
+    }
   };
   const ClientReply* before = repeats_.Find(event);
   auto reply = before != nullptr ? std::optional(*before) : std::visit(anew, event.call.request);
@@ -221,29 +237,8 @@ std::optional<ClientReply> Coordinator::AnswerTo(TimePoint now, const ClientAske
 }
 
 std::optional<ClientReply> Coordinator::AnswerTo(TimePoint now, const ClientAsked& asked,
-                                                 const GetBest& request) {
-  return QueryRun(now, asked, request.run);
-}
-
-std::optional<ClientReply> Coordinator::AnswerTo(TimePoint now, const ClientAsked& asked,
-                                                 const GetHistory& request) {
-  return QueryRun(now, asked, request.run);
-}
-
-std::optional<ClientReply> Coordinator::AnswerTo(TimePoint now, const ClientAsked& asked,
-                                                 const GetEvaluation& request) {
-  return QueryRun(now, asked, request.run);
-}
-
-std::optional<ClientReply> Coordinator::AnswerTo(TimePoint now, const ClientAsked& asked,
                                                  const AskSteps& request) {
   return QueryRun(now, asked, request.id.run);
-}
-
-std::optional<ClientReply> Coordinator::AnswerTo(TimePoint, const ClientAsked& asked,
-                                                 const GetLeaderboard&) {
-  AskStore({asked.client, asked.call, {}, "", ""});
-  return std::nullopt;
 }
 
 std::optional<ClientReply> Coordinator::QueryRun(TimePoint now, const ClientAsked& asked,

@@ -109,5 +109,24 @@ TEST_F(RetentionTest, TenantsWithoutWorkAreForgotten) {
   EXPECT_LT(core->shares().Tenants().size(), 1100u);
 }
 
+TEST_F(RetentionTest, PublishedScoreSurvivesARestartAndInvalidOnesAreRefused) {
+  EXPECT_EQ(Ask(PutScore{{.name = "qwen", .problems = 30}}), ClientReply(ScoreList{}));
+  EXPECT_THAT(std::get<RequestFailed>(Ask(PutScore{})).why, HasSubstr("name"));
+  const PutScore huge{{.name = "huge", .levels = std::vector<ScoreRow>(10'000)}};
+  EXPECT_THAT(std::get<RequestFailed>(Ask(huge)).why, HasSubstr("64 KiB"));
+  Restart();
+  const auto scores = std::get<ScoreList>(Ask(ListScores{})).scores;
+  ASSERT_EQ(scores.size(), 1U);
+  EXPECT_EQ(scores[0].problems, 30);
+  EXPECT_GT(scores[0].published_at_ms, 0);
+}
+
+TEST_F(RetentionTest, ScoresOfADeletedRunAreNotFound) {
+  const RunId run = EndedRun();
+  EXPECT_EQ(std::get<ScoreRow>(Ask(GetRunScores{run})).samples, 1);
+  ASSERT_EQ(WhyNot(run), "");
+  EXPECT_THAT(std::get<RequestFailed>(Ask(GetRunScores{run})).why, HasSubstr("no run"));
+}
+
 }  // namespace
 }  // namespace warpsmith

@@ -153,6 +153,12 @@ struct KernelConfirmed {
   Board board;
   bool operator==(const KernelConfirmed&) const = default;
 };
+constexpr size_t kMaxScores = 256;  // A store deletes the oldest ones beyond this number.
+// It replaces an earlier score of the same name.
+struct ScorePublished {
+  ScoreSummary score;
+  bool operator==(const ScorePublished&) const = default;
+};
 // Gets no new work, or gets it again (cordons.h).
 struct CordonChanged {
   std::string what;  // a worker's place, or a device
@@ -210,11 +216,12 @@ struct ValidationChanged {
   bool operator==(const ValidationChanged&) const = default;
 };
 
-using Record = std::variant<RunAdded, RunChanged, RunDeleted, TenantChanged, JobAdded, JobChanged,
-                            ListsDeleted, AttemptFailed, StepsAccepted, TrajectoryAccepted,
-                            EvaluationAccepted, KernelConfirmed, CordonChanged, LearnerRegistered,
-                            LearnerTookOver, LineForked, CheckpointRecorded, TrajectoryConsumed,
-                            ConsumptionUndone, DeviceModelPinned, ValidationChanged>;
+using Record =
+    std::variant<RunAdded, RunChanged, RunDeleted, TenantChanged, JobAdded, JobChanged,
+                 ListsDeleted, AttemptFailed, StepsAccepted, TrajectoryAccepted, EvaluationAccepted,
+                 KernelConfirmed, ScorePublished, CordonChanged, LearnerRegistered, LearnerTookOver,
+                 LineForked, CheckpointRecorded, TrajectoryConsumed, ConsumptionUndone,
+                 DeviceModelPinned, ValidationChanged>;
 
 // ---- after a restart
 

@@ -4,8 +4,10 @@
 #include <ranges>
 
 #include "common/base/check.h"
+#include "common/model/score_rows.h"
 #include "common/model/validation.h"
 #include "coordinator/core/archive.h"
+#include "coordinator/core/ended_jobs.h"
 #include "coordinator/core/finalists.h"
 #include "coordinator/core/leaderboard.h"
 #include "coordinator/core/ledger.h"
@@ -112,6 +114,12 @@ void StoreImage::On(const TrajectoryAccepted& record) {
 void StoreImage::On(const EvaluationAccepted& record) {
   CHECK(jobs_.at(record.job).evaluations.emplace(record.index, record.evaluation).second,
         "the first accepted result wins");
+}
+
+void StoreImage::On(const ScorePublished& record) {
+  std::erase_if(scores_, [&](const ScoreSummary& old) { return old.name == record.score.name; });
+  scores_.insert(scores_.begin(), record.score);
+  if (scores_.size() > kMaxScores) scores_.pop_back();
 }
 
 void StoreImage::On(const KernelConfirmed& record) {
@@ -289,6 +297,12 @@ ClientReply StoreImage::Query(const QueryStore& query) const {
   if (const auto* ask = std::get_if<GetLeaderboard>(&query.call.request))
     return LeaderboardOf(*ask);
   if (const auto* ask = std::get_if<AskSteps>(&query.call.request)) return Steps(*ask, kMaxSteps);
+  if (const auto* ask = std::get_if<ListJobs>(&query.call.request)) return EndedJobsOf(*ask);
+  if (std::holds_alternative<ListScores>(query.call.request)) return ScoreList{scores_};
+  if (std::holds_alternative<GetRunScores>(query.call.request)) {
+    const ClientReply all = HistoryOf({.call = {.request = GetHistory{}}, .status = query.status});
+    return ScoreRowOf("", SamplesOfRun(std::get<History>(all).evaluations));
+  }
   return JobOf(query);
 }
 
@@ -402,6 +416,16 @@ ClientReply StoreImage::JobOf(const QueryStore& query) const {
     for (const auto& [index, evaluation] : job.evaluations) status.results[index] = {evaluation};
   }
   return status;
+}
+
+ClientReply StoreImage::EndedJobsOf(const ListJobs& ask) const {
+  EndedJobs page(ask);
+  for (const auto& [id, job] : jobs_) {
+    const auto* plan = std::get_if<EvaluationPlan>(&job.added.plan);
+    if (plan != nullptr && !plan->key.empty() && job.changed.state >= JobState::kFinished)
+      page.Offer(id, plan->key);
+  }
+  return *page.Read([&](const GetJob& job) { return JobOf({.call = {.request = job}}); });
 }
 
 ClientReply StoreImage::LeaderboardOf(const GetLeaderboard& ask) const {

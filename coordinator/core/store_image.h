@@ -33,7 +33,7 @@ class StoreImage {
   // An episode's steps, ended or not.
   StepsPage Steps(const AskSteps& ask, size_t limit) const;
   std::vector<ArchivedKernel> Archive(const ArchiveQuery& query) const;
-  // GetBest, GetHistory, GetEvaluation, AskSteps, GetJob, GetLeaderboard.
+  // Answers every request that a QueryStore can hold.
   ClientReply Query(const QueryStore& query) const;
 
  private:
@@ -85,6 +85,7 @@ class StoreImage {
   void On(const TrajectoryAccepted& record);
   void On(const EvaluationAccepted& record);
   void On(const KernelConfirmed& record);
+  void On(const ScorePublished& record);
   void On(const CordonChanged& record);
   void On(const DeviceModelPinned& record);
   void On(const LearnerRegistered& record);
@@ -99,6 +100,7 @@ class StoreImage {
   ClientReply HistoryOf(const QueryStore& query) const;
   ClientReply EvaluationOf(const GetEvaluation& ask) const;
   ClientReply JobOf(const QueryStore& query) const;
+  ClientReply EndedJobsOf(const ListJobs& ask) const;
   ClientReply LeaderboardOf(const GetLeaderboard& ask) const;
 
   std::string cluster_;
@@ -110,7 +112,8 @@ class StoreImage {
   std::map<std::string, Quota> quotas_;
   std::map<std::string, CordonChanged> cordons_;
   std::map<std::string, std::string> model_pins_;
-  std::vector<Board> confirmed_;  // with a kernel each, as they came
+  std::vector<Board> confirmed_;      // with a kernel each, as they came
+  std::vector<ScoreSummary> scores_;  // The newest comes first.
 };
 
 }  // namespace warpsmith

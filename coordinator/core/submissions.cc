@@ -13,12 +13,14 @@
 #include "common/model/run_check.h"
 #include "common/model/task.h"
 #include "common/model/validation.h"
+#include "common/model/weight.h"
 
 namespace warpsmith {
 namespace {
 
 constexpr size_t kMaxKeyBytes = 256;
 constexpr size_t kMaxCandidates = 4096;
+constexpr size_t kMaxScoreBytes = 64 << 10;  // All scores must fit into one message.
 
 Status CheckKey(const std::string& key) {
   if (key.empty() || key.size() > kMaxKeyBytes)
@@ -122,6 +124,14 @@ Status CheckSubmission(const SubmitEvaluation& submission) {
   if (!HoldsFor(submission.device, [&](DeviceKind kind) { return !CasesOf(task, kind).empty(); }))
     return Fail(ErrorCode::kInvalidInput,
                 "task: " + task.id.value() + " has no case for device " + submission.device);
+  return {};
+}
+
+Status CheckSubmission(const PutScore& submission) {
+  if (submission.score.name.empty() || submission.score.name.size() > kMaxKeyBytes)
+    return Fail(ErrorCode::kInvalidInput, "name: give the score a name of 1 to 256 bytes");
+  if (WeightOf(submission.score) > kMaxScoreBytes)
+    return Fail(ErrorCode::kInvalidInput, "the score exceeds 64 KiB: publish fewer levels");
   return {};
 }
 

@@ -18,6 +18,7 @@ namespace warpsmith {
 // kInvalidInput names the field and what to write instead.
 Status CheckSubmission(const SubmitRun& submission, const RunPacks& packs = {});
 Status CheckSubmission(const SubmitEvaluation& submission);
+[[nodiscard]] Status CheckSubmission(const PutScore& submission);
 
 // Pure; not shared among threads.
 class Submissions {

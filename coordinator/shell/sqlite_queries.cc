@@ -8,11 +8,13 @@
 #include "common/model/earlier_release.h"
 #include "common/model/weight.h"
 #include "common/wire/codec.h"
+#include "coordinator/core/ended_jobs.h"
 #include "coordinator/core/finalists.h"
 #include "coordinator/shell/sqlite_blobs.h"
 #include "coordinator/shell/sqlite_leaderboard.h"
 #include "coordinator/shell/sqlite_lists.h"
 #include "coordinator/shell/sqlite_payloads.h"
+#include "coordinator/shell/sqlite_scores.h"
 #include "coordinator/shell/sqlite_task_packs.h"
 #include "coordinator/shell/sqlite_validations.h"
 
@@ -297,6 +299,19 @@ Result<ClientReply> JobOf(Database& db, const QueryStore& query) {
   return status;
 }
 
+// The query reads only the indexes of keys and of unfinished jobs, and so skips all episodes.
+Result<JobList> EndedJobsOf(Database& db, const ListJobs& ask) {
+  EndedJobs page(ask);
+  RETURN_IF_ERROR(
+      db.Each("SELECT job, key FROM jobs WHERE key >= '' "
+              "AND job NOT IN (SELECT job FROM jobs WHERE state < 2)",
+              [&](const Row& row) -> Status {
+                page.Offer(JobId(row.Id(0)), row.Text(1));
+                return {};
+              }));
+  return page.Read([&](const GetJob& job) { return JobOf(db, {.call = {.request = job}}); });
+}
+
 }  // namespace
 
 Result<ClientReply> AnswerQuery(Database& database, const QueryStore& query) {
@@ -308,6 +323,11 @@ Result<ClientReply> AnswerQuery(Database& database, const QueryStore& query) {
     return EvaluationOf(database, *ask);
   if (const auto* ask = std::get_if<GetLeaderboard>(&query.call.request))
     return ReadLeaderboard(database, *ask);
+  if (const auto* ask = std::get_if<ListJobs>(&query.call.request))
+    return EndedJobsOf(database, *ask);
+  if (std::holds_alternative<ListScores>(query.call.request)) return ReadScores(database);
+  if (const auto* ask = std::get_if<GetRunScores>(&query.call.request))
+    return ReadRunScores(database, ask->run);
   if (const auto* ask = std::get_if<AskSteps>(&query.call.request)) {
     ASSIGN_OR_RETURN(StepsPage page, StepsOf(database, *ask));
     return page;

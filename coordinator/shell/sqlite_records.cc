@@ -10,6 +10,7 @@
 #include "coordinator/shell/sqlite_leaderboard.h"
 #include "coordinator/shell/sqlite_payloads.h"
 #include "coordinator/shell/sqlite_runs.h"
+#include "coordinator/shell/sqlite_scores.h"
 #include "coordinator/shell/sqlite_task_packs.h"
 #include "coordinator/shell/sqlite_validations.h"
 
@@ -150,6 +151,8 @@ Status Write(Database& db, const EvaluationAccepted& record) {
 }
 
 Status Write(Database& db, const KernelConfirmed& record) { return WriteKernel(db, record.board); }
+
+Status Write(Database& db, const ScorePublished& record) { return WriteScore(db, record.score); }
 
 Status Write(Database& db, const LearnerRegistered& record) {
   return db.Run("INSERT INTO learners VALUES (?, ?, ?)", record.incarnation, record.peer,

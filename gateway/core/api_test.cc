@@ -171,6 +171,24 @@ TEST_F(Gateway, TheLeaderboardOfOneTaskIsAskedForByItsName) {
   EXPECT_EQ(std::get<GetLeaderboard>(talk.asked.at(1)).task, "");
 }
 
+TEST_F(Gateway, ListsJobsAndScores) {
+  talk.coordinator = [](const ClientRequest& request) -> ClientReply {
+    if (std::holds_alternative<ListJobs>(request)) return JobList{.more = true};
+    if (std::holds_alternative<ListScores>(request)) return ScoreList{{{.name = "qwen"}}};
+    if (std::holds_alternative<GetRunScores>(request)) return ScoreRow{.samples = 8};
+    return JobStatus{.results = {{}, {Evaluation{.outcome = Timeout{}}}}};
+  };
+  EXPECT_EQ(JsonOf(Ask("GET", "/v1/jobs?before=7&score=a%2Fb"))["more"], true);
+  EXPECT_EQ(talk.asked.back(), ClientRequest(ListJobs{JobId(7), "a/b"}));
+  EXPECT_EQ(Ask("GET", "/v1/jobs?before=last").status, 400);
+  EXPECT_EQ(JsonOf(Ask("GET", "/v1/jobs/3?sources=1"))["results"][1][0]["label"],
+            "timeout(verify)");
+  EXPECT_EQ(talk.asked.back(), ClientRequest(GetJob{.job = JobId(3), .with_list = true}));
+  EXPECT_EQ(JsonOf(Ask("GET", "/v1/scores"))["scores"][0]["name"], "qwen");
+  EXPECT_EQ(JsonOf(Ask("GET", "/v1/runs/2/scores"))["samples"], 8);
+  EXPECT_EQ(talk.asked.back(), ClientRequest(GetRunScores{RunId(2)}));
+}
+
 TEST_F(Gateway, ARoleMayDoWhatItsRoutesSay) {
   const Visitor nobody{}, reader{"rosa", Access::kReader};
   EXPECT_EQ(Ask("GET", "/healthz", {}, nobody).status, 200);

@@ -380,15 +380,6 @@ std::vector<Route> RoutesOfEvaluations() {
            .answer = Writes<std::vector<std::string>>(),
            .body = [](JsonSchemas& s) { return s.Read<RepliesRequest>({"replies"}); },
            .begin = ExtractCandidates},
-          Asks<JobStatus>(
-              {.method = "GET",
-               .path = "/v1/jobs/{job}",
-               .name = "get_job",
-               .about = "Returns an evaluation job or an episode, with each failed attempt."},
-              [](const Call& call) -> Result<GetJob> {
-                ASSIGN_OR_RETURN(const uint64_t job, ReadNumber(call.path, "job", 0));
-                return GetJob{.job = JobId(job)};
-              }),
           {.method = "GET",
            .path = "/v1/suites",
            .name = "list_suites",
@@ -414,6 +405,44 @@ std::vector<Route> RoutesOfEvaluations() {
                },
            .body = [](JsonSchemas& s) { return s.Read<SuiteRequest>({}); },
            .begin = ShowSentTasks}};
+}
+
+std::vector<Route> RoutesOfJobsAndScores() {
+  return {
+      Asks<JobList>(
+          {.method = "GET",
+           .path = "/v1/jobs",
+           .name = "list_jobs",
+           .about = "Lists the evaluation jobs that have ended, newest first, in pages.",
+           .parameters = {{"before", "query", kCount, "the number of the previous page's last job"},
+                          {"score", "query", {{"type", "string"}}, "only the jobs of this score"}}},
+          [](const Call& call) -> Result<ListJobs> {
+            ASSIGN_OR_RETURN(const uint64_t before, ReadNumber(call.query, "before", 0));
+            const auto score = call.query.find("score");
+            return ListJobs{JobId(before), score == call.query.end() ? "" : score->second};
+          }),
+      Asks<JobStatus>(
+          {.method = "GET",
+           .path = "/v1/jobs/{job}",
+           .name = "get_job",
+           .about = "Returns an evaluation job or an episode, with each failed attempt.",
+           .parameters = {{"sources", "query", kCount, "1: with the task and the candidates"}}},
+          [](const Call& call) -> Result<GetJob> {
+            ASSIGN_OR_RETURN(const uint64_t job, ReadNumber(call.path, "job", 0));
+            ASSIGN_OR_RETURN(const uint64_t sources, ReadNumber(call.query, "sources", 0));
+            return GetJob{.job = JobId(job), .with_list = sources > 0};
+          },
+          JobJson),
+      Asks<ScoreList>({.method = "GET",
+                       .path = "/v1/scores",
+                       .name = "list_scores",
+                       .about = "Lists the last 256 results of `warpsmith score`, newest first."},
+                      [](const Call&) -> Result<ListScores> { return ListScores{}; }),
+      Asks<ScoreRow>({.method = "GET",
+                      .path = "/v1/runs/{run}/scores",
+                      .name = "get_run_scores",
+                      .about = "Returns pass@k and fast_p over all episodes of a run."},
+                     AboutRun<GetRunScores>)};
 }
 
 std::vector<Route> RoutesOfRuns() {
@@ -579,8 +608,8 @@ std::vector<Route> RoutesOfTheGateway() {
 
 std::vector<Route> AllRoutes() {
   std::vector<Route> all;
-  for (auto part :
-       {RoutesOfEvaluations(), RoutesOfRuns(), RoutesOfOperators(), RoutesOfTheGateway()})
+  for (auto part : {RoutesOfEvaluations(), RoutesOfRuns(), RoutesOfJobsAndScores(),
+                    RoutesOfOperators(), RoutesOfTheGateway()})
     std::ranges::move(part, std::back_inserter(all));
   return all;
 }

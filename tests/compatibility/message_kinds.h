@@ -38,6 +38,7 @@ KIND(RunSpec)
 KIND(TaskPackContent)
 KIND(JobBody)
 KIND(Board)
+KIND(ScoreSummary)
 KIND(CheckpointDurable)
 KIND(WeightsRequest)
 KIND(WeightsReply)
@@ -57,9 +58,9 @@ KIND(FromCoordinator)
 
 // Instantiates a variadic template with all kinds.
 template <template <typename...> class List>
-using AllKinds =
-    List<Evaluation, Step, Trajectory, RunSpec, TaskPackContent, JobBody, Board, CheckpointDurable,
-         WeightsRequest, WeightsReply, CompileRequest, CompileReply, ToOracle, FromOracle, ToRunner,
-         FromRunner, ToPolicy, FromPolicy, ToClockd, FromClockd, ToCoordinator, FromCoordinator>;
+using AllKinds = List<Evaluation, Step, Trajectory, RunSpec, TaskPackContent, JobBody, Board,
+                      ScoreSummary, CheckpointDurable, WeightsRequest, WeightsReply, CompileRequest,
+                      CompileReply, ToOracle, FromOracle, ToRunner, FromRunner, ToPolicy,
+                      FromPolicy, ToClockd, FromClockd, ToCoordinator, FromCoordinator>;
 
 }  // namespace warpsmith

@@ -1,0 +1,91 @@
+#include "coordinator/shell/sqlite_scores.h"
+
+#include <algorithm>
+#include <iterator>
+#include <string>
+#include <vector>
+
+#include "common/model/score_rows.h"
+#include "common/wire/codec.h"
+#include "coordinator/core/record.h"
+#include "coordinator/shell/sqlite_blobs.h"
+
+namespace warpsmith {
+namespace {
+
+constexpr uint64_t kJobOfScores = 0;
+
+struct StoredScore {
+  std::string key;
+  int64_t place = 0;
+};
+
+// Returns the newest first.
+Result<std::vector<StoredScore>> FindScores(Database& db) {
+  std::vector<StoredScore> scores;
+  RETURN_IF_ERROR(
+      db.Each("SELECT key, value FROM meta WHERE key >= 'score:' AND key < 'score;' ORDER BY value",
+              [&](const Row& row) -> Status {
+                scores.push_back({.key = row.Text(0), .place = row.Int(1)});
+                return {};
+              }));
+  return scores;
+}
+
+}  // namespace
+
+Status WriteScore(Database& db, const ScoreSummary& score) {
+  ASSIGN_OR_RETURN(const auto earlier, FindScores(db));
+  const std::string key = "score:" + score.name;
+  size_t kept = 1;
+  for (const StoredScore& other : earlier) {
+    if (other.key != key && kept++ < kMaxScores) continue;
+    RETURN_IF_ERROR(DeleteRecord(db, kJobOfScores, other.place));
+    RETURN_IF_ERROR(db.Run("DELETE FROM meta WHERE key = ?", other.key));
+  }
+  const int64_t place = (earlier.empty() ? kBodyPlace : earlier.front().place) - 1;
+  RETURN_IF_ERROR(db.Run("INSERT INTO meta VALUES (?, ?)", key, place));
+  return WriteRecord(db, kJobOfScores, place, Encode(score));
+}
+
+Result<ScoreList> ReadScores(Database& db) {
+  ASSIGN_OR_RETURN(const auto stored, FindScores(db));
+  ScoreList list;
+  const auto add = [&](int64_t place) -> Status {
+    const Result<std::string> record = ReadRecord(db, kJobOfScores, place);
+    // The writer may have replaced the score since it was found.
+    if (!record && record.error().code == ErrorCode::kNotFound) return {};
+    if (!record) return tl::unexpected(record.error());
+    ASSIGN_OR_RETURN(ScoreSummary score, Decode<ScoreSummary>(*record));
+    list.scores.push_back(std::move(score));
+    return {};
+  };
+  for (const StoredScore& score : stored) RETURN_IF_ERROR(UnlessBroken(add(score.place)));
+  return list;
+}
+
+Result<ScoreRow> ReadRunScores(Database& db, RunId run) {
+  std::vector<ProblemSamples> problems;
+  std::vector<EvaluationPoint> points;  // It holds one task at a time, because a run can be huge.
+  const auto finish_task = [&] {
+    std::ranges::move(SamplesOfRun(points), std::back_inserter(problems));
+    points.clear();
+  };
+  // Each episode is one job, so its job number identifies it without a join.
+  RETURN_IF_ERROR(db.Each(
+      "SELECT task, outcome, speedup, job FROM evaluations WHERE run = ? ORDER BY task",
+      [&](const Row& row) -> Status {
+        TaskId task(row.Text(0));
+        if (!points.empty() && points.back().task != task) finish_task();
+        points.push_back({.task = std::move(task),
+                          .outcome = row.Text(1),
+                          .speedup = row.Real(2),
+                          .group = GroupId(row.Id(3))});
+        return {};
+      },
+      run.value()));
+  finish_task();
+  return ScoreRowOf("", problems);
+}
+
+}  // namespace warpsmith
