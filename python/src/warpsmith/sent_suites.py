@@ -84,9 +84,9 @@ def _encode(body: Mapping[str, Any]) -> bytes:
 
 def problem_of(task: TaskName) -> str | None:
     """Returns the source if `task` is a KernelBench problem's path or text, and None for an id."""
-    if isinstance(task, str) and "\n" not in task and not task.endswith(".py"):
-        return None
-    return text_of(task)
+    if isinstance(task, str) and ("\n" in task or "\r" in task):
+        return task
+    return None if isinstance(task, str) and not task.endswith(".py") else text_of(task)
 
 
 class DigestJudging(Judging):

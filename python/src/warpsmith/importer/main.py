@@ -30,7 +30,7 @@ def end(why, status=BAD_INPUT):
 
 def write(path, text):
     try:
-        path.write_text(text)
+        path.write_text(text, encoding="utf-8")
     except OSError as why:
         end(f"{path} cannot be written: {why.strerror}", USED_UP if why.errno in (errno.ENOSPC, errno.EDQUOT) else BAD_INPUT)
 
@@ -76,11 +76,11 @@ def problems(inputs, format):
 
 def one(file, name, member, given):
     """The text of a problem's entry, or why it has none: (kind, text)."""
-    from warpsmith.importer import check, definitions, kernelbench, modules, suite_text, task, tracing
+    from warpsmith.importer import check, definitions, kernelbench, modules, source_file, suite_text, task, tracing
     try:
         tags = [given.format]
         if given.format == "kernelbench":
-            source = file.read_text(encoding="utf-8-sig", errors="replace")
+            source = source_file.read_source(file)
             made = kernelbench.task_of(source, file.name, evaluation=given.eval, exact_sizes=given.exact_sizes)
             tags.append(re.sub(r"[^A-Za-z0-9_-]+", "_", file.resolve().parent.name))
             return None, suite_text.entry(made | {"id": name, "tags": tags})
@@ -153,7 +153,7 @@ def write_lowered(given):
     if len(given.problems) != 1:
         end(f"`import {given.format}` takes one file")
     try:
-        text = pathlib.Path(given.problems[0]).read_text()
+        text = pathlib.Path(given.problems[0]).read_text(encoding="utf-8")
         if given.format == "references":
             write(given.out, json.dumps([python_references.lowered(task) for task in json.loads(text)]))
             return 0
@@ -171,10 +171,11 @@ def work(given):
     if given.to:
         from warpsmith.importer import solution
         from warpsmith.importer.problem import Unusable
+        from warpsmith.importer.source_file import read_source
         if len(given.problems) != 1:
             end("--to takes one problem")
         try:
-            text = solution.write(pathlib.Path(given.problems[0]).read_text(), given.kernel.read_text())
+            text = solution.write(read_source(pathlib.Path(given.problems[0])), read_source(given.kernel))
         except (OSError, Unusable) as why:
             print(why, file=sys.stderr)
             return BAD_INPUT

@@ -21,6 +21,7 @@ from warpsmith.importer.examples import Maker, Strides, imitation, strides_like
 from warpsmith.importer.instance import state_of
 from warpsmith.importer.lowering import unique_name
 from warpsmith.importer.problem import Importable, Problem, Unusable
+from warpsmith.importer.source_file import read_source
 
 Size = Callable[[Mapping[str, int]], int]
 
@@ -47,7 +48,7 @@ def from_file(
     evaluation: bool,
 ) -> Any:
     """Returns the problem of the class or function `member`, with the command's flags applied."""
-    source = file.read_text(encoding="utf-8", errors="replace")
+    source = read_source(file)
     if not inputs and not re.search(r"^def get_inputs\b", source, re.MULTILINE):
         raise Unusable(
             "arguments",

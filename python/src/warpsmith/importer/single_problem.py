@@ -18,6 +18,7 @@ import sys
 
 from warpsmith.importer import main as command
 from warpsmith.importer.problem import Unusable
+from warpsmith.importer.source_file import decode_source
 
 _ANSWER_DESCRIPTOR = 3
 _MEMORY_BYTES = 8 << 30
@@ -63,7 +64,7 @@ def _answer(given: argparse.Namespace) -> tuple[int, str]:
     if not importlib.util.find_spec("torch"):
         advice = "run tools/setup, or set WARPSMITH_PYTHON"
         return command.MISSING, f"{sys.executable} has no PyTorch: {advice}"
-    source = given.problem.read_text(encoding="utf-8-sig", errors="replace")
+    data = given.problem.read_bytes()
     command.begin()
     from warpsmith.importer import tracing
 
@@ -71,7 +72,7 @@ def _answer(given: argparse.Namespace) -> tuple[int, str]:
         advice = "run `warpsmith import kernelbench` yourself and send its suite"
         return command.MISSING, f"this machine has no sandbox for the import ({why}); {advice}"
     try:
-        return 0, _suite_of(source, given.exact_sizes)
+        return 0, _suite_of(decode_source(data), given.exact_sizes)
     except (Exception, SystemExit) as error:  # The problem's own code may raise anything.
         refusal = tracing.refusal(error)
         return command.BAD_INPUT, f"{refusal.kind}: {refusal}"

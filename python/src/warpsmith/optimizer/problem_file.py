@@ -14,6 +14,7 @@ from warpsmith.importer import modules, task, tracing
 from warpsmith.importer.instance import without_gpu
 from warpsmith.importer.problem import Unusable
 from warpsmith.importer.seen import Seen
+from warpsmith.importer.source_file import read_source
 from warpsmith.optimizer.output import SourceFile
 
 # The host device runs a case hundreds of times, so it gets smaller sizes beyond these.
@@ -79,7 +80,7 @@ def load(
     if device == "cuda" and torch.cuda.is_available():
         target = target.cuda() if isinstance(target, torch.nn.Module) else target
         given = pytree.tree_map_only(torch.Tensor, torch.Tensor.cuda, given)
-    source = path.read_text(encoding="utf-8", errors="replace")
+    source = read_source(path)
     helpers = [name for name in _HELPERS if f"\ndef {name}(" in f"\n{source}"]
     notes = []
     if smaller:
@@ -89,4 +90,6 @@ def load(
             "--size chooses others."
         )
     is_class = isinstance(names[member], type)
-    return Loaded(target, given, SourceFile(path, member, is_class, helpers), notes)
+    kernelbench = problem if member == "Model" else None
+    file = SourceFile(path, member, is_class, helpers, kernelbench, smaller)
+    return Loaded(target, given, file, notes)

@@ -80,7 +80,7 @@ class Workspace:
             list(map(str, command)),
             cwd=self.path,
             env=self._environment,
-            text=True,
+            encoding="utf-8",
             errors="replace",
             start_new_session=True,
             preexec_fn=end_with_parent,
