@@ -30,6 +30,7 @@ class Devices(torch.overrides.TorchFunctionMode):  # type: ignore[misc]
             _Tensor.is_cpu.__get__: lambda t: not tracer.on_device(t),
             _Tensor.get_device: lambda t: 0 if tracer.on_device(t) else -1,
             _Tensor.data_ptr: tracer.pointer,
+            _Tensor._version.__get__: lambda t: tracer.view(t).memory.refills,
             _Tensor.to: self._to,
             _Tensor.pin_memory: lambda t: t,
             _Tensor.record_stream: lambda t, stream: None,

@@ -22,7 +22,9 @@ aten = torch.ops.aten
 class Memory:
     """The storage of a tensor and its views. With an `address`, steps write it directly.
 
-    `exposed` is the real storage of a CPU tensor whose pointer the solution has taken.
+    `exposed` is the real storage of a CPU tensor whose pointer the solution has taken. `value` is
+    the real storage of a one-element weight that host code may read. `refills` counts the calls of
+    `forward` before the one that last passed this memory as an argument.
     """
 
     storage: Any
@@ -31,6 +33,8 @@ class Memory:
     address: int | None = None
     is_input: bool = False
     exposed: Any = None
+    value: Any = None
+    refills: int = 0
     writes: list[Write] = field(default_factory=list)
 
     @property
@@ -199,8 +203,12 @@ def needed_writes(views: list[View]) -> list[Write]:
     return sorted(needed.values(), key=lambda write: write.serial)
 
 
+def inputs_read(writes: list[Write]) -> list[Memory]:
+    return [view.memory for write in writes for view in write.reads() if view.memory.is_input]
+
+
 def reads_input(writes: list[Write]) -> bool:
-    return any(view.memory.is_input for write in writes for view in write.reads())
+    return bool(inputs_read(writes))
 
 
 def first_draw(writes: list[Write]) -> Write | None:
@@ -208,13 +216,14 @@ def first_draw(writes: list[Write]) -> Write | None:
 
 
 def evaluate(views: list[View]) -> list[Any]:
-    """Returns real CPU tensors for views whose needed writes read no input and draw nothing."""
+    """Returns real CPU tensors for views whose writes draw nothing and read no unknown input."""
     storages: dict[Memory, Any] = {}
 
     def real(view: View) -> Any:
         if view.memory not in storages:
             zeros = torch.zeros(view.memory.size, dtype=torch.uint8)
-            storages[view.memory] = zeros.untyped_storage()
+            known = view.memory.value
+            storages[view.memory] = zeros.untyped_storage() if known is None else known
         return view.on(storages[view.memory])
 
     for write in needed_writes(views):

@@ -44,6 +44,9 @@ class Runtime(Protocol):
 
     def allocate(self, size: int, dtype: str) -> int: ...
     def append(self, step: dict[str, Any]) -> None: ...
+    def read_input(self, index: int) -> None: ...
+    def has_room(self) -> bool: ...
+    def next_call(self, results: list[dict[str, Any]], arguments: list[int]) -> None: ...
     def print(self, text: str) -> None: ...
     def reject(self, problem: str) -> NoReturn: ...
 
@@ -58,6 +61,15 @@ class Discarding:
         return 1 << 44
 
     def append(self, step: dict[str, Any]) -> None:
+        pass
+
+    def read_input(self, index: int) -> None:
+        pass
+
+    def has_room(self) -> bool:
+        return True
+
+    def next_call(self, results: list[dict[str, Any]], arguments: list[int]) -> None:
         pass
 
     def print(self, text: str) -> None:
@@ -87,6 +99,15 @@ class Recording:
 
     def append(self, step: dict[str, Any]) -> None:
         self._library.warpsmith_append_step(_utf8(json.dumps(step)))
+
+    def read_input(self, index: int) -> None:
+        self._library.warpsmith_read_input(index)
+
+    def has_room(self) -> bool:
+        return bool(self._library.warpsmith_has_room())
+
+    def next_call(self, results: list[dict[str, Any]], arguments: list[int]) -> None:
+        self._library.warpsmith_next_call(_utf8(json.dumps(results)), _utf8(json.dumps(arguments)))
 
     def print(self, text: str) -> None:
         data = _utf8(text)

@@ -7,7 +7,6 @@ import ctypes
 import functools
 import importlib.abc
 import importlib.util
-import inspect
 import io
 import json
 import os
@@ -24,12 +23,16 @@ from torch.utils import _pytree as pytree
 from warpsmith.importer.binding import Binding, Source
 from warpsmith.importer.instance import state_of
 from warpsmith.recorder import devices
+from warpsmith.recorder.arguments import Arguments, input_tensor
 from warpsmith.recorder.bridge import Bridge
 from warpsmith.recorder.extensions import Extensions, Resolver
 from warpsmith.recorder.files import Files, sections_of
 from warpsmith.recorder.runtime import SOLUTION_DIRECTORY, Discarding, Recording, Runtime, describe
 from warpsmith.recorder.tracer import Tracer, untraced
 from warpsmith.recorder.weights import Weights
+
+# After the second call of `forward`, no call begins once this many operators have been traced.
+_MAX_OPERATORS = 512
 
 
 @contextlib.contextmanager
@@ -79,8 +82,12 @@ class Case:
         self._init_arguments = self._names["get_init_inputs"]()
         model = self._construct(self._names["Model"])
         state = state_of(model)
-        weights = {path: self._input(s, state[path]) for path, s in self._binding.state.items()}
-        self._arguments = self._bound_arguments(model, self._names["get_inputs"]())
+        weights = {path: self._weight(s, state[path]) for path, s in self._binding.state.items()}
+        given = self._names["get_inputs"]()
+        self._arguments = Arguments(tracer, self._request, self._binding.arguments, model, given)
+        self._calls = self._request.get("calls", 1)
+        if self._calls > 1 and self._reference_keeps_state(state):
+            self._calls = 1
         self._weights = Weights(tracer, model, weights)
 
     def load(self, solution: str, resolve: Resolver) -> Extensions:
@@ -113,13 +120,29 @@ class Case:
         return names["ModelNew"]
 
     def forward(self, model_type: Any) -> list[dict[str, Any]]:
-        """Constructs ModelNew, calls it once, and returns a RecordedTensor for each result."""
+        """Constructs ModelNew, calls it repeatedly, and returns the last call's RecordedTensors."""
         model = self._construct(model_type)
         self._weights.bind(model)
         for tensor in (*model.parameters(), *model.buffers()):
             self._tracer.view(tensor).memory.on_device = True
         self._tracer.constructing = False
-        args, kwargs = self._arguments
+        runtime, limit = self._tracer.runtime, self._tracer.operators + _MAX_OPERATORS
+        results = self._call(model, 0)
+        for number in range(1, self._calls):
+            if number > 1 and (self._tracer.operators > limit or not runtime.has_room()):
+                break
+            runtime.next_call(results, self._arguments.addresses(number))
+            results = self._call(model, number)
+        return results
+
+    def _construct(self, model_type: Any) -> Any:
+        self._tracer.seed()
+        arguments = self._init_arguments
+        model = model_type(**arguments) if isinstance(arguments, dict) else model_type(*arguments)
+        return model.eval() if self._binding.evaluation else model
+
+    def _call(self, model: Any, number: int) -> list[dict[str, Any]]:
+        args, kwargs = self._arguments.of(number)
         results = pytree.tree_leaves(model(*args, **kwargs))
         for result in results:
             if type(result) not in (torch.Tensor, torch.nn.Parameter):
@@ -130,40 +153,35 @@ class Case:
         with untraced():
             return [self._tracer.steps.describe(self._tracer.view(result)) for result in results]
 
-    def _construct(self, model_type: Any) -> Any:
-        self._tracer.seed()
-        arguments = self._init_arguments
-        model = model_type(**arguments) if isinstance(arguments, dict) else model_type(*arguments)
-        return model.eval() if self._binding.evaluation else model
+    def _weight(self, source: Source, like: Any) -> Any:
+        tensor = input_tensor(self._tracer, self._request, source, like)
+        for index, buffer in enumerate(self._request["buffers"]):
+            if buffer["spec"]["name"] == source.name and buffer["spec"].get("value") is not None:
+                self._tracer.offer(tensor, index, buffer["spec"]["value"])
+        return tensor
 
-    def _input(self, source: Source, like: Any) -> Any:
-        if not isinstance(like, torch.Tensor):
-            return next(s["value"] for s in self._request["scalars"] if s["name"] == source.name)
-        buffer = next(b for b in self._request["buffers"] if b["spec"]["name"] == source.name)
-        address = buffer["address"] + source.start(self._request["dims"]) * like.element_size()
-        strides = [] if source.offset else buffer["spec"]["strides"]
-        return self._tracer.input(address, like.dtype, like.shape, strides)
+    def _reference_keeps_state(self, state: Mapping[str, Any]) -> bool:
+        """Returns whether `Model.forward` changes a tensor that its next call reads.
 
-    def _bound_arguments(self, model: Any, given: Any) -> tuple[list[Any], dict[str, Any]]:
-        """Returns the arguments of `forward`, labelled as the importer's Instance labels them."""
-        by_keyword = isinstance(given, Mapping)
-        if not by_keyword:
-            declared = inspect.signature(model.forward).parameters.values()
-            names = [p.name for p in declared if p.kind is not p.VAR_POSITIONAL]
-            names += [f"input_{i}" for i in range(len(names), len(given))]
-            given = dict(zip(names, given, strict=False))
+        The task describes only the first call of such a module.
+        """
+        paths = [p for p in self._binding.state if not isinstance(state[p], torch.nn.Parameter)]
+        if not paths:
+            return False
+        model = self._construct(self._names["Model"])
 
-        def bound(path: Any, value: Any) -> Any:
-            if source := self._binding.arguments.get(path[0].key + pytree.keystr(path[1:])):
-                return self._input(source, value)
-            if not isinstance(value, torch.Tensor):
-                return value
-            # The reference computes this argument itself, or it never reads it.
-            is_constant = self._tracer.is_constant([self._tracer.view(value)])
-            return (value if is_constant else torch.zeros_like(value)).cuda()
+        def versions() -> list[Any]:
+            tensors = state_of(model)
+            views = [self._tracer.view(tensors[path]) for path in paths if path in tensors]
+            return [(view.memory, view.version) for view in views]
 
-        arguments = pytree.tree_map_with_path(bound, dict(given))
-        return ([], arguments) if by_keyword else (list(arguments.values()), {})
+        before, runtime = versions(), self._tracer.runtime
+        self._tracer.runtime = Discarding(sys.exit)
+        with contextlib.suppress(Exception, SystemExit):  # The tracer lacks some operators.
+            given = self._names["get_inputs"]()
+            model(**given) if isinstance(given, Mapping) else model(*given)
+        self._tracer.runtime = runtime
+        return versions() != before
 
 
 def _is_size(value: Any) -> bool:

@@ -111,6 +111,8 @@ class Tracer(TorchDispatchMode):  # type: ignore[misc]
         self.constructing = True
         self.on_write: Callable[[Write], None] = lambda write: None
         self.memories: dict[int, Memory] = {}  # These are in the order of their creation.
+        self.operators = 0  # This counts the calls of ATen operators.
+        self._offered: dict[int, int] = {}  # These are indices of readable inputs, by address.
         self._serials = itertools.count(1)
         self._stream = (KERNELBENCH_SEED, 0, 0)  # This holds the seed, the draws and their bytes.
         self._inherited_device = True
@@ -133,6 +135,13 @@ class Tracer(TorchDispatchMode):  # type: ignore[misc]
         memory.address, memory.is_input = address, True
         return tensor
 
+    def offer(self, tensor: Any, index: int, value: float) -> None:
+        """Lets host code read the one-element input number `index`, which then holds `value`."""
+        with untraced():
+            memory = self.view(tensor).memory
+            memory.value = torch.full([1], value, dtype=tensor.dtype).untyped_storage()
+        self._offered[memory.address or 0] = index
+
     def on_device(self, tensor: Any) -> bool:
         with untraced():
             memory = self.memories.get(tensor.untyped_storage()._cdata)
@@ -152,11 +161,15 @@ class Tracer(TorchDispatchMode):  # type: ignore[misc]
         """Returns a real CPU tensor, or rejects the solution if `use` needs unknown values."""
         with untraced():
             view = self.view(tensor)
-            if not self.is_constant([view]):
+            inputs = self._offered_inputs([view])
+            if inputs is None:
                 self.runtime.reject(
                     f"{use} needs a tensor's values on the host. Host code runs before the inputs "
-                    "exist, so keep the value in a tensor and read it in a kernel"
+                    "exist and can read only one-element weights, so keep the value in a tensor "
+                    "and read it in a kernel"
                 )
+            for index in inputs:
+                self.runtime.read_input(index)
             return history.evaluate([view])[0]
 
     def is_constant(self, views: list[View]) -> bool:
@@ -181,6 +194,7 @@ class Tracer(TorchDispatchMode):  # type: ignore[misc]
     def __torch_dispatch__(
         self, operator: Any, types: Any, args: Sequence[Any] = (), kwargs: Any = None
     ) -> Any:
+        self.operators += 1
         with torch._C.DisableTorchFunction():
             arguments = mapped(_by_name(operator, args, kwargs or {}), torch.Tensor, self._adopt)
             return self._dispatch(operator, arguments)
@@ -295,7 +309,7 @@ class Tracer(TorchDispatchMode):  # type: ignore[misc]
         if self._draws(operator):
             write.draw = seed, count, size = self._stream
             self._stream = (seed, count + 1, size + views[0].size)
-        if self._is_deferred(a):
+        if self._is_deferred(a) or self._is_scalar_work(write):
             self._defer(write)
             self.on_write(write)
             for view in views:
@@ -313,6 +327,8 @@ class Tracer(TorchDispatchMode):  # type: ignore[misc]
                 "cuda:0 and cpu!"
             )
         self.steps.run(write)
+        for view in views:
+            self._offered.pop(view.memory.address or 0, None)
 
     def _defer(self, write: Write) -> None:
         write.serial = next(self._serials)
@@ -327,6 +343,26 @@ class Tracer(TorchDispatchMode):  # type: ignore[misc]
         if self.constructing or not any(view.memory.on_device for view in views):
             return True
         return not history.reads_input(history.needed_writes(views))
+
+    def _is_scalar_work(self, write: Write) -> bool:
+        """Returns whether the write makes one element of weights that host code may read."""
+        if not self._offered or write.draw:
+            return False
+        for view in write.results:
+            if view.memory.address is not None or view.memory.size != view.dtype.itemsize:
+                return False
+        return self._offered_inputs(write.reads()) is not None
+
+    def _offered_inputs(self, views: list[View]) -> set[int] | None:
+        """Returns the readable inputs that the views depend on, or None if a value is unknown."""
+        placed = [view.memory for view in views if view.memory.address is not None]
+        if any(memory.address not in self._offered for memory in placed):
+            return None
+        writes = history.needed_writes(views)
+        inputs = history.inputs_read(writes) + [memory for memory in placed if memory.is_input]
+        if history.first_draw(writes) or any(m.address not in self._offered for m in inputs):
+            return None
+        return {self._offered[memory.address or 0] for memory in inputs}
 
     def _placement(self, a: dict[str, Any]) -> bool:
         """Returns whether an operator's results are on the GPU."""

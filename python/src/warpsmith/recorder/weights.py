@@ -11,6 +11,9 @@ finds an unused weight:
 4. It has the weight's size and initialization, and is the first such tensor to be created.
 5. It is random, has the weight's size, and is the first such tensor to be created.
 
+A one-element parameter is bound as soon as it is assigned, if only one weight has its attribute's
+name and its initialization. `__init__` can then read it with `item`.
+
 An unbound constant stays a constant. An unbound random tensor is rejected when it is used.
 """
 
@@ -23,6 +26,7 @@ from dataclasses import dataclass
 from typing import Any
 
 import torch
+from torch.nn.modules.module import register_module_parameter_registration_hook
 
 from warpsmith.importer.instance import state_of
 from warpsmith.recorder import history
@@ -78,10 +82,12 @@ class Weights:
             t.content: t for t in drawn if count[t.content] == 1 and t.view.is_whole()
         }
         tracer.on_write = self._bind_by_seed
+        self._hook = register_module_parameter_registration_hook(self._bind_scalar)
 
     def bind(self, module: Any) -> None:
         """Applies the other rules once ModelNew has been constructed."""
         self._tracer.on_write = lambda write: None
+        self._hook.remove()
         unique = {t.view.memory: t for t in _tensors_of(module, self._tracer) if t.view.is_whole()}
         tensors = [t for t in unique.values() if t.view.memory.address is None]
         weights = list(self._weights)
@@ -117,6 +123,18 @@ class Weights:
             # Equal digests mean equal bytes, so the weight's own layout applies.
             view = dataclasses.replace(weight.view, memory=target.memory)
             self._redefine(view, weight)
+
+    def _bind_scalar(self, module: Any, name: str, parameter: Any) -> None:
+        if parameter.numel() != 1:
+            return
+        view = self._tracer.view(parameter)
+        last = view.last_write()
+        wanted = 1, name, last and last.recipe
+        matching = [
+            w for w in self._weights if (w.elements, w.name.rpartition(".")[2], w.recipe) == wanted
+        ]
+        if len(matching) == 1 and view.is_whole():
+            self._redefine(view, matching[0])
 
     def _redefine(self, view: View, weight: _Tensor) -> None:
         """Replaces the last write, so that tensors computed from this one also see the input."""
