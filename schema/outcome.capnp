@@ -295,6 +295,7 @@ struct Evaluation $Record.message(19) {
   operators @15 :List(Text);  # These are the ATen operators that a ModelNew keeps, each once.
   operatorTimeShare @16 :Float64;  # They take this share of the candidate's time, from 0 to 1.
   tuned @17 :List(TunedKernel);
+  otherSizes @18 :Bool;  # The task has a KernelBench problem, and no case had the problem's own sizes.
 }
 
 enum RewardKind {
