@@ -1,3 +1,5 @@
+set(WARPSMITH_ONLY_TESTED ON)  # Measure with the preset `release`.
+
 warpsmith_library(benchmark_fixtures SRCS fixtures.cc DEPS model suite)
 target_compile_definitions(warpsmith_benchmark_fixtures PRIVATE
   WARPSMITH_SUITES="${PROJECT_SOURCE_DIR}/suites")
@@ -23,7 +25,7 @@ if(WARPSMITH_TORCH)
            COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/evaluate/run --device host
                    --suites small --count 90 --program $<TARGET_FILE:evaluation_stream>
                    --out ${CMAKE_CURRENT_BINARY_DIR}/evaluate)
-  set_tests_properties(benchmark.evaluate PROPERTIES TIMEOUT 600 LABELS benchmark)
+  set_tests_properties(benchmark.evaluate PROPERTIES TIMEOUT 600 LABELS "benchmark,full")
 endif()
 
 warpsmith_program(dispatch_load
@@ -43,7 +45,7 @@ if(WARPSMITH_TORCH)
   add_test(NAME benchmark.tasks
            COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/tasks/run --tasks 120 --repetitions 1
                    --bin $<TARGET_FILE_DIR:warpsmith>)
-  set_tests_properties(benchmark.tasks PROPERTIES TIMEOUT 600 LABELS benchmark)
+  set_tests_properties(benchmark.tasks PROPERTIES TIMEOUT 600 LABELS "benchmark,full")
 endif()
 
 warpsmith_program(compile_for_gpus
@@ -62,7 +64,6 @@ warpsmith_library(benchmark_long_episode
   SRCS scaling/long_episode.cc DEPS benchmark_fixtures nlohmann_json::nlohmann_json)
 warpsmith_program(episode_sizes
   SRCS scaling/episode_sizes.cc DEPS benchmark_long_episode coordinator_store sample_encoding)
-target_compile_options(episode_sizes PRIVATE -O0)  # It measures no time, and compiles faster this way.
 if(WARPSMITH_TORCH)
   add_test(NAME benchmark.long_episodes
            COMMAND ${WARPSMITH_VENV}/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/scaling/run --quick
@@ -97,12 +98,12 @@ if(WARPSMITH_TORCH)
   foreach(name decode http learning optimize scaling search solutions synthesize tasks training)
     add_test(NAME benchmark.starts.${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${name}/run --help)
     set_tests_properties(benchmark.starts.${name} PROPERTIES
-      LABELS benchmark ENVIRONMENT "WARPSMITH_VENV=${WARPSMITH_VENV};PYTHONDONTWRITEBYTECODE=1")
+      LABELS "benchmark,full" ENVIRONMENT "WARPSMITH_VENV=${WARPSMITH_VENV};PYTHONDONTWRITEBYTECODE=1")
   endforeach()
   add_test(NAME benchmark.training
            COMMAND ${WARPSMITH_VENV}/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/training/run --tokens 64 --device cpu
                    --bin $<TARGET_FILE_DIR:warpsmith-loss>)
-  set_tests_properties(benchmark.training PROPERTIES LABELS benchmark TIMEOUT 300)
+  set_tests_properties(benchmark.training PROPERTIES LABELS "benchmark,full" TIMEOUT 300)
   add_test(NAME benchmark.learning
            COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/learning/run --quick
                    --bin $<TARGET_FILE_DIR:warpsmith>)

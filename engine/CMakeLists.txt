@@ -12,9 +12,14 @@ endforeach()
 add_custom_target(engine_files ALL DEPENDS ${installed})
 
 if(WARPSMITH_TORCH)
+  set(pytest ${WARPSMITH_VENV}/bin/python3 -m pytest -q -p no:cacheprovider)
+  set(tests ${CMAKE_CURRENT_SOURCE_DIR}/tests)
   add_test(NAME Engine.TrainsAndServes
-    COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/tests)
-  set_tests_properties(Engine.TrainsAndServes PROPERTIES
-    LABELS integration TIMEOUT 900
+    COMMAND ${pytest} ${tests} --ignore ${tests}/test_train_ranks.py --ignore ${tests}/test_train_hosts.py)
+  add_test(NAME Engine.TrainsOnSeveralRanks COMMAND ${pytest} ${tests}/test_train_ranks.py ${tests}/test_train_hosts.py)
+  set_tests_properties(Engine.TrainsAndServes PROPERTIES LABELS integration)
+  set_tests_properties(Engine.TrainsOnSeveralRanks PROPERTIES LABELS full)
+  set_tests_properties(Engine.TrainsAndServes Engine.TrainsOnSeveralRanks PROPERTIES
+    TIMEOUT 900
     ENVIRONMENT "WARPSMITH_LOSS_LIBRARY=$<TARGET_FILE:warpsmith-loss>;PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR};PYTHONDONTWRITEBYTECODE=1")
 endif()

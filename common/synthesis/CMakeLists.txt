@@ -12,6 +12,6 @@ list(JOIN hashes "\n" hashes)
 file(CONFIGURE OUTPUT kernelbench_graphs.inc CONTENT "${hashes}\n")
 target_include_directories(warpsmith_synthesis PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
 
-warpsmith_test(synthesis_test PARSES
+warpsmith_test(synthesis_test
   SRCS canonical_graph_test.cc decontamination_test.cc draw_graph_test.cc synthesize_test.cc
   DEPS synthesis suite)

@@ -23,4 +23,5 @@ if(WARPSMITH_TORCH)
     set_tests_properties(Chaos.AKilledUpLeavesNothingBehind.${device} PROPERTIES
       LABELS chaos TIMEOUT 400)
   endforeach()
+  set_tests_properties(Chaos.AKilledUpLeavesNothingBehind.simulated PROPERTIES LABELS "chaos,full")
 endif()

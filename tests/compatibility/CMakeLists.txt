@@ -50,3 +50,4 @@ add_test(NAME Compatibility.ARecordIsSpeltOnce
           --compiler ${CMAKE_CXX_COMPILER} --include ${CAPNP_INCLUDE_DIRECTORY})
 set_tests_properties(Compatibility.EveryNumberIsKept Compatibility.ARecordIsSpeltOnce PROPERTIES
   LABELS compatibility TIMEOUT 600)
+set_tests_properties(Compatibility.ARecordIsSpeltOnce PROPERTIES LABELS "compatibility,full")

@@ -116,7 +116,7 @@ warpsmith_test(generated_kernels_test
 warpsmith_test(grammar_texts_test
   SRCS grammar_texts_test.cc
   DEPS host_test_lane cuda_compiler policy_grammar shipped_tasks
-  LABELS integration TIMEOUT 300)
+  LABELS integration full TIMEOUT 300)
 target_compile_definitions(grammar_texts_test PRIVATE WARPSMITH_SUITES="${PROJECT_SOURCE_DIR}/suites")
 warpsmith_test(aten_lowering_test TORCH
   SRCS aten_lowering_test.cc

@@ -27,5 +27,6 @@ if(WARPSMITH_TORCH)  # Without libtorch the build has no flags for the sources t
 endif()
 set_tests_properties(${lint_tests} PROPERTIES
   LABELS lint TIMEOUT 900 ENVIRONMENT WARPSMITH_VENV=${WARPSMITH_VENV})
+set_tests_properties(tidy.lint_test PROPERTIES LABELS "lint,full")
 # Like the dashboard's own tests, this one is skipped where npm could not install its packages.
 set_tests_properties(tidy.lint.web PROPERTIES SKIP_RETURN_CODE 3)

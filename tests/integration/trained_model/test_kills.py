@@ -101,7 +101,7 @@ def train_under_fire(cluster, model, kills):
         assert judged["evaluation"]["outcome"]["infrastructure"]["kind"] == "too_noisy"
 
 
-def test_each_process_is_killed_once(cluster):
+def test_full_each_process_is_killed_once(cluster):
     train_under_fire(cluster, "tiny", [(victim, None) for victim in VICTIMS])
 
 

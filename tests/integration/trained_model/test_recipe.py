@@ -5,7 +5,7 @@ import yaml
 import warpsmith
 
 
-def test_each_stage_updates_the_weights_of_the_one_before(cluster, recipe):
+def test_full_each_stage_updates_the_weights_of_the_one_before(cluster, recipe):
     recipe["stages"][2]["budget"] = {"evaluations": 32}  # It needs a correct kernel.
     runs = cluster.submit_recipe(recipe, "--idempotency-key", "once")
     assert len(set(runs)) == len(recipe["stages"])

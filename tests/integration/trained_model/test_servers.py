@@ -29,7 +29,7 @@ def test_a_refused_adapter_holds_the_run_until_sglang_takes_it(cluster, sglang):
     await_("older adapters to be unloaded", lambda: len(sglang.adapters) == 1)
 
 
-def test_sglang_takes_full_weights_once_it_has_an_admin_key(cluster, sglang):
+def test_full_sglang_takes_full_weights_once_it_has_an_admin_key(cluster, sglang):
     sglang.admin_key = None
     run = cluster.submit(24, {**SGLANG, "tuning": "full"}, turns=1, staleness=0)
     await_("the hold", lambda: "--admin-api-key" in cluster.call("status", run))
@@ -43,7 +43,7 @@ def test_sglang_takes_full_weights_once_it_has_an_admin_key(cluster, sglang):
     assert f"warpsmith-model-{run}-" in sglang.weight_version
 
 
-def test_doctor_reports_each_servers_problem(cluster, sglang):
+def test_full_doctor_reports_each_servers_problem(cluster, sglang):
     external = f"base = './tiny'\ndialect = 'sglang'\nurl = '{sglang.url}'\n"
     (cluster.folder / "doctor.toml").write_text(
         "[embedded]\nbase = './tiny'\ntrain_device = 'cpu'\nserver_device = 'cpu'\n"
@@ -67,7 +67,7 @@ def test_doctor_reports_each_servers_problem(cluster, sglang):
     assert "absent.toml" in cluster.call("doctor", "--models", "absent.toml", status=2)
 
 
-def test_a_stage_without_usable_data_stops_the_recipe(cluster, sglang, recipe):
+def test_full_a_stage_without_usable_data_stops_the_recipe(cluster, sglang, recipe):
     sglang.rewards_differ = False
     recipe["policy"].update(SGLANG)
     runs = cluster.submit_recipe(recipe, "--stages", "single_turn,ppo")

@@ -56,7 +56,7 @@ def test_full_the_default_limit_of_the_gap_is_tighter_in_float32(cluster):
     assert "above max_sampler_gap (0.01)" in told
 
 
-def test_a_run_waits_for_the_run_that_it_starts_from(cluster):
+def test_full_a_run_waits_for_the_run_that_it_starts_from(cluster):
     run = cluster.submit(8, learning_rate=0)
     run = cluster.submit(8, {"start_run": run}, learning_rate=0)
     assert cluster.finish(run)["status"]["trajectories_consumed"] == 4
