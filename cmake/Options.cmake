@@ -1,7 +1,8 @@
-# How everything is compiled. Build types: Release (ships, and what CI tests) and Dev (symbols).
+# How everything is compiled. Build types: Release (ships) and Dev (symbols).
 option(WARPSMITH_TORCH "Build what needs libtorch (oracle, network policies, learner)" ON)
 set(WARPSMITH_SANITIZE "" CACHE STRING "Value for -fsanitize=, empty for none")
 option(WARPSMITH_FUZZ "Build tests/fuzz with libFuzzer, which needs clang" OFF)
+option(WARPSMITH_QUICK_BUILD "Shorten the build: optimize less, and let Clang compile the tests" OFF)
 set(WARPSMITH_VENV "$ENV{WARPSMITH_VENV}" CACHE PATH "Python environment that tools/setup made")
 if(NOT WARPSMITH_VENV)
   set(WARPSMITH_VENV ${PROJECT_SOURCE_DIR}/.venv)
@@ -17,12 +18,16 @@ set(CMAKE_UNITY_BUILD ON CACHE BOOL "Compile the sources of a target as one")
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_CXX_FLAGS_RELEASE "-O2")
+if(WARPSMITH_QUICK_BUILD)
+  set(CMAKE_CXX_FLAGS_RELEASE "-Og")  # g++ compiles faster with it than with -O0.
+endif()
 set(CMAKE_CXX_FLAGS_DEV "-O1 -g1 -fno-omit-frame-pointer")
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 
 add_compile_options(-Wall -Wextra -Wshadow -Wnon-virtual-dtor -Woverloaded-virtual)
-if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
-  add_compile_options(-Werror)  # a newer compiler knows warnings that nobody has seen here
+# Other compilers and optimization levels have warnings that CI does not see, and those must not stop a user's build.
+if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13 AND WARPSMITH_QUICK_BUILD AND NOT WARPSMITH_SANITIZE)
+  add_compile_options(-Werror)
 endif()
 # Designated initialisers leave the rest at their defaults on purpose; g++ 12 sees uninitialised
 # members in std::variant and std::map, and overlaps in string concatenation, where there are none.
@@ -53,10 +58,14 @@ endif()
 
 find_program(WARPSMITH_CCACHE ccache)
 if(WARPSMITH_CCACHE)
-  set(CMAKE_CXX_COMPILER_LAUNCHER
-      ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1
-      CCACHE_SLOPPINESS=pch_defines,time_macros ${WARPSMITH_CCACHE})
+  # In depend mode, a cache miss does not run the preprocessor a second time.
+  set(WARPSMITH_CCACHE_ENVIRONMENT
+      ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1
+      CCACHE_SLOPPINESS=pch_defines,time_macros)
+  set(CMAKE_CXX_COMPILER_LAUNCHER ${WARPSMITH_CCACHE_ENVIRONMENT} ${WARPSMITH_CCACHE})
 endif()
+set(WARPSMITH_TEST_LAUNCHER ${CMAKE_CXX_COMPILER_LAUNCHER})
+include(Clang)
 find_program(WARPSMITH_MOLD mold)
 if(WARPSMITH_MOLD)
   add_link_options(-fuse-ld=mold)

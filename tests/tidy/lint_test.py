@@ -21,7 +21,7 @@ COPIED = (
     "ruff.toml",
     "tools/lint",
     "tools/lint_cache.py",
-    "tools/lint_compat.h",
+    "cmake/clang_compat.h",
 )
 NODE_MODULES = ROOT / "dashboard" / "node_modules"
 needs_npm = pytest.mark.skipif(
