@@ -37,7 +37,8 @@ constexpr std::array kModelReals = {
     PolicyReal{"top_p", 1, 0.01, 1},
 };
 constexpr std::array<std::string_view, 3> kStarterUses = {"hidden", "shown", "generated"};
-constexpr std::array<std::string_view, 3> kPromptForms = {"plan", "launcher", "model_new"};
+constexpr std::array<std::string_view, 5> kPromptForms = {"plan", "launcher", "model_new", "triton",
+                                                          "triton_model_new"};
 constexpr std::array kModelWords = {
     PolicyWord{"model", ""},  // by its name in the workers' lists; empty: the only one there
     PolicyWord{"starter", kStarterUses[0], kStarterUses},

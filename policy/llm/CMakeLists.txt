@@ -5,7 +5,8 @@ warpsmith_library(policy_llm
 
 # Templates, their renderer and the page of helpers lie in the installation's share folder.
 set(prompts)
-foreach(file prompts/render.py prompts/guide.jinja prompts/system.jinja prompts/user.jinja ../../worker/device/prelude.md)
+foreach(file prompts/render.py prompts/guide.jinja prompts/system.jinja prompts/triton.jinja prompts/user.jinja
+             ../../worker/device/prelude.md)
   get_filename_component(name ${file} NAME)
   set(installed ${CMAKE_BINARY_DIR}/share/warpsmith/prompts/${name})
   add_custom_command(OUTPUT ${installed}

@@ -8,6 +8,7 @@
 
 #include "common/model/policy_kind.h"
 #include "common/model/reply.h"
+#include "common/model/triton_source.h"
 #include "common/runtime/log.h"
 #include "common/serving/core/tool_messages.h"
 #include "common/serving/core/weights_name.h"
@@ -85,7 +86,8 @@ std::optional<PolicyVersion> SampledVersion(const ModelAnswer& answer,
 
 Generation DemonstrationOf(std::string kernel) {
   if (!kernel.ends_with('\n')) kernel += '\n';
-  return {.next = Candidate{kernel}, .text = "```cuda\n" + kernel + "```", .demonstration = true};
+  const std::string fence = UsesTriton(kernel) ? "```python\n" : "```cuda\n";
+  return {.next = Candidate{kernel}, .text = fence + kernel + "```", .demonstration = true};
 }
 
 void Charge(int64_t prompt_tokens, int64_t reply_tokens, const ModelServer& server,
@@ -156,7 +158,7 @@ LlmPolicy::LlmPolicy(const PolicySpec& spec, Answer answer, ModelRoom& room,
       tools_(ToolsOf(spec)),
       tool_calls_(tools_.empty() ? 0 : NumberOf(spec, "tool_calls")),
       shows_starter_(WordOf(spec, "starter") == "shown"),
-      form_(ParseWord<CandidateForm>(WordOf(spec, "form")).value_or(CandidateForm::kPlan)),
+      form_(WordOf(spec, "form")),
       prelude_page_(PromptRenderer::PreludePage()),
       renderer_(server_ ? (*server_)->prompts : ""),
       desk_(std::make_shared<Desk>()) {

@@ -98,7 +98,7 @@ class LlmPolicy : public Policy {
   const std::vector<const Tool*> tools_;
   const int64_t tool_calls_;  // an episode
   const bool shows_starter_;
-  const CandidateForm form_;
+  const std::string form_;
   const Result<std::string> prelude_page_;
   PromptRenderer renderer_;
   const std::shared_ptr<Desk> desk_;

@@ -76,8 +76,8 @@ TEST_F(PromptTest, ShowsTheArchiveWithTimingsAndShrinksItToFit) {
       {"// the fastest", {.outcome = Correct{.measurements = {time}, .speedup = 3}}},
       {"// another method", {.outcome = Correct{.speedup = 2}}}};
   const auto prompt = [&](Detail detail) {
-    const auto data = PromptData(Softmax(), H200(), attempts_, "", {}, detail, false,
-                                 CandidateForm::kPlan, {archive, "// the generator's"});
+    const auto data = PromptData(Softmax(), H200(), attempts_, "", {}, detail, false, "plan",
+                                 {archive, "// the generator's"});
     return renderer_.Render("user.jinja", data).value_or("");
   };
   for (const char* shown : {"## Kernel 1\n```cuda\n// the fastest", "40.0 us, eager PyTorch 120.0",

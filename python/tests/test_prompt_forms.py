@@ -41,7 +41,7 @@ def test_unusable_forms_are_refused(client):
     with pytest.raises(ValueError, match="no KernelBench problem"):
         client.prompt("starter/swiglu", form="model_new")
     with pytest.raises(ValueError, match="plan, launcher, model_new"):
-        client.prompt("starter/swiglu", form="triton")
+        client.prompt("starter/swiglu", form="pallas")
 
 
 def test_feedback_names_the_operators_and_their_share(client):

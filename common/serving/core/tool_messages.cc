@@ -52,7 +52,7 @@ Json FunctionDeclaration(const Tool& tool) {
   Json properties = Json::object();
   if (tool.takes_candidate)
     properties["candidate"] = {{"type", "string"},
-                               {"description", "the complete source, with its launch plan"}};
+                               {"description", "the complete source, with any launch plan"}};
   if (tool.takes_index)
     properties["index"] = {{"type", "array"},
                            {"items", {{"type", "integer"}}},

@@ -95,7 +95,7 @@ Json ArchiveData(std::span<const ArchivedKernel> archive, const Attempts& attemp
 
 std::string PromptData(const Task& task, const DeviceFacts& device, const Attempts& attempts,
                        std::string_view prelude_page, const TurnLimits& limits, Detail detail,
-                       bool shows_starter, CandidateForm form, const StartingKernels& start) {
+                       bool shows_starter, std::string_view form, const StartingKernels& start) {
   Json archive = ArchiveData(start.archive, attempts, detail);
   // In a brief prompt, a measured kernel of the archive takes the room of the starter.
   const bool needs_starter =
@@ -106,7 +106,7 @@ std::string PromptData(const Task& task, const DeviceFacts& device, const Attemp
                      {"told", Cut(line.told, 200)},
                      {"note", detail >= Detail::kNoBestText ? "" : line.note.substr(0, kNote)}});
   const Json data = {{"task", TaskData(task, device.kind)},
-                     {"form", ToString(form)},
+                     {"form", form},
                      {"device", ToJson(device)},
                      {"helpers", detail >= Detail::kNoHelpers ? Json::array()
                                                               : Helpers(prelude_page, device.kind)},

@@ -3,11 +3,10 @@
 //
 //   task      schema/task.capnp, with `cases` of this kind of device: role, dims, and the shape of
 //             every buffer in numbers; `launcher_signature` declares a launcher's host function
-//   form      the form of candidate to ask for: plan, launcher or model_new
-//   device    schema/device.capnp
-//   helpers   functions that stand before every candidate: {title, functions: [text]}
-//   turn      which one this is, from 1
-//   last      the candidate before; null on turn 1:
+//   form      the form of candidate to ask for: plan, launcher, model_new, triton or
+//   triton_model_new device    schema/device.capnp helpers   functions that stand before every
+//   candidate: {title, functions: [text]} turn      which one this is, from 1 last      the
+//   candidate before; null on turn 1:
 //             {turn, candidate, lost, told, advice, evaluation, note, cut_off}
 //   best      the same of the best correct one; null where there is none
 //   starter   the kernel to improve on, until the model has a correct one; empty: none is shown
@@ -59,7 +58,7 @@ struct StartingKernels {
 // `prelude_page`: worker/device/prelude.md, whose comments say what functions there are.
 std::string PromptData(const Task& task, const DeviceFacts& device, const Attempts& attempts,
                        std::string_view prelude_page, const TurnLimits& limits, Detail detail,
-                       bool shows_starter = false, CandidateForm form = CandidateForm::kPlan,
+                       bool shows_starter = false, std::string_view form = "plan",
                        const StartingKernels& start = {});
 
 // At least as many as any tokenizer makes of such a text.

@@ -219,7 +219,8 @@ class Client:
                exact_sizes: bool = False) -> list[Message]:
         """Returns a task as a conversation that a language model can answer. The task is one of the gateway's, one in
         `suite`, which is a path or YAML text, or a KernelBench problem. Its name may omit the suite. `form` is the
-        form of candidate to ask for: plan, launcher or model_new. The default is model_new for a problem, else plan."""
+        form of candidate to ask for: plan, launcher, model_new, triton or triton_model_new.
+        The default is model_new for a problem, else plan."""
         if (problem := problem_of(task)) is not None:
             [imported] = self.request("POST", "/v1/tasks", json={"problem": problem, "exact_sizes": exact_sizes},
                                       timeout=IMPORT_TIMEOUT)

@@ -11,7 +11,7 @@ import jinja2
 from warpsmith.installation import TEXTS
 
 Message = dict[str, str]
-FORMS = ("plan", "launcher", "model_new")
+FORMS = ("plan", "launcher", "model_new", "triton", "triton_model_new")
 
 
 @functools.cache
@@ -51,7 +51,7 @@ def prompt_of(task: Mapping[str, Any], device: Mapping[str, Any],
     before, with their evaluations. `form` is the form of candidate to ask for."""
     if form not in FORMS:
         raise ValueError(f"there is no form `{form}`; there are: {', '.join(FORMS)}")
-    if form == "model_new" and not task.get("problem"):
+    if form.endswith("model_new") and not task.get("problem"):
         raise ValueError(f"task {task['id']} has no KernelBench problem, so it takes no ModelNew")
     if form == "launcher" and "launcher_signature" not in task:
         raise ValueError("the gateway is too old to take launchers; upgrade it, or ask for a plan")

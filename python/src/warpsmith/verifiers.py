@@ -42,7 +42,7 @@ class KernelTasksetConfig(vf.TasksetConfig):
     suites: list[str] = []
     """Of those that the gateway has; empty: all."""
     form: str = "plan"
-    """The form of candidate that prompts ask for: plan, launcher or model_new."""
+    """The form of candidate that prompts ask for: plan, launcher, model_new, triton or triton_model_new."""
     task: KernelTaskConfig = KernelTaskConfig()
 
 
