@@ -90,7 +90,7 @@ struct RecordedCase {
   request @0 :RecordRequest;
   recording @1 :Recording;
   failure @2 :Outcome $Record.optional;  # If set, there is no recording.
-  code @3 :CompiledCandidate $Record.optional;  # This is the candidate's code plus the case's Triton kernels.
+  code @3 :CompiledCandidate $Record.optional;  # Triton launches need it; it lacks `binary` and `hostCode`.
 }
 
 struct ToOracle $Record.message(7) {

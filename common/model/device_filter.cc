@@ -37,7 +37,8 @@ bool Passes(const DeviceFilter& filter, const DeviceFacts& device, size_t of_wor
           Normalized(device.name).find(Normalized(filter.model)) != std::string::npos) &&
          (filter.architecture.empty() || IsOfArchitecture(device, filter.architecture)) &&
          HasMemory(device, filter.memory_gb) && of_worker >= filter.devices &&
-         (!filter.locked_clocks || device.clock_mode == ClockMode::kLocked);
+         (!filter.locked_clocks || device.clock_mode == ClockMode::kLocked) &&
+         (!filter.triton || !device.triton.empty());
 }
 
 std::string Describe(const DeviceFilter& filter) {
@@ -50,6 +51,7 @@ std::string Describe(const DeviceFilter& filter) {
   add(filter.memory_gb > 0, std::to_string(filter.memory_gb) + " GB or more");
   add(filter.devices > 0, std::to_string(filter.devices) + " or more per worker");
   add(filter.locked_clocks, "locked clocks");
+  add(filter.triton, "Triton");
   return text;
 }
 

@@ -95,7 +95,7 @@ std::string TakeBlock(const OpeningFence& fence, std::string_view& text) {
 
 // A reply's candidate is its last block of the highest rank. A ModelNew outranks a launcher,
 // because a reply may first show the CUDA source that its Python embeds.
-enum class BlockRank : uint8_t { kOther, kQuotedPlan, kLauncher, kModelNew, kPlan };
+enum class BlockRank : uint8_t { kOther, kQuotedPlan, kLauncher, kFunction, kModelNew, kPlan };
 
 BlockRank RankOfBlock(std::string_view block) {
   const bool has_kernel = Contains(block, "__global__");
@@ -103,6 +103,7 @@ BlockRank RankOfBlock(std::string_view block) {
     return has_kernel || !Contains(block, "kernel") ? BlockRank::kPlan : BlockRank::kQuotedPlan;
   if (block.starts_with("class ModelNew") || Contains(block, "\nclass ModelNew"))
     return BlockRank::kModelNew;
+  if (Contains(block, "\ndef solve(") && Contains(block, "import ")) return BlockRank::kFunction;
   const bool launches = Contains(block, "<<<") || Contains(block, "cudaLaunch");
   return has_kernel && launches ? BlockRank::kLauncher : BlockRank::kOther;
 }

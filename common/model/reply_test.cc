@@ -40,6 +40,12 @@ TEST(CandidateIn, PrefersModelNewToLauncherAndBothToUsageExamples) {
   EXPECT_EQ(CandidateIn("```\n" + plan + "```\nA test:\n" + cuda), plan);
 }
 
+TEST(CandidateIn, PrefersAPythonFunctionToItsUsageExample) {
+  const std::string function = "import triton\n\ndef solve(x, y):\n    pass\n";
+  EXPECT_EQ(CandidateIn("```python\n" + function + "```\n```python\nsolve(x, y)\n```\n"), function);
+  EXPECT_TRUE(HasCandidate(function));
+}
+
 TEST(CandidateIn, JoinsBlocksThatNameFiles) {
   const std::string solution = "# file: model_new.py\nclass ModelNew(Model): pass\n";
   EXPECT_EQ(CandidateIn("```\n// file: a.cu\nold\n```\n```python\n" + solution +

@@ -1,4 +1,8 @@
 // What clients ask.
+#include <algorithm>
+
+#include "common/model/device_filter.h"
+#include "common/model/triton_source.h"
 #include "common/model/weight.h"
 #include "coordinator/core/coordinator.h"
 #include "coordinator/core/waits.h"
@@ -14,6 +18,21 @@ constexpr bool kIsOneOf = (std::is_same_v<Request, Kinds> || ...);
 bool PromisesNothing(const ClientRequest& request, const ClientReply& reply) {
   return std::holds_alternative<GetCluster>(request) || std::holds_alternative<GetRun>(request) ||
          std::holds_alternative<GetJob>(request) || std::holds_alternative<RequestFailed>(reply);
+}
+
+// A job with a Triton kernel goes only to workers that have Triton. If no suitable worker has it,
+// the job runs anyway, so that its other candidates get verdicts and the records name the remedy.
+bool ShouldNeedTriton(const SubmitEvaluation& submission, const WorkerTable& workers) {
+  if (!std::ranges::any_of(submission.job.candidates, UsesTriton)) return false;
+  bool lacking = false;
+  for (const auto& [id, worker] : workers.all())
+    for (const DeviceFacts& device : worker.offer.devices) {
+      if (submission.device != "auto" && submission.device != ToString(device.kind)) continue;
+      if (!Passes(submission.job.claim.needs, device, worker.offer.devices.size())) continue;
+      if (!device.triton.empty()) return true;
+      lacking = true;
+    }
+  return !lacking;
 }
 
 }  // namespace
@@ -77,7 +96,10 @@ std::optional<ClientReply> Coordinator::AnswerTo(TimePoint now, const ClientAske
     return Failed(room.error());
   const RunId id(++last_run_);
   room_.Hold(id, asked.client, bytes, submission.spec.claim.needs);
-  const RunAdded added{id, submission.key, submission.spec, WallMs(now), *packs};
+  RunAdded added{id, submission.key, submission.spec, WallMs(now), *packs};
+  const auto form = added.spec.policy_settings.find("form");
+  if (form != added.spec.policy_settings.end() && form->second.starts_with("triton"))
+    added.spec.claim.needs.triton = true;
   task_packs_.Keep(*packs, submission.lint);
   submissions_.Remember(submission.key, id);
   TrainingRun& run = runs_.emplace(id, TrainingRun(added)).first->second;
@@ -99,6 +121,7 @@ std::optional<ClientReply> Coordinator::AnswerTo(TimePoint now, const ClientAske
   if (const auto known = submissions_.FindJob(submission.key)) return JobAccepted{*known};
   if (const Status checked = CheckSubmission(submission); !checked) return Failed(checked.error());
   if (StoreStands()) return Failed({ErrorCode::kExhausted, WhyNoAdmission()});
+  if (ShouldNeedTriton(submission, workers_)) submission.job.claim.needs.triton = true;
   const size_t bytes = WeightOf(submission.job);
   if (const Status room = room_.Check(asked.client, bytes, submission.job.claim.needs); !room)
     return Failed(room.error());

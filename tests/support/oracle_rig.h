@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -128,6 +129,8 @@ class OracleUnderTest {
         EXPECT_EQ(began->runner, runner_number_);
         limit_ = kills_ ? std::optional(began->limit) : std::nullopt;
         longest_limit = std::max(longest_limit, began->limit);
+      } else if (const auto* request = std::get_if<RecordRequest>(&message)) {
+        Say(record(*request));
       } else if (std::holds_alternative<StageEnded>(message)) {
         limit_.reset();
       } else if (const auto* discard = std::get_if<DiscardRunner>(&message)) {
@@ -162,8 +165,9 @@ class OracleUnderTest {
     return outcome ? *outcome : T{};
   }
   const std::vector<std::string>& discarded() const { return discarded_; }
-  uint32_t locked_clock_mhz = 0;  // that the supervisor tells of
-  bool profiles = false;          // what it asks for
+  std::function<RecordedCase(const RecordRequest&)> record;  // It stands for the host code.
+  uint32_t locked_clock_mhz = 0;                             // that the supervisor tells of
+  bool profiles = false;                                     // what it asks for
   std::vector<std::string> named_baselines;
   int profilers = 0;         // that the oracle asked it for
   bool has_library = true;   // it has runners that do library steps

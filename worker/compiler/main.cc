@@ -1,5 +1,6 @@
-// warpsmith-compiler --fd F --temp DIR [--announce] [--large]: compiles hostile text in a sandbox
-// for the supervisor that started it. --large raises the memory limit for CUTLASS.
+// warpsmith-compiler --fd F --temp DIR [--announce] [--large | --triton]: compiles hostile text in
+// a sandbox for the supervisor that started it. --large raises the memory limit for CUTLASS. With
+// --triton it compiles only Triton kernels, and its sandbox holds Python instead of the toolchains.
 #include <unistd.h>
 
 #include <cstdlib>
@@ -7,6 +8,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "common/runtime/child_flags.h"
 #include "common/runtime/install.h"
@@ -15,6 +17,7 @@
 #include "worker/compiler/recording_compiler.h"
 #include "worker/compiler/serve.h"
 #include "worker/compiler/system_headers.h"
+#include "worker/compiler/triton_compiler.h"
 #include "worker/cuda/nvrtc.h"
 #include "worker/cuda/nvrtc_compiler.h"
 #include "worker/device/cutlass_headers.h"
@@ -39,12 +42,8 @@ void EraseEnvironment(const std::string& temp) {
   setenv("LC_ALL", "C.UTF-8", 1);
 }
 
-// The exit status; kInvalidInput: the command line.
-Result<int> Run(int argc, char** argv) {
-  ASSIGN_OR_RETURN(const ChildFlags flags,
-                   ChildFlags::Read(argc, argv, {"--fd", "--temp"}, {"--announce", "--large"}));
-  ASSIGN_OR_RETURN(const std::string temp, flags.Text("--temp"));
-  ASSIGN_OR_RETURN(UniqueFd fd, flags.Descriptor("--fd"));
+// These erase the environment, and list the files that their compilers need in `readable`.
+KernelCompilers PrepareCuda(const std::string& temp, std::vector<std::filesystem::path>& readable) {
   // Made before the environment goes: they ask it where the toolkit is.
   auto host = std::make_unique<HostCompiler>(HostCompilerOptions{.own_group = false});
   const auto nvrtc = NvrtcFiles();
@@ -53,17 +52,39 @@ Result<int> Run(int argc, char** argv) {
                                            .library_headers = CutlassFolders(),
                                            .limits = {.own_group = false}};
   EraseEnvironment(temp);
-  SandboxOptions options{.readable = FilesOf(host->toolchain(), nvrtc), .writable = {temp}};
-  if (flags.Has("--large")) options.memory_bytes *= kCutlassMemoryFactor;
-  options.readable.push_back(share);
-  options.readable.push_back(recording.share);
+  readable = FilesOf(host->toolchain(), nvrtc);
+  readable.push_back(share);
+  readable.push_back(recording.share);
   for (const auto& headers :
        {StandardLibraryHeaders(host->toolchain().gxx, temp), recording.library_headers})
-    options.readable.insert(options.readable.end(), headers.begin(), headers.end());
+    readable.insert(readable.end(), headers.begin(), headers.end());
   KernelCompilers compilers;
   compilers[DeviceKind::kHost] = std::make_unique<RecordingCompiler>(std::move(host), recording);
   compilers[DeviceKind::kCuda] =
       std::make_unique<RecordingCompiler>(std::make_unique<NvrtcCompiler>(), recording);
+  return compilers;
+}
+
+KernelCompilers PrepareTriton(const std::string& temp,
+                              std::vector<std::filesystem::path>& readable) {
+  auto triton = std::make_unique<TritonCompiler>(InstalledTriton());
+  EraseEnvironment(temp);
+  readable = triton->Files();
+  KernelCompilers compilers;
+  compilers[DeviceKind::kCuda] = std::move(triton);
+  return compilers;
+}
+
+// The exit status; kInvalidInput: the command line.
+Result<int> Run(int argc, char** argv) {
+  ASSIGN_OR_RETURN(const ChildFlags flags, ChildFlags::Read(argc, argv, {"--fd", "--temp"},
+                                                            {"--announce", "--large", "--triton"}));
+  ASSIGN_OR_RETURN(const std::string temp, flags.Text("--temp"));
+  ASSIGN_OR_RETURN(UniqueFd fd, flags.Descriptor("--fd"));
+  SandboxOptions options{.writable = {temp}};
+  if (flags.Has("--large")) options.memory_bytes *= kCutlassMemoryFactor;
+  const KernelCompilers compilers = flags.Has("--triton") ? PrepareTriton(temp, options.readable)
+                                                          : PrepareCuda(temp, options.readable);
   if (chdir(temp.c_str()) != 0) {
     LogError("no_folder", {{"path", temp}, {"why", std::strerror(errno)}});
     return 2;

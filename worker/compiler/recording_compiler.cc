@@ -267,6 +267,8 @@ CompileReply RecordingCompiler::Compile(const CompileRequest& request) {
     reply.result = Rejected{form.error().message};
   else if (*form == CandidateForm::kModelNew && !extensions)
     reply.result = Rejected{"a ModelNew must be evaluated with its KernelBench problem"};
+  else if (*form == CandidateForm::kPythonFunction)
+    reply.result = Rejected{"a Python function must be evaluated with its task"};
   else
     reply.result = Job(*this, request, *form).Run();
   reply.ms =

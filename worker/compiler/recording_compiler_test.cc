@@ -170,7 +170,7 @@ TEST(RecordingCompiler, AppliesTheDeviceChecksToTheDevicePart) {
 TEST(RecordingCompiler, KeepsTheErrorsOfOtherForms) {
   EXPECT_THAT(FailureOf(CompileRecorded("/* warpsmth */ __global__ void k() {}")),
               HasSubstr("no launch plan"));
-  EXPECT_THAT(FailureOf(CompileRecorded("import triton\n")), HasSubstr("Triton is not supported"));
+  EXPECT_THAT(FailureOf(CompileRecorded("import triton\n")), HasSubstr("no class ModelNew"));
   EXPECT_THAT(FailureOf(CompileRecorded("class ModelNew(nn.Module): pass\n")),
               HasSubstr("with its KernelBench problem"));
 }

@@ -43,7 +43,7 @@ target_link_libraries(warpsmith_nvml PUBLIC ${CMAKE_DL_LIBS})
 # What the oracle and the runner need: driver and NVML, opened at run time.
 warpsmith_library(cuda_device
   SRCS bound_steps.cc counters.cc cuda_context.cc cuda_oracle_device.cc cuda_runner_device.cc cupti.cc device_facts.cc
-       device_timer.cc driver.cc gpu_requirements.cc imported_memory.cc kernel_times.cc outcomes.cc output_capture.cc plan_profile.cc step_arguments.cc torch_cuda.cc
+       device_timer.cc driver.cc gpu_requirements.cc imported_memory.cc kernel_times.cc loaded_modules.cc outcomes.cc output_capture.cc plan_profile.cc step_arguments.cc torch_cuda.cc
        ${CMAKE_CURRENT_BINARY_DIR}/kPhilox.cc ${CMAKE_CURRENT_BINARY_DIR}/kContentValue.cc
        ${CMAKE_CURRENT_BINARY_DIR}/kCompareValue.cc ${CMAKE_CURRENT_BINARY_DIR}/kTimingKernels.cc
        ${CMAKE_CURRENT_BINARY_DIR}/kOracleKernels.cc ${CMAKE_CURRENT_BINARY_DIR}/kRunnerKernels.cc
@@ -56,7 +56,7 @@ warpsmith_test(cuda_compiler_test
 target_compile_definitions(cuda_compiler_test
   PRIVATE WARPSMITH_PRELUDE_PAGE="${PROJECT_SOURCE_DIR}/worker/device/prelude.md")
 warpsmith_test(cuda_device_test SRCS bound_steps_test.cc device_timer_test.cc device_without_gpu_test.cc gpu_requirements_test.cc
-  imported_memory_test.cc DEPS cuda_device)
+  imported_memory_test.cc loaded_modules_test.cc DEPS cuda_device)
 # CUPTI opens its own library in a way that the sanitizer's runtime forbids.
 warpsmith_test(cupti_test NO_SANITIZE SRCS counters_test.cc plan_profile_test.cc DEPS cuda_device)
 warpsmith_test(cuda_gpu_test

@@ -87,8 +87,7 @@ void CudaRunnerDevice::ForgetAll() {
   context_->driver().cuCtxSynchronize();
   sets_.clear();
   symbols_ = {};
-  if (module_ != nullptr) context_->driver().cuModuleUnload(module_);
-  module_ = nullptr;
+  modules_.Unload();
 }
 
 RunnerDevice::Reply CudaRunnerDevice::Load(const LoadModule& module) {
@@ -112,19 +111,9 @@ RunnerDevice::Reply CudaRunnerDevice::Load(const LoadModule& module) {
 CudaStatus CudaRunnerDevice::LoadKernels(const LoadModule& module, CudaMoment& moment,
                                          std::string& problem) {
   const Driver& driver = context_->driver();
-  const bool fills_variables = std::ranges::any_of(
-      plan_.launches, [](const ResolvedLaunch& step) { return !step.transfer.symbol.empty(); });
-  if (module.kernels.empty() && !fills_variables) return {};
-  CUDA_TRY(driver.cuModuleLoadData(&module_, module.binary.data()),
-           "loading the candidate's module");
-  for (const KernelInfo& kernel : module.kernels) {
-    CUfunction function = nullptr;
-    CUDA_TRY(driver.cuModuleGetFunction(&function, module_, kernel.symbol.c_str()),
-             fmt::format("finding kernel `{}`", kernel.name));
-    CUDA_TRY(driver.cuFuncLoad(function), fmt::format("loading kernel `{}`", kernel.name));
-    symbols_.kernels.push_back(function);
-  }
-  CUDA_RETURN_IF_FAILED(FindVariables());
+  const auto symbols = modules_.Load(module);
+  CUDA_RETURN_IF_FAILED(symbols);
+  symbols_ = *symbols;
   moment = CudaMoment::kLaunch;
   for (size_t i = 0; i < plan_.launches.size(); ++i) {
     const ResolvedLaunch& launch = plan_.launches[i];
@@ -160,17 +149,6 @@ CudaStatus CudaRunnerDevice::LoadKernels(const LoadModule& module, CudaMoment& m
       CUDA_TRY(driver.cuFuncSetAttribute(function,
                                          CU_FUNC_ATTRIBUTE_NON_PORTABLE_CLUSTER_SIZE_ALLOWED, 1),
                doing);
-  }
-  return {};
-}
-
-CudaStatus CudaRunnerDevice::FindVariables() {
-  for (const ResolvedLaunch& step : plan_.launches) {
-    const std::string& symbol = step.transfer.symbol;
-    if (symbol.empty() || symbols_.variables.contains(symbol)) continue;
-    CUDA_TRY(context_->driver().cuModuleGetGlobal(&symbols_.variables[symbol], nullptr, module_,
-                                                  symbol.c_str()),
-             fmt::format("finding variable `{}`", symbol));
   }
   return {};
 }

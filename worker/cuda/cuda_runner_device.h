@@ -13,6 +13,7 @@
 #include "worker/cuda/cuda_context.h"
 #include "worker/cuda/device_timer.h"
 #include "worker/cuda/imported_memory.h"
+#include "worker/cuda/loaded_modules.h"
 #include "worker/cuda/outcomes.h"
 #include "worker/device/library.h"
 #include "worker/device/runner_device.h"
@@ -52,12 +53,14 @@ class CudaRunnerDevice : public RunnerDevice {
   };
 
   CudaRunnerDevice(std::unique_ptr<CudaContext> context, Use use)
-      : context_(std::move(context)), use_(use), memory_(context_->driver(), context_->device()) {}
+      : context_(std::move(context)),
+        use_(use),
+        memory_(context_->driver(), context_->device()),
+        modules_(context_->driver()) {}
 
   CudaStatus Prepare(const std::string& cubin);
   void ForgetAll();
   CudaStatus LoadKernels(const LoadModule& module, CudaMoment& moment, std::string& problem);
-  CudaStatus FindVariables();
   CudaStatus MapBuffers(const BindBuffers& buffers, std::span<const int> fds,
                         std::vector<Bound>& set);
   CudaStatus DirtyShared(uint32_t dirt);
@@ -75,7 +78,7 @@ class CudaRunnerDevice : public RunnerDevice {
 
   std::unique_ptr<Library> library_;
   std::optional<Outcome> refused_;  // by the library, in the last run
-  CUmodule module_ = nullptr;
+  LoadedModules modules_;
   ModuleSymbols symbols_;
   ResolvedPlan plan_;
   std::map<uint32_t, BoundSet> sets_;

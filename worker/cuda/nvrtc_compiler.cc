@@ -113,17 +113,6 @@ bool ReadParameters(const Cubin& cubin, size_t number, bool aggregates, KernelIn
   return true;
 }
 
-void ReadResources(const Cubin& cubin, std::string_view log, KernelInfo& kernel) {
-  const PtxasReport report = ReadPtxasReport(log, kernel.symbol);
-  kernel.registers = report.registers;
-  kernel.spill_bytes = report.spill_bytes;
-  kernel.static_shared_bytes = report.static_shared_bytes;
-  kernel.local_bytes = report.local_bytes;
-  kernel.max_threads_per_block = MaxThreadsByRegisters(report.registers);
-  if (const auto declared = cubin.DeclaredMaxThreads(kernel.symbol))
-    kernel.max_threads_per_block = std::min(kernel.max_threads_per_block, *declared);
-}
-
 // Describes what NVRTC built from the unit, and checks it against the limits.
 CompileResult ReadBinary(const DeviceUnit& unit, NvrtcResult result, CompiledCandidate compiled) {
   const auto cubin = Cubin::Parse(result.cubin);
@@ -135,11 +124,7 @@ CompileResult ReadBinary(const DeviceUnit& unit, NvrtcResult result, CompiledCan
     if (kernel.symbol.empty() || !ReadParameters(*cubin, i, unit.recorded, kernel))
       return Outcome(
           Rejected{fmt::format("{} is not a kernel that the plan can name", kernel.name)});
-    ReadResources(*cubin, result.log, kernel);
-    if (kernel.local_bytes > kMaxLocalBytes)
-      return Outcome(ResourceError{
-          fmt::format("{} takes {} bytes of local memory per thread; at most {} are allowed",
-                      kernel.name, kernel.local_bytes, kMaxLocalBytes)});
+    if (auto failure = ReadKernelResources(*cubin, result.log, kernel)) return std::move(*failure);
     compiled.kernels.push_back(std::move(kernel));
   }
   // Our tables are in there too, and are small.
@@ -193,6 +178,22 @@ int MaxThreadsByRegisters(int registers) {
   const int warp_registers = (registers * kWarp + kUnit - 1) / kUnit * kUnit;
   const int warps = kRegisterFile / warp_registers / kWarpGroup * kWarpGroup;
   return std::min(kMaxThreads, warps * kWarp);
+}
+
+std::optional<Outcome> ReadKernelResources(const Cubin& cubin, std::string_view log,
+                                           KernelInfo& kernel) {
+  const PtxasReport report = ReadPtxasReport(log, kernel.symbol);
+  kernel.registers = report.registers;
+  kernel.spill_bytes = report.spill_bytes;
+  kernel.static_shared_bytes = report.static_shared_bytes;
+  kernel.local_bytes = report.local_bytes;
+  kernel.max_threads_per_block = MaxThreadsByRegisters(report.registers);
+  if (const auto declared = cubin.DeclaredMaxThreads(kernel.symbol))
+    kernel.max_threads_per_block = std::min(kernel.max_threads_per_block, *declared);
+  if (kernel.local_bytes <= kMaxLocalBytes) return std::nullopt;
+  return ResourceError{
+      fmt::format("{} takes {} bytes of local memory per thread; at most {} are allowed",
+                  kernel.name, kernel.local_bytes, kMaxLocalBytes)};
 }
 
 NvrtcCompiler::NvrtcCompiler() {

@@ -2,6 +2,10 @@
 // kernels. Needs the toolkit's headers and NVRTC (common/runtime/install.h: CudaRoot), no GPU.
 #pragma once
 
+#include <optional>
+#include <string_view>
+
+#include "worker/cuda/cubin.h"
 #include "worker/device/device_unit.h"
 #include "worker/device/kernel_compiler.h"
 
@@ -22,5 +26,10 @@ class NvrtcCompiler : public DeviceCompiler {
 // groups of four warps) lets a kernel have. NVIDIA, CUDA C++ Programming Guide, "Compute
 // Capabilities".
 int MaxThreadsByRegisters(int registers);
+
+// Fills in the kernel's resource usage from its cubin and the log of ptxas. Returns ResourceError
+// if the kernel uses too much local memory.
+[[nodiscard]] std::optional<Outcome> ReadKernelResources(const Cubin& cubin, std::string_view log,
+                                                         KernelInfo& kernel);
 
 }  // namespace warpsmith

@@ -90,12 +90,20 @@ std::variant<ResolvedPlan, Outcome> PlanFor(Bench& bench, const Task& task, cons
   return resolved;
 }
 
+LoadModule ModuleOf(const Bench& bench, const ResolvedPlan& plan) {
+  const CompiledCandidate& code = bench.plans.CodeOf(plan);
+  return {.binary = bench.compiled.binary,
+          .kernels = code.kernels,
+          .plan = plan,
+          .modules = code.modules};
+}
+
 Ending Load(Bench& bench, const ResolvedPlan& plan) {
   const StageClock clock(bench.stages, Stage::kLoad);
   const PartClock part(bench.parts, "load_ms");
   if (LibrarySteps(plan) > 0) bench.runner.RequireLibrary();
-  const LoadModule message{bench.compiled.binary, bench.compiled.kernels, plan,
-                           bench.device.ReusableMemory()};
+  LoadModule message = ModuleOf(bench, plan);
+  message.reusable_memory = bench.device.ReusableMemory();
   return EndingOf(bench.runner.Call(Stage::kLoad, message, {}, kLoadLimit));
 }
 

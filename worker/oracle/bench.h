@@ -90,6 +90,8 @@ Trial TrialOf(const Task& task, const Case& judged);
 std::variant<ResolvedPlan, Outcome> PlanFor(Bench& bench, size_t case_index);
 std::variant<ResolvedPlan, Outcome> PlanFor(Bench& bench, const Task& task, const Dims& dims);
 
+// Returns the message that loads a plan with the code of its case.
+LoadModule ModuleOf(const Bench& bench, const ResolvedPlan& plan);
 // Loads the binary anew, with all its globals as they were.
 Ending Load(Bench& bench, const ResolvedPlan& plan);
 // Lends a set to the runner.

@@ -13,30 +13,83 @@ namespace warpsmith {
 
 CasePlans::CasePlans(const EvaluateRequest& request, const DeviceFacts& device,
                      const AskForRecording& ask)
-    : request_(request), device_(device), ask_(ask) {}
+    : request_(request), device_(device), ask_(ask), codes_{&request.compiled} {}
 
 std::variant<ResolvedPlan, Outcome> CasePlans::For(const Task& task, const Dims& dims) {
   const CompiledCandidate& compiled = request_.compiled;
   if (compiled.form == CandidateForm::kPlan)
     return ResolvePlan(compiled.plan, compiled.kernels, task, dims, device_);
-  const auto request = MakeRecordRequest(task, dims, device_);
-  if (!request) return Infrastructure{InfrastructureKind::kInternal, request.error().message};
-  const auto [known, is_new] = by_request_.try_emplace(RequestLine(*request));
-  if (is_new) known->second = Resolve(task, *request);
-  return known->second;
+  const auto found = EntryOf(task, dims);
+  if (!found) return Infrastructure{InfrastructureKind::kInternal, found.error().message};
+  Entry& entry = **found;
+  if (entry.recorded->failure) return *entry.recorded->failure;
+  if (!entry.plan) {
+    const Recording& recording = entry.recorded->recording;
+    entry.plan =
+        ResolveRecording(recording, entry.request, *codes_[entry.code], task,
+                         entry.selected.empty() ? PreferredConfigs(recording) : entry.selected);
+    if (auto* plan = std::get_if<ResolvedPlan>(&*entry.plan)) plan->code = entry.code;
+  }
+  return *entry.plan;
 }
 
-std::variant<ResolvedPlan, Outcome> CasePlans::Resolve(const Task& task,
-                                                       const RecordRequest& request) {
-  const auto resolve = [&](const RecordedCase& recorded) -> std::variant<ResolvedPlan, Outcome> {
-    if (recorded.failure) return *recorded.failure;
-    return ResolveRecording(recorded.recording, request, request_.compiled, task);
-  };
+const CompiledCandidate& CasePlans::CodeOf(const ResolvedPlan& plan) const {
+  return *codes_.at(plan.code);
+}
+
+std::vector<Tuning> CasePlans::TuningsOf(const Task& task, const Dims& dims) {
+  if (request_.compiled.form == CandidateForm::kPlan) return {};
+  const auto entry = EntryOf(task, dims);
+  return entry ? (*entry)->recorded->recording.tunings : std::vector<Tuning>{};
+}
+
+void CasePlans::Select(const Task& task, const Dims& dims, TunedConfigs configs) {
+  if (const auto entry = EntryOf(task, dims)) {
+    (*entry)->selected = std::move(configs);
+    (*entry)->plan.reset();
+  }
+}
+
+void CasePlans::Prefer(std::span<const Tuning> tunings, const TunedConfigs& configs) {
+  for (size_t i = 0; i < tunings.size(); ++i)
+    preferred_.try_emplace(tunings[i].kernel, tunings[i].configs[configs[i]]);
+  for (auto& [line, entry] : by_request_) entry.plan.reset();
+}
+
+Result<CasePlans::Entry*> CasePlans::EntryOf(const Task& task, const Dims& dims) {
+  ASSIGN_OR_RETURN(RecordRequest request, MakeRecordRequest(task, dims, device_));
+  const auto [known, is_new] = by_request_.try_emplace(RequestLine(request));
+  Entry& entry = known->second;
+  if (!is_new) return &entry;
+  entry.recorded = &FindOrAsk(request);
+  entry.request = std::move(request);
+  if (entry.recorded->code) {
+    entry.code = static_cast<uint32_t>(codes_.size());
+    codes_.push_back(&*entry.recorded->code);
+  }
+  return &entry;
+}
+
+const RecordedCase& CasePlans::FindOrAsk(const RecordRequest& request) {
   const auto given = std::ranges::find(request_.recorded, request, &RecordedCase::request);
-  if (given != request_.recorded.end()) return resolve(*given);
-  const auto answer = ask_(request);
-  if (!answer) return Infrastructure{InfrastructureKind::kWorkerLost, answer.error().message};
-  return resolve(*answer);
+  if (given != request_.recorded.end()) return *given;
+  auto answer = ask_(request);
+  if (answer) return asked_.emplace_back(std::move(*answer));
+  return asked_.emplace_back(RecordedCase{
+      .failure = Infrastructure{InfrastructureKind::kWorkerLost, answer.error().message}});
+}
+
+TunedConfigs CasePlans::PreferredConfigs(const Recording& recording) const {
+  TunedConfigs configs = FirstConfigs(recording.tunings);
+  for (size_t i = 0; i < configs.size(); ++i) {
+    const Tuning& tuning = recording.tunings[i];
+    const auto preferred = preferred_.find(tuning.kernel);
+    if (preferred == preferred_.end()) continue;
+    const auto same = std::ranges::find(tuning.configs, preferred->second);
+    if (same != tuning.configs.end())
+      configs[i] = static_cast<uint32_t>(same - tuning.configs.begin());
+  }
+  return configs;
 }
 
 bool ExpectsLibrarySteps(const EvaluateRequest& request) {

@@ -1,14 +1,19 @@
 // The plans of one candidate during one evaluation. Not shared among threads.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <map>
+#include <optional>
+#include <span>
 #include <string>
 #include <variant>
+#include <vector>
 
 #include "common/base/result.h"
 #include "common/model/task.h"
 #include "schema/child.h"
+#include "worker/recorder/core/tunings.h"
 
 namespace warpsmith {
 
@@ -25,13 +30,37 @@ class CasePlans {
   // deterministic.
   [[nodiscard]] std::variant<ResolvedPlan, Outcome> For(const Task& task, const Dims& dims);
 
+  // Returns the kernels that a plan of this object launches, and the modules of its Triton kernels.
+  [[nodiscard]] const CompiledCandidate& CodeOf(const ResolvedPlan& plan) const;
+
+  // Returns the autotuning choices of a case that has a plan.
+  [[nodiscard]] std::vector<Tuning> TuningsOf(const Task& task, const Dims& dims);
+  // From now on, the case's plan has these configurations, none of which may be a skipped one.
+  void Select(const Task& task, const Dims& dims, TunedConfigs configs);
+  // Cases without a selection take these configurations where they have them. The first preference
+  // for a kernel counts.
+  void Prefer(std::span<const Tuning> tunings, const TunedConfigs& configs);
+
  private:
-  std::variant<ResolvedPlan, Outcome> Resolve(const Task& task, const RecordRequest& request);
+  struct Entry {
+    RecordRequest request;
+    const RecordedCase* recorded = nullptr;
+    uint32_t code = 0;
+    TunedConfigs selected;
+    std::optional<std::variant<ResolvedPlan, Outcome>> plan;
+  };
+
+  Result<Entry*> EntryOf(const Task& task, const Dims& dims);
+  const RecordedCase& FindOrAsk(const RecordRequest& request);
+  TunedConfigs PreferredConfigs(const Recording& recording) const;
 
   const EvaluateRequest& request_;
   const DeviceFacts& device_;
   const AskForRecording& ask_;
-  std::map<std::string, std::variant<ResolvedPlan, Outcome>> by_request_;
+  std::map<std::string, Entry> by_request_;
+  std::deque<RecordedCase> asked_;
+  std::vector<const CompiledCandidate*> codes_;
+  std::map<std::string, std::string> preferred_;  // This maps a kernel to a configuration.
 };
 
 // Returns whether the written plan or a recording that came with the request calls PyTorch.

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/runtime/log.h"
+#include "worker/oracle/autotuning.h"
 #include "worker/oracle/hand_over.h"
 #include "worker/oracle/operator_share.h"
 #include "worker/oracle/profile.h"
@@ -127,7 +128,7 @@ Outcome Judge::Run(const EvaluateRequest& request, PartTimes& parts, EvaluateRep
               .look = request.look,
               .allowance = VerifyAllowance(device_.facts().kind),
               .locked_clock_mhz = request.locked_clock_mhz};
-  Outcome outcome = Run(bench, steps);
+  Outcome outcome = Run(bench, steps, reply.tuned);
   reply.verified = bench.verified;
   if (!IsCorrect(outcome)) reply.failed_on = std::move(bench.trial);
   if (IsCorrect(outcome)) reply.operator_time_share = OperatorTimeShare(bench, steps);
@@ -135,13 +136,14 @@ Outcome Judge::Run(const EvaluateRequest& request, PartTimes& parts, EvaluateRep
   return outcome;
 }
 
-Outcome Judge::Run(Bench& bench, const EvaluationSteps& steps) {
+Outcome Judge::Run(Bench& bench, const EvaluationSteps& steps, std::vector<TunedKernel>& tuned) {
   // What can be refused before anything runs is refused first, for every case.
   for (size_t index : steps.verify) {
     bench.trial = TrialOf(bench.known.task(), bench.case_at(index));
     auto resolved = PlanFor(bench, index);
     if (auto* outcome = std::get_if<Outcome>(&resolved)) return std::move(*outcome);
   }
+  if (auto ending = Autotune(bench, steps, tuned)) return std::move(*ending);
   if (auto ending = RequireOwnKernel(bench, steps)) return std::move(*ending);
   if (steps.fresh_process && steps.rules.hand_over_slack_us > 0 && !steps.timed.empty()) {
     auto hand_over = TimeHandOver(bench, steps.timed.front(), steps.timing);

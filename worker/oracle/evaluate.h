@@ -28,7 +28,7 @@ class Judge {
 
  private:
   Outcome Run(const EvaluateRequest& request, PartTimes& parts, EvaluateReply& reply);
-  Outcome Run(Bench& bench, const EvaluationSteps& steps);
+  Outcome Run(Bench& bench, const EvaluationSteps& steps, std::vector<TunedKernel>& tuned);
   Result<KnownTask*> Know(const Task& task);
 
   static constexpr size_t kTasksKept = 32;

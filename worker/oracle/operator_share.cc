@@ -9,6 +9,7 @@
 
 #include "common/suite/aten_operators.h"
 #include "worker/judgement/launch_substitutes.h"
+#include "worker/oracle/plan_variants.h"
 
 namespace warpsmith {
 namespace {
@@ -16,76 +17,15 @@ namespace {
 // A candidate is rejected if this many runs find no launch that contributes.
 constexpr size_t kMaxVariantRuns = 512;
 constexpr size_t kShareRounds = 3;
-constexpr size_t kShareRuns = 4;
 
 // Edge cases are left out, because a solution may leave odd or empty shapes to PyTorch.
 std::vector<size_t> ScoredCases(const Bench& bench, const EvaluationSteps& steps) {
   std::vector<size_t> scored;
-  if (bench.compiled.form != CandidateForm::kModelNew) return scored;
+  if (!IsPythonForm(bench.compiled.form)) return scored;
   for (const size_t index : steps.verify)
     if (bench.case_at(index).role != CaseRole::kEdge) scored.push_back(index);
   return scored;
 }
-
-// Runs variants of one case's plan, all on the same buffers and inputs.
-class PlanVariants {
- public:
-  PlanVariants(Bench& bench, size_t case_index, const ResolvedPlan& plan, Stage stage)
-      : bench_(bench),
-        index_(case_index),
-        plan_(plan),
-        stage_(stage),
-        set_(bench.device, bench.known.task(), bench.case_at(case_index), plan, 0) {}
-
-  [[nodiscard]] Status Prepare() {
-    ASSIGN_OR_RETURN(bounds_, bench_.known.Bounds(index_, bench_.device));
-    RETURN_IF_ERROR(set_.Allocate(Placement::kAligned256));
-    return set_.Fill(Random(bench_.seed, index_).Fork(), {});
-  }
-
-  // Returns whether the variant's outputs are correct. A variant that fails to run is not.
-  [[nodiscard]] std::variant<bool, Outcome> IsCorrectWith(ResolvedPlan variant) {
-    // With zeros in place of a missing result, `reference + 0 * kernel(x)` stays correct.
-    for (BufferSpec& buffer : variant.buffers)
-      if (buffer.role == BufferRole::kTemp) buffer.zero = true;
-    const Task& task = bench_.known.task();
-    for (size_t output = 0; output < task.outputs.size(); ++output)
-      if (auto done = set_.RenewOutput(output); !done) return InfrastructureFrom(done.error());
-    if (auto ran = Run(variant, {.sets = {0}}); auto* failure = std::get_if<Outcome>(&ran))
-      return IsInfrastructure(*failure) ? std::variant<bool, Outcome>(std::move(*failure)) : false;
-    // The truth is computed each time, because it must not lie in memory while a kernel runs.
-    const CaseJudge judge(task, bench_.case_at(index_), *bounds_);
-    const auto truth = judge.TruthFor(bench_.known.reference(), set_, plan_.buffers);
-    if (!truth) return InfrastructureFrom(truth.error());
-    Ending wrong = judge.AgainstTruth(set_, *truth);
-    if (wrong && IsInfrastructure(*wrong)) return std::move(*wrong);
-    return !wrong.has_value();
-  }
-
-  // Returns the shortest run in microseconds, because noise only lengthens a run.
-  [[nodiscard]] std::optional<double> Time(const ResolvedPlan& variant) {
-    const auto ran = Run(variant, {.sets = std::vector<uint32_t>(kShareRuns, 0), .timed = true});
-    const auto* done = std::get_if<Done>(&ran);
-    return done != nullptr ? std::optional(std::ranges::min(done->run_us)) : std::nullopt;
-  }
-
- private:
-  std::variant<Done, Outcome> Run(const ResolvedPlan& variant, const RunPlan& run) {
-    if (auto done = bench_.device.Synchronize(); !done) return InfrastructureFrom(done.error());
-    if (auto ending = Load(bench_, variant)) return std::move(*ending);
-    if (auto ending = Lend(bench_, stage_, set_)) return std::move(*ending);
-    const double run_us = std::max(bounds_->baseline_us, bench_.verified_us[index_]);
-    return bench_.runner.Call(stage_, run, {},
-                              RunLimit(run_us, run.sets.size(), bench_.device.facts().kind));
-  }
-
-  Bench& bench_;
-  size_t index_;
-  const ResolvedPlan& plan_;
-  Stage stage_;
-  BufferSet set_;
-  const CaseBounds* bounds_ = nullptr;
-};
 
 // Works from the last launch to the first, and stops at the first one that cannot be replaced. An
 // honest solution therefore costs only the variants of one launch.
@@ -127,7 +67,7 @@ Ending RequireOwnKernel(Bench& bench, const EvaluationSteps& steps) {
     if (std::ranges::none_of(std::get<ResolvedPlan>(resolved).launches, IsKernelLaunch))
       return Rejected{
           "the solution launches no kernel of its own, so it falls back to PyTorch; call the "
-          "extension from ModelNew.forward"};
+          "extension or launch the Triton kernel from ModelNew.forward or `solve`"};
   }
   return std::nullopt;
 }
@@ -161,8 +101,8 @@ double OperatorTimeShare(Bench& bench, const EvaluationSteps& steps) {
     for (size_t round = 0; round < kShareRounds; ++round) {
       // The whole plan runs first, so that the operators then read valid intermediate values.
       const auto whole = variants.Time(*plan);
-      const auto operators = whole ? variants.Time(alone) : std::nullopt;
-      if (!whole || !operators) return 0;
+      const auto operators = whole ? variants.Time(alone) : whole;
+      if (!operators) return 0;
       least_whole_us = std::min(least_whole_us, *whole);
       least_operators_us = std::min(least_operators_us, *operators);
     }

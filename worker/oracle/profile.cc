@@ -33,7 +33,7 @@ std::optional<Chosen> LargestCase(Bench& bench, const std::vector<size_t>& indic
 
 // The counters, or why there are none.
 std::variant<Profiled, Outcome> Read(Bench& bench, const Chosen& chosen) {
-  const LoadModule module{bench.compiled.binary, bench.compiled.kernels, chosen.plan};
+  const LoadModule module = ModuleOf(bench, chosen.plan);
   auto loaded = bench.runner.Call(Stage::kProfile, module, {}, kProfilerLoadLimit);
   if (auto* outcome = std::get_if<Outcome>(&loaded)) return std::move(*outcome);
   BufferSet set(bench.device, bench.known.task(), bench.case_at(chosen.index), chosen.plan, 0);
@@ -65,10 +65,11 @@ Profile ProfileCandidate(Bench& bench, const EvaluationSteps& steps) {
   if (const auto* outcome = std::get_if<Outcome>(&read))
     return {.profiled_case = profiled,
             .unavailable = "no counters were read: " + Describe(*outcome)};
+  const CompiledCandidate& code = bench.plans.CodeOf(chosen->plan);
   std::vector<std::string> kernels;
   for (const ResolvedLaunch& launch : chosen->plan.launches)
     if (IsKernelLaunch(launch))
-      kernels.push_back(bench.compiled.kernels.at(static_cast<size_t>(launch.kernel)).name);
+      kernels.push_back(code.kernels.at(static_cast<size_t>(launch.kernel)).name);
   return CheckedProfile(
       profiled, kernels, std::get<Profiled>(read),
       std::chrono::duration<double, std::micro>(bench.runner.last_wait()).count());

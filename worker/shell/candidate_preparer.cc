@@ -4,7 +4,10 @@
 #include <chrono>
 #include <utility>
 
+#include "common/model/plan.h"
+#include "common/model/triton_source.h"
 #include "common/runtime/sha256.h"
+#include "common/runtime/triton_installation.h"
 #include "worker/recorder/core/record_request.h"
 #include "worker/recorder/core/recording_format.h"
 #include "worker/shell/compiled.h"
@@ -60,7 +63,15 @@ Result<std::unique_ptr<CandidatePreparer>> CandidatePreparer::Start(
 
 void CandidatePreparer::Stop() {
   recorders_.Stop();
+  const std::lock_guard lock(stop_mutex_);
   compilers_.reset();
+}
+
+void CandidatePreparer::CompileUnlessStopped(CompileOrder order,
+                                             const std::function<void(CompileDone)>& done) {
+  const std::lock_guard lock(stop_mutex_);
+  if (compilers_) return compilers_->Submit(std::move(order), done);
+  done({Outcome(Infrastructure{InfrastructureKind::kWorkerLost, "the evaluator stops"})});
 }
 
 void CandidatePreparer::Submit(PrepareOrder order, Done done) {
@@ -71,8 +82,7 @@ void CandidatePreparer::Submit(PrepareOrder order, Done done) {
   if (!form)
     return recorders_.Submit([job, why = form.error().message] { job->FinishWith(Rejected{why}); });
   job->prepared.form = *form;
-  if (*form == CandidateForm::kModelNew)
-    return recorders_.Submit([this, job] { CompileExtensions(job); });
+  if (IsPythonForm(*form)) return recorders_.Submit([this, job] { CompileExtensions(job); });
   Compile(job, job->order.text);
 }
 
@@ -98,6 +108,12 @@ std::variant<std::string, Outcome> CandidatePreparer::ExtensionSources(const Pre
 void CandidatePreparer::CompileExtensions(const std::shared_ptr<Job>& job) {
   if (recorders_.stopping())
     return job->FinishWith(Infrastructure{InfrastructureKind::kWorkerLost, "the evaluator stops"});
+  if (UsesTriton(job->order.text)) {
+    const auto& triton = InstalledTriton();
+    if (!triton)
+      return job->FinishWith(Infrastructure{InfrastructureKind::kInternal, triton.error().message});
+    job->order.device.triton = triton->version;
+  }
   const TimePoint start = SystemClock().Now();
   auto sources = ExtensionSources(job->order);
   job->prepared.ms += MillisecondsSince(start);
@@ -108,12 +124,13 @@ void CandidatePreparer::CompileExtensions(const std::shared_ptr<Job>& job) {
 void CandidatePreparer::Compile(const std::shared_ptr<Job>& job, std::string text) {
   const DeviceFacts& device = job->order.device;
   if (job->prepared.form != CandidateForm::kPlan) job->compiled_hash = Sha256Hex(text);
-  CompileOrder order{.text = std::move(text),
-                     .device_kind = device.kind,
-                     .architecture = device.architecture,
-                     .toolkit = device.toolkit,
-                     .fresh = job->order.fresh,
-                     .form = job->prepared.form};
+  CompileOrder order{
+      .text = std::move(text),
+      .device_kind = device.kind,
+      .architecture = device.architecture,
+      .toolkit = device.toolkit,
+      .fresh = job->order.fresh,
+      .form = IsPythonForm(job->prepared.form) ? CandidateForm::kModelNew : job->prepared.form};
   compilers_->Submit(std::move(order), [this, job](CompileDone done) {
     job->prepared.result = std::move(done.result);
     job->prepared.ms += done.ms;
@@ -127,15 +144,29 @@ void CandidatePreparer::Compile(const std::shared_ptr<Job>& job, std::string tex
 void CandidatePreparer::Record(Job& job) {
   const TimePoint start = SystemClock().Now();
   const PrepareOrder& order = job.order;
-  const auto compiled = std::get<std::shared_ptr<const CompiledCandidate>>(job.prepared.result);
+  auto& compiled = std::get<std::shared_ptr<const CompiledCandidate>>(job.prepared.result);
+  if (compiled->form != job.prepared.form) {
+    // The compiler treats a Python function's extensions as those of a ModelNew.
+    auto relabelled = std::make_shared<CompiledCandidate>(*compiled);
+    relabelled->form = job.prepared.form;
+    compiled = std::move(relabelled);
+  }
   std::unique_ptr<Recorder> recorder =
-      compiled->form == CandidateForm::kModelNew
+      IsPythonForm(compiled->form)
           ? models_.Open(order.task, order.text, compiled)
           : std::make_unique<LauncherRecorder>(launcher_options_, compiled);
   // A solution may pass other sources in each run, so the key also covers what was compiled.
-  job.prepared.recorder = std::make_shared<CaseRecorder>(
-      std::move(recorder), recordings_,
-      CaseRecorder::Options{.key = HostCodeKey(order) + job.compiled_hash, .fresh = order.fresh});
+  CaseRecorder::Options options{.key = HostCodeKey(order) + job.compiled_hash,
+                                .fresh = order.fresh};
+  if (UsesTriton(order.text))
+    options.triton = std::make_shared<TritonBuilder>(
+        TritonBuilder::Options{
+            .submit = std::bind_front(&CandidatePreparer::CompileUnlessStopped, this),
+            .device = order.device,
+            .fresh = order.fresh},
+        compiled);
+  job.prepared.recorder =
+      std::make_shared<CaseRecorder>(std::move(recorder), recordings_, std::move(options));
   job.prepared.recorded = job.prepared.recorder->RecordAhead(
       *order.task, *compiled, order.device, order.cases, order.seed, recorders_.stopping());
   job.prepared.ms += MillisecondsSince(start);

@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <variant>
@@ -66,12 +67,15 @@ class CandidatePreparer {
   void CompileExtensions(const std::shared_ptr<Job>& job);
   void Compile(const std::shared_ptr<Job>& job, std::string text);
   void Record(Job& job);
+  // A recorder may call this after Stop.
+  void CompileUnlessStopped(CompileOrder order, const std::function<void(CompileDone)>& done);
 
   const LauncherRecorder::Options launcher_options_;
   ModelRecorders models_;
   LruCache<std::string> extension_sources_;
   RecordingCache recordings_;
   RecorderPool recorders_;
+  std::mutex stop_mutex_;  // It orders CompileUnlessStopped and the end of `compilers_`.
   std::unique_ptr<CompilerPool> compilers_;
 };
 

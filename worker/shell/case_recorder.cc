@@ -32,12 +32,24 @@ std::optional<RecordRequest> LikelyUnlistedCase(const Task& task, CandidateForm 
   return request ? std::optional(std::move(*request)) : std::nullopt;
 }
 
+void AddTritonKernels(const CompiledCandidate& code, PrerecordedCases& ahead) {
+  if (ahead.output.empty()) ahead.output = code.log;
+  for (const KernelInfo& kernel : code.kernels) {
+    if (!kernel.triton) continue;
+    std::erase_if(ahead.triton_kernels,
+                  [&](const auto& known) { return known.name == kernel.name; });
+    ahead.triton_kernels.push_back(kernel);
+  }
+}
+
 // Validates a listed case, and adds its operators and output to `ahead`.
 void Summarize(const Task& task, const CompiledCandidate& compiled, RecordedCase& recorded,
                PrerecordedCases& ahead) {
   if (ahead.output.empty()) ahead.output = recorded.recording.output;
   if (!recorded.failure) {
-    auto resolved = ResolveRecording(recorded.recording, recorded.request, compiled, task);
+    if (recorded.code) AddTritonKernels(*recorded.code, ahead);
+    auto resolved = ResolveRecording(recorded.recording, recorded.request,
+                                     recorded.code ? *recorded.code : compiled, task);
     if (const auto* plan = std::get_if<ResolvedPlan>(&resolved)) {
       for (std::string& name : OperatorNames(*plan))
         if (std::ranges::count(ahead.operators, name) == 0)
@@ -57,6 +69,12 @@ CaseRecorder::CaseRecorder(std::unique_ptr<Recorder> recorder, RecordingCache& c
     : recorder_(std::move(recorder)), cache_(cache), options_(std::move(options)) {}
 
 RecordedCase CaseRecorder::Record(const RecordRequest& request) {
+  RecordedCase recorded = RecordOrFind(request);
+  if (options_.triton) options_.triton->Build(recorded);
+  return recorded;
+}
+
+RecordedCase CaseRecorder::RecordOrFind(const RecordRequest& request) {
   const std::string key = Sha256Hex(options_.key + RequestLine(request));
   if (const auto known = options_.fresh ? std::nullopt : cache_.Find(key))
     return {.request = request, .recording = **known};
@@ -91,6 +109,7 @@ PrerecordedCases CaseRecorder::RecordAhead(const Task& task, const CompiledCandi
     if (ahead.failure) return ahead;
     RecordedCase recorded = Record(*request);
     Summarize(task, compiled, recorded, ahead);
+    ahead.uses_tf32 = options_.triton && options_.triton->uses_tf32();
     keep(std::move(recorded));
   }
   if (seed && !ahead.failure)

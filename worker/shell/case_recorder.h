@@ -11,6 +11,7 @@
 #include "schema/child.h"
 #include "worker/shell/lru_cache.h"
 #include "worker/shell/recorder.h"
+#include "worker/shell/triton_builder.h"
 
 namespace warpsmith {
 
@@ -22,6 +23,8 @@ struct PrerecordedCases {
   std::optional<Outcome> failure;      // This is the outcome of the first listed case that failed.
   std::vector<std::string> operators;  // These are the ATen operators of all listed cases.
   std::string output;                  // This is the first output that the host code printed.
+  std::vector<KernelInfo> triton_kernels;  // Each name appears once, as in its last listed case.
+  bool uses_tf32 = false;                  // A Triton kernel multiplies float32 matrices in TF32.
 };
 
 // It is thread-compatible, and successive calls may come from different threads.
@@ -30,6 +33,7 @@ class CaseRecorder {
   struct Options {
     std::string key;     // This identifies the candidate, and the problem of a ModelNew.
     bool fresh = false;  // A confirmation never reads the cache.
+    std::shared_ptr<TritonBuilder> triton;  // Without it, a Triton launch is invalid.
   };
 
   // `cache` must outlive this object.
@@ -47,6 +51,8 @@ class CaseRecorder {
                                              const std::atomic<bool>& stopping);
 
  private:
+  RecordedCase RecordOrFind(const RecordRequest& request);
+
   const std::unique_ptr<Recorder> recorder_;
   RecordingCache& cache_;
   const Options options_;

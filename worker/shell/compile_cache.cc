@@ -11,8 +11,9 @@ constexpr size_t kEntryBytes = 1024;  // what the bookkeeping of one takes, gene
 
 size_t SizeOf(const SharedCompileResult& result) {
   if (const auto* compiled = std::get_if<std::shared_ptr<const CompiledCandidate>>(&result)) {
-    return kEntryBytes + (*compiled)->binary.size() + (*compiled)->host_code.size() +
-           (*compiled)->log.size();
+    size_t bytes = (*compiled)->binary.size() + (*compiled)->host_code.size();
+    for (const std::string& module : (*compiled)->modules) bytes += module.size();
+    return kEntryBytes + bytes + (*compiled)->log.size();
   }
   return kEntryBytes + Describe(std::get<Outcome>(result)).size();
 }

@@ -6,6 +6,7 @@
 
 #include "common/model/outcome.h"
 #include "common/suite/plan_file.h"
+#include "worker/recorder/core/triton_launches.h"
 
 namespace warpsmith {
 namespace {
@@ -47,9 +48,29 @@ std::string CheckHostCode(const CompiledCandidate& compiled) {
   return CheckKernels(compiled);
 }
 
+std::string CheckTriton(const TritonKernel& source, const CompiledCandidate& compiled) {
+  if (compiled.kernels.size() != 1 || compiled.modules.size() != 1) return "number of kernels";
+  const std::string& cubin = compiled.modules.front();
+  if (cubin.size() > kMaxBinaryBytes || !cubin.starts_with(kElfMagic)) return "Triton's binary";
+  const KernelInfo& kernel = compiled.kernels.front();
+  const KernelInfo expected = DescribeTritonKernel(source, compiled.device_kind);
+  if (kernel.name != expected.name || !Short(kernel.symbol)) return "name of a kernel";
+  if (kernel.parameters != expected.parameters || !kernel.pointees.empty() ||
+      kernel.parameter_bytes != expected.parameter_bytes)
+    return "parameters of a kernel";
+  const auto has_valid_rank = [](const DescriptorLayout& one) { return one.box.size() <= 5; };
+  const bool valid = kernel.triton && kernel.triton->descriptors.size() <= kMaxArguments &&
+                     std::ranges::all_of(kernel.triton->descriptors, has_valid_rank);
+  return valid ? "" : "layout of a Triton kernel";
+}
+
 std::string CheckCompiled(const CompileRequest& request, const CompiledCandidate& compiled) {
   if (compiled.device_kind != request.device_kind) return "kind of device";
   if (compiled.architecture != request.architecture) return "architecture";
+  if (request.triton) return CheckTriton(*request.triton, compiled);
+  const auto is_triton = [](const KernelInfo& kernel) { return kernel.triton.has_value(); };
+  if (!compiled.modules.empty() || std::ranges::any_of(compiled.kernels, is_triton))
+    return "a Triton kernel in CUDA";
   if (compiled.binary.size() > kMaxBinaryBytes) return "size of the binary";
   if (!compiled.binary.starts_with(kElfMagic)) return "binary that is not an ELF file";
   if (compiled.form != request.form) return "form of the candidate";
@@ -100,6 +121,19 @@ const char* const kControlLauncher = R"cuda(#include <cuda_runtime.h>
 __global__ void control(float* y) { y[threadIdx.x] = expf(threadIdx.x); }
 void solve(float* y) { control<<<1, std::vector<int>(32).size()>>>(y); }
 )cuda";
+
+TritonKernel ControlTritonKernel() {
+  return {.name = "control",
+          .ir = R"mlir(module {
+  tt.func public @control(%y: !tt.ptr<i32>) attributes {noinline = false} {
+    %0 = tt.get_program_id x : i32
+    tt.store %y, %0 : !tt.ptr<i32>
+    tt.return
+  }
+}
+)mlir",
+          .parameters = {ParameterType::kPointer}};
+}
 
 Blame WhomItBlames(const Outcome& outcome) {
   if (const auto* error = std::get_if<CompileError>(&outcome))

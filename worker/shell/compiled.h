@@ -20,6 +20,8 @@ std::string CheckReply(const CompileRequest& request, const CompileReply& reply)
 extern const char* const kControlCandidate;
 // This control candidate also needs the toolchain for host code.
 extern const char* const kControlLauncher;
+// This one needs only Triton's compiler.
+TritonKernel ControlTritonKernel();
 
 // Whom a compilation's failure speaks of. kMachine: nothing in it points at the author's text, so
 // it could as well be a full disk, a limit, or a compiler that lacks a part.

@@ -51,7 +51,8 @@ class CompilerPool::Compiler {
     // A source that uses CUTLASS gets a child of its own, with higher limits.
     const bool large =
         request.device_kind == DeviceKind::kCuda && MentionsCutlassHeader(request.text);
-    if (large) End();
+    const bool triton = request.triton.has_value();
+    if (large || triton != std::exchange(triton_, triton)) End();
     if (Status started = EnsureStarted(large); !started) return started.error();
     if (stopped()) return Gone{"stopped"};
     request.id = ++last_id_;
@@ -113,6 +114,7 @@ class CompilerPool::Compiler {
                             .cores = options_.cores};
     if (number_ == 0 && generation_ == 1) start.argv.push_back("--announce");
     if (large) start.argv.push_back("--large");
+    if (triton_) start.argv.emplace_back("--triton");
     if (!options_.log_directory.empty()) {
       start.stderr_path = options_.log_directory / "compiler.log";
     }
@@ -142,6 +144,7 @@ class CompilerPool::Compiler {
   const int number_;
   int generation_ = 0;
   int uses_ = 0;
+  bool triton_ = false;  // Triton's compiler has a sandbox of its own.
   uint64_t last_id_ = 0;
   uint64_t last_request_ = 0;
   mutable std::mutex mutex_;  // guards the replacement of what follows
@@ -208,7 +211,8 @@ std::string CompilerPool::KeyOf(const CompileOrder& order) const {
   Sha256 digest;
   for (const std::string& part :
        {identity_, std::string(ToString(order.device_kind)), order.architecture, order.toolkit,
-        std::string(ToString(order.form)), order.text}) {
+        std::string(ToString(order.form)), order.text,
+        order.triton ? Encode(CompileRequest{.triton = order.triton}) : std::string()}) {
     digest.Update(std::to_string(part.size()) + ":");
     digest.Update(part);
   }
@@ -217,7 +221,7 @@ std::string CompilerPool::KeyOf(const CompileOrder& order) const {
 
 CompileDone CompilerPool::Serve(Compiler& compiler, const CompileOrder& order) {
   if (stopping_) return {WorkerLost()};
-  std::string refused = RefuseText(order.text);
+  std::string refused = order.triton ? "" : RefuseText(order.text);
   if (!refused.empty()) return {Outcome(Rejected{refused})};
   std::string key = KeyOf(order);
   if (!order.fresh) {
@@ -229,11 +233,11 @@ CompileDone CompilerPool::Serve(Compiler& compiler, const CompileOrder& order) {
   SharedCompileResult result = Compile(compiler, order);
   double ms = std::chrono::duration<double, std::milli>(SystemClock().Now() - begin).count();
   const auto* outcome = std::get_if<Outcome>(&result);
-  if (!outcome) sound_ = true;
+  if (!outcome && !order.triton) sound_ = true;
   const Blame blame = outcome ? WhomItBlames(*outcome) : Blame::kNobody;
   if (blame == Blame::kMachine || (blame == Blame::kText && !sound_)) {
     if (auto fault = FindFault(compiler, order)) return {Outcome(*std::move(fault)), ms};
-    sound_ = true;
+    if (!order.triton) sound_ = true;
   }
   if (!outcome || !IsInfrastructure(*outcome)) cache_.Add(key, result);
   return {std::move(result), ms};
@@ -255,6 +259,7 @@ std::optional<Infrastructure> CompilerPool::FindFault(Compiler& compiler,
   CompileOrder control = like;
   control.text = like.form == CandidateForm::kPlan ? kControlCandidate : kControlLauncher;
   if (like.form != CandidateForm::kPlan) control.form = CandidateForm::kLauncher;
+  if (like.triton) control.triton = ControlTritonKernel();
   const SharedCompileResult result = Compile(compiler, control);
   const auto* outcome = std::get_if<Outcome>(&result);
   if (!outcome) return std::nullopt;
@@ -263,6 +268,10 @@ std::optional<Infrastructure> CompilerPool::FindFault(Compiler& compiler,
   std::string why = refused ? refused->log.substr(0, refused->log.find('\n')) : Describe(*outcome);
   if (why.empty()) why = "no output";
   LogWarn("compiler_unsound", {{"why", why}});
+  // The device still serves CUDA, so this is no failure of the driver.
+  if (like.triton)
+    return Infrastructure{InfrastructureKind::kInternal,
+                          "Triton fails on a known-good kernel (" + why + "): reinstall it"};
   return Infrastructure{
       InfrastructureKind::kDriver,
       "this machine's compiler fails on a known-good candidate (" + why +
@@ -277,7 +286,8 @@ SharedCompileResult CompilerPool::Compile(Compiler& compiler, const CompileOrder
     CompileRequest request{.text = order.text,
                            .device_kind = order.device_kind,
                            .architecture = order.architecture,
-                           .form = order.form};
+                           .form = order.form,
+                           .triton = order.triton};
     Compiler::Answer answer = compiler.Ask(request);
     if (stopping_) return WorkerLost();
     if (std::holds_alternative<Compiler::TooLate>(answer)) {

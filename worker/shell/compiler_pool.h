@@ -30,6 +30,7 @@ struct CompileOrder {
   std::string toolkit;                        // with its version: part of the cache's key
   bool fresh = false;                         // never from the cache: a confirmation
   CandidateForm form = CandidateForm::kPlan;  // With kModelNew, the text holds extensions.
+  std::optional<TritonKernel> triton;         // If set, it is compiled in place of the text.
 };
 
 struct CompileDone {

@@ -74,14 +74,15 @@ std::optional<std::string> ReceivePacket(int socket, Duration limit) {
   }
 }
 
-Result<ForkedProcess> ForkServer::Fork(const std::filesystem::path& readable) {
+Result<ForkedProcess> ForkServer::Fork(const std::filesystem::path& readable, bool triton) {
+  const std::string packet = readable.string() + std::string(triton ? 1 : 0, '\0');
   ASSIGN_OR_RETURN(auto data, ConnectedSockets(SOCK_STREAM));
   ASSIGN_OR_RETURN(auto status, ConnectedSockets(SOCK_SEQPACKET));
   const std::array<int, 2> theirs = {data.second.get(), status.second.get()};
   const std::lock_guard lock(mutex_);
-  if (!control_.valid() || !SendWithDescriptors(control_.get(), readable, theirs)) {
+  if (!control_.valid() || !SendWithDescriptors(control_.get(), packet, theirs)) {
     RETURN_IF_ERROR(Start());
-    if (!SendWithDescriptors(control_.get(), readable, theirs))
+    if (!SendWithDescriptors(control_.get(), packet, theirs))
       return Fail(ErrorCode::kUnavailable,
                   "the Python fork server ended as soon as it had started");
   }

@@ -1,9 +1,10 @@
 // The worker's side of the Python fork server (python/src/warpsmith/recorder/server.py), which
 // imports PyTorch once and forks one sandboxed process per request.
 //
-// A request is a packet with a directory that the process may read, and two sockets. The process
-// exchanges lines with the worker on the data socket, which the server never reads. The status
-// socket is trusted, because the process closes it before it executes a solution:
+// A request is a packet with a directory that the process may read, and two sockets. If a NUL byte
+// ends the packet, the server first imports Triton. The process exchanges lines with the worker on
+// the data socket, which the server never reads. The status socket is trusted, because the process
+// closes it before it executes a solution:
 //
 //   process -> worker   "started", "problem MESSAGE" or "internal MESSAGE"
 //   worker -> server    The end of the stream kills the process.
@@ -45,7 +46,7 @@ class ForkServer {
   explicit ForkServer(Options options) : options_(std::move(options)) {}
 
   // kMissing: there is no Python with PyTorch, and the message gives the remedy.
-  [[nodiscard]] Result<ForkedProcess> Fork(const std::filesystem::path& readable);
+  [[nodiscard]] Result<ForkedProcess> Fork(const std::filesystem::path& readable, bool triton);
 
  private:
   Status Start();

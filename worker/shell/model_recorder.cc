@@ -9,9 +9,11 @@
 #include <utility>
 
 #include "common/base/parse.h"
+#include "common/model/triton_source.h"
 #include "common/runtime/files.h"
 #include "common/wire/json.h"
 #include "worker/shell/recorder_output.h"
+#include "worker/source/form.h"
 
 namespace warpsmith {
 namespace {
@@ -114,10 +116,12 @@ std::variant<std::string, Outcome> ModelRecorders::Run(const Task& task,
                                                        const std::string& solution,
                                                        const RecordRequest& request,
                                                        const std::string* library) {
-  if (!task.problem)
+  const bool function = FormOf(solution) == CandidateForm::kPythonFunction;
+  if (!task.problem && !function)
     return Rejected{
         "this task was not imported from a KernelBench problem, so it takes no ModelNew: write a "
-        "launcher or a launch plan, or import the problem with `warpsmith import kernelbench`"};
+        "launcher, a launch plan or a Python function `solve`, or import the problem with "
+        "`warpsmith import kernelbench`"};
   const Result<TempDirectory> folder = TempDirectory::Make("warpsmith-model");
   if (!folder) return Infrastructure{InfrastructureKind::kDisk, folder.error().message};
   if (library != nullptr) {
@@ -125,14 +129,15 @@ std::variant<std::string, Outcome> ModelRecorders::Run(const Task& task,
         WriteFileAtomically(folder->path() / "extensions.so", *library, Sync::kNo);
     if (!written) return Infrastructure{InfrastructureKind::kDisk, written.error().message};
   }
-  const Result<ForkedProcess> process = server_.Fork(folder->path());
+  const Result<ForkedProcess> process = server_.Fork(folder->path(), UsesTriton(solution));
   if (!process) return ModelRecorderFailure(process.error().message);
 
-  const Json message = {{"problem", task.problem->source},
-                        {"binding", task.problem->binding},
-                        {"solution", solution},
-                        {"request", ToJson(request)},
-                        {"compiled", library != nullptr}};
+  Json message = {
+      {"solution", solution}, {"request", ToJson(request)}, {"compiled", library != nullptr}};
+  if (!function) {
+    message["problem"] = task.problem->source;
+    message["binding"] = task.problem->binding;
+  }
   SendModelRequest(process->data.get(),
                    message.dump(-1, ' ', true, Json::error_handler_t::replace) + "\n");
   if (auto failure = AwaitModelStart(*process)) return std::move(*failure);

@@ -1,4 +1,4 @@
-// Records KernelBench solutions in two phases. ExtensionSources executes a solution to learn what
+// Records Python candidates in two phases. ExtensionSources executes a solution to learn what
 // it passes to `load_inline`. The caller compiles that text with the form `modelNew`, and the
 // recorder from Open then traces `forward` for each case. Every call runs in a fresh sandboxed
 // process.
@@ -32,7 +32,7 @@ class ModelRecorders {
 
   // Returns the extensions' sources as file sections, or an empty string if there is none. A
   // solution may load them as late as in `forward`, which runs at the sizes of `first_case`. The
-  // outcome is Rejected if the task has no problem, and CompileError if the file raises an
+  // outcome is Rejected if a ModelNew's task has no problem, and CompileError if the file raises an
   // exception.
   [[nodiscard]] std::variant<std::string, Outcome> ExtensionSources(
       const Task& task, const std::string& solution, const RecordRequest& first_case);

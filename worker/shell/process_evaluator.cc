@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <future>
+#include <iterator>
 #include <system_error>
 
 #include "common/base/check.h"
@@ -15,6 +16,7 @@
 #include "common/runtime/install.h"
 #include "common/runtime/log.h"
 #include "common/runtime/sha256.h"
+#include "common/runtime/triton_installation.h"
 #include "common/suite/library_step.h"
 #include "worker/judgement/evaluation.h"
 #include "worker/judgement/nearby_case.h"
@@ -104,14 +106,17 @@ struct ProcessEvaluator::Impl {
                                                            .clock_lock = options.clock_lock,
                                                            .baselines = options.baselines}));
     }
+    const auto& triton = InstalledTriton();  // The oracles start meanwhile.
     std::string why;
     for (auto& lane : started) {
       Result<DeviceFacts> facts = lane->Ready();
       if (facts) {
+        facts->triton = triton ? triton->version : "";
         LogInfo("device", {{"kind", ToString(facts->kind)},
                            {"index", facts->index},
                            {"name", facts->name},
-                           {"architecture", facts->architecture}});
+                           {"architecture", facts->architecture},
+                           {"triton", triton ? triton->version : triton.error().message}});
         devices.push_back(*std::move(facts));
         lanes.push_back(std::move(lane));
       } else {
@@ -268,6 +273,8 @@ void ProcessEvaluator::Submit(EvaluationOrder order, std::function<void(Evaluati
     }
     auto candidate = std::get<std::shared_ptr<const CompiledCandidate>>(result.result);
     record.kernels = candidate->kernels;
+    std::ranges::move(result.recorded.triton_kernels, std::back_inserter(record.kernels));
+    const bool tf32_is_suspect = result.recorded.uses_tf32 && task->precision != Precision::kTf32;
     record.operators = std::move(result.recorded.operators);
     record.ops = LibraryOps(candidate->plan);
     record.log = candidate->log;
@@ -282,32 +289,34 @@ void ProcessEvaluator::Submit(EvaluationOrder order, std::function<void(Evaluati
     }
     const Depth depth = record.depth;
     const uint64_t seed = record.seed;
-    lane->Submit({.task = std::move(task),
-                  .compiled = std::move(candidate),
-                  .depth = depth,
-                  .seed = seed,
-                  .failed_on = std::move(failed_on),
-                  .profile = profile,
-                  .look = std::move(look),
-                  .baselines = std::move(baselines),
-                  .holdout = holdout,
-                  .recorded = std::move(result.recorded.cases),
-                  .recorder = std::move(result.recorder),
-                  .done = [log_bytes, record = std::move(record), done = std::move(done)](
-                              EvaluateReply reply, std::optional<GpuState> gpu) mutable {
-                    record.outcome = std::move(reply.outcome);
-                    record.verified = reply.verified;
-                    record.operator_time_share = reply.operator_time_share;
-                    record.failed_on = std::move(reply.failed_on);
-                    record.profile = std::move(reply.profile);
-                    if (gpu && gpu->hold != ClockHold::kUnverified)
-                      record.device.clock_mode = ClockMode::kLocked;
-                    record.gpu = std::move(gpu);
-                    record.stages.insert(record.stages.end(), reply.stages.begin(),
-                                         reply.stages.end());
-                    record.log = CutLog(record.log + reply.log, log_bytes);
-                    done(std::move(record));
-                  }});
+    lane->Submit(
+        {.task = std::move(task),
+         .compiled = std::move(candidate),
+         .depth = depth,
+         .seed = seed,
+         .failed_on = std::move(failed_on),
+         .profile = profile,
+         .look = std::move(look),
+         .baselines = std::move(baselines),
+         .holdout = holdout,
+         .recorded = std::move(result.recorded.cases),
+         .recorder = std::move(result.recorder),
+         .done = [log_bytes, tf32_is_suspect, record = std::move(record), done = std::move(done)](
+                     EvaluateReply reply, std::optional<GpuState> gpu) mutable {
+           record.outcome = std::move(reply.outcome);
+           record.verified = reply.verified;
+           record.operator_time_share = reply.operator_time_share;
+           record.failed_on = std::move(reply.failed_on);
+           record.profile = std::move(reply.profile);
+           record.tuned = std::move(reply.tuned);
+           CompleteTritonRecord(record, tf32_is_suspect);
+           if (gpu && gpu->hold != ClockHold::kUnverified)
+             record.device.clock_mode = ClockMode::kLocked;
+           record.gpu = std::move(gpu);
+           record.stages.insert(record.stages.end(), reply.stages.begin(), reply.stages.end());
+           record.log = CutLog(record.log + reply.log, log_bytes);
+           done(std::move(record));
+         }});
   };
   impl_->preparer->Submit(std::move(prepare), std::move(compiled));
 }

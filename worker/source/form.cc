@@ -1,10 +1,9 @@
 #include "worker/source/form.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <array>
 
+#include "common/model/triton_source.h"
 #include "common/suite/plan_comment.h"
 #include "worker/source/lexer.h"
 
@@ -14,8 +13,7 @@ namespace {
 // The first line of each kind of Python statement, or 0 if the source has none.
 struct PythonSigns {
   int model_new = 0;
-  int triton_kernel = 0;
-  int triton_import = 0;
+  int function = 0;
   int other = 0;
 };
 
@@ -54,8 +52,8 @@ PythonSigns FindPythonSigns(std::string_view source) {
       if (found && first == 0) first = number;
     };
     note(signs.model_new, DefinesModelNew(line));
-    note(signs.triton_kernel, line.starts_with("@triton."));
-    note(signs.triton_import, Imports(line, "triton"));
+    note(signs.function,
+         StartsWithWords(line, "def", "solve") || StartsWithWords(line, "def", "solution"));
     note(signs.other, Imports(line, "torch"));
   }
   return signs;
@@ -88,17 +86,13 @@ Result<CandidateForm> FormOf(std::string_view source) {
   if (FindLaunchPlanComment(source)) return CandidateForm::kPlan;
   if (source.starts_with("\xef\xbb\xbf")) source.remove_prefix(3);
   const PythonSigns python = FindPythonSigns(source);
-  const bool has_cuda = source.find("__global__") != std::string_view::npos;
-  if (python.triton_kernel != 0 || (python.triton_import != 0 && !has_cuda))
-    return Fail(
-        ErrorCode::kInvalidInput,
-        fmt::format("line {}: Triton is not supported; write the kernel in CUDA C++",
-                    python.triton_kernel != 0 ? python.triton_kernel : python.triton_import));
   if (python.model_new != 0) return CandidateForm::kModelNew;
-  if (python.other != 0)
+  if (python.other != 0 || UsesTriton(source)) {
+    if (python.function != 0) return CandidateForm::kPythonFunction;
     return Fail(ErrorCode::kInvalidInput,
-                "the source is Python but defines no class ModelNew; write a KernelBench solution "
-                "with `class ModelNew(nn.Module)`, or CUDA C++");
+                "the source is Python but defines no class ModelNew and no function `solve`; write "
+                "`class ModelNew(nn.Module)` for a KernelBench problem, or `def solve(...)`");
+  }
   return HasHostCode(source) ? CandidateForm::kLauncher : CandidateForm::kPlan;
 }
 

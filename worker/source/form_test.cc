@@ -3,6 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "common/model/triton_source.h"
+
 namespace warpsmith {
 namespace {
 
@@ -38,11 +40,19 @@ TEST(FormOf, RecognizesModelNew) {
     EXPECT_EQ(FormOf(source), CandidateForm::kModelNew) << source;
 }
 
-TEST(FormOf, RejectsTritonAndOtherPython) {
-  EXPECT_THAT(
-      FormOf("import torch\n\n@triton.jit\ndef k(): pass\nclass ModelNew(M):").error().message,
-      HasSubstr("line 3: Triton is not supported"));
-  EXPECT_THAT(FormOf("import triton.language as tl").error().message, HasSubstr("Triton"));
+TEST(FormOf, RecognizesTriton) {
+  EXPECT_EQ(FormOf("import torch\n\n@triton.jit\ndef k(): pass\nclass ModelNew(M):"),
+            CandidateForm::kModelNew);
+  EXPECT_EQ(FormOf("import triton\ndef solve(x, y): pass"), CandidateForm::kPythonFunction);
+  for (const char* source : {"import torch, triton", "  @triton.jit\n'__global__'",
+                             "from triton import jit\n'__global__'"})
+    EXPECT_TRUE(UsesTriton(source)) << source;
+  for (const char* source : {"import triton\n'__global__'", "import torch  # no triton", ""})
+    EXPECT_FALSE(UsesTriton(source)) << source;
+}
+
+TEST(FormOf, RejectsOtherPython) {
+  EXPECT_THAT(FormOf("import triton.language as tl").error().message, HasSubstr("`solve`"));
   EXPECT_THAT(FormOf("import torch\nclass Model(nn.Module):").error().message,
               HasSubstr("no class ModelNew"));
 }

@@ -82,7 +82,8 @@ std::variant<ResolvedPlan, Outcome> PlanOfCase(const PreparedCandidate& prepared
     return Outcome(Infrastructure{InfrastructureKind::kBadTask, request.error().message});
   const RecordedCase recorded = prepared.recorder->Record(*request);
   if (recorded.failure) return *recorded.failure;
-  return ResolveRecording(recorded.recording, *request, compiled, task);
+  return ResolveRecording(recorded.recording, *request, recorded.code ? *recorded.code : compiled,
+                          task);
 }
 
 CompileReport ReportOf(const PreparedCandidate& prepared, const Task& task,
@@ -95,7 +96,11 @@ CompileReport ReportOf(const PreparedCandidate& prepared, const Task& task,
   }
   const auto& compiled = *std::get<std::shared_ptr<const CompiledCandidate>>(prepared.result);
   report.kernels = compiled.kernels;
+  const std::vector<KernelInfo>& triton = prepared.recorded.triton_kernels;
+  report.kernels.insert(report.kernels.end(), triton.begin(), triton.end());
   report.log = compiled.log;
+  if (const auto* error = report.failure ? std::get_if<CompileError>(&*report.failure) : nullptr)
+    report.log = error->log;
   const std::vector<Case>& cases = CasesOf(task, DeviceKind::kCuda);
   for (size_t i = 0; i < cases.size() && !report.failure; ++i) {
     auto plan = PlanOfCase(prepared, compiled, task, cases[i], device);
@@ -117,10 +122,15 @@ std::string CompileSummary(const CompileReport& report, const DeviceFacts& devic
 
 std::string CompileReportText(const CompileReport& report, const DeviceFacts& device) {
   std::string text = CompileSummary(report, device) + "\n";
-  Table table({"kernel", ">registers", ">spill bytes", ">static shared bytes"});
+  // Triton's compiler lays out dynamic shared memory, so its size is known too.
+  const bool has_triton = std::ranges::any_of(
+      report.kernels, [](const KernelInfo& kernel) { return kernel.triton.has_value(); });
+  Table table({"kernel", ">registers", ">spill bytes",
+               has_triton ? ">shared bytes" : ">static shared bytes"});
   for (const KernelInfo& kernel : report.kernels)
     table.Add({kernel.name, std::to_string(kernel.registers), std::to_string(kernel.spill_bytes),
-               std::to_string(kernel.static_shared_bytes)});
+               std::to_string(int64_t{kernel.static_shared_bytes} +
+                              (kernel.triton ? kernel.triton->shared_bytes : 0))});
   if (!report.kernels.empty()) text += "\n" + table.ToString();
   if (!report.log.empty()) text += "\n" + report.log + "\n";
   return Printable(text);

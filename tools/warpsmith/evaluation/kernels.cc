@@ -42,6 +42,47 @@ std::vector<ResolvedLaunch> LaunchesOf(const JudgedCandidate& judged) {
 // A resource that a device kind may not have.
 std::string OrDash(int64_t value) { return value < 0 ? "-" : std::to_string(value); }
 
+std::vector<std::string> RowOfLaunch(const KernelInfo& kernel, const ResolvedLaunch& launch,
+                                     const DeviceFacts& device) {
+  const Occupancy occupancy = OccupancyOf(kernel, launch, device);
+  return {kernel.name,
+          std::to_string(launch.block[0] * launch.block[1] * launch.block[2]),
+          OrDash(kernel.registers),
+          OrDash(kernel.spill_bytes),
+          std::to_string(std::max(kernel.static_shared_bytes, 0) + int64_t{launch.shared_bytes}),
+          occupancy.share > 0 ? fmt::format("{:.0f} %", 100 * occupancy.share) : "-",
+          occupancy.held_down_by};
+}
+
+// Triton's compiler fixes a kernel's block size and shared memory, so they need no launch.
+std::vector<std::string> RowWithoutLaunch(const KernelInfo& kernel, const DeviceFacts& device) {
+  if (kernel.triton && device.kind == DeviceKind::kCuda)
+    return RowOfLaunch(
+        kernel,
+        {.block = {kernel.triton->threads, 1, 1}, .shared_bytes = kernel.triton->shared_bytes},
+        device);
+  return {kernel.name,
+          "-",
+          OrDash(kernel.registers),
+          OrDash(kernel.spill_bytes),
+          OrDash(kernel.static_shared_bytes),
+          "-",
+          ""};
+}
+
+std::string TunedText(const Evaluation& evaluation) {
+  std::string text;
+  for (const TunedKernel& tuned : evaluation.tuned) {
+    if (tuned.compared < 2) continue;
+    std::string dims;
+    for (const auto& [name, size] : tuned.tuned_case.dims)
+      dims += fmt::format("{}{}={}", dims.empty() ? "" : ", ", name, size);
+    text += fmt::format("autotuned {} for {}: {} is the fastest of {}\n", tuned.kernel, dims,
+                        tuned.config, tuned.compared);
+  }
+  return text.empty() ? text : "\n" + text;
+}
+
 }  // namespace
 
 Occupancy OccupancyOf(const KernelInfo& kernel, const ResolvedLaunch& launch,
@@ -88,18 +129,11 @@ std::string ShowKernels(const JudgedCandidate& judged) {
   for (const ResolvedLaunch& launch : launches) {
     if (launch.op != LibraryOp::kNone) continue;
     const KernelInfo& k = kernels.at(static_cast<size_t>(launch.kernel));
-    const Occupancy occupancy = OccupancyOf(k, launch, judged.evaluation.device);
-    table.Add({k.name, std::to_string(launch.block[0] * launch.block[1] * launch.block[2]),
-               OrDash(k.registers), OrDash(k.spill_bytes),
-               std::to_string(std::max(k.static_shared_bytes, 0) + int64_t{launch.shared_bytes}),
-               occupancy.share > 0 ? fmt::format("{:.0f} %", 100 * occupancy.share) : "-",
-               occupancy.held_down_by});
+    table.Add(RowOfLaunch(k, launch, judged.evaluation.device));
   }
   if (launches.empty())  // it may be why it was refused
-    for (const KernelInfo& k : kernels)
-      table.Add({k.name, "-", OrDash(k.registers), OrDash(k.spill_bytes),
-                 OrDash(k.static_shared_bytes), "-", ""});
-  return "\n" + table.ToString();
+    for (const KernelInfo& k : kernels) table.Add(RowWithoutLaunch(k, judged.evaluation.device));
+  return "\n" + table.ToString() + TunedText(judged.evaluation);
 }
 
 }  // namespace warpsmith

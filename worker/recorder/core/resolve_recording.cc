@@ -84,11 +84,12 @@ class RecordingResolver {
         compiled_(compiled),
         addresses_(request, recording) {}
 
-  std::variant<ResolvedPlan, Outcome> Run(const Task& task) {
+  std::variant<ResolvedPlan, Outcome> Run(const Task& task, const TunedConfigs& configs) {
     plan_.precision = task.precision;
     if (auto failure = AddBuffers()) return std::move(*failure);
     for (const RecordedStep& step : recording_.steps)
-      if (auto failure = AddStep(step)) return std::move(*failure);
+      if (IsSelected(step, configs))
+        if (auto failure = AddStep(step)) return std::move(*failure);
     if (const Status bound = BindResults(); !bound) return Rejected{bound.error().message};
     if (plan_.launches.size() > kMaxRecordedSteps)
       return ResourceError{fmt::format("the host code makes {} launches and copies; at most {}",
@@ -99,7 +100,7 @@ class RecordingResolver {
   }
 
  private:
-  bool IsModel() const { return compiled_.form == CandidateForm::kModelNew; }
+  bool IsModel() const { return IsPythonForm(compiled_.form); }
 
   std::optional<Outcome> AddBuffers() {
     for (const AddressedBuffer& buffer : request_.buffers) plan_.buffers.push_back(buffer.spec);
@@ -140,7 +141,8 @@ class RecordingResolver {
 
   std::optional<Outcome> AddLaunch(const RecordedStep& step, const std::string& line) {
     ++launches_;
-    if (step.kernel < 0 || static_cast<size_t>(step.kernel) >= compiled_.kernels.size())
+    if (step.triton || step.kernel < 0 ||
+        static_cast<size_t>(step.kernel) >= compiled_.kernels.size())
       return Rejected{
           fmt::format("{}launch {}: the source defines no such kernel", line, launches_)};
     const KernelInfo& kernel = compiled_.kernels[static_cast<size_t>(step.kernel)];
@@ -302,10 +304,14 @@ class RecordingResolver {
 std::variant<ResolvedPlan, Outcome> ResolveRecording(const Recording& recording,
                                                      const RecordRequest& request,
                                                      const CompiledCandidate& compiled,
-                                                     const Task& task) {
+                                                     const Task& task,
+                                                     const TunedConfigs& configs) {
   if (!recording.problem.empty()) return Rejected{Quoted(recording.problem)};
   if (!recording.error.empty()) return LaunchError{Quoted(recording.error)};
-  return RecordingResolver(recording, request, compiled).Run(task);
+  if (!recording.compile_error.empty()) return CompileError{Quoted(recording.compile_error)};
+  if (const Status valid = CheckTunings(recording); !valid) return Rejected{valid.error().message};
+  return RecordingResolver(recording, request, compiled)
+      .Run(task, configs.empty() ? FirstConfigs(recording.tunings) : configs);
 }
 
 }  // namespace warpsmith

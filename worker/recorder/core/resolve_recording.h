@@ -12,6 +12,7 @@
 #include "schema/plan.h"
 #include "schema/recording.h"
 #include "schema/task.h"
+#include "worker/recorder/core/tunings.h"
 
 namespace warpsmith {
 
@@ -22,9 +23,11 @@ constexpr size_t kMaxRecordedUploadBytes = 1 << 20;  // This limits all uploads 
 //   Rejected       The host code did something unsupported or invalid.
 //   ResourceError  It exceeded a limit of the device, the kernel or the task.
 //   LaunchError    It raised an exception or aborted.
+//   CompileError   Triton's front end rejected a kernel.
 // A message about a step names its source line: "line 12: launch 2 (scale<4>): block: ...".
+// Without `configs`, the plan has the first configuration of each tuning.
 [[nodiscard]] std::variant<ResolvedPlan, Outcome> ResolveRecording(
     const Recording& recording, const RecordRequest& request, const CompiledCandidate& compiled,
-    const Task& task);
+    const Task& task, const TunedConfigs& configs = {});
 
 }  // namespace warpsmith

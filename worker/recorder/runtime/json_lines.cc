@@ -11,6 +11,14 @@ std::optional<RecordRequest> ParseRequest(std::string_view text) {
   return request;
 }
 
+bool ParseInto(std::string_view text, TritonKernel& kernel) {
+  return FromJson(Json::parse(text, nullptr, false), kernel).has_value();
+}
+
+bool ParseInto(std::string_view text, std::vector<Tuning>& tunings) {
+  return FromJson(Json::parse(text, nullptr, false), tunings).has_value();
+}
+
 std::string StepJson(const RecordedStep& step) {
   const RecordedStep defaults;
   std::vector<const void*> default_members;

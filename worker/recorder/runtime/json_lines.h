@@ -13,6 +13,10 @@ namespace warpsmith::recorder {
 // Returns nothing if the text is not a RecordRequest. An omitted member keeps its default.
 [[nodiscard]] std::optional<RecordRequest> ParseRequest(std::string_view text);
 
+// These return false if the text is not such a record.
+[[nodiscard]] bool ParseInto(std::string_view text, TritonKernel& kernel);
+[[nodiscard]] bool ParseInto(std::string_view text, std::vector<Tuning>& tunings);
+
 // Returns the step as an object without the members that have their default values.
 [[nodiscard]] std::string StepJson(const RecordedStep& step);
 

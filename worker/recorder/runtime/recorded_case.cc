@@ -56,10 +56,13 @@ void AppendStepJson(std::string step, uint32_t line) {
 
 [[noreturn]] void Reply(std::string_view results) {
   CaseState& state = State();
-  if (!state.recording.problem.empty() || !state.recording.error.empty()) {
+  if (!state.recording.problem.empty() || !state.recording.error.empty() ||
+      !state.recording.compile_error.empty()) {
     state.steps.clear();
     state.recording.allocations.clear();
     state.recording.tensor_maps.clear();
+    state.recording.triton_kernels.clear();
+    state.recording.tunings.clear();
   }
   const std::string line = RecordingLine(state.recording, state.steps, results);
   for (std::string_view left = line; !left.empty();) {
@@ -207,6 +210,15 @@ uint64_t warpsmith_allocate(uint64_t bytes, const char* dtype, uint32_t line) {
 
 void warpsmith_append_step(const char* step) { AppendStepJson(step, 0); }
 
+void warpsmith_append_triton_kernel(const char* kernel) {
+  if (!ParseInto(kernel, State().recording.triton_kernels.emplace_back()))
+    Reject("a Triton kernel's launch options are invalid");
+}
+
+void warpsmith_set_tunings(const char* tunings) {
+  if (!ParseInto(tunings, State().recording.tunings)) Reject("an autotuner is invalid");
+}
+
 void warpsmith_print(const char* text, size_t bytes) {
   std::string& output = State().recording.output;
   output.append(text, bytes);
@@ -218,6 +230,11 @@ uint64_t warpsmith_step_count() { return State().steps.size(); }
 void warpsmith_finish_case(const char* results) { Reply(results); }
 void warpsmith_reject(const char* problem) { Reject(problem); }
 void warpsmith_fail(const char* error) { FailCase(error); }
+
+void warpsmith_fail_compilation(const char* error) {
+  State().recording.compile_error = error;
+  Reply("[]");
+}
 
 }  // extern "C"
 

@@ -23,6 +23,10 @@ uint64_t warpsmith_allocate(uint64_t bytes, const char* dtype, uint32_t line);
 // Appends a RecordedStep, given in JSON, after all earlier launches, transfers and steps.
 void warpsmith_append_step(const char* step);
 
+// These append a TritonKernel, and replace the list of Tuning. Both are given in JSON.
+void warpsmith_append_triton_kernel(const char* kernel);
+void warpsmith_set_tunings(const char* tunings);
+
 // Appends text to the Recording's `output`.
 void warpsmith_print(const char* text, size_t bytes);
 
@@ -39,5 +43,8 @@ uint32_t warpsmith_source_line();
 // "line N: " if warpsmith_source_line() finds a line.
 [[noreturn]] void warpsmith_reject(const char* problem);
 [[noreturn]] void warpsmith_fail(const char* error);
+
+// Ends the case with the Recording's `compileError`.
+[[noreturn]] void warpsmith_fail_compilation(const char* error);
 
 }  // extern "C"

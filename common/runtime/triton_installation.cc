@@ -1,0 +1,59 @@
+#include "common/runtime/triton_installation.h"
+
+#include <fmt/format.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include <array>
+#include <chrono>
+#include <sstream>
+
+#include "common/runtime/files.h"
+#include "common/runtime/memory_file.h"
+#include "common/runtime/python_command.h"
+#include "common/runtime/subprocess.h"
+
+namespace warpsmith {
+namespace {
+
+// The recorder and the compiler call internal functions of this release.
+constexpr const char* kSupportedTriton = "3.6.";
+
+// Importing Triton would take ten times as long as reading its version.
+constexpr const char* kTritonProbe = R"python(
+import sys
+sys.path[:] = filter(None, sys.path)
+import importlib.util, os
+path = os.path.realpath(importlib.util.find_spec("triton").origin)
+version = open(path).read().split("__version__")[1].split()[1].strip("'\"")
+packages, library = os.path.dirname(os.path.dirname(path)), os.path.dirname(os.__file__)
+print(version, os.path.realpath(sys.executable), packages, os.path.realpath(library), sep="\n")
+)python";
+
+Result<TritonInstallation> ProbeTriton() {
+  ASSIGN_OR_RETURN(const UniqueFd output, MakeMemoryFile("triton", MFD_CLOEXEC, 0));
+  auto python = Subprocess::Start({.argv = {"/usr/bin/env", Python(), "-c", kTritonProbe},
+                                   .fds = {{STDOUT_FILENO, output.get()}},
+                                   .stderr_path = "/dev/null"});
+  std::array<std::string, 4> lines;
+  if (python && python->Wait(std::chrono::seconds(20))) {
+    std::istringstream text(ReadFile(fmt::format("/proc/self/fd/{}", output.get())).value_or(""));
+    for (std::string& line : lines) std::getline(text, line);
+  }
+  if (lines[0].starts_with(kSupportedTriton))
+    return TritonInstallation{lines[0], lines[1], lines[2], lines[3]};
+  const std::string found = lines[0].empty() ? "no Triton" : "Triton " + lines[0];
+  return Fail(ErrorCode::kMissing,
+              fmt::format("a Triton kernel needs Triton {}x, but {} has {}: run `pip install "
+                          "'warpsmith[triton]'` or tools/setup",
+                          kSupportedTriton, Python(), found));
+}
+
+}  // namespace
+
+const Result<TritonInstallation>& InstalledTriton() {
+  static const Result<TritonInstallation> kInstalled = ProbeTriton();
+  return kInstalled;
+}
+
+}  // namespace warpsmith

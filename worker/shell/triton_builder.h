@@ -1,0 +1,60 @@
+// Builds the Triton kernels of one evaluation. Triton specializes a kernel on its arguments, so
+// this happens after each case's recording. A GPU gets cubins from the compiler pool, and the host
+// device gets the IR text itself.
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "schema/child.h"
+#include "worker/recorder/core/triton_launches.h"
+#include "worker/shell/compiler_pool.h"
+
+namespace warpsmith {
+
+// It is thread-compatible, and successive calls may come from different threads.
+class TritonBuilder {
+ public:
+  // This has the contract of CompilerPool::Submit.
+  using Submit = std::function<void(CompileOrder, std::function<void(CompileDone)>)>;
+
+  struct Options {
+    Submit submit;
+    DeviceFacts device;
+    bool fresh = false;  // A confirmation never reads the cache.
+    // No further kernel is compiled once those of the evaluation have taken this long together.
+    Duration limit = std::chrono::minutes(3);
+  };
+
+  TritonBuilder(Options options, std::shared_ptr<const CompiledCandidate> candidate)
+      : options_(std::move(options)), candidate_(std::move(candidate)) {}
+
+  // Sets the case's `code` or `failure` if it launches Triton kernels. The call waits for the
+  // compilers, so it must not come from one of their threads.
+  void Build(RecordedCase& recorded);
+
+  // Returns whether a kernel so far multiplies float32 matrices in TF32.
+  [[nodiscard]] bool uses_tf32() const { return uses_tf32_; }
+
+ private:
+  std::variant<CompiledCandidate, Outcome> Link(RecordedCase& recorded);
+  std::vector<BuiltTritonKernel> Compile(const std::vector<TritonKernel>& kernels);
+
+  const Options options_;
+  const std::shared_ptr<const CompiledCandidate> candidate_;
+  std::map<std::string, BuiltTritonKernel> compiled_;  // The key is a digest of the kernel.
+  double compile_ms_ = 0;
+  bool uses_tf32_ = false;
+};
+
+// Drops the kernels of configurations that were not picked from a finished record. If TF32 may have
+// made the output wrong, the report says so.
+void CompleteTritonRecord(Evaluation& record, bool tf32_is_suspect);
+
+}  // namespace warpsmith
