@@ -75,6 +75,10 @@ Status CheckDemonstrations(const RunSpec& spec) {
     return Fail(
         ErrorCode::kInvalidInput,
         "demonstrations: supervised fine-tuning needs a file of kernels (docs/training.md#stages)");
+  if (ArchiveSizeOf(PolicyOf(spec)) > 0)
+    return Fail(ErrorCode::kInvalidInput,
+                "policy.archive: write 0 for supervised fine-tuning, whose prompts would otherwise "
+                "hold the demonstrations");
   std::set<TaskId> shown;
   for (const Demonstration& one : spec.demonstrations) {
     if (one.candidates.empty() || std::ranges::any_of(one.candidates, &std::string::empty))

@@ -43,6 +43,14 @@ TEST(RunCheck, EveryNumberHasBoundsAtBothEnds) {
   }
 }
 
+TEST(RunCheck, SupervisedFineTuningHasNoArchive) {
+  RunSpec spec{.policy = "trained_llm", .policy_settings = {{"archive", "3"}}};
+  EXPECT_EQ(WhyNot(spec), "");
+  spec.algorithm.objective = Objective::kSupervised;
+  spec.demonstrations = {{TaskId("s/t"), {"kernel"}}};
+  EXPECT_THAT(WhyNot(spec), HasSubstr("policy.archive: write 0"));
+}
+
 TEST(RunCheck, UnknownWordsAreRefusedWithTheKnownOnes) {
   RunSpec spec;
   spec.policy = "gramar";

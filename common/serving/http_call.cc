@@ -75,6 +75,15 @@ HttpTransfer::HttpTransfer(const HttpEndpoint& endpoint, const std::string& url,
   curl_easy_setopt(easy(), CURLOPT_TCP_KEEPALIVE, 1L);
 }
 
+Status ConnectTo(const HttpEndpoint& endpoint, Duration timeout) {
+  std::string unused;
+  const HttpTransfer transfer(endpoint, endpoint.url, unused, timeout, AppendReply, &unused);
+  curl_easy_setopt(transfer.easy(), CURLOPT_CONNECT_ONLY, 1L);
+  const CURLcode code = curl_easy_perform(transfer.easy());
+  if (code == CURLE_OK) return {};
+  return Fail(ErrorCode::kUnavailable, endpoint.url + ": " + curl_easy_strerror(code));
+}
+
 Result<HttpReply> CallHttp(const HttpEndpoint& endpoint, const std::string& path,
                            const std::string& body, Duration timeout, std::stop_token stop) {
   std::string url = endpoint.url;

@@ -41,6 +41,9 @@ struct HttpReply {
                                          const std::string& body, Duration timeout,
                                          std::stop_token stop = {});
 
+// Opens a connection and sends no request. kUnavailable: it was not accepted within the timeout.
+[[nodiscard]] Status ConnectTo(const HttpEndpoint& endpoint, Duration timeout);
+
 // As CallHttp, and returns the body of a successful reply. kInvalidInput: the server rejects the
 // request, with its message. kUnavailable also stands for a status that asks for a retry.
 [[nodiscard]] Result<std::string> CallServer(const HttpEndpoint& endpoint, const std::string& path,

@@ -57,7 +57,9 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
   set_tests_properties(ServedModel.GoodBadSlowDyingAndLying PROPERTIES LABELS integration TIMEOUT 300 ${cache})
   add_test(NAME ServedModel.HostedProviders
     COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/served_model/test_hosted.py)
-  set_tests_properties(ServedModel.HostedProviders PROPERTIES LABELS integration TIMEOUT 300
+  add_test(NAME ServedModel.Archive
+    COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/served_model/test_archive.py)
+  set_tests_properties(ServedModel.HostedProviders ServedModel.Archive PROPERTIES LABELS integration TIMEOUT 300
     ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/support;PYTHONDONTWRITEBYTECODE=1")
 endif()
 

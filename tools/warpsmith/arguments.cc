@@ -16,6 +16,7 @@
 #include "tools/warpsmith/cluster/server_check.h"
 #include "tools/warpsmith/commands.h"
 #include "tools/warpsmith/help.h"
+#include "tools/warpsmith/score/command.h"
 #include "tools/warpsmith/subcommand.h"
 #include "tools/warpsmith/tasks/generate.h"
 #include "tools/warpsmith/tasks/import.h"
@@ -176,7 +177,8 @@ void AddJudging(CLI::App* app, Invocation* action) {
   for (CLI::Option* option : AddClaim(eval.app, &o.claim)) option->needs(coordinator);
   eval.app
       ->add_option("--compile-for", o.compile_for,
-                   "only compile for this GPU architecture, such as sm_90a; needs no GPU")
+                   "only compile, for a GPU architecture such as sm_90a or for the device of an "
+                   "evaluation's .json record; needs no GPU")
       ->excludes("--device", "--depth", "--watch", "--coordinator");
   eval.app->add_flag("--explain", o.explain, "explain each check and the verdict");
   eval.app->add_flag(
@@ -298,6 +300,7 @@ void AddServing(CLI::App* app, Invocation* action) {
   up.app->add_option("--device", o.device, "device that the workers run candidates on")
       ->check(CLI::IsMember(Texts(DeviceWords())))
       ->capture_default_str();
+  up.app->add_flag("--no-link", o.no_link, "do not point runs/current to this cluster");
   up.app->add_option("--listen", o.listen, "address of the coordinator")->capture_default_str();
   up.app->add_option("--keys", o.keys,
                      "key folder from `warpsmith keys`; required for remote connections");
@@ -516,8 +519,8 @@ void AddBatch(CLI::App* app, Invocation* action) {
   auto& o = *batch.options;
   batch.app
       ->add_option("input", o.inputs,
-                   "files of JSON lines, - for the standard input, kernels called TASK.cu or "
-                   "TASK/ANYTHING.cu, or folders of these")
+                   "files of JSON lines, - for the standard input, .cu or .py files called TASK "
+                   "or TASK/ANYTHING, folders of these, or a run folder of KernelBench")
       ->required();
   batch.app->add_option("--suite", o.suites, "suite file with the tasks; may be repeated")
       ->required()
@@ -621,6 +624,7 @@ std::variant<Invocation, int> ParseArguments(int argc, const char* const* argv) 
   app.allow_extras();  // and refused below, in the order of the command line
   AddJudging(&app, &action);
   AddOptimize(&app, &action);
+  AddScore(&app, &action);
   AddSynthesize(&app, &action);
   AddGenerate(&app, &action);
   AddDistill(&app, &action);

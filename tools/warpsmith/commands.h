@@ -123,6 +123,7 @@ struct DoctorOptions {
   std::string coordinator;
   std::string models;  // a model list, whose servers are checked in place of this machine
   int lora_rank = 16;
+  std::string connect;  // If set, only the connection to this model of the list is checked.
 };
 Result<int> RunDoctor(const DoctorOptions& options);
 

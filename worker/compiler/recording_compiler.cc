@@ -6,6 +6,7 @@
 #include <chrono>
 #include <map>
 #include <optional>
+#include <ranges>
 #include <utility>
 
 #include "common/base/parse.h"
@@ -45,6 +46,18 @@ Outcome OutcomeOfError(const Error& error) {
   if (error.code == ErrorCode::kCorrupt) return CompileError{error.message};
   if (error.code == ErrorCode::kInvalidInput) return Rejected{error.message};
   return Infrastructure{InfrastructureKind::kDisk, error.message};
+}
+
+// Returns the `// nvcc-options:` lines of a source, each after a line break.
+std::string OptionLinesOf(std::string_view source) {
+  constexpr std::string_view kMarker = "// nvcc-options:";
+  std::string lines;
+  for (const auto range : std::views::split(source, '\n')) {
+    std::string_view line(range.begin(), range.end());
+    line.remove_prefix(std::min(line.find_first_not_of(" \t"), line.size()));
+    if (line.starts_with(kMarker)) lines.append("\n").append(line);
+  }
+  return lines;
 }
 
 // Returns the number in the name of the marker that an overloaded kernel's stub holds, or 0. The
@@ -184,6 +197,9 @@ class RecordingCompiler::Job {
       return ExplainDeviceFailure(std::move(*outcome), program_, source->origins, host_.skipped);
     compiled_ = std::move(std::get<CompiledCandidate>(result));
     compiled_.log = MapDeviceLines(compiled_.log, source->origins, program_.files);
+    compiled_.device_source = unit_.text + OptionLinesOf(request_.text) +
+                              (source->asserts_disabled ? "\n// nvcc-options: -DNDEBUG" : "");
+    compiled_.device_kernels = unit_.kernels;
     NameAsTheAuthorDoes();
     return std::nullopt;
   }

@@ -11,7 +11,8 @@ constexpr size_t kEntryBytes = 1024;  // what the bookkeeping of one takes, gene
 
 size_t SizeOf(const SharedCompileResult& result) {
   if (const auto* compiled = std::get_if<std::shared_ptr<const CompiledCandidate>>(&result)) {
-    size_t bytes = (*compiled)->binary.size() + (*compiled)->host_code.size();
+    size_t bytes = (*compiled)->binary.size() + (*compiled)->host_code.size() +
+                   (*compiled)->device_source.size();
     for (const std::string& module : (*compiled)->modules) bytes += module.size();
     return kEntryBytes + bytes + (*compiled)->log.size();
   }

@@ -35,6 +35,8 @@ const std::string* DeviceAssertion(const Outcome& outcome) {
 // Host code never reaches the oracle or a runner.
 CompiledCandidate WithoutHostCode(CompiledCandidate compiled) {
   compiled.host_code.clear();
+  compiled.device_source.clear();
+  compiled.device_kernels.clear();
   return compiled;
 }
 

@@ -35,8 +35,8 @@ class Kernel:
     def __init__(self, champion: Mapping[str, Any]) -> None:
         from warpsmith.execution import custom_op, executor
         self.task, self.candidate = champion["task"], champion["candidate"]
-        self.plan = plan_of(self.candidate)
         self._executor = executor.Executor(champion)
+        self.plan = self._executor.plan
         self._operator, self._key = custom_op.run, custom_op.register(self._executor)
 
     def __call__(self, *inputs: Any, **named: Any) -> Any:

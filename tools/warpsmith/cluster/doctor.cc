@@ -183,7 +183,9 @@ void Coordinator(const std::string& flag, Findings* findings) {
 Result<int> RunDoctor(const DoctorOptions& options) {
   Findings findings;
   if (!options.models.empty()) {
-    RETURN_IF_ERROR(CheckModelServers(options.models, options.lora_rank, findings));
+    RETURN_IF_ERROR(options.connect.empty()
+                        ? CheckModelServers(options.models, options.lora_rank, findings)
+                        : CheckModelConnection(options.models, options.connect, findings));
     return findings.Report("The model servers are");
   }
   Machine(&findings);

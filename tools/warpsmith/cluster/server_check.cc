@@ -20,6 +20,7 @@ namespace {
 
 constexpr uint64_t kGapSamples = 4;
 constexpr int64_t kProbeTokens = 32;
+constexpr Duration kConnectProbe = std::chrono::seconds(4);
 
 // Starts a model's engine only when a server has answered, because that can take minutes.
 class LazyEngine {
@@ -289,6 +290,32 @@ void AddServerCheckFlags(CLI::App& doctor, DoctorOptions& options) {
       ->check(CLI::Range(1, 512))
       ->capture_default_str()
       ->needs(models);
+  doctor
+      .add_option("--connect", options.connect,
+                  "only check that the server of this model accepts connections")
+      ->type_name("NAME")
+      ->needs(models);
+}
+
+Status CheckModelConnection(const std::filesystem::path& list, const std::string& name,
+                            Findings& findings) {
+  ASSIGN_OR_RETURN(const ModelList models,
+                   LoadModels(list, {.samples = false, .samples_from = name}));
+  ASSIGN_OR_RETURN(const ModelServer* model, FindModel(models, name));
+  std::string failures;
+  for (const Replica& replica : model->replicas) {
+    const Status connected = model->embedded ? Status() : ConnectTo(replica.server, kConnectProbe);
+    if (connected) {
+      findings.Good(name + " server", model->embedded
+                                          ? "`warpsmith up` starts it"
+                                          : replica.server.url + " accepts connections");
+      return {};
+    }
+    failures += connected.error().message + "; ";
+  }
+  return Fail(ErrorCode::kUnavailable,
+              fmt::format("the server of model {} is down: {}start it, or correct its url in {}",
+                          name, failures, list.string()));
 }
 
 Status CheckModelServers(const std::filesystem::path& list, int lora_rank, Findings& findings) {

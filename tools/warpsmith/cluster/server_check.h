@@ -2,6 +2,7 @@
 #pragma once
 
 #include <filesystem>
+#include <string>
 
 #include "common/base/result.h"
 #include "tools/warpsmith/cluster/findings.h"
@@ -19,5 +20,10 @@ void AddServerCheckFlags(CLI::App& doctor, DoctorOptions& options);
 // environment variable, so no other thread may run.
 [[nodiscard]] Status CheckModelServers(const std::filesystem::path& list, int lora_rank,
                                        Findings& findings);
+
+// Checks only that a replica of one model accepts a connection, which costs no tokens and takes
+// seconds at most. kUnavailable names the servers if none does. An embedded server passes.
+[[nodiscard]] Status CheckModelConnection(const std::filesystem::path& list,
+                                          const std::string& name, Findings& findings);
 
 }  // namespace warpsmith

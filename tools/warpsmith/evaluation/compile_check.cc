@@ -18,6 +18,7 @@
 #include "common/runtime/signals.h"
 #include "common/suite/resolve.h"
 #include "common/wire/json.h"
+#include "tools/warpsmith/evaluation/record.h"
 #include "tools/warpsmith/terminal/show.h"
 #include "tools/warpsmith/terminal/table.h"
 #include "worker/recorder/core/record_request.h"
@@ -64,12 +65,23 @@ Result<DeviceFacts> TypicalDevice(const std::string& architecture) {
                                                     fmt::join(known, ", "), architecture));
 }
 
+// `target` is an architecture, or the file of an evaluation record.
+Result<DeviceFacts> DeviceToCompileFor(const std::string& target) {
+  if (!target.ends_with(".json")) return TypicalDevice(target);
+  ASSIGN_OR_RETURN(const std::string text, ReadFile(target));
+  const Result<JudgedCandidate> record = ReadEvaluation(text);
+  if (!record) return Wrap(record.error(), "--compile-for " + target);
+  return record->evaluation.device;
+}
+
 struct CompileReport {
   CandidateForm form = CandidateForm::kPlan;
   std::optional<Outcome> failure;
   std::vector<KernelInfo> kernels;
   std::string log;
-  ResolvedPlan plan;  // This is the plan of the task's first GPU case.
+  ResolvedPlan plan;  // This is the plan of the task's first case.
+  std::string device_source;
+  std::vector<std::string> device_kernels;
 };
 
 std::variant<ResolvedPlan, Outcome> PlanOfCase(const PreparedCandidate& prepared,
@@ -99,9 +111,11 @@ CompileReport ReportOf(const PreparedCandidate& prepared, const Task& task,
   const std::vector<KernelInfo>& triton = prepared.recorded.triton_kernels;
   report.kernels.insert(report.kernels.end(), triton.begin(), triton.end());
   report.log = compiled.log;
+  report.device_source = compiled.device_source;
+  report.device_kernels = compiled.device_kernels;
   if (const auto* error = report.failure ? std::get_if<CompileError>(&*report.failure) : nullptr)
     report.log = error->log;
-  const std::vector<Case>& cases = CasesOf(task, DeviceKind::kCuda);
+  const std::vector<Case>& cases = CasesOf(task, device.kind);
   for (size_t i = 0; i < cases.size() && !report.failure; ++i) {
     auto plan = PlanOfCase(prepared, compiled, task, cases[i], device);
     if (auto* outcome = std::get_if<Outcome>(&plan))
@@ -136,6 +150,26 @@ std::string CompileReportText(const CompileReport& report, const DeviceFacts& de
   return Printable(text);
 }
 
+// Returns what python/src/warpsmith/execution/recorded_plan.py needs to replay a candidate with
+// host code. JSON holds neither bytes nor infinities, so the plan has both as text.
+Json ProgramJson(const CompileReport& report) {
+  if (report.failure || report.form == CandidateForm::kPlan) return nullptr;
+  Json plan = ToJson(report.plan);
+  for (Json& step : plan["launches"]) {
+    for (Json& argument : step["arguments"]) {
+      std::string hex;
+      for (const char byte : argument["aggregate"].get_ref<const std::string&>())
+        hex += fmt::format("{:02x}", static_cast<unsigned char>(byte));
+      argument["aggregate"] = hex;
+    }
+    for (Json& operand : step["call"]["arguments"])
+      for (Json& real : operand["reals"]) real = fmt::format("{}", real.get<double>());
+  }
+  return {{"source", report.device_source},
+          {"kernels", report.device_kernels},
+          {"plan", std::move(plan)}};
+}
+
 std::string CompileReportJson(const CompileReport& report, const DeviceFacts& device,
                               const std::string& file) {
   Json kernels = Json::array();
@@ -147,7 +181,8 @@ std::string CompileReportJson(const CompileReport& report, const DeviceFacts& de
                      {"describe", CompileSummary(report, device)},
                      {"kernels", std::move(kernels)},
                      {"log", report.log},
-                     {"plan", ToJson(report.plan)}};
+                     {"plan", ToJson(report.plan)},
+                     {"program", ProgramJson(report)}};
   return json.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
 }
 
@@ -168,12 +203,13 @@ Result<PreparedCandidate> PrepareAndWait(CandidatePreparer& preparer, PrepareOrd
 
 Result<int> CheckCompilation(const EvalOptions& options, const SharedTask& task,
                              const std::vector<std::string>& candidates) {
-  ASSIGN_OR_RETURN(const DeviceFacts device, TypicalDevice(options.compile_for));
-  std::vector<size_t> cases(CasesOf(*task, DeviceKind::kCuda).size());
+  ASSIGN_OR_RETURN(const DeviceFacts device, DeviceToCompileFor(options.compile_for));
+  std::vector<size_t> cases(CasesOf(*task, device.kind).size());
   std::iota(cases.begin(), cases.end(), 0);
   if (cases.empty())
     return Fail(ErrorCode::kInvalidInput,
-                fmt::format("task {} has no GPU case: add one under `cases`", task->id.value()));
+                fmt::format("task {} has no {} case: add one under `cases`", task->id.value(),
+                            device.kind == DeviceKind::kCuda ? "GPU" : "host"));
   const StopSignals signals;
   const ChildPrograms programs = ChildPrograms::Installed();
   ASSIGN_OR_RETURN(

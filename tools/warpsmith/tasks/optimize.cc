@@ -53,8 +53,9 @@ void AddOptimize(CLI::App* app, std::function<Result<int>()>* action) {
       "Example:\n  warpsmith optimize problem.py --minutes 5\n  warpsmith optimize model.py:Block "
       "--init 1024 --input 'torch.randn(4096, 1024)'\n\nThe command executes the file's Python "
       "code. See docs/optimize.md.\n\nExit status: 0 a correct kernel was found, even a slower "
-      "one; 1 none was found; 2 bad input;\n3 missing dependency; 4 the local cluster failed; 5 "
-      "out of disk or memory; 70 internal error;\n130 interrupted.");
+      "one; 1 none was found; 2 bad input;\n3 missing dependency; 4 the local cluster or the "
+      "model's server is down;\n5 "
+      "out of disk or memory; 70 internal error; 130 interrupted.");
   command->add_option("file")
       ->description("a KernelBench problem, FILE:CLASS or FILE:FUNCTION")
       ->required();
@@ -71,6 +72,12 @@ void AddOptimize(CLI::App* app, std::function<Result<int>()>* action) {
   command->add_option("--model")
       ->description("language model in WARPSMITH_MODELS that improves the best kernel")
       ->type_name("NAME");
+  command->add_flag("--archive")
+      ->description("start the model's episodes from its fastest and most different kernels");
+  command->add_flag("--no-seed-kernel")->description("hide the generator's kernel from the model");
+  command->add_option("--form")
+      ->description("form of candidate that prompts ask for (default: plan)")
+      ->type_name("plan|launcher|model_new");
   command->add_option("-o,--out")
       ->description("directory for the results (default: optimized)")
       ->type_name("DIR");

@@ -12,6 +12,7 @@ import torch
 from warpsmith.execution import compiler_options
 from warpsmith.execution.host import HostKernels
 from warpsmith.execution.plan import CompiledKernels, ResolvedPlan
+from warpsmith.execution.recorded_plan import RecordedPlan
 from warpsmith.plans.arithmetic import values
 from warpsmith.plans.comment import plan_of
 from warpsmith.plans.inputs import bind_inputs, dims_of
@@ -29,11 +30,13 @@ class Executor:
     """The `Computation` of a candidate. Its tensors are the task's inputs, in their order.
 
     `settings` names dimensions, scalars and omitted inputs, as in "rows=8,eps=1e-05,bias=None".
+    A candidate with host code needs its recorded `program` in the evaluation's record.
     """
 
     def __init__(self, champion: Mapping[str, Any]) -> None:
-        self._task, self._candidate = champion["task"], champion["candidate"]
-        self._plan = plan_of(self._candidate)
+        self._task, self._program = champion["task"], champion["evaluation"].get("program")
+        self._candidate = self._program["source"] if self._program else champion["candidate"]
+        self.plan = {} if self._program else plan_of(self._candidate)
         kernels = champion["evaluation"]["kernels"]
         self._parameters = {kernel["name"]: kernel["parameters"] for kernel in kernels}
         self._dtypes = {
@@ -41,13 +44,13 @@ class Executor:
         }
         self._compiled: dict[Any, CompiledKernels] = {}
         # Each plan is stored with whether its inputs have the layout that the kernels need.
-        self._plans: dict[Any, tuple[ResolvedPlan, bool]] = {}
+        self._plans: dict[Any, tuple[ResolvedPlan | RecordedPlan, bool]] = {}
 
     def compiled(self, device: Any) -> CompiledKernels:
         """Returns the kernels for a device. Raises RuntimeError or OSError if they do not build."""
         if device not in self._compiled:
-            names = list(self._parameters)
-            options = compiler_options.options_of(self._candidate, self._plan)
+            names = self._program["kernels"] if self._program else list(self._parameters)
+            options = compiler_options.options_of(self._candidate, self.plan)
             source = compiler_options.with_macros(self._candidate, options)
             if device.type == "cpu":
                 self._compiled[device] = HostKernels(source, names)
@@ -102,7 +105,11 @@ class Executor:
             bound, dims = bind_inputs(self._task, inputs, **given)
             if plan is None:
                 numbers = self._with_scalars(dims) | facts
-                plan = ResolvedPlan(self._task, self._plan, self._parameters, numbers)
+                plan = (
+                    RecordedPlan(self._program)
+                    if self._program
+                    else ResolvedPlan(self._task, self.plan, self._parameters, numbers)
+                )
                 if len(self._plans) >= _MAX_CACHED_PLANS:
                     self._plans.clear()
                 self._plans[key] = plan, all(bound[name] is inputs[name] for name in inputs)

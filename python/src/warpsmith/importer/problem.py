@@ -58,7 +58,7 @@ class Problem(Importable):
             self._tree = ast.parse(source)
         except SyntaxError as error:
             raise Unusable("no problem", f"line {error.lineno}: {error.msg}") from None
-        self.name = name
+        self.name, self.source = name, source
         body = []
         for statement in self._tree.body:
             body.extend(self._split(statement) if isinstance(statement, ast.Assign) else [statement])

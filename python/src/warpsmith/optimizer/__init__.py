@@ -24,6 +24,9 @@ def optimize(
     compile_baseline: bool = True,
     keep_slower: bool = False,
     progress: bool = True,
+    archive: bool = False,
+    seed_kernel: bool = True,
+    form: str = "plan",
 ) -> Any:
     """Returns a copy of a module or function that runs the fastest kernel found for it.
 
@@ -33,7 +36,7 @@ def optimize(
     figures. The other arguments are the flags of `warpsmith optimize` (docs/optimize.md).
 
     Raises ValueError if the module cannot become a task, FileNotFoundError if Warpsmith's
-    programs are missing, and RuntimeError if one of them fails.
+    programs are missing, and RuntimeError if one of them fails or the model's server is down.
     """
     from warpsmith.optimizer import pipeline, report
     from warpsmith.optimizer.progress import Progress
@@ -46,6 +49,9 @@ def optimize(
         out=None if out is None else pathlib.Path(out),
         compile_baseline=compile_baseline,
         keep_slower=keep_slower,
+        archive=archive,
+        seed_kernel=seed_kernel,
+        form=form,
     )
     shown = Progress(enabled=progress)
     optimized = pipeline.optimize(module, example_inputs, options, shown)

@@ -26,10 +26,11 @@ def _parse() -> argparse.Namespace:
     parser.add_argument("--evaluations", type=int)
     parser.add_argument("--minutes", type=float)
     parser.add_argument("--model")
+    parser.add_argument("--form", default="plan")
     parser.add_argument("--out", type=pathlib.Path, default=pathlib.Path("optimized"))
     for flag in ("--size", "--init", "--input"):
         parser.add_argument(flag, action="append", default=[])
-    for flag in ("--eval", "--json", "--no-compile", "--keep-slower"):
+    for flag in ("--eval", "--json", "--no-compile", "--keep-slower", "--archive", "--no-seed-kernel"):
         parser.add_argument(flag, action="store_true")
     return parser.parse_args()
 
@@ -50,6 +51,9 @@ def _optimize(given: argparse.Namespace) -> dict[str, Any]:
         out=given.out,
         compile_baseline=not given.no_compile,
         keep_slower=given.keep_slower,
+        archive=given.archive,
+        seed_kernel=not given.no_seed_kernel,
+        form=given.form,
     )
     file = problem_file.load(given.file, device, given.size, given.init, given.input, given.eval)
     optimized = pipeline.optimize(

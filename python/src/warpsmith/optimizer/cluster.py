@@ -8,7 +8,7 @@ import http.client
 import json
 import re
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -18,6 +18,7 @@ from warpsmith.optimizer.workspace import ProgramFailed, Workspace
 _POLL_S = 0.25
 _REQUEST_TIMEOUT_S = 60
 _MAX_UNREACHABLE_S = 60
+_STALL_CHECK_S, _MAX_FAILED_CHECKS = 3, 3
 _UNAVAILABLE, _BAD_INPUT = 4, 2
 
 
@@ -35,6 +36,13 @@ class RunResult:
     candidates: list[Candidate] = field(default_factory=list)
     evaluations: int = 0
     problem: str = ""
+    outcomes: dict[str, int] = field(default_factory=dict)
+    tokens: int = 0
+    cost: float = 0.0
+
+
+def outcome_counts(outcomes: Mapping[str, int]) -> str:
+    return ", ".join(f"{count} {name}" for name, count in outcomes.items())
 
 
 class Cluster:
@@ -75,8 +83,18 @@ class Cluster:
                 raise ProgramFailed(f"the local cluster does not respond: {body}", _UNAVAILABLE)
             self._wait()
 
-    def run(self, spec: Mapping[str, Any], seconds: float | None, keep: int) -> RunResult:
-        """Runs a run file until its budget or `seconds` are spent, and keeps `keep` candidates."""
+    def run(
+        self,
+        spec: Mapping[str, Any],
+        seconds: float | None,
+        keep: int,
+        outage: Callable[[], str] = str,
+    ) -> RunResult:
+        """Runs a run file until its budget or `seconds` are spent, and keeps `keep` candidates.
+
+        `outage` is called while the run makes no progress. It returns why the run cannot go on, or
+        an empty string. A lasting reason ends the run.
+        """
         name = spec["run"]
         (self._workspace.path / f"{name}.yaml").write_text(json.dumps(spec))
         submitted = self._workspace.warpsmith("run", f"{name}.yaml", "--detach")
@@ -86,34 +104,46 @@ class Cluster:
         if not (found := re.search(r"^run (\d+) submitted", submitted.stdout, re.MULTILINE)):
             raise ProgramFailed(submitted.stderr, submitted.returncode)
         run = found[1]
-        status = self._follow(run, name, seconds)
+        status = self._follow(run, name, seconds, outage)
         # The caller confirms several candidates itself, together with `torch.compile`.
         self._workspace.warpsmith("cancel", run)
         points = self._get(f"{run}/history")["evaluations"]
         result = RunResult(self._fastest(run, name, points, keep), len(points))
+        result.outcomes = dict(collections.Counter(p["outcome"] for p in points).most_common())
+        spent = self._get(run)["spent"]
+        result.tokens, result.cost = spent["tokens"], spent["cost"]
         if status["state"] == "failed":
             result.problem = status["problem"]
         elif not points:
             result.problem = status["problem"] or "no evaluation finished within the budget"
         elif not result.candidates:
-            counts = collections.Counter(point["outcome"] for point in points)
-            outcomes = ", ".join(f"{count} {name}" for name, count in counts.most_common())
+            outcomes = outcome_counts(result.outcomes)
             result.problem = f"none of {len(points)} kernels was correct ({outcomes})"
         return result
 
-    def _follow(self, run: str, name: str, seconds: float | None) -> Any:
+    def _follow(self, run: str, name: str, seconds: float | None, outage: Callable[[], str]) -> Any:
         start = time.monotonic()
+        finished, checked_s, failed_checks = 0, 0.0, 0
         while True:
             status, elapsed = self._get(run), time.monotonic() - start
             has_ended = status["state"] in ("finishing", "complete", "failed", "cancelled")
             if has_ended or (seconds is not None and elapsed >= seconds):
                 return status
+            if status["finished_evaluations"] > finished:
+                finished, checked_s, failed_checks = status["finished_evaluations"], elapsed, 0
+            elif elapsed >= checked_s + _STALL_CHECK_S:
+                why, checked_s = outage(), elapsed
+                failed_checks = failed_checks + 1 if why else 0
+                if failed_checks == _MAX_FAILED_CHECKS:
+                    return status | {"state": "failed", "problem": why}
             budget = f" in {elapsed:.0f} of {seconds:.0f} s" if seconds else ""
             total = "" if seconds else f" of {status['budget_evaluations']}"
             line = f"{name}: {status['finished_evaluations']}{total} evaluations{budget}"
             line += f", {status['correct_evaluations']} correct"
             if status["best_speedup"]:
                 line += f", best {status['best_speedup']:.2f}x screened"
+            if status["spent"]["tokens"]:
+                line += f", {status['spent']['tokens']} tokens"
             self._progress.update(line + (f" ({status['problem']})" if status["problem"] else ""))
             self._wait()
 

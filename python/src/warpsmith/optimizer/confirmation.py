@@ -56,6 +56,18 @@ def confirm(workspace: Workspace, task: str, source: str, device: str) -> dict[s
     return result
 
 
+def recorded_program(workspace: Workspace, task: str, record: Mapping[str, Any]) -> Any:
+    """Returns the device code and the steps of a candidate with host code, or why there are none."""
+    (workspace.path / "candidate.cu").write_text(record["judged"]["candidate"], encoding="utf-8")
+    (workspace.path / "record.json").write_text(json.dumps(record), encoding="utf-8")
+    words = ["eval", SUITE, task, "candidate.cu", "--compile-for=record.json", "--json"]
+    done = workspace.warpsmith(*words)
+    if not done.stdout.strip():
+        raise ProgramFailed(done.stderr, done.returncode)
+    report = json.loads(done.stdout)
+    return report["program"] or report["describe"]
+
+
 def measurement(record: Mapping[str, Any], baseline: str) -> Any:
     """Returns the valid measurement of the task's only case against a baseline, or None."""
     found = record["outcome"]["correct"]["measurements"]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import functools
 from collections.abc import Mapping, Sequence
 from typing import Any
@@ -15,8 +16,9 @@ from warpsmith.dropin.original import FunctionModule, Original, copy_with, signa
 from warpsmith.dropin.replacement import training_modes
 from warpsmith.dropin.snapshot import Snapshot, has_hooks
 from warpsmith.importer import check, suite_text, task, tracing
+from warpsmith.importer.binding import Binding
 from warpsmith.importer.instance import state_of
-from warpsmith.importer.problem import Importable, Unusable
+from warpsmith.importer.problem import Importable, Problem, Unusable
 from warpsmith.optimizer.input_values import values_like
 
 
@@ -164,7 +166,18 @@ class ExampleTask:
             except Exception as error:
                 raise tracing.refusal(error) from error
         cases = {"gpu" if device == "cuda" else "host": self.task["cases"]["host"]}
-        self._entry = suite_text.entry(self.task | {"id": example.name, "cases": cases})
+        self._members: dict[str, Any] = {"id": example.name, "cases": cases}
+
+    def accept_solutions(self, problem: Problem, sizes: Mapping[str, int]) -> None:
+        """Lets a ModelNew be evaluated. The example is `problem`, with `sizes` in place of its own."""
+        binding = dataclasses.replace(
+            Binding.of(problem, self.task),
+            sizes={name: name for name in sizes},
+            evaluation=not any(self.flags),
+        )
+        self._members["problem"] = {"source": problem.source, "binding": binding.to_json()}
+        for device, roles in self._members["cases"].items():
+            self._members["cases"][device] = {"train": [{**roles["train"][0], **sizes}]}
 
     def _static_task(self, problem: _Problem) -> tuple[dict[str, Any], list[list[int]]]:
         """Returns the task, and the [position, index] of each output that is updated in place."""
@@ -199,5 +212,6 @@ class ExampleTask:
         return [[self.example.index_of(labels[part]), padding] for part, padding in parts]
 
     def suite(self, starter: str = "") -> str:
-        entry = self._entry + (f"    starter: {starter}\n" if starter else "")
+        entry = suite_text.entry(self.task | self._members)
+        entry += f"    starter: {starter}\n" if starter else ""
         return f"# Made by `warpsmith optimize`.\nsuite: optimize\ntasks:\n{entry}"

@@ -23,6 +23,9 @@ class Options:
     out: pathlib.Path | None = None
     compile_baseline: bool = True
     keep_slower: bool = False
+    archive: bool = False
+    seed_kernel: bool = True
+    form: str = "plan"
 
     def __post_init__(self) -> None:
         if self.device not in ("auto", "cuda", "host"):
@@ -34,8 +37,12 @@ class Options:
             raise ValueError(f"evaluations must be an integer from 1 to {MAX_EVALUATIONS}")
         if self.minutes is not None and not 0 < self.minutes < math.inf:
             raise ValueError("minutes must be a positive number")
+        if self.form not in ("plan", "launcher", "model_new"):
+            raise ValueError(f"the form is `{self.form}`; write plan, launcher or model_new")
         if self.model is not None:
             _check_model(self.model)
+        elif self.archive or not self.seed_kernel or self.form != "plan":
+            raise ValueError("the archive, the seed kernel and the form need a model")
 
 
 def _check_model(name: str) -> None:

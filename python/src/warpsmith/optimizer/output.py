@@ -7,12 +7,12 @@ import os
 import pathlib
 import re
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from warpsmith.optimizer.report import Confirmed, kernel_file
 
-_OURS = re.compile(r"kernel(_\d)?\.(cu|json)|suite\.yaml|(optimized|original)\.py|report\.json")
+_OURS = re.compile(r"kernel(_\d)?\.(cu|py|json)|suite\.yaml|(optimized|original)\.py|report\.json")
 _DESCRIPTION = "dropin.json"
 _MODULE = '''"""{name}, optimized by `warpsmith optimize`. report.json has the figures."""
 
@@ -52,6 +52,8 @@ class SourceFile:
     member: str
     is_class: bool
     helpers: Sequence[str]  # It defines these among `get_inputs` and `get_init_inputs`.
+    problem: Any = None  # This is the parsed file, if it is a KernelBench problem.
+    sizes: Mapping[str, int] = field(default_factory=dict)  # These replace the problem's own.
 
 
 def prepare(directory: pathlib.Path, source: SourceFile | None) -> None:
@@ -90,9 +92,9 @@ def write(
     report["out"] = str(directory)
     files = {_DESCRIPTION: json.dumps(description), "suite.yaml": suite}
     for rank, kernel in enumerate(kernels):
-        name = kernel_file(rank)
+        name = kernel_file(rank, kernel.record["form"])
         files[name] = kernel.record["judged"]["candidate"]
-        files[name.replace(".cu", ".json")] = json.dumps(kernel.record)
+        files[name.rpartition(".")[0] + ".json"] = json.dumps(kernel.record)
         report["kernels"][rank]["file"] = str(directory / name)
     files["optimized.py"] = _module_text(report["name"], source)
     files["report.json"] = json.dumps(report, indent=2)

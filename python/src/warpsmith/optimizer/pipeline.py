@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import time
 from collections.abc import Sequence
 from typing import Any
@@ -11,9 +12,10 @@ import torch
 from warpsmith import dropin
 from warpsmith.dropin.module import plain_copy
 from warpsmith.dropin.replacement import FORMAT
+from warpsmith.execution.recorded_plan import unsupported_feature
 from warpsmith.optimizer import confirmation, output, report
 from warpsmith.optimizer.acceptance import Acceptance, Rejected
-from warpsmith.optimizer.cluster import Candidate, Cluster, local_cluster
+from warpsmith.optimizer.cluster import Candidate, Cluster, RunResult, local_cluster
 from warpsmith.optimizer.confirmation import SUITE
 from warpsmith.optimizer.example import Example, ExampleTask
 from warpsmith.optimizer.options import DEFAULT_EVALUATIONS, MAX_EVALUATIONS, Options
@@ -23,7 +25,9 @@ from warpsmith.optimizer.workspace import ProgramFailed, Workspace
 # Screenings are noisy, so the runners-up are confirmed too. One that fails is replaced.
 _CONFIRMED, _MAX_CONFIRMATIONS = 2, 5
 _MODEL_TURNS, _GROUP = 4, 2
-_BAD_INPUT, _MISSING = 2, 3
+# Short episodes give the archive more rounds of improvement within one budget.
+_ARCHIVE_TURNS, _ARCHIVE_KERNELS = 2, 3
+_BAD_INPUT, _MISSING, _UNAVAILABLE = 2, 3, 4
 
 
 def _device_for(example: Example, requested: str) -> str:
@@ -36,17 +40,35 @@ def _device_for(example: Example, requested: str) -> str:
 
 class _Optimization:
     def __init__(
-        self, example: Example, options: Options, workspace: Workspace, progress: Progress
+        self,
+        example: Example,
+        options: Options,
+        workspace: Workspace,
+        progress: Progress,
+        source: output.SourceFile | None,
     ) -> None:
         self._options, self._workspace, self._progress = options, workspace, progress
         self.device = _device_for(example, options.device)
         self.notes: list[str] = []
         self.evaluations = 0
+        self.model_run = RunResult()
+        if options.model and (why := self._outage()):
+            raise ProgramFailed(why, _UNAVAILABLE)
         progress.say(f"tracing {example.name}")
-        self.task = self._linted_task(example)
+        self.task = self._linted_task(example, source)
         self.notes += filter(None, [self.task.note])
 
-    def _linted_task(self, example: Example) -> ExampleTask:
+    def _outage(self) -> str:
+        """Returns why the model's server is down, or an empty string if it accepts connections."""
+        models = os.path.abspath(os.environ["WARPSMITH_MODELS"])
+        check = self._workspace.warpsmith(
+            "doctor", f"--models={models}", f"--connect={self._options.model}"
+        )
+        if check.returncode not in (0, _UNAVAILABLE):
+            raise ProgramFailed(check.stderr, check.returncode)
+        return check.stderr.strip().removeprefix("warpsmith: ") if check.returncode else ""
+
+    def _linted_task(self, example: Example, source: output.SourceFile | None) -> ExampleTask:
         """Retries with normal inputs, because the example's range can make a task trivial."""
         problems: list[str] = []
         for signed in (False, True):
@@ -56,6 +78,8 @@ class _Optimization:
                 if problems:
                     break
                 raise
+            if self._options.model and source and source.problem:
+                task.accept_solutions(source.problem, source.sizes)
             (self._workspace.path / SUITE).write_text(task.suite(), encoding="utf-8")
             lint = self._workspace.warpsmith("lint", SUITE, f"--device={self.device}")
             if lint.returncode == 0:
@@ -67,13 +91,14 @@ class _Optimization:
 
     def _run(
         self, cluster: Cluster, spec: dict[str, Any], evaluations: int, seconds: float | None
-    ) -> list[Candidate]:
+    ) -> RunResult:
         spec = spec | {"device": self.device, "budget": {"evaluations": evaluations}}
-        result = cluster.run(spec, seconds, _MAX_CONFIRMATIONS)
+        outage = self._outage if spec["run"] == "model" else str
+        result = cluster.run(spec, seconds, _MAX_CONFIRMATIONS, outage)
         self.evaluations += result.evaluations
         if result.problem:
             self.notes.append(f"The {spec['run']} failed: {result.problem}")
-        return result.candidates
+        return result
 
     def search(self) -> list[Candidate]:
         """Returns candidates, the fastest first. A model gets half of the budget, or the rest."""
@@ -88,23 +113,46 @@ class _Optimization:
                 "suites": [SUITE],
                 "policy": {"kind": "search"},
             }
-            found = self._run(cluster, spec, max(1, budget // parts), seconds)
+            found = self._run(cluster, spec, max(1, budget // parts), seconds).candidates
             if model:
                 left = max(1, budget - self.evaluations)
                 seconds = minutes and max(60 * minutes - (time.monotonic() - start), 30 * minutes)
-                turns = max(1, min(_MODEL_TURNS, left // _GROUP))
-                spec = {
-                    "run": "model",
-                    "suites": [self._suite_with_starter(found)],
-                    "policy": {"kind": "llm", "model": model, "starter": "shown"},
-                    "algorithm": {"turns": turns, "group": _GROUP, "batch_episodes": _GROUP},
-                }
-                found += self._run(cluster, spec, left, seconds)
+                self.model_run = self._run(cluster, self._model_spec(found, left), left, seconds)
+                found += self.model_run.candidates
         # Of two equal sources the search's stays, and each policy's best comes before runners-up.
         distinct = list({one.source.strip(): one for one in reversed(found)}.values())
         distinct.sort(key=lambda one: -one.screened_speedup)
         best = {one.policy: one for one in reversed(distinct)}
         return sorted(distinct, key=lambda one: best[one.policy] is not one)
+
+    def _model_spec(self, found: Sequence[Candidate], evaluations: int) -> dict[str, Any]:
+        options = self._options
+        # A prompt shows a task's starter only if it asks for a plan.
+        starter = "shown" if options.form == "plan" else "generated"
+        turns = min(_MODEL_TURNS, evaluations // _GROUP)
+        if options.archive:
+            turns = min(_ARCHIVE_TURNS, evaluations // (2 * _GROUP))
+        return {
+            "run": "model",
+            "suites": [self._suite_with_starter(found)],
+            "policy": {
+                "kind": "llm",
+                "model": options.model,
+                "form": options.form,
+                "starter": starter if options.seed_kernel else "hidden",
+                "archive": _ARCHIVE_KERNELS if options.archive else 0,
+            },
+            "algorithm": {"turns": max(1, turns), "group": _GROUP, "batch_episodes": _GROUP},
+        }
+
+    def _program(self, record: dict[str, Any]) -> Any:
+        """Returns the recorded program of a candidate with host code, or raises Rejected."""
+        program = confirmation.recorded_program(self._workspace, self.task.example.name, record)
+        if isinstance(program, str):
+            raise Rejected(program)
+        if feature := unsupported_feature(program):
+            raise Rejected(f"an optimized module cannot use {feature}")
+        return program
 
     def _suite_with_starter(self, found: Sequence[Candidate]) -> str:
         if not found:
@@ -131,6 +179,8 @@ class _Optimization:
             try:
                 if "correct" not in record["outcome"]:
                     raise Rejected(record["describe"].splitlines()[0])
+                if record["form"] != "plan":
+                    record["program"] = self._program(record)
                 acceptance = Acceptance(self.task, record)
                 acceptance.check()
             except Rejected as why:
@@ -155,9 +205,11 @@ def optimize(
     notes: Sequence[str] = (),
 ) -> Any:
     """Returns the optimized module, whose `warpsmith_report` describes the result."""
+    if options.form.endswith("model_new") and not (source and source.problem):
+        raise ValueError(f"the form {options.form} needs a file that is a KernelBench problem")
     example = Example(plain_copy(target), inputs)
     with Workspace() as workspace:
-        optimization = _Optimization(example, options, workspace, progress)
+        optimization = _Optimization(example, options, workspace, progress, source)
         if options.out:
             output.prepare(options.out, source)
         passed = optimization.confirm(optimization.search())
@@ -178,6 +230,10 @@ def optimize(
         name=example.name,
         device=optimization.device,
         evaluations=optimization.evaluations,
+        model=options.model,
+        tokens=optimization.model_run.tokens,
+        cost=optimization.model_run.cost,
+        outcomes=optimization.model_run.outcomes,
         notes=[*notes, *optimization.notes],
         out=None,
     )

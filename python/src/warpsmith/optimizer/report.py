@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from warpsmith.optimizer.cluster import outcome_counts
 from warpsmith.optimizer.confirmation import measurement
 from warpsmith.plans.comment import plan_of
 
@@ -27,20 +28,29 @@ class Confirmed:
         return found is not None and found["comparison"] == "faster"
 
 
-def kernel_file(rank: int) -> str:
-    return "kernel.cu" if rank == 0 else f"kernel_{rank + 1}.cu"
+def kernel_file(rank: int, form: str) -> str:
+    stem = "kernel" if rank == 0 else f"kernel_{rank + 1}"
+    return stem + (".cu" if form in ("plan", "launcher") else ".py")
+
+
+def _step_kinds(record: Mapping[str, Any]) -> list[str]:
+    if "program" in record:
+        return [step["kind"] for step in record["program"]["plan"]["launches"]]
+    steps = plan_of(record["judged"]["candidate"])["launches"]
+    return ["operator_call" if "op" in step else "launch" for step in steps]
 
 
 def _kernel(kernel: Confirmed) -> dict[str, Any]:
     source = kernel.record["judged"]["candidate"]
-    steps = plan_of(source)["launches"]
+    kinds = _step_kinds(kernel.record)
     timings = {name: found for name in _BASELINES if (found := measurement(kernel.record, name))}
     members = ("baseline_us", "candidate_us", "speedup", "speedup_low", "speedup_high")
     return {
         "file": None,
         "policy": kernel.policy,
-        "launches": sum("op" not in step for step in steps),
-        "library_steps": sum("op" in step for step in steps),
+        "form": kernel.record["form"],
+        "launches": kinds.count("launch"),
+        "library_steps": kinds.count("operator_call"),
         "speedup_eager": kernel.record["speedup"],
         "speedup_compile": timings["compile"]["speedup"] if "compile" in timings else None,
         "timings": {
@@ -80,6 +90,10 @@ def _verdict(report: Mapping[str, Any]) -> str:
 
 def table(report: Mapping[str, Any]) -> str:
     lines = [f"{report['name']} on {report['device']}, {report['evaluations']} evaluations"]
+    if report["model"]:
+        outcomes = outcome_counts(report["outcomes"]) or "no kernel"
+        spent = f"{report['tokens']} tokens, cost {report['cost']:.4f}"
+        lines.append(f"model {report['model']}: {spent}; {outcomes}")
     if report["correct"]:
         timings = report["kernels"][0]["timings"]
         lines.append(
