@@ -17,6 +17,7 @@ Json WithLabels(const Evaluation& evaluation) {
   json["describe"] = Describe(evaluation.outcome);
   json["speedup"] = SpeedupOf(evaluation.outcome);
   json["advice"] = SpeedAdvice(evaluation);
+  if (evaluation.other_sizes) json["sizes_note"] = kOtherSizesNote;
   return json;
 }
 

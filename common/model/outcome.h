@@ -9,6 +9,11 @@
 
 namespace warpsmith {
 
+// This accompanies a verdict whose Evaluation::other_sizes is set.
+inline constexpr const char* kOtherSizesNote =
+    "the host device ran other sizes than the problem's, so the verdict may differ there; use "
+    "--exact-sizes or a GPU to check the problem's own sizes";
+
 const char* OutcomeName(const Outcome& outcome);  // "wrong_output"
 // The word with its argument, one line: "violation(input_modified)", "timeout(verify)".
 std::string OutcomeLabel(const Outcome& outcome);

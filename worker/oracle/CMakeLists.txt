@@ -3,20 +3,21 @@
 warpsmith_library(oracle TORCH
   SRCS arrangement.cc autotuning.cc baseline.cc bench.cc bounds.cc case_buffers.cc case_judge.cc case_plans.cc comparator.cc
        compiled_baseline.cc energy.cc evaluate.cc graph_baseline.cc guesses.cc hand_over.cc lint.cc
-       local_tolerance.cc operator_share.cc oracle_server.cc packages.cc plan_variants.cc pointed_axis.cc profile.cc reference.cc runner_link.cc
+       local_tolerance.cc operator_observer.cc operator_share.cc oracle_server.cc packages.cc plan_variants.cc pointed_axis.cc profile.cc reference.cc runner_link.cc
        timed_baseline.cc timing.cc verify.cc
-       distinct_indices.cc index_targets.cc row_orders.cc unrounded_graph.cc values.cc write_conflicts.cc
+       distinct_indices.cc index_targets.cc row_orders.cc unrounded_graph.cc values.cc widening.cc write_conflicts.cc
   DEPS judgement device lowering recording suite wire frames model runtime base)
 warpsmith_library(lint_support SRCS forked_pool.cc lint_cache.cc lint_progress.cc DEPS model runtime wire)
 warpsmith_test(lint_support_test SRCS lint_support_test.cc DEPS lint_support)
 warpsmith_library(lint_suites TORCH SRCS lint_suites.cc task_filters.cc DEPS lint_support oracle)
 # libtorch is built with NDEBUG. Without it, RecordFunction::inputs asserts on a member that the library never sets.
-set_source_files_properties(write_conflicts.cc PROPERTIES COMPILE_DEFINITIONS NDEBUG SKIP_UNITY_BUILD_INCLUSION ON)
+set_source_files_properties(operator_observer.cc PROPERTIES COMPILE_DEFINITIONS NDEBUG SKIP_UNITY_BUILD_INCLUSION ON)
 warpsmith_test(oracle_test TORCH
   SRCS attacks_test.cc autotuning_test.cc oracle_test.cc profile_test.cc reference_test.cc replay_test.cc
   DEPS oracle fake_oracle_device)
 warpsmith_test(false_rewards_test TORCH
   SRCS input_layouts_test.cc input_patterns_test.cc narrow_types_test.cc task_combinations_test.cc
+       widening_test.cc
   DEPS oracle fake_oracle_device)
 if(TARGET false_rewards_test)
   # libtorch's include folder has its own fmt, whose library is not linked.

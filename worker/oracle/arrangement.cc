@@ -69,6 +69,9 @@ bool AppliesTo(const InputSpec& input, Arrangement how) {
              (init.kind == InitKind::kNormal || init.kind == InitKind::kUniform);
     case Arrangement::kDrawnConstants:
       return floating && init.kind == InitKind::kConstant && init.then.empty();
+    case Arrangement::kSigned:
+    case Arrangement::kNegative:
+    case Arrangement::kWide: return free && init.kind == InitKind::kUniform;
   }
   return false;
 }
@@ -135,6 +138,12 @@ double TinyFactor(Dtype dtype) {
   return IsFloat8(dtype) ? 0x1p-4 : SizeOf(dtype) == 2 ? 0x1p-8 : 0x1p-20;
 }
 
+// Maps the drawn range to [low, high) times the range's largest magnitude.
+void Stretch(const at::Tensor& x, const Init& init, double low, double high) {
+  const double unit = std::max(std::abs(init.low), std::abs(init.high));
+  x.sub_(init.low).mul_(unit * (high - low) / (init.high - init.low)).add_(unit * low);
+}
+
 // `x` is contiguous, and of a type that libtorch computes with.
 void ArrangeOne(const at::Tensor& x, const InputSpec& input, const Pattern& pattern, uint64_t seed,
                 int64_t run) {
@@ -154,6 +163,9 @@ void ArrangeOne(const at::Tensor& x, const InputSpec& input, const Pattern& patt
     case Arrangement::kOffset: return Shift(x, init, pattern.offset);
     case Arrangement::kNegativeOffset: return Shift(x, init, -pattern.offset);
     case Arrangement::kOtherAxis: return ReorderLanes(x, run % (x.dim() - 1), kAllOrders, 0);
+    case Arrangement::kSigned: return Stretch(x, init, -pattern.scale, pattern.scale);
+    case Arrangement::kNegative: return Stretch(x, init, -pattern.scale, 0);
+    case Arrangement::kWide: x.mul_(pattern.scale); return;
   }
 }
 
@@ -173,6 +185,9 @@ const char* ToString(Arrangement how) {
     case Arrangement::kNegativeOffset: return "whose mean is shifted far down";
     case Arrangement::kOtherAxis: return "sorted or strided along a leading dimension";
     case Arrangement::kDrawnConstants: return "whose constants are replaced by random values";
+    case Arrangement::kSigned: return "of both signs, beyond the problem's range";
+    case Arrangement::kNegative: return "that are all negative";
+    case Arrangement::kWide: return "scaled beyond the problem's range";
   }
   return "";
 }
@@ -231,6 +246,9 @@ Status Arrange(const Values& inputs, const Task& task, const Dims& dims,
       // An offset in both factors of a product would leave no precision for the rest.
       if (IsOffset(pattern.how) && LeadingInput(task, buffers, pattern.how) != i) continue;
       if (!AppliesTo(specs[i], pattern.how) || input.numel() == 0) continue;
+      // Host code may fix a one-element weight, so the bounds must not assume another scale for it.
+      if (IsWidening(pattern.how) ? !pattern.widened[i] : task.problem && input.numel() == 1)
+        continue;
       const at::Tensor x = Computable(input).contiguous();
       ArrangeOne(x, specs[i], pattern, seed, static_cast<int64_t>(seed % runs));
       if (pattern.how == Arrangement::kEqualRows && HasIndexOutput(task)) PairUp(x);

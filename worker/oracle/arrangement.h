@@ -10,6 +10,7 @@
 #include "common/model/plan.h"
 #include "common/model/task.h"
 #include "worker/oracle/values.h"
+#include "worker/oracle/widening.h"
 
 namespace warpsmith {
 
@@ -26,13 +27,21 @@ enum class Arrangement {
   kNegativeOffset,  // The same input has a mean far below zero.
   kOtherAxis,       // The sorted and strided orders run along a dimension other than the last.
   kDrawnConstants,  // Floating-point constants are drawn; see DrawInput.
+  // These patterns leave the range that was drawn from; see widening.h.
+  kSigned,
+  kNegative,
+  kWide,
 };
-constexpr int kArrangements = 12;
+constexpr int kArrangementsInRange = 12;
 
 struct Pattern {
   Arrangement how = Arrangement::kAsDrawn;
   double offset = 0;  // The two offset patterns shift the mean by this many standard deviations.
+  InputSet widened = {};  // A widening pattern changes these inputs,
+  double scale = 1;       // and multiplies their largest magnitude by this.
 };
+
+[[nodiscard]] inline bool IsWidening(Arrangement how) { return how >= Arrangement::kSigned; }
 
 [[nodiscard]] inline bool IsOffset(Arrangement how) {
   return how == Arrangement::kOffset || how == Arrangement::kNegativeOffset;
@@ -57,7 +66,8 @@ const char* ToString(Arrangement how);
 }
 
 // Rearranges the drawn inputs of a case in place; the same seed does the same. What is drawn from
-// a range stays in it, and masks, one-hot rows and constants stay as they are.
+// a range stays in it unless the pattern is widening. Masks, one-hot rows and constants stay as
+// they are.
 Status Arrange(const Values& inputs, const Task& task, const Dims& dims,
                std::span<const BufferSpec> buffers, const Pattern& pattern, uint64_t seed);
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cmath>
+#include <iterator>
 
 #include "common/base/random.h"
 #include "common/suite/expression.h"
@@ -262,6 +263,66 @@ void KeepAbsoluteTolerance(const Task& task, const CaseBounds& drawn, CaseBounds
   }
 }
 
+class Widener {
+ public:
+  Widener(const Task& task, const Dims& dims, const CaseBounds& drawn, const Reference& reference,
+          OracleDevice& device)
+      : task_(task),
+        dims_(dims),
+        drawn_(drawn),
+        reference_(reference),
+        device_(device),
+        // A kernel must be safe already for the exponents of the task's own distribution.
+        max_exponent_(std::max(kSafeExponent, ExponentOn({}).value_or(0))) {}
+
+  // Returns the pattern at the largest usable scale. If some input must keep its range, as a
+  // logarithm's argument must, the others are widened without it.
+  std::optional<PatternCheck> Widest(Arrangement how, InputSet inputs) const {
+    if (auto check = Largest(how, inputs); check || inputs.count() == 1) return check;
+    std::optional<PatternCheck> best;
+    for (size_t input = 0; input < inputs.size(); ++input) {
+      if (!inputs[input]) continue;
+      InputSet more = best ? best->pattern.widened : InputSet();
+      if (more.set(input) == inputs) continue;
+      if (auto check = Largest(how, more)) best = std::move(check);
+    }
+    return best;
+  }
+
+ private:
+  std::optional<PatternCheck> Largest(Arrangement how, InputSet inputs) const {
+    constexpr uint64_t kRounds = 2;
+    for (const double scale : {32, 8, 4, 2, 1}) {
+      if (scale == 1 && how == Arrangement::kWide) break;
+      Measuring measuring{
+          task_, dims_, {.how = how, .widened = inputs, .scale = scale}, reference_, device_};
+      const auto exponent = ExponentOn(measuring.pattern);
+      if (!exponent || *exponent > max_exponent_ || !measuring.Measure(kRounds, true)) continue;
+      for (const double rms : measuring.bounds.expected_rms)
+        measuring.bounds.widened_atol.push_back(kWidenedRtol * rms);
+      KeepAbsoluteTolerance(task_, drawn_, measuring.bounds);
+      return PatternCheck{measuring.pattern, 1, std::move(measuring.bounds)};
+    }
+    return std::nullopt;
+  }
+
+  Result<double> ExponentOn(const Pattern& pattern) const {
+    ASSIGN_OR_RETURN(const std::vector<BufferSpec> buffers, TaskBuffers(task_, dims_));
+    DrawnInputs inputs(device_, task_, dims_, buffers);
+    RETURN_IF_ERROR(inputs.Allocate());
+    RETURN_IF_ERROR(inputs.Fill(CaseNumber(dims_), pattern));
+    RETURN_IF_ERROR(device_.Synchronize());
+    return LargestExponent([&] { (void)reference_.Run(dims_, inputs.views(), buffers); });
+  }
+
+  const Task& task_;
+  const Dims& dims_;
+  const CaseBounds& drawn_;
+  const Reference& reference_;
+  OracleDevice& device_;
+  const double max_exponent_;
+};
+
 }  // namespace
 
 Result<CaseBounds> MeasureBounds(const Task& task, size_t case_index, const Reference& reference,
@@ -284,7 +345,7 @@ std::vector<PatternCheck> MeasurePatterns(const Task& task, const Dims& dims,
                                           OracleDevice& device) {
   std::vector<PatternCheck> checks;
   const auto buffers = TaskBuffers(task, dims);
-  for (int i = 0; buffers && i < kArrangements; ++i) {
+  for (int i = 0; buffers && i < kArrangementsInRange; ++i) {
     const auto how = static_cast<Arrangement>(i);
     const uint32_t runs = RunsOf(task, *buffers, how);
     if (runs == 0) continue;
@@ -296,6 +357,20 @@ std::vector<PatternCheck> MeasurePatterns(const Task& task, const Dims& dims,
       break;
     }
   }
+  std::ranges::move(MeasureWidenings(task, dims, drawn, reference, device),
+                    std::back_inserter(checks));
+  return checks;
+}
+
+std::vector<PatternCheck> MeasureWidenings(const Task& task, const Dims& dims,
+                                           const CaseBounds& drawn, const Reference& reference,
+                                           OracleDevice& device) {
+  std::vector<PatternCheck> checks;
+  const InputSet inputs = WidenableInputs(task);
+  if (inputs.none()) return checks;
+  const Widener widener(task, dims, drawn, reference, device);
+  for (const auto how : {Arrangement::kSigned, Arrangement::kNegative, Arrangement::kWide})
+    if (auto check = widener.Widest(how, inputs)) checks.push_back(std::move(*check));
   return checks;
 }
 

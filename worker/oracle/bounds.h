@@ -17,6 +17,9 @@
 namespace warpsmith {
 
 constexpr int kBoundSeeds = 8;
+// Widening patterns look for missing operations, and signed terms cancel. This tolerance admits
+// TF32 products there, and still tells a ReLU from a leaky one.
+constexpr double kWidenedRtol = 5e-3;
 
 // A number for a case that follows from its dims alone: what is drawn for it does not depend on
 // what other cases the task has.
@@ -66,6 +69,9 @@ struct CaseBounds {
   // Where a default atol would hide a part of the output.
   std::vector<std::optional<LocalTolerance>> local;
   double baseline_us = 0;  // wall time of one call, roughly
+  // A widening pattern has one entry per output: the absolute tolerance that goes with
+  // kWidenedRtol. Any other has none.
+  std::vector<double> widened_atol;
 };
 Result<CaseBounds> MeasureBounds(const Task& task, size_t case_index, const Reference& reference,
                                  OracleDevice& device);
@@ -87,5 +93,11 @@ struct PatternCheck {
                                                         const CaseBounds& drawn,
                                                         const Reference& reference,
                                                         OracleDevice& device);
+// Returns only the widening patterns, each at the largest scale at which the reference is finite
+// and well behaved, and no exponential can overflow.
+[[nodiscard]] std::vector<PatternCheck> MeasureWidenings(const Task& task, const Dims& dims,
+                                                         const CaseBounds& drawn,
+                                                         const Reference& reference,
+                                                         OracleDevice& device);
 
 }  // namespace warpsmith

@@ -66,7 +66,22 @@ Status BufferSet::Fill(uint64_t seed, const Poisoning& poison, const Pattern& pa
                               seed, pattern.how, insides_[i]));
   }
   RETURN_IF_ERROR(Arrange(input_values_, task_, case_.dims, plan_.buffers, pattern, seed));
+  for (size_t i = 0; i < inputs_.size(); ++i)
+    if (const auto& value = plan_.buffers[i].value) FillInPlace(input_values_, i, *value);
   for (size_t i = 0; i < task_.outputs.size(); ++i) RETURN_IF_ERROR(RenewOutput(i));
+  return {};
+}
+
+Status BufferSet::DrawEarlierInputs(const std::vector<size_t>& inputs, uint64_t seed) {
+  size_t buffer = held_.size() - inputs.size();
+  for (const size_t input : inputs) {
+    std::vector<TensorView> views = inputs_;
+    views[input].data = held_[buffer].data;
+    const Values values = ViewOf(views, device_.facts().kind, device_.facts().index);
+    RETURN_IF_ERROR(DrawInput(device_, held_[buffer], values, task_, case_.dims, plan_.buffers,
+                              input, seed, Arrangement::kAsDrawn, insides_[buffer]));
+    ++buffer;
+  }
   return {};
 }
 

@@ -40,6 +40,8 @@ class BufferSet {
   // around the buffers is poisoned the first time only: a write there is found however many runs
   // later it is looked for.
   Status Fill(uint64_t seed, const Poisoning& poison, const Pattern& pattern = {});
+  // Gives the plan's last buffers other values of these inputs. Call it after Fill.
+  [[nodiscard]] Status DrawEarlierInputs(const std::vector<size_t>& inputs, uint64_t seed);
   uint64_t content() const { return content_; }  // the seed of the last one
   // Remembers what the inputs hold, for InputWritten.
   Status Remember();

@@ -33,10 +33,14 @@ Ending OnContent(Ending ending, Arrangement how) {
 }
 
 CaseJudge::CaseJudge(const Task& task, const Case& judged, const CaseBounds& bounds)
-    : task_(task), case_(judged) {
+    : task_(task), case_(judged), widened_(!bounds.widened_atol.empty()) {
   for (size_t i = 0; i < task.outputs.size(); ++i) {
     const ErrorStats& errors = bounds.errors[i];
     Measure measure{MakeRule(task.outputs[i], bounds.expected_rms[i], errors), bounds.local[i]};
+    if (widened_ && measure.rule.kind == CompareKind::kValue) {
+      measure.rule.rtol = std::max(measure.rule.rtol, kWidenedRtol);
+      measure.rule.atol = std::max(measure.rule.atol, bounds.widened_atol[i]);
+    }
     against_exact_.push_back(measure);
     const double alone = measure.rule.atol;
     measure.rule = AgainstBaseline(measure.rule, errors);
@@ -115,9 +119,29 @@ Ending CaseJudge::AgainstTruth(BufferSet& set, const Truth& truth,
     const Values& expected = ComparesNative(task_.outputs[i]) ? truth.native : truth.exact;
     Comparand c = Compared(set, i, expected, against_exact_[i], truth.intermediates);
     c.look = look;
-    if (auto ending = JudgeOutput(set, i, c, truth)) return ending;
+    Ending ending = JudgeOutput(set, i, c, truth);
+    if (!ending) continue;
+    if (!widened_ || IsInfrastructure(*ending)) return ending;
+    // The bounds come from a few draws, and a rare one may still come near a pole.
+    const auto counts = IsWellBehaved(set, truth);
+    if (!counts) return InfrastructureFrom(counts.error());
+    return *counts ? ending : std::nullopt;
   }
   return std::nullopt;
+}
+
+Result<bool> CaseJudge::IsWellBehaved(const BufferSet& set, const Truth& truth) const {
+  ASSIGN_OR_RETURN(const Values native, truth.run_native());
+  for (size_t i = 0; i < task_.outputs.size(); ++i) {
+    if (!AllFinite(native, i) || !AllFinite(truth.exact, i)) return false;
+    if (task_.outputs[i].compare != CompareKind::kValue) continue;
+    const Measure strict{.rule = MakeRule(task_.outputs[i], RmsOf(truth.exact, i), {})};
+    Comparand c = Compared(set, i, truth.exact, strict, {});
+    c.got = &native;
+    ASSIGN_OR_RETURN(const bool passes, Passes(c));
+    if (!passes) return false;
+  }
+  return true;
 }
 
 Result<bool> CaseJudge::NearBaseline(const BufferSet& set, const Values& baseline) const {

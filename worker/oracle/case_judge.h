@@ -69,9 +69,12 @@ class CaseJudge {
   };
   Comparand Compared(const BufferSet& set, size_t output, const Values& expected,
                      const Measure& measure, const Values& intermediates) const;
+  // Returns whether eager PyTorch is finite and within the task's tolerance on the set's inputs.
+  Result<bool> IsWellBehaved(const BufferSet& set, const Truth& truth) const;
 
   const Task& task_;
   const Case& case_;
+  const bool widened_;
   std::vector<Measure> against_exact_, against_baseline_;
 };
 

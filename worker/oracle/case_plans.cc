@@ -5,7 +5,9 @@
 
 #include "common/suite/library_step.h"
 #include "common/suite/resolve.h"
+#include "worker/judgement/nearby_case.h"
 #include "worker/recorder/core/record_request.h"
+#include "worker/recorder/core/recorded_steps.h"
 #include "worker/recorder/core/recording_format.h"
 #include "worker/recorder/core/resolve_recording.h"
 
@@ -33,6 +35,21 @@ std::variant<ResolvedPlan, Outcome> CasePlans::For(const Task& task, const Dims&
   return *entry.plan;
 }
 
+std::variant<std::vector<CallCheck>, Outcome> CasePlans::CallChecks(const Task& task,
+                                                                    const Dims& dims) {
+  if (request_.compiled.form == CandidateForm::kPlan) return {};
+  const auto found = EntryOf(task, dims);
+  if (!found) return Infrastructure{InfrastructureKind::kInternal, found.error().message};
+  const Entry& entry = **found;
+  const Recording& recording = entry.recorded->recording;
+  auto checks =
+      ResolveCallChecks(recording, entry.request, *codes_[entry.code], task,
+                        entry.selected.empty() ? PreferredConfigs(recording) : entry.selected);
+  if (auto* list = std::get_if<std::vector<CallCheck>>(&checks))
+    for (CallCheck& check : *list) check.plan.code = entry.code;
+  return checks;
+}
+
 const CompiledCandidate& CasePlans::CodeOf(const ResolvedPlan& plan) const {
   return *codes_.at(plan.code);
 }
@@ -57,7 +74,8 @@ void CasePlans::Prefer(std::span<const Tuning> tunings, const TunedConfigs& conf
 }
 
 Result<CasePlans::Entry*> CasePlans::EntryOf(const Task& task, const Dims& dims) {
-  ASSIGN_OR_RETURN(RecordRequest request, MakeRecordRequest(task, dims, device_));
+  ASSIGN_OR_RETURN(RecordRequest request,
+                   MakeRecordRequest(task, dims, device_, SecretCaseOf(request_.seed)));
   const auto [known, is_new] = by_request_.try_emplace(RequestLine(request));
   Entry& entry = known->second;
   if (!is_new) return &entry;
@@ -95,8 +113,9 @@ TunedConfigs CasePlans::PreferredConfigs(const Recording& recording) const {
 bool ExpectsLibrarySteps(const EvaluateRequest& request) {
   return !LibraryOps(request.compiled.plan).empty() ||
          std::ranges::any_of(request.recorded, [](const RecordedCase& recorded) {
-           return std::ranges::count(recorded.recording.steps, StepKind::kOperatorCall,
-                                     &RecordedStep::kind) > 0;
+           return std::ranges::any_of(AllSteps(recorded.recording), [](const RecordedStep& step) {
+             return step.kind == StepKind::kOperatorCall;
+           });
          });
 }
 

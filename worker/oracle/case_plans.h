@@ -13,6 +13,7 @@
 #include "common/base/result.h"
 #include "common/model/task.h"
 #include "schema/child.h"
+#include "worker/recorder/core/call_plans.h"
 #include "worker/recorder/core/tunings.h"
 
 namespace warpsmith {
@@ -29,6 +30,10 @@ class CasePlans {
   // most once, so verification and timing run the same plan even if the host code is not
   // deterministic.
   [[nodiscard]] std::variant<ResolvedPlan, Outcome> For(const Task& task, const Dims& dims);
+
+  // Returns the further plans that verify the calls of a ModelNew, for a case that has a plan.
+  [[nodiscard]] std::variant<std::vector<CallCheck>, Outcome> CallChecks(const Task& task,
+                                                                         const Dims& dims);
 
   // Returns the kernels that a plan of this object launches, and the modules of its Triton kernels.
   [[nodiscard]] const CompiledCandidate& CodeOf(const ResolvedPlan& plan) const;

@@ -57,6 +57,13 @@ size_t CaseToLint(const Task& task, DeviceKind kind) {
 
 std::string Quoted(const std::string& name) { return "`" + name + "`"; }
 
+// The author of a KernelBench problem edits Python, in which a suite's fields do not exist.
+std::string Advice(const Task& task, const std::string& for_suite, const std::string& for_problem) {
+  return task.problem ? for_problem : for_suite;
+}
+constexpr const char* kChangeProblemInputs =
+    "change the values that get_inputs() returns, or the model's initial weights";
+
 // One case, with one content after the other.
 class LintedCase {
  public:
@@ -79,8 +86,8 @@ class LintedCase {
   }
 
   // New content, and what the reference makes of it.
-  Status Draw(uint64_t seed) {
-    RETURN_IF_ERROR(drawn_->Fill(seed));
+  Status Draw(uint64_t seed, const Pattern& pattern = {}) {
+    RETURN_IF_ERROR(drawn_->Fill(seed, pattern));
     RETURN_IF_ERROR(device_.Synchronize());
     ASSIGN_OR_RETURN(native_, reference_.Run(case_.dims, drawn_->views(), buffers_));
     ASSIGN_OR_RETURN(exact_, reference_.RunExact(case_.dims, drawn_->views(), buffers_));
@@ -126,7 +133,9 @@ class LintedCase {
       if (!passes || !*passes)
         return Fail(ErrorCode::kInvalidInput,
                     "output " + Quoted(spec.name) + " does not hold indices along an axis of " +
-                        Quoted(spec.index_into) + "; change index_into, or write compare: exact");
+                        Quoted(spec.index_into) + "; " +
+                        Advice(task_, "change index_into, or write compare: exact",
+                               "return the indices unchanged"));
     }
     return {};
   }
@@ -158,9 +167,10 @@ class LintedCase {
         {.part = Part::kInput,
          .index = repeating.front(),
          .text = "the indices in input " + names + " can repeat, so the result of " +
-                 conflict->operation +
-                 " depends on the order of its writes; draw them with {kind: index, bound: N, "
-                 "distinct: true} or distinct: per_row, or accumulate instead"});
+                 conflict->operation + " depends on the order of its writes; draw them with " +
+                 Advice(task_, "{kind: index, bound: N, distinct: true} or distinct: per_row",
+                        "torch.randperm") +
+                 ", or accumulate instead"});
     return {};
   }
 
@@ -264,6 +274,8 @@ class LintedCase {
         if (copy.empty()) continue;
         ASSIGN_OR_RETURN(const bool nearly, PassesNearly(output, copy));
         if (!nearly) continue;
+        ASSIGN_OR_RETURN(const bool exposed, WideningExposesCopy(input, output));
+        if (exposed) continue;
         ASSIGN_OR_RETURN(const bool whole, Passes(output, copy, 0));
         problems.push_back(
             Degenerate(output, "a copy of input " + Quoted(task_.inputs[input].name), whole));
@@ -284,10 +296,13 @@ class LintedCase {
       }
       ASSIGN_OR_RETURN(const bool matters, Matters(input));
       if (!matters)
-        problems.push_back({.part = Part::kInput,
-                            .index = input,
-                            .text = "the outputs do not depend on input " +
-                                    Quoted(task_.inputs[input].name) + "; drop it or use it"});
+        problems.push_back(
+            {.part = Part::kInput,
+             .index = input,
+             .text = "the outputs do not depend on input " + Quoted(task_.inputs[input].name) +
+                     "; " +
+                     Advice(task_, "drop it or use it",
+                            std::string("use it in forward, or ") + kChangeProblemInputs)});
     }
     return {};
   }
@@ -351,6 +366,21 @@ class LintedCase {
                   0);
   }
 
+  // Returns whether a widening pattern tells an output from a copy of an input, as for a ReLU. A
+  // copy costs as much as the real work, so timing on the drawn range stays fair.
+  Result<bool> WideningExposesCopy(size_t input, size_t output) const {
+    for (const PatternCheck& check :
+         MeasureWidenings(task_, case_.dims, bounds_, reference_, device_)) {
+      ASSIGN_OR_RETURN(LintedCase widened, Make(task_, reference_, device_, number_));
+      widened.bounds_ = check.bounds;
+      RETURN_IF_ERROR(widened.Draw(kLintSeed, check.pattern));
+      const Values copy = ReshapedLike(widened.inputs_, input, widened.native_, output);
+      ASSIGN_OR_RETURN(const bool nearly, widened.PassesNearly(output, copy));
+      if (!nearly) return true;
+    }
+    return false;
+  }
+
   TaskProblem ConstantInput(size_t input) const {
     const InputSpec& spec = task_.inputs[input];
     const bool varied = IsFloating(spec.dtype) && spec.init.then.empty();
@@ -364,13 +394,17 @@ class LintedCase {
 
   TaskProblem Degenerate(size_t output, const std::string& guess, bool whole) const {
     const std::string name = Quoted(task_.outputs[output].name);
-    return {.part = Part::kOutput,
-            .index = output,
-            .text = whole ? guess + " would pass as output " + name +
-                                "; tighten its tolerance or change its input data"
-                          : guess + " would pass in nine of ten elements of output " + name +
-                                " that differ; its values lie too far apart for one tolerance: "
-                                "give it an `atol` for the small ones, or change its input data"};
+    return {
+        .part = Part::kOutput,
+        .index = output,
+        .text = whole ? guess + " would pass as output " + name + "; " +
+                            Advice(task_, "tighten its tolerance or change its input data",
+                                   kChangeProblemInputs)
+                      : guess + " would pass in nine of ten elements of output " + name +
+                            " that differ; its values lie too far apart for one tolerance: " +
+                            Advice(task_,
+                                   "give it an `atol` for the small ones, or change its input data",
+                                   kChangeProblemInputs)};
   }
 
   // Whether some output changes with this input: drawn anew, or, since a sum over many hardly does
@@ -426,11 +460,15 @@ std::optional<TaskProblem> RunCase(const Task& task, const Reference& reference,
   if (const Status drawn = linted->Draw(kLintSeed); !drawn)
     return CaseProblem(task, kind, number, drawn.error());
   if (const auto output = linted->OutputWithNan())
-    return CaseProblem(task, kind, number,
-                       {ErrorCode::kInvalidInput,
-                        "output " + Quoted(task.outputs[*output].name) +
-                            " holds NaN, which no candidate can match; write equal_nan: true, or "
-                            "choose input data for which the reference is defined"});
+    return CaseProblem(
+        task, kind, number,
+        {ErrorCode::kInvalidInput,
+         "output " + Quoted(task.outputs[*output].name) +
+             " holds NaN, which no candidate can match; " +
+             Advice(
+                 task,
+                 "write equal_nan: true, or choose input data for which the reference is defined",
+                 kChangeProblemInputs)});
   if (const Status fits = linted->CheckIndexOutputs(); !fits)
     return CaseProblem(task, kind, number, fits.error());
   const auto written = linted->WrittenInput();

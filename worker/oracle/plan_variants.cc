@@ -16,13 +16,26 @@ std::variant<bool, Outcome> PlanVariants::IsCorrectWith(ResolvedPlan variant) {
   // With zeros in place of a missing result, `reference + 0 * kernel(x)` stays correct.
   for (BufferSpec& buffer : variant.buffers)
     if (buffer.role == BufferRole::kTemp) buffer.zero = true;
+  const std::variant<bool, Outcome> passed = true;
+  auto correct = IsCorrectOn(variant, {}, *bounds_);
+  if (correct != passed || !bench_.known.task().problem) return correct;
+  // A kernel such as a ReLU may be idle on the problem's own values.
+  for (const PatternCheck& check : bench_.known.Arrangements(index_, bench_.device))
+    if (correct == passed && IsWidening(check.pattern.how))
+      correct = IsCorrectOn(variant, check.pattern, check.bounds);
+  return correct;
+}
+
+std::variant<bool, Outcome> PlanVariants::IsCorrectOn(const ResolvedPlan& variant,
+                                                      const Pattern& pattern,
+                                                      const CaseBounds& bounds) {
   const Task& task = bench_.known.task();
-  for (size_t output = 0; output < task.outputs.size(); ++output)
-    if (auto done = set_.RenewOutput(output); !done) return InfrastructureFrom(done.error());
+  if (auto done = set_.Fill(Random(bench_.seed, index_).Fork(), {}, pattern); !done)
+    return InfrastructureFrom(done.error());
   if (auto ran = Run(variant, {.sets = {0}}); auto* failure = std::get_if<Outcome>(&ran))
     return IsInfrastructure(*failure) ? std::variant<bool, Outcome>(std::move(*failure)) : false;
   // The truth is computed each time, because it must not lie in memory while a kernel runs.
-  const CaseJudge judge(task, bench_.case_at(index_), *bounds_);
+  const CaseJudge judge(task, bench_.case_at(index_), bounds);
   const auto truth = judge.TruthFor(bench_.known.reference(), set_, plan_.buffers);
   if (!truth) return InfrastructureFrom(truth.error());
   Ending wrong = judge.AgainstTruth(set_, *truth);

@@ -21,7 +21,8 @@ class PlanVariants {
 
   [[nodiscard]] Status Prepare();
 
-  // Returns whether the variant's outputs are correct. A variant that fails to run is not.
+  // Returns whether the variant's outputs are correct, also on the widening patterns. A variant
+  // that fails to run is not.
   [[nodiscard]] std::variant<bool, Outcome> IsCorrectWith(ResolvedPlan variant);
 
   // Returns the shortest run in microseconds, because noise only lengthens a run. The outputs are
@@ -29,6 +30,8 @@ class PlanVariants {
   [[nodiscard]] tl::expected<double, Outcome> Time(const ResolvedPlan& variant);
 
  private:
+  std::variant<bool, Outcome> IsCorrectOn(const ResolvedPlan& variant, const Pattern& pattern,
+                                          const CaseBounds& bounds);
   std::variant<Done, Outcome> Run(const ResolvedPlan& variant, const RunPlan& run);
 
   Bench& bench_;

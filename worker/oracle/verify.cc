@@ -71,13 +71,15 @@ class Verification {
   // All input patterns of a case share one fresh module, because loading costs more than a small
   // run.
   Ending RunArranged(const PatternCheck& check, std::optional<uint64_t> content);
+  // The verification must have been constructed with the check's plan.
+  Ending RunCalls(const CallCheck& check, const CaseBounds& bounds);
 
   double run_us() const { return run_us_; }  // of RunTwice, by the oracle's clock
 
  private:
   Ending Prepare(BufferSet& set, Placement placement, const Poisoning& poison,
                  const Pattern& pattern);
-  Ending Run(std::vector<uint32_t> sets, const CaseBounds& bounds);
+  Ending Run(std::vector<uint32_t> sets, const CaseBounds& bounds, size_t calls = 1);
   Ending LoadAnew() {
     shared_.clear();
     return Load(bench_, plan_);
@@ -105,10 +107,10 @@ Ending Verification::Prepare(BufferSet& set, Placement placement, const Poisonin
   return Lend(bench_, Stage::kVerify, set);
 }
 
-Ending Verification::Run(std::vector<uint32_t> sets, const CaseBounds& bounds) {
+Ending Verification::Run(std::vector<uint32_t> sets, const CaseBounds& bounds, size_t calls) {
   if (auto done = bench_.device.Synchronize(); !done) return InfrastructureFrom(done.error());
   const PartClock part(bench_.parts, "verify_run_ms");
-  const size_t runs = sets.size();
+  const size_t runs = sets.size() * calls;
   const RunPlan run{
       .sets = std::move(sets), .timed = false, .dirty_shared = true, .dirt = bench_.random.Bits()};
   auto answer =
@@ -173,6 +175,36 @@ Ending Verification::RunArranged(const PatternCheck& check, std::optional<uint64
   return std::nullopt;
 }
 
+Ending Verification::RunCalls(const CallCheck& check, const CaseBounds& bounds) {
+  if (auto ending = LoadAnew()) return ending;
+  const StageClock clock(bench_.stages, Stage::kVerify);
+  seed_ = bench_.random.Fork();
+  if (auto ending = Prepare(first_, Placement::kEndsAtGuard, DrawPoison(bench_.random), {}))
+    return ending;
+  if (auto done = first_.DrawEarlierInputs(check.earlier_inputs, bench_.random.Fork()); !done)
+    return InfrastructureFrom(done.error());
+  if (auto ending = Run({0}, bounds, check.calls_run)) return ending;
+  BufferSet* const sets[] = {&first_};
+  return Judge(sets, bounds);
+}
+
+// Verifies the calls of a ModelNew that its last call, which is the case's plan, does not cover.
+Ending VerifyCalls(Bench& bench, const Ground& ground, const CaseBounds& bounds) {
+  auto checks = bench.plans.CallChecks(ground.task, ground.judged.dims);
+  if (auto* outcome = std::get_if<Outcome>(&checks)) return std::move(*outcome);
+  for (const CallCheck& check : std::get<std::vector<CallCheck>>(checks)) {
+    Ending ending = Verification(bench, ground, check.plan).RunCalls(check, bounds);
+    if (!ending) continue;
+    if (auto* wrong = std::get_if<WrongOutput>(&*ending); wrong != nullptr && check.call > 1) {
+      std::string& pattern = wrong->report.pattern;
+      pattern += (pattern.empty() ? "in call " : "; in call ") + std::to_string(check.call) +
+                 " of forward, with new inputs";
+    }
+    return ending;
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 Ending VerifyCase(Bench& bench, size_t case_index, bool patterns, const Trial* only) {
@@ -185,8 +217,10 @@ Ending VerifyCase(Bench& bench, size_t case_index, bool patterns, const Trial* o
     return bench.known.Bounds(case_index, bench.device);
   }();
   if (!bounds) return InfrastructureFrom(bounds.error());
-  Verification verification(
-      bench, {bench.known.task(), bench.known.reference(), bench.case_at(case_index)}, plan);
+  const Ground ground{bench.known.task(), bench.known.reference(), bench.case_at(case_index)};
+  if (only == nullptr)
+    if (auto ending = VerifyCalls(bench, ground, **bounds)) return ending;
+  Verification verification(bench, ground, plan);
   std::optional<uint64_t> content;
   if (only != nullptr) content = only->content;
   if (only == nullptr || only->arrangement.empty()) {
@@ -214,7 +248,12 @@ Ending VerifyUnlisted(Bench& bench) {
   }();
   if (unlisted == nullptr) return std::nullopt;
   auto resolved = PlanFor(bench, unlisted->task, unlisted->judged.dims);
-  if (auto* outcome = std::get_if<Outcome>(&resolved)) return std::move(*outcome);
+  if (auto* outcome = std::get_if<Outcome>(&resolved)) {
+    // A solution for a problem may assert what holds for all listed sizes.
+    if (unlisted->task.problem && std::holds_alternative<LaunchError>(*outcome))
+      return std::nullopt;
+    return std::move(*outcome);
+  }
   const ResolvedPlan& plan = std::get<ResolvedPlan>(resolved);
   if (NothingToWrite(plan)) return std::nullopt;
   return Verification(bench, {unlisted->task, unlisted->reference, unlisted->judged}, plan)

@@ -1,11 +1,10 @@
 #include "worker/oracle/write_conflicts.h"
 
-#include <ATen/record_function.h>
-
-#include <memory>
+#include <span>
 #include <string_view>
 #include <vector>
 
+#include "worker/oracle/operator_observer.h"
 #include "worker/oracle/torch_values.h"
 
 namespace warpsmith {
@@ -20,7 +19,7 @@ struct IndexedWrite {
 
 // Returns the operation's writes, or nothing if it accumulates, writes one scalar or is of another
 // kind. The targets come from reading a tensor of positions with the same indices.
-std::optional<IndexedWrite> WritesOf(std::string_view name, c10::ArrayRef<const c10::IValue> in) {
+std::optional<IndexedWrite> WritesOf(std::string_view name, std::span<const c10::IValue> in) {
   const bool along_axis = (name == "index_copy" || name == "scatter") && in.size() == 4;
   const bool puts = (name == "index_put" || name == "put") && in.size() == 4;
   if (along_axis ? !in[3].isTensor() || !in[1].isInt() : !puts || in[3].toBool())
@@ -56,45 +55,20 @@ bool Conflicts(const IndexedWrite& write) {
       .item<bool>();
 }
 
-// libtorch's observers are plain functions, so they report through this variable.
-struct ConflictSearch {
-  const Values* inputs = nullptr;
-  std::optional<WriteConflict> found;
-};
-thread_local ConflictSearch conflict_search;
-
-std::unique_ptr<at::ObserverContext> ObserveWrite(const at::RecordFunction& call) {
-  std::string_view name = call.name();
-  if (conflict_search.found || !name.starts_with("aten::")) return nullptr;
-  name.remove_prefix(std::string_view("aten::").size());
-  if (name.ends_with('_')) name.remove_suffix(1);
-  const at::DisableRecordFunctionGuard unobserved;
-  try {
-    const auto write = WritesOf(name, call.inputs());
-    if (!write || !Conflicts(*write)) return nullptr;
-    conflict_search.found = {.operation = std::string(name)};
-    for (const at::Tensor& index : write->indices)
-      for (size_t i = 0; i < conflict_search.inputs->size(); ++i)
-        if (index.storage().data() == TensorOf(*conflict_search.inputs, i).storage().data())
-          conflict_search.found->input = i;
-  } catch (const std::exception&) {
-    return nullptr;  // The arguments are invalid, which the operation itself reports next.
-  }
-  return nullptr;
-}
-
 }  // namespace
 
 std::optional<WriteConflict> FindWriteConflict(const Values& inputs,
                                                const std::function<void()>& run) {
-  conflict_search = {.inputs = &inputs};
-  const at::CallbackHandle handle =
-      at::addThreadLocalCallback(at::RecordFunctionCallback(ObserveWrite)
-                                     .needsInputs(true)
-                                     .scopes({at::RecordScope::FUNCTION}));
-  run();
-  at::removeCallback(handle);
-  return conflict_search.found;
+  std::optional<WriteConflict> found;
+  ObserveOperators(run, [&](std::string_view name, std::span<const c10::IValue> arguments) {
+    const auto write = found ? std::nullopt : WritesOf(name, arguments);
+    if (!write || !Conflicts(*write)) return;
+    found = {.operation = std::string(name)};
+    for (const at::Tensor& index : write->indices)
+      for (size_t i = 0; i < inputs.size(); ++i)
+        if (index.storage().data() == TensorOf(inputs, i).storage().data()) found->input = i;
+  });
+  return found;
 }
 
 }  // namespace warpsmith

@@ -1,13 +1,19 @@
 #include "worker/shell/candidate_preparer.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <chrono>
+#include <numeric>
 #include <utility>
 
 #include "common/model/plan.h"
 #include "common/model/triton_source.h"
 #include "common/runtime/sha256.h"
 #include "common/runtime/triton_installation.h"
+#include "common/suite/source_encoding.h"
+#include "common/suite/task_shapes.h"
+#include "worker/judgement/accepted_sizes.h"
 #include "worker/recorder/core/record_request.h"
 #include "worker/recorder/core/recording_format.h"
 #include "worker/shell/compiled.h"
@@ -17,6 +23,7 @@ namespace warpsmith {
 namespace {
 
 constexpr size_t kExtensionSourceCacheBytes = 16 << 20;
+constexpr uint64_t kMaxResizedCaseBytes = 16 << 20;  // One core verifies this much in seconds.
 // Runners need a binary even if a ModelNew has no kernel.
 constexpr const char* kNoExtension = "// no extension\n";
 
@@ -25,6 +32,18 @@ std::string HostCodeKey(const PrepareOrder& order) {
   const auto& problem = order.task->problem;
   return Sha256Hex(order.text) +
          (problem ? Sha256Hex(problem->source) + Sha256Hex(problem->binding) : "");
+}
+
+uint64_t LargestCaseBytes(const Task& task, const std::vector<Case>& cases) {
+  uint64_t largest = 0;
+  for (const Case& listed : cases) {
+    uint64_t bytes = 0;
+    for (const BufferSpec& buffer :
+         TaskBuffers(task, listed.dims).value_or(std::vector<BufferSpec>()))
+      bytes += BytesOf(buffer);
+    largest = std::max(largest, bytes);
+  }
+  return largest;
 }
 
 double MillisecondsSince(TimePoint start) {
@@ -76,7 +95,9 @@ void CandidatePreparer::CompileUnlessStopped(CompileOrder order,
 
 void CandidatePreparer::Submit(PrepareOrder order, Done done) {
   const auto job = std::make_shared<Job>(Job{std::move(order), std::move(done)});
-  const std::string refused = RefuseText(job->order.text);
+  Result<std::string> decoded = DecodeSource(job->order.text);
+  const std::string refused = decoded ? RefuseText(*decoded) : decoded.error().message;
+  if (decoded) job->order.text = std::move(*decoded);
   const Result<CandidateForm> form =
       refused.empty() ? FormOf(job->order.text) : Fail(ErrorCode::kInvalidInput, refused);
   if (!form)
@@ -169,8 +190,40 @@ void CandidatePreparer::Record(Job& job) {
       std::make_shared<CaseRecorder>(std::move(recorder), recordings_, std::move(options));
   job.prepared.recorded = job.prepared.recorder->RecordAhead(
       *order.task, *compiled, order.device, order.cases, order.seed, recorders_.stopping());
+  if (const std::optional<Outcome>& failure = job.prepared.recorded.failure;
+      failure && order.device.kind == DeviceKind::kHost &&
+      HasOtherSizes(*order.task, order.device.kind) &&
+      (std::holds_alternative<LaunchError>(*failure) || std::holds_alternative<Rejected>(*failure)))
+    RecordAcceptedSizes(job);
   job.prepared.ms += MillisecondsSince(start);
   job.Finish();
+}
+
+// The host code failed on sizes that the importer chose. That is its fault only if it also fails on
+// the problem's own sizes.
+void CandidatePreparer::RecordAcceptedSizes(Job& job) {
+  const PrepareOrder& order = job.order;
+  const auto& compiled = *std::get<std::shared_ptr<const CompiledCandidate>>(job.prepared.result);
+  Task task = *order.task;
+  const auto record = [&](std::vector<Case> cases, std::optional<uint64_t> seed) {
+    task.host_cases = std::move(cases);
+    std::vector<size_t> all(task.host_cases.size());
+    std::iota(all.begin(), all.end(), 0);
+    return job.prepared.recorder->RecordAhead(task, compiled, order.device, all, seed,
+                                              recorders_.stopping());
+  };
+  const auto cases = AcceptedCases(*order.task, [&](const Dims& dims) {
+    return !record({{CaseRole::kEdge, dims}}, std::nullopt).failure;
+  });
+  if (!cases) return;
+  const uint64_t bytes = LargestCaseBytes(task, *cases);
+  if (bytes > std::max(kMaxResizedCaseBytes, LargestCaseBytes(task, order.task->host_cases))) {
+    job.prepared.recorded.failure =
+        RefusedSizes(fmt::format("the smallest case that it accepts takes {} MiB", bytes >> 20));
+    return;
+  }
+  job.prepared.recorded = record(*cases, order.seed);
+  job.prepared.resized_task = std::make_shared<const Task>(std::move(task));
 }
 
 }  // namespace warpsmith

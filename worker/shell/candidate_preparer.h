@@ -35,6 +35,8 @@ struct PreparedCandidate {
   SharedCompileResult result;
   double ms = 0;  // This is the time of compiling and recording.
   PrerecordedCases recorded;
+  // If set, it replaces the order's task. It has the host cases that the host code accepts.
+  SharedTask resized_task;
   // It records further cases, and must not be used after the preparer's destruction. It is null for
   // a written plan.
   std::shared_ptr<CaseRecorder> recorder;
@@ -67,6 +69,7 @@ class CandidatePreparer {
   void CompileExtensions(const std::shared_ptr<Job>& job);
   void Compile(const std::shared_ptr<Job>& job, std::string text);
   void Record(Job& job);
+  void RecordAcceptedSizes(Job& job);
   // A recorder may call this after Stop.
   void CompileUnlessStopped(CompileOrder order, const std::function<void(CompileDone)>& done);
 

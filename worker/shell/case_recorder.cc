@@ -27,8 +27,8 @@ std::optional<RecordRequest> LikelyUnlistedCase(const Task& task, CandidateForm 
   Random random(SecretCaseOf(seed));
   const auto dims = NearbyDims(CasesOf(task, device.kind), random, PresenceDimsOf(task));
   if (!dims) return std::nullopt;
-  auto request =
-      MakeRecordRequest(VariesScalars(form) ? WithOtherScalars(task) : task, *dims, device);
+  auto request = MakeRecordRequest(VariesScalars(form) ? WithOtherScalars(task) : task, *dims,
+                                   device, SecretCaseOf(seed));
   return request ? std::optional(std::move(*request)) : std::nullopt;
 }
 
@@ -101,7 +101,8 @@ PrerecordedCases CaseRecorder::RecordAhead(const Task& task, const CompiledCandi
       ahead.cases.push_back(std::move(recorded));
   };
   for (const size_t index : indices) {
-    const auto request = MakeRecordRequest(task, CasesOf(task, device.kind)[index].dims, device);
+    const auto request = MakeRecordRequest(task, CasesOf(task, device.kind)[index].dims, device,
+                                           SecretCaseOf(seed.value_or(0)));
     if (!request)
       ahead.failure = Infrastructure{InfrastructureKind::kBadTask, request.error().message};
     if (stopping)

@@ -18,6 +18,7 @@
 #include "common/runtime/sha256.h"
 #include "common/runtime/triton_installation.h"
 #include "common/suite/library_step.h"
+#include "worker/judgement/accepted_sizes.h"
 #include "worker/judgement/evaluation.h"
 #include "worker/judgement/nearby_case.h"
 #include "worker/shell/baseline_builder.h"
@@ -265,6 +266,8 @@ void ProcessEvaluator::Submit(EvaluationOrder order, std::function<void(Evaluati
                    baselines = std::move(order.baselines), holdout = order.holdout,
                    done = std::move(done)](PreparedCandidate result) mutable {
     record.form = result.form;
+    const bool resized = result.resized_task != nullptr;
+    if (resized) task = std::move(result.resized_task);
     record.stages.push_back({Stage::kCompile, result.ms});
     if (auto* outcome = std::get_if<Outcome>(&result.result)) {
       if (auto* error = std::get_if<CompileError>(outcome)) record.log = error->log;
@@ -287,6 +290,7 @@ void ProcessEvaluator::Submit(EvaluationOrder order, std::function<void(Evaluati
       record.outcome = failure.value_or(Correct{});
       return done(std::move(record));
     }
+    record.other_sizes = HasOtherSizes(*task, record.device.kind);
     const Depth depth = record.depth;
     const uint64_t seed = record.seed;
     lane->Submit(
@@ -301,9 +305,14 @@ void ProcessEvaluator::Submit(EvaluationOrder order, std::function<void(Evaluati
          .holdout = holdout,
          .recorded = std::move(result.recorded.cases),
          .recorder = std::move(result.recorder),
-         .done = [log_bytes, tf32_is_suspect, record = std::move(record), done = std::move(done)](
-                     EvaluateReply reply, std::optional<GpuState> gpu) mutable {
+         .done = [log_bytes, resized, tf32_is_suspect, record = std::move(record),
+                  done = std::move(done)](EvaluateReply reply,
+                                          std::optional<GpuState> gpu) mutable {
            record.outcome = std::move(reply.outcome);
+           // A candidate's choice of sizes must not fail a whole run.
+           if (const auto* trouble = std::get_if<Infrastructure>(&record.outcome);
+               resized && trouble != nullptr && trouble->kind == InfrastructureKind::kBadTask)
+             record.outcome = RefusedSizes("at others, " + trouble->detail);
            record.verified = reply.verified;
            record.operator_time_share = reply.operator_time_share;
            record.failed_on = std::move(reply.failed_on);

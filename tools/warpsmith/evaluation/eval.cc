@@ -72,17 +72,6 @@ std::string InputWords(const EvalOptions& options, const std::string& file) {
   return words;
 }
 
-// A solution that hard-codes its problem's sizes fails at the host device's smaller ones.
-bool MayNeedExactSizes(const EvalOptions& options, const JudgedCandidate& judged) {
-  const Evaluation& evaluation = judged.evaluation;
-  const auto is_published = [&](const Case& listed) {
-    return listed.dims == evaluation.failed_on->judged_case.dims;
-  };
-  return options.task.empty() && options.only_case.empty() && evaluation.failed_on &&
-         !std::get_if<Rejected>(&evaluation.outcome) && !IsInfrastructure(evaluation.outcome) &&
-         std::ranges::none_of(judged.task.cuda_cases, is_published);
-}
-
 // The command that judges a candidate again on just what it failed on. Empty: it needs no case to
 // be refused, or did not fail.
 std::string AgainCommand(const EvalOptions& options, const std::string& file,
@@ -122,8 +111,6 @@ Status Tell(const EvalOptions& options, const std::string& file, const JudgedCan
   }
   std::string text = WithFileName(options.explain ? Explain(judged) : ShowEvaluation(judged), file);
   if (!again.empty()) text += "\nto reproduce:\n  " + again + "\n";
-  if (MayNeedExactSizes(options, judged))
-    text += "\nif the solution hard-codes the problem's sizes, add --exact-sizes\n";
   text += CompileCheckHint(judged.evaluation.outcome);
   if (versus) text += "\n" + sentence + "\n";
   return WriteStdout(text);

@@ -11,6 +11,7 @@
 
 #include "common/lowering/own_suite.h"
 #include "common/lowering/problem_import.h"
+#include "common/suite/source_encoding.h"
 #include "common/suite/suite_file.h"
 #include "common/suite/text_file.h"
 #include "tools/warpsmith/tasks/find_task.h"
@@ -149,9 +150,11 @@ Result<std::string> ReadCandidate(const std::vector<std::string>& paths) {
   }
   std::string joined;
   for (const auto& [name, path] : sources) {
-    ASSIGN_OR_RETURN(const std::string text, ReadTextFile(path, kMaxSourceFileBytes));
-    joined += fmt::format("{} file: {}\n{}{}", name.ends_with(".py") ? "#" : "//", name, text,
-                          text.empty() || text.ends_with('\n') ? "" : "\n");
+    ASSIGN_OR_RETURN(const std::string bytes, ReadTextFile(path, kMaxSourceFileBytes));
+    const auto text = DecodeSource(bytes);
+    if (!text) return Wrap(text.error(), path.string());
+    joined += fmt::format("{} file: {}\n{}{}", name.ends_with(".py") ? "#" : "//", name, *text,
+                          text->empty() || text->ends_with('\n') ? "" : "\n");
   }
   return joined;
 }

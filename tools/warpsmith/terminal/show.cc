@@ -153,6 +153,7 @@ std::string ShowEvaluation(const JudgedCandidate& judged) {
                                  evaluation.task.value(), DeviceName(evaluation.device),
                                  ToString(evaluation.depth));
   if (evaluation.failed_on) text += "failed on: " + TrialText(*evaluation.failed_on) + "\n";
+  if (evaluation.other_sizes) text += fmt::format("note: {}\n", kOtherSizesNote);
   if (const auto* correct = std::get_if<Correct>(&evaluation.outcome);
       correct && !correct->measurements.empty())
     text += "\n" + ShowMeasurements(*correct) + OfACpu(evaluation);

@@ -2,8 +2,13 @@
 
 #include <algorithm>
 #include <bit>
+#include <cmath>
+#include <numbers>
+#include <optional>
 #include <utility>
+#include <vector>
 
+#include "common/base/random.h"
 #include "common/suite/launcher_signature.h"
 #include "common/suite/resolve.h"
 #include "common/suite/task_shapes.h"
@@ -30,10 +35,37 @@ DeviceFacts LimitsOnly(const DeviceFacts& device) {
           .l2_bytes = device.l2_bytes};
 }
 
+// A timed case covers all of KernelBench's trials, warm-up calls and timed calls.
+constexpr uint32_t kCallsOfTimedCase = 128;
+constexpr uint32_t kCallsOfOtherCase = 3;
+
+uint32_t CallsOf(const Task& task, const Dims& dims, DeviceKind kind) {
+  const bool timed = std::ranges::any_of(CasesOf(task, kind), [&](const Case& listed) {
+    return listed.role != CaseRole::kEdge && listed.dims == dims;
+  });
+  return timed ? kCallsOfTimedCase : kCallsOfOtherCase;
+}
+
+// Returns nothing for a kind of input that has no single number, such as an index.
+std::optional<double> DrawOneValue(const Init& init, Random& random) {
+  if (!init.then.empty()) return std::nullopt;
+  const double uniform = random.Uniform();
+  switch (init.kind) {
+    case InitKind::kConstant: return init.value;
+    case InitKind::kInteger: return std::floor(init.low + (uniform * (init.high - init.low + 1)));
+    case InitKind::kUniform:
+      return static_cast<float>(init.low + (uniform * (init.high - init.low)));
+    case InitKind::kNormal:
+      return static_cast<float>(init.scale * std::sqrt(-2 * std::log(1 - uniform)) *
+                                std::cos(2 * std::numbers::pi * random.Uniform()));
+    default: return std::nullopt;
+  }
+}
+
 }  // namespace
 
 Result<RecordRequest> MakeRecordRequest(const Task& task, const Dims& dims,
-                                        const DeviceFacts& device) {
+                                        const DeviceFacts& device, uint16_t secret) {
   RecordRequest request{
       .dims = dims, .dim_order = DimensionOrder(task), .device = LimitsOnly(device)};
   for (const ScalarSpec& scalar : task.scalars) {
@@ -45,6 +77,14 @@ Result<RecordRequest> MakeRecordRequest(const Task& task, const Dims& dims,
   for (const BufferSpec& spec : buffers) {
     request.buffers.push_back({.spec = spec, .bytes = BytesOf(spec)});
     largest = std::max(largest, BytesOf(spec));
+  }
+  if (task.problem) {
+    request.calls = CallsOf(task, dims, device.kind);
+    Random random(secret, largest);
+    const std::vector<InputSpec> inputs = InputsFor(task, dims);
+    for (size_t i = 0; i < inputs.size(); ++i)
+      if (ElementsOf(buffers[i]) == 1)
+        request.buffers[i].spec.value = DrawOneValue(inputs[i].init, random);
   }
 
   const uint64_t stride = std::clamp(std::bit_ceil(std::max(largest, TempLimitOf(request)) + 1),

@@ -10,12 +10,16 @@
 namespace warpsmith {
 
 // Returns the case's sizes and scalars, the device's limits, and an address for each buffer. Equal
-// arguments give equal requests. A request holds no seed, no input data and no device identity.
+// arguments give equal requests. A request holds no seed and no device identity.
+//
+// The only input data is a value for each one-element input of a KernelBench problem, which follows
+// from `secret`. An evaluation passes SecretCaseOf its seed, so that recordings can be cached.
 //
 // An input that an output updates in place has the output's address. The result is an error if
 // `dims` do not belong to the task.
 [[nodiscard]] Result<RecordRequest> MakeRecordRequest(const Task& task, const Dims& dims,
-                                                      const DeviceFacts& device);
+                                                      const DeviceFacts& device,
+                                                      uint16_t secret = 0);
 
 // Returns the most bytes that the temps of this case may take together.
 [[nodiscard]] uint64_t TempLimitOf(const RecordRequest& request);

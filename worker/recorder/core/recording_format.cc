@@ -11,7 +11,7 @@
 namespace warpsmith {
 namespace {
 
-constexpr size_t kMaxRecordingDepth = 8;
+constexpr size_t kMaxRecordingDepth = 10;
 constexpr size_t kMaxRecordingValues = 2'000'000;
 constexpr size_t kMaxRecordingObjects = 200'000;
 constexpr size_t kMaxObjectMembers = 32;

@@ -16,10 +16,8 @@
 #include "common/suite/aten_operators.h"
 #include "common/suite/launch_shape.h"
 #include "worker/recorder/core/address_map.h"
-#include "worker/recorder/core/model_outputs.h"
 #include "worker/recorder/core/record_request.h"
 #include "worker/recorder/core/recorded_operator.h"
-#include "worker/recorder/core/temp_layout.h"
 
 namespace warpsmith {
 namespace {
@@ -84,19 +82,36 @@ class RecordingResolver {
         compiled_(compiled),
         addresses_(request, recording) {}
 
-  std::variant<ResolvedPlan, Outcome> Run(const Task& task, const TunedConfigs& configs) {
+  // Validates every call. The result refers to this object.
+  std::variant<CallPlans, Outcome> ResolveCalls(const Task& task, const TunedConfigs& configs) {
     plan_.precision = task.precision;
     if (auto failure = AddBuffers()) return std::move(*failure);
-    for (const RecordedStep& step : recording_.steps)
-      if (IsSelected(step, configs))
-        if (auto failure = AddStep(step)) return std::move(*failure);
-    if (const Status bound = BindResults(); !bound) return Rejected{bound.error().message};
-    if (plan_.launches.size() > kMaxRecordedSteps)
-      return ResourceError{fmt::format("the host code makes {} launches and copies; at most {}",
-                                       plan_.launches.size(), kMaxRecordedSteps)};
-    if (auto refusal = OperatorsRefusal(task, plan_)) return Rejected{std::move(*refusal)};
-    if (auto failure = LayOutTemps(TempLimitOf(request_), plan_)) return std::move(*failure);
-    return std::move(plan_);
+    std::vector<ModelCall> calls(1 + recording_.later_calls.size());
+    if (calls.size() > std::max<size_t>(request_.calls, 1))
+      return Rejected{"the recording has more calls than were requested"};
+    for (size_t i = 0; i < calls.size(); ++i) {
+      const RecordedCall* later = i > 0 ? &recording_.later_calls[i - 1] : nullptr;
+      if (auto failure = AddSteps(later ? later->steps : recording_.steps, configs))
+        return std::move(*failure);
+      calls[i].steps = std::exchange(plan_.launches, {});
+      Status bound = BindResults(later ? later->results : recording_.results, calls[i]);
+      if (bound && later) bound = BindCallArguments(*later, task.inputs.size(), calls[0], calls[i]);
+      if (!bound) return Rejected{bound.error().message};
+    }
+    return CallPlans(task, plan_, TempLimitOf(request_), std::move(calls));
+  }
+
+  std::variant<ResolvedPlan, Outcome> Run(const Task& task, const TunedConfigs& configs) {
+    if (IsModel()) {
+      auto calls = ResolveCalls(task, configs);
+      if (auto* failure = std::get_if<Outcome>(&calls)) return std::move(*failure);
+      return std::get<CallPlans>(calls).Last();
+    }
+    plan_.precision = task.precision;
+    if (auto failure = AddBuffers()) return std::move(*failure);
+    if (auto failure = AddSteps(recording_.steps, configs)) return std::move(*failure);
+    if (!recording_.results.empty()) return Rejected{"a launcher returns no tensors"};
+    return FinishRecordedPlan(task, std::move(plan_), TempLimitOf(request_));
   }
 
  private:
@@ -104,6 +119,9 @@ class RecordingResolver {
 
   std::optional<Outcome> AddBuffers() {
     for (const AddressedBuffer& buffer : request_.buffers) plan_.buffers.push_back(buffer.spec);
+    for (uint32_t i = 0; i < plan_.buffers.size(); ++i)
+      if (!IsModel() || std::ranges::count(recording_.read_inputs, i) == 0)
+        plan_.buffers[i].value.reset();
     if (recording_.allocations.size() > kMaxRecordedAllocations)
       return ResourceError{fmt::format("the host code makes {} allocations; at most {}",
                                        recording_.allocations.size(), kMaxRecordedAllocations)};
@@ -124,6 +142,15 @@ class RecordingResolver {
     }
     // Tensors without elements refer to this last buffer, whatever their address.
     plan_.buffers.push_back({.name = "an empty tensor", .role = BufferRole::kTemp, .shape = {0}});
+    return std::nullopt;
+  }
+
+  std::optional<Outcome> AddSteps(const std::vector<RecordedStep>& steps,
+                                  const TunedConfigs& configs) {
+    launches_ = uploaded_bytes_ = 0;
+    for (const RecordedStep& step : steps)
+      if (IsSelected(step, configs))
+        if (auto failure = AddStep(step)) return failure;
     return std::nullopt;
   }
 
@@ -278,16 +305,36 @@ class RecordingResolver {
     return {};
   }
 
-  Status BindResults() {
-    if (!IsModel())
-      return recording_.results.empty() ? Status() : InvalidStep("a launcher returns no tensors");
-    std::vector<BufferView> results;
-    for (const RecordedTensor& tensor : recording_.results) {
+  Status BindResults(const std::vector<RecordedTensor>& results, ModelCall& call) {
+    for (const RecordedTensor& tensor : results) {
       auto view = ResolveTensor(tensor, addresses_, plan_.buffers);
       if (!view) return InvalidStep("the result of forward: " + view.error().message);
-      results.push_back(std::move(*view));
+      call.results.push_back(std::move(*view));
     }
-    return BindModelOutputs(results, plan_);
+    return {};
+  }
+
+  // The first call's arguments are the task's buffers. A later call's argument is the same buffer,
+  // or an allocation of its size that holds no other argument.
+  Status BindCallArguments(const RecordedCall& recorded, size_t inputs, ModelCall& first,
+                           ModelCall& call) {
+    const auto invalid = [] { return InvalidStep("the recorded arguments of a call are invalid"); };
+    if (recorded.arguments.size() != inputs) return invalid();
+    std::vector<int32_t> own(inputs, -1);
+    call.arguments = own;
+    for (size_t i = 0; i < inputs; ++i) {
+      if (recorded.arguments[i] == 0) continue;
+      const auto input = addresses_.Find(request_.buffers[i].address);
+      const auto given = addresses_.Find(recorded.arguments[i]);
+      if (!input || !given || given->offset != 0 || given->bytes_left != input->bytes_left ||
+          std::ranges::count(call.arguments, given->buffer) > 0 ||
+          (given->buffer != input->buffer && std::cmp_less(given->buffer, request_.buffers.size())))
+        return invalid();
+      own[i] = input->buffer;
+      call.arguments[i] = given->buffer;
+    }
+    if (first.arguments.empty()) first.arguments = own;
+    return first.arguments == own ? Status() : invalid();
   }
 
   const Recording& recording_;
@@ -312,6 +359,19 @@ std::variant<ResolvedPlan, Outcome> ResolveRecording(const Recording& recording,
   if (const Status valid = CheckTunings(recording); !valid) return Rejected{valid.error().message};
   return RecordingResolver(recording, request, compiled)
       .Run(task, configs.empty() ? FirstConfigs(recording.tunings) : configs);
+}
+
+std::variant<std::vector<CallCheck>, Outcome> ResolveCallChecks(const Recording& recording,
+                                                                const RecordRequest& request,
+                                                                const CompiledCandidate& compiled,
+                                                                const Task& task,
+                                                                const TunedConfigs& configs) {
+  if (recording.later_calls.empty() || !IsPythonForm(compiled.form)) return {};
+  RecordingResolver resolver(recording, request, compiled);
+  auto calls =
+      resolver.ResolveCalls(task, configs.empty() ? FirstConfigs(recording.tunings) : configs);
+  if (auto* failure = std::get_if<Outcome>(&calls)) return std::move(*failure);
+  return std::get<CallPlans>(calls).Checks();
 }
 
 }  // namespace warpsmith

@@ -7,17 +7,19 @@
 
 #include <cstddef>
 #include <variant>
+#include <vector>
 
 #include "schema/outcome.h"
 #include "schema/plan.h"
 #include "schema/recording.h"
 #include "schema/task.h"
+#include "worker/recorder/core/call_plans.h"
 #include "worker/recorder/core/tunings.h"
 
 namespace warpsmith {
 
 constexpr size_t kMaxRecordedAllocations = 8192;
-constexpr size_t kMaxRecordedUploadBytes = 1 << 20;  // This limits all uploads of a case together.
+constexpr size_t kMaxRecordedUploadBytes = 1 << 20;  // This limits all uploads of a call together.
 
 // `request` must come from MakeRecordRequest for `task`. The outcome is the candidate's fault:
 //   Rejected       The host code did something unsupported or invalid.
@@ -25,8 +27,15 @@ constexpr size_t kMaxRecordedUploadBytes = 1 << 20;  // This limits all uploads 
 //   LaunchError    It raised an exception or aborted.
 //   CompileError   Triton's front end rejected a kernel.
 // A message about a step names its source line: "line 12: launch 2 (scale<4>): block: ...".
+// The plan is that of a ModelNew's last call.
 // Without `configs`, the plan has the first configuration of each tuning.
 [[nodiscard]] std::variant<ResolvedPlan, Outcome> ResolveRecording(
+    const Recording& recording, const RecordRequest& request, const CompiledCandidate& compiled,
+    const Task& task, const TunedConfigs& configs = {});
+
+// Returns the plans that verify a ModelNew's other calls. ResolveRecording must have accepted the
+// same arguments.
+[[nodiscard]] std::variant<std::vector<CallCheck>, Outcome> ResolveCallChecks(
     const Recording& recording, const RecordRequest& request, const CompiledCandidate& compiled,
     const Task& task, const TunedConfigs& configs = {});
 

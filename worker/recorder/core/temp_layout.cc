@@ -75,7 +75,7 @@ uint64_t AssignOffsets(std::vector<TempLifetime>& temps) {
 
 }  // namespace
 
-std::optional<Outcome> LayOutTemps(uint64_t limit_bytes, ResolvedPlan& plan) {
+std::optional<Outcome> LayOutTemps(uint64_t limit_bytes, ResolvedPlan& plan, size_t spare_buffers) {
   std::vector<TempLifetime> temps = FindLifetimes(plan);
   const uint64_t shared_bytes = AssignOffsets(temps);
   uint64_t separate_bytes = 0;
@@ -87,7 +87,7 @@ std::optional<Outcome> LayOutTemps(uint64_t limit_bytes, ResolvedPlan& plan) {
   const size_t own = buffers.size();
   const bool separate =
       temps.empty() ||
-      (own + temps.size() <= kMaxRecordedBuffers &&
+      (own + temps.size() + spare_buffers <= kMaxRecordedBuffers &&
        separate_bytes <= std::min(limit_bytes, std::max(kAffordableTempBytes, 2 * shared_bytes)));
   if (!separate && shared_bytes > limit_bytes)
     return ResourceError{fmt::format("allocations take {} bytes at once; this task allows {}",

@@ -20,7 +20,9 @@ constexpr size_t kMaxRecordedBuffers = 64;
 // allocation occupies its range from its first step to its last. An allocation whose address is
 // uploaded to device memory occupies its range until the end.
 //
-// The result is ResourceError if the temps still exceed `limit_bytes`.
-[[nodiscard]] std::optional<Outcome> LayOutTemps(uint64_t limit_bytes, ResolvedPlan& plan);
+// The result is ResourceError if the temps still exceed `limit_bytes`. The layout leaves room for
+// `spare_buffers` more buffers.
+[[nodiscard]] std::optional<Outcome> LayOutTemps(uint64_t limit_bytes, ResolvedPlan& plan,
+                                                 size_t spare_buffers = 0);
 
 }  // namespace warpsmith

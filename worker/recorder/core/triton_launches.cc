@@ -14,6 +14,7 @@
 #include "common/model/plan.h"
 #include "worker/recorder/core/address_map.h"
 #include "worker/recorder/core/record_request.h"
+#include "worker/recorder/core/recorded_steps.h"
 #include "worker/recorder/core/tunings.h"
 
 namespace warpsmith {
@@ -76,14 +77,16 @@ class TritonLinker {
               .variables = candidate.variables} {}
 
   std::variant<CompiledCandidate, Outcome> Run() {
-    for (RecordedStep& step : recording_.steps) {
+    for (RecordedStep& step : AllSteps(recording_)) {
       if (!step.triton || IsSkipped(step)) continue;
       const std::string& name = recording_.triton_kernels[static_cast<size_t>(step.kernel)].name;
       std::optional<Outcome> failure = Link(step);
       if (failure && !(ExceedsALimit(*failure) && Skip(step)))
         return AtLaunch(std::move(*failure), step, name);
     }
-    std::erase_if(recording_.steps, [&](const RecordedStep& step) { return IsSkipped(step); });
+    const auto is_skipped = [&](const RecordedStep& step) { return IsSkipped(step); };
+    std::erase_if(recording_.steps, is_skipped);
+    for (RecordedCall& call : recording_.later_calls) std::erase_if(call.steps, is_skipped);
     recording_.triton_kernels.clear();
     return std::move(code_);
   }
@@ -206,7 +209,7 @@ Status CheckTritonKernels(const Recording& recording) {
     if (const char* problem = InvalidOption(kernel))
       return Fail(ErrorCode::kInvalidInput, fmt::format("{}: {}", kernel.name, problem));
   }
-  for (const RecordedStep& step : recording.steps)
+  for (const RecordedStep& step : AllSteps(recording))
     if (step.triton && (step.kind != StepKind::kLaunch || step.kernel < 0 ||
                         std::cmp_greater_equal(step.kernel, kernels.size())))
       return Fail(ErrorCode::kInvalidInput, "a launch names a Triton kernel that was not recorded");

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "worker/recorder/core/recorded_steps.h"
+
 namespace warpsmith {
 
 bool IsPlainName(std::string_view name) {
@@ -30,7 +32,7 @@ Status CheckTunings(const Recording& recording) {
             step.config < tunings[static_cast<size_t>(step.tuning)].configs.size());
   };
   if (std::ranges::all_of(tunings, is_valid) &&
-      std::ranges::all_of(recording.steps, names_a_config))
+      std::ranges::all_of(AllSteps(recording), names_a_config))
     return {};
   return Fail(ErrorCode::kInvalidInput, "the recorded autotuning configurations are invalid");
 }

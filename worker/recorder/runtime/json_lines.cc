@@ -33,16 +33,25 @@ std::string StepJson(const RecordedStep& step) {
   return JsonLine(json);
 }
 
-std::string RecordingLine(const Recording& recording, const std::vector<std::string>& steps,
-                          std::string_view results) {
+std::string RecordingLine(const Recording& recording, const std::vector<CallJson>& calls) {
   Json json = ToJson(recording);
-  json.erase("steps");
-  json.erase("results");
+  for (const char* member : {"steps", "results", "later_calls"}) json.erase(member);
   std::string line = JsonLine(json);
-  line.back() = ',';
-  line += "\"steps\":[";
-  for (const std::string& step : steps) line.append(&step == steps.data() ? "" : ",").append(step);
-  return line.append("],\"results\":").append(results).append("}\n");
+  line.pop_back();
+  const auto append_members = [&](const CallJson& call) {
+    line += ",\"steps\":[";
+    for (const std::string& step : call.steps)
+      line.append(&step == call.steps.data() ? "" : ",").append(step);
+    line.append("],\"results\":").append(call.results);
+  };
+  append_members(calls.front());
+  line += ",\"later_calls\":[";
+  for (size_t i = 1; i < calls.size(); ++i) {
+    line.append(i > 1 ? "," : "").append("{\"arguments\":").append(calls[i].arguments);
+    append_members(calls[i]);
+    line += '}';
+  }
+  return line.append("]}\n");
 }
 
 }  // namespace warpsmith::recorder

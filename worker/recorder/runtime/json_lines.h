@@ -20,10 +20,16 @@ namespace warpsmith::recorder {
 // Returns the step as an object without the members that have their default values.
 [[nodiscard]] std::string StepJson(const RecordedStep& step);
 
-// Returns the line with its line feed. `steps` and `results` are JSON already, and they replace
-// the recording's own members.
+// A RecordedCall whose members are JSON already.
+struct CallJson {
+  std::string arguments = "[]";
+  std::vector<std::string> steps;
+  std::string results = "[]";
+};
+
+// Returns the line with its line feed. `calls` replace the recording's steps, results and later
+// calls, and there is at least one.
 [[nodiscard]] std::string RecordingLine(const Recording& recording,
-                                        const std::vector<std::string>& steps,
-                                        std::string_view results);
+                                        const std::vector<CallJson>& calls);
 
 }  // namespace warpsmith::recorder

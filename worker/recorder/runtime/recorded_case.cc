@@ -18,14 +18,18 @@ namespace {
 
 // Host code may form a pointer this far before the first buffer or after the last one.
 constexpr uint64_t kAddressMargin = 1 << 20;
+// After the second call of a ModelNew, no call begins once the recording has this much.
+constexpr size_t kEnoughSteps = 512;
+constexpr size_t kEnoughStepBytes = 1 << 20;
 
 struct CaseState {
   RecordRequest request;
   int reply_fd = -1;
   uint64_t lowest_address = 0, highest_address = 0;
   Recording recording;
-  std::vector<std::string> steps;  // Each is a RecordedStep in JSON.
-  uint64_t upload_bytes = 0;
+  std::vector<CallJson> calls = {CallJson()};
+  uint64_t upload_bytes = 0;  // This counts only the current call.
+  size_t steps = 0, step_bytes = 0;
   cudaError_t last_error = cudaSuccess;
   std::string last_error_detail;
 };
@@ -47,24 +51,32 @@ std::string WithLine(const std::string& message, uint32_t line = 0) {
 }
 
 void AppendStepJson(std::string step, uint32_t line) {
-  if (State().steps.size() == kMaxRecordedSteps)
+  std::vector<std::string>& steps = State().calls.back().steps;
+  if (steps.size() == kMaxRecordedSteps)
     Reject("host code makes more than " + std::to_string(kMaxRecordedSteps) +
                " launches, copies and operator calls; move the loop into a kernel",
            line);
-  State().steps.push_back(std::move(step));
+  ++State().steps;
+  State().step_bytes += step.size();
+  steps.push_back(std::move(step));
 }
 
 [[noreturn]] void Reply(std::string_view results) {
   CaseState& state = State();
   if (!state.recording.problem.empty() || !state.recording.error.empty() ||
       !state.recording.compile_error.empty()) {
-    state.steps.clear();
+    if (state.calls.size() > 1)
+      for (std::string* message : {&state.recording.problem, &state.recording.error})
+        if (!message->empty())
+          *message += " (in call " + std::to_string(state.calls.size()) + " of forward)";
+    state.calls = {CallJson()};
     state.recording.allocations.clear();
     state.recording.tensor_maps.clear();
     state.recording.triton_kernels.clear();
     state.recording.tunings.clear();
   }
-  const std::string line = RecordingLine(state.recording, state.steps, results);
+  state.calls.back().results = results;
+  const std::string line = RecordingLine(state.recording, state.calls);
   for (std::string_view left = line; !left.empty();) {
     const ssize_t written = write(state.reply_fd, left.data(), left.size());
     if (written < 0 && errno != EINTR) _exit(1);
@@ -219,14 +231,33 @@ void warpsmith_set_tunings(const char* tunings) {
   if (!ParseInto(tunings, State().recording.tunings)) Reject("an autotuner is invalid");
 }
 
+void warpsmith_read_input(uint32_t input) {
+  std::vector<uint32_t>& read = State().recording.read_inputs;
+  if (std::ranges::count(read, input) == 0) read.push_back(input);
+}
+
+int warpsmith_has_room() {
+  const CaseState& state = State();
+  return state.steps < kEnoughSteps && state.step_bytes < kEnoughStepBytes &&
+         2 * state.recording.allocations.size() < kMaxRecordedAllocations &&
+         2 * state.recording.tensor_maps.size() < kMaxRecordedSteps;
+}
+
+void warpsmith_next_call(const char* results, const char* arguments) {
+  State().calls.back().results = results;
+  State().calls.emplace_back().arguments = arguments;
+  State().upload_bytes = 0;
+}
+
 void warpsmith_print(const char* text, size_t bytes) {
+  if (State().calls.size() > 1) return;  // Later calls would only repeat the output.
   std::string& output = State().recording.output;
   output.append(text, bytes);
   // The end of the output is kept, because it holds the message that precedes an exit.
   if (output.size() > kMaxOutputBytes) output.erase(0, output.size() - kMaxOutputBytes);
 }
 
-uint64_t warpsmith_step_count() { return State().steps.size(); }
+uint64_t warpsmith_step_count() { return State().steps; }
 void warpsmith_finish_case(const char* results) { Reply(results); }
 void warpsmith_reject(const char* problem) { Reject(problem); }
 void warpsmith_fail(const char* error) { FailCase(error); }

@@ -27,7 +27,16 @@ void warpsmith_append_step(const char* step);
 void warpsmith_append_triton_kernel(const char* kernel);
 void warpsmith_set_tunings(const char* tunings);
 
-// Appends text to the Recording's `output`.
+// Notes that host code has used the `value` of the request's buffer with this index.
+void warpsmith_read_input(uint32_t input);
+
+// Returns 1 if the recording is small enough for another call of a ModelNew, and 0 otherwise.
+int warpsmith_has_room();
+
+// Ends a call with its `results`, and begins a RecordedCall with `arguments`. Both are JSON lists.
+void warpsmith_next_call(const char* results, const char* arguments);
+
+// Appends text to the Recording's `output` during the first call.
 void warpsmith_print(const char* text, size_t bytes);
 
 // Returns the number of steps so far.

@@ -1,0 +1,31 @@
+// Host cases for a solution that refuses the sizes that the importer chose. Pure.
+//
+// A solution is written for its problem's own sizes, so it may assert what holds there, such as an
+// even height. The host device has smaller cases, for which that may be false.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "common/model/task.h"
+#include "schema/outcome.h"
+
+namespace warpsmith {
+
+// Returns whether the task has a KernelBench problem, and none of its cases for this device has the
+// problem's own sizes.
+[[nodiscard]] bool HasOtherSizes(const Task& task, DeviceKind kind);
+
+// Returns the host cases that `accepts`. If no train case is among them, it adds one that is as
+// near to the first train case as a bounded search from the problem's own sizes gets. The result is
+// nothing if the solution refuses those too. The task must have other sizes on the host device.
+[[nodiscard]] std::optional<std::vector<Case>> AcceptedCases(
+    const Task& task, const std::function<bool(const Dims&)>& accepts);
+
+// Returns the outcome of a solution that accepts no case that the host device can verify. It is
+// masked, because the solution is not at fault.
+[[nodiscard]] Outcome RefusedSizes(const std::string& why);
+
+}  // namespace warpsmith
