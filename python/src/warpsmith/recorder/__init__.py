@@ -9,6 +9,8 @@ That process runs `session`. It first executes the solution to collect the sourc
 | `server` | Forks the processes and puts them into the sandbox. |
 | `session` | Executes the problem and the solution for one request. |
 | `arguments` | Supplies the arguments for each call of `forward`. |
+| `candidate`, `function` | Execute a candidate's files, and call `solve` if it has no `ModelNew`. |
+| `triton_ir`, `triton_launches` | Run Triton's front end, and record its launches. |
 | `tracer` | Intercepts ATen operators. Tensors have sizes and addresses, but no values. |
 | `history` | Keeps deferred writes, such as initializations, and evaluates constants. |
 | `steps` | Turns operators and deferred writes into steps. |

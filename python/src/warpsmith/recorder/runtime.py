@@ -89,6 +89,7 @@ class Recording:
     def __init__(self, path: Path) -> None:
         self._library = ctypes.CDLL(str(path), ctypes.RTLD_GLOBAL)
         self._library.warpsmith_allocate.restype = ctypes.c_uint64
+        self.config: dict[str, int] = {}  # Steps belong to this configuration of an autotuner.
 
     def begin(self, request: dict[str, Any], reply_descriptor: int) -> None:
         self._library.warpsmith_begin_case(_utf8(json.dumps(request)), reply_descriptor)
@@ -98,7 +99,13 @@ class Recording:
         return int(allocate(ctypes.c_uint64(size), _utf8(dtype), current_line()))
 
     def append(self, step: dict[str, Any]) -> None:
-        self._library.warpsmith_append_step(_utf8(json.dumps(step)))
+        self._library.warpsmith_append_step(_utf8(json.dumps(step | self.config)))
+
+    def append_triton_kernel(self, kernel: dict[str, Any]) -> None:
+        self._library.warpsmith_append_triton_kernel(_utf8(json.dumps(kernel)))
+
+    def set_tunings(self, tunings: list[dict[str, Any]]) -> None:
+        self._library.warpsmith_set_tunings(_utf8(json.dumps(tunings)))
 
     def read_input(self, index: int) -> None:
         self._library.warpsmith_read_input(index)
@@ -120,6 +127,9 @@ class Recording:
 
     def fail(self, error: str) -> NoReturn:
         self._end(self._library.warpsmith_fail, error)
+
+    def fail_compilation(self, error: str) -> NoReturn:
+        self._end(self._library.warpsmith_fail_compilation, error)
 
     def finish(self, results: list[dict[str, Any]]) -> NoReturn:
         self._end(self._library.warpsmith_finish_case, json.dumps(results))

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import contextlib
 import ctypes
+import functools
 import gc
 import importlib
 import json
@@ -58,6 +59,13 @@ def _warm_up() -> None:
         (torch.nn.Sequential(*layers)(torch.randn(2, 1, 2, 2)).relu() + 1).softmax(0).mean()
 
 
+@functools.cache
+def _load_triton() -> None:
+    with contextlib.suppress(Exception):
+        session.triton_launches().warm_up()
+    gc.freeze()
+
+
 def _library_directories() -> list[str]:
     """Returns where Python's own packages are. `sys.path` may also hold a project's directories."""
     paths = [sysconfig.get_path(name) for name in ("stdlib", "platstdlib", "purelib", "platlib")]
@@ -89,7 +97,11 @@ class _Server:
                 if not folder:
                     return
                 data, status = descriptors
-                self._children[status] = self._fork(Path(os.fsdecode(folder)), data, status)
+                triton = folder.endswith(b"\0")
+                if triton:
+                    _load_triton()
+                path = Path(os.fsdecode(folder.rstrip(b"\0")))
+                self._children[status] = self._fork(path, triton, data, status)
                 os.close(data)
                 poll.register(status, select.POLLIN)
 
@@ -101,15 +113,15 @@ class _Server:
             os.write(status, f"exit {code}".encode())
         os.close(status)
 
-    def _fork(self, folder: Path, data: int, status: int) -> int:
+    def _fork(self, folder: Path, triton: bool, data: int, status: int) -> int:
         if child := os.fork():
             return child
         try:
-            self._serve(folder, data, status)
+            self._serve(folder, triton, data, status)
         finally:
             os._exit(1)
 
-    def _serve(self, folder: Path, data: int, status: int) -> NoReturn:
+    def _serve(self, folder: Path, triton: bool, data: int, status: int) -> NoReturn:
         stage = "internal"
 
         def report(word: str) -> None:
@@ -122,9 +134,11 @@ class _Server:
             report("started")
 
         try:
+            if triton:  # A broken installation fails here again, and is reported.
+                self._readable.append(str(Path(session.triton_launches().triton.__file__).parent))
             self._enter_sandbox(folder)
             with open(data, "rb", closefd=False) as stream:
-                message = json.loads(stream.readline())
+                message = json.loads(stream.readline()) | {"triton": triton}
             stage = "problem"
             if not message["compiled"]:
                 session.collect_sources(message, data, started)

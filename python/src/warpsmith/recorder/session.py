@@ -5,30 +5,26 @@ from __future__ import annotations
 import contextlib
 import ctypes
 import functools
-import importlib.abc
-import importlib.util
-import io
+import importlib
 import json
 import os
 import re
 import sys
-import types
 from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 from typing import Any, NoReturn
 
 import torch
-from torch.utils import _pytree as pytree
 
 from warpsmith.importer.binding import Binding, Source
 from warpsmith.importer.instance import state_of
 from warpsmith.recorder import devices
 from warpsmith.recorder.arguments import Arguments, input_tensor
 from warpsmith.recorder.bridge import Bridge
-from warpsmith.recorder.extensions import Extensions, Resolver
-from warpsmith.recorder.files import Files, sections_of
-from warpsmith.recorder.runtime import SOLUTION_DIRECTORY, Discarding, Recording, Runtime, describe
-from warpsmith.recorder.tracer import Tracer, untraced
+from warpsmith.recorder.candidate import Candidate
+from warpsmith.recorder.function import FunctionCase
+from warpsmith.recorder.runtime import Discarding, Recording, describe
+from warpsmith.recorder.tracer import Tracer
 from warpsmith.recorder.weights import Weights
 
 # After the second call of `forward`, no call begins once this many operators have been traced.
@@ -41,39 +37,11 @@ def tracing(tracer: Tracer) -> Iterator[None]:
         yield
 
 
-class _Output(io.TextIOBase):
-    def __init__(self, runtime: Runtime) -> None:
-        self._runtime = runtime
-
-    def write(self, text: str) -> int:
-        self._runtime.print(text)
-        return len(text)
-
-
-class _SectionImporter(importlib.abc.MetaPathFinder, importlib.abc.Loader):
-    """Imports the other Python files of a solution."""
-
-    def __init__(self, sections: Mapping[str, str]) -> None:
-        self._sections = sections
-
-    def find_spec(self, name: str, path: Any = None, target: Any = None) -> Any:
-        is_section = f"{name}.py" in self._sections
-        return importlib.util.spec_from_loader(name, self) if is_section else None
-
-    def exec_module(self, module: types.ModuleType) -> None:
-        name = f"{module.__name__}.py"
-        exec(
-            compile(self._sections[name], SOLUTION_DIRECTORY + name, "exec", dont_inherit=True),
-            vars(module),
-        )
-
-
-class Case:
+class Case(Candidate):
     """The problem at one case's sizes. Construct and use it under `tracing`."""
 
     def __init__(self, tracer: Tracer, message: Mapping[str, Any]) -> None:
-        self._tracer, self._request = tracer, message["request"]
-        devices.install(tracer, self._request["device"])
+        super().__init__(tracer, message)
         self._binding = Binding.from_json(message["binding"])
         problem, sizes = self._binding.problem(message["problem"], self._request["dims"])
         self._published = problem.build()
@@ -90,28 +58,13 @@ class Case:
             self._calls = 1
         self._weights = Weights(tracer, model, weights)
 
-    def load(self, solution: str, resolve: Resolver) -> Extensions:
-        """Prepares the solution's environment, and returns the collector of its extensions."""
-        self._main, self._sections = sections_of(solution)
-        files = Files(self._sections)
-        files.install()
-        extensions = Extensions(self._sections[self._main], files, resolve)
-        extensions.install()
-        sys.meta_path.append(_SectionImporter(self._sections))
-        sys.stdout = sys.stderr = _Output(self._tracer.runtime)
-        return extensions
-
     def execute(self) -> Any:
         """Executes the solution's main file, and returns ModelNew.
 
         As in KernelBench, the file sees the problem's names. Its own copies of the problem's sizes
         then take the case's values.
         """
-        path = SOLUTION_DIRECTORY + self._main
-        module = sys.modules["solution"] = types.ModuleType("solution")
-        names = vars(module)
-        names.update(self._names, __name__="solution", __file__=path)
-        exec(compile(self._sections[self._main], path, "exec", dont_inherit=True), names)
+        names = self._run_main_file(self._names)
         for name, published in self._published.items():
             if _is_size(published) and _is_size(names.get(name)) and names[name] == published:
                 names[name] = self._names[name]
@@ -143,15 +96,7 @@ class Case:
 
     def _call(self, model: Any, number: int) -> list[dict[str, Any]]:
         args, kwargs = self._arguments.of(number)
-        results = pytree.tree_leaves(model(*args, **kwargs))
-        for result in results:
-            if type(result) not in (torch.Tensor, torch.nn.Parameter):
-                self._tracer.runtime.reject(
-                    f"`forward` returns an object of type {type(result).__name__}. It must return "
-                    "plain tensors, because other objects can postpone their computation"
-                )
-        with untraced():
-            return [self._tracer.steps.describe(self._tracer.view(result)) for result in results]
+        return self._describe("forward", model(*args, **kwargs))
 
     def _weight(self, source: Source, like: Any) -> Any:
         tensor = input_tensor(self._tracer, self._request, source, like)
@@ -189,6 +134,15 @@ def _is_size(value: Any) -> bool:
     return all(type(item) in (int, float) for item in items)
 
 
+def _case(tracer: Tracer, message: Mapping[str, Any]) -> Case | FunctionCase:
+    return (Case if "problem" in message else FunctionCase)(tracer, message)
+
+
+def triton_launches() -> Any:
+    """Imports Triton, which only its own candidates need."""
+    return importlib.import_module("warpsmith.recorder.triton_launches")
+
+
 # A session calls this once it has built the problem. An earlier exception is not the solution's.
 Started = Callable[[], None]
 
@@ -217,7 +171,9 @@ def collect_sources(message: Mapping[str, Any], reply: int, started: Started) ->
 
     tracer = Tracer(Discarding(stop))
     with tracing(tracer):
-        case = Case(tracer, message)
+        case = _case(tracer, message)
+        if message.get("triton"):
+            triton_launches().skip_launches(uncompiled, message["request"]["device"])
         started()
         extensions = case.load(message["solution"], lambda *_: functools.partial(uncompiled))
         try:
@@ -240,7 +196,9 @@ def record(
     """Replies with the Recording of one case."""
     tracer = Tracer(runtime)
     with tracing(tracer):
-        case = Case(tracer, message)
+        case = _case(tracer, message)
+        if message.get("triton"):
+            triton_launches().record_launches(tracer, runtime, message["request"]["device"])
         started()
         runtime.begin(message["request"], reply)
         try:

@@ -1,0 +1,91 @@
+"""What a ModelNew and a Python function share: their files, their output and their results."""
+
+from __future__ import annotations
+
+import importlib.abc
+import importlib.util
+import io
+import linecache
+import sys
+import types
+from collections.abc import Mapping
+from typing import Any
+
+import torch
+from torch.utils import _pytree as pytree
+
+from warpsmith.recorder import devices
+from warpsmith.recorder.extensions import Extensions, Resolver
+from warpsmith.recorder.files import Files, sections_of
+from warpsmith.recorder.runtime import SOLUTION_DIRECTORY, Runtime
+from warpsmith.recorder.tracer import Tracer, untraced
+
+
+class _Output(io.TextIOBase):
+    def __init__(self, runtime: Runtime) -> None:
+        self._runtime = runtime
+
+    def write(self, text: str) -> int:
+        self._runtime.print(text)
+        return len(text)
+
+
+class _SectionImporter(importlib.abc.MetaPathFinder, importlib.abc.Loader):
+    """Imports the other Python files of a solution."""
+
+    def __init__(self, sections: Mapping[str, str]) -> None:
+        self._sections = sections
+
+    def find_spec(self, name: str, path: Any = None, target: Any = None) -> Any:
+        is_section = f"{name}.py" in self._sections
+        return importlib.util.spec_from_loader(name, self) if is_section else None
+
+    def exec_module(self, module: types.ModuleType) -> None:
+        name = f"{module.__name__}.py"
+        exec(
+            compile(self._sections[name], SOLUTION_DIRECTORY + name, "exec", dont_inherit=True),
+            vars(module),
+        )
+
+
+class Candidate:
+    """A Python candidate at one case's sizes. Construct and use it under `session.tracing`."""
+
+    def __init__(self, tracer: Tracer, message: Mapping[str, Any]) -> None:
+        self._tracer, self._request = tracer, message["request"]
+        devices.install(tracer, self._request["device"])
+
+    def load(self, solution: str, resolve: Resolver) -> Extensions:
+        """Prepares the solution's environment, and returns the collector of its extensions."""
+        self._main, self._sections = sections_of(solution)
+        for name, text in self._sections.items():  # `triton.jit` reads its function's source.
+            path = SOLUTION_DIRECTORY + name
+            linecache.cache[path] = len(text), None, io.StringIO(text, None).readlines(), path
+        files = Files(self._sections)
+        files.install()
+        extensions = Extensions(self._sections[self._main], files, resolve)
+        extensions.install()
+        sys.meta_path.append(_SectionImporter(self._sections))
+        sys.stdout = sys.stderr = _Output(self._tracer.runtime)
+        return extensions
+
+    def _run_main_file(self, given: Mapping[str, Any]) -> dict[str, Any]:
+        """Executes the main file with the `given` global names, and returns all of its names."""
+        path = SOLUTION_DIRECTORY + self._main
+        module = sys.modules["solution"] = types.ModuleType("solution")
+        names = vars(module)
+        names.update(given, __name__="solution", __file__=path)
+        exec(compile(self._sections[self._main], path, "exec", dont_inherit=True), names)
+        return names
+
+    def _describe(self, function: str, returned: Any) -> list[dict[str, Any]]:
+        """Returns a RecordedTensor for each tensor that a function has returned."""
+        results = pytree.tree_leaves(returned)
+        for result in results:
+            if type(result) not in (torch.Tensor, torch.nn.Parameter):
+                self._tracer.runtime.reject(
+                    f"`{function}` returns an object of type {type(result).__name__}. It must "
+                    "return plain tensors, because other objects can postpone their computation"
+                )
+        with untraced():
+            return [self._tracer.steps.describe(self._tracer.view(result)) for result in results]
