@@ -11,6 +11,7 @@
 #include "common/model/device_filter.h"
 #include "common/model/device_kind.h"
 #include "common/model/policy_kind.h"
+#include "common/model/run.h"
 #include "common/model/run_check.h"
 #include "common/model/validation.h"
 #include "common/suite/yaml_fields.h"
@@ -24,7 +25,8 @@ std::vector<std::string_view> Words(std::span<const std::string_view> words) {
   return {words.begin(), words.end()};
 }
 
-void ReadAlgorithm(const YamlNode& node, Algorithm* algorithm, YamlProblems* problems) {
+void ReadAlgorithm(const YamlNode& node, bool learns, Algorithm* algorithm,
+                   YamlProblems* problems) {
   const Fields fields(
       node, "algorithm",
       {"advantage", "turns", "group", "batch_episodes", "staleness", "learning_rate", "epochs",
@@ -42,13 +44,19 @@ void ReadAlgorithm(const YamlNode& node, Algorithm* algorithm, YamlProblems* pro
   for (const auto& [name, value, low, high] : AlgorithmIntegers())
     if (const auto* number = fields.Find(name))
       algorithm->*value = static_cast<int>(
-          ReadInteger(*number, fmt::format("algorithm: {}", name), low, high, problems)
+          ReadInteger(*number, fmt::format("algorithm: {}", name),
+                      value == &Algorithm::group ? 1 : low, high, problems)
               .value_or(algorithm->*value));
   for (const auto& [name, value, low, high] : AlgorithmReals())
     if (const auto* number = fields.Find(name))
       algorithm->*value =
           ReadBounded(*number, fmt::format("algorithm: {}", name), low, high, problems)
               .value_or(algorithm->*value);
+  if (!learns) return;
+  if (algorithm->group < 2)
+    problems->Add(node,
+                  "algorithm: group is 1; write an integer from 2, because a policy that learns "
+                  "compares the episodes of a group");
   if (algorithm->batch_episodes % algorithm->group != 0)
     problems->Add(node,
                   fmt::format("algorithm: batch_episodes is {}, not a multiple of group {}; a "
@@ -252,7 +260,7 @@ RunSpec ReadRun(const YamlNode& root, const SuiteLoader& loader, YamlProblems* p
     problems->Add(suites != nullptr ? *suites : root, counted.error().message);
   spec.algorithm = DefaultAlgorithm(spec);
   if (const auto* algorithm = fields.Find("algorithm"))
-    ReadAlgorithm(*algorithm, &spec.algorithm, problems);
+    ReadAlgorithm(*algorithm, Learns(spec), &spec.algorithm, problems);
   if (const auto* reward = fields.Find("reward")) {
     const auto word = ReadWord(*reward, "reward", {"milestone", "hybrid", "speedup"}, problems);
     if (word) spec.reward = *ParseWord<RewardKind>(*word);

@@ -193,9 +193,16 @@ void TrainingRun::GiveUp(GroupId group, int64_t masked_evaluations) {
 
 void TrainingRun::SetState(RunState state, int64_t ended_at_ms, const std::string& problem) {
   CHECK(live(), "a run ends once");
+  const bool budget_ends = changed_.state == RunState::kRunning &&
+                           (state == RunState::kFinishing || state == RunState::kComplete);
   changed_.state = state;
   changed_.ended_at_ms = ended_at_ms;
   if (!problem.empty()) changed_.problem = problem;
+  // A model that is only sampled is being scored, and scores of some tasks would mislead.
+  const PolicyKind* policy = FindPolicyKind(spec().policy);
+  if (budget_ends && policy != nullptr && policy->calls_tools && !learns() && !kinds_.empty())
+    if (const size_t tasks = tasks_.TrainTasks(kinds_.front()).size(); changed_.next_group < tasks)
+      Note(fmt::format("its budget covered only {} of {} tasks", changed_.next_group, tasks));
   if (live()) return;
   // These can be large, and are in the store.
   training_ = Summarize(ledger, line);

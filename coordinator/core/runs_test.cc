@@ -32,6 +32,21 @@ TEST(Run, NeverAdmitsMoreThanItsBudgetAndAllOfIt) {
   EXPECT_TRUE(run.spent());
 }
 
+TEST(Run, ReportsABudgetThatSamplesAModelOnOnlySomeTasks) {
+  const auto problem_after = [](int64_t evaluations) {
+    RunSpec spec = RandomSpec();
+    spec.policy = "llm";
+    spec.algorithm = {.turns = 1, .group = 1};
+    spec.budget_evaluations = evaluations;
+    TrainingRun run = RunOf(spec);
+    while (const auto plan = run.NextGroup(DeviceKind::kHost)) run.Admit(*plan, DeviceKind::kHost);
+    run.SetState(RunState::kFinishing);
+    return run.Status().problem;
+  };
+  EXPECT_EQ(problem_after(2), "its budget covered only 2 of 3 tasks");
+  EXPECT_EQ(problem_after(3), "");
+}
+
 TEST(Run, EachCycleDrawsEveryTrainTaskOnceAndTheSeedDecidesTheOrder) {
   RunSpec spec = RandomSpec();
   spec.budget_evaluations = 10000;

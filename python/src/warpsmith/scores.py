@@ -3,6 +3,8 @@
     python -m warpsmith.scores RUN [RUN ...] [--validation]
 
 Masked evaluations do not count. The scores describe one set of weights only if the run was frozen.
+They come from screenings, and all but pass@k count turns. `warpsmith score` measures each correct
+kernel and counts episodes, so it agrees with these formulas for single turns and equal samples.
 """
 
 import argparse
@@ -60,6 +62,9 @@ def scores_of(points: Iterable[Mapping[str, Any]], k: int = 1, p: float = 1.0) -
 def _row(client: Client, run: int, k: int, p: float) -> list[str]:
     history = client.request("GET", f"/v1/runs/{run}/history")
     scores = scores_of(history["evaluations"], k, p)
+    # The coordinator notes there if a budget has ended the run before its last task.
+    if problem := history["status"].get("problem"):
+        print(f"warning: run {run}: {problem}", file=sys.stderr)
     return [
         f"{run} {history['status']['name']}",
         str(scores.evaluations),
