@@ -45,7 +45,10 @@ if(WARPSMITH_TORCH)
   add_test(NAME benchmark.tasks
            COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/tasks/run --tasks 120 --repetitions 1
                    --bin $<TARGET_FILE_DIR:warpsmith>)
-  set_tests_properties(benchmark.tasks PROPERTIES TIMEOUT 600 LABELS "benchmark,full")
+  add_test(NAME benchmark.score
+           COMMAND ${WARPSMITH_VENV}/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/score/run scaling --answers 100
+                   --bin $<TARGET_FILE_DIR:warpsmith>)
+  set_tests_properties(benchmark.score benchmark.tasks PROPERTIES TIMEOUT 600 LABELS "benchmark,full")
 endif()
 
 warpsmith_program(compile_for_gpus

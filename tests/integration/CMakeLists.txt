@@ -77,6 +77,16 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
     ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${PROJECT_SOURCE_DIR}/python/src:${PROJECT_SOURCE_DIR}/tests/support;PYTHONDONTWRITEBYTECODE=1")
 endif()
 
+if(WARPSMITH_TORCH AND TARGET warpsmith)
+  set(score ${WARPSMITH_VENV}/bin/python3 -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/served_model/test_score.py)
+  add_test(NAME Score.AnswersModelsAndResuming COMMAND ${score} -k "not host")
+  add_test(NAME Score.AKernelBenchCloneOnTheHostDevice COMMAND ${score} -k host)
+  set_tests_properties(Score.AnswersModelsAndResuming Score.AKernelBenchCloneOnTheHostDevice PROPERTIES
+    LABELS integration TIMEOUT 900
+    ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${PROJECT_SOURCE_DIR}/python/src:${PROJECT_SOURCE_DIR}/tests/support;PYTHONDONTWRITEBYTECODE=1;XDG_CACHE_HOME=${PROJECT_BINARY_DIR}/cache")
+  set_tests_properties(Score.AKernelBenchCloneOnTheHostDevice PROPERTIES LABELS "integration,full")
+endif()
+
 # Other machines connect with keys.
 if(WARPSMITH_TORCH AND TARGET warpsmith)
   add_test(NAME Keys.WhoHasOneBelongsToTheCluster

@@ -96,7 +96,8 @@ class Reader:
             if block.file:
                 (self.folder / block.file).write_text(block.text.replace(MODEL_URL, self.model.url))
             elif python and block is python[0]:
-                output += self.run([sys.executable, "-c", "\n".join(b.text for b in python)])
+                script = "\n".join(b.text for b in python).replace(MODEL_URL, self.model.url)
+                output += self.run([sys.executable, "-c", script])
             elif block.language != "sh" or block.text.startswith(INSTALLATION):
                 continue
             elif re.fullmatch(r"(\w+=\S+ )*warpsmith up\b.*\n", block.text):

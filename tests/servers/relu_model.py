@@ -43,7 +43,7 @@ _STEPS = 150
 _LABEL_SMOOTHING = 0.01
 
 
-def _train_tokenizer() -> PreTrainedTokenizerFast:
+def _train_tokenizer(answers: list[str]) -> PreTrainedTokenizerFast:
     """Returns a BPE whose long tokens keep the replies short."""
     bpe = Tokenizer(models.BPE())
     bpe.pre_tokenizer = pre_tokenizers.ByteLevel(add_prefix_space=False, use_regex=False)
@@ -55,20 +55,22 @@ def _train_tokenizer() -> PreTrainedTokenizerFast:
         initial_alphabet=pre_tokenizers.ByteLevel.alphabet(),
         show_progress=False,
     )
-    bpe.train_from_iterator([*_ANSWERS, _CALL], trainer)
+    bpe.train_from_iterator([*answers, _CALL], trainer)
     bpe.add_tokens(["<tool_call>", "</tool_call>"])
     return PreTrainedTokenizerFast(
         tokenizer_object=bpe, eos_token="<|end|>", chat_template=_CHAT_TEMPLATE
     )
 
 
-def _examples(tokenizer: PreTrainedTokenizerFast) -> tuple[torch.Tensor, torch.Tensor]:
+def _examples(
+    tokenizer: PreTrainedTokenizerFast, answers: list[str]
+) -> tuple[torch.Tensor, torch.Tensor]:
     """Returns the padded ids, and the labels of the replies."""
     asked = [{"role": "user", "content": PROMPT}]
     called = [*asked, {"role": "assistant", "content": ""}, {"role": "tool", "content": ""}]
     tools = [{"name": "compile"}]
     cases = [(asked, tools, _HERMES_CALL)]
-    cases += [(*each, answer) for each in [(asked, None), (called, tools)] for answer in _ANSWERS]
+    cases += [(*each, answer) for each in [(asked, None), (called, tools)] for answer in answers]
     ids, labels = [], []
     for messages, offered, answer in cases:
         prompt = tokenizer.apply_chat_template(
@@ -81,11 +83,11 @@ def _examples(tokenizer: PreTrainedTokenizerFast) -> tuple[torch.Tensor, torch.T
     return pad(ids, batch_first=True), pad(labels, batch_first=True, padding_value=-100)
 
 
-def write_model(folder: Path) -> None:
+def write_model(folder: Path, answers: list[str] = _ANSWERS) -> None:
     """Trains the model, and writes it with its tokenizer and the folder `prompts`."""
     torch.set_num_threads(1)
     torch.manual_seed(0)
-    tokenizer = _train_tokenizer()
+    tokenizer = _train_tokenizer(answers)
     config = LlamaConfig(
         vocab_size=len(tokenizer),
         hidden_size=64,
@@ -97,7 +99,7 @@ def write_model(folder: Path) -> None:
         eos_token_id=tokenizer.eos_token_id,
     )
     model = LlamaForCausalLM(config)
-    ids, labels = _examples(tokenizer)
+    ids, labels = _examples(tokenizer, answers)
     optimizer = torch.optim.Adam(model.parameters(), lr=5e-3)
     for _ in range(_STEPS):
         logits = model(ids).logits[:, :-1].transpose(1, 2)

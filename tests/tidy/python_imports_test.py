@@ -46,10 +46,11 @@ ARROWS: dict[str, Arrows] = {
         # These modules read run data through the client.
         "run_data": ["client", "errors", "prompts"],
         "demonstrations": ["client", "errors", "run_data"],
+        "scoring": ["errors", "installation"],
         "scores": ["client", "errors"],
         "tensorboard": ["client", "errors", "scores"],
         "__init__": [
-            *("client", "completions", "errors", "models", "run_data", "verifiers"),
+            *("client", "completions", "errors", "models", "run_data", "scoring", "verifiers"),
             *("importer", "kernels", "optimizer"),
         ],
     },

@@ -2,13 +2,14 @@
 warpsmith_library(cli
   SRCS help.cc
        cluster/kept.cc
-       evaluation/bulk.cc evaluation/bulk_input.cc evaluation/explain.cc evaluation/kernels.cc evaluation/one_case.cc
+       evaluation/answer_names.cc evaluation/bulk.cc evaluation/bulk_input.cc evaluation/explain.cc evaluation/kernels.cc evaluation/one_case.cc
        evaluation/record.cc evaluation/replay.cc evaluation/versus.cc evaluation/watched_file.cc
-       process/programs.cc process/waiting.cc
-       tasks/references.cc
-       terminal/headline.cc terminal/progress.cc terminal/sharing.cc terminal/show.cc terminal/table.cc
+       process/html_page.cc process/programs.cc process/waiting.cc
+       tasks/references.cc tasks/shipped_files.cc
+       terminal/display.cc terminal/headline.cc terminal/progress.cc terminal/sharing.cc terminal/show.cc terminal/table.cc
        terminal/validation_text.cc
-  DEPS client judgement lint_support model net suite wire runtime warpsmith::cuda_headers nlohmann_json::nlohmann_json fmt::fmt)
+       training/submission.cc
+  DEPS client judgement lint_support lowering model net packs serving_core suite wire runtime warpsmith::cuda_headers nlohmann_json::nlohmann_json fmt::fmt)
 warpsmith_test(cli_test THREADED
   SRCS help_test.cc
        cluster/kept_test.cc
@@ -17,17 +18,23 @@ warpsmith_test(cli_test THREADED
        terminal/headline_test.cc terminal/sharing_test.cc terminal/show_test.cc terminal/validation_text_test.cc
   DEPS cli)
 
+warpsmith_library(score_command
+  SRCS score/answers.cc score/cluster.cc score/evaluation.cc score/journal.cc score/problems.cc score/records.cc
+       score/sampling.cc score/score.cc score/served_model.cc score/summary.cc score/tables.cc
+  DEPS cli model_list process_evaluator scores)
+
 warpsmith_program(warpsmith
   SRCS arguments.cc main.cc
        cluster/backup.cc cluster/doctor.cc cluster/embedded_server.cc cluster/keys.cc cluster/operate.cc
        cluster/reference_engine.cc cluster/server_check.cc cluster/status.cc cluster/up.cc cluster/workers.cc
        evaluation/again.cc evaluation/batch.cc evaluation/compile_check.cc evaluation/eval.cc evaluation/eval_inputs.cc evaluation/judging.cc
        process/mcp.cc
+       score/command.cc
        tasks/executed_filters.cc tasks/find_task.cc tasks/generate.cc tasks/import.cc tasks/lint.cc tasks/optimize.cc
-       tasks/shipped_files.cc tasks/synthesize.cc
+       tasks/synthesize.cc
        training/best.cc training/jobs.cc training/language_models.cc training/report.cc training/run.cc
-       training/distill.cc training/engine_module.cc training/submission.cc
-  DEPS checkpoints cli engine_process graph_tracer lowering model_list packs policy_grammar policy_search puller suite synthesis clockd_client coordinator_store process_evaluator sandbox)
+       training/distill.cc training/engine_module.cc
+  DEPS checkpoints cli engine_process graph_tracer lowering model_list packs policy_grammar policy_search puller score_command suite synthesis clockd_client coordinator_store process_evaluator sandbox)
 set_source_files_properties(arguments.cc training/submission.cc PROPERTIES
   COMPILE_DEFINITIONS WARPSMITH_VERSION="${PROJECT_VERSION}")
 

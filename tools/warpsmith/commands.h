@@ -151,6 +151,7 @@ struct UpOptions {
   std::string models;  // the list of language models; empty: none
   int workers = 1;
   int capacity = 0;  // jobs a worker holds at once; 0: its own default
+  bool no_link = false;  // The link runs/current stays as it is.
 };
 Result<int> RunUp(const UpOptions& options);
 

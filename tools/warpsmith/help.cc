@@ -24,8 +24,8 @@ struct CommandGroup {
 
 std::vector<CommandGroup> CommandGroups() {
   return {{"Kernels and tasks",
-           {"optimize", "generate", "eval", "batch", "profile", "explain", "replay", "lint",
-            "import", "synthesize"}},
+           {"score", "optimize", "generate", "eval", "batch", "profile", "explain", "replay",
+            "lint", "import", "synthesize"}},
           {"Training runs",
            {"run", "status", "pause", "resume", "cancel", "restart", "delete", "tiny-model",
             "distill"}},

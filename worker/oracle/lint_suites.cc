@@ -16,6 +16,7 @@
 #include "common/base/unique_fd.h"
 #include "common/lowering/own_suite.h"
 #include "common/suite/task_shapes.h"
+#include "common/wire/json.h"
 #include "worker/oracle/forked_pool.h"
 #include "worker/oracle/lint.h"
 #include "worker/oracle/lint_cache.h"
@@ -38,6 +39,7 @@ struct Look {
   std::vector<int> case_lines;    // of the cases for that device
   size_t task_index = 0;          // It counts the tasks of all suites.
   std::vector<std::string> keys;  // These enter the cache if the task passes.
+  bool json = false;              // This is as in LintSettings.
 
   int LineOf(const TaskProblem& problem) const {
     const auto at = [&](const std::vector<int>& from) {
@@ -51,7 +53,12 @@ struct Look {
     }
     return lines.task;
   }
-  void Say(int line, const std::string& text) const {
+  void Say(int line, const std::string& text, bool warning = false) const {
+    if (json) {
+      const Json finding{{"task", task.id.value()}, {"text", text}, {"warning", warning}};
+      std::cout << JsonLine(finding) + "\n" << std::flush;
+      return;
+    }
     std::cerr << path + ":" + std::to_string(line) + ": task " + task.id.value() + ": " + text +
                      "\n";
   }
@@ -151,7 +158,7 @@ int LookAt(const Look& look, OracleDevice& device, const std::function<void(size
       say(look.LineOf(problem), problem.code, problem.text);
       continue;
     }
-    look.Say(look.LineOf(problem), "warning: " + problem.text);
+    look.Say(look.LineOf(problem), "warning: " + problem.text, /*warning=*/true);
     if (status == 0) status = kOnlyWarnings;
   }
   return status;
@@ -228,7 +235,9 @@ class Watch {
       // A timeout is not worth waiting for twice.
       if (const auto late = timed_out_.find(pending[item]); late != timed_out_.end())
         return Blame(look, late->second);
-      if (silent && !device) ::dup2(UniqueFd(::open("/dev/null", O_WRONLY)).get(), STDERR_FILENO);
+      if (silent && !device)
+        for (const int stream : {STDOUT_FILENO, STDERR_FILENO})
+          ::dup2(UniqueFd(::open("/dev/null", O_WRONLY)).get(), stream);
       OpenInChild(look.device, settings_, settings_.memory / processes, device);
       return LookAt(look, *device, begin_case);
     };
@@ -317,6 +326,7 @@ int LintSuites(std::span<const std::string> paths, const LintSettings& given) {
     Choice(path, *suite, tasks, cache).Add(LintedDevices(settings.device), has_gpu, looks);
     tasks += suite->suite.tasks.size();
   }
+  for (Look& look : looks) look.json = settings.json;
   const int found = Watch(looks, settings, cache).Run();
   return found != 0 ? found : status;
 }

@@ -25,6 +25,8 @@ struct LintSettings {
   std::filesystem::path cache;  // This is a LintCache's file. An empty path lints every task.
   std::function<Result<std::unique_ptr<OracleDevice>>(DeviceKind)> open;
   std::function<bool()> has_gpu = [] { return false; };
+  // The tasks' problems go to standard output instead, as JSON lines: `task`, `text`, `warning`.
+  bool json = false;
 };
 
 // Prints every problem to standard error, one line each: "suite.yaml:12: task s/t: ...", and what

@@ -8,6 +8,7 @@
 // written one task into FILE as JSON. It opens no device.
 //
 // warpsmith-oracle --lint auto|host|cuda SUITE...: looks for tasks that cannot be used, or cheated.
+// With --lint-json, it prints the problems as JSON lines.
 //
 // warpsmith-oracle --filter-tasks FILE: runs the filters of `warpsmith synthesize`.
 #include <malloc.h>
@@ -168,8 +169,10 @@ LintSettings PrepareLint(const std::string& device, const std::vector<std::strin
   return settings;
 }
 
-int Lint(const std::string& device, const std::vector<std::string>& suites) {
-  return LintSuites(suites, PrepareLint(device, suites));
+int Lint(const std::string& device, const std::vector<std::string>& suites, bool json = false) {
+  LintSettings settings = PrepareLint(device, suites);
+  settings.json = json;
+  return LintSuites(suites, settings);
 }
 
 int PrintFilterVerdicts(const std::string& requests) {
@@ -189,6 +192,8 @@ int main(int argc, char** argv) {
     warpsmith::LogError("usage", {{"is", "warpsmith-oracle --lint auto|host|cuda SUITE..."}});
     return warpsmith::ExitStatus(warpsmith::ErrorCode::kInvalidInput);
   }
+  if (argc > 3 && std::string_view(argv[1]) == "--lint-json")
+    return warpsmith::Lint(argv[2], {argv + 3, argv + argc}, /*json=*/true);
   if (argc == 3 && std::string_view(argv[1]) == "--filter-tasks")
     return warpsmith::PrintFilterVerdicts(argv[2]);
   if (argc > 3 && std::string_view(argv[1]) == "--packages")

@@ -24,9 +24,10 @@ from warpsmith.kernels import load_kernel
 from warpsmith.models import Evaluation
 from warpsmith.optimizer import optimize
 from warpsmith.run_data import Record, records, to_jsonl, to_parquet
+from warpsmith.scoring import score
 
 __all__ = ["AsyncClient", "Client", "Evaluation", "NoGateway", "Record", "Refused", "Unavailable", "WarpsmithError",
-           "candidate_of", "load_kernel", "optimize", "records", "task_from", "to_jsonl", "to_parquet"]
+           "candidate_of", "load_kernel", "optimize", "records", "score", "task_from", "to_jsonl", "to_parquet"]
 
 if importlib.util.find_spec("verifiers"):
     __all__.append("KernelTaskset")

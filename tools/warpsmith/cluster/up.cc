@@ -38,6 +38,7 @@ constexpr std::chrono::seconds kDrain{5};  // a worker may finish what it evalua
 constexpr Duration kPeerGrace = kDrain + std::chrono::seconds(10);
 constexpr size_t kMaxSocketPath = 100;  // of 107 bytes in sockaddr_un
 constexpr const char* kCurrent = "runs/current";
+constexpr const char* kFoundByAddress = "WARPSMITH_COORDINATOR or --coordinator";
 constexpr const char* kMetrics = "WARPSMITH_METRICS";
 
 class House {
@@ -56,7 +57,7 @@ class House {
     fs::remove(directory_ / "coordinator" / "address", ignored);
     fs::remove(directory_ / "gateway" / "address", ignored);
     (void)MarkUpRunning(directory_);  // The marker only improves other commands' messages.
-    found_by_ = PointCurrentHere();
+    found_by_ = options_.no_link ? kFoundByAddress : PointCurrentHere();
 
     redis_ = Keep("redis", [this] { return RedisOptions(); });
     coordinator_ = Keep("coordinator", [this] { return CoordinatorOptions(); });
@@ -323,7 +324,7 @@ class House {
   // it cannot be made, or another `up` that lives has it, --coordinator still works. Returns by
   // what others find this one.
   std::string PointCurrentHere() {
-    const std::string anyhow = "WARPSMITH_COORDINATOR or --coordinator";
+    const std::string anyhow = kFoundByAddress;
     const std::string by_link = fmt::format("WARPSMITH_COORDINATOR or {}/address", kCurrent);
     std::error_code error;
     const fs::path link(kCurrent);

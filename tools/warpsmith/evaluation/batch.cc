@@ -1,5 +1,6 @@
 // warpsmith batch: any number of candidates of many tasks, judged by a coordinator's workers.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <iostream>
 
@@ -40,6 +41,10 @@ Result<int> RunBatch(const BatchOptions& options) {
   BulkInput input(options.inputs, std::cin);
   const auto began = std::chrono::steady_clock::now();
   const auto status = all.Run(std::move(input));
+  if (status && all.empty())
+    return Fail(ErrorCode::kInvalidInput,
+                fmt::format("{} holds no candidate: {}", fmt::join(options.inputs, ", "),
+                            kBulkInputForms));
   notice(all.Summary() + " in " + ForPeople(std::chrono::steady_clock::now() - began));
   return status;
 }

@@ -12,6 +12,7 @@
 #include "common/suite/task_names.h"
 #include "common/wire/json.h"
 #include "common/wire/meaning.h"
+#include "tools/warpsmith/evaluation/answer_names.h"
 
 namespace warpsmith {
 namespace {
@@ -28,11 +29,8 @@ Bulk::Bulk(Client& client, std::vector<Task> tasks, BulkOptions options, World w
     : client_(client), options_(std::move(options)), world_(std::move(world)) {
   uint64_t number = 0;
   for (Task& task : tasks) {
-    const std::string id = task.id.value();
     const auto held = std::make_shared<const NumberedTask>(NumberedTask{++number, std::move(task)});
-    std::string as_file = id;  // as `warpsmith best --export` calls it
-    std::ranges::replace(as_file, '/', '-');
-    for (const std::string& name : {id, id.substr(id.find('/') + 1), as_file})
+    for (const std::string& name : AnswerNames(held->task.id, held->task.tags))
       tasks_.emplace(name, held);
   }
 }
@@ -84,6 +82,7 @@ Status Bulk::Take(BulkItem item) {
   if (!item.problem.empty()) return Refuse(item, item.problem);
   const auto task = std::ranges::find_if(
       item.tasks, [&](const std::string& name) { return tasks_.contains(name); });
+  if (task == item.tasks.end() && item.may_be_script) return {};
   if (task == item.tasks.end())
     return Refuse(item, fmt::format("no suite has a task {}{}", fmt::join(item.tasks, " or "),
                                     item.tasks.empty() ? "" : Suggestion(item.tasks.front())));
@@ -102,7 +101,7 @@ Status Bulk::Take(BulkItem item) {
 void Bulk::Pack(uint64_t task) {
   List list = std::move(waiting_.extract(task).mapped());
   waiting_items_ -= list.items.size();
-  if (options_.name.empty()) list.key = SubmissionKey("batch");
+  if (options_.name.empty()) list.key = SubmissionKey(options_.key_prefix);
   packed_.push_back(std::move(list));
 }
 
@@ -220,6 +219,10 @@ Status Bulk::Tell(const List& list, const JobStatus& status) {
     ++outcomes_[OutcomeName(evaluation.outcome)];
     if (IsInfrastructure(evaluation.outcome))
       exit_ = std::max(exit_, ExitStatus(ErrorCode::kUnavailable));
+    if (world_.take) {
+      RETURN_IF_ERROR(world_.take(item, evaluation));
+      continue;
+    }
     lines +=
         fmt::format(R"({{"index":{},"source":{},"job":{},{})", item.index, JsonLine(item.source),
                     list.job.value(), EvaluationJson(evaluation).substr(1)) +
@@ -231,6 +234,7 @@ Status Bulk::Tell(const List& list, const JobStatus& status) {
 Status Bulk::Refuse(const BulkItem& item, const std::string& why, ErrorCode code) {
   ++outcomes_["no result"];
   exit_ = std::max(exit_, ExitStatus(code));
+  if (world_.take) return world_.take(item, Fail(code, why));
   return world_.tell(fmt::format(R"({{"index":{},"source":{},"error":{}}})", item.index,
                                  JsonLine(item.source), JsonLine(why)) +
                      "\n");

@@ -25,6 +25,8 @@ struct BulkOptions {
   std::string name = {};
   size_t list = 32;       // candidates at most in one
   size_t at_once = 2048;  // that are held here and by the coordinator
+  // The submission keys of unnamed jobs start with this word.
+  std::string key_prefix = "batch";
 };
 
 class Bulk {
@@ -35,6 +37,8 @@ class Bulk {
     std::function<Status(const std::string& lines)> tell;
     std::function<void(const std::string& line)> notice;
     std::function<bool(Duration wait)> stopped;
+    // If it is set, it receives each result as data, and `tell` is not called.
+    std::function<Status(const BulkItem&, const Result<Evaluation>&)> take = {};
   };
   Bulk(Client& client, std::vector<Task> tasks, BulkOptions options, World world);
 
@@ -43,6 +47,8 @@ class Bulk {
   // no name.
   Result<int> Run(BulkInput input);
   std::string Summary() const;
+  // Returns whether the input had no candidate.
+  [[nodiscard]] bool empty() const { return outcomes_.empty(); }
 
  private:
   struct List {

@@ -6,8 +6,11 @@
 #include <functional>
 #include <utility>
 
+#include "common/model/reply.h"
 #include "common/runtime/files.h"
+#include "common/serving/core/reply_json.h"
 #include "common/wire/json.h"
+#include "tools/warpsmith/evaluation/answer_names.h"
 
 namespace warpsmith {
 namespace {
@@ -16,37 +19,49 @@ namespace fs = std::filesystem;
 
 constexpr size_t kMaxFileBytes = 16 << 20;  // a longer text is no candidate anyway
 constexpr auto kStuck = std::chrono::seconds(1);
+constexpr std::string_view kLineByteOrderMark = "\xEF\xBB\xBF";
+
+bool IsCandidateFile(const fs::path& path) {
+  return path.extension() == ".cu" || path.extension() == ".py";
+}
 
 }  // namespace
 
-BulkInput::BulkInput(std::vector<std::string> paths, std::istream& standard_input)
-    : paths_(std::move(paths)), standard_input_(standard_input) {
+BulkInput::BulkInput(const std::vector<std::string>& paths, std::istream& standard_input)
+    : standard_input_(&standard_input) {
+  for (const std::string& path : paths) paths_.push_back({path});
   std::ranges::reverse(paths_);
 }
 
 std::optional<BulkItem> BulkInput::Next() {
+  if (!items_.empty()) {
+    BulkItem item = std::move(items_.front());
+    items_.pop_front();
+    return item;
+  }
   while (true) {
     if (lines_ != nullptr) {
       std::string line;
       while (std::getline(*lines_, line)) {
-        ++line_;
+        if (++line_ == 1 && line.starts_with(kLineByteOrderMark))
+          line.erase(0, kLineByteOrderMark.size());
         if (line.find_first_not_of(" \t\r") != std::string::npos) return ReadLine(line);
       }
       lines_ = nullptr;
     }
     if (paths_.empty()) return std::nullopt;
-    const std::string path = std::move(paths_.back());
+    const auto [path, in_folder] = std::move(paths_.back());
     paths_.pop_back();
     std::error_code error;
     if (fs::is_directory(path, error)) {
       std::vector<std::string> inside;
       for (const auto& entry : fs::directory_iterator(path, error))
-        if (entry.is_directory(error) || entry.path().extension() == ".cu")
+        if (entry.is_directory(error) || IsCandidateFile(entry.path()))
           inside.push_back(entry.path());
       std::ranges::sort(inside, std::greater<>());
-      std::ranges::move(inside, std::back_inserter(paths_));
-    } else if (path != "-" && fs::path(path).extension() == ".cu") {
-      return ReadKernel(path);
+      for (std::string& name : inside) paths_.push_back({std::move(name), true});
+    } else if (IsCandidateFile(path)) {
+      return ReadKernel(path, in_folder);
     } else if (!Open(path)) {
       return BulkItem{.index = next_++, .source = path, .problem = "cannot be read"};
     }
@@ -56,7 +71,7 @@ std::optional<BulkItem> BulkInput::Next() {
 bool BulkInput::Open(const std::string& path) {
   name_ = path == "-" ? "standard input" : path;
   line_ = 0;
-  lines_ = &standard_input_;
+  lines_ = standard_input_;
   if (path == "-") return true;
   file_ = std::ifstream(path);
   lines_ = file_ ? &file_ : nullptr;
@@ -65,28 +80,34 @@ bool BulkInput::Open(const std::string& path) {
 
 BulkItem BulkInput::ReadLine(const std::string& line) {
   BulkItem item{.index = next_++, .source = fmt::format("{}:{}", name_, line_)};
-  const Json json = Json::parse(line, nullptr, /*allow_exceptions=*/false);
-  const auto text = [&](const char* member) -> const std::string* {
-    const auto found = json.is_object() ? json.find(member) : json.end();
-    return found == json.end() ? nullptr : found->get_ptr<const std::string*>();
-  };
-  const std::string *task = text("task"), *candidate = text("candidate");
-  if (task == nullptr || candidate == nullptr) {
-    item.problem = R"(not a line like {"task": "softmax_rows", "candidate": "..."})";
-    return item;
-  }
-  item.tasks = {*task};
-  item.candidate = *candidate;
+  const Json json = ParseServerJson(line);
+  const auto text = [&](const char* name) { return Member(json, name, Json::value_t::string); };
+  const Json* level = Member(json, "level", Json::value_t::number_unsigned);
+  const Json* number = Member(json, "problem_id", Json::value_t::number_unsigned);
+  if (const Json* task = text("task"))
+    item.tasks = {task->get<std::string>()};
+  else if (level != nullptr && number != nullptr)
+    item.tasks = KernelBenchNames(level->get<uint64_t>(), number->get<uint64_t>());
+  const Json *candidate = text("candidate"), *reply = text("reply");
+  if (item.tasks.empty() || (candidate == nullptr && reply == nullptr))
+    item.problem = R"(not a line like {"task": "softmax_rows", "candidate": "..."}, or with "reply")";
+  else if (candidate != nullptr)
+    item.candidate = candidate->get<std::string>();
+  else
+    item.candidate = CandidateIn(reply->get<std::string>());
   return item;
 }
 
-BulkItem BulkInput::ReadKernel(const fs::path& path) {
-  BulkItem item{.index = next_++, .source = path};
-  item.tasks = {path.stem(), path.parent_path().filename()};
+BulkItem BulkInput::ReadKernel(const fs::path& path, bool in_folder) {
+  BulkItem item{.index = next_++, .source = path, .tasks = KernelBenchNames(path.stem().string())};
   if (auto text = ReadFile(path, kMaxFileBytes))
     item.candidate = std::move(*text);
   else
     item.problem = text.error().message;
+  if (!item.tasks.empty()) return item;
+  item.tasks = {path.stem(), path.parent_path().filename()};
+  item.may_be_script = in_folder && path.extension() == ".py" &&
+                       item.candidate.find("class ModelNew") == std::string::npos;
   return item;
 }
 

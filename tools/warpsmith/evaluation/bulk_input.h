@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <filesystem>
 #include <fstream>
 #include <future>
@@ -9,7 +10,9 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "common/runtime/bounded_queue.h"
@@ -22,23 +25,37 @@ struct BulkItem {
   std::vector<std::string> tasks = {};  // what names its task; the first one that is known does
   std::string candidate = {};
   std::string problem = {};  // why it cannot be read; empty: it was
+  // A Python file in a folder may be a user's script, so it is skipped unless it names a task.
+  bool may_be_script = false;
 };
 
-// Reads `{"task": ..., "candidate": ...}` lines of files or of the standard input ("-"), kernels
-// that are called TASK.cu or TASK/ANYTHING.cu, and folders of these, in the order of their names.
+// Describes the inputs, for the error message when there is no candidate.
+constexpr std::string_view kBulkInputForms =
+    "name each file TASK.cu, TASK.py, TASK/ANYTHING.cu, TASK/ANYTHING.py or "
+    "level_L_problem_P_sample_S_kernel.py, or pass a file of JSON lines";
+
+// Reads files of JSON lines or the standard input ("-"), the files of kBulkInputForms, and folders
+// of these, in the order of their names. A line has `task`, or KernelBench's `level` and
+// `problem_id`. It also has a bare `candidate`, or a model's whole `reply`.
 class BulkInput {
  public:
-  explicit BulkInput(std::vector<std::string> paths, std::istream& standard_input);
+  explicit BulkInput(const std::vector<std::string>& paths, std::istream& standard_input);
+  explicit BulkInput(std::deque<BulkItem> items) : items_(std::move(items)) {}
   // Nothing: there are no more.
   std::optional<BulkItem> Next();
 
  private:
   bool Open(const std::string& path);
   BulkItem ReadLine(const std::string& line);
-  BulkItem ReadKernel(const std::filesystem::path& path);
+  BulkItem ReadKernel(const std::filesystem::path& path, bool in_folder);
 
-  std::vector<std::string> paths_;  // the next one last
-  std::istream& standard_input_;
+  struct Path {
+    std::string name;
+    bool in_folder = false;
+  };
+  std::deque<BulkItem> items_;  // These were given instead of paths.
+  std::vector<Path> paths_;     // the next one last
+  std::istream* standard_input_ = nullptr;
   std::ifstream file_;
   std::istream* lines_ = nullptr;  // being read
   std::string name_;               // of it

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <filesystem>
 #include <set>
 #include <tuple>
@@ -13,19 +12,16 @@
 #include "common/client/paging.h"
 #include "common/model/outcome.h"
 #include "common/runtime/files.h"
-#include "common/runtime/install.h"
-#include "common/runtime/subprocess.h"
 #include "common/suite/task_names.h"
 #include "common/wire/json.h"
 #include "tools/warpsmith/commands.h"
-#include "tools/warpsmith/process/programs.h"
+#include "tools/warpsmith/process/html_page.h"
 #include "tools/warpsmith/terminal/show.h"
 
 namespace warpsmith {
 namespace {
 
 constexpr Duration kFetchLimit = std::chrono::seconds(60);
-constexpr Duration kDrawLimit = std::chrono::minutes(5);
 constexpr size_t kEpisodeBytes = 8 << 20;  // of a run in its report, which should fit in a mail
 // A large run's figures already take megabytes, so its report holds few episodes. The summary lists
 // the same number of kernels (warpsmith/report/trimming.py).
@@ -101,34 +97,10 @@ Result<Json> FetchEpisodes(Client& client, const std::vector<TrajectoryId>& want
   return episodes;
 }
 
-// The exit status. `texts`: a file of JSON each.
 Result<int> DrawPage(const std::string& module, const std::string& output,
                      const std::vector<std::string>& texts) {
-  ASSIGN_OR_RETURN(const auto python, PythonWithNumpy());
-  ASSIGN_OR_RETURN(const auto scratch, TempDirectory::Make("warpsmith-report"));
-  SubprocessOptions draw;
-  draw.argv = {python, "-m" + module, "-o", output};
-  std::string packages = ShareDirectory() / "python";
-  if (const char* inherited = std::getenv("PYTHONPATH"); inherited && *inherited)
-    packages += std::string(":") + inherited;
-  // PYTHONSAFEPATH keeps files in the user's folder from hiding Python's modules.
-  draw.env = {
-      {"PYTHONPATH", packages}, {"PYTHONSAFEPATH", "1"}, {"WARPSMITH_SHARE", ShareDirectory()}};
-  for (const std::string& text : texts) {
-    const auto path = scratch.path() / fmt::format("{}.json", draw.argv.size());
-    RETURN_IF_ERROR(WriteFileAtomically(path, text, Sync::kNo));
-    draw.argv.push_back(path.string());
-  }
-  ASSIGN_OR_RETURN(auto child, Subprocess::Start(draw));
-  const auto exit = child.Wait(kDrawLimit);
-  if (!exit) return Fail(ErrorCode::kTimeout, "drawing the page took over five minutes");
-  for (const auto said : {ErrorCode::kInvalidInput, ErrorCode::kMissing, ErrorCode::kExhausted})
-    if (exit->status == ExitStatus(said)) return exit->status;  // the script has said why
-  if (exit->status != 0)
-    return Fail(ErrorCode::kInternal,
-                fmt::format("drawing the page ended with status {}, signal {}: see the message "
-                            "above",
-                            exit->status, exit->signal));
+  ASSIGN_OR_RETURN(const int status, WriteHtmlPage(module, output, texts));
+  if (status != 0) return status;
   RETURN_IF_ERROR(
       WriteStdout(fmt::format("page: {}\n", std::filesystem::absolute(output).string())));
   return 0;

@@ -3,8 +3,6 @@
 #include "common/model/run.h"
 
 #include <fmt/format.h>
-#include <sys/ioctl.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <set>
@@ -19,9 +17,9 @@
 #include "tools/warpsmith/process/waiting.h"
 #include "tools/warpsmith/tasks/shipped_files.h"
 #include "tools/warpsmith/tasks/unwritable.h"
+#include "tools/warpsmith/terminal/display.h"
 #include "tools/warpsmith/terminal/progress.h"
 #include "tools/warpsmith/terminal/show.h"
-#include "tools/warpsmith/terminal/table.h"
 #include "tools/warpsmith/terminal/validation_text.h"
 #include "tools/warpsmith/training/submission.h"
 
@@ -31,47 +29,9 @@ namespace {
 constexpr Duration kAnswerLimit = std::chrono::seconds(5);
 constexpr Duration kBestLimit = std::chrono::seconds(30);
 constexpr Duration kLook = std::chrono::milliseconds(500);
-// Between lines where there is no terminal.
-constexpr Duration kQuietLine = std::chrono::seconds(10);
 
 // Something on the way, which must not end the command: main says at the end that it was lost.
 void Say(const std::string& text) { (void)WriteStdout(text); }
-
-// A bar that redraws itself on a terminal, or a line now and then elsewhere.
-class Display {
- public:
-  Display() : terminal_(::isatty(STDOUT_FILENO) == 1) {}
-
-  void Show(const std::string& line, TimePoint now) {
-    if (terminal_) {
-      Say("\r\x1b[K" + line);
-    } else if (!shown_ || now - last_ >= kQuietLine) {
-      Say(line + "\n");
-      last_ = now;
-    }
-    shown_ = true;
-  }
-  void End() {
-    if (terminal_ && shown_) Say("\r\x1b[K");
-  }
-  // A terminal cuts the bar, so a new problem that does not fit gets lines of its own.
-  void ShowProblem(const std::string& problem, const std::string& line) {
-    if (!terminal_ || line.size() < width() || std::exchange(problem_, problem) == problem) return;
-    if (!problem.empty()) Say("\r\x1b[K" + Printable(problem) + "\n");
-  }
-  size_t width() const {
-    if (!terminal_) return std::string::npos;
-    winsize size{};
-    if (::ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 20) return size.ws_col - 1u;
-    return 160;
-  }
-
- private:
-  const bool terminal_;
-  bool shown_ = false;
-  TimePoint last_{};
-  std::string problem_;
-};
 
 // Prints a line for each validation round after number `shown`, and returns the last number.
 // Several rounds can end between two looks, and then only the history has them all.
@@ -92,7 +52,7 @@ uint32_t ShowNewRounds(Client& client, const RunStatus& status, uint32_t shown, 
 }
 
 Result<int> Follow(Client& client, RunId run, StopSignals& signals) {
-  Display display;
+  Display display(stdout);
   ProgressLine progress;
   std::optional<TimePoint> away_since;
   bool answered = false;

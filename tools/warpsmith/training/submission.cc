@@ -33,14 +33,14 @@ Result<bool> HasPassedLint(Client& client, RunUpload& upload, const std::string&
   return PassedLintEarlier(AllTasks(spec), device);
 }
 
+}  // namespace
+
 Result<RunId> UploadAndSubmit(Client& client, RunUpload& upload) {
   for (;;) {
     ASSIGN_OR_RETURN(const auto run, upload.Take(client.Call(upload.Next(), kSubmitLimit)));
     if (run) return *run;
   }
 }
-
-}  // namespace
 
 Result<SubmittedRuns> SubmitStages(Client& client, std::vector<RecipeStage> stages,
                                    const std::vector<std::string>& suites,

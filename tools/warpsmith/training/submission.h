@@ -5,9 +5,12 @@
 #include <vector>
 
 #include "common/client/client.h"
+#include "common/packs/run_upload.h"
 #include "common/suite/recipe_file.h"
 
 namespace warpsmith {
+
+[[nodiscard]] Result<RunId> UploadAndSubmit(Client& client, RunUpload& upload);
 
 struct SubmittedRuns {
   int lint_status = 0;  // Unless it is 0, the lint has printed problems and nothing was submitted.

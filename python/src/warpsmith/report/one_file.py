@@ -14,18 +14,18 @@ ASSETS = pathlib.Path(os.environ.get("WARPSMITH_SHARE", "share/warpsmith")) / "d
 NOT_BUILT = "the dashboard is not built: run tools/setup, which installs npm, and build again"
 
 
-def head(runs, assets=ASSETS, boards=None):
+def head(runs, assets=ASSETS, boards=None, score=None):
     """Elements for a document's head; `runs` as `warpsmith report` fetched them. None: the page was not built.
-    With `boards`, the page shows these leaderboards instead."""
+    With `boards`, the page shows these leaderboards instead, and with `score` the JSON of `warpsmith score`."""
     script, style = ("".join(file.read_text("utf-8") for file in assets.glob(kind)) for kind in ("*.js", "*.css"))
     if not script:
         return None
     # HTML looks for these in a script, whatever they mean there.
     script = re.sub(r"<(?=/script|!--)", r"\\x3c", script, flags=re.I)
-    saved = {"saved": runs} if boards is None else {"saved": runs, "saved-boards": boards}
+    saved = {"saved": runs, "saved-boards": boards, "saved-score": score}
     data = "".join(f"<script type=application/json id={name}>"
                    + json.dumps(value, separators=(",", ":")).replace("<", "\\u003c") + "</script>"
-                   for name, value in saved.items())
+                   for name, value in saved.items() if value is not None)
     # Strangers wrote what is in it: no script runs but this one, and nothing is fetched.
     digest = base64.b64encode(hashlib.sha256(script.encode()).digest()).decode()
     policy = f"default-src 'none'; script-src 'sha256-{digest}'; style-src 'unsafe-inline'; img-src data:"

@@ -1,0 +1,198 @@
+"""Runs `warpsmith score` as a user does. Tests with `host` in their name are labelled `full`."""
+
+import json
+import os
+import pathlib
+import shutil
+import signal
+import subprocess
+import threading
+import urllib.request
+
+import pytest
+from scripted_server import ScriptedServer
+
+import warpsmith
+from processes import await_, die_with_parent, free_port
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+WARPSMITH = pathlib.Path(os.environ["WARPSMITH_BIN"]) / "warpsmith"
+TASK = """  - id: {}
+    tags: [level{}]
+    inputs: {{x: {{dtype: float32, shape: [n], init: normal}}}}
+    outputs: {{y: {{dtype: float32, shape: [n], rtol: 1e-4}}}}
+    reference: "def reference(x: Tensor) -> Tensor:\\n    return x * 1"
+    cases: {{{}: {{train: [{{n: 512}}]}}}}
+"""
+TASKS = [("1_a", 1, "host"), ("2_b", 1, "host"), ("1_c", 2, "host"), ("2_gpu", 2, "gpu")]
+KERNEL = """/* warpsmith
+launches: [{kernel: copy, grid: "ceil_div(n, 256)", block: 256, args: "x, y, n"}]
+*/
+__global__ void copy(const float* x, float* y, int n) {
+  const int i = blockIdx.x * blockDim.x + threadIdx.x;
+  if (i < n) y[i] = x[i];
+}
+"""
+REPLY = f"Here it is.\n```cuda\n{KERNEL}```"
+CARDS = ("json", {"data": [{"id": "org/tiny", "max_model_len": 8000}]})
+
+
+@pytest.fixture(autouse=True)
+def folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    for name in ("WARPSMITH_COORDINATOR", "WARPSMITH_MODELS", "OPENAI_API_KEY"):
+        monkeypatch.delenv(name, raising=False)
+    write({"suite.yaml": "suite: s\ntasks:\n" + "".join(TASK.format(*task) for task in TASKS)})
+    return tmp_path
+
+
+def write(files):
+    for name, text in files.items():
+        pathlib.Path(name).parent.mkdir(parents=True, exist_ok=True)
+        pathlib.Path(name).write_text(text)
+
+
+def command(*words):
+    return subprocess.run([WARPSMITH, *words], capture_output=True, text=True, timeout=900)
+
+
+def score(*words):
+    return command("score", "suite.yaml", "--device=simulated", *words)
+
+
+def unscored(result):
+    return {(one["kind"], one["problem"] or one["source"]) for one in result["unscored"]}
+
+
+def test_answers_are_scored_and_the_rest_is_listed(folder):
+    lines = [{"task": "2_b", "reply": REPLY}, {"task": "2_b", "candidate": KERNEL + "#error\n"}]
+    write(
+        {
+            "mine/level_1_problem_1_sample_0_kernel.py": KERNEL,
+            "mine/1_a/empty.py": "",
+            "mine/1_a/same.cu": KERNEL,
+            "mine/1_a/broken.cu": KERNEL + "#error\n",
+            "mine/2_gpu.cu": KERNEL,
+            "mine/typo.cu": KERNEL,
+            "mine/plot.py": "print(1)",
+            "more.jsonl": "".join(json.dumps(line) + "\n" for line in lines),
+        }
+    )
+    words = ["--answers=mine", "--answers=more.jsonl"]
+    done = score(*words)
+    assert done.returncode == 0, done.stderr
+    result = json.loads((folder / "scores/mine/score.json").read_text())
+    counts = [result[name] for name in ("problems", "scored", "unusable", "missing", "answers")]
+    assert counts == [4, 2, 1, 1, 6]
+    assert result["pass_at_k"] == pytest.approx({"1": 0.5, "2": (5 / 6 + 1) / 2, "4": 1})
+    assert result["levels"]["level2"]["correct_rate"] is None
+    listed = {("unusable", "s/2_gpu"), ("missing", "s/1_c"), ("unmatched", "mine/typo.cu")}
+    assert {one for one in unscored(result) if one[0] != "untimed"} == listed
+    assert "only 2 of 4 problems. With the others as failures, pass@1 is 25.0%" in done.stdout
+    assert "fast_p" in (folder / "scores/mine/report.html").read_text()
+    assert not (folder / "runs").exists()
+
+    # Only the record that a crash has cut off is evaluated again.
+    journal = folder / "scores/mine/evaluations.jsonl"
+    assert score(*words, "--against=eager").returncode == 0
+    whole = journal.read_text()
+    journal.write_text(whole[:-20])
+    write({"more.jsonl": (folder / "more.jsonl").read_text() + '{"task": "2_b", "cand'})
+    done = score(*words, "--against=eager", "--json")
+    assert journal.read_text().count("\n") == whole.count("\n")
+    assert done.returncode == 2 and ("unreadable", "more.jsonl:3") in unscored(json.loads(done.stdout))
+    assert json.loads(done.stdout)["pass_at_k"] == result["pass_at_k"]
+
+
+@pytest.mark.parametrize(
+    ("words", "status", "message"),
+    [
+        ([], 2, "--answers, --model or --url"),
+        (["--answers=empty"], 2, "holds no answer"),
+        (["--answers=gone"], 2, "gone: cannot be read"),
+        (["--answers=mine", "--level=2"], 2, "for other levels or problems"),
+        (["--answers=mine", "--level=3"], 2, "no problem in level 3"),
+        (["--answers=mine", "--problems=1,7-9"], 2, "no problem 7-9"),
+        (["--model=m"], 2, "needs a model list"),
+        (["--url=localhost"], 2, "write an address"),
+        (["--url=http://127.0.0.1:PORT"], 4, "is unreachable"),
+    ],
+)
+def test_mistakes_are_named_before_anything_starts(folder, words, status, message):
+    write({"empty/notes.txt": "", "mine/1_a.cu": KERNEL})
+    done = score(*(word.replace("PORT", str(free_port())) for word in words))
+    assert (done.returncode, done.stdout) == (status, "") and message in done.stderr, done.stderr
+    assert not (folder / "scores").exists()
+
+
+def test_no_reply_is_requested_twice(folder, monkeypatch):
+    monkeypatch.setenv("OPENAI_API_KEY", "secret-key")
+    replies, out_of_credit = [], threading.Event()
+
+    def script(_, request):
+        if request["path"] == "/v1/models":
+            return CARDS
+        if out_of_credit.is_set():
+            return ("quota",)
+        replies.append(request)
+        # The first replies take longer than a stopping worker waits.
+        return ("slow", 7, REPLY) if len(replies) <= 2 else ("says", REPLY)
+
+    server = ScriptedServer(script)
+    words = [f"--url={server.url.removesuffix('/v1')}", "--turns=2", "--against=eager"]
+    first = [WARPSMITH, "score", "suite.yaml", "--device=simulated", *words]
+    with subprocess.Popen(first, preexec_fn=die_with_parent) as process:
+        await_("two requests", lambda: len(replies) >= 2)
+        process.send_signal(signal.SIGINT)
+    assert process.returncode == 130 and len(replies) < 6
+
+    settings = {"url": server.url, "turns": 2, "against": "eager", "device": "simulated"}
+    result = warpsmith.score("suite.yaml", **settings)
+    assert (result["scored"], result["correct_rate"], result["tokens"]) == (3, 1, 6 * 15)
+    assert len(replies) == 6 and (replies[0]["model"], replies[0]["max_tokens"]) == ("org/tiny", 4000)
+
+    out_of_credit.set()
+    with pytest.raises(warpsmith.WarpsmithError, match="No credit"):
+        warpsmith.score("suite.yaml", samples=3, **settings)
+    out_of_credit.clear()
+    assert warpsmith.score("suite.yaml", samples=3, **settings)["answers"] == 9
+    assert len(replies) == 18 and server.keys == {"Bearer secret-key"}
+    assert "choose another --out" in score(*words, "--temperature=0.5").stderr
+    files = [path for path in (folder / "scores/org_tiny").rglob("*") if path.is_file()]
+    assert files and not any(b"secret-key" in path.read_bytes() for path in files)
+
+
+def test_a_running_cluster_is_used(folder):
+    server = ScriptedServer(lambda *_: ("says", REPLY))
+    write({"models.toml": f'[m]\nurl = "{server.url}"\nreply_price = 1000\n', "none/a.txt": ""})
+    write({"run/level_2_problem_1_sample_0_kernel.py": KERNEL})
+    up = [WARPSMITH, "up", "--device=simulated", "--models=models.toml"]
+    with subprocess.Popen(up, preexec_fn=die_with_parent) as cluster:
+        try:
+            await_("the cluster", (folder / "runs/current/address").exists)
+            result = warpsmith.score("suite.yaml", model="m", samples=2, archive=True, level=1, device="simulated")
+            assert result["cost"] == pytest.approx(4 * 5 / 1000)
+            assert not (folder / "scores/m/cluster").exists()
+            gateway = (folder / "runs/current/gateway/address").read_text().strip()
+            [published] = json.load(urllib.request.urlopen(f"{gateway}/v1/scores"))["scores"]
+            assert (published["name"], published["all"]["samples"]) == ("m", 4)
+
+            assert "1 candidates, 1 correct" in command("batch", "run", "--suite=suite.yaml").stderr
+            done = command("batch", "none", "--suite=suite.yaml")
+            assert done.returncode == 2 and "holds no candidate" in done.stderr
+        finally:
+            cluster.send_signal(signal.SIGINT)
+
+
+def test_a_clone_with_unusable_problems_on_the_host(folder):
+    solutions, level = ROOT / "suites/solutions", folder / "clone/KernelBench/level1"
+    swish = (solutions / "problems/swish.py").read_text()
+    write({level / "1_Swish.py": swish, level / "3_Syntax.py": "def (", "runs/r/config.yaml": ""})
+    write({level / "2_Zero.py": swish.replace("x * torch.sigmoid(x)", "x * 0")})
+    for problem, sample, name in [(1, 0, ""), (1, 1, "_wrong_sign"), (2, 0, ""), (3, 0, "")]:
+        answer = f"runs/r/level_1_problem_{problem}_sample_{sample}_kernel.py"
+        shutil.copy(solutions / f"model_new/swish{name}.py", answer)
+    result = warpsmith.score("clone", answers="runs/r", device="host")
+    assert unscored(result) == {("unusable", "level1/2_Zero"), ("unusable", "level1/3_Syntax")}
+    assert [one["outcome"] for one in result["results"]] == ["correct", "wrong_output"]
+    assert result["against"]["compile"]["geometric_mean"] > 0

@@ -1,0 +1,67 @@
+#include "tools/warpsmith/score/answers.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <iostream>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "tools/warpsmith/evaluation/answer_names.h"
+#include "tools/warpsmith/evaluation/bulk_input.h"
+
+namespace warpsmith {
+
+Status ReadAnswers(const std::vector<std::string>& paths, const std::vector<ScoreProblem>& left_out,
+                   ScoreSheet& sheet) {
+  std::map<std::string, std::set<ScoreProblem*>> by_name;
+  for (ScoreProblem& problem : sheet.problems)
+    for (const std::string& name : AnswerNames(problem.id, {problem.level}))
+      by_name[name].insert(&problem);
+  // A name without a chosen problem belongs to one that was left out.
+  for (const ScoreProblem& problem : left_out)
+    for (const std::string& name : AnswerNames(problem.id, {problem.level})) by_name[name];
+
+  size_t taken = 0, skipped = 0;
+  BulkInput input(paths, std::cin);
+  while (auto item = input.Next()) {
+    const auto name = std::ranges::find_if(
+        item->tasks, [&](const std::string& one) { return by_name.contains(one); });
+    const bool known = name != item->tasks.end();
+    if (!known && item->may_be_script) continue;
+    if (!item->problem.empty()) {
+      sheet.strays.push_back({item->source, item->problem, /*unreadable=*/true});
+    } else if (!known) {
+      sheet.strays.push_back(
+          {item->source, fmt::format("there is no problem {}", fmt::join(item->tasks, " or "))});
+    } else if (const auto& problems = by_name.at(*name); problems.empty()) {
+      ++skipped;
+    } else if (problems.size() > 1) {
+      sheet.strays.push_back(
+          {item->source, fmt::format("{} problems are called {}; write a name such as {}",
+                                     problems.size(), *name,
+                                     AnswerNames((*problems.begin())->id, {}).at(2))});
+    } else {
+      (*problems.begin())
+          ->answers.push_back({item->source, {{.candidate = std::move(item->candidate)}}});
+      ++taken;
+    }
+  }
+  if (skipped > 0)
+    sheet.warnings.push_back(fmt::format(
+        "Answers to other problems than the chosen ones were skipped: {}. See --level and "
+        "--problems.",
+        skipped));
+  if (taken > 0) return {};
+  std::string why(kBulkInputForms);
+  if (skipped > 0)
+    why = fmt::format("its {} answers are for other levels or problems", skipped);
+  else if (!sheet.strays.empty())
+    why = fmt::format("{}: {}; {}", sheet.strays[0].source, sheet.strays[0].why, why);
+  return Fail(ErrorCode::kInvalidInput,
+              fmt::format("{} holds no answer to these problems: {}", fmt::join(paths, ", "), why));
+}
+
+}  // namespace warpsmith

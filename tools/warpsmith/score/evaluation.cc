@@ -1,0 +1,189 @@
+#include "tools/warpsmith/score/evaluation.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <deque>
+#include <map>
+#include <utility>
+
+#include "common/model/outcome.h"
+#include "common/runtime/sha256.h"
+#include "common/serving/core/reply_json.h"
+#include "common/wire/from_json.h"
+#include "common/wire/meaning.h"
+#include "tools/warpsmith/evaluation/bulk.h"
+#include "tools/warpsmith/score/journal.h"
+#include "tools/warpsmith/terminal/display.h"
+#include "tools/warpsmith/terminal/progress.h"
+#include "tools/warpsmith/terminal/table.h"
+
+namespace warpsmith {
+namespace {
+
+// Results arrive when a job ends, so small jobs show progress sooner.
+constexpr size_t kCandidatesPerJob = 8;
+constexpr Duration kJobPoll = std::chrono::milliseconds(200);
+constexpr Duration kWaitReasonPoll = std::chrono::seconds(5);
+
+using KnownVerdicts = std::map<std::string, AnswerVerdict>;
+
+// Evaluates some of the turns at one depth.
+class EvaluationPass {
+ public:
+  EvaluationPass(ScoreSheet& sheet, Depth depth) : sheet_(sheet) {
+    job_.depth = depth;
+    if (depth != Depth::kVerify) job_.baselines = sheet.baselines;
+  }
+
+  // Gives the turns that need this pass a known verdict, or queues them.
+  void Collect(const KnownVerdicts& known) {
+    for (ScoreProblem& problem : sheet_.problems) {
+      if (!problem.usable()) continue;
+      const std::string context =
+          Sha256Hex(fmt::format("{} {} {} {}", sheet_.device, ToString(job_.depth), job_.baselines,
+                                MeaningText(*problem.task)));
+      const size_t queued = items_.size();
+      for (ScoreAnswer& answer : problem.answers)
+        for (AnswerTurn& turn : answer.turns) {
+          if (!Needs(turn)) continue;
+          const std::string key = Sha256Hex(context + *turn.candidate);
+          if (const auto found = known.find(key); found != known.end())
+            turn.verdict = found->second;
+          else
+            Queue(key, problem, answer, turn);
+        }
+      if (items_.size() > queued) tasks_.push_back(*problem.task);
+    }
+  }
+
+  Status Run(ScoreCluster& cluster, Journal& journal) {
+    if (items_.empty()) return {};
+    ASSIGN_OR_RETURN(Client* const client, cluster.Connect());
+    Status waited;
+    Bulk bulk(*client, std::move(tasks_),
+              {.like = job_,
+               .device = sheet_.device,
+               .list = kCandidatesPerJob,
+               .key_prefix = "score:" + sheet_.name},
+              {.notice = [&](const std::string& line) { waiting_ = line; },
+               .stopped =
+                   [&](Duration) {
+                     ShowProgress(*client);
+                     waited = cluster.Wait(kJobPoll);
+                     return !waited;
+                   },
+               .take =
+                   [&](const BulkItem& item, const Result<Evaluation>& evaluation) {
+                     return Take(item, evaluation, journal);
+                   }});
+    const Result<int> status = bulk.Run(BulkInput(std::move(items_)));
+    display_.End();
+    RETURN_IF_ERROR(waited);
+    RETURN_IF_ERROR(status);
+    return {};
+  }
+
+ private:
+  // Without compiled baselines there is no first pass, so the timing also verifies.
+  [[nodiscard]] bool Needs(const AnswerTurn& turn) const {
+    if (!turn.candidate) return false;
+    if (job_.depth == Depth::kVerify) return turn.verdict.failed_to_evaluate();
+    return turn.verdict.correct() || (job_.baselines.empty() && turn.verdict.failed_to_evaluate());
+  }
+
+  void Queue(const std::string& key, const ScoreProblem& problem, const ScoreAnswer& answer,
+             AnswerTurn& turn) {
+    const auto [entry, fresh] = turns_.try_emplace(key);
+    entry->second.push_back(&turn);
+    if (!fresh) return;
+    items_.push_back({.index = keys_.size(),
+                      .source = answer.source,
+                      .tasks = {problem.id.value()},
+                      .candidate = *turn.candidate});
+    keys_.push_back(key);
+  }
+
+  Status Take(const BulkItem& item, const Result<Evaluation>& evaluation, Journal& journal) {
+    const std::string& key = keys_.at(item.index);
+    const AnswerVerdict verdict = evaluation ? AnswerVerdict::Of(evaluation->outcome, evaluation->device.name)
+                                             : AnswerVerdict{.message = evaluation.error().message};
+    for (AnswerTurn* turn : turns_.at(key)) turn->verdict = verdict;
+    ++finished_;
+    correct_ += verdict.correct() ? 1 : 0;
+    waiting_.clear();
+    last_news_ = std::chrono::steady_clock::now();
+    if (!evaluation) return {};
+    return journal.Append(JsonLine(
+        {{"key", key}, {"source", item.source}, {"evaluation", ToJson(*evaluation)}}));
+  }
+
+  void ShowProgress(Client& client) {
+    const TimePoint now = std::chrono::steady_clock::now();
+    if (now - last_news_ > kWaitReasonPoll) {
+      last_news_ = now;
+      const auto cluster = client.Ask<ClusterStatus>(GetCluster{});
+      if (cluster && cluster->jobs_leased > 0) waiting_.clear();
+      if (cluster && cluster->jobs_leased == 0 && !cluster->lists.empty())
+        waiting_ = cluster->lists.front().problem;
+    }
+    std::string what = job_.depth == Depth::kVerify ? "verifying" : "evaluating";
+    if (!job_.baselines.empty())
+      what = fmt::format("building and timing against {}", fmt::join(job_.baselines, " and "));
+    const std::string line =
+        fmt::format("{}: {} of {} kernels, {} correct, {}{}{}", what, finished_, keys_.size(),
+                    correct_, ForPeople(now - began_), waiting_.empty() ? "" : "; ", waiting_);
+    display_.Show(Printable(line).substr(0, display_.width()), now);
+  }
+
+  ScoreSheet& sheet_;
+  EvaluationJob job_;
+  std::vector<Task> tasks_;
+  std::deque<BulkItem> items_;
+  std::vector<std::string> keys_;  // An item's index selects its key.
+  std::map<std::string, std::vector<AnswerTurn*>> turns_;
+  size_t finished_ = 0, correct_ = 0;
+  Display display_{stderr};
+  std::string waiting_;
+  TimePoint began_ = std::chrono::steady_clock::now(), last_news_ = began_;
+};
+
+bool ReadVerdict(const std::string& line, KnownVerdicts& known) {
+  const Json record = ParseServerJson(line);
+  const Json* json = Member(record, "evaluation", Json::value_t::object);
+  Evaluation evaluation;
+  if (json == nullptr || !FromJson(*json, evaluation)) return false;
+  AnswerVerdict verdict = AnswerVerdict::Of(evaluation.outcome, evaluation.device.name);
+  if (!verdict.failed_to_evaluate() && verdict.missing_why.empty())
+    known[TextIn(record, "key")] = std::move(verdict);
+  return true;
+}
+
+}  // namespace
+
+Status EvaluateAnswers(const std::filesystem::path& out, ScoreCluster& cluster, ScoreSheet& sheet) {
+  KnownVerdicts known;
+  ASSIGN_OR_RETURN(Journal journal,
+                   Journal::Open(out / "evaluations.jsonl", [&](const std::string& line) {
+                     return ReadVerdict(line, known);
+                   }));
+  for (const Depth depth : {Depth::kVerify, Depth::kMeasure}) {
+    if (depth == Depth::kVerify && sheet.baselines.empty()) continue;
+    EvaluationPass pass(sheet, depth);
+    pass.Collect(known);
+    RETURN_IF_ERROR(pass.Run(cluster, journal));
+  }
+  // The lint cannot find every fault of a task, such as one that only its recording shows.
+  for (ScoreProblem& problem : sheet.problems) {
+    const auto only_bad_task = [](const ScoreAnswer& answer) {
+      return std::ranges::all_of(answer.turns, [](const AnswerTurn& turn) { return turn.verdict.bad_task; });
+    };
+    if (problem.usable() && !problem.answers.empty() &&
+        std::ranges::all_of(problem.answers, only_bad_task))
+      problem.unusable = problem.answers[0].turns.at(0).verdict.message;
+  }
+  return {};
+}
+
+}  // namespace warpsmith

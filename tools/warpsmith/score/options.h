@@ -1,0 +1,41 @@
+// The settings of `warpsmith score`. command.cc describes them.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace warpsmith {
+
+struct ScoreOptions {
+  std::string problems;
+  std::vector<uint64_t> levels;     // Empty means all levels, or 1 to 3 of a KernelBench clone.
+  std::vector<std::string> chosen;  // These are numbers, ranges or names. Empty means all.
+  bool exact_sizes = false;
+
+  std::vector<std::string> answers;
+
+  std::string model;
+  std::string models;
+  std::string url;
+  std::string key_env = "OPENAI_API_KEY";
+  int samples = 1;
+  int turns = 1;
+  std::optional<int64_t> max_tokens;
+  std::optional<int64_t> context_tokens;
+  std::optional<double> temperature;
+  std::optional<uint64_t> seed;
+  std::string form;
+  std::vector<std::string> tools;
+  bool archive = false;
+  bool seed_kernel = false;
+
+  std::vector<std::string> against = {"compile"};
+  std::string device = "auto";
+  std::string coordinator;
+  std::string out;  // Empty means scores/NAME.
+  bool json = false;
+};
+
+}  // namespace warpsmith

@@ -1,0 +1,73 @@
+// The data that the stages of `warpsmith score` pass to each other.
+#pragma once
+
+#include <filesystem>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "schema/outcome.h"
+#include "schema/task.h"
+#include "schema/trajectory.h"
+
+namespace warpsmith {
+
+// The part of an evaluation that the scores need.
+struct AnswerVerdict {
+  std::string outcome = "infrastructure";  // This is an OutcomeName.
+  std::string message = {};
+  std::string device = {};  // This is the device's name.
+  bool bad_task = false;  // The task itself caused the infrastructure failure.
+  std::map<std::string, double> speedups = {};           // The keys name the baselines.
+  std::map<std::string, std::string> missing_why = {};   // The keys name untimed baselines.
+
+  [[nodiscard]] static AnswerVerdict Of(const Outcome& judged, std::string device_name = {});
+  [[nodiscard]] bool correct() const { return outcome == "correct"; }
+  [[nodiscard]] bool failed_to_evaluate() const { return outcome == "infrastructure"; }
+};
+
+struct AnswerTurn {
+  std::optional<std::string> candidate = {};  // It is absent if the model's server failed.
+  AnswerVerdict verdict = {};
+};
+
+// One sample: a file, a JSON line, or a model's episode.
+struct ScoreAnswer {
+  std::string source;
+  std::vector<AnswerTurn> turns = {};
+  Spending spent = {};
+};
+
+struct ScoreProblem {
+  TaskId id;
+  std::string level;
+  std::filesystem::path file = {};  // It is empty for a task of a suite.
+  std::string digest = {};          // It changes when the problem does.
+  std::optional<Task> task = {};    // A file has none until it is imported.
+  std::string unusable = {};        // This is the reason, or empty.
+  std::vector<ScoreAnswer> answers = {};
+
+  [[nodiscard]] bool usable() const { return task && unusable.empty(); }
+};
+
+// An answer that belongs to no problem.
+struct StrayAnswer {
+  std::string source;
+  std::string why;
+  bool unreadable = false;
+};
+
+struct ScoreSheet {
+  std::string name = {};    // It names the model or the answers.
+  std::string device = {};  // This is a DeviceKind's word.
+  std::vector<std::string> baselines = {};  // These are timed in addition to eager PyTorch.
+  std::vector<ScoreProblem> problems = {};
+  std::vector<StrayAnswer> strays = {};
+  std::vector<std::string> warnings = {};
+};
+
+// Returns `text` as a name for a task or a folder.
+[[nodiscard]] std::string ScoreSlug(std::string text);
+
+}  // namespace warpsmith

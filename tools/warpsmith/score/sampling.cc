@@ -1,0 +1,374 @@
+#include "tools/warpsmith/score/sampling.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <fstream>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "common/client/paging.h"
+#include "common/model/policy_kind.h"
+#include "common/model/run.h"
+#include "common/model/run_check.h"
+#include "common/runtime/files.h"
+#include "common/runtime/sha256.h"
+#include "common/serving/core/reply_json.h"
+#include "common/wire/from_json.h"
+#include "common/wire/meaning.h"
+#include "tools/warpsmith/score/journal.h"
+#include "tools/warpsmith/terminal/display.h"
+#include "tools/warpsmith/terminal/progress.h"
+#include "tools/warpsmith/terminal/table.h"
+#include "tools/warpsmith/training/submission.h"
+
+namespace warpsmith {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr const char* kSamplingFile = "sampling.json";
+constexpr const char* kRepliesFile = "replies.jsonl";
+constexpr int kArchiveKernels = 3;
+constexpr Duration kRunPoll = std::chrono::milliseconds(250);
+constexpr Duration kEpisodeFetchLimit = std::chrono::seconds(60);
+
+// Returns a run without tasks and budget.
+RunSpec SamplingSpec(const ScoreOptions& options, const ScoredModel& model) {
+  RunSpec spec{.policy = "llm", .algorithm = {.turns = options.turns, .group = 1}};
+  auto& settings = spec.policy_settings;
+  settings["model"] = model.entry;
+  if (const int64_t context = options.context_tokens.value_or(model.context_tokens); context > 0) {
+    const int64_t most = std::min(NumberOf(PolicyOf(spec), "max_tokens"), context / 2);
+    settings["context_tokens"] = std::to_string(context);
+    settings["max_tokens"] = std::to_string(most);
+  }
+  if (options.max_tokens) settings["max_tokens"] = std::to_string(*options.max_tokens);
+  if (options.temperature) settings["temperature"] = fmt::format("{}", *options.temperature);
+  if (!options.form.empty()) settings["form"] = options.form;
+  if (!options.tools.empty()) settings["tools"] = fmt::format("{}", fmt::join(options.tools, " "));
+  if (options.archive) settings["archive"] = std::to_string(kArchiveKernels);
+  if (options.seed_kernel) settings["starter"] = "generated";
+  spec.unset_sampling = {"top_p"};
+  if (!options.temperature) spec.unset_sampling.emplace_back("temperature");
+  if (!options.seed) spec.unset_sampling.emplace_back("seed");
+  spec.seed = options.seed.value_or(spec.seed);
+  return spec;
+}
+
+Json SettingsJson(const ScoreOptions& options, const ScoredModel& model) {
+  const RunSpec spec = SamplingSpec(options, model);
+  Json settings = ToJson(spec.policy_settings);
+  settings["model"] = model.name;
+  settings["turns"] = options.turns;
+  settings["seed"] = ToJson(options.seed);
+  return ParseServerJson(JsonLine(settings));  // This repairs invalid UTF-8, as saving does.
+}
+
+struct SamplingState {
+  Json settings = {};
+  std::string key = {};  // It distinguishes this folder's submissions from those of others.
+  uint64_t runs = 0;     // This many runs have ended and are in the journal.
+  // The remaining members describe the unfinished run, if `run` is not 0.
+  uint64_t run = 0;
+  int64_t started_at_ms = 0;  // Another cluster may have a run with the same number.
+  bool on_private_cluster = false;
+  std::map<std::string, std::string> digests = {};  // The keys are the ids of the run's tasks.
+
+  static Result<SamplingState> Load(const fs::path& out) {
+    const auto text = ReadFile(out / kSamplingFile);
+    SamplingState state;
+    if (!text && text.error().code == ErrorCode::kNotFound) return state;
+    RETURN_IF_ERROR(text);
+    const Json json = ParseServerJson(*text);
+    const auto read = [&](const char* name, auto& member) {
+      return json.contains(name) && FromJson(json[name], member);
+    };
+    const Json* saved = Member(json, "settings", Json::value_t::object);
+    if (saved == nullptr || !read("key", state.key) || !read("runs", state.runs) ||
+        !read("run", state.run) || !read("started_at_ms", state.started_at_ms) ||
+        !read("on_private_cluster", state.on_private_cluster) || !read("digests", state.digests))
+      return Fail(ErrorCode::kCorrupt, (out / kSamplingFile).string() +
+                                           " is damaged; delete it to keep only the finished runs");
+    state.settings = *saved;
+    return state;
+  }
+
+  [[nodiscard]] Status Save(const fs::path& out) const {
+    const Json json{{"settings", settings},
+                    {"key", key},
+                    {"runs", runs},
+                    {"run", run},
+                    {"started_at_ms", started_at_ms},
+                    {"on_private_cluster", on_private_cluster},
+                    {"digests", ToJson(digests)}};
+    return WriteFileAtomically(out / kSamplingFile, JsonLine(json) + "\n");
+  }
+};
+
+// Returns the episode's turns and what it spent, as members of its line in the journal.
+Result<Json> FetchEpisode(Client& client, const TrajectoryId& id) {
+  Json turns = Json::array(), turn = Json::object();
+  Spending spent;
+  for (uint32_t first = 0;;) {
+    ASSIGN_OR_RETURN(const auto page,
+                     client.Ask<StepsPage>(AskSteps{id, first}, kEpisodeFetchLimit));
+    if (page.steps.empty()) break;
+    first += static_cast<uint32_t>(page.steps.size());
+    for (const Step& step : page.steps) {
+      if (const auto* generation = std::get_if<Generation>(&step)) {
+        spent.tokens += generation->spent.tokens;
+        spent.cost += generation->spent.cost;
+        const auto* candidate = std::get_if<Candidate>(&generation->next);
+        if (candidate == nullptr || generation->stop == GenerationStop::kInterrupted) continue;
+        turn = {{"reply", generation->text},
+                {"candidate", candidate->text},
+                {"cut_off", generation->stop == GenerationStop::kLength}};
+      } else if (const auto* judged = std::get_if<Judged>(&step)) {
+        turn["outcome"] = ToJson(judged->evaluation.outcome);
+        turns.push_back(std::exchange(turn, Json::object()));
+      }
+    }
+  }
+  if (!turn.empty()) turns.push_back(std::move(turn));
+  return Json{{"spent", ToJson(spent)}, {"turns", std::move(turns)}};
+}
+
+class Sampler {
+ public:
+  Sampler(const ScoreOptions& options, const ScoredModel& model, fs::path out,
+          ScoreCluster& cluster, ScoreSheet& sheet)
+      : options_(options), model_(model), out_(std::move(out)), cluster_(cluster), sheet_(sheet) {
+    for (ScoreProblem& problem : sheet.problems)
+      if (problem.usable()) problems_[problem.id.value()] = &problem;
+  }
+
+  Status Run() {
+    ASSIGN_OR_RETURN(state_, SamplingState::Load(out_));
+    ASSIGN_OR_RETURN(journal_, Journal::Open(out_ / kRepliesFile, [&](const std::string& line) {
+                       return Admit(ParseServerJson(line));
+                     }));
+    MarkBadTasks();
+    state_.settings = SettingsJson(options_, model_);
+    if (state_.key.empty()) state_.key = SubmissionKey("score");
+    RETURN_IF_ERROR(state_.Save(out_));
+    if (state_.run != 0) RETURN_IF_ERROR(FinishRun());
+    // A run gives all of its tasks equally many episodes. Each problem takes part in one run, unless
+    // another problem has made that run fail.
+    while (true) {
+      std::map<size_t, std::vector<const ScoreProblem*>> by_shortfall;
+      for (const auto& [id, problem] : problems_)
+        if (problem->usable() && Shortfall(*problem) > 0 && !completed_.contains(id))
+          by_shortfall[Shortfall(*problem)].push_back(problem);
+      if (by_shortfall.empty()) break;
+      const auto& [episodes, problems] = *by_shortfall.rbegin();
+      RETURN_IF_ERROR(Submit(problems, episodes));
+      RETURN_IF_ERROR(FinishRun());
+    }
+    for (const auto& [id, problem] : problems_) {
+      std::vector<ScoreAnswer>& lost = lost_[id];
+      for (; !lost.empty() && Shortfall(*problem) > 0; lost.pop_back())
+        problem->answers.push_back(std::move(lost.back()));
+    }
+    if (cut_off_ > 0)
+      sheet_.warnings.push_back(fmt::format(
+          "Replies that reached the token limit were scored as they are: {}. See --max-tokens.",
+          cut_off_));
+    return {};
+  }
+
+ private:
+  [[nodiscard]] size_t Shortfall(const ScoreProblem& problem) const {
+    return static_cast<size_t>(options_.samples) - problem.answers.size();
+  }
+
+  // Gives a line of the journal to its problem. Returns false if the line is invalid.
+  bool Admit(const Json& episode) {
+    ScoreAnswer answer{.source = TextIn(episode, "episode")};
+    const Json* turns = Member(episode, "turns", Json::value_t::array);
+    const Json* spent = Member(episode, "spent", Json::value_t::object);
+    if (turns == nullptr || spent == nullptr || !FromJson(*spent, answer.spent)) return false;
+    size_t cut_off = 0;
+    for (const Json& json : *turns) {
+      AnswerTurn& turn = answer.turns.emplace_back();
+      if (json.contains("candidate")) turn.candidate = TextIn(json, "candidate");
+      if (json.contains("cut_off") && json["cut_off"] == true) ++cut_off;
+      if (!json.contains("outcome")) continue;
+      Outcome outcome;
+      if (!FromJson(json["outcome"], outcome)) return false;
+      turn.verdict = AnswerVerdict::Of(outcome);
+    }
+    const auto found = problems_.find(TextIn(episode, "problem"));
+    if (!stored_.insert(answer.source).second || answer.turns.empty() || found == problems_.end())
+      return true;
+    ScoreProblem& problem = *found->second;
+    if (problem.digest != TextIn(episode, "digest") || Shortfall(problem) == 0) return true;
+    cut_off_ += cut_off;
+    (answer.turns[0].candidate ? problem.answers : lost_[found->first]).push_back(std::move(answer));
+    return true;
+  }
+
+  Status Submit(const std::vector<const ScoreProblem*>& problems, size_t episodes) {
+    RunSpec spec = SamplingSpec(options_, model_);
+    spec.name = "score:" + sheet_.name;
+    spec.device = sheet_.device;
+    spec.seed += state_.runs;  // The same seed would repeat the replies of an earlier run.
+    // A group sees only the kernels of earlier groups in the archive.
+    spec.algorithm.group = options_.archive ? 1 : static_cast<int32_t>(episodes);
+    spec.budget_evaluations = static_cast<int64_t>(problems.size() * episodes) * options_.turns;
+    state_.digests.clear();
+    std::map<std::string, Suite> suites;
+    for (const ScoreProblem* problem : problems) {
+      const std::string& id = problem->id.value();
+      suites[id.substr(0, id.find('/'))].tasks.push_back(*problem->task);
+      state_.digests[id] = problem->digest;
+    }
+    for (auto& [name, suite] : suites) spec.suites.push_back({name, std::move(suite.tasks)});
+    if (std::ranges::all_of(problems_, [](const auto& one) { return one.second->task->problem.has_value(); }))
+      spec.policy_settings.try_emplace("form", "model_new");
+    const std::string key = fmt::format("{}-{}", state_.key, Sha256Hex(MeaningText(spec)));
+    ASSIGN_OR_RETURN(RunUpload upload, RunUpload::Make(std::move(spec)));
+    upload.submission().key = key;
+    ASSIGN_OR_RETURN(Client* const client, cluster_.Connect());
+    ASSIGN_OR_RETURN(const RunId run, UploadAndSubmit(*client, upload));
+    ASSIGN_OR_RETURN(const auto status, client->Ask<RunStatus>(GetRun{run}));
+    state_.run = run.value();
+    state_.started_at_ms = status.started_at_ms;
+    state_.on_private_cluster = cluster_.is_private();
+    submitted_ = true;
+    return state_.Save(out_);
+  }
+
+  // Returns the run's status once all of its episodes have ended.
+  Result<RunStatus> Follow(Client& client) {
+    Display display(stderr);
+    ProgressLine progress;
+    while (true) {
+      const auto status = client.Ask<RunStatus>(GetRun{RunId(state_.run)});
+      const TimePoint now = std::chrono::steady_clock::now();
+      if (status ? status->started_at_ms != state_.started_at_ms
+                 : status.error().code != ErrorCode::kUnavailable)
+        return Fail(ErrorCode::kInvalidInput,
+                    fmt::format("this cluster does not have the unfinished run {}; name its "
+                                "--coordinator, or delete {} to give up its replies",
+                                state_.run, (out_ / kSamplingFile).string()));
+      if (status && status->state != RunState::kRunning) {
+        display.End();
+        return status;
+      }
+      const std::string line = status ? progress.Text(*status, now, display.width())
+                                      : Printable(status.error().message).substr(0, display.width());
+      if (status) display.ShowProblem(status->problem, line);
+      display.Show(line, now);
+      if (const Status waited = cluster_.Wait(kRunPoll); !waited) {
+        display.End();
+        cluster_.AwaitRequestedReplies();
+        return tl::unexpected(waited.error());
+      }
+    }
+  }
+
+  // Moves the run's episodes into the journal.
+  Status StoreEpisodes(Client& client) {
+    const RunId run(state_.run);
+    ASSIGN_OR_RETURN(const History history, FetchHistory(client, run, kEpisodeFetchLimit));
+    std::map<TrajectoryId, std::string> episodes;
+    for (const EvaluationPoint& point : history.evaluations)
+      episodes[{run, point.group, point.episode}] = point.task.value();
+    for (const auto& [id, task] : episodes) {
+      const std::string name = fmt::format("run {} group {} episode {} ({})", run.value(),
+                                           id.group.value(), id.episode, state_.started_at_ms);
+      if (stored_.contains(name)) continue;
+      Json line{{"problem", task}, {"digest", state_.digests[task]}, {"episode", name}};
+      ASSIGN_OR_RETURN(const Json episode, FetchEpisode(client, id));
+      line.update(episode);
+      RETURN_IF_ERROR(journal_->Append(JsonLine(line)));
+      Admit(line);
+    }
+    return journal_->Flush();
+  }
+
+  // A task that cannot be evaluated fails its run. Returns whether there is a new one.
+  bool MarkBadTasks() {
+    bool found_unusable = false;
+    for (const auto& [id, problem] : problems_)
+      for (const ScoreAnswer& answer : problem->answers)
+        if (const AnswerVerdict& last = answer.turns.back().verdict;
+            last.bad_task && problem->usable()) {
+          problem->unusable = last.message;
+          found_unusable = true;
+        }
+    return found_unusable;
+  }
+
+  Status FinishRun() {
+    ASSIGN_OR_RETURN(Client* const client, cluster_.Connect());
+    ASSIGN_OR_RETURN(const RunStatus status, Follow(*client));
+    // The score times every correct kernel itself, so the run's confirmations would only delay it.
+    if (status.state == RunState::kFinishing && cluster_.is_private())
+      (void)client->Ask<RunStatus>(CancelRun{status.run});
+    RETURN_IF_ERROR(StoreEpisodes(*client));
+    const bool found_unusable = MarkBadTasks();
+    const auto digests = std::exchange(state_.digests, {});
+    state_.run = 0;
+    ++state_.runs;
+    RETURN_IF_ERROR(state_.Save(out_));
+    // The missing episodes of an earlier call's run, or of one that a bad task ended, get a new run.
+    const bool failed = status.state == RunState::kFailed || status.state == RunState::kCancelled;
+    if (!submitted_ || (failed && found_unusable)) return {};
+    if (failed)
+      return Fail(ErrorCode::kUnavailable,
+                  fmt::format("sampling has {}: {}\nThe same command continues with the missing "
+                              "samples.",
+                              status.state == RunState::kFailed ? "failed" : "been cancelled",
+                              Printable(status.problem)));
+    for (const auto& [id, digest] : digests) completed_.insert(id);
+    return {};
+  }
+
+  const ScoreOptions& options_;
+  const ScoredModel& model_;
+  const fs::path out_;
+  ScoreCluster& cluster_;
+  ScoreSheet& sheet_;
+  std::map<std::string, ScoreProblem*> problems_;  // These were usable at the start.
+  SamplingState state_;
+  std::optional<Journal> journal_;
+  std::set<std::string> stored_;     // These episodes are in the journal.
+  std::set<std::string> completed_;  // This call has completed a run with these problems.
+  std::map<std::string, std::vector<ScoreAnswer>> lost_;  // These episodes got no reply.
+  bool submitted_ = false;
+  size_t cut_off_ = 0;
+};
+
+}  // namespace
+
+bool HasPrivateRun(const fs::path& out) {
+  const auto state = SamplingState::Load(out);
+  return state && state->run != 0 && state->on_private_cluster;
+}
+
+Status CheckSampling(const ScoreOptions& options, const ScoredModel& model, const fs::path& out) {
+  RETURN_IF_ERROR(CheckPolicyAndAlgorithm(SamplingSpec(options, model)));
+  ASSIGN_OR_RETURN(const SamplingState state, SamplingState::Load(out));
+  const Json settings = SettingsJson(options, model);
+  if (state.settings.is_null() || state.settings == settings) return {};
+  bool has_replies = state.run != 0;
+  std::ifstream lines(out / kRepliesFile);
+  for (std::string line; !has_replies && std::getline(lines, line);)
+    has_replies = line.find(R"("candidate":)") != std::string::npos;
+  if (!has_replies) return {};
+  return Fail(ErrorCode::kInvalidInput,
+              fmt::format("{} holds replies with the settings {}, and these are {}; choose another "
+                          "--out",
+                          out.string(), JsonLine(state.settings), JsonLine(settings)));
+}
+
+Status SampleAnswers(const ScoreOptions& options, const ScoredModel& model, const fs::path& out,
+                     ScoreCluster& cluster, ScoreSheet& sheet) {
+  return Sampler(options, model, out, cluster, sheet).Run();
+}
+
+}  // namespace warpsmith

@@ -1,0 +1,142 @@
+#include "tools/warpsmith/score/score.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "common/runtime/files.h"
+#include "common/wire/json.h"
+#include "tools/warpsmith/process/html_page.h"
+#include "tools/warpsmith/score/answers.h"
+#include "tools/warpsmith/score/cluster.h"
+#include "tools/warpsmith/score/evaluation.h"
+#include "tools/warpsmith/score/problems.h"
+#include "tools/warpsmith/score/sampling.h"
+#include "tools/warpsmith/score/served_model.h"
+#include "tools/warpsmith/score/summary.h"
+
+namespace warpsmith {
+namespace {
+
+constexpr int kInterruptedStatus = 130;
+
+std::string NameOfAnswers(const std::string& path) {
+  std::error_code error;
+  return path == "-" ? "answers" : std::filesystem::weakly_canonical(path, error).stem().string();
+}
+
+void AddCaveats(const ScoreOptions& options, ScoreSheet& sheet) {
+  if (options.archive)
+    sheet.warnings.push_back(fmt::format(
+        "The archive makes the samples dependent. Only pass@{} keeps its meaning, as the share "
+        "solved within the budget.",
+        options.samples));
+  if (sheet.device == "cuda") return;
+  sheet.warnings.push_back(
+      fmt::format("Timings of the {} device do not predict a GPU's.", sheet.device));
+  const auto shrunk = [](const ScoreProblem& one) { return one.usable() && !one.file.empty(); };
+  if (!options.exact_sizes && std::ranges::any_of(sheet.problems, shrunk))
+    sheet.warnings.emplace_back(
+        "Large problems ran at smaller sizes than their own. --exact-sizes keeps the sizes.");
+}
+
+class ScoreCommand {
+ public:
+  explicit ScoreCommand(const ScoreOptions& options) : options_(options) {}
+
+  Result<int> Run() {
+    ASSIGN_OR_RETURN(FoundProblems found, FindProblems(options_));
+    sheet_.problems = std::move(found.chosen);
+    for (const std::string& baseline : options_.against)
+      if (baseline != "eager" && std::ranges::count(sheet_.baselines, baseline) == 0)
+        sheet_.baselines.push_back(baseline);
+    RETURN_IF_ERROR(samples() ? FindModel() : ReadGivenAnswers(found.left_out));
+    RETURN_IF_ERROR(MakeDirectories(out_));
+    ASSIGN_OR_RETURN(lock_, LockDirectory(out_, "`warpsmith score`"));
+    if (!model_.list_text.empty()) {
+      model_.list_file = out_ / "models.toml";
+      RETURN_IF_ERROR(WriteFileAtomically(model_.list_file, model_.list_text));
+    }
+    cluster_.Configure(out_ / "cluster", model_.list_file);
+    sheet_.device = cluster_.device();
+    RETURN_IF_ERROR(PrepareProblems(options_, found.suite_file, sheet_));
+
+    Status status;
+    if (samples()) status = SampleAnswers(options_, model_, out_, cluster_, sheet_);
+    if (status) status = EvaluateAnswers(out_, cluster_, sheet_);
+    if (!status && cluster_.interrupted()) {
+      fmt::print(stderr, "warpsmith: interrupted; the same command resumes from {}\n", out_.string());
+      return kInterruptedStatus;
+    }
+    RETURN_IF_ERROR(status);
+    AddCaveats(options_, sheet_);
+    return Report();
+  }
+
+ private:
+  [[nodiscard]] bool samples() const { return options_.answers.empty(); }
+
+  void SetName(const std::string& name) {
+    sheet_.name = ScoreSlug(name);
+    out_ = options_.out.empty() ? "scores/" + sheet_.name : options_.out;
+  }
+
+  Status ReadGivenAnswers(const std::vector<ScoreProblem>& left_out) {
+    SetName(NameOfAnswers(options_.answers.front()));
+    RETURN_IF_ERROR(ReadAnswers(options_.answers, left_out, sheet_));
+    return cluster_.Choose(options_, /*must_be_private=*/false);
+  }
+
+  Status FindModel() {
+    if (!options_.url.empty()) {
+      ASSIGN_OR_RETURN(model_, DiscoverModel(options_));
+    } else if (!options_.model.empty()) {
+      model_ = {.name = options_.model, .entry = options_.model};
+    } else {
+      return Fail(ErrorCode::kInvalidInput, "name what to score: --answers, --model or --url");
+    }
+    SetName(model_.name);
+    RETURN_IF_ERROR(cluster_.Choose(options_, HasPrivateRun(out_)));
+    // The workers of a running cluster have their own model list.
+    if (options_.url.empty() && cluster_.is_private()) {
+      ASSIGN_OR_RETURN(model_, ListedModel(options_));
+    }
+    return CheckSampling(options_, model_, out_);
+  }
+
+  Result<int> Report() {
+    const ScoreResult result =
+        Summarize(sheet_, samples() ? static_cast<size_t>(options_.samples) : 0);
+    const std::string page = out_ / "report.html";
+    RETURN_IF_ERROR(WriteFileAtomically(out_ / "score.json", result.json + "\n"));
+    // A cluster of an earlier release rejects the summary, which only its dashboard would show.
+    if (Client* client = cluster_.connection()) (void)client->Ask<ScoreList>(PutScore{result.summary});
+    if (options_.json) fmt::print(stderr, "{}", result.text);
+    RETURN_IF_ERROR(WriteStdout(options_.json ? result.json + "\n" : result.text));
+    ASSIGN_OR_RETURN(const int drawn, WriteHtmlPage("warpsmith.report.score", page,
+                                                    {result.json, JsonLine(result.text)}));
+    if (drawn != 0) return drawn;
+    fmt::print(stderr, "\nreport: {}\n", page);
+
+    if (result.summary.infrastructure_failures > 0) return ExitStatus(ErrorCode::kUnavailable);
+    if (result.summary.all.scored == 0)
+      return Fail(ErrorCode::kInvalidInput, "no problem could be scored");
+    return std::ranges::any_of(sheet_.strays, &StrayAnswer::unreadable)
+               ? ExitStatus(ErrorCode::kInvalidInput)
+               : 0;
+  }
+
+  const ScoreOptions& options_;
+  ScoreSheet sheet_;
+  ScoredModel model_;
+  std::filesystem::path out_;
+  UniqueFd lock_;  // It outlives the cluster, which uses the same folder.
+  ScoreCluster cluster_;
+};
+
+}  // namespace
+
+Result<int> RunScore(const ScoreOptions& options) { return ScoreCommand(options).Run(); }
+
+}  // namespace warpsmith

@@ -1,0 +1,115 @@
+#include "tools/warpsmith/score/served_model.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <vector>
+
+#include "common/serving/core/reply_json.h"
+#include "common/serving/http_call.h"
+#include "common/serving/model_list.h"
+
+namespace warpsmith {
+namespace {
+
+constexpr Duration kModelCardsLimit = std::chrono::seconds(15);
+constexpr size_t kMaxNamedModels = 10;
+
+struct ModelCard {
+  std::string id = {};
+  std::string owner = {};
+  int64_t context_tokens = 0;
+};
+
+// Returns no card if the server lacks the route, as some hosted APIs do.
+Result<std::vector<ModelCard>> FetchModelCards(const HttpEndpoint& server,
+                                               const std::string& key_advice) {
+  const auto reply =
+      CallHttp(server, server.url.ends_with("/v1") ? "/v1/models" : "/models", "", kModelCardsLimit);
+  if (!reply) return Wrap(reply.error(), "the model's server at " + server.url + " is unreachable");
+  if (reply->status == 401 && !key_advice.empty())
+    return Fail(ErrorCode::kInvalidInput,
+                fmt::format("{} rejects the request ({}); {}", server.url,
+                            DescribeRefusal(*reply, server.key), key_advice));
+  std::vector<ModelCard> cards;
+  const Json list = ParseServerJson(reply->body);
+  if (const Json* data = Member(list, "data", Json::value_t::array))
+    for (const Json& card : *data)
+      cards.push_back({TextIn(card, "id"), TextIn(card, "owned_by"), CountIn(card, "max_model_len")});
+  return cards;
+}
+
+// Accepts a server's root, and the full address of its chat route.
+Result<std::string> ApiRoot(std::string url) {
+  if (!url.starts_with("http://") && !url.starts_with("https://"))
+    return Fail(ErrorCode::kInvalidInput, "--url: write an address such as http://HOST:8000/v1");
+  for (const std::string_view ending : {"/", "/chat/completions"})
+    if (url.ends_with(ending)) url.resize(url.size() - ending.size());
+  return std::ranges::count(url, '/') == 2 ? url + "/v1" : url;
+}
+
+const char* DialectOf(const std::string& url, const ModelCard& card) {
+  if (card.owner == "vllm" || card.owner == "warpsmith") return "vllm";
+  if (card.owner == "sglang") return "sglang";
+  if (card.owner == "llamacpp") return "llama.cpp";
+  return url.starts_with("https://api.openai.com/") ? "responses" : "openai";
+}
+
+}  // namespace
+
+Result<ScoredModel> DiscoverModel(const ScoreOptions& options) {
+  ASSIGN_OR_RETURN(const std::string url, ApiRoot(options.url));
+  const char* key = std::getenv(options.key_env.c_str());
+  const HttpEndpoint server{.url = url, .key = key == nullptr ? "" : key};
+  ASSIGN_OR_RETURN(const auto cards,
+                   FetchModelCards(server, "put its API key into " + options.key_env));
+  ModelCard card{.id = options.model};
+  if (const auto named = std::ranges::find(cards, options.model, &ModelCard::id);
+      named != cards.end()) {
+    card = *named;
+  } else if (options.model.empty() && cards.size() == 1) {
+    card = cards[0];
+  } else if (options.model.empty() && !cards.empty()) {
+    std::vector<std::string> names;
+    for (size_t i = 0; i < std::min(cards.size(), kMaxNamedModels); ++i) names.push_back(cards[i].id);
+    return Fail(ErrorCode::kInvalidInput,
+                fmt::format("{} serves {} models; choose one with --model, such as {}", url,
+                            cards.size(), fmt::join(names, ", ")));
+  }
+  // A JSON string is also a TOML string.
+  std::string list = fmt::format("[served]\nurl = {}\ndialect = \"{}\"\npatience_s = 120\n",
+                                 JsonLine(url), DialectOf(url, card));
+  if (!card.id.empty()) list += fmt::format("model = {}\n", JsonLine(card.id));
+  if (!server.key.empty()) list += fmt::format("key_env = {}\n", JsonLine(options.key_env));
+  return ScoredModel{.name = card.id.empty() ? url.substr(url.find("//") + 2) : card.id,
+                     .entry = "served",
+                     .list_text = list,
+                     .context_tokens = card.context_tokens};
+}
+
+Result<ScoredModel> ListedModel(const ScoreOptions& options) {
+  ScoredModel model{.name = options.model, .entry = options.model, .list_file = options.models};
+  if (const char* named = std::getenv("WARPSMITH_MODELS"); named && model.list_file.empty())
+    model.list_file = named;
+  if (model.list_file.empty())
+    return Fail(ErrorCode::kInvalidInput,
+                "--model needs a model list: name one with --models or WARPSMITH_MODELS, or give "
+                "the server's --url");
+  ASSIGN_OR_RETURN(const ModelList list,
+                   LoadModels(model.list_file, {.samples = false, .samples_from = options.model}));
+  ASSIGN_OR_RETURN(const ModelServer* server, FindModel(list, options.model));
+  if (server->embedded) return model;
+  // One reachable replica is enough. A hosted API may take its key differently on this route.
+  Result<std::vector<ModelCard>> cards;
+  for (const Replica& replica : server->replicas)
+    if (cards = FetchModelCards(replica.server, ""); cards) break;
+  RETURN_IF_ERROR(cards);
+  for (const ModelCard& card : *cards)
+    if (server->model.empty() || card.id == server->model)
+      model.context_tokens = card.context_tokens;
+  return model;
+}
+
+}  // namespace warpsmith

@@ -1,0 +1,27 @@
+// Finds out how to reach the model of a score.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "common/base/result.h"
+#include "tools/warpsmith/score/options.h"
+
+namespace warpsmith {
+
+struct ScoredModel {
+  std::string name;                // It names the score, and identifies the stored replies.
+  std::string entry = {};          // This is the model's name in the workers' list.
+  std::string list_file = {};      // For --model, this is the list of a private cluster.
+  std::string list_text = {};      // For --url, this is the list to write. It holds no key.
+  int64_t context_tokens = 0;      // It is 0 unless the server reports it.
+};
+
+// Asks the server at `options.url` for its model's name, dialect and context length.
+// kUnavailable: it does not answer. kInvalidInput: it rejects the key, or the model is unclear.
+[[nodiscard]] Result<ScoredModel> DiscoverModel(const ScoreOptions& options);
+
+// Looks `options.model` up in the model list, and checks that its server answers.
+[[nodiscard]] Result<ScoredModel> ListedModel(const ScoreOptions& options);
+
+}  // namespace warpsmith

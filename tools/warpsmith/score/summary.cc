@@ -1,0 +1,257 @@
+#include "tools/warpsmith/score/summary.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <set>
+#include <span>
+#include <utility>
+
+#include "common/model/baselines.h"
+#include "common/model/score_rows.h"
+#include "common/model/scores.h"
+#include "common/wire/json.h"
+#include "tools/warpsmith/score/tables.h"
+
+namespace warpsmith {
+namespace {
+
+constexpr std::array kFastThresholds = {1.0, 1.2, 2.0};
+constexpr int kCurveSteps = 60;  // The fast_p curve runs from 0 to 3.
+constexpr double kCurveStepsPerUnit = 20;
+constexpr size_t kMaxPublishedLevels = 64;
+
+// Returns the turn whose infrastructure failure leaves the answer without a verdict, or null. An
+// episode that its server cut short counts with the turns that it has.
+const AnswerTurn* FailedTurn(const ScoreAnswer& answer) {
+  for (const AnswerTurn& turn : answer.turns)
+    if (turn.verdict.failed_to_evaluate() && (turn.candidate || &turn == answer.turns.data()))
+      return &turn;
+  return nullptr;
+}
+
+ScoredSample SampleOf(const ScoreAnswer& answer, const std::string& baseline) {
+  ScoredSample sample;
+  for (const auto& [candidate, verdict] : answer.turns) {
+    const auto timed = verdict.speedups.find(baseline);
+    if (candidate) sample.AddTurn(verdict.outcome, timed == verdict.speedups.end() ? 0 : timed->second);
+  }
+  return sample;
+}
+
+// The counts and samples of one level, or of all.
+struct LevelTally {
+  int64_t problems = 0, scored = 0, unusable = 0, missing = 0, failures = 0;
+  int64_t answers = 0, compiled = 0, correct = 0;
+  Spending spent;
+  std::map<std::string, std::vector<ProblemSamples>> samples;  // The keys name the baselines.
+
+  void Add(const ScoreProblem& problem, const std::vector<std::string>& baselines) {
+    ++problems;
+    for (const ScoreAnswer& answer : problem.answers) {
+      spent.tokens += answer.spent.tokens;
+      spent.cost += answer.spent.cost;
+    }
+    unusable += problem.unusable.empty() ? 0 : 1;
+    missing += problem.unusable.empty() && problem.answers.empty() ? 1 : 0;
+    if (!problem.usable()) return;
+    for (const std::string& baseline : baselines) {
+      ProblemSamples& own = samples[baseline].emplace_back();
+      for (const ScoreAnswer& answer : problem.answers)
+        if (FailedTurn(answer) == nullptr) own.push_back(SampleOf(answer, baseline));
+    }
+    const ProblemSamples& own = Against("eager").back();
+    scored += own.empty() ? 0 : 1;
+    answers += std::ssize(own);
+    failures += std::ssize(problem.answers) - std::ssize(own);
+    compiled += std::ranges::count(own, true, &ScoredSample::compiled);
+    correct += std::ranges::count(own, true, &ScoredSample::correct);
+  }
+
+  [[nodiscard]] std::span<const ProblemSamples> Against(std::string_view baseline) const {
+    const auto found = samples.find(std::string(baseline));
+    if (found == samples.end()) return {};
+    return found->second;
+  }
+
+  [[nodiscard]] ScoreRow Row(const std::string& level) const {
+    return ScoreRowOf(level, Against("eager"), Against(kCompileBaseline));
+  }
+};
+
+// Writes the estimate to `row`, and its interval to the same place under `intervals`.
+void PutEstimate(Json& row, const std::string& name, const std::string& key,
+                 const std::optional<ScoreEstimate>& estimate) {
+  const auto place_in = [&](Json& json) -> Json& { return key.empty() ? json[name] : json[name][key]; };
+  place_in(row) = estimate ? Json(estimate->value) : Json();
+  place_in(row["intervals"]) = estimate ? Json::array({estimate->low, estimate->high}) : Json();
+}
+
+// If no correct answer has a time, the baseline is unknown rather than unbeaten.
+Json SpeedJson(std::span<const ProblemSamples> problems, bool has_correct) {
+  const auto mean = GeometricMeanSpeedup(problems);
+  if (has_correct && !mean) problems = {};
+  Json speed = Json::object();
+  for (const double p : kFastThresholds)
+    PutEstimate(speed, "fast_p", fmt::format("{:g}", p), FastP(problems, p));
+  PutEstimate(speed, "geometric_mean", "", mean);
+  Json& curve = speed["curve"] = Json::array();
+  for (int step = 0; step <= kCurveSteps; ++step) {
+    const double p = step / kCurveStepsPerUnit;
+    if (const auto share = FastP(problems, p)) curve.push_back(Json::array({p, share->value}));
+  }
+  return speed;
+}
+
+Json LevelJson(const LevelTally& tally, const std::vector<std::string>& baselines,
+               const std::vector<size_t>& ks) {
+  Json row{{"problems", tally.problems}, {"scored", tally.scored},
+           {"unusable", tally.unusable}, {"missing", tally.missing},
+           {"answers", tally.answers},   {"infrastructure_failures", tally.failures},
+           {"compiled", tally.compiled}, {"correct", tally.correct},
+           {"tokens", tally.spent.tokens}, {"cost", tally.spent.cost}};
+  const auto eager = tally.Against("eager");
+  PutEstimate(row, "compiled_rate", "", CompiledRate(eager));
+  PutEstimate(row, "correct_rate", "", PassAtK(eager, 1));
+  for (const size_t k : ks) PutEstimate(row, "pass_at_k", std::to_string(k), PassAtK(eager, k));
+  Json against = Json::object();
+  for (const std::string& baseline : baselines)
+    against[baseline] = SpeedJson(tally.Against(baseline), tally.correct > 0);
+  row["fast_p"] = against["eager"]["fast_p"];
+  row["against"] = std::move(against);
+  return row;
+}
+
+// Lists each answer under `results` or `unscored`, and each problem without a verdict too.
+class Listing {
+ public:
+  explicit Listing(const std::vector<std::string>& baselines) : baselines_(baselines) {}
+
+  void Add(const ScoreProblem& problem) {
+    const std::string& id = problem.id.value();
+    if (!problem.unusable.empty()) return Exclude("unusable", id, problem.file, problem.unusable);
+    if (problem.answers.empty()) return Exclude("missing", id, problem.file, "it has no answer");
+    for (const ScoreAnswer& answer : problem.answers) {
+      if (const AnswerTurn* failed = FailedTurn(answer))
+        Exclude("infrastructure", id, answer.source, failed->verdict.message);
+      else
+        AddResult(problem, answer);
+    }
+  }
+
+  void Exclude(const char* kind, const std::string& problem, const std::string& source,
+               const std::string& why) {
+    unscored.push_back({{"kind", kind}, {"problem", problem}, {"source", source}, {"why", why}});
+  }
+
+  Json results = Json::array(), unscored = Json::array();
+  std::set<std::string> devices;
+  std::map<std::string, int64_t> untimed;  // It counts correct answers by their missing baseline.
+  int64_t short_episodes = 0;
+
+ private:
+  void AddResult(const ScoreProblem& problem, const ScoreAnswer& answer) {
+    const AnswerVerdict* shown = &answer.turns.front().verdict;
+    for (const auto& [candidate, verdict] : answer.turns)
+      if (candidate && (verdict.correct() || !shown->correct())) shown = &verdict;
+    if (!shown->device.empty()) devices.insert(shown->device);
+    short_episodes += answer.turns.back().candidate ? 0 : 1;
+    Json speedups = Json::object();
+    for (const std::string& baseline : baselines_) {
+      if (const double speedup = SampleOf(answer, baseline).speedup; speedup > 0) {
+        speedups[baseline] = speedup;
+      } else if (shown->correct()) {
+        ++untimed[baseline];
+        const auto why = shown->missing_why.find(baseline);
+        Exclude("untimed", problem.id.value(), answer.source,
+                baseline + ": " + (why == shown->missing_why.end() ? "no valid timing" : why->second));
+      }
+    }
+    results.push_back({{"problem", problem.id.value()},
+                       {"level", problem.level},
+                       {"source", answer.source},
+                       {"outcome", shown->outcome},
+                       {"message", shown->correct() ? "" : shown->message},
+                       {"speedups", std::move(speedups)}});
+  }
+
+  const std::vector<std::string>& baselines_;
+};
+
+std::vector<std::string> CoverageWarnings(const LevelTally& all, const Listing& listing,
+                                          size_t most_samples) {
+  std::vector<std::string> warnings;
+  const auto eager = all.Against("eager");
+  if (const auto rate = PassAtK(eager, 1); rate && all.scored < all.problems)
+    warnings.push_back(fmt::format(
+        "The scores cover only {} of {} problems. With the others as failures, pass@1 is {:.1f}%.",
+        all.scored, all.problems,
+        100 * rate->value * static_cast<double>(all.scored) / static_cast<double>(all.problems)));
+  const auto fewer = std::ranges::count_if(eager, [&](const ProblemSamples& samples) {
+    return !samples.empty() && samples.size() < most_samples;
+  });
+  if (fewer > 0)
+    warnings.push_back(fmt::format(
+        "Problems with fewer than {} scored answers: {}. Their pass@k uses the answers they have.",
+        most_samples, fewer));
+  if (all.failures > 0)
+    warnings.push_back(fmt::format(
+        "Answers without a verdict: {}. The same command retries them.", all.failures));
+  if (listing.short_episodes > 0)
+    warnings.push_back(fmt::format(
+        "Episodes that a failure of the server ended early: {}. They count with their earlier turns.",
+        listing.short_episodes));
+  for (const auto& [baseline, count] : listing.untimed)
+    warnings.push_back(fmt::format(
+        "Correct answers without a timing against {}: {}. Its fast_p counts them as slower.",
+        baseline, count));
+  return warnings;
+}
+
+}  // namespace
+
+ScoreResult Summarize(const ScoreSheet& sheet, size_t samples) {
+  std::vector<std::string> baselines{"eager"};
+  baselines.insert(baselines.end(), sheet.baselines.begin(), sheet.baselines.end());
+  LevelTally all;
+  std::map<std::string, LevelTally> levels;
+  Listing listing(baselines);
+  for (const ScoreProblem& problem : sheet.problems) {
+    all.Add(problem, baselines);
+    levels[problem.level].Add(problem, baselines);
+    listing.Add(problem);
+  }
+  for (const StrayAnswer& stray : sheet.strays)
+    listing.Exclude(stray.unreadable ? "unreadable" : "unmatched", "", stray.source, stray.why);
+  const std::vector<size_t> ks = ReportedKs(all.Against("eager"));
+  std::vector<std::string> warnings = CoverageWarnings(all, listing, std::max(samples, ks.back()));
+  warnings.insert(warnings.end(), sheet.warnings.begin(), sheet.warnings.end());
+
+  ScoreSummary summary{
+      .name = sheet.name,
+      .source = samples > 0 ? "model" : "answers",
+      .device = listing.devices.empty() ? sheet.device : fmt::format("{}", fmt::join(listing.devices, ", ")),
+      .problems = all.problems,
+      .unusable = all.unusable,
+      .missing_answers = all.missing,
+      .infrastructure_failures = all.failures,
+      .spent = all.spent,
+      .all = all.Row("")};
+  Json score{{"name", sheet.name}, {"device", sheet.device}, {"device_name", summary.device}};
+  score.update(LevelJson(all, baselines, ks));
+  Json by_level = Json::object();
+  for (const auto& [level, tally] : levels) {
+    by_level[level] = LevelJson(tally, baselines, ks);
+    if (levels.size() <= kMaxPublishedLevels) summary.levels.push_back(tally.Row(level));
+  }
+  score["levels"] = std::move(by_level);
+  score["warnings"] = warnings;
+  score["unscored"] = std::move(listing.unscored);
+  score["results"] = std::move(listing.results);
+  return {.json = JsonLine(score), .text = ScoreText(score), .summary = std::move(summary)};
+}
+
+}  // namespace warpsmith

@@ -1,0 +1,111 @@
+#include "tools/warpsmith/score/tables.h"
+
+#include <fmt/format.h>
+
+#include <array>
+#include <utility>
+#include <vector>
+
+#include "common/wire/json.h"
+#include "tools/warpsmith/terminal/table.h"
+
+namespace warpsmith {
+namespace {
+
+using LevelRows = std::vector<std::pair<std::string, const Json*>>;
+
+std::string RateCell(const Json& row, const char* name, const std::string& key) {
+  const Json &rate = row[name][key], &interval = row["intervals"][name][key];
+  if (rate.is_null()) return "-";
+  return fmt::format("{:.1f}% ({:.0f}-{:.0f})", 100 * rate.get<double>(),
+                     100 * interval[0].get<double>(), 100 * interval[1].get<double>());
+}
+
+std::string MeanCell(const Json& speed) {
+  const Json &mean = speed["geometric_mean"], &interval = speed["intervals"]["geometric_mean"];
+  if (mean.is_null()) return "-";
+  const std::string value = fmt::format("{:.3g}x", mean.get<double>());
+  if (interval[0] == 0) return value;  // A single problem gives no interval.
+  return fmt::format("{} ({:.3g}-{:.3g})", value, interval[0].get<double>(), interval[1].get<double>());
+}
+
+std::string CorrectnessTable(const Json& score, const LevelRows& rows) {
+  constexpr std::array kCounts = {"problems", "scored", "answers", "compiled", "correct"};
+  std::vector<std::string> ks{"1"};
+  if (const std::string most = std::prev(score["pass_at_k"].end()).key(); most != "1")
+    ks.push_back(most);
+  const bool has_tokens = score["tokens"] != 0, has_cost = score["cost"] != 0;
+  std::vector<std::string> headers{"level"};
+  for (const char* count : kCounts) headers.push_back(fmt::format(">{}", count));
+  for (const std::string& k : ks) headers.push_back(">pass@" + k);
+  if (has_tokens) headers.emplace_back(">tokens");
+  if (has_cost) headers.emplace_back(">cost");
+  Table table(std::move(headers));
+  for (const auto& [level, row] : rows) {
+    std::vector<std::string> cells{level};
+    for (const char* count : kCounts) cells.push_back(row->at(count).dump());
+    for (const std::string& k : ks) cells.push_back(RateCell(*row, "pass_at_k", k));
+    if (has_tokens) cells.push_back(row->at("tokens").dump());
+    if (has_cost) cells.push_back(fmt::format("{:.4f}", row->at("cost").get<double>()));
+    table.Add(std::move(cells));
+  }
+  return table.ToString();
+}
+
+std::string SpeedTable(const Json& score, const LevelRows& rows) {
+  std::vector<std::string> headers{"against", "level"};
+  for (const auto& p : score["fast_p"].items()) headers.push_back(">fast_" + p.key());
+  headers.emplace_back(">geometric mean");
+  Table table(std::move(headers));
+  for (const auto& baseline : score["against"].items())
+    for (const auto& [level, row] : rows) {
+      const Json& speed = row->at("against")[baseline.key()];
+      std::vector<std::string> cells{baseline.key(), level};
+      for (const auto& p : speed["fast_p"].items()) cells.push_back(RateCell(speed, "fast_p", p.key()));
+      cells.push_back(MeanCell(speed));
+      table.Add(std::move(cells));
+    }
+  return table.ToString();
+}
+
+std::string UnscoredList(const Json& unscored, std::string_view kind, std::string_view heading) {
+  constexpr size_t kMaxListed = 10;
+  constexpr size_t kMaxReasonBytes = 200;
+  std::string lines;
+  size_t count = 0;
+  for (const Json& entry : unscored) {
+    const auto text = [&](const char* name) { return entry[name].get<std::string>(); };
+    if (text("kind") != kind || ++count > kMaxListed) continue;
+    const std::string why = text("why").substr(0, std::min(text("why").find('\n'), kMaxReasonBytes));
+    const bool of_problem = kind == "unusable" || kind == "missing";
+    lines += fmt::format("  {}{}\n", text(of_problem ? "problem" : "source"),
+                         kind == "missing" ? "" : ": " + why);
+  }
+  if (count > kMaxListed) lines += fmt::format("  and {} more in score.json\n", count - kMaxListed);
+  return count == 0 ? "" : fmt::format("\n{} ({}):\n{}", heading, count, lines);
+}
+
+}  // namespace
+
+std::string ScoreText(const Json& score) {
+  LevelRows rows;
+  for (const auto& level : score["levels"].items()) rows.emplace_back(level.key(), &level.value());
+  if (rows.size() > 1) rows.emplace_back("all", &score);
+  std::string text = fmt::format(
+      "{} on {}, at equal precision, with 95% confidence intervals\n\n{}\n{}",
+      score["name"].get<std::string>(), score["device_name"].get<std::string>(),
+      CorrectnessTable(score, rows), SpeedTable(score, rows));
+  for (const auto& [kind, heading] : {std::pair{"unusable", "Unusable problems"},
+                                      {"missing", "Problems with missing answers"},
+                                      {"infrastructure", "Infrastructure failures"},
+                                      {"untimed", "Missing baseline timings"},
+                                      {"unreadable", "Unreadable answers"},
+                                      {"unmatched", "Answers that match no problem"}})
+    text += UnscoredList(score["unscored"], kind, heading);
+  if (!score["warnings"].empty()) text += "\n";
+  for (const Json& warning : score["warnings"])
+    text += fmt::format("warning: {}\n", warning.get<std::string>());
+  return Printable(std::move(text));
+}
+
+}  // namespace warpsmith
