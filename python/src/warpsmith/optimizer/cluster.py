@@ -121,6 +121,11 @@ class Cluster:
             result.problem = f"none of {len(points)} kernels was correct ({outcomes})"
         return result
 
+    def evaluations(self, run: int) -> Iterator[Any]:
+        """Yields each of a run's evaluations with its candidate, in order."""
+        for number in range(1, len(self._get(f"{run}/history")["evaluations"]) + 1):
+            yield self._get(f"{run}/evaluations/{number}")
+
     def _follow(self, run: str, name: str, seconds: float | None, outage: Callable[[], str]) -> Any:
         start = time.monotonic()
         finished, checked_s, failed_checks = 0, 0.0, 0

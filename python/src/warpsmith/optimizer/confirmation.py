@@ -24,8 +24,9 @@ def build_compile_baseline(workspace: Workspace, device: str) -> str:
     """Returns why the AOTInductor package could not be built, or an empty string."""
     done = workspace.run([workspace.programs / "warpsmith-oracle", "--packages", device, SUITE])
     for order in done.stdout.splitlines() if done.returncode == 0 else []:
-        package = _packages(workspace) / json.loads(order)["folder"]
-        if not package.exists():
+        wanted = json.loads(order)
+        package = _packages(workspace) / wanted["folder"]
+        if wanted["baseline"] == "compile" and not package.exists():
             package.parent.mkdir(parents=True, exist_ok=True)
             script = installation.share() / "inductor/compile.py"
             done = workspace.run([workspace.python, script, package], order)
