@@ -8,4 +8,8 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
   warpsmith_solutions(EachFormGetsItsVerdictOnTheHostDevice integration --device host --quick)
   warpsmith_solutions(AllGetTheirVerdictsOnTheHostDevice full --device host)
   warpsmith_solutions(AllGetTheirVerdictsOnAGpu gpu --device cuda --depth screen)
+  add_test(NAME Solutions.ReplayInPyTorch
+    COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/replay.py $<TARGET_FILE:warpsmith> host)
+  set_tests_properties(Solutions.ReplayInPyTorch PROPERTIES LABELS full TIMEOUT 1800
+    ENVIRONMENT WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>)
 endif()

@@ -145,6 +145,9 @@ class RecordedPlan:
     def run(self, kernels: CompiledKernels, inputs: Mapping[str, Any], device: Any) -> list[Any]:
         """Returns the outputs. An input that the task updates in place is copied first."""
         specs, tf32 = self._plan["buffers"], self._plan["precision"] == "tf32"
+        for spec in specs:
+            if spec["role"] == "input" and list(inputs[spec["name"]].shape) != spec["shape"]:
+                raise ValueError(f"{spec['name']} must have the recorded shape {spec['shape']}")
         precision = float32_precision(tf32) if device.type == "cuda" else contextlib.nullcontext()
         with torch.no_grad(), torch.autocast(device.type, enabled=False), precision:
             buffers = _Buffers(specs, inputs, device)
