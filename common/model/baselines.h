@@ -14,7 +14,8 @@ namespace warpsmith {
 // These are `torch.compile` in its default mode and with `mode="max-autotune"`.
 constexpr std::string_view kCompileBaseline = "compile";
 constexpr std::string_view kMaxAutotuneBaseline = "max-autotune";
-constexpr std::array kCompiledBaselines = {kCompileBaseline, kMaxAutotuneBaseline};
+inline constexpr std::array<std::string_view, 2> kCompiledBaselines = {kCompileBaseline,
+                                                                       kMaxAutotuneBaseline};
 
 // Returns kInvalidInput, with the known names, if a name is not that of a compiled baseline.
 [[nodiscard]] Status CheckBaselines(std::span<const std::string> names);
