@@ -96,14 +96,14 @@ Status CheckDemonstrations(const RunSpec& spec) {
 
 Status CheckPromptForm(const RunSpec& spec) {
   const auto form = spec.policy_settings.find("form");
-  if (form == spec.policy_settings.end() || form->second != ToString(CandidateForm::kModelNew))
-    return {};
+  if (form == spec.policy_settings.end() || !form->second.ends_with("model_new")) return {};
   for (const Task* task : AllTasks(spec))
     if (!task->problem)
-      return Fail(ErrorCode::kInvalidInput,
-                  fmt::format("policy.form: task {} has no KernelBench problem; write plan or "
-                              "launcher, or make the suite with `warpsmith import kernelbench`",
-                              task->id.value()));
+      return Fail(
+          ErrorCode::kInvalidInput,
+          fmt::format("policy.form: task {} has no KernelBench problem; write triton, plan or "
+                      "launcher, or make the suite with `warpsmith import kernelbench`",
+                      task->id.value()));
   return {};
 }
 

@@ -43,10 +43,10 @@ void ReadAlgorithm(const YamlNode& node, bool learns, Algorithm* algorithm,
             .value_or(algorithm->advantage);
   for (const auto& [name, value, low, high] : AlgorithmIntegers())
     if (const auto* number = fields.Find(name))
-      algorithm->*value = static_cast<int>(
-          ReadInteger(*number, fmt::format("algorithm: {}", name),
-                      value == &Algorithm::group ? 1 : low, high, problems)
-              .value_or(algorithm->*value));
+      algorithm->*value =
+          static_cast<int>(ReadInteger(*number, fmt::format("algorithm: {}", name),
+                                       value == &Algorithm::group ? 1 : low, high, problems)
+                               .value_or(algorithm->*value));
   for (const auto& [name, value, low, high] : AlgorithmReals())
     if (const auto* number = fields.Find(name))
       algorithm->*value =
@@ -197,7 +197,8 @@ void ReadPolicy(const YamlNode& node, RunSpec* spec, YamlProblems* problems) {
 
 DeviceFilter ReadFilter(const YamlNode& node, YamlProblems* problems) {
   const Fields fields(node, "needs",
-                      {"model", "architecture", "memory_gb", "devices", "locked_clocks"}, problems);
+                      {"model", "architecture", "memory_gb", "devices", "locked_clocks", "triton"},
+                      problems);
   const auto called = [](const std::string& name) { return "needs: " + name; };
   const auto text = [&](const char* name) {
     const auto* value = fields.Find(name);
@@ -211,6 +212,8 @@ DeviceFilter ReadFilter(const YamlNode& node, YamlProblems* problems) {
   DeviceFilter filter{text("model"), text("architecture"), count("memory_gb"), count("devices")};
   if (const auto* locked = fields.Find("locked_clocks"))
     filter.locked_clocks = ReadBool(*locked, called("locked_clocks"), problems).value_or(false);
+  if (const auto* triton = fields.Find("triton"))
+    filter.triton = ReadBool(*triton, called("triton"), problems).value_or(false);
   if (const Status checked = CheckFilter(filter); !checked)
     problems->Add(node, checked.error().message);
   return filter;

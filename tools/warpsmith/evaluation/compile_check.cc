@@ -65,13 +65,37 @@ Result<DeviceFacts> TypicalDevice(const std::string& architecture) {
                                                     fmt::join(known, ", "), architecture));
 }
 
-// `target` is an architecture, or the file of an evaluation record.
-Result<DeviceFacts> DeviceToCompileFor(const std::string& target) {
-  if (!target.ends_with(".json")) return TypicalDevice(target);
+// `target` is the file of an evaluation record, or an architecture, which gives only a device.
+Result<Evaluation> RecordToCompileFor(const std::string& target) {
+  if (!target.ends_with(".json")) {
+    ASSIGN_OR_RETURN(DeviceFacts device, TypicalDevice(target));
+    return Evaluation{.device = std::move(device)};
+  }
   ASSIGN_OR_RETURN(const std::string text, ReadFile(target));
   const Result<JudgedCandidate> record = ReadEvaluation(text);
   if (!record) return Wrap(record.error(), "--compile-for " + target);
-  return record->evaluation.device;
+  return record->evaluation;
+}
+
+// Returns the configurations that an evaluation picked for a case, or else the first ones.
+TunedConfigs PickedConfigs(const Recording& recording, const Evaluation& record,
+                           const Case& listed) {
+  TunedConfigs configs = FirstConfigs(recording.tunings);
+  size_t tuning = 0;
+  for (const TunedKernel& tuned : record.tuned) {
+    if (tuned.tuned_case != listed || tuning == configs.size()) continue;
+    const std::vector<std::string>& names = recording.tunings[tuning].configs;
+    if (const auto same = std::ranges::find(names, tuned.config); same != names.end())
+      configs[tuning] = static_cast<uint32_t>(same - names.begin());
+    ++tuning;
+  }
+  return configs;
+}
+
+std::string HexOfBytes(std::string_view bytes) {
+  std::string hex;
+  for (const char byte : bytes) hex += fmt::format("{:02x}", static_cast<unsigned char>(byte));
+  return hex;
 }
 
 struct CompileReport {
@@ -82,11 +106,14 @@ struct CompileReport {
   ResolvedPlan plan;  // This is the plan of the task's first case.
   std::string device_source;
   std::vector<std::string> device_kernels;
+  CompiledCandidate triton;  // This holds the Triton kernels and modules of `plan`.
 };
 
 std::variant<ResolvedPlan, Outcome> PlanOfCase(const PreparedCandidate& prepared,
                                                const CompiledCandidate& compiled, const Task& task,
-                                               const Case& listed, const DeviceFacts& device) {
+                                               const Case& listed, const Evaluation& record,
+                                               CompiledCandidate& triton) {
+  const DeviceFacts& device = record.device;
   if (prepared.recorder == nullptr)
     return ResolvePlan(compiled.plan, compiled.kernels, task, listed.dims, device);
   const auto request = MakeRecordRequest(task, listed.dims, device);
@@ -94,12 +121,13 @@ std::variant<ResolvedPlan, Outcome> PlanOfCase(const PreparedCandidate& prepared
     return Outcome(Infrastructure{InfrastructureKind::kBadTask, request.error().message});
   const RecordedCase recorded = prepared.recorder->Record(*request);
   if (recorded.failure) return *recorded.failure;
-  return ResolveRecording(recorded.recording, *request, recorded.code ? *recorded.code : compiled,
-                          task);
+  if (recorded.code) triton = *recorded.code;
+  return ResolveRecording(recorded.recording, *request, recorded.code ? triton : compiled, task,
+                          PickedConfigs(recorded.recording, record, listed));
 }
 
 CompileReport ReportOf(const PreparedCandidate& prepared, const Task& task,
-                       const DeviceFacts& device) {
+                       const Evaluation& record) {
   CompileReport report{.form = prepared.form, .failure = prepared.recorded.failure};
   if (const auto* outcome = std::get_if<Outcome>(&prepared.result)) {
     if (const auto* error = std::get_if<CompileError>(outcome)) report.log = error->log;
@@ -115,9 +143,11 @@ CompileReport ReportOf(const PreparedCandidate& prepared, const Task& task,
   report.device_kernels = compiled.device_kernels;
   if (const auto* error = report.failure ? std::get_if<CompileError>(&*report.failure) : nullptr)
     report.log = error->log;
-  const std::vector<Case>& cases = CasesOf(task, device.kind);
+  const std::vector<Case>& cases = CasesOf(task, record.device.kind);
   for (size_t i = 0; i < cases.size() && !report.failure; ++i) {
-    auto plan = PlanOfCase(prepared, compiled, task, cases[i], device);
+    CompiledCandidate code;
+    auto plan =
+        PlanOfCase(prepared, compiled, task, cases[i], record, i == 0 ? report.triton : code);
     if (auto* outcome = std::get_if<Outcome>(&plan))
       report.failure = std::move(*outcome);
     else if (i == 0)
@@ -156,16 +186,18 @@ Json ProgramJson(const CompileReport& report) {
   if (report.failure || report.form == CandidateForm::kPlan) return nullptr;
   Json plan = ToJson(report.plan);
   for (Json& step : plan["launches"]) {
-    for (Json& argument : step["arguments"]) {
-      std::string hex;
-      for (const char byte : argument["aggregate"].get_ref<const std::string&>())
-        hex += fmt::format("{:02x}", static_cast<unsigned char>(byte));
-      argument["aggregate"] = hex;
-    }
+    for (Json& argument : step["arguments"])
+      argument["aggregate"] = HexOfBytes(argument["aggregate"].get_ref<const std::string&>());
     for (Json& operand : step["call"]["arguments"])
       for (Json& real : operand["reals"]) real = fmt::format("{}", real.get<double>());
   }
+  Json triton = Json::array();
+  for (const KernelInfo& kernel : report.triton.kernels)
+    if (kernel.triton && report.triton.device_kind == DeviceKind::kCuda)
+      triton.push_back({{"symbol", kernel.symbol},
+                        {"cubin", HexOfBytes(report.triton.modules.at(kernel.triton->module))}});
   return {{"source", report.device_source},
+          {"triton", std::move(triton)},
           {"kernels", report.device_kernels},
           {"plan", std::move(plan)}};
 }
@@ -203,7 +235,8 @@ Result<PreparedCandidate> PrepareAndWait(CandidatePreparer& preparer, PrepareOrd
 
 Result<int> CheckCompilation(const EvalOptions& options, const SharedTask& task,
                              const std::vector<std::string>& candidates) {
-  ASSIGN_OR_RETURN(const DeviceFacts device, DeviceToCompileFor(options.compile_for));
+  ASSIGN_OR_RETURN(const Evaluation record, RecordToCompileFor(options.compile_for));
+  const DeviceFacts& device = record.device;
   std::vector<size_t> cases(CasesOf(*task, device.kind).size());
   std::iota(cases.begin(), cases.end(), 0);
   if (cases.empty())
@@ -220,7 +253,7 @@ Result<int> CheckCompilation(const EvalOptions& options, const SharedTask& task,
   for (size_t i = 0; i < candidates.size(); ++i) {
     const PrepareOrder order{.text = candidates[i], .task = task, .device = device, .cases = cases};
     ASSIGN_OR_RETURN(const PreparedCandidate prepared, PrepareAndWait(*preparer, order, signals));
-    const CompileReport report = ReportOf(prepared, *task, device);
+    const CompileReport report = ReportOf(prepared, *task, record);
     if (report.failure) status = std::max(status, EvaluationStatus(*report.failure));
     const std::string& file = options.files[i];
     const std::string heading = candidates.size() == 1 ? "" : (i == 0 ? "" : "\n") + file + ": ";

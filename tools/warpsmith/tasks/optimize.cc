@@ -77,7 +77,7 @@ void AddOptimize(CLI::App* app, std::function<Result<int>()>* action) {
   command->add_flag("--no-seed-kernel")->description("hide the generator's kernel from the model");
   command->add_option("--form")
       ->description("form of candidate that prompts ask for (default: plan)")
-      ->type_name("plan|launcher|model_new");
+      ->type_name("plan|launcher|model_new|triton|triton_model_new");
   command->add_option("-o,--out")
       ->description("directory for the results (default: optimized)")
       ->type_name("DIR");

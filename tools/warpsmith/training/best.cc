@@ -9,6 +9,8 @@
 #include "common/client/json.h"
 #include "common/client/paging.h"
 #include "common/model/outcome.h"
+#include "common/model/plan.h"
+#include "common/model/triton_source.h"
 #include "common/runtime/files.h"
 #include "tools/warpsmith/commands.h"
 #include "tools/warpsmith/terminal/show.h"
@@ -60,7 +62,9 @@ Result<int> RunBest(const BestOptions& options) {
     const Evaluation* second = row.confirmation ? &*row.confirmation : nullptr;
     if (second && IsRewarded(second->outcome) && !IsCorrect(second->outcome)) continue;
     const auto stem = directory / FileName(row.task, &names);
-    RETURN_IF_ERROR(WriteFileAtomically(stem.string() + ".cu", row.candidate));
+    const char* extension =
+        IsPythonForm(row.evaluation.form) && UsesTriton(row.candidate) ? ".py" : ".cu";
+    RETURN_IF_ERROR(WriteFileAtomically(stem.string() + extension, row.candidate));
     // Whole, so that it can be run again; a coordinator of release 0.1 has the evaluation alone.
     std::string record = EvaluationJson(row.evaluation);
     if (row.number > 0) {
