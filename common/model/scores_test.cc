@@ -72,9 +72,9 @@ TEST(Scores, AnEpisodeCountsAsItsBestTurn) {
     return EvaluationPoint{
         .task = TaskId("s/a"), .outcome = outcome, .speedup = speedup, .episode = episode};
   };
-  const auto problems = SamplesOfRun(std::vector{point(0, "correct", 3), point(0, "correct", 2),
-                                                 point(0, "rejected"), point(1, "compile_error"),
-                                                 point(2, "infrastructure")});
+  const auto problems =
+      SamplesOfRun(std::vector{point(0, "correct", 3), point(0, "correct", 2), point(0, "rejected"),
+                               point(1, "compile_error"), point(2, "infrastructure")});
   ASSERT_EQ(problems.size(), 1U);
   ASSERT_EQ(problems[0].size(), 2U);
   EXPECT_EQ(problems[0][0].speedup, 3);

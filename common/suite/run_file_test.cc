@@ -39,8 +39,10 @@ std::string RunProblem(std::string_view from, std::string_view to) {
 
 TEST(RunFile, APolicyThatDoesNotLearnTakesAnyGroupSize) {
   for (const std::string group : {"1", "5"}) {
-    const auto run = RunOf("{run: r, suites: [suites/starter.yaml], policy: {kind: llm}, "
-                           "budget: {evaluations: 5}, algorithm: {group: " + group + "}}");
+    const auto run = RunOf(
+        "{run: r, suites: [suites/starter.yaml], policy: {kind: llm}, "
+        "budget: {evaluations: 5}, algorithm: {group: " +
+        group + "}}");
     EXPECT_TRUE(run) << run.error().message;
   }
 }

@@ -149,9 +149,10 @@ struct UpOptions {
   std::string listen = "tcp://127.0.0.1:*";
   std::string keys;    // folder of `warpsmith keys`; empty: this machine only
   std::string models;  // the list of language models; empty: none
+  // With this, the link runs/current stays as it is.
+  bool no_link = false;
   int workers = 1;
   int capacity = 0;  // jobs a worker holds at once; 0: its own default
-  bool no_link = false;  // The link runs/current stays as it is.
 };
 Result<int> RunUp(const UpOptions& options);
 

@@ -42,9 +42,9 @@ Result<int> RunBatch(const BatchOptions& options) {
   const auto began = std::chrono::steady_clock::now();
   const auto status = all.Run(std::move(input));
   if (status && all.empty())
-    return Fail(ErrorCode::kInvalidInput,
-                fmt::format("{} holds no candidate: {}", fmt::join(options.inputs, ", "),
-                            kBulkInputForms));
+    return Fail(
+        ErrorCode::kInvalidInput,
+        fmt::format("{} holds no candidate: {}", fmt::join(options.inputs, ", "), kBulkInputForms));
   notice(all.Summary() + " in " + ForPeople(std::chrono::steady_clock::now() - began));
   return status;
 }

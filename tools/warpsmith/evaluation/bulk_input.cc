@@ -90,7 +90,8 @@ BulkItem BulkInput::ReadLine(const std::string& line) {
     item.tasks = KernelBenchNames(level->get<uint64_t>(), number->get<uint64_t>());
   const Json *candidate = text("candidate"), *reply = text("reply");
   if (item.tasks.empty() || (candidate == nullptr && reply == nullptr))
-    item.problem = R"(not a line like {"task": "softmax_rows", "candidate": "..."}, or with "reply")";
+    item.problem =
+        R"(not a line like {"task": "softmax_rows", "candidate": "..."}, or with "reply")";
   else if (candidate != nullptr)
     item.candidate = candidate->get<std::string>();
   else

@@ -55,8 +55,9 @@ TEST(BulkInput, ReadsTheRunsFolderOfKernelBench) {
 
 TEST(BulkInput, ExtractsTheCandidateFromAReply) {
   const auto items = ReadAll(
-      "-", "\xEF\xBB\xBF"
-           R"({"level": 2, "problem_id": 7, "reply": "So:\n```python\nclass ModelNew: pass\n```"})");
+      "-",
+      "\xEF\xBB\xBF"
+      R"({"level": 2, "problem_id": 7, "reply": "So:\n```python\nclass ModelNew: pass\n```"})");
   ASSERT_EQ(items.size(), 1U);
   EXPECT_EQ(items[0].tasks.at(0), "level_2_problem_7");
   EXPECT_THAT(items[0].candidate, testing::StartsWith("class ModelNew"));

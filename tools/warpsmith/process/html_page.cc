@@ -12,7 +12,7 @@
 namespace warpsmith {
 
 Result<int> WriteHtmlPage(const std::string& module, const std::string& output,
-                     const std::vector<std::string>& texts) {
+                          const std::vector<std::string>& texts) {
   constexpr Duration kDrawLimit = std::chrono::minutes(5);
   ASSIGN_OR_RETURN(const auto python, PythonWithNumpy());
   ASSIGN_OR_RETURN(const auto scratch, TempDirectory::Make("warpsmith-report"));

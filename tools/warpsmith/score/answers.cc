@@ -40,9 +40,9 @@ Status ReadAnswers(const std::vector<std::string>& paths, const std::vector<Scor
       ++skipped;
     } else if (problems.size() > 1) {
       sheet.strays.push_back(
-          {item->source, fmt::format("{} problems are called {}; write a name such as {}",
-                                     problems.size(), *name,
-                                     AnswerNames((*problems.begin())->id, {}).at(2))});
+          {item->source,
+           fmt::format("{} problems are called {}; write a name such as {}", problems.size(), *name,
+                       AnswerNames((*problems.begin())->id, {}).at(2))});
     } else {
       (*problems.begin())
           ->answers.push_back({item->source, {{.candidate = std::move(item->candidate)}}});

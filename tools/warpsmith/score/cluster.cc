@@ -91,7 +91,8 @@ Status ScoreCluster::Start() {
   ASSIGN_OR_RETURN(const std::string program, OwnProgram("warpsmith"));
   RETURN_IF_ERROR(MakeDirectories(directory_));
   std::error_code ignored;
-  for (const char* stale : {"address", "up.log"}) std::filesystem::remove(directory_ / stale, ignored);
+  for (const char* stale : {"address", "up.log"})
+    std::filesystem::remove(directory_ / stale, ignored);
   SubprocessOptions up;
   up.argv = {program, "up", "--no-link", "--device", device_, "--directory", directory_};
   if (!models_.empty()) up.argv.insert(up.argv.end(), {"--models", models_});
@@ -119,8 +120,8 @@ Status ScoreCluster::Wait(Duration duration) {
   const auto exit = up_ ? up_->Wait(Duration::zero()) : std::nullopt;
   if (!exit) return {};
   ErrorCode code = ErrorCode::kUnavailable;
-  for (const ErrorCode known : {ErrorCode::kInvalidInput, ErrorCode::kMissing,
-                                ErrorCode::kExhausted, ErrorCode::kCorrupt})
+  for (const ErrorCode known :
+       {ErrorCode::kInvalidInput, ErrorCode::kMissing, ErrorCode::kExhausted, ErrorCode::kCorrupt})
     if (exit->status == ExitStatus(known)) code = known;
   return Fail(code, "the local cluster stopped; " + EndOfLog(directory_ / "up.log", exit->status));
 }

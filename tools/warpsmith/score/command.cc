@@ -11,8 +11,8 @@ namespace {
 void AddSamplingFlags(CLI::App* app, ScoreOptions& o, CLI::Option* answers) {
   CLI::Option* url =
       app->add_option("--url", o.url, "address of an OpenAI-compatible server to sample from");
-  CLI::Option* models = app->add_option("--models", o.models,
-                                        "model list (default: WARPSMITH_MODELS, or the running cluster's)");
+  CLI::Option* models = app->add_option(
+      "--models", o.models, "model list (default: WARPSMITH_MODELS, or the running cluster's)");
   url->excludes(models)->excludes("--coordinator");
   models->excludes("--coordinator");
   for (CLI::Option* option :
@@ -24,14 +24,16 @@ void AddSamplingFlags(CLI::App* app, ScoreOptions& o, CLI::Option* answers) {
         app->add_option("--samples", o.samples, "episodes per problem")
             ->check(CLI::Range(1, 1024))
             ->capture_default_str(),
-        app->add_option("--turns", o.turns, "candidates per episode, with feedback; the best counts")
+        app->add_option("--turns", o.turns,
+                        "candidates per episode, with feedback; the best counts")
             ->check(CLI::Range(1, 500))
             ->capture_default_str(),
         app->add_option("--max-tokens", o.max_tokens,
                         "token limit of a reply (default: 8192, or half of a short context)"),
         app->add_option("--context-tokens", o.context_tokens,
                         "token limit of prompt and reply (default: the server's, or 32768)"),
-        app->add_option("--temperature", o.temperature, "sampling temperature (default: the server's)"),
+        app->add_option("--temperature", o.temperature,
+                        "sampling temperature (default: the server's)"),
         app->add_option("--seed", o.seed, "sampling seed"),
         app->add_option("--form", o.form,
                         "candidate form to ask for, as a run's policy.form (default: model_new for "
@@ -40,7 +42,8 @@ void AddSamplingFlags(CLI::App* app, ScoreOptions& o, CLI::Option* answers) {
             ->delimiter(',')
             ->allow_extra_args(false),
         app->add_flag("--archive", o.archive, "show each episode the best kernels of earlier ones"),
-        app->add_flag("--seed-kernel", o.seed_kernel, "show the generator's kernel as a starting point")})
+        app->add_flag("--seed-kernel", o.seed_kernel,
+                      "show the generator's kernel as a starting point")})
     option->excludes(answers);
 }
 
@@ -65,17 +68,20 @@ void AddScore(CLI::App* app, Invocation* action) {
       ->required();
   add_list("--level", o.levels, "levels to score, as in 1,2 (default: 1,2,3 of a clone)");
   add_list("--problems", o.chosen, "numbers, ranges or names of problems, as in 1-10,19");
-  score.app->add_flag("--exact-sizes", o.exact_sizes, "use the problems' own sizes on the host too");
+  score.app->add_flag("--exact-sizes", o.exact_sizes,
+                      "use the problems' own sizes on the host too");
   CLI::Option* answers =
       score.app
-          ->add_option("--answers", o.answers,
-                       "a run folder of KernelBench, a folder with a file or folder per problem, or "
-                       "JSON lines; may be repeated")
+          ->add_option(
+              "--answers", o.answers,
+              "a run folder of KernelBench, a folder with a file or folder per problem, or "
+              "JSON lines; may be repeated")
           ->allow_extra_args(false);
   std::vector<std::string> baselines{"eager"};
   baselines.insert(baselines.end(), kCompiledBaselines.begin(), kCompiledBaselines.end());
   add_list("--against", o.against,
-           "baselines to time in addition to eager PyTorch; eager alone compiles none (default: compile)")
+           "baselines to time in addition to eager PyTorch; eager alone compiles none (default: "
+           "compile)")
       ->check(CLI::IsMember(baselines));
   score.app->add_option("--device", o.device, "kind of device")
       ->check(CLI::IsMember(Texts(DeviceWords())))

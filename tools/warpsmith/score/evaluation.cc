@@ -107,16 +107,17 @@ class EvaluationPass {
 
   Status Take(const BulkItem& item, const Result<Evaluation>& evaluation, Journal& journal) {
     const std::string& key = keys_.at(item.index);
-    const AnswerVerdict verdict = evaluation ? AnswerVerdict::Of(evaluation->outcome, evaluation->device.name)
-                                             : AnswerVerdict{.message = evaluation.error().message};
+    const AnswerVerdict verdict =
+        evaluation ? AnswerVerdict::Of(evaluation->outcome, evaluation->device.name)
+                   : AnswerVerdict{.message = evaluation.error().message};
     for (AnswerTurn* turn : turns_.at(key)) turn->verdict = verdict;
     ++finished_;
     correct_ += verdict.correct() ? 1 : 0;
     waiting_.clear();
     last_news_ = std::chrono::steady_clock::now();
     if (!evaluation) return {};
-    return journal.Append(JsonLine(
-        {{"key", key}, {"source", item.source}, {"evaluation", ToJson(*evaluation)}}));
+    return journal.Append(
+        JsonLine({{"key", key}, {"source", item.source}, {"evaluation", ToJson(*evaluation)}}));
   }
 
   void ShowProgress(Client& client) {
@@ -177,7 +178,8 @@ Status EvaluateAnswers(const std::filesystem::path& out, ScoreCluster& cluster, 
   // The lint cannot find every fault of a task, such as one that only its recording shows.
   for (ScoreProblem& problem : sheet.problems) {
     const auto only_bad_task = [](const ScoreAnswer& answer) {
-      return std::ranges::all_of(answer.turns, [](const AnswerTurn& turn) { return turn.verdict.bad_task; });
+      return std::ranges::all_of(answer.turns,
+                                 [](const AnswerTurn& turn) { return turn.verdict.bad_task; });
     };
     if (problem.usable() && !problem.answers.empty() &&
         std::ranges::all_of(problem.answers, only_bad_task))

@@ -116,8 +116,9 @@ Status Choose(const ScoreOptions& options, bool is_clone, std::vector<ScoreProbl
                   fmt::format("--level: {} has no problem in level {}", options.problems, level));
   if (!found.chosen.empty()) return {};
   return Fail(ErrorCode::kInvalidInput,
-              options.problems + " holds no problem: name a KernelBench clone, a folder of Python "
-                                 "problems, or a suite file");
+              options.problems +
+                  " holds no problem: name a KernelBench clone, a folder of Python "
+                  "problems, or a suite file");
 }
 
 // Writes the problem's suite to `suite_file`. The task keeps the id that it has there.
@@ -160,7 +161,8 @@ Result<std::vector<std::string>> ImportProblems(const std::vector<ScoreProblem*>
   display.Show(fmt::format("importing {} problems", problems.size()));
   cpu_set_t cores{};
   ::sched_getaffinity(0, sizeof cores, &cores);
-  std::vector<std::jthread> threads(static_cast<size_t>(std::clamp(CPU_COUNT(&cores), 1, kMaxImports)));
+  std::vector<std::jthread> threads(
+      static_cast<size_t>(std::clamp(CPU_COUNT(&cores), 1, kMaxImports)));
   for (std::jthread& thread : threads) thread = std::jthread(import_some);
   threads.clear();
   display.End();

@@ -11,7 +11,8 @@ namespace warpsmith {
 
 AnswerVerdict AnswerVerdict::Of(const Outcome& judged, std::string device_name) {
   constexpr size_t kMaxMessageBytes = 400;
-  AnswerVerdict verdict{.message = Describe(judged).substr(0, kMaxMessageBytes), .device = std::move(device_name)};
+  AnswerVerdict verdict{.message = Describe(judged).substr(0, kMaxMessageBytes),
+                        .device = std::move(device_name)};
   if (IsRewarded(judged)) verdict.outcome = OutcomeName(judged);
   if (const auto* failure = std::get_if<Infrastructure>(&judged))
     verdict.bad_task = failure->kind == InfrastructureKind::kBadTask;

@@ -18,9 +18,9 @@ struct AnswerVerdict {
   std::string outcome = "infrastructure";  // This is an OutcomeName.
   std::string message = {};
   std::string device = {};  // This is the device's name.
-  bool bad_task = false;  // The task itself caused the infrastructure failure.
-  std::map<std::string, double> speedups = {};           // The keys name the baselines.
-  std::map<std::string, std::string> missing_why = {};   // The keys name untimed baselines.
+  bool bad_task = false;    // The task itself caused the infrastructure failure.
+  std::map<std::string, double> speedups = {};          // The keys name the baselines.
+  std::map<std::string, std::string> missing_why = {};  // The keys name untimed baselines.
 
   [[nodiscard]] static AnswerVerdict Of(const Outcome& judged, std::string device_name = {});
   [[nodiscard]] bool correct() const { return outcome == "correct"; }
@@ -59,8 +59,8 @@ struct StrayAnswer {
 };
 
 struct ScoreSheet {
-  std::string name = {};    // It names the model or the answers.
-  std::string device = {};  // This is a DeviceKind's word.
+  std::string name = {};                    // It names the model or the answers.
+  std::string device = {};                  // This is a DeviceKind's word.
   std::vector<std::string> baselines = {};  // These are timed in addition to eager PyTorch.
   std::vector<ScoreProblem> problems = {};
   std::vector<StrayAnswer> strays = {};

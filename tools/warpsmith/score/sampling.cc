@@ -155,8 +155,8 @@ class Sampler {
     if (state_.key.empty()) state_.key = SubmissionKey("score");
     RETURN_IF_ERROR(state_.Save(out_));
     if (state_.run != 0) RETURN_IF_ERROR(FinishRun());
-    // A run gives all of its tasks equally many episodes. Each problem takes part in one run, unless
-    // another problem has made that run fail.
+    // A run gives all of its tasks equally many episodes. Each problem takes part in one run,
+    // unless another problem has made that run fail.
     while (true) {
       std::map<size_t, std::vector<const ScoreProblem*>> by_shortfall;
       for (const auto& [id, problem] : problems_)
@@ -206,7 +206,8 @@ class Sampler {
     ScoreProblem& problem = *found->second;
     if (problem.digest != TextIn(episode, "digest") || Shortfall(problem) == 0) return true;
     cut_off_ += cut_off;
-    (answer.turns[0].candidate ? problem.answers : lost_[found->first]).push_back(std::move(answer));
+    (answer.turns[0].candidate ? problem.answers : lost_[found->first])
+        .push_back(std::move(answer));
     return true;
   }
 
@@ -226,7 +227,8 @@ class Sampler {
       state_.digests[id] = problem->digest;
     }
     for (auto& [name, suite] : suites) spec.suites.push_back({name, std::move(suite.tasks)});
-    if (std::ranges::all_of(problems_, [](const auto& one) { return one.second->task->problem.has_value(); }))
+    if (std::ranges::all_of(problems_,
+                            [](const auto& one) { return one.second->task->problem.has_value(); }))
       spec.policy_settings.try_emplace("form", "model_new");
     const std::string key = fmt::format("{}-{}", state_.key, Sha256Hex(MeaningText(spec)));
     ASSIGN_OR_RETURN(RunUpload upload, RunUpload::Make(std::move(spec)));
@@ -258,8 +260,9 @@ class Sampler {
         display.End();
         return status;
       }
-      const std::string line = status ? progress.Text(*status, now, display.width())
-                                      : Printable(status.error().message).substr(0, display.width());
+      const std::string line = status
+                                   ? progress.Text(*status, now, display.width())
+                                   : Printable(status.error().message).substr(0, display.width());
       if (status) display.ShowProblem(status->problem, line);
       display.Show(line, now);
       if (const Status waited = cluster_.Wait(kRunPoll); !waited) {
@@ -315,7 +318,8 @@ class Sampler {
     state_.run = 0;
     ++state_.runs;
     RETURN_IF_ERROR(state_.Save(out_));
-    // The missing episodes of an earlier call's run, or of one that a bad task ended, get a new run.
+    // The missing episodes of an earlier call's run, or of one that a bad task ended, get a new
+    // run.
     const bool failed = status.state == RunState::kFailed || status.state == RunState::kCancelled;
     if (!submitted_ || (failed && found_unusable)) return {};
     if (failed)

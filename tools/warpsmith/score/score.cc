@@ -15,6 +15,7 @@
 #include "tools/warpsmith/score/sampling.h"
 #include "tools/warpsmith/score/served_model.h"
 #include "tools/warpsmith/score/summary.h"
+#include "worker/judgement/accepted_sizes.h"
 
 namespace warpsmith {
 namespace {
@@ -35,10 +36,13 @@ void AddCaveats(const ScoreOptions& options, ScoreSheet& sheet) {
   if (sheet.device == "cuda") return;
   sheet.warnings.push_back(
       fmt::format("Timings of the {} device do not predict a GPU's.", sheet.device));
-  const auto shrunk = [](const ScoreProblem& one) { return one.usable() && !one.file.empty(); };
-  if (!options.exact_sizes && std::ranges::any_of(sheet.problems, shrunk))
-    sheet.warnings.emplace_back(
-        "Large problems ran at smaller sizes than their own. --exact-sizes keeps the sizes.");
+  const DeviceKind kind = ParseWord<DeviceKind>(sheet.device).value_or(DeviceKind::kHost);
+  const auto shrunk = std::ranges::count_if(sheet.problems, [&](const ScoreProblem& problem) {
+    return problem.usable() && HasOtherSizes(*problem.task, kind);
+  });
+  if (shrunk > 0)
+    sheet.warnings.push_back(fmt::format(
+        "Problems that ran at other sizes than their own: {}. See --exact-sizes.", shrunk));
 }
 
 class ScoreCommand {
@@ -66,7 +70,8 @@ class ScoreCommand {
     if (samples()) status = SampleAnswers(options_, model_, out_, cluster_, sheet_);
     if (status) status = EvaluateAnswers(out_, cluster_, sheet_);
     if (!status && cluster_.interrupted()) {
-      fmt::print(stderr, "warpsmith: interrupted; the same command resumes from {}\n", out_.string());
+      fmt::print(stderr, "warpsmith: interrupted; the same command resumes from {}\n",
+                 out_.string());
       return kInterruptedStatus;
     }
     RETURN_IF_ERROR(status);
@@ -111,7 +116,8 @@ class ScoreCommand {
     const std::string page = out_ / "report.html";
     RETURN_IF_ERROR(WriteFileAtomically(out_ / "score.json", result.json + "\n"));
     // A cluster of an earlier release rejects the summary, which only its dashboard would show.
-    if (Client* client = cluster_.connection()) (void)client->Ask<ScoreList>(PutScore{result.summary});
+    if (Client* client = cluster_.connection())
+      (void)client->Ask<ScoreList>(PutScore{result.summary});
     if (options_.json) fmt::print(stderr, "{}", result.text);
     RETURN_IF_ERROR(WriteStdout(options_.json ? result.json + "\n" : result.text));
     ASSIGN_OR_RETURN(const int drawn, WriteHtmlPage("warpsmith.report.score", page,

@@ -26,8 +26,8 @@ struct ModelCard {
 // Returns no card if the server lacks the route, as some hosted APIs do.
 Result<std::vector<ModelCard>> FetchModelCards(const HttpEndpoint& server,
                                                const std::string& key_advice) {
-  const auto reply =
-      CallHttp(server, server.url.ends_with("/v1") ? "/v1/models" : "/models", "", kModelCardsLimit);
+  const auto reply = CallHttp(server, server.url.ends_with("/v1") ? "/v1/models" : "/models", "",
+                              kModelCardsLimit);
   if (!reply) return Wrap(reply.error(), "the model's server at " + server.url + " is unreachable");
   if (reply->status == 401 && !key_advice.empty())
     return Fail(ErrorCode::kInvalidInput,
@@ -37,7 +37,8 @@ Result<std::vector<ModelCard>> FetchModelCards(const HttpEndpoint& server,
   const Json list = ParseServerJson(reply->body);
   if (const Json* data = Member(list, "data", Json::value_t::array))
     for (const Json& card : *data)
-      cards.push_back({TextIn(card, "id"), TextIn(card, "owned_by"), CountIn(card, "max_model_len")});
+      cards.push_back(
+          {TextIn(card, "id"), TextIn(card, "owned_by"), CountIn(card, "max_model_len")});
   return cards;
 }
 
@@ -73,7 +74,8 @@ Result<ScoredModel> DiscoverModel(const ScoreOptions& options) {
     card = cards[0];
   } else if (options.model.empty() && !cards.empty()) {
     std::vector<std::string> names;
-    for (size_t i = 0; i < std::min(cards.size(), kMaxNamedModels); ++i) names.push_back(cards[i].id);
+    for (size_t i = 0; i < std::min(cards.size(), kMaxNamedModels); ++i)
+      names.push_back(cards[i].id);
     return Fail(ErrorCode::kInvalidInput,
                 fmt::format("{} serves {} models; choose one with --model, such as {}", url,
                             cards.size(), fmt::join(names, ", ")));

@@ -10,11 +10,11 @@
 namespace warpsmith {
 
 struct ScoredModel {
-  std::string name;                // It names the score, and identifies the stored replies.
-  std::string entry = {};          // This is the model's name in the workers' list.
-  std::string list_file = {};      // For --model, this is the list of a private cluster.
-  std::string list_text = {};      // For --url, this is the list to write. It holds no key.
-  int64_t context_tokens = 0;      // It is 0 unless the server reports it.
+  std::string name;            // It names the score, and identifies the stored replies.
+  std::string entry = {};      // This is the model's name in the workers' list.
+  std::string list_file = {};  // For --model, this is the list of a private cluster.
+  std::string list_text = {};  // For --url, this is the list to write. It holds no key.
+  int64_t context_tokens = 0;  // It is 0 unless the server reports it.
 };
 
 // Asks the server at `options.url` for its model's name, dialect and context length.

@@ -37,7 +37,8 @@ ScoredSample SampleOf(const ScoreAnswer& answer, const std::string& baseline) {
   ScoredSample sample;
   for (const auto& [candidate, verdict] : answer.turns) {
     const auto timed = verdict.speedups.find(baseline);
-    if (candidate) sample.AddTurn(verdict.outcome, timed == verdict.speedups.end() ? 0 : timed->second);
+    if (candidate)
+      sample.AddTurn(verdict.outcome, timed == verdict.speedups.end() ? 0 : timed->second);
   }
   return sample;
 }
@@ -85,7 +86,9 @@ struct LevelTally {
 // Writes the estimate to `row`, and its interval to the same place under `intervals`.
 void PutEstimate(Json& row, const std::string& name, const std::string& key,
                  const std::optional<ScoreEstimate>& estimate) {
-  const auto place_in = [&](Json& json) -> Json& { return key.empty() ? json[name] : json[name][key]; };
+  const auto place_in = [&](Json& json) -> Json& {
+    return key.empty() ? json[name] : json[name][key];
+  };
   place_in(row) = estimate ? Json(estimate->value) : Json();
   place_in(row["intervals"]) = estimate ? Json::array({estimate->low, estimate->high}) : Json();
 }
@@ -108,10 +111,10 @@ Json SpeedJson(std::span<const ProblemSamples> problems, bool has_correct) {
 
 Json LevelJson(const LevelTally& tally, const std::vector<std::string>& baselines,
                const std::vector<size_t>& ks) {
-  Json row{{"problems", tally.problems}, {"scored", tally.scored},
-           {"unusable", tally.unusable}, {"missing", tally.missing},
-           {"answers", tally.answers},   {"infrastructure_failures", tally.failures},
-           {"compiled", tally.compiled}, {"correct", tally.correct},
+  Json row{{"problems", tally.problems},   {"scored", tally.scored},
+           {"unusable", tally.unusable},   {"missing", tally.missing},
+           {"answers", tally.answers},     {"infrastructure_failures", tally.failures},
+           {"compiled", tally.compiled},   {"correct", tally.correct},
            {"tokens", tally.spent.tokens}, {"cost", tally.spent.cost}};
   const auto eager = tally.Against("eager");
   PutEstimate(row, "compiled_rate", "", CompiledRate(eager));
@@ -166,8 +169,9 @@ class Listing {
       } else if (shown->correct()) {
         ++untimed[baseline];
         const auto why = shown->missing_why.find(baseline);
-        Exclude("untimed", problem.id.value(), answer.source,
-                baseline + ": " + (why == shown->missing_why.end() ? "no valid timing" : why->second));
+        Exclude(
+            "untimed", problem.id.value(), answer.source,
+            baseline + ": " + (why == shown->missing_why.end() ? "no valid timing" : why->second));
       }
     }
     results.push_back({{"problem", problem.id.value()},
@@ -198,12 +202,13 @@ std::vector<std::string> CoverageWarnings(const LevelTally& all, const Listing& 
         "Problems with fewer than {} scored answers: {}. Their pass@k uses the answers they have.",
         most_samples, fewer));
   if (all.failures > 0)
-    warnings.push_back(fmt::format(
-        "Answers without a verdict: {}. The same command retries them.", all.failures));
+    warnings.push_back(
+        fmt::format("Answers without a verdict: {}. The same command retries them.", all.failures));
   if (listing.short_episodes > 0)
-    warnings.push_back(fmt::format(
-        "Episodes that a failure of the server ended early: {}. They count with their earlier turns.",
-        listing.short_episodes));
+    warnings.push_back(
+        fmt::format("Episodes that a failure of the server ended early: {}. They count with their "
+                    "earlier turns.",
+                    listing.short_episodes));
   for (const auto& [baseline, count] : listing.untimed)
     warnings.push_back(fmt::format(
         "Correct answers without a timing against {}: {}. Its fast_p counts them as slower.",
@@ -230,16 +235,17 @@ ScoreResult Summarize(const ScoreSheet& sheet, size_t samples) {
   std::vector<std::string> warnings = CoverageWarnings(all, listing, std::max(samples, ks.back()));
   warnings.insert(warnings.end(), sheet.warnings.begin(), sheet.warnings.end());
 
-  ScoreSummary summary{
-      .name = sheet.name,
-      .source = samples > 0 ? "model" : "answers",
-      .device = listing.devices.empty() ? sheet.device : fmt::format("{}", fmt::join(listing.devices, ", ")),
-      .problems = all.problems,
-      .unusable = all.unusable,
-      .missing_answers = all.missing,
-      .infrastructure_failures = all.failures,
-      .spent = all.spent,
-      .all = all.Row("")};
+  ScoreSummary summary{.name = sheet.name,
+                       .source = samples > 0 ? "model" : "answers",
+                       .device = listing.devices.empty()
+                                     ? sheet.device
+                                     : fmt::format("{}", fmt::join(listing.devices, ", ")),
+                       .problems = all.problems,
+                       .unusable = all.unusable,
+                       .missing_answers = all.missing,
+                       .infrastructure_failures = all.failures,
+                       .spent = all.spent,
+                       .all = all.Row("")};
   Json score{{"name", sheet.name}, {"device", sheet.device}, {"device_name", summary.device}};
   score.update(LevelJson(all, baselines, ks));
   Json by_level = Json::object();

@@ -26,7 +26,8 @@ std::string MeanCell(const Json& speed) {
   if (mean.is_null()) return "-";
   const std::string value = fmt::format("{:.3g}x", mean.get<double>());
   if (interval[0] == 0) return value;  // A single problem gives no interval.
-  return fmt::format("{} ({:.3g}-{:.3g})", value, interval[0].get<double>(), interval[1].get<double>());
+  return fmt::format("{} ({:.3g}-{:.3g})", value, interval[0].get<double>(),
+                     interval[1].get<double>());
 }
 
 std::string CorrectnessTable(const Json& score, const LevelRows& rows) {
@@ -61,7 +62,8 @@ std::string SpeedTable(const Json& score, const LevelRows& rows) {
     for (const auto& [level, row] : rows) {
       const Json& speed = row->at("against")[baseline.key()];
       std::vector<std::string> cells{baseline.key(), level};
-      for (const auto& p : speed["fast_p"].items()) cells.push_back(RateCell(speed, "fast_p", p.key()));
+      for (const auto& p : speed["fast_p"].items())
+        cells.push_back(RateCell(speed, "fast_p", p.key()));
       cells.push_back(MeanCell(speed));
       table.Add(std::move(cells));
     }
@@ -76,7 +78,8 @@ std::string UnscoredList(const Json& unscored, std::string_view kind, std::strin
   for (const Json& entry : unscored) {
     const auto text = [&](const char* name) { return entry[name].get<std::string>(); };
     if (text("kind") != kind || ++count > kMaxListed) continue;
-    const std::string why = text("why").substr(0, std::min(text("why").find('\n'), kMaxReasonBytes));
+    const std::string why =
+        text("why").substr(0, std::min(text("why").find('\n'), kMaxReasonBytes));
     const bool of_problem = kind == "unusable" || kind == "missing";
     lines += fmt::format("  {}{}\n", text(of_problem ? "problem" : "source"),
                          kind == "missing" ? "" : ": " + why);
@@ -91,10 +94,10 @@ std::string ScoreText(const Json& score) {
   LevelRows rows;
   for (const auto& level : score["levels"].items()) rows.emplace_back(level.key(), &level.value());
   if (rows.size() > 1) rows.emplace_back("all", &score);
-  std::string text = fmt::format(
-      "{} on {}, at equal precision, with 95% confidence intervals\n\n{}\n{}",
-      score["name"].get<std::string>(), score["device_name"].get<std::string>(),
-      CorrectnessTable(score, rows), SpeedTable(score, rows));
+  std::string text =
+      fmt::format("{} on {}, at equal precision, with 95% confidence intervals\n\n{}\n{}",
+                  score["name"].get<std::string>(), score["device_name"].get<std::string>(),
+                  CorrectnessTable(score, rows), SpeedTable(score, rows));
   for (const auto& [kind, heading] : {std::pair{"unusable", "Unusable problems"},
                                       {"missing", "Problems with missing answers"},
                                       {"infrastructure", "Infrastructure failures"},
