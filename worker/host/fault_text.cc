@@ -68,7 +68,7 @@ std::string AccessText(const Fault& fault, const ResolvedPlan& plan) {
   if (fault.offset < 0)
     return fmt::format("{} before the start of a buffer: {}, byte offset {}", verb, which,
                        fault.offset);
-  if (fault.offset >= bytes)
+  if (fault.offset >= bytes || fault.bytes > static_cast<uint64_t>(bytes - fault.offset))
     return fmt::format("{} past the end of a buffer: {}, byte offset {} of {}", verb, which,
                        fault.offset, bytes);
   return fmt::format("{} to a read-only buffer: {}, byte offset {}", verb, which, fault.offset);
@@ -99,18 +99,22 @@ std::string FaultText(const Fault& fault, const ResolvedPlan& plan) {
   return "a fault of an unknown kind";
 }
 
+// A plan of one step needs no name for it.
+std::string LaunchText(size_t launch, const ResolvedPlan& plan,
+                       const std::vector<KernelInfo>& kernels) {
+  if (plan.launches.size() <= 1 || launch >= plan.launches.size()) return "";
+  const auto kernel = static_cast<size_t>(plan.launches[launch].kernel);
+  return fmt::format(", launch {} ({})", launch + 1,
+                     kernel < kernels.size() ? kernels[kernel].name : "?");
+}
+
 std::string PlaceText(const Fault& fault, const ResolvedPlan& plan,
                       const std::vector<KernelInfo>& kernels) {
   std::string place =
       fmt::format(", block ({},{},{})", fault.block[0], fault.block[1], fault.block[2]);
   if (fault.kind != FaultKind::kDivergence)
     place += fmt::format(" thread ({},{},{})", fault.thread[0], fault.thread[1], fault.thread[2]);
-  if (plan.launches.size() > 1 && fault.launch < plan.launches.size()) {
-    const auto kernel = static_cast<size_t>(plan.launches[fault.launch].kernel);
-    place += fmt::format(", launch {} ({})", fault.launch + 1,
-                         kernel < kernels.size() ? kernels[kernel].name : "?");
-  }
-  return place;
+  return place + LaunchText(fault.launch, plan, kernels);
 }
 
 }  // namespace
@@ -124,6 +128,33 @@ Outcome DescribeDeath(const CandidateDeath& death, const ResolvedPlan& plan,
   if (death.signal == SIGSYS) return DeviceFault{"a system call that device code may not make"};
   return DeviceFault{
       fmt::format("the candidate's process ended without a report (signal {})", death.signal)};
+}
+
+Outcome DescribeTritonFault(const ttir::Fault& fault, size_t step, const ResolvedPlan& plan,
+                            const std::vector<KernelInfo>& kernels) {
+  using Kind = ttir::Fault::Kind;
+  using Access = ttir::Fault::Access;
+  const Fault access{.access = fault.access == Access::kRead    ? host::AccessKind::kRead
+                               : fault.access == Access::kWrite ? host::AccessKind::kWrite
+                                                                : host::AccessKind::kAtomic,
+                     .bytes = fault.bytes,
+                     .buffer = fault.buffer,
+                     .offset = fault.offset,
+                     .address = static_cast<uint64_t>(fault.offset),
+                     .launch = static_cast<uint32_t>(step)};
+  std::string what;
+  switch (fault.kind) {
+    case Kind::kTimeout: return Timeout{Stage::kVerify};
+    case Kind::kArguments: return LaunchError{"invalid configuration: " + fault.text};
+    case Kind::kUnsupported:
+      return Rejected{ttir::Describe({ttir::Problem::Kind::kUnsupported, fault.text, fault.line})};
+    case Kind::kAccess: what = AccessText(access, plan); break;
+    case Kind::kMisaligned: what = MisalignedText(access, plan); break;
+    case Kind::kAssertion: what = "assertion failed: " + fault.text; break;
+  }
+  return DeviceFault{fmt::format(
+      "{}{}, program ({},{},{}){}", fault.line > 0 ? fmt::format("line {}: ", fault.line) : "",
+      what, fault.program[0], fault.program[1], fault.program[2], LaunchText(step, plan, kernels))};
 }
 
 }  // namespace warpsmith

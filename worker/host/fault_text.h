@@ -9,11 +9,16 @@
 #include "common/model/outcome.h"
 #include "common/model/plan.h"
 #include "worker/host/candidate_process.h"
+#include "worker/ttir/executor.h"
 
 namespace warpsmith {
 
 // DeviceFault, or Timeout where the process was killed at its limit.
 Outcome DescribeDeath(const CandidateDeath& death, const ResolvedPlan& plan,
                       const std::vector<KernelInfo>& kernels);
+
+// The same for a fault of the Triton launch at `step`, whose text starts with the author's line.
+Outcome DescribeTritonFault(const ttir::Fault& fault, size_t step, const ResolvedPlan& plan,
+                            const std::vector<KernelInfo>& kernels);
 
 }  // namespace warpsmith

@@ -10,6 +10,7 @@
 
 #include "common/base/parse.h"
 #include "common/model/plan.h"
+#include "worker/host/triton_launches.h"
 
 namespace warpsmith {
 namespace {
@@ -133,7 +134,7 @@ std::optional<Outcome> TranslateTransfer(const ResolvedLaunch& from, StepParts& 
 
 std::optional<Outcome> TranslateStep(const ResolvedLaunch& from, const LoadModule& module,
                                      StepParts& parts) {
-  if (IsLibraryStep(from)) return std::nullopt;
+  if (IsLibraryStep(from) || IsTritonLaunch(from, module.kernels)) return std::nullopt;
   for (const ResolvedArgument& argument : from.arguments) {
     if (!argument.tensor_maps.empty()) return GpuOnly("TMA tensor maps");
     if (argument.buffer >= static_cast<int>(module.plan.buffers.size()))

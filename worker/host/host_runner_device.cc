@@ -58,12 +58,17 @@ RunnerDevice::Reply HostRunnerDevice::Load(const LoadModule& module) {
   untimed_runs_ = 0;
   has_run_ = false;
   bound_.clear();
+  triton_output_.clear();
+  triton_output_taken_ = 0;
   plan_ = module.plan;
   kernels_ = module.kernels;
   if (options_.library)
     options_.library->Begin(plan_);
   else if (LibrarySteps(plan_) > 0)
     return Internal("host device: a plan with library steps, and no library");
+  auto triton = TritonLaunches::Load(module);
+  if (auto* outcome = std::get_if<Outcome>(&triton)) return Failed{std::move(*outcome), ""};
+  triton_ = std::get<TritonLaunches>(std::move(triton));
   auto made = MakeHostProgram(module, options_.workers);
   if (auto* outcome = std::get_if<Outcome>(&made)) return Failed{std::move(*outcome), ""};
   const HostProgram& program = std::get<HostProgram>(made);
@@ -122,15 +127,38 @@ RunnerDevice::Reply HostRunnerDevice::Bind(const BindBuffers& buffers, std::span
   }
   if (!failed) failed = Command(command, fds);
   Result<LibraryView> view;
-  if (!failed && LibrarySteps(plan_) > 0) view = LibraryView::Map(buffers, fds);
+  if (!failed && (LibrarySteps(plan_) > 0 || !triton_.empty()))
+    view = LibraryView::Map(buffers, fds);
   close_all();
   if (failed) return *failed;
   if (!view) return Failed{Infrastructure{InfrastructureKind::kOutOfMemory, view.error().message}};
-  LibraryView& bound = bound_[buffers.set] = std::move(*view);
+  BoundSet& bound = bound_[buffers.set] = {std::move(*view)};
+  for (size_t i = 0; i < bound.view.data().size(); ++i)
+    bound.buffers.push_back({bound.view.data()[i], buffers.buffers[i].size,
+                             buffers.buffers[i].access == Access::kReadWrite});
   if (LibrarySteps(plan_) == 0) return Done{};
-  if (auto refused = options_.library->MakeReady(bound.data()))
+  if (auto refused = options_.library->MakeReady(bound.view.data()))
     return Failed{std::move(*refused), ""};
   return Done{};
+}
+
+std::optional<Failed> HostRunnerDevice::RunOwnStep(size_t index, const host::Command& command) {
+  const BoundSet& set = bound_[command.set];
+  if (IsLibraryStep(plan_.launches[index])) {
+    if (auto refused = options_.library->Do(index, set.view.data()))
+      return Failed{std::move(*refused), ""};
+    return std::nullopt;
+  }
+  const auto fault = triton_.Run(
+      index, set.buffers,
+      {options_.workers, command.reversed != 0, command.preempted != 0, options_.run_limit},
+      triton_output_);
+  if (!fault) return std::nullopt;
+  return Failed{DescribeTritonFault(*fault, index, plan_, kernels_), process_->TakeOutput()};
+}
+
+std::string HostRunnerDevice::TakeTritonOutput() {
+  return triton_output_.substr(std::exchange(triton_output_taken_, triton_output_.size()));
 }
 
 std::variant<double, Failed> HostRunnerDevice::RunOnce(host::Command command) {
@@ -138,7 +166,9 @@ std::variant<double, Failed> HostRunnerDevice::RunOnce(host::Command command) {
   double us = 0;
   for (size_t first = 0; first == 0 || first < steps.size();) {
     const auto op = std::find_if(steps.begin() + static_cast<std::ptrdiff_t>(first), steps.end(),
-                                 IsLibraryStep);
+                                 [&](const ResolvedLaunch& step) {
+                                   return IsLibraryStep(step) || IsTritonLaunch(step, kernels_);
+                                 });
     const auto end = static_cast<size_t>(op - steps.begin());
     if (first == 0 || end > first) {
       command.first_launch = static_cast<uint32_t>(first);
@@ -150,8 +180,7 @@ std::variant<double, Failed> HostRunnerDevice::RunOnce(host::Command command) {
     if (op != steps.end()) {
       const LaneClock own(options_.workers);
       const double start = own.Now();
-      if (auto refused = options_.library->Do(end, bound_[command.set].data()))
-        return Failed{std::move(*refused), ""};
+      if (auto failed = RunOwnStep(end, command)) return std::move(*failed);
       us += own.Now() - start;
     }
     first = end + 1;
@@ -178,11 +207,11 @@ RunnerDevice::Reply HostRunnerDevice::Run(const RunPlan& run) {
     has_run_ = true;
     auto ran = RunOnce(command);
     if (auto* failed = std::get_if<Failed>(&ran)) {
-      failed->output = done.output + failed->output;
+      failed->output = done.output + failed->output + TakeTritonOutput();
       return *failed;
     }
     if (run.timed) done.run_us.push_back(std::max(std::get<double>(ran), kLeastRunUs));
-    done.output += process_->TakeOutput();
+    done.output += process_->TakeOutput() + TakeTritonOutput();
   }
   return done;
 }

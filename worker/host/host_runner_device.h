@@ -13,6 +13,7 @@
 #include "worker/host/candidate_process.h"
 #include "worker/host/lane_clock.h"
 #include "worker/host/library_view.h"
+#include "worker/host/triton_launches.h"
 
 namespace warpsmith {
 
@@ -37,9 +38,11 @@ class HostRunnerDevice : public RunnerDevice {
  private:
   // Nothing: done. Else what to reply.
   std::optional<Failed> Command(const host::Command& command, std::span<const int> fds);
-  // One run on a set: what the candidate's process does, and between its kernels the library's
-  // steps. Microseconds.
+  // Runs the plan once on a set and returns microseconds. The candidate's process does all steps
+  // but the library's and Triton's, which the runner does in between.
   std::variant<double, Failed> RunOnce(host::Command command);
+  std::optional<Failed> RunOwnStep(size_t index, const host::Command& command);
+  std::string TakeTritonOutput();
   void MeasureHandOver();
   // On `clock_`. What a candidate goes on doing after it has answered is a part of its next run.
   double RunStart() const;
@@ -55,7 +58,14 @@ class HostRunnerDevice : public RunnerDevice {
   std::vector<KernelInfo> kernels_;
   double hand_over_us_ = 0;
   uint64_t untimed_runs_ = 0;
-  std::map<uint32_t, LibraryView> bound_;  // empty views where the plan has no use for them
+  struct BoundSet {
+    LibraryView view;  // It is empty if the runner does no step itself.
+    std::vector<ttir::Buffer> buffers;
+  };
+  std::map<uint32_t, BoundSet> bound_;
+  TritonLaunches triton_;
+  std::string triton_output_;  // It keeps what was taken, so that its limit applies per module.
+  size_t triton_output_taken_ = 0;
   bool has_run_ = false;  // from then on, what its process says is the candidate's word
 };
 

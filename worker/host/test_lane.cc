@@ -54,7 +54,7 @@ Outcome TestLane::Run(const CompiledCandidate& candidate, int runs) {
   const auto& plan = std::get<ResolvedPlan>(resolved);
 
   HostRunnerDevice runner(options_);
-  auto loaded = runner.Load({candidate.binary, candidate.kernels, plan});
+  auto loaded = runner.Load({candidate.binary, candidate.kernels, plan, {}, candidate.modules});
   if (auto* failed = std::get_if<Failed>(&loaded)) return failed->outcome;
 
   std::vector<OracleBuffer> buffers;
