@@ -37,6 +37,15 @@ def test_each_form_has_its_own_format_section(client):
     assert client.prompt("twice", suite=SUITE) == client.prompt("twice", suite=SUITE, form="plan")
 
 
+def test_triton_prompts_have_no_cuda(client):
+    marks = {"triton": "def solve(x, y): ...", "triton_model_new": "class ModelNew(torch"}
+    for form in marks:
+        text = "".join(m["content"] for m in client.prompt("twice", suite=SUITE, form=form))
+        assert [name for name, mark in marks.items() if mark in text] == [form]
+        assert 'input_precision="ieee"' in text
+        assert "CUDA" not in text and "__global__" not in text
+
+
 def test_unusable_forms_are_refused(client):
     with pytest.raises(ValueError, match="no KernelBench problem"):
         client.prompt("starter/swiglu", form="model_new")

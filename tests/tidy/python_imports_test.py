@@ -24,7 +24,7 @@ ARROWS: dict[str, Arrows] = {
         # lacks the client's dependencies.
         "importer": ["installation", "plans"],
         "graphs": ["importer", "plans"],
-        "recorder": ["importer"],
+        "recorder": ["importer", "plans.solve"],
         "execution": ["importer.check", "installation", "plans"],
         "dropin": ["execution", "importer.instance"],
         "optimizer": ["dropin", "execution", "importer", "installation", "plans"],

@@ -20,14 +20,15 @@ from warpsmith.client import AsyncClient, Client
 from warpsmith.completions import candidate_of
 from warpsmith.errors import NoGateway, Refused, Unavailable, WarpsmithError
 from warpsmith.importer import task_from
-from warpsmith.kernels import load_kernel
+from warpsmith.kernels import export_kernel, load_kernel
 from warpsmith.models import Evaluation
 from warpsmith.optimizer import optimize
 from warpsmith.run_data import Record, records, to_jsonl, to_parquet
 from warpsmith.scoring import score
 
 __all__ = ["AsyncClient", "Client", "Evaluation", "NoGateway", "Record", "Refused", "Unavailable", "WarpsmithError",
-           "candidate_of", "load_kernel", "optimize", "records", "score", "task_from", "to_jsonl", "to_parquet"]
+           "candidate_of", "export_kernel", "load_kernel", "optimize", "records", "score",
+           "task_from", "to_jsonl", "to_parquet"]
 
 if importlib.util.find_spec("verifiers"):
     __all__.append("KernelTaskset")

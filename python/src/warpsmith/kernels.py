@@ -16,6 +16,7 @@ import pathlib
 from collections.abc import Mapping
 from typing import Any
 
+from warpsmith.execution import triton_file
 from warpsmith.execution.nvrtc import compile_kernels, cuda_headers
 from warpsmith.installation import TEXTS
 from warpsmith.plans.arithmetic import FUNCTIONS, OPERATORS, expressions, values
@@ -24,7 +25,7 @@ from warpsmith.plans.inputs import bind_inputs, dims_of
 
 # The imported names are part of this module's released interface.
 __all__ = ["FUNCTIONS", "OPERATORS", "TEXTS", "Kernel", "bind_inputs", "compile_kernels", "cuda_headers", "dims_of",
-           "expressions", "load_kernel", "plan_of", "values"]
+           "export_kernel", "expressions", "load_kernel", "plan_of", "values"]
 
 
 class Kernel:
@@ -35,7 +36,11 @@ class Kernel:
     def __init__(self, champion: Mapping[str, Any]) -> None:
         from warpsmith.execution import custom_op, executor
         self.task, self.candidate = champion["task"], champion["candidate"]
-        self._executor = executor.Executor(champion)
+        kind = executor.Executor
+        if triton_file.uses_triton(champion["evaluation"]) and not champion["evaluation"].get("program"):
+            from warpsmith.execution.triton_function import TritonFunction
+            kind = TritonFunction
+        self._executor = kind(champion)
         self.plan = self._executor.plan
         self._operator, self._key = custom_op.run, custom_op.register(self._executor)
 
@@ -54,10 +59,20 @@ class Kernel:
         return results[0] if len(results) == 1 else tuple(results)
 
 
+def _champion(given: Mapping[str, Any] | str | os.PathLike[str]) -> Mapping[str, Any]:
+    if isinstance(given, Mapping):
+        return given
+    record = json.loads(pathlib.Path(given).read_text(encoding="utf-8"))
+    return {"evaluation": record, **record["judged"]}
+
+
 def load_kernel(champion: Mapping[str, Any] | str | os.PathLike[str]) -> Kernel:
     """`champion`: of `Client.champion`, or the path of a record that `warpsmith best --export` wrote. Its text is
-    compiled as it stands: load what you would run."""
-    if not isinstance(champion, Mapping):
-        record = json.loads(pathlib.Path(champion).read_text(encoding="utf-8"))
-        champion = {"evaluation": record, **record["judged"]}
-    return Kernel(champion)
+    compiled as it stands: load what you would run. A Triton candidate's Python runs in this process."""
+    return Kernel(_champion(champion))
+
+
+def export_kernel(champion: Mapping[str, Any] | str | os.PathLike[str], path: str | os.PathLike[str]) -> None:
+    """Writes a Triton candidate as a Python file that needs only Triton and PyTorch. `champion` is as for
+    `load_kernel`. Raises ValueError for any other candidate."""
+    pathlib.Path(path).write_text(triton_file.source_of(_champion(champion)), encoding="utf-8")

@@ -7,6 +7,7 @@
 | `executor` | Runs one candidate on any inputs that its task accepts. |
 | `plan` | Resolves a launch plan to numbers once per shape, and runs its steps. |
 | `recorded_plan` | Replays the recorded steps of a launcher or a ModelNew. |
+| `triton_file`, `triton_function` | Export a Triton candidate, and run its `solve` with Triton. |
 | `cuda`, `nvrtc` | Compile and launch kernels on a GPU. |
 | `host` | Compiles and launches kernels on the CPU. |
 | `compiler_options` | Applies a candidate's compiler options. |

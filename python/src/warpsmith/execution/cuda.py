@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import ctypes
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 import torch
@@ -37,16 +37,23 @@ class CudaKernels:
             return
         architecture = f"sm_{gpu.major}{gpu.minor}" + ("a" if gpu.major >= 9 else "")
         code, symbols = compile_kernels(candidate, list(names), architecture, flags)
+        self.load(code, dict(zip(names, (symbol.decode() for symbol in symbols), strict=True)))
+
+    def load(self, code: bytes, symbols: Mapping[str, str]) -> None:
+        """Adds the kernels of a cubin. `symbols` maps each kernel's name to its symbol."""
         self._bind_context()
         module = _checked(driver.cuModuleLoadData(code))
         attributes = driver.CUfunction_attribute
-        for name, symbol in zip(names, symbols, strict=True):
-            self._functions[name] = function = _checked(driver.cuModuleGetFunction(module, symbol))
+        for name, symbol in symbols.items():
+            function = _checked(driver.cuModuleGetFunction(module, symbol.encode()))
+            self._functions[name] = function
             static = _checked(
                 driver.cuFuncGetAttribute(attributes.CU_FUNC_ATTRIBUTE_SHARED_SIZE_BYTES, function)
             )
             dynamic = attributes.CU_FUNC_ATTRIBUTE_MAX_DYNAMIC_SHARED_SIZE_BYTES
-            _checked(driver.cuFuncSetAttribute(function, dynamic, max_shared - static))
+            _checked(
+                driver.cuFuncSetAttribute(function, dynamic, self._facts["max_shared"] - static)
+            )
 
     def _bind_context(self) -> None:
         """Gives a new thread PyTorch's context, because only the runtime API does that itself."""

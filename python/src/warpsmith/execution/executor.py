@@ -12,7 +12,8 @@ import torch
 from warpsmith.execution import compiler_options
 from warpsmith.execution.host import HostKernels
 from warpsmith.execution.plan import CompiledKernels, ResolvedPlan
-from warpsmith.execution.recorded_plan import RecordedPlan
+from warpsmith.execution.recorded_plan import RecordedPlan, triton_modules
+from warpsmith.execution.triton_file import uses_triton
 from warpsmith.plans.arithmetic import values
 from warpsmith.plans.comment import plan_of
 from warpsmith.plans.inputs import bind_inputs, dims_of
@@ -36,7 +37,8 @@ class Executor:
     def __init__(self, champion: Mapping[str, Any]) -> None:
         self._task, self._program = champion["task"], champion["evaluation"].get("program")
         self._candidate = self._program["source"] if self._program else champion["candidate"]
-        self.plan = {} if self._program else plan_of(self._candidate)
+        has_host_code = self._program or uses_triton(champion["evaluation"])
+        self.plan = {} if has_host_code else plan_of(self._candidate)
         kernels = champion["evaluation"]["kernels"]
         self._parameters = {kernel["name"]: kernel["parameters"] for kernel in kernels}
         self._dtypes = {
@@ -59,7 +61,10 @@ class Executor:
 
                 flags = compiler_options.nvrtc_flags(options)
                 with torch.cuda.device(device):
-                    self._compiled[device] = CudaKernels(source, names, device.index, flags)
+                    kernels = CudaKernels(source, names, device.index, flags)
+                    for name, module in triton_modules(self._program or {}).items():
+                        kernels.load(bytes.fromhex(module["cubin"]), {name: module["symbol"]})
+                self._compiled[device] = kernels
             else:
                 raise TypeError(f"the inputs are on {device}; kernels run on CUDA and on the CPU")
         return self._compiled[device]

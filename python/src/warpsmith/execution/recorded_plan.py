@@ -25,14 +25,23 @@ _NUMBERS: dict[str, tuple[str, Callable[[Any], Any]]] = {
 }
 
 
+def triton_modules(program: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns the `symbol` and `cubin` of each Triton kernel. They follow the CUDA kernels."""
+    return {f"Triton kernel {i}": module for i, module in enumerate(program.get("triton", []))}
+
+
+def _kernel_names(program: Mapping[str, Any]) -> list[str]:
+    return [*program["kernels"], *triton_modules(program)]
+
+
 def unsupported_feature(program: Mapping[str, Any]) -> str | None:
     """Returns what a program uses that cannot be replayed, or None."""
     plan = program["plan"]
     if any(buffer["value"] is not None for buffer in plan["buffers"]):
         return "a weight that its host code reads"
     for step in plan["launches"]:
-        if step["kind"] == "launch" and not 0 <= step["kernel"] < len(program["kernels"]):
-            return "a Triton kernel"
+        if step["kind"] == "launch" and not 0 <= step["kernel"] < len(_kernel_names(program)):
+            return "a Triton kernel on the CPU"
         if step["cooperative"]:
             return "a cooperative launch"
         if step["transfer"]["symbol"]:
@@ -138,7 +147,7 @@ class RecordedPlan:
     """A program without an `unsupported_feature`. It has the interface of `ResolvedPlan`."""
 
     def __init__(self, program: Mapping[str, Any]) -> None:
-        self._names, self._plan = program["kernels"], program["plan"]
+        self._names, self._plan = _kernel_names(program), program["plan"]
         # An upload reaches each device once, because a CUDA graph cannot capture it.
         self._uploads: dict[tuple[Any, str], Any] = {}
 

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 
 DEFAULT_EVALUATIONS = 64
 MAX_EVALUATIONS = 1_000_000
+_FORMS = ("plan", "launcher", "model_new", "triton", "triton_model_new")
 
 
 @dataclass(frozen=True)
@@ -37,8 +38,10 @@ class Options:
             raise ValueError(f"evaluations must be an integer from 1 to {MAX_EVALUATIONS}")
         if self.minutes is not None and not 0 < self.minutes < math.inf:
             raise ValueError("minutes must be a positive number")
-        if self.form not in ("plan", "launcher", "model_new"):
-            raise ValueError(f"the form is `{self.form}`; write plan, launcher or model_new")
+        if self.form not in _FORMS:
+            raise ValueError(f"the form is `{self.form}`; write one of {', '.join(_FORMS)}")
+        if "triton" in self.form and self.device == "host":
+            raise ValueError("an optimized module runs Triton kernels only on a GPU")
         if self.model is not None:
             _check_model(self.model)
         elif self.archive or not self.seed_kernel or self.form != "plan":

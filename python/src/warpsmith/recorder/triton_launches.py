@@ -124,7 +124,7 @@ class _Launcher:
                 self._runtime.config = {}
         if not results:
             self._runtime.fail_compilation(str(failure))
-        if tuning.configs != before:
+        if any(map(operator.is_not, tuning.configs, before)):
             self._publish()
         return results[0]
 
