@@ -121,3 +121,16 @@ tasks:
     cases:
       gpu: {train: [{n: 16777216}], edge: [{n: 1}, {n: 1003}]}
       host: {train: [{n: 32768}], edge: [{n: 1}, {n: 1003}]}
+
+  - id: attention
+    inputs:
+      q: {dtype: float16, shape: [heads, n, 32], init: normal}
+      k: {dtype: float16, shape: [heads, n, 32], init: normal}
+      v: {dtype: float16, shape: [heads, n, 32], init: normal}
+    outputs: {y: {dtype: float16, shape: [heads, n, 32], rtol: 1e-2}}
+    reference: |
+      def reference(q: Tensor, k: Tensor, v: Tensor) -> Tensor:
+          return torch.scaled_dot_product_attention(q, k, v)
+    cases:
+      gpu: {train: [{heads: 32, n: 1024}], edge: [{heads: 1, n: 45}]}
+      host: {train: [{heads: 2, n: 96}], edge: [{heads: 1, n: 45}]}
