@@ -61,6 +61,8 @@ def main():
             house.start(binaries, name)
         house.submit("random", 200)
         await_("a run that ends", lambda: (house.status(binaries, "1") or {}).get("state") == "complete")
+        done = house.command(binaries, "score", f"{ROOT}/suites/starter.yaml", "--answers", f"{ROOT}/suites/starter", "--out", "score")
+        assert done.returncode == 0, done.stderr
         house.submit("grammar", 1_000_000)
         await_("a run that learns", lambda: (house.status(binaries, "2") or {}).get("finished_evaluations", 0) > 600)
         look(address, "busy", pictures)

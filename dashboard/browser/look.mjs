@@ -8,8 +8,9 @@ import { inspect, launch, open } from "./chromium.mjs";
 
 const [address, state, folder, reader, operator] = process.argv.slice(2);
 const kSaid = {
-  empty: { "": /Start one with/, runs: /No runs yet/, leaderboards: /No kernel is confirmed/, workers: /No worker is connected/ },
-  busy: { "": /Recent runs[^]*grammar[^]*complete/, runs: /× screened[^]*complete[^]*× confirmed/, leaderboards: /starter\//, workers: /alive/, "runs/2": /Entropy[^]*Mean reward/ },
+  empty: { "": /Start one with/, runs: /No runs yet/, scores: /No scores yet/, jobs: /No evaluation job has finished/, leaderboards: /No kernel is confirmed/, workers: /No worker is connected/ },
+  busy: { "": /Recent runs[^]*grammar[^]*complete/, runs: /× screened[^]*complete[^]*× confirmed/, leaderboards: /starter\//, workers: /alive/, "runs/2": /pass@1[^]*fast_1.2[^]*Entropy[^]*Mean reward/,
+    scores: /pass@1[^]*8 of 8/, jobs: /newest first[^]*starter\/swiglu\s+finished/ },
   broken: { "": /Needs attention[^]*Redis/, workers: /unresponsive/, "runs/4": /cuda/ },
 };
 
@@ -42,6 +43,13 @@ async function looks() {
       await page.locator("td a").first().click();
       await until(page, /Turn 1:/);
       await visit(page, new URL(page.url()).hash.slice(2), `busy-episode-${size}-${scheme}`);
+      for (const [list, pattern] of [["scores", /Unusable problems[^]*fast_2[^]*finished/], ["jobs", /Candidate 1: correct[^]*__global__[^]*Candidate µs/]]) {
+        await page.goto(`${address}/#/${list}`);
+        await until(page, kSaid.busy[list]);
+        await page.locator("td a").first().click();
+        await until(page, pattern);
+        await visit(page, new URL(page.url()).hash.slice(2), `busy-one-of-${list}-${size}-${scheme}`);
+      }
       await page.goto(`${address}/#/leaderboards`);
       await page.locator("td a").first().click();
       await until(page, /Measurements and source/);
@@ -133,7 +141,7 @@ async function report() {
     await sees(/offline report[^]*random search[^]*Fraction correct[^]*Mean reward by task[^]*Entropy[^]*Outcomes/, "summary");
     assert.ok((await page.locator("#summary canvas").count()) >= 12);
     await page.getByRole("link", { name: "turn by turn" }).last().click();
-    await sees(/Run 2[^]*Entropy[^]*Mean reward[^]*newest first/, "run");
+    await sees(/Run 2[^]*pass@1[^]*Entropy[^]*Mean reward[^]*newest first/, "run");
     assert.equal(await page.getByRole("button", { name: "Cancel run" }).count(), 0);
     await page.locator("td a").first().click();
     await page.getByLabel("Compare sources with").selectOption("starter");
@@ -169,23 +177,30 @@ async function gpus() {
   const get = async (path) => (await fetch(`${address}/v1/${path}`)).json();
   const cluster = await get("cluster");
   cluster.workers[0].lanes[0].gpu = gpu;
+  cluster.workers[0].place = "gpu-node-17.cluster.example:/var/lib/warpsmith/worker";
+  Object.assign(cluster.workers[0].devices[0], { name: "NVIDIA H100 80GB HBM3", toolkit: "CUDA 12.8, PyTorch 2.8.0+cu128", driver: "570.133.20" });
   await page.route("**/v1/cluster", (route) => route.fulfill({ body: `event: answer\ndata: ${JSON.stringify(cluster)}\n\n` }));
   await page.goto(address);
   await until(page, /thermal throttling at 91 °C/);
   await visit(page, "workers", "gpus-workers");
   await until(page, /1,410 MHz.*hw thermal slowdown.*91 °C.*612 W/);
+  assert.equal(await page.getByRole("group", { name: "Devices" }).evaluate((table) => table.scrollWidth - table.clientWidth), 0, "the device table is clipped");
 
   const { evaluation } = (await get("runs/1/champions")).rows.find((row) => row.candidate);
   const device = { ...evaluation.device, peak_flops_per_s: 1e15, peak_bandwidth_bytes_per_s: 4e12 };
   const measured = { ...evaluation.outcome.correct.measurements[0], bytes: 4e8, candidate_us: 200, baseline_us: 800 };
   const tiles = { rows: 3, columns: 501, bands: [2 ** 31, 2 ** 31, 2 ** 31] };
+  const counters = { occupancy: 0.5, memory_share: 0.8, l2_hit_share: -1, tensor_share: -1, issue_share: -1 };
+  const kernels = [["reduce", 50], ["reduce", 30], ["scale", 120]].map(([kernel, us]) => ({ kernel, us, ...counters }));
+  const profile = { profiled_case: measured.timed_case, kernels, unavailable: "" };
   const steps = [
     ...[0, 2e9, 1.6e11].map((flops) => ({ correct: { speedup: 4, measurements: [{ ...measured, flops }] } })),
     { wrong_output: { report: { tiles, pattern: "last column", failed_case: measured.timed_case, first_index: [], worst_index: [] } } },
-  ].map((outcome) => ({ judged: { evaluation: { ...evaluation, device, outcome } } }));
+  ].map((outcome) => ({ judged: { evaluation: { ...evaluation, device, outcome, profile: outcome.correct && profile } } }));
   await page.route(/episodes/, (route) => route.fulfill({ json: { steps: route.request().url().endsWith("first=0") ? steps : [] } }));
   await page.goto(`${address}/#/runs/1/0/0`);
   await until(page, /memory-bound.*50 %[^]*compute-bound.*80 %[^]*3 of 96 tiles contain wrong elements: last column/);
+  await until(page, /Time per launch[^]*1\s+reduce\s+50\s+25 %[^]*2\s+reduce\s+30\s+15 %[^]*3\s+scale\s+120\s+60 %/);
   await inspect(page, "gpus-episode");
   await page.screenshot({ path: `${folder}/gpus-episode.png`, fullPage: true });
   assert.deepEqual(page.said, []);
@@ -258,6 +273,9 @@ async function sources() {
   assert.equal(await page.locator("#turn-1 .hljs-keyword").first().textContent(), "__global__");
   assert.equal(await page.locator("#turn-2 .removed").textContent(), "-   out[threadIdx.x] = 1;\n");
   assert.equal(await page.locator("#turn-2 .added").textContent(), "+   out[threadIdx.x] = 2;\n");
+  const numbers = (turn) => page.locator(`#turn-${turn} [data-line]`).evaluateAll((lines) => lines.map((line) => line.dataset.line));
+  assert.deepEqual(await numbers(1), ["1", "2", "3", "4"]);
+  assert.deepEqual(await numbers(2), ["1 1", "2 2", "3  ", "  3", "4 4"]);
   assert.equal(await page.getByText("Request 2").isVisible(), false);
   await page.locator("#turn-2").getByText("Prompt").click();
   await until(page, /Turn 2[^]*Write CUDA kernels[^]*Request 2/);
@@ -274,6 +292,30 @@ async function sources() {
   await page.context().close();
 }
 
+// The overview's samples survive a reload, runs can be searched, and each outcome has its own color.
+async function browsing() {
+  const page = await open(browser, "laptop", "light");
+  const times = () => page.evaluate(() => JSON.parse(sessionStorage.getItem("warpsmith.samples /") ?? "[]").map(({ at }) => at));
+  await page.goto(address);
+  await until(page, /completed \d/);
+  const [first] = await times();
+  await page.reload();
+  await until(page, /completed \d/);
+  assert.ok(first > 0);
+  assert.equal((await times())[0], first);
+
+  await page.goto(`${address}/#/runs`);
+  await page.getByLabel("Find a run").fill("Complete random");
+  await until(page, /1 of 2 runs/);
+  await page.locator("td a").click();
+  await until(page, /Run 1: random[^]*compile error or rejected/);
+  const colors = await page.locator(".legend.soft i").evaluateAll((all) => all.map((one) => getComputedStyle(one).backgroundColor.match(/\d+/g).map(Number)));
+  assert.equal(new Set(colors.map(String)).size, 6);
+  assert.equal(colors.filter((color) => Math.max(...color) - Math.min(...color) < 40).length, 1, "only infrastructure failures are grey");
+  assert.deepEqual(page.said, []);
+  await page.context().close();
+}
+
 try {
   if (state === "token") await tokens();
   else if (state === "report") await report();
@@ -283,6 +325,7 @@ try {
   if (state === "busy") await gpus();
   if (state === "busy") await training();
   if (state === "busy") await sources();
+  if (state === "busy") await browsing();
   console.log(`${state}: looked at`);
 } finally {
   await browser.close();

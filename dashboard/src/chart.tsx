@@ -2,6 +2,7 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import uPlot from "uplot";
 import "uplot/dist/uPlot.min.css";
+import { axisRange, type Bounds } from "./axis";
 import { clock, compact, count } from "./format";
 
 export interface Line {
@@ -17,6 +18,8 @@ interface Props {
   x: number[]; // seconds since 1970 where `time`
   time?: boolean; // and amounts, which begin at 0
   perStep?: boolean; // Charts over training steps share their cursor and list their readings below the plot.
+  realX?: boolean; // The x axis has fractional marks, and the readings are those at 1 by default.
+  bounds?: Bounds; // The value axis stays within them.
   lines: Line[];
   tellX: (x: number) => string;
   tell: (value: number) => string;
@@ -34,7 +37,7 @@ const hasOnePoint = (plot: uPlot, line: number) => Array.from(plot.data[line] ??
 const dark = window.matchMedia("(prefers-color-scheme: dark)");
 
 // `values` change often and are only handed over; other lines, or other colours, make a new chart.
-export function Chart({ title, unit, x, time, perStep, lines, tellX, tell }: Props) {
+export function Chart({ title, unit, x, time, perStep, realX, bounds, lines, tellX, tell }: Props) {
   const place = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot>();
   const [at, setAt] = useState<number | null>(null);
@@ -63,14 +66,14 @@ export function Chart({ title, unit, x, time, perStep, lines, tellX, tell }: Pro
         padding: [perStep ? 0.6 * em : null, (perStep ? 2 : 2.5) * em, null, null], // half of the last mark's text
         legend: { show: false },
         cursor: { drag: { x: false, y: false }, points: { size: 6 }, ...(perStep && { y: false, sync: { key: "step" } }) },
-        scales: { x: { time: Boolean(time) }, y: time ? { range: (_, _low, high) => [0, 1.1 * high || 10] } : {} },
+        scales: { x: { time: Boolean(time) }, y: { range: (_, low, high) => (time ? [0, 1.1 * high || 10] : axisRange(low, high, bounds)) } },
         axes: [
           {
             ...axis,
             size: 2 * em,
             space: (perStep ? 3.6 : 6) * em,
-            values: (_, at) => at.map(time ? (seconds) => clock(1000 * seconds) : count),
-            incrs: time ? kSeconds : kIntegers,
+            values: (_, at) => at.map(time ? (seconds) => clock(1000 * seconds) : realX ? compact : count),
+            incrs: time ? kSeconds : realX ? [0.25, 0.5, 1] : kIntegers,
           },
           perStep ? { ...axis, size: 4.4 * em, space: 1.7 * em, values: (_, at) => at.map(compact) } : { ...axis, size: 3.6 * em },
         ],
@@ -99,11 +102,11 @@ export function Chart({ title, unit, x, time, perStep, lines, tellX, tell }: Pro
   }, [shape, night, x.length < 3]);
   useEffect(() => plot.current?.setData(data), [x, x.length, x.at(-1)]);
 
-  const where = at ?? x.length - 1;
+  const where = at ?? (realX ? x.indexOf(1) : x.length - 1);
   const shown = lines.filter((line) => line.tone !== "faint");
   // Without a cursor, a run that ended before the others still shows its last value.
   const reading = ({ name, values }: Line) => {
-    const value = perStep && at === null ? values.filter((one) => one !== null).at(-1) : values[where];
+    const value = perStep && !realX && at === null ? values.filter((one) => one !== null).at(-1) : values[where];
     return `${name}${perStep ? ":" : ""} ${value == null ? "–" : tell(value)}`;
   };
   const said = shown.map(reading).join(", ");
@@ -116,7 +119,7 @@ export function Chart({ title, unit, x, time, perStep, lines, tellX, tell }: Pro
       <div ref={place} role="img" aria-label={`${title}, ${unit}. Latest: ${said}`} />
       {perStep && (
         <p class="legend">
-          <span class="soft">{at === null ? "latest" : tellX(x[at] ?? 0)}</span>
+          <span class="soft">{at === null && !realX ? "latest" : tellX(x[where] ?? 0)}</span>
           {shown.map((line) => (
             <span key={line.name}>
               <i class={`swatch series-${line.series}`} /> {reading(line)}

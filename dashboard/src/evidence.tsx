@@ -1,12 +1,15 @@
 // How an evaluation ended and what it was measured by: for an episode's steps and for leaderboards.
 import { rooflineOf } from "./drawing";
 import { count, dims, duration, figure, fixed, percent, speedup, words } from "./format";
-import { type Column, Table } from "./parts";
+import { type Column, Progress, Table } from "./parts";
 import { Blocks, Roof, WrongRegion } from "./pictures";
-import type { Evaluation, KernelProfile, Measurement, WrongOutputReport } from "./records";
+import type { Evaluation, KernelProfile, Measurement, Profile, WrongOutputReport } from "./records";
+
+const sentence = (text: string) => `${text[0]!.toUpperCase()}${text.slice(1)}.`;
+const millijoules = (joules?: number | null) => figure(joules ? 1000 * joules : null, 3);
 
 const kMeasurements: Column<Measurement>[] = [
-  { head: "Case", cell: (m) => `${m.timed_case.role}: ${dims(m.timed_case.dims)}` },
+  { head: "Case", wraps: true, cell: (m) => `${m.timed_case.role}: ${dims(m.timed_case.dims)}` },
   { head: "Baseline", cell: (m) => m.baseline },
   { head: "Candidate µs", number: true, cell: (m) => figure(m.candidate_us) },
   { head: "Baseline µs", number: true, cell: (m) => figure(m.baseline_us) },
@@ -14,8 +17,10 @@ const kMeasurements: Column<Measurement>[] = [
   { head: "95 % interval", number: true, cell: (m) => `${fixed(m.speedup_low, 2)} to ${fixed(m.speedup_high, 2)}` },
   { head: "Verdict", cell: (m) => (m.validity === "valid" ? m.comparison : words(m.validity)) },
   { head: "Rounds (● candidate, ○ baseline)", cell: (m) => <Blocks of={m} /> },
-  { head: "Roofline bound µs", number: true, cell: (m) => (m.floor_us ? figure(m.floor_us) : "–") },
-  { head: "% of roofline", number: true, cell: (m) => (m.floor_us ? percent(m.floor_us, m.candidate_us ?? 0) : "–") },
+  { head: "Roofline bound µs", number: true, cell: (m) => (m.floor_us ? figure(m.floor_us) : "–"), shown: (m) => m.floor_us },
+  { head: "% of roofline", number: true, cell: (m) => (m.floor_us ? percent(m.floor_us, m.candidate_us ?? 0) : "–"), shown: (m) => m.floor_us },
+  { head: "Candidate mJ", number: true, cell: (m) => millijoules(m.candidate_joules), shown: (m) => m.candidate_joules },
+  { head: "Baseline mJ", number: true, cell: (m) => millijoules(m.baseline_joules), shown: (m) => m.baseline_joules },
 ];
 
 const at = (index: number[]) => `[${index.join(", ")}]`;
@@ -52,15 +57,47 @@ function Wrong({ report }: { report: WrongOutputReport }) {
 
 // What no counter gave is below 0.
 const share = (value: number) => (value < 0 ? "–" : percent(value));
-const kProfile: Column<KernelProfile>[] = [
-  { head: "Kernel", cell: (k) => k.kernel },
-  { head: "µs", number: true, cell: (k) => (k.us < 0 ? "–" : figure(k.us)) },
-  { head: "Occupancy", number: true, cell: (k) => share(k.occupancy) },
-  { head: "Memory throughput", number: true, cell: (k) => share(k.memory_share) },
-  { head: "L2 hit rate", number: true, cell: (k) => share(k.l2_hit_share) },
-  { head: "Tensor cores", number: true, cell: (k) => share(k.tensor_share) },
-  { head: "Issue slots", number: true, cell: (k) => share(k.issue_share) },
-];
+const kCounters = {
+  occupancy: "Occupancy",
+  memory_share: "Memory throughput",
+  l2_hit_share: "L2 hit rate",
+  tensor_share: "Tensor cores",
+  issue_share: "Issue slots",
+} as const;
+
+// A plan can launch one kernel several times, so launches are numbered.
+function Launches({ of }: { of: Profile }) {
+  const launches = of.kernels.map((kernel, index) => ({ ...kernel, number: index + 1 }));
+  const total = launches.reduce((sum, { us }) => sum + Math.max(us, 0), 0);
+  const counters = (Object.keys(kCounters) as (keyof typeof kCounters)[]).map(
+    (name): Column<KernelProfile> => ({ head: kCounters[name], number: true, cell: (k) => share(k[name]), shown: (k) => k[name] >= 0 }),
+  );
+  return (
+    <>
+      {launches.length > 0 && (
+        <Table
+          caption={`Time per launch for ${dims(of.profiled_case.dims)}`}
+          columns={[
+            { head: "Launch", number: true, cell: (k) => k.number },
+            { head: "Kernel", wraps: true, cell: (k) => k.kernel },
+            { head: "µs", number: true, cell: (k) => (k.us < 0 ? "–" : figure(k.us)) },
+            { head: "Share of the time", cell: (k) => (k.us < 0 ? "–" : <Progress done={k.us} all={total} name={`Share of launch ${k.number}`} />) },
+            ...counters,
+          ]}
+          rows={launches}
+          keyOf={(k) => k.number}
+          empty=""
+        />
+      )}
+      {of.unavailable && <p class="soft">{launches.length > 0 ? "Some counters are missing" : "There is no time per launch"}: {of.unavailable}</p>}
+    </>
+  );
+}
+
+export function verdictOf({ outcome: { correct }, depth, label }: Evaluation) {
+  if (!correct) return words(label ?? "");
+  return correct.speedup ? `correct, ${speedup(correct.speedup)}${depth === "screen" ? " (screened)" : ""}` : "correct, not timed";
+}
 
 export function Evidence({ of }: { of: Evaluation }) {
   const { correct, wrong_output, compile_error } = of.outcome;
@@ -70,15 +107,24 @@ export function Evidence({ of }: { of: Evaluation }) {
   const roofline = first && rooflineOf(first, of.device);
   return (
     <>
-      {of.advice && <p>{of.advice[0]!.toUpperCase() + of.advice.slice(1)}.</p>}
+      {of.sizes_note && <p class="note">{sentence(of.sizes_note)}</p>}
+      {of.advice && <p>{sentence(of.advice)}</p>}
       {correct && correct.measurements.length > 0 && (
         <Table caption="Measurements" columns={kMeasurements} rows={correct.measurements} keyOf={(m) => dims(m.timed_case.dims) + m.baseline} empty="" />
       )}
       {roofline && <Roof of={roofline} name={dims(first.timed_case.dims)} />}
       {wrong_output && <Wrong report={wrong_output.report} />}
-      {of.profile && of.profile.kernels.length > 0 && (
-        <Table caption="Hardware counters" columns={kProfile} rows={of.profile.kernels} keyOf={(k) => k.kernel} empty="" />
+      {of.profile && <Launches of={of.profile} />}
+      {of.operators && of.operators.length > 0 && (
+        <p>
+          PyTorch operators{of.operator_time_share ? ` take ${percent(of.operator_time_share)} of the time` : ""}: {of.operators.join(", ")}
+        </p>
       )}
+      {of.tuned?.map(({ tuned_case, kernel, config }, index) => (
+        <p key={index} class="soft">
+          {kernel} was autotuned for {dims(tuned_case.dims)}: {config}
+        </p>
+      ))}
       {kernels.length > 0 && (
         <p class="soft">
           {kernels.map((k) => `${k.name}: ${k.registers} registers per thread, ${k.spill_bytes} bytes spilled, ${k.static_shared_bytes} bytes of shared memory`).join("; ")}

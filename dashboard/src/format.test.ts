@@ -18,3 +18,7 @@ test("numbers have as many digits as they are good for, and their unit", () => {
   assert.equal(bytes(3 * 1024 ** 3), "3.0 GiB");
   assert.deepEqual([0.05, 59, 61, 7500, 3e5].map(duration), ["50 ms", "59 s", "1 min", "2 h 5 min", "3 days"]);
 });
+
+test("nearly all is not shown as all", () => {
+  assert.deepEqual([1490, 1502, 1503].map((part) => percent(part, 1503)), ["99 %", "> 99 %", "100 %"]);
+});

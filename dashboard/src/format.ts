@@ -17,8 +17,12 @@ export const figure = (value: Figure, digits = 4) =>
 export const compact = (value: number) =>
   value !== 0 && Math.abs(value) < 1e-3 ? Number(value.toPrecision(3)).toExponential() : figure(value);
 
-export const percent = (part: Figure, whole: number = 1) =>
-  known(part) && whole > 0 ? (part > 0 && part < 0.005 * whole ? "< 1 %" : `${((100 * part) / whole).toFixed(0)} %`) : kNone;
+// Rounding never turns some into none, or most into all.
+export function percent(part: Figure, whole: number = 1) {
+  if (!known(part) || !(whole > 0)) return kNone;
+  if (part > 0 && part < 0.005 * whole) return "< 1 %";
+  return part < whole && part >= 0.995 * whole ? "> 99 %" : `${((100 * part) / whole).toFixed(0)} %`;
+}
 
 // 0: it was not measured.
 export const speedup = (value: Figure) => (known(value) && value > 0 ? `${value.toFixed(value < 10 ? 2 : 1)}×` : kNone);

@@ -13,7 +13,20 @@ export interface Token {
 const kCudaKeywords = ["__global__", "__device__", "__host__", "__shared__", "__constant__", "__restrict__", "__forceinline__", "__launch_bounds__"];
 const kCudaBuiltIns = ["threadIdx", "blockIdx", "blockDim", "gridDim", "warpSize"];
 
-hljs.registerLanguage("python", python);
+// A KernelBench solution keeps its CUDA source in triple-quoted strings.
+const embeddedCuda = (quotes: string) => ({
+  begin: new RegExp(`r?${quotes}(?=(?:(?!${quotes})[^])*?(?:__global__|#include|torch::Tensor))`),
+  end: quotes,
+  subLanguage: "cuda",
+  excludeBegin: true,
+  excludeEnd: true,
+});
+
+hljs.registerLanguage("python", (api) => {
+  const grammar = python(api);
+  grammar.contains.unshift(embeddedCuda('"""'), embeddedCuda("'''"));
+  return grammar;
+});
 hljs.registerLanguage("cuda", (api) => {
   const grammar = cpp(api);
   // All modes of the grammar share this object, so it is extended in place.
@@ -22,6 +35,10 @@ hljs.registerLanguage("cuda", (api) => {
   words.built_in.push(...kCudaBuiltIns);
   return grammar;
 });
+
+// The source decides, because a candidate that was rejected or is still being evaluated has no known form.
+export const languageOf = (source: string): Language =>
+  /^\uFEFF?(?:import \w|from [\w.]+ import |def \w+\(|class \w+\([\w.]*\):)/m.test(source) ? "python" : "cuda";
 
 // The C++ grammar takes quadratic time on a long run of words without punctuation, which a model can write.
 const kMaxCharacters = 65_536;

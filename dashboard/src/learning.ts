@@ -1,14 +1,14 @@
 // What a run's evaluations show together.
 import type { BestRow, EvaluationPoint } from "./records";
 
-// How far a candidate came, the farthest first.
-export const kOutcomes: { name: string; of: string[] }[] = [
-  { name: "correct", of: ["correct"] },
-  { name: "wrong output", of: ["wrong_output", "nondeterministic"] },
-  { name: "runtime error", of: ["timeout", "device_fault", "launch_error", "resource_error"] },
-  { name: "compile error or rejected", of: ["compile_error", "rejected"] },
-  { name: "violation", of: ["violation"] },
-  { name: "infrastructure failure", of: ["infrastructure"] },
+// How far a candidate came, the farthest first. `series` selects a colour of the stylesheet's palette.
+export const kOutcomes: { name: string; of: string[]; series: number }[] = [
+  { name: "correct", of: ["correct"], series: 2 },
+  { name: "wrong output", of: ["wrong_output", "nondeterministic"], series: 4 },
+  { name: "runtime error", of: ["timeout", "device_fault", "launch_error", "resource_error"], series: 3 },
+  { name: "compile error or rejected", of: ["compile_error", "rejected"], series: 6 },
+  { name: "violation", of: ["violation"], series: 1 },
+  { name: "infrastructure failure", of: ["infrastructure"], series: 7 },
 ];
 
 export interface TaskSummary {

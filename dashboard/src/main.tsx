@@ -6,29 +6,32 @@ import { type Look, useLive } from "./api";
 import { inOrder, type Sample, sampleOf } from "./fleet";
 import { clock } from "./format";
 import { Episode } from "./pages/episode";
+import { Job, Jobs } from "./pages/jobs";
 import { Leaderboards, TaskBoard } from "./pages/leaderboards";
 import { Overview } from "./pages/overview";
 import { ReportSummary } from "./pages/report";
 import { Run } from "./pages/run";
 import { Runs } from "./pages/runs";
+import { ScoreReport } from "./pages/score_report";
+import { Score, Scores } from "./pages/scores";
 import { Workers } from "./pages/workers";
 import { Page, ProblemNote, TokenForm } from "./parts";
 import type { ClusterStatus, RunStatus } from "./records";
-import { saved, savedBoards, type SavedRun } from "./saved";
+import { loadSamples, saveSamples, withSample } from "./sample_history";
+import { saved, savedBoards, type SavedRun, savedScore } from "./saved";
 import "./style.css";
 
-const kMostSamples = 900; // half an hour
-
-// What happened since the page was opened, for the charts of the overview.
+// What happened since the tab was opened, for the charts of the overview.
 function useSamples(look: Look<ClusterStatus>): Sample[] {
-  const [samples, setSamples] = useState<Sample[]>([]);
+  const [samples, setSamples] = useState(() => loadSamples(sessionStorage, location.pathname, Date.now()));
   const last = useRef<Look<ClusterStatus>>();
   useEffect(() => {
     if (!look.value || look.at === last.current?.at) return;
     const sample = sampleOf(look.value, look.at, last.current?.value, last.current?.at);
     last.current = look;
-    setSamples((all) => [...all.slice(1 - kMostSamples), sample]);
+    setSamples((all) => withSample(all, sample));
   }, [look.at]);
+  useEffect(() => saveSamples(sessionStorage, location.pathname, samples), [samples]);
   return samples;
 }
 
@@ -122,6 +125,10 @@ function App() {
     );
   else if (name === "") page = <Overview cluster={look.value} samples={samples} />;
   else if (name === "runs" && rest.length <= 4) page = pageOfRuns(look.value.runs, rest);
+  else if (name === "scores" && rest.length === 0) page = <Scores />;
+  else if (name === "scores") page = <Score key={rest.join("/")} name={rest.join("/")} runs={look.value.runs} />;
+  else if (name === "jobs" && rest.length === 0) page = <Jobs cluster={look.value} />;
+  else if (name === "jobs" && rest.length === 1) page = <Job key={rest[0]} id={rest[0]!} />;
   else if (name === "leaderboards" && rest.length === 0) page = <Leaderboards />;
   else if (name === "leaderboards") page = <TaskBoard key={rest.join("/")} task={rest.join("/")} />;
   else if (name === "workers") page = <Workers workers={inOrder(look.value.workers)} />;
@@ -136,7 +143,7 @@ function App() {
   return (
     <>
       <Header
-        pages={{ "": "Overview", runs: "Runs", leaderboards: "Leaderboards", workers: "Workers" }}
+        pages={{ "": "Overview", runs: "Runs", scores: "Scores", jobs: "Jobs", leaderboards: "Leaderboards", workers: "Workers" }}
         at={name}
         links={<a href="api">API</a>}
         state={look.problem ? `${look.problem.message}${look.at ? `; as of ${clock(look.at)}` : ""}` : look.at ? "live" : ""}
@@ -149,4 +156,4 @@ function App() {
 
 const whole = savedBoards ? <SavedLeaderboards /> : saved ? <Report runs={saved} summary={document.getElementById("summary")!} /> : <App />;
 document.body.replaceChildren();
-render(whole, document.body);
+render(savedScore ? <ScoreReport score={savedScore} /> : whole, document.body);

@@ -40,6 +40,8 @@ export function Figures({ of }: { of: [name: string, value: ComponentChildren, n
 export interface Column<Row> {
   head: string;
   number?: boolean;
+  wraps?: boolean; // Its cells hold long text, which breaks into lines before the table scrolls.
+  shown?: (row: Row) => unknown; // The column is omitted unless this is true for some row.
   cell: (row: Row) => ComponentChildren;
 }
 
@@ -54,7 +56,8 @@ export function Table<Row>(props: {
   empty: ComponentChildren;
   marked?: (row: Row) => boolean;
 }) {
-  const { caption, columns, rows, keyOf, empty, marked } = props;
+  const { caption, rows, keyOf, empty, marked } = props;
+  const columns = props.columns.filter(({ shown }) => !shown || rows.some(shown));
   const [most, setMost] = useState(kRows);
   if (rows.length === 0)
     return (
@@ -80,7 +83,7 @@ export function Table<Row>(props: {
           {rows.slice(0, most).map((row) => (
             <tr key={keyOf(row)} class={marked?.(row) ? "marked" : ""}>
               {columns.map((column) => (
-                <td key={column.head} class={column.number ? "n" : ""}>
+                <td key={column.head} class={column.number ? "n" : column.wraps ? "wraps" : ""}>
                   {column.cell(row)}
                 </td>
               ))}
@@ -97,12 +100,12 @@ export function Table<Row>(props: {
   );
 }
 
-// A search field for long lists of tasks. `onChange` gets the text in lower case, and `children` describe the matches.
-export function TaskFilter({ onChange, children }: { onChange: (filter: string) => void; children: ComponentChildren }) {
+// A search field for long lists. `onChange` gets the text, and `children` describe the matches.
+export function Search({ label, onChange, children }: { label: string; onChange: (filter: string) => void; children: ComponentChildren }) {
   return (
     <div class="tools filter">
       <label>
-        Find a task <input type="search" onInput={(event) => onChange(event.currentTarget.value.trim().toLowerCase())} />
+        {label} <input type="search" onInput={(event) => onChange(event.currentTarget.value.trim())} />
       </label>
       <span class="soft">{children}</span>
     </div>
@@ -147,16 +150,16 @@ export function Mix({ of }: { of: number[] }) {
   const said = kOutcomes.flatMap(({ name }, kind) => (of[kind] ? [`${count(of[kind])} ${name}`] : [])).join(", ");
   return (
     <span class="mix" role="img" aria-label={said} title={said}>
-      {of.map((part, kind) => part > 0 && <i key={kind} class={`o${kind}`} style={{ width: `${(100 * part) / all}%` }} />)}
+      {of.map((part, kind) => part > 0 && <i key={kind} class={`series-${kOutcomes[kind]!.series}`} style={{ width: `${(100 * part) / all}%` }} />)}
     </span>
   );
 }
 
 export const MixLegend = () => (
   <p class="legend soft">
-    {kOutcomes.map(({ name }, kind) => (
+    {kOutcomes.map(({ name, series }) => (
       <span key={name}>
-        <i class={`o${kind}`} /> {name}
+        <i class={`series-${series}`} /> {name}
       </span>
     ))}
   </p>

@@ -191,6 +191,8 @@ export interface Measurement {
   floor_us: number | null;
   bytes: number | null; // the least that any kernel moves, and computes
   flops: number | null;
+  candidate_joules?: number | null; // Only confirmations on a GPU have this and the next.
+  baseline_joules?: number | null;
   candidate_block_us: number[];
   baseline_block_us: number[];
 }
@@ -227,6 +229,12 @@ export interface KernelProfile {
   issue_share: number;
 }
 
+export interface Profile {
+  profiled_case: { dims: Record<string, number> };
+  kernels: KernelProfile[]; // There is one per launch, in order.
+  unavailable: string;
+}
+
 export interface Evaluation {
   task: string;
   outcome: {
@@ -240,11 +248,15 @@ export interface Evaluation {
   kernels: { name: string; registers: number; spill_bytes: number; static_shared_bytes: number }[];
   log: string;
   verified: number;
-  profile: { kernels: KernelProfile[]; unavailable: string } | null;
-  // Of steps only: what follows from the outcome, in words.
+  profile: Profile | null;
+  tuned?: { tuned_case: { dims: Record<string, number> }; kernel: string; config: string }[];
+  operators?: string[];
+  operator_time_share?: number | null;
+  // Of steps and jobs only: what follows from the outcome, in words.
   label?: string;
   describe?: string;
   advice?: string;
+  sizes_note?: string;
 }
 
 export interface Generation {
@@ -287,6 +299,60 @@ export interface BestRow {
   number: number; // among the run's evaluations, from 1 on
   confirmation: Evaluation | null;
   starter: string;
+}
+
+export interface JobSummary {
+  job: number;
+  task: string;
+  state: string;
+  depth: string;
+  candidates: number;
+  outcomes: { outcome: string; count: number }[];
+  best_speedup: number | null;
+  device: string;
+  problem: string;
+  score: string;
+}
+
+export interface JobStatus {
+  state: string;
+  problem: string;
+  results: Evaluation[][]; // Each candidate has one evaluation or none.
+  failed: { attempt: number; worker: string; kind: string; why: string; ended_at_ms: number }[];
+  list: { task: { id: string }; depth: string; candidates: string[] } | null; // It is null for an episode.
+}
+
+export interface ScoreFigure {
+  at: number; // It is the k of pass@k, or the p of fast_p.
+  value: number | null;
+  low: number | null;
+  high: number | null;
+}
+
+export interface ScoreRow {
+  level: string;
+  scored: number;
+  samples: number;
+  fewest_samples: number;
+  compiled: ScoreFigure | null;
+  pass_at_k: ScoreFigure[];
+  fast_p: ScoreFigure[];
+  eager_speedup: ScoreFigure | null;
+  compile_speedup: ScoreFigure | null;
+}
+
+export interface ScoreSummary {
+  name: string;
+  source: string;
+  device: string;
+  problems: number;
+  unusable: number;
+  missing_answers: number;
+  infrastructure_failures: number;
+  spent: Spending;
+  all: ScoreRow;
+  levels: ScoreRow[];
+  published_at_ms: number;
 }
 
 export interface RankedKernel {

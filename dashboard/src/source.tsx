@@ -3,7 +3,7 @@ import { Fragment } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { difference } from "./episode";
 import { count } from "./format";
-import { highlightLines, type Language, type Token } from "./highlight";
+import { highlightLines, languageOf, type Token } from "./highlight";
 
 // Browsers offer `navigator.clipboard` only over HTTPS and on localhost. Elsewhere the text is copied from a selection.
 async function copy(text: string): Promise<boolean> {
@@ -36,9 +36,21 @@ function CopyButton({ text }: { text: string }) {
   );
 }
 
-function Lines({ lines, prefix = "" }: { lines: Token[][]; prefix?: string }) {
-  return lines.map((tokens, line) => (
-    <Fragment key={line}>
+interface Line {
+  tokens: Token[];
+  number: string; // All numbers of a source are padded to one width.
+}
+
+function linesOf(text: string): Line[] {
+  const lines = highlightLines(text.replace(/\n$/, ""), languageOf(text));
+  return lines.map((tokens, index) => ({ tokens, number: String(index + 1).padStart(String(lines.length).length) }));
+}
+
+// The stylesheet draws the line numbers, so a selection does not include them.
+function Lines({ lines, prefix = "" }: { lines: Line[]; prefix?: string }) {
+  return lines.map(({ tokens, number }) => (
+    <Fragment key={number}>
+      <span data-line={number} />
       {prefix}
       {tokens.map(({ text, scope }) => (scope ? <span class={scope}>{text}</span> : text))}
       {"\n"}
@@ -46,23 +58,29 @@ function Lines({ lines, prefix = "" }: { lines: Token[][]; prefix?: string }) {
   ));
 }
 
-function Listing({ text, language }: { text: string; language: Language }) {
+function Listing({ text }: { text: string }) {
   return (
     <pre class="source" tabIndex={0} aria-label="Source">
-      <Lines lines={highlightLines(text.replace(/\n$/, ""), language)} />
+      <Lines lines={linesOf(text)} />
     </pre>
   );
 }
 
 const kPrefixes = { same: "  ", added: "+ ", removed: "- ", hidden: "  " };
 
-// Both sources are highlighted whole, because a hunk can begin inside a comment.
-function Diff({ text, before, language }: { text: string; before: string; language: Language }) {
-  const oldLines = highlightLines(before, language);
-  const newLines = highlightLines(text, language);
+// Both sources are highlighted whole, because a hunk can begin inside a comment. A line shows its old and new number.
+function Diff({ text, before }: { text: string; before: string }) {
+  const oldLines = linesOf(before);
+  const newLines = linesOf(text);
+  const [noOld, noNew] = [oldLines, newLines].map((lines) => " ".repeat(lines[0]!.number.length));
   const hunks = difference(before, text).map(({ kind, lines: { length } }) => {
     const removed = kind === "added" ? [] : oldLines.splice(0, length);
-    return { kind, lines: kind === "removed" ? removed : newLines.splice(0, length) };
+    const added = kind === "removed" ? [] : newLines.splice(0, length);
+    const lines = (kind === "removed" ? removed : added).map(({ tokens }, i) => ({
+      tokens,
+      number: `${removed[i]?.number ?? noOld} ${added[i]?.number ?? noNew}`,
+    }));
+    return { kind, lines };
   });
   return (
     <div class="source" role="group" aria-label="Source diff" tabIndex={0}>
@@ -85,12 +103,12 @@ function Diff({ text, before, language }: { text: string; before: string; langua
 }
 
 // The button copies all of `text`, also when a diff against `before` is shown.
-export function Source({ text, before, language = "cuda" }: { text: string; before?: string; language?: Language }) {
+export function Source({ text, before }: { text: string; before?: string }) {
   const code = useMemo(() => {
-    if (before === undefined) return <Listing text={text} language={language} />;
+    if (before === undefined) return <Listing text={text} />;
     if (before === text) return <p class="source soft">The source is unchanged.</p>;
-    return <Diff text={text} before={before} language={language} />;
-  }, [text, before, language]);
+    return <Diff text={text} before={before} />;
+  }, [text, before]);
   return (
     <div class="listing">
       <CopyButton text={text} />

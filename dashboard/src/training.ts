@@ -1,4 +1,5 @@
 // The learner's step reports as chart series.
+import { type Bounds, kPercentBounds } from "./axis";
 import { compact, fixed, speedup } from "./format";
 import type { StepReport } from "./records";
 
@@ -9,17 +10,18 @@ export interface Metric<Report = StepReport> {
   unit: string;
   read: (report: Report) => number | null | undefined;
   format: (value: number) => string;
+  bounds?: Bounds;
   // A learner that does not measure this metric reports 0 at every step.
   optional?: boolean;
 }
 
-export const percentage = (value: number) => `${fixed(value, 1)} %`;
+export const asPercentage = { format: (value: number) => `${fixed(value, 1)} %`, bounds: kPercentBounds };
 export const inPercent = (fraction: number | null) => (fraction === null ? null : 100 * fraction);
 const throughput = ({ tokens, seconds }: StepReport) => (tokens && seconds ? tokens / seconds : 0);
 
 export const kMetrics: Metric[] = [
   { title: "Reward", unit: "mean per turn", read: (report) => report.mean_reward, format: compact },
-  { title: "Correct rate", unit: "% of turns", read: (report) => inPercent(report.pass_rate), format: percentage },
+  { title: "Correct rate", unit: "% of turns", read: (report) => inPercent(report.pass_rate), ...asPercentage },
   // A batch without a correct kernel reports a speed-up of 0, which is no measurement.
   { title: "Speed-up", unit: "screened, mean if correct", read: (report) => report.mean_speedup || null, format: speedup },
   { title: "Loss", unit: "", read: (report) => report.loss, format: compact },
@@ -30,10 +32,10 @@ export const kMetrics: Metric[] = [
   { title: "Staleness", unit: "mean steps", read: (report) => report.mean_staleness, format: compact },
   { title: "Gradient norm", unit: "before clipping", read: (report) => report.gradient_norm, format: compact, optional: true },
   { title: "Sampler gap", unit: "mean |Δ log-probability|", read: (report) => report.sampler_gap, format: compact, optional: true },
-  { title: "Clip fraction", unit: "% of tokens", read: (report) => inPercent(report.clip_fraction), format: percentage, optional: true },
+  { title: "Clip fraction", unit: "% of tokens", read: (report) => inPercent(report.clip_fraction), ...asPercentage, optional: true },
   { title: "Training throughput", unit: "tokens per second", read: throughput, format: compact, optional: true },
   { title: "Value loss", unit: "critic", read: (report) => report.value_loss, format: compact, optional: true },
-  { title: "Explained variance", unit: "critic", read: (report) => report.explained_variance, format: compact, optional: true },
+  { title: "Explained variance", unit: "critic", read: (report) => report.explained_variance, format: compact, bounds: [-Infinity, 1], optional: true },
 ];
 
 // Returns the reports that led to the newest weights. A restarted learner repeats step numbers, and each repeated step

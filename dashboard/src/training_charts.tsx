@@ -65,6 +65,7 @@ export function Charts({ runs, histories, smoothing }: { runs: RunStatus[]; hist
             title={metric.title}
             unit={metric.unit}
             perStep
+            bounds={metric.bounds}
             x={steps}
             lines={[...raw, ...smoothed]}
             tellX={(step) => `step ${count(step)}`}

@@ -1,7 +1,7 @@
 // The validation rounds of runs as chart series.
 import { compact, speedup } from "./format";
 import type { ValidationRound } from "./records";
-import { alignSteps, inPercent, type Metric, percentage, seriesOf } from "./training";
+import { alignSteps, asPercentage, inPercent, type Metric, seriesOf } from "./training";
 
 // fast_p is named after its threshold, unless the rounds have different ones.
 export function fastName(rounds: ValidationRound[]) {
@@ -13,9 +13,9 @@ export function fastName(rounds: ValidationRound[]) {
 export function validationSeries(runs: ValidationRound[][]) {
   const metrics: Metric<ValidationRound>[] = [
     { title: "Validation reward", unit: "mean per turn", read: (round) => round.mean_reward, format: compact },
-    { title: "Validation correct rate", unit: "% of turns", read: (round) => inPercent(round.correct_rate), format: percentage },
-    { title: `Validation ${fastName(runs.flat())}`, unit: "% of turns", read: (round) => inPercent(round.fast_p), format: percentage },
-    { title: "Validation speed-up", unit: "geometric mean if correct", read: (round) => round.speedup || null, format: speedup },
+    { title: "Validation correct rate", unit: "% of turns", read: (round) => inPercent(round.correct_rate), ...asPercentage },
+    { title: `Validation ${fastName(runs.flat())}`, unit: "% of turns", read: (round) => inPercent(round.fast_p), ...asPercentage },
+    { title: "Validation speed-up", unit: "geometric mean", read: (round) => round.speedup || null, format: speedup },
   ];
   const scored = runs.map((rounds) => rounds.filter((round) => round.evaluations > 0).map((round) => ({ ...round, step: round.version.step })));
   const { steps, reports } = alignSteps(scored);

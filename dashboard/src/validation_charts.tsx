@@ -17,7 +17,7 @@ export function ValidationCharts({ runs, histories }: { runs: RunStatus[]; histo
           return values ? [{ name: `run ${run}`, values, tone: "main", series: index }] : [];
         });
         const tellX = (step: number) => `step ${count(step)}`;
-        return lines.length > 0 && <Chart key={metric.title} title={metric.title} unit={metric.unit} perStep x={steps} lines={lines} tellX={tellX} tell={metric.format} />;
+        return lines.length > 0 && <Chart key={metric.title} title={metric.title} unit={metric.unit} perStep bounds={metric.bounds} x={steps} lines={lines} tellX={tellX} tell={metric.format} />;
       })}
     </div>
   );

@@ -2,8 +2,8 @@
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { List, useGrowing, usePolled } from "../api";
 import { isCall, type Turn, turnsOf } from "../episode";
-import { Evidence } from "../evidence";
-import { count, fixed, speedup, words } from "../format";
+import { Evidence, verdictOf } from "../evidence";
+import { count, fixed } from "../format";
 import { Page, ProblemNote } from "../parts";
 import type { BestRow, Generation, Step, ToolCall } from "../records";
 import { saved } from "../saved";
@@ -54,9 +54,7 @@ function Written({ of }: { of: Generation | ToolCall }) {
 
 const labelOf = (turn: Turn) => {
   if (!turn.judged) return turn.candidate === undefined ? "in progress" : "being evaluated";
-  const { evaluation } = turn.judged;
-  const note = evaluation.depth === "screen" ? " (screened)" : "";
-  return evaluation.outcome.correct ? `correct, ${speedup(evaluation.outcome.correct.speedup)}${note}` : words(evaluation.label ?? "");
+  return verdictOf(turn.judged.evaluation);
 };
 
 function TurnPart({ turn, place, before }: { turn: Turn; place: number; before?: string }) {

@@ -56,8 +56,8 @@ export function Leaderboards() {
           caption="Fastest confirmed kernel per task"
           columns={[
             { head: "Task", cell: (board: Board) => <a href={`#/leaderboards/${board.task.id}`}>{board.task.id}</a> },
-            { head: "Device and toolkit", cell: (board: Board) => titleOf(board, rows) },
-            ...kKernels.map((column) => ({ ...column, cell: (board: Board) => column.cell(board.kernels[0]!) })),
+            { head: "Device and toolkit", wraps: true, cell: (board: Board) => titleOf(board, rows) },
+            ...kKernels.map(({ head, number, cell }) => ({ head, number, cell: (board: Board) => cell(board.kernels[0]!) })),
           ]}
           rows={rows}
           keyOf={(board) => board.task.id + nameOf(board) + board.kernels[0]!.confirmed_at_ms}
@@ -109,7 +109,7 @@ export function TaskBoard({ task }: { task: string }) {
       {boards[0] && (
         <details>
           <summary>Reference implementation</summary>
-          <Source text={boards[0].task.reference} language="python" />
+          <Source text={boards[0].task.reference} />
         </details>
       )}
     </Page>

@@ -2,17 +2,13 @@
 import { Chart } from "../chart";
 import { type Sample, troubles } from "../fleet";
 import { clock, count, figure } from "../format";
-import { Figures, Page, Progress, Table, Troubles } from "../parts";
+import { Figures, Page, Table, Troubles } from "../parts";
 import type { ClusterStatus } from "../records";
+import { recentRate } from "../sample_history";
+import { ActiveJobs } from "./jobs";
 import { isLive, kRunColumns } from "./runs";
 
 const kEndedRuns = 5; // The overview lists this many ended runs after the active ones.
-
-// Over the last ten seconds, so that it can be read.
-function recentRate(samples: Sample[]) {
-  const known = samples.slice(-5).filter((sample) => sample.rate !== null);
-  return known.length ? known.reduce((sum, sample) => sum + sample.rate!, 0) / known.length : null;
-}
 
 export function Overview({ cluster, samples }: { cluster: ClusterStatus; samples: Sample[] }) {
   const alive = cluster.workers.filter((worker) => worker.state === "alive");
@@ -70,26 +66,8 @@ export function Overview({ cluster, samples }: { cluster: ClusterStatus; samples
             </>
           }
         />
-        <Table
-          caption="Active evaluation jobs"
-          columns={[
-            { head: "Job", number: true, cell: (list) => list.job },
-            { head: "Task", cell: (list) => list.task },
-            { head: "Progress", cell: (list) => <Progress done={list.judged} all={list.candidates} name={`Job ${list.job}`} /> },
-            { head: "Candidates", number: true, cell: (list) => count(list.candidates) },
-            { head: "Wait reason", cell: (list) => list.problem },
-          ]}
-          rows={cluster.lists}
-          keyOf={(list) => list.job}
-          empty={
-            <>
-              None. Submit one through the API or with{" "}
-              <code>warpsmith eval SUITE TASK KERNEL --coordinator ADDRESS</code>
-            </>
-          }
-        />
+        <ActiveJobs cluster={cluster} />
       </div>
-      {cluster.lists_left_out > 0 && <p class="soft">and {count(cluster.lists_left_out)} more evaluation jobs</p>}
     </Page>
   );
 }

@@ -1,14 +1,16 @@
 // The first page of a report. The file holds its text and tables, and this page draws the charts into their placeholders.
 import { render } from "preact";
 import { useEffect, useMemo, useState } from "preact/hooks";
+import { type Bounds, kFractionBounds } from "../axis";
 import { Chart, type Line } from "../chart";
 import { kMaxCompared } from "../chart_options";
 import { count, fixed, percent } from "../format";
 import { kOutcomes } from "../learning";
-import { Page, Progress, Table, TaskFilter } from "../parts";
+import { Page, Progress, Search, Table } from "../parts";
 import type { EvaluationPoint } from "../records";
 import { curveOf, kProgress, meanCurve, repetitionsOf, tasksByEvaluations, utilizationOf } from "../report_curves";
 import type { SavedRun } from "../saved";
+import { matches } from "../search";
 import { Charts } from "../training_charts";
 import { ValidationCharts } from "../validation_charts";
 
@@ -19,8 +21,8 @@ const kSmoothing = 0.6;
 const progressText = (x: number) => `at ${fixed(x, 0)} %`;
 
 // Draws one line for each group of runs, and a faint line for each run of a larger group.
-function GroupChart(props: { title: string; groups: SavedRun[][]; task?: string; value: (point: EvaluationPoint) => number | null }) {
-  const { title, groups, task, value } = props;
+function GroupChart(props: { title: string; groups: SavedRun[][]; task?: string; bounds?: Bounds; value: (point: EvaluationPoint) => number | null }) {
+  const { title, groups, task, bounds, value } = props;
   const lines = groups.flatMap((runs, index): Line[] => {
     const series = index % kColours;
     const curves = runs.map(({ evaluations }) =>
@@ -30,21 +32,21 @@ function GroupChart(props: { title: string; groups: SavedRun[][]; task?: string;
     const faint = curves.map((values): Line => ({ name, values, tone: "faint", series }));
     return [...(runs.length > 1 ? faint : []), { name, values: meanCurve(curves), tone: "main", series }];
   });
-  return <Chart title={title} unit="by % of evaluations" perStep x={kProgress} lines={lines} tellX={progressText} tell={(y) => fixed(y, 2)} />;
+  return <Chart title={title} unit="by % of evaluations" perStep bounds={bounds} x={kProgress} lines={lines} tellX={progressText} tell={(y) => fixed(y, 2)} />;
 }
 
 function TaskCharts({ groups }: { groups: SavedRun[][] }) {
   const [filter, setFilter] = useState("");
   const tasks = useMemo(() => tasksByEvaluations(groups.flat().map((run) => run.evaluations)), [groups]);
-  const matching = tasks.filter((task) => task.toLowerCase().includes(filter));
+  const matching = tasks.filter((task) => matches(filter, [task]));
   if (tasks.length === 0) return null;
   return (
     <>
       <h2>Mean reward by task</h2>
       {tasks.length > kTaskCharts && (
-        <TaskFilter onChange={setFilter}>
+        <Search label="Find a task" onChange={setFilter}>
           {count(matching.length)} tasks{matching.length > kTaskCharts && `; the ${kTaskCharts} most evaluated are shown`}
-        </TaskFilter>
+        </Search>
       )}
       <div class="charts">
         {matching.slice(0, kTaskCharts).sort().map((task) => (
@@ -71,7 +73,7 @@ function LearningCharts({ runs }: { runs: SavedRun[] }) {
       <p class="soft">A line is the mean of runs that differ only in their seeds. Faint lines are the single runs.</p>
       <div class="charts large">
         <GroupChart title="Mean reward" groups={groups} value={(point) => point.reward} />
-        <GroupChart title="Fraction correct" groups={groups} value={(point) => Number(point.outcome === "correct")} />
+        <GroupChart title="Fraction correct" groups={groups} bounds={kFractionBounds} value={(point) => Number(point.outcome === "correct")} />
       </div>
       <TaskCharts groups={groups} />
       {trained.length > 0 && (
@@ -86,12 +88,12 @@ function LearningCharts({ runs }: { runs: SavedRun[] }) {
 
 function RunCharts({ run }: { run: SavedRun }) {
   const outcomes = kOutcomes
-    .map(({ name, of }, series): Line => ({ name, series, tone: "main", values: curveOf(run.evaluations.map((point) => Number(of.includes(point.outcome)))) }))
+    .map(({ name, of, series }): Line => ({ name, series, tone: "main", values: curveOf(run.evaluations.map((point) => Number(of.includes(point.outcome)))) }))
     .filter(({ values }) => values.some(Boolean));
   const utilization = utilizationOf(run.best).sort((a, b) => b.memory - a.memory);
   return (
     <>
-      {outcomes.length > 0 && <Chart title="Outcomes" unit="by % of evaluations" perStep x={kProgress} lines={outcomes} tellX={progressText} tell={percent} />}
+      {outcomes.length > 0 && <Chart title="Outcomes" unit="by % of evaluations" perStep bounds={kFractionBounds} x={kProgress} lines={outcomes} tellX={progressText} tell={percent} />}
       {utilization.length > 0 && (
         <Table
           caption={`Roofline utilization of the best kernels of run ${run.status.run}`}

@@ -6,9 +6,11 @@ import { count, duration, figure, fixed, moment, percent, speedup, words } from 
 import { isUsual } from "../fleet";
 import { headlineOf } from "../headline";
 import { History, summaryOf, type TaskSummary } from "../learning";
-import { Act, type Column, Figures, Mix, MixLegend, Page, ProblemNote, Progress, Table, TaskFilter, Troubles } from "../parts";
+import { Act, type Column, Figures, Mix, MixLegend, Page, ProblemNote, Progress, Search, Table, Troubles } from "../parts";
 import type { BestRow, EvaluationPoint, RunStatus } from "../records";
 import { saved } from "../saved";
+import { RunScores } from "../score_table";
+import { matches } from "../search";
 import { Training } from "../training_charts";
 import { headlineNote, isLive, stateOf } from "./runs";
 
@@ -87,7 +89,7 @@ function Learning({ run, list, best }: { run: string; list: Growing<History>; be
   const rows = best.value?.rows ?? [];
   const tasks = useMemo(() => rows.map(summaryOf), [best.value]);
   const many = tasks.length > kMaxTaskLines;
-  const matching = tasks.filter(({ task }) => task.toLowerCase().includes(filter));
+  const matching = tasks.filter(({ task }) => matches(filter, [task]));
   const rowOf = (task: string) => rows.find((row) => row.task === task);
   const confirmed = (task: string) => {
     const outcome = rowOf(task)?.confirmation?.outcome;
@@ -134,7 +136,7 @@ function Learning({ run, list, best }: { run: string; list: Growing<History>; be
       )}
       <div class="beside">
         <div>
-          {many && <TaskFilter onChange={setFilter}>{count(matching.length)} tasks</TaskFilter>}
+          {many && <Search label="Find a task" onChange={setFilter}>{count(matching.length)} tasks</Search>}
           <Table
             caption="Tasks"
             columns={columns}
@@ -209,6 +211,7 @@ export function Run({ id, runs }: { id: string; runs: RunStatus[] }) {
         </p>
       ))}
       {list.problem && <ProblemNote problem={list.problem} />}
+      <RunScores key={isLive(run)} run={run} final={!isLive(run)} />
       <Training run={run} runs={runs} />
       <Learning run={id} list={list} best={best} />
     </Page>

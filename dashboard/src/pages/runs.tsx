@@ -1,9 +1,11 @@
 // All runs, the newest first.
+import { useState } from "preact/hooks";
 import { useAnswers } from "../api";
 import { count, moment, percent, speedup } from "../format";
 import { type Headline, headlineOf } from "../headline";
-import { type Column, Page, Progress, Table } from "../parts";
+import { type Column, Page, Progress, Search, Table } from "../parts";
 import type { BestRow, RunStatus } from "../records";
+import { matches } from "../search";
 
 export const isLive = (run: RunStatus) => run.state === "running" || run.state === "finishing";
 
@@ -29,7 +31,7 @@ function BestSpeedup({ run }: { run: RunStatus }) {
 
 export const kRunColumns: Column<RunStatus>[] = [
   { head: "Run", number: true, cell: (run) => run.run },
-  { head: "Name", cell: (run) => <a href={`#/runs/${run.run}`}>{run.name}</a> },
+  { head: "Name", wraps: true, cell: (run) => <a href={`#/runs/${run.run}`}>{run.name}</a> },
   { head: "State", cell: (run) => <span class={`state-${stateOf(run)}`}>{stateOf(run)}</span> },
   { head: "Policy", cell: (run) => run.policy },
   { head: "Device", cell: (run) => run.device },
@@ -39,21 +41,35 @@ export const kRunColumns: Column<RunStatus>[] = [
   },
   { head: "Evaluations", number: true, cell: (run) => count(run.finished_evaluations) },
   { head: "Correct", number: true, cell: (run) => percent(run.correct_evaluations, run.finished_evaluations) },
-  { head: "Best speed-up", cell: (run) => <BestSpeedup key={run.state} run={run} /> },
+  { head: "Best speed-up", wraps: true, cell: (run) => <BestSpeedup key={run.state} run={run} /> },
 ];
 
-export const Runs = ({ runs }: { runs: RunStatus[] }) => (
-  <Page title="Runs">
-    <Table
-      caption="All runs"
-      columns={[...kRunColumns, { head: "Started", cell: (run) => moment(run.started_at_ms) }, { head: "Note", cell: (run) => run.problem }]}
-      rows={[...runs].reverse()}
-      keyOf={(run) => run.run}
-      empty={
-        <>
-          No runs yet. Start one with <code>warpsmith run suites/runs/grammar.yaml</code>
-        </>
-      }
-    />
-  </Page>
-);
+export function Runs({ runs }: { runs: RunStatus[] }) {
+  const [query, setQuery] = useState("");
+  const found = runs.filter((run) => matches(query, [run.run, run.name, stateOf(run), run.policy, run.device, moment(run.started_at_ms), run.problem]));
+  const none = (
+    <>
+      No runs yet. Start one with <code>warpsmith run suites/runs/grammar.yaml</code>
+    </>
+  );
+  return (
+    <Page title="Runs">
+      {runs.length > 0 && (
+        <Search label="Find a run" onChange={setQuery}>
+          {count(found.length)} of {count(runs.length)} runs
+        </Search>
+      )}
+      <Table
+        caption={query ? "Matching runs" : "All runs"}
+        columns={[
+          ...kRunColumns,
+          { head: "Started", cell: (run) => moment(run.started_at_ms) },
+          { head: "Note", wraps: true, cell: (run) => run.problem, shown: (run) => run.problem },
+        ]}
+        rows={found.reverse()}
+        keyOf={(run) => run.run}
+        empty={runs.length > 0 ? "No run matches." : none}
+      />
+    </Page>
+  );
+}

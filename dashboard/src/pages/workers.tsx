@@ -38,7 +38,7 @@ export const Workers = ({ workers }: { workers: WorkerStatus[] }) => (
     <Table
       caption="Workers"
       columns={[
-        { head: "Worker", cell: (worker) => worker.place },
+        { head: "Worker", wraps: true, cell: (worker) => worker.place },
         { head: "State", cell: (worker) => <span class={`state-${worker.state}`}>{worker.state === "torpid" ? "unresponsive" : words(worker.state)}</span> },
         { head: "Devices", number: true, cell: (worker) => count(worker.devices.length) },
         { head: "Jobs", number: true, cell: (worker) => count(worker.jobs_leased) },
@@ -46,7 +46,7 @@ export const Workers = ({ workers }: { workers: WorkerStatus[] }) => (
         { head: "Failed attempts", number: true, cell: (worker) => count(worker.failures) },
         { head: "Rejected results", number: true, cell: (worker) => count(worker.refused) },
         { head: "Last heartbeat", number: true, cell: (worker) => `${duration(worker.silent_s)} ago` },
-        { head: "Cordon", cell: (worker) => cordonText(worker, -1) },
+        { head: "Cordon", wraps: true, cell: (worker) => cordonText(worker, -1), shown: (worker) => cordonOf(worker, -1) },
         {
           head: "Actions",
           cell: (worker) => (
@@ -76,20 +76,19 @@ export const Workers = ({ workers }: { workers: WorkerStatus[] }) => (
     <Table
       caption="Devices"
       columns={[
-        { head: "Worker", cell: ({ worker }) => worker.place },
+        { head: "Worker", wraps: true, cell: ({ worker }) => worker.place },
         { head: "Index", number: true, cell: ({ place }) => place },
-        { head: "Device", cell: ({ device }) => device.name },
+        { head: "Device", wraps: true, cell: ({ device }) => device.name },
         { head: "Jobs", number: true, cell: ({ worker, place }) => count(worker.lanes[place]?.jobs_leased) },
-        { head: "SM clock", number: true, cell: (lane) => reading(gpuOf(lane)?.sm_clock_mhz, "MHz") },
-        { head: "Clock mode", cell: (lane) => [lane.device.clock_mode, ...(gpuOf(lane)?.slowed_by ?? [])].map(words).join(", ") },
-        { head: "Temperature", number: true, cell: (lane) => reading(gpuOf(lane)?.temperature_c, "°C") },
-        { head: "Power", number: true, cell: (lane) => reading(gpuOf(lane)?.power_w, "W") },
+        { head: "SM clock", number: true, cell: (lane) => reading(gpuOf(lane)?.sm_clock_mhz, "MHz"), shown: gpuOf },
+        { head: "Clock mode", wraps: true, cell: (lane) => [lane.device.clock_mode, ...(gpuOf(lane)?.slowed_by ?? [])].map(words).join(", ") },
+        { head: "Temperature", number: true, cell: (lane) => reading(gpuOf(lane)?.temperature_c, "°C"), shown: gpuOf },
+        { head: "Power", number: true, cell: (lane) => reading(gpuOf(lane)?.power_w, "W"), shown: gpuOf },
         { head: "Architecture", cell: ({ device }) => device.architecture },
         { head: "SMs or cores", number: true, cell: ({ device }) => count(device.sm_count) },
         { head: "Memory", number: true, cell: ({ device }) => bytes(device.memory_bytes) },
-        { head: "Toolkit", cell: ({ device }) => device.toolkit },
-        { head: "Driver", cell: ({ device }) => device.driver },
-        { head: "Cordon", cell: ({ worker, place }) => cordonText(worker, place) },
+        { head: "Toolkit and driver", wraps: true, cell: ({ device }) => [device.toolkit, device.driver].filter(Boolean).join(", ") },
+        { head: "Cordon", wraps: true, cell: ({ worker, place }) => cordonText(worker, place), shown: ({ worker, place }) => cordonOf(worker, place) },
         { head: "Actions", cell: ({ worker, place }) => <Cordon worker={worker} device={place} /> },
       ]}
       rows={workers.flatMap((worker) => worker.devices.map((device, place): Lane => ({ worker, device, place })))}

@@ -1,0 +1,43 @@
+// The samples of the overview's charts. A tab stores them, so that they survive a reload.
+import type { Sample } from "./fleet";
+
+const kKeptMs = 30 * 60 * 1000;
+const kRateWindowMs = 10_000;
+
+// One origin can serve several gateways under different paths.
+const keyOf = (path: string) => `warpsmith.samples ${path}`;
+
+// Samples from the future are dropped too, because a chart needs ascending times even after the clock was set back.
+const recent = (samples: Sample[], now: number) => samples.filter(({ at }) => at < now && at >= now - kKeptMs);
+
+export const withSample = (samples: Sample[], sample: Sample) => [...recent(samples, sample.at), sample];
+
+function isSample(value: unknown): value is Sample {
+  const { at, rate, running, waiting } = (value ?? {}) as Partial<Sample>;
+  return [at, rate === null ? 0 : rate, running, waiting].every(Number.isFinite);
+}
+
+// Returns no samples if the stored text is missing or damaged.
+export function loadSamples(storage: Pick<Storage, "getItem">, path: string, now: number): Sample[] {
+  try {
+    const stored: unknown = JSON.parse(storage.getItem(keyOf(path)) ?? "[]");
+    return Array.isArray(stored) ? recent(stored.filter(isSample), now) : [];
+  } catch {
+    return [];
+  }
+}
+
+export function saveSamples(storage: Pick<Storage, "setItem">, path: string, samples: Sample[]) {
+  try {
+    storage.setItem(keyOf(path), JSON.stringify(samples));
+  } catch {
+    // With a full storage, the charts start empty after a reload.
+  }
+}
+
+// Returns the mean rate of the last ten seconds, or null if none was measured in that time.
+export function recentRate(samples: Sample[]): number | null {
+  const from = (samples.at(-1)?.at ?? 0) - kRateWindowMs;
+  const rates = samples.flatMap(({ at, rate }) => (at > from && rate !== null ? [rate] : []));
+  return rates.length > 0 ? rates.reduce((sum, rate) => sum + rate) / rates.length : null;
+}
