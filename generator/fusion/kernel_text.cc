@@ -104,6 +104,11 @@ std::string AllReduceText(const std::string& reduction, Dtype dtype, const std::
                      CombineText(reduction, dtype, "a", "b"));
 }
 
+std::span<const Index> UnrolledLoops(const Value& window) {
+  // Unrolling every level of a large window would take long to compile.
+  return std::span(window.loops).last(std::min<size_t>(2, window.loops.size()));
+}
+
 KernelText::KernelText(Program& program, const Group& group, const std::vector<std::string>& locals)
     : program_(&program), group_(&group), uses_(group.values.size()) {
   for (const std::string& name : locals) names_.Reserve(name);
@@ -167,6 +172,15 @@ void KernelText::Define(ValueId id, const std::string& text) { scopes_.back().va
 void KernelText::DefineAnchor(const std::string& text) {
   for (ValueId id = 0; id < values().size(); ++id)
     if (values()[id].kind == Value::Kind::kAnchor) Define(id, text);
+}
+
+void KernelText::Stage(ValueId load, const std::string& vectors, const Index& position) {
+  scopes_.back().staged[load] = {vectors, position};
+}
+
+bool KernelText::IsStaged(ValueId load) const {
+  return std::ranges::any_of(scopes_,
+                             [&](const Scope& scope) { return scope.staged.contains(load); });
 }
 
 bool KernelText::IsBound(const std::string& variable) const {
@@ -265,10 +279,7 @@ std::string KernelText::Expression(ValueId id) {
       if (IsFloating(value.dtype)) return AddParameter(2, TypeName(value.dtype), value.name);
       return fmt::format("{}({})", TypeName(value.dtype), IndexText(Index::Dimension(value.name)));
     case Value::Kind::kIndex: text = fmt::format("int64_t({})", IndexText(value.indices[0])); break;
-    case Value::Kind::kLoad:
-      text = Loaded(value.node,
-                    fmt::format("{}[{}]", Buffer(value.node), IndexText(value.indices[0])));
-      break;
+    case Value::Kind::kLoad: text = Loaded(value.node, LoadText(id)); break;
     case Value::Kind::kOperation: text = OperationText(value); break;
     case Value::Kind::kBranch:
     case Value::Kind::kWindow:
@@ -282,6 +293,15 @@ std::string KernelText::Expression(ValueId id) {
                        !FindOperation(value.name)->predicate && value.name != "cast";
   if (uses_[id] <= 1 && text.size() <= kLongestNested && !narrows) return text;
   return Assign(id, text);
+}
+
+std::string KernelText::LoadText(ValueId load) {
+  for (const Scope& scope : scopes_ | std::views::reverse)
+    if (const auto found = scope.staged.find(load); found != scope.staged.end())
+      return fmt::format("{0}[({1} + e) / kVec][({1} + e) % kVec]", found->second.first,
+                         IndexText(found->second.second));
+  const Value& value = values()[load];
+  return fmt::format("{}[{}]", Buffer(value.node), IndexText(value.indices[0]));
 }
 
 std::string KernelText::Assign(ValueId id, const std::string& text) {
@@ -371,8 +391,7 @@ std::string KernelText::EmitWindow(const Value& window) {
     extents.push_back(ExtentOf(loop));
     if (loop == 0) continue;
     const std::string tap = Fresh("tap");
-    // Unrolling every level of a large window would take long to compile.
-    if (&loop + 2 >= std::to_address(window.loops.end())) Line("#pragma unroll");
+    if (&loop >= UnrolledLoops(window).data()) Line("#pragma unroll");
     Open(fmt::format("for (int {0} = 0; {0} < {1}; ++{0})", tap, IndexText(extents.back())));
     Bind(VariableOf(loop)->name, tap);
     ++opened;
@@ -460,9 +479,9 @@ void KernelText::EndKernel(const std::string& name, const std::string& comment, 
   }
   const std::string space = program_->KernelName(name);
   std::string text = fmt::format(
-      "namespace {0} {{\n{1}\n{2}// {3}\n__global__ void __launch_bounds__(kThreads) kernel({4}) "
+      "namespace {0} {{\n{1}\n{2}// {3}\n__global__ void __launch_bounds__({6}) kernel({4}) "
       "{{\n{5}}}\n}}  // namespace {0}\n",
-      space, constants_, functions_, comment, kParameters, body_);
+      space, constants_, functions_, comment, kParameters, body_, launch_bounds_);
   ReplaceAll(text, kParameters, fmt::format("{}", fmt::join(declarations, ", ")));
   ReplaceAll(text, kArguments, fmt::format("{}", fmt::join(arguments, ", ")));
   launch.kernel = space + "::kernel";

@@ -7,6 +7,7 @@
 #include <set>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "generator/fusion/groups.h"
@@ -24,6 +25,9 @@ std::string AccumulatorType(Dtype dtype);
 // Returns a call that reduces `value` over the threads of a row, which all get the result.
 std::string AllReduceText(const std::string& reduction, Dtype dtype, const std::string& value,
                           int64_t threads);
+
+// Returns the innermost loops of a window, which its text unrolls.
+std::span<const Index> UnrolledLoops(const Value& window);
 
 class KernelText {
  public:
@@ -53,6 +57,10 @@ class KernelText {
   void Bind(const std::string& variable, const std::string& text);
   void Define(ValueId id, const std::string& text);
   void DefineAnchor(const std::string& text);
+  // Makes a load read an array of vectors instead of memory. Within a loop over `e`, its element
+  // is the one at `position + e`.
+  void Stage(ValueId load, const std::string& vectors, const Index& position);
+  [[nodiscard]] bool IsStaged(ValueId load) const;
   [[nodiscard]] bool IsBound(const std::string& variable) const;
   [[nodiscard]] bool IsDefined(ValueId id) const;
   // Returns whether the value's variables are bound and its reductions are complete.
@@ -89,11 +97,16 @@ class KernelText {
                           const std::string& comment);
   // Makes the remaining statements the kernel, and adds it and its launch to the program.
   void EndKernel(const std::string& name, const std::string& comment, LaunchSpec launch);
+  // Sets the occupancy that ptxas aims at. Without it, ptxas may spill in order to fit more blocks.
+  void SetBlocksPerMultiprocessor(int64_t blocks) {
+    launch_bounds_ = "kThreads, " + std::to_string(blocks);
+  }
 
  private:
   struct Scope {
     std::map<std::string, std::string> atoms;  // Variables by name, and divisions by key.
     std::map<ValueId, std::string> values;
+    std::map<ValueId, std::pair<std::string, Index>> staged;
   };
   struct Parameter {
     int order = 0;
@@ -102,6 +115,7 @@ class KernelText {
 
   std::string AddParameter(int order, const std::string& type, const std::string& argument);
   std::string AtomText(const Atom& atom);
+  std::string LoadText(ValueId load);
   std::string OperationText(const Value& value);
   std::string EmitBranch(const Value& branch);
   std::string EmitWindow(const Value& window);
@@ -116,6 +130,7 @@ class KernelText {
   std::vector<size_t> uses_;
   std::vector<Scope> scopes_ = {{}};
   std::vector<Parameter> parameters_;
+  std::string launch_bounds_ = "kThreads";
   std::string constants_, functions_, body_;
 };
 

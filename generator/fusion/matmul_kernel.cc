@@ -97,7 +97,8 @@ void WriteTileLoad(KernelText& text, const Group& group, const MatmulSchedule& s
     return fmt::format("kTile{:c}", std::toupper(variable[0]));
   };
   const auto assign = [&](const std::string& offset, const std::string& value) {
-    const std::string along = "tile_" + side + (fast == side ? offset : "");
+    std::string along = "tile_" + side + (fast == side ? offset : "");
+    if (schedule.tensor_cores && which == 1) along = fmt::format("b_row({})", along);
     const std::string deep = "tile_k" + (fast == "k" ? offset : "");
     // Tensor cores read pairs along k, and plain threads read along m and n.
     if (schedule.tensor_cores)
@@ -185,24 +186,31 @@ void WriteTensorCoreProduct(KernelText& text, Dtype dtype) {
   text.Close();
 }
 
-void WriteEpilogue(KernelText& text, const Group& group, bool tensor_cores) {
+// A thread has runs of adjacent results, one in each of its rows.
+void WriteEpilogue(KernelText& text, const Group& group, const MatmulSchedule& schedule) {
+  const bool host = text.program().target().is_host();
+  const bool tensor_cores = schedule.tensor_cores;
+  const int64_t run = schedule.per_n / (tensor_cores ? 4 : 1);
+  const bool vectorized = !host && schedule.width > 1 && schedule.width <= run;
   // The host device would take long to compile an unrolled epilogue, and gains nothing from it.
-  const auto open = [&](const std::string& variable, const std::string& count) {
-    if (!text.program().target().is_host()) text.Line("#pragma unroll");
-    text.Open(fmt::format("for (int {0} = 0; {0} < {1}; ++{0})", variable, count));
+  const auto open = [&](const std::string& variable, const std::string& count, const char* step) {
+    if (!host) text.Line("#pragma unroll");
+    text.Open(fmt::format("for (int {0} = 0; {0} < {1}; {0} += {2})", variable, count, step));
   };
-  open("i", tensor_cores ? "kPerM / 16" : "kPerM");
-  open("j", tensor_cores ? "kPerN / 8" : "kPerN");
-  if (tensor_cores) open("e", "4");
-  text.Declare("m", tensor_cores ? "first_m + own_m + i * 16 + lane / 4 + e / 2 * 8"
-                                 : "first_m + own_m + i");
-  text.Declare(
-      "n", tensor_cores ? "first_n + own_n + j * 8 + lane % 4 * 2 + e % 2" : "first_n + own_n + j");
-  const std::string rows = text.IndexText(group.extents.at("m"));
-  text.Open(fmt::format("if (m < {} && n < {})", rows, text.IndexText(group.extents.at("n"))));
-  text.DefineAnchor(tensor_cores ? "sums[i][j][e]" : "sums[i][j]");
-  for (const Store& store : group.stores) text.EmitStore(store);
-  for (int i = 0; i < (tensor_cores ? 4 : 3); ++i) text.Close();
+  open("i", tensor_cores ? "kPerM / 8" : "kPerM", "1");
+  open("j", tensor_cores ? "kPerN / 4" : "kPerN", vectorized ? "kVec" : "1");
+  text.Declare("m", tensor_cores ? "first_m + own_m + i * 8 + lane / 4" : "first_m + own_m + i");
+  text.Line(fmt::format("const {} n = first_n + own_n + {}j;", text.index_type(),
+                        tensor_cores ? "lane % 4 * (kPerN / 4) + " : ""));
+  const std::string column = vectorized ? "(j + e)" : "j";
+  const std::string sum = tensor_cores
+                              ? fmt::format("sums[i / 2][{0} / 2][i % 2 * 2 + {0} % 2]", column)
+                              : fmt::format("sums[i][{}]", column);
+  VectorText(text, group, vectorized ? std::optional(schedule.width) : std::nullopt)
+      .ForEachInTile("n", "m < " + text.IndexText(group.extents.at("m")), {}, group.stores,
+                     [&] { text.DefineAnchor(sum); });
+  text.Close();
+  text.Close();
 }
 
 }  // namespace
@@ -216,7 +224,7 @@ void WriteMatmulKernel(Program& program, const Group& group, Choices& choices) {
       {"a_tile", "b_tile", "a_fragment", "b_fragment", "sums",    "cell",    "element", "tile_m",
        "tile_n", "tile_k", "first_m",    "first_n",    "first_k", "tiles_m", "tiles_n", "own_m",
        "own_n",  "lane",   "step",       "pair",       "word",    "top",     "left",    "i",
-       "j",      "kTileM", "kTileN",     "kTileK",     "kPerM",   "kPerN",   "kParts"});
+       "j",      "kTileM", "kTileN",     "kTileK",     "kPerM",   "kPerN",   "kParts",  "b_row"});
   const std::string& index = text.index_type();
   for (const auto& [name, value] :
        std::initializer_list<std::pair<const char*, int64_t>>{{"kThreads", schedule.threads()},
@@ -247,6 +255,10 @@ void WriteMatmulKernel(Program& program, const Group& group, Choices& choices) {
         "__shared__ __align__(16) {} a_tile[kTileM][kTileK + 8], b_tile[kTileN][kTileK + 8];",
         TypeName(dtype)));
     text.Line("const int lane = threadIdx.x % 32;");
+    text.Line("// This order of b's columns gives each lane adjacent results.");
+    text.Line(
+        "const auto b_row = [](int n) { return n / kPerN * kPerN + n % (kPerN / 4) / 2 * 8 + n % "
+        "kPerN / (kPerN / 4) * 2 + n % 2; };");
     text.Line("float sums[kPerM / 16][kPerN / 8][4] = {};");
   } else {
     const std::string type = TypeName(ComputeType(dtype));
@@ -267,7 +279,7 @@ void WriteMatmulKernel(Program& program, const Group& group, Choices& choices) {
     WritePlainProduct(text);
   if (schedule.threads() > 1) text.Line("__syncthreads();");
   text.Close();
-  WriteEpilogue(text, group, schedule.tensor_cores);
+  WriteEpilogue(text, group, schedule);
   const std::string batch = program.SizeText(group.extents.at("batch"));
   const std::string rows = program.SizeText(group.extents.at("m"));
   text.EndKernel("matmul_tiles",

@@ -17,6 +17,8 @@
 namespace warpsmith::fusion {
 namespace {
 
+constexpr int64_t kLargeBlock = 512;
+
 struct RowSchedule {
   int64_t width = 1;
   RowThreads threads;
@@ -81,9 +83,12 @@ void PickCache(Program& program, const Group& group, const std::string& scope,
       bytes_per_thread * schedule.threads.per_row <=
           target.device().max_shared_bytes - kStaticSharedBytes)
     places.emplace_back("shared");
-  schedule.cache =
-      choices.Pick(scope + ".cache", places,
-                   target.is_host() ? "none" : places.at(std::min<size_t>(1, places.size() - 1)));
+  // The compiler keeps the elements of narrow types as floats between the passes.
+  const int64_t widened_bytes = items * schedule.width * std::ssize(loads) * 4;
+  const bool may_spill = std::max(bytes_per_thread, widened_bytes) > register_bytes * 3 / 2;
+  std::string heuristic = places.at(std::min<size_t>(1, places.size() - 1));
+  if (may_spill) heuristic = places.back() == "shared" ? "shared" : "none";
+  schedule.cache = choices.Pick(scope + ".cache", places, target.is_host() ? "none" : heuristic);
   if (schedule.cache == "none") return;
   schedule.items = items;
   schedule.cached = loads;
@@ -109,19 +114,35 @@ RowSchedule PickRowSchedule(Program& program, const Group& group, Choices& choic
   constexpr int64_t kVectorsPerThread = 4;
   const auto vectors =
       static_cast<int64_t>(std::bit_ceil(static_cast<uint64_t>(length / schedule.width)));
-  schedule.threads =
-      PickRowThreads(target, scope, PowersOfTwo(1, vectors),
-                     std::max(std::min(kWarpSize, vectors), vectors / kVectorsPerThread), choices);
+  int64_t threads = std::max(std::min(kWarpSize, vectors), vectors / kVectorsPerThread);
+  // Two blocks of this size can keep a short row of single elements in registers without spills.
+  if (schedule.width == 1 && length <= 16 * kLargeBlock) threads = std::min(threads, kLargeBlock);
+  schedule.threads = PickRowThreads(target, scope, PowersOfTwo(1, vectors), threads, choices);
   PickCache(program, group, scope, schedule, choices);
+  // The largest block leaves a thread 64 registers, which four wide vectors of results overflow.
+  const bool crowded = schedule.threads.per_row > kLargeBlock && schedule.width > 4 &&
+                       std::ranges::any_of(RowPasses(group, false), [](const RowPass& pass) {
+                         return !pass.stores.empty();
+                       });
   if (schedule.cache != "registers" && target.unrolls_on_request())
-    schedule.unroll = choices.PickNumber(
-        scope + ".unroll", PowersOfTwo(1, std::min<int64_t>(8, 32 / schedule.width)), 4);
+    schedule.unroll = choices.PickNumber(scope + ".unroll",
+                                         PowersOfTwo(1, std::min<int64_t>(8, 32 / schedule.width)),
+                                         crowded ? 2 : 4);
   if (HasSoftmax(group))
     schedule.online_softmax =
         choices.PickFlag(scope + ".online_softmax", !host && schedule.cache == "none");
   if (!host && schedule.width > 1)
     schedule.streaming = choices.PickFlag(scope + ".streaming", false);
   return schedule;
+}
+
+// Leaves a thread 64 registers if its cache takes at most half of them, and otherwise 128. Small
+// blocks with a small cache need no bound.
+void BoundOccupancy(KernelText& text, const RowSchedule& schedule) {
+  const int64_t threads = schedule.threads.per_row * schedule.threads.rows;
+  const bool small_cache = schedule.items * schedule.width * std::ssize(schedule.cached) <= 32;
+  if (text.program().target().is_host() || (small_cache && threads < kLargeBlock)) return;
+  text.SetBlocksPerMultiprocessor(std::max<int64_t>(1, (small_cache ? 1024 : 512) / threads));
 }
 
 // Writes the passes of one row. Without a vector it is the plain form, which suits any size.
@@ -240,6 +261,7 @@ void WriteRowKernel(Program& program, const Group& original, Choices& choices) {
   const Index& rows = group.extents.at("row");
   const int64_t parts = group.extents.at("part").constant().value_or(1);
   KernelText text(program, group, {"lane", "active", "item", "row_cache", "kItems", "kParts"});
+  if (schedule.cache == "registers") BoundOccupancy(text, schedule);
   VectorText scalar(text, group, std::nullopt);
   LaunchSpec launch = schedule.threads.Launch(program, rows);
   if (parts > 1) {

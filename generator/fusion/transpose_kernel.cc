@@ -61,17 +61,37 @@ std::optional<Transposition> FindTransposition(Program& program, const Group& gr
   return std::nullopt;
 }
 
-// Opens loops over the tile in which adjacent threads take adjacent values of `fast`.
-void OpenTile(KernelText& text, const Group& group, const std::string& slow,
-              const std::string& fast) {
+// Opens a loop over the tile in which adjacent threads take adjacent vectors along `fast`. Returns
+// the condition that `slow` is within the tensor.
+std::string OpenTile(KernelText& text, const Group& group, const std::string& slow,
+                     const std::string& fast, bool vectorized) {
   text.Line("#pragma unroll 4");
-  text.Open("for (int cell = threadIdx.x; cell < kTile * kTile; cell += kThreads)");
+  text.Open(
+      fmt::format("for (int cell = threadIdx.x{0}; cell < kTile * kTile; cell += kThreads{0})",
+                  vectorized ? " * kVec" : ""));
   text.Line("const int tile_row = cell / kTile, tile_col = cell % kTile;");
   text.Declare(slow, fmt::format("first_{} + tile_row", slow));
-  text.Declare(fast, fmt::format("first_{} + tile_col", fast));
-  const std::string across = text.IndexText(group.extents.at("across"));
-  text.Open(fmt::format("if (across < {} && along < {})", across,
-                        text.IndexText(group.extents.at("along"))));
+  text.Line(fmt::format("const {0} {1} = first_{1} + tile_col;", text.index_type(), fast));
+  return fmt::format("{} < {}", slow, text.IndexText(group.extents.at(slow)));
+}
+
+// Returns the vector width, or nothing for single elements.
+std::optional<int64_t> PickTileWidth(const Program& program, const Transposition& found,
+                                     const std::string& scope, Choices& choices) {
+  const Target& target = program.target();
+  const Group& group = found.group;
+  // Vectors reach the tile by way of float, from which fp8 does not get an infinity back.
+  const bool has_fp8 = std::ranges::any_of(found.loads, [&](ValueId load) {
+    const Dtype dtype = program.graph()[group.values[load].node].dtype;
+    return IsFloating(dtype) && SizeOf(dtype) == 1;
+  });
+  if (target.is_host() || has_fp8) return std::nullopt;
+  const int64_t width =
+      choices.PickNumber(scope + ".vector",
+                         std::ranges::min({VectorWidths(target, group.extents.at("across"), false),
+                                           VectorWidths(target, group.extents.at("along"), false)}),
+                         NaturalWidth(program, group));
+  return width > 1 ? std::optional(width) : std::nullopt;
 }
 
 }  // namespace
@@ -93,6 +113,7 @@ bool WriteTransposeKernel(Program& program, const Group& original, Choices& choi
   const int64_t threads = choices.PickNumber(
       scope + ".threads", PowersOfTwo(host ? 1 : 32, std::min<int64_t>(tile * tile, 512)),
       host ? 1 : 256);
+  const std::optional<int64_t> width = PickTileWidth(program, *found, scope, choices);
 
   KernelText text(program, group,
                   {"cell", "tile_row", "tile_col", "first_across", "first_along", "tiles_across",
@@ -100,6 +121,7 @@ bool WriteTransposeKernel(Program& program, const Group& original, Choices& choi
   const std::string& index = text.index_type();
   text.Constant("kThreads", threads);
   text.Constant("kTile", tile);
+  if (width) text.Constant("kVec", *width);
   for (const char* side : {"across", "along"})
     text.Line(fmt::format("const {} tiles_{} = ceil_div({}, kTile);", index, side,
                           text.IndexText(group.extents.at(side))));
@@ -117,21 +139,24 @@ bool WriteTransposeKernel(Program& program, const Group& original, Choices& choi
     text.Line(fmt::format("__shared__ {} {}[kTile][kTile + {}];", TypeName(dtype), tiles.back(),
                           std::max<size_t>(1, 4 / SizeOf(dtype))));
   }
-  OpenTile(text, group, "along", "across");
-  for (size_t i = 0; i < tiles.size(); ++i) {
-    const Value& load = group.values[found->loads[i]];
-    text.Line(fmt::format("{}[tile_row][tile_col] = {}[{}];", tiles[i], text.Buffer(load.node),
-                          text.IndexText(load.indices[0])));
-  }
-  text.Close();
+  const std::string column = width ? "tile_col + e" : "tile_col";
+  std::string inside = OpenTile(text, group, "along", "across", width.has_value());
+  VectorText(text, group, width).ForEachInTile("across", inside, found->loads, {}, [&] {
+    for (size_t i = 0; i < tiles.size(); ++i) {
+      const Value& load = group.values[found->loads[i]];
+      const std::string element =
+          width ? text.Stored(load.node, text.Expression(found->loads[i]))
+                : fmt::format("{}[{}]", text.Buffer(load.node), text.IndexText(load.indices[0]));
+      text.Line(fmt::format("{}[tile_row][{}] = {};", tiles[i], column, element));
+    }
+  });
   text.Close();
   if (threads > 1) text.Line("__syncthreads();");
-  OpenTile(text, group, "across", "along");
+  inside = OpenTile(text, group, "across", "along", width.has_value());
   for (size_t i = 0; i < tiles.size(); ++i)
-    text.Define(found->loads[i],
-                text.Loaded(group.values[found->loads[i]].node, tiles[i] + "[tile_col][tile_row]"));
-  VectorText(text, group, std::nullopt).ForEach({}, group.stores, nullptr);
-  text.Close();
+    text.Define(found->loads[i], text.Loaded(group.values[found->loads[i]].node,
+                                             fmt::format("{}[{}][tile_row]", tiles[i], column)));
+  VectorText(text, group, width).ForEachInTile("along", inside, {}, group.stores, nullptr);
   text.Close();
   const std::string across = program.SizeText(group.extents.at("across"));
   const std::string along = program.SizeText(group.extents.at("along"));

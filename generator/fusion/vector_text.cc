@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "common/model/dtype.h"
 #include "generator/fusion/operations.h"
@@ -26,6 +27,56 @@ void FindDivisors(const Index& index, const Index& variable, std::vector<Index>&
         FindDivisors(atom->a, variable, divisors);
     }
   }
+}
+
+// The aligned vectors that hold what a window reads for `width` adjacent results.
+struct WindowCover {
+  std::vector<Index> vectors;  // Their offsets.
+  Index position;              // A tap's element for the first result, counted over all vectors.
+};
+
+// Returns nothing unless the offset moves with the window's unrolled taps.
+std::optional<WindowCover> CoverWindow(const Value& window, const Index& offset, int64_t width) {
+  std::map<std::string, Index> taps;
+  for (const Index& loop : UnrolledLoops(window))
+    if (loop != 0 && ExtentOf(loop).constant() > 0 && offset.Uses(VariableOf(loop)->name))
+      taps[VariableOf(loop)->name] = loop;
+  if (taps.empty()) return std::nullopt;
+  const auto count = [](const Index& tap) { return ExtentOf(tap).constant().value_or(1); };
+  // The shift is the constant and the taps that slide within a row. It lies from `low` to `high`.
+  Index shift;
+  int64_t low = 0;
+  int64_t high = 0;
+  for (const Index::Term& term : offset.terms()) {
+    if (term.factors.empty()) {
+      low += term.coefficient;
+      high += term.coefficient;
+    } else if (term.factors.size() == 1 && term.factors[0]->kind == Atom::Kind::kVariable &&
+               taps.contains(term.factors[0]->name) && term.coefficient % width != 0) {
+      (term.coefficient < 0 ? low : high) +=
+          term.coefficient * (count(taps.at(term.factors[0]->name)) - 1);
+    } else {
+      continue;
+    }
+    shift = shift + Index::FromTerms({term});
+  }
+  const int64_t lead = low - (low % width + width) % width;
+  constexpr size_t kMostVectors = 48;
+  WindowCover cover{.position = shift - lead};
+  for (int64_t start = lead; start < high + width; start += width) {
+    if (cover.vectors.size() == kMostVectors) return std::nullopt;
+    cover.vectors.push_back(offset - shift + start);
+  }
+  // Each tap that selects a row repeats those vectors.
+  for (const auto& [name, tap] : taps) {
+    if (!(offset - shift).Uses(name)) continue;
+    if (cover.vectors.size() * static_cast<size_t>(count(tap)) > kMostVectors) return std::nullopt;
+    cover.position = cover.position + tap * (std::ssize(cover.vectors) * width);
+    const std::vector<Index> row = std::exchange(cover.vectors, {});
+    for (int64_t i = 0; i < count(tap); ++i)
+      for (const Index& vector : row) cover.vectors.push_back(vector.Substitute({{name, i}}));
+  }
+  return cover;
 }
 
 }  // namespace
@@ -85,11 +136,19 @@ int64_t NaturalWidth(const Program& program, const Group& group) {
   if (program.target().is_host()) return kWidestVector;
   std::vector<NodeId> nodes = group.Reads(program.graph());
   for (const NodeId written : group.Writes()) nodes.push_back(written);
-  const NodeId largest = std::ranges::max(nodes, {}, [&](NodeId id) {
-    const Node& node = program.graph()[id];
-    return program.target().Typical(Product(node.shape)) * static_cast<int64_t>(SizeOf(node.dtype));
+  const auto element_bytes = [&](NodeId id) {
+    return static_cast<int64_t>(SizeOf(program.graph()[id].dtype));
+  };
+  const auto bytes = [&](NodeId id) {
+    return program.target().Typical(Product(program.graph()[id].shape)) * element_bytes(id);
+  };
+  const NodeId largest = std::ranges::max(nodes, {}, bytes);
+  // Narrower types get no more than twice the width, at which a thread still fills a 32-byte sector
+  // of the largest tensor.
+  const bool has_half = std::ranges::any_of(nodes, [&](NodeId id) {
+    return 2 * element_bytes(id) == element_bytes(largest) && 2 * bytes(id) == bytes(largest);
   });
-  return kVectorBytes / static_cast<int64_t>(SizeOf(program.graph()[largest].dtype));
+  return kVectorBytes / element_bytes(largest) * (has_half ? 2 : 1);
 }
 
 void VectorText::Begin(const std::string& variable, const std::string& first, bool tails) {
@@ -122,19 +181,37 @@ std::optional<std::vector<Index>> VectorText::Alignment(const Index& offset) con
   return strides;
 }
 
-std::string VectorText::Address(NodeId node, const Index& offset) {
-  for (const Index& stride : Alignment(offset).value_or(std::vector<Index>{}))
+bool VectorText::IsReversed(const Index& offset) const {
+  return width_ > 1 && Alignment(0 - offset - 1);
+}
+
+bool VectorText::MovesAsVector(const Index& offset) const {
+  return Alignment(offset) || IsReversed(offset);
+}
+
+const char* VectorText::Subscript(const Index& offset) const {
+  return IsReversed(offset) ? "[kVec - 1 - e]" : "[e]";
+}
+
+std::string VectorText::VectorOffset(const Index& offset) {
+  const bool reversed = IsReversed(offset);
+  for (const Index& stride :
+       Alignment(reversed ? 0 - offset - 1 : offset).value_or(std::vector<Index>{}))
     multiples_.emplace(stride.key(), stride);
   const Index start = offset.Substitute({{variable_, 0}});
-  if (start == 0) return fmt::format("{} + {}", text_->Buffer(node), first_);
-  return fmt::format("{} + ({} + {})", text_->Buffer(node), text_->IndexText(start), first_);
+  if (reversed) return fmt::format("({} - kVec - {})", text_->IndexText(start + 1), first_);
+  return start == 0 ? first_ : fmt::format("({} + {})", text_->IndexText(start), first_);
+}
+
+std::string VectorText::Address(NodeId node, const Index& offset) {
+  return fmt::format("{} + {}", text_->Buffer(node), VectorOffset(offset));
 }
 
 std::vector<ValueId> VectorText::VectorLoads(std::span<const ValueId> roots) {
   std::vector<ValueId> loads;
   for (const ValueId id : text_->Unconditional(roots)) {
     const Value& load = text_->values()[id];
-    if (load.kind == Value::Kind::kLoad && Alignment(load.indices[0]) &&
+    if (load.kind == Value::Kind::kLoad && MovesAsVector(load.indices[0]) &&
         std::ranges::all_of(
             load.variables,
             [&](const std::string& name) { return name == variable_ || text_->IsBound(name); }) &&
@@ -158,7 +235,41 @@ void VectorText::EmitLoad(ValueId load, const std::string& target) {
 }
 
 void VectorText::Reuse(ValueId load, const std::string& source) {
-  text_->Define(load, text_->Loaded(text_->values()[load].node, source + "[e]"));
+  const Value& value = text_->values()[load];
+  text_->Define(load, text_->Loaded(value.node, source + Subscript(value.indices[0])));
+}
+
+void VectorText::StageWindowLoad(const Value& window, ValueId load) {
+  const Value& value = text_->values()[load];
+  const Node& node = text_->program().graph()[value.node];
+  const int64_t width = width_.value_or(1);
+  const Index size = Product(node.shape);
+  const std::optional<WindowCover> cover = CoverWindow(window, value.indices[0], width);
+  constexpr size_t kMostBytes = 192;
+  if (!cover ||
+      cover->vectors.size() * static_cast<size_t>(width) * SizeOf(node.dtype) > kMostBytes ||
+      !text_->values().Inputs(load).empty() || !text_->program().target().IsMultiple(size, width))
+    return;
+  const auto is_known = [&](const std::string& name) {
+    return name == variable_ || text_->IsBound(name);
+  };
+  for (const Index& offset : cover->vectors)
+    if (!Alignment(offset) || !std::ranges::all_of(offset.Variables(), is_known)) return;
+  multiples_.emplace(size.key(), size);
+  const std::string name = text_->Fresh(text_->Buffer(value.node) + "_window");
+  text_->Line("// A vector beyond the tensor is only padding, which the window does not read.");
+  text_->Line(fmt::format("vec<{}, kVec> {}[{}] = {{}};", TypeName(node.dtype), name,
+                          cover->vectors.size()));
+  const std::string at = text_->Fresh("at");
+  for (size_t i = 0; i < cover->vectors.size(); ++i) {
+    const std::string offset = VectorOffset(cover->vectors[i]);
+    text_->Open(fmt::format("if (const {0} {1} = {2}; {1} >= 0 && {1} < {3})", text_->index_type(),
+                            at, offset, text_->IndexText(size)));
+    text_->Line(
+        fmt::format("{}[{}] = load_vec<kVec>({} + {});", name, i, text_->Buffer(value.node), at));
+    text_->Close();
+  }
+  text_->Stage(load, name, cover->position);
 }
 
 void VectorText::EmitUniformBranch(ValueId id) {
@@ -200,6 +311,15 @@ void VectorText::EmitUniformBranch(ValueId id) {
 void VectorText::Prepare(std::span<const ValueId> roots) {
   text_->Hoist(roots);
   for (const ValueId load : VectorLoads(roots)) EmitLoad(load);
+  if (width_.value_or(1) == 1 || !text_->program().target().unrolls_on_request()) return;
+  const Values& values = text_->values();
+  for (const ValueId id : text_->Unconditional(roots)) {
+    if (values[id].kind != Value::Kind::kWindow) continue;
+    for (const ValueId input : values.Reachable(values[id].operands, false))
+      if (values[input].kind == Value::Kind::kLoad && !text_->IsDefined(input) &&
+          !text_->IsStaged(input))
+        StageWindowLoad(values[id], input);
+  }
 }
 
 void VectorText::ForEach(std::span<const ValueId> roots, std::span<const Store> stores,
@@ -212,7 +332,7 @@ void VectorText::ForEach(std::span<const ValueId> roots, std::span<const Store> 
     for (const ValueId id : text_->Unconditional(all))
       if (text_->values()[id].kind == Value::Kind::kBranch) EmitUniformBranch(id);
     for (size_t i = 0; i < stores.size(); ++i) {
-      if (!Alignment(stores[i].offset)) continue;
+      if (!MovesAsVector(stores[i].offset)) continue;
       vectors[i] = text_->Fresh(text_->Buffer(stores[i].node) + "_out");
       text_->Line(fmt::format("vec<{}, kVec> {};",
                               TypeName(text_->program().graph()[stores[i].node].dtype),
@@ -230,7 +350,7 @@ void VectorText::ForEach(std::span<const ValueId> roots, std::span<const Store> 
     if (vectors[i].empty())
       text_->EmitStore(stores[i]);
     else
-      text_->Line(fmt::format("{}[e] = {};", vectors[i],
+      text_->Line(fmt::format("{}{} = {};", vectors[i], Subscript(stores[i].offset),
                               text_->Stored(stores[i].node, text_->Expression(stores[i].value))));
   }
   if (!width_) return;
@@ -239,6 +359,33 @@ void VectorText::ForEach(std::span<const ValueId> roots, std::span<const Store> 
     if (!vectors[i].empty())
       text_->Line(fmt::format("{}({}, {});", streaming_ ? "store_cs" : "store_vec",
                               Address(stores[i].node, stores[i].offset), vectors[i]));
+}
+
+void VectorText::ForEachInTile(const std::string& variable, const std::string& inside,
+                               std::span<const ValueId> roots, std::span<const Store> stores,
+                               const std::function<void()>& body) {
+  const std::string length = text_->IndexText(group_->extents.at(variable));
+  const auto one = [&](const std::string& position) {
+    text_->Bind(variable, position);
+    text_->Open(fmt::format("if ({} && {} < {})", inside, position, length));
+    VectorText(*text_, *group_, std::nullopt).ForEach(roots, stores, body);
+    text_->Close();
+  };
+  if (!width_) return one(variable);
+  text_->Branch(
+      [&] {
+        Begin(variable, variable, true);
+        ForEach(roots, stores, body);
+        const std::string aligned = Condition();
+        return fmt::format("{} && {} + kVec <= {}{}", inside, variable, length,
+                           aligned.empty() ? "" : " && " + aligned);
+      },
+      [&] {
+        text_->Line("#pragma unroll");
+        text_->Open("for (int e = 0; e < kVec; ++e)");
+        one(variable + " + e");
+        text_->Close();
+      });
 }
 
 std::string VectorText::Condition() {

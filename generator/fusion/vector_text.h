@@ -30,7 +30,7 @@ bool IsContiguous(const Values& values, const Index& offset, const std::string& 
 
 // Returns the vector widths that divide the extent in every timed case, or all if `tails` is set.
 std::vector<int64_t> VectorWidths(const Target& target, const Index& extent, bool tails);
-// Returns the width that moves 16 bytes of the group's largest tensor at once.
+// Returns the width that moves at least 16 bytes of each of the group's largest tensors at once.
 int64_t NaturalWidth(const Program& program, const Group& group);
 
 class VectorText {
@@ -57,6 +57,12 @@ class VectorText {
   // Emits a loop over the elements around `body`, and the stores after it.
   void ForEach(std::span<const ValueId> roots, std::span<const Store> stores,
                const std::function<void()>& body);
+  // Does the same for the vector of a tile that starts at the local variable `variable`. A vector
+  // that is misaligned or crosses the end goes element by element. `inside` is the condition that
+  // the tile's other coordinate is within the tensor.
+  void ForEachInTile(const std::string& variable, const std::string& inside,
+                     std::span<const ValueId> roots, std::span<const Store> stores,
+                     const std::function<void()>& body);
 
   // Returns the kernel's run-time check that the vector accesses are aligned, or "" if they always
   // are. Call it when the statements are complete.
@@ -68,7 +74,16 @@ class VectorText {
  private:
   // Returns the sizes that must be multiples of the width, or nothing if no vector can move.
   [[nodiscard]] std::optional<std::vector<Index>> Alignment(const Index& offset) const;
+  // Returns whether an offset falls by one with the variable, over whole aligned vectors.
+  [[nodiscard]] bool IsReversed(const Index& offset) const;
+  [[nodiscard]] bool MovesAsVector(const Index& offset) const;
+  // Returns the subscript of element `e` in the vector of an offset.
+  [[nodiscard]] const char* Subscript(const Index& offset) const;
+  // Returns the offset of the vector's lowest element, and adds its alignment to the condition.
+  std::string VectorOffset(const Index& offset);
   std::string Address(NodeId node, const Index& offset);
+  // Loads the aligned vectors that cover a sliding window, whose taps then read registers.
+  void StageWindowLoad(const Value& window, ValueId load);
   // Emits a branch once for the whole vector if all its elements take the same side, so that each
   // side can load vectors.
   void EmitUniformBranch(ValueId id);

@@ -6,6 +6,7 @@
 #include <bit>
 #include <cmath>
 #include <cstdlib>
+#include <functional>
 #include <map>
 #include <string>
 #include <vector>
@@ -136,6 +137,40 @@ TEST(GeneratedKernels, RandomGraphsCompileForGpus) {
     ExpectLaunchableOnAGpu(problem, SourceWith(problem, LikeAnH200(), RandomChoices(seed)),
                            seed % 2 == 0 ? "sm_80" : "sm_90a");
   }
+}
+
+// Returns the sums over the padded windows of a matrix `x`.
+NodeId WindowSums(Graph& graph, NodeId x, int64_t height, int64_t width, int64_t padding) {
+  const Shape shape = {graph[x].shape[0], graph[x].shape[1], height, width};
+  const Index row = Axis(shape, 0) + Axis(shape, 2) - height / 2;
+  const Index col = Axis(shape, 1) + Axis(shape, 3) - padding;
+  const NodeId padded =
+      graph.Branch({row, shape[0] - 1 - row, col, shape[1] - 1 - col},
+                   graph.View(x, shape, {row, col}), graph.Constant(0, Dtype::kFloat32, shape));
+  return graph.Reduce("sum", padded, {2, 3});
+}
+
+TEST(GeneratedKernels, WindowsFlipsAndTransposesAreCorrectInVectors) {
+  const auto expect = [](const std::function<NodeId(Graph&, NodeId)>& result, const char* text) {
+    Graph graph;
+    const Shape shape = {Index::Dimension("b"), Index::Dimension("c")};
+    graph.AddOutput("y", result(graph, graph.Input("x", Dtype::kFloat32, shape)));
+    const TestProblem problem = ProblemOf(graph, {{"a", 1}, {"b", 12}, {"c", 72}});
+    const std::map<std::string, std::string> wide = {{"elements0.vector", "4"}};
+    const std::string source = SourceWith(problem, SmallGpu(), Choices(wide));
+    EXPECT_THAT(source, HasSubstr(text));
+    ExpectCorrect(problem, source);
+  };
+  expect([](Graph& graph, NodeId x) { return WindowSums(graph, x, 3, 3, 1); }, "x_window[8]");
+  expect([](Graph& graph, NodeId x) { return WindowSums(graph, x, 1, 7, 6); }, "x_window[2]");
+  expect([](Graph& graph, NodeId x) { return graph.Permute(x, {1, 0}); }, "store_vec");
+  expect(
+      [](Graph& graph, NodeId x) {
+        const Shape shape = graph[x].shape;
+        const std::vector<Index> flip = {Axis(shape, 0), shape[1] - 1 - Axis(shape, 1)};
+        return graph.View(graph.Scan("sum", graph.View(x, shape, flip), 1), shape, flip);
+      },
+      "y_out[kVec - 1 - e]");
 }
 
 // Returns whether a candidate has an instruction that takes eight square roots at once.
