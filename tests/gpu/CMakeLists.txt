@@ -6,6 +6,21 @@ add_test(NAME Gpu.FirstRunsEveryPathDespiteFailures
 set_tests_properties(Gpu.FirstRunsEveryPathDespiteFailures PROPERTIES ENVIRONMENT PYTEST_DISABLE_PLUGIN_AUTOLOAD=1)
 
 if(WARPSMITH_TORCH)
+  set(same_kernels ${WARPSMITH_VENV}/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/same_kernels.py)
+  add_test(NAME Baselines.HaveTheKernelsOfTorchCompileOnAMockGpu
+           COMMAND ${same_kernels} --device mock --only norm_backward tuned_gemv attention)
+  add_test(NAME Baselines.AllHaveTheKernelsOfTorchCompileOnAMockGpu COMMAND ${same_kernels} --device mock)
+  add_test(NAME Baselines.AllHaveTheKernelsOfTorchCompileOnTheHostDevice COMMAND ${same_kernels} --device host)
+  set(pytest ${WARPSMITH_VENV}/bin/python3 -B -m pytest -q -p no:cacheprovider -p no:logging)
+  add_test(NAME Baselines.HaveValidGpuWrappers COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/baselines_test.py)
+  add_test(NAME Generator.DefaultKernelsHaveNoSpillsAndWideAccesses
+           COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/default_kernels_test.py)
+  set_tests_properties(Baselines.AllHaveTheKernelsOfTorchCompileOnAMockGpu Baselines.HaveValidGpuWrappers
+                       Baselines.AllHaveTheKernelsOfTorchCompileOnTheHostDevice
+                       Generator.DefaultKernelsHaveNoSpillsAndWideAccesses
+                       PROPERTIES TIMEOUT 900 LABELS full
+                       ENVIRONMENT "PYTEST_DISABLE_PLUGIN_AUTOLOAD=1;WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>")
+
   warpsmith_program(judge_lines SRCS judge_lines.cc DEPS process_evaluator cli suite wire)
   add_dependencies(judge_lines warpsmith-compiler warpsmith-oracle warpsmith-runner)
   add_test(NAME Gpu.ProgramsWorkOnTheHostDevice

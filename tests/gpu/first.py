@@ -78,6 +78,29 @@ def lora(bench: Bench) -> _Result:
     return status == 0, "the losses agree" if status == 0 else "the step failed: see the log"
 
 
+def same_kernels(bench: Bench) -> _Result:
+    """The compiled baselines have the kernels of `torch.compile`."""
+    command = (sys.executable, HERE / "same_kernels.py", f"--device={bench.args.device}")
+    return last_line(*bench.run(*command))
+
+
+def baselines(bench: Bench) -> _Result:
+    """A confirmation times both compiled baselines of a mix-order reduction, and its energy."""
+    task, rows = "layer_norm_backward", 16384 if _on_gpu(bench) else 32
+    names = ["compile", "max-autotune"] if _on_gpu(bench) else ["max-autotune"]
+    files = (ROOT / "suites/operators.yaml", task, ROOT / f"suites/operators/{task}.cu")
+    flags = [f"--case=train rows={rows} cols=768", f"--against={','.join(names)}", "--json"]
+    flags += [f"--baselines={bench.args.out}/packages", f"--device={bench.args.device}"]
+    status, output = bench.run(WARPSMITH, "eval", *files, "--depth=confirm", *flags)
+    if status != 0:
+        return False, "the confirmation failed: see the log"
+    timed = {m["baseline"]: m for m in json.loads(output)["outcome"]["correct"]["measurements"]}
+    joules = {name: one["baseline_joules"] for name, one in timed.items()}
+    joules["candidate"] = timed["eager"]["candidate_joules"]
+    good = set(names) <= set(timed) and (all(joules.values()) or not _on_gpu(bench))
+    return good, f"timed against {', '.join(timed)}; joules per call: {joules}"
+
+
 def dropin(bench: Bench) -> _Result:
     """`warpsmith optimize` searches and confirms kernels, and PyTorch calls the result."""
     folder, device = bench.args.out / "optimized", f"--device={bench.args.device}"
@@ -121,8 +144,14 @@ UNTIMED: dict[str, Part] = {
     "solutions": solutions,
     "graphs": language_model.graphs,
     "lora": lora,
+    "same_kernels": same_kernels,
 }
-TIMED: dict[str, Part] = {"dropin": dropin, "training": training, "exploits": exploits}
+TIMED: dict[str, Part] = {
+    "dropin": dropin,
+    "training": training,
+    "exploits": exploits,
+    "baselines": baselines,
+}
 
 
 def result_name(path: str) -> str:

@@ -3,6 +3,7 @@
 
     tools/baselines suites/starter.yaml                   into ./baselines, for this machine's GPU, else its CPU
     tools/baselines --device host -o DIR SUITE...         for the host device
+    tools/baselines --against compile,max-autotune SUITE  also for torch.compile(mode="max-autotune")
     warpsmith eval SUITE TASK FILE --depth confirm --baselines DIR
 
 Builds one AOTInductor package per timed case, in parallel. Existing packages are kept, so a
@@ -22,6 +23,7 @@ import sys
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE))
 import programs  # noqa: E402
+from compile import MODES  # noqa: E402
 
 LIMIT_S = 1800  # a package; a search for the best kernel takes a minute or two
 
@@ -60,13 +62,17 @@ def main():
     parser.add_argument("suites", nargs="+", metavar="SUITE")
     parser.add_argument("-o", "--output", default="baselines", type=pathlib.Path, metavar="DIR")
     parser.add_argument("--device", default="auto", choices=["auto", "cuda", "host"])
+    parser.add_argument("--against", default="compile", type=lambda names: names.split(","), metavar="NAMES",
+                        help=f"baselines to build, of {','.join(MODES)} (default: compile)")
     parser.add_argument("--task", action="append", help="compile only this task; may be repeated")
     parser.add_argument("--jobs", type=int, default=min(16, os.cpu_count() or 1), help="parallel builds")
     parser.add_argument("--python", default=python(), help="Python with the PyTorch that the oracle loads")
     given = parser.parse_args()
+    if unknown := [name for name in given.against if name not in MODES]:
+        parser.error(f"--against: '{unknown[0]}' is not one of {', '.join(MODES)}")
 
     wanted = {}
-    orders = programs.orders(given.device, given.suites)
+    orders = programs.orders(given.device, given.suites, given.against)
     for order in orders:
         if not given.task or {order["task"], order["task"].split("/")[-1]} & set(given.task):
             wanted.setdefault(given.output.absolute() / order["folder"], order)
@@ -86,7 +92,7 @@ def main():
         for done in concurrent.futures.as_completed(begun):
             order, why = begun[done], done.result()
             failed += why is not None
-            print(f"{order['task']}, {order['case']}: {'made' if why is None else 'FAILED: ' + why}", flush=True)
+            print(f"{order['task']}, {order['case']}, {order['baseline']}: {'made' if why is None else 'FAILED: ' + why}", flush=True)
     if failed:
         print(f"{failed} of {len(missing)} failed; the others are in {given.output}", file=sys.stderr)
     return 1 if failed else 0

@@ -5,18 +5,61 @@
 The reference is run by the interpreter of TorchScript, as the oracle runs it, and what it calls is
 recorded: so both mean the same, to the letter. What is compiled is unpacked, so that the oracle loads it
 where it lies and needs to write nowhere.
+
+The package must run the kernels that torch.compile runs, which tests/gpu/same_kernels.py checks. AOTInductor
+differs from it as follows. When PyTorch is upgraded, search Inductor for cpp_wrapper, aot_mode, aot_compilation
+and autotune_at_compile_time.
+
+    scalar operands          differ between TorchScript and Python; use_python_overloads aligns them
+    mix-order reduction      off in AOTInductor; allow_mix_order_reduction restores it
+    cuBLASLt's fused bias    no choice of its max-autotune; allow_fused_bias restores it
+    decompose-K              no choice of its max-autotune; a limit
+    autotuning               at build time on synthetic inputs, so repeat_interleave stays an ATen call; a limit
+    1 - x                    TorchScript computes -x + 1, in the same kernel
+    CUDA graphs              off, and irrelevant, because timing excludes the launch overhead
+    CPU code                 built for x86-64-v3 and any number of threads, like the candidates
+
+Both compile static shapes, keep the weights as inputs without freezing, and fold the same constants.
 """
 import fcntl
 import json
 import os
 import pathlib
+import re
 import shutil
 import sys
 import tempfile
 import zipfile
+from typing import Any
 
-# Worth a search for the best kernel, which takes a minute: the others gain nothing by it.
-SEARCHED = ("mm", "attention")  # mm, addmm, bmm ...
+RECIPE = 2  # It equals kRecipe in worker/oracle/packages.cc, and is part of each package's name.
+MODES = {"compile": "default", "max-autotune": "max-autotune-no-cudagraphs"}
+
+# A mix-order reduction ends with this line of Python, which reduces the blocks' partial results.
+FINAL_REDUCTION = re.compile(r"(\w+) = (\w+)\[(\d+) \* .*\]\.view\((\d+), (\d+)\)\.(sum|prod)\(dim=0\).*")
+FINAL_REDUCTION_CPP = """
+#include <torch/csrc/stable/ops.h>
+
+static AtenTensorHandle final_reduction(AtenTensorHandle workspace, int64_t index, int64_t rows, int64_t columns,
+                                        bool product, int32_t dtype) {
+  namespace stable = torch::stable;
+  const int64_t sizes[] = {rows, columns}, strides[] = {columns, 1}, dim = 0;
+  AtenTensorHandle handle = nullptr;
+  TORCH_ERROR_CODE_CHECK(aoti_torch__reinterpret_tensor(workspace, 2, sizes, strides, index * rows * columns, &handle));
+  stable::Tensor values(handle);
+  if (product) {
+    StableIValue stack[] = {stable::detail::from(values), stable::detail::from(dim), stable::detail::from(false),
+                            stable::detail::from(std::nullopt)};
+    TORCH_ERROR_CODE_CHECK(torch_call_dispatcher("aten::prod", "dim_int", stack, TORCH_ABI_VERSION));
+    values = stable::detail::to<stable::Tensor>(stack[0]);
+  } else {
+    values = stable::sum(values, torch::headeronly::IntHeaderOnlyArrayRef(&dim, 1));
+  }
+  values = stable::to(values, static_cast<torch::headeronly::ScalarType>(dtype));
+  TORCH_ERROR_CODE_CHECK(aoti_torch_new_tensor_handle(values.get(), &handle));
+  return handle;
+}
+"""
 
 
 def record(torch, order):
@@ -40,7 +83,100 @@ def record(torch, order):
 
     from torch.fx.experimental.proxy_tensor import make_fx
     with torch.no_grad(), torch.jit.optimized_execution(False):
-        return make_fx(call, tracing_mode="fake")(*tensors), tuple(tensors)
+        # Composite operations stay whole, as under Dynamo, so that Inductor decomposes them in its own way.
+        graph = make_fx(call, tracing_mode="fake", pre_dispatch=True)(*tensors)
+    use_python_overloads(torch, graph)
+    return graph, tuple(tensors)
+
+
+def use_python_overloads(torch: Any, graph: Any) -> None:
+    """Python calls div.Tensor for `x / 8`, and TorchScript div.Scalar, which Inductor's patterns do not match.
+
+    Without this, attention that is written with matmul and softmax would not become fused attention.
+    """
+    for node in graph.graph.nodes:
+        if isinstance(node.target, torch._ops.OpOverload):
+            packet, overload = node.target.overloadpacket, node.target._overloadname.replace("Scalar", "Tensor")
+            if torch._C._should_allow_numbers_as_tensors(packet.__name__) and overload in packet.overloads():
+                node.target = getattr(packet, overload)
+                if len(node.args) == 3 and node.target._schema.arguments[2].kwarg_only:
+                    node.args, node.kwargs = node.args[:2], {"alpha": node.args[2]}
+    graph.recompile()
+
+
+def allow_mix_order_reduction() -> None:
+    """Lets one kernel reduce along rows and columns, as in a norm's backward pass.
+
+    Inductor turns this off for its C++ wrapper only because it writes the last step in Python.
+    """
+    from unittest import mock
+
+    from torch._inductor.codegen.simd import SIMDScheduling
+    from torch._inductor.codegen.wrapper import CommentLine
+    from torch._inductor.scheduler import MixOrderReduction
+    from torch._inductor.virtualized import V
+
+    can_fuse, generate = MixOrderReduction.can_fuse, SIMDScheduling._codegen_mix_order_reduction
+
+    def can_fuse_for_any_wrapper(*nodes: Any) -> bool:
+        with mock.patch.object(V.graph, "cpp_wrapper", False):
+            return can_fuse(*nodes)
+
+    def in_cpp(line: Any) -> Any:
+        if isinstance(line, CommentLine) and str(line.line).startswith("#"):
+            return CommentLine("//" + line.line[1:])
+        if not (isinstance(line, str) and (found := FINAL_REDUCTION.fullmatch(line))):
+            return line
+        name, workspace, index, rows, columns, operation = found.groups()
+        dtype = V.graph.wrapper_code.codegen_dtype(V.graph.get_dtype(name))
+        return (f"RAIIAtenTensorHandle {name}(final_reduction({workspace}, {index}, {rows}, {columns}, "
+                f"{int(operation == 'prod')}, {dtype}));")
+
+    def generate_for_any_wrapper(self: Any, *nodes: Any) -> None:
+        wrapper = V.graph.wrapper_code
+        first = len(wrapper.lines)
+        generate(self, *nodes)
+        if V.graph.cpp_wrapper:
+            wrapper.lines[first:] = map(in_cpp, wrapper.lines[first:])
+            if "final_reduction" not in wrapper.header.getvalue():
+                wrapper.header.splice(FINAL_REDUCTION_CPP)
+
+    MixOrderReduction.can_fuse = staticmethod(can_fuse_for_any_wrapper)
+    SIMDScheduling._codegen_mix_order_reduction = generate_for_any_wrapper
+
+
+def allow_fused_bias() -> None:
+    """Keeps max-autotune's choice of addmm with a one-dimensional bias, which cuBLASLt fuses.
+
+    Inductor drops the choice for its C++ wrapper because it is a Python function, which only indexes the bias.
+    """
+    from torch._inductor import compile_fx, ir, lowering
+    from torch._inductor.kernel import mm
+    from torch._inductor.select_algorithm import ExternKernelCaller
+    from torch._inductor.virtualized import V
+
+    overrides, output_node = compile_fx.get_cpp_wrapper_config, ExternKernelCaller.output_node
+
+    def output_node_for_any_wrapper(self: Any) -> Any:
+        if self.choice is not mm.aten_bias_addmm or not V.graph.cpp_wrapper:
+            return output_node(self)
+        bias, *factors = self.input_nodes
+        row = ir.ExternKernel.realize_input(lowering.select(ir.TensorBox(bias), 0, 0))
+        return output_node(mm.aten_addmm.bind([row, *factors], self.layout, **self.kwargs))
+
+    compile_fx.get_cpp_wrapper_config = lambda: {**overrides(), "triton.autotune_cublasLt": True}
+    ExternKernelCaller.output_node = output_node_for_any_wrapper
+
+
+def prepare_inductor() -> None:
+    """Removes the differences from torch.compile that no setting controls. Call it once per process."""
+    allow_mix_order_reduction()
+    allow_fused_bias()
+
+
+def set_precision(torch: Any, order: dict[str, Any]) -> None:
+    torch.backends.cuda.matmul.allow_tf32 = order["tf32_matmul"]
+    torch.backends.cudnn.allow_tf32 = order["tf32_cudnn"]
 
 
 def time_alone(lock):
@@ -69,23 +205,13 @@ def find_toolkit(torch, scratch):
         os.environ["LIBRARY_PATH"] = ":".join(filter(None, [str(scratch), os.environ.get("LIBRARY_PATH")]))
 
 
-def main(folder, scratch):
-    order = json.load(sys.stdin)
-    import torch
-    version = torch.__version__.split("+")[0]
-    if not order["folder"].startswith(f"torch-{version}-"):
-        sys.exit(f"this python3 has PyTorch {version}, and {order['folder'].split('/')[0]} is wanted: "
-                 "name the python3 of the libtorch that the oracle loads (--python)")
-    torch.backends.cuda.matmul.allow_tf32 = order["precision"] == "tf32"
-    torch.backends.cudnn.allow_tf32 = order["precision"] != "full"
-
+def build(torch: Any, order: dict[str, Any], scratch: pathlib.Path) -> str:
+    """Returns the path of the package's archive, which is in `scratch`."""
+    set_precision(torch, order)
     graph, tensors = record(torch, order)
-    called = {str(node.target).split(".")[1] for node in graph.graph.nodes if node.op == "call_function"
-              and "." in str(node.target)}
     gpu = order["device"] == "cuda"
     if gpu:
         find_toolkit(torch, scratch)
-        time_alone(pathlib.Path(tempfile.gettempdir()) / "warpsmith-baselines.lock")
     compiler = scratch / "g++"  # for every CPU that candidates are compiled for, not for this one alone
     fp8 = scratch / "fp8.h"  # Inductor's CPU wrapper names the fp8 types without including their headers.
     fp8.write_text("#if defined(__cplusplus) && __has_include(<torch/headeronly/util/Float8_e5m2.h>)\n"
@@ -96,10 +222,10 @@ def main(folder, scratch):
     compiler.write_text('#!/usr/bin/env bash\nexec "${CXX:-g++}" "${@/-march=native/-march=x86-64-v3}"' + include + "\n")
     compiler.chmod(0o755)
     with torch.no_grad():
-        package = torch._inductor.aoti_compile_and_package(
+        return torch._inductor.aoti_compile_and_package(
             torch.export.export(graph, tensors), package_path=str(scratch / "package.pt2"),
             inductor_configs={
-                "max_autotune": gpu and any(word in name for name in called for word in SEARCHED),
+                **torch._inductor.list_mode_options(MODES[order["baseline"]]),
                 "compile_threads": 1,  # packages are made side by side
                 "cpp.cxx": (str(compiler),),
                 "cpp.dynamic_threads": True,  # as many as the oracle has
@@ -107,6 +233,21 @@ def main(folder, scratch):
                 "aot_inductor.link_libtorch": False,  # the oracle's own serves
                 "aot_inductor.precompile_headers": False,  # pays from the third package on
             })
+
+
+def main(folder, scratch):
+    order = json.load(sys.stdin)
+    if order["recipe"] != RECIPE:
+        sys.exit("warpsmith-oracle and this script are of different releases: use the tools/baselines of its release")
+    import torch
+    version = torch.__version__.split("+")[0]
+    if not order["folder"].startswith(f"torch-{version}-"):
+        sys.exit(f"this python3 has PyTorch {version}, and {order['folder'].split('/')[0]} is wanted: "
+                 "name the python3 of the libtorch that the oracle loads (--python)")
+    prepare_inductor()
+    if order["device"] == "cuda":
+        time_alone(pathlib.Path(tempfile.gettempdir()) / "warpsmith-baselines.lock")
+    package = build(torch, order, scratch)
     made = pathlib.Path(tempfile.mkdtemp(prefix=".making-", dir=folder.parent))
     made.chmod(0o755)
     with zipfile.ZipFile(package) as files:
@@ -118,6 +259,8 @@ def main(folder, scratch):
 
 if __name__ == "__main__":
     work = pathlib.Path(tempfile.mkdtemp(prefix="warpsmith-compile-"))
+    for variable in [name for name in os.environ if name.startswith("TORCHINDUCTOR_")]:
+        del os.environ[variable]  # It would change the package, but not the package's name.
     os.environ.update(TORCHINDUCTOR_CACHE_DIR=str(work / "inductor"), TRITON_CACHE_DIR=str(work / "triton"),
                       ATEN_CPU_CAPABILITY="avx2")
     try:

@@ -22,10 +22,10 @@ def command(name):
     return [str(built[-1])]
 
 
-def orders(device, suites):
+def orders(device, suites, baselines=("compile",)):
     """What packages the timed cases of suites want on this machine (worker/oracle/packages.h)."""
     told = subprocess.run([*command("warpsmith-oracle"), "--packages", device, *map(str, suites)],
                           stdout=subprocess.PIPE, text=True)
     if told.returncode != 0:
         sys.exit(told.returncode)  # it has said why
-    return [json.loads(line) for line in told.stdout.splitlines()]
+    return [order for order in map(json.loads, told.stdout.splitlines()) if order["baseline"] in baselines]
