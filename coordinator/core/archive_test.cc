@@ -138,15 +138,15 @@ TEST_F(ArchiveRuns, ValidationNeverSeesTheKernelsOfEarlierRounds) {
   int validated = 0;
   for (uint64_t step = 0; step < 2; ++step) {
     const PolicyVersion version{1, step};
-    if (step > 0) LearnerSays("lena", Checkpoint(run, version, {1, 0}, {}));
-    LearnerSays("lena", ValidateWeights{.run = run, .version = version});
     LearnerSays("lena", Weights(run, version));
+    LearnerSays("lena", ValidateWeights{.run = run, .version = version});
     if (step == 0) Joins();
     Says(kAnna, WeightsInUse{run, version});
     for (const AssignJob& job : Heard<AssignJob>(kAnna)) {
-      if (!IsValidationGroup(std::get<EpisodeJob>(job.body).id.group)) continue;
-      ++validated;
-      EXPECT_THAT(Shown(job), IsEmpty());
+      if (IsValidationGroup(std::get<EpisodeJob>(job.body).id.group)) {
+        ++validated;
+        EXPECT_THAT(Shown(job), IsEmpty());
+      }
       Finishes(kAnna, job, version);
     }
   }

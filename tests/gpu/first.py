@@ -70,6 +70,14 @@ def solutions(bench: Bench) -> _Result:
     return last_line(*bench.run(*command, f"--device={bench.args.device}", "--only", *only))
 
 
+def replay(bench: Bench) -> _Result:
+    """PyTorch replays recorded launchers and `ModelNew`s, as an optimized module does."""
+    names = ["sum_two_passes", *(["struct_argument", "conv_keeps"] if _on_gpu(bench) else [])]
+    python = (ROOT / "exec", "env", f"WARPSMITH_BIN={ROOT}/bin", sys.executable)
+    script = ROOT / "tests/solutions/replay.py"
+    return last_line(*bench.run(*python, script, WARPSMITH, bench.args.device, *names))
+
+
 def lora(bench: Bench) -> _Result:
     """The benchmark fails unless the engine's LoRA step has the loss of the plain loop."""
     size = ("--size=135m", "--tokens=1024") if _on_gpu(bench) else ("--size=tiny", "--tokens=64")
@@ -142,6 +150,7 @@ UNTIMED: dict[str, Part] = {
     "mappings": mappings,
     "generated": generated,
     "solutions": solutions,
+    "replay": replay,
     "graphs": language_model.graphs,
     "lora": lora,
     "same_kernels": same_kernels,

@@ -42,7 +42,8 @@ __global__ void squash_kernel(const float* x, float* y, int n) {
 
 torch::Tensor squash(torch::Tensor x) {
   auto y = torch::empty_like(x);
-  squash_kernel<<<(x.numel() + 255) / 256, 256>>>(x.data_ptr<float>(), y.data_ptr<float>(), x.numel());
+  const int n = x.numel();
+  squash_kernel<<<(n + 255) / 256, 256>>>(x.data_ptr<float>(), y.data_ptr<float>(), n);
   return y;
 }
 """

@@ -93,8 +93,10 @@ def best_kernels(cluster, run):
 
     status = await_("the end of the run", ended)
     assert status["correct_evaluations"] == status["budget_evaluations"], status
-    rows = json.loads(cluster.command(BINARIES, "best", run, "--json").stdout)["tasks"]
-    return [(int(re.search(r"_level(\d)", row["candidate"])[1]), row["speedup"]) for row in rows]
+    rows = json.loads(cluster.command(BINARIES, "best", run, "--json").stdout)["rows"]
+    levels = [int(re.search(r"_level(\d)", row["candidate"])[1]) for row in rows]
+    speedups = [row["evaluation"]["outcome"]["correct"]["speedup"] for row in rows]
+    return list(zip(levels, speedups, strict=True))
 
 
 def test_the_archive_beats_independent_episodes_at_an_equal_budget(served):

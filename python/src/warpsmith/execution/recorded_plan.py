@@ -92,7 +92,7 @@ class _Buffers:
         return self.view({**pointer, "dtype": "uint8", "shape": shape, "strides": strides})
 
     def keep(self, result: Any, view: Mapping[str, Any]) -> None:
-        """Stores an operator's result. One that fills an unused buffer replaces it without a copy."""
+        """Stores an operator's result. One that fills an unused buffer replaces it."""
         index, storage = view["buffer"], result.untyped_storage()
         spec = self._specs[index]
         size = math.prod(spec["shape"]) * getattr(torch, spec["dtype"]).itemsize
@@ -130,7 +130,9 @@ def _call_operator(call: Mapping[str, Any], buffers: _Buffers) -> None:
         # A normalization would update these inputs, and its result does not depend on them.
         operands |= dict.fromkeys(operands.keys() & {"running_mean", "running_var"})
     made = operator(**operands)
-    for result, view in zip([made] if torch.is_tensor(made) else made, call["results"], strict=True):
+    for result, view in zip(
+        [made] if torch.is_tensor(made) else made, call["results"], strict=True
+    ):
         buffers.keep(result, view)
 
 

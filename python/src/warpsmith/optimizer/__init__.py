@@ -38,7 +38,7 @@ def optimize(
     Raises ValueError if the module cannot become a task, FileNotFoundError if Warpsmith's
     programs are missing, and RuntimeError if one of them fails or the model's server is down.
     """
-    from warpsmith.optimizer import pipeline, report
+    from warpsmith.optimizer import model_server, pipeline, report
     from warpsmith.optimizer.progress import Progress
 
     options = Options(
@@ -53,6 +53,7 @@ def optimize(
         seed_kernel=seed_kernel,
         form=form,
     )
+    model_server.require(model)
     shown = Progress(enabled=progress)
     optimized = pipeline.optimize(module, example_inputs, options, shown)
     shown.say(report.table(optimized.warpsmith_report))

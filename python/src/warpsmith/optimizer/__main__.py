@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import contextlib
+import dataclasses
 import errno
 import json
 import pathlib
@@ -12,6 +13,7 @@ import sys
 import warnings
 from typing import Any
 
+from warpsmith.optimizer import model_server
 from warpsmith.optimizer.options import Options
 from warpsmith.optimizer.progress import Progress
 from warpsmith.optimizer.workspace import ProgramFailed
@@ -30,21 +32,21 @@ def _parse() -> argparse.Namespace:
     parser.add_argument("--out", type=pathlib.Path, default=pathlib.Path("optimized"))
     for flag in ("--size", "--init", "--input"):
         parser.add_argument(flag, action="append", default=[])
-    for flag in ("--eval", "--json", "--no-compile", "--keep-slower", "--archive", "--no-seed-kernel"):
+    for flag in (
+        "--eval",
+        "--json",
+        "--no-compile",
+        "--keep-slower",
+        "--archive",
+        "--no-seed-kernel",
+    ):
         parser.add_argument(flag, action="store_true")
     return parser.parse_args()
 
 
 def _optimize(given: argparse.Namespace) -> dict[str, Any]:
-    import torch
-
-    from warpsmith.optimizer import pipeline, problem_file
-
-    device = given.device
-    if device == "auto":
-        device = "cuda" if torch.cuda.is_available() else "host"
     options = Options(
-        device=device,
+        device=given.device,
         evaluations=given.evaluations,
         minutes=given.minutes,
         model=given.model,
@@ -55,6 +57,16 @@ def _optimize(given: argparse.Namespace) -> dict[str, Any]:
         seed_kernel=not given.no_seed_kernel,
         form=given.form,
     )
+    model_server.require(options.model)
+
+    import torch
+
+    from warpsmith.optimizer import pipeline, problem_file
+
+    device = given.device
+    if device == "auto":
+        device = "cuda" if torch.cuda.is_available() else "host"
+    options = dataclasses.replace(options, device=device)
     file = problem_file.load(given.file, device, given.size, given.init, given.input, given.eval)
     optimized = pipeline.optimize(
         file.target, file.inputs, options, Progress(), file.source, file.notes

@@ -88,7 +88,7 @@ class Cluster:
         spec: Mapping[str, Any],
         seconds: float | None,
         keep: int,
-        outage: Callable[[], str] = str,
+        outage: Callable[[], str] | None = None,
     ) -> RunResult:
         """Runs a run file until its budget or `seconds` are spent, and keeps `keep` candidates.
 
@@ -126,7 +126,9 @@ class Cluster:
         for number in range(1, len(self._get(f"{run}/history")["evaluations"]) + 1):
             yield self._get(f"{run}/evaluations/{number}")
 
-    def _follow(self, run: str, name: str, seconds: float | None, outage: Callable[[], str]) -> Any:
+    def _follow(
+        self, run: str, name: str, seconds: float | None, outage: Callable[[], str] | None
+    ) -> Any:
         start = time.monotonic()
         finished, checked_s, failed_checks = 0, 0.0, 0
         while True:
@@ -136,7 +138,7 @@ class Cluster:
                 return status
             if status["finished_evaluations"] > finished:
                 finished, checked_s, failed_checks = status["finished_evaluations"], elapsed, 0
-            elif elapsed >= checked_s + _STALL_CHECK_S:
+            elif outage and elapsed >= checked_s + _STALL_CHECK_S:
                 why, checked_s = outage(), elapsed
                 failed_checks = failed_checks + 1 if why else 0
                 if failed_checks == _MAX_FAILED_CHECKS:

@@ -58,7 +58,7 @@ def confirm(workspace: Workspace, task: str, source: str, device: str) -> dict[s
 
 
 def recorded_program(workspace: Workspace, task: str, record: Mapping[str, Any]) -> Any:
-    """Returns the device code and the steps of a candidate with host code, or why there are none."""
+    """Returns the device code and the steps of a candidate with host code, or its error."""
     (workspace.path / "candidate.cu").write_text(record["judged"]["candidate"], encoding="utf-8")
     (workspace.path / "record.json").write_text(json.dumps(record), encoding="utf-8")
     words = ["eval", SUITE, task, "candidate.cu", "--compile-for=record.json", "--json"]

@@ -169,7 +169,7 @@ class ExampleTask:
         self._members: dict[str, Any] = {"id": example.name, "cases": cases}
 
     def accept_solutions(self, problem: Problem, sizes: Mapping[str, int]) -> None:
-        """Lets a ModelNew be evaluated. The example is `problem`, with `sizes` in place of its own."""
+        """Lets a ModelNew be evaluated. The example is `problem` at these `sizes`."""
         binding = dataclasses.replace(
             Binding.of(problem, self.task),
             sizes={name: name for name in sizes},

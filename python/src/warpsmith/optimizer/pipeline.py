@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import os
+import functools
 import time
 from collections.abc import Sequence
 from typing import Any
@@ -13,7 +13,7 @@ from warpsmith import dropin
 from warpsmith.dropin.module import plain_copy
 from warpsmith.dropin.replacement import FORMAT
 from warpsmith.execution.recorded_plan import unsupported_feature
-from warpsmith.optimizer import confirmation, output, report
+from warpsmith.optimizer import confirmation, model_server, output, report
 from warpsmith.optimizer.acceptance import Acceptance, Rejected
 from warpsmith.optimizer.cluster import Candidate, Cluster, RunResult, local_cluster
 from warpsmith.optimizer.confirmation import SUITE
@@ -27,7 +27,7 @@ _CONFIRMED, _MAX_CONFIRMATIONS = 2, 5
 _MODEL_TURNS, _GROUP = 4, 2
 # Short episodes give the archive more rounds of improvement within one budget.
 _ARCHIVE_TURNS, _ARCHIVE_KERNELS = 2, 3
-_BAD_INPUT, _MISSING, _UNAVAILABLE = 2, 3, 4
+_BAD_INPUT, _MISSING = 2, 3
 
 
 def _device_for(example: Example, requested: str) -> str:
@@ -52,21 +52,9 @@ class _Optimization:
         self.notes: list[str] = []
         self.evaluations = 0
         self.model_run = RunResult()
-        if options.model and (why := self._outage()):
-            raise ProgramFailed(why, _UNAVAILABLE)
         progress.say(f"tracing {example.name}")
         self.task = self._linted_task(example, source)
         self.notes += filter(None, [self.task.note])
-
-    def _outage(self) -> str:
-        """Returns why the model's server is down, or an empty string if it accepts connections."""
-        models = os.path.abspath(os.environ["WARPSMITH_MODELS"])
-        check = self._workspace.warpsmith(
-            "doctor", f"--models={models}", f"--connect={self._options.model}"
-        )
-        if check.returncode not in (0, _UNAVAILABLE):
-            raise ProgramFailed(check.stderr, check.returncode)
-        return check.stderr.strip().removeprefix("warpsmith: ") if check.returncode else ""
 
     def _linted_task(self, example: Example, source: output.SourceFile | None) -> ExampleTask:
         """Retries with normal inputs, because the example's range can make a task trivial."""
@@ -93,7 +81,8 @@ class _Optimization:
         self, cluster: Cluster, spec: dict[str, Any], evaluations: int, seconds: float | None
     ) -> RunResult:
         spec = spec | {"device": self.device, "budget": {"evaluations": evaluations}}
-        outage = self._outage if spec["run"] == "model" else str
+        model = spec["policy"].get("model")
+        outage = functools.partial(model_server.outage, self._workspace, model) if model else None
         result = cluster.run(spec, seconds, _MAX_CONFIRMATIONS, outage)
         self.evaluations += result.evaluations
         if result.problem:
