@@ -249,8 +249,10 @@ Ending VerifyUnlisted(Bench& bench) {
   if (unlisted == nullptr) return std::nullopt;
   auto resolved = PlanFor(bench, unlisted->task, unlisted->judged.dims);
   if (auto* outcome = std::get_if<Outcome>(&resolved)) {
-    // A solution for a problem may assert what holds for all listed sizes.
-    if (unlisted->task.problem && std::holds_alternative<LaunchError>(*outcome))
+    // A solution for a problem may assert what holds for all listed sizes. A Triton kernel
+    // that takes a size as a constant asserts it by failing to compile.
+    if (unlisted->task.problem && (std::holds_alternative<LaunchError>(*outcome) ||
+                                   std::holds_alternative<CompileError>(*outcome)))
       return std::nullopt;
     return std::move(*outcome);
   }

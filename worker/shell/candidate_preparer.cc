@@ -193,7 +193,9 @@ void CandidatePreparer::Record(Job& job) {
   if (const std::optional<Outcome>& failure = job.prepared.recorded.failure;
       failure && order.device.kind == DeviceKind::kHost &&
       HasOtherSizes(*order.task, order.device.kind) &&
-      (std::holds_alternative<LaunchError>(*failure) || std::holds_alternative<Rejected>(*failure)))
+      (std::holds_alternative<LaunchError>(*failure) ||
+       std::holds_alternative<Rejected>(*failure) ||
+       std::holds_alternative<CompileError>(*failure)))
     RecordAcceptedSizes(job);
   job.prepared.ms += MillisecondsSince(start);
   job.Finish();
