@@ -14,7 +14,7 @@ import subprocess
 import sys
 from collections import Counter, defaultdict
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 EXECUTED = ("correct", "wrong_output", "nondeterministic", "device_fault", "violation")
@@ -25,7 +25,7 @@ REASONS = {
     "Host code reads a tensor's values": r"\bitem\b|values of|reads .*buffer",
     "No kernel of the solution contributes": r"no kernel of its own|not contribute",
     "The solution calls cuBLAS or cuDNN": r"cublas|cudnn",
-    "The solution is written in Triton": r"triton",
+    "The host device lacks an operation": r"unsupported on the host device",
 }
 
 
@@ -39,6 +39,7 @@ class Solution:
 class Verdict:
     label: str
     message: str
+    compilation: str = ""  # With --compile-for, this is `compiled` or the failure.
 
     @property
     def taken(self) -> bool:
@@ -47,7 +48,7 @@ class Verdict:
     @property
     def reason(self) -> str:
         if self.taken:
-            return f"`{self.label}`"
+            return f"`{self.label}`" + (", with TF32 products" if "TF32" in self.message else "")
         text = f"{self.label} {self.message}"
         found = (name for name, words in REASONS.items() if re.search(words, text, re.IGNORECASE))
         return next(found, f"Another `{self.label}`")
@@ -77,9 +78,21 @@ def read_run(folder: Path, kernelbench: Path | None) -> list[Solution]:
     return solutions
 
 
-def evaluate(options: argparse.Namespace, problem: Path, files: list[Path]) -> list[Verdict]:
-    command = [options.warpsmith, "eval", problem, *files, "--device", options.device]
-    command += ["--depth", "verify", "--seed", str(options.seed), "--json"]
+def read_passed(clone: Path) -> list[Solution]:
+    """Returns the level 1 solutions of Alisehen/LLMKernel that passed on their author's GPU."""
+    solutions = []
+    for path in sorted(clone.glob("results/level1/*/evaluation/eval_*.json")):
+        result, folder = json.loads(path.read_text()), path.parents[1]
+        file = folder / "code" / Path(result.get("candidate_file", "")).name
+        if result.get("runnable") and file.is_file():
+            solutions.append(Solution(clone / "KernelBench" / "level1" / f"{folder.name}.py", file))
+    return list(dict.fromkeys(solutions))
+
+
+def run_eval(
+    options: argparse.Namespace, problem: Path, files: list[Path], *flags: str
+) -> list[Verdict]:
+    command = [options.warpsmith, "eval", problem, *files, *flags, "--json"]
     with subprocess.Popen(
         command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
     ) as process:
@@ -93,6 +106,18 @@ def evaluate(options: argparse.Namespace, problem: Path, files: list[Path]) -> l
     records = [json.loads(line) for line in output.splitlines() if line.endswith("}")]
     verdicts = [Verdict(record["label"], record["describe"]) for record in records]
     return verdicts + [missing] * (len(files) - len(verdicts))
+
+
+def evaluate(options: argparse.Namespace, problem: Path, files: list[Path]) -> list[Verdict]:
+    flags = f"--device={options.device}", "--depth=verify", f"--seed={options.seed}"
+    verdicts = run_eval(options, problem, files, *flags)
+    if not options.compile_for:
+        return verdicts
+    compiled = run_eval(options, problem, files, f"--compile-for={options.compile_for}")
+    return [
+        replace(verdict, compilation=one.label if one.label == "compiled" else one.message)
+        for verdict, one in zip(verdicts, compiled, strict=True)
+    ]
 
 
 def wilson_interval(successes: int, count: int) -> tuple[float, float]:
@@ -109,6 +134,9 @@ def report(verdicts: list[Verdict], population: int) -> str:
     if count < population:
         low, high = wilson_interval(taken, count)
         lines += [f"The 95 % interval for all {population} is {low:.0%} to {high:.0%}."]
+    if any(verdict.compilation for verdict in verdicts):
+        both = sum(verdict.taken and verdict.compilation == "compiled" for verdict in verdicts)
+        lines += [f"Of those that it takes, {both} also compile for the GPU."]
     lines += ["", "| Taken | Verdict or reason | Solutions |", "|---|---|---|"]
     counts = Counter((verdict.taken, verdict.reason) for verdict in verdicts)
     for (is_taken, reason), number in sorted(counts.items(), key=lambda c: (not c[0][0], -c[1])):
@@ -120,6 +148,8 @@ def run(options: argparse.Namespace) -> int:
     assets = options.results / "docs" / "assets"
     if (assets / "raw_data.json").exists():
         solutions = read_leaderboard(assets)
+    elif (options.results / "results" / "level1").is_dir():
+        solutions = read_passed(options.results)
     else:
         solutions = read_run(options.results, options.problems)
     if not solutions:
