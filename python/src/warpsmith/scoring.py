@@ -43,7 +43,7 @@ def score(
     flags |= {"answers": answers, "model": model, "url": url, "samples": samples, "turns": turns}
     flags |= {"device": device, "out": out, "problems": only, "json": True}
     program = os.fspath(installation.programs() / "warpsmith")
-    command = [program, "score", *_arguments(flags), "--", os.fspath(problems)]
+    command = [program, "score", os.fspath(problems), *_arguments(flags)]
     with tempfile.TemporaryFile() as output:
         messages = _run(command, output.fileno(), progress)
         output.seek(0)

@@ -102,6 +102,7 @@ def test_answers_are_scored_and_the_rest_is_listed(folder):
     assert journal.read_text().count("\n") == whole.count("\n")
     assert done.returncode == 2 and ("unreadable", "more.jsonl:3") in unscored(json.loads(done.stdout))
     assert json.loads(done.stdout)["pass_at_k"] == result["pass_at_k"]
+    assert json.loads(score(*words, "--against=eager", "--samples=1", "--json").stdout)["answers"] == 2
 
 
 @pytest.mark.parametrize(

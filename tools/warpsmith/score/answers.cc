@@ -14,7 +14,7 @@
 
 namespace warpsmith {
 
-Status ReadAnswers(const std::vector<std::string>& paths, const std::vector<ScoreProblem>& left_out,
+Status ReadAnswers(const ScoreOptions& options, const std::vector<ScoreProblem>& left_out,
                    ScoreSheet& sheet) {
   std::map<std::string, std::set<ScoreProblem*>> by_name;
   for (ScoreProblem& problem : sheet.problems)
@@ -24,8 +24,8 @@ Status ReadAnswers(const std::vector<std::string>& paths, const std::vector<Scor
   for (const ScoreProblem& problem : left_out)
     for (const std::string& name : AnswerNames(problem.id, {problem.level})) by_name[name];
 
-  size_t taken = 0, skipped = 0;
-  BulkInput input(paths, std::cin);
+  size_t taken = 0, skipped = 0, surplus = 0;
+  BulkInput input(options.answers, std::cin);
   while (auto item = input.Next()) {
     const auto name = std::ranges::find_if(
         item->tasks, [&](const std::string& one) { return by_name.contains(one); });
@@ -43,9 +43,11 @@ Status ReadAnswers(const std::vector<std::string>& paths, const std::vector<Scor
           {item->source,
            fmt::format("{} problems are called {}; write a name such as {}", problems.size(), *name,
                        AnswerNames((*problems.begin())->id, {}).at(2))});
+    } else if (auto& answers = (*problems.begin())->answers;
+               options.samples > 0 && answers.size() == options.samples) {
+      ++surplus;
     } else {
-      (*problems.begin())
-          ->answers.push_back({item->source, {{.candidate = std::move(item->candidate)}}});
+      answers.push_back({item->source, {{.candidate = std::move(item->candidate)}}});
       ++taken;
     }
   }
@@ -54,14 +56,16 @@ Status ReadAnswers(const std::vector<std::string>& paths, const std::vector<Scor
         "Answers to other problems than the chosen ones were skipped: {}. See --level and "
         "--problems.",
         skipped));
+  if (surplus > 0)
+    sheet.warnings.push_back(fmt::format("Answers beyond --samples were skipped: {}.", surplus));
   if (taken > 0) return {};
   std::string why(kBulkInputForms);
   if (skipped > 0)
     why = fmt::format("its {} answers are for other levels or problems", skipped);
   else if (!sheet.strays.empty())
     why = fmt::format("{}: {}; {}", sheet.strays[0].source, sheet.strays[0].why, why);
-  return Fail(ErrorCode::kInvalidInput,
-              fmt::format("{} holds no answer to these problems: {}", fmt::join(paths, ", "), why));
+  return Fail(ErrorCode::kInvalidInput, fmt::format("{} holds no answer to these problems: {}",
+                                                    fmt::join(options.answers, ", "), why));
 }
 
 }  // namespace warpsmith

@@ -21,9 +21,6 @@ void AddSamplingFlags(CLI::App* app, ScoreOptions& o, CLI::Option* answers) {
         app->add_option("--key-env", o.key_env, "variable that holds the API key for --url")
             ->capture_default_str()
             ->needs(url),
-        app->add_option("--samples", o.samples, "episodes per problem")
-            ->check(CLI::Range(1, 1024))
-            ->capture_default_str(),
         app->add_option("--turns", o.turns,
                         "candidates per episode, with feedback; the best counts")
             ->check(CLI::Range(1, 500))
@@ -77,6 +74,10 @@ void AddScore(CLI::App* app, Invocation* action) {
               "a run folder of KernelBench, a folder with a file or folder per problem, or "
               "JSON lines; may be repeated")
           ->allow_extra_args(false);
+  score.app
+      ->add_option("--samples", o.samples,
+                   "answers per problem (default: 1 from a model, or all of --answers)")
+      ->check(CLI::Range(1, 1024));
   std::vector<std::string> baselines{"eager"};
   baselines.insert(baselines.end(), kCompiledBaselines.begin(), kCompiledBaselines.end());
   add_list("--against", o.against,

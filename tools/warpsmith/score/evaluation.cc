@@ -70,7 +70,8 @@ class EvaluationPass {
               {.notice = [&](const std::string& line) { waiting_ = line; },
                .stopped =
                    [&](Duration) {
-                     ShowProgress(*client);
+                     AskWhyJobsWait(*client);
+                     ShowProgress();
                      waited = cluster.Wait(kJobPoll);
                      return !waited;
                    },
@@ -115,20 +116,23 @@ class EvaluationPass {
     correct_ += verdict.correct() ? 1 : 0;
     waiting_.clear();
     last_news_ = std::chrono::steady_clock::now();
+    ShowProgress();
     if (!evaluation) return {};
     return journal.Append(
         JsonLine({{"key", key}, {"source", item.source}, {"evaluation", ToJson(*evaluation)}}));
   }
 
-  void ShowProgress(Client& client) {
+  void AskWhyJobsWait(Client& client) {
     const TimePoint now = std::chrono::steady_clock::now();
-    if (now - last_news_ > kWaitReasonPoll) {
-      last_news_ = now;
-      const auto cluster = client.Ask<ClusterStatus>(GetCluster{});
-      if (cluster && cluster->jobs_leased > 0) waiting_.clear();
-      if (cluster && cluster->jobs_leased == 0 && !cluster->lists.empty())
-        waiting_ = cluster->lists.front().problem;
-    }
+    if (now - last_news_ < kWaitReasonPoll) return;
+    last_news_ = now;
+    const auto cluster = client.Ask<ClusterStatus>(GetCluster{});
+    if (!cluster) return;
+    waiting_ = cluster->jobs_leased > 0 || cluster->lists.empty() ? "" : cluster->lists[0].problem;
+  }
+
+  void ShowProgress() {
+    const TimePoint now = std::chrono::steady_clock::now();
     std::string what = job_.depth == Depth::kVerify ? "verifying" : "evaluating";
     if (!job_.baselines.empty())
       what = fmt::format("building and timing against {}", fmt::join(job_.baselines, " and "));

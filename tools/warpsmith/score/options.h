@@ -15,12 +15,12 @@ struct ScoreOptions {
   bool exact_sizes = false;
 
   std::vector<std::string> answers;
+  size_t samples = 0;  // 0 means all answers, or one episode.
 
   std::string model;
   std::string models;
   std::string url;
   std::string key_env = "OPENAI_API_KEY";
-  int samples = 1;
   int turns = 1;
   std::optional<int64_t> max_tokens;
   std::optional<int64_t> context_tokens;

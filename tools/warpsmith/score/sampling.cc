@@ -181,7 +181,7 @@ class Sampler {
 
  private:
   [[nodiscard]] size_t Shortfall(const ScoreProblem& problem) const {
-    return static_cast<size_t>(options_.samples) - problem.answers.size();
+    return options_.samples - problem.answers.size();
   }
 
   // Gives a line of the journal to its problem. Returns false if the line is invalid.

@@ -47,7 +47,9 @@ void AddCaveats(const ScoreOptions& options, ScoreSheet& sheet) {
 
 class ScoreCommand {
  public:
-  explicit ScoreCommand(const ScoreOptions& options) : options_(options) {}
+  explicit ScoreCommand(ScoreOptions options) : options_(std::move(options)) {
+    if (has_model()) options_.samples = std::max<size_t>(options_.samples, 1);
+  }
 
   Result<int> Run() {
     ASSIGN_OR_RETURN(FoundProblems found, FindProblems(options_));
@@ -55,7 +57,7 @@ class ScoreCommand {
     for (const std::string& baseline : options_.against)
       if (baseline != "eager" && std::ranges::count(sheet_.baselines, baseline) == 0)
         sheet_.baselines.push_back(baseline);
-    RETURN_IF_ERROR(samples() ? FindModel() : ReadGivenAnswers(found.left_out));
+    RETURN_IF_ERROR(has_model() ? FindModel() : ReadGivenAnswers(found.left_out));
     RETURN_IF_ERROR(MakeDirectories(out_));
     ASSIGN_OR_RETURN(lock_, LockDirectory(out_, "`warpsmith score`"));
     if (!model_.list_text.empty()) {
@@ -67,7 +69,7 @@ class ScoreCommand {
     RETURN_IF_ERROR(PrepareProblems(options_, found.suite_file, sheet_));
 
     Status status;
-    if (samples()) status = SampleAnswers(options_, model_, out_, cluster_, sheet_);
+    if (has_model()) status = SampleAnswers(options_, model_, out_, cluster_, sheet_);
     if (status) status = EvaluateAnswers(out_, cluster_, sheet_);
     if (!status && cluster_.interrupted()) {
       fmt::print(stderr, "warpsmith: interrupted; the same command resumes from {}\n",
@@ -80,7 +82,7 @@ class ScoreCommand {
   }
 
  private:
-  [[nodiscard]] bool samples() const { return options_.answers.empty(); }
+  [[nodiscard]] bool has_model() const { return options_.answers.empty(); }
 
   void SetName(const std::string& name) {
     sheet_.name = ScoreSlug(name);
@@ -89,7 +91,7 @@ class ScoreCommand {
 
   Status ReadGivenAnswers(const std::vector<ScoreProblem>& left_out) {
     SetName(NameOfAnswers(options_.answers.front()));
-    RETURN_IF_ERROR(ReadAnswers(options_.answers, left_out, sheet_));
+    RETURN_IF_ERROR(ReadAnswers(options_, left_out, sheet_));
     return cluster_.Choose(options_, /*must_be_private=*/false);
   }
 
@@ -111,8 +113,8 @@ class ScoreCommand {
   }
 
   Result<int> Report() {
-    const ScoreResult result =
-        Summarize(sheet_, samples() ? static_cast<size_t>(options_.samples) : 0);
+    ScoreResult result = Summarize(sheet_, options_.samples);
+    result.summary.source = has_model() ? "model " + model_.name : "answers " + options_.answers[0];
     const std::string page = out_ / "report.html";
     RETURN_IF_ERROR(WriteFileAtomically(out_ / "score.json", result.json + "\n"));
     // A cluster of an earlier release rejects the summary, which only its dashboard would show.
@@ -133,7 +135,7 @@ class ScoreCommand {
                : 0;
   }
 
-  const ScoreOptions& options_;
+  ScoreOptions options_;
   ScoreSheet sheet_;
   ScoredModel model_;
   std::filesystem::path out_;

@@ -236,7 +236,7 @@ ScoreResult Summarize(const ScoreSheet& sheet, size_t samples) {
   warnings.insert(warnings.end(), sheet.warnings.begin(), sheet.warnings.end());
 
   ScoreSummary summary{.name = sheet.name,
-                       .source = samples > 0 ? "model" : "answers",
+
                        .device = listing.devices.empty()
                                      ? sheet.device
                                      : fmt::format("{}", fmt::join(listing.devices, ", ")),

@@ -25,7 +25,10 @@ std::string MeanCell(const Json& speed) {
   const Json &mean = speed["geometric_mean"], &interval = speed["intervals"]["geometric_mean"];
   if (mean.is_null()) return "-";
   const std::string value = fmt::format("{:.3g}x", mean.get<double>());
-  if (interval[0] == 0) return value;  // A single problem gives no interval.
+  // One or two problems say almost nothing about the mean over all problems.
+  constexpr double kWidestShownRatio = 1e6;
+  if (interval[1].get<double>() > kWidestShownRatio * interval[0].get<double>())
+    return value + " (too few)";
   return fmt::format("{} ({:.3g}-{:.3g})", value, interval[0].get<double>(),
                      interval[1].get<double>());
 }
