@@ -14,6 +14,9 @@ const cordonOf = (worker: WorkerStatus, device: number) => worker.cordons.find((
 const gpuOf = ({ worker, place }: Lane) => worker.lanes[place]?.gpu;
 const reading = (value: number | null | undefined, unit: string) => (value ? `${count(value)} ${unit}` : "–");
 
+// A long path may break before each slash.
+const breakable = (place: string) => place.split(/(?=\/)/).flatMap((part, index) => [<wbr key={index} />, part]);
+
 // Gives or takes work: of a whole worker, or of one device.
 function Cordon({ worker, device = -1 }: { worker: WorkerStatus; device?: number }) {
   const closed = cordonOf(worker, device) !== undefined;
@@ -38,7 +41,7 @@ export const Workers = ({ workers }: { workers: WorkerStatus[] }) => (
     <Table
       caption="Workers"
       columns={[
-        { head: "Worker", wraps: true, cell: (worker) => worker.place },
+        { head: "Worker", wraps: true, cell: (worker) => breakable(worker.place) },
         { head: "State", cell: (worker) => <span class={`state-${worker.state}`}>{worker.state === "torpid" ? "unresponsive" : words(worker.state)}</span> },
         { head: "Devices", number: true, cell: (worker) => count(worker.devices.length) },
         { head: "Jobs", number: true, cell: (worker) => count(worker.jobs_leased) },
@@ -76,7 +79,7 @@ export const Workers = ({ workers }: { workers: WorkerStatus[] }) => (
     <Table
       caption="Devices"
       columns={[
-        { head: "Worker", wraps: true, cell: ({ worker }) => worker.place },
+        { head: "Worker", wraps: true, cell: ({ worker }) => breakable(worker.place) },
         { head: "Index", number: true, cell: ({ place }) => place },
         { head: "Device", wraps: true, cell: ({ device }) => device.name },
         { head: "Jobs", number: true, cell: ({ worker, place }) => count(worker.lanes[place]?.jobs_leased) },
