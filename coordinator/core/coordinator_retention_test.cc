@@ -22,6 +22,10 @@ class RetentionTest : public CoordinatorTest {
     const auto* failed = std::get_if<RequestFailed>(&reply);
     return failed == nullptr ? "" : failed->why;
   }
+  ClientReply AskTheStore(ClientRequest request) {
+    Do(ClientAsked{ClientId("client"), {++calls, std::move(request)}});
+    return image.Query(std::get<QueryStore>(done.back()));
+  }
   JobId EndedList(const std::string& key) {
     const JobId list = SubmitList(key);
     const AssignJob job = Assigned(kAnna);
@@ -110,12 +114,13 @@ TEST_F(RetentionTest, TenantsWithoutWorkAreForgotten) {
 }
 
 TEST_F(RetentionTest, PublishedScoreSurvivesARestartAndInvalidOnesAreRefused) {
+  now += seconds(1);
   EXPECT_EQ(Ask(PutScore{{.name = "qwen", .problems = 30}}), ClientReply(ScoreList{}));
   EXPECT_THAT(std::get<RequestFailed>(Ask(PutScore{})).why, HasSubstr("name"));
   const PutScore huge{{.name = "huge", .levels = std::vector<ScoreRow>(10'000)}};
   EXPECT_THAT(std::get<RequestFailed>(Ask(huge)).why, HasSubstr("64 KiB"));
   Restart();
-  const auto scores = std::get<ScoreList>(Ask(ListScores{})).scores;
+  const auto scores = std::get<ScoreList>(AskTheStore(ListScores{})).scores;
   ASSERT_EQ(scores.size(), 1U);
   EXPECT_EQ(scores[0].problems, 30);
   EXPECT_GT(scores[0].published_at_ms, 0);
@@ -123,7 +128,7 @@ TEST_F(RetentionTest, PublishedScoreSurvivesARestartAndInvalidOnesAreRefused) {
 
 TEST_F(RetentionTest, ScoresOfADeletedRunAreNotFound) {
   const RunId run = EndedRun();
-  EXPECT_EQ(std::get<ScoreRow>(Ask(GetRunScores{run})).samples, 1);
+  EXPECT_EQ(std::get<ScoreRow>(AskTheStore(GetRunScores{run})).samples, 1);
   ASSERT_EQ(WhyNot(run), "");
   EXPECT_THAT(std::get<RequestFailed>(Ask(GetRunScores{run})).why, HasSubstr("no run"));
 }
