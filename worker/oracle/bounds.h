@@ -18,8 +18,8 @@ namespace warpsmith {
 
 constexpr int kBoundSeeds = 8;
 // Widening patterns look for missing operations, and signed terms cancel. This tolerance admits
-// TF32 products there, and still tells a ReLU from a leaky one.
-constexpr double kWidenedRtol = 5e-3;
+// TF32 products and the tanh approximation of GELU there.
+constexpr double kWidenedRtol = 2e-2;
 
 // A number for a case that follows from its dims alone: what is drawn for it does not depend on
 // what other cases the task has.

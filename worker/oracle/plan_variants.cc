@@ -8,6 +8,7 @@ namespace warpsmith {
 
 Status PlanVariants::Prepare() {
   ASSIGN_OR_RETURN(bounds_, bench_.known.Bounds(index_, bench_.device));
+  if (bench_.known.task().problem) patterns_ = bench_.known.Arrangements(index_, bench_.device);
   RETURN_IF_ERROR(set_.Allocate(Placement::kAligned256));
   return set_.Fill(Random(bench_.seed, index_).Fork(), {});
 }
@@ -18,9 +19,8 @@ std::variant<bool, Outcome> PlanVariants::IsCorrectWith(ResolvedPlan variant) {
     if (buffer.role == BufferRole::kTemp) buffer.zero = true;
   const std::variant<bool, Outcome> passed = true;
   auto correct = IsCorrectOn(variant, {}, *bounds_);
-  if (correct != passed || !bench_.known.task().problem) return correct;
   // A kernel such as a ReLU may be idle on the problem's own values.
-  for (const PatternCheck& check : bench_.known.Arrangements(index_, bench_.device))
+  for (const PatternCheck& check : patterns_)
     if (correct == passed && IsWidening(check.pattern.how))
       correct = IsCorrectOn(variant, check.pattern, check.bounds);
   return correct;

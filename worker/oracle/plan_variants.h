@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <span>
 #include <tl/expected.hpp>
 #include <variant>
 
@@ -40,6 +41,7 @@ class PlanVariants {
   Stage stage_;
   BufferSet set_;
   const CaseBounds* bounds_ = nullptr;
+  std::span<const PatternCheck> patterns_;
 };
 
 }  // namespace warpsmith

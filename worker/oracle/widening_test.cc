@@ -82,6 +82,16 @@ TEST(Widening, DoesNotOverflowAPlainExponential) {
       << oracle.Story();
 }
 
+TEST(Widening, AdmitsAnApproximationThatPassesOnTheProblemsOwnValues) {
+  const auto gelu = [](float x) {
+    const float v = std::min(0.125F * x - 0.125F, 0.0F);
+    return 0.5F * v * (1 + std::tanh(0.7978846F * (v + (0.044715F * v * v * v))));
+  };
+  const Task task = ProblemOnRand("torch.gelu(torch.clamp_max(0.125 * x - 0.125, 0))");
+  OracleUnderTest oracle;
+  EXPECT_EQ(oracle.Label(task, Pointwise(gelu)), "correct") << oracle.Story();
+}
+
 // Rounding errors average out over positive terms, but not relative to a sum that cancels.
 TEST(Widening, AdmitsASumOfRoundedTermsThatPassesOnTheProblemsOwnValues) {
   Task task = ProblemOnRand("torch.sum(x, -1)");
