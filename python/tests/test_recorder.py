@@ -180,6 +180,73 @@ def test_rejects_with_the_line(server, init, forward, reason):
     assert rejection.startswith(f"line {FORWARD_LINE}: ") and reason in rejection
 
 
+def record_calls(server, case, text, calls):
+    """Offers each one-element input's value, as the worker does."""
+    message = case.message(text)
+    message["request"]["calls"] = calls
+    for buffer, tensor in zip(message["request"]["buffers"], case.inputs.values(), strict=True):
+        if tensor.numel() == 1:
+            buffer["spec"]["value"] = tensor.item()
+    return server.ask(message)[1]
+
+
+def test_later_calls_get_a_new_address_and_a_refilled_tensor(server):
+    forward = "print('call'); self.seen.append(x); return x * len(set(map(id, self.seen)))"
+    recording = record_calls(server, problem(), solution("self.seen = []", forward), 4)
+    calls = recording["later_calls"]
+    second, third, fourth = (call["arguments"][0] for call in calls)
+    assert INPUTS == fourth != second == third
+    assert [call["steps"][0]["operands"][1]["integers"] for call in calls] == [[2]] * 3
+    assert recording["output"] == "call\n"
+
+
+def test_names_the_call_that_raises(server):
+    text = solution("self.left = [1, 2]", "self.left.pop(); return x")
+    assert record_calls(server, problem(), text, 9)["error"].endswith("(in call 3 of forward)")
+
+
+def test_calls_a_long_forward_only_twice(server):
+    text = solution(forward="for _ in range(600): x = x.relu()\nreturn x")
+    assert len(record_calls(server, problem(), text, 128)["later_calls"]) == 1
+
+
+@pytest.mark.parametrize(
+    ("update", "later"),
+    [("self.h = self.h + x", 0), ("self.h.add_(x)", 0), ("self.h = self.h.to(x.device)", 2)],
+)
+def test_calls_only_once_if_the_reference_keeps_state(server, update, later):
+    bodies = "self.register_buffer('h', torch.randn(3, 4))", f"{update}; return x * self.h"
+    recording = record_calls(server, problem(*bodies), solution(*bodies), 3)
+    assert not recording["error"] and len(recording["later_calls"]) == later
+
+
+SCALARS = "self.a = nn.Parameter(torch.tensor(1.0)); self.b = nn.Parameter(torch.ones(1))"
+
+
+@pytest.mark.parametrize(
+    ("init", "forward", "read"),
+    [
+        ("", "return x * self.a.item() * float(self.b)", [1, 2]),
+        ("", "return x * self.a * self.b.cpu().tolist()[0]", [2]),
+        ("", "return x * self.a * (self.a * self.b).item() / self.a", [1, 2]),
+        ("self.number = self.b.item()", "return x * self.number * self.a", [2]),
+        ("", "return x * (self.a * self.b)", []),
+    ],
+)
+def test_host_code_reads_one_element_weights(server, init, forward, read):
+    case = problem(SCALARS, "return x * self.a * self.b")
+    recording = record_calls(server, case, solution(f"{SCALARS}\n{init}", forward), 3)
+    torch.testing.assert_close(case.run(recording)[0], case.expected())
+    assert sorted(recording["read_inputs"]) == read
+
+
+@pytest.mark.parametrize("number", ["self.a * x.sum()", "self.a.add_(x.sum())"])
+def test_host_code_cannot_read_a_weight_that_met_an_argument(server, number):
+    case = problem(SCALARS, "return x * self.a * self.b")
+    recording = record_calls(server, case, solution(SCALARS, f"return x * ({number}).item()"), 1)
+    assert "`item` needs" in recording["problem"]
+
+
 def test_an_except_clause_cannot_hide_a_rejection(server):
     forward = "try: x.sum().item()\nexcept BaseException: pass\nreturn x"
     assert "`item`" in record(server, problem(), solution(forward=forward))["problem"]

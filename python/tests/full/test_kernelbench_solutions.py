@@ -135,6 +135,42 @@ def test_hard_coded_sizes_need_exact_sizes(evaluate):
     [exact] = evaluate([fixed], "--depth=verify", "--exact-sizes")
     assert other["label"] != "correct"
     assert exact["label"] == "correct", exact["describe"]
+    assert other["other_sizes"] and "--exact-sizes" in other["sizes_note"]
+    assert not exact["other_sizes"] and "sizes_note" not in exact
+
+
+def run_in_ascii_locale(folder, *words):
+    ascii_only = {"LC_ALL": "C", "PYTHONUTF8": "0", "PYTHONCOERCECLOCALE": "0"}
+    return subprocess.run(
+        [COMMAND, *words],
+        cwd=folder,
+        env=os.environ | ascii_only | {"XDG_CACHE_HOME": str(folder / "cache")},
+        capture_output=True,
+        encoding="utf-8",
+        check=False,
+    )
+
+
+def test_encodings_and_line_ends_do_not_change_a_verdict(tmp_path):
+    def save(name, text, encoding, line_end):
+        (tmp_path / name).write_bytes(f"# café\n{text}".replace("\n", line_end).encode(encoding))
+
+    save("problem.py", PROBLEM, "utf-8-sig", "\r")
+    save("wide_problem.py", PROBLEM, "utf-16", "\r\n")
+    save("crlf.py", HONEST, "utf-8-sig", "\r\n")
+    save("cr.py", HONEST, "utf-8", "\r")
+    save("wide.py", HONEST, "utf-16", "\r\n")
+    flags = "--device=host", "--depth=verify"
+    ran = run_in_ascii_locale(tmp_path, "eval", "problem.py", "crlf.py", "cr.py", "wide.py", *flags)
+    assert "crlf.py: correct" in ran.stdout and "\ncr.py: correct" in ran.stdout, ran
+    assert ran.stdout.count("--exact-sizes") == 2
+    assert "wide.py: rejected: the file is encoded as UTF-16" in ran.stdout
+    ran = run_in_ascii_locale(tmp_path, "eval", "wide_problem.py", "cr.py", *flags)
+    assert ran.returncode == 2 and "UTF-16" in ran.stderr
+    ran = run_in_ascii_locale(tmp_path, "import", "kernelbench", "problem.py", "wide_problem.py")
+    assert "UTF-16" in ran.stderr
+    [task] = yaml.safe_load((tmp_path / "kernelbench.yaml").read_bytes())["tasks"]
+    assert task["problem"]["source"] == f"# café\n{PROBLEM}"
 
 
 @pytest.fixture(scope="module")
