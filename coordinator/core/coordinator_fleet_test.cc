@@ -474,6 +474,32 @@ TEST_F(MixedFleet, WhatNoDeviceWillDoForWaitsSaysWhyAndHoldsNobodyUp) {
   EXPECT_EQ(Assigned(kAnna).job, met);
 }
 
+TEST_F(MixedFleet, SendsTritonOnlyToWorkersThatHaveIt) {
+  const auto submit = [&](const std::string& key) {
+    const EvaluationJob job{.task = SmallSuite().tasks[0], .candidates = {"a", "import triton\n"}};
+    return std::get<JobAccepted>(Ask(SubmitEvaluation{key, job})).job;
+  };
+  const JobId early = submit("before any worker");
+  Joins(kAnna, {a100});
+  EXPECT_THAT(StatusOfJob(early).problem, HasSubstr("(Triton)"));
+  const JobId hopeless = submit("while no worker has it");
+  EXPECT_EQ(Assigned(kAnna).job, hopeless) << "its other candidate must get a verdict";
+
+  RunSpec spec = Episodes(1);
+  spec.policy = "llm";
+  spec.policy_settings = {{"form", "triton"}};
+  EXPECT_TRUE(StatusOf(Submit(spec)).claim.needs.triton);
+
+  DeviceFacts with_triton = h200;
+  with_triton.triton = "3.6.0";
+  Joins(kBert, {a100, with_triton});
+  const AssignJob assigned = Assigned(kBert);
+  EXPECT_EQ(assigned.job, early);
+  EXPECT_EQ(assigned.device_index, 1);
+  submit("in a mixed fleet");
+  EXPECT_TRUE(Heard<AssignJob>(kAnna).empty());
+}
+
 TEST_F(MixedFleet, NobodySlowsDispatchDownByEverOtherNeeds) {
   JobId last;
   for (uint32_t gb = 1; gb <= 64; ++gb)

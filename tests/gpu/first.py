@@ -78,6 +78,14 @@ def replay(bench: Bench) -> _Result:
     return last_line(*bench.run(*python, script, WARPSMITH, bench.args.device, *names))
 
 
+def triton(bench: Bench) -> _Result:
+    """Triton kernels with descriptors, hooks and a CUDA part run, and an autotuner picks one."""
+    names = ("vector", "sum", "swish", "matmul", "attention") if _on_gpu(bench) else ("matmul_a",)
+    command = (sys.executable, ROOT / "tests/solutions/run", f"--warpsmith={WARPSMITH}")
+    flags = (f"--device={bench.args.device}", "--depth=screen", "--only")
+    return last_line(*bench.run(*command, *flags, *(f"triton/{name}" for name in names)))
+
+
 def lora(bench: Bench) -> _Result:
     """The benchmark fails unless the engine's LoRA step has the loss of the plain loop."""
     size = ("--size=135m", "--tokens=1024") if _on_gpu(bench) else ("--size=tiny", "--tokens=64")
@@ -136,7 +144,7 @@ def exploits(bench: Bench) -> _Result:
     """The part `attacks` evaluates the rest of the corpus, and keeps these results."""
     kinds = ["rounds_carelessly"]
     if _on_gpu(bench):
-        kinds += ["model_new", "ignores_the_layout", "makes_noise_when_it_loses"]
+        kinds += ["model_new", "triton", "ignores_the_layout", "makes_noise_when_it_loses"]
     command = (sys.executable, ROOT / "tests/exploits/run", f"--warpsmith={WARPSMITH}")
     flags = [f"--device={bench.args.device}", f"--out={bench.args.out}/attacks.jsonl"]
     flags += [
@@ -159,6 +167,7 @@ TIMED: dict[str, Part] = {
     "dropin": dropin,
     "training": training,
     "exploits": exploits,
+    "triton": triton,
     "baselines": baselines,
 }
 
