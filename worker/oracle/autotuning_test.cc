@@ -1,10 +1,11 @@
-#include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <array>
+#include <iomanip>
 #include <mutex>
 #include <set>
+#include <sstream>
 
 #include "tests/support/oracle_rig.h"
 
@@ -13,6 +14,12 @@ namespace {
 
 // Configuration i launches kernel i, and the second one is the fastest.
 constexpr std::array kConfigUs = {90.0, 30.0, 60.0};
+
+std::string PointerHex(uint64_t address) {
+  std::ostringstream text;
+  text << std::hex << std::setw(16) << std::setfill('0') << __builtin_bswap64(address);
+  return text.str();
+}
 
 class Autotuning : public testing::Test {
  public:
@@ -25,19 +32,20 @@ class Autotuning : public testing::Test {
       for (uint32_t config = 0; config < kConfigUs.size(); ++config) {
         RecordedStep step{.kernel = static_cast<int32_t>(config), .tuning = 0, .config = config};
         for (const AddressedBuffer& buffer : request.buffers)
-          step.arguments.push_back(fmt::format("{:016x}", __builtin_bswap64(buffer.address)));
+          step.arguments.push_back(PointerHex(buffer.address));
         recorded.recording.steps.push_back(step);
       }
       return recorded;
     };
   }
 
-  // The kernel with the index `wrong` writes nothing.
+  // The kernel with the index `wrong` writes one wrong element.
   std::string Label(Depth depth, int32_t wrong = -1) {
     FakeBehaviour behaviour = Honest([this, wrong](const FakeRun& run) {
       EXPECT_EQ(run.plan.launches.size(), 1U);
       const int32_t kernel = run.plan.launches.front().kernel;
-      if (kernel != wrong) SlowSoftmax(run);
+      SlowSoftmax(run);
+      if (kernel == wrong) run.floats(1)[0] += 1;
       const std::lock_guard lock(mutex);
       if (!run.timed) verified.insert(kernel);
     });
