@@ -397,5 +397,42 @@ TEST_F(RecordedPlan, AllowsOnlyListedOperatorsOfAModel) {
   EXPECT_THAT(Failure(), HasSubstr("`from_file` is not supported"));
 }
 
+TEST_F(RecordedPlan, ALaterCallsArgumentIsTheInputOrAnAllocationOfItsSize) {
+  const uint64_t result = Allocate(kCaseBytes), other = Allocate(kCaseBytes), small = Allocate(8);
+  Launch(x, result);
+  Returns(Matrix(result));
+  const auto call_on = [&](const std::vector<uint64_t>& arguments) {
+    recording.later_calls = {{.arguments = arguments,
+                              .steps = {{.arguments = {Hex({arguments[0]}), Hex({result})}}},
+                              .results = {Matrix(result)}}};
+    return Failure();
+  };
+  EXPECT_THAT(call_on({other}), HasSubstr("more calls than were requested"));
+  request.calls = 2;
+  for (const uint64_t valid : {x, other}) {
+    EXPECT_EQ(call_on({valid}), "accepted");
+    EXPECT_EQ(Resolved().launches.back().arguments[0].buffer, 0);
+  }
+  for (const uint64_t invalid : {y, small, other + 4})
+    EXPECT_THAT(call_on({invalid}), HasSubstr("arguments of a call are invalid"));
+  EXPECT_THAT(call_on({other, other}), HasSubstr("arguments of a call are invalid"));
+}
+
+TEST_F(RecordedPlan, AOneElementInputKeepsItsSecretValueOnlyIfHostCodeReadIt) {
+  task.problem.emplace();
+  task.inputs.push_back(
+      {.name = "shift", .init = {.kind = InitKind::kUniform, .low = 2, .high = 3}});
+  MakeRequest();
+  const double value = request.buffers[1].spec.value.value_or(0);
+  EXPECT_THAT(value, testing::DoubleNear(2.5, 0.5));
+  EXPECT_NE(MakeRecordRequest(task, request.dims, LikeAnH200(), 1)->buffers[1].spec.value, value);
+  Launch(x, y);
+  Returns(Matrix(y));
+  EXPECT_FALSE(Resolved().buffers[1].value);
+  recording.read_inputs = {0, 1, 7};
+  EXPECT_FALSE(Resolved().buffers[0].value);
+  EXPECT_EQ(Resolved().buffers[1].value, value);
+}
+
 }  // namespace
 }  // namespace warpsmith
