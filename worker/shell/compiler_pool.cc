@@ -271,7 +271,8 @@ std::optional<Infrastructure> CompilerPool::FindFault(Compiler& compiler,
   // The device still serves CUDA, so this is no failure of the driver.
   if (like.triton)
     return Infrastructure{InfrastructureKind::kInternal,
-                          "Triton fails on a known-good kernel (" + why + "): reinstall it"};
+                          "Triton fails on a known-good kernel (" + why +
+                              "): check its installation and the load of this machine"};
   return Infrastructure{
       InfrastructureKind::kDriver,
       "this machine's compiler fails on a known-good candidate (" + why +

@@ -53,7 +53,7 @@ def source_of(champion: Mapping[str, Any]) -> str:
     A ModelNew that uses names of its problem follows the problem's source. Raises ValueError for a
     candidate without a Triton kernel, and for one with several files.
     """
-    evaluation, source = champion["evaluation"], champion["candidate"].removeprefix("\ufeff")
+    evaluation, source = champion["evaluation"], str(champion["candidate"]).removeprefix("\ufeff")
     if not uses_triton(evaluation):
         raise ValueError("the record has no Triton kernel; its `candidate` is the whole source")
     if len(re.findall(r"^(?://|#) file: *\S+\s*$", source, re.MULTILINE)) > 1:

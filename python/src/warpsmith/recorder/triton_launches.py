@@ -110,7 +110,8 @@ class _Launcher:
             if self._tracer.on_device(tensor):
                 tensor.data_ptr()
         tuning = self._latest[tuner] = self._tuning(tuner, args, kwargs)
-        before, results, failure = list(tuning.configs), [], None
+        before, failure = list(tuning.configs), None
+        results: list[Any] = []
         for index, config in enumerate(before):
             if config is None or len(results) == self._max_configs:
                 tuning.configs[index] = None
