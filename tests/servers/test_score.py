@@ -3,7 +3,6 @@
 import os
 from pathlib import Path
 
-import kernelbench_formulas
 import pytest
 from fake_sglang import KEY
 from real_server import require
@@ -11,6 +10,7 @@ from relu_model import PROMPT, write_model
 from rendered import MODEL
 from test_single_server import started
 
+import kernelbench_formulas
 import warpsmith
 
 SOLUTION = '''```python

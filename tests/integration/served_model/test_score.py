@@ -100,9 +100,13 @@ def test_answers_are_scored_and_the_rest_is_listed(folder):
     write({"more.jsonl": (folder / "more.jsonl").read_text() + '{"task": "2_b", "cand'})
     done = score(*words, "--against=eager", "--json")
     assert journal.read_text().count("\n") == whole.count("\n")
-    assert done.returncode == 2 and ("unreadable", "more.jsonl:3") in unscored(json.loads(done.stdout))
+    assert done.returncode == 2 and ("unreadable", "more.jsonl:3") in unscored(
+        json.loads(done.stdout)
+    )
     assert json.loads(done.stdout)["pass_at_k"] == result["pass_at_k"]
-    assert json.loads(score(*words, "--against=eager", "--samples=1", "--json").stdout)["answers"] == 2
+    assert (
+        json.loads(score(*words, "--against=eager", "--samples=1", "--json").stdout)["answers"] == 2
+    )
 
 
 @pytest.mark.parametrize(
@@ -150,7 +154,10 @@ def test_no_reply_is_requested_twice(folder, monkeypatch):
     settings = {"url": server.url, "turns": 2, "against": "eager", "device": "simulated"}
     result = warpsmith.score("suite.yaml", **settings)
     assert (result["scored"], result["correct_rate"], result["tokens"]) == (3, 1, 6 * 15)
-    assert len(replies) == 6 and (replies[0]["model"], replies[0]["max_tokens"]) == ("org/tiny", 4000)
+    assert len(replies) == 6 and (replies[0]["model"], replies[0]["max_tokens"]) == (
+        "org/tiny",
+        4000,
+    )
 
     out_of_credit.set()
     with pytest.raises(warpsmith.WarpsmithError, match="No credit"):
@@ -171,7 +178,9 @@ def test_a_running_cluster_is_used(folder):
     with subprocess.Popen(up, preexec_fn=die_with_parent) as cluster:
         try:
             await_("the cluster", (folder / "runs/current/address").exists)
-            result = warpsmith.score("suite.yaml", model="m", samples=2, archive=True, level=1, device="simulated")
+            result = warpsmith.score(
+                "suite.yaml", model="m", samples=2, archive=True, level=1, device="simulated"
+            )
             assert result["cost"] == pytest.approx(4 * 5 / 1000)
             assert not (folder / "scores/m/cluster").exists()
             gateway = (folder / "runs/current/gateway/address").read_text().strip()

@@ -6,7 +6,6 @@
 #include <utility>
 #include <vector>
 
-#include "common/wire/json.h"
 #include "tools/warpsmith/terminal/table.h"
 
 namespace warpsmith {
