@@ -63,8 +63,9 @@ struct Connection {
       context.run();  // The aborted read still refers to the buffers above.
       return;
     }
-    HttpReply reply = handler({std::string(request.method_string()), std::string(request.target()),
-                               std::string(request[http::field::authorization]), request.body()});
+    HttpResponse reply =
+        handler({std::string(request.method_string()), std::string(request.target()),
+                 std::string(request[http::field::authorization]), request.body()});
     http::response<http::string_body> response;
     response.result(static_cast<unsigned>(reply.status));
     response.set(http::field::content_type, "application/json");

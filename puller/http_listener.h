@@ -11,13 +11,13 @@
 
 namespace warpsmith {
 
-struct HttpRequest {
+struct IncomingRequest {
   std::string method, path, authorization, body;
 };
 
 class HttpListener {
  public:
-  using Handler = std::function<HttpReply(const HttpRequest&)>;  // is called concurrently
+  using Handler = std::function<HttpResponse(const IncomingRequest&)>;  // is called concurrently
 
   // `address` is IP:PORT or the absolute path of a Unix socket. kInvalidInput: it is neither, or
   // other hosts could reach it although `local_only` is set. kExhausted: it cannot be bound.

@@ -80,15 +80,15 @@ class Fetcher {
   WeightsPuller puller_;
 };
 
-HttpReply ErrorReply(int status, const std::string& message) {
+HttpResponse ErrorReply(int status, const std::string& message) {
   return {status, JsonLine(Json{{"error", message}})};
 }
 
 // The routes' handlers by path. Each takes the request's body.
 using PullerRoutes = std::map<std::string, std::function<Status(const Json&)>>;
 
-HttpReply Answer(const HttpRequest& request, const std::string& key, const PullerRoutes& routes,
-                 std::mutex& mutex) {
+HttpResponse Answer(const IncomingRequest& request, const std::string& key,
+                    const PullerRoutes& routes, std::mutex& mutex) {
   if (request.path == "/healthz") return {200, "{}"};
   // Comparing digests reveals nothing about the key through timing.
   if (!key.empty() && Sha256Hex(request.authorization) != Sha256Hex("Bearer " + key))
@@ -163,7 +163,7 @@ Status RunPuller(const PullerConfig& config) {
   std::mutex mutex;  // guards `weights` and the server
   LogInfo("listening", {{"address", config.listen}, {"model", model->name}});
   std::thread([&] {
-    listener->Serve([&](const HttpRequest& request) {
+    listener->Serve([&](const IncomingRequest& request) {
       return Answer(request, replica.puller.key, routes, mutex);
     });
   }).detach();

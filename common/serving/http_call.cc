@@ -37,7 +37,7 @@ int StopRequested(void* stop, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
   return static_cast<std::stop_token*>(stop)->stop_requested() ? 1 : 0;
 }
 
-Result<std::string> SuccessfulBody(HttpReply reply, const std::string& path,
+Result<std::string> SuccessfulBody(HttpResponse reply, const std::string& path,
                                    const std::string& key) {
   const TryEnd::Kind kind = KindOfStatus(reply.status);
   if (kind == TryEnd::Kind::kReplied) return std::move(reply.body);
@@ -84,11 +84,11 @@ Status ConnectTo(const HttpEndpoint& endpoint, Duration timeout) {
   return Fail(ErrorCode::kUnavailable, endpoint.url + ": " + curl_easy_strerror(code));
 }
 
-Result<HttpReply> CallHttp(const HttpEndpoint& endpoint, const std::string& path,
-                           const std::string& body, Duration timeout, std::stop_token stop) {
+Result<HttpResponse> CallHttp(const HttpEndpoint& endpoint, const std::string& path,
+                              const std::string& body, Duration timeout, std::stop_token stop) {
   std::string url = endpoint.url;
   if (url.ends_with("/v1")) url.resize(url.size() - 3);
-  HttpReply reply;
+  HttpResponse reply;
   const HttpTransfer transfer(endpoint, url + path, body, timeout, AppendReply, &reply.body);
   curl_easy_setopt(transfer.easy(), CURLOPT_NOPROGRESS, 0L);
   curl_easy_setopt(transfer.easy(), CURLOPT_XFERINFODATA, &stop);
@@ -103,7 +103,7 @@ Result<HttpReply> CallHttp(const HttpEndpoint& endpoint, const std::string& path
 
 Result<std::string> CallServer(const HttpEndpoint& endpoint, const std::string& path,
                                const std::string& body, std::stop_token stop) {
-  ASSIGN_OR_RETURN(HttpReply reply, CallHttp(endpoint, path, body, kCallLimit, std::move(stop)));
+  ASSIGN_OR_RETURN(HttpResponse reply, CallHttp(endpoint, path, body, kCallLimit, std::move(stop)));
   return SuccessfulBody(std::move(reply), path, endpoint.key);
 }
 
@@ -111,7 +111,7 @@ Result<std::string> CallWeightRoute(const Dialect& dialect, const Replica& repli
                                     const std::string& path, const std::string& body,
                                     std::stop_token stop) {
   const HttpEndpoint& endpoint = NeedsAdminKey(path) ? replica.admin : replica.server;
-  ASSIGN_OR_RETURN(const HttpReply reply,
+  ASSIGN_OR_RETURN(const HttpResponse reply,
                    CallHttp(endpoint, path, body, kCallLimit, std::move(stop)));
   Result<std::string> result = SuccessfulBody(reply, path, endpoint.key);
   if (result) return result;
@@ -121,7 +121,7 @@ Result<std::string> CallWeightRoute(const Dialect& dialect, const Replica& repli
   return result;
 }
 
-std::string DescribeRefusal(const HttpReply& reply, const std::string& key) {
+std::string DescribeRefusal(const HttpResponse& reply, const std::string& key) {
   const std::string message = RefusalText(WithoutKey(reply.body, key));
   return fmt::format("HTTP {}{}{}", reply.status, message.empty() ? "" : ": ", message);
 }

@@ -30,16 +30,16 @@ class HttpTransfer {
   std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> easy_;
 };
 
-struct HttpReply {
+struct HttpResponse {
   int status = 0;
   std::string body;
 };
 
 // Makes one request to `path` behind the endpoint's address without its /v1. kUnavailable: no whole
 // reply came within the timeout, or before `stop`.
-[[nodiscard]] Result<HttpReply> CallHttp(const HttpEndpoint& endpoint, const std::string& path,
-                                         const std::string& body, Duration timeout,
-                                         std::stop_token stop = {});
+[[nodiscard]] Result<HttpResponse> CallHttp(const HttpEndpoint& endpoint, const std::string& path,
+                                            const std::string& body, Duration timeout,
+                                            std::stop_token stop = {});
 
 // Opens a connection and sends no request. kUnavailable: it was not accepted within the timeout.
 [[nodiscard]] Status ConnectTo(const HttpEndpoint& endpoint, Duration timeout);
@@ -56,7 +56,7 @@ struct HttpReply {
                                                   std::stop_token stop = {});
 
 // Returns "HTTP 401: message". Servers quote keys in their errors, so `key` is removed.
-std::string DescribeRefusal(const HttpReply& reply, const std::string& key);
+std::string DescribeRefusal(const HttpResponse& reply, const std::string& key);
 std::string WithoutKey(std::string text, const std::string& key);
 
 }  // namespace warpsmith

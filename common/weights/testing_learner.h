@@ -17,8 +17,8 @@
 namespace warpsmith {
 
 // Serves weights that it makes up.
-struct Learner {
-  explicit Learner(const std::filesystem::path& folder, size_t size)
+struct FakeLearner {
+  explicit FakeLearner(const std::filesystem::path& folder, size_t size)
       : router(*RouterTransport::Bind("ipc://" + (folder / "learner").string())) {
     for (size_t i = 0; i < size; ++i) weights += static_cast<char>(i * 31 + i / 997);
   }

@@ -58,7 +58,7 @@ class Puller : public ::testing::Test {
 };
 
 TEST_F(Puller, FetchesAnOddSizeAndKeepsTheNewestTwo) {
-  Learner learner(folder_.path(), 100'001);
+  FakeLearner learner(folder_.path(), 100'001);
   auto options = Options();
   options.repeat = kPatience;  // a slow machine is not asked twice
   WeightsPuller puller(options, Tell());
@@ -76,7 +76,7 @@ TEST_F(Puller, FetchesAnOddSizeAndKeepsTheNewestTwo) {
 }
 
 TEST_F(Puller, WritesOverASpareFileOfAnySizeButNeverOverTheNewestWeights) {
-  Learner learner(folder_.path(), 50'000);
+  FakeLearner learner(folder_.path(), 50'000);
   WeightsPuller puller(Options(), Tell());
   const auto pull = [&](const std::string& weights, const std::string& spare) {
     const size_t step = Events() + 1;
@@ -99,7 +99,7 @@ TEST_F(Puller, WritesOverASpareFileOfAnySizeButNeverOverTheNewestWeights) {
 }
 
 TEST_F(Puller, SaysThatWeightsAreComingOnlyWhenChunksCome) {
-  Learner learner(folder_.path(), 50'000);
+  FakeLearner learner(folder_.path(), 50'000);
   auto options = Options();
   options.report = {};
   WeightsPuller puller(options, Tell());
@@ -112,7 +112,7 @@ TEST_F(Puller, SaysThatWeightsAreComingOnlyWhenChunksCome) {
 }
 
 TEST_F(Puller, KeepsTheRunsPulledLast) {
-  Learner learner(folder_.path(), 1'000);
+  FakeLearner learner(folder_.path(), 1'000);
   auto options = Options();
   options.runs_kept = 2;
   WeightsPuller puller(options, Tell());
@@ -129,7 +129,7 @@ TEST_F(Puller, KeepsTheRunsPulledLast) {
 }
 
 TEST_F(Puller, RefusesAChunkThatWasSpoilt) {
-  Learner learner(folder_.path(), 50'000);
+  FakeLearner learner(folder_.path(), 50'000);
   WeightsPuller puller(Options(), Tell());
   for (size_t pulls = 1; pulls <= 2; ++pulls) {
     learner.of_release_01 = pulls == 2;
@@ -146,7 +146,7 @@ TEST_F(Puller, RefusesAChunkThatWasSpoilt) {
 }
 
 TEST_F(Puller, RefusesAWholeThatIsNotWhatWasAnnounced) {
-  Learner learner(folder_.path(), 50'000);
+  FakeLearner learner(folder_.path(), 50'000);
   WeightsPuller puller(Options(), Tell());
   for (size_t pulls = 1; pulls <= 2; ++pulls) {
     learner.of_release_01 = pulls == 2;
@@ -168,7 +168,7 @@ TEST_F(Puller, GoesOnWhereALearnerDiedWithTheOneThatHasTheSameWeights) {
   WeightsPuller puller(options, Tell());
   std::string weights;
   {
-    Learner learner(folder_.path(), 100'000);
+    FakeLearner learner(folder_.path(), 100'000);
     weights = learner.weights;
     puller.Pull({learner.Announce(1)});
     learner.Serve([&] { return learner.served == 15; });
@@ -176,7 +176,7 @@ TEST_F(Puller, GoesOnWhereALearnerDiedWithTheOneThatHasTheSameWeights) {
   const TimePoint end = SystemClock().Now() + kPatience;
   while (Events() < 1 && SystemClock().Now() < end) std::this_thread::sleep_for(20ms);
   ASSERT_NE(Last<WeightsPullFailed>().why.find("does not respond"), std::string::npos);
-  Learner learner(folder_.path(), 100'000);
+  FakeLearner learner(folder_.path(), 100'000);
   auto announcement = learner.Announce(1);
   announcement.version = {2, 1};
   puller.Pull({announcement});
@@ -193,7 +193,7 @@ TEST_F(Puller, GoesOnWhereALearnerDiedWithTheOneThatHasTheSameWeights) {
 }
 
 TEST_F(Puller, GoesOnInTheMiddleOfAShard) {
-  Learner learner(folder_.path(), 100'000);
+  FakeLearner learner(folder_.path(), 100'000);
   auto options = Options();
   options.repeat = kPatience;
   WeightsPuller puller(options, Tell());
@@ -213,7 +213,7 @@ TEST_F(Puller, GoesOnInTheMiddleOfAShard) {
 }
 
 TEST_F(Puller, AsksAgainForChunksThatWereLost) {
-  Learner learner(folder_.path(), 50'000);
+  FakeLearner learner(folder_.path(), 50'000);
   WeightsPuller puller(Options(), Tell());
   puller.Pull({learner.Announce(1)});
   std::set<uint64_t> lost;
@@ -225,7 +225,7 @@ TEST_F(Puller, AsksAgainForChunksThatWereLost) {
 }
 
 TEST_F(Puller, GivesUpOnASilentLearnerAndOnImpossibleSizes) {
-  Learner learner(folder_.path(), 50'000);
+  FakeLearner learner(folder_.path(), 50'000);
   WeightsPuller puller(Options(), Tell());
   puller.Pull({learner.Announce(1)});
   TimePoint end = SystemClock().Now() + kPatience;
@@ -240,7 +240,7 @@ TEST_F(Puller, GivesUpOnASilentLearnerAndOnImpossibleSizes) {
 
 // What nobody takes from a connection stays in memory.
 TEST_F(Puller, KeepsItsConnectionUntilALearnerSendsWhatWasNotAskedFor) {
-  Learner learner(folder_.path(), 10'000);
+  FakeLearner learner(folder_.path(), 10'000);
   auto options = Options();
   options.repeat = kPatience;  // no copy comes late
   WeightsPuller puller(options, Tell());
@@ -261,7 +261,7 @@ TEST_F(Puller, HangsUpOnALearnerWhoseMessageNeverEnds) {
   options.silence = 10 * kPatience;
   WeightsPuller puller(options, Tell());
   const Listener listener;
-  WeightsAnnouncement announcement = Learner(folder_.path(), 10'000).Announce(1);
+  WeightsAnnouncement announcement = FakeLearner(folder_.path(), 10'000).Announce(1);
   announcement.endpoint = listener.endpoint;
   const TimePoint began = SystemClock().Now();
   puller.Pull({announcement});
@@ -278,7 +278,7 @@ TEST_F(Puller, HangsUpOnALearnerWhoseMessageNeverEnds) {
 }
 
 TEST_F(Puller, KeepsNoChecksumThatItDidNotCheck) {
-  Learner learner(folder_.path(), 20 * 4096);
+  FakeLearner learner(folder_.path(), 20 * 4096);
   learner.of_release_01 = true;
   auto assembly = *WeightsAssembly::Make(learner.Announce(1), folder_.path() / "part", 20);
   const auto allocated = [] { return mallinfo2().uordblks + mallinfo2().hblkhd; };
@@ -294,7 +294,7 @@ TEST_F(Puller, KeepsNoChecksumThatItDidNotCheck) {
 }
 
 TEST_F(Puller, ALearnerThatIsSlowerThanTheRepeatIsNotAskedForCopies) {
-  Learner learner(folder_.path(), 50 * 4096);
+  FakeLearner learner(folder_.path(), 50 * 4096);
   for (const int seconds_a_chunk : {3, 5, 15}) {
     auto assembly = *WeightsAssembly::Make(learner.Announce(1), folder_.path() / "part", 2);
     std::deque<ChunkRequest> waiting;
@@ -317,7 +317,7 @@ TEST_F(Puller, ALearnerThatIsSlowerThanTheRepeatIsNotAskedForCopies) {
 }
 
 TEST_F(Puller, RefusesMoreShardsThanItHasDescriptorsToSpareFor) {
-  Learner learner(folder_.path(), 200);
+  FakeLearner learner(folder_.path(), 200);
   auto announcement = learner.Announce(1);
   for (int i = 0; i < 200; ++i) announcement.files.push_back({std::to_string(1000 + i), 1});
   rlimit before{};

@@ -8,7 +8,8 @@
 namespace warpsmith {
 namespace {
 
-constexpr Access kRolesOfTokens[] = {Access::kReader, Access::kSubmitter, Access::kOperator};
+constexpr AccessLevel kRolesOfTokens[] = {AccessLevel::kReader, AccessLevel::kSubmitter,
+                                          AccessLevel::kOperator};
 constexpr size_t kShortestSecret = 32;
 constexpr std::string_view kBearer = "Bearer ";
 
@@ -24,12 +25,12 @@ bool MeansThisMachine(std::string_view host) {
 
 }  // namespace
 
-const char* ToString(Access access) {
+const char* ToString(AccessLevel access) {
   switch (access) {
-    case Access::kOpen: return "open";
-    case Access::kReader: return "reader";
-    case Access::kSubmitter: return "submitter";
-    case Access::kOperator: return "operator";
+    case AccessLevel::kOpen: return "open";
+    case AccessLevel::kReader: return "reader";
+    case AccessLevel::kSubmitter: return "submitter";
+    case AccessLevel::kOperator: return "operator";
   }
   return "";
 }
@@ -43,8 +44,8 @@ Result<Tokens> Tokens::Parse(std::string_view text) {
     std::string role, name, secret, more;
     words >> role >> name >> secret >> more;
     if (role.empty() || role.starts_with('#')) continue;
-    const auto access =
-        std::ranges::find_if(kRolesOfTokens, [&](Access one) { return role == ToString(one); });
+    const auto access = std::ranges::find_if(
+        kRolesOfTokens, [&](AccessLevel one) { return role == ToString(one); });
     if (access == std::end(kRolesOfTokens) || secret.size() < kShortestSecret || !more.empty())
       return Fail(ErrorCode::kInvalidInput,
                   "line " + std::to_string(number) +
@@ -87,10 +88,10 @@ std::variant<Visitor, HttpReply> Recognize(const HttpRequest& request, const Tok
       return Problem(403, "This gateway serves its own machine only",
                      "it has no tokens: call it as 127.0.0.1, or start it with --tokens FILE");
     return Visitor{"a local user without a token",
-                   holds_key ? Access::kSubmitter : Access::kOperator};
+                   holds_key ? AccessLevel::kSubmitter : AccessLevel::kOperator};
   }
   const std::string_view authorization = request.Header("authorization");
-  if (authorization.empty()) return Visitor{"", Access::kOpen};
+  if (authorization.empty()) return Visitor{"", AccessLevel::kOpen};
   if (authorization.starts_with(kBearer))
     if (const auto visitor = tokens->Find(authorization.substr(kBearer.size()))) return *visitor;
   HttpReply reply = Problem(401, "This token is not known",

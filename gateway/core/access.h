@@ -14,12 +14,12 @@
 namespace warpsmith {
 
 // Each may do all that stands before it.
-enum class Access { kOpen, kReader, kSubmitter, kOperator };
-const char* ToString(Access access);
+enum class AccessLevel { kOpen, kReader, kSubmitter, kOperator };
+const char* ToString(AccessLevel access);
 
 struct Visitor {
   std::string name;
-  Access access = Access::kOpen;
+  AccessLevel access = AccessLevel::kOpen;
 };
 
 // The tokens of a file, one a line: role (reader, submitter, operator), name, and a secret of at

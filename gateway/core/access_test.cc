@@ -38,23 +38,23 @@ TEST(Tokens, ALineThatIsNoneHidesNoOther) {
   EXPECT_TRUE(tokens.Find(kBob));
 }
 
-TEST(Access, AGatewayWithAKeyHasNoOperatorWithoutAToken) {
-  EXPECT_EQ(std::get<Visitor>(Recognize({}, nullptr, false)).access, Access::kOperator);
-  EXPECT_EQ(std::get<Visitor>(Recognize({}, nullptr, true)).access, Access::kSubmitter);
+TEST(AccessLevel, AGatewayWithAKeyHasNoOperatorWithoutAToken) {
+  EXPECT_EQ(std::get<Visitor>(Recognize({}, nullptr, false)).access, AccessLevel::kOperator);
+  EXPECT_EQ(std::get<Visitor>(Recognize({}, nullptr, true)).access, AccessLevel::kSubmitter);
 }
 
-TEST(Access, AnUnknownTokenIsNoVisitor) {
+TEST(AccessLevel, AnUnknownTokenIsNoVisitor) {
   const Tokens tokens = TwoTokens();
   EXPECT_EQ(StatusOf({.headers = {{"authorization", "Bearer nobody"}}}, &tokens), 401);
   EXPECT_EQ(StatusOf({.headers = {{"authorization", kAlice}}}, &tokens), 401);
   const auto alice = Recognize({.headers = {{"authorization", "Bearer " + kAlice}}}, &tokens);
   EXPECT_EQ(std::get<Visitor>(alice).name, "alice");
-  EXPECT_EQ(std::get<Visitor>(alice).access, Access::kSubmitter);
-  EXPECT_EQ(std::get<Visitor>(Recognize({}, &tokens)).access, Access::kOpen);
+  EXPECT_EQ(std::get<Visitor>(alice).access, AccessLevel::kSubmitter);
+  EXPECT_EQ(std::get<Visitor>(Recognize({}, &tokens)).access, AccessLevel::kOpen);
 }
 
 // A page in a browser may ask whatever its own name points to.
-TEST(Access, WithoutTokensANameOfSomebodyElseIsRefused) {
+TEST(AccessLevel, WithoutTokensANameOfSomebodyElseIsRefused) {
   for (const char* host :
        {"evil.example", "evil.example:7480", "127.evil.example", "10.0.0.1:80", "[::2]:80"})
     EXPECT_EQ(StatusOf({.headers = {{"host", host}}}, nullptr), 403) << host;

@@ -36,7 +36,7 @@ std::optional<Words> Match(std::string_view pattern, std::string_view path) {
 
 HttpReply Forbidden(const Route& route, const Visitor& visitor) {
   const std::string needed = ToString(route.access);
-  if (visitor.access != Access::kOpen)
+  if (visitor.access != AccessLevel::kOpen)
     return Problem(403, "This token may not do that",
                    visitor.name + " is a " + ToString(visitor.access) +
                        ", and this needs a token of "

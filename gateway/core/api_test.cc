@@ -29,7 +29,7 @@ Suite Starter() {
   return suite;
 }
 
-const Visitor kOperator{"olga", Access::kOperator};
+const Visitor kOperator{"olga", AccessLevel::kOperator};
 
 struct Gateway : testing::Test {
   Api api{
@@ -158,7 +158,7 @@ TEST_F(Gateway, TheSameRequestWithTheSameKeyIsOneSubmission) {
   EXPECT_EQ(key("one", "x", kOperator), first);
   EXPECT_NE(key("two", "x", kOperator), first);
   EXPECT_NE(key("one", "y", kOperator), first) << "another request gets no answer of this one";
-  EXPECT_NE(key("one", "x", {"sven", Access::kSubmitter}), first);
+  EXPECT_NE(key("one", "x", {"sven", AccessLevel::kSubmitter}), first);
 }
 
 TEST_F(Gateway, TheLeaderboardOfOneTaskIsAskedForByItsName) {
@@ -190,14 +190,14 @@ TEST_F(Gateway, ListsJobsAndScores) {
 }
 
 TEST_F(Gateway, ARoleMayDoWhatItsRoutesSay) {
-  const Visitor nobody{}, reader{"rosa", Access::kReader};
+  const Visitor nobody{}, reader{"rosa", AccessLevel::kReader};
   EXPECT_EQ(Ask("GET", "/healthz", {}, nobody).status, 200);
   EXPECT_EQ(Ask("GET", "/v1/suites", {}, nobody).status, 401);
   EXPECT_EQ(Ask("GET", "/v1/suites", {}, reader).status, 200);
   EXPECT_EQ(Ask("DELETE", "/v1/runs/1", {}, reader).status, 403);
-  EXPECT_EQ(
-      Ask("POST", "/v1/workers/cordon", {{"worker", "a"}}, {"sven", Access::kSubmitter}).status,
-      403);
+  EXPECT_EQ(Ask("POST", "/v1/workers/cordon", {{"worker", "a"}}, {"sven", AccessLevel::kSubmitter})
+                .status,
+            403);
   EXPECT_TRUE(talk.asked.empty());
 }
 

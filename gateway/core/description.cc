@@ -47,7 +47,7 @@ Json Operation(const Route& route, JsonSchemas& schemas) {
     answer["description"] = "some evaluations are still pending";
     operation["responses"]["202"] = std::move(answer);
   }
-  if (route.access == Access::kOpen)
+  if (route.access == AccessLevel::kOpen)
     operation["security"] = Json::array();
   else
     operation["description"] =

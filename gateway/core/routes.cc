@@ -347,7 +347,7 @@ std::vector<Route> RoutesOfEvaluations() {
   return {{.method = "POST",
            .path = "/v1/evaluations",
            .name = "evaluate",
-           .access = Access::kSubmitter,
+           .access = AccessLevel::kSubmitter,
            .about = "Submits candidates of one task for evaluation. Returns an id at once (202), "
                     "the results with `Prefer: wait=SECONDS`, or a stream of results with `Accept: "
                     "text/event-stream`.",
@@ -368,14 +368,14 @@ std::vector<Route> RoutesOfEvaluations() {
           {.method = "DELETE",
            .path = "/v1/evaluations/{id}",
            .name = "cancel_evaluation",
-           .access = Access::kSubmitter,
+           .access = AccessLevel::kSubmitter,
            .about = "Cancels the pending evaluations. Finished results are kept.",
            .answer = PageSchema,
            .begin = Cancel},
           {.method = "POST",
            .path = "/v1/candidates",
            .name = "extract_candidates",
-           .access = Access::kSubmitter,
+           .access = AccessLevel::kSubmitter,
            .about = "Returns the kernel in each of a model's replies, as training runs extract it.",
            .answer = Writes<std::vector<std::string>>(),
            .body = [](JsonSchemas& s) { return s.Read<RepliesRequest>({"replies"}); },
@@ -395,7 +395,7 @@ std::vector<Route> RoutesOfEvaluations() {
           {.method = "POST",
            .path = "/v1/tasks",
            .name = "parse_tasks",
-           .access = Access::kSubmitter,
+           .access = AccessLevel::kSubmitter,
            .about = "Parses a suite file, or imports a KernelBench problem, and returns its tasks "
                     "without their starter kernels. The "
                     "gateway caches the suite, so later requests may send `suite_digest` instead.",
@@ -450,7 +450,7 @@ std::vector<Route> RoutesOfRuns() {
       {.method = "POST",
        .path = "/v1/runs",
        .name = "submit_run",
-       .access = Access::kSubmitter,
+       .access = AccessLevel::kSubmitter,
        .about = "Submits a training run.",
        .answer = Writes<RunAccepted>(),
        .body = [](JsonSchemas& s) { return s.Read<RunRequest>({"file"}); },
@@ -468,7 +468,7 @@ std::vector<Route> RoutesOfRuns() {
       Asks<RunStatus>({.method = "DELETE",
                        .path = "/v1/runs/{run}",
                        .name = "cancel_run",
-                       .access = Access::kSubmitter,
+                       .access = AccessLevel::kSubmitter,
                        .about = "Cancels a run. Its results are kept."},
                       AboutRun<CancelRun>),
       Asks<BestTable>(
@@ -542,7 +542,7 @@ std::vector<Route> RoutesOfOperators() {
       Passes<CordonWorker, WorkerStatus>({.method = "POST",
                                           .path = "/v1/workers/cordon",
                                           .name = "cordon_worker",
-                                          .access = Access::kOperator,
+                                          .access = AccessLevel::kOperator,
                                           .about = "Cordons or uncordons a worker or one of its "
                                                    "devices. A cordoned device gets no new work."},
                                          {"worker"}),
@@ -550,13 +550,13 @@ std::vector<Route> RoutesOfOperators() {
           {.method = "POST",
            .path = "/v1/workers/drain",
            .name = "drain_worker",
-           .access = Access::kOperator,
+           .access = AccessLevel::kOperator,
            .about = "Drains a worker: it finishes or returns its jobs, then exits."},
           {"worker"}),
       Passes<PauseRun, RunStatus>({.method = "POST",
                                    .path = "/v1/runs/pause",
                                    .name = "pause_run",
-                                   .access = Access::kOperator,
+                                   .access = AccessLevel::kOperator,
                                    .about = "Pauses or resumes a run."},
                                   {"run"})};
 }
@@ -567,7 +567,7 @@ std::vector<Route> RoutesOfTheGateway() {
   return {{.method = "GET",
            .path = "/healthz",
            .name = "healthz",
-           .access = Access::kOpen,
+           .access = AccessLevel::kOpen,
            .about = "Liveness probe: the gateway responds.",
            .answer = Writes<Counts>(),
            .begin = [](const Call&) { return Show(Counts{}); }},
@@ -575,7 +575,7 @@ std::vector<Route> RoutesOfTheGateway() {
               {.method = "GET",
                .path = "/readyz",
                .name = "readyz",
-               .access = Access::kOpen,
+               .access = AccessLevel::kOpen,
                .about = "Readiness probe: the coordinator responds too."},
               [](const Call&) -> Result<GetCluster> { return GetCluster{}; },
               [](const ClusterStatus& status) {
@@ -584,7 +584,7 @@ std::vector<Route> RoutesOfTheGateway() {
           {.method = "GET",
            .path = "/openapi.json",
            .name = "openapi",
-           .access = Access::kOpen,
+           .access = AccessLevel::kOpen,
            .about = "This description (OpenAPI 3.1).",
            .answer = [](JsonSchemas&) -> Json {
              return {{"type", "object"}};
@@ -595,7 +595,7 @@ std::vector<Route> RoutesOfTheGateway() {
           {.method = "GET",
            .path = "/api",
            .name = "page",
-           .access = Access::kOpen,
+           .access = AccessLevel::kOpen,
            .about = "This description as a page.",
            .answer = text,
            .begin = [](const Call& call) -> Result<ExchangePtr> {

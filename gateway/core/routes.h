@@ -41,7 +41,7 @@ struct Route {
   std::string method;
   std::string path;  // "/v1/runs/{run}"
   std::string name;  // one word for it, as programs that are made of the description call it
-  Access access = Access::kReader;
+  AccessLevel access = AccessLevel::kReader;
   std::string about;
   // Of the answer, and of the body where there is one (else null). They put what they refer to into
   // the schemas.

@@ -16,19 +16,19 @@ constexpr Duration kLook = std::chrono::milliseconds(50);     // for what is to 
 
 }  // namespace
 
-CoordinatorLink::CoordinatorLink(std::unique_ptr<Transport> transport, std::string address)
+GatewayLink::GatewayLink(std::unique_ptr<Transport> transport, std::string address)
     : transport_(std::move(transport)),
       address_(std::move(address)),
       thread_([this](std::stop_token stop) { Run(stop); }) {}
 
-CoordinatorLink::~CoordinatorLink() {
+GatewayLink::~GatewayLink() {
   thread_.request_stop();
   transport_->Wake();
   thread_.join();
 }
 
-void CoordinatorLink::Ask(std::vector<ClientRequest> questions, Duration limit,
-                          std::function<void(Answers)> done) {
+void GatewayLink::Ask(std::vector<ClientRequest> questions, Duration limit,
+                      std::function<void(Answers)> done) {
   {
     const std::scoped_lock lock(mutex_);
     asked_.push_back({std::move(questions), limit, std::move(done)});
@@ -36,7 +36,7 @@ void CoordinatorLink::Ask(std::vector<ClientRequest> questions, Duration limit,
   transport_->Wake();
 }
 
-void CoordinatorLink::Run(std::stop_token stop) {
+void GatewayLink::Run(std::stop_token stop) {
   TimePoint next_look = std::chrono::steady_clock::now();
   while (!stop.stop_requested()) {
     std::vector<Asked> asked;
@@ -55,7 +55,7 @@ void CoordinatorLink::Run(std::stop_token stop) {
   }
 }
 
-void CoordinatorLink::Begin(Asked asked) {
+void GatewayLink::Begin(Asked asked) {
   const TimePoint now = std::chrono::steady_clock::now();
   const auto talk = std::make_shared<Talk>();
   talk->done = std::move(asked.done);
@@ -73,7 +73,7 @@ void CoordinatorLink::Begin(Asked asked) {
 }
 
 // A message that is refused for its length is answered by the next look through all.
-void CoordinatorLink::Send(Question& question, TimePoint now) {
+void GatewayLink::Send(Question& question, TimePoint now) {
   const Status sent = transport_->Send({.peer = "", .bytes = question.bytes});
   question.send_at = now + (sent ? kRepeat : kConnect);
   if (sent || sent.error().code == ErrorCode::kUnavailable) return;
@@ -81,7 +81,7 @@ void CoordinatorLink::Send(Question& question, TimePoint now) {
   question.talk = nullptr;
 }
 
-void CoordinatorLink::LookThrough(TimePoint now) {
+void GatewayLink::LookThrough(TimePoint now) {
   for (auto entry = open_.begin(); entry != open_.end();) {
     Question& question = entry->second;
     if (question.talk && now >= question.deadline) {
@@ -96,7 +96,7 @@ void CoordinatorLink::LookThrough(TimePoint now) {
   }
 }
 
-void CoordinatorLink::Hear(const std::string& bytes) {
+void GatewayLink::Hear(const std::string& bytes) {
   auto message = Decode<FromCoordinator>(bytes);
   auto* answer = message ? std::get_if<ClientAnswer>(&*message) : nullptr;
   if (answer == nullptr) {
@@ -115,7 +115,7 @@ void CoordinatorLink::Hear(const std::string& bytes) {
     Answer(question, std::move(answer->reply));
 }
 
-void CoordinatorLink::Answer(const Question& question, Result<ClientReply> answer) {
+void GatewayLink::Answer(const Question& question, Result<ClientReply> answer) {
   Talk& talk = *question.talk;
   talk.answers[question.place] = std::move(answer);
   if (--talk.missing == 0) talk.done(std::move(talk.answers));

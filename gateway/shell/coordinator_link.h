@@ -17,13 +17,13 @@
 
 namespace warpsmith {
 
-class CoordinatorLink {
+class GatewayLink {
  public:
   using Answers = std::vector<Result<ClientReply>>;
 
-  CoordinatorLink(std::unique_ptr<Transport> transport, std::string address);
-  ~CoordinatorLink();  // questions under way get no answer
-  CoordinatorLink(const CoordinatorLink&) = delete;
+  GatewayLink(std::unique_ptr<Transport> transport, std::string address);
+  ~GatewayLink();  // questions under way get no answer
+  GatewayLink(const GatewayLink&) = delete;
 
   // Calls `done` on the link's thread, once each has its answer: the coordinator's in the order of
   // the questions, or kUnavailable after `limit`. Thread-safe.

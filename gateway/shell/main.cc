@@ -66,7 +66,7 @@ Status RunGateway(const GatewayConfig& config, StopSignals& signals,
       Server::Open(config.server,
                    Api(LoadSuites(suites), LoadPage(ShareDirectory() / "dashboard"),
                        ImportsWith(config.import_processes)),
-                   std::make_unique<CoordinatorLink>(std::move(transport), config.coordinator)));
+                   std::make_unique<GatewayLink>(std::move(transport), config.coordinator)));
   if (!config.directory.empty()) {
     RETURN_IF_ERROR(MakeDirectories(config.directory));
     RETURN_IF_ERROR(WriteFileAtomically(std::filesystem::path(config.directory) / "address",

@@ -87,7 +87,7 @@ HttpReply Misread(const error_code& error, uint64_t most_body) {
 
 class Server::Parts {
  public:
-  Parts(ServerSettings settings, Api api, TokenFile tokens, std::unique_ptr<CoordinatorLink> link)
+  Parts(ServerSettings settings, Api api, TokenFile tokens, std::unique_ptr<GatewayLink> link)
       : settings_(std::move(settings)),
         api_(std::move(api)),
         tokens_(std::move(tokens)),
@@ -276,7 +276,7 @@ class Server::Parts {
     auto recognized = Recognize(Plain(http::request<http::string_body>(header)),
                                 tokens_.Now(std::chrono::steady_clock::now()));
     if (auto* refused = std::get_if<HttpReply>(&recognized)) return std::move(*refused);
-    if (std::get<Visitor>(recognized).access > Access::kOpen) return std::nullopt;
+    if (std::get<Visitor>(recognized).access > AccessLevel::kOpen) return std::nullopt;
     return NeedsToken();
   }
 
@@ -305,19 +305,19 @@ class Server::Parts {
       return Answered(Problem(429, "Too many requests",
                               "send several candidates in one request, or wait a moment"));
     if (path == "/metrics")
-      return Answered(visitor.access > Access::kOpen ? HttpReply{200, Metrics(), kMetricsType}
-                                                     : NeedsToken());
+      return Answered(visitor.access > AccessLevel::kOpen ? HttpReply{200, Metrics(), kMetricsType}
+                                                          : NeedsToken());
     return api_.Begin(request, visitor, SubmissionKey("http"));
   }
 
-  asio::awaitable<CoordinatorLink::Answers> Ask(std::vector<ClientRequest> questions) {
+  asio::awaitable<GatewayLink::Answers> Ask(std::vector<ClientRequest> questions) {
     struct Waiting {
       explicit Waiting(asio::io_context& io) : timer(io, asio::steady_timer::time_point::max()) {}
       asio::steady_timer timer;
-      CoordinatorLink::Answers answers;
+      GatewayLink::Answers answers;
     };
     const auto waiting = std::make_shared<Waiting>(io_);
-    link_->Ask(std::move(questions), kCoordinator, [this, waiting](CoordinatorLink::Answers all) {
+    link_->Ask(std::move(questions), kCoordinator, [this, waiting](GatewayLink::Answers all) {
       asio::post(io_, [waiting, answers = std::move(all)]() mutable {
         waiting->answers = std::move(answers);
         waiting->timer.cancel();
@@ -387,11 +387,11 @@ class Server::Parts {
   asio::io_context io_{1};
   tcp::acceptor acceptor_{io_};
   // Last: its thread hands answers to `io_`.
-  std::unique_ptr<CoordinatorLink> link_;
+  std::unique_ptr<GatewayLink> link_;
 };
 
 Result<std::unique_ptr<Server>> Server::Open(ServerSettings settings, Api api,
-                                             std::unique_ptr<CoordinatorLink> link) {
+                                             std::unique_ptr<GatewayLink> link) {
   if (!IsOfThisMachine("tcp://" + settings.listen) &&
       (settings.tokens.empty() || settings.certificate.empty()))
     return Fail(ErrorCode::kInvalidInput,

@@ -28,7 +28,7 @@ class Server {
   // kInvalidInput: no address of this machine, one that others reach without tokens and
   // certificate, or files that cannot be used. kExhausted: the port is taken.
   static Result<std::unique_ptr<Server>> Open(ServerSettings settings, Api api,
-                                              std::unique_ptr<CoordinatorLink> link);
+                                              std::unique_ptr<GatewayLink> link);
   ~Server();
 
   std::string address() const;  // "http://127.0.0.1:7480"

@@ -95,7 +95,7 @@ std::vector<Sample> Trainer::Impl::Collect(
     const auto family = FindFamily(families, *task);
     if (!family) continue;
     const auto place = std::find(families.begin(), families.end(), *family) - families.begin();
-    History history;  // as the policy had it before each of its moves
+    EpisodeHistory history;  // as the policy had it before each of its moves
     const std::vector<TurnView> turns = TurnsOf(trajectory.steps);
     size_t turn = 0;
     for (const auto& step : trajectory.steps) {

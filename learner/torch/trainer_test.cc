@@ -97,7 +97,7 @@ class TrainerTest : public ::testing::Test {
     return batch;
   }
 
-  const History start_;
+  const EpisodeHistory start_;
 
   double MeanReward(const Trainer& trainer, uint64_t seed) {
     auto batch = Play(trainer, seed, 40);
@@ -260,7 +260,7 @@ TEST_F(TrainerTest, TheRandomPolicyDrawsAsAnUntrainedOneDoes) {
   RandomPolicy random(kRandom, Nobody, Families());
   const DeviceFacts device;
   for (const Task& task : tasks) {
-    History history;
+    EpisodeHistory history;
     for (uint64_t seed = 0; seed < 12; ++seed) {
       const Observation observation{
           .task = task, .device = device, .history = history, .seed = seed};
@@ -353,7 +353,7 @@ TEST_F(TrainerTest, RecomputesTheLogProbabilitiesThatThePolicySampledWith) {
         Trajectory& trajectory = batch.emplace_back();
         trajectory.id.group = GroupId(t);
         trajectory.task = tasks[t].id;
-        History history;
+        EpisodeHistory history;
         for (int turn = 0; turn < 3; ++turn) {
           const Observation observation{
               .task = tasks[t], .device = device, .history = history, .seed = ++draws};
@@ -389,7 +389,7 @@ TEST_F(TrainerTest, APolicyRefusesWeightsOfAnotherGrammarAndKeepsItsOwn) {
   EXPECT_EQ(policy.Load(Path(), {1, 1}).error().code, ErrorCode::kInvalidInput);
   const Task task = ShippedTasks()[0];
   const DeviceFacts device;
-  const History start;
+  const EpisodeHistory start;
   const Observation observation{.task = task, .device = device, .history = start, .seed = 3};
   const auto moves = policy.Act(std::span(&observation, 1));
   EXPECT_EQ(OldestVersion(moves.at(0)), PolicyVersion{});

@@ -14,7 +14,7 @@ namespace warpsmith {
 struct Observation {
   const Task& task;
   const DeviceFacts& device;
-  const History& history;
+  const EpisodeHistory& history;
   uint64_t seed = 0;  // of this move's sampling: the same seed and weights, the same move
 };
 
@@ -38,7 +38,7 @@ class BatchPolicy : public Policy {
   struct Episode {
     const Task* task = nullptr;
     DeviceFacts device;
-    History history;
+    EpisodeHistory history;
   };
 
   const Answer answer_;

@@ -15,7 +15,7 @@ struct Bare {
 
 }  // namespace
 
-void History::Add(const Step& step) {
+void EpisodeHistory::Add(const Step& step) {
   if (const auto* generation = std::get_if<Generation>(&step)) {
     moving_ = generation->ids;
     return;

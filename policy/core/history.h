@@ -10,7 +10,7 @@
 
 namespace warpsmith {
 
-class History {
+class EpisodeHistory {
  public:
   struct Turn {
     std::vector<int32_t> ids;  // as chosen

@@ -113,14 +113,15 @@ size_t PlaceOf(const Outcome& outcome) {
 
 }  // namespace
 
-EncodedObservation Encode(const Task& task, const DeviceFacts& device, const History& history) {
+EncodedObservation Encode(const Task& task, const DeviceFacts& device,
+                          const EpisodeHistory& history) {
   Features features;
   AddTask(task, device.kind, features);
   AddDevice(device, features);
 
   features.Add(history.turns() / 4.0);
-  const History::Turn* best = history.best();
-  const History::Turn* last = history.last();
+  const EpisodeHistory::Turn* best = history.best();
+  const EpisodeHistory::Turn* last = history.last();
   features.Flag(best != nullptr);
   features.Add(best ? LogSpeedup(best->outcome) : 0);
   features.OneHot(last ? PlaceOf(last->outcome) : kOutcomes, kOutcomes);

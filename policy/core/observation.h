@@ -26,7 +26,8 @@ struct EncodedObservation {
 // Fixed: weights hold the count.
 constexpr size_t kFeatures = 64;
 
-EncodedObservation Encode(const Task& task, const DeviceFacts& device, const History& history);
+EncodedObservation Encode(const Task& task, const DeviceFacts& device,
+                          const EpisodeHistory& history);
 
 // Whether ids are one allowed choice of every slot. kInvalidInput otherwise: they were written by
 // another grammar, and nothing can be learned from them.

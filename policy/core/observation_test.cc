@@ -37,8 +37,8 @@ Task Softmax() {
 }
 
 // An episode of one turn after the other.
-History After(const std::vector<std::pair<Outcome, std::vector<int32_t>>>& turns) {
-  History history;
+EpisodeHistory After(const std::vector<std::pair<Outcome, std::vector<int32_t>>>& turns) {
+  EpisodeHistory history;
   for (const auto& [outcome, ids] : turns) {
     history.Add(Generation{.ids = ids});
     history.Add(Judged{.evaluation = {.outcome = outcome}});

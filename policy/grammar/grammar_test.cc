@@ -36,7 +36,7 @@ DeviceFacts Device(DeviceKind kind) {
 
 Generation Draw(const Task& task, DeviceKind kind, uint64_t seed) {
   const DeviceFacts device = Device(kind);
-  const History start;
+  const EpisodeHistory start;
   RandomPolicy policy(kRandom, Nobody, Families());
   EXPECT_TRUE(policy.CanWrite(task));
   const Observation observation{.task = task, .device = device, .history = start, .seed = seed};

@@ -187,7 +187,7 @@ std::vector<Known> KnownTasks() {
 Generation Draw(const Task& task, DeviceKind kind, uint64_t seed) {
   DeviceFacts device;
   device.kind = kind;
-  const History start;
+  const EpisodeHistory start;
   RandomPolicy policy(kRandom, Nobody, Families());
   EXPECT_TRUE(policy.CanWrite(task));
   const Observation observation{.task = task, .device = device, .history = start, .seed = seed};

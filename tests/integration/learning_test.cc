@@ -40,7 +40,7 @@ class Learning : public ::testing::Test {
     const Task& task = spec_.suites[0].tasks[group % spec_.suites[0].tasks.size()];
     const DeviceFacts device = SimulatedDevice(0);
     std::vector<Trajectory> episodes(static_cast<size_t>(spec_.algorithm.group));
-    std::vector<History> histories(episodes.size());
+    std::vector<EpisodeHistory> histories(episodes.size());
     for (int turn = 0; turn < spec_.algorithm.turns; ++turn) {
       std::vector<Observation> observations;
       for (size_t k = 0; k < episodes.size(); ++k)

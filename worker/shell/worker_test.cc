@@ -353,7 +353,7 @@ TEST_F(WorkerProcess, GoesOnWhenItsPolicyIsKilled) {
 // ---- weights
 
 TEST_F(WorkerProcess, PullsWeightsAndActsWithThem) {
-  Learner learner(folder_.path(), 20'000);
+  FakeLearner learner(folder_.path(), 20'000);
   StartWorker();
   Welcome();
   Say(learner.Announce(5));
@@ -372,7 +372,7 @@ TEST_F(WorkerProcess, PullsWeightsAndActsWithThem) {
 }
 
 TEST_F(WorkerProcess, SaysThatItsPolicyRefusesTheWeightsAndGivesTheJobBack) {
-  Learner learner(folder_.path(), 2'000);
+  FakeLearner learner(folder_.path(), 2'000);
   learner.weights.replace(0, 3, "bad");
   StartWorker();
   Welcome();

@@ -108,7 +108,7 @@ class ReplicaCheck {
     const std::string path =
         (server.url.ends_with("/v1") ? "/v1" : "") + std::string(model_.dialect->path);
     ASSIGN_OR_RETURN(
-        const HttpReply reply,
+        const HttpResponse reply,
         CallHttp(server, path, WriteRequest(*model_.dialect, request), model_.timeout));
     if (KindOfStatus(reply.status) == TryEnd::Kind::kReplied)
       return ReadReply(reply.body, model_.dialect->api);
