@@ -38,12 +38,12 @@ TEST(Tokens, ALineThatIsNoneHidesNoOther) {
   EXPECT_TRUE(tokens.Find(kBob));
 }
 
-TEST(AccessLevel, AGatewayWithAKeyHasNoOperatorWithoutAToken) {
+TEST(Access, AGatewayWithAKeyHasNoOperatorWithoutAToken) {
   EXPECT_EQ(std::get<Visitor>(Recognize({}, nullptr, false)).access, AccessLevel::kOperator);
   EXPECT_EQ(std::get<Visitor>(Recognize({}, nullptr, true)).access, AccessLevel::kSubmitter);
 }
 
-TEST(AccessLevel, AnUnknownTokenIsNoVisitor) {
+TEST(Access, AnUnknownTokenIsNoVisitor) {
   const Tokens tokens = TwoTokens();
   EXPECT_EQ(StatusOf({.headers = {{"authorization", "Bearer nobody"}}}, &tokens), 401);
   EXPECT_EQ(StatusOf({.headers = {{"authorization", kAlice}}}, &tokens), 401);
@@ -54,7 +54,7 @@ TEST(AccessLevel, AnUnknownTokenIsNoVisitor) {
 }
 
 // A page in a browser may ask whatever its own name points to.
-TEST(AccessLevel, WithoutTokensANameOfSomebodyElseIsRefused) {
+TEST(Access, WithoutTokensANameOfSomebodyElseIsRefused) {
   for (const char* host :
        {"evil.example", "evil.example:7480", "127.evil.example", "10.0.0.1:80", "[::2]:80"})
     EXPECT_EQ(StatusOf({.headers = {{"host", host}}}, nullptr), 403) << host;

@@ -11,7 +11,7 @@ namespace {
 Step Move(int32_t id) { return Generation{.ids = {id}, .next = Candidate{"k"}}; }
 Step Verdict(Outcome outcome) { return Judged{.evaluation = {.outcome = std::move(outcome)}}; }
 
-TEST(EpisodeHistory, KeepsTheLastAndTheBestTurn) {
+TEST(History, KeepsTheLastAndTheBestTurn) {
   EpisodeHistory history;
   EXPECT_EQ(history.last(), nullptr);
   for (const double speedup : {1.0, 3.0, 2.0}) {
