@@ -25,7 +25,7 @@ namespace {
 // Results arrive when a job ends, so small jobs show progress sooner.
 constexpr size_t kCandidatesPerJob = 8;
 constexpr Duration kJobPoll = std::chrono::milliseconds(200);
-constexpr Duration kWaitReasonPoll = std::chrono::seconds(5);
+constexpr Duration kClusterStatusPoll = std::chrono::seconds(5);
 
 using KnownVerdicts = std::map<std::string, AnswerVerdict>;
 
@@ -70,7 +70,7 @@ class EvaluationPass {
               {.notice = [&](const std::string& line) { waiting_ = line; },
                .stopped =
                    [&](Duration) {
-                     AskWhyJobsWait(*client);
+                     PollCluster(*client, cluster.is_private());
                      ShowProgress();
                      waited = cluster.Wait(kJobPoll);
                      return !waited;
@@ -113,7 +113,6 @@ class EvaluationPass {
                    : AnswerVerdict{.message = evaluation.error().message};
     for (AnswerTurn* turn : turns_.at(key)) turn->verdict = verdict;
     ++finished_;
-    correct_ += verdict.correct() ? 1 : 0;
     waiting_.clear();
     last_news_ = std::chrono::steady_clock::now();
     ShowProgress();
@@ -122,12 +121,17 @@ class EvaluationPass {
         JsonLine({{"key", key}, {"source", item.source}, {"evaluation", ToJson(*evaluation)}}));
   }
 
-  void AskWhyJobsWait(Client& client) {
+  void PollCluster(Client& client, bool cluster_is_private) {
     const TimePoint now = std::chrono::steady_clock::now();
-    if (now - last_news_ < kWaitReasonPoll) return;
+    if (now - last_news_ < kClusterStatusPoll) return;
     last_news_ = now;
     const auto cluster = client.Ask<ClusterStatus>(GetCluster{});
     if (!cluster) return;
+    // A worker takes turns among its jobs, so many results belong to jobs that have not ended.
+    size_t evaluated = finished_;
+    for (const ListStatus& job : cluster->lists)
+      if (cluster_is_private) evaluated += static_cast<size_t>(job.judged);
+    evaluated_ = std::max(evaluated_, evaluated);
     waiting_ = cluster->jobs_leased > 0 || cluster->lists.empty() ? "" : cluster->lists[0].problem;
   }
 
@@ -137,8 +141,8 @@ class EvaluationPass {
     if (!job_.baselines.empty())
       what = fmt::format("building and timing against {}", fmt::join(job_.baselines, " and "));
     const std::string line =
-        fmt::format("{}: {} of {} kernels, {} correct, {}{}{}", what, finished_, keys_.size(),
-                    correct_, ForPeople(now - began_), waiting_.empty() ? "" : "; ", waiting_);
+        fmt::format("{}: {} of {} kernels, {}{}{}", what, std::max(finished_, evaluated_),
+                    keys_.size(), ForPeople(now - began_), waiting_.empty() ? "" : "; ", waiting_);
     display_.Show(Printable(line).substr(0, display_.width()), now);
   }
 
@@ -148,7 +152,7 @@ class EvaluationPass {
   std::deque<BulkItem> items_;
   std::vector<std::string> keys_;  // An item's index selects its key.
   std::map<std::string, std::vector<AnswerTurn*>> turns_;
-  size_t finished_ = 0, correct_ = 0;
+  size_t finished_ = 0, evaluated_ = 0;
   Display display_{stderr};
   std::string waiting_;
   TimePoint began_ = std::chrono::steady_clock::now(), last_news_ = began_;

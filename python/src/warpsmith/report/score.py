@@ -20,12 +20,13 @@ def main() -> int:
     parser.add_argument("files", nargs=2, type=pathlib.Path)
     given = parser.parse_args()
     score, text = (json.loads(file.read_bytes()) for file in given.files)
-    web_page = one_file.head([], score=score)
+    web_page = one_file.head([], score=score)  # type: ignore[no-untyped-call]
     if not web_page:
         print(f"score: the page has no curves, because {one_file.NOT_BUILT}", file=sys.stderr)
     body = f"<pre>{html.escape(text)}</pre><p>The fast_p curves need JavaScript.</p>"
-    page = one_file.document("Warpsmith score", web_page or "", body)
-    status: int = one_file.save(page, given.output)
+    title = "Warpsmith score"
+    page = one_file.document(title, web_page or "", body)  # type: ignore[no-untyped-call]
+    status: int = one_file.save(page, given.output)  # type: ignore[no-untyped-call]
     return status
 
 
