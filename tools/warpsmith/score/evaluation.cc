@@ -81,8 +81,8 @@ class EvaluationPass {
                    }});
     const Result<int> status = bulk.Run(BulkInput(std::move(items_)));
     display_.End();
-    RETURN_IF_ERROR(waited);
-    RETURN_IF_ERROR(status);
+    if (!waited) return tl::unexpected(waited.error());
+    if (!status) return tl::unexpected(status.error());
     return {};
   }
 

@@ -166,7 +166,7 @@ Result<std::vector<std::string>> ImportProblems(const std::vector<ScoreProblem*>
   for (std::jthread& thread : threads) thread = std::jthread(import_some);
   threads.clear();
   display.End();
-  RETURN_IF_ERROR(status);
+  if (!status) return tl::unexpected(status.error());
   return files;
 }
 

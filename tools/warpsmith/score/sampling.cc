@@ -81,7 +81,7 @@ struct SamplingState {
     const auto text = ReadFile(out / kSamplingFile);
     SamplingState state;
     if (!text && text.error().code == ErrorCode::kNotFound) return state;
-    RETURN_IF_ERROR(text);
+    if (!text) return tl::unexpected(text.error());
     const Json json = ParseServerJson(*text);
     const auto read = [&](const char* name, auto& member) {
       return json.contains(name) && FromJson(json[name], member);

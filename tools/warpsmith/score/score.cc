@@ -76,7 +76,7 @@ class ScoreCommand {
                  out_.string());
       return kInterruptedStatus;
     }
-    RETURN_IF_ERROR(status);
+    if (!status) return tl::unexpected(status.error());
     AddCaveats(options_, sheet_);
     return Report();
   }

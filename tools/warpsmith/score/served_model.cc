@@ -107,7 +107,7 @@ Result<ScoredModel> ListedModel(const ScoreOptions& options) {
   Result<std::vector<ModelCard>> cards;
   for (const Replica& replica : server->replicas)
     if (cards = FetchModelCards(replica.server, ""); cards) break;
-  RETURN_IF_ERROR(cards);
+  if (!cards) return tl::unexpected(cards.error());
   for (const ModelCard& card : *cards)
     if (server->model.empty() || card.id == server->model)
       model.context_tokens = card.context_tokens;
