@@ -6,21 +6,18 @@
 # warpsmith_test(NAME SRCS x_test.cc ... DEPS ... [TORCH] [LABELS ...] [TIMEOUT s] [SERIAL]
 #                [PARSES] [THREADED] [NO_SANITIZE])
 #   A GoogleTest program; each of its tests is a ctest test. TORCH: left out where libtorch is.
-#   tools/test runs it under the address sanitizer if it PARSES input, and under the thread sanitizer
-#   if it is THREADED and in common/ or worker/. With --full, the thread sanitizer runs every THREADED
-#   test, and the address sanitizer every test that is not NO_SANITIZE.
+#   tools/test runs it under the address sanitizer if it PARSES hostile input. With --full, the thread
+#   sanitizer runs every THREADED test, and the address sanitizer every test that is not NO_SANITIZE.
 # warpsmith_benchmark(NAME SRCS x_benchmark.cc ... DEPS ...)
 #   A google-benchmark program with a main of its own or benchmark's. Its test, benchmark.<NAME>, runs
 #   everything in it once and looks at no time: a benchmark CHECKs what it measures.
-# Targets: programs; benchmarks; sanitize_parser_tests; sanitize_address_tests; sanitize_shared_tests;
-#   sanitize_thread_tests.
+# Targets: programs; benchmarks; sanitize_parser_tests; sanitize_address_tests; sanitize_thread_tests.
 include(GoogleTest)
 include(PrecompiledHeaders)
 add_custom_target(programs)
 add_custom_target(benchmarks)
 add_custom_target(sanitize_parser_tests)
 add_custom_target(sanitize_address_tests)
-add_custom_target(sanitize_shared_tests)
 add_custom_target(sanitize_thread_tests)
 
 function(warpsmith_resolve out)
@@ -129,11 +126,6 @@ function(warpsmith_test name)
   if(arg_THREADED)
     list(APPEND labels sanitize_thread)
     add_dependencies(sanitize_thread_tests ${name})
-    file(RELATIVE_PATH folder ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
-    if(folder MATCHES "^(common|worker)/")
-      list(APPEND labels sanitize_shared)
-      add_dependencies(sanitize_shared_tests ${name})
-    endif()
   endif()
   if(labels)
     # One label of all words: gtest_discover_tests flattens lists, and ctest -L matches a part.

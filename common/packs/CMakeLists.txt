@@ -1,4 +1,4 @@
 warpsmith_library(packs
   SRCS packing.cc run_upload.cc
   DEPS model runtime wire fmt::fmt)
-warpsmith_test(packs_test PARSES SRCS packing_test.cc run_upload_test.cc DEPS packs)
+warpsmith_test(packs_test SRCS packing_test.cc run_upload_test.cc DEPS packs)

@@ -7,7 +7,7 @@ warpsmith_library(model_list
   DEPS serving_core runtime CURL::libcurl)
 add_dependencies(warpsmith_model_list engine_files)
 
-warpsmith_test(serving_test PARSES
+warpsmith_test(serving_test
   SRCS core/attempts_test.cc core/dialect_test.cc core/hosted_models_test.cc core/tries_test.cc core/weight_routes_test.cc
     core/weights_name_test.cc model_list_test.cc
   DEPS model_list)

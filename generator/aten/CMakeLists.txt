@@ -6,4 +6,4 @@ warpsmith_library(graph_tracer
   SRCS shell/graph_tracer.cc shell/tracer_process.cc
   DEPS generator_aten runtime)
 add_dependencies(warpsmith_graph_tracer tracer_scripts)
-warpsmith_test(generator_aten_test PARSES SRCS lower_aten_test.cc DEPS generator_aten)
+warpsmith_test(generator_aten_test SRCS lower_aten_test.cc DEPS generator_aten)

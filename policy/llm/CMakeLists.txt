@@ -17,7 +17,7 @@ endforeach()
 add_custom_target(prompt_files ALL DEPENDS ${prompts})
 add_dependencies(warpsmith_policy_llm prompt_files)
 
-warpsmith_test(policy_llm_test PARSES THREADED
+warpsmith_test(policy_llm_test THREADED
   SRCS core/replica_choice_test.cc generated_starters_test.cc prompt_test.cc pushed_weights_test.cc weight_updates_test.cc
   DEPS policy_llm shipped_tasks)
 target_compile_definitions(policy_llm_test PRIVATE WARPSMITH_GOLDEN="${CMAKE_CURRENT_SOURCE_DIR}/golden")
