@@ -7,6 +7,7 @@
 #include <set>
 #include <vector>
 
+#include "common/model/other_sizes.h"
 #include "common/model/outcome.h"
 #include "common/model/reward.h"
 
@@ -71,8 +72,33 @@ Status CheckTimes(const Measurement& m) {
   return {};
 }
 
-Status CheckMeasurement(const Measurement& m, DeviceKind kind, const Task& task) {
-  const auto& cases = CasesOf(task, kind);
+// Returns whether these are the dimensions of `own`, each of them at most as large.
+bool IsShrunkFrom(const Dims& dims, const Dims& own) {
+  return dims.size() == own.size() && std::ranges::all_of(dims, [&](const auto& dim) {
+           const auto limit = own.find(dim.first);
+           return limit != own.end() && dim.second >= 1 && dim.second <= limit->second;
+         });
+}
+
+// Returns the cases that the worker may have used. For a solution that refuses sizes, it keeps some
+// of the train cases, or replaces them all by one that it shrinks from the problem's own sizes.
+std::vector<Case> UsedCases(const Correct& correct, DeviceKind kind, const Task& task) {
+  std::vector<Case> cases = CasesOf(task, kind);
+  const auto& all = correct.measurements;
+  const auto train = std::ranges::find(all, CaseRole::kTrain,
+                                       [](const Measurement& m) { return m.timed_case.role; });
+  if (!MayResize(task, kind) || train == all.end()) return cases;
+  const bool replaced = std::ranges::count(cases, train->timed_case) == 0;
+  std::erase_if(cases, [&](const Case& one) {
+    return one.role == CaseRole::kTrain &&
+           (replaced || std::ranges::count(all, one, &Measurement::timed_case) == 0);
+  });
+  if (replaced && IsShrunkFrom(train->timed_case.dims, task.cuda_cases.front().dims))
+    cases.push_back(train->timed_case);
+  return cases;
+}
+
+Status CheckMeasurement(const Measurement& m, DeviceKind kind, const std::vector<Case>& cases) {
   if (m.timed_case.role == CaseRole::kEdge || std::ranges::find(cases, m.timed_case) == cases.end())
     return Cannot("a measurement of a case that the task does not time on this device");
   if (m.device_kind != kind) return Cannot("a measurement of another kind of device");
@@ -94,8 +120,9 @@ Status CheckCorrect(const Correct& correct, DeviceKind kind, const Task& task) {
     return Cannot("a non-finite or negative speed-up");
   double logs = 0, logs_01 = 0;  // release 0.1 counted a tie as 1
   std::set<std::pair<CaseRole, Dims>> timed;
+  const std::vector<Case> cases = UsedCases(correct, kind, task);
   for (const Measurement& m : correct.measurements) {
-    RETURN_IF_ERROR(CheckMeasurement(m, kind, task));
+    RETURN_IF_ERROR(CheckMeasurement(m, kind, cases));
     if (!IsOverEager(m)) continue;
     if (!timed.emplace(m.timed_case.role, m.timed_case.dims).second)
       return Cannot("a case that was timed twice");
@@ -104,7 +131,7 @@ Status CheckCorrect(const Correct& correct, DeviceKind kind, const Task& task) {
   }
   if (timed.empty())
     return correct.speedup == 0 ? Status() : Cannot("a speed-up without a measurement");
-  for (const Case& one : CasesOf(task, kind))
+  for (const Case& one : cases)
     if (one.role == CaseRole::kTrain && !timed.contains({one.role, one.dims}))
       return Cannot("measurements that leave out a case");
   const double said = std::log(correct.speedup), count = static_cast<double>(timed.size());

@@ -15,6 +15,7 @@ namespace warpsmith {
 
 // Its task, a device of the worker's, and for a correct candidate measurements of the task's own
 // cases: positive times, a speed-up that follows from them, nothing below the case's floor.
+// Where MayResize holds, the train cases may be those that the solution accepts.
 // Infrastructure, and what a later release says, pass: neither is ever a reward.
 Status CheckEvaluation(const Evaluation& evaluation, const Task& task,
                        std::span<const DeviceFacts> devices);

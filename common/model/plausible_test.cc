@@ -115,6 +115,66 @@ TEST(Plausible, EachLieIsRefusedWithItsReason) {
   }
 }
 
+// A KernelBench problem whose own size is larger than its host cases.
+Task ShrunkProblem() {
+  Task task = SomeTask();
+  task.problem.emplace();
+  task.cuda_cases = {{CaseRole::kTrain, {{"n", 8192}}}};
+  return task;
+}
+
+// Returns why an evaluation that timed these cases is refused, or "" if it passes.
+std::string RefusalOf(const Task& task, const std::vector<Case>& timed,
+                      DeviceKind kind = DeviceKind::kHost) {
+  const DeviceFacts device{.kind = kind};
+  const Measurement model = MeasuredOn(task, 2, kind).measurements.at(0);
+  Correct correct{.measurements = {}, .speedup = 2};
+  for (const Case& one : timed) correct.measurements.emplace_back(model).timed_case = one;
+  const Status checked = CheckEvaluation({.task = task.id, .outcome = correct, .device = device},
+                                         task, std::vector{device});
+  return checked ? "" : checked.error().message;
+}
+
+const Case kAccepted{CaseRole::kTrain, {{"n", 2048}}};
+
+TEST(Plausible, ASolutionMayBeTimedAtTheHostSizesThatItAccepts) {
+  EXPECT_EQ(RefusalOf(ShrunkProblem(), {kAccepted}), "");
+  EXPECT_EQ(RefusalOf(ShrunkProblem(), ShrunkProblem().cuda_cases), "");
+  EXPECT_EQ(RefusalOf(ShrunkProblem(), {kLarge}), "");
+  EXPECT_EQ(RefusalOf(ShrunkProblem(), {kSmall, kLarge}), "");
+}
+
+TEST(Plausible, AcceptedSizesAreOneTrainCaseWithinTheProblemsOwn) {
+  const std::vector<std::vector<Case>> lies = {{{CaseRole::kTrain, {{"n", 8193}}}},
+                                               {{CaseRole::kTrain, {{"n", 0}}}},
+                                               {{CaseRole::kTrain, {{"m", 64}}}},
+                                               {{CaseRole::kTrain, {}}},
+                                               {{CaseRole::kHoldout, kAccepted.dims}},
+                                               {kOdd},
+                                               {kAccepted, kSmall},
+                                               {kSmall, kAccepted},
+                                               {kAccepted, {CaseRole::kTrain, {{"n", 1024}}}}};
+  for (size_t i = 0; i < lies.size(); ++i)
+    EXPECT_THAT(RefusalOf(ShrunkProblem(), lies[i]), HasSubstr("a case that the task")) << i;
+  EXPECT_THAT(RefusalOf(ShrunkProblem(), {kAccepted, kAccepted}), HasSubstr("timed twice"));
+  Task task = ShrunkProblem();
+  task.host_cases.push_back({CaseRole::kHoldout, {{"n", 100}}});
+  EXPECT_EQ(RefusalOf(task, {kAccepted, task.host_cases.back()}), "");
+  EXPECT_THAT(RefusalOf(task, {task.host_cases.back()}), HasSubstr("leave out a case"));
+}
+
+TEST(Plausible, OnlyAShrunkProblemOnTheHostMayBeResized) {
+  EXPECT_THAT(RefusalOf(ShrunkProblem(), {kAccepted}, DeviceKind::kCuda),
+              HasSubstr("a case that the task"));
+  Task no_problem = ShrunkProblem(), exact = ShrunkProblem();
+  no_problem.problem.reset();
+  exact.cuda_cases = {kLarge};
+  for (const Task& task : {no_problem, exact}) {
+    EXPECT_THAT(RefusalOf(task, {kAccepted}), HasSubstr("a case that the task"));
+    EXPECT_THAT(RefusalOf(task, {kLarge}), HasSubstr("leave out a case"));
+  }
+}
+
 TEST(Plausible, ARewardIsThatOfItsOutcome) {
   Judged judged{.evaluation = Honest(), .reward_version = kRewardVersion};
   judged.reward = Reward(RewardKind::kHybrid, judged.evaluation.outcome);

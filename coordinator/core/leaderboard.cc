@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/model/other_sizes.h"
 #include "common/model/outcome.h"
 
 namespace warpsmith {
@@ -20,6 +21,14 @@ std::vector<bool> Records(const std::vector<RankedKernel>& in_order) {
   return records;
 }
 
+// A solution that refuses some sizes is timed on other cases than the rest of its board.
+bool WasResized(const Task& task, DeviceKind kind, const Correct& correct) {
+  return MayResize(task, kind) && std::ranges::any_of(CasesOf(task, kind), [&](const Case& one) {
+           return one.role != CaseRole::kEdge &&
+                  std::ranges::count(correct.measurements, one, &Measurement::timed_case) == 0;
+         });
+}
+
 }  // namespace
 
 std::optional<Board> BoardOf(const Task& task, const EvaluationJob& list, uint32_t index,
@@ -29,6 +38,7 @@ std::optional<Board> BoardOf(const Task& task, const EvaluationJob& list, uint32
   if (const auto* correct = std::get_if<Correct>(&evaluation.outcome)) {
     const SpeedupRange range = RangeOver(*correct, "eager");
     if (list.seed != 0 || !(range.low > 0)) return std::nullopt;
+    if (WasResized(task, evaluation.device.kind, *correct)) return std::nullopt;
     kernel.speedup = correct->speedup;
     kernel.speedup_low = range.low;
     kernel.speedup_high = range.high;

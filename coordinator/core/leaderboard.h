@@ -15,8 +15,8 @@ namespace warpsmith {
 constexpr size_t kMostBoards = 1000;
 
 // The board on which this confirmation of a list's candidate stands alone; one that failed has no
-// speed-up. Nothing: it does not count, since it was not deep enough, not timed, ended through
-// nobody's fault, or is right on content that its author may have known.
+// speed-up. Nothing: it does not count, since it was not deep enough, not timed on the board's
+// cases, ended through nobody's fault, or is right on content that its author may have known.
 std::optional<Board> BoardOf(const Task& task, const EvaluationJob& list, uint32_t index,
                              const Evaluation& evaluation);
 

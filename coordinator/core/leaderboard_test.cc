@@ -21,6 +21,16 @@ std::optional<Board> BoardWith(const Evaluation& evaluation, uint64_t seed = 0) 
   return BoardOf(kTask, {.candidates = {"other", "text"}, .seed = seed}, 1, evaluation);
 }
 
+TEST(Leaderboard, ASolutionThatWasTimedAtOtherSizesIsNotRanked) {
+  Task task = kTask;
+  task.problem.emplace();
+  task.cuda_cases = {{CaseRole::kTrain, {{"n", 8192}}}};
+  Correct correct = MeasuredOn(task, 2);
+  EXPECT_TRUE(BoardOf(task, {.candidates = {"text"}}, 0, Confirmation(correct)));
+  correct.measurements.at(0).timed_case.dims["n"] = 2048;
+  EXPECT_FALSE(BoardOf(task, {.candidates = {"text"}}, 0, Confirmation(correct)));
+}
+
 // So much faster, give or take 0.01.
 RankedKernel Kernel(const std::string& text, double speedup) {
   return {.speedup = speedup,

@@ -44,11 +44,6 @@ Dims ShrunkToward(Dims dims, const Dims& target, const std::function<bool(const 
 
 }  // namespace
 
-bool HasOtherSizes(const Task& task, DeviceKind kind) {
-  return task.problem && !task.cuda_cases.empty() &&
-         std::ranges::count(CasesOf(task, kind), task.cuda_cases.front().dims, &Case::dims) == 0;
-}
-
 std::optional<std::vector<Case>> AcceptedCases(const Task& task,
                                                const std::function<bool(const Dims&)>& accepts) {
   const Dims& own = task.cuda_cases.front().dims;

@@ -9,14 +9,11 @@
 #include <string>
 #include <vector>
 
+#include "common/model/other_sizes.h"
 #include "common/model/task.h"
 #include "schema/outcome.h"
 
 namespace warpsmith {
-
-// Returns whether the task has a KernelBench problem, and none of its cases for this device has the
-// problem's own sizes.
-[[nodiscard]] bool HasOtherSizes(const Task& task, DeviceKind kind);
 
 // Returns the host cases that `accepts`. If no train case is among them, it adds one that is as
 // near to the first train case as a bounded search from the problem's own sizes gets. The result is

@@ -191,8 +191,7 @@ void CandidatePreparer::Record(Job& job) {
   job.prepared.recorded = job.prepared.recorder->RecordAhead(
       *order.task, *compiled, order.device, order.cases, order.seed, recorders_.stopping());
   if (const std::optional<Outcome>& failure = job.prepared.recorded.failure;
-      failure && order.device.kind == DeviceKind::kHost &&
-      HasOtherSizes(*order.task, order.device.kind) &&
+      failure && MayResize(*order.task, order.device.kind) &&
       (std::holds_alternative<LaunchError>(*failure) ||
        std::holds_alternative<Rejected>(*failure) ||
        std::holds_alternative<CompileError>(*failure)))

@@ -260,7 +260,8 @@ void ProcessEvaluator::Submit(EvaluationOrder order, std::function<void(Evaluati
       .seed = order.compile_only ? std::nullopt : std::optional(record.seed),
       .fresh = order.depth == Depth::kConfirm};
   const size_t log_bytes = impl_->options.limits.log_bytes;
-  auto compiled = [lane, log_bytes, record = std::move(record), task = std::move(order.task),
+  auto compiled = [lane, &device, builder = impl_->builder.get(), log_bytes,
+                   record = std::move(record), task = std::move(order.task),
                    failed_on = std::move(order.failed_on), profile = order.profile,
                    compile_only = order.compile_only, look = std::move(order.look),
                    baselines = std::move(order.baselines), holdout = order.holdout,
@@ -293,39 +294,42 @@ void ProcessEvaluator::Submit(EvaluationOrder order, std::function<void(Evaluati
     record.other_sizes = HasOtherSizes(*task, record.device.kind);
     const Depth depth = record.depth;
     const uint64_t seed = record.seed;
-    lane->Submit(
-        {.task = std::move(task),
-         .compiled = std::move(candidate),
-         .depth = depth,
-         .seed = seed,
-         .failed_on = std::move(failed_on),
-         .profile = profile,
-         .look = std::move(look),
-         .baselines = std::move(baselines),
-         .holdout = holdout,
-         .recorded = std::move(result.recorded.cases),
-         .recorder = std::move(result.recorder),
-         .done = [log_bytes, resized, tf32_is_suspect, record = std::move(record),
-                  done = std::move(done)](EvaluateReply reply,
-                                          std::optional<GpuState> gpu) mutable {
-           record.outcome = std::move(reply.outcome);
-           // A candidate's choice of sizes must not fail a whole run.
-           if (const auto* trouble = std::get_if<Infrastructure>(&record.outcome);
-               resized && trouble != nullptr && trouble->kind == InfrastructureKind::kBadTask)
-             record.outcome = RefusedSizes("at others, " + trouble->detail);
-           record.verified = reply.verified;
-           record.operator_time_share = reply.operator_time_share;
-           record.failed_on = std::move(reply.failed_on);
-           record.profile = std::move(reply.profile);
-           record.tuned = std::move(reply.tuned);
-           CompleteTritonRecord(record, tf32_is_suspect);
-           if (gpu && gpu->hold != ClockHold::kUnverified)
-             record.device.clock_mode = ClockMode::kLocked;
-           record.gpu = std::move(gpu);
-           record.stages.insert(record.stages.end(), reply.stages.begin(), reply.stages.end());
-           record.log = CutLog(record.log + reply.log, log_bytes);
-           done(std::move(record));
-         }});
+    auto judging = std::make_shared<LaneOrder>(LaneOrder{
+        .task = std::move(task),
+        .compiled = std::move(candidate),
+        .depth = depth,
+        .seed = seed,
+        .failed_on = std::move(failed_on),
+        .profile = profile,
+        .look = std::move(look),
+        .baselines = std::move(baselines),
+        .holdout = holdout,
+        .recorded = std::move(result.recorded.cases),
+        .recorder = std::move(result.recorder),
+        .done = [log_bytes, resized, tf32_is_suspect, record = std::move(record),
+                 done = std::move(done)](EvaluateReply reply, std::optional<GpuState> gpu) mutable {
+          record.outcome = std::move(reply.outcome);
+          // A candidate's choice of sizes must not fail a whole run.
+          if (const auto* trouble = std::get_if<Infrastructure>(&record.outcome);
+              resized && trouble != nullptr && trouble->kind == InfrastructureKind::kBadTask)
+            record.outcome = RefusedSizes("at others, " + trouble->detail);
+          record.verified = reply.verified;
+          record.operator_time_share = reply.operator_time_share;
+          record.failed_on = std::move(reply.failed_on);
+          record.profile = std::move(reply.profile);
+          record.tuned = std::move(reply.tuned);
+          CompleteTritonRecord(record, tf32_is_suspect);
+          if (gpu && gpu->hold != ClockHold::kUnverified)
+            record.device.clock_mode = ClockMode::kLocked;
+          record.gpu = std::move(gpu);
+          record.stages.insert(record.stages.end(), reply.stages.begin(), reply.stages.end());
+          record.log = CutLog(record.log + reply.log, log_bytes);
+          done(std::move(record));
+        }});
+    if (!resized || failure || judging->baselines.empty()) return lane->Submit(std::move(*judging));
+    // The new train case needs its own packages. The oracle lists those that it lacks as missing.
+    builder->Prepare(*judging->task, device, judging->baselines,
+                     [lane, judging](const Status&) { lane->Submit(std::move(*judging)); });
   };
   impl_->preparer->Submit(std::move(prepare), std::move(compiled));
 }
