@@ -5,6 +5,7 @@
 
 #include <filesystem>
 #include <fstream>
+#include <thread>
 
 #include "common/runtime/files.h"
 #include "common/suite/task_shapes.h"
@@ -83,6 +84,28 @@ TEST(Baselines, OtherDepthsTimeAgainstEagerOnly) {
   oracle.device().time_us = 100;
   ASSERT_EQ(oracle.Label(Claiming(50), Depth::kScreen), "correct") << oracle.Story();
   EXPECT_THAT(Names(oracle.Get<Correct>()), ElementsAre("eager"));
+}
+
+TEST(Baselines, AFarSlowerCandidateIsTimedAgainstTheNamedOnes) {
+  OracleUnderTest oracle(
+      Beside({Other("graph"), Other("compile"), Other("breaks", "torch.softmax(x, -1)", 5)}));
+  oracle.device().time_us = 100;
+  oracle.named_baselines = {"compile", "breaks"};
+  const FakeBehaviour slow = Honest([](const FakeRun& run) {
+    Softmax(run);
+    if (Rows(run) == 16) std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  });
+  for (const Depth depth : {Depth::kScreen, Depth::kConfirm}) {
+    ASSERT_EQ(oracle.Label(slow, depth), "correct") << oracle.Story();
+    const Correct correct = oracle.Get<Correct>();
+    ASSERT_THAT(Names(correct), ElementsAre("eager", "compile"));
+    EXPECT_EQ(correct.measurements[1].baseline_block_us.size(), 3u);
+    EXPECT_EQ(correct.measurements[1].comparison, Comparison::kSlower);
+    EXPECT_NEAR(SpeedupOver(correct, "compile"), correct.speedup, 1e-9);
+    EXPECT_EQ(std::ranges::count(correct.missing, "breaks", &MissingBaseline::baseline), 1);
+    EXPECT_EQ(std::ranges::count(correct.missing, "graph", &MissingBaseline::baseline),
+              depth == Depth::kConfirm ? 1 : 0);
+  }
 }
 
 TEST(Baselines, WhatIsWrongWithOneIsToldAndCostsTheCandidateNothing) {

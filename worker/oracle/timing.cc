@@ -91,6 +91,7 @@ class CaseTimer {
   Ending TimeBaselineAloneAgain();
   void JudgeFreeRounds();
   bool IsVoid(double baseline_us) const;
+  void ClearRuns();
   Ending RunBlock(bool counts);
   Ending RunSet(size_t set, bool candidate_leads, bool closely);
   Ending Fill(size_t set);
@@ -99,7 +100,7 @@ class CaseTimer {
   Ending RunArranged(size_t set);
   Ending HandOver();
   Ending Eager(size_t set);
-  Ending MakeOthersReady();
+  Ending MakeOthersReady(const std::vector<BaselineKind*>& kinds);
   Ending TimeOthers(size_t set);
   Ending JudgeRun(size_t set, bool closely);
   Ending CheckInputs(size_t set);
@@ -125,7 +126,7 @@ class CaseTimer {
   std::unique_ptr<CaseJudge> judge_;
   std::vector<std::unique_ptr<BufferSet>> sets_;
   TimedBaseline eager_;
-  std::vector<TimedBaseline> others_;     // of a confirmation
+  std::vector<TimedBaseline> others_;     // beside eager
   std::vector<MissingBaseline> missing_;  // of these
   WorkAmount work_;
   double floor_us_ = 0;
@@ -200,8 +201,7 @@ Ending CaseTimer::Eager(size_t set) {
 }
 
 // On a content that counts for nobody.
-Ending CaseTimer::MakeOthersReady() {
-  const std::vector<BaselineKind*> kinds = OthersToTime(bench_.baselines, steps_);
+Ending CaseTimer::MakeOthersReady(const std::vector<BaselineKind*>& kinds) {
   if (kinds.empty()) return std::nullopt;
   const PartClock part(bench_.parts, "others_ready_ms");
   if (auto ending = Fill(0)) return ending;
@@ -381,12 +381,16 @@ Ending CaseTimer::RunSet(size_t set, bool candidate_leads, bool closely) {
   return TimeOthers(set);
 }
 
-// Every set once, in an order drawn for the block; who leads alternates (ABBA).
-Ending CaseTimer::RunBlock(bool counts) {
+void CaseTimer::ClearRuns() {
   candidate_runs_.clear();
   eager_.runs_us.clear();
   for (TimedBaseline& other : others_) other.runs_us.clear();
   run_clocks_.clear();
+}
+
+// Every set once, in an order drawn for the block; who leads alternates (ABBA).
+Ending CaseTimer::RunBlock(bool counts) {
+  ClearRuns();
   bench_.random = Random(draws_, ++blocks_begun_);
   const size_t chosen = bench_.random.Below(sets_.size());
   // The input patterns are spread over the rounds that every candidate gets, and are rare after
@@ -425,23 +429,35 @@ Ending CaseTimer::RunBlock(bool counts) {
 }
 
 // A few single runs of a candidate that verification found slower by far: enough to say so.
-// Where they do not bear it out, the case is timed like any other.
+// Where they do not bear it out, the case is timed like any other. The named baselines take part,
+// or a mean over one of them would omit the slowest candidates.
 Ending CaseTimer::TimeCoarsely() {
+  std::vector<BaselineKind*> named;
+  for (BaselineKind* kind : OthersToTime(bench_.baselines, steps_))
+    if (std::ranges::count(steps_.baselines, kind->name()) > 0)
+      named.push_back(kind);
+    else
+      missing_.push_back({kind->name(), "not timed: the candidate is far slower than eager"});
+  if (auto ending = MakeOthersReady(named)) return ending;
+  for (size_t i = 0; i < kCoarseRuns; ++i)  // These runs warm the baselines up.
+    if (auto ending = TimeOthers(i % sets_.size())) return ending;
   for (size_t i = 0; i < kCoarseRuns; ++i) {
-    candidate_runs_.clear();
-    eager_.runs_us.clear();
+    ClearRuns();
     if (auto ending = RunSet(i % sets_.size(), i % 2 == 0, i == 0)) return ending;
     if (TooSlowToCheck(std::min(candidate_runs_[0], bench_.verified_us[case_index_]),
                        free_median_us_))
       return Timeout{Stage::kVerify};
     candidate_us_.push_back(candidate_runs_[0]);
     eager_.Count(candidate_runs_[0]);
+    for (TimedBaseline& other : others_) other.Count(candidate_runs_[0]);
   }
   coarse_ = std::ranges::all_of(eager_.log_ratios,
                                 [](double ratio) { return ratio < -std::log(kFarSlower / 2); });
   if (coarse_) return std::nullopt;
   candidate_us_.clear();
   eager_.Forget();
+  others_.clear();
+  missing_.clear();
   return std::nullopt;
 }
 
@@ -592,7 +608,7 @@ Measurement CaseTimer::Summary(const TimedBaseline& baseline) const {
     m.below_floor = floor_us_ > 0 && m.candidate_us < floor_us_;
   }
   if (coarse_) {
-    m.comparison = Comparison::kSlower;
+    if (std::ranges::max(baseline.log_ratios) < 0) m.comparison = Comparison::kSlower;
     return m;
   }
   m.validity = JudgeValidity({.candidate_us = candidate_us_,
@@ -624,12 +640,11 @@ std::variant<TimedCase, Outcome> CaseTimer::Run() {
     if (auto ending = TimeCoarsely()) return std::move(*ending);
     if (coarse_) {
       if (auto ending = FinishChecks(Median(candidate_us_))) return std::move(*ending);
-      for (const BaselineKind* kind : OthersToTime(bench_.baselines, steps_))
-        missing_.push_back({kind->name(), "not timed: the candidate is far slower than eager"});
       return Summaries();
     }
   }
-  if (auto ending = MakeOthersReady()) return std::move(*ending);
+  if (auto ending = MakeOthersReady(OthersToTime(bench_.baselines, steps_)))
+    return std::move(*ending);
   // One whole block, judged like the others but not counted: mappings, code and clocks become warm.
   if (auto ending = RunBlock(false)) return std::move(*ending);
 
