@@ -49,6 +49,9 @@ def test_the_scores_of_vllm_equal_those_of_kernelbench(tmp_path, monkeypatch):
         score = warpsmith.score(clone, **settings)
         assert warpsmith.score(clone, **settings)["results"] == score["results"]
         assert server.replies() == score["answers"] == 2 * score["scored"]
+        # The model refuses half of its requests and garbles some, so two samples may both fail.
+        settings |= {"only": "19", "samples": 24, "out": tmp_path / "relu"}
+        assert warpsmith.score(clone, **settings)["correct"] > 0
     assert 'dialect = "vllm"' in (tmp_path / "o/models.toml").read_text()
     assert (score["name"], score["problems"], score["missing"]) == (MODEL, 30, 0)
     assert 0 < score["compiled"] < score["answers"] and score["tokens"] > 0

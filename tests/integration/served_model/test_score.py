@@ -109,6 +109,60 @@ def test_answers_are_scored_and_the_rest_is_listed(folder):
     )
 
 
+def test_names_and_numbers_are_kept_apart(folder):
+    run, name = "runs/qwen2.5-7b", "72_" + "x" * 60
+    write({"suite.yaml": "suite: s\ntasks:\n" + TASK.format(name[:60], 1, "host")})
+    write({f"{run}/{name}/{sample}.cu": "" for sample in (0, 2, 10)})
+    result = json.loads(score(f"--answers={run}/", "--samples=2", "--json").stdout)
+    assert result["name"] == "qwen2_5-7b"
+    assert [pathlib.Path(one["source"]).stem for one in result["results"]] == ["0", "2"]
+
+    # This problem cannot be read, so nothing is imported or evaluated.
+    write({"level1/notes.txt": "", f"{name}1/{name}.cu": "", f"{name}2/{name}.cu": ""})
+    (folder / f"level1/{name}.py").symlink_to("gone")
+    for answers in (f"{name}1", f"{name}2"):
+        words = [f"--answers={answers}", f"--problems={name}", "--device=simulated", "--json"]
+        result = json.loads(command("score", "level1", *words).stdout)
+        assert unscored(result) == {("unusable", f"level1/{name[:60]}")}
+    assert len(list((folder / "scores").iterdir())) == 3
+
+
+def test_a_missing_baseline_is_retried_once(folder):
+    write({"mine/1_a.cu": KERNEL})
+    words, journal = ["--answers=mine", "--against=eager"], folder / "scores/mine/evaluations.jsonl"
+    assert score(*words).returncode == 0
+    missing = '"missing":[{"baseline":"compile","why":"no package"}]'
+    record = journal.read_text().replace('"missing":[]', missing)
+    for records in (1, 2):
+        journal.write_text(record * records)
+        assert score(*words).returncode == 0
+        assert journal.read_text().count("\n") == 2
+
+
+def test_kept_replies_are_evaluated_again_and_flagged(folder):
+    server = ScriptedServer(lambda _, one: CARDS if "models" in one["path"] else ("says", REPLY))
+    words = [f"--url={server.url}", "--problems=1_a", "--turns=2", "--archive", "--against=eager"]
+    first = json.loads(score(*words, "--json").stdout)
+    assert not first["results"][0]["ended_early"] and "empty archive" not in str(first["warnings"])
+
+    # The episode now looks as if it had failed one turn at other sizes, and was then cancelled.
+    journal = folder / "scores/org_tiny/replies.jsonl"
+    episode = json.loads(journal.read_text())
+    episode["turns"] = [episode["turns"][0] | {"outcome": {"rejected": {"why": "too large"}}}]
+    journal.write_text(json.dumps(episode) + "\n")
+    assert json.loads(score(*words, "--json").stdout)["correct"] == 0
+    bad_task = {"outcome": {"infrastructure": {"kind": "bad_task", "detail": "broken"}}}
+    blames = episode | {"episode": "second", "turns": [episode["turns"][0] | bad_task]}
+    journal.write_text(json.dumps(episode) + "\n" + json.dumps(blames) + "\n")
+    assert json.loads(score(*words, "--samples=2", "--json").stdout)["unusable"] == 1
+    journal.write_text(json.dumps(episode | {"context": "other sizes"}) + "\n")
+    result = json.loads(score(*words, "--samples=2", "--json").stdout)
+    assert result["correct"] == 2
+    assert [one["ended_early"] for one in result["results"]] == [True, False]
+    for warning in ("evaluated again: 1", "ended early: 1", "empty archive: 1"):
+        assert warning in str(result["warnings"])
+
+
 @pytest.mark.parametrize(
     ("words", "status", "message"),
     [
@@ -178,6 +232,7 @@ def test_a_running_cluster_is_used(folder):
     with subprocess.Popen(up, preexec_fn=die_with_parent) as cluster:
         try:
             await_("the cluster", (folder / "runs/current/address").exists)
+            await_("its worker", lambda: json.loads(command("status", "--json").stdout)["workers"])
             result = warpsmith.score(
                 "suite.yaml", model="m", samples=2, archive=True, level=1, device="simulated"
             )

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cctype>
 
 #include "common/base/parse.h"
 
@@ -59,6 +60,22 @@ std::vector<std::string> KernelBenchNames(const std::string& stem) {
   const auto problem = TakeNumberAfter("_problem_", rest);
   if (!level || !problem || !TakeNumberAfter("_sample_", rest)) return {};
   return KernelBenchNames(*level, *problem);
+}
+
+std::string ImportedTaskName(const std::string& name) {
+  constexpr size_t kMaxImportedBytes = 60;
+  const size_t start = name.find('/') + 1;
+  std::string id;
+  bool replaced = false;
+  for (const char c : std::string_view(name).substr(start)) {
+    const bool allowed = std::isalnum(static_cast<unsigned char>(c)) != 0 || c == '_' || c == '-';
+    if (allowed || !replaced) id += allowed ? c : '_';
+    replaced = !allowed;
+  }
+  id.resize(std::min(id.size(), kMaxImportedBytes));
+  id.erase(id.find_last_not_of("_-") + 1);
+  id.erase(0, id.find_first_not_of("_-"));
+  return name.substr(0, start) + id;
 }
 
 }  // namespace warpsmith

@@ -29,4 +29,22 @@ namespace warpsmith {
 // Does the same for the file stem `level_1_problem_19_sample_0_kernel`. Other stems have no names.
 [[nodiscard]] std::vector<std::string> KernelBenchNames(const std::string& stem);
 
+// Returns the id that `warpsmith import` gives a problem file with this stem. A leading `SUITE/`
+// is kept. This function follows `slug` in python/src/warpsmith/importer/suite_text.py.
+[[nodiscard]] std::string ImportedTaskName(const std::string& name);
+
+// Returns the entry of the first known name, or else of the first that is a problem's file name.
+template <typename Map>
+[[nodiscard]] typename Map::const_iterator FindByAnswerName(const Map& tasks,
+                                                            const std::vector<std::string>& names) {
+  for (const std::string& name : names)
+    if (const auto found = tasks.find(name); found != tasks.end()) return found;
+  for (const std::string& name : names) {
+    const std::string id = ImportedTaskName(name);
+    // The importer appends `_` to an id that is taken, and the file's name is then ambiguous.
+    if (tasks.contains(id) && !tasks.contains(id + "_")) return tasks.find(id);
+  }
+  return tasks.end();
+}
+
 }  // namespace warpsmith

@@ -80,13 +80,12 @@ std::string Bulk::Suggestion(const std::string& name) {
 
 Status Bulk::Take(BulkItem item) {
   if (!item.problem.empty()) return Refuse(item, item.problem);
-  const auto task = std::ranges::find_if(
-      item.tasks, [&](const std::string& name) { return tasks_.contains(name); });
-  if (task == item.tasks.end() && item.may_be_script) return {};
-  if (task == item.tasks.end())
+  const auto task = FindByAnswerName(tasks_, item.tasks);
+  if (task == tasks_.end() && item.may_be_script) return {};
+  if (task == tasks_.end())
     return Refuse(item, fmt::format("no suite has a task {}{}", fmt::join(item.tasks, " or "),
                                     item.tasks.empty() ? "" : Suggestion(item.tasks.front())));
-  const TaskPtr& of = tasks_.at(*task);
+  const TaskPtr& of = task->second;
   List& list = waiting_.try_emplace(of->number, List{of}).first->second;
   list.bytes += item.candidate.size();
   list.items.push_back(std::move(item));

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <functional>
+#include <cstring>
 #include <utility>
 
 #include "common/model/reply.h"
@@ -27,8 +27,9 @@ bool IsCandidateFile(const fs::path& path) {
 
 }  // namespace
 
-BulkInput::BulkInput(const std::vector<std::string>& paths, std::istream& standard_input)
-    : standard_input_(&standard_input) {
+BulkInput::BulkInput(const std::vector<std::string>& paths, std::istream& standard_input,
+                     BulkOrder order)
+    : standard_input_(&standard_input), order_(order) {
   for (const std::string& path : paths) paths_.push_back({path});
   std::ranges::reverse(paths_);
 }
@@ -58,7 +59,9 @@ std::optional<BulkItem> BulkInput::Next() {
       for (const auto& entry : fs::directory_iterator(path, error))
         if (entry.is_directory(error) || IsCandidateFile(entry.path()))
           inside.push_back(entry.path());
-      std::ranges::sort(inside, std::greater<>());
+      std::ranges::sort(inside, [&](const std::string& a, const std::string& b) {
+        return order_ == BulkOrder::kText ? a > b : ::strverscmp(a.c_str(), b.c_str()) > 0;
+      });
       for (std::string& name : inside) paths_.push_back({std::move(name), true});
     } else if (IsCandidateFile(path)) {
       return ReadKernel(path, in_folder);

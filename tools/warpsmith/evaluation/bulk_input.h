@@ -34,12 +34,17 @@ constexpr std::string_view kBulkInputForms =
     "name each file TASK.cu, TASK.py, TASK/ANYTHING.cu, TASK/ANYTHING.py or "
     "level_L_problem_P_sample_S_kernel.py, or pass a file of JSON lines";
 
+// The order of a folder's entries. `batch` needs kText, on which its indexes and the keys of a
+// named batch depend. kNumbersByValue puts `sample_2` before `sample_10`.
+enum class BulkOrder : uint8_t { kText, kNumbersByValue };
+
 // Reads files of JSON lines or the standard input ("-"), the files of kBulkInputForms, and folders
 // of these, in the order of their names. A line has `task`, or KernelBench's `level` and
 // `problem_id`. It also has a bare `candidate`, or a model's whole `reply`.
 class BulkInput {
  public:
-  explicit BulkInput(const std::vector<std::string>& paths, std::istream& standard_input);
+  explicit BulkInput(const std::vector<std::string>& paths, std::istream& standard_input,
+                     BulkOrder order = BulkOrder::kText);
   explicit BulkInput(std::deque<BulkItem> items) : items_(std::move(items)) {}
   // Nothing: there are no more.
   std::optional<BulkItem> Next();
@@ -56,6 +61,7 @@ class BulkInput {
   std::deque<BulkItem> items_;  // These were given instead of paths.
   std::vector<Path> paths_;     // the next one last
   std::istream* standard_input_ = nullptr;
+  BulkOrder order_ = BulkOrder::kText;
   std::ifstream file_;
   std::istream* lines_ = nullptr;  // being read
   std::string name_;               // of it

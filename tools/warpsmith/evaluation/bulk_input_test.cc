@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 
+#include <map>
 #include <sstream>
 
 #include "common/runtime/files.h"
@@ -51,6 +52,35 @@ TEST(BulkInput, ReadsTheRunsFolderOfKernelBench) {
   EXPECT_THAT(items[0].tasks, ElementsAre("level_1_problem_19", "problem_19"));
   EXPECT_FALSE(items[0].may_be_script);
   EXPECT_TRUE(items[1].may_be_script);
+}
+
+TEST(BulkInput, OrdersNumbersByValueOnlyOnRequest) {
+  const TempDirectory folder = *TempDirectory::Make("bulk_test");
+  for (const std::string number : {"0", "2", "10"})
+    ASSERT_TRUE(WriteFileAtomically(folder.path() / ("sample_" + number + "_k.cu"), number));
+  const auto read = [](BulkInput all) {
+    std::string order;
+    while (const auto item = all.Next()) order += item->candidate + " ";
+    return order;
+  };
+  std::istringstream none;
+  EXPECT_EQ(read(BulkInput({folder.path()}, none)), "0 10 2 ");
+  EXPECT_EQ(read(BulkInput({folder.path()}, none, BulkOrder::kNumbersByValue)), "0 2 10 ");
+}
+
+TEST(AnswerNames, AFileNameFindsItsImportedTaskUnlessItIsAmbiguous) {
+  const std::string cut(60, 'a');
+  std::map<std::string, int> tasks{{cut, 1}, {"kb/1_Square_x", 2}, {"relu", 3}};
+  const auto find = [&](const std::vector<std::string>& names) {
+    const auto found = FindByAnswerName(tasks, names);
+    return found == tasks.end() ? 0 : found->second;
+  };
+  EXPECT_EQ(find({cut + "bc"}), 1);
+  EXPECT_EQ(find({"kb/1_Square (x)_"}), 2);
+  EXPECT_EQ(find({cut + "bc", "relu"}), 3);
+  EXPECT_EQ(find({"", "_", "relu2"}), 0);
+  tasks[cut + "_"] = 4;
+  EXPECT_EQ(find({cut + "bc"}), 0);
 }
 
 TEST(BulkInput, ExtractsTheCandidateFromAReply) {

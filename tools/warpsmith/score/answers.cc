@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include <algorithm>
 #include <iostream>
 #include <map>
 #include <set>
@@ -18,31 +17,29 @@ Status ReadAnswers(const ScoreOptions& options, const std::vector<ScoreProblem>&
                    ScoreSheet& sheet) {
   std::map<std::string, std::set<ScoreProblem*>> by_name;
   for (ScoreProblem& problem : sheet.problems)
-    for (const std::string& name : AnswerNames(problem.id, {problem.level}))
-      by_name[name].insert(&problem);
+    for (const std::string& name : problem.Names()) by_name[name].insert(&problem);
   // A name without a chosen problem belongs to one that was left out.
   for (const ScoreProblem& problem : left_out)
-    for (const std::string& name : AnswerNames(problem.id, {problem.level})) by_name[name];
+    for (const std::string& name : problem.Names()) by_name[name];
 
   size_t taken = 0, skipped = 0, surplus = 0;
-  BulkInput input(options.answers, std::cin);
+  BulkInput input(options.answers, std::cin, BulkOrder::kNumbersByValue);
   while (auto item = input.Next()) {
-    const auto name = std::ranges::find_if(
-        item->tasks, [&](const std::string& one) { return by_name.contains(one); });
-    const bool known = name != item->tasks.end();
+    const auto found = FindByAnswerName(by_name, item->tasks);
+    const bool known = found != by_name.end();
     if (!known && item->may_be_script) continue;
     if (!item->problem.empty()) {
       sheet.strays.push_back({item->source, item->problem, /*unreadable=*/true});
     } else if (!known) {
       sheet.strays.push_back(
           {item->source, fmt::format("there is no problem {}", fmt::join(item->tasks, " or "))});
-    } else if (const auto& problems = by_name.at(*name); problems.empty()) {
+    } else if (const auto& problems = found->second; problems.empty()) {
       ++skipped;
     } else if (problems.size() > 1) {
       sheet.strays.push_back(
           {item->source,
-           fmt::format("{} problems are called {}; write a name such as {}", problems.size(), *name,
-                       AnswerNames((*problems.begin())->id, {}).at(2))});
+           fmt::format("{} problems are called {}; write a name such as {}", problems.size(),
+                       found->first, AnswerNames((*problems.begin())->id, {}).at(2))});
     } else if (auto& answers = (*problems.begin())->answers;
                options.samples > 0 && answers.size() == options.samples) {
       ++surplus;

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <deque>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "common/model/outcome.h"
@@ -158,14 +159,19 @@ class EvaluationPass {
   TimePoint began_ = std::chrono::steady_clock::now(), last_news_ = began_;
 };
 
-bool ReadVerdict(const std::string& line, KnownVerdicts& known) {
+// A record does not say whether a baseline is missing for good, so only a second such record
+// counts.
+bool ReadVerdict(const std::string& line, KnownVerdicts& known,
+                 std::set<std::string>& lacked_baseline) {
   const Json record = ParseServerJson(line);
   const Json* json = Member(record, "evaluation", Json::value_t::object);
   Evaluation evaluation;
   if (json == nullptr || !FromJson(*json, evaluation)) return false;
   AnswerVerdict verdict = AnswerVerdict::Of(evaluation.outcome, evaluation.device.name);
-  if (!verdict.failed_to_evaluate() && verdict.missing_why.empty())
-    known[TextIn(record, "key")] = std::move(verdict);
+  const std::string key = TextIn(record, "key");
+  const bool retry = verdict.failed_to_evaluate() ||
+                     (!verdict.missing_why.empty() && lacked_baseline.insert(key).second);
+  if (!retry) known[key] = std::move(verdict);
   return true;
 }
 
@@ -173,25 +179,18 @@ bool ReadVerdict(const std::string& line, KnownVerdicts& known) {
 
 Status EvaluateAnswers(const std::filesystem::path& out, ScoreCluster& cluster, ScoreSheet& sheet) {
   KnownVerdicts known;
+  std::set<std::string> lacked_baseline;
   ASSIGN_OR_RETURN(Journal journal,
                    Journal::Open(out / "evaluations.jsonl", [&](const std::string& line) {
-                     return ReadVerdict(line, known);
+                     return ReadVerdict(line, known, lacked_baseline);
                    }));
   for (const Depth depth : {Depth::kVerify, Depth::kMeasure}) {
     if (depth == Depth::kVerify && sheet.baselines.empty()) continue;
     EvaluationPass pass(sheet, depth);
     pass.Collect(known);
     RETURN_IF_ERROR(pass.Run(cluster, journal));
-  }
-  // The lint cannot find every fault of a task, such as one that only its recording shows.
-  for (ScoreProblem& problem : sheet.problems) {
-    const auto only_bad_task = [](const ScoreAnswer& answer) {
-      return std::ranges::all_of(answer.turns,
-                                 [](const AnswerTurn& turn) { return turn.verdict.bad_task; });
-    };
-    if (problem.usable() && !problem.answers.empty() &&
-        std::ranges::all_of(problem.answers, only_bad_task))
-      problem.unusable = problem.answers[0].turns.at(0).verdict.message;
+    // The lint cannot find every fault of a task, such as one that only its recording shows.
+    for (ScoreProblem& problem : sheet.problems) problem.MarkIfBadTask();
   }
   return {};
 }

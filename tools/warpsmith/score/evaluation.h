@@ -14,7 +14,7 @@ namespace warpsmith {
 // built only for problems with a correct answer. Equal candidates are evaluated once.
 //
 // `out`/evaluations.jsonl keeps the records, and a later call repeats only those evaluations that
-// had an infrastructure failure or lacked a baseline.
+// had an infrastructure failure, or that lacked a baseline for the first time.
 [[nodiscard]] Status EvaluateAnswers(const std::filesystem::path& out, ScoreCluster& cluster,
                                      ScoreSheet& sheet);
 

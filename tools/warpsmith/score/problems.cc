@@ -85,8 +85,7 @@ bool Selects(const std::string& selector, const ScoreProblem& problem) {
   const size_t dash = selector.find('-');
   const auto first = ParseWhole<uint64_t>(selector.substr(0, dash));
   const auto last = ParseWhole<uint64_t>(selector.substr(dash + 1));
-  if (!first || !last)
-    return std::ranges::count(AnswerNames(problem.id, {problem.level}), selector) > 0;
+  if (!first || !last) return std::ranges::count(problem.Names(), selector) > 0;
   const auto number = ProblemNumber(problem.id);
   return number && *number >= *first && *number <= *last;
 }

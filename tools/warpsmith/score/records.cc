@@ -6,8 +6,15 @@
 
 #include "common/model/baselines.h"
 #include "common/model/outcome.h"
+#include "common/runtime/sha256.h"
+#include "tools/warpsmith/evaluation/answer_names.h"
 
 namespace warpsmith {
+namespace {
+
+constexpr size_t kMaxSlugBytes = 60;
+
+}  // namespace
 
 AnswerVerdict AnswerVerdict::Of(const Outcome& judged, std::string device_name) {
   constexpr size_t kMaxMessageBytes = 400;
@@ -27,12 +34,39 @@ AnswerVerdict AnswerVerdict::Of(const Outcome& judged, std::string device_name) 
   return verdict;
 }
 
+std::vector<std::string> ScoreProblem::Names() const {
+  std::vector<std::string> names = AnswerNames(id, {level});
+  if (file.empty()) return names;
+  // The id may have lost a part of the file's name.
+  for (std::string& name : AnswerNames(TaskId(level + "/" + file.stem().string()), {level}))
+    names.push_back(std::move(name));
+  return names;
+}
+
+bool ScoreProblem::MarkIfBadTask() {
+  if (!usable()) return false;
+  for (const ScoreAnswer& answer : answers)
+    for (const AnswerTurn& turn : answer.turns)
+      if (turn.verdict.bad_task) {
+        unusable = turn.verdict.message;
+        return true;
+      }
+  return false;
+}
+
 std::string ScoreSlug(std::string text) {
-  constexpr size_t kMaxSlugBytes = 60;
   std::ranges::replace_if(
       text, [](unsigned char c) { return std::isalnum(c) == 0 && c != '-'; }, '_');
   text = text.substr(std::min(text.find_first_not_of("_-"), text.size()), kMaxSlugBytes);
   return text.empty() ? "unnamed" : text;
+}
+
+std::string ScoreName(const std::string& text) {
+  constexpr size_t kHashDigits = 8;
+  const bool ascii = std::ranges::all_of(text, [](unsigned char c) { return c < 0x80; });
+  if (ascii && text.size() <= kMaxSlugBytes) return ScoreSlug(text);
+  return ScoreSlug(text).substr(0, kMaxSlugBytes - kHashDigits - 1) + "-" +
+         Sha256Hex(text).substr(0, kHashDigits);
 }
 
 }  // namespace warpsmith

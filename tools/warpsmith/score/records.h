@@ -37,6 +37,7 @@ struct ScoreAnswer {
   std::string source;
   std::vector<AnswerTurn> turns = {};
   Spending spent = {};
+  bool ended_early = false;  // The episode has fewer candidates than --turns.
 };
 
 struct ScoreProblem {
@@ -49,6 +50,11 @@ struct ScoreProblem {
   std::vector<ScoreAnswer> answers = {};
 
   [[nodiscard]] bool usable() const { return task && unusable.empty(); }
+  // Returns the names by which an answer or --problems refers to the problem.
+  [[nodiscard]] std::vector<std::string> Names() const;
+  // Makes a usable problem unusable if any verdict blames the task, and returns whether it did.
+  // One such verdict is enough, because other answers may fail before they reach the fault.
+  bool MarkIfBadTask();
 };
 
 // An answer that belongs to no problem.
@@ -69,5 +75,7 @@ struct ScoreSheet {
 
 // Returns `text` as a name for a task or a folder.
 [[nodiscard]] std::string ScoreSlug(std::string text);
+// Returns the slug, which ends in a hash of `text` if that is too long or not ASCII.
+[[nodiscard]] std::string ScoreName(const std::string& text);
 
 }  // namespace warpsmith

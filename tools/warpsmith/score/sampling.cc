@@ -67,6 +67,11 @@ Json SettingsJson(const ScoreOptions& options, const ScoredModel& model) {
   return ParseServerJson(JsonLine(settings));  // This repairs invalid UTF-8, as saving does.
 }
 
+// Returns a digest of what a verdict depends on besides the candidate.
+std::string VerdictContext(const std::string& device, const Task& task) {
+  return Sha256Hex(device + " " + MeaningText(task));
+}
+
 struct SamplingState {
   Json settings = {};
   std::string key = {};  // It distinguishes this folder's submissions from those of others.
@@ -75,7 +80,8 @@ struct SamplingState {
   uint64_t run = 0;
   int64_t started_at_ms = 0;  // Another cluster may have a run with the same number.
   bool on_private_cluster = false;
-  std::map<std::string, std::string> digests = {};  // The keys are the ids of the run's tasks.
+  std::map<std::string, std::string> digests = {};   // The keys are the ids of the run's tasks.
+  std::map<std::string, std::string> contexts = {};  // Each is a task's VerdictContext.
 
   static Result<SamplingState> Load(const fs::path& out) {
     const auto text = ReadFile(out / kSamplingFile);
@@ -89,7 +95,8 @@ struct SamplingState {
     const Json* saved = Member(json, "settings", Json::value_t::object);
     if (saved == nullptr || !read("key", state.key) || !read("runs", state.runs) ||
         !read("run", state.run) || !read("started_at_ms", state.started_at_ms) ||
-        !read("on_private_cluster", state.on_private_cluster) || !read("digests", state.digests))
+        !read("on_private_cluster", state.on_private_cluster) || !read("digests", state.digests) ||
+        !read("contexts", state.contexts))
       return Fail(ErrorCode::kCorrupt, (out / kSamplingFile).string() +
                                            " is damaged; delete it to keep only the finished runs");
     state.settings = *saved;
@@ -103,7 +110,8 @@ struct SamplingState {
                     {"run", run},
                     {"started_at_ms", started_at_ms},
                     {"on_private_cluster", on_private_cluster},
-                    {"digests", ToJson(digests)}};
+                    {"digests", ToJson(digests)},
+                    {"contexts", ToJson(contexts)}};
     return WriteFileAtomically(out / kSamplingFile, JsonLine(json) + "\n");
   }
 };
@@ -142,7 +150,10 @@ class Sampler {
           ScoreCluster& cluster, ScoreSheet& sheet)
       : options_(options), model_(model), out_(std::move(out)), cluster_(cluster), sheet_(sheet) {
     for (ScoreProblem& problem : sheet.problems)
-      if (problem.usable()) problems_[problem.id.value()] = &problem;
+      if (problem.usable()) {
+        problems_[problem.id.value()] = &problem;
+        contexts_[problem.id.value()] = VerdictContext(sheet.device, *problem.task);
+      }
   }
 
   Status Run() {
@@ -172,14 +183,29 @@ class Sampler {
       for (; !lost.empty() && Shortfall(*problem) > 0; lost.pop_back())
         problem->answers.push_back(std::move(lost.back()));
     }
-    if (cut_off_ > 0)
-      sheet_.warnings.push_back(fmt::format(
-          "Replies that reached the token limit were scored as they are: {}. See --max-tokens.",
-          cut_off_));
+    AddWarnings();
     return {};
   }
 
  private:
+  void AddWarnings() {
+    if (cut_off_ > 0)
+      sheet_.warnings.push_back(fmt::format(
+          "Replies that reached the token limit were scored as they are: {}. See --max-tokens.",
+          cut_off_));
+    if (from_other_context_ > 0)
+      sheet_.warnings.push_back(fmt::format(
+          "Answers that were sampled for another device or other sizes, and evaluated again: {}.",
+          from_other_context_));
+    const auto restarted =
+        std::ranges::count_if(runs_of_, [](const auto& one) { return one.second.size() > 1; });
+    if (options_.archive && restarted > 0)
+      sheet_.warnings.push_back(fmt::format(
+          "Problems whose later samples started with an empty archive: {}. Choose another --out "
+          "to sample them in one run.",
+          restarted));
+  }
+
   [[nodiscard]] size_t Shortfall(const ScoreProblem& problem) const {
     return options_.samples - problem.answers.size();
   }
@@ -205,9 +231,20 @@ class Sampler {
       return true;
     ScoreProblem& problem = *found->second;
     if (problem.digest != TextIn(episode, "digest") || Shortfall(problem) == 0) return true;
+    if (!answer.turns[0].candidate) {
+      lost_[found->first].push_back(std::move(answer));
+      return true;
+    }
+    if (TextIn(episode, "context") != contexts_.at(found->first)) {
+      ++from_other_context_;
+      for (AnswerTurn& turn : answer.turns)
+        if (turn.candidate) turn.verdict = {};
+    }
+    answer.ended_early =
+        std::ssize(answer.turns) < options_.turns || !answer.turns.back().candidate;
     cut_off_ += cut_off;
-    (answer.turns[0].candidate ? problem.answers : lost_[found->first])
-        .push_back(std::move(answer));
+    runs_of_[found->first].insert(TextIn(episode, "run"));
+    problem.answers.push_back(std::move(answer));
     return true;
   }
 
@@ -220,6 +257,7 @@ class Sampler {
     spec.algorithm.group = options_.archive ? 1 : static_cast<int32_t>(episodes);
     spec.budget_evaluations = static_cast<int64_t>(problems.size() * episodes) * options_.turns;
     state_.digests.clear();
+    state_.contexts = contexts_;
     std::map<std::string, Suite> suites;
     for (const ScoreProblem* problem : problems) {
       const std::string& id = problem->id.value();
@@ -284,7 +322,11 @@ class Sampler {
       const std::string name = fmt::format("run {} group {} episode {} ({})", run.value(),
                                            id.group.value(), id.episode, state_.started_at_ms);
       if (stored_.contains(name)) continue;
-      Json line{{"problem", task}, {"digest", state_.digests[task]}, {"episode", name}};
+      Json line{{"problem", task},
+                {"digest", state_.digests[task]},
+                {"context", state_.contexts[task]},
+                {"episode", name},
+                {"run", fmt::format("{} ({})", run.value(), state_.started_at_ms)}};
       ASSIGN_OR_RETURN(const Json episode, FetchEpisode(client, id));
       line.update(episode);
       RETURN_IF_ERROR(journal_->Append(JsonLine(line)));
@@ -296,13 +338,7 @@ class Sampler {
   // A task that cannot be evaluated fails its run. Returns whether there is a new one.
   bool MarkBadTasks() {
     bool found_unusable = false;
-    for (const auto& [id, problem] : problems_)
-      for (const ScoreAnswer& answer : problem->answers)
-        if (const AnswerVerdict& last = answer.turns.back().verdict;
-            last.bad_task && problem->usable()) {
-          problem->unusable = last.message;
-          found_unusable = true;
-        }
+    for (const auto& [id, problem] : problems_) found_unusable |= problem->MarkIfBadTask();
     return found_unusable;
   }
 
@@ -315,6 +351,7 @@ class Sampler {
     RETURN_IF_ERROR(StoreEpisodes(*client));
     const bool found_unusable = MarkBadTasks();
     const auto digests = std::exchange(state_.digests, {});
+    state_.contexts.clear();
     state_.run = 0;
     ++state_.runs;
     RETURN_IF_ERROR(state_.Save(out_));
@@ -338,13 +375,15 @@ class Sampler {
   ScoreCluster& cluster_;
   ScoreSheet& sheet_;
   std::map<std::string, ScoreProblem*> problems_;  // These were usable at the start.
+  std::map<std::string, std::string> contexts_;    // Each is a problem's VerdictContext.
   SamplingState state_;
   std::optional<Journal> journal_;
   std::set<std::string> stored_;     // These episodes are in the journal.
   std::set<std::string> completed_;  // This call has completed a run with these problems.
   std::map<std::string, std::vector<ScoreAnswer>> lost_;  // These episodes got no reply.
+  std::map<std::string, std::set<std::string>> runs_of_;  // The keys are problem ids.
   bool submitted_ = false;
-  size_t cut_off_ = 0;
+  size_t cut_off_ = 0, from_other_context_ = 0;
 };
 
 }  // namespace

@@ -2,7 +2,8 @@
 //
 // `out`/replies.jsonl has one line per episode, written when its run has ended. Until then, the
 // coordinator stores the replies, and `out`/sampling.json names the run. That file also holds the
-// settings, because replies from different settings must not be mixed.
+// settings, because replies from different settings must not be mixed. A reply outlives a
+// change of the device or the sizes, but its verdict does not.
 #pragma once
 
 #include <filesystem>

@@ -23,8 +23,14 @@ namespace {
 constexpr int kInterruptedStatus = 130;
 
 std::string NameOfAnswers(const std::string& path) {
+  if (path == "-") return "answers";
   std::error_code error;
-  return path == "-" ? "answers" : std::filesystem::weakly_canonical(path, error).stem().string();
+  std::filesystem::path full = std::filesystem::weakly_canonical(path, error);
+  if (!full.has_filename()) full = full.parent_path();
+  // Other endings belong to the name, as in `qwen2.5-7b`.
+  for (const char* extension : {".jsonl", ".json", ".cu", ".py"})
+    if (full.extension() == extension) return full.stem();
+  return full.filename();
 }
 
 void AddCaveats(const ScoreOptions& options, ScoreSheet& sheet) {
@@ -85,7 +91,7 @@ class ScoreCommand {
   [[nodiscard]] bool has_model() const { return options_.answers.empty(); }
 
   void SetName(const std::string& name) {
-    sheet_.name = ScoreSlug(name);
+    sheet_.name = ScoreName(name);
     out_ = options_.out.empty() ? "scores/" + sheet_.name : options_.out;
   }
 

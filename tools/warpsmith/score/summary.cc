@@ -25,7 +25,7 @@ constexpr double kCurveStepsPerUnit = 20;
 constexpr size_t kMaxPublishedLevels = 64;
 
 // Returns the turn whose infrastructure failure leaves the answer without a verdict, or null. An
-// episode that its server cut short counts with the turns that it has.
+// episode that ended early counts with the turns that it has.
 const AnswerTurn* FailedTurn(const ScoreAnswer& answer) {
   for (const AnswerTurn& turn : answer.turns)
     if (turn.verdict.failed_to_evaluate() && (turn.candidate || &turn == answer.turns.data()))
@@ -161,7 +161,7 @@ class Listing {
     for (const auto& [candidate, verdict] : answer.turns)
       if (candidate && (verdict.correct() || !shown->correct())) shown = &verdict;
     if (!shown->device.empty()) devices.insert(shown->device);
-    short_episodes += answer.turns.back().candidate ? 0 : 1;
+    short_episodes += answer.ended_early ? 1 : 0;
     Json speedups = Json::object();
     for (const std::string& baseline : baselines_) {
       if (const double speedup = SampleOf(answer, baseline).speedup; speedup > 0) {
@@ -179,6 +179,7 @@ class Listing {
                        {"source", answer.source},
                        {"outcome", shown->outcome},
                        {"message", shown->correct() ? "" : shown->message},
+                       {"ended_early", answer.ended_early},
                        {"speedups", std::move(speedups)}});
   }
 
@@ -205,10 +206,10 @@ std::vector<std::string> CoverageWarnings(const LevelTally& all, const Listing& 
     warnings.push_back(
         fmt::format("Answers without a verdict: {}. The same command retries them.", all.failures));
   if (listing.short_episodes > 0)
-    warnings.push_back(
-        fmt::format("Episodes that a failure of the server ended early: {}. They count with their "
-                    "earlier turns.",
-                    listing.short_episodes));
+    warnings.push_back(fmt::format(
+        "Episodes that a failure or a cancellation ended early: {}. They count with the "
+        "turns that they have.",
+        listing.short_episodes));
   for (const auto& [baseline, count] : listing.untimed)
     warnings.push_back(fmt::format(
         "Correct answers without a timing against {}: {}. Its fast_p counts them as slower.",
