@@ -8,7 +8,9 @@
 #include "common/base/check.h"
 #include "common/base/random.h"
 #include "common/model/outcome.h"
+#include "common/model/plan.h"
 #include "common/model/policy_kind.h"
+#include "common/model/triton_source.h"
 
 namespace warpsmith {
 namespace {
@@ -23,6 +25,12 @@ Generation TooLarge(const Generation& generation) {
           .text = fmt::format("a generation of {:.1f} MiB was left out: a step may have {} MiB",
                               static_cast<double>(BytesOf(generation)) / (1 << 20),
                               kMaxStepBytes >> 20)};
+}
+
+bool FailedForLackOfTriton(std::string_view candidate, const Evaluation& evaluation) {
+  const auto* trouble = std::get_if<Infrastructure>(&evaluation.outcome);
+  return trouble != nullptr && trouble->kind == InfrastructureKind::kInternal &&
+         IsPythonForm(evaluation.form) && evaluation.device.triton.empty() && UsesTriton(candidate);
 }
 
 }  // namespace
@@ -145,6 +153,9 @@ std::optional<ToolCall> Episode::Call(const ToolRequest& request, bool cut_off) 
 
 Episode::Verdict Episode::Evaluated(Evaluation evaluation, Step& next) {
   CHECK(state_ == State::kJudging, "no evaluation was asked for");
+  // A run that asks for Triton gets only workers that have it, so the answer is at fault.
+  if (FailedForLackOfTriton(wanted_.candidate, evaluation))
+    evaluation.outcome = Rejected{"Triton is not available in this run; answer in CUDA"};
   if (const auto* trouble = std::get_if<Infrastructure>(&evaluation.outcome)) {
     if (++tries_ < 2) return Verdict::kTryAgain;
     if (MeansDeviceGone(trouble->kind)) return Verdict::kDeviceGone;

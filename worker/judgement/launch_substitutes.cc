@@ -55,9 +55,22 @@ std::vector<PointerArgument> PointersOf(const ResolvedPlan& plan, size_t launch)
     if (buffer >= 0 && pointers.size() < kMaxArguments && std::ranges::none_of(pointers, same))
       pointers.push_back(PointerAt(plan, launch, buffer, offset));
   };
+  const auto add_embedded = [&](const ResolvedArgument& argument) {
+    for (const EmbeddedPointer& embedded : argument.pointers) add(embedded.buffer, embedded.offset);
+    for (const EmbeddedTensorMap& map : argument.tensor_maps) add(map.buffer, map.offset);
+  };
   for (const ResolvedArgument& argument : plan.launches[launch].arguments) {
     add(argument.buffer, argument.offset);
-    for (const EmbeddedPointer& embedded : argument.pointers) add(embedded.buffer, embedded.offset);
+    add_embedded(argument);
+  }
+  // The kernel can also read the pointers and tensor maps that were uploaded to its buffers or to
+  // a device variable.
+  for (size_t step = launch; step-- > 0;) {
+    const ResolvedLaunch& upload = plan.launches[step];
+    if (upload.kind != StepKind::kUpload) continue;
+    const int32_t table = upload.arguments[0].buffer;
+    if (table < 0 || std::ranges::count(pointers, table, &PointerArgument::buffer) > 0)
+      add_embedded(upload.arguments[1]);
   }
   return pointers;
 }

@@ -26,6 +26,21 @@ TEST(LaunchSubstitutes, CopiesBetweenPointersButNeverToAnInput) {
   EXPECT_TRUE(CopiesInPlaceOf(OperatorThenKernel({{.buffer = 1}, {.buffer = 1}}), 1).empty());
 }
 
+TEST(LaunchSubstitutes, FollowsTensorMapsInArgumentsAndInUploads) {
+  const ResolvedArgument maps{.tensor_maps = {{.buffer = 2, .offset = 256}, {.buffer = 1}}};
+  const ResolvedArgument table{.buffer = 2, .offset = 2048};
+  ResolvedPlan uploaded = OperatorThenKernel({table});
+  uploaded.launches.insert(uploaded.launches.begin(), ResolvedLaunch{.arguments = {table, maps}});
+  uploaded.launches[0].kind = StepKind::kUpload;
+  for (const ResolvedPlan& plan : {OperatorThenKernel({maps}), uploaded}) {
+    const auto copies = CopiesInPlaceOf(plan, plan.launches.size() - 1);
+    ASSERT_FALSE(copies.empty());
+    EXPECT_EQ(copies[0].arguments[0].buffer, 1);
+    EXPECT_EQ(copies[0].arguments[1].offset, 256);
+    EXPECT_EQ(copies[0].transfer.bytes, 32);
+  }
+}
+
 TEST(LaunchSubstitutes, DecoysDoNotDisplaceTheCopyOfAnOperatorsResult) {
   std::vector<ResolvedArgument> arguments;
   for (int64_t decoy = 1; decoy < 20; ++decoy)

@@ -40,6 +40,27 @@ class Autotuner {
     return std::nullopt;
   }
 
+  // Lists the configurations of a case that is not timed, unless all of them are listed already.
+  void ListUntimedCase(size_t index) {
+    const Case& untimed = bench_.case_at(index);
+    const std::vector<Tuning> tunings = bench_.plans.TuningsOf(bench_.known.task(), untimed.dims);
+    const TunedConfigs configs = bench_.plans.PreferredConfigs(tunings);
+    std::vector<TunedKernel> used;
+    used.reserve(tunings.size());
+    for (size_t i = 0; i < tunings.size(); ++i)
+      used.push_back({.tuned_case = untimed,
+                      .kernel = tunings[i].kernel,
+                      .config = tunings[i].configs[configs[i]],
+                      .compared = 1});
+    const auto is_listed = [&](const TunedKernel& one) {
+      return std::ranges::any_of(tuned_, [&](const TunedKernel& listed) {
+        return listed.kernel == one.kernel && listed.config == one.config;
+      });
+    };
+    if (!std::ranges::all_of(used, is_listed))
+      tuned_.insert(tuned_.end(), used.begin(), used.end());
+  }
+
  private:
   Ending PickFastest(size_t index, const std::vector<std::string>& names, size_t tuning,
                      TunedConfigs& configs) {
@@ -85,6 +106,8 @@ Ending Autotune(Bench& bench, const EvaluationSteps& steps, std::vector<TunedKer
   Autotuner tuner(bench, steps.timing, tuned);
   for (const size_t index : steps.timed)
     if (auto ending = tuner.TuneCase(index)) return ending;
+  for (const size_t index : steps.verify)
+    if (std::ranges::count(steps.timed, index) == 0) tuner.ListUntimedCase(index);
   return std::nullopt;
 }
 

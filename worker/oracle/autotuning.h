@@ -10,7 +10,9 @@
 namespace warpsmith {
 
 // Selects the fastest configuration of each tuning for each timed case, one tuning after the other,
-// and appends the choices to `tuned`. A configuration that exceeds a limit is passed over. Any
+// and appends the choices to `tuned`, followed by those that only untimed cases use.
+//
+// A configuration that exceeds a limit is passed over. Any
 // other failure ends the evaluation, as it would end Triton's autotuner.
 [[nodiscard]] Ending Autotune(Bench& bench, const EvaluationSteps& steps,
                               std::vector<TunedKernel>& tuned);

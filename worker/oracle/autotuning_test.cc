@@ -88,7 +88,8 @@ TEST_F(Autotuning, VerifiesTheFirstConfigurationIfNothingIsTimed) {
   configs[0].clear();
   ASSERT_EQ(Label(Depth::kVerify), "correct") << oracle.Story();
   EXPECT_THAT(verified, testing::ElementsAre(1));
-  EXPECT_TRUE(oracle.reply().tuned.empty());
+  ASSERT_EQ(oracle.reply().tuned.size(), 1U);
+  EXPECT_EQ(oracle.reply().tuned.front().config, "B=2");
 }
 
 }  // namespace

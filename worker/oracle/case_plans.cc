@@ -27,9 +27,9 @@ std::variant<ResolvedPlan, Outcome> CasePlans::For(const Task& task, const Dims&
   if (entry.recorded->failure) return *entry.recorded->failure;
   if (!entry.plan) {
     const Recording& recording = entry.recorded->recording;
-    entry.plan =
-        ResolveRecording(recording, entry.request, *codes_[entry.code], task,
-                         entry.selected.empty() ? PreferredConfigs(recording) : entry.selected);
+    entry.plan = ResolveRecording(
+        recording, entry.request, *codes_[entry.code], task,
+        entry.selected.empty() ? PreferredConfigs(recording.tunings) : entry.selected);
     if (auto* plan = std::get_if<ResolvedPlan>(&*entry.plan)) plan->code = entry.code;
   }
   return *entry.plan;
@@ -42,9 +42,9 @@ std::variant<std::vector<CallCheck>, Outcome> CasePlans::CallChecks(const Task& 
   if (!found) return Infrastructure{InfrastructureKind::kInternal, found.error().message};
   const Entry& entry = **found;
   const Recording& recording = entry.recorded->recording;
-  auto checks =
-      ResolveCallChecks(recording, entry.request, *codes_[entry.code], task,
-                        entry.selected.empty() ? PreferredConfigs(recording) : entry.selected);
+  auto checks = ResolveCallChecks(
+      recording, entry.request, *codes_[entry.code], task,
+      entry.selected.empty() ? PreferredConfigs(recording.tunings) : entry.selected);
   if (auto* list = std::get_if<std::vector<CallCheck>>(&checks))
     for (CallCheck& check : *list) check.plan.code = entry.code;
   return checks;
@@ -97,10 +97,10 @@ const RecordedCase& CasePlans::FindOrAsk(const RecordRequest& request) {
       .failure = Infrastructure{InfrastructureKind::kWorkerLost, answer.error().message}});
 }
 
-TunedConfigs CasePlans::PreferredConfigs(const Recording& recording) const {
-  TunedConfigs configs = FirstConfigs(recording.tunings);
+TunedConfigs CasePlans::PreferredConfigs(std::span<const Tuning> tunings) const {
+  TunedConfigs configs = FirstConfigs(tunings);
   for (size_t i = 0; i < configs.size(); ++i) {
-    const Tuning& tuning = recording.tunings[i];
+    const Tuning& tuning = tunings[i];
     const auto preferred = preferred_.find(tuning.kernel);
     if (preferred == preferred_.end()) continue;
     const auto same = std::ranges::find(tuning.configs, preferred->second);

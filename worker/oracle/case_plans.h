@@ -45,6 +45,7 @@ class CasePlans {
   // Cases without a selection take these configurations where they have them. The first preference
   // for a kernel counts.
   void Prefer(std::span<const Tuning> tunings, const TunedConfigs& configs);
+  [[nodiscard]] TunedConfigs PreferredConfigs(std::span<const Tuning> tunings) const;
 
  private:
   struct Entry {
@@ -57,7 +58,6 @@ class CasePlans {
 
   Result<Entry*> EntryOf(const Task& task, const Dims& dims);
   const RecordedCase& FindOrAsk(const RecordRequest& request);
-  TunedConfigs PreferredConfigs(const Recording& recording) const;
 
   const EvaluateRequest& request_;
   const DeviceFacts& device_;

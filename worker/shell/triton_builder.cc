@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <future>
+#include <numeric>
 
 #include "common/runtime/sha256.h"
 #include "common/wire/codec.h"
+#include "worker/recorder/core/recorded_steps.h"
 #include "worker/recorder/core/tunings.h"
 
 namespace warpsmith {
@@ -20,6 +22,26 @@ std::vector<BuiltTritonKernel> ForHostDevice(const std::vector<TritonKernel>& ke
     built.emplace_back(std::make_shared<const CompiledCandidate>(CompiledCandidate{
         .kernels = {DescribeTritonKernel(kernel, DeviceKind::kHost)}, .modules = {kernel.ir}}));
   return built;
+}
+
+bool IsLaunchable(const BuiltTritonKernel& built, const DeviceFacts& device) {
+  if (std::holds_alternative<Outcome>(built)) return false;
+  const TritonLayout layout = std::get<0>(built)->kernels.front().triton.value_or(TritonLayout{});
+  return std::cmp_less_equal(layout.shared_bytes, device.max_shared_bytes);
+}
+
+// Returns the untuned kernels, and those of each tuning's first configuration that has not failed.
+std::vector<size_t> NeededKernels(const Recording& recording,
+                                  const std::function<bool(size_t)>& has_failed) {
+  std::vector<Tuning> tunings = recording.tunings;
+  for (const RecordedStep& step : AllSteps(recording))
+    if (step.triton && step.tuning >= 0 && has_failed(static_cast<size_t>(step.kernel)))
+      tunings[static_cast<size_t>(step.tuning)].configs[step.config].clear();
+  const TunedConfigs first = FirstConfigs(tunings);
+  std::vector<size_t> needed;
+  for (const RecordedStep& step : AllSteps(recording))
+    if (step.triton && IsSelected(step, first)) needed.push_back(static_cast<size_t>(step.kernel));
+  return needed;
 }
 
 }  // namespace
@@ -42,12 +64,40 @@ std::variant<CompiledCandidate, Outcome> TritonBuilder::Link(RecordedCase& recor
   const std::vector<TritonKernel>& kernels = recording.triton_kernels;
   uses_tf32_ = uses_tf32_ || std::ranges::any_of(kernels, &TritonKernel::tf32);
   const auto built =
-      options_.device.kind == DeviceKind::kCuda ? Compile(kernels) : ForHostDevice(kernels);
+      options_.device.kind == DeviceKind::kCuda ? Compile(recording) : ForHostDevice(kernels);
   return LinkTritonKernels(recording, recorded.request, *candidate_, built);
 }
 
-std::vector<BuiltTritonKernel> TritonBuilder::Compile(const std::vector<TritonKernel>& kernels) {
-  std::vector<std::pair<std::string, std::future<CompileDone>>> pending;
+std::vector<BuiltTritonKernel> TritonBuilder::Compile(const Recording& recording) {
+  const std::vector<TritonKernel>& kernels = recording.triton_kernels;
+  std::vector<std::string> keys;
+  keys.reserve(kernels.size());
+  for (const TritonKernel& kernel : kernels)
+    keys.push_back(Sha256Hex(Encode(CompileRequest{.triton = kernel})));
+  std::vector<size_t> all(kernels.size());
+  std::iota(all.begin(), all.end(), 0);
+  CompileWithin(options_.limit, kernels, keys, all);
+
+  const auto has_failed = [&](size_t kernel) {
+    const auto found = compiled_.find(keys[kernel]);
+    return found != compiled_.end() && !IsLaunchable(found->second, options_.device);
+  };
+  // A configuration that fails gives way to the next one in the following round.
+  for (size_t round = 0; round < kMaxTunedConfigs; ++round)
+    CompileWithin(2 * options_.limit, kernels, keys, NeededKernels(recording, has_failed));
+
+  std::vector<BuiltTritonKernel> built;
+  built.reserve(keys.size());
+  for (const std::string& key : keys)
+    built.push_back(compiled_.contains(key) ? compiled_.at(key)
+                                            : BuiltTritonKernel(Timeout{Stage::kCompile}));
+  return built;
+}
+
+void TritonBuilder::CompileWithin(Duration limit, const std::vector<TritonKernel>& kernels,
+                                  const std::vector<std::string>& keys,
+                                  const std::vector<size_t>& indices) {
+  std::map<std::string, std::future<CompileDone>> pending;
   const auto wait = [&] {
     for (auto& [key, future] : pending) {
       CompileDone done = future.get();
@@ -56,27 +106,20 @@ std::vector<BuiltTritonKernel> TritonBuilder::Compile(const std::vector<TritonKe
     }
     pending.clear();
   };
-  std::vector<std::string> keys;
-  for (const TritonKernel& kernel : kernels) {
-    keys.push_back(Sha256Hex(Encode(CompileRequest{.triton = kernel})));
-    const bool is_new = compiled_.try_emplace(keys.back(), Timeout{Stage::kCompile}).second;
-    if (!is_new || std::chrono::duration<double, std::milli>(compile_ms_) > options_.limit)
-      continue;
+  for (const size_t index : indices) {
+    if (std::chrono::duration<double, std::milli>(compile_ms_) > limit) break;
+    if (compiled_.contains(keys[index]) || pending.contains(keys[index])) continue;
     const auto promise = std::make_shared<std::promise<CompileDone>>();
-    pending.emplace_back(keys.back(), promise->get_future());
+    pending.emplace(keys[index], promise->get_future());
     options_.submit({.device_kind = options_.device.kind,
                      .architecture = options_.device.architecture,
                      .toolkit = "Triton " + options_.device.triton,
                      .fresh = options_.fresh,
-                     .triton = kernel},
+                     .triton = kernels[index]},
                     [promise](CompileDone done) { promise->set_value(std::move(done)); });
     if (pending.size() == kTritonBatch) wait();
   }
   wait();
-  std::vector<BuiltTritonKernel> built;
-  built.reserve(keys.size());
-  for (const std::string& key : keys) built.push_back(compiled_.at(key));
-  return built;
 }
 
 void CompleteTritonRecord(Evaluation& record, bool tf32_is_suspect) {

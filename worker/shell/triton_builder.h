@@ -28,7 +28,8 @@ class TritonBuilder {
     Submit submit;
     DeviceFacts device;
     bool fresh = false;  // A confirmation never reads the cache.
-    // No further kernel is compiled once those of the evaluation have taken this long together.
+    // Once the evaluation's kernels have taken this long together, each tuning gets only one
+    // configuration. After twice this time, no further kernel is compiled.
     Duration limit = std::chrono::minutes(3);
   };
 
@@ -44,7 +45,10 @@ class TritonBuilder {
 
  private:
   std::variant<CompiledCandidate, Outcome> Link(RecordedCase& recorded);
-  std::vector<BuiltTritonKernel> Compile(const std::vector<TritonKernel>& kernels);
+  std::vector<BuiltTritonKernel> Compile(const Recording& recording);
+  // Compiles the kernels with the given indices until the evaluation has spent `limit`.
+  void CompileWithin(Duration limit, const std::vector<TritonKernel>& kernels,
+                     const std::vector<std::string>& keys, const std::vector<size_t>& indices);
 
   const Options options_;
   const std::shared_ptr<const CompiledCandidate> candidate_;

@@ -48,13 +48,72 @@ TEST(TritonBuilder, CompilesEachKernelOncePerEvaluation) {
   EXPECT_EQ(compilations, 3);
 }
 
-TEST(TritonBuilder, StopsCompilingAtItsLimit) {
+TEST(TritonBuilder, StopsCompilingAtTwiceItsLimit) {
   int compilations = 0;
   TritonBuilder builder = CountingBuilder(LikeAnH200(), compilations, std::chrono::seconds(5));
   RecordedCase recorded = CaseWithKernels(LikeAnH200(), 40);
   builder.Build(recorded);
   EXPECT_EQ(recorded.failure, Outcome(Timeout{Stage::kCompile}));
-  EXPECT_EQ(compilations, 8);
+  EXPECT_EQ(compilations, 16);
+}
+
+TEST(TritonBuilder, PastItsLimitCompilesUntunedKernelsAndOneConfigurationThatFits) {
+  std::vector<std::string> compiled;
+  const auto submit = [&](const CompileOrder& order, const auto& done) {
+    const TritonKernel kernel = order.triton.value_or(TritonKernel{});
+    compiled.push_back(kernel.ir);
+    CompiledCandidate cubin = FakeCubinOf(kernel);
+    if (kernel.ir == "1") cubin.kernels[0].triton = TritonLayout{.shared_bytes = 1 << 20};
+    done(CompileDone{std::make_shared<const CompiledCandidate>(cubin),
+                     kernel.ir == "0" ? 11000.0 : 1000.0});
+  };
+  TritonBuilder builder(
+      {.submit = submit, .device = LikeAnH200(), .limit = std::chrono::seconds(10)},
+      std::make_shared<const CompiledCandidate>());
+  RecordedCase slow = CaseWithKernels(LikeAnH200(), 1);
+  builder.Build(slow);
+
+  RecordedCase recorded = CaseWithKernels(LikeAnH200(), 5);
+  recorded.recording.tunings = {{.kernel = "k", .configs = {"B=1", "B=2", "B=3"}}};
+  for (uint32_t config = 0; config < 3; ++config) {
+    recorded.recording.steps[config + 1].tuning = 0;
+    recorded.recording.steps[config + 1].config = config;
+  }
+  builder.Build(recorded);
+  ASSERT_FALSE(recorded.failure);
+  EXPECT_THAT(compiled, testing::ElementsAre("0", "1", "4", "2"));
+  EXPECT_THAT(recorded.recording.tunings[0].configs, testing::ElementsAre("", "B=2", ""));
+}
+
+TEST(TritonBuilder, SkipsAConfigurationOnlyForAnErrorOfPtxas) {
+  for (const std::string log : {"PTXASError: PTXAS error: ptxas raised SIGSEGV", "line 3: error"}) {
+    const auto submit = [&](const CompileOrder& order, const auto& done) {
+      const TritonKernel kernel = order.triton.value_or(TritonKernel{});
+      if (kernel.ir == "0") return done(CompileDone{Outcome(CompileError{log})});
+      done(CompileDone{std::make_shared<const CompiledCandidate>(FakeCubinOf(kernel))});
+    };
+    RecordedCase recorded = CaseWithKernels(LikeAnH200(), 2);
+    recorded.recording.tunings = {{.kernel = "k", .configs = {"B=1", "B=2"}}};
+    recorded.recording.steps[0].tuning = recorded.recording.steps[1].tuning = 0;
+    recorded.recording.steps[1].config = 1;
+    TritonBuilder({.submit = submit, .device = LikeAnH200()},
+                  std::make_shared<const CompiledCandidate>())
+        .Build(recorded);
+    EXPECT_EQ(recorded.failure.has_value(), log.starts_with("line")) << log;
+  }
+}
+
+TEST(TritonBuilder, CountsOnlyTheFirstConfigurationAsASpecialization) {
+  for (const auto& [alternatives, others, passes] :
+       {std::tuple(64, 64, true), std::tuple(1, 65, false), std::tuple(65, 64, false)}) {
+    RecordedCase recorded = CaseWithKernels(LikeAnH200(), alternatives + others);
+    recorded.recording.tunings = {{.kernel = "k", .configs = {"B=1", "B=2"}}};
+    for (RecordedStep& step : recorded.recording.steps) {
+      step.tuning = 0;
+      step.config = step.kernel < others ? 0 : 1;
+    }
+    EXPECT_EQ(CheckTritonKernels(recorded.recording).has_value(), passes) << alternatives;
+  }
 }
 
 TEST(TritonBuilder, GivesTheHostDeviceTheTextItself) {

@@ -12,8 +12,9 @@ namespace warpsmith {
 // The references are const if the recording is.
 template <typename AnyRecording>
 [[nodiscard]] auto AllSteps(AnyRecording& recording) {
-  using Step = std::remove_reference_t<decltype(recording.steps.front())>;
-  std::vector<std::reference_wrapper<Step>> steps(recording.steps.begin(), recording.steps.end());
+  using AnyStep = std::remove_reference_t<decltype(recording.steps.front())>;
+  std::vector<std::reference_wrapper<AnyStep>> steps(recording.steps.begin(),
+                                                     recording.steps.end());
   for (auto& call : recording.later_calls)
     steps.insert(steps.end(), call.steps.begin(), call.steps.end());
   return steps;

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <limits>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -48,8 +49,23 @@ const char* InvalidOption(const TritonKernel& kernel) {
 }
 
 // Triton's autotuner also passes over such a configuration.
-bool ExceedsALimit(const Outcome& outcome) {
+bool IsSkippable(const Outcome& outcome) {
+  if (const auto* error = std::get_if<CompileError>(&outcome))
+    return error->log.find("PTXASError: ") != std::string::npos;
   return std::holds_alternative<ResourceError>(outcome) || std::holds_alternative<Timeout>(outcome);
+}
+
+// Counts the kernels that only the later configurations of tunings launch.
+size_t AlternativeKernels(const Recording& recording) {
+  const TunedConfigs first = FirstConfigs(recording.tunings);
+  std::set<int32_t> launched;
+  std::set<int32_t> selected;
+  for (const RecordedStep& step : AllSteps(recording)) {
+    if (!step.triton) continue;
+    launched.insert(step.kernel);
+    if (IsSelected(step, first)) selected.insert(step.kernel);
+  }
+  return launched.size() - selected.size();
 }
 
 // A message that names a line inside the kernel needs no other.
@@ -81,7 +97,7 @@ class TritonLinker {
       if (!step.triton || IsSkipped(step)) continue;
       const std::string& name = recording_.triton_kernels[static_cast<size_t>(step.kernel)].name;
       std::optional<Outcome> failure = Link(step);
-      if (failure && !(ExceedsALimit(*failure) && Skip(step)))
+      if (failure && !(IsSkippable(*failure) && Skip(step)))
         return AtLaunch(std::move(*failure), step, name);
     }
     const auto is_skipped = [&](const RecordedStep& step) { return IsSkipped(step); };
@@ -198,11 +214,14 @@ class TritonLinker {
 
 Status CheckTritonKernels(const Recording& recording) {
   const std::vector<TritonKernel>& kernels = recording.triton_kernels;
-  if (kernels.size() > kMaxTritonKernels)
+  RETURN_IF_ERROR(CheckTunings(recording));
+  const size_t counted =
+      kernels.size() - std::min({AlternativeKernels(recording), kMaxTritonKernels, kernels.size()});
+  if (counted > kMaxTritonKernels)
     return Fail(ErrorCode::kInvalidInput,
                 fmt::format("one case compiles {} Triton kernels; at most {}. Pass values that "
                             "vary as ordinary arguments instead of tl.constexpr",
-                            kernels.size(), kMaxTritonKernels));
+                            counted, kMaxTritonKernels));
   for (const TritonKernel& kernel : kernels) {
     if (kernel.name.empty() || !IsPlainName(kernel.name))
       return Fail(ErrorCode::kInvalidInput, "a Triton kernel's name is invalid");
@@ -213,7 +232,7 @@ Status CheckTritonKernels(const Recording& recording) {
     if (step.triton && (step.kind != StepKind::kLaunch || step.kernel < 0 ||
                         std::cmp_greater_equal(step.kernel, kernels.size())))
       return Fail(ErrorCode::kInvalidInput, "a launch names a Triton kernel that was not recorded");
-  return CheckTunings(recording);
+  return {};
 }
 
 KernelInfo DescribeTritonKernel(const TritonKernel& kernel, DeviceKind device) {

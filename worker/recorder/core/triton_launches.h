@@ -14,7 +14,8 @@
 
 namespace warpsmith {
 
-constexpr size_t kMaxTritonKernels = 64;  // This counts the specializations of one case.
+// This counts the specializations of one case. Later configurations of tunings may add as many.
+constexpr size_t kMaxTritonKernels = 64;
 constexpr size_t kMaxTritonIrBytes = 4 << 20;
 
 // A kernel that was built is a candidate with one kernel, which has a TritonLayout, and one module.
@@ -29,7 +30,7 @@ using BuiltTritonKernel = std::variant<std::shared_ptr<const CompiledCandidate>,
 // Rewrites `recording`, whose kernels were built into `built`, and returns the case's code: the
 // kernels and variables of `candidate` without its binaries, followed by the Triton kernels.
 //
-// A configuration of an autotuner is skipped if it exceeds a limit of the device or the compiler.
+// A configuration of an autotuner is skipped if it exceeds a limit or if ptxas fails on it.
 // Any other failure of a launched kernel is returned with the line of its launch.
 [[nodiscard]] std::variant<CompiledCandidate, Outcome> LinkTritonKernels(
     Recording& recording, const RecordRequest& request, const CompiledCandidate& candidate,

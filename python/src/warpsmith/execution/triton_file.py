@@ -9,19 +9,20 @@ from collections.abc import Mapping
 from typing import Any
 
 # The labels are those that recorder/triton_launches.py writes.
-_KEEP_VERIFIED = """
+_KEEP_VERIFIED = """def _keep_verified(autotune):
+    # Warpsmith verified only these configurations of each autotuned kernel.
+    verified = VERIFIED
 
-def _keep_verified(tuner, verified):
-    # Warpsmith verified only these configurations of an autotuner.
-    while not hasattr(tuner, "configs") and hasattr(tuner, "fn"):
-        tuner = tuner.fn
-    kept = [
-        config
-        for config in getattr(tuner, "configs", [])
-        if ", ".join(f"{k}={v}" for k, v in config.all_kwargs().items()) in verified
-    ]
-    if kept:
-        tuner.configs = kept
+    def limit(tuner):
+        labels = verified.get(tuner.base_fn.__name__, [])
+        tuner.configs = [
+            config
+            for config in tuner.configs
+            if ", ".join(f"{k}={v}" for k, v in config.all_kwargs().items()) in labels
+        ] or tuner.configs
+        return tuner
+
+    return lambda *args, **kwargs: lambda kernel: limit(autotune(*args, **kwargs)(kernel))
 
 
 """
@@ -47,6 +48,41 @@ def _names(tree: ast.AST) -> tuple[set[str], set[str]]:
     return bound, read
 
 
+def _uses_of_autotune(tree: ast.Module) -> list[ast.expr]:
+    """Returns the expressions that name `triton.autotune`, the last one first."""
+    imported: dict[str, str] = {}
+    for node in ast.walk(tree):
+        if isinstance(node, ast.Import):
+            imported |= {alias.asname: alias.name for alias in node.names if alias.asname}
+        elif isinstance(node, ast.ImportFrom):
+            imported |= {a.asname or a.name: f"{node.module}.{a.name}" for a in node.names}
+    uses: list[ast.expr] = []
+    for node in ast.walk(tree):
+        if isinstance(node, ast.Name | ast.Attribute) and isinstance(node.ctx, ast.Load):
+            root, dot, rest = ast.unparse(node).partition(".")
+            if re.fullmatch(r"triton\.(\w+\.)*autotune", imported.get(root, root) + dot + rest):
+                uses.append(node)
+    return sorted(uses, key=lambda use: (use.lineno, use.col_offset), reverse=True)
+
+
+def _limit_autotuners(source: str, verified: Mapping[str, list[str]]) -> str:
+    """Wraps each use of `triton.autotune`, because an autotuner need not have a global name."""
+    tree = ast.parse(source)
+    uses = _uses_of_autotune(tree)
+    if not uses or not verified:
+        return source
+    lines = source.encode().splitlines(keepends=True)  # The parser counts columns in bytes.
+    for use in uses:
+        end = (use.end_lineno or use.lineno, use.end_col_offset, b")")
+        for number, column, text in (end, (use.lineno, use.col_offset, b"_keep_verified(")):
+            line = lines[number - 1]
+            lines[number - 1] = line[:column] + text + line[column:]
+    first = next(node for node in tree.body if uses[-1] in ast.walk(node))
+    start = min(node.lineno for node in (first, *getattr(first, "decorator_list", ())))
+    lines.insert(start - 1, _KEEP_VERIFIED.replace("VERIFIED", repr(verified)).encode())
+    return b"".join(lines).decode()
+
+
 def source_of(champion: Mapping[str, Any]) -> str:
     """Returns the candidate, with its autotuners limited to the configurations that were verified.
 
@@ -58,16 +94,13 @@ def source_of(champion: Mapping[str, Any]) -> str:
         raise ValueError("the record has no Triton kernel; its `candidate` is the whole source")
     if len(re.findall(r"^(?://|#) file: *\S+\s*$", source, re.MULTILINE)) > 1:
         raise ValueError("the candidate has several files; save each section of `candidate`")
-    tree = ast.parse(source)
-    if evaluation["form"] == "model_new":
-        problem = champion["task"]["problem"]["source"]
-        bound, read = _names(tree)
-        if (read - bound) & _names(ast.parse(problem))[0]:
-            source = f"{problem.rstrip()}\n\n\n{source}"
-    functions = {node.name for node in tree.body if isinstance(node, ast.FunctionDef)}
     verified = collections.defaultdict(set)
     for tuned in evaluation["tuned"]:
-        if tuned["kernel"] in functions:
-            verified[tuned["kernel"]].add(tuned["config"])
-    calls = "".join(f"_keep_verified({name}, {sorted(kept)})\n" for name, kept in verified.items())
-    return source.rstrip() + "\n" + (_KEEP_VERIFIED + calls if calls else "")
+        verified[tuned["kernel"]].add(tuned["config"])
+    source = _limit_autotuners(source, {name: sorted(kept) for name, kept in verified.items()})
+    if evaluation["form"] == "model_new":
+        problem = champion["task"]["problem"]["source"]
+        bound, read = _names(ast.parse(source))
+        if (read - bound) & _names(ast.parse(problem))[0]:
+            source = f"{problem.rstrip()}\n\n\n{source}"
+    return source.rstrip() + "\n"

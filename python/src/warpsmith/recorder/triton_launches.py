@@ -7,7 +7,7 @@ import dataclasses
 import functools
 import operator
 import types
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 import torch
@@ -15,7 +15,8 @@ import triton
 import triton.language as tl
 from triton.compiler.errors import CompileTimeAssertionFailure
 from triton.runtime.autotuner import Autotuner
-from triton.runtime.jit import JITFunction, MockTensor
+from triton.runtime.jit import JITFunction, MockTensor, TensorWrapper
+from triton.tools.tensor_descriptor import TensorDescriptor
 
 from warpsmith.recorder.history import found
 from warpsmith.recorder.runtime import Recording, current_line
@@ -23,6 +24,7 @@ from warpsmith.recorder.tracer import Tracer, untraced
 from warpsmith.recorder.triton_ir import Emitted, Frontend, FrontendError, printable
 
 _MAX_CONFIGS = 8  # This is kMaxTunedConfigs of worker/recorder/core/tunings.h.
+_MAX_KERNELS = 64  # This is kMaxTritonKernels of worker/recorder/core/triton_launches.h.
 _MAX_GRID = 2**31 - 1
 _UNSUPPORTED_OPTIONS = ("extern_libs", "ir_override", "ptx_options", "ptx_version", "arch")
 
@@ -41,6 +43,17 @@ def _grid(sizes: Any) -> list[int]:
     if max(grid) > _MAX_GRID:
         raise OverflowError(f"the grid {tuple(grid)} exceeds 32-bit integers")
     return grid
+
+
+def _tensors(value: Any) -> Iterator[torch.Tensor]:
+    """Yields the tensors among a launch's arguments, including those that Triton's types wrap."""
+    yield from found(value, torch.Tensor)
+    for wrapper in (*found(value, TensorWrapper), *found(value, TensorDescriptor)):
+        yield from _tensors(wrapper.base)
+
+
+class _KernelLimitError(Exception):
+    """The case has too many kernels to record another alternative configuration."""
 
 
 class _CompiledKernel:
@@ -82,6 +95,7 @@ class _Launcher:
         self._kernels: dict[str, int] = {}
         self._tunings: dict[tuple[Any, ...], _Tuning] = {}
         self._latest: dict[Any, _Tuning] = {}  # This is each autotuner's last tuning.
+        self._is_alternative = False  # An earlier configuration of this launch was recorded.
 
     def launch(self, function: Any, *args: Any, grid: Any, warmup: bool, **kwargs: Any) -> Any:
         if function.is_gluon():
@@ -106,23 +120,27 @@ class _Launcher:
         if self._runtime.config:
             self._runtime.reject("an autotuner inside another one is not supported")
         # Deferred writes, such as the zeros of `torch.zeros`, belong to every configuration.
-        for tensor in found([*args, *kwargs.values()], torch.Tensor):
+        for tensor in _tensors([args, kwargs]):
             if self._tracer.on_device(tensor):
                 tensor.data_ptr()
         tuning = self._latest[tuner] = self._tuning(tuner, args, kwargs)
         before, failure = list(tuning.configs), None
         results: list[Any] = []
+        wanted = self._max_configs
         for index, config in enumerate(before):
-            if config is None or len(results) == self._max_configs:
+            if config is None or len(results) == wanted:
                 tuning.configs[index] = None
                 continue
             self._runtime.config = {"tuning": tuning.index, "config": index}
+            self._is_alternative = bool(results)
             try:
                 results.append(self._run_config(tuner, config, args, kwargs))
             except FrontendError as error:
                 tuning.configs[index], failure = None, error
+            except _KernelLimitError:
+                tuning.configs[index], wanted = None, len(results)
             finally:
-                self._runtime.config = {}
+                self._runtime.config, self._is_alternative = {}, False
         if not results:
             self._runtime.fail_compilation(str(failure))
         if any(map(operator.is_not, tuning.configs, before)):
@@ -175,6 +193,8 @@ class _Launcher:
                 arguments.append(_scalar_bytes(kind, value).hex())
         key = repr(emitted.kernel)
         if key not in self._kernels:
+            if self._is_alternative and len(self._kernels) >= _MAX_KERNELS:
+                raise _KernelLimitError
             self._kernels[key] = len(self._kernels)
             self._runtime.append_triton_kernel(emitted.kernel)
         step = {"kind": "launch", "line": current_line(), "triton": True, "grid": grid}
