@@ -208,3 +208,9 @@ def test_a_gateway_that_is_asked_too_much_still_says_that_it_lives(gateway):
     assert httpx.get(f"{url}/v1/suites").status_code == 200
     assert httpx.get(f"{url}/v1/suites").status_code == 429
     assert httpx.get(f"{url}/healthz").status_code == 200
+
+
+def test_a_wait_for_a_device_is_logged(client, starter, caplog):
+    client.rewards(TASK, ["no kernel"])  # This waits until the worker has joined.
+    [result] = client.evaluate(TASK, [starter], needs={"triton": True}, deadline_s=2)
+    assert result.reward() is None and "(Triton)" in caplog.text

@@ -4,6 +4,7 @@ gateway that was started again costs nothing that was judged."""
 from __future__ import annotations
 
 import json
+import logging
 import os
 import pathlib
 import random
@@ -88,6 +89,10 @@ class Judging:
         if self._event == "problem":
             problem = json.loads(value)
             raise Refused(problem["status"], f"{problem['title']}: {problem['detail']}")
+        if self._event == "waiting":
+            wait = json.loads(value)
+            if wait["reason"] == "device" and "is starting" not in wait["remedy"]:
+                logging.getLogger("warpsmith").warning("the evaluation waits: it %s (%s)", wait["why"], wait["remedy"])
         if self._event == "end":
             self.ended = True
         if self._event != "result":
