@@ -156,6 +156,10 @@ Result<bool> Bulk::Collect() {
     if (!status && Passes(status.error())) return ended;
     if (!status) return tl::unexpected(status.error());
     if (status->state != "finished" && status->state != "cancelled") {
+      const bool lacks_device =
+          !status->waits.empty() && status->waits.front().reason == WaitReason::kDevice;
+      if (i == 0 && lacks_device && std::exchange(noticed_, status->problem) != status->problem)
+        world_.notice("waiting: " + status->problem);
       sent_[i++].seen_under_way = true;
       continue;
     }
