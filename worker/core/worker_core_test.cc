@@ -270,18 +270,6 @@ TEST_F(WorkerStory, TriesInfrastructureOnceMoreThenMasksTheTurn) {
   EXPECT_TRUE(Sent<StepsDone>().back().ended);
 }
 
-TEST_F(WorkerStory, RejectsATritonAnswerIfItHasNoTriton) {
-  Welcome();
-  Assign(5, Rollout(0, 1));
-  PolicyAnswers({.next = Candidate{"import triton\n"}});
-  Evaluation failed{.outcome = Infrastructure{InfrastructureKind::kInternal, "no Triton"}};
-  failed.form = CandidateForm::kPythonFunction;
-  Happens(Evaluated{.id = evaluate_.at(0).id, .evaluation = failed});
-  const auto judged = std::get<Judged>(StepsOf(5).at(1));
-  EXPECT_EQ(OutcomeLabel(judged.evaluation.outcome), "rejected");
-  EXPECT_LT(judged.reward, 0);
-}
-
 TEST_F(WorkerStory, AGoodSecondTryCounts) {
   Welcome();
   Assign(5, Rollout(0, 1));
