@@ -47,7 +47,7 @@ Result<Script> CompileScript(const Task& task, const std::string& text, const st
   const std::string place = "task " + task.id.value() + ", " + field;
   Script script;
   try {
-    script.unit = torch::jit::compile(NumberDtypes(text));
+    script.unit = torch::jit::compile(NumberDtypes(text) + "\n");  // The lexer needs a line end.
     script.function = script.unit->find_function(c10::QualifiedName("reference"));
     for (const torch::jit::Function* function : script.unit->get_functions())
       if (const std::string name =

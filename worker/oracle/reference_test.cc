@@ -60,6 +60,12 @@ TEST(Reference, ABrokenOneNamesItsTaskAndItsLine) {
   EXPECT_NE(WhyNot(task), "");
 }
 
+TEST(Reference, NeedsNoFinalLineEnd) {
+  Task task = SoftmaxTask();
+  task.reference = "def reference(x: Tensor) -> Tensor:\n    return torch.softmax(x, -1)";
+  EXPECT_EQ(WhyNot(task), "");
+}
+
 TEST(Reference, AParameterThatIsNothingOfTheTasksIsNamed) {
   Task task = SoftmaxTask();
   task.reference = "def reference(x: Tensor, depth: int) -> Tensor:\n    return x * depth\n";
