@@ -140,4 +140,6 @@ int MetricsServer::Answer(mg_connection* connection, void* server) {
   return status;
 }
 
+const SystemClock kSystemClock;
+
 }  // namespace warpsmith

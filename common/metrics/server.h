@@ -21,7 +21,7 @@ namespace warpsmith {
 // Of the setting `metrics`, where a program has it.
 FieldNotes MetricsNotes();
 
-inline const SystemClock kSystemClock;
+extern const SystemClock kSystemClock;
 
 // Thread-safe. Answers on threads of its own; their end takes up to two seconds.
 class MetricsServer {
