@@ -112,9 +112,9 @@ TEST_F(RunSearchTest, ClimbsFromTheHeuristicToTheOptimum) {
   RunSearch search = Make(Strategy::kClimb, 1);
   EXPECT_EQ(Play(search, "s/a", "0311", 16, 0), 0);
   EXPECT_EQ(CandidateOf(std::get<Generation>(steps_[0])), "3201");
-  EXPECT_THAT(std::get<Generation>(steps_[0]).schedule,
-              testing::ElementsAre("rows0.threads=3", "rows0.vector=2", "rows0.cache=a",
-                                   "rows0.fast=yes"));
+  EXPECT_THAT(
+      std::get<Generation>(steps_[0]).schedule,
+      testing::ElementsAre("rows0.threads=3", "rows0.vector=2", "rows0.cache=a", "rows0.fast=yes"));
 }
 
 TEST_F(RunSearchTest, ReachesFastValuesBeyondSlowOnes) {
