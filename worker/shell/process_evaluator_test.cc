@@ -298,12 +298,15 @@ TEST_F(Supervisor, WhatNobodyWasAtFaultForIsNotKept) {
   EXPECT_FALSE(fs::exists(options_.cache_directory));
 }
 
-TEST_F(Supervisor, TakesATextByteForByte) {
+TEST_F(Supervisor, HashesTheBytesButCompilesEachLineEndingOnce) {
   Start();
   const std::string windows = "good\r\n// \\\r\n";
   const Evaluation record = Judge(windows);
   EXPECT_EQ(record.candidate_hash, Sha256Hex(windows));
-  EXPECT_GT(Judge("good\n// \\\n").stages[0].ms, 0) << "another text, compiled for itself";
+  const Evaluation clean = Judge("good\n// \\\n");
+  EXPECT_NE(clean.candidate_hash, record.candidate_hash);
+  EXPECT_EQ(clean.stages[0].ms, 0);
+  EXPECT_GT(Judge("good\n// \\ \n").stages[0].ms, 0) << "another text, compiled for itself";
   EXPECT_EQ(Judge(windows).stages[0].ms, 0);
 }
 
