@@ -3,6 +3,7 @@ warpsmith_library(ttir_loops SRCS elementwise_loops.cc machine.cc tile_loops.cc 
 # results depend on the C++ compiler.
 target_compile_options(warpsmith_ttir_loops
   PRIVATE -fno-strict-aliasing -ffp-contract=off -fno-math-errno -fno-trapping-math)
+set_target_properties(warpsmith_ttir_loops PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)  # Their flags differ.
 if(NOT WARPSMITH_SANITIZE)
   # These loops are the candidate's run time, so they are vectorized in every build type.
   target_compile_options(warpsmith_ttir_loops PRIVATE -O2 $<$<CXX_COMPILER_ID:GNU>:-fvect-cost-model=dynamic>)
