@@ -47,7 +47,7 @@ Result<std::string> ApiRoot(std::string url) {
   if (!url.starts_with("http://") && !url.starts_with("https://"))
     return Fail(ErrorCode::kInvalidInput, "--url: write an address such as http://HOST:8000/v1");
   for (const std::string_view ending : {"/", "/chat/completions"})
-    if (url.ends_with(ending)) url.resize(url.size() - ending.size());
+    if (url.ends_with(ending)) url.erase(url.size() - ending.size());
   return std::ranges::count(url, '/') == 2 ? url + "/v1" : url;
 }
 
