@@ -14,9 +14,10 @@ namespace warpsmith {
 // Boards that are told at once.
 constexpr size_t kMostBoards = 1000;
 
-// The board on which this confirmation of a list's candidate stands alone; one that failed has no
-// speed-up. Nothing: it does not count, since it was not deep enough, not timed on the board's
-// cases, ended through nobody's fault, or is right on content that its author may have known.
+// Returns a board that holds only this candidate of an evaluation job. A failed candidate has no
+// speed-up. The result is empty if the evaluation was no confirmation, was not timed on the board's
+// cases, ended in an infrastructure failure, or is correct on input data that the author may have
+// known.
 std::optional<Board> BoardOf(const Task& task, const EvaluationJob& list, uint32_t index,
                              const Evaluation& evaluation);
 

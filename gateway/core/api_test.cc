@@ -190,9 +190,9 @@ TEST_F(Gateway, ListsJobsAndScores) {
 }
 
 TEST_F(Gateway, ARoleMayDoWhatItsRoutesSay) {
-  const Visitor nobody{}, reader{"rosa", AccessLevel::kReader};
-  EXPECT_EQ(Ask("GET", "/healthz", {}, nobody).status, 200);
-  EXPECT_EQ(Ask("GET", "/v1/suites", {}, nobody).status, 401);
+  const Visitor anonymous{}, reader{"rosa", AccessLevel::kReader};
+  EXPECT_EQ(Ask("GET", "/healthz", {}, anonymous).status, 200);
+  EXPECT_EQ(Ask("GET", "/v1/suites", {}, anonymous).status, 401);
   EXPECT_EQ(Ask("GET", "/v1/suites", {}, reader).status, 200);
   EXPECT_EQ(Ask("DELETE", "/v1/runs/1", {}, reader).status, 403);
   EXPECT_EQ(Ask("POST", "/v1/workers/cordon", {{"worker", "a"}}, {"sven", AccessLevel::kSubmitter})
