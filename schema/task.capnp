@@ -139,6 +139,7 @@ struct Task {
   ops @13 :LibraryUse;
   referenceSource @14 :Text;  # the Python that `reference` was lowered from, for prompts; never executed
   problem @15 :KernelBenchProblem $Record.optional;  # Only a task that has it takes a ModelNew.
+  allowTrivial @16 :Bool;  # Lint accepts trivial outputs and unused inputs, so no run trains on it.
 }
 
 struct Suite {

@@ -107,6 +107,18 @@ Status CheckPromptForm(const RunSpec& spec) {
   return {};
 }
 
+// A policy could earn the reward of such a task without computing anything.
+Status CheckNoTrivialTasks(const RunSpec& spec) {
+  if (!Learns(spec)) return {};
+  for (const Task* task : AllTasks(spec))
+    if (task->allow_trivial)
+      return Fail(ErrorCode::kInvalidInput,
+                  fmt::format("suites: task {} has allow_trivial, so a policy cannot train on it; "
+                              "remove that field and pass `warpsmith lint`",
+                              task->id.value()));
+  return {};
+}
+
 // Returns the first setting that only a trained language model may have, or null.
 const char* LanguageModelSetting(const RunSpec& spec) {
   if (spec.algorithm.kl != 0) return "algorithm.kl";
@@ -153,6 +165,7 @@ Status CheckPolicyAndAlgorithm(const RunSpec& spec) {
                 fmt::format("{}: only a {} policy has this setting", setting, kTrainedLlm));
   RETURN_IF_ERROR(CheckDemonstrations(spec));
   RETURN_IF_ERROR(CheckPromptForm(spec));
+  RETURN_IF_ERROR(CheckNoTrivialTasks(spec));
   if (!TrainsLanguageModel(spec)) return {};
   RETURN_IF_ERROR(CheckWord("policy.tuning", WordOf(PolicyOf(spec), "tuning"), kTunings));
   return CheckSampling(spec);

@@ -91,6 +91,23 @@ TEST(RunFile, TooManyTasksGiveTheCountAndTheRemedy) {
               HasSubstr("has 100001 tasks, and the limit is 100000; name fewer suites"));
 }
 
+TEST(RunFile, OnlyARunThatDoesNotTrainTakesTasksThatAllowTrivialOutputs) {
+  const auto parse = [](const std::string& kind) {
+    return ParseRun(
+        "{run: r, suites: [s.yaml], budget: {evaluations: 5}, policy: {kind: " + kind + "}}",
+        "first.yaml", [](const std::string&) -> Result<Suite> {
+          return Suite{.name = "s", .tasks = {Task{.id = TaskId("s/t"), .allow_trivial = true}}};
+        });
+  };
+  EXPECT_TRUE(parse("search"));
+  EXPECT_TRUE(parse("llm"));
+  for (const char* kind : {"grammar", "trained_llm"}) {
+    const auto run = parse(kind);
+    ASSERT_FALSE(run) << kind;
+    EXPECT_THAT(run.error().message, HasSubstr("task s/t has allow_trivial"));
+  }
+}
+
 TEST(RunFile, BoundsAreChecked) {
   EXPECT_THAT(RunProblem("turns: 4", "turns: 0"),
               HasSubstr("first.yaml:4:38: algorithm: turns is `0`"));

@@ -93,11 +93,11 @@ Task ReadTask(const YamlNode& node, const std::string& suite, const StarterLoade
   }();
   const std::string what =
       id_node && id_node->is_scalar() ? "task " + Shown(id_node->text) : "task";
-  const Fields fields(
-      node, what,
-      {"id", "description", "tags", "inputs", "scalars", "outputs", "reference", "reference64",
-       "reference_source", "problem", "precision", "ops", "work", "cases", "starter"},
-      problems);
+  const Fields fields(node, what,
+                      {"id", "description", "tags", "inputs", "scalars", "outputs", "reference",
+                       "reference64", "reference_source", "problem", "precision", "ops",
+                       "allow_trivial", "work", "cases", "starter"},
+                      problems);
   if (const auto* id = fields.Require("id", "id: softmax_rows"))
     task.id = TaskId(suite + "/" + ReadSlug(*id, "id", problems));
   if (const auto* description = fields.Find("description"))
@@ -122,6 +122,8 @@ Task ReadTask(const YamlNode& node, const std::string& suite, const StarterLoade
   if (const auto* problem = fields.Find("problem")) task.problem = ReadProblem(*problem, problems);
   task.precision = ReadChoice<Precision>(fields.Find("precision"), "precision", problems);
   task.ops = ReadChoice<LibraryUse>(fields.Find("ops"), "ops", problems);
+  if (const auto* allowed = fields.Find("allow_trivial"))
+    task.allow_trivial = ReadBool(*allowed, "allow_trivial", problems).value_or(false);
   if (const auto* work = fields.Find("work")) task.work = ReadWork(*work, problems);
   if (const auto* cases = fields.Require("cases", "cases: {train: [{n: 1024}]}"))
     ReadCases(*cases, &task, problems);

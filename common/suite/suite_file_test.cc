@@ -86,6 +86,13 @@ TEST(SuiteFile, ATaskMayForbidLibrarySteps) {
   EXPECT_THAT(Problem("    work:", "    ops: mm\n    work:"), HasSubstr("allowed or none"));
 }
 
+TEST(SuiteFile, ATaskMayAllowTrivialOutputs) {
+  EXPECT_FALSE(Parse(kSuite)->tasks[0].allow_trivial);
+  const auto suite = Parse(Replaced(kSuite, "    work:", "    allow_trivial: true\n    work:"));
+  EXPECT_TRUE(suite->tasks[0].allow_trivial);
+  EXPECT_THAT(Problem("    work:", "    allow_trivial: 2\n    work:"), HasSubstr("allow_trivial"));
+}
+
 TEST(SuiteFile, WeightsAreDrawnByTheWidthOfTheirLayer) {
   const char* plain = "init: normal";
   EXPECT_THAT(Problem(plain, "init: {kind: integer, low: 0, high: 3, fan: cols}"),

@@ -489,10 +489,14 @@ Status LookClosely(const Task& task, const Reference& reference, OracleDevice& d
                    size_t number, std::vector<TaskProblem>& problems) {
   ASSIGN_OR_RETURN(LintedCase linted, LintedCase::Make(task, reference, device, number));
   RETURN_IF_ERROR(linted.Measure());
-  RETURN_IF_ERROR(linted.FindConstants(problems));
-  if (problems.empty()) RETURN_IF_ERROR(linted.FindCopies(problems));
+  if (task.allow_trivial) {
+    RETURN_IF_ERROR(linted.Draw(kLintSeed));  // The later checks read the results of a draw.
+  } else {
+    RETURN_IF_ERROR(linted.FindConstants(problems));
+    if (problems.empty()) RETURN_IF_ERROR(linted.FindCopies(problems));
+  }
   RETURN_IF_ERROR(linted.FindRepeatedWrites(problems));
-  RETURN_IF_ERROR(linted.FindIgnoredInputs(problems));
+  if (!task.allow_trivial) RETURN_IF_ERROR(linted.FindIgnoredInputs(problems));
   RETURN_IF_ERROR(linted.FindTightUlps(problems));
   RETURN_IF_ERROR(linted.CheckQuantizedOutputs(problems));
   return linted.TryTiming();

@@ -156,6 +156,19 @@ TEST(Lint, AToleranceThatOnlyAFewElementsNeedIsRefused) {
   EXPECT_THAT(Problems(task), HasSubstr("zeros would pass in nine of ten elements of output `y`"));
 }
 
+TEST(Lint, AllowTrivialSkipsOnlyTheChecksAgainstTrivialOutputs) {
+  for (const std::string body : {"x * 0.0", "x.clone()", "torch.ones_like(x)", "torch.log(x)"}) {
+    Task task = SoftmaxTask();
+    task.reference = "def reference(x: Tensor) -> Tensor:\n    return " + body + "\n";
+    EXPECT_NE(Problems(task), "") << body;
+    task.allow_trivial = true;
+    if (body == "torch.log(x)")
+      EXPECT_THAT(Problems(task), HasSubstr("holds NaN"));
+    else
+      EXPECT_EQ(Problems(task), "") << body;
+  }
+}
+
 TEST(Lint, ElementsThatReallyAreZeroAreNoFault) {
   Task task = SoftmaxTask();
   task.reference = "def reference(x: Tensor) -> Tensor:\n    return torch.relu(x - 1.7)\n";
