@@ -12,6 +12,7 @@
 
 #include "common/model/device_kind.h"
 #include "common/runtime/files.h"
+#include "common/wire/json.h"
 #include "generator/aten/shell/graph_tracer.h"
 #include "generator/fusion/generator.h"
 #include "tools/warpsmith/evaluation/judging.h"
@@ -28,6 +29,7 @@ struct GenerateOptions {
   std::vector<std::string> choices;  // Each is NAME=VALUE.
   std::string output;
   bool graph = false;
+  bool json = false;
 };
 
 // Returns the name of a task without its suite.
@@ -120,6 +122,12 @@ Result<int> RunGenerate(const GenerateOptions& options) {
     const auto text = writer.Text(task);
     if (!text && text.error().code != ErrorCode::kInvalidInput)
       return Wrap(text.error(), "task " + task.id.value());
+    if (options.json) {
+      const Json line{{"task", ShortTaskName(task)},
+                      {"source", text ? Json(*text) : Json()},
+                      {"refusal", text ? Json() : Json(text.error().message)}};
+      RETURN_IF_ERROR(WriteStdout(JsonLine(line) + "\n"));
+    }
     if (!text) {
       refused[text.error().message].push_back(ShortTaskName(task));
       continue;
@@ -127,6 +135,7 @@ Result<int> RunGenerate(const GenerateOptions& options) {
     ++written;
     // A single task's mistyped choice must not leave a candidate that ignores it.
     if (suite.tasks.size() == 1) RETURN_IF_ERROR(writer.CheckChoices());
+    if (options.json) continue;
     if (options.output.empty()) {
       const std::string heading = options.task.empty() ? "// Task " + task.id.value() + "\n" : "";
       RETURN_IF_ERROR(WriteStdout(heading + *text));
@@ -162,7 +171,10 @@ void AddGenerate(CLI::App* app, Invocation* action) {
   auto* choice =
       command->add_option("--choice", o->choices, "NAME=VALUE: replace a decision of the heuristic")
           ->allow_extra_args(false);
-  command->add_option("-o,--out", o->output, "folder for TASK.cu files (default: standard output)");
+  auto* out = command->add_option("-o,--out", o->output,
+                                  "folder for TASK.cu files (default: standard output)");
+  command->add_flag("--json", o->json, "print a JSON line per task, with `source` or `refusal`")
+      ->excludes(out);
   command->add_flag("--graph", o->graph, "write each task's graph instead of a candidate")
       ->excludes(choice);
 }
