@@ -15,6 +15,7 @@ using import "plan.capnp".TritonKernel;
 using import "recording.capnp".Recording;
 using import "recording.capnp".RecordRequest;
 using import "outcome.capnp".Depth;
+using import "outcome.capnp".ExtraFigures;
 using import "outcome.capnp".Trial;
 using import "outcome.capnp".TunedKernel;
 using import "outcome.capnp".InfrastructureKind;
@@ -78,6 +79,7 @@ struct EvaluateRequest {
   holdout @11 :Bool;  # A screening also verifies and times the holdout cases.
   recorded @12 :List(RecordedCase);  # The oracle asks for each other case that it needs.
   baselines @13 :List(Text);  # These compiled baselines are timed too, at any depth.
+  extra @14 :ExtraFigures;
 }
 
 struct RunnerAttached {
@@ -138,6 +140,7 @@ struct EvaluateReply {
   profile @6 :Profile $Record.optional;
   operatorTimeShare @7 :Float64;
   tuned @8 :List(TunedKernel);
+  kernelShare @9 :List(Float64) $Record.optional;  # as in Evaluation
 }
 
 struct OracleFailed {

@@ -356,6 +356,8 @@ struct RunStatus {
   limits @26 :Spending;
   cutOffReplies @27 :Int64;  # A language model's replies that reached their token limit.
   validation @28 :ValidationStatus $Record.optional;  # null if the run has no validation
+  conversationsTrained @29 :List(Int64) $Record.optional;
+  # It counts toward the budget of a run that trains on chat demonstrations. Other runs have null.
 }
 
 struct CordonStatus {

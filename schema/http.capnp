@@ -30,6 +30,7 @@ struct EvaluationRequest {
   problem @13 :Text;  # In place of `suite`, this is the source of a KernelBench problem.
   exactSizes @14 :Bool;  # The host device also judges at the problem's own sizes.
   baselines @15 :List(Text);  # These are timed beside eager PyTorch: `compile`, `max-autotune`.
+  reward @16 :Text;  # A reward formula. Each result's `rewards` has its value under the formula's text.
 }
 
 struct RepliesRequest {

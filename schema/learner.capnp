@@ -72,6 +72,7 @@ struct StepReport {
   gradientNorm @16 :Float64;  # before clipping
   valueLoss @17 :Float64;  # of the critic: half the mean squared error
   explainedVariance @18 :Float64;  # of the returns, by the critic before this step; at most 1
+  replacedGroups @19 :Int32;  # Dynamic sampling dropped this many groups while the batch was filled.
 }
 
 struct CheckpointDurable $Record.message(20) {
@@ -133,6 +134,13 @@ struct WeightsValidated {
   best @3 :Bool;  # The learner must keep the weights as the run's best checkpoint.
 }
 
+struct EpisodesReplaced {
+  # Dynamic sampling has dropped these trajectories, so the coordinator may admit others at once. The
+  # learner repeats it until a checkpoint reports their fate.
+  run @0 :UInt64 $Record.type("RunId");
+  publishSeqs @1 :List(UInt64);
+}
+
 struct LearnerMessage {
   union {
     registerLearner @0 :RegisterLearner;
@@ -145,6 +153,7 @@ struct LearnerMessage {
     runWaits @7 :RunWaits;
     askTaskPacks @8 :AskTaskPacks;
     validateWeights @9 :ValidateWeights;
+    episodesReplaced @10 :EpisodesReplaced;
   }
 }
 

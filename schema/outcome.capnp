@@ -54,7 +54,8 @@ struct Measurement {
   precision @22 :Precision;  # of the baseline
   bytes @23 :Float64;  # the least that any kernel moves, and computes, on this case
   flops @24 :Float64;
-  # These are the energy of one call, from the device's counter. Only confirmations have them.
+  # These are the energy of one call, from the device's counter. Confirmations have them, and so do
+  # evaluations whose reward formula names them.
   candidateJoules @25 :List(Float64) $Record.optional;
   baselineJoules @26 :List(Float64) $Record.optional;
 }
@@ -273,6 +274,18 @@ struct TunedKernel {
   compared @3 :UInt32;  # This many configurations were compared.
 }
 
+struct ExtraFigures {
+  # The figures that take extra device time, and that a screening measures only for a reward formula.
+  energy @0 :Bool;
+  kernelShare @1 :Bool;
+}
+
+struct FormulaReward {
+  formula @0 :Text;
+  value @1 :List(Float64) $Record.optional;
+  problem @2 :Text;  # why there is no value
+}
+
 struct Evaluation $Record.message(19) {
   # The record of one evaluation.
   candidateHash @0 :Text;  # SHA-256 of the text, hex
@@ -296,6 +309,10 @@ struct Evaluation $Record.message(19) {
   operatorTimeShare @16 :Float64;  # They take this share of the candidate's time, from 0 to 1.
   tuned @17 :List(TunedKernel);
   otherSizes @18 :Bool;  # The task has a KernelBench problem, and no case had the problem's own sizes.
+  kernelShare @19 :List(Float64) $Record.optional;
+  # The share of a correct candidate's time that is not spent in library steps or PyTorch operators,
+  # from 0 to 1. It is null if it was not measured.
+  formulaReward @20 :FormulaReward $Record.optional;  # Only an evaluation job with a formula has it.
 }
 
 enum RewardKind {

@@ -23,9 +23,9 @@ annotation bytes @0xf6b8daecf4a53761 (field) :Void;
 # Data as std::vector<uint8_t>; without it, as std::string.
 
 annotation critical @0xcb0dcfdbe9fa8cb1 (field) :Text;
-# A list or a text that an earlier release must not ignore. While it is not empty, the encoding sets a
-# high bit in the named enum field of the same struct, so that an earlier release sees an unknown
-# value and refuses the record. Each critical field has its own bit, in the order of the text.
+# A list, a text or a number that an earlier release must not ignore. While it is not empty or 0, the
+# encoding sets a high bit in the named enum field of the same struct, so that an earlier release sees
+# an unknown value and refuses the record. Each critical field has its own bit, in the order of the text.
 
 annotation message @0x87c9ebfda5b64871 (struct) :UInt16;
 # What Encode writes and Decode reads whole, and its number in our header. Never given twice.

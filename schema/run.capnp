@@ -41,6 +41,8 @@ struct Algorithm {
   criticLearningRate @14 :Float64 = 1e-4;
   gaeLambda @15 :Float64 = 0.95;
   minReward @16 :Float64;  # Supervised and rejection fine-tuning skip kernels with a lower reward.
+  maxReplacedGroups @17 :Int32 $Record.critical("objective");
+  # Dynamic sampling: up to this many groups of equal rewards are replaced per batch.
 }
 
 struct PolicySetting {
@@ -139,6 +141,11 @@ struct RunSpec $Record.message(17) {
   validationSuites @19 :List(Text) $Record.critical("reward");
   # The names of those `suites` that are held out. An earlier release would train on them, so it must
   # refuse the run.
+  rewardFormula @20 :Text $Record.critical("reward");
+  # If set, it replaces `reward` (common/model/reward_formula.h).
+  conversations @21 :Text $Record.critical("reward");
+  # The learner's path to chat demonstrations. Such a run has no episodes except for validation, and
+  # each conversation counts as one evaluation of its budget.
 }
 
 enum RunState {
@@ -161,6 +168,7 @@ struct EpisodeJob {
   compileBaseline @7 :Bool;  # `baselines` has `compile`. Release 0.3 knows only this field.
   demonstration @8 :List(Text);  # the kernels that the policy plays instead of sampling, one per turn
   baselines @9 :List(Text);  # Its screenings also time these compiled baselines.
+  rewardFormula @10 :Text $Record.critical("reward");  # as in RunSpec
 }
 
 struct RolloutJob {
@@ -193,6 +201,7 @@ struct EvaluationJob {
   # Of a grant: places of candidates that this attempt need not judge. They have a result, or their
   # turn comes later.
   baselines @10 :List(Text);  # The worker builds these compiled baselines, and times them at any depth.
+  rewardFormula @11 :Text $Record.critical("depth");  # Each result has its value as `formulaReward`.
 }
 
 struct JobBody $Record.message(18) {

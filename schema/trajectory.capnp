@@ -134,6 +134,8 @@ struct Trajectory $Record.message(16) {
   steps @5 :List(Step);
   leftOut @6 :EpisodeSummary $Record.optional;
   # Of steps that do not travel with it, since they are large: they are asked for (AskSteps).
+  leftOutRewards @7 :List(Float64);
+  # The rewards of those steps, without masked turns. Only a run's stream has them.
 }
 
 struct AskSteps {
