@@ -50,6 +50,8 @@ class Reader {
                                    "server_device",
                                    "ranks",
                                    "micro_batch_tokens",
+                                   "context_parallel",
+                                   "adapt_experts",
                                    "step_timeout_s",
                                    "admin_key_env",
                                    "admin_key_file",
@@ -69,6 +71,7 @@ class Reader {
     const std::string dialect = Text(table, "dialect", server.embedded ? "vllm" : "openai");
     if (server.embedded && (dialect != "vllm" || table.contains("checkpoints")))
       Problem("the embedded server has the dialect vllm and takes no `checkpoints`: add a `url`");
+    server.training.server = server.embedded ? "embedded" : dialect;
     server.dialect = FindDialect(dialect);
     if (server.dialect == nullptr)
       Problem(fmt::format("dialect: '{}' is not one of {}", dialect, DialectNames()));
@@ -196,6 +199,15 @@ class Reader {
       Problem(fmt::format("ranks is {}, but train_device lists {} GPUs", training.ranks, gpus));
     training.micro_batch_tokens =
         static_cast<int64_t>(Number(table, "micro_batch_tokens", 8192, 1, 1e7));
+    const int all_ranks = training.ranks * static_cast<int>(training.hosts.size() + 1);
+    const double context_parallel = Number(table, "context_parallel", 1, 1, 4096);
+    training.context_parallel = static_cast<int>(context_parallel);
+    if (training.context_parallel != context_parallel || all_ranks % training.context_parallel != 0)
+      Problem(fmt::format("context_parallel: write a divisor of the number of ranks on all hosts, {}",
+                          all_ranks));
+    if (table.contains("adapt_experts") && !table["adapt_experts"].is_boolean())
+      Problem("adapt_experts: write true or false");
+    training.adapt_experts = table["adapt_experts"].value_or(true);
     training.step_timeout = Seconds(Number(table, "step_timeout_s", 3600, 1, 86400));
     return training;
   }

@@ -49,6 +49,9 @@ struct ModelTraining {
   std::string remote_shell = "ssh -T";
   std::string address;  // of the learner's host, as the others reach it
   int64_t micro_batch_tokens = 8192;
+  int context_parallel = 1;  // This many ranks share each sequence.
+  bool adapt_experts = true;
+  std::string server;  // This is "embedded" or the dialect. It decides the layout of adapters.
   Duration step_timeout = std::chrono::hours(1);
 };
 

@@ -89,6 +89,26 @@ TEST_F(ModelListTest, RejectsBadTrainingSettings) {
     EXPECT_THAT(problems, HasSubstr(said));
 }
 
+TEST_F(ModelListTest, ReadsWhatDecidesTheEnginesAdaptersAndContextParallelism) {
+  const auto models = Load(
+      "[a]\nbase = 'm'\n[b]\nbase = 'm'\nurl = 'http://x'\ndialect = 'sglang'\nranks = 2\n"
+      "train_hosts = ['h']\ntrain_address = 'l'\ncontext_parallel = 4\nadapt_experts = false\n");
+  ASSERT_TRUE(models) << models.error().message;
+  const ModelTraining& plain = models->at("a").training;
+  EXPECT_EQ(plain.server, "embedded");
+  EXPECT_EQ(plain.context_parallel, 1);
+  EXPECT_TRUE(plain.adapt_experts);
+  const ModelTraining& changed = models->at("b").training;
+  EXPECT_EQ(changed.server, "sglang");
+  EXPECT_EQ(changed.context_parallel, 4);
+  EXPECT_FALSE(changed.adapt_experts);
+  const std::string problems = Problems(
+      "[a]\nbase = 'm'\nranks = 3\ncontext_parallel = 2\nadapt_experts = 1\n"
+      "[b]\nbase = 'm'\nranks = 2\ncontext_parallel = 2.5\n");
+  for (const char* setting : {"[a] context_parallel", "[a] adapt_experts", "[b] context_parallel"})
+    EXPECT_THAT(problems, HasSubstr(setting));
+}
+
 TEST_F(ModelListTest, NamesTheDialectThatCannotBeTrained) {
   const auto models =
       Load("[a]\nurl = 'http://x'\nbase = 'm'\n[b]\nurl = 'http://x'\ndialect = 'vllm'\n");

@@ -128,11 +128,16 @@ class Load:
     weights_only: bool
     disk_folder: Path
     checkpoints_kept: int
+    context_parallel: int
+    adapt_experts: bool
+    server: str
+    sampled: bool
 
     @staticmethod
     def parse(fields: Fields) -> "Load":
         if fields.number("lora_alpha") == 0:
             raise fields.invalid("lora_alpha", "positive")
+        given = fields.names()
         return Load(
             base=fields.text("base"),
             dtype=fields.text("dtype"),
@@ -146,6 +151,12 @@ class Load:
             weights_only=fields.flag("weights_only"),
             disk_folder=Path(fields.text("disk_folder")),
             checkpoints_kept=fields.integer("checkpoints_kept"),
+            context_parallel=fields.integer("context_parallel", 1)
+            if "context_parallel" in given
+            else 1,
+            adapt_experts="adapt_experts" not in given or fields.flag("adapt_experts"),
+            server=fields.text("server", may_be_empty=True) if "server" in given else "",
+            sampled="sampled" in given and fields.flag("sampled"),
         )
 
 
