@@ -24,7 +24,8 @@ struct TrainingWatermark {
 struct LearnerRunState {
   run @0 :UInt64 $Record.type("RunId");
   watermark @1 :TrainingWatermark;
-  version @2 :PolicyVersion;  # newest durable checkpoint
+  version @2 :PolicyVersion;  # The checkpoint's, or the last step that the learner repeats from it.
+  taken @3 :TrainingWatermark;  # after the steps that the learner repeats
 }
 
 struct RegisterLearner {
@@ -76,7 +77,7 @@ struct StepReport {
 }
 
 struct CheckpointDurable $Record.message(20) {
-  # A checkpoint that holds these trajectories is durable. Repeated until acknowledged.
+  # Reports one step, once a durable checkpoint holds it. Repeated until acknowledged.
   run @0 :UInt64 $Record.type("RunId");
   version @1 :PolicyVersion;
   parent @2 :PolicyVersion;
@@ -102,7 +103,7 @@ struct RunWaits {
   # This run's training is blocked, for example by a full disk or an unreachable queue. The learner
   # repeats it meanwhile. Newer weights or an empty `why` end the wait.
   run @0 :UInt64 $Record.type("RunId");
-  version @1 :PolicyVersion;  # newest durable checkpoint
+  version @1 :PolicyVersion;  # of the learner's newest step
   why @2 :Text;
 }
 
@@ -134,11 +135,11 @@ struct WeightsValidated {
   best @3 :Bool;  # The learner must keep the weights as the run's best checkpoint.
 }
 
-struct EpisodesReplaced {
-  # Dynamic sampling has dropped these trajectories, so the coordinator may admit others at once. The
-  # learner repeats it until a checkpoint reports their fate.
+struct TrajectoriesTaken {
+  # These trajectories no longer wait for a step, so the coordinator may admit others. This is not an
+  # acknowledgement: the learner repeats it until a checkpoint reports their fate.
   run @0 :UInt64 $Record.type("RunId");
-  publishSeqs @1 :List(UInt64);
+  watermark @1 :TrainingWatermark;
 }
 
 struct LearnerMessage {
@@ -153,7 +154,7 @@ struct LearnerMessage {
     runWaits @7 :RunWaits;
     askTaskPacks @8 :AskTaskPacks;
     validateWeights @9 :ValidateWeights;
-    episodesReplaced @10 :EpisodesReplaced;
+    trajectoriesTaken @10 :TrajectoriesTaken;
   }
 }
 
@@ -163,6 +164,7 @@ struct WelcomeLearner {
   heartbeat @2 :Int64 $Record.type("Duration");
   redis @3 :Text;  # "unix:/path" or "tcp:host:port"
   protocol @4 :UInt32 = 1;  # what both speak from now on
+  countsTaken @5 :Bool;  # The coordinator understands TrajectoriesTaken.
 }
 
 struct TrainRun {

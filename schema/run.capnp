@@ -43,6 +43,7 @@ struct Algorithm {
   minReward @16 :Float64;  # Supervised and rejection fine-tuning skip kernels with a lower reward.
   maxReplacedGroups @17 :Int32 $Record.critical("objective");
   # Dynamic sampling: up to this many groups of equal rewards are replaced per batch.
+  checkpointSteps @18 :Int32 = 1;  # The learner writes a checkpoint every so many steps.
 }
 
 struct PolicySetting {
