@@ -74,6 +74,9 @@ struct StepReport {
   valueLoss @17 :Float64;  # of the critic: half the mean squared error
   explainedVariance @18 :Float64;  # of the returns, by the critic before this step; at most 1
   replacedGroups @19 :Int32;  # Dynamic sampling dropped this many groups while the batch was filled.
+  skippedSamples @20 :Int32;  # These generations exceeded the context or did not fit in memory.
+  rejectedSamples @21 :Int32;  # These generations were rejected for their episode's sampler mismatch.
+  learningRate @22 :Float64;  # The policy was trained at this rate, after warm-up and decay.
 }
 
 struct CheckpointDurable $Record.message(20) {

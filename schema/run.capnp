@@ -23,6 +23,13 @@ enum Objective {
   ppo @4;  # the policy gradient with the critic's advantages, and the critic's loss
 }
 
+enum LrDecay {
+  # How the learning rates fall after their warm-up (learner/core/learning_rate.h).
+  constant @0;
+  linear @1;
+  cosine @2;
+}
+
 struct Algorithm {
   advantage @0 :Text $Record.init("\"trloo\"");
   turns @1 :Int32 $Record.init("4");  # candidates an episode
@@ -44,6 +51,16 @@ struct Algorithm {
   maxReplacedGroups @17 :Int32 $Record.critical("objective");
   # Dynamic sampling: up to this many groups of equal rewards are replaced per batch.
   checkpointSteps @18 :Int32 = 1;  # The learner writes a checkpoint every so many steps.
+  minibatches @19 :Int32 = 1;  # optimizer updates per epoch
+  lrWarmupSteps @20 :Int32 $Record.critical("objective");
+  lrDecay @21 :LrDecay;
+  lrDecaySteps @22 :Int32 $Record.critical("objective");  # The decay ends after this many steps.
+  minLrRatio @23 :Float64;  # This share of the learning rates is left after the decay.
+  mismatchMinRatio @24 :Float64 $Record.critical("objective");
+  mismatchMaxRatio @25 :Float64 $Record.critical("objective");
+  mismatchMinTokenRatio @26 :Float64 $Record.critical("objective");
+  # These bound the ratios of the trainer's to the sampler's token probabilities in an episode: their
+  # geometric mean, and their minimum. An episode outside a bound is rejected, and 0 is no bound.
 }
 
 struct PolicySetting {

@@ -57,6 +57,9 @@ struct Progress {
   job @0 :UInt64 $Record.type("JobId");
   fence @1 :Fence;
   evaluations @2 :UInt64;  # finished so far in this attempt
+  extraTime @3 :Int64 $Record.type("Duration");
+  # The episode's deadlines are this much later, because its replies may take longer than they allow
+  # for (common/model/reply_time.h).
 }
 
 struct StepsDone {

@@ -93,6 +93,10 @@ constexpr MetricDescription kAll[] = {
     {"warpsmith_learner_value_loss", kGauge, "The critic's loss; 0 without a critic."},
     {"warpsmith_learner_explained_variance", kGauge,
      "Share of the returns' variance that the critic explains."},
+    {"warpsmith_learner_skipped_samples_total", kCounter,
+     "Generations that exceeded the context or did not fit in memory."},
+    {"warpsmith_learner_rejected_samples_total", kCounter,
+     "Generations that were rejected for their sampler mismatch."},
 
     {"warpsmith_gateway_requests_total", kCounter, "Answered requests."},
     {"warpsmith_gateway_connections", kGauge, "Open connections."},

@@ -22,6 +22,9 @@ constexpr AlgorithmNumber<int> kIntegers[] = {
     {"batch_episodes", &Algorithm::batch_episodes, 2, 65536},
     {"staleness", &Algorithm::staleness, 0, 1024},
     {"epochs", &Algorithm::epochs, 1, 64},
+    {"minibatches", &Algorithm::minibatches, 1, 65536},
+    {"lr_warmup_steps", &Algorithm::lr_warmup_steps, 0, 1'000'000},
+    {"lr_decay_steps", &Algorithm::lr_decay_steps, 0, 1'000'000},
 };
 constexpr AlgorithmNumber<double> kReals[] = {
     {"learning_rate", &Algorithm::learning_rate, 0, 1},
@@ -34,6 +37,10 @@ constexpr AlgorithmNumber<double> kReals[] = {
     {"critic_learning_rate", &Algorithm::critic_learning_rate, 1e-12, 1},
     {"gae_lambda", &Algorithm::gae_lambda, 0, 1},
     {"min_reward", &Algorithm::min_reward, 0, 1000},
+    {"min_lr_ratio", &Algorithm::min_lr_ratio, 0, 1},
+    {"mismatch_min_ratio", &Algorithm::mismatch_min_ratio, 0, 1},
+    {"mismatch_max_ratio", &Algorithm::mismatch_max_ratio, 0, 1000},
+    {"mismatch_min_token_ratio", &Algorithm::mismatch_min_token_ratio, 0, 1},
 };
 constexpr std::string_view kTunings[] = {"lora", "full"};
 constexpr std::string_view kAdvantages[] = {"trloo", "trloo_to_go", "trloo_discounted", "grpo",
@@ -62,6 +69,19 @@ Status CheckSampling(const RunSpec& spec) {
                   fmt::format("policy.{}: training needs 1; other values are for evaluating frozen "
                               "weights with algorithm.learning_rate 0",
                               setting));
+  return {};
+}
+
+Status CheckUpdateSettings(const Algorithm& algorithm) {
+  if (algorithm.lr_decay != LrDecay::kConstant &&
+      algorithm.lr_decay_steps <= algorithm.lr_warmup_steps)
+    return Fail(ErrorCode::kInvalidInput,
+                fmt::format("algorithm.lr_decay_steps: write the step at which the decay ends, "
+                            "above lr_warmup_steps ({})",
+                            algorithm.lr_warmup_steps));
+  if (algorithm.mismatch_max_ratio != 0 && algorithm.mismatch_max_ratio < 1)
+    return Fail(ErrorCode::kInvalidInput,
+                "algorithm.mismatch_max_ratio: write at least 1, or 0 for no bound");
   return {};
 }
 
@@ -122,6 +142,12 @@ Status CheckNoTrivialTasks(const RunSpec& spec) {
 // Returns the first setting that only a trained language model may have, or null.
 const char* LanguageModelSetting(const RunSpec& spec) {
   if (spec.algorithm.kl != 0) return "algorithm.kl";
+  if (spec.algorithm.minibatches != 1) return "algorithm.minibatches";
+  if (spec.algorithm.lr_warmup_steps != 0) return "algorithm.lr_warmup_steps";
+  if (spec.algorithm.lr_decay != LrDecay::kConstant) return "algorithm.lr_decay";
+  if (spec.algorithm.mismatch_min_ratio != 0) return "algorithm.mismatch_min_ratio";
+  if (spec.algorithm.mismatch_max_ratio != 0) return "algorithm.mismatch_max_ratio";
+  if (spec.algorithm.mismatch_min_token_ratio != 0) return "algorithm.mismatch_min_token_ratio";
   if (spec.algorithm.objective != Objective::kRl) return "algorithm.objective";
   return spec.after_run != RunId{} ? "stages" : nullptr;
 }
@@ -168,6 +194,7 @@ Status CheckPolicyAndAlgorithm(const RunSpec& spec) {
   RETURN_IF_ERROR(CheckNoTrivialTasks(spec));
   if (!TrainsLanguageModel(spec)) return {};
   RETURN_IF_ERROR(CheckWord("policy.tuning", WordOf(PolicyOf(spec), "tuning"), kTunings));
+  RETURN_IF_ERROR(CheckUpdateSettings(spec.algorithm));
   return CheckSampling(spec);
 }
 

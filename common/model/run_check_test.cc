@@ -17,7 +17,7 @@ std::string WhyNot(const RunSpec& spec) {
 
 TEST(RunCheck, EveryNumberHasBoundsAtBothEnds) {
   for (const auto& number : AlgorithmIntegers()) {
-    RunSpec spec;
+    RunSpec spec{.policy = "trained_llm"};
     EXPECT_EQ(WhyNot(spec), "");
     for (const int bad : {number.low - 1, number.high + 1, std::numeric_limits<int>::max()}) {
       spec.algorithm.*number.value = bad;
@@ -41,6 +41,23 @@ TEST(RunCheck, EveryNumberHasBoundsAtBothEnds) {
       EXPECT_EQ(WhyNot(spec), "");
     }
   }
+}
+
+TEST(RunCheck, UpdateSettingsNeedALanguageModelAndMustAgree) {
+  const auto why_not = [](const Algorithm& algorithm, const std::string& policy = "trained_llm") {
+    return WhyNot({.policy = policy, .algorithm = algorithm});
+  };
+  for (const Algorithm& algorithm :
+       {Algorithm{.minibatches = 2}, Algorithm{.lr_warmup_steps = 2},
+        Algorithm{.lr_decay = LrDecay::kCosine, .lr_decay_steps = 9},
+        Algorithm{.mismatch_min_ratio = 0.9}, Algorithm{.mismatch_max_ratio = 1.1},
+        Algorithm{.mismatch_min_token_ratio = 1e-4}}) {
+    EXPECT_EQ(why_not(algorithm), "");
+    EXPECT_THAT(why_not(algorithm, "grammar"), HasSubstr("only a trained_llm policy"));
+  }
+  EXPECT_THAT(why_not({.lr_warmup_steps = 5, .lr_decay = LrDecay::kLinear, .lr_decay_steps = 5}),
+              HasSubstr("algorithm.lr_decay_steps: "));
+  EXPECT_THAT(why_not({.mismatch_max_ratio = 0.5}), HasSubstr("algorithm.mismatch_max_ratio: "));
 }
 
 TEST(RunCheck, SupervisedFineTuningHasNoArchive) {

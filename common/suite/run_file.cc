@@ -27,16 +27,41 @@ std::vector<std::string_view> Words(std::span<const std::string_view> words) {
 
 void ReadAlgorithm(const YamlNode& node, bool learns, Algorithm* algorithm,
                    YamlProblems* problems) {
-  const Fields fields(
-      node, "algorithm",
-      {"advantage", "turns", "group", "batch_episodes", "staleness", "learning_rate", "epochs",
-       "clip_low", "clip_high", "importance_cap", "entropy", "discount", "kl", "objective",
-       "critic_learning_rate", "gae_lambda", "min_reward"},
-      problems);
+  const Fields fields(node, "algorithm",
+                      {"advantage",
+                       "turns",
+                       "group",
+                       "batch_episodes",
+                       "staleness",
+                       "learning_rate",
+                       "epochs",
+                       "clip_low",
+                       "clip_high",
+                       "importance_cap",
+                       "entropy",
+                       "discount",
+                       "kl",
+                       "objective",
+                       "critic_learning_rate",
+                       "gae_lambda",
+                       "min_reward",
+                       "minibatches",
+                       "lr_warmup_steps",
+                       "lr_decay",
+                       "lr_decay_steps",
+                       "min_lr_ratio",
+                       "mismatch_min_ratio",
+                       "mismatch_max_ratio",
+                       "mismatch_min_token_ratio"},
+                      problems);
   if (const auto* objective = fields.Find("objective"))
     if (const auto word = ReadWord(*objective, "algorithm: objective",
                                    {"rl", "supervised", "rejection", "value", "ppo"}, problems))
       algorithm->objective = *ParseWord<Objective>(*word);
+  if (const auto* decay = fields.Find("lr_decay"))
+    if (const auto word =
+            ReadWord(*decay, "algorithm: lr_decay", {"constant", "linear", "cosine"}, problems))
+      algorithm->lr_decay = *ParseWord<LrDecay>(*word);
   if (const auto* advantage = fields.Find("advantage"))
     algorithm->advantage =
         ReadWord(*advantage, "algorithm: advantage", Words(AdvantageNames()), problems)

@@ -8,6 +8,8 @@ namespace warpsmith {
 
 void LearnerMetrics::Trained(const StepJob& job, const CheckpointDurable& report) {
   steps_.Observe(report.report.seconds);
+  skipped_samples_ += report.report.skipped_samples;
+  rejected_samples_ += report.report.rejected_samples;
   for (const Trajectory& trajectory : job.batch.trajectories)
     staleness_.Observe(static_cast<double>(job.line.StepsBehind(Summarize(trajectory).oldest)));
   last_[report.run] = report.report;
@@ -25,6 +27,8 @@ void LearnerMetrics::Turned(TimePoint now, bool registered, const std::string& q
     sheet.Add("warpsmith_learner_registered", registered);
     sheet.Add("warpsmith_learner_step_seconds", steps_);
     sheet.Add("warpsmith_learner_staleness_steps", staleness_);
+    sheet.Add("warpsmith_learner_skipped_samples_total", skipped_samples_);
+    sheet.Add("warpsmith_learner_rejected_samples_total", rejected_samples_);
     for (const auto& [state, time] : spent_)
       sheet.Add("warpsmith_learner_run_seconds_total", std::chrono::duration<double>(time).count(),
                 {{"state", std::string(state)}});

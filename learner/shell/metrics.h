@@ -36,6 +36,7 @@ class LearnerMetrics {
       prometheus::Histogram::BucketBoundaries{0, 1, 2, 4, 8, 16, 32, 64}};
   std::map<std::string_view, Duration> spent_;  // by what runs did
   std::map<RunId, StepReport> last_;
+  double skipped_samples_ = 0, rejected_samples_ = 0;
   TimePoint turned_{};
 };
 
