@@ -273,6 +273,7 @@ struct AskMove {
   seed @2 :UInt64;  # of this move's sampling: the same seed, steps and weights, the same move
   turnsLeft @3 :UInt32;  # including this one
   demonstration @4 :Text;  # the kernel to play instead of sampling one; empty: none
+  oldestVersion @5 :PolicyVersion;  # The move must not come from older weights.
 }
 
 struct CloseEpisode {

@@ -209,6 +209,29 @@ struct CoordinatorToLearner {
   }
 }
 
+struct RelayAddress {
+  # The socket on which a puller forwards weights to other pullers.
+  endpoint @0 :Text;
+  publicKey @1 :Text;  # It is empty in a cluster without keys.
+}
+
+struct RelayReport {
+  # A relaying puller sends this to the learner twice a second while it downloads.
+  address @0 :RelayAddress;
+  receivedBytes @1 :UInt64;  # It can forward all bytes before this offset.
+  knownChecksums @2 :UInt32;  # It has the checksums of so many chunks.
+  rejected @3 :Text;  # the endpoint of the last relay that sent wrong bytes or lacked the weights
+}
+
+struct RelayPlan {
+  # The learner's reply to a RelayReport.
+  run @0 :UInt64 $Record.type("RunId");
+  version @1 :PolicyVersion;
+  source @2 :RelayAddress;  # An empty endpoint stands for the learner.
+  firstChecksum @3 :UInt32;  # the index of the chunk with which `checksums` begins
+  checksums @4 :List(Text);
+}
+
 struct ChunkRequest {
   run @0 :UInt64 $Record.type("RunId");
   version @1 :PolicyVersion;
@@ -217,6 +240,8 @@ struct ChunkRequest {
   xxh128 @4 :Bool;
   # The chunk is to have this checksum in place of its SHA-256, and its bytes are to come as the
   # message's attachment, a second frame.
+  relay @5 :RelayReport $Record.optional;
+  # If it is set, the request asks for a RelayPlan and no bytes. Release 0.3 sends an empty chunk.
 }
 
 struct Chunk {
@@ -245,5 +270,6 @@ struct WeightsReply $Record.message(4) {
   union {
     chunk @0 :Chunk;
     chunkGone @1 :ChunkGone;
+    relayPlan @2 :RelayPlan;
   }
 }

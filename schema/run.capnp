@@ -187,6 +187,8 @@ struct EpisodeJob {
   demonstration @8 :List(Text);  # the kernels that the policy plays instead of sampling, one per turn
   baselines @9 :List(Text);  # Its screenings also time these compiled baselines.
   rewardFormula @10 :Text $Record.critical("reward");  # as in RunSpec
+  slackSteps @11 :UInt32;
+  # While a model server loads minVersion, it may sample with weights that are so many steps older.
 }
 
 struct RolloutJob {
