@@ -344,6 +344,7 @@ EpisodeJob Coordinator::BodyOf(const Job& job, const EpisodePlan& plan) const {
   body.reward = run.spec().reward;
   body.seed = SeedOfGroup(run.spec(), plan.id.group);
   if (run.learns()) body.min_version = run.line.required();
+  body.slack_steps = run.SlackSteps(plan.id.group);
   body.done = job.done;
   body.compile_baseline = ScreensAgainstCompile(run.spec());
   body.baselines = run.spec().baselines;

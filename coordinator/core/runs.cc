@@ -99,6 +99,13 @@ int64_t TrainingRun::Capacity() const {
          (running_episodes_ + ledger.Usable(line, algorithm.staleness, live_groups_));
 }
 
+uint32_t TrainingRun::SlackSteps(GroupId group) const {
+  if (!TrainsLanguageModel(spec()) || IsValidationGroup(group)) return 0;
+  const Algorithm& algorithm = spec().algorithm;
+  return static_cast<uint32_t>(
+      std::clamp<int64_t>(Capacity() / algorithm.batch_episodes, 0, algorithm.staleness));
+}
+
 std::optional<GroupPlan> TrainingRun::NextGroup(DeviceKind kind) const {
   const std::span<const uint32_t> held_out = tasks_.ValidationTasks(kind);
   if (const auto position = validation.NextTask(held_out.size()))

@@ -103,6 +103,10 @@ class TrainingRun {
   bool Spend(const std::vector<Step>& steps);
   // May be negative. Without bound for runs that do not learn.
   int64_t Capacity() const;
+  // Returns by how many steps a model server may lag behind the newest weights for an episode of
+  // this group. Each batch of spare capacity means that the learner trains it one step before its
+  // staleness bound.
+  uint32_t SlackSteps(GroupId group) const;
   // Returns the group that would be admitted now on this kind of device. Returns nothing if the
   // budget or the capacity is used up, if no task has train cases there, or if the group must wait
   // for the archive of its task.

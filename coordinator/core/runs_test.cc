@@ -76,6 +76,19 @@ TEST(Run, TasksWithoutTrainCasesForTheDeviceAreNotDrawn) {
   EXPECT_TRUE(RunOf(spec).NextGroup(DeviceKind::kCuda).has_value());
 }
 
+TEST(Run, OnlyEpisodesOfTheNextBatchMayStartWithALanguageModelsPreviousWeights) {
+  RunSpec spec = GrammarSpec();  // It has groups of 4, batches of 8 and a staleness of 1.
+  EXPECT_EQ(RunOf(spec).SlackSteps(GroupId(0)), 0U);
+  spec.policy = "trained_llm";
+  TrainingRun run = RunOf(spec);
+  EXPECT_EQ(run.SlackSteps(ValidationGroup(1, 0)), 0U);
+  for (const uint32_t slack : {1U, 1U, 0U, 0U}) {
+    const GroupPlan plan = run.NextGroup(DeviceKind::kHost).value();
+    run.Admit(plan, DeviceKind::kHost);
+    EXPECT_EQ(run.SlackSteps(plan.group), slack);
+  }
+}
+
 TEST(Run, ALearningRunStaysWithinItsStalenessAndGoesOnWhenTrajectoriesAreConsumed) {
   TrainingRun run =
       RunOf(GrammarSpec());  // groups of 4, batches of 8, staleness 1: 16 episodes ahead
