@@ -83,6 +83,22 @@ TEST_F(LanguageModelEpisodes, AnAdapterIsPassedOnInsteadOfPulledAndAFailedUpdate
   EXPECT_TRUE(pulls_.empty());
 }
 
+TEST_F(LanguageModelEpisodes, AMoveMayComeFromWeightsWithinTheSlack) {
+  Welcome();
+  Hear(WeightsAnnouncement{.run = RunId(3), .version = {1, 4}, .kind = WeightsKind::kModel});
+  EpisodeJob job = Rollout(0, 1);
+  job.min_version = {1, 4};
+  job.slack_steps = 1;
+  Assign(1, job);
+  const auto load = std::get<LoadWeights>(asked_.at(0));
+  Happens(PolicyReplied{WeightsLoaded{load.id, load.run, load.version}});
+  const auto question = std::get<AskMove>(asked_.at(1));
+  EXPECT_EQ(question.oldest_version, (PolicyVersion{1, 3}));
+  Happens(PolicyReplied{Move{
+      .id = question.id, .generation = {.next = Candidate{"kernel"}, .versions = {{0, {1, 3}}}}}});
+  EXPECT_EQ(evaluate_.size(), 1U);
+}
+
 TEST_F(WorkerStory, RejectsATritonAnswerIfItHasNoTriton) {
   Welcome();
   Assign(5, Rollout(0, 1));

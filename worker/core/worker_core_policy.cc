@@ -10,6 +10,11 @@ namespace {
 
 constexpr long kPagesAtOnce = 4;  // of steps or archives that only the coordinator has
 
+PolicyVersion OldestAllowed(const EpisodeJob& job) {
+  const PolicyVersion& newest = job.min_version;
+  return {newest.incarnation, newest.step - std::min<uint64_t>(newest.step, job.slack_steps)};
+}
+
 }  // namespace
 
 void WorkerCore::Impl::On(PolicyReplied event) {
@@ -146,7 +151,7 @@ void WorkerCore::Impl::Replied(Move move) {
   if (!move.problem.empty())
     return FailJob(job->id, InfrastructureKind::kInternal, "the policy cannot act: " + move.problem,
                    true);
-  if (OldestVersion(move.generation) < work.job.min_version) {
+  if (OldestVersion(move.generation) < OldestAllowed(work.job)) {
     // The child has forgotten the run's weights: they are loaded again before it is asked again.
     weights.Unloaded(work.job.id.run);
     TouchAll();
@@ -191,6 +196,7 @@ void WorkerCore::Impl::PollPolicy() {
                      work.episode.turns_left()};
     if (const uint32_t turn = work.episode.done().evaluations; turn < work.job.demonstration.size())
       question.demonstration = work.job.demonstration[turn];
+    question.oldest_version = OldestAllowed(work.job);
     work.episode.Asked();
     desk.MoveAsked(now, question.id, job->id);
     Ask(question);
