@@ -299,7 +299,7 @@ void LlmPolicy::Dispatch(const std::shared_ptr<Desk>& desk, Request request) {
   if (desk->weights != nullptr) {
     const bool samples = request.question.demonstration.empty();
     if (samples) desk->weights->KeepAlive();
-    auto route = desk->weights->RouteFor(replicas);
+    auto route = desk->weights->RouteFor(replicas, request.question.oldest_version);
     // A move of version 0.0 makes the worker load the run's weights and ask again.
     if (!route) return Finish(*desk, request, Generation{});
     if (!samples) {

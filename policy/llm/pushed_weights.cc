@@ -28,6 +28,9 @@ void PushedWeights::Follow(const WeightsAnnouncement& weights) {
   pin_ = std::make_shared<const PolicyVersion>(weights.version);
   std::erase_if(pins_, [](const auto& pin) { return pin.second.expired(); });
   pins_.emplace(weights.version.step, pin_);
+  for (ReplicaState& replica : replicas_)
+    if (replica.loaded && !IsWithinStaleness(replica.loaded->weights.version))
+      replica.loaded.reset();
   PushAgain(true);
 }
 
@@ -35,12 +38,25 @@ void PushedWeights::KeepAlive() {
   const std::lock_guard lock(mutex_);
   const TimePoint now = SystemClock().Now();
   // The lease may have expired meanwhile, so earlier results no longer count.
-  if (std::exchange(alive_until_, now + kRepetitionsAlive * repeat_) <= now) PushAgain(false);
+  if (std::exchange(alive_until_, now + kRepetitionsAlive * repeat_) > now) return;
+  PushAgain(false);
+  ForgetLoaded();
 }
 
 void PushedWeights::Recheck() {
   const std::lock_guard lock(mutex_);
   PushAgain(true);
+  ForgetLoaded();
+}
+
+void PushedWeights::ForgetLoaded() {
+  forgotten_round_ = round_;
+  for (ReplicaState& replica : replicas_) replica.loaded.reset();
+}
+
+bool PushedWeights::IsWithinStaleness(const PolicyVersion& version) const {
+  return version.incarnation == weights_->version.incarnation &&
+         version.step + weights_->staleness >= weights_->version.step;
 }
 
 void PushedWeights::PushAgain(bool keep_unreachable) {
@@ -62,26 +78,28 @@ WeightsAnnouncement PushedWeights::CoveringPins(WeightsAnnouncement weights) con
 }
 
 std::optional<PushedWeights::Route> PushedWeights::RouteFor(
-    std::span<const size_t> preferred) const {
+    std::span<const size_t> preferred, std::optional<PolicyVersion> oldest) const {
   const std::lock_guard lock(mutex_);
   if (!weights_) return std::nullopt;
   Route route{.weights = *weights_, .pin = pin_};
-  bool waits = false;
+  std::optional<size_t> awaited;
   std::string unreachable;
   for (const size_t index : preferred) {
     const std::optional<Status>& pushed = replicas_.at(index).pushed;
-    if (!pushed)
-      waits = waits || route.replicas.empty();
-    else if (*pushed)
+    if (!pushed) {
+      if (!awaited && route.replicas.empty()) awaited = index;
+    } else if (*pushed) {
       route.replicas.push_back(index);
-    else if (IsUnreachable(pushed))
-      unreachable = pushed->error().message;
-    else
-      route.problem = pushed->error().message;
+    } else {
+      (IsUnreachable(pushed) ? unreachable : route.problem) = pushed->error().message;
+    }
   }
-  if (route.problem.empty() && !waits && route.replicas.empty()) route.problem = unreachable;
-  if (waits || !route.problem.empty()) route.replicas.clear();
-  return route;
+  if (route.problem.empty() && !awaited && route.replicas.empty()) route.problem = unreachable;
+  if (awaited || !route.problem.empty()) route.replicas.clear();
+  if (!awaited || !route.problem.empty() || !oldest) return route;
+  const std::optional<Loaded>& loaded = replicas_[*awaited].loaded;
+  if (!loaded || loaded->weights.version < *oldest) return route;
+  return Route{.weights = loaded->weights, .replicas = {*awaited}, .pin = loaded->pin};
 }
 
 void PushedWeights::Run(size_t replica, const std::stop_token& stop) {
@@ -98,12 +116,20 @@ void PushedWeights::Run(size_t replica, const std::stop_token& stop) {
       wake_.wait_for(lock, stop, replicas_[replica].due - now, new_round);
       continue;
     }
-    const WeightsAnnouncement weights = CoveringPins(*weights_);
+    Loaded pushing{CoveringPins(*weights_), pin_};
     lock.unlock();
-    Status pushed = push_(replica, weights, stop);
+    Status pushed = push_(replica, pushing.weights, stop);
     lock.lock();
-    if (new_round()) continue;
-    replicas_[replica] = {std::move(pushed), SystemClock().Now() + repeat_};
+    ReplicaState& state = replicas_[replica];
+    state.loaded.reset();
+    if (pushed && round >= forgotten_round_ && IsWithinStaleness(pushing.weights.version))
+      state.loaded = std::move(pushing);
+    if (!new_round()) {
+      state.pushed = std::move(pushed);
+      state.due = SystemClock().Now() + repeat_;
+    } else if (!state.loaded) {
+      continue;
+    }
     lock.unlock();
     changed_();
     lock.lock();

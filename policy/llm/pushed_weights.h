@@ -2,6 +2,9 @@
 // passes the learner's announcement to that replica's puller (puller/README.md), and repeats it
 // while the run has episodes here. The repetition renews the puller's lease, restores the weights
 // after a server's restart, and retries a failed update.
+//
+// While a puller downloads the newest weights, its replica goes on sampling with those that it has,
+// if they are within the run's staleness and the request accepts them.
 #pragma once
 
 #include <condition_variable>
@@ -52,16 +55,25 @@ class PushedWeights {
   void Recheck();
   // Returns nothing before the first Follow. A request waits for its preferred replica unless that
   // one cannot be reached, which keeps the prefix cache's hits across versions.
-  [[nodiscard]] std::optional<Route> RouteFor(std::span<const size_t> preferred) const;
+  // Without `oldest`, the request accepts only the newest weights.
+  [[nodiscard]] std::optional<Route> RouteFor(std::span<const size_t> preferred,
+                                              std::optional<PolicyVersion> oldest = {}) const;
 
  private:
+  struct Loaded {
+    WeightsAnnouncement weights;
+    Pin pin;
+  };
   struct ReplicaState {
     std::optional<Status> pushed;  // nothing: not known for these weights
     TimePoint due{};
+    std::optional<Loaded> loaded;  // by the last push, if that is within the staleness
   };
 
   void Run(size_t replica, const std::stop_token& stop);
   void PushAgain(bool keep_unreachable);
+  void ForgetLoaded();
+  [[nodiscard]] bool IsWithinStaleness(const PolicyVersion& version) const;
   [[nodiscard]] WeightsAnnouncement CoveringPins(WeightsAnnouncement weights) const;
 
   const Push push_;
@@ -73,6 +85,7 @@ class PushedWeights {
   Pin pin_;                                       // of `weights_`
   std::multimap<uint64_t, Pin::weak_type> pins_;  // by step
   uint64_t round_ = 0;  // The result of a push that began in an earlier round is dropped.
+  uint64_t forgotten_round_ = 0;  // A push that began in an earlier round does not set `loaded`.
   TimePoint alive_until_{};
   std::vector<ReplicaState> replicas_;
   std::vector<std::jthread> threads_;

@@ -77,6 +77,34 @@ TEST_F(PushedWeightsTest, OneRefusalHoldsTheRunUntilNewerWeightsLoad) {
   EXPECT_THAT(RouteFor({0, 1}).replicas, ElementsAre(0, 1));
 }
 
+TEST_F(PushedWeightsTest, AReplicaSamplesWithItsOldWeightsUntilTheSwap) {
+  Answer(0, {});
+  Answer(1, {});
+  const auto step_for = [&](size_t replica, uint64_t oldest) {
+    const auto route = weights_.RouteFor(std::array{replica}, PolicyVersion{1, oldest});
+    return route && !route->replicas.empty() ? route->weights.version.step : 0;
+  };
+  weights_.Follow({.version = {1, 2}, .staleness = 1});
+  EXPECT_EQ(step_for(0, 1), 1U);
+  EXPECT_EQ(step_for(0, 2), 0U) << "the request needs the new weights";
+  Answer(0, {});
+  EXPECT_EQ(step_for(0, 1), 2U);
+  EXPECT_EQ(step_for(1, 1), 1U);
+  weights_.Follow({.version = {1, 3}, .staleness = 1});
+  EXPECT_EQ(step_for(0, 1), 2U);
+  EXPECT_EQ(step_for(1, 1), 0U) << "its weights exceed the staleness";
+  weights_.Follow({.version = {2, 3}, .staleness = 1});
+  EXPECT_EQ(step_for(0, 1), 0U) << "the learner's restart may have lost its weights";
+}
+
+TEST_F(PushedWeightsTest, OldWeightsAreNotUsedOnceAServerHasAnsweredWithoutThem) {
+  Answer(0, {});
+  weights_.Follow({.version = {1, 2}, .staleness = 1});
+  weights_.Recheck();
+  const auto route = weights_.RouteFor(std::array<size_t, 1>{0}, PolicyVersion{1, 1});
+  EXPECT_TRUE(route && route->replicas.empty());
+}
+
 TEST(PushedWeights, PushesCoverAnOldVersionUntilItsLastRequestEnds) {
   BoundedQueue<WeightsAnnouncement> pushes(100);
   const auto push = [&](size_t, const WeightsAnnouncement& one, const std::stop_token&) {
