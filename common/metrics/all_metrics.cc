@@ -78,6 +78,8 @@ constexpr MetricDescription kAll[] = {
     {"warpsmith_learner_staleness_steps", kHistogram,
      "Staleness of trained trajectories, in steps."},
     {"warpsmith_learner_unsent_total", kCounter, "Messages that could not be sent."},
+    {"warpsmith_learner_weights_sent_bytes_total", kCounter,
+     "Bytes of weights sent to workers and pullers."},
     {"warpsmith_learner_mean_reward", kGauge, "Mean reward of the last step."},
     {"warpsmith_learner_pass_rate", kGauge, "Fraction of rewarded evaluations that are correct."},
     {"warpsmith_learner_mean_speedup", kGauge, "Mean screened speed-up of correct evaluations."},

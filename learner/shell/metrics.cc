@@ -37,6 +37,7 @@ void LearnerMetrics::Turned(TimePoint now, bool registered, const std::string& q
       sheet.Add(kUnsent, counters().unsent_full, {{"to", to}, {"reason", "full"}});
       sheet.Add(kUnsent, counters().unsent_away, {{"to", to}, {"reason", "away"}});
     }
+    if (sent_bytes_) sheet.Add("warpsmith_learner_weights_sent_bytes_total", sent_bytes_());
     size_t shown = 0;
     for (auto it = last_.rbegin(); it != last_.rend() && shown++ < kMostLabelValues; ++it) {
       const auto& [run, step] = *it;

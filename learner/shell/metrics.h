@@ -22,6 +22,7 @@ class LearnerMetrics {
   void Watch(const std::string& to, std::function<TransportCounters()> counters) {
     sockets_[to] = std::move(counters);
   }
+  void WatchWeights(std::function<uint64_t()> sent_bytes) { sent_bytes_ = std::move(sent_bytes); }
   // A durable checkpoint holds what came of the job.
   void Trained(const StepJob& job, const CheckpointDurable& report);
   // `runs`: those that are there, and what each does now.
@@ -31,6 +32,7 @@ class LearnerMetrics {
  private:
   MetricsServer& server_;
   std::map<std::string, std::function<TransportCounters()>> sockets_;
+  std::function<uint64_t()> sent_bytes_;
   Timings steps_;
   prometheus::Histogram staleness_{
       prometheus::Histogram::BucketBoundaries{0, 1, 2, 4, 8, 16, 32, 64}};

@@ -121,6 +121,7 @@ Status RunLearnerProcess(const LearnerConfig& config, StopSignals& signals,
   if (metrics) {
     metrics->Watch("coordinator", [&] { return transport->counters(); });
     metrics->Watch("workers", [&] { return publisher.counters(); });
+    metrics->WatchWeights([&] { return publisher.sent_bytes(); });
   }
   const auto make_queue =
       [&](const std::string& advertised) -> Result<std::unique_ptr<TrajectoryQueue>> {

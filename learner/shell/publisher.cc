@@ -61,12 +61,36 @@ void Publisher::Serve(std::stop_token stop) {
     }
     const auto* chunk = std::get_if<ChunkRequest>(&*request);
     if (chunk == nullptr) continue;  // of a later release, or of nobody's
-    auto [reply, attachment] = AnswerChunkRequest(weights_, *chunk);
-    Envelope answer{envelope->peer, Encode(reply), {}, std::move(attachment)};
+    auto reply =
+        chunk->relay ? AnswerReport(envelope->peer, *chunk) : AnswerChunkRequest(weights_, *chunk);
+    if (!reply) continue;
+    Envelope answer{envelope->peer, Encode(reply->reply), {}, std::move(reply->attachment)};
     const size_t bytes = answer.bytes.size() + answer.attachment.view.size();
     // A worker that is gone, or slow, asks again when it is back.
-    if (router_->Send(std::move(answer))) Pace(stop, bytes);
+    if (!router_->Send(std::move(answer))) continue;
+    sent_bytes_ += bytes;
+    Pace(stop, bytes);
   }
+}
+
+std::optional<ChunkAnswer> Publisher::AnswerReport(const std::string& peer,
+                                                   const ChunkRequest& request) {
+  constexpr size_t kChecksumsPerPlan = 16'384;
+  std::erase_if(relayed_, [](const auto& one) { return one.second.weights.expired(); });
+  const auto weights = weights_.Ask(request.run, request.version);
+  if (!weights) return ChunkAnswer{ChunkGone{request.run, request.version}};
+  const FileDigests& digests = weights->digests;
+  const RelayReport& report = *request.relay;
+  const auto relayed = relayed_.try_emplace({request.run, request.version},
+                                            RelayedVersion{weights, RelayChain(digests.size_bytes)});
+  RelayPlan plan{request.run, request.version,
+                 relayed.first->second.chain.SourceFor(SystemClock().Now(), peer, report),
+                 report.known_checksums};
+  if (report.received_bytes >= digests.size_bytes) return std::nullopt;
+  for (size_t index = plan.first_checksum;
+       index < digests.chunks.size() && plan.checksums.size() < kChecksumsPerPlan; ++index)
+    plan.checksums.push_back(digests.chunks[index]);
+  return ChunkAnswer{std::move(plan)};
 }
 
 void Publisher::Pace(const std::stop_token& stop, size_t bytes_sent) {
