@@ -131,10 +131,12 @@ class House {
     }
     if (replica.puller.socket.empty() || !CheckTrainable(model)) return;
     name = "puller-" + name;
+    const std::string relay =
+        model.replicas.size() > 1 ? "ipc://" + replica.puller.socket + ".relay" : "";
     const SubprocessOptions options =
         WithLog(name, {puller_program_, "--model", model.name, "--replica", std::to_string(index),
                        "--listen", replica.puller.socket, "--directory", directory_ / name,
-                       "--keys", KeyOf("worker")});
+                       "--keys", KeyOf("worker"), "--relay", relay});
     model_servers_.push_back(Keep(name, [options] { return options; }));
   }
 
