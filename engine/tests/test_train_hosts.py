@@ -27,7 +27,7 @@ if unshare -rm sh -c "$hide" "$private" true 2>/dev/null; then
 else
   set -- sh -c "$command"
 fi
-exec setsid -w env -u PYTHONPATH "$@"
+exec setsid -w env -u PYTHONPATH -u NCCL_SOCKET_IFNAME "$@"
 """
 
 
@@ -40,6 +40,7 @@ def launch(hosts: str) -> Iterator[Running]:
         command += [f"--socket={name}/socket", f"--loss-library={os.path.relpath(loss_library())}"]
         command += [f"--hosts={hosts}", "--address=127.0.0.1", f"--remote-shell={shell}"]
         environment = os.environ | {"PYTHONPATH": os.path.relpath(Path(__file__).parents[1])}
+        environment["NCCL_SOCKET_IFNAME"] = "^docker"
         with (
             (folder / "log").open("w") as log,
             subprocess.Popen(command, env=environment, stderr=log) as launcher,
@@ -67,6 +68,8 @@ def test_two_hosts_train_without_a_shared_folder_and_fail_together(
 
         processes = psutil.Process(launcher.pid).children(recursive=True)
         (remote_rank,) = (each for each in processes if each.environ().get("RANK") == "1")
+        ranks = [each.environ() for each in processes if "RANK" in each.environ()]
+        assert {each["NCCL_SOCKET_IFNAME"] for each in ranks} == {"^docker"}
         remote_rank.kill()
         assert launcher.wait(timeout=300) == 1
         assert "host far" in log.read_text()

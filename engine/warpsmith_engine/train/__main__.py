@@ -40,6 +40,8 @@ def _parse(arguments: list[str]) -> argparse.Namespace:
         "--remote-shell", default="ssh -T", help="runs a command on a host (default: ssh -T)"
     )
     parser.add_argument("--address", help="this machine's address as the other hosts reach it")
+    # The launcher passes its NCCL variables to the other hosts in this option.
+    parser.add_argument("--forwarded", action="append", default=[], help=argparse.SUPPRESS)
     options = parser.parse_args(arguments)
     _parse_hosts(options)
     if not re.fullmatch(r"auto|cpu|cuda(:[0-9]+(,[0-9]+)*)?", options.device):

@@ -10,7 +10,7 @@ import threading
 import time
 
 from warpsmith_engine.errors import InputError
-from warpsmith_engine.train import hosts
+from warpsmith_engine.train import hosts, site_variables
 
 _LAUNCHER_PID = "WARPSMITH_ENGINE_LAUNCHER_PID"
 _PR_SET_PDEATHSIG = 1
@@ -49,7 +49,8 @@ def run_launcher(options: argparse.Namespace, arguments: list[str]) -> int:
         raise InputError("--address must be the one address at which the other hosts connect")
     # A remote shell starts in another working directory.
     arguments = [*arguments, f"--loss-library={options.loss_library.absolute()}"]
-    watchers = hosts.start_remote_nodes(options.hosts, options.remote_shell, port, arguments)
+    remote = [*arguments, *(f"--forwarded={each}" for each in site_variables.forwarded(os.environ))]
+    watchers = hosts.start_remote_nodes(options.hosts, options.remote_shell, port, remote)
 
     from torch.distributed import TCPStore  # type: ignore[attr-defined]
 
@@ -75,9 +76,9 @@ def run_node(
 
     os.environ[_LAUNCHER_PID] = str(os.getpid())
     os.environ["OMP_NUM_THREADS"] = str(options.threads)
-    os.environ["GLOO_SOCKET_IFNAME"] = interface
-    # Without the equals sign, NCCL takes the name as a prefix.
-    os.environ["NCCL_SOCKET_IFNAME"] = f"={interface}"
+    os.environ.update(
+        site_variables.for_ranks(os.environ, options.forwarded, interface, not options.hosts)
+    )
     torchrun_options = [
         f"--nnodes={1 + len(options.hosts)}",
         f"--node-rank={node.index}",
