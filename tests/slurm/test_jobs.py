@@ -60,6 +60,16 @@ def write_idle_programs(slurm: PrivateSlurm, names: str) -> None:
     )
 
 
+def assert_visible_gpus(job: Job, expected: dict[tuple[str, str], str]) -> None:
+    """Waits for each node's program, and checks its CUDA_VISIBLE_DEVICES."""
+    slurm = job.slurm
+    for program, gpus in expected.items():
+        wait_for(str(program), lambda program=program: slurm.processes(*program) or job.has_ended())
+        assert not job.has_ended(), job.output
+        (process,) = slurm.processes(*program)
+        assert f"CUDA_VISIBLE_DEVICES={gpus}" in (process / "environ").read_text().split("\0")
+
+
 def status(slurm: PrivateSlurm) -> dict:
     """Returns the cluster's status, which is empty while the coordinator is away."""
     return json.loads(slurm.user(f"({CLIENT} status --json) || echo {{}}"))
@@ -171,6 +181,7 @@ def test_later_jobs_submit_only_new_run_files(slurm: PrivateSlurm):
     [
         (f"{SIMULATED} absent.yaml", 2, "absent.yaml"),
         (f"{SCRIPT} run.yaml", 2, "the job has no GPUs"),
+        (f"--nodes 2 --gpus 7 {SCRIPT}", 2, "use --gpus-per-node"),
         (f"--export PATH=/usr/bin:{ROOT}/slurm,SLURM_CONF {SIMULATED}", 3, "is not on PATH on n"),
         (f'--nodes 2 {SIMULATED} --directory "$TMPDIR/state"', 3, "that all nodes share"),
         (f"{SIMULATED} --directory /state", 2, "cannot create --directory /state"),
@@ -187,7 +198,13 @@ def test_job_fails_with_the_cause(
 
 
 @pytest.mark.parametrize(
-    "request_", ["--gpus-per-node 3", "--gres gpu:3 --cpus-per-task 2", "--gpus-per-task 3"]
+    "request_",
+    [
+        "--gpus-per-node 3",
+        "--gres gpu:3 --cpus-per-task 2",
+        "--gpus-per-task 3",
+        "--gpus 9 --gpus-per-node 3",
+    ],
 )
 def test_roles_get_disjoint_gpus_of_the_allocation(slurm: PrivateSlurm, request_: str):
     write_idle_programs(slurm, "vllm warpsmith-worker")
@@ -205,10 +222,14 @@ def test_roles_get_disjoint_gpus_of_the_allocation(slurm: PrivateSlurm, request_
         ("n3", "vllm serve a/b --tensor-parallel-size=2 .* --seed=1"): "0,1",
         ("n3", "bin/warpsmith-worker"): "2",
     }
-    for program, gpus in expected.items():
-        wait_for(str(program), lambda program=program: slurm.processes(*program) or job.has_ended())
-        (process,) = slurm.processes(*program)
-        assert f"CUDA_VISIBLE_DEVICES={gpus}" in (process / "environ").read_text().split("\0")
+    assert_visible_gpus(job, expected)
+
+
+def test_workers_get_all_gpus_of_a_total(slurm: PrivateSlurm):
+    write_idle_programs(slurm, "warpsmith-worker")
+    job = slurm.sbatch(f"-w n1,n2 --gpus 8 --export ALL,PATH=$PWD/fake/bin:$PATH {SCRIPT}")
+    workers = {(node, "bin/warpsmith-worker"): "0,1,2,3" for node in ("n1", "n2")}
+    assert_visible_gpus(job, {("n1", "^warpsmith-learner"): "", **workers})
 
 
 def test_job_without_a_run_file_serves_clients(slurm: PrivateSlurm):
