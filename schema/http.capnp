@@ -31,11 +31,50 @@ struct EvaluationRequest {
   exactSizes @14 :Bool;  # The host device also judges at the problem's own sizes.
   baselines @15 :List(Text);  # These are timed beside eager PyTorch: `compile`, `max-autotune`.
   reward @16 :Text;  # A reward formula. Each result's `rewards` has its value under the formula's text.
+  compileOnly @17 :Bool;  # It needs the depth `verify`. The outcome `correct` then means that it compiles.
+  look @18 :List(Int64);  # The report of a wrong output shows its elements from this index on.
 }
 
 struct RepliesRequest {
   # Whole replies of a language model, from which the kernels are to be extracted.
   replies @0 :List(Text);
+}
+
+struct EpisodeRequest {
+  # One reply of a model, in an episode that an external trainer plays.
+  tools @0 :List(Text);  # This member and the next three are as in a run file.
+  toolCalls @1 :UInt32 $Record.init("30");
+  turns @2 :Int32 $Record.init("1");
+  reward @3 :Text $Record.init("\"hybrid\"");
+  state @4 :Text;  # of the previous EpisodeProgress; empty for the first reply
+  reply @5 :Text;
+  cutOff @6 :Bool;  # The reply reached its token limit.
+  calls @7 :UInt32;  # The reply has so many tool calls. Only the first one runs.
+  tool @8 :Text;  # of the first call
+  arguments @9 :Text;  # of the first call, as JSON
+  prelude @10 :Text;  # the result of a call of the tool `prelude`
+  evaluation @11 :Text;  # the result of the evaluation that EpisodeProgress asked for, as JSON
+}
+
+struct EpisodeEvaluation {
+  # An evaluation that an episode needs. The members are as in EvaluationRequest.
+  candidate @0 :Text;
+  depth @1 :Depth;
+  compileOnly @2 :Bool;
+  profile @3 :Bool;
+  look @4 :List(Int64);
+  reward @5 :Text;
+}
+
+struct EpisodeProgress {
+  # The consequences of an EpisodeRequest.
+  evaluate @0 :EpisodeEvaluation $Record.optional;  # If it is set, the other members are unchanged or empty.
+  state @1 :Text;
+  toolResults @2 :List(Text);  # one for each call. Without any, the reply has ended its turn.
+  reward @3 :Float64;  # of that turn
+  candidateFromTool @4 :Bool;  # The reply had no candidate, so a kernel of a tool call was submitted.
+  masked @5 :Bool;  # An infrastructure failure has ended the episode, which must not be trained on.
+  ended @6 :Bool;
 }
 
 struct SuiteRequest {

@@ -222,6 +222,8 @@ struct EvaluationJob {
   # turn comes later.
   baselines @10 :List(Text);  # The worker builds these compiled baselines, and times them at any depth.
   rewardFormula @11 :Text $Record.critical("depth");  # Each result has its value as `formulaReward`.
+  compileOnly @12 :Bool;  # This field and the next are as in EvaluationRequest (http.capnp).
+  look @13 :List(Int64);
 }
 
 struct JobBody $Record.message(18) {
