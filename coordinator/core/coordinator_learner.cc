@@ -63,6 +63,15 @@ void Coordinator::On(TimePoint now, LearnerSaid& event) {
         Put(run.validation.Change());
         jobs_.Touch(run.id());
       }
+    } else if constexpr (std::is_same_v<Message, TrajectoriesTaken>) {
+      const auto live = live_.find(message.run);
+      if (live == live_.end() || StoreStands()) return;
+      live->second->ledger.Take(message.watermark);
+      jobs_.Touch(message.run);
+      // Redis need not hold the batches between two checkpoints, because a restarted learner gets a
+      // new stream from the store.
+      Durably(
+          TrimStream{message.run, std::min(message.watermark.below, live->second->ledger.end())});
     } else {
       OnLearner(now, message);
     }
@@ -106,7 +115,7 @@ void Coordinator::OnRegisterLearner(TimePoint now, const std::string& peer,
         {{"peer", peer}, {"incarnation", std::to_string(registered.incarnation)}});
   }
   Durably(SendLearner{peer, WelcomeLearner{epoch_, learner_.IncarnationOf(peer),
-                                           settings_.heartbeat, settings_.redis, *protocol}});
+                                           settings_.heartbeat, settings_.redis, *protocol, true}});
   for (const LearnerRunState& state : message.runs) {
     const TrainingRun* run = FindRun(state.run);
     if (run == nullptr || !run->live()) Durably(SendLearner{peer, ForgetRun{state.run}});

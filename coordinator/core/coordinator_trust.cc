@@ -58,10 +58,11 @@ Status Coordinator::CheckRegistration(const RegisterLearner& message) const {
     const PolicyVersion& version = state.version;
     // It would take new episodes for those that it consumed at their places.
     const uint64_t end = run->second.ledger.end();
-    const bool knows_more = state.watermark.below > end ||
-                            std::ranges::any_of(state.watermark.exceptions,
-                                                [&](uint64_t place) { return place >= end; });
-    if (!knows_more && version.step <= end &&
+    const auto is_ahead = [&](const TrainingWatermark& watermark) {
+      return watermark.below > end ||
+             std::ranges::any_of(watermark.exceptions, [&](uint64_t seq) { return seq >= end; });
+    };
+    if (!is_ahead(state.watermark) && !is_ahead(state.taken) && version.step <= end &&
         version.incarnation <= learner_.last_incarnation() + kMostLearnersAhead)
       continue;
     return Fail(ErrorCode::kInvalidInput,

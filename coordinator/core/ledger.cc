@@ -37,16 +37,24 @@ std::vector<TrajectoryConsumed> Ledger::Consume(const CheckpointDurable& checkpo
     entry.fate = report.fate;
     entry.by = checkpoint.version;
     unconsumed_.erase(report.publish_seq);
+    taken_.erase(report.publish_seq);
     ++counts_[static_cast<size_t>(report.fate)];
     marks.push_back({checkpoint.run, report.publish_seq, report.fate, checkpoint.version});
   }
   return marks;
 }
 
+void Ledger::Take(const TrainingWatermark& watermark) {
+  taken_.insert(unconsumed_.begin(), unconsumed_.lower_bound(watermark.below));
+  for (const uint64_t seq : watermark.exceptions)
+    if (unconsumed_.contains(seq)) taken_.insert(seq);
+}
+
 Ledger::Resumed Ledger::Resume(RunId run, const TrainingWatermark& watermark,
                                const PolicyVersion& version) {
   const std::set<uint64_t> above(watermark.exceptions.begin(), watermark.exceptions.end());
   Resumed resumed;
+  taken_.clear();
   for (uint64_t seq = 0; seq < end(); ++seq) {
     LedgerEntry& entry = entries_[seq];
     const bool held = seq < watermark.below || above.contains(seq);
@@ -77,6 +85,7 @@ void Ledger::Forget() {
 int64_t Ledger::Usable(const VersionLine& line, int staleness, const LiveGroups& live) const {
   std::map<GroupId, int64_t> usable;
   for (uint64_t seq : unconsumed_) {
+    if (taken_.contains(seq)) continue;
     const LedgerEntry& entry = entries_[seq];
     const auto lag = line.Lag(entry.oldest);
     if (entry.rewarded && lag && *lag <= static_cast<uint64_t>(staleness)) ++usable[entry.group];

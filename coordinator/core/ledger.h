@@ -30,6 +30,10 @@ class Ledger {
   // is left out, so that a repeated report changes nothing.
   std::vector<TrajectoryConsumed> Consume(const CheckpointDurable& checkpoint);
 
+  // Records that these places no longer wait for a step, although no checkpoint holds them yet.
+  // The store does not keep this, and Resume forgets it.
+  void Take(const TrainingWatermark& watermark);
+
   // A new learner process goes on from a checkpoint that holds exactly `watermark`: marks beyond it
   // are undone, places within it that nobody reported are marked without a fate.
   struct Resumed {
@@ -45,8 +49,9 @@ class Ledger {
   // Everything below is consumed.
   uint64_t base() const { return unconsumed_.empty() ? end() : *unconsumed_.begin(); }
   bool drained() const { return unconsumed_.empty(); }
-  // Not consumed, with a reward, within `staleness` steps of the line's newest version, and not the
-  // only one of a group that is no longer `live` (an episode without a peer has no advantage).
+  // Not consumed or taken, with a reward, within `staleness` steps of the line's newest version,
+  // and not the only one of a group that is no longer `live` (an episode without a peer has no
+  // advantage).
   int64_t Usable(const VersionLine& line, int staleness, const LiveGroups& live) const;
 
   // Consumed, and nobody has said how.
@@ -60,6 +65,7 @@ class Ledger {
  private:
   std::vector<LedgerEntry> entries_;
   std::set<uint64_t> unconsumed_;
+  std::set<uint64_t> taken_;  // It is a subset of `unconsumed_`.
   int64_t counts_[3] = {0, 0, 0};
   int64_t errors_ = 0;
 };

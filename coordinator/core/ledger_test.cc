@@ -31,6 +31,18 @@ TEST_F(LedgerTest, PlacesAreDenseFromZero) {
   EXPECT_EQ(ledger.base(), 0u);
 }
 
+TEST_F(LedgerTest, TakenPlacesMakeRoomButStayUnconsumedUntilTheLearnerIsReplaced) {
+  VersionLine line;
+  line.Fork({}, 1);
+  line.Advance({1, 0});
+  ledger.Take({2, {4, 99}});
+  ledger.Take({1, {}});  // A late message changes nothing.
+  EXPECT_EQ(ledger.Usable(line, 0, {}), 3);
+  EXPECT_EQ(ledger.consumed(), 0);
+  ledger.Resume(RunId(1), {}, {1, 0});
+  EXPECT_EQ(ledger.Usable(line, 0, {}), 6);
+}
+
 TEST_F(LedgerTest, ASecondConsumptionIsAnErrorAndTheFirstFateStays) {
   ledger.Consume(Checkpoint({1, 1}, {{0, Fate::kTrained}}));
   EXPECT_TRUE(ledger.Consume(Checkpoint({1, 2}, {{0, Fate::kStale}})).empty());

@@ -180,6 +180,25 @@ std::optional<Batch> Batches::CutRest(const TrainedLine& line) {
   return batch;
 }
 
+std::optional<Batch> Batches::CutAgain(const std::vector<ConsumedTrajectory>& consumed) {
+  if (!std::ranges::all_of(consumed, [&](const auto& one) { return IsKnown(one.publish_seq); }))
+    return std::nullopt;
+  Batch batch;
+  for (const auto& [seq, fate] : consumed) {
+    auto found = pending_.extract(seq);
+    if (found && fate == Fate::kTrained)
+      batch.trajectories.push_back(std::move(found.mapped().trajectory));
+    if (!found) {
+      const uint64_t unreadable = seq;
+      unreadable_ -= std::erase_if(
+          gone_, [&](const ConsumedTrajectory& gone) { return gone.publish_seq == unreadable; });
+    }
+    Consume(seq, found ? fate : Fate::kDropped, batch);
+  }
+  ForgetFinishedGroups();
+  return batch;
+}
+
 bool Batches::HasAllBelow(uint64_t end) const {
   uint64_t known = pending_.size() + gone_.size();
   for (auto it = pending_.lower_bound(end); it != pending_.end(); ++it) --known;

@@ -78,6 +78,9 @@ class Batches {
   // Everything that is left, however little; nothing where no number waits. Its trajectories may be
   // empty with something consumed: then the policy stays and only the watermark moves.
   std::optional<Batch> CutRest(const TrainedLine& line);
+  // Returns the batch of a step that an earlier process recorded, once all its trajectories were
+  // added. All such batches must precede the first Cut, which would find later ones stale.
+  std::optional<Batch> CutAgain(const std::vector<ConsumedTrajectory>& consumed);
 
   // Whether every number below `end` was added: with CloseRun's end, nothing more will come.
   bool HasAllBelow(uint64_t end) const;

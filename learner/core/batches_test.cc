@@ -265,5 +265,26 @@ TEST(Batches, AnEpisodeWithoutStepsIsDropped) {
   EXPECT_THAT(Numbers(*rest, Fate::kDropped), ElementsAre(0));
 }
 
+TEST(Batches, CutsARecordedBatchAgainOnceAllOfItHasArrived) {
+  const TrainedLine line({1, 5}, {});
+  const std::vector episodes = {Episode(0, {1, 1}), Episode(1, {1, 5}), Episode(1, {1, 4})};
+  Batches before(Small(2, 2, 1), {}), after(Small(2, 2, 1), {});
+  for (uint64_t seq = 0; seq < 3; ++seq) before.Add(seq, episodes[seq]);
+  before.Drop(3);
+  const auto first = before.Cut(line);
+  ASSERT_TRUE(first);
+
+  for (uint64_t seq = 0; seq < 3; ++seq) after.Add(seq, episodes[seq]);
+  after.Add(4, Episode(2, {1, 6}));
+  EXPECT_FALSE(after.CutAgain(first->consumed));
+  after.Drop(3);
+  const auto again = after.CutAgain(first->consumed);
+  ASSERT_TRUE(again);
+  EXPECT_EQ(again->trajectories, first->trajectories);
+  EXPECT_EQ(again->consumed, first->consumed);
+  EXPECT_EQ(after.watermark(), before.watermark());
+  EXPECT_EQ(after.pending(), 1u);
+}
+
 }  // namespace
 }  // namespace warpsmith

@@ -171,10 +171,15 @@ class EngineTrainer {
     return report;
   }
 
-  // `route` is /save or /export.
+  // `route` is /save, which writes in the background, or /export.
   Status Write(const char* route, const std::string& path) {
-    RETURN_IF_ERROR(Call(route, {{"step", step_}, {"path", path}}));
+    RETURN_IF_ERROR(Call(route, {{"step", step_}, {"path", path}, {"background", true}}));
     return {};
+  }
+
+  Result<bool> Saved(bool wait) {
+    ASSIGN_OR_RETURN(const json reply, Call("/saved", {{"wait", wait}}));
+    return reply.value("done", false);
   }
 
   [[nodiscard]] std::string WhyUntrained() const {
@@ -270,8 +275,8 @@ class EngineTrainer {
     const auto reply =
         engine_->Call(route, body.dump(-1, ' ', false, json::error_handler_t::replace));
     if (!reply) {
-      // An engine with a full disk keeps its weights for the next attempt to save them.
-      if (reply.error().code != ErrorCode::kExhausted) engine_.reset();
+      // An engine that rejects a request or lacks space may still hold weights to save.
+      if (reply.error().code == ErrorCode::kUnavailable) engine_.reset();
       return tl::unexpected(reply.error());
     }
     json parsed = json::parse(*reply, nullptr, false);
@@ -312,7 +317,8 @@ Result<TrainerPort> MakeEngineTrainer(const RunSpec& spec, const EngineTrainerOp
       .save = [trainer](const std::string& path) { return trainer->Write("/save", path); },
       .publish = [trainer](const std::string& path) { return trainer->Write("/export", path); },
       .init = [trainer] { return trainer->Init(); },
-      .why_untrained = [trainer] { return trainer->WhyUntrained(); }};
+      .why_untrained = [trainer] { return trainer->WhyUntrained(); },
+      .saved = [trainer](bool wait) { return trainer->Saved(wait); }};
 }
 
 }  // namespace warpsmith

@@ -4,13 +4,16 @@
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
+#include <sstream>
 #include <stdexcept>
 
 #include "common/base/parse.h"
 #include "common/model/trajectory.h"
 #include "common/runtime/file_digests.h"
 #include "common/runtime/files.h"
+#include "common/runtime/sha256.h"
 #include "common/wire/codec.h"
+#include "learner/core/unsaved_steps.h"
 
 namespace warpsmith {
 namespace {
@@ -20,6 +23,7 @@ using nlohmann::json;
 
 constexpr int kManifestFormat = 1;
 constexpr char kFinished[] = "finished";
+constexpr char kShardSums[] = "SHA256SUMS";
 
 std::optional<PolicyVersion> ParseVersion(std::string_view text) {
   const size_t dot = std::min(text.find('.'), text.size());
@@ -73,6 +77,43 @@ Checkpoint ParseManifest(const std::string& text) {
   return checkpoint;
 }
 
+enum class ReadShards { kNo, kYes };
+
+// Returns the digest of a file, or that of a folder's SHA256SUMS with the size of the listed files.
+Result<FileDigests> DigestWeights(const fs::path& path, ReadShards read_shards) {
+  std::error_code error;
+  if (!fs::is_directory(path, error)) return DigestFile(path);
+  ASSIGN_OR_RETURN(const std::string sums, ReadFile(path / kShardSums));
+  FileDigests digests{.sha256 = Sha256Hex(sums)};
+  std::istringstream lines(sums);
+  for (std::string sha256, name; lines >> sha256 >> name;) {
+    const fs::path shard = path / name;
+    digests.size_bytes += fs::file_size(shard, error);
+    if (error) return Fail(ErrorCode::kCorrupt, shard.string() + ": " + error.message());
+    if (read_shards == ReadShards::kNo) continue;
+    ASSIGN_OR_RETURN(const FileDigests found, DigestFile(shard));
+    if (found.sha256 != sha256)
+      return Fail(ErrorCode::kCorrupt, shard.string() + " does not match " + kShardSums);
+  }
+  return digests;
+}
+
+// Makes `to` a hard link to a file, or a folder of such links. Copies if there are no links.
+Status LinkWeights(const fs::path& from, const fs::path& to) {
+  std::error_code error;
+  if (fs::is_directory(from, error)) {
+    RETURN_IF_ERROR(MakeDirectories(to));
+    for (const auto& entry : fs::directory_iterator(from, error))
+      RETURN_IF_ERROR(LinkWeights(entry.path(), to / entry.path().filename()));
+  } else if (fs::create_hard_link(from, to, error); error) {
+    const fs::path copy = to.string() + ".tmp";
+    if (fs::copy_file(from, copy, fs::copy_options::overwrite_existing, error))
+      return CommitFile(copy, to);
+  }
+  if (error) return Fail(ErrorCode::kInternal, "copy " + from.string() + ": " + error.message());
+  return {};
+}
+
 }  // namespace
 
 std::vector<fs::path> CheckpointFolder::OpenRuns(const fs::path& directory) {
@@ -92,22 +133,22 @@ Result<CheckpointFolder> CheckpointFolder::Open(const fs::path& folder) {
   CheckpointFolder opened;
   opened.folder_ = folder;
   RETURN_IF_ERROR(MakeDirectories(folder));
+  opened.RemoveUnfinished();
   std::vector<PolicyVersion> found;
-  std::vector<std::pair<PolicyVersion, fs::path>> parts;
+  std::vector<std::pair<PolicyVersion, fs::path>> weights, reports;
   std::error_code error;
   for (const auto& entry : fs::directory_iterator(folder, error)) {
     const fs::path& path = entry.path();
-    if (path.filename().string().find(".tmp") != std::string::npos) {
-      fs::remove(path, error);  // of a crash
-    } else if (const auto version = ParseVersion(path.stem().string())) {
-      if (path.extension() == ".json") found.push_back(*version);
-      if (path.extension() == ".safetensors" || path.extension() == ".report")
-        parts.emplace_back(*version, path);
-    }
+    const auto version = ParseVersion(path.stem().string());
+    if (!version) continue;
+    if (path.extension() == ".json") found.push_back(*version);
+    if (path.extension() == ".report") reports.emplace_back(*version, path);
+    if (path.extension() == ".safetensors" || path.extension() == ".shards")
+      weights.emplace_back(*version, path);
   }
   std::sort(found.begin(), found.end());
-  for (const auto& [version, path] : parts)  // a crash came before the manifest
-    if (!std::binary_search(found.begin(), found.end(), version)) fs::remove(path, error);
+  for (const auto& [version, path] : weights)  // a crash came before the manifest
+    if (!std::binary_search(found.begin(), found.end(), version)) fs::remove_all(path, error);
   // Older ones are checked when they become the newest: reading them all would take long.
   while (!found.empty() && !opened.newest_) {
     auto checkpoint = opened.Check(found.back());
@@ -116,14 +157,24 @@ Result<CheckpointFolder> CheckpointFolder::Open(const fs::path& folder) {
       break;
     }
     opened.broken_.push_back(checkpoint.error().message);
-    for (const char* extension : {".json", ".safetensors", ".report"}) {
+    for (const char* extension : {".json", ".safetensors", ".shards"}) {
       const fs::path path = opened.Path(found.back(), extension);
       fs::rename(path, path.string() + ".broken", error);
     }
     found.pop_back();
   }
   opened.versions_ = std::move(found);
+  if (opened.newest_) opened.unsaved_ = StepsAfter(opened.newest_->version, opened.Journal());
+  // The run cannot reach the later steps again, so no checkpoint must ever seem to hold them.
+  for (const auto& [version, path] : reports)
+    if (!opened.newest_ || version > opened.State().version) fs::remove(path, error);
   return opened;
+}
+
+LearnerRunState CheckpointFolder::State() const {
+  if (unsaved_.empty())
+    return {newest_->run, newest_->watermark, newest_->version, newest_->watermark};
+  return {newest_->run, newest_->watermark, unsaved_.back().version, unsaved_.back().watermark};
 }
 
 Result<Checkpoint> CheckpointFolder::Check(const PolicyVersion& version) const {
@@ -135,7 +186,7 @@ Result<Checkpoint> CheckpointFolder::Check(const PolicyVersion& version) const {
   } catch (const std::exception& error) {
     return Fail(ErrorCode::kCorrupt, path.string() + ": " + error.what());
   }
-  ASSIGN_OR_RETURN(FileDigests weights, DigestFile(WeightsPath(version)));
+  ASSIGN_OR_RETURN(FileDigests weights, DigestWeights(WeightsPath(version), ReadShards::kYes));
   if (checkpoint.version != version || weights.size_bytes != checkpoint.size_bytes ||
       weights.sha256 != checkpoint.sha256)
     return Fail(ErrorCode::kCorrupt,
@@ -148,7 +199,12 @@ fs::path CheckpointFolder::Path(const PolicyVersion& version, const char* extens
 }
 
 fs::path CheckpointFolder::WeightsPath(const PolicyVersion& version) const {
-  return Path(version, ".safetensors");
+  std::error_code ignored;
+  return Path(version, fs::exists(Path(version, ".shards"), ignored) ? ".shards" : ".safetensors");
+}
+
+fs::path CheckpointFolder::TemporaryPath(const PolicyVersion& version) const {
+  return Path(version, ".safetensors.tmp");
 }
 
 fs::path CheckpointFolder::PathOf(const fs::path& directory, RunId run) {
@@ -173,28 +229,43 @@ bool CheckpointFolder::HasFinished(const fs::path& folder) {
   return fs::exists(folder / kFinished, ignored);
 }
 
+Status CheckpointFolder::Record(const CheckpointDurable& report) {
+  return WriteFileAtomically(Path(report.version, ".report"), Encode(report));
+}
+
 Status CheckpointFolder::Write(Checkpoint checkpoint,
-                               const std::function<Status(const std::string& path)>& save,
-                               const std::optional<CheckpointDurable>& report) {
+                               const std::function<Status(const std::string& path)>& save) {
+  Status status = save(TemporaryPath(checkpoint.version));
+  if (status) status = Commit(std::move(checkpoint));
+  if (!status) RemoveUnfinished();  // room for another attempt
+  return status;
+}
+
+Status CheckpointFolder::Commit(Checkpoint checkpoint) {
   const PolicyVersion version = checkpoint.version;
-  const fs::path temporary = Path(version, ".safetensors.tmp");
-  const auto write = [&]() -> Status {
-    RETURN_IF_ERROR(save(temporary));
-    ASSIGN_OR_RETURN(FileDigests weights, DigestFile(temporary));
-    checkpoint.sha256 = weights.sha256;
-    checkpoint.size_bytes = weights.size_bytes;
-    RETURN_IF_ERROR(CommitFile(temporary, WeightsPath(version)));
-    if (report) RETURN_IF_ERROR(WriteFileAtomically(Path(version, ".report"), Encode(*report)));
-    return WriteFileAtomically(Path(version, ".json"), ToManifest(checkpoint));
-  };
-  if (auto status = write(); !status) {
-    std::error_code ignored;
-    fs::remove(temporary, ignored);  // room for another attempt
-    return status;
-  }
-  versions_.push_back(version);
+  const fs::path temporary = TemporaryPath(version);
+  ASSIGN_OR_RETURN(const FileDigests weights, DigestWeights(temporary, ReadShards::kNo));
+  checkpoint.sha256 = weights.sha256;
+  checkpoint.size_bytes = weights.size_bytes;
+  std::error_code ignored;
+  const bool sharded = fs::is_directory(temporary, ignored);
+  // An earlier attempt may have failed at the manifest, and a rename replaces no folder.
+  fs::remove_all(Path(version, ".shards"), ignored);
+  RETURN_IF_ERROR(CommitFile(temporary, Path(version, sharded ? ".shards" : ".safetensors")));
+  RETURN_IF_ERROR(WriteFileAtomically(Path(version, ".json"), ToManifest(checkpoint)));
+  if (versions_.empty() || versions_.back() != version) versions_.push_back(version);
   newest_ = std::move(checkpoint);
   return {};
+}
+
+void CheckpointFolder::RemoveUnfinished() const {
+  std::error_code ignored;
+  for (const auto& entry : fs::directory_iterator(folder_, ignored)) {
+    const std::string name = entry.path().filename();
+    // The training engine stages checkpoints and exports under names that end in ".partial".
+    if (name.find(".tmp") != std::string::npos || name.ends_with(".partial"))
+      fs::remove_all(entry.path(), ignored);
+  }
 }
 
 Status CheckpointFolder::Fork(PolicyVersion version, std::vector<PolicyVersion> ancestors) {
@@ -206,24 +277,27 @@ Status CheckpointFolder::Fork(PolicyVersion version, std::vector<PolicyVersion> 
 }
 
 Status CheckpointFolder::Link(Checkpoint checkpoint, const fs::path& weights) {
-  const auto link = [&](const std::string& path) -> Status {
-    std::error_code error;
-    fs::create_hard_link(weights, path, error);
-    if (error) fs::copy_file(weights, path, fs::copy_options::overwrite_existing, error);
-    if (error)
-      return Fail(ErrorCode::kInternal, "copy " + weights.string() + ": " + error.message());
-    return {};
-  };
-  return Write(std::move(checkpoint), link, std::nullopt);
+  return Write(std::move(checkpoint),
+               [&](const std::string& path) { return LinkWeights(weights, path); });
 }
 
-std::vector<CheckpointDurable> CheckpointFolder::Unacknowledged() const {
+std::vector<CheckpointDurable> CheckpointFolder::Journal() const {
   std::vector<CheckpointDurable> reports;
-  for (const PolicyVersion& version : versions_) {
-    auto bytes = ReadFile(Path(version, ".report"));
+  std::error_code ignored;
+  for (const auto& entry : fs::directory_iterator(folder_, ignored)) {
+    if (entry.path().extension() != ".report") continue;
+    const auto bytes = ReadFile(entry.path());
     if (!bytes) continue;
     if (auto report = Decode<CheckpointDurable>(*bytes)) reports.push_back(std::move(*report));
   }
+  std::ranges::sort(reports, {}, &CheckpointDurable::version);
+  return reports;
+}
+
+std::vector<CheckpointDurable> CheckpointFolder::Unacknowledged() const {
+  std::vector<CheckpointDurable> reports = Journal();
+  std::erase_if(reports,
+                [&](const auto& one) { return !newest_ || one.version > newest_->version; });
   return reports;
 }
 
@@ -234,19 +308,11 @@ void CheckpointFolder::Acknowledged(const PolicyVersion& version) const {
 
 void CheckpointFolder::Prune(size_t keep) {
   std::error_code ignored;
-  const size_t removed = versions_.size() - std::min(keep, versions_.size());
-  std::vector<PolicyVersion> kept(versions_.begin() + static_cast<ptrdiff_t>(removed),
-                                  versions_.end());
-  for (size_t i = 0; i < removed; ++i) {
-    // What is not acknowledged stays to be told; it is small without its weights.
-    if (fs::exists(Path(versions_[i], ".report")))
-      kept.push_back(versions_[i]);
-    else
-      fs::remove(Path(versions_[i], ".json"), ignored);
-    fs::remove(WeightsPath(versions_[i]), ignored);
+  while (versions_.size() > keep) {
+    fs::remove(Path(versions_.front(), ".json"), ignored);
+    fs::remove_all(WeightsPath(versions_.front()), ignored);
+    versions_.erase(versions_.begin());
   }
-  std::sort(kept.begin(), kept.end());
-  versions_ = std::move(kept);
 }
 
 void CheckpointFolder::RemovePublished() const {

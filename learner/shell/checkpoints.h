@@ -1,7 +1,8 @@
 // The checkpoints of one run, in a folder of its own:
-//   <version>.safetensors   weights and optimiser, as the trainer wrote them
-//   <version>.report        the CheckpointDurable for the coordinator, until it is acknowledged
+//   <version>.safetensors   weights and optimizer, if the trainer wrote one file
+//   <version>.shards/       the same, if it wrote a flat folder; SHA256SUMS lists the other files
 //   <version>.json          the manifest; written last: a checkpoint exists when its manifest does
+//   <version>.report        the journal entry of one step, until the coordinator acknowledges it
 //   published               what workers pull of the newest, a file or a folder of shards; made
 //                           anew at each start
 //   best/                   a folder of this kind with the best checkpoint of a validated run
@@ -30,7 +31,7 @@ struct Checkpoint {
   std::vector<PolicyVersion> ancestors;  // newest version of each earlier incarnation on its line
   TrainingWatermark watermark;           // the trajectories that its weights have passed
   std::string spec_digest;               // of what the RunSpec says; empty: of release 0.1
-  std::string sha256;                    // of the weights file; Write fills it in
+  std::string sha256;                    // of the weights file or of SHA256SUMS; Commit fills it in
   uint64_t size_bytes = 0;
   uint32_t validation_round = 0;  // Only a best checkpoint names its round.
 };
@@ -54,21 +55,32 @@ class CheckpointFolder {
 
   // None: nothing to go on from.
   const std::optional<Checkpoint>& newest() const { return newest_; }
+  // Returns the journal's steps after the newest checkpoint, as Open found them.
+  const std::vector<CheckpointDurable>& unsaved() const { return unsaved_; }
+  // Returns what a coordinator must know of the run. It needs a newest checkpoint.
+  [[nodiscard]] LearnerRunState State() const;
   // What was set aside by Open, for the log.
   const std::vector<std::string>& broken() const { return broken_; }
   bool finished() const { return HasFinished(folder_); }
 
+  // Adds a step to the journal, durably.
+  [[nodiscard]] Status Record(const CheckpointDurable& report);
+
   // Durable when it returns; then newest() is this one. `save` writes the weights to the path it is
-  // given. Without a report nothing is to be told to the coordinator. kExhausted: the disk is full;
-  // everything is as before.
-  Status Write(Checkpoint checkpoint, const std::function<Status(const std::string& path)>& save,
-               const std::optional<CheckpointDurable>& report);
-  // As Write, with a hard link to `weights`, or with a copy if the file system has no links.
+  // given. kExhausted: the disk is full; everything is as before.
+  Status Write(Checkpoint checkpoint, const std::function<Status(const std::string& path)>& save);
+  // These three are the parts of Write, for weights that are written in the background. Commit does
+  // not read the shards of a folder, because their writers have computed SHA256SUMS.
+  std::filesystem::path TemporaryPath(const PolicyVersion& version) const;
+  [[nodiscard]] Status Commit(Checkpoint checkpoint);
+  void RemoveUnfinished() const;
+  // As Write, with hard links to `weights`, or with a copy if the file system has no links.
   [[nodiscard]] Status Link(Checkpoint checkpoint, const std::filesystem::path& weights);
   // The newest weights under a later version, as a new incarnation goes on from them.
   Status Fork(PolicyVersion version, std::vector<PolicyVersion> ancestors);
 
-  // Reports that the coordinator may not have, oldest first.
+  // Returns the reports that the newest checkpoint holds and the coordinator may lack, oldest
+  // first.
   std::vector<CheckpointDurable> Unacknowledged() const;
   // Only removes a file: may be called while another thread writes a checkpoint.
   void Acknowledged(const PolicyVersion& version) const;
@@ -86,11 +98,13 @@ class CheckpointFolder {
 
  private:
   Result<Checkpoint> Check(const PolicyVersion& version) const;
+  std::vector<CheckpointDurable> Journal() const;
   std::filesystem::path Path(const PolicyVersion& version, const char* extension) const;
 
   std::filesystem::path folder_;
   std::vector<PolicyVersion> versions_;  // whole ones, ascending
   std::optional<Checkpoint> newest_;
+  std::vector<CheckpointDurable> unsaved_;
   std::vector<std::string> broken_;
 };
 

@@ -29,9 +29,20 @@ class CheckpointsTest : public testing::Test {
   }
   static Status Write(CheckpointFolder& folder, uint64_t step) {
     const std::string weights = "weights " + std::to_string(step);
+    RETURN_IF_ERROR(folder.Record(
+        CheckpointDurable{.run = RunId(1), .version = {3, step}, .consumed = {{step, {}}}}));
     return folder.Write(
-        Of(step), [&](const std::string& path) { return WriteFileAtomically(path, weights); },
-        CheckpointDurable{.run = RunId(1), .version = {3, step}, .consumed = {{step, {}}}});
+        Of(step), [&](const std::string& path) { return WriteFileAtomically(path, weights); });
+  }
+  static Status WriteShards(CheckpointFolder& folder, uint64_t step) {
+    return folder.Write(Of(step), [](const fs::path& path) -> Status {
+      std::string sums;
+      for (const std::string name : {"first", "second"}) {
+        RETURN_IF_ERROR(WriteFileAtomically(path / name, name));
+        sums += Sha256Hex(name) + "  " + name + "\n";
+      }
+      return WriteFileAtomically(path / "SHA256SUMS", sums);
+    });
   }
   fs::path Path(const std::string& name) { return folder_.path() / "run-1" / name; }
 
@@ -67,7 +78,7 @@ TEST_F(CheckpointsTest, ASaveThatFailsLeavesTheOneBefore) {
     std::ofstream(path) << "half";
     return Fail(ErrorCode::kExhausted, "disk full");
   };
-  EXPECT_EQ(folder.Write(Of(7), failing, std::nullopt).error().code, ErrorCode::kExhausted);
+  EXPECT_EQ(folder.Write(Of(7), failing).error().code, ErrorCode::kExhausted);
   EXPECT_EQ(folder.newest()->version.step, 6u);
   EXPECT_FALSE(fs::exists(Path("3.7.safetensors.tmp"))) << "its room is given back";
   EXPECT_EQ(Open().newest()->version.step, 6u);
@@ -148,6 +159,45 @@ TEST_F(CheckpointsTest, AForkHasTheSameWeightsAndNothingToTell) {
   EXPECT_EQ(again.newest()->watermark, Of(6).watermark);
   EXPECT_EQ(*ReadFile(again.WeightsPath({4, 6})), "weights 6");
   EXPECT_THAT(again.Unacknowledged(), SizeIs(1)) << "of the step itself";
+}
+
+TEST_F(CheckpointsTest, ShardsAreForkedAndPrunedBesideTheFilesOfAnEarlierRelease) {
+  auto folder = Open();
+  ASSERT_TRUE(Write(folder, 5));
+  ASSERT_TRUE(WriteShards(folder, 6));
+  ASSERT_TRUE(folder.Fork({4, 6}, {{3, 6}}));
+  folder.Prune(1);
+  EXPECT_FALSE(fs::exists(Path("3.5.safetensors")));
+  EXPECT_FALSE(fs::exists(Path("3.6.shards")));
+  EXPECT_EQ(CheckpointFolder::NewestWeights(folder.path()).value_or(""), Path("4.6.shards"));
+  EXPECT_EQ(*ReadFile(Path("4.6.shards/second")), "second");
+  EXPECT_EQ(Open().newest()->size_bytes, 11u);
+}
+
+TEST_F(CheckpointsTest, AChangedOrMissingShardBreaksItsCheckpoint) {
+  auto folder = Open();
+  for (const uint64_t step : {5, 6, 7, 8}) ASSERT_TRUE(WriteShards(folder, step));
+  ASSERT_TRUE(WriteFileAtomically(Path("3.8.shards/second"), "SECOND"));
+  ASSERT_TRUE(fs::remove(Path("3.7.shards/first")));
+  ASSERT_TRUE(WriteFileAtomically(Path("3.6.shards/SHA256SUMS"), Sha256Hex("first") + "  first\n"));
+  ASSERT_TRUE(WriteFileAtomically(Path(".published.12.partial/model"), "left over"));
+  const auto again = Open();
+  EXPECT_EQ(again.newest()->version.step, 5u);
+  EXPECT_THAT(again.broken(), SizeIs(3));
+  EXPECT_FALSE(fs::exists(Path(".published.12.partial")));
+}
+
+TEST_F(CheckpointsTest, TheJournalKeepsTheStepsThatContinueTheNewestCheckpoint) {
+  auto folder = Open();
+  ASSERT_TRUE(Write(folder, 6));
+  for (const uint64_t step : {7, 8, 10})
+    ASSERT_TRUE(
+        folder.Record({.version = {3, step}, .parent = {3, step - 1}, .watermark = {10 * step}}));
+  const auto again = Open();
+  EXPECT_EQ(again.State(), (LearnerRunState{RunId(1), Of(6).watermark, {3, 8}, {80}}));
+  EXPECT_THAT(again.unsaved(), SizeIs(2));
+  EXPECT_THAT(again.Unacknowledged(), SizeIs(1));
+  EXPECT_FALSE(fs::exists(Path("3.10.report")));
 }
 
 TEST_F(CheckpointsTest, AFinishedRunIsNotGoneOnWith) {

@@ -6,70 +6,18 @@
 #include "common/model/run.h"
 #include "common/runtime/log.h"
 #include "common/wire/codec.h"
-#include "learner/core/steps_fetch.h"
-#include "learner/core/task_pack_fetch.h"
-#include "learner/core/validation_gate.h"
+#include "learner/shell/learner_run.h"
 
 namespace warpsmith {
 namespace {
 
 constexpr Duration kRegisterAgain = std::chrono::seconds(1);
-constexpr Duration kTryAgain = std::chrono::seconds(5);  // after a full disk
+constexpr Duration kTryAgain = std::chrono::seconds(5);          // after a full disk
+constexpr Duration kPollWrite = std::chrono::milliseconds(200);  // of a background checkpoint
 // A queue that is away is asked once in so long, whatever the number of runs.
 constexpr Duration kQueueAgain = std::chrono::seconds(1);
 
 }  // namespace
-
-struct Learner::Run {
-  // kUnopened and kUnsaved: failed in a way that may pass, tried again at next_attempt.
-  // kKeeping writes the best checkpoint. After kUnkept, the next verdict tries that again.
-  enum class State {
-    kOpening,
-    kUnopened,
-    kReady,
-    kFetching,
-    kTraining,
-    kUnsaved,
-    kKeeping,
-    kUnkept,
-    kFailed
-  };
-  struct Report {
-    CheckpointDurable checkpoint;
-    TimePoint next{};
-  };
-
-  TrainRun order;
-  uint64_t number = 0;  // of this opening; what is left of an earlier one is ignored
-  State state = State::kOpening;
-  std::shared_ptr<RunTrainer> trainer;
-  std::optional<RunIntake> intake;
-  std::optional<uint64_t> end_seq;
-  std::optional<WeightsAnnouncement> announcement;
-  TimePoint next_announcement{};
-  TimePoint next_trained{};
-  std::string why_untrained;
-  std::string waits;  // why it was not opened, or not saved
-  TimePoint next_waits{};
-  std::string refusal;  // of a run that has failed
-  TimePoint next_refusal{};
-  std::map<PolicyVersion, Report> reports;  // not acknowledged
-  TrainingWatermark durable_watermark;
-  bool reported_queue = false;  // The coordinator was last told that Redis is unreachable.
-  bool stream_ok = true;
-  TimePoint next_read{};                    // while it is not
-  std::shared_ptr<StepJob> job;             // until its checkpoint is durable
-  std::optional<StepsFetch> fetch;          // of what its batch lacks
-  std::optional<TaskPackFetch> task_fetch;  // It precedes the opening.
-  TimePoint next_attempt{};
-  ValidationGate gate;
-  uint32_t best_round = 0;
-  TimePoint next_validation_request{};
-
-  [[nodiscard]] bool AwaitsValidation() const {
-    return intake && gate.Holds(intake->line().current(), intake->complete());
-  }
-};
 
 Learner::Learner(LearnerOptions options, Transport& transport, const Clock& clock,
                  WeightsTable& weights, MakeQueue make_queue, MakeTrainer make_trainer,
@@ -92,8 +40,7 @@ Learner::Learner(LearnerOptions options, Transport& transport, const Clock& cloc
       continue;
     }
     for (const std::string& why : folder->broken()) LogError("checkpoint_broken", {{"why", why}});
-    if (const auto& newest = folder->newest())
-      found_.push_back({newest->run, newest->watermark, newest->version});
+    if (folder->newest()) found_.push_back(folder->State());
   }
 }
 
@@ -130,6 +77,11 @@ Status Learner::Turn(Duration wait) {
   return fatal_;
 }
 
+void Learner::SaveBeforeStopping() {
+  for (const auto& [id, run] : runs_)
+    executor_([trainer = run->trainer] { trainer->SaveLastSteps(); });
+}
+
 void Learner::TellMetrics() const {
   const auto word = [](Run::State state) {
     switch (state) {
@@ -137,6 +89,7 @@ void Learner::TellMetrics() const {
       case Run::State::kReady: return "waiting";
       case Run::State::kFetching: return "fetching";
       case Run::State::kTraining:
+      case Run::State::kSaving:
       case Run::State::kKeeping: return "training";
       case Run::State::kUnkept:
       case Run::State::kUnopened:
@@ -187,6 +140,7 @@ Status Learner::On(const WelcomeLearner& message) {
   next_heartbeat_ = clock_.Now() + message.heartbeat / 2;
   for (auto& [id, run] : runs_) {  // it may know nothing of what was said before
     run->next_announcement = {};
+    run->next_taken = {};
     run->next_refusal = {};
     run->next_validation_request = {};
     for (auto& [version, report] : run->reports) report.next = {};
@@ -335,7 +289,7 @@ void Learner::Register() {
   for (const auto& [id, run] : runs_) {
     if (!run->intake) continue;
     std::erase_if(registration.runs, [own = id](const auto& state) { return state.run == own; });
-    registration.runs.push_back({id, run->durable_watermark, run->intake->line().current()});
+    registration.runs.push_back(run->intake->State());
   }
   Say(registration);
 }
@@ -345,16 +299,14 @@ void Learner::Announce(Run& run) {
 }
 
 void Learner::ReportWait(Run& run) {
-  const bool stuck = run.state == Run::State::kUnopened || run.state == Run::State::kUnsaved ||
-                     run.state == Run::State::kUnkept;
-  const std::string& why = stuck ? run.waits : queue_problem_;
-  // An empty reason withdraws the report of an unreachable queue.
-  if (why.empty() && !run.reported_queue) return;
+  const std::string& why = run.waits.empty() ? queue_problem_ : run.waits;
+  // An empty reason withdraws the last report.
+  if (why.empty() && !run.reported_wait) return;
   if (clock_.Now() < run.next_waits || IsRelease01(welcome_->protocol)) return;
   if (!Say(RunWaits{run.order.run, run.intake ? run.intake->line().current() : PolicyVersion{},
                     why}))
     return;
-  run.reported_queue = !stuck && !why.empty();
+  run.reported_wait = !why.empty();
   run.next_waits = clock_.Now() + options_.repeat;
 }
 
@@ -371,23 +323,27 @@ void Learner::SayWhatIsDue() {
     next_heartbeat_ = now + welcome_->heartbeat / 2;
   }
   for (auto& [id, run] : runs_) {
-    if (!run->refusal.empty() && now >= run->next_refusal && Say(RunRefused{id, run->refusal}))
-      run->next_refusal = now + options_.repeat;
     ReportWait(*run);
     // Weights first: whoever hears of a checkpoint may want them.
     if (run->announcement && now >= run->next_announcement) Announce(*run);
+    if (run->intake && run->intake->taken() != run->intake->consumed() && welcome_->counts_taken &&
+        now >= run->next_taken && Say(TrajectoriesTaken{id, run->intake->taken()}))
+      run->next_taken = now + options_.repeat;
     for (auto& [version, report] : run->reports) {
       if (now < report.next) continue;
       if (!Say(report.checkpoint)) break;
       report.next = now + options_.repeat;
     }
+    // The reports come first, because the coordinator ignores those of a failed run.
+    if (!run->refusal.empty() && now >= run->next_refusal && Say(RunRefused{id, run->refusal}))
+      run->next_refusal = now + options_.repeat;
     if (run->AwaitsValidation()) {
       if (now >= run->next_validation_request &&
           Say(ValidateWeights{id, run->intake->line().current(), run->best_round}))
         run->next_validation_request = now + options_.repeat;
       continue;
     }
-    const bool trained = run->intake && run->intake->complete();
+    const bool trained = run->announcement && run->intake->complete();
     if (trained && !run->why_untrained.empty())
       run->refusal = run->why_untrained;
     else if (trained && now >= run->next_trained &&
@@ -427,38 +383,44 @@ void Learner::OnOpened(Run& run, Result<OpenedRun> opened) {
     const ErrorCode code = opened.error().code;
     if (code == ErrorCode::kCorrupt) fatal_ = tl::unexpected(opened.error());
     run.state = code == ErrorCode::kInvalidInput ? Run::State::kFailed : Run::State::kUnopened;
-    run.waits = opened.error().message;
-    if (run.state == Run::State::kFailed) run.refusal = opened.error().message;
+    run.waits.clear();
+    (run.state == Run::State::kFailed ? run.refusal : run.waits) = opened.error().message;
     run.next_attempt = clock_.Now() + kTryAgain;
     return;
   }
   const Checkpoint& checkpoint = opened->checkpoint;
+  if (!run.intake)
+    run.intake.emplace(run.order, checkpoint.watermark,
+                       TrainedLine(checkpoint.version, checkpoint.ancestors), opened->repeats);
+  if (run.end_seq) run.intake->Close(*run.end_seq);
+  run.state = Run::State::kReady;
+  run.waits.clear();
+  run.next_poll.reset();
+  if (!opened->repeats.empty()) {
+    LogInfo("steps_repeated", {{"run", run.order.run}, {"steps", opened->repeats.size()}});
+    return;
+  }
   LogInfo("run_opened", {{"run", run.order.run},
                          {"version", ToString(checkpoint.version)},
                          {"parent", ToString(checkpoint.parent)},
                          {"consumed_below", checkpoint.watermark.below}});
-  run.intake.emplace(run.order, checkpoint.watermark,
-                     TrainedLine(checkpoint.version, checkpoint.ancestors));
-  if (run.end_seq) run.intake->Close(*run.end_seq);
+  Report(run, checkpoint);
   for (CheckpointDurable& report : opened->unacknowledged)
     run.reports[report.version] = {std::move(report)};
-  run.state = Run::State::kReady;
   run.why_untrained = opened->why_untrained;
   run.best_round = opened->best_round;
-  Offer(run, checkpoint, opened->published);
+  Offer(run, checkpoint.version, opened->published);
 }
 
-void Learner::Offer(Run& run, const Checkpoint& checkpoint,
+void Learner::Offer(Run& run, const PolicyVersion& version,
                     std::shared_ptr<const PublishedWeights> published) {
-  run.announcement =
-      published->Announce(checkpoint.run, checkpoint.version, options_.weights_endpoint);
+  run.announcement = published->Announce(run.order.run, version, options_.weights_endpoint);
   if (const RunSpec& spec = run.order.spec; TrainsLanguageModel(spec)) {
     run.announcement->kind = TrainsAllWeights(spec) ? WeightsKind::kModel : WeightsKind::kAdapter;
     run.announcement->staleness = static_cast<uint32_t>(spec.algorithm.staleness);
   }
-  weights_.Put(checkpoint.run, checkpoint.version, std::move(published));
+  weights_.Put(run.order.run, version, std::move(published));
   run.next_announcement = {};
-  run.durable_watermark = checkpoint.watermark;
 }
 
 void Learner::Advance(Run& run) {
@@ -468,25 +430,34 @@ void Learner::Advance(Run& run) {
       if (clock_.Now() >= run.next_attempt) Open(run);
       return;
     case Run::State::kUnsaved:
-      if (clock_.Now() >= run.next_attempt) StartStep(run);
-      return;
+      if (clock_.Now() < run.next_attempt) return;
+      return run.job ? StartStep(run) : Save(run, RunTrainer::When::kNow);
     case Run::State::kFetching: FetchSteps(run); return;
     case Run::State::kReady: break;
     case Run::State::kTraining:
+    case Run::State::kSaving:
     case Run::State::kKeeping:
     case Run::State::kUnkept:
     case Run::State::kOpening:
     case Run::State::kFailed: return;
   }
+  const TrainedLine& line = run.intake->line();
+  const bool repeats = run.intake->repeating();
+  if (!repeats && !run.announcement) return Open(run);
+  if (!repeats && !run.intake->saved() &&
+      (run.intake->drained() || run.gate.Holds(line.current(), false)))
+    return Save(run, RunTrainer::When::kNow);
   if (run.AwaitsValidation()) return;
   auto batch = run.intake->Cut();
-  if (!batch) return;
-  const TrainedLine& line = run.intake->line();
-  const PolicyVersion next{welcome_->incarnation, line.current().step + 1};
+  if (!batch) {
+    if (run.next_poll && clock_.Now() >= *run.next_poll) Save(run, RunTrainer::When::kIfDue);
+    return;
+  }
+  const PolicyVersion next{line.current().incarnation, line.current().step + 1};
   // An empty last batch changes no weights. Its checkpoint only records what was dropped.
   // A run with validation still needs that version on the workers for its last round.
-  const bool publishes = !batch->trajectories.empty() || !run.intake->drained() ||
-                         run.order.spec.validation.has_value();
+  const bool publishes = !repeats && (!batch->trajectories.empty() || !run.intake->drained() ||
+                                      run.order.spec.validation.has_value());
   run.job = std::make_shared<StepJob>(
       StepJob{std::move(*batch), next, line, run.intake->watermark(), publishes});
   run.fetch.emplace(run.job->batch.trajectories, options_.repeat);
@@ -569,36 +540,61 @@ void Learner::NoteQueue(const Status& status) {
 void Learner::StartStep(Run& run) {
   run.state = Run::State::kTraining;
   Submit(run, [this, job = std::shared_ptr<const StepJob>(run.job)](RunTrainer& trainer) -> Work {
-    auto saved = std::make_shared<Result<SavedStep>>(trainer.Step(*job));
-    return [this, saved](Run& back) { OnSaved(back, std::move(*saved)); };
+    auto trained = std::make_shared<Result<TrainedStep>>(trainer.Step(job));
+    const SaveProgress progress = trainer.Progress(*trained ? trainer.Save(RunTrainer::When::kIfDue)
+                                                            : tl::unexpected(trained->error()));
+    return [this, trained, progress](Run& back) {
+      if (*trained) OnTrained(back, std::move(**trained));
+      OnSaved(back, progress);
+    };
   });
 }
 
-void Learner::OnSaved(Run& run, Result<SavedStep> saved) {
-  if (!saved) {
-    LogError("checkpoint_not_saved", {{"run", run.order.run}, {"why", saved.error().message}});
-    const bool hopeless = saved.error().code == ErrorCode::kInvalidInput;
-    run.state = hopeless ? Run::State::kFailed : Run::State::kUnsaved;
-    if (hopeless) run.refusal = saved.error().message;
-    run.waits = saved.error().message;
-    run.next_attempt = clock_.Now() + kTryAgain;
+void Learner::Save(Run& run, RunTrainer::When when) {
+  run.state = Run::State::kSaving;
+  Submit(run, [this, when](RunTrainer& trainer) -> Work {
+    return [this, progress = trainer.Progress(trainer.Save(when))](Run& back) {
+      OnSaved(back, progress);
+    };
+  });
+}
+
+void Learner::OnTrained(Run& run, TrainedStep trained) {
+  if (options_.metrics) options_.metrics->Trained(*run.job, trained.report);
+  if (trained.published) Offer(run, run.job->version, std::move(trained.published));
+  run.job.reset();
+  run.intake->Trained(std::move(trained.report));
+  run.next_taken = {};
+  run.why_untrained = std::move(trained.why_untrained);
+}
+
+void Learner::OnSaved(Run& run, const SaveProgress& progress) {
+  Report(run, progress.checkpoint);
+  run.next_poll = progress.writing ? std::optional(clock_.Now() + kPollWrite) : std::nullopt;
+  run.waits.clear();
+  if (progress.status) {
+    run.state = Run::State::kReady;
+    busy_ = true;
     return;
   }
-  const CheckpointDurable& report = saved->report;
-  LogInfo("checkpoint_saved", {{"run", run.order.run},
-                               {"version", ToString(report.version)},
-                               {"consumed", report.consumed.size()},
-                               {"mean_reward", report.report.mean_reward},
-                               {"seconds", report.report.seconds}});
-  if (options_.metrics) options_.metrics->Trained(*run.job, report);
-  run.job.reset();
-  run.intake->Durable(report.version);
-  run.why_untrained = saved->why_untrained;
-  run.durable_watermark = saved->checkpoint.watermark;
-  if (saved->published) Offer(run, saved->checkpoint, saved->published);
-  run.reports[report.version] = {std::move(saved->report)};
-  run.state = Run::State::kReady;
-  busy_ = true;
+  const Error& error = progress.status.error();
+  LogError("checkpoint_not_saved", {{"run", run.order.run}, {"why", error.message}});
+  const bool hopeless = error.code == ErrorCode::kInvalidInput;
+  run.state = hopeless ? Run::State::kFailed : Run::State::kUnsaved;
+  (hopeless ? run.refusal : run.waits) = error.message;
+  run.next_attempt = clock_.Now() + kTryAgain;
+}
+
+void Learner::Report(Run& run, const Checkpoint& checkpoint) {
+  for (CheckpointDurable& report : run.intake->Durable(checkpoint.version, checkpoint.watermark)) {
+    if (report.version.step == checkpoint.version.step)
+      LogInfo("checkpoint_saved", {{"run", run.order.run},
+                                   {"version", ToString(report.version)},
+                                   {"consumed", report.consumed.size()},
+                                   {"mean_reward", report.report.mean_reward},
+                                   {"seconds", report.report.seconds}});
+    run.reports[report.version] = {std::move(report)};
+  }
 }
 
 void Learner::OnKept(Run& run, const WeightsValidated& verdict, const Status& kept) {
@@ -614,6 +610,7 @@ void Learner::OnKept(Run& run, const WeightsValidated& verdict, const Status& ke
                                 {"best", verdict.best}});
   if (verdict.best) run.best_round = verdict.round;
   run.gate.Pass(verdict.version);
+  run.waits.clear();
   run.next_validation_request = {};
   run.state = Run::State::kReady;
   busy_ = true;

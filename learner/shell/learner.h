@@ -3,13 +3,13 @@
 // to the queue happen where their executors say (threads of their own, or at once in tests), so
 // that neither a long step nor a server that hangs keeps the learner from speaking.
 //
-// For each step, in this order: the checkpoint is durable; its weights are announced; it is
-// reported, again and again until acknowledged; the queue is told. Killed anywhere in between, the
-// next process goes on from the newest durable checkpoint, and no trajectory is trained twice on
-// its line.
+// For each step, in this order: the step is in the journal; its weights are announced; a durable
+// checkpoint holds it; it is reported until acknowledged, and the queue is told. If the process is
+// killed anywhere, the next one loads the newest checkpoint and repeats the journal's later steps
+// (learner/core/unsaved_steps.h). Its weights then hold each trajectory once.
 //
-// At a validation step it trains no further until the coordinator has scored the weights, and until
-// it has kept them if they are the best.
+// At a validation step it saves a checkpoint, and trains no further until the coordinator has
+// scored the weights, and until it has kept them if they are the best.
 #pragma once
 
 #include <filesystem>
@@ -58,6 +58,8 @@ class Learner {
   // process must end: the coordinator refuses it for good (kInvalidInput), or was told of a
   // checkpoint that is not its run's (kCorrupt).
   Status Turn(Duration wait);
+  // Has the executor save each run's unsaved steps, so that the next process need not repeat them.
+  void SaveBeforeStopping();
 
  private:
   struct Run;
@@ -99,10 +101,15 @@ class Learner {
   // Asks for the steps of the batch that are not here, and trains once all are.
   void FetchSteps(Run& run);
   void StartStep(Run& run);
+  void Save(Run& run, RunTrainer::When when);
   void OnOpened(Run& run, Result<OpenedRun> opened);
-  void OnSaved(Run& run, Result<SavedStep> saved);
+  void OnTrained(Run& run, TrainedStep trained);
+  // Ends a step or a save, and handles the errors of both.
+  void OnSaved(Run& run, const SaveProgress& progress);
   void OnKept(Run& run, const WeightsValidated& verdict, const Status& kept);
-  void Offer(Run& run, const Checkpoint& checkpoint,
+  // Queues the reports of the steps that a durable checkpoint is the first to hold.
+  void Report(Run& run, const Checkpoint& checkpoint);
+  void Offer(Run& run, const PolicyVersion& version,
              std::shared_ptr<const PublishedWeights> published);
   // Runs `work` on the executor and then what it returns on this thread, if the run is still there.
   void Submit(Run& run, std::function<Work(RunTrainer&)> work);

@@ -1,5 +1,7 @@
 #include "learner/shell/process.h"
 
+#include <future>
+
 #include "common/net/this_host.h"
 #include "common/net/zmq_transport.h"
 #include "common/queue/redis_queue.h"
@@ -151,6 +153,10 @@ Status RunLearnerProcess(const LearnerConfig& config, StopSignals& signals,
     unsent.Look(clock.Now(), transport->counters());
   }
   LogInfo("stopping");
+  learner.SaveBeforeStopping();
+  std::promise<void> saved;
+  training.Run([&] { saved.set_value(); });
+  saved.get_future().wait();
   return {};
 }
 

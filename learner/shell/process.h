@@ -33,8 +33,8 @@ struct LearnerConfig {
 // kInvalidInput lists every problem.
 Result<ConfigAction> LoadConfig(int argc, const char* const* argv, LearnerConfig* config);
 
-// Runs until asked to stop. The step under way is finished or, killed, made again by the next
-// process.
+// Runs until asked to stop. It then finishes the step under way and saves each run. If it is killed
+// first, the next process repeats the unsaved steps.
 Status RunLearnerProcess(const LearnerConfig& config, StopSignals& signals,
                          MakeTrainer make_trainer);
 

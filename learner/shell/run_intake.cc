@@ -22,11 +22,15 @@ void Visit(TrajectoryQueue& queue, QueueVisit& visit) {
   visit.status = talk();
 }
 
-RunIntake::RunIntake(const TrainRun& order, const TrainingWatermark& consumed, TrainedLine line)
+RunIntake::RunIntake(const TrainRun& order, const TrainingWatermark& consumed, TrainedLine line,
+                     const std::vector<CheckpointDurable>& repeats)
     : run_(order.run),
       stream_(order.stream),
       batches_(order.spec.algorithm, consumed),
-      line_(std::move(line)) {}
+      line_(std::move(line)),
+      repeats_(repeats.begin(), repeats.end()),
+      taken_(consumed),
+      consumed_(consumed) {}
 
 QueueVisit RunIntake::NextVisit(size_t limit) const {
   return {.run = run_,
@@ -47,7 +51,7 @@ void RunIntake::Take(QueueVisit visit) {
   }
   for (QueuedTrajectory& item : visit.items) {
     if (item.payload.empty()) {
-      // Only what is consumed is ever taken out of a stream.
+      // Only what a step has taken is ever taken out of a stream.
       durable_.push_back(std::move(item.entry));
       continue;
     }
@@ -74,27 +78,46 @@ void RunIntake::Take(QueueVisit visit) {
 
 std::optional<Batch> RunIntake::Cut() {
   CHECK(!cut_, "one batch at a time");
-  auto batch = batches_.Cut(line_);
-  if (!batch && end_ && batches_.HasAllBelow(*end_)) batch = batches_.CutRest(line_);
-  if (batch) cut_ = batch->consumed;
+  auto batch = repeating() ? batches_.CutAgain(repeats_.front().consumed) : batches_.Cut(line_);
+  if (!batch && !repeating() && end_ && batches_.HasAllBelow(*end_))
+    batch = batches_.CutRest(line_);
+  cut_ = batch.has_value();
   return batch;
 }
 
-void RunIntake::Durable(PolicyVersion version) {
+void RunIntake::Trained(CheckpointDurable report) {
   CHECK(cut_, "a batch was cut");
-  line_.Advance(version);
-  for (const ConsumedTrajectory& consumed : *cut_) {
-    auto entries = entries_.extract(consumed.publish_seq);
-    if (entries.empty()) continue;
-    for (std::string& entry : entries.mapped()) durable_.push_back(std::move(entry));
-  }
-  cut_.reset();
+  cut_ = false;
+  if (repeating()) repeats_.pop_front();
+  line_.Advance(report.version);
+  taken_ = report.watermark;
+  unsaved_.Add(std::move(report));
+}
+
+std::vector<CheckpointDurable> RunIntake::Durable(const PolicyVersion& version,
+                                                  const TrainingWatermark& watermark) {
+  // A restarted learner has saved the same weights under its own incarnation.
+  if (version > line_.current()) line_.Advance(version);
+  consumed_ = watermark;
+  std::vector<CheckpointDurable> reports = unsaved_.Release(version);
+  for (const CheckpointDurable& report : reports)
+    for (const ConsumedTrajectory& consumed : report.consumed) {
+      auto entries = entries_.extract(consumed.publish_seq);
+      if (entries.empty()) continue;
+      for (std::string& entry : entries.mapped()) durable_.push_back(std::move(entry));
+    }
+  return reports;
 }
 
 bool RunIntake::drained() const {
   return end_ && batches_.pending() == 0 && batches_.HasAllBelow(*end_);
 }
 
-bool RunIntake::complete() const { return drained() && !cut_; }
+bool RunIntake::complete() const { return drained() && !cut_ && saved(); }
+
+LearnerRunState RunIntake::State() const {
+  if (repeating()) return {run_, consumed_, repeats_.back().version, repeats_.back().watermark};
+  return {run_, consumed_, line_.current(), taken_};
+}
 
 }  // namespace warpsmith

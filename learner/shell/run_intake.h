@@ -2,6 +2,7 @@
 // a durable checkpoint has passed them. Thread-compatible.
 #pragma once
 
+#include <deque>
 #include <map>
 #include <optional>
 #include <string>
@@ -9,6 +10,7 @@
 
 #include "common/queue/trajectory_queue.h"
 #include "learner/core/batches.h"
+#include "learner/core/unsaved_steps.h"
 #include "schema/learner.h"
 
 namespace warpsmith {
@@ -34,7 +36,9 @@ void Visit(TrajectoryQueue& queue, QueueVisit& visit);
 
 class RunIntake {
  public:
-  RunIntake(const TrainRun& order, const TrainingWatermark& consumed, TrainedLine line);
+  // `consumed` and `line` are those of a checkpoint, and `repeats` are the journal's later steps.
+  RunIntake(const TrainRun& order, const TrainingWatermark& consumed, TrainedLine line,
+            const std::vector<CheckpointDurable>& repeats);
 
   // What is to be asked of the queue next; one visit at a time.
   QueueVisit NextVisit(size_t limit) const;
@@ -43,16 +47,29 @@ class RunIntake {
   // Everything the run will ever publish lies below `end`.
   void Close(uint64_t end) { end_ = end; }
 
-  // The next batch; at the end, when all is here, the rest. Not called again before Durable.
+  // Returns the next batch: first those to repeat, and at the end, when all is here, the rest. It
+  // is not called again before Trained.
   std::optional<Batch> Cut();
-  // The batch that was cut last is in a durable checkpoint of this version.
-  void Durable(PolicyVersion version);
+  // Records the step that trained the batch that was cut last.
+  void Trained(CheckpointDurable report);
+  // Records a durable checkpoint, and returns the reports of the steps that it is the first to
+  // hold.
+  [[nodiscard]] std::vector<CheckpointDurable> Durable(const PolicyVersion& version,
+                                                       const TrainingWatermark& watermark);
 
+  bool repeating() const { return !repeats_.empty(); }
+  bool saved() const { return unsaved_.empty(); }
   // Returns whether the run is closed and no further batch will be cut.
   bool drained() const;
   // Closed, and everything is in durable checkpoints.
   bool complete() const;
   TrainingWatermark watermark() const { return batches_.watermark(); }
+  // Returns the trajectories that no longer wait for a step. A batch in training still waits.
+  const TrainingWatermark& taken() const { return taken_; }
+  // Returns the trajectories that the newest checkpoint has passed.
+  const TrainingWatermark& consumed() const { return consumed_; }
+  // Returns what a coordinator must know of the run.
+  [[nodiscard]] LearnerRunState State() const;
   const TrainedLine& line() const { return line_; }
 
  private:
@@ -62,9 +79,13 @@ class RunIntake {
   TrainedLine line_;
   std::optional<uint64_t> end_;
   std::map<uint64_t, std::vector<std::string>> entries_;  // of what is not consumed yet
-  std::optional<std::vector<ConsumedTrajectory>> cut_;    // on its way into a checkpoint
-  std::vector<std::string> durable_;                      // to be acknowledged
-  std::vector<QueueVisit::Unreadable> unreadable_;        // to be set aside
+  std::deque<CheckpointDurable> repeats_;                 // The first stays until it is trained.
+  bool cut_ = false;                                      // A batch is in training.
+  UnsavedSteps unsaved_;
+  TrainingWatermark taken_;
+  TrainingWatermark consumed_;
+  std::vector<std::string> durable_;                // to be acknowledged
+  std::vector<QueueVisit::Unreadable> unreadable_;  // to be set aside
 };
 
 }  // namespace warpsmith

@@ -7,6 +7,7 @@
 #include "common/runtime/log.h"
 #include "common/runtime/sha256.h"
 #include "common/wire/meaning.h"
+#include "learner/core/unsaved_steps.h"
 
 namespace warpsmith {
 namespace {
@@ -24,6 +25,12 @@ Result<std::shared_ptr<const PublishedWeights>> WriteForWorkers(const TrainerPor
   return PublishedWeights::Open(folder.PublishedPath());
 }
 
+// The digest leaves out `checkpoint_steps`, which a learner of an earlier release does not see.
+std::string SpecDigest(RunSpec spec) {
+  spec.algorithm.checkpoint_steps = Algorithm().checkpoint_steps;
+  return Sha256Hex(MeaningText(spec));
+}
+
 }  // namespace
 
 RunTrainer::RunTrainer(TrainRun order, uint64_t incarnation, std::filesystem::path folder,
@@ -33,7 +40,7 @@ RunTrainer::RunTrainer(TrainRun order, uint64_t incarnation, std::filesystem::pa
       path_(std::move(folder)),
       keep_(keep),
       make_trainer_(std::move(make_trainer)),
-      spec_digest_(Sha256Hex(MeaningText(order_.spec))) {}
+      spec_digest_(SpecDigest(order_.spec)) {}
 
 bool RunTrainer::IsOwnDigest(const std::string& digest) const {
   if (digest == spec_digest_) return true;
@@ -41,10 +48,17 @@ bool RunTrainer::IsOwnDigest(const std::string& digest) const {
   Result<RunSpec> earlier = UnpackRun(order_.spec, packs_);
   if (!earlier) return false;
   earlier->task_order = TaskOrder::kShuffled;
-  return digest == Sha256Hex(MeaningText(*earlier));
+  return digest == SpecDigest(*std::move(earlier));
 }
 
 Result<OpenedRun> RunTrainer::Open() {
+  if (trainer_) return TakeOver();
+  RETURN_IF_ERROR(Load());
+  if (folder_->unsaved().empty()) return TakeOver();
+  return OpenedRun{.checkpoint = *folder_->newest(), .repeats = folder_->unsaved()};
+}
+
+Status RunTrainer::Load() {
   RETURN_IF_ERROR(CheckKnown(order_.spec));
   // A language model is trained on token ids alone, so its tasks stay packed.
   ASSIGN_OR_RETURN(const RunSpec spec, TrainsLanguageModel(order_.spec)
@@ -81,8 +95,12 @@ Result<OpenedRun> RunTrainer::Open() {
   if (!folder.newest()) {
     if (trainer.init) RETURN_IF_ERROR(trainer.init());
     Checkpoint first{.run = order_.run, .version = {incarnation_, 0}, .spec_digest = spec_digest_};
-    if (auto written = folder.Write(first, trainer.save, std::nullopt); !written)
-      return OfFiles(written.error());
+    const auto save = [&](const std::string& path) -> Status {
+      RETURN_IF_ERROR(trainer.save(path));
+      if (trainer.saved) RETURN_IF_ERROR(trainer.saved(true));
+      return {};
+    };
+    if (auto written = folder.Write(first, save); !written) return OfFiles(written.error());
   } else {
     const auto weights = folder.WeightsPath(folder.newest()->version);
     if (auto loaded = trainer.load(weights); !loaded) {
@@ -94,13 +112,6 @@ Result<OpenedRun> RunTrainer::Open() {
                                                 "; its checkpoints are kept in " + path_.string() +
                                                 ": submit the run again to train from the start");
     }
-    const PolicyVersion found = folder.newest()->version;
-    if (found.incarnation != incarnation_) {
-      TrainedLine line(found, folder.newest()->ancestors);
-      line.Advance({incarnation_, found.step});
-      if (auto forked = folder.Fork(line.current(), line.ancestors()); !forked)
-        return OfFiles(forked.error());
-    }
   }
   if (order_.spec.validation) {
     auto best = CheckpointFolder::Open(CheckpointFolder::BestOf(path_));
@@ -110,10 +121,24 @@ Result<OpenedRun> RunTrainer::Open() {
     best_->Prune(1);
   }
   folder.Prune(keep_);  // the disk may be nearly full
-  auto published = WriteForWorkers(trainer, folder);
-  if (!published) return OfFiles(published.error());
   folder_ = std::move(folder);
   trainer_ = std::move(trainer);
+  return {};
+}
+
+Result<OpenedRun> RunTrainer::TakeOver() {
+  RETURN_IF_ERROR(Save(When::kNow));
+  const PolicyVersion found = folder_->newest()->version;
+  if (found.incarnation != incarnation_) {
+    TrainedLine line(found, folder_->newest()->ancestors);
+    line.Advance({incarnation_, found.step});
+    if (auto forked = folder_->Fork(line.current(), line.ancestors()); !forked)
+      return OfFiles(forked.error());
+    folder_->Prune(keep_);
+  }
+  RETURN_IF_ERROR(Recover());
+  auto published = WriteForWorkers(*trainer_, *folder_);
+  if (!published) return NotSaved(published.error());
   return OpenedRun{*folder_->newest(), folder_->Unacknowledged(), std::move(*published),
                    WhyUntrained(),
                    best_ && best_->newest() ? best_->newest()->validation_round : 0};
@@ -129,51 +154,113 @@ Status RunTrainer::KeepAsBest(uint32_t round) {
   return {};
 }
 
-Result<SavedStep> RunTrainer::Step(const StepJob& job) {
+Status RunTrainer::Recover() {
+  if (!lost_) return {};
+  trained_.reset();
+  if (auto loaded = trainer_->load(folder_->WeightsPath(folder_->newest()->version)); !loaded)
+    return OfFiles(loaded.error());
+  if (!unsaved_.empty())
+    LogInfo("steps_repeated", {{"run", order_.run}, {"steps", unsaved_.size()}});
+  for (const auto& job : unsaved_) RETURN_IF_ERROR(trainer_->step(job->batch.trajectories));
+  lost_ = false;
+  return {};
+}
+
+Result<TrainedStep> RunTrainer::Step(std::shared_ptr<const StepJob> job) {
   CHECK(folder_ && trainer_, "a run is opened first");
-  if (lost_) {
-    trained_.reset();
-    if (auto loaded = trainer_->load(folder_->WeightsPath(folder_->newest()->version)); !loaded)
-      return OfFiles(loaded.error());
-    lost_ = false;
-  }
-  if (!trained_ || trained_->first != job.version) {
-    Result<StepReport> trained = trainer_->step(job.batch.trajectories);
-    lost_ = !trained;
-    if (!trained) return tl::unexpected(trained.error());
-    trained_ = std::pair(job.version, *std::move(trained));
+  RETURN_IF_ERROR(Recover());
+  if (!trained_ || trained_->first != job->version) {
+    Result<StepReport> trained = trainer_->step(job->batch.trajectories);
+    if (!trained) {
+      LoseWeights();
+      return tl::unexpected(trained.error());
+    }
+    trained_ = std::pair(job->version, *std::move(trained));
   }
 
   CheckpointDurable report{.run = order_.run,
-                           .version = job.version,
-                           .parent = job.line.current(),
-                           .consumed = job.batch.consumed,
-                           .watermark = job.watermark,
+                           .version = job->version,
+                           .parent = job->line.current(),
+                           .consumed = job->batch.consumed,
+                           .watermark = job->watermark,
                            .report = trained_->second};
-  report.report.step = job.version.step;
-  const Checkpoint checkpoint{.run = order_.run,
-                              .version = job.version,
-                              .parent = job.line.current(),
-                              .ancestors = job.line.ancestors(),
-                              .watermark = job.watermark,
-                              .spec_digest = spec_digest_};
-  // First, so that nothing can fail once the checkpoint exists. Nobody hears of them before that.
+  report.report.step = job->version.step;
+  // Nothing can fail once the step is in the journal, and the weights are not announced earlier.
   Result<std::shared_ptr<const PublishedWeights>> published;
-  if (job.publishes) published = WriteForWorkers(*trainer_, *folder_);
+  if (job->publishes) published = WriteForWorkers(*trainer_, *folder_);
   if (!published) return NotSaved(published.error());
-  if (auto written = folder_->Write(checkpoint, trainer_->save, report); !written)
-    return NotSaved(written.error());
+  if (auto recorded = folder_->Record(report); !recorded) return OfFiles(recorded.error());
   trained_.reset();
+  unsaved_.push_back(std::move(job));
+  return TrainedStep{std::move(report), std::move(*published), WhyUntrained()};
+}
+
+Status RunTrainer::Save(When when) {
+  CHECK(folder_ && !trained_, "the weights are those of the journal's last step");
+  if (unsaved_.empty()) return {};
+  const std::shared_ptr<const StepJob> last = unsaved_.back();
+  const uint64_t started = (writing_ ? writing_ : folder_->newest())->version.step;
+  const bool now = when == When::kNow;
+  const bool due = now ? started < last->version.step
+                       : CheckpointIsDue(order_.spec.algorithm, started, last->version.step);
+  RETURN_IF_ERROR(FinishWrite(now || due));
+  if (!due) return {};
+  RETURN_IF_ERROR(Recover());
+  if (auto saved = trainer_->save(folder_->TemporaryPath(last->version)); !saved) {
+    folder_->RemoveUnfinished();
+    return NotSaved(saved.error());
+  }
+  writing_ = Checkpoint{.run = order_.run,
+                        .version = last->version,
+                        .parent = last->line.current(),
+                        .ancestors = last->line.ancestors(),
+                        .watermark = last->watermark,
+                        .spec_digest = spec_digest_};
+  return FinishWrite(now);
+}
+
+Status RunTrainer::FinishWrite(bool wait) {
+  if (!writing_) return {};
+  const Result<bool> ended = trainer_->saved ? trainer_->saved(wait) : Result<bool>(true);
+  if (ended && !*ended) return {};
+  Checkpoint checkpoint = *std::exchange(writing_, std::nullopt);
+  const Status committed =
+      ended ? folder_->Commit(std::move(checkpoint)) : tl::unexpected(ended.error());
+  if (!committed) {
+    folder_->RemoveUnfinished();
+    // Only the trainer's own errors say something about its weights.
+    if (!ended && ended.error().code == ErrorCode::kUnavailable) lost_ = true;
+    return OfFiles(committed.error());
+  }
+  std::erase_if(unsaved_,
+                [&](const auto& job) { return job->version <= folder_->newest()->version; });
   folder_->Prune(keep_);
-  return SavedStep{*folder_->newest(), std::move(report), std::move(*published), WhyUntrained()};
+  return {};
+}
+
+void RunTrainer::LoseWeights() {
+  lost_ = true;
+  (void)FinishWrite(true);  // After an error, the next Save writes the checkpoint again.
 }
 
 tl::unexpected<Error> RunTrainer::NotSaved(Error error) {
-  lost_ = error.code == ErrorCode::kUnavailable;
+  if (error.code == ErrorCode::kUnavailable) LoseWeights();
   return OfFiles(std::move(error));
 }
 
+void RunTrainer::SaveLastSteps() {
+  if (!folder_) return;
+  const Status saved = lost_ || trained_ ? FinishWrite(true) : Save(When::kNow);
+  if (!saved)
+    LogError("checkpoint_not_saved", {{"run", order_.run}, {"why", saved.error().message}});
+}
+
+SaveProgress RunTrainer::Progress(Status status) const {
+  return {std::move(status), *folder_->newest(), writing_.has_value()};
+}
+
 Status RunTrainer::Finish() {
+  SaveLastSteps();
   if (folder_) return folder_->MarkFinished();
   ASSIGN_OR_RETURN(CheckpointFolder unopened, CheckpointFolder::Open(path_));
   return unopened.MarkFinished();

@@ -1,7 +1,9 @@
-// The training side of one run: weights that move from durable checkpoint to durable checkpoint.
+// The training side of one run: its weights, their checkpoints and the journal. It keeps the
+// batches since the newest checkpoint, and trains them again if the trainer loses its weights.
 // Used by one thread at a time.
 #pragma once
 
+#include <deque>
 #include <filesystem>
 #include <functional>
 #include <memory>
@@ -18,8 +20,8 @@
 namespace warpsmith {
 
 // What is needed of a trainer (learner/torch/trainer.h): its own contract says what each call does.
-// After any error of `step`, and after kUnavailable from `save` or `publish`, the trainer's weights
-// count as lost, and `load` is called before anything else.
+// After any error of `step`, and after kUnavailable from `save`, `saved` or `publish`, the
+// trainer's weights count as lost, and only `saved` may be called before `load`.
 struct TrainerPort {
   std::function<Result<StepReport>(std::span<const Trajectory>)> step;
   std::function<Status(const std::string& path)> load;
@@ -30,15 +32,19 @@ struct TrainerPort {
   std::function<Status()> init;
   // Returns why no batch so far had anything to learn from, or "". A run that ends so has failed.
   std::function<std::string()> why_untrained;
+  // If this is set, `save` only starts a write in the background. Returns whether that write has
+  // ended, after waiting for it if `wait` is true, or its error.
+  std::function<Result<bool>(bool wait)> saved;
 };
 using MakeTrainer = std::function<Result<TrainerPort>(const RunSpec&)>;
 
 struct OpenedRun {
-  Checkpoint checkpoint;                          // durable: where the run goes on
-  std::vector<CheckpointDurable> unacknowledged;  // told again, of this and of earlier lives
-  std::shared_ptr<const PublishedWeights> published;
-  std::string why_untrained;  // as TrainerPort's
-  uint32_t best_round = 0;    // the validation round of the best checkpoint; 0: none
+  Checkpoint checkpoint;                              // durable: where the run goes on
+  std::vector<CheckpointDurable> unacknowledged;      // told again, of this and of earlier lives
+  std::shared_ptr<const PublishedWeights> published;  // It is null if there are `repeats`.
+  std::string why_untrained;                          // as TrainerPort's
+  uint32_t best_round = 0;                 // the validation round of the best checkpoint; 0: none
+  std::vector<CheckpointDurable> repeats;  // the journal's steps after the checkpoint
 };
 
 struct StepJob {
@@ -46,14 +52,19 @@ struct StepJob {
   PolicyVersion version;  // of the weights that come out
   TrainedLine line;       // that they grow on
   TrainingWatermark watermark;
-  bool publishes = true;  // Otherwise SavedStep::published is null.
+  bool publishes = true;  // Otherwise TrainedStep::published is null.
 };
 
-struct SavedStep {
-  Checkpoint checkpoint;
+struct TrainedStep {
   CheckpointDurable report;
   std::shared_ptr<const PublishedWeights> published;
   std::string why_untrained;  // as TrainerPort's
+};
+
+struct SaveProgress {
+  Status status;
+  Checkpoint checkpoint;  // the newest durable one, even after an error
+  bool writing = false;   // A later one is being written in the background.
 };
 
 class RunTrainer {
@@ -64,17 +75,29 @@ class RunTrainer {
   // Takes the packs that the spec names. It must be called before Open.
   void SetTaskPacks(std::vector<TaskPack> packs) { packs_ = std::move(packs); }
 
-  // Loads the newest checkpoint, or makes the first one; under this incarnation, durably.
+  // Loads the newest checkpoint, or makes the first one; under this incarnation, durably. If the
+  // result has `repeats`, the caller must train those steps and then call Open again.
   // kInvalidInput: the policy cannot be trained, and trying again changes nothing. kCorrupt: this
   // process must end. The folder held another run of this number, whose watermark the coordinator
   // was told, and is out of the way now; or a later process uses it. Anything else, such as what
   // the file system refuses, may pass.
   Result<OpenedRun> Open();
 
-  // Trains once and writes the checkpoint. When only the writing fails (kExhausted), the same job
-  // may be given again and is not trained again. When the trainer loses its weights, the same job
-  // is trained on the newest checkpoint's. kInvalidInput: the run cannot go on.
-  Result<SavedStep> Step(const StepJob& job);
+  // Trains once, writes the weights for workers and records the step in the journal. After an error
+  // the same job must be given again, and is trained again only if the weights were lost.
+  // kInvalidInput: the run cannot go on.
+  Result<TrainedStep> Step(std::shared_ptr<const StepJob> job);
+
+  enum class When {
+    kIfDue,  // Starts a checkpoint if one is due, and waits only for the previous one.
+    kNow,    // Returns when a checkpoint holds all steps.
+  };
+  // Also commits a checkpoint whose background write has ended. It must not follow a failed Step.
+  [[nodiscard]] Status Save(When when);
+  // Saves all steps if that needs no training, because the process or the run ends. Logs an error.
+  void SaveLastSteps();
+  // Returns the state of the checkpoints together with `status`. It needs a successful Open.
+  [[nodiscard]] SaveProgress Progress(Status status) const;
 
   // Makes the newest checkpoint the run's best, durably, and then removes the previous best. A
   // failed or repeated call changes nothing.
@@ -82,11 +105,20 @@ class RunTrainer {
 
   // After Open.
   const CheckpointFolder& folder() const { return *folder_; }
-  // The run has ended: its folder is not opened again.
+  // The run has ended: saves its last steps, and its folder is not opened again.
   Status Finish();
 
  private:
-  // Notes what an error of `save` or `publish` means for the trainer's weights.
+  // These are the two parts of Open.
+  [[nodiscard]] Status Load();
+  Result<OpenedRun> TakeOver();
+  // Restores lost weights from the newest checkpoint and the unsaved batches.
+  [[nodiscard]] Status Recover();
+  // Commits the checkpoint that is being written if the trainer has finished it.
+  [[nodiscard]] Status FinishWrite(bool wait);
+  // Notes that the weights are lost, and commits a checkpoint that the trainer can still finish.
+  void LoseWeights();
+  // Notes what an error of `save`, `saved` or `publish` means for the trainer's weights.
   tl::unexpected<Error> NotSaved(Error error);
   std::string WhyUntrained() const {
     return trainer_->why_untrained ? trainer_->why_untrained() : "";
@@ -105,7 +137,9 @@ class RunTrainer {
   std::optional<CheckpointFolder> folder_;
   std::optional<CheckpointFolder> best_;  // Only a run with validation has it.
   std::optional<TrainerPort> trainer_;
-  std::optional<std::pair<PolicyVersion, StepReport>> trained_;  // not saved yet
+  std::optional<std::pair<PolicyVersion, StepReport>> trained_;  // not in the journal yet
+  std::deque<std::shared_ptr<const StepJob>> unsaved_;  // the steps after the newest checkpoint
+  std::optional<Checkpoint> writing_;
   bool lost_ = false;  // The trainer must load the newest checkpoint again.
 };
 

@@ -46,10 +46,16 @@ class FakeTrainer {
  public:
   // Runs after each step and before each write. An error destroys the trainer's weights.
   using Fault = std::function<Status()>;
+  // Controls a trainer that saves in the background.
+  struct Background {
+    bool enabled = false;
+    bool slow = false;          // A write ends only when the learner waits for it.
+    bool disk_is_full = false;  // Only background writes fail.
+  };
 
   static MakeTrainer Maker(bool* disk_is_full, const std::string* refusal = nullptr,
-                           const Fault* fault = nullptr) {
-    return [disk_is_full, refusal, fault](const RunSpec&) -> Result<TrainerPort> {
+                           const Fault* fault = nullptr, const Background* background = nullptr) {
+    return [disk_is_full, refusal, fault, background](const RunSpec&) -> Result<TrainerPort> {
       if (refusal && !refusal->empty()) return Fail(ErrorCode::kInvalidInput, *refusal);
       auto weights = std::make_shared<std::string>("start\n");
       const auto survive = [weights, fault] {
@@ -62,7 +68,7 @@ class FakeTrainer {
         if (*disk_is_full) return Fail(ErrorCode::kExhausted, "no space left");
         return WriteFileAtomically(path, *weights);
       };
-      return TrainerPort{
+      TrainerPort port{
           .step = [weights, survive](std::span<const Trajectory> batch) -> Result<StepReport> {
             for (const Trajectory& t : batch)
               *weights +=
@@ -76,6 +82,20 @@ class FakeTrainer {
           },
           .save = write,
           .publish = write};
+      if (background == nullptr || !background->enabled) return port;
+      auto staged = std::make_shared<std::pair<std::string, std::string>>();
+      port.save = [weights, staged, survive](const std::string& path) {
+        *staged = {path, *weights};
+        return survive();
+      };
+      port.saved = [staged, background, survive](bool wait) -> Result<bool> {
+        RETURN_IF_ERROR(survive());
+        if (background->slow && !wait) return false;
+        if (background->disk_is_full) return Fail(ErrorCode::kExhausted, "no space left");
+        RETURN_IF_ERROR(WriteFileAtomically(staged->first, staged->second));
+        return true;
+      };
+      return port;
     };
   }
 };
@@ -113,7 +133,7 @@ class LearnerStory {
         [this](const std::string&) -> Result<std::unique_ptr<TrajectoryQueue>> {
           return make_queue();
         },
-        FakeTrainer::Maker(&disk_is_full, &refusal, &fault),
+        FakeTrainer::Maker(&disk_is_full, &refusal, &fault, &background),
         [this](std::function<void()> work) {
           if (trains)
             work();
@@ -160,7 +180,7 @@ class LearnerStory {
     registered = registration;
     ++incarnation;
     stream = "run:1:" + std::to_string(incarnation);
-    Tell(WelcomeLearner{1, incarnation, std::chrono::seconds(2), "memory", kNewestProtocol});
+    Tell(WelcomeLearner{1, incarnation, std::chrono::seconds(2), "memory", kNewestProtocol, true});
     const TrainingWatermark mark =
         registration.runs.empty() ? TrainingWatermark{} : registration.runs[0].watermark;
     const std::set<uint64_t> above(mark.exceptions.begin(), mark.exceptions.end());
@@ -236,6 +256,7 @@ class LearnerStory {
   bool disk_is_full = false;
   std::string refusal;  // why the trainer takes no run; empty: it takes all
   FakeTrainer::Fault fault;
+  FakeTrainer::Background background;
   bool trains = true;
   bool queue_answers = true;
   std::function<void()> hanging;  // what was asked of the queue while it did not

@@ -22,7 +22,8 @@ EVALUATIONS = 400
 def submit(house):
     """A run without a learner: its worker always has something under way."""
     path = house.house / "run.yaml"
-    path.write_text(RUN.format(suite=SUITE, evaluations=EVALUATIONS, seed=1).replace("grammar", "random"))
+    path.write_text(RUN.format(suite=SUITE, evaluations=EVALUATIONS, seed=1, checkpoint_steps=1)
+                    .replace("grammar", "random"))
     return house.command(house.binaries, "run", str(path), "--detach")
 
 

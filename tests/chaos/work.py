@@ -22,7 +22,7 @@ RUN = """
 run: chaos
 suites: [{suite}]
 policy: {{kind: grammar}}
-algorithm: {{turns: 2, group: 4, batch_episodes: 16, staleness: 2}}
+algorithm: {{turns: 2, group: 4, batch_episodes: 16, staleness: 2, checkpoint_steps: {checkpoint_steps}}}
 reward: hybrid
 budget: {{evaluations: {evaluations}}}
 device: simulated
@@ -76,9 +76,9 @@ class Workshop(Cluster):
 class Work(threading.Thread):
     """Keeps the cluster busy until `enough` is set: learning runs, and lists of candidates beside them."""
 
-    def __init__(self, house, seed):
+    def __init__(self, house, seed, checkpoint_steps=1):
         super().__init__(daemon=True)
-        self.house, self.seed = house, seed
+        self.house, self.seed, self.checkpoint_steps = house, seed, checkpoint_steps
         self.enough = threading.Event()
         self.runs = self.lists = 0
         self.problem = None
@@ -100,7 +100,8 @@ class Work(threading.Thread):
 
     def submit(self):
         path = self.house.house / "run.yaml"
-        path.write_text(RUN.format(suite=SUITE, evaluations=EVALUATIONS, seed=self.seed + self.runs))
+        path.write_text(RUN.format(suite=SUITE, evaluations=EVALUATIONS, seed=self.seed + self.runs,
+                                   checkpoint_steps=self.checkpoint_steps))
         done = self.house.command(self.house.binaries, "run", str(path), "--detach")
         assert done.returncode in (0, *AWAY), f"run: {done.returncode} {done.stdout}{done.stderr}"
         self.runs += done.returncode == 0

@@ -34,6 +34,7 @@ RunSpec World::DrawSpec() {
   spec.budget_evaluations =
       10 + static_cast<int64_t>(random_.Below(random_.Chance(0.2) ? 1000 : 250));
   // These come from the run's seed, so that stories without validation keep their draws.
+  if (Learns(spec)) algorithm.checkpoint_steps = spec.seed / 36 % 2 == 0 ? 1 : 4;
   if (Learns(spec) && spec.seed % 3 == 0)
     spec = WithValidation(spec, 1 + static_cast<int32_t>(spec.seed / 3 % 6),
                           1 + static_cast<int32_t>(spec.seed / 18 % 2));

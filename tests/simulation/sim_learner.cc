@@ -1,5 +1,8 @@
 #include "tests/simulation/sim_learner.h"
 
+#include <algorithm>
+#include <iterator>
+
 namespace warpsmith::sim {
 
 using std::chrono::milliseconds;
@@ -8,6 +11,13 @@ namespace {
 
 constexpr Duration kTurn = milliseconds(100);
 constexpr Duration kRepeat = std::chrono::seconds(1);
+
+std::vector<CheckpointDurable> Repeats(const SimLearner::RunDisk& disk) {
+  std::vector<CheckpointDurable> journal;
+  for (const auto& [version, step] : disk.versions)
+    if (!step.acknowledged) journal.push_back(step.report);
+  return StepsAfter(disk.newest, std::move(journal));
+}
 
 }  // namespace
 
@@ -28,11 +38,15 @@ void SimLearner::Crash(bool lose_newest_checkpoints) {
   if (!lose_newest_checkpoints) return;
   for (auto& [id, disk] : disk_) {
     // The end of a run has been told by its last checkpoint; what comes after is no training.
-    if (disk.said_trained || disk.checkpoints.size() < 2) continue;
-    const PolicyVersion parent = disk.checkpoints.at(disk.newest).parent;
-    if (!disk.checkpoints.contains(parent)) continue;
-    disk.checkpoints.erase(disk.newest);
-    disk.newest = parent;
+    if (disk.said_trained) continue;
+    auto before = disk.versions.find(disk.newest);
+    do {
+      before = disk.versions.find(before->second.report.parent);
+    } while (before != disk.versions.end() && !before->second.saved);
+    if (before == disk.versions.end()) continue;
+    disk.newest = before->first;
+    disk.published = {};
+    disk.versions.erase(std::next(before), disk.versions.end());
   }
 }
 
@@ -45,9 +59,9 @@ void SimLearner::Haunt() {
         WeightsAnnouncement{id, version, peer_, 100, 10, "hash"},
         CheckpointDurable{
             id, version, run.line.current(), {{place, Fate::kTrained}}, {place + 1, {}}, {}},
-        RunTrained{id, version}, Heartbeat{}};
+        RunTrained{id, version}, TrajectoriesTaken{id, {place + 1, {}}}, Heartbeat{}};
     for (uint64_t i = 1; i <= 40; ++i)
-      world_.clockwork.After(i * milliseconds(300), [this, peer = peer_, word = words[i % 4]] {
+      world_.clockwork.After(i * milliseconds(300), [this, peer = peer_, word = words[i % 5]] {
         if (world_.durable.IsReplaced(peer)) world_.send(peer, word);
       });
   }
@@ -74,8 +88,12 @@ void SimLearner::Register() {
   RegisterLearner message;
   message.name = peer_;
   message.validates = true;
-  for (const auto& [id, disk] : disk_)
-    message.runs.push_back({id, disk.checkpoints.at(disk.newest).watermark, disk.newest});
+  for (const auto& [id, disk] : disk_) {
+    const CheckpointDurable& saved = disk.versions.at(disk.newest).report;
+    const auto repeats = Repeats(disk);
+    const CheckpointDurable& last = repeats.empty() ? saved : repeats.back();
+    message.runs.push_back({id, saved.watermark, last.version, last.watermark});
+  }
   Say(message);
   register_at_ = world_.clockwork.now() + kRepeat;
 }
@@ -107,26 +125,39 @@ void SimLearner::On(const TrainRun& message) {
     return;
   }
   RunDisk& disk = disk_[message.run];
-  Checkpoint next;
-  next.version = {incarnation_, 0};
-  if (!disk.checkpoints.empty()) {
-    const Checkpoint& last = disk.checkpoints.at(disk.newest);
-    next.version.step = last.version.step;
-    next.watermark = last.watermark;
-    next.ancestors = last.ancestors;
-    if (last.version.incarnation != incarnation_) next.ancestors.push_back(last.version);
-    next.parent = last.version;
+  if (disk.versions.empty()) {
+    disk.newest = {incarnation_, 0};
+    disk.versions[disk.newest] = {
+        .report = {.version = disk.newest}, .saved = true, .acknowledged = true};
   }
+  const Version& saved = disk.versions.at(disk.newest);
   Open run;
   run.order = message;
   run.gate = ValidationGate(message.spec);
-  run.line = TrainedLine(next.version, next.ancestors);
-  run.batches = std::make_unique<Batches>(message.spec.algorithm, next.watermark);
-  // It consumed nothing, so there is nothing to tell of it.
-  next.acknowledged = true;
-  if (!disk.checkpoints.contains(next.version)) disk.checkpoints[next.version] = next;
-  disk.newest = next.version;
+  run.line = TrainedLine(disk.newest, saved.ancestors);
+  run.batches = std::make_unique<Batches>(message.spec.algorithm, saved.report.watermark);
+  run.weights = saved.weights;
+  std::ranges::move(Repeats(disk), std::back_inserter(run.repeats));
+  for (const auto& [version, step] : disk.versions)
+    if (!step.acknowledged && run.line.Contains(version)) run.reports[version] = step.report;
   open_[message.run] = std::move(run);
+}
+
+void SimLearner::TakeOver(RunId id, Open& run) {
+  RunDisk& disk = disk_.at(id);
+  const PolicyVersion parent = run.line.current();
+  run.line.Advance({incarnation_, parent.step});
+  disk.newest = run.line.current();
+  // It consumed nothing, so there is nothing to tell of it.
+  disk.versions[disk.newest] = {{id, disk.newest, parent, {}, run.batches->watermark(), {}},
+                                run.line.ancestors(),
+                                run.weights,
+                                true,
+                                true};
+  run.say = {};
+  if (!run.line.Contains(disk.published))
+    world_.invariants.Broken("a kill removed the published version " + ToString(disk.published) +
+                             " from the lineage");
 }
 
 void SimLearner::On(const CloseRun& message) {
@@ -137,8 +168,10 @@ void SimLearner::On(const CloseRun& message) {
 void SimLearner::On(const AckCheckpoint& message) {
   const auto disk = disk_.find(message.run);
   if (disk == disk_.end()) return;
-  const auto checkpoint = disk->second.checkpoints.find(message.version);
-  if (checkpoint != disk->second.checkpoints.end()) checkpoint->second.acknowledged = true;
+  const auto step = disk->second.versions.find(message.version);
+  if (step != disk->second.versions.end()) step->second.acknowledged = true;
+  if (const auto run = open_.find(message.run); run != open_.end())
+    run->second.reports.erase(message.version);
 }
 
 void SimLearner::Work(RunId id, Open& run) {
@@ -146,18 +179,29 @@ void SimLearner::Work(RunId id, Open& run) {
   if (!world_.redis_away && stream != world_.streams.end())
     for (const auto& [seq, trajectory] : stream->second) run.batches->Add(seq, trajectory);
 
-  if (!run.training && !run.AwaitsValidation()) {
-    auto batch = run.batches->Cut(run.line);
-    if (!batch && run.end && run.batches->HasAllBelow(*run.end))
+  const bool repeats = !run.repeats.empty();
+  const bool inherited = run.line.current().incarnation != incarnation_;
+  if (inherited && !repeats && run.unsaved.empty()) return TakeOver(id, run);
+  const bool holds = !repeats && (inherited || run.AwaitsValidation() || run.drained());
+  const uint64_t step = run.line.current().step, saved = disk_.at(id).newest.step;
+  if (!run.writing && !run.unsaved.empty() &&
+      (holds || CheckpointIsDue(run.order.spec.algorithm, saved, step)))
+    Save(id, run);
+
+  if (!run.training && !holds) {
+    auto batch =
+        repeats ? run.batches->CutAgain(run.repeats.front().consumed) : run.batches->Cut(run.line);
+    if (!batch && !repeats && run.end && run.batches->HasAllBelow(*run.end))
       batch = run.batches->CutRest(run.line);
     if (batch) {
       run.training = true;
-      Checkpoint next;
-      next.parent = run.line.current();
-      next.version = {incarnation_, next.parent.step + 1};
-      next.watermark = run.batches->watermark();
-      next.consumed = std::move(batch->consumed);
-      run.next = std::move(next);
+      const PolicyVersion parent = run.line.current();
+      run.next = {id,
+                  {parent.incarnation, step + 1},
+                  parent,
+                  std::move(batch->consumed),
+                  run.batches->watermark(),
+                  {}};
       run.batch = std::move(batch->trajectories);
       run.fetch.emplace(run.batch, kRepeat);
     }
@@ -166,19 +210,28 @@ void SimLearner::Work(RunId id, Open& run) {
     for (const AskSteps& ask : run.fetch->Due(world_.clockwork.now())) Say(ask);
     if (run.fetch->complete()) Train(id, run);
   }
+  if (!inherited) SayWhatIsDue(id, run);
+}
 
+void SimLearner::SayWhatIsDue(RunId id, Open& run) {
   const TimePoint now = world_.clockwork.now();
   if (now < run.say) return;
   run.say = now + kRepeat;
-  Say(WeightsAnnouncement{id, run.line.current(), peer_, 100, 10, "hash"});
   RunDisk& disk = disk_.at(id);
-  for (const auto& [version, checkpoint] : disk.checkpoints)
-    if (!checkpoint.acknowledged && run.line.Contains(version))
-      Say(CheckpointDurable{
-          id, version, checkpoint.parent, checkpoint.consumed, checkpoint.watermark, {}});
+  disk.published = run.line.current();
+  Say(WeightsAnnouncement{id, disk.published, peer_, 100, 10, "hash"});
+  if (!run.unsaved.empty())
+    Say(TrajectoriesTaken{id, disk.versions.at(disk.published).report.watermark});
+  for (const auto& [version, report] : run.reports) {
+    if (version > disk.newest)
+      world_.invariants.Broken("step " + ToString(version) +
+                               " is reported before a checkpoint holds it");
+    Say(report);
+  }
+  if (!run.unsaved.empty()) return;
   if (run.AwaitsValidation()) {
     Say(ValidateWeights{id, run.line.current(), disk.best_round});
-  } else if (run.complete()) {
+  } else if (run.drained()) {
     disk.said_trained = true;
     Say(RunTrained{id, run.line.current()});
   }
@@ -201,22 +254,45 @@ void SimLearner::On(const WeightsValidated& message) {
 void SimLearner::Train(RunId id, Open& run) {
   run.fetch.reset();
   for (const Trajectory& trajectory : run.batch) world_.invariants.Trained(trajectory);
-  const Duration time = milliseconds(50 + world_.random.Below(800));
-  world_.clockwork.After(time, [this, id, life = life_, next = std::move(run.next)]() mutable {
-    if (life != life_ || !up_) return;
-    const auto open = open_.find(id);
-    if (open != open_.end()) Write(id, open->second, std::move(next));
+  Later(id, 800, [this, id](Open& later) { Record(id, later); });
+}
+
+void SimLearner::Record(RunId id, Open& run) {
+  for (const Trajectory& trajectory : run.batch)
+    run.weights = MixSeed({run.weights, trajectory.id.group.value(), trajectory.id.episode});
+  Version& step = disk_.at(id).versions[run.next.version];
+  if (!run.repeats.empty()) {
+    run.repeats.pop_front();
+    if (step.weights != run.weights)
+      world_.invariants.Broken("the repeated step " + ToString(run.next.version) +
+                               " gives other weights than those that were published");
+  }
+  step = {run.next, run.line.ancestors(), run.weights};
+  run.line.Advance(run.next.version);
+  run.unsaved.Add(std::move(run.next));
+  run.training = false;
+  run.say = {};
+}
+
+void SimLearner::Save(RunId id, Open& run) {
+  run.writing = true;
+  Later(id, 1200, [this, id, version = run.line.current()](Open& later) {
+    RunDisk& disk = disk_.at(id);
+    disk.versions.at(version).saved = true;
+    disk.newest = version;
+    for (CheckpointDurable& report : later.unsaved.Release(version))
+      later.reports[report.version] = std::move(report);
+    later.writing = false;
+    later.say = {};
   });
 }
 
-void SimLearner::Write(RunId id, Open& run, Checkpoint checkpoint) {
-  RunDisk& disk = disk_.at(id);
-  checkpoint.ancestors = run.line.ancestors();
-  run.line.Advance(checkpoint.version);
-  disk.newest = checkpoint.version;
-  disk.checkpoints[checkpoint.version] = std::move(checkpoint);
-  run.training = false;
-  run.say = {};
+void SimLearner::Later(RunId id, uint64_t longest_ms, std::function<void(Open&)> then) {
+  const Duration time = milliseconds(50 + world_.random.Below(longest_ms));
+  world_.clockwork.After(time, [this, id, life = life_, then = std::move(then)] {
+    if (life != life_ || !up_) return;
+    if (const auto open = open_.find(id); open != open_.end()) then(open->second);
+  });
 }
 
 bool SimLearner::Serves(const WeightsAnnouncement& announcement) const {

@@ -1,6 +1,7 @@
 // A learner process with its disk: registers, takes trajectories from the streams in batches by the
-// real rules (learner/core), writes checkpoints, announces, reports until acknowledged. A crash
-// loses what was not written; a bad disk loses the newest checkpoint.
+// real rules (learner/core), journals and announces each step, writes checkpoints in the
+// background, and reports until acknowledged. A crash loses what was not written; a bad disk loses
+// the newest checkpoint and the journal after it.
 #pragma once
 
 #include <deque>
@@ -13,6 +14,7 @@
 #include "common/base/random.h"
 #include "learner/core/batches.h"
 #include "learner/core/steps_fetch.h"
+#include "learner/core/unsaved_steps.h"
 #include "learner/core/validation_gate.h"
 #include "schema/coordinator.h"
 #include "tests/simulation/clockwork.h"
@@ -35,18 +37,18 @@ struct LearnerWorld {
 
 class SimLearner {
  public:
-  struct Checkpoint {
-    PolicyVersion version;
-    PolicyVersion parent;
+  struct Version {
+    CheckpointDurable report;
     std::vector<PolicyVersion> ancestors;
-    TrainingWatermark watermark;
-    std::vector<ConsumedTrajectory> consumed;  // since the parent
+    uint64_t weights = 0;  // a hash of the batches that were trained, in order
+    bool saved = false;    // A checkpoint has these weights.
     bool acknowledged = false;
   };
   // What survives crashes.
   struct RunDisk {
-    std::map<PolicyVersion, Checkpoint> checkpoints;
-    PolicyVersion newest;
+    std::map<PolicyVersion, Version> versions;
+    PolicyVersion newest;     // checkpoint
+    PolicyVersion published;  // It is reset when the disk loses data.
     bool said_trained = false;
     uint32_t best_round = 0;
   };
@@ -72,15 +74,20 @@ class SimLearner {
     bool training = false;
     std::vector<Trajectory> batch;  // what it trains on, once all steps are here
     std::optional<StepsFetch> fetch;
-    Checkpoint next;
+    CheckpointDurable next;
+    uint64_t weights = 0;
+    std::deque<CheckpointDurable> repeats;
+    UnsavedSteps unsaved;
+    std::map<PolicyVersion, CheckpointDurable> reports;  // not acknowledged
+    bool writing = false;
     TimePoint say{};
     bool trained = false;
     ValidationGate gate;
 
-    bool complete() const {
+    bool drained() const {
       return end && !training && batches->pending() == 0 && batches->HasAllBelow(*end);
     }
-    bool AwaitsValidation() const { return gate.Holds(line.current(), complete()); }
+    bool AwaitsValidation() const { return gate.Holds(line.current(), drained()); }
   };
 
   void On(const WelcomeLearner& message);
@@ -104,7 +111,13 @@ class SimLearner {
   void Register();
   void Work(RunId id, Open& run);
   void Train(RunId id, Open& run);
-  void Write(RunId id, Open& run, Checkpoint checkpoint);
+  void Record(RunId id, Open& run);
+  void Save(RunId id, Open& run);
+  // Continues the repeated steps' weights under this incarnation.
+  void TakeOver(RunId id, Open& run);
+  void SayWhatIsDue(RunId id, Open& run);
+  // Runs `then` after a random time, unless the process or the run has ended by then.
+  void Later(RunId id, uint64_t longest_ms, std::function<void(Open&)> then);
 
   LearnerWorld& world_;
   std::map<RunId, RunDisk> disk_;

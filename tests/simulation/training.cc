@@ -36,16 +36,17 @@ void World::CheckTraining() {
     };
     std::map<uint64_t, Told> line;
     std::map<uint64_t, uint64_t> last_step;  // of each incarnation on the line
-    const auto& checkpoints = disk->second.checkpoints;
-    for (auto at = checkpoints.find(disk->second.newest); at != checkpoints.end();
-         at = checkpoints.find(at->second.parent)) {
-      for (const ConsumedTrajectory& consumed : at->second.consumed)
-        if (!line.emplace(consumed.publish_seq, Told{consumed.fate, at->second.parent.step}).second)
+    const auto& versions = disk->second.versions;
+    for (auto at = versions.find(disk->second.newest); at != versions.end();
+         at = versions.find(at->second.report.parent)) {
+      const CheckpointDurable& step = at->second.report;
+      for (const ConsumedTrajectory& consumed : step.consumed)
+        if (!line.emplace(consumed.publish_seq, Told{consumed.fate, step.parent.step}).second)
           invariants_.Broken(name + "place " + std::to_string(consumed.publish_seq) +
                              " was consumed twice on the line");
       uint64_t& last = last_step[at->first.incarnation];
       last = std::max(last, at->first.step);
-      if (at->second.parent == at->first) break;
+      if (step.parent == at->first) break;
     }
     const auto on_line = [&](const PolicyVersion& version) {
       const auto last = last_step.find(version.incarnation);

@@ -1,0 +1,70 @@
+// The state that the learner's loop keeps for one run. Only learner.cc includes this file.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "learner/core/steps_fetch.h"
+#include "learner/core/task_pack_fetch.h"
+#include "learner/core/validation_gate.h"
+#include "learner/shell/learner.h"
+
+namespace warpsmith {
+
+struct Learner::Run {
+  // kUnopened and kUnsaved: failed in a way that may pass, tried again at next_attempt.
+  // kKeeping writes the best checkpoint. After kUnkept, the next verdict tries that again.
+  enum class State {
+    kOpening,
+    kUnopened,
+    kReady,
+    kFetching,
+    kTraining,
+    kSaving,
+    kUnsaved,
+    kKeeping,
+    kUnkept,
+    kFailed
+  };
+  struct PendingReport {
+    CheckpointDurable checkpoint;
+    TimePoint next{};
+  };
+
+  TrainRun order;
+  uint64_t number = 0;  // of this opening; what is left of an earlier one is ignored
+  State state = State::kOpening;
+  std::shared_ptr<RunTrainer> trainer;
+  std::optional<RunIntake> intake;
+  std::optional<uint64_t> end_seq;
+  std::optional<WeightsAnnouncement> announcement;  // There is none while steps are repeated.
+  TimePoint next_announcement{};
+  TimePoint next_taken{};
+  TimePoint next_trained{};
+  std::string why_untrained;
+  std::string waits;  // why the last attempt failed, until one succeeds
+  TimePoint next_waits{};
+  std::string refusal;  // of a run that has failed
+  TimePoint next_refusal{};
+  std::map<PolicyVersion, PendingReport> reports;  // not acknowledged
+  std::optional<TimePoint> next_poll;              // It is set while a checkpoint is being written.
+  bool reported_wait = false;  // The coordinator was last told that the run waits.
+  bool stream_ok = true;
+  TimePoint next_read{};                    // while it is not
+  std::shared_ptr<StepJob> job;             // until its step is in the journal
+  std::optional<StepsFetch> fetch;          // of what its batch lacks
+  std::optional<TaskPackFetch> task_fetch;  // It precedes the opening.
+  TimePoint next_attempt{};
+  ValidationGate gate;
+  uint32_t best_round = 0;
+  TimePoint next_validation_request{};
+
+  [[nodiscard]] bool AwaitsValidation() const {
+    return announcement && intake->saved() &&
+           gate.Holds(intake->line().current(), intake->complete());
+  }
+};
+
+}  // namespace warpsmith
