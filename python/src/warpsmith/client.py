@@ -18,7 +18,7 @@ import httpx
 
 from warpsmith.errors import NoGateway, Refused, Unavailable, error_of
 from warpsmith.judging import Lines, SuiteText, portions, text_of
-from warpsmith.models import Evaluation
+from warpsmith.models import Evaluation, reward_options
 from warpsmith.prompts import Message, prompt_of
 from warpsmith.sent_suites import (IMPORT_TIMEOUT, DigestJudging, SentSuite, TaskName, files_digest, lacks_digest,
                                    problem_of, sent_suite)
@@ -126,7 +126,7 @@ class Client:
     def stream(self, task: TaskName, candidates: Sequence[str], *, suite: SuiteText | None = None,
                **options: Any) -> Iterator[Evaluation]:
         """Verdicts as they come, in any order. `suite`: path or text of a suite file with the task; without it one of
-        the gateway's. `options`: device, depth, baselines, profile, seed, deadline_s, priority, tenant, needs, and
+        the gateway's. `options`: device, depth, baselines, reward, profile, seed, deadline_s, priority, tenant, needs, and
         replies=True where the candidates are a model's whole replies. `task` may also be the path or text of a
         KernelBench problem; with exact_sizes=True, the host device judges it at its own sizes."""
         for first, portion in portions(candidates):
@@ -168,8 +168,9 @@ class Client:
 
     def rewards(self, task: TaskName, candidates: Sequence[str], *, kind: str = "hybrid", **options: Any
                 ) -> list[float | None]:
-        """One a candidate, by the formula `kind`: hybrid, milestone or speedup. None: nobody could judge it, through
+        """One a candidate, by `kind`: hybrid, milestone, speedup or a formula. None: nobody could judge it, through
         no fault of its own, and the sample must not count."""
+        options = reward_options(kind) | options
         return [result.reward(kind) for result in self.evaluate(task, candidates, **options)]
 
     def request(self, method: str, path: str, **arguments: Any) -> Any:
@@ -344,4 +345,5 @@ class AsyncClient:
 
     async def rewards(self, task: TaskName, candidates: Sequence[str], *, kind: str = "hybrid", **options: Any
                       ) -> list[float | None]:
+        options = reward_options(kind) | options
         return [result.reward(kind) for result in await self.evaluate(task, candidates, **options)]

@@ -1,9 +1,18 @@
 """What comes back. The gateway's own description of every member is at its address, under /."""
 from __future__ import annotations
 
+import logging
 from typing import Any
 
 from pydantic import BaseModel, ConfigDict
+
+
+def reward_options(kind: str) -> dict[str, Any]:
+    """Returns the options of `evaluate` with which a result has the reward `kind`.
+
+    A single word names a built-in reward, and any other text is a formula.
+    """
+    return {} if kind.isidentifier() else {"reward": kind}
 
 
 class Evaluation(BaseModel):
@@ -26,6 +35,8 @@ class Evaluation(BaseModel):
     rewards: dict[str, float] = {}
     """By formula: milestone, hybrid, speedup. Empty where the outcome is nobody's fault: a lost worker is no
     reason to reward or punish anybody."""
+    formula_reward: dict[str, Any] | None = None
+    """The request's reward `formula`, with its `value` or the `problem` that left it without one."""
     outcome: dict[str, Any] = {}
     device: dict[str, Any] = {}
 
@@ -35,6 +46,9 @@ class Evaluation(BaseModel):
 
     def reward(self, kind: str = "hybrid") -> float | None:
         """None: there is none, and the sample must not count."""
-        if self.rewards and kind not in self.rewards:
+        own = self.formula_reward or {}
+        if own.get("formula") == kind and own["problem"]:
+            logging.getLogger("warpsmith").warning("a candidate has no reward: %s", own["problem"])
+        elif self.rewards and kind not in self.rewards:
             raise ValueError(f"there is no reward `{kind}`; there are: {', '.join(self.rewards)}")
         return self.rewards.get(kind)

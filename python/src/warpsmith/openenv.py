@@ -20,6 +20,7 @@ from openenv.core.env_server.interfaces import Environment
 from openenv.core.env_server.types import Action, Observation, State
 
 from warpsmith.client import Client
+from warpsmith.models import reward_options
 from warpsmith.prompts import Message, prompt_of
 
 SESSIONS = 1024
@@ -63,7 +64,7 @@ class KernelEnvironment(Environment[KernelAction, KernelObservation, State]):
 
     def step(self, action: KernelAction, timeout_s: float | None = None, **_: Any) -> KernelObservation:
         [candidate] = self._client.candidates([action.code])
-        [result] = self._client.evaluate(self._task["id"], [candidate])
+        [result] = self._client.evaluate(self._task["id"], [candidate], **reward_options(self._kind))
         self._state.step_count += 1
         if result.outcome:
             self._attempts.append((candidate, result.model_dump()))

@@ -14,11 +14,12 @@ from typing import Any
 import verifiers.v1 as vf
 
 from warpsmith.client import AsyncClient, Client
+from warpsmith.models import reward_options
 
 
 class KernelTaskConfig(vf.TaskConfig):
     kind: str = "hybrid"
-    """The formula of the reward: hybrid, milestone or speedup."""
+    """The reward: hybrid, milestone, speedup or a formula."""
     device: str = "auto"
 
 
@@ -31,7 +32,7 @@ class KernelTask(vf.Task[vf.TaskData, vf.State, KernelTaskConfig]):
     async def reward(self, trace: vf.Trace) -> float:
         async with AsyncClient() as client:
             [result] = await client.evaluate(self.data.name, [trace.last_reply or ""], replies=True,
-                                             device=self.config.device)
+                                             device=self.config.device, **reward_options(self.config.kind))
         reward = result.reward(self.config.kind)
         if reward is None:  # verifiers leaves out what ends with an error
             raise RuntimeError(f"the candidate was not evaluated: {result.error or result.describe}")

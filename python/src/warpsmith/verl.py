@@ -14,6 +14,7 @@ from typing import Any
 from weakref import WeakKeyDictionary
 
 from warpsmith.client import AsyncClient
+from warpsmith.models import reward_options
 
 NEUTRAL = 0.0
 """The score of a sample that nobody could judge. verl has no way to leave one out; this lies between the rewards of
@@ -29,7 +30,8 @@ async def compute_score(data_source: str, solution_str: str, ground_truth: str,
     client = _clients.setdefault(loop, AsyncClient()) if loop not in _clients else _clients[loop]
     suite = (extra_info or {}).get("suite")
     sizes: dict[str, Any] = {"exact_sizes": True} if (extra_info or {}).get("exact_sizes") else {}
-    [result] = await client.evaluate(ground_truth, [solution_str], replies=True, suite=suite, device=device, **sizes)
+    [result] = await client.evaluate(ground_truth, [solution_str], replies=True, suite=suite, device=device,
+                                     **sizes, **reward_options(kind))
     reward = result.reward(kind)
     return {"score": NEUTRAL if reward is None else reward, "masked": reward is None, "correct": result.correct,
             "speedup": result.speedup or 0.0}
