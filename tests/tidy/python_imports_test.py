@@ -37,10 +37,10 @@ ARROWS: dict[str, Arrows] = {
         "client": ["errors", "judging", "models", "prompts", "sent_suites"],
         # The trainer adapters and the MCP server build on the client.
         "areal": ["client"],
-        "openenv": ["client", "prompts"],
+        "openenv": ["client", "models", "prompts"],
         "trl": ["client", "completions"],
-        "verifiers": ["client"],
-        "verl": ["client"],
+        "verifiers": ["client", "models"],
+        "verl": ["client", "models"],
         "mcp_evaluation": ["client", "errors", "models", "sent_suites"],
         "mcp": ["client", "errors", "installation", "judging", "mcp_evaluation"],
         # These modules read run data through the client.
@@ -55,10 +55,11 @@ ARROWS: dict[str, Arrows] = {
         ],
     },
     "warpsmith_engine": {
+        "messages": ["errors"],
         "models": ["errors"],
         "distill": ["errors", "models"],
-        "serve": ["device_lock", "errors", "fused_norm", "models"],
-        "train": ["device_lock", "errors", "models"],
+        "serve": ["device_lock", "errors", "fused_norm", "messages", "models"],
+        "train": ["device_lock", "errors", "messages", "models"],
         "export": ["models", "train"],
     },
 }

@@ -6,13 +6,11 @@ import uuid
 
 from transformers import PreTrainedTokenizerBase
 
+from warpsmith_engine.messages import RESERVED_KWARGS
 from warpsmith_engine.serve.architecture import ModelLimits
 from warpsmith_engine.serve.lora import Adapter
 from warpsmith_engine.serve.protocol import ApiError, ChatRequest, Json
 from warpsmith_engine.serve.scheduler import Sequence
-
-# These are arguments of `apply_chat_template` itself, not variables of a template.
-_RESERVED_KWARGS = {"chat_template", "continue_final_message", "return_assistant_tokens_mask"}
 
 
 class ChatCodec:
@@ -74,7 +72,7 @@ class ChatCodec:
         }
 
     def _tokenize(self, request: ChatRequest) -> list[int]:
-        if reserved := _RESERVED_KWARGS & request.template_kwargs.keys():
+        if reserved := RESERVED_KWARGS & request.template_kwargs.keys():
             raise ApiError(f"`{min(reserved)}` is not a template variable.", "chat_template_kwargs")
         try:
             text = self._tokenizer.apply_chat_template(

@@ -5,6 +5,9 @@ import sys
 from dataclasses import dataclass
 from typing import Any, TypeVar
 
+from warpsmith_engine.errors import InputError
+from warpsmith_engine.messages import template_message
+
 Json = dict[str, Any]
 _T = TypeVar("_T")
 
@@ -178,29 +181,7 @@ def _parse_sampling(body: Json) -> SamplingParams:
 
 
 def _parse_message(message: object) -> Json:
-    """Returns a message as chat templates expect it: text content and decoded tool arguments."""
-    if not isinstance(message, dict) or not isinstance(message.get("role"), str):
-        raise ApiError("Each of `messages` must be an object with a `role`.", "messages")
-    content = message.get("content")
-    if isinstance(content, list) and all(_is_text_part(part) for part in content):
-        content = "\n".join(part["text"] for part in content)
-    _require(isinstance(content, str | None), "messages", "text only")
-    parsed = {**message, "content": content or ""}
-    if calls := field(message, "tool_calls", list):
-        parsed["tool_calls"] = [_parse_tool_call(call) for call in calls]
-    return parsed
-
-
-def _is_text_part(part: object) -> bool:
-    return isinstance(part, dict) and isinstance(part.get("text"), str)
-
-
-def _parse_tool_call(call: Any) -> Json:
     try:
-        function = call["function"]
-        return {**call, "function": {**function, "arguments": json.loads(function["arguments"])}}
-    except (KeyError, TypeError, ValueError) as error:
-        raise ApiError(
-            "Each of `tool_calls` must have a `function` whose `arguments` is a string of JSON.",
-            "messages",
-        ) from error
+        return template_message(message)
+    except InputError as error:
+        raise ApiError(str(error), "messages") from error
