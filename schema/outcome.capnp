@@ -278,6 +278,7 @@ struct ExtraFigures {
   # The figures that take extra device time, and that a screening measures only for a reward formula.
   energy @0 :Bool;
   kernelShare @1 :Bool;
+  graph @2 :Bool;  # the baseline that replays eager PyTorch as a CUDA graph
 }
 
 struct FormulaReward {

@@ -10,6 +10,7 @@
 #include "common/model/other_sizes.h"
 #include "common/model/outcome.h"
 #include "common/model/reward.h"
+#include "common/model/reward_formula.h"
 
 namespace warpsmith {
 namespace {
@@ -153,17 +154,24 @@ Status CheckEvaluation(const Evaluation& evaluation, const Task& task,
     return device.kind == where.kind && device.name == where.name && device.uuid == where.uuid;
   });
   if (!registered) return Cannot("an evaluation on a device that its worker does not have");
+  if (const double share = evaluation.kernel_share.value_or(0); !(share >= 0 && share <= 1))
+    return Cannot("a kernel share that is not between 0 and 1");
   const auto* correct = std::get_if<Correct>(&evaluation.outcome);
   return correct == nullptr ? Status() : CheckCorrect(*correct, where.kind, task);
 }
 
-Status CheckReward(const Judged& judged, RewardKind kind) {
+Status CheckReward(const Judged& judged, RewardKind kind, std::string_view formula) {
   if (!std::isfinite(judged.reward)) return Cannot("a non-finite reward");
   const Outcome& outcome = judged.evaluation.outcome;
   if (!IsRewarded(outcome))
     return judged.reward == 0 ? Status() : Cannot("a reward for an infrastructure failure");
-  if (judged.reward_version != kRewardVersion) return {};
-  const double due = Reward(kind, outcome);
+  // Only a later release may compute a run's own formula differently.
+  if (formula.empty() ? judged.reward_version != kRewardVersion
+                      : judged.reward_version > kRewardVersion)
+    return {};
+  const Result<double> earned = RewardOf(kind, formula, judged.evaluation);
+  if (!earned) return Cannot("a reward where the run's formula has no value");
+  const double due = *earned;
   if (std::abs(judged.reward - due) > 1e-6 * std::max(1.0, std::abs(due)))
     return Cannot(
         fmt::format("a reward of {:.4g} where the outcome earns {:.4g}", judged.reward, due));

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <span>
+#include <string_view>
 
 #include "common/base/result.h"
 #include "common/model/policy_kind.h"
@@ -20,8 +21,9 @@ namespace warpsmith {
 Status CheckEvaluation(const Evaluation& evaluation, const Task& task,
                        std::span<const DeviceFacts> devices);
 
-// The reward is that of the outcome, where this release has its formula.
-Status CheckReward(const Judged& judged, RewardKind kind);
+// The reward is that of the outcome, where this release has its formula. A run's own `formula`
+// replaces `kind`.
+Status CheckReward(const Judged& judged, RewardKind kind, std::string_view formula = {});
 
 // One probability and one mark for each id, ids that this kind of policy has, and nothing earned.
 Status CheckGeneration(const Generation& generation, const PolicyKind* policy);

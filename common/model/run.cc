@@ -59,6 +59,17 @@ std::vector<std::string> DemonstrationFor(const RunSpec& spec, size_t tasks, con
   return own[number % own.size()]->candidates;
 }
 
+uint64_t ConversationSteps(const RunSpec& spec) {
+  if (spec.conversations.empty()) return 0;
+  const int64_t batch = spec.algorithm.batch_episodes;
+  return static_cast<uint64_t>((spec.budget_evaluations + batch - 1) / batch);
+}
+
+int64_t ConversationsAfter(const RunSpec& spec, uint64_t steps) {
+  if (steps >= ConversationSteps(spec)) return spec.budget_evaluations;
+  return static_cast<int64_t>(steps) * spec.algorithm.batch_episodes;
+}
+
 RunSpec SettingsOf(RunSpec spec) {
   for (Suite& suite : spec.suites) suite.tasks.clear();
   spec.demonstrations.clear();

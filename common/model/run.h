@@ -33,6 +33,12 @@ bool ScreensAgainstCompile(const RunSpec& spec);
 std::vector<std::string> DemonstrationFor(const RunSpec& spec, size_t tasks, const TaskId& task,
                                           const TrajectoryId& episode);
 
+// Returns the learner steps that spend the budget of a run on chat demonstrations, or 0 for any
+// other run. The last step may have fewer than `batch_episodes` conversations.
+uint64_t ConversationSteps(const RunSpec& spec);
+// Returns how many conversations such a run has trained on after `steps` steps.
+int64_t ConversationsAfter(const RunSpec& spec, uint64_t steps);
+
 // Returns the run's settings without its tasks and demonstrations, which can be large.
 RunSpec SettingsOf(RunSpec spec);
 

@@ -9,6 +9,7 @@
 
 #include "common/model/baselines.h"
 #include "common/model/policy_kind.h"
+#include "common/model/reward_formula.h"
 #include "common/model/task_packs.h"
 #include "common/model/trajectory.h"
 #include "schema/plan.h"
@@ -23,6 +24,7 @@ constexpr AlgorithmNumber<int> kIntegers[] = {
     {"staleness", &Algorithm::staleness, 0, 1024},
     {"epochs", &Algorithm::epochs, 1, 64},
     {"minibatches", &Algorithm::minibatches, 1, 65536},
+    {"max_replaced_groups", &Algorithm::max_replaced_groups, 0, 65536},
     {"lr_warmup_steps", &Algorithm::lr_warmup_steps, 0, 1'000'000},
     {"lr_decay_steps", &Algorithm::lr_decay_steps, 0, 1'000'000},
 };
@@ -87,9 +89,14 @@ Status CheckUpdateSettings(const Algorithm& algorithm) {
 
 Status CheckDemonstrations(const RunSpec& spec) {
   if (spec.algorithm.objective != Objective::kSupervised) {
-    if (spec.demonstrations.empty()) return {};
+    if (spec.demonstrations.empty() && spec.conversations.empty()) return {};
     return Fail(ErrorCode::kInvalidInput,
                 "demonstrations: only a run with algorithm.objective supervised uses them");
+  }
+  if (!spec.conversations.empty()) {
+    if (spec.demonstrations.empty() && spec.conversations.starts_with('/')) return {};
+    return Fail(ErrorCode::kInvalidInput,
+                "conversations: give an absolute path, and no demonstrations beside it");
   }
   if (spec.demonstrations.empty())
     return Fail(
@@ -186,6 +193,7 @@ Status CheckPolicyAndAlgorithm(const RunSpec& spec) {
   for (const auto& [name, value, low, high] : kReals)
     RETURN_IF_ERROR(CheckNumber(name, spec.algorithm.*value, low, high));
   RETURN_IF_ERROR(CheckBaselines(spec.baselines));
+  RETURN_IF_ERROR(CheckRewardFormula(spec.reward_formula));
   if (const char* setting = LanguageModelSetting(spec); setting && !TrainsLanguageModel(spec))
     return Fail(ErrorCode::kInvalidInput,
                 fmt::format("{}: only a {} policy has this setting", setting, kTrainedLlm));

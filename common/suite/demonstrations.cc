@@ -42,6 +42,13 @@ Result<Demonstration> ReadDemonstration(std::string_view line) {
 
 }  // namespace
 
+bool HoldsConversations(std::string_view head) {
+  if (head.starts_with("PAR1")) return true;
+  head.remove_prefix(std::min(head.find_first_not_of(" \t\r\n\xef\xbb\xbf"), head.size()));
+  const auto first = nlohmann::json::parse(head.substr(0, head.find('\n')), nullptr, false);
+  return first.is_object() && first.contains("messages") && !first.contains("candidates");
+}
+
 Result<std::vector<std::string>> AddDemonstrations(std::string_view text, std::string_view file,
                                                    RunSpec& spec) {
   std::multimap<std::string, TaskId> by_name;

@@ -16,6 +16,10 @@ namespace warpsmith {
 // They travel in the run's submission, which is one message.
 constexpr size_t kMaxDemonstrationsBytes = size_t{32} << 20;
 
+// Returns whether a file that begins with `head` holds chat demonstrations, which the learner reads
+// itself: it is Parquet, or its first line has `messages` and no `candidates`.
+[[nodiscard]] bool HoldsConversations(std::string_view head);
+
 // Puts the episodes for the run's tasks into `spec`, shuffled by its seed, and removes the tasks
 // that have none. Lines for other tasks are skipped, so that one file can serve several suites.
 // Returns warnings about the skipped lines and the removed tasks. kInvalidInput names the first bad

@@ -1,18 +1,10 @@
 // Whole-number expressions of plans and suites: `ceil_div(rows, rows_per_block) * 2`.
 //
-//   expression := binary ['?' expression ':' expression]
-//   binary     := unary (operator unary)*
-//   unary      := ('-' | '!') unary | primary
-//   primary    := number | name | function '(' expression (',' expression)* ')' | '(' expression
-//   ')' operators, from the weakest: ||, &&, == !=, < <= > >=, << >>, + -, * / % functions:
-//   ceil_div(a, b), min(a, b, ...), max(a, b, ...)
-//
-// As in C, a comparison is 0 or 1, and `?:`, `&&` and `||` evaluate only the operands that they
-// need.
+// common/model/expression_parser.h has the grammar and the limits on length and nesting. The
+// functions are ceil_div(a, b), min(a, b, ...) and max(a, b, ...).
 //
 // Values are 64-bit; `/` and `%` truncate towards zero as in C. Overflow, division by zero and a
-// name that is not in scope are errors, never a wrapped value. Texts over kMaxExpressionBytes and
-// nesting over kMaxExpressionDepth are refused before any work is done. All functions are pure.
+// name that is not in scope are errors, never a wrapped value. All functions are pure.
 #pragma once
 
 #include <cstdint>
@@ -25,9 +17,6 @@
 #include "common/base/result.h"
 
 namespace warpsmith {
-
-constexpr size_t kMaxExpressionBytes = 1024;
-constexpr int kMaxExpressionDepth = 32;
 
 using Names = std::map<std::string, int64_t>;
 

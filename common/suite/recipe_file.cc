@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <fstream>
 #include <map>
 #include <utility>
 
@@ -88,7 +89,8 @@ Result<RecipeStage> ReadStage(const StageTree& stage, std::string_view file,
   if (!problems.empty())
     return Fail(ErrorCode::kInvalidInput, problems.ToString(file) + suite_problems);
   std::vector<std::string> warnings;
-  if (path) {
+  if (path && loaders.conversations) spec.conversations = loaders.conversations(*path);
+  if (path && spec.conversations.empty()) {
     const auto text = loaders.demonstrations(*path);
     if (!text)
       return Fail(ErrorCode::kInvalidInput,
@@ -129,6 +131,20 @@ Status CheckEarlierStages(const std::vector<RecipeStage>& stages) {
                               earlier.name));
   }
   return {};
+}
+
+// An absolute path that does not exist here may exist on the learner's machine, which checks it.
+std::string ConversationsAt(const std::filesystem::path& path) {
+  namespace fs = std::filesystem;
+  std::error_code error;
+  bool chat = fs::is_directory(path, error) || (path.is_absolute() && !fs::exists(path, error));
+  if (fs::is_regular_file(path, error)) {
+    std::string head(std::min<uintmax_t>(fs::file_size(path, error), kMaxDemonstrationsBytes), ' ');
+    std::ifstream(path, std::ios::binary)
+        .read(head.data(), static_cast<std::streamsize>(head.size()));
+    chat = HoldsConversations(head);
+  }
+  return chat ? fs::absolute(path, error).string() : "";
 }
 
 }  // namespace
@@ -183,7 +199,8 @@ Result<std::vector<RecipeStage>> LoadRecipe(
   const auto read = [&](const std::string& name) {
     return ReadTextFile(find(name), kMaxDemonstrationsBytes);
   };
-  return ParseRecipe(text, path.string(), wanted, {load_suite, read});
+  const auto conversations = [&](const std::string& name) { return ConversationsAt(find(name)); };
+  return ParseRecipe(text, path.string(), wanted, {load_suite, read, conversations});
 }
 
 }  // namespace warpsmith

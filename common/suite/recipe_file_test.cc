@@ -3,7 +3,10 @@
 #include <gmock/gmock.h>
 
 #include "common/base/random.h"
+#include "common/model/reward_formula.h"
 #include "common/model/run.h"
+#include "common/suite/demonstrations.h"
+#include "common/suite/text_file.h"
 
 namespace warpsmith {
 namespace {
@@ -128,6 +131,59 @@ TEST(RecipeFile, DamagedFilesAreReadOrRejected) {
     else
       ASSERT_EQ(stages.error().code, ErrorCode::kInvalidInput) << text << lines;
   }
+}
+
+TEST(RecipeFile, TellsConversationsFromKernelsByTheFirstLine) {
+  EXPECT_TRUE(HoldsConversations("PAR1\x15"));
+  EXPECT_TRUE(HoldsConversations("\xef\xbb\xbf\r\n{\"id\": 1, \"messages\": []}\r\n{\"mess"));
+  for (const char* head : {kLines, "", "[]", R"({"task": "a", "candidates": [], "messages": []})"})
+    EXPECT_FALSE(HoldsConversations(head)) << head;
+}
+
+// Each suite has one KernelBench task of its own, and the demonstrations are never opened.
+std::vector<RecipeStage> ShippedRecipe(const std::string& name) {
+  const auto text = ReadTextFile(WARPSMITH_SUITES "/runs/" + name, kMaxRunBytes);
+  const auto suite = [](const std::string& path) -> Result<Suite> {
+    Task task{.id = TaskId(path + "/" + path), .reference = path};
+    task.problem.emplace();
+    return Suite{.name = path, .tasks = {task}};
+  };
+  const auto stages =
+      ParseRecipe(text.value_or(""), name, {},
+                  {suite, {}, [](const std::string& path) { return "/data/" + path; }});
+  EXPECT_TRUE(stages) << ProblemOf(stages);
+  return stages.value_or(std::vector<RecipeStage>());
+}
+
+Evaluation FasterBy(double over_eager, double over_compile) {
+  return {.outcome = Correct{.measurements = {{.speedup = over_eager},
+                                              {.baseline = "compile", .speedup = over_compile}},
+                             .speedup = over_eager},
+          .kernel_share = 0.5};
+}
+
+TEST(RecipeFile, DrKernelHasItsColdStartAndItsReward) {
+  const auto stages = ShippedRecipe("dr_kernel.yaml");
+  ASSERT_EQ(stages.size(), 2U);
+  const RunSpec& start = stages[0].spec;
+  EXPECT_EQ(start.conversations, "/data/drkernel-coldstart-8k.parquet");
+  EXPECT_EQ(ConversationSteps(start), static_cast<uint64_t>(start.algorithm.lr_decay_steps));
+  const std::string& formula = stages[1].spec.reward_formula;
+  EXPECT_EQ(FormulaValue(formula, {.outcome = WrongOutput{}}), 0);
+  EXPECT_EQ(FormulaValue(formula, FasterBy(2, 1)), 1.75);
+  EXPECT_EQ(FormulaValue(formula, FasterBy(9, 1)), 2.25);
+}
+
+TEST(RecipeFile, CudaAgentHasItsFourStagesAndItsMilestones) {
+  const auto stages = ShippedRecipe("cuda_agent.yaml");
+  ASSERT_EQ(stages.size(), 4U);
+  const RunSpec& last = stages[3].spec;
+  EXPECT_EQ(last.budget_evaluations, 150 * last.algorithm.batch_episodes);
+  EXPECT_THAT(NeedsOfFormula(last.reward_formula).baselines, ElementsAre("compile"));
+  EXPECT_EQ(FormulaValue(last.reward_formula, {.outcome = CompileError{}}), -1);
+  EXPECT_EQ(FormulaValue(last.reward_formula, FasterBy(1.05, 2)), 1);
+  EXPECT_EQ(FormulaValue(last.reward_formula, FasterBy(1.06, 1.05)), 2);
+  EXPECT_EQ(FormulaValue(last.reward_formula, FasterBy(1.06, 1.06)), 3);
 }
 
 }  // namespace

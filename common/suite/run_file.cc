@@ -11,9 +11,11 @@
 #include "common/model/device_filter.h"
 #include "common/model/device_kind.h"
 #include "common/model/policy_kind.h"
+#include "common/model/reward_formula.h"
 #include "common/model/run.h"
 #include "common/model/run_check.h"
 #include "common/model/validation.h"
+#include "common/suite/expression.h"
 #include "common/suite/yaml_fields.h"
 
 namespace warpsmith {
@@ -45,6 +47,7 @@ void ReadAlgorithm(const YamlNode& node, bool learns, Algorithm* algorithm,
                        "critic_learning_rate",
                        "gae_lambda",
                        "min_reward",
+                       "max_replaced_groups",
                        "minibatches",
                        "lr_warmup_steps",
                        "lr_decay",
@@ -244,6 +247,20 @@ DeviceFilter ReadFilter(const YamlNode& node, YamlProblems* problems) {
   return filter;
 }
 
+// A single word names a built-in reward, and any other text is a formula.
+void ReadReward(const YamlNode& node, RunSpec* spec, YamlProblems* problems) {
+  if (node.is_map() || node.is_list()) {
+    problems->Add(node, "reward: write milestone, hybrid, speedup or a formula in quotes");
+  } else if (node.text.empty() || IsIdentifier(node.text)) {
+    const auto word = ReadWord(node, "reward", {"milestone", "hybrid", "speedup"}, problems);
+    if (word) spec->reward = *ParseWord<RewardKind>(*word);
+  } else if (const Status checked = CheckRewardFormula(node.text); !checked) {
+    problems->Add(node, checked.error().message);
+  } else {
+    spec->reward_formula = node.text;
+  }
+}
+
 void ReadClaim(const Fields& run, Claim* claim, YamlProblems* problems) {
   if (const auto* needs = run.Find("needs")) claim->needs = ReadFilter(*needs, problems);
   if (const auto* priority = run.Find("priority"))
@@ -289,10 +306,7 @@ RunSpec ReadRun(const YamlNode& root, const SuiteLoader& loader, YamlProblems* p
   spec.algorithm = DefaultAlgorithm(spec);
   if (const auto* algorithm = fields.Find("algorithm"))
     ReadAlgorithm(*algorithm, Learns(spec), &spec.algorithm, problems);
-  if (const auto* reward = fields.Find("reward")) {
-    const auto word = ReadWord(*reward, "reward", {"milestone", "hybrid", "speedup"}, problems);
-    if (word) spec.reward = *ParseWord<RewardKind>(*word);
-  }
+  if (const auto* reward = fields.Find("reward")) ReadReward(*reward, &spec, problems);
   if (const auto* order = fields.Find("task_order")) {
     const auto word = ReadWord(*order, "task_order", {"shuffled", "learning_progress"}, problems);
     if (word) spec.task_order = *ParseWord<TaskOrder>(*word);

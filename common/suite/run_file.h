@@ -4,7 +4,7 @@
 //   suites: [suites/starter.yaml]        # relative to the run file, or to the current folder
 //   policy: {kind: grammar}              # and its settings: common/model/policy_kind.h
 //   algorithm: {turns: 4, group: 16}     # optional, with all that schema/run.capnp has
-//   reward: hybrid                       # optional: milestone, hybrid, speedup
+//   reward: hybrid                       # optional: milestone, hybrid, speedup or a formula
 //   baselines: [compile]                 # optional: screenings also time torch.compile
 //   budget: {evaluations: 10000}
 //   validation: {suites: [held_out.yaml], every_steps: 10, samples: 1}  # optional

@@ -4,6 +4,8 @@
 #include <gtest/gtest.h>
 
 #include "common/base/random.h"
+#include "common/model/reward_formula.h"
+#include "common/suite/text_file.h"
 
 namespace warpsmith {
 namespace {
@@ -198,6 +200,25 @@ TEST(RunFile, RecordsWhichSamplingFieldsAServedModelChooses) {
   EXPECT_THAT(unset("{kind: llm}", ""), testing::ElementsAre("temperature", "top_p", "seed"));
   EXPECT_THAT(unset("{kind: llm, temperature: 1}", "seed: 1"), testing::ElementsAre("top_p"));
   EXPECT_THAT(unset("{kind: trained_llm}", ""), SizeIs(0));
+}
+
+TEST(RunFile, ARewardIsABuiltInWordOrAFormula) {
+  std::string text = kRun;
+  const auto run = RunOf(text.replace(text.find("hybrid"), 6, "hybrid + kernel_share / 2"));
+  ASSERT_TRUE(run) << run.error().message;
+  EXPECT_EQ(run->reward_formula, "hybrid + kernel_share / 2");
+  EXPECT_EQ(RunOf(kRun)->reward_formula, "");
+  EXPECT_THAT(RunProblem("hybrid", "hybird"), testing::HasSubstr("milestone"));
+  EXPECT_THAT(RunProblem("hybrid", "'correct ? share : 0'"),
+              testing::ContainsRegex("first.yaml:[0-9]+.*at character 11 .*no figure `share`"));
+  EXPECT_THAT(RunProblem("hybrid", "{a: 1}"), testing::HasSubstr("a formula in quotes"));
+}
+
+TEST(RunFile, TheSchemaDescribesEveryFigureOfAFormula) {
+  const auto schema = ReadTextFile(WARPSMITH_SUITES "/../schema/run.schema.json", 1 << 20);
+  ASSERT_TRUE(schema) << schema.error().message;
+  for (const std::string& name : RewardFigureNames())
+    EXPECT_NE(schema->find('`' + name + '`'), std::string::npos) << name;
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include "common/wire/message.h"
 #include "schema/coordinator.codec.h"
 #include "schema/outcome.codec.h"
+#include "schema/run.codec.h"
 #include "schema/run.h"
 #include "schema/task.codec.h"
 
@@ -169,6 +170,27 @@ TEST(Evolution, TheMeaningOfARecordIsItsMembersThatAreNotAsInAFreshOne) {
   EXPECT_EQ(MeaningText(other), MeaningText(spec));
   other.suites.push_back({"suite", {}});
   EXPECT_NE(MeaningText(other), MeaningText(spec));
+}
+
+// An earlier release reads the enum's number as it is, and CheckKnown then refuses the record.
+TEST(Evolution, ASettingThatAnEarlierReleaseMustNotIgnoreMarksAnEnum) {
+  const auto is_marked = [](const RunSpec& spec) {
+    capnp::MallocMessageBuilder builder;
+    auto root = builder.initRoot<wire::RunSpec>();
+    Write(root, spec);
+    EXPECT_EQ(Decode<RunSpec>(Encode(spec)), spec);
+    return !IsKnown(static_cast<RewardKind>(root.getReward())) ||
+           !IsKnown(static_cast<Objective>(root.getAlgorithm().getObjective()));
+  };
+  EXPECT_FALSE(is_marked({}));
+  EXPECT_TRUE(is_marked({.reward_formula = "2 * speedup"}));
+  EXPECT_TRUE(is_marked({.conversations = "/data"}));
+  EXPECT_TRUE(is_marked({.algorithm = {.max_replaced_groups = 1}}));
+
+  capnp::MallocMessageBuilder builder;
+  auto job = builder.initRoot<wire::EpisodeJob>();
+  Write(job, EpisodeJob{.reward_formula = "2 * speedup"});
+  EXPECT_FALSE(IsKnown(static_cast<RewardKind>(job.getReward())));
 }
 
 }  // namespace

@@ -13,10 +13,8 @@ constexpr uint64_t kMostLearnersAhead = 1'000'000;
 
 }  // namespace
 
-// A learner's step takes at least one trajectory of the run's stream, each once on a line of
-// weights: no version can be further on than there are places.
 Status Coordinator::CheckVersion(const TrainingRun& run, const PolicyVersion& version) const {
-  const bool can_be = version.step <= run.ledger.end();
+  const bool can_be = version.step <= run.most_steps();
   if (can_be && version.incarnation <= learner_.last_incarnation()) return {};
   return Fail(ErrorCode::kInvalidInput,
               "version " + ToString(version) + " of run " + std::to_string(run.id().value()) +
@@ -62,7 +60,8 @@ Status Coordinator::CheckRegistration(const RegisterLearner& message) const {
       return watermark.below > end ||
              std::ranges::any_of(watermark.exceptions, [&](uint64_t seq) { return seq >= end; });
     };
-    if (!is_ahead(state.watermark) && !is_ahead(state.taken) && version.step <= end &&
+    if (!is_ahead(state.watermark) && !is_ahead(state.taken) &&
+        version.step <= run->second.most_steps() &&
         version.incarnation <= learner_.last_incarnation() + kMostLearnersAhead)
       continue;
     return Fail(ErrorCode::kInvalidInput,
@@ -88,7 +87,7 @@ Status Coordinator::CheckStep(const Worker& worker, const Job& job,
       RETURN_IF_ERROR(CheckWeights(run, span.version));
   } else if (const auto* judged = std::get_if<Judged>(&step)) {
     RETURN_IF_ERROR(CheckEvaluation(judged->evaluation, job.task->task, worker.offer.devices));
-    return CheckReward(*judged, run.spec().reward);
+    return CheckReward(*judged, run.spec().reward, run.spec().reward_formula);
   }
   return {};
 }

@@ -241,7 +241,7 @@ std::vector<Wait> Coordinator::WaitsOf(TimePoint now, const TrainingRun& run) co
     AddFinishing(now, run, waits);
     return waits;
   }
-  AddFleet(run, waits);
+  if (!run.trains_on_conversations() || run.validation.running() != nullptr) AddFleet(run, waits);
   if (run.learns() && !learner_.alive(now)) waits.push_back(ForLearner(settings_));
   if (waits.empty() && run.awaits_first_weights())
     waits.push_back({WaitReason::kLearner, "waits for the learner to load the model", ""});

@@ -139,6 +139,8 @@ std::optional<DeviceKind> Coordinator::KindFor(const Needs& needs, const Worker&
 bool Coordinator::FreshEnough(TimePoint now, const Worker& worker, const TrainingRun& run) const {
   const PolicyVersion& required = run.line.required();
   if (worker.Refuses(run.id(), required)) return false;
+  // Later releases refuse a formula that they cannot read, but release 0.1 would never see it.
+  if (IsRelease01(worker.protocol) && !run.spec().reward_formula.empty()) return false;
   if (const auto hold = worker.held.find(run.id());
       hold != worker.held.end() && now < hold->second.until)
     return false;
@@ -342,6 +344,7 @@ EpisodeJob Coordinator::BodyOf(const Job& job, const EpisodePlan& plan) const {
   body.policy = PolicyOf(run.spec());
   body.turns = plan.turns;
   body.reward = run.spec().reward;
+  body.reward_formula = run.spec().reward_formula;
   body.seed = SeedOfGroup(run.spec(), plan.id.group);
   if (run.learns()) body.min_version = run.line.required();
   body.slack_steps = run.SlackSteps(plan.id.group);

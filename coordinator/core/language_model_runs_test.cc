@@ -116,5 +116,44 @@ TEST_F(LanguageModelRuns, AFailedUpdateHoldsTheRunWithoutSpendingItsBudget) {
   EXPECT_EQ(StatusOf(run).infrastructure_evaluations, 0);
 }
 
+TEST_F(LanguageModelRuns, ARunOnConversationsHasNoEpisodesAndEndsAfterItsSteps) {
+  RunSpec spec = Stage();
+  spec.algorithm.objective = Objective::kSupervised;
+  spec.algorithm.batch_episodes = 4;
+  spec.budget_evaluations = 6;
+  spec.conversations = "relative.jsonl";
+  EXPECT_TRUE(std::holds_alternative<RequestFailed>(Ask(SubmitRun{"relative", spec})));
+  spec.conversations = "/data/chats.parquet";
+  const RunId run = Submit(spec);
+  LearnerSays("lena", Weights(run, {1, 0}));
+  LearnerSays("lena", Checkpoint(run, {1, 1}, {1, 0}, {}));
+  PassInTouch(2);
+  EXPECT_TRUE(Heard<AssignJob>(kAnna).empty());
+  EXPECT_EQ(StatusOf(run).problem, "");
+  EXPECT_EQ(StatusOf(run).conversations_trained, 4);
+  LearnerSays("lena", Checkpoint(run, {1, 3}, {1, 1}, {}));
+  EXPECT_EQ(LearnerHeard<Refused>("lena").size(), 1U) << "the budget allows two steps";
+  LearnerSays("lena", Checkpoint(run, {1, 2}, {1, 1}, {}));
+  LearnerSays("lena", RunTrained{run, {1, 2}});
+  PassInTouch(2);
+  Restart();
+  EXPECT_EQ(StatusOf(run).state, RunState::kComplete);
+  EXPECT_EQ(StatusOf(run).conversations_trained, 6);
+}
+
+TEST_F(LanguageModelRuns, AnEpisodeCarriesTheFormulaAndAnotherRewardIsRefused) {
+  RunSpec spec = Stage();
+  spec.reward_formula = "1 + unheard";
+  EXPECT_TRUE(std::holds_alternative<RequestFailed>(Ask(SubmitRun{"bad", spec})));
+  spec.reward_formula = "100 + correct";
+  const RunId run = Submit(spec);
+  LearnerSays("lena", Weights(run, {1, 0}));
+  const AssignJob job = Assigned(kAnna);
+  EXPECT_EQ(std::get<EpisodeJob>(job.body).reward_formula, spec.reward_formula);
+  Finishes(kAnna, job, {1, 0});  // It reports the hybrid reward.
+  EXPECT_THAT(Heard<CancelJob>(kAnna).at(0).why, testing::HasSubstr("earns 10"));
+  EXPECT_EQ(StatusOf(run).finished_evaluations, 0);
+}
+
 }  // namespace
 }  // namespace warpsmith

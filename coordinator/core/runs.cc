@@ -112,7 +112,7 @@ std::optional<GroupPlan> TrainingRun::NextGroup(DeviceKind kind) const {
     return GroupPlan{ValidationGroup(validation.running()->number, *position),
                      tasks_.IdOf(held_out[*position]),
                      static_cast<uint32_t>(spec().validation->samples), spec().algorithm.turns};
-  if (state() != RunState::kRunning || spent()) return std::nullopt;
+  if (state() != RunState::kRunning || spent() || trains_on_conversations()) return std::nullopt;
   const std::span<const uint32_t> tasks = tasks_.TrainTasks(kind);
   if (tasks.empty()) return std::nullopt;
 
@@ -248,6 +248,8 @@ RunStatus TrainingRun::Status() const {
   status.trajectories_trained = training.trained;
   status.trajectories_stale = training.stale;
   status.version = training.newest;
+  if (trains_on_conversations())
+    status.conversations_trained = ConversationsAfter(spec(), training.newest.step);
   status.best_speedup = counters_.best_speedup;
   status.best_task = counters_.best_task;
   status.started_at_ms = added_.started_at_ms;

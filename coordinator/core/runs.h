@@ -64,6 +64,10 @@ class TrainingRun {
   std::optional<Task> ReadTask(const TaskId& id) const { return tasks_.Read(id, spec(), packs()); }
   [[nodiscard]] std::vector<std::string> DemonstrationOf(const EpisodePlan& plan) const;
   bool learns() const { return Learns(spec()); }
+  // Such a run has no episodes except for validation, because its learner reads the data itself.
+  [[nodiscard]] bool trains_on_conversations() const { return !spec().conversations.empty(); }
+  // Returns the highest step that a learner can have reached. Every other step takes a trajectory.
+  [[nodiscard]] uint64_t most_steps() const { return ledger.end() + ConversationSteps(spec()); }
   // A language model cannot be sampled before its learner has published a version.
   bool awaits_first_weights() const {
     return line.required() == PolicyVersion{} && TrainsLanguageModel(spec());
@@ -94,6 +98,7 @@ class TrainingRun {
 
   // The budget allows nothing more.
   bool spent() const {
+    if (trains_on_conversations() && line.newest().step >= ConversationSteps(spec())) return true;
     return changed_.admitted_evaluations >= spec().budget_evaluations || !LimitReached().empty();
   }
   // Which limit beside its evaluations, in words; empty: none.

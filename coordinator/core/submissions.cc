@@ -10,6 +10,7 @@
 #include "common/model/claim.h"
 #include "common/model/device_kind.h"
 #include "common/model/known.h"
+#include "common/model/reward_formula.h"
 #include "common/model/run_check.h"
 #include "common/model/task.h"
 #include "common/model/validation.h"
@@ -77,7 +78,7 @@ Status CheckTasks(const RunSpec& spec, const RunPacks& packs) {
   if (!HoldsFor(spec.device, [&](DeviceKind kind) { return tasks.RunsOn(kind); }))
     return Fail(ErrorCode::kInvalidInput,
                 "validation: none of its tasks has a train case for device " + spec.device);
-  if (spec.algorithm.objective != Objective::kSupervised) return {};
+  if (spec.algorithm.objective != Objective::kSupervised || !spec.conversations.empty()) return {};
   // CheckPolicyAndAlgorithm cannot see the tasks in packs.
   std::set<TaskId> shown;
   for (const Demonstration& one : spec.demonstrations) shown.insert(one.task);
@@ -112,6 +113,7 @@ Status CheckSubmission(const SubmitEvaluation& submission) {
   RETURN_IF_ERROR(CheckKnown(submission.job));
   RETURN_IF_ERROR(CheckClaim(submission.job.claim));
   RETURN_IF_ERROR(CheckBaselines(submission.job.baselines));
+  RETURN_IF_ERROR(CheckRewardFormula(submission.job.reward_formula));
   RETURN_IF_ERROR(CheckDevice(submission.device));
   if (submission.job.finalist_of != RunId{})
     return Fail(

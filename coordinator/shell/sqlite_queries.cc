@@ -378,7 +378,18 @@ Result<std::string> PayloadOf(Database& db, const Row& stored, bool in_turns) {
         return {};
       },
       job));
-  if (bytes > kInlineBytes && !in_turns) return stored.Text(0);
+  if (bytes > kInlineBytes && !in_turns) {
+    // Dynamic sampling compares a group's rewards before the learner fetches any steps.
+    RETURN_IF_ERROR(db.Each(
+        "SELECT reward FROM evaluations WHERE job = ? AND place IS NOT NULL AND outcome != ? "
+        "ORDER BY place",
+        [&](const Row& row) -> Status {
+          trajectory.left_out_rewards.push_back(row.Real(0));
+          return {};
+        },
+        job, OutcomeName(Infrastructure{})));
+    return Encode(trajectory);
+  }
   for (uint32_t place = 0; place < trajectory.left_out->steps; ++place) {
     Result<Step> step = ReadStep(db, job, place);
     // One that is damaged must not hold up the stream: its learner asks for what is left out, hears

@@ -118,6 +118,17 @@ TEST_F(StoredRunsTest, ADamagedTrajectoryIsFoundAndHoldsUpNoStream) {
   for (const bool in_turns : {false, true}) EXPECT_EQ(Usable(in_turns), (std::vector{false, true}));
 }
 
+TEST_F(StoredRunsTest, AnEpisodeThatIsTooLargeForTheStreamStillHasItsRewards) {
+  PutRun(kFirst, 2);
+  ASSERT_TRUE(Connect()->Execute("UPDATE records SET size = 2000000"));
+  ASSERT_TRUE(Connect()->Execute("UPDATE evaluations SET reward = job / 4.0"));
+  const auto entries = ReadStream(*Connect(), {kFirst, 0, 10, false});
+  ASSERT_TRUE(entries) << entries.error().message;
+  const Trajectory second = *Decode<Trajectory>(entries->at(1).payload);
+  EXPECT_TRUE(second.steps.empty());
+  EXPECT_EQ(second.left_out_rewards, std::vector{0.5});
+}
+
 TEST_F(StoredRunsTest, ADamagedStepHoldsUpNoLearnerOfRelease01) {
   PutRun(kFirst, 2);
   ASSERT_TRUE(Connect()->Execute("UPDATE records SET payload = x'00' WHERE job = 1"));

@@ -109,6 +109,8 @@ void TellResults(const Lists::List& list, const JobStatus& status, Tell tell) {
     if (i < status.results.size() && !status.results[i].empty()) {
       const Evaluation& evaluation = status.results[i][0];
       result.rewards = RewardsOf(evaluation.outcome);
+      if (const auto& own = evaluation.formula_reward; own && own->value && !result.rewards.empty())
+        result.rewards[own->formula] = *own->value;
       tell(result.index, OutcomeName(evaluation.outcome), ResultJson(result, &evaluation));
     } else if (HasEnded(status)) {
       result.error = "job " + std::to_string(list.job.value()) + " was " + status.state +

@@ -7,6 +7,7 @@
 #include "common/client/json.h"
 #include "common/model/device_kind.h"
 #include "common/model/reply.h"
+#include "common/model/reward_formula.h"
 #include "common/runtime/sha256.h"
 #include "common/suite/launcher_signature.h"
 #include "common/suite/run_file.h"
@@ -190,6 +191,7 @@ Result<ExchangePtr> Evaluate(const Call& call) {
   if (wanted.deadline < Duration{})
     return Fail(ErrorCode::kInvalidInput,
                 "deadline_s is below 0; write a number of seconds from now");
+  RETURN_IF_ERROR(CheckRewardFormula(wanted.reward));
   ASSIGN_OR_RETURN(const bool has_problem, HasProblem(wanted));
   ASSIGN_OR_RETURN(Task task, has_problem ? Task() : FindTask(call, wanted));
   if (!wanted.suite.empty()) wanted.suite_digest = Sha256Hex(std::exchange(wanted.suite, {}));
@@ -204,7 +206,8 @@ Result<ExchangePtr> Evaluate(const Call& call) {
                                          .claim = {.priority = wanted.priority,
                                                    .tenant = wanted.tenant,
                                                    .needs = wanted.needs},
-                                         .baselines = wanted.baselines},
+                                         .baselines = wanted.baselines,
+                                         .reward_formula = wanted.reward},
                                  .device = wanted.device,
                                  .deadline = wanted.deadline},
                         .candidates = std::move(wanted.candidates),

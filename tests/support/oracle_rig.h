@@ -118,7 +118,8 @@ class OracleUnderTest {
                         .seed = seed_,
                         .failed_on = failed_on_,
                         .profile = profiles,
-                        .baselines = named_baselines});
+                        .baselines = named_baselines,
+                        .extra = extra});
     for (;;) {
       const FromOracle message = Hear();
       if (const auto* reply = std::get_if<EvaluateReply>(&message)) {
@@ -169,6 +170,7 @@ class OracleUnderTest {
   uint32_t locked_clock_mhz = 0;                             // that the supervisor tells of
   bool profiles = false;                                     // what it asks for
   std::vector<std::string> named_baselines;
+  ExtraFigures extra;
   int profilers = 0;         // that the oracle asked it for
   bool has_library = true;   // it has runners that do library steps
   Duration longest_limit{};  // of the last evaluation's stages

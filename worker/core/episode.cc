@@ -10,6 +10,7 @@
 #include "common/model/outcome.h"
 #include "common/model/plan.h"
 #include "common/model/policy_kind.h"
+#include "common/model/reward_formula.h"
 #include "common/model/triton_source.h"
 
 namespace warpsmith {
@@ -40,6 +41,7 @@ Episode::Episode(const EpisodeJob& job, std::string_view prelude)
       job_seed_(job.seed),
       turns_(static_cast<uint32_t>(std::max(job.turns, 1))),
       reward_(job.reward),
+      reward_formula_(job.reward_formula),
       tools_(ToolsOf(job.policy)),
       calls_(tools_.empty() ? 0 : static_cast<uint32_t>(NumberOf(job.policy, "tool_calls"))),
       prelude_(prelude),
@@ -156,6 +158,7 @@ Episode::Verdict Episode::Evaluated(Evaluation evaluation, Step& next) {
   // A run that asks for Triton gets only workers that have it, so the answer is at fault.
   if (FailedForLackOfTriton(wanted_.candidate, evaluation))
     evaluation.outcome = Rejected{"Triton is not available in this run; answer in CUDA"};
+  if (!called_) MaskIfFormulaHasNoValue(reward_formula_, evaluation);
   if (const auto* trouble = std::get_if<Infrastructure>(&evaluation.outcome)) {
     if (++tries_ < 2) return Verdict::kTryAgain;
     if (MeansDeviceGone(trouble->kind)) return Verdict::kDeviceGone;
@@ -169,7 +172,7 @@ Episode::Verdict Episode::Evaluated(Evaluation evaluation, Step& next) {
                     .correct = !wanted_.compile_only && IsCorrect(evaluation.outcome),
                     .speedup = wanted_.depth == Depth::kVerify ? 0 : SpeedupOf(evaluation.outcome)};
   } else {
-    const double reward = rewarded ? Reward(reward_, evaluation.outcome) : 0;
+    const double reward = rewarded ? *RewardOf(reward_, reward_formula_, evaluation) : 0;
     next = Judged{std::move(evaluation), reward, kRewardVersion};
   }
   Count(next, done_);

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -35,6 +36,8 @@ class Episode {
   uint32_t turns_left() const { return turns_ - done_.evaluations; }
   // What is being evaluated.
   const WantedEvaluation& wanted() const { return wanted_; }
+  // Returns whether that evaluation answers a tool call, which earns no reward.
+  [[nodiscard]] bool answers_tool() const { return called_.has_value(); }
   // Of the next move's sampling: a retry makes the same moves with the same weights.
   uint64_t MoveSeed() const;
 
@@ -68,6 +71,7 @@ class Episode {
   uint64_t job_seed_;
   uint32_t turns_;
   RewardKind reward_;
+  std::string reward_formula_;
   std::vector<const Tool*> tools_;  // that the policy may call,
   uint32_t calls_;                  // and how often
   std::string_view prelude_;

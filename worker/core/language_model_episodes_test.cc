@@ -111,5 +111,56 @@ TEST_F(WorkerStory, RejectsATritonAnswerIfItHasNoTriton) {
   EXPECT_LT(judged.reward, 0);
 }
 
+using RewardFormulaJobs = WorkerStory;
+
+TEST_F(RewardFormulaJobs, AnEpisodeMeasuresWhatItsFormulaNamesAndEarnsItsValue) {
+  Welcome();
+  EpisodeJob job = Rollout(0, 1);
+  job.reward_formula = "10 * measured_speedup + has_compile + has_energy";
+  Assign(1, job);
+  PolicyActs();
+  Happens(BaselinePrepared{JobId(1)});
+  ASSERT_EQ(evaluate_.size(), 1U);
+  EXPECT_EQ(evaluate_.front().baselines, std::vector<std::string>{"compile"});
+  EXPECT_EQ(evaluate_.front().extra, ExtraFigures{.energy = true});
+  Judge(CorrectAt(1.5));
+  EXPECT_EQ(std::get<Judged>(StepsOf(1).at(1)).reward, 15);
+}
+
+TEST_F(RewardFormulaJobs, ATurnWithoutAValueIsEvaluatedAgainAndThenMasked) {
+  Welcome();
+  EpisodeJob job = Rollout(0, 1);
+  job.reward_formula = "1 / (measured_speedup - 2)";
+  Assign(1, job);
+  PolicyActs();
+  Judge(CorrectAt(2));
+  Judge(CorrectAt(2));
+  const auto judged = std::get<Judged>(StepsOf(1).at(1));
+  EXPECT_TRUE(IsInfrastructure(judged.evaluation.outcome));
+  EXPECT_EQ(judged.reward, 0);
+}
+
+TEST_F(RewardFormulaJobs, AFormulaOfALaterReleaseIsRefused) {
+  Welcome();
+  EpisodeJob job = Rollout(0, 1);
+  job.reward_formula = "2 * future_figure";
+  Assign(1, job);
+  EXPECT_NE(Sent<JobFailed>().at(0).detail.find("future_figure"), std::string::npos);
+}
+
+TEST_F(RewardFormulaJobs, AnEvaluationJobKeepsItsVerdictsAndAddsTheValueOrTheProblem) {
+  Welcome();
+  Assign(1, EvaluationJob{.candidates = {"a", "b"}, .reward_formula = "kernel_share - timeout"});
+  Judge(Timeout{});
+  Judge(CorrectAt(2));
+  const auto results = Sent<EvaluationResult>();
+  ASSERT_EQ(results.size(), 2U);
+  EXPECT_EQ(results[0].evaluation.formula_reward.value_or(FormulaReward{}).value, -1);
+  EXPECT_TRUE(IsCorrect(results[1].evaluation.outcome));
+  const FormulaReward missing = results[1].evaluation.formula_reward.value_or(FormulaReward{});
+  EXPECT_EQ(missing.value, std::nullopt);
+  EXPECT_NE(missing.problem.find("`kernel_share` was not measured"), std::string::npos);
+}
+
 }  // namespace
 }  // namespace warpsmith

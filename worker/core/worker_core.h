@@ -147,6 +147,7 @@ struct Evaluate {
   std::vector<int64_t> look = {};
   std::vector<std::string> baselines = {};
   bool holdout = false;
+  ExtraFigures extra = {};
   bool operator==(const Evaluate&) const = default;
 };
 // Has torch.compile's packages of the task built. The job's evaluations wait for that, while its

@@ -7,6 +7,15 @@
 namespace warpsmith {
 namespace {
 
+std::string RewardFormulaOf(const JobBody& body) {
+  if (const auto* episode = std::get_if<EpisodeJob>(&body)) return episode->reward_formula;
+  const auto* list = std::get_if<EvaluationJob>(&body);
+  return list != nullptr ? list->reward_formula : "";
+}
+
+}  // namespace
+namespace {
+
 // Jobs above the capacity that are still taken: a grant may cross a result on the wire, and release
 // 0.1 grants a whole group at once.
 constexpr size_t kCapacitySlack = 1024;
@@ -31,6 +40,10 @@ void WorkerCore::Impl::On(AssignJob&& assign) {
     Send(JobFailed{assign.job, assign.fence, kind, std::move(why)});
   };
   if (const Status known = CheckKnown(assign.body); !known)
+    return refuse(InfrastructureKind::kInternal, known.error().message);
+  // A later release may have more figures and functions.
+  const std::string formula = RewardFormulaOf(assign.body);
+  if (const Status known = CheckRewardFormula(formula); !known)
     return refuse(InfrastructureKind::kInternal, known.error().message);
   if (drain_deadline)
     return Send(JobFailed{assign.job, assign.fence, InfrastructureKind::kWorkerLost,
@@ -60,7 +73,8 @@ void WorkerCore::Impl::On(AssignJob&& assign) {
                   .task = task,
                   .progress_at = now,
                   .renew_at = now + RenewInterval(),
-                  .work = std::move(work)};
+                  .work = std::move(work),
+                  .formula_needs = NeedsOfFormula(formula)};
     SayJob("job_began", job);
     agenda.Touch(job.id);
     under_way.insert(job.id);

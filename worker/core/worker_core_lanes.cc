@@ -12,6 +12,8 @@ void WorkerCore::Impl::Start(WorkerJob& job, size_t index) {
   Evaluate effect{.id = id, .device_index = job.device_index};
   effect.task = SharedTask(job.task, &job.task->task);
   effect.baselines = job.Baselines();
+  if (job.episode() == nullptr || !job.episode()->episode.answers_tool())
+    effect.extra = job.formula_needs.extra;
   if (const EpisodeWork* work = job.episode()) {
     const WantedEvaluation& wanted = work->episode.wanted();
     effect.candidate = wanted.candidate;
@@ -75,6 +77,12 @@ void WorkerCore::Impl::CandidateEvaluated(WorkerJob& job, size_t index, Evaluate
     if (MeansDeviceGone(trouble->kind)) {
       return DeviceGone(job, OutcomeLabel(event.evaluation.outcome));
     }
+  }
+  if (const std::string& formula = work.job.reward_formula;
+      !formula.empty() && IsRewarded(event.evaluation.outcome)) {
+    const Result<double> value = FormulaValue(formula, event.evaluation);
+    event.evaluation.formula_reward = value ? FormulaReward{formula, *value, ""}
+                                            : FormulaReward{formula, {}, value.error().message};
   }
   --work.left;
   uint32_t number = static_cast<uint32_t>(index);

@@ -1,6 +1,7 @@
 // A job that this worker holds: what of it is under way. Pure; worker_core_jobs.cc drives it.
 #pragma once
 
+#include <algorithm>
 #include <deque>
 #include <memory>
 #include <optional>
@@ -10,6 +11,7 @@
 
 #include "common/base/clock.h"
 #include "common/model/baselines.h"
+#include "common/model/reward_formula.h"
 #include "common/model/task.h"
 #include "schema/worker.h"
 #include "worker/core/episode.h"
@@ -53,16 +55,20 @@ struct WorkerJob {
   std::deque<size_t> ready;
   bool baseline_asked = false;
   bool baseline_prepared = false;
+  FormulaNeeds formula_needs = {};
 
   EpisodeWork* episode() { return std::get_if<EpisodeWork>(&work); }
   const EpisodeWork* episode() const { return std::get_if<EpisodeWork>(&work); }
-  // Returns the compiled baselines that the job names.
+  // Returns the compiled baselines that the job or its reward formula names.
   std::vector<std::string> Baselines() const {
     const EpisodeWork* one = episode();
-    if (one == nullptr) return std::get<EvaluationWork>(work).job.baselines;
-    if (one->job.baselines.empty() && one->job.compile_baseline)
-      return {std::string(kCompileBaseline)};
-    return one->job.baselines;
+    std::vector<std::string> names =
+        one != nullptr ? one->job.baselines : std::get<EvaluationWork>(work).job.baselines;
+    if (one != nullptr && names.empty() && one->job.compile_baseline)
+      names.emplace_back(kCompileBaseline);
+    for (const std::string& name : formula_needs.baselines)
+      if (std::ranges::find(names, name) == names.end()) names.push_back(name);
+    return names;
   }
   bool AwaitsBaseline() const { return !baseline_prepared && !Baselines().empty(); }
   bool WaitsFor(int lane) const {

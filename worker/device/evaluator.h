@@ -27,6 +27,7 @@ struct EvaluationOrder {
   std::vector<int64_t> look = {};  // a wrong output is shown from this element on
   std::vector<std::string> baselines = {};  // These are timed too; see PrepareBaseline.
   bool holdout = false;  // A screening also verifies and times the holdout cases.
+  ExtraFigures extra = {};
 };
 
 class Evaluator {

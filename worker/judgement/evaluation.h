@@ -29,6 +29,7 @@ struct EvaluationSteps {
   bool fresh_process = false;          // a confirmation trusts no process that ran anything before
   bool default_baselines = false;      // Every baseline that need not be named is timed too.
   std::vector<std::string> baselines;  // The request names these to be timed beside eager.
+  ExtraFigures extra;                  // A reward formula needs these at any depth.
 };
 
 // verify: every edge and train case, nothing timed. screen: train cases, coarse (2 %). measure:

@@ -84,6 +84,36 @@ TEST(Energy, AConfirmationReportsItWhereNvmlHasTheCounter) {
   EXPECT_GT(confirmed.candidate_joules.value_or(0), 0);
   EXPECT_GT(confirmed.baseline_joules.value_or(0), 0);
   EXPECT_EQ(ReadEnergyJoules("GPU-unknown"), std::nullopt);
+
+  oracle.extra.energy = true;
+  const Measurement screened = measure(Depth::kScreen);
+  EXPECT_GT(screened.candidate_joules.value_or(0), 0);
+  EXPECT_GT(screened.baseline_joules.value_or(0), 0);
+}
+
+TEST(KernelShare, OfAPlanWithLibraryStepsIsMeasuredOnRequestAndChangesNoTime) {
+  CompiledCandidate mixed = OneLaunch();
+  mixed.plan.temps = {{.name = "w", .shape = {"cols", "cols"}},
+                      {.name = "h", .shape = {"rows", "cols"}}};
+  mixed.plan.launches.push_back({.args = {"x", "w"}, .op = LibraryOp::kMm, .out = "h"});
+  FakeBehaviour behaviour = Claiming(100);
+  behaviour.said_us = [](const FakeRun& run, double) {
+    return IsKernelLaunch(run.plan.launches.front()) ? 100.0 : 25.0;
+  };
+  OracleUnderTest oracle;
+  oracle.device().time_us = 200;
+  const auto share = [&](const CompiledCandidate& candidate, Depth depth) {
+    EXPECT_EQ(oracle.Label(SoftmaxTask(), behaviour, depth, candidate), "correct")
+        << oracle.Story();
+    return oracle.reply().kernel_share;
+  };
+  EXPECT_EQ(share(OneLaunch(), Depth::kScreen), 1);
+  EXPECT_EQ(share(mixed, Depth::kScreen), std::nullopt);
+  oracle.extra.kernel_share = true;
+  EXPECT_EQ(share(mixed, Depth::kVerify), std::nullopt);
+  EXPECT_EQ(share(mixed, Depth::kScreen), 0.75);
+  EXPECT_EQ(oracle.Get<Correct>().measurements.at(0).candidate_us, 100);
+  EXPECT_EQ(oracle.reply().operator_time_share, 0);
 }
 
 }  // namespace

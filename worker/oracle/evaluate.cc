@@ -111,6 +111,8 @@ Outcome Judge::Run(const EvaluateRequest& request, PartTimes& parts, EvaluateRep
   EvaluationSteps steps =
       PlanEvaluation(request.task, device_.facts().kind, request.depth, request.holdout);
   steps.baselines = request.baselines;
+  if (request.extra.graph) steps.baselines.emplace_back("graph");
+  steps.extra = request.extra;
   if (steps.fresh_process) runner_.Discard("a confirmation needs a fresh process");
 
   CasePlans plans(request, device_.facts(), ask_);
@@ -131,7 +133,11 @@ Outcome Judge::Run(const EvaluateRequest& request, PartTimes& parts, EvaluateRep
   Outcome outcome = Run(bench, steps, reply.tuned);
   reply.verified = bench.verified;
   if (!IsCorrect(outcome)) reply.failed_on = std::move(bench.trial);
-  if (IsCorrect(outcome)) reply.operator_time_share = OperatorTimeShare(bench, steps);
+  if (const auto share = IsCorrect(outcome) ? OperatorTimeShare(bench, steps) : std::nullopt) {
+    reply.kernel_share = 1 - *share;
+    // A launch plan has library steps but no PyTorch operators.
+    if (request.compiled.form != CandidateForm::kPlan) reply.operator_time_share = *share;
+  }
   if (IsCorrect(outcome) && request.profile) reply.profile = ProfileCandidate(bench, steps);
   return outcome;
 }

@@ -85,31 +85,44 @@ Ending CheckKernelsContribute(Bench& bench, const EvaluationSteps& steps) {
   return std::nullopt;
 }
 
-double OperatorTimeShare(Bench& bench, const EvaluationSteps& steps) {
-  if (bench.compiled.form == CandidateForm::kPlan) return 0;
-  double operators_us = 0, whole_us = 0;
+std::optional<double> OperatorTimeShare(Bench& bench, const EvaluationSteps& steps) {
+  std::vector<std::pair<size_t, ResolvedPlan>> plans;
+  size_t library_steps = 0, all_steps = 0;
   for (const size_t index : steps.timed) {
-    const auto resolved = PlanFor(bench, index);
-    const auto* plan = std::get_if<ResolvedPlan>(&resolved);
-    if (plan == nullptr || LibrarySteps(*plan) == 0) continue;
+    auto resolved = PlanFor(bench, index);
+    auto* plan = std::get_if<ResolvedPlan>(&resolved);
+    if (plan == nullptr) return std::nullopt;
+    library_steps += LibrarySteps(*plan);
+    all_steps += plan->launches.size();
+    plans.emplace_back(index, std::move(*plan));
+  }
+  if (plans.empty()) return std::nullopt;
+  if (library_steps == 0) return 0;
+  if (library_steps == all_steps) return 1;
+  if (bench.compiled.form == CandidateForm::kPlan && !steps.extra.kernel_share) return std::nullopt;
+
+  double operators_us = 0, whole_us = 0;
+  for (const auto& [index, plan] : plans) {
     const StageClock clock(bench.stages, steps.timing);
-    PlanVariants variants(bench, index, *plan, steps.timing);
-    if (!variants.Prepare()) return 0;
-    ResolvedPlan alone = *plan;
+    PlanVariants variants(bench, index, plan, steps.timing);
+    if (!variants.Prepare()) return std::nullopt;
+    ResolvedPlan alone = plan;
     std::erase_if(alone.launches, [](const ResolvedLaunch& step) { return !IsLibraryStep(step); });
     double least_whole_us = INFINITY, least_operators_us = INFINITY;
     for (size_t round = 0; round < kShareRounds; ++round) {
       // The whole plan runs first, so that the operators then read valid intermediate values.
-      const auto whole = variants.Time(*plan);
-      const auto operators = whole ? variants.Time(alone) : whole;
-      if (!operators) return 0;
+      const auto whole = variants.Time(plan);
+      if (!whole) return std::nullopt;
+      const auto operators = alone.launches.empty() ? 0.0 : variants.Time(alone);
+      if (!operators) return std::nullopt;
       least_whole_us = std::min(least_whole_us, *whole);
       least_operators_us = std::min(least_operators_us, *operators);
     }
     operators_us += least_operators_us;
     whole_us += least_whole_us;
   }
-  return whole_us > 0 ? std::min(operators_us / whole_us, 1.0) : 0;
+  if (!(whole_us > 0)) return std::nullopt;
+  return std::min(operators_us / whole_us, 1.0);
 }
 
 }  // namespace warpsmith

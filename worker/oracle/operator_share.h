@@ -4,6 +4,8 @@
 // unchanged. Not shared among threads.
 #pragma once
 
+#include <optional>
+
 #include "worker/judgement/evaluation.h"
 #include "worker/oracle/bench.h"
 
@@ -16,8 +18,9 @@ namespace warpsmith {
 // replaced by a copy. The runner executes these variants of the plan like any other plan.
 [[nodiscard]] Ending CheckKernelsContribute(Bench& bench, const EvaluationSteps& steps);
 
-// Returns the operators' share of the candidate's time over the timed cases, from 0 to 1. It is 0
-// if there is no operator or if the measurement fails. No reward depends on it.
-[[nodiscard]] double OperatorTimeShare(Bench& bench, const EvaluationSteps& steps);
+// Returns the share of the candidate's time over the timed cases that its operators and library
+// steps take, from 0 to 1. It runs after all timing. Returns nothing if no case is timed or if the
+// measurement fails. A launch plan with library steps is measured only for `steps.extra`.
+[[nodiscard]] std::optional<double> OperatorTimeShare(Bench& bench, const EvaluationSteps& steps);
 
 }  // namespace warpsmith

@@ -27,7 +27,7 @@ class PlanVariants {
   [[nodiscard]] std::variant<bool, Outcome> IsCorrectWith(ResolvedPlan variant);
 
   // Returns the shortest run in microseconds, because noise only lengthens a run. The outputs are
-  // not checked, so no reward may depend on this time.
+  // not checked, so no verdict or speed-up may depend on this time.
   [[nodiscard]] tl::expected<double, Outcome> Time(const ResolvedPlan& variant);
 
  private:

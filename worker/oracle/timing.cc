@@ -674,7 +674,8 @@ std::variant<TimedCase, Outcome> CaseTimer::Run() {
       return Outcome(Violation{ViolationKind::kUneven,
                                "run " + std::to_string(*position + 1) +
                                    " of each round takes a different time than the others"});
-  if (steps_.timing == Stage::kConfirm && measurement.validity == Validity::kValid)
+  if ((steps_.timing == Stage::kConfirm || steps_.extra.energy) &&
+      measurement.validity == Validity::kValid)
     if (auto ending = AddEnergy(bench_, sets_.size(), eager_, others_, timed.measurements))
       return std::move(*ending);
   if (measurement.below_floor || steps_.timing == Stage::kConfirm)

@@ -157,7 +157,8 @@ EvaluateReply Lane::Converse(const LaneOrder& order, uint32_t locked_clock_mhz) 
                                      .look = order.look,
                                      .holdout = order.holdout,
                                      .recorded = order.recorded,
-                                     .baselines = order.baselines})) {
+                                     .baselines = order.baselines,
+                                     .extra = order.extra})) {
     return failed("the oracle does not accept requests");
   }
   bool in_stage = false;

@@ -44,6 +44,7 @@ struct LaneOrder {
   std::vector<int64_t> look;
   std::vector<std::string> baselines;
   bool holdout = false;
+  ExtraFigures extra;
   std::vector<RecordedCase> recorded;
   std::shared_ptr<CaseRecorder> recorder;  // The lane's thread records further cases with it.
   // Once, on the lane's thread; must not block. With the GPU's state where its clock was locked.

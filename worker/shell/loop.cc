@@ -90,7 +90,8 @@ class Loop {
                              .compile_only = effect.compile_only,
                              .look = std::move(effect.look),
                              .baselines = std::move(effect.baselines),
-                             .holdout = effect.holdout},
+                             .holdout = effect.holdout,
+                             .extra = effect.extra},
                             [&inbox = parts_.inbox, id = effect.id](Evaluation&& evaluation) {
                               inbox.Tell(Evaluated{id, std::move(evaluation), WallClockMs()});
                             });

@@ -265,7 +265,7 @@ void ProcessEvaluator::Submit(EvaluationOrder order, std::function<void(Evaluati
                    failed_on = std::move(order.failed_on), profile = order.profile,
                    compile_only = order.compile_only, look = std::move(order.look),
                    baselines = std::move(order.baselines), holdout = order.holdout,
-                   done = std::move(done)](PreparedCandidate result) mutable {
+                   extra = order.extra, done = std::move(done)](PreparedCandidate result) mutable {
     record.form = result.form;
     const bool resized = result.resized_task != nullptr;
     if (resized) task = std::move(result.resized_task);
@@ -304,6 +304,7 @@ void ProcessEvaluator::Submit(EvaluationOrder order, std::function<void(Evaluati
         .look = std::move(look),
         .baselines = std::move(baselines),
         .holdout = holdout,
+        .extra = extra,
         .recorded = std::move(result.recorded.cases),
         .recorder = std::move(result.recorder),
         .done = [log_bytes, resized, tf32_is_suspect, record = std::move(record),
@@ -315,6 +316,7 @@ void ProcessEvaluator::Submit(EvaluationOrder order, std::function<void(Evaluati
             record.outcome = RefusedSizes("at others, " + trouble->detail);
           record.verified = reply.verified;
           record.operator_time_share = reply.operator_time_share;
+          record.kernel_share = reply.kernel_share;
           record.failed_on = std::move(reply.failed_on);
           record.profile = std::move(reply.profile);
           record.tuned = std::move(reply.tuned);

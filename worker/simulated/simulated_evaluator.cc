@@ -91,6 +91,8 @@ Evaluation SimulatedEvaluator::Judge(const EvaluationOrder& order, uint64_t numb
     record.outcome = SimulatedOutcome(*order.task, order.candidate,
                                       holdout ? Depth::kMeasure : order.depth, options_.seed);
   }
+  // The cost model knows only the candidate's own kernels.
+  if (order.extra.kernel_share && IsCorrect(record.outcome)) record.kernel_share = 1;
   if (order.profile && IsCorrect(record.outcome))
     record.profile = Profile{.unavailable = "a simulated device has no counters"};
   return record;

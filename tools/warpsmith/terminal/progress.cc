@@ -25,7 +25,8 @@ bool HasEnded(RunState state) {
 
 std::string ProgressLine::Text(const RunStatus& status, TimePoint now, size_t width) {
   const int64_t budget = std::max<int64_t>(status.budget_evaluations, 1);
-  const int64_t finished = std::min(status.finished_evaluations, budget);
+  const int64_t done = status.conversations_trained.value_or(status.finished_evaluations);
+  const int64_t finished = std::min(done, budget);
   if (!begun_) {
     begun_ = true;
     since_ = now;
@@ -35,9 +36,10 @@ std::string ProgressLine::Text(const RunStatus& status, TimePoint now, size_t wi
 
   constexpr int kBar = 20;
   const int filled = static_cast<int>(finished * kBar / budget);
-  std::string line = fmt::format("[{}{}] {:3}%  {}/{} evaluations", std::string(filled, '#'),
-                                 std::string(kBar - filled, '-'), finished * 100 / budget,
-                                 status.finished_evaluations, status.budget_evaluations);
+  std::string line = fmt::format("[{}{}] {:3}%  {}/{} {}", std::string(filled, '#'),
+                                 std::string(kBar - filled, '-'), finished * 100 / budget, done,
+                                 status.budget_evaluations,
+                                 status.conversations_trained ? "conversations" : "evaluations");
   const int64_t judged = status.finished_evaluations - status.infrastructure_evaluations;
   if (judged > 0) line += fmt::format("  pass {}%", status.correct_evaluations * 100 / judged);
   if (status.best_speedup > 0)
@@ -83,11 +85,16 @@ std::string Summary(const RunStatus& status, const std::optional<Headline>& head
   if (!status.problem.empty()) text += ": " + status.problem;
   if (const std::string claim = ClaimText(status.claim); !claim.empty())
     text += "\n  scheduling: " + claim;
-  text += fmt::format(
-      "\n  {} of {} evaluations, {} correct ({:.0f}%), {} masked as infrastructure\n",
-      status.finished_evaluations, status.budget_evaluations, status.correct_evaluations,
-      judged > 0 ? 100.0 * status.correct_evaluations / judged : 0.0,
-      status.infrastructure_evaluations);
+  if (status.conversations_trained)
+    text += fmt::format("\n  {} of {} conversations; policy version {}\n",
+                        *status.conversations_trained, status.budget_evaluations,
+                        ToString(status.version));
+  else
+    text += fmt::format(
+        "\n  {} of {} evaluations, {} correct ({:.0f}%), {} masked as infrastructure\n",
+        status.finished_evaluations, status.budget_evaluations, status.correct_evaluations,
+        judged > 0 ? 100.0 * status.correct_evaluations / judged : 0.0,
+        status.infrastructure_evaluations);
   if (const std::string spent = SpentText(status); !spent.empty()) text += "  " + spent + "\n";
   if (status.cut_off_replies > 0)
     text += fmt::format("  replies cut off at the token limit: {}; raise policy.max_tokens\n",

@@ -1,0 +1,64 @@
+# yaml-language-server: $schema=../../schema/run.schema.json
+# The settings of Dai et al., "CUDA Agent: Large-Scale Agentic RL for High-Performance CUDA Kernel
+# Generation" (arXiv:2602.24286, github.com/BytedTsinghua-SIA/CUDA-Agent).
+# It has run only as a scaled-down copy on CPUs, so it is not known to reach the paper's results.
+#
+# It needs, in the working directory and the model list:
+# - cuda_agent_ops.yaml. Save the problems of the data set BytedTsinghua-SIA/CUDA-Agent-Ops-6K as
+#   files, and pass them to `warpsmith import kernelbench`.
+# - A model `agent` whose server parses tool calls. The paper's, Seed 1.6, has no public weights.
+#
+# Not published: the training code, and every value below that is marked "ours".
+# Not checked: the paper's text. The repository has the environment but no training settings, so the
+# other values come from a third party's summary of the paper.
+#
+# Warpsmith differs:
+# - The agent calls Warpsmith's tools and submits one ModelNew. It has no shell, files or SKILL.md.
+# - A ModelNew may keep PyTorch operators unless its task has `ops: none`. The paper forbids them.
+# - The critic is a LoRA adapter on the base model that values whole replies, and not a whole model
+#   that values each token.
+# - Rejection fine-tuning and value pretraining each sample their own episodes, and not one fixed set.
+# - The loss has truncated importance weights.
+# - Correctness, the checks against reward hacking and timing are Warpsmith's (docs/evaluation.md).
+run: cuda-agent
+suites: [cuda_agent_ops.yaml]
+policy:
+  kind: trained_llm
+  model: agent
+  tuning: full
+  form: model_new
+  tools: [compile, verify, measure, profile]
+  tool_calls: 150
+  max_tokens: 16384  # ours
+  context_tokens: 131072
+# A milestone needs 5 % less time than the baseline.
+reward: >-
+  !correct ? -1
+  : 0.95 * measured_speedup <= 1 ? 1
+  : has_compile && 0.95 * measured_speedup_compile > 1 ? 3
+  : 2
+algorithm:
+  turns: 1
+  group: 8  # ours
+  batch_episodes: 1024
+  minibatches: 1  # ours
+  staleness: 0  # ours
+  checkpoint_steps: 10  # ours
+  learning_rate: 3.0e-6
+  critic_learning_rate: 6.0e-6
+  clip_low: 0.2
+  clip_high: 0.28
+  discount: 1
+  gae_lambda: 0.95
+budget: {evaluations: 20480}  # ours: 20 steps for each warm-up stage
+stages:
+  - stage: single_turn
+    policy: {tools: [], context_tokens: 32768}
+    algorithm: {objective: ppo}
+  - stage: rejection
+    algorithm: {objective: rejection, min_reward: 1}
+  - stage: value
+    algorithm: {objective: value}
+  - stage: agentic
+    algorithm: {objective: ppo}
+    budget: {evaluations: 153600}  # 150 steps
