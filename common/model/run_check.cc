@@ -23,6 +23,7 @@ constexpr AlgorithmNumber<int> kIntegers[] = {
     {"batch_episodes", &Algorithm::batch_episodes, 2, 65536},
     {"staleness", &Algorithm::staleness, 0, 1024},
     {"epochs", &Algorithm::epochs, 1, 64},
+    {"checkpoint_steps", &Algorithm::checkpoint_steps, 1, 1000},
     {"minibatches", &Algorithm::minibatches, 1, 65536},
     {"max_replaced_groups", &Algorithm::max_replaced_groups, 0, 65536},
     {"lr_warmup_steps", &Algorithm::lr_warmup_steps, 0, 1'000'000},
