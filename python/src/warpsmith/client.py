@@ -10,6 +10,7 @@ import sys
 import threading
 import time
 import uuid
+import weakref
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Sequence
 from typing import Any
 from urllib.parse import urlsplit
@@ -19,7 +20,7 @@ import httpx
 from warpsmith.errors import NoGateway, Refused, Unavailable, error_of
 from warpsmith.judging import Lines, SuiteText, portions, text_of
 from warpsmith.models import Evaluation, reward_options
-from warpsmith.prompts import Message, prompt_of
+from warpsmith.prompts import Limits, Message, prompt_of
 from warpsmith.sent_suites import (IMPORT_TIMEOUT, DigestJudging, SentSuite, TaskName, files_digest, lacks_digest,
                                    problem_of, sent_suite)
 
@@ -217,7 +218,7 @@ class Client:
         return dict(devices[0])
 
     def prompt(self, task: TaskName, *, suite: SuiteText | None = None, form: str | None = None,
-               exact_sizes: bool = False) -> list[Message]:
+               exact_sizes: bool = False, limits: Limits = Limits()) -> list[Message]:
         """Returns a task as a conversation that a language model can answer. The task is one of the gateway's, one in
         `suite`, which is a path or YAML text, or a KernelBench problem. Its name may omit the suite. `form` is the
         form of candidate to ask for: plan, launcher, model_new, triton or triton_model_new.
@@ -225,20 +226,20 @@ class Client:
         if (problem := problem_of(task)) is not None:
             [imported] = self.request("POST", "/v1/tasks", json={"problem": problem, "exact_sizes": exact_sizes},
                                       timeout=IMPORT_TIMEOUT)
-            return prompt_of(imported, self.device(), form=form or "model_new")
+            return prompt_of(imported, self.device(), form=form or "model_new", limits=limits)
         task, form = str(task), form or "plan"
         if suite is None and "/" in task:
-            return prompt_of(self.request("GET", f"/v1/suites/{task}"), self.device(), form=form)
+            return prompt_of(self.request("GET", f"/v1/suites/{task}"), self.device(), form=form, limits=limits)
         if suite is None:
             ids = self.tasks()
             for own in ids:
                 if own.endswith(f"/{task}"):
-                    return self.prompt(own, form=form)
+                    return self.prompt(own, form=form, limits=limits)
         else:
             tasks = self._suite_tasks(sent_suite(suite))
             found = tasks.get(task.rpartition("/")[2])
             if found and ("/" not in task or found["id"] == task):
-                return prompt_of(found, self.device(), form=form)
+                return prompt_of(found, self.device(), form=form, limits=limits)
             ids = [known["id"] for known in tasks.values()]
         raise Refused(404, f"there is no task {task}{_suggestion(task, ids) or '; `tasks` lists them'}")
 
@@ -305,6 +306,21 @@ class AsyncClient:
     async def close(self) -> None:
         await self._http.aclose()
 
+    async def request(self, method: str, path: str, **arguments: Any) -> Any:
+        """As `Client.request`, but it retries for `patience_s`, so the request must be idempotent."""
+        patience_ends = time.monotonic() + self._patience_s
+        while True:
+            try:
+                response = await self._http.request(method, path, **arguments)
+                if not response.is_error:
+                    return response.json()
+                error = error_of(response.status_code, response.content)
+            except httpx.TransportError as lost:
+                error = Unavailable(f"no answer from the gateway ({lost}): is `warpsmith up` running?")
+            if not isinstance(error, Unavailable) or time.monotonic() > patience_ends:
+                raise error
+            await asyncio.sleep(1)
+
     async def stream(self, task: TaskName, candidates: Sequence[str], *, suite: SuiteText | None = None,
                      **options: Any) -> AsyncIterator[Evaluation]:
         for first, portion in portions(candidates):
@@ -347,3 +363,14 @@ class AsyncClient:
                       ) -> list[float | None]:
         options = reward_options(kind) | options
         return [result.reward(kind) for result in await self.evaluate(task, candidates, **options)]
+
+
+_shared: weakref.WeakKeyDictionary[asyncio.AbstractEventLoop, tuple[Client, AsyncClient]] = weakref.WeakKeyDictionary()
+
+
+def shared_clients() -> tuple[Client, AsyncClient]:
+    """Returns the running event loop's clients for the default gateway. A trainer's hooks share them."""
+    loop = asyncio.get_running_loop()
+    if loop not in _shared:
+        _shared[loop] = Client(), AsyncClient()
+    return _shared[loop]

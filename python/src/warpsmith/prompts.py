@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import functools
 from collections.abc import Mapping, Sequence
-from typing import Any
+from typing import Any, NamedTuple
 
 import jinja2
 
@@ -12,6 +12,14 @@ from warpsmith.installation import TEXTS
 
 Message = dict[str, str]
 FORMS = ("plan", "launcher", "model_new", "triton", "triton_model_new")
+
+
+class Limits(NamedTuple):
+    """A prompt states these limits of its episode, unless they are 0."""
+
+    tool_calls: int = 0
+    turns_left: int = 0
+    max_tokens: int = 0
 
 
 @functools.cache
@@ -46,7 +54,8 @@ def told(evaluation: Mapping[str, Any]) -> str:
 
 
 def prompt_of(task: Mapping[str, Any], device: Mapping[str, Any],
-              attempts: Sequence[tuple[str, Mapping[str, Any]]] = (), *, form: str = "plan") -> list[Message]:
+              attempts: Sequence[tuple[str, Mapping[str, Any]]] = (), *, form: str = "plan",
+              limits: Limits = Limits()) -> list[Message]:
     """A system's and a user's message. `task` and `device` as the gateway writes them; `attempts`: candidates of the turns
     before, with their evaluations. `form` is the form of candidate to ask for."""
     if form not in FORMS:
@@ -61,8 +70,20 @@ def prompt_of(task: Mapping[str, Any], device: Mapping[str, Any],
               "advice": evaluation.get("advice", "")} for turn, (candidate, evaluation) in enumerate(attempts, 1)]
     right = [one for one in tries if "correct" in one["evaluation"]["outcome"]]
     data = {"task": {**task, "cases": task["cuda_cases" if cuda else "host_cases"]}, "device": device, "form": form,
-            "helpers": _helpers(cuda), "turn": len(tries) + 1, "tools": 0, "turns_left": 0, "max_tokens": 0, "guide": True,
+            "helpers": _helpers(cuda), "turn": len(tries) + 1, "tools": limits.tool_calls,
+            "turns_left": limits.turns_left, "max_tokens": limits.max_tokens, "guide": True,
             "brief": False, "lines": tries, "last": tries[-1] if tries else None,
             "best": max(right, key=lambda one: one["evaluation"]["outcome"]["correct"]["speedup"], default=None)}
     return [{"role": role, "content": _templates().get_template(f"{role}.jinja").render(data)}
             for role in ("system", "user")]
+
+
+def feedback_of(evaluation: Mapping[str, Any], *, turn: int, candidate: str, cut_off: bool, form: str,
+                limits: Limits) -> Message:
+    """Returns the end of the next turn's prompt, which continues a conversation. `evaluation` is a gateway's result.
+    An empty `candidate` is not shown."""
+    last = {"turn": turn, "candidate": candidate, "lost": "", "cut_off": cut_off, "evaluation": evaluation,
+            "told": evaluation["describe"], "advice": evaluation.get("advice", "")}
+    data = {"feedback_only": True, "form": form, "last": last, "turns_left": limits.turns_left,
+            "max_tokens": limits.max_tokens}
+    return {"role": "user", "content": _templates().get_template("user.jinja").render(data)}

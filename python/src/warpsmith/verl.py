@@ -9,25 +9,20 @@ The gateway is that of WARPSMITH_URL.
 """
 from __future__ import annotations
 
-import asyncio
 from typing import Any
-from weakref import WeakKeyDictionary
 
-from warpsmith.client import AsyncClient
+from warpsmith.client import shared_clients
 from warpsmith.models import reward_options
 
 NEUTRAL = 0.0
 """The score of a sample that nobody could judge. verl has no way to leave one out; this lies between the rewards of
 wrong and of right candidates, and `masked` tells which it was."""
 
-_clients: WeakKeyDictionary[asyncio.AbstractEventLoop, AsyncClient] = WeakKeyDictionary()
-
 
 async def compute_score(data_source: str, solution_str: str, ground_truth: str,
                         extra_info: dict[str, Any] | None = None, *, kind: str = "hybrid", device: str = "auto",
                         **_: Any) -> dict[str, Any]:
-    loop = asyncio.get_running_loop()
-    client = _clients.setdefault(loop, AsyncClient()) if loop not in _clients else _clients[loop]
+    client = shared_clients()[1]
     suite = (extra_info or {}).get("suite")
     sizes: dict[str, Any] = {"exact_sizes": True} if (extra_info or {}).get("exact_sizes") else {}
     [result] = await client.evaluate(ground_truth, [solution_str], replies=True, suite=suite, device=device,
