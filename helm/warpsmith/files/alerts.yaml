@@ -183,8 +183,8 @@ groups:
           summary: '{{ $value | humanizePercentage }} of all episodes are dropped as stale.'
 
       # Episodes accepted an hour ago are not in any checkpoint. Check the learner, its disk and Redis;
-      # `warpsmith status` gives the reason. A paused run, or one with few workers, can also take this long to fill a
-      # batch. Retransmission is automatic.
+      # `warpsmith status` gives the reason. A paused run, or one with few workers, can also take this long to fill
+      # `checkpoint_steps` batches. Retransmission is automatic.
       - alert: WarpsmithTrajectoriesWait
         expr: warpsmith_trajectories_unconsumed_oldest_seconds > 3600
         for: 5m
