@@ -1,5 +1,6 @@
 """A local cluster on the host device whose model list has a briefly trained tiny model."""
 
+import contextlib
 import json
 import os
 import re
@@ -123,15 +124,21 @@ def recipe():
 
 @pytest.fixture(scope="session")
 def cluster(tmp_path_factory, sglang):
+    keys = {"key_file": "key", "admin_key_file": "admin_key"}
+    models = {**MODELS, "sglang": {**TINY, "url": sglang.url, "dialect": "sglang", **keys}}
+    with local_cluster(tmp_path_factory.mktemp("trained"), models, steps=300) as running:
+        yield running
+
+
+@contextlib.contextmanager
+def local_cluster(folder, models, steps):
+    """Runs `warpsmith up` with these models, and trains the model `tiny` for so many steps."""
     torch.set_num_threads(1)
-    folder = tmp_path_factory.mktemp("trained")
     suite = yaml.safe_load((ROOT / "suites/tiny/train.yaml").read_text())
     suite["tasks"] = [task for task in suite["tasks"] if task["id"] in ("scale", "relu")]
     (folder / "two.yaml").write_text(yaml.safe_dump(suite, sort_keys=False))
     (folder / "key").write_text(KEY)
     (folder / "admin_key").write_text(ADMIN_KEY)
-    keys = {"key_file": "key", "admin_key_file": "admin_key"}
-    models = {**MODELS, "sglang": {**TINY, "url": sglang.url, "dialect": "sglang", **keys}}
     (folder / "models.toml").write_text(
         "".join(
             f"[{name}]\n" + "".join(f"{key} = {json.dumps(value)}\n" for key, value in own.items())
@@ -143,7 +150,7 @@ def cluster(tmp_path_factory, sglang):
         try:
             await_("the cluster", (folder / "runs/current/address").exists)
             running = LocalCluster(folder, up.pid)
-            running.call("tiny-model", "two.yaml", "tiny", "--steps", 300)
+            running.call("tiny-model", "two.yaml", "tiny", "--steps", steps)
             yield running
         finally:
             up.terminate()
