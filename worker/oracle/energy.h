@@ -1,5 +1,5 @@
-// Energy per call, from the device's energy counter. It is evidence and never part of a verdict,
-// because the outputs of the measured loop are not checked.
+// Energy per call, from the device's energy counter. It is never part of a verdict, because the
+// outputs of the measured loop are not checked. Only a user's reward formula can depend on it.
 #pragma once
 
 #include <cstddef>
