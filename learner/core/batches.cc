@@ -2,12 +2,23 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 #include "common/base/check.h"
 #include "common/model/trajectory.h"
 #include "learner/core/advantages.h"
 
 namespace warpsmith {
+namespace {
+
+std::vector<double> TurnRewards(const Trajectory& trajectory) {
+  std::vector<double> rewards = trajectory.left_out_rewards;
+  for (const TurnView& turn : TurnsOf(trajectory.steps))
+    if (IsRewardedTurn(turn)) rewards.push_back(turn.judged->reward);
+  return rewards;
+}
+
+}  // namespace
 
 void TrainedLine::Advance(PolicyVersion next) {
   CHECK(next > current_ && next.step >= current_.step, "a line goes forward");
@@ -34,7 +45,8 @@ bool Batches::Add(uint64_t seq, Trajectory trajectory) {
   ++seen_[trajectory.id.group];
   const EpisodeSummary episode = Summarize(trajectory);
   const bool trainable = IsTrainable(trajectory);
-  pending_.emplace(seq, Pending{std::move(trajectory), episode, trainable});
+  std::vector<double> rewards = TurnRewards(trajectory);
+  pending_.emplace(seq, Pending{std::move(trajectory), episode, trainable, std::move(rewards)});
   return true;
 }
 
@@ -79,7 +91,22 @@ Batches::Groups Batches::Sieve(const TrainedLine& line) {
     }
     return alone;
   });
+  if (algorithm_.objective == Objective::kRl) ReplaceEqualGroups(groups);
   return groups;
+}
+
+void Batches::ReplaceEqualGroups(Groups& groups) {
+  std::erase_if(groups, [&](const auto& group) {
+    const std::vector<uint64_t>& members = group.second;
+    if (replaced_groups_ >= algorithm_.max_replaced_groups || !IsWhole(group.first)) return false;
+    const std::vector<double>& first = pending_.at(members.front()).rewards;
+    const auto differs = [&](uint64_t seq) { return pending_.at(seq).rewards != first; };
+    if (first.empty() || std::ranges::any_of(members, differs)) return false;
+    ++replaced_groups_;
+    replaced_.insert(replaced_.end(), members.begin(), members.end());
+    for (const uint64_t seq : members) GiveUp(seq, Fate::kDropped);
+    return true;
+  });
 }
 
 bool Batches::IsInTime(const EpisodeSummary& episode, const TrainedLine& line) const {
@@ -113,6 +140,8 @@ void Batches::Take(const std::vector<std::vector<uint64_t>>& groups, Batch& batc
   gone_.clear();
   lost_.clear();
   unreadable_ = 0;
+  replaced_.clear();
+  batch.replaced_groups = std::exchange(replaced_groups_, 0);
   std::vector<uint64_t> numbers;
   for (const auto& group : groups) numbers.insert(numbers.end(), group.begin(), group.end());
   std::sort(numbers.begin(), numbers.end());

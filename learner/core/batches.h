@@ -11,6 +11,9 @@
 // - Trajectories without a trainable turn (advantages.h) are dropped.
 // - A group is whole when all `group` episodes have been seen. As soon as whole groups hold
 //   `batch_episodes` usable trajectories, the oldest whole groups become the batch.
+// - With dynamic sampling (Yu et al., "DAPO", 2025), a whole group whose episodes all have the same
+//   rewards is dropped, up to `max_replaced_groups` per batch. The caller reports `replaced()` to
+//   the coordinator at once, which then admits new groups in their place.
 // - Groups need not become whole (an episode may be given up elsewhere), so when usable
 //   trajectories in groups of two or more reach 1.5 x batch_episodes (batch_episodes where
 //   staleness is 0, for then no more can come), the oldest groups are taken as they are.
@@ -61,6 +64,7 @@ struct Batch {
   std::vector<Trajectory> trajectories;  // to train on, in order of sequence; may be empty
   // Those, and what became stale or was dropped since the last batch.
   std::vector<ConsumedTrajectory> consumed;
+  int32_t replaced_groups = 0;
 };
 
 class Batches {
@@ -85,6 +89,8 @@ class Batches {
   // Whether every number below `end` was added: with CloseRun's end, nothing more will come.
   bool HasAllBelow(uint64_t end) const;
   size_t pending() const { return pending_.size() + gone_.size(); }
+  // Returns the trajectories that dynamic sampling has dropped since the last batch.
+  [[nodiscard]] const std::vector<uint64_t>& replaced() const { return replaced_; }
   // What it keeps of groups; bounded by what is pending and the groups that never became whole.
   size_t remembered_groups() const { return seen_.size(); }
   TrainingWatermark watermark() const { return watermark_.Save(); }
@@ -97,6 +103,7 @@ class Batches {
   void Consume(uint64_t seq, Fate fate, Batch& batch);
   // Gives up what can never be trained, and returns the rest by group.
   Groups Sieve(const TrainedLine& line);
+  void ReplaceEqualGroups(Groups& groups);
   bool IsInTime(const EpisodeSummary& episode, const TrainedLine& line) const;
   bool IsWhole(const GroupId& group) const;
   // Whether the coordinator may be unable to admit anything before it hears what was given up.
@@ -110,12 +117,15 @@ class Batches {
     Trajectory trajectory;
     EpisodeSummary episode;
     bool trainable = false;
+    std::vector<double> rewards;  // of its turns, without a masked one
   };
   std::map<uint64_t, Pending> pending_;
   std::vector<ConsumedTrajectory> gone_;  // given up: in the consumed of the next batch
   // Of those, what counts for admission still: members of groups, and numbers of unknown groups.
   std::map<GroupId, size_t> lost_;
   size_t unreadable_ = 0;
+  std::vector<uint64_t> replaced_;  // These are given up too, and no longer count for admission.
+  int32_t replaced_groups_ = 0;
   // Episodes of a group, whatever became of them, until the last of a whole group is consumed.
   std::map<GroupId, int> seen_;
 };

@@ -2,6 +2,10 @@
 
 #include <gmock/gmock.h>
 
+#include <set>
+
+#include "common/base/random.h"
+#include "common/model/trajectory.h"
 #include "tests/support/steps.h"
 
 namespace warpsmith {
@@ -284,6 +288,99 @@ TEST(Batches, CutsARecordedBatchAgainOnceAllOfItHasArrived) {
   EXPECT_EQ(again->consumed, first->consumed);
   EXPECT_EQ(after.watermark(), before.watermark());
   EXPECT_EQ(after.pending(), 1u);
+}
+
+Trajectory Earning(uint64_t group, double reward, PolicyVersion version = {1, 0}) {
+  Trajectory trajectory = Episode(group, version);
+  JudgedOf(trajectory).reward = reward;
+  return trajectory;
+}
+
+Algorithm Replacing(int most) {
+  Algorithm algorithm = Small(2, 4, 0);
+  algorithm.max_replaced_groups = most;
+  return algorithm;
+}
+
+void AddRewards(Batches& batches, uint64_t seq, const std::vector<double>& rewards) {
+  for (const double reward : rewards) {
+    batches.Add(seq, Earning(seq / 2, reward));
+    ++seq;
+  }
+}
+
+TEST(DynamicSampling, WaitsForNewGroupsInPlaceOfThoseWithEqualRewards) {
+  Batches batches(Replacing(8), {});
+  AddRewards(batches, 0, {1, 1, 0, 1});
+  EXPECT_FALSE(batches.Cut(kStart));
+  EXPECT_THAT(batches.replaced(), ElementsAre(0, 1));
+  AddRewards(batches, 4, {2, 1});
+  const Batch batch = batches.Cut(kStart).value_or(Batch{});
+  EXPECT_THAT(Numbers(batch, Fate::kTrained), ElementsAre(2, 3, 4, 5));
+  EXPECT_THAT(Numbers(batch, Fate::kDropped), ElementsAre(0, 1));
+  EXPECT_EQ(batch.replaced_groups, 1);
+  EXPECT_THAT(batches.replaced(), IsEmpty());
+}
+
+TEST(DynamicSampling, StopsAtItsBoundAndLeavesOtherObjectivesAlone) {
+  Batches bounded(Replacing(1), {});
+  AddRewards(bounded, 0, {1, 1, 1, 1, 1, 1});
+  EXPECT_THAT(Numbers(bounded.Cut(kStart).value_or(Batch{}), Fate::kTrained),
+              ElementsAre(2, 3, 4, 5));
+  Algorithm ppo = Replacing(8);
+  ppo.objective = Objective::kPpo;
+  Batches with_critic(ppo, {});
+  AddRewards(with_critic, 0, {1, 1, 1, 1});
+  EXPECT_THAT(with_critic.Cut(kStart).value_or(Batch{}).trajectories, SizeIs(4));
+}
+
+TEST(DynamicSampling, ComparesTheRewardsOfStepsThatWereLeftOut) {
+  Batches batches(Replacing(8), {});
+  const std::vector<std::vector<double>> rewards{{1, 2}, {1, 2}, {1, 2}, {1, 3}, {}, {}};
+  for (uint64_t seq = 0; seq < rewards.size(); ++seq) {
+    Trajectory large = Episode(seq / 2);
+    large.left_out = Summarize(large);
+    large.steps.clear();
+    large.left_out_rewards = rewards[seq];
+    batches.Add(seq, std::move(large));
+  }
+  EXPECT_THAT(Numbers(batches.Cut(kStart).value_or(Batch{}), Fate::kDropped), ElementsAre(0, 1));
+}
+
+// The coordinator of this test admits a group only when the run's capacity has room for it.
+TEST(DynamicSampling, NeverStallsAndConsumesEachTrajectoryOnce) {
+  for (uint64_t seed = 0; seed < 200; ++seed) {
+    Random random(seed);
+    const int most = 1 + static_cast<int>(random.Below(6));
+    const double equal_share = random.Uniform();
+    Batches batches(Replacing(most), {});
+    TrainedLine line = kStart;
+    uint64_t published = 0;
+    std::multiset<uint64_t> consumed;
+    const auto consume = [&](const Batch& batch) {
+      for (const ConsumedTrajectory& one : batch.consumed) consumed.insert(one.publish_seq);
+      line.Advance({1, line.current().step + 1});
+    };
+    while (published < 100) {
+      ASSERT_LE(published - consumed.size() - batches.replaced().size(), 2U) << seed;
+      const double second = random.Chance(equal_share) ? 0 : 1;
+      for (const double reward : {0.0, second}) {
+        batches.Add(published, Earning(published / 2, reward, line.current()));
+        ++published;
+      }
+      const auto batch = batches.Cut(line);
+      if (!batch) continue;
+      ASSERT_THAT(batch->trajectories, SizeIs(4)) << seed;
+      const auto signals = std::ranges::count_if(
+          batch->trajectories, [](Trajectory one) { return JudgedOf(one).reward == 1; });
+      EXPECT_TRUE(signals == 2 ? batch->replaced_groups <= most : batch->replaced_groups == most)
+          << seed;
+      consume(*batch);
+    }
+    if (const auto rest = batches.CutRest(line)) consume(*rest);
+    EXPECT_EQ(consumed.size(), published) << seed;
+    EXPECT_EQ(std::set(consumed.begin(), consumed.end()).size(), published) << seed;
+  }
 }
 
 }  // namespace

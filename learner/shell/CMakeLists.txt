@@ -5,5 +5,5 @@ warpsmith_library(learner_shell
   DEPS checkpoints learner_core metrics runtime net packs queue wire)
 warpsmith_test(learner_shell_test THREADED
   SRCS checkpoint_interval_test.cc checkpoints_test.cc learner_test.cc lost_trainer_test.cc packed_run_test.cc process_test.cc publisher_test.cc
-       redis_address_test.cc validated_run_test.cc weights_address_test.cc
+       recipe_runs_test.cc redis_address_test.cc validated_run_test.cc weights_address_test.cc
   DEPS learner_shell private_redis)

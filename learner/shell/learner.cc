@@ -448,16 +448,21 @@ void Learner::Advance(Run& run) {
       (run.intake->drained() || run.gate.Holds(line.current(), false)))
     return Save(run, RunTrainer::When::kNow);
   if (run.AwaitsValidation()) return;
+  const TrainingWatermark taken = run.intake->taken();
   auto batch = run.intake->Cut();
   if (!batch) {
+    if (run.intake->taken() != taken) run.next_taken = {};  // Groups are to be replaced.
     if (run.next_poll && clock_.Now() >= *run.next_poll) Save(run, RunTrainer::When::kIfDue);
     return;
   }
   const PolicyVersion next{line.current().incarnation, line.current().step + 1};
   // An empty last batch changes no weights. Its checkpoint only records what was dropped.
   // A run with validation still needs that version on the workers for its last round.
-  const bool publishes = !repeats && (!batch->trajectories.empty() || !run.intake->drained() ||
-                                      run.order.spec.validation.has_value());
+  // A run on chat demonstrations samples only for validation.
+  const bool last = run.intake->drained();
+  const bool samples =
+      run.order.spec.conversations.empty() && (!batch->trajectories.empty() || !last);
+  const bool publishes = !repeats && (samples || run.gate.Holds(next, last));
   run.job = std::make_shared<StepJob>(
       StepJob{std::move(*batch), next, line, run.intake->watermark(), publishes});
   run.fetch.emplace(run.job->batch.trajectories, options_.repeat);

@@ -26,6 +26,7 @@ RunIntake::RunIntake(const TrainRun& order, const TrainingWatermark& consumed, T
                      const std::vector<CheckpointDurable>& repeats)
     : run_(order.run),
       stream_(order.stream),
+      conversation_steps_(ConversationSteps(order.spec)),
       batches_(order.spec.algorithm, consumed),
       line_(std::move(line)),
       repeats_(repeats.begin(), repeats.end()),
@@ -78,9 +79,19 @@ void RunIntake::Take(QueueVisit visit) {
 
 std::optional<Batch> RunIntake::Cut() {
   CHECK(!cut_, "one batch at a time");
-  auto batch = repeating() ? batches_.CutAgain(repeats_.front().consumed) : batches_.Cut(line_);
-  if (!batch && !repeating() && end_ && batches_.HasAllBelow(*end_))
-    batch = batches_.CutRest(line_);
+  std::optional<Batch> batch;
+  if (repeating()) {
+    batch = batches_.CutAgain(repeats_.front().consumed);
+    if (batch) batch->replaced_groups = repeats_.front().report.replaced_groups;
+  } else if (conversation_steps_ > 0) {
+    if (!drained()) batch.emplace();
+  } else {
+    batch = batches_.Cut(line_);
+    if (!batch && end_ && batches_.HasAllBelow(*end_)) batch = batches_.CutRest(line_);
+    Watermark taken(taken_);
+    for (const uint64_t seq : batches_.replaced()) taken.Add(seq);
+    taken_ = taken.Save();
+  }
   cut_ = batch.has_value();
   return batch;
 }
@@ -110,6 +121,7 @@ std::vector<CheckpointDurable> RunIntake::Durable(const PolicyVersion& version,
 }
 
 bool RunIntake::drained() const {
+  if (conversation_steps_ > 0) return line_.current().step + (cut_ ? 1 : 0) >= conversation_steps_;
   return end_ && batches_.pending() == 0 && batches_.HasAllBelow(*end_);
 }
 

@@ -64,7 +64,8 @@ class RunIntake {
   // Closed, and everything is in durable checkpoints.
   bool complete() const;
   TrainingWatermark watermark() const { return batches_.watermark(); }
-  // Returns the trajectories that no longer wait for a step. A batch in training still waits.
+  // Returns the trajectories that no longer wait for a step, including those that dynamic
+  // sampling has replaced. A batch in training still waits.
   const TrainingWatermark& taken() const { return taken_; }
   // Returns the trajectories that the newest checkpoint has passed.
   const TrainingWatermark& consumed() const { return consumed_; }
@@ -75,6 +76,8 @@ class RunIntake {
  private:
   const RunId run_;
   const std::string stream_;
+  // A run on chat demonstrations makes this many steps with empty batches. Others have 0.
+  const uint64_t conversation_steps_;
   Batches batches_;
   TrainedLine line_;
   std::optional<uint64_t> end_;

@@ -185,6 +185,7 @@ Result<TrainedStep> RunTrainer::Step(std::shared_ptr<const StepJob> job) {
                            .watermark = job->watermark,
                            .report = trained_->second};
   report.report.step = job->version.step;
+  report.report.replaced_groups = job->batch.replaced_groups;
   // Nothing can fail once the step is in the journal, and the weights are not announced earlier.
   Result<std::shared_ptr<const PublishedWeights>> published;
   if (job->publishes) published = WriteForWorkers(*trainer_, *folder_);

@@ -1,0 +1,47 @@
+// Runs with dynamic sampling, and runs on chat demonstrations.
+#include <gmock/gmock.h>
+
+#include "learner/shell/testing_story.h"
+
+namespace warpsmith {
+namespace {
+
+class RecipeRuns : public LearnerStory, public testing::Test {};
+
+TEST_F(RecipeRuns, ReplacedGroupsAreReleasedBeforeTheStepAndDroppedOnceAcrossARestart) {
+  spec.algorithm.max_replaced_groups = 2;
+  ASSERT_TRUE(Passes());
+  WorkersFinishGroups(3);  // Every episode of this story earns the same reward.
+  ASSERT_TRUE(Passes());
+  EXPECT_TRUE(reports.empty());
+  ASSERT_FALSE(Heard<TrajectoriesTaken>().empty());
+  EXPECT_EQ(Heard<TrajectoriesTaken>().back().watermark, TrainingWatermark{.below = 4});
+
+  LearnerStarts();
+  ASSERT_TRUE(Passes());
+  WorkersFinishGroups(1);
+  ASSERT_TRUE(Passes());
+  ASSERT_EQ(reports.size(), 1U);
+  const CheckpointDurable& step = reports.begin()->second;
+  EXPECT_EQ(step.report.replaced_groups, 2);
+  EXPECT_EQ(step.consumed.size(), 8U);
+  EXPECT_EQ(WeightsOf(step.version), "start\n2.0\n2.1\n3.0\n3.1\n");
+}
+
+TEST_F(RecipeRuns, ARunOnConversationsMakesExactlyItsStepsAcrossARestart) {
+  spec.conversations = "/data/chats.jsonl";
+  spec.budget_evaluations = 4 * 49 + 1;
+  spec.algorithm.checkpoint_steps = 4;
+  ASSERT_TRUE(Passes(20));
+  EXPECT_FALSE(trained_version);
+  LearnerStarts();
+  ASSERT_TRUE(Passes(200));
+  EXPECT_EQ(trained_version.value_or(PolicyVersion{}).step, 50U);
+  std::vector<uint64_t> steps;
+  for (const auto& [version, report] : reports) steps.push_back(version.step);
+  EXPECT_THAT(steps, testing::SizeIs(50));
+  EXPECT_EQ(std::set(steps.begin(), steps.end()).size(), 50U);
+}
+
+}  // namespace
+}  // namespace warpsmith
