@@ -140,6 +140,12 @@ def training(bench: Bench) -> _Result:
     return last_line(*bench.run(*command, f"--device={bench.args.device}"))
 
 
+def reward_figures(bench: Bench) -> _Result:
+    """A screening measures the figures that a reward formula names."""
+    command = (sys.executable, HERE / "reward_figures.py", WARPSMITH)
+    return last_line(*bench.run(*command, f"--device={bench.args.device}"))
+
+
 def exploits(bench: Bench) -> _Result:
     """The part `attacks` evaluates the rest of the corpus, and keeps these results."""
     kinds = ["rounds_carelessly"]
@@ -169,6 +175,7 @@ TIMED: dict[str, Part] = {
     "exploits": exploits,
     "triton": triton,
     "baselines": baselines,
+    "reward_figures": reward_figures,
 }
 
 
