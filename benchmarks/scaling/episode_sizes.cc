@@ -5,6 +5,7 @@
 #include <malloc.h>
 
 #include <CLI/CLI.hpp>
+#include <array>
 #include <fstream>
 #include <future>
 #include <nlohmann/json.hpp>
@@ -92,29 +93,32 @@ std::vector<Trajectory> ReadBatch(Database& store, size_t episodes, Figures& sum
   return batch;
 }
 
-// Returns the request of a PPO step with a critic, which is the largest of all objectives.
-std::string UpdateRequest(std::span<const Trajectory> batch, size_t heap_before, Figures& sums) {
-  const Algorithm algorithm{.objective = Objective::kPpo};
-  const std::vector<TokenSample> samples = ValueOf(TokenSamples(algorithm, batch));
-  std::vector<Transition> transitions;
-  for (const TokenSample& sample : samples) {
-    transitions.push_back(sample.transition);
-    sums["reply_tokens"] += sample.generation->ids.size();
-    sums["trained_tokens"] += sample.prompt.size() + sample.generation->ids.size();
+// Writes the request of a PPO step with a critic, which trains every generation.
+void WriteUpdate(std::span<const Trajectory> batch, size_t heap_before, const std::string& path,
+                 Figures& sums) {
+  const std::vector<TokenSequence> sequences =
+      ValueOf(TokenSequences({.objective = Objective::kPpo}, batch));
+  for (const TokenSequence& sequence : sequences)
+    for (const TokenSample& sample : sequence.samples) sums["reply_tokens"] += sample.length;
+  for (const Trajectory& episode : batch)
+    sums["final_tokens"] +=
+        static_cast<size_t>(TurnsOf(episode.steps).back().generation->spent.tokens);
+  const HttpUpload body = StreamSequences(nlohmann::json::object(), sequences);
+  sums["request_bytes"] = body.bytes;
+  std::ofstream file(path);
+  std::array<char, 65536> buffer{};
+  size_t& peak = sums["learner_heap_bytes"];
+  while (const size_t count = body.read(buffer)) {
+    file.write(buffer.data(), static_cast<std::streamsize>(count));
+    peak = std::max(peak, HeapBytes() - heap_before);
   }
-  const GaeEstimate gae = EstimateGae(transitions, std::vector<double>(samples.size()), 1);
-  const nlohmann::json request = EncodeUpdate(samples, gae, algorithm.objective);
-  std::string body = request.dump();
-  sums["samples"] = samples.size();
-  sums["request_bytes"] = body.size();
-  sums["learner_heap_bytes"] = HeapBytes() - heap_before;
-  return body;
+  CHECK(file.flush().good(), "cannot write " + path);
 }
 
 int MeasureSizes(int argc, char** argv) {
   EpisodeShape shape;
   uint32_t episodes = 4;
-  std::string request_file;
+  std::string request_file = "/dev/null";
   CLI::App app("measures the bytes of long episodes from a worker to the training engine");
   app.option_defaults()->always_capture_default();
   app.add_option("--context-tokens", shape.context_tokens, "length of the last sample")
@@ -141,11 +145,9 @@ int MeasureSizes(int argc, char** argv) {
   CHECK(store->Execute("PRAGMA cache_size = 1").has_value(), "the cache is no part of a learner");
   const size_t heap_before = HeapBytes();
   const std::vector<Trajectory> batch = ReadBatch(*store, episodes, sums, maxima);
-  const std::string request = UpdateRequest(batch, heap_before, sums);
+  WriteUpdate(batch, heap_before, request_file, sums);
   for (uint32_t i = 0; i < episodes; ++i)
     CHECK(batch[i].steps == LongEpisode(shape, i), "the learner reads the steps that were sent");
-  if (!request_file.empty())
-    CHECK((std::ofstream(request_file) << request).flush().good(), "cannot write " + request_file);
 
   for (auto& [name, sum] : sums) sum /= episodes;
   sums.merge(maxima);

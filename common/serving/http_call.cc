@@ -11,8 +11,9 @@ namespace warpsmith {
 namespace {
 
 constexpr Duration kConnectLimit = std::chrono::seconds(20);
-// A weight update waits for the replies under way, and then reads a whole model.
 constexpr Duration kCallLimit = std::chrono::minutes(30);
+// A weight update waits for the replies under way, and then reads a whole model.
+constexpr Duration kWeightUpdateLimit = kLongestReplyTimeout + kCallLimit;
 constexpr size_t kMostCallBytes = size_t{1} << 30;
 
 long Milliseconds(Duration duration) {
@@ -37,6 +38,26 @@ int StopRequested(void* stop, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
   return static_cast<std::stop_token*>(stop)->stop_requested() ? 1 : 0;
 }
 
+size_t ReadUpload(char* bytes, size_t size, size_t count, void* from) {
+  return static_cast<HttpUpload*>(from)->read({bytes, size * count});
+}
+
+std::string UrlOfPath(const HttpEndpoint& endpoint, const std::string& path) {
+  std::string url = endpoint.url;
+  if (url.ends_with("/v1")) url.resize(url.size() - 3);
+  return url + path;
+}
+
+// The transfer must write into `received`.
+Result<HttpResponse> Perform(const HttpTransfer& transfer, const std::string& path,
+                             std::string& received) {
+  if (const CURLcode code = curl_easy_perform(transfer.easy()); code != CURLE_OK)
+    return Fail(ErrorCode::kUnavailable, path + ": " + curl_easy_strerror(code));
+  long status = 0;
+  curl_easy_getinfo(transfer.easy(), CURLINFO_RESPONSE_CODE, &status);
+  return HttpResponse{static_cast<int>(status), std::move(received)};
+}
+
 Result<std::string> SuccessfulBody(HttpResponse reply, const std::string& path,
                                    const std::string& key) {
   const TryEnd::Kind kind = KindOfStatus(reply.status);
@@ -49,9 +70,9 @@ Result<std::string> SuccessfulBody(HttpResponse reply, const std::string& path,
 
 HttpTransfer::HttpTransfer(const HttpEndpoint& endpoint, const std::string& url,
                            const std::string& body, Duration timeout, curl_write_callback write,
-                           void* to)
+                           void* to, const std::string& content_type)
     : headers_(nullptr, curl_slist_free_all), easy_(NewEasyHandle(), curl_easy_cleanup) {
-  curl_slist* headers = curl_slist_append(nullptr, "Content-Type: application/json");
+  curl_slist* headers = curl_slist_append(nullptr, ("Content-Type: " + content_type).c_str());
   headers = curl_slist_append(headers, "Expect:");  // Some servers never answer it.
   if (!endpoint.key.empty())
     headers = curl_slist_append(headers, ("Authorization: Bearer " + endpoint.key).c_str());
@@ -86,19 +107,26 @@ Status ConnectTo(const HttpEndpoint& endpoint, Duration timeout) {
 
 Result<HttpResponse> CallHttp(const HttpEndpoint& endpoint, const std::string& path,
                               const std::string& body, Duration timeout, std::stop_token stop) {
-  std::string url = endpoint.url;
-  if (url.ends_with("/v1")) url.resize(url.size() - 3);
-  HttpResponse reply;
-  const HttpTransfer transfer(endpoint, url + path, body, timeout, AppendReply, &reply.body);
+  std::string received;
+  const HttpTransfer transfer(endpoint, UrlOfPath(endpoint, path), body, timeout, AppendReply,
+                              &received);
   curl_easy_setopt(transfer.easy(), CURLOPT_NOPROGRESS, 0L);
   curl_easy_setopt(transfer.easy(), CURLOPT_XFERINFODATA, &stop);
   curl_easy_setopt(transfer.easy(), CURLOPT_XFERINFOFUNCTION, StopRequested);
-  if (const CURLcode code = curl_easy_perform(transfer.easy()); code != CURLE_OK)
-    return Fail(ErrorCode::kUnavailable, path + ": " + curl_easy_strerror(code));
-  long status = 0;
-  curl_easy_getinfo(transfer.easy(), CURLINFO_RESPONSE_CODE, &status);
-  reply.status = static_cast<int>(status);
-  return reply;
+  return Perform(transfer, path, received);
+}
+
+Result<HttpResponse> UploadHttp(const HttpEndpoint& endpoint, const std::string& path,
+                                HttpUpload body, Duration timeout) {
+  std::string received;
+  const HttpTransfer transfer(endpoint, UrlOfPath(endpoint, path), "", timeout, AppendReply,
+                              &received, body.content_type);
+  curl_easy_setopt(transfer.easy(), CURLOPT_POST, 1L);
+  curl_easy_setopt(transfer.easy(), CURLOPT_POSTFIELDSIZE_LARGE,
+                   static_cast<curl_off_t>(body.bytes));
+  curl_easy_setopt(transfer.easy(), CURLOPT_READDATA, &body);
+  curl_easy_setopt(transfer.easy(), CURLOPT_READFUNCTION, ReadUpload);
+  return Perform(transfer, path, received);
 }
 
 Result<std::string> CallServer(const HttpEndpoint& endpoint, const std::string& path,
@@ -111,8 +139,9 @@ Result<std::string> CallWeightRoute(const Dialect& dialect, const Replica& repli
                                     const std::string& path, const std::string& body,
                                     std::stop_token stop) {
   const HttpEndpoint& endpoint = NeedsAdminKey(path) ? replica.admin : replica.server;
+  const Duration limit = body.empty() ? kCallLimit : kWeightUpdateLimit;
   ASSIGN_OR_RETURN(const HttpResponse reply,
-                   CallHttp(endpoint, path, body, kCallLimit, std::move(stop)));
+                   CallHttp(endpoint, path, body, limit, std::move(stop)));
   Result<std::string> result = SuccessfulBody(reply, path, endpoint.key);
   if (result) return result;
   // The advice comes first, because a long message is cut on its way to the user.

@@ -1,11 +1,13 @@
-// HTTP requests with JSON bodies to a model's server, its puller or the training engine, by
+// HTTP requests to a model's server, its puller or the training engine, by
 // libcurl. Redirects are not followed, so that a key reaches no other host. Thread-safe.
 #pragma once
 
 #include <curl/curl.h>
 
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <span>
 #include <stop_token>
 #include <string>
 
@@ -21,7 +23,8 @@ class HttpTransfer {
  public:
   // Sends GET if `body` is empty. The reply's bytes go to `write` with `to`.
   HttpTransfer(const HttpEndpoint& endpoint, const std::string& url, const std::string& body,
-               Duration timeout, curl_write_callback write, void* to);
+               Duration timeout, curl_write_callback write, void* to,
+               const std::string& content_type = "application/json");
 
   [[nodiscard]] CURL* easy() const { return easy_.get(); }
 
@@ -40,6 +43,17 @@ struct HttpResponse {
 [[nodiscard]] Result<HttpResponse> CallHttp(const HttpEndpoint& endpoint, const std::string& path,
                                             const std::string& body, Duration timeout,
                                             std::stop_token stop = {});
+
+// A body that is produced while it is sent.
+struct HttpUpload {
+  std::string content_type;
+  uint64_t bytes = 0;
+  // Writes the next bytes and returns their number, which is 0 only at the end.
+  std::function<size_t(std::span<char>)> read;
+};
+
+[[nodiscard]] Result<HttpResponse> UploadHttp(const HttpEndpoint& endpoint, const std::string& path,
+                                              HttpUpload body, Duration timeout);
 
 // Opens a connection and sends no request. kUnavailable: it was not accepted within the timeout.
 [[nodiscard]] Status ConnectTo(const HttpEndpoint& endpoint, Duration timeout);

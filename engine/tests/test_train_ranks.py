@@ -17,6 +17,7 @@ from typing import Any
 import psutil
 import pytest
 import torch
+from test_train_sequences import assert_gradients_of_separate_samples
 from test_train_support import (
     Client,
     Json,
@@ -24,9 +25,13 @@ from test_train_support import (
     assert_same_training,
     loss_library,
     make_base,
+    make_episodes,
     make_samples,
     make_value_samples,
+    merged,
 )
+
+from warpsmith_engine.train.server import SEQUENCES_TYPE
 
 BATCH = make_samples(13)
 VALUES = make_value_samples(5)
@@ -91,12 +96,16 @@ class Running:
         children = psutil.Process(self.launcher.pid).children()
         return sorted(children, key=lambda each: each.environ()["LOCAL_RANK"])
 
-    def execute(self, route: str, body: bytes, method: str = "POST") -> tuple[int, Json]:
+    def execute(
+        self, route: str, body: bytes, method: str = "POST", read: Callable[[], bytes] | None = None
+    ) -> tuple[int, Json]:
+        headers = {"Content-Type": SEQUENCES_TYPE} if read else {}
+        body += b"\n" + read() if read else b""
         with closing(http.client.HTTPConnection("engine")) as connection:
             connection.sock = socket.socket(socket.AF_UNIX)
             connection.sock.settimeout(300)
             connection.sock.connect(str(self.folder / "socket"))
-            connection.request(method, route, body)
+            connection.request(method, route, body, headers)
             response = connection.getresponse()
             return response.status, json.loads(response.read())
 
@@ -181,6 +190,32 @@ def test_two_ranks_give_the_gradients_of_one(one: Client, two: Client) -> None:
             assert (actual[name] - expected).norm() < 1e-5 * expected.norm(), name
 
 
+@pytest.mark.parametrize("critic", [False, True])
+def test_merged_sequences_give_the_gradients_of_separate_samples(
+    two: Client, tiny_base: Path, critic: bool
+) -> None:
+    assert_gradients_of_separate_samples(two, tiny_base, critic)
+
+
+def test_minibatches_and_rejection_do_not_depend_on_the_ranks(one: Client, two: Client) -> None:
+    samples = make_episodes(9)
+    settings = {"minibatches": 4, "mismatch_min_ratio": 0.7, "mismatch_max_ratio": 1.1}
+    expected = one.update_merged(samples, **settings)
+    assert 0 < expected["rejected_samples"] < len(samples)
+    assert two.update_merged(samples, **settings) == pytest.approx(expected, abs=1e-4)
+    assert_same_training(two.tensors(), one.tensors())
+
+
+def test_broken_stream_keeps_the_ranks_in_step(one: Client, two: Client) -> None:
+    sequences = merged(make_episodes(6))
+    shapes = [each.shape for each in sequences]
+    records = b"".join(each.encode() for each in sequences)
+    assert "ends within" in two.post("/log_probs", 400, records[:500], sequences=shapes)["error"]
+    # The server must read the whole body of a request that it refuses at once.
+    two.post("/log_probs", 409, bytes(2**22), sequences=shapes, step=9)
+    assert_same_update(one, two, BATCH)
+
+
 def test_two_ranks_train_a_bfloat16_model(one: Client, two: Client) -> None:
     one.load(dtype="bfloat16")
     two.load(dtype="bfloat16")
@@ -209,7 +244,8 @@ def test_out_of_memory_on_one_rank_retries_on_all(
     with pair.fault(kind, tokens=60):
         assert assert_same_update(one, two, BATCH, epochs=2, kl=0.1)["micro_batch_tokens"] < 100
     with pair.fault(kind, tokens=0):
-        assert "a single sample of" in two.update(BATCH[:2], 507)["error"]
+        assert two.update(BATCH[:2])["skipped_samples"] == 2
+    one.update([])
     assert_same_update(one, two, BATCH)
 
 

@@ -5,9 +5,11 @@ import os
 import random
 import shutil
 from collections.abc import Callable, Sequence
+from io import BytesIO
 from pathlib import Path
 from typing import Any
 
+import numpy as np
 import torch
 from safetensors.torch import load_file
 from transformers import AutoConfig, AutoModelForCausalLM
@@ -16,6 +18,7 @@ from warpsmith_engine.train.engine import Engine
 from warpsmith_engine.train.group import Group
 from warpsmith_engine.train.loss import Loss, Tokens
 from warpsmith_engine.train.protocol import Settings
+from warpsmith_engine.train.sequences import REPLY, TokenSequence
 
 Json = dict[str, Any]
 
@@ -76,6 +79,49 @@ def make_value_samples(count: int) -> list[Json]:
     ]
 
 
+def make_episodes(count: int, seed: int = 0) -> list[Json]:
+    """Returns the samples of episodes whose prompts extend each other, but for some rewrites."""
+    rng = random.Random(seed)
+    samples = []
+    for episode in range(count):
+        history: list[int] = []
+        for turn, each in enumerate(make_samples(rng.randint(2, 5), rng.randrange(2**30))):
+            if episode % 3 == 0 and turn == 1:
+                history = history[: len(history) // 2]
+            prompt, reply = history + each["prompt"][:12], each["reply"][:12]
+            history = prompt + reply
+            fields = {"prompt": prompt, "reply": reply, "log_probs": each["log_probs"][:12]}
+            samples.append(each | fields | {"episode": episode, "target": rng.gauss(0, 1)})
+    return samples
+
+
+def merged(samples: list[Json]) -> list[TokenSequence]:
+    """Joins the samples of `make_episodes` that extend each other, as the learner does."""
+    runs: list[list[Json]] = []
+    previous = None
+    for each in samples:
+        if not previous or each["prompt"][: len(previous)] != previous:
+            runs.append([])
+        runs[-1].append(each)
+        previous = each["prompt"] + each["reply"]
+    return [
+        TokenSequence(
+            number,
+            run[0]["episode"],
+            np.array(run[-1]["prompt"] + run[-1]["reply"], np.int32),
+            np.array(
+                [
+                    (s["advantage"], s["target"], len(s["prompt"]), len(s["reply"]), s["fresh"])
+                    for s in run
+                ],
+                REPLY,
+            ),
+            np.array([value for each in run for value in each["log_probs"]], np.float32),
+        )
+        for number, run in enumerate(runs)
+    ]
+
+
 def reply_distributions(model: Any, samples: list[Json]) -> torch.Tensor:
     """Returns the log-softmax at all reply positions, by the model's own unpadded forward pass."""
     parts = [
@@ -120,7 +166,7 @@ class Client:
         self,
         base: Path,
         folder: Path,
-        execute: Callable[[str, bytes], tuple[int, Json]] | None = None,
+        execute: Callable[..., tuple[int, Json]] | None = None,
     ) -> None:
         torch.set_num_threads(1)
         self.execute = execute or Engine(Group(torch.device("cpu")), Loss(loss_library())).execute
@@ -141,12 +187,27 @@ class Client:
             "checkpoints_kept": 2,
         }
 
-    def post(self, route: str, status: int = 200, **body: Any) -> Json:
+    def post(
+        self, route: str, status: int = 200, records: bytes | None = None, **body: Any
+    ) -> Json:
         text = json.dumps({"step": self.step} | body, default=str)
-        actual, reply = self.execute(route, text.encode())
+        stream = {} if records is None else {"read": BytesIO(records).read}
+        actual, reply = self.execute(route, text.encode(), **stream)
         assert actual == status, reply
         self.step = reply.get("step", self.step)
         return reply
+
+    def stream(
+        self, route: str, sequences: list[TokenSequence], status: int = 200, **body: Any
+    ) -> Json:
+        records = b"".join(each.encode() for each in sequences)
+        return self.post(route, status, records, sequences=[s.shape for s in sequences], **body)
+
+    def update_merged(
+        self, samples: list[Json], critic: bool = False, status: int = 200, **settings: Any
+    ) -> Json:
+        body = {"policy": True, "critic": critic, "settings": SETTINGS | settings}
+        return self.stream("/update", merged(samples), status, **body)
 
     def load(self, status: int = 200, **fields: Any) -> Json:
         return self.post("/load", status, **self._load | fields)

@@ -20,10 +20,9 @@ from test_train_support import (
 from transformers import AutoModelForCausalLM
 from transformers.models.llama.modeling_llama import LlamaMLP
 
-from warpsmith_engine.train import head, micro_batches, network
+from warpsmith_engine.train import head, network
 from warpsmith_engine.train.loss import Tokens
-from warpsmith_engine.train.prompt import Prompt
-from warpsmith_engine.train.protocol import Sample, Settings
+from warpsmith_engine.train.protocol import Settings
 
 BATCH = make_samples(12)
 
@@ -156,7 +155,7 @@ def test_no_pass_uses_attention_that_compiles_for_each_length(
     assert allowed == [False] * 4
 
 
-def test_single_sample_is_retried_with_checkpointing_before_it_is_refused(
+def test_single_sample_is_retried_with_checkpointing_before_it_is_skipped(
     client: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     client.update(BATCH[:1])
@@ -194,12 +193,11 @@ def test_out_of_memory_retries_with_the_same_result(
     assert_same_training(client.tensors(), expected)
 
 
-def test_sample_that_does_not_fit_keeps_the_old_state(
+def test_inference_refuses_a_sample_that_does_not_fit_and_keeps_the_state(
     client: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     before = client.tensors()
     spy_on_layers(monkeypatch, max_tokens=10)
-    assert "a single sample of" in client.update(BATCH, 507)["error"]
     assert "a single sample of" in client.post("/log_probs", 507, samples=BATCH)["error"]
     assert_equal_bits(client.tensors(), before)
 
@@ -207,9 +205,16 @@ def test_sample_that_does_not_fit_keeps_the_old_state(
 def test_failure_after_the_first_epoch_unloads_the_model(
     client: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    forward, calls = LlamaMLP.forward, iter(range(2))
+
+    def fail_in_second_epoch(self: LlamaMLP, x: torch.Tensor) -> Any:
+        if next(calls, None) is None:
+            raise ValueError
+        return forward(self, x)
+
     with monkeypatch.context() as patch:
-        spy_on_layers(patch, max_tokens=0, after_calls=2)
-        client.update(BATCH[:1], 507, epochs=2)
+        patch.setattr(LlamaMLP, "forward", fail_in_second_epoch)
+        client.update(BATCH[:1], 500, epochs=2)
     assert "/load" in client.update(BATCH, 409)["error"]
     client.load()
     assert client.update(BATCH)["step"] == 1
@@ -288,15 +293,3 @@ def test_log_probs_equal_the_architectures_own(
     model = PeftModel.from_pretrained(AutoModelForCausalLM.from_pretrained(base), tmp_path / "out")
     expected = reply_log_probs(model, BATCH)
     torch.testing.assert_close(client.log_probs(BATCH), expected, rtol=0, atol=2e-5)
-
-
-@pytest.mark.parametrize("ranks", [1, 3])
-def test_micro_batches_hold_each_sample_once_within_the_limit(ranks: int) -> None:
-    samples = [Sample(Prompt([0]), [0] * length) for length in (900, 500, *range(1, 200, 7))]
-    shares = micro_batches.plan(samples, 600, ranks)
-    batches = [batch for share in shares for batch in share]
-    assert len({len(share) for share in shares}) == 1
-    assert sorted(id(each) for batch in batches for each in batch) == sorted(map(id, samples))
-    for batch in (each for each in batches if len(each) > 1):
-        padded = len(batch) * max(each.tokens for each in batch)
-        assert padded <= min(600, sum(each.tokens for each in batch) + 128)

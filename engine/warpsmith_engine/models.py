@@ -25,6 +25,8 @@ from transformers.utils import logging
 from warpsmith_engine.errors import InputError
 
 _DTYPES = {"float32": torch.float32, "bfloat16": torch.bfloat16}
+# gpt-oss and DeepSeek-V3 are published in these formats, whose layers have no backward pass.
+_DEQUANTIZED_METHODS = ("mxfp4", "fp8")
 
 
 def pick_device(name: str) -> torch.device:
@@ -54,7 +56,7 @@ def attention_for_varying_lengths() -> AbstractContextManager[None]:
 
 def load_tokenizer(base: str) -> PreTrainedTokenizerBase:
     """Returns the tokenizer of `base`. Raises InputError unless it has a chat template."""
-    config = _load_config(base)
+    config = load_config(base)
     remedy = "save the tokenizer beside the model with `tokenizer.save_pretrained`"
     try:
         tokenizer: PreTrainedTokenizerBase = AutoTokenizer.from_pretrained(
@@ -84,7 +86,10 @@ def load_model(base: str, dtype: str, device: torch.device) -> PreTrainedModel:
         dtype = "bfloat16" if device.type == "cuda" else "float32"
     if dtype not in _DTYPES:
         raise InputError(f"unknown dtype '{dtype}'; use auto, float32 or bfloat16")
-    config = _load_config(base)
+    config = load_config(base)
+    quantization = getattr(config, "quantization_config", None) or {}
+    if quantization.get("quant_method") in _DEQUANTIZED_METHODS:
+        quantization["dequantize"] = True
     remedy = "restore its weights, or save the model again with `model.save_pretrained`"
     model: PreTrainedModel
     try:
@@ -108,7 +113,14 @@ def load_model(base: str, dtype: str, device: torch.device) -> PreTrainedModel:
     return model
 
 
-def _load_config(base: str) -> PreTrainedConfig:
+def load_structure(base: str) -> PreTrainedModel:
+    """Returns the causal language model `base` on the meta device, without reading any weight."""
+    with torch.device("meta"):
+        model: PreTrainedModel = AutoModelForCausalLM.from_config(load_config(base))
+    return model
+
+
+def load_config(base: str) -> PreTrainedConfig:
     """Returns the configuration of `base`. Raises InputError unless it is a causal model's."""
     logging.disable_progress_bar()
     folder = Path(base)

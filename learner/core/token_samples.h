@@ -1,9 +1,12 @@
-// Turns a batch of trajectories into the samples that a language model is trained on. Each
+// Turns a batch of trajectories into the token sequences that a language model is trained on. Each
 // generation is one sample with the ids that its server reported; nothing is tokenized again.
-// Only a demonstration, which no server has seen, has texts instead. Pure.
+// Samples that extend each other share one sequence, so that each token is computed once. A prompt
+// that rewrites earlier ids starts a new sequence. Pure.
 #pragma once
 
 #include <cstdint>
+#include <memory>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -15,22 +18,67 @@
 
 namespace warpsmith {
 
+// One trained reply. Its prompt consists of all earlier ids of its sequence.
 struct TokenSample {
-  std::vector<int32_t> prompt;
-  const Generation* generation = nullptr;  // points into the batch
+  size_t start = 0;
+  size_t length = 0;
+  std::span<const float> log_probs;  // as sampled; empty for a demonstration
+  uint64_t version = 0;              // the step of the weights that sampled it
+  bool fresh = false;                // No sample of the batch has newer weights.
   double advantage = 0;
-  bool fresh = false;        // No sample of the batch has newer weights.
-  Transition transition;     // for an objective with a critic
-  std::string system, user;  // of a demonstration
+  double target = 0;      // of the critic
+  Transition transition;  // for an objective with a critic
+
+  [[nodiscard]] size_t end() const { return start + length; }
 };
 
-// Returns the samples of the algorithm's objective. A generation without credit (advantages.h,
-// imitation.h) or without its prompt's ids is left out. With a critic, the samples are whole
-// episodes in order, and their advantages are left to EstimateGae; an episode is left out if a turn
-// of it was masked or is longer than `context_tokens`. kInvalidInput: the estimator is unknown.
-[[nodiscard]] Result<std::vector<TokenSample>> TokenSamples(const Algorithm& algorithm,
-                                                            std::span<const Trajectory> batch,
-                                                            size_t context_tokens = SIZE_MAX);
+struct TokenSequence {
+  size_t episode = 0;
+  // The ids are the first size() of these pieces, which point into the batch or into `owned`.
+  std::vector<std::span<const int32_t>> pieces;
+  std::vector<TokenSample> samples;  // in order, and at least one
+  std::shared_ptr<const std::vector<int32_t>> owned;
+
+  [[nodiscard]] size_t size() const { return samples.back().end(); }
+  [[nodiscard]] std::vector<int32_t> Ids() const;
+};
+
+// Returns a sequence that owns its ids.
+[[nodiscard]] TokenSequence OwningSequence(size_t episode, std::vector<int32_t> ids,
+                                           std::vector<TokenSample> samples);
+
+// Returns the sampled sequences of the algorithm's objective. A generation without credit
+// (advantages.h, imitation.h) or without its prompt's ids is not trained. With a critic, the
+// samples are whole episodes in order, and their advantages are left to EstimateWithValues; an
+// episode with a masked turn is left out. kInvalidInput: the estimator is unknown.
+[[nodiscard]] Result<std::vector<TokenSequence>> TokenSequences(const Algorithm& algorithm,
+                                                                std::span<const Trajectory> batch);
+
+// A demonstration has texts instead of ids, because no server has seen it.
+struct DemonstratedTurn {
+  size_t episode = 0;
+  std::string system, user, reply;
+};
+
+// Returns the demonstrations that supervised fine-tuning imitates.
+[[nodiscard]] std::vector<DemonstratedTurn> DemonstratedTurns(const Algorithm& algorithm,
+                                                              std::span<const Trajectory> batch);
+
+[[nodiscard]] size_t SampleCount(std::span<const TokenSequence> sequences);
+
+// These two remove samples and return their number. A critic needs `whole_episodes`.
+size_t DropOverlong(std::vector<TokenSequence>& sequences, size_t context_tokens,
+                    bool whole_episodes);
+size_t DropEpisodes(std::vector<TokenSequence>& sequences, const std::set<size_t>& episodes);
+
+// Returns the sequences of the first `count` fresh samples, with only those samples.
+[[nodiscard]] std::vector<TokenSequence> FirstFresh(std::span<const TokenSequence> sequences,
+                                                    size_t count);
+
+// Sets the samples' advantages and targets from the critic's values, one per sample in order.
+// Returns the explained variance (gae.h).
+double EstimateWithValues(std::span<TokenSequence> sequences, std::span<const double> values,
+                          double lambda);
 
 // Returns the mean number of ids in the batch's replies, with or without credit.
 double MeanReplyTokens(std::span<const Trajectory> batch);

@@ -1,11 +1,11 @@
 warpsmith_library(sample_encoding
   SRCS sample_encoding.cc
-  DEPS learner_core wire nlohmann_json::nlohmann_json)
+  DEPS learner_core model_list wire nlohmann_json::nlohmann_json)
 # `warpsmith doctor` also starts an engine.
 warpsmith_library(engine_process
   SRCS engine_process.cc sampler_gap.cc
   DEPS model_list wire nlohmann_json::nlohmann_json)
 warpsmith_library(learner_engine
-  SRCS engine_trainer.cc
+  SRCS engine_trainer.cc tokenize.cc
   DEPS engine_process learner_shell model_list sample_encoding nlohmann_json::nlohmann_json)
 add_dependencies(warpsmith_learner_engine warpsmith-loss)

@@ -6,7 +6,6 @@
 #include "common/runtime/install.h"
 #include "common/runtime/log.h"
 #include "common/runtime/python_command.h"
-#include "common/serving/http_call.h"
 
 namespace warpsmith {
 namespace {
@@ -47,8 +46,18 @@ Result<EngineProcess> EngineProcess::Start(const ModelTraining& training) {
 }
 
 Result<std::string> EngineProcess::Call(const std::string& route, const std::string& body) {
-  auto reply = CallHttp({.url = "http://localhost", .socket = folder_.path() / kSocketFile}, route,
-                        body, timeout_);
+  return BodyOf(CallHttp(Endpoint(), route, body, timeout_));
+}
+
+Result<std::string> EngineProcess::Upload(const std::string& route, HttpUpload body) {
+  return BodyOf(UploadHttp(Endpoint(), route, std::move(body), timeout_));
+}
+
+HttpEndpoint EngineProcess::Endpoint() const {
+  return {.url = "http://localhost", .socket = folder_.path() / kSocketFile};
+}
+
+Result<std::string> EngineProcess::BodyOf(Result<HttpResponse> reply) const {
   if (!reply)
     return Fail(ErrorCode::kUnavailable, fmt::format("the training engine was lost during {}{}",
                                                      reply.error().message, EndOfLog()));

@@ -7,6 +7,7 @@
 #include "common/base/result.h"
 #include "common/runtime/files.h"
 #include "common/runtime/subprocess.h"
+#include "common/serving/http_call.h"
 #include "common/serving/model_list.h"
 
 namespace warpsmith {
@@ -22,9 +23,13 @@ class EngineProcess {
   //   kExhausted     Its disk or memory is full.
   //   kUnavailable   It died, timed out or is out of step; start another.
   [[nodiscard]] Result<std::string> Call(const std::string& route, const std::string& body);
+  // As Call, for a body that is produced while it is sent.
+  [[nodiscard]] Result<std::string> Upload(const std::string& route, HttpUpload body);
 
  private:
   EngineProcess() = default;
+  [[nodiscard]] HttpEndpoint Endpoint() const;
+  [[nodiscard]] Result<std::string> BodyOf(Result<HttpResponse> reply) const;
   std::string EndOfLog() const;
 
   TempDirectory folder_;  // holds the socket and the log

@@ -7,16 +7,19 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
+#include <set>
 
 #include "common/model/policy_kind.h"
 #include "common/model/run_check.h"
 #include "common/model/validation.h"
 #include "common/runtime/log.h"
 #include "learner/core/batch_report.h"
+#include "learner/core/learning_rate.h"
 #include "learner/core/token_samples.h"
 #include "learner/engine/engine_process.h"
 #include "learner/engine/sample_encoding.h"
 #include "learner/engine/sampler_gap.h"
+#include "learner/engine/tokenize.h"
 
 namespace warpsmith {
 namespace {
@@ -26,6 +29,12 @@ using nlohmann::json;
 // A run that has had nothing to learn from for so many steps fails before its budget is spent.
 constexpr uint64_t kMostStepsWithoutData = 32;
 constexpr size_t kGapProbes = 4;  // samples, where the update itself does not measure the gap
+
+constexpr const char* kTooLargeReason =
+    "its samples did not fit in memory; lower policy.context_tokens, or use more GPUs or a smaller "
+    "model";
+constexpr const char* kRejectedReason =
+    "its episodes were rejected; widen the bounds algorithm.mismatch_*";
 
 const char* NoDataReason(Objective objective) {
   switch (objective) {
@@ -48,6 +57,13 @@ const char* NoDataReason(Objective objective) {
 double FigureIn(const json& reply, const char* name) {
   const auto found = reply.find(name);
   return found != reply.end() && found->is_number() ? found->get<double>() : 0;
+}
+
+Result<json> ListIn(Result<json> reply, const std::string& name, size_t size) {
+  if (!reply) return reply;
+  if (json& list = (*reply)[name]; list.is_array() && list.size() == size) return std::move(list);
+  return Fail(ErrorCode::kUnavailable,
+              fmt::format("the training engine's reply has incomplete {}", name));
 }
 
 class EngineTrainer {
@@ -111,31 +127,30 @@ class EngineTrainer {
   Result<StepReport> Step(std::span<const Trajectory> batch) {
     const TimePoint start = SystemClock().Now();
     LogInfo("step_started", {{"step", step_ + 1}, {"episodes", batch.size()}});
-    const auto context = static_cast<size_t>(NumberOf(policy_, "context_tokens"));
-    ASSIGN_OR_RETURN(std::vector<TokenSample> samples, TokenSamples(algorithm_, batch, context));
-    if (Frozen()) samples.clear();  // Frozen weights need no forward pass.
-    std::vector<Generation> tokenized;
-    if (algorithm_.objective == Objective::kSupervised)
-      RETURN_IF_ERROR(Tokenize(samples, tokenized));
+    ASSIGN_OR_RETURN(std::vector<TokenSequence> sequences, SequencesOf(batch));
     // Workers only estimate a prompt's length, so a server may have sampled a longer one.
-    const size_t overlong = std::erase_if(samples, [&](const TokenSample& sample) {
-      return sample.prompt.size() + sample.generation->ids.size() > context;
-    });
+    const auto context = static_cast<size_t>(NumberOf(policy_, "context_tokens"));
+    const size_t overlong = DropOverlong(sequences, context, HasCritic(algorithm_.objective));
     if (overlong > 0)
       LogWarn("samples_too_long", {{"count", overlong}, {"context_tokens", context}});
+    const size_t offered = SampleCount(sequences);
     // Stale samples also differ by what training has changed since, so their gap is only logged.
-    const bool on_policy = !updated_ || algorithm_.objective == Objective::kValue ||
-                           std::ranges::any_of(samples, [&](const TokenSample& sample) {
-                             return OldestVersion(*sample.generation).step == step_;
-                           });
-    const double gap_limit = on_policy ? max_gap_ : std::numeric_limits<float>::max();
-    ASSIGN_OR_RETURN(const double probed_gap, ProbeSamplerGap(samples, gap_limit));
-    ASSIGN_OR_RETURN(const GaeEstimate gae, EstimateWithCritic(samples));
+    const double gap_limit = OnPolicy(sequences) ? max_gap_ : std::numeric_limits<float>::max();
+    ASSIGN_OR_RETURN(const double probed_gap, ProbeSamplerGap(sequences, gap_limit));
+    ASSIGN_OR_RETURN(const double explained_variance, EstimateWithCritic(sequences));
 
-    json update = EncodeUpdate(samples, gae, algorithm_.objective);
-    update["step"] = step_;
-    update["settings"] = Settings(gap_limit);
-    ASSIGN_OR_RETURN(const json done, Call("/update", update));
+    const double lr_scale = LearningRateScale(algorithm_, step_);
+    ASSIGN_OR_RETURN(const json done, Stream("/update",
+                                             {{"settings", Settings(gap_limit, lr_scale)},
+                                              {"policy", algorithm_.objective != Objective::kValue},
+                                              {"critic", HasCritic(algorithm_.objective)}},
+                                             sequences));
+    const size_t too_large =
+        offered - SampleCount(sequences) + static_cast<size_t>(FigureIn(done, "skipped_samples"));
+    const auto rejected = static_cast<size_t>(FigureIn(done, "rejected_samples"));
+    if (too_large > 0) LogWarn("samples_too_large", {{"step", step_ + 1}, {"count", too_large}});
+    if (too_large + rejected > 0)
+      no_data_reason_ = too_large > rejected ? kTooLargeReason : kRejectedReason;
     updated_ = FigureIn(done, "updates") > 0;
     if (const std::string why = WhyUntrained(); !why.empty() && step_ + 1 >= kMostStepsWithoutData)
       return Fail(ErrorCode::kInvalidInput, why);
@@ -148,16 +163,18 @@ class EngineTrainer {
 
     StepReport report = ReportOfBatch(batch, step_);
     report.step = ++step_;
-    report.turns = static_cast<int32_t>(samples.size());
+    report.turns = static_cast<int32_t>(offered - too_large - rejected);
+    report.skipped_samples = static_cast<int32_t>(overlong + too_large);
+    report.rejected_samples = static_cast<int32_t>(rejected);
+    report.learning_rate = lr_scale * algorithm_.learning_rate;
     report.loss = FigureIn(done, "loss");
     report.entropy = FigureIn(done, "entropy");
     report.approx_kl = FigureIn(done, "approx_kl");
     report.clip_fraction = FigureIn(done, "clip_fraction");
     report.tokens = static_cast<int64_t>(FigureIn(done, "tokens"));
-    report.mean_reply_tokens =
-        tokenized.empty() || samples.empty()
-            ? MeanReplyTokens(batch)
-            : static_cast<double>(report.tokens) / static_cast<double>(samples.size());
+    report.mean_reply_tokens = algorithm_.objective != Objective::kSupervised || report.turns == 0
+                                   ? MeanReplyTokens(batch)
+                                   : static_cast<double>(report.tokens) / report.turns;
     report.reference_kl = FigureIn(done, "reference_kl");
     report.sampler_gap = std::max(probed_gap, FigureIn(done, "sampler_gap"));
     if (report.sampler_gap > RealOf(policy_, "max_sampler_gap"))
@@ -166,7 +183,7 @@ class EngineTrainer {
     if (algorithm_.objective == Objective::kValue)
       report.gradient_norm = FigureIn(done, "critic_gradient_norm");
     report.value_loss = FigureIn(done, "value_loss");
-    report.explained_variance = gae.explained_variance;
+    report.explained_variance = explained_variance;
     report.seconds = std::chrono::duration<double>(SystemClock().Now() - start).count();
     return report;
   }
@@ -183,9 +200,7 @@ class EngineTrainer {
   }
 
   [[nodiscard]] std::string WhyUntrained() const {
-    return updated_ || Frozen()
-               ? ""
-               : std::string("it got no usable data: ") + NoDataReason(algorithm_.objective);
+    return updated_ || Frozen() ? "" : std::string("it got no usable data: ") + no_data_reason_;
   }
 
  private:
@@ -193,73 +208,75 @@ class EngineTrainer {
     return algorithm_.learning_rate == 0 && !HasCritic(algorithm_.objective);
   }
 
-  // Gives the demonstrations their ids. The samples then point into `tokenized`.
-  Status Tokenize(std::vector<TokenSample>& samples, std::vector<Generation>& tokenized) {
-    json conversations = json::array();
-    for (const TokenSample& sample : samples)
-      conversations.push_back(
-          {{"system", sample.system}, {"user", sample.user}, {"reply", sample.generation->text}});
-    ASSIGN_OR_RETURN(const json found,
-                     CallForList("/tokenize", "conversations", conversations, "samples"));
-    tokenized.resize(samples.size());
-    for (size_t i = 0; i < samples.size(); ++i) {
-      samples[i].prompt = found[i].value("prompt", std::vector<int32_t>());
-      tokenized[i].ids = found[i].value("reply", std::vector<int32_t>());
-      samples[i].generation = &tokenized[i];
-    }
-    return {};
+  Result<std::vector<TokenSequence>> SequencesOf(std::span<const Trajectory> batch) {
+    if (Frozen()) return std::vector<TokenSequence>();  // Frozen weights need no forward pass.
+    if (algorithm_.objective != Objective::kSupervised) return TokenSequences(algorithm_, batch);
+    const std::vector<DemonstratedTurn> turns = DemonstratedTurns(algorithm_, batch);
+    const json request = {{"step", step_}, {"conversations", ConversationsToTokenize(turns)}};
+    ASSIGN_OR_RETURN(const json found, ListIn(Call("/tokenize", request), "samples", turns.size()));
+    return TokenizedSequences(turns, found);
+  }
+
+  [[nodiscard]] bool OnPolicy(std::span<const TokenSequence> sequences) const {
+    return !updated_ || algorithm_.objective == Objective::kValue ||
+           std::ranges::any_of(sequences, [&](const TokenSequence& sequence) {
+             return std::ranges::count(sequence.samples, step_, &TokenSample::version) > 0;
+           });
   }
 
   // Returns the sampler gap of a few fresh samples for the objectives without a policy gradient.
-  Result<double> ProbeSamplerGap(const std::vector<TokenSample>& samples, double limit) {
+  Result<double> ProbeSamplerGap(std::span<const TokenSequence> sequences, double limit) {
     if (algorithm_.objective != Objective::kRejection && algorithm_.objective != Objective::kValue)
       return 0;
-    json probes = json::array();
+    const std::vector<TokenSequence> probes = FirstFresh(sequences, kGapProbes);
+    ASSIGN_OR_RETURN(const json found, Infer("log_probs", probes));
     std::vector<float> sampled;
-    for (const TokenSample& sample : samples) {
-      if (!sample.fresh || probes.size() == kGapProbes) continue;
-      probes.push_back({{"prompt", sample.prompt}, {"reply", sample.generation->ids}});
-      sampled.insert(sampled.end(), sample.generation->log_probs.begin(),
-                     sample.generation->log_probs.end());
-    }
-    ASSIGN_OR_RETURN(const json found, CallForList("/log_probs", "samples", probes, "log_probs"));
+    auto computed = found.begin();
+    for (const TokenSequence& probe : probes)
+      for (const TokenSample& sample : probe.samples)
+        if (!(computed++)->is_null())
+          sampled.insert(sampled.end(), sample.log_probs.begin(), sample.log_probs.end());
     const double gap = SamplerGap(found, sampled);
     if (gap <= limit) return gap;
-    return Fail(
-        ErrorCode::kInvalidInput,
-        fmt::format(
-            "the sampler's log-probabilities differ from the engine's by {:.4g} nats per token, "
-            "above max_sampler_gap ({:g}); check that the server runs the same base model in the "
-            "same "
-            "precision",
-            gap, limit));
+    return Fail(ErrorCode::kInvalidInput,
+                fmt::format("the sampler's log-probabilities differ from the engine's by {:.4g} "
+                            "nats per token, above max_sampler_gap ({:g}); check that the server "
+                            "runs the same base model in the same precision",
+                            gap, limit));
   }
 
-  // Returns an empty estimate for an objective without a critic.
-  Result<GaeEstimate> EstimateWithCritic(const std::vector<TokenSample>& samples) {
-    if (!HasCritic(algorithm_.objective)) return GaeEstimate();
-    const json prompts = EncodePrompts(samples);
-    std::vector<Transition> transitions;
-    transitions.reserve(samples.size());
-    for (const TokenSample& sample : samples) transitions.push_back(sample.transition);
-    ASSIGN_OR_RETURN(const json values, CallForList("/values", "prompts", prompts, "values"));
-    return EstimateGae(transitions, values.get<std::vector<double>>(), algorithm_.gae_lambda);
+  // Sets advantages and targets if there is a critic, and returns its explained variance. An
+  // episode with a sample that does not fit in memory lacks a value, and is dropped.
+  Result<double> EstimateWithCritic(std::vector<TokenSequence>& sequences) {
+    if (!HasCritic(algorithm_.objective)) return 0;
+    ASSIGN_OR_RETURN(const json found, Infer("values", sequences));
+    std::vector<size_t> episodes;  // of each sample
+    for (const TokenSequence& sequence : sequences)
+      episodes.insert(episodes.end(), sequence.samples.size(), sequence.episode);
+    std::set<size_t> incomplete;
+    for (size_t i = 0; i < episodes.size(); ++i)
+      if (!found[i].is_number()) incomplete.insert(episodes[i]);
+    std::vector<double> values;
+    for (size_t i = 0; i < episodes.size(); ++i)
+      if (!incomplete.contains(episodes[i])) values.push_back(found[i].get<double>());
+    DropEpisodes(sequences, incomplete);
+    return EstimateWithValues(sequences, values, algorithm_.gae_lambda);
   }
 
-  // Sends `items` as the member `in`, and returns the reply's list `out` with one entry for each.
-  Result<json> CallForList(const char* route, const char* in, const json& items, const char* out) {
-    if (items.empty()) return json::array();
-    ASSIGN_OR_RETURN(json reply, Call(route, {{"step", step_}, {in, items}}));
-    if (reply[out].is_array() && reply[out].size() == items.size()) return std::move(reply[out]);
-    return Fail(ErrorCode::kUnavailable,
-                fmt::format("the training engine's reply to {} is incomplete", route));
+  // `name` is the route and its reply's list, which has null for a sample that does not fit.
+  Result<json> Infer(const std::string& name, std::span<const TokenSequence> sequences) {
+    return ListIn(Stream("/" + name, json::object(), sequences), name, SampleCount(sequences));
   }
 
-  json Settings(double max_sampler_gap) const {
+  json Settings(double max_sampler_gap, double lr_scale) const {
     return {{"likelihood", Imitates(algorithm_.objective)},
-            {"critic_learning_rate", algorithm_.critic_learning_rate},
-            {"learning_rate", algorithm_.learning_rate},
+            {"critic_learning_rate", lr_scale * algorithm_.critic_learning_rate},
+            {"learning_rate", lr_scale * algorithm_.learning_rate},
             {"epochs", algorithm_.epochs},
+            {"minibatches", algorithm_.minibatches},
+            {"mismatch_min_ratio", algorithm_.mismatch_min_ratio},
+            {"mismatch_max_ratio", algorithm_.mismatch_max_ratio},
+            {"mismatch_min_token_ratio", algorithm_.mismatch_min_token_ratio},
             {"clip_low", algorithm_.clip_low},
             {"clip_high", algorithm_.clip_high},
             {"importance_cap", algorithm_.importance_cap},
@@ -272,8 +289,17 @@ class EngineTrainer {
 
   Result<json> Call(const char* route, const json& body) {
     if (!engine_) return Fail(ErrorCode::kUnavailable, "the training engine is not running");
-    const auto reply =
-        engine_->Call(route, body.dump(-1, ' ', false, json::error_handler_t::replace));
+    return Parse(engine_->Call(route, body.dump(-1, ' ', false, json::error_handler_t::replace)));
+  }
+
+  Result<json> Stream(const std::string& route, json request,
+                      std::span<const TokenSequence> sequences) {
+    if (!engine_) return Fail(ErrorCode::kUnavailable, "the training engine is not running");
+    request["step"] = step_;
+    return Parse(engine_->Upload(route, StreamSequences(std::move(request), sequences)));
+  }
+
+  Result<json> Parse(const Result<std::string>& reply) {
     if (!reply) {
       // An engine that rejects a request or lacks space may still hold weights to save.
       if (reply.error().code == ErrorCode::kUnavailable) engine_.reset();
@@ -296,6 +322,7 @@ class EngineTrainer {
   uint64_t step_ = 0;
   double max_gap_ = 0;    // for samples of the current weights
   bool updated_ = false;  // Some step of this run has changed the policy or the critic.
+  const char* no_data_reason_ = NoDataReason(algorithm_.objective);
 };
 
 }  // namespace

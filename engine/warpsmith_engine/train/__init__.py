@@ -13,9 +13,20 @@ All ranks end when the launcher dies, and the launcher exits with a non-zero sta
 or host fails.
 
 Rank 0 creates the Unix socket when all ranks are ready. It serves HTTP with JSON bodies, one
-request per connection and one at a time. Every field is required, and unknown fields are ignored.
+request per connection and one at a time. Fields without a default are required, and unknown fields are ignored.
 `step` is the step count that the caller expects the engine to hold. A prompt in a request is a list
 of ids, or {shared, ids}: the first `shared` ids of the previous prompt in its list, then `ids`.
+
+The learner sends the batch of /update, /log_probs and /values as a stream, with the Content-Type
+application/x-warpsmith-sequences. Such a body starts with the request's JSON on one line, where
+`sequences: [[episode, tokens, replies, reply_tokens]]` replaces `samples`, `value_samples` and
+`prompts`. One little-endian record per sequence follows:
+    replies x {advantage f64, target f64, start i32, length i32, fresh i32}
+    tokens x id i32
+    reply_tokens x sampled log-probability f32
+A sequence holds generations that extend each other. Each reply is a sample, whose prompt is all
+ids before `start`. Rank 0 forwards each record to the ranks that train it, and keeps only its own.
+A streamed /update also has the flags `policy` and `critic`, which select what it trains.
 
 POST /load {base, dtype, full, critic, lora_rank, lora_alpha, seed, context_tokens, checkpoint,
             weights_only, disk_folder, checkpoints_kept}
@@ -33,19 +44,23 @@ POST /load {base, dtype, full, critic, lora_rank, lora_alpha, seed, context_toke
 
 POST /update {step, settings: {likelihood, learning_rate, critic_learning_rate, epochs, clip_low,
               clip_high, importance_cap, kl, entropy, max_grad_norm, micro_batch_tokens,
-              max_sampler_gap},
+              max_sampler_gap, minibatches = 1, mismatch_min_ratio = 0, mismatch_max_ratio = 0,
+              mismatch_min_token_ratio = 0},
               samples: [{prompt, reply, log_probs, advantage, fresh}],
               value_samples: [{prompt, target}]}
           -> {step, updates, loss, entropy, approx_kl, clip_fraction, reference_kl, sampler_gap,
               gradient_norm, value_loss, critic_gradient_norm, tokens, micro_batch_tokens,
-              skipped_updates}
-    Makes one AdamW update per epoch for the policy and one for the critic, with the losses of
-    learner/loss/loss.h, and advances the step. Each of the two is clipped on its own, and stays
-    unchanged if it has no samples or its learning rate is 0. `value_samples` need a critic.
+              skipped_updates, skipped_samples, rejected_samples}
+    Makes one AdamW update per epoch and minibatch for the policy and one for the critic, with the
+    losses of learner/loss/loss.h, and advances the step. Each of the two is clipped on its own, and
+    stays unchanged if it has no samples or its learning rate is 0. `value_samples` need a critic.
+    Minibatches hold whole episodes, in order. Each sample of a JSON list is an episode.
+    `skipped_samples` did not fit in memory, and `rejected_samples` belong to episodes outside the
+    `mismatch` bounds (mismatch.py). Neither counts in the policy's loss or in `tokens`.
     With `likelihood`, the cross-entropy of the replies replaces PPO's objective; `log_probs`,
     `advantage` and `fresh` are then not read, and `approx_kl` and `sampler_gap` are 0.
-    Metrics are means over the epochs that were not skipped; a non-finite metric is reported as 0.
-    `skipped_updates` counts the policy's and the critic's epochs with non-finite gradients.
+    Metrics are means over the updates that were not skipped; a non-finite metric is reported as 0.
+    `skipped_updates` counts the policy's and the critic's updates with non-finite gradients.
     The KL reference is the base model; with `full`, the first `kl` above 0 loads a copy of it.
     `reference_kl` is 0 when `kl` is 0, which saves a forward pass. The gradient norms are measured
     before clipping, and `max_grad_norm` 0 disables clipping. `tokens` counts reply tokens.
@@ -57,6 +72,8 @@ POST /log_probs {step, samples: [{prompt, reply}]} -> {log_probs: [[...]]}
 
 POST /values {step, prompts: [[...]]} -> {values: [...]}
     Returns the critic's value at the last token of each prompt.
+    If a sample does not fit in memory, both routes return null for it in a stream, and otherwise
+    fail.
 
 POST /tokenize {step, conversations: [{system, user, reply}]} -> {samples: [{prompt, reply}]}
     `prompt` holds the ids that a server gives to the system and the user message with the

@@ -97,6 +97,7 @@ def _device(options: argparse.Namespace, rank: int) -> "torch.device":
 def _run_rank(options: argparse.Namespace, distributed: bool, host: str) -> NoReturn:
     import torch
 
+    from warpsmith_engine.train.delivery import Read
     from warpsmith_engine.train.engine import Engine
     from warpsmith_engine.train.group import Group
     from warpsmith_engine.train.loss import Loss
@@ -112,8 +113,8 @@ def _run_rank(options: argparse.Namespace, distributed: bool, host: str) -> NoRe
     engine = Engine(group, loss)
     group.vote()
 
-    def execute(route: str, body: bytes) -> tuple[int, dict[str, Any]]:
-        return engine.execute(*group.broadcast((route, body)))
+    def execute(route: str, body: bytes, read: Read | None = None) -> tuple[int, dict[str, Any]]:
+        return engine.execute(*group.broadcast((route, body)), read)
 
     if group.rank == 0:
         serve(options.socket, execute)

@@ -3,28 +3,31 @@
 import math
 from collections.abc import Callable
 from contextlib import nullcontext
-from functools import partial
+from io import BytesIO
+from itertools import chain
 from pathlib import Path
 from typing import Any
 
-import torch
+import numpy as np
 
 from warpsmith_engine.device_lock import using
+from warpsmith_engine.train.delivery import Batch, Delivery, Read, Share
 from warpsmith_engine.train.errors import (
     BadRequestError,
     ConflictError,
     EngineError,
+    NoSpaceError,
     SamplerGapError,
-    SampleTooLargeError,
 )
 from warpsmith_engine.train.group import Group
+from warpsmith_engine.train.layout import Role
 from warpsmith_engine.train.loss import Loss
-from warpsmith_engine.train.network import Network, release_memory
+from warpsmith_engine.train.micro_batches import by_reply
+from warpsmith_engine.train.network import release_memory
 from warpsmith_engine.train.passes import Passes
 from warpsmith_engine.train.protocol import (
     Fields,
     Load,
-    Sample,
     Settings,
     parse_samples,
     parse_value_samples,
@@ -45,6 +48,7 @@ class Engine:
         self._state: State | None = None
         # This is true while a failure of the command would leave a state that cannot be trusted.
         self._at_risk = False
+        self._read: Read = BytesIO().read
         self._routes: dict[str, Callable[[Fields], Reply]] = {
             "/load": self._load,
             "/update": self._update,
@@ -55,8 +59,12 @@ class Engine:
             "/export": self._export,
         }
 
-    def execute(self, route: str, body: bytes) -> tuple[int, Reply]:
-        """Returns the HTTP status and the reply. The status is the same on every rank."""
+    def execute(self, route: str, body: bytes, read: Read | None = None) -> tuple[int, Reply]:
+        """Returns the HTTP status and the reply. The status is the same on every rank.
+
+        `body` is JSON. On rank 0, `read` returns the binary records that follow it in a stream.
+        """
+        self._read = read or BytesIO().read
         if route not in self._routes:
             return 404, {"error": f"unknown route {route}; use one of {', '.join(self._routes)}"}
         self._at_risk = False
@@ -90,40 +98,49 @@ class Engine:
     def _update(self, fields: Fields) -> Reply:
         state = self._state_at(fields)
         settings = Settings.parse(fields.child("settings"))
-        samples = _samples(fields, state, sampled=not settings.likelihood)
-        targets = [
-            (each, "prompt", each.number("target", signed=True))
-            for each in fields.children("value_samples")
-        ]
-        value_samples = _value_samples(targets, state)
-        if settings.kl and samples:
+        if _is_stream(fields):
+            policy, critic = fields.flag("policy"), fields.flag("critic")
+            share = self._deliver(state, self._stream(fields, state), settings.minibatches)
+            of_policy, of_critic = share if policy else [], share if critic else []
+        else:
+            samples = _samples(fields, state, sampled=not settings.likelihood)
+            targets = [
+                (each, "prompt", each.number("target", signed=True))
+                for each in fields.children("value_samples")
+            ]
+            of_policy = self._deliver(state, samples, settings.minibatches)
+            of_critic = self._deliver(state, _value_samples(targets, state), settings.minibatches)
+        if of_critic:
+            _require_critic(state)
+        if settings.kl and of_policy:
             # A failure to load the reference leaves the state unchanged.
             state.frozen()
-        update = Update(state, self._group, self._loss, settings)
         self._at_risk = True
         try:
-            metrics = update.run(samples, value_samples)
-        except (SamplerGapError, SampleTooLargeError):
-            self._at_risk = update.changed_weights
+            metrics = Update(state, self._group, self._loss, settings).run(of_policy, of_critic)
+        except SamplerGapError:
+            self._at_risk = False
             raise
         state.step += 1
         return {"step": state.step, "updates": state.updates, **metrics}
 
     def _log_probs(self, fields: Fields) -> Reply:
-        state = self._state_at(fields)
-        samples = _samples(fields, state, sampled=False)
-        function = partial(state.policy.log_probs, "policy")
-        return {"log_probs": self._infer(state.policy, samples, function, "log-probabilities")}
+        state, streamed = self._state_at(fields), _is_stream(fields)
+        batch = self._stream(fields, state) if streamed else _samples(fields, state, sampled=False)
+        return {"log_probs": self._infer(state, "policy", batch, may_skip=streamed)}
 
     def _values(self, fields: Fields) -> Reply:
-        state = self._state_at(fields)
-        prompts = fields.elements("prompts")
-        samples = _value_samples([(prompts, key, 0.0) for key in prompts.names()], state)
-        if not samples:
+        state, streamed = self._state_at(fields), _is_stream(fields)
+        if streamed:
+            batch = self._stream(fields, state)
+        else:
+            prompts = fields.elements("prompts")
+            batch = _value_samples([(prompts, key, 0.0) for key in prompts.names()], state)
+        if not batch.shapes:
             return {"values": []}
-        critic = state.frozen()
-        rows = self._infer(critic, samples, critic.predict_values, "values")
-        return {"values": [value for (value,) in rows]}
+        _require_critic(state)
+        rows = self._infer(state, "critic", batch, may_skip=streamed)
+        return {"values": [row[0] if row else None for row in rows]}
 
     def _tokenize(self, fields: Fields) -> Reply:
         state = self._state_at(fields)
@@ -146,28 +163,42 @@ class Engine:
         self._state_at(fields).export(Path(fields.text("path")))
         return {}
 
+    def _stream(self, fields: Fields, state: State) -> Batch:
+        return Batch.of_stream(fields, self._read, state.request.context_tokens)
+
+    def _deliver(self, state: State, batch: Batch, minibatches: int = 1) -> Share:
+        policy, hidden_size = state.policy, state.layout.hidden_size
+        delivery = Delivery(self._group, policy.context_ranks, policy.head.vocabulary, hidden_size)
+        return delivery.deliver(batch, minibatches)
+
     def _infer(
-        self,
-        network: Network,
-        samples: list[Sample],
-        function: Callable[[list[Sample]], dict[Sample, torch.Tensor]],
-        name: str,
-    ) -> list[list[float]]:
-        """Returns each sample's vector from `function`, computed on all ranks."""
+        self, state: State, role: Role, batch: Batch, may_skip: bool
+    ) -> list[list[float] | None]:
+        """Returns the outputs of each reply, or None for a reply that does not fit in memory."""
+        sequences = [*chain(*self._deliver(state, batch))]
+        network = state.frozen() if role == "critic" else state.policy
+        passes = Passes(self._group, _INFERENCE_MICRO_BATCH_TOKENS)
         self._at_risk = True
-        try:
-            passes = Passes(self._group, _INFERENCE_MICRO_BATCH_TOKENS)
-            parts = passes.run(network, samples, function)
-        except SampleTooLargeError:
-            self._at_risk = False
-            raise
+        outputs = passes.infer(network, role, sequences)
         self._at_risk = False
-        if not all(values.isfinite().all() for part in parts for values in part.values()):
+        if not all(np.isfinite(each).all() for each in outputs.values()):
+            name = "values" if role == "critic" else "log-probabilities"
             raise EngineError(f"the model's {name} are not finite")
-        index = {sample: i for i, sample in enumerate(samples)}
-        local = {index[each]: values.tolist() for part in parts for each, values in part.items()}
-        found = {i: values for share in self._group.gather(local) for i, values in share.items()}
-        return [found.get(i, []) for i in range(len(samples))]
+        local = {
+            each.number: by_reply(each, role, outputs.get(each.number, np.empty(0)))
+            for each in passes.fitting(sequences)
+        }
+        found = {i: rows for share in self._group.gather(local) for i, rows in share.items()}
+        replies: list[list[float] | None] = []
+        for number, shape in enumerate(batch.shapes):
+            rows = found.get(number, [])
+            if len(rows) < shape.replies and not may_skip:
+                raise NoSpaceError(
+                    f"a single sample of {shape.tokens} tokens does not fit in memory; lower "
+                    f"context_tokens, or use more GPUs or a smaller model ({passes.last_failure})"
+                )
+            replies += [*rows, *[None] * (shape.replies - len(rows))]
+        return replies
 
     def _state_at(self, fields: Fields) -> State:
         step = fields.integer("step")
@@ -178,12 +209,20 @@ class Engine:
         return self._state
 
 
-def _samples(fields: Fields, state: State, sampled: bool) -> list[Sample]:
+def _is_stream(fields: Fields) -> bool:
+    return "sequences" in fields.names()
+
+
+def _samples(fields: Fields, state: State, sampled: bool) -> Batch:
     vocabulary, context_tokens = state.policy.head.vocabulary, state.request.context_tokens
-    return parse_samples(fields, vocabulary, context_tokens, sampled)
+    return Batch.of_samples(parse_samples(fields, vocabulary, context_tokens, sampled))
 
 
-def _value_samples(prompts: list[tuple[Fields, str, float]], state: State) -> list[Sample]:
-    if prompts and not state.request.critic:
+def _value_samples(prompts: list[tuple[Fields, str, float]], state: State) -> Batch:
+    vocabulary, context_tokens = state.policy.head.vocabulary, state.request.context_tokens
+    return Batch.of_samples(parse_value_samples(prompts, vocabulary, context_tokens))
+
+
+def _require_critic(state: State) -> None:
+    if not state.request.critic:
         raise BadRequestError("the engine has no critic; call /load with critic set to true")
-    return parse_value_samples(prompts, state.policy.head.vocabulary, state.request.context_tokens)

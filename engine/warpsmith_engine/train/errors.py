@@ -31,10 +31,6 @@ class OutOfMemoryError(NoSpaceError):
     """An allocation failed, so smaller micro-batches may succeed."""
 
 
-class SampleTooLargeError(NoSpaceError):
-    """Memory ran out although every micro-batch held one sample."""
-
-
 class SamplerGapError(BadRequestError):
     """The sampler's log-probabilities do not match the engine's."""
 

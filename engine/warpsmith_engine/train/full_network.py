@@ -5,6 +5,7 @@ float32 master weights, which also accumulate the gradients. Each rank holds a s
 """
 
 from functools import partial
+from typing import Any
 
 import torch
 from torch.distributed.tensor import DTensor
@@ -25,8 +26,8 @@ class _Decoder(torch.nn.Module):
         super().__init__()
         self.base = base
 
-    def forward(self, ids: torch.Tensor) -> torch.Tensor:
-        hidden: torch.Tensor = self.base.base_model(input_ids=ids, use_cache=False)[0]
+    def forward(self, ids: torch.Tensor, **packing: Any) -> torch.Tensor:
+        hidden: torch.Tensor = self.base.base_model(input_ids=ids, use_cache=False, **packing)[0]
         return hidden
 
 
@@ -46,6 +47,7 @@ class FullNetwork(Network):
         # A sharded model can run only through `_Decoder`, so the check comes first.
         Head(base).verify(base, torch.device("cpu"))
         self._build(base)
+        self._start_packing(base, "policy")
 
     @torch.no_grad()
     def refresh(self) -> None:
@@ -73,9 +75,9 @@ class FullNetwork(Network):
             parameter.register_post_accumulate_grad_hook(partial(_move_gradient, masters[name]))
         return model
 
-    def _decode(self, role: Role, ids: torch.Tensor) -> torch.Tensor:
+    def _decode(self, role: Role, ids: torch.Tensor, **packing: Any) -> torch.Tensor:
         assert role == "policy"
-        hidden: torch.Tensor = self._model(ids)
+        hidden: torch.Tensor = self._model(ids, **packing)
         return hidden
 
 

@@ -50,6 +50,14 @@ class Group:
             dist.broadcast_object_list(values, src=0, group=self._control)
         return values[0]
 
+    def send(self, record: bytearray, rank: int) -> None:
+        """Sends bytes to one rank. It does not vote, so that rank must call `receive`."""
+        dist.send(torch.frombuffer(record, dtype=torch.uint8), rank, group=self._control)
+
+    def receive(self, record: bytearray) -> None:
+        """Fills `record` with the next bytes that rank 0 sends to this rank."""
+        dist.recv(torch.frombuffer(record, dtype=torch.uint8), 0, group=self._control)
+
     def gather(self, value: T) -> list[T]:
         """Returns the values of all ranks, in rank order."""
         self.vote()

@@ -1,14 +1,14 @@
 """A model's structure and sizes, known before any weight is loaded."""
 
-from dataclasses import dataclass
+from collections.abc import Collection
+from dataclasses import dataclass, replace
 from typing import Literal
 
 import torch
-from transformers import AutoConfig, AutoModelForCausalLM
 from transformers.modeling_layers import GradientCheckpointingLayer
 from transformers.pytorch_utils import Conv1D
 
-from warpsmith_engine.models import load_tokenizer
+from warpsmith_engine.models import load_config, load_structure, load_tokenizer
 from warpsmith_engine.train.errors import BadRequestError
 from warpsmith_engine.train.tensor_file import Shapes
 
@@ -17,16 +17,29 @@ Role = Literal["policy", "critic", "reference"]
 
 VALUE_WEIGHT = "value_head.weight"
 VALUE_BIAS = "value_head.bias"
+# This target stands for all routed experts. It is also the name of their module.
+EXPERTS = "experts"
+EXPERT_PROJECTIONS = ("gate_up_proj", "down_proj")
 
 
 def decoder_layers(model: torch.nn.Module) -> list[torch.nn.Module]:
     return [each for each in model.modules() if isinstance(each, GradientCheckpointingLayer)]
 
 
+def factor_names(layer: str) -> tuple[str, str]:
+    """Returns the names of a layer's factors A and B, as PEFT writes them for a linear layer."""
+    return f"base_model.model.{layer}.lora_A.weight", f"base_model.model.{layer}.lora_B.weight"
+
+
+def _short_name(module: str) -> str:
+    return module.rpartition(".")[2]
+
+
 @dataclass(frozen=True)
 class Layout:
     architecture: str
     stored_in_float32: bool
+    quantized: bool
     context_tokens: int | None
     hidden_size: int
     layers: int
@@ -36,22 +49,29 @@ class Layout:
     shapes: Shapes
     # The input and output features of each linear layer that gets an adapter, by module name.
     linears: dict[str, tuple[int, int]]
+    # The experts, input and output features of each such stack of experts, by parameter name.
+    experts: dict[str, tuple[int, int, int]]
 
     @staticmethod
     def read(base: str) -> "Layout":
-        """Raises InputError or BadRequestError if `base` cannot be trained and served."""
+        """Returns a layout that adapts every layer.
+
+        Raises InputError or BadRequestError if `base` cannot be trained and served.
+        """
         load_tokenizer(base)
-        config = AutoConfig.from_pretrained(base, trust_remote_code=False)
-        stored_in_float32 = config.dtype == torch.float32
-        with torch.device("meta"):
-            model = AutoModelForCausalLM.from_config(config)
+        config, model = load_config(base), load_structure(base)
         head, layers = model.get_output_embeddings(), decoder_layers(model)
-        linears = {}
+        linears, experts = {}, {}
         for name, module in model.named_modules():
             if isinstance(module, Conv1D):
                 linears[name] = (module.nx, module.nf)
             elif isinstance(module, torch.nn.Linear) and module is not head:
                 linears[name] = (module.in_features, module.out_features)
+            elif _short_name(name) == EXPERTS and getattr(module, "has_gate", False):
+                for projection in EXPERT_PROJECTIONS:
+                    count, rows, columns = module.get_parameter(projection).shape
+                    inputs, outputs = (rows, columns) if module.is_transposed else (columns, rows)
+                    experts[f"{name}.{projection}"] = (count, inputs, outputs)
         if not (layers and linears and isinstance(head, torch.nn.Linear)):
             raise BadRequestError(
                 f"{type(model).__name__} cannot be trained: the engine needs standard decoder "
@@ -59,7 +79,8 @@ class Layout:
             )
         return Layout(
             architecture=model.config.model_type,
-            stored_in_float32=stored_in_float32,
+            stored_in_float32=config.dtype == torch.float32,
+            quantized=bool(getattr(config, "quantization_config", None)),
             context_tokens=getattr(config.get_text_config(), "max_position_embeddings", None),
             hidden_size=head.in_features,
             layers=len(layers),
@@ -67,19 +88,25 @@ class Layout:
             layer_parameters=sum(each.numel() for layer in layers for each in layer.parameters()),
             shapes={name: tuple(each.shape) for name, each in model.named_parameters()},
             linears=linears,
+            experts=experts,
         )
 
     @property
     def target_modules(self) -> list[str]:
         """Returns the short module names, which is the form that inference servers expect."""
-        return sorted({name.rpartition(".")[2] for name in self.linears})
+        return sorted({*map(_short_name, self.linears), *([EXPERTS] if self.experts else [])})
+
+    def adapting(self, targets: Collection[str]) -> "Layout":
+        """Returns the layout whose adapters cover only these of the `target_modules`."""
+        linears = {name: of for name, of in self.linears.items() if _short_name(name) in targets}
+        return replace(self, linears=linears, experts=self.experts if EXPERTS in targets else {})
 
     def adapter_shapes(self, lora_rank: int) -> Shapes:
-        """Returns the shape of each adapter tensor, by its name in a PEFT adapter file."""
+        """Returns the shape of each adapter tensor. The experts' tensors have three axes."""
         shapes: Shapes = {}
-        for name, (inputs, outputs) in self.linears.items():
-            shapes[f"base_model.model.{name}.lora_A.weight"] = (lora_rank, inputs)
-            shapes[f"base_model.model.{name}.lora_B.weight"] = (outputs, lora_rank)
+        for name, (*stack, inputs, outputs) in (*self.linears.items(), *self.experts.items()):
+            down, up = factor_names(name)
+            shapes[down], shapes[up] = (*stack, lora_rank, inputs), (*stack, outputs, lora_rank)
         return shapes
 
     @property

@@ -1,5 +1,6 @@
 """The frozen base model with a LoRA adapter for each trained role."""
 
+from functools import partial
 from typing import Any
 
 import torch
@@ -7,11 +8,12 @@ from peft import LoraConfig, get_peft_model
 from transformers import PreTrainedModel
 
 from warpsmith_engine.train.errors import BadRequestError
+from warpsmith_engine.train.expert_lora import Factors, adapt_experts, new_factor
 from warpsmith_engine.train.fused_lora import fuse_lora_layers
 from warpsmith_engine.train.group import Group
-from warpsmith_engine.train.layout import VALUE_BIAS, VALUE_WEIGHT, Layout, Role
-from warpsmith_engine.train.network import Network, by_sample
-from warpsmith_engine.train.protocol import Load, Sample
+from warpsmith_engine.train.layout import VALUE_BIAS, VALUE_WEIGHT, Layout, Role, factor_names
+from warpsmith_engine.train.network import Network
+from warpsmith_engine.train.protocol import Load
 
 
 class LoraNetwork(Network):
@@ -33,16 +35,12 @@ class LoraNetwork(Network):
         self._build(base)
         with group.together(), self._autocast():
             self.head.verify(base, group.device)
+        self._start_packing(base, "reference")
 
-    def values(self, micro_batch: list[Sample]) -> torch.Tensor:
-        """Returns the critic's value of each sample that `Sample.of_prompt` made."""
-        hidden, critic = self.hidden_states("critic", micro_batch), self.trainable["critic"]
+    def value_head(self, hidden: torch.Tensor) -> torch.Tensor:
+        """Returns the critic's value of each of its hidden states."""
+        critic = self.trainable["critic"]
         return hidden.float() @ critic[VALUE_WEIGHT] + critic[VALUE_BIAS]
-
-    @torch.no_grad()
-    def predict_values(self, micro_batch: list[Sample]) -> dict[Sample, torch.Tensor]:
-        """Returns each sample's value as a vector of one element, on the CPU."""
-        return by_sample(micro_batch, self.values(micro_batch).cpu())
 
     def refresh(self) -> None:
         """Does nothing, because the model computes with the adapters' own tensors."""
@@ -58,12 +56,12 @@ class LoraNetwork(Network):
         placed: torch.nn.Module = model.to(self._group.device).eval()
         return placed
 
-    def _decode(self, role: Role, ids: torch.Tensor) -> torch.Tensor:
+    def _decode(self, role: Role, ids: torch.Tensor, **packing: Any) -> torch.Tensor:
         base = self._model
         if self.trainable:
             self._select(role)
             base = self._model.get_base_model()
-        hidden: torch.Tensor = base.base_model(input_ids=ids, use_cache=False)[0]
+        hidden: torch.Tensor = base.base_model(input_ids=ids, use_cache=False, **packing)[0]
         return hidden
 
     def _select(self, role: Role) -> None:
@@ -78,7 +76,8 @@ class LoraNetwork(Network):
         self._role = role
 
     def _add_adapters(self, base: PreTrainedModel) -> Any:
-        request, targets = self._request, self._layout.target_modules
+        # PEFT would take a short name such as down_proj to mean the experts too.
+        request, targets = self._request, list(self._layout.linears)
         torch.manual_seed(request.seed)
         model: Any = None
         for role in self.trainable:
@@ -91,7 +90,16 @@ class LoraNetwork(Network):
                 model.add_adapter(role, config)
             self._bind_adapter(model, role)
         fuse_lora_layers(model)
+        scale = request.lora_alpha / request.lora_rank
+        for name in {each.rpartition(".")[0] for each in self._layout.experts}:
+            adapt_experts(base.get_submodule(name), partial(self._expert_factors, name), scale)
         return model
+
+    def _expert_factors(self, module: str, projection: str) -> Factors | None:
+        if self._role not in self.trainable:
+            return None
+        down, up = factor_names(f"{module}.{projection}")
+        return self.trainable[self._role][down], self.trainable[self._role][up]
 
     def _bind_adapter(self, model: Any, role: Role) -> None:
         """Records the new model's adapter, or replaces it by the one recorded earlier."""
@@ -103,7 +111,13 @@ class LoraNetwork(Network):
                 kept = self.trainable[role].setdefault(key, parameter)
                 setattr(model.get_submodule(module), attribute, kept)
                 shapes[key] = tuple(parameter.shape)
-        if shapes != self._layout.adapter_shapes(self._request.lora_rank):
+        expected = self._layout.adapter_shapes(self._request.lora_rank)
+        for key in (each for name in self._layout.experts for each in factor_names(name)):
+            shapes[key] = expected[key]
+            if key not in self.trainable[role]:
+                factor = new_factor(key, expected[key]).to(self._group.device)
+                self.trainable[role][key] = torch.nn.Parameter(factor)
+        if shapes != expected:
             raise BadRequestError(
                 f"the architecture {self._layout.architecture} cannot be trained: PEFT adapts "
                 "other weights than its linear layers; choose another architecture"

@@ -1,41 +1,83 @@
-"""Divides a batch among ranks and into micro-batches."""
+"""Divides a batch into minibatches, among ranks, and into micro-batches."""
 
-from warpsmith_engine.train.protocol import Sample
+import bisect
+import heapq
+from collections.abc import Iterable
+from typing import Any
 
-# A micro-batch may hold this many padding tokens, or this share of its size if that is more.
-# Below that, another forward pass costs more than the padding that it saves.
-_PADDING_TOKENS = 128
-_PADDING_SHARE = 0.05
+import numpy as np
+import torch
+from numpy.typing import NDArray
+
+from warpsmith_engine.train.layout import Role
+from warpsmith_engine.train.sequences import MicroBatch, Shape, TokenSequence
+
+# A layer's attention costs as much as its matrix products in a sequence of this many hidden sizes.
+_ATTENTION_BREAK_EVEN = 12
 
 
-def plan(samples: list[Sample], max_tokens: int, ranks: int) -> list[list[list[Sample]]]:
-    """Returns each rank's micro-batches, longest samples first, without empty replies.
+def minibatches_of(shapes: list[Shape], count: int) -> list[list[int]]:
+    """Cuts the sequences' indexes, in order, into at most `count` parts of whole episodes."""
+    episodes = {each: i for i, each in enumerate(dict.fromkeys(s.episode for s in shapes))}
+    parts: list[list[int]] = [[] for _ in range(min(count, len(episodes)))]
+    for number, shape in enumerate(shapes):
+        parts[episodes[shape.episode] * len(parts) // len(episodes)].append(number)
+    return parts
 
-    A micro-batch holds at most `max_tokens` tokens with its padding, or one longer sample.
-    All ranks get the same number of micro-batches, because each pass runs FSDP's collectives.
-    Empty micro-batches fill the difference.
+
+def balance(lengths: list[int], shares: int, hidden_size: int) -> list[int]:
+    """Returns each sequence's share. The longest go first, to the share with the least work."""
+    owners = [0] * len(lengths)
+    loads = [(0, share) for share in range(shares)]
+    for index in sorted(range(len(lengths)), key=lambda each: -lengths[each]):
+        load, owners[index] = loads[0]
+        work = lengths[index] * (lengths[index] + _ATTENTION_BREAK_EVEN * hidden_size)
+        heapq.heapreplace(loads, (load + work, owners[index]))
+    return owners
+
+
+def split(sequences: list[TokenSequence], max_tokens: int) -> list[list[TokenSequence]]:
+    """Returns micro-batches of at most `max_tokens` tokens, or of one longer sequence.
+
+    The longest sequences come first, so that a lack of memory shows early and ranks that run in
+    step have similar work. Each sequence joins the fullest micro-batch that has room for it.
     """
-    ordered = sorted((each for each in samples if each.reply), key=lambda each: -each.tokens)
-    shares = [_split(ordered[rank::ranks], max_tokens) for rank in range(ranks)]
-    rounds = max(len(share) for share in shares)
-    return [share + [[] for _ in range(rounds - len(share))] for share in shares]
-
-
-def padded_tokens(micro_batch: list[Sample]) -> int:
-    return len(micro_batch) * micro_batch[0].tokens if micro_batch else 0
-
-
-def _split(ordered: list[Sample], max_tokens: int) -> list[list[Sample]]:
-    batches: list[list[Sample]] = []
-    padding = 0
-    for sample in ordered:
-        if batches:
-            width = batches[-1][0].tokens
-            size = padded_tokens(batches[-1]) + width
-            padding += width - sample.tokens
-            if size <= max_tokens and padding <= max(_PADDING_TOKENS, _PADDING_SHARE * size):
-                batches[-1].append(sample)
-                continue
-        batches.append([sample])
-        padding = 0
+    batches: list[list[TokenSequence]] = []
+    rooms: list[tuple[int, int]] = []
+    for sequence in sorted(sequences, key=lambda each: -len(each.ids)):
+        fullest = bisect.bisect_left(rooms, (len(sequence.ids), 0))
+        if fullest < len(rooms):
+            room, index = rooms.pop(fullest)
+        else:
+            room, index = max_tokens, len(batches)
+            batches.append([])
+        batches[index].append(sequence)
+        bisect.insort(rooms, (room - len(sequence.ids), index))
     return batches
+
+
+def output_count(sequence: TokenSequence, role: Role) -> int:
+    """The critic has one output per reply, and the other roles have one per reply token."""
+    return len(sequence.replies if role == "critic" else sequence.log_probs)
+
+
+def by_reply(sequence: TokenSequence, role: Role, outputs: NDArray[Any]) -> list[list[float]]:
+    counts = [1] * len(sequence.replies) if role == "critic" else sequence.replies["length"]
+    return [each.tolist() for each in np.split(outputs, np.cumsum(counts)[:-1])]
+
+
+def pack(sequences: list[TokenSequence], role: Role) -> MicroBatch:
+    """Each output is at the token before its reply or reply token. Later tokens are left out."""
+    ids, lengths, outputs, offset = [], [], [], 0
+    for each in sequences:
+        after = each.replies["start"] if role == "critic" else each.reply_positions()
+        lengths.append(int(after[-1]))
+        ids.append(each.ids[: lengths[-1]])
+        outputs.append(after + (offset - 1))
+        offset += lengths[-1]
+    return MicroBatch(joined(ids, np.int64), lengths, joined(outputs, np.int64))
+
+
+def joined(vectors: Iterable[NDArray[Any]], dtype: type[np.generic]) -> torch.Tensor:
+    """Concatenates any number of vectors, including none."""
+    return torch.from_numpy(np.concatenate([np.empty(0, dtype), *vectors], dtype=dtype))

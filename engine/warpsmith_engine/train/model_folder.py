@@ -1,38 +1,109 @@
-"""Writes a policy's weights in the formats that inference servers load."""
+"""Turns a policy's weights into the files that inference servers load."""
 
 import json
-from collections.abc import Iterable
+import re
+import shutil
+from collections.abc import Iterator
 from pathlib import Path
 
 import safetensors.torch
 import torch
+from transformers.core_model_loading import revert_weight_conversion
+from transformers.utils import SAFE_WEIGHTS_INDEX_NAME, SAFE_WEIGHTS_NAME, cached_file
 
+from warpsmith_engine.models import load_config, load_structure
+from warpsmith_engine.train.adapters import Weights, served_adapter
 from warpsmith_engine.train.checkpoint import Metadata
 from warpsmith_engine.train.network import load_base
 
+# Qwen3.5 stores its language model under this prefix, beside a vision encoder.
+_NESTED_PREFIX = "model.language_model."
+_COPIED_FILES = (
+    "generation_config.json",
+    "preprocessor_config.json",
+    "video_preprocessor_config.json",
+)
 
-def write_policy(
-    folder: Path,
-    metadata: Metadata,
-    weights: Iterable[tuple[str, torch.Tensor]],
-    dtype: torch.dtype,
-) -> None:
-    """Writes a float32 PEFT adapter or, for full training, a model in `dtype`.
 
-    `folder` must exist, and gets no subfolders.
+class ModelFolder:
+    """The contents of a whole model's folder, named as in the base model's own files.
+
+    transformers renames and stacks tensors when it loads a model, but a server expects the
+    original ones.
     """
-    if not metadata.full:
-        _write_adapter(folder, metadata, dict(weights))
-        return
-    # The base model supplies the buffers, the configurations and the tensors' names on disk.
-    model = load_base(metadata.base, dtype)
-    for name, tensor in weights:
-        model.get_parameter(name).detach().copy_(tensor)
-    model.save_pretrained(folder, max_shard_size="5GB")
+
+    def __init__(self, base: str, dtype: torch.dtype) -> None:
+        self._base, self._dtype = base, dtype
+        self._model = load_structure(base)
+        self._files = _files_by_tensor(base)
+        self._nested = any(name.startswith(_NESTED_PREFIX) for name in self._files)
+
+    def stored(self, weights: Weights) -> Weights:
+        """Converts parameters, named as in `Layout.shapes`, to contiguous tensors for the files."""
+        kept = {name: each for name, each in weights.items() if self._nest(name) in self._files}
+        others = {name: each for name, each in weights.items() if name not in kept}
+        converted = kept | revert_weight_conversion(self._model, others)
+        return {self._nest(name): each.contiguous() for name, each in converted.items()}
+
+    def untrained(self) -> Iterator[tuple[str, torch.Tensor]]:
+        """Yields the buffers, and the tensors that only a server uses, such as a vision encoder."""
+        state = self._model.state_dict()
+        buffers = {name: each for name, each in self._model.named_buffers() if name in state}
+        copied = list(self.stored(buffers))
+        if not self._files.keys() >= set(copied):
+            loaded = load_base(self._base, self._dtype)
+            yield from self.stored({name: loaded.get_buffer(name) for name in buffers}).items()
+            copied = []
+        for name in (*copied, *sorted(self._ignored() - self.stored(state).keys())):
+            with safetensors.safe_open(self._files[name], "pt") as file:
+                yield name, file.get_tensor(name)
+
+    def write_config(self, folder: Path) -> None:
+        config = load_config(self._base)
+        config.dtype = config.get_text_config().dtype = self._dtype
+        config.architectures = config.architectures or [type(self._model).__name__]
+        vars(config).pop("quantization_config", None)
+        config.save_pretrained(folder)
+        for name in _COPIED_FILES:
+            if path := _find(self._base, name):
+                shutil.copyfile(path, folder / name)
+
+    def _nest(self, name: str) -> str:
+        if self._nested and name not in self._files and not name.startswith(_NESTED_PREFIX):
+            return re.sub(r"^model\.", _NESTED_PREFIX, name)
+        return name
+
+    def _ignored(self) -> set[str]:
+        """Returns the base's tensors that transformers may skip, without quantized ones."""
+        patterns = self._model._keys_to_ignore_on_load_unexpected or ()
+        names = {name for name in self._files if any(re.search(each, name) for each in patterns)}
+        quantized = getattr(self._model.config, "quantization_config", None)
+        return {name for name in names if not quantized or ".visual." in name}
 
 
-def _write_adapter(folder: Path, metadata: Metadata, weights: dict[str, torch.Tensor]) -> None:
+def _find(base: str, name: str) -> str | None:
+    path: str | None = cached_file(base, name, _raise_exceptions_for_missing_entries=False)
+    return path
+
+
+def _files_by_tensor(base: str) -> dict[str, Path]:
+    """Returns nothing for a model that is not stored in safetensors files."""
+    if path := _find(base, SAFE_WEIGHTS_NAME):
+        with safetensors.safe_open(path, "pt") as file:
+            return dict.fromkeys(file.keys(), Path(path))
+    if path := _find(base, SAFE_WEIGHTS_INDEX_NAME):
+        names = json.loads(Path(path).read_text())["weight_map"]
+        files = {each: Path(cached_file(base, each) or each) for each in set(names.values())}
+        return {name: files[each] for name, each in names.items()}
+    return {}
+
+
+def write_adapter(folder: Path, metadata: Metadata, weights: Weights, server: str = "") -> None:
+    """Writes a float32 adapter in the layout that `server` loads, or else in PEFT's."""
     alpha = metadata.lora_alpha
+    tensors, targets = served_adapter(
+        weights, metadata.target_modules, metadata.base, metadata.architecture, server
+    )
     config = {
         "peft_type": "LORA",
         "task_type": "CAUSAL_LM",
@@ -41,9 +112,19 @@ def _write_adapter(folder: Path, metadata: Metadata, weights: dict[str, torch.Te
         "lora_alpha": alpha if alpha % 1 else int(alpha),
         "lora_dropout": 0.0,
         "bias": "none",
-        "target_modules": metadata.target_modules,
+        **targets,
         "inference_mode": True,
     }
     (folder / "adapter_config.json").write_text(json.dumps(config, indent=2) + "\n")
-    content = safetensors.torch.save(weights, {"format": "pt"})
+    content = safetensors.torch.save(tensors, {"format": "pt"})
     (folder / "adapter_model.safetensors").write_bytes(content)
+
+
+def write_policy(folder, metadata, weights, dtype, server=""):  # TEMPORARY, until weight_export.py
+    if not metadata.full:
+        return write_adapter(folder, metadata, dict(weights), server)
+    model = ModelFolder(metadata.base, dtype)
+    tensors = model.stored({name: each.to(dtype) for name, each in weights})
+    tensors.update(model.untrained())
+    safetensors.torch.save_file(tensors, folder / SAFE_WEIGHTS_NAME, {"format": "pt"})
+    model.write_config(folder)

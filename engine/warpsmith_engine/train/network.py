@@ -1,22 +1,34 @@
 """A language model on this rank's device, and its forward passes."""
 
 import gc
+import logging
 from abc import ABC, abstractmethod
 from collections.abc import Callable
 from contextlib import AbstractContextManager
 from functools import partial
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import torch
 from torch.utils.checkpoint import checkpoint
 from transformers import PreTrainedModel
 
 from warpsmith_engine.models import attention_for_varying_lengths, load_model
+from warpsmith_engine.train.errors import BadRequestError, EngineError, OutOfMemoryError
 from warpsmith_engine.train.group import Group
 from warpsmith_engine.train.head import Head
 from warpsmith_engine.train.layout import Layout, Role, decoder_layers
-from warpsmith_engine.train.protocol import Load, Sample
+from warpsmith_engine.train.packed_row import (
+    IMPLEMENTATION,
+    PackedRow,
+    may_pack,
+    separate_recurrent_layers,
+)
+from warpsmith_engine.train.protocol import Load
 from warpsmith_engine.train.resources import free_memory
+from warpsmith_engine.train.sequences import MicroBatch
+
+if TYPE_CHECKING:
+    from warpsmith_engine.train.context_parallel import ContextGroup
 
 # A decoder layer keeps about this many values per token and hidden unit for the backward pass.
 _ACTIVATIONS_PER_UNIT = 40
@@ -25,6 +37,9 @@ RECOMPUTE_ABOVE_BYTES = 2**30
 # Activations may fill this share of a device's free memory. The rest is for the output head and for
 # a server on the same GPU.
 FREE_MEMORY_SHARE = {"cuda": 0.65}
+# The test of packing runs two sequences of this length, and allows this median relative error.
+_PROBE_TOKENS = 8
+_PROBE_TOLERANCE = {torch.float32: 1e-3, torch.bfloat16: 0.1}
 
 
 def release_memory() -> None:
@@ -44,44 +59,44 @@ class Network(ABC):
     sharded: bool
 
     def __init__(self, request: Load, layout: Layout, dtype: torch.dtype, group: Group) -> None:
+        if group.size % request.context_parallel:
+            raise BadRequestError(
+                f"context_parallel is {request.context_parallel}, but it must divide the number "
+                f"of ranks, {group.size}"
+            )
         self._request, self._layout, self._dtype, self._group = request, layout, dtype, group
         self._memory_share = FREE_MEMORY_SHARE.get(group.device.type, 0.0)
         self._recomputed_layers = 0
+        # A micro-batch may hold several sequences only if this is true. All ranks agree on it.
+        self.packs = False
+        # This many consecutive ranks get the same micro-batches, and each computes a part of them.
+        self.context_ranks = request.context_parallel
+        self._context: ContextGroup | None = None
         # The float32 tensors that the optimizers update, by their names in the checkpoint.
         self.trainable: dict[Role, dict[str, torch.nn.Parameter]] = {}
 
-    def hidden_states(self, role: Role, micro_batch: list[Sample]) -> torch.Tensor:
-        """Returns the decoder's output at the positions that predict reply tokens, in order.
+    def hidden_states(
+        self, role: Role, micro_batch: MicroBatch
+    ) -> tuple[torch.Tensor, torch.Tensor]:
+        """Returns the decoder's outputs on this rank, and their indexes in `micro_batch.outputs`.
 
         An empty micro-batch runs one token, so that the rank takes part in FSDP's collectives.
-        The backward pass must precede any pass in another role.
+        The backward pass must precede the next forward pass.
         """
-        rows = [[*each.prompt, *each.reply[:-1]] for each in micro_batch] or [[0]]
-        width = max(len(row) for row in rows)
-        # Causal attention never reads padding on the right, so the pass needs no mask.
-        ids = torch.tensor([row + [0] * (width - len(row)) for row in rows])
-        predicts = torch.zeros_like(ids, dtype=torch.bool)
-        for i, each in enumerate(micro_batch):
-            predicts[i, len(each.prompt) - 1 : each.tokens - 1] = True
-        self._recomputed_layers = self._layers_to_recompute(ids.numel())
-        device = self._group.device
-        with self._autocast():
-            hidden = self._decode(role, ids.to(device))
-        return hidden[predicts.to(device)]
+        if not micro_batch.lengths:
+            micro_batch = MicroBatch(torch.zeros(1, dtype=torch.int64), [1], micro_batch.outputs)
+        assert self.packs or len(micro_batch.lengths) == 1
+        row = self._context.share(micro_batch) if self._context else PackedRow(micro_batch)
+        self._recomputed_layers = self._layers_to_recompute(len(row.ids))
+        if self._context:
+            # A recomputed layer repeats the ring's exchanges, and all ranks vote on each of them.
+            self._recomputed_layers = max(self._group.gather(self._recomputed_layers))
+        return self._run(role, row, self.packs), row.owned
 
-    def reply_ids(self, micro_batch: list[Sample]) -> torch.Tensor:
-        """Returns the reply tokens as a column, in the order of `hidden_states`."""
-        ids = [token for each in micro_batch for token in each.reply]
-        return torch.tensor(ids, dtype=torch.int64, device=self._group.device).unsqueeze(1)
-
-    @torch.no_grad()
-    def log_probs(self, role: Role, micro_batch: list[Sample]) -> dict[Sample, torch.Tensor]:
-        """Returns the log-probabilities of each sample's reply, on the CPU."""
-        hidden, ids = self.hidden_states(role, micro_batch), self.reply_ids(micro_batch)
-        values = torch.empty(len(ids))
-        for chunk in self.head.chunks(len(ids)):
-            values[chunk] = self.head.log_softmax(hidden[chunk]).gather(1, ids[chunk])[:, 0]
-        return by_sample(micro_batch, values)
+    def sum_over_context(self, values: torch.Tensor) -> None:
+        """Replaces a tensor on the CPU by its sum over the ranks that share their sequences."""
+        if self._context:
+            self._context.sum(values)
 
     def conserve_memory(self) -> bool:
         """Stops filling free memory with activations. Returns false if it has already stopped."""
@@ -111,17 +126,83 @@ class Network(ABC):
         """Returns the model on the device, sharded and bound to the `trainable` tensors."""
 
     @abstractmethod
-    def _decode(self, role: Role, ids: torch.Tensor) -> torch.Tensor:
-        """Returns the decoder's output at all positions."""
+    def _decode(self, role: Role, ids: torch.Tensor, **packing: Any) -> torch.Tensor:
+        """Returns the decoder's output at all positions. `packing` goes to the decoder."""
 
     def _build(self, base: PreTrainedModel) -> None:
         self.head = Head(base)
+        separate_recurrent_layers(base)
+        if self.packs:
+            base.set_attn_implementation(IMPLEMENTATION)
         for index, layer in enumerate(decoder_layers(base)):
             # The choice of attention must also hold when the backward pass recomputes the layer.
             forward = partial(_call_with_varying_lengths, layer.forward)
             layer.forward = partial(self._run_layer, index, forward)
         self._model: Any = self._place(base)
         self.refresh()
+
+    def _run(self, role: Role, row: PackedRow, packed: bool) -> torch.Tensor:
+        device = self._group.device
+        packing = {"position_ids": row.positions[None].to(device), "packed_row": row}
+        with self._autocast():
+            hidden = self._decode(role, row.ids[None].to(device), **(packing if packed else {}))
+        return hidden[0, row.outputs.to(device)]
+
+    def _start_packing(self, base: PreTrainedModel, role: Role) -> None:
+        """Switches the built model to packed rows if they reproduce its own forward pass."""
+        ids = torch.arange(2 * _PROBE_TOKENS) % self.head.vocabulary
+        second = torch.arange(_PROBE_TOKENS, 2 * _PROBE_TOKENS)
+        row = PackedRow(MicroBatch(ids, [_PROBE_TOKENS] * 2, second))
+        if may_pack(base, self._request.context_tokens):
+            own_attention = base.config._attn_implementation
+            try:
+                with self._group.together():
+                    self.packs = all(self._group.gather(self._packs_exactly(base, role, row)))
+            except OutOfMemoryError:
+                raise
+            except EngineError:
+                self.recover()
+            if not self.packs:
+                base.set_attn_implementation(own_attention)
+            self.refresh()
+        if self.context_ranks > 1:
+            self._start_sharing(row)
+        if not self.packs and self._group.rank == 0:
+            name = self._layout.architecture
+            logging.getLogger(__name__).warning("%s runs one sequence per pass", name)
+
+    @torch.no_grad()
+    def _packs_exactly(self, base: PreTrainedModel, role: Role, row: PackedRow) -> bool:
+        """Fills the first sequence with NaN, so that any leak into the second one shows."""
+        alone = MicroBatch(row.ids[row.outputs], [_PROBE_TOKENS], torch.arange(_PROBE_TOKENS))
+        expected = self._run(role, PackedRow(alone), packed=False).float()
+        base.set_attn_implementation(IMPLEMENTATION)
+
+        def poison(_module: object, _inputs: object, embeddings: torch.Tensor) -> None:
+            embeddings[:, :_PROBE_TOKENS] = torch.nan
+
+        with base.get_input_embeddings().register_forward_hook(poison):
+            actual = self._run(role, row, packed=True).float()
+        errors = (actual - expected).norm(dim=1) / expected.norm(dim=1).clamp(min=1e-6)
+        return bool(errors.median() <= _PROBE_TOLERANCE[self._dtype])
+
+    def _start_sharing(self, probe: PackedRow) -> None:
+        from warpsmith_engine.train.context_parallel import ContextGroup
+
+        window = min(probe.windows, default=self._request.context_tokens)
+        if not self.packs:
+            obstacle = "layers that cannot run packed sequences"
+        elif probe.recurrent:
+            obstacle = "recurrent layers"
+        elif window < self._request.context_tokens:
+            obstacle = f"a sliding window of {window} tokens, which is less than context_tokens"
+        else:
+            self._context = ContextGroup(self._group, self.context_ranks)
+            return
+        raise BadRequestError(
+            f"context_parallel needs full attention in every layer, but the architecture "
+            f"{self._layout.architecture} has {obstacle}; remove the setting from the model list"
+        )
 
     def _layers_to_recompute(self, tokens: int) -> int:
         layers = self._layout.layers
@@ -146,11 +227,3 @@ class Network(ABC):
 def _call_with_varying_lengths(forward: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
     with attention_for_varying_lengths():
         return forward(*args, **kwargs)
-
-
-def by_sample(micro_batch: list[Sample], values: torch.Tensor) -> dict[Sample, torch.Tensor]:
-    """Splits a vector with one value per reply token."""
-    if not micro_batch:
-        return {}
-    parts = torch.split(values, [len(each.reply) for each in micro_batch])
-    return dict(zip(micro_batch, parts, strict=True))

@@ -1,48 +1,195 @@
-"""Runs a function over a batch's micro-batches, and retries when memory runs out."""
+"""Runs a function over a rank's micro-batches, and retries when memory runs out."""
 
-from collections.abc import Callable
+import sys
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+from functools import partial
 from typing import TypeVar
 
+import numpy as np
+import torch
+from numpy.typing import NDArray
+
 from warpsmith_engine.train import micro_batches
-from warpsmith_engine.train.errors import OutOfMemoryError, SampleTooLargeError
+from warpsmith_engine.train.errors import EngineError, OutOfMemoryError
 from warpsmith_engine.train.group import Group
+from warpsmith_engine.train.layout import Role
+from warpsmith_engine.train.lora_network import LoraNetwork
 from warpsmith_engine.train.network import Network
-from warpsmith_engine.train.protocol import Sample
+from warpsmith_engine.train.sequences import TokenSequence
 
 T = TypeVar("T")
 
+# These are the outputs of sequences, by the sequences' numbers.
+Outputs = dict[int, NDArray[np.float32]]
+
+# The search for the longest sequence that fits ends within this share of its length.
+_LIMIT_PRECISION = 1 / 64
+
+
+@dataclass(frozen=True)
+class Round:
+    """One forward pass, which all ranks run together. This rank may have no sequence in it."""
+
+    network: Network
+    role: Role
+    sequences: list[TokenSequence]
+    # All rounds of the pass have this many outputs on all ranks together. It divides the loss.
+    total_outputs: int
+
+    def forward(self) -> tuple[torch.Tensor, torch.Tensor]:
+        """Returns the hidden states that this rank computed, and their indexes among the outputs."""
+        return self.network.hidden_states(self.role, micro_batches.pack(self.sequences, self.role))
+
+    def reply_ids(self, rows: torch.Tensor) -> torch.Tensor:
+        ids = (each.ids[each.reply_positions()] for each in self.sequences)
+        return micro_batches.joined(ids, np.int64)[rows]
+
+    def collect(self, rows: torch.Tensor, values: torch.Tensor) -> Outputs:
+        """Joins the values of the ranks that share the sequences. Every rank must call it."""
+        counts = [micro_batches.output_count(each, self.role) for each in self.sequences]
+        whole = torch.zeros(sum(counts))
+        whole[rows] = values.detach().cpu()
+        self.network.sum_over_context(whole)
+        parts = np.split(whole.numpy(), np.cumsum(counts, dtype=np.int64))[:-1]
+        return {each.number: part for each, part in zip(self.sequences, parts, strict=True)}
+
 
 class Passes:
-    """The passes of one command. `max_tokens` shrinks until the micro-batches fit in memory."""
+    """The passes of one command.
+
+    When memory runs out, `max_tokens` shrinks until a micro-batch fits. If a single sequence does
+    not fit, the replies that end after the longest length that fits are skipped from then on.
+    """
 
     def __init__(self, group: Group, max_tokens: int) -> None:
         self._group = group
         self.max_tokens = max_tokens
+        self._max_sequence_tokens = sys.maxsize
+        # Memory last ran out on this rank during these sequences.
+        self._failed: list[TokenSequence] = []
+        self.last_failure = ""
+
+    def fitting(self, sequences: Iterable[TokenSequence]) -> list[TokenSequence]:
+        """Returns the sequences without the replies that are skipped."""
+        prefixes = (each.within(self._max_sequence_tokens) for each in sequences)
+        return [each for each in prefixes if each is not None]
 
     def run(
-        self, network: Network, samples: list[Sample], function: Callable[[list[Sample]], T]
+        self,
+        network: Network,
+        role: Role,
+        sequences: list[TokenSequence],
+        function: Callable[[Round], T],
     ) -> list[T]:
-        """Returns the results of this rank's micro-batches. A retry discards all gradients.
+        """Returns the results of the rounds. A retry discards all gradients.
 
-        Raises SampleTooLargeError, with the network still usable, if a single sample does not fit.
+        All ranks get the same number of rounds, because each round runs FSDP's collectives.
         """
+        attempt = partial(self._attempt, network, role, function)
         while True:
-            shares = micro_batches.plan(samples, self.max_tokens, self._group.size)
-            try:
-                with self._group.together():
-                    return [function(each) for each in shares[self._group.rank]]
-            except OutOfMemoryError as error:
-                reason = str(error).partition("\n")[0]
-            # The exception's traceback holds the activations until the handler has ended.
-            with self._group.together():
-                network.recover()
+            kept = _with_outputs(self.fitting(sequences), role)
+            capacity = self.max_tokens * network.context_ranks if network.packs else 0
+            results = attempt(micro_batches.split(kept, capacity))
+            if results is not None:
+                return results
             if network.conserve_memory():
                 continue
-            divisible = [each for share in shares for each in share if len(each) > 1]
-            if not divisible:
-                longest = max(each.tokens for each in samples)
-                raise SampleTooLargeError(
-                    f"a single sample of {longest} tokens does not fit in memory; lower "
-                    f"context_tokens, or use more GPUs or a smaller model ({reason})"
-                )
-            self.max_tokens = max(micro_batches.padded_tokens(each) for each in divisible) // 2
+            lengths = [len(each.ids) for each in self._failed]
+            failed = [each for each in self._group.gather(lengths) if each]
+            if packed := [sum(each) for each in failed if len(each) > 1]:
+                self.max_tokens = max(min(packed) // network.context_ranks // 2, 1)
+                continue
+            too_long = min(each[0] for each in failed) if failed else self._longest(kept)
+            if not too_long:
+                raise OutOfMemoryError(self.last_failure)
+            self._max_sequence_tokens = self._longest_that_fits(kept, too_long, role, attempt)
+            _discard_gradients(network)
+
+    def infer(self, network: Network, role: Role, sequences: list[TokenSequence]) -> Outputs:
+        """Returns the critic's value before each reply, or the replies' log-probabilities."""
+        function = _values if role == "critic" else _log_probs
+        parts = self.run(network, role, sequences, function)
+        return {number: values for part in parts for number, values in part.items()}
+
+    def _attempt(
+        self,
+        network: Network,
+        role: Role,
+        function: Callable[[Round], T],
+        batches: list[list[TokenSequence]],
+    ) -> list[T] | None:
+        """Returns None, with the network usable again, if memory ran out on any rank."""
+        outputs = sum(micro_batches.output_count(each, role) for batch in batches for each in batch)
+        rounds, counts = zip(*self._group.gather((len(batches), outputs)), strict=True)
+        total = sum(counts) // network.context_ranks
+        self._failed = []
+        try:
+            with self._group.together():
+                return [
+                    self._run_round(function, Round(network, role, batch, total))
+                    for batch in [*batches, *[[]] * (max(rounds) - len(batches))]
+                ]
+        except OutOfMemoryError as error:
+            self.last_failure = str(error).partition("\n")[0]
+        # The exception's traceback holds the activations until the handler has ended.
+        with self._group.together():
+            network.recover()
+        return None
+
+    def _run_round(self, function: Callable[[Round], T], current: Round) -> T:
+        try:
+            return function(current)
+        except Exception as error:
+            if not (isinstance(error, EngineError) and error.agreed):
+                self._failed = current.sequences
+            raise
+
+    def _longest_that_fits(
+        self,
+        sequences: list[TokenSequence],
+        too_long: int,
+        role: Role,
+        attempt: Callable[[list[list[TokenSequence]]], object],
+    ) -> int:
+        """Bisects with one round per trial, because a retry of the whole pass can take hours."""
+        fits = 0
+        while too_long - fits > max(1, too_long * _LIMIT_PRECISION):
+            middle = (fits + too_long) // 2
+            prefixes = _with_outputs((each.within(middle) for each in sequences), role)
+            longest = self._longest(prefixes)
+            if longest > fits and attempt(micro_batches.split(prefixes, 0)[:1]) is None:
+                too_long = longest
+            else:
+                fits = middle
+        return fits
+
+    def _longest(self, sequences: list[TokenSequence]) -> int:
+        return max(self._group.gather(max((len(each.ids) for each in sequences), default=0)))
+
+
+def _with_outputs(sequences: Iterable[TokenSequence | None], role: Role) -> list[TokenSequence]:
+    return [each for each in sequences if each and micro_batches.output_count(each, role)]
+
+
+def _discard_gradients(network: Network) -> None:
+    for parameters in network.trainable.values():
+        for parameter in parameters.values():
+            parameter.grad = None
+
+
+@torch.no_grad()
+def _log_probs(current: Round) -> Outputs:
+    (hidden, rows), head = current.forward(), current.network.head
+    ids = current.reply_ids(rows).to(hidden.device).unsqueeze(1)
+    values = torch.empty(len(ids))
+    for chunk in head.chunks(len(ids)):
+        values[chunk] = head.log_softmax(hidden[chunk]).gather(1, ids[chunk])[:, 0]
+    return current.collect(rows, values)
+
+
+@torch.no_grad()
+def _values(current: Round) -> Outputs:
+    assert isinstance(current.network, LoraNetwork)
+    hidden, rows = current.forward()
+    return current.collect(rows, current.network.value_head(hidden))

@@ -1,75 +1,99 @@
 """The policy's gradients for one batch, with the PPO or the supervised loss."""
 
-from functools import partial
+from collections.abc import Iterable
+from itertools import chain
+from typing import Any
 
+import numpy as np
 import torch
+from numpy.typing import NDArray
 
-from warpsmith_engine.train.errors import SamplerGapError
+from warpsmith_engine.train import mismatch
+from warpsmith_engine.train.delivery import Share
 from warpsmith_engine.train.group import Group
 from warpsmith_engine.train.loss import TOTALS, Loss, Tokens
-from warpsmith_engine.train.network import Network, by_sample
-from warpsmith_engine.train.passes import Passes
-from warpsmith_engine.train.protocol import Sample, Settings
-
-LogProbs = dict[Sample, torch.Tensor]
+from warpsmith_engine.train.micro_batches import joined
+from warpsmith_engine.train.passes import Outputs, Passes, Round
+from warpsmith_engine.train.protocol import Settings
+from warpsmith_engine.train.sequences import TokenSequence
+from warpsmith_engine.train.state import State
 
 
 class PolicyGradients:
     def __init__(
-        self,
-        policy: Network,
-        group: Group,
-        passes: Passes,
-        loss: Loss,
-        settings: Settings,
-        samples: list[Sample],
+        self, state: State, group: Group, passes: Passes, loss: Loss, settings: Settings
     ) -> None:
-        self._policy, self._group, self._passes = policy, group, passes
-        self._loss, self._settings, self._samples = loss, settings, samples
-        self.tokens = sum(len(each.reply) for each in samples)
+        self._state, self._group, self._passes = state, group, passes
+        self._loss, self._settings = loss, settings
         self.sampler_gap = 0.0
-        self._first_epoch = True
-        # A sample stays on its rank whatever the micro-batch size, so these hold local samples.
-        self._proximal: LogProbs = {}
-        self._reference: LogProbs = {}
+        # A sequence stays on its rank for the whole step, so these hold local sequences.
+        self._proximal: Outputs | None = None
+        self._reference: Outputs | None = None
 
-    def use_reference(self, frozen: Network) -> None:
-        """Computes the base model's log-probabilities, which the KL term needs."""
-        for part in self._passes.run(frozen, self._samples, partial(frozen.log_probs, "reference")):
-            self._reference |= part
+    def prepare(self, share: Share) -> Share:
+        """Runs the forward passes that precede the updates, and returns the accepted sequences."""
+        state, settings, passes = self._state, self._settings, self._passes
+        # Otherwise, the first epoch yields the proximal log-probabilities at no cost.
+        if not settings.likelihood and (len(share) > 1 or settings.rejects_mismatch):
+            self._set_proximal(
+                passes.infer(state.policy, "policy", [*chain(*share)]), chain(*share)
+            )
+        if self._proximal is not None and settings.rejects_mismatch:
+            sequences = passes.fitting(chain(*share))
+            rejected = mismatch.rejected_episodes(sequences, self._proximal, settings, self._group)
+            share = [[each for each in part if each.episode not in rejected] for part in share]
+        if settings.kl and share:
+            self._reference = passes.infer(state.frozen(), "reference", [*chain(*share)])
+        return share
 
-    def accumulate(self) -> dict[str, float]:
-        """Accumulates one epoch's gradients, and returns the `TOTALS` of the whole batch."""
-        results = self._passes.run(self._policy, self._samples, self._backward)
-        if self._first_epoch and not self._settings.likelihood:
-            for _, part in results:
-                self._proximal |= part
-            self.sampler_gap = self._check_sampler_gap()
-        self._first_epoch = False
+    def accumulate(self, minibatch: list[TokenSequence]) -> dict[str, float] | None:
+        """Accumulates a minibatch's gradients. Returns its `TOTALS`, or None if it has no token."""
+        results = self._passes.run(self._state.policy, "policy", minibatch, self._backward)
+        if not results:
+            return None
+        if self._lacks_proximal():
+            computed = {number: values for _, part in results for number, values in part.items()}
+            self._set_proximal(computed, minibatch)
         totals = sum(self._group.gather(sum(each for each, _ in results)))
         assert isinstance(totals, torch.Tensor)
         return dict(zip(TOTALS, totals.tolist(), strict=True))
 
-    def _backward(self, micro_batch: list[Sample]) -> tuple[torch.Tensor, LogProbs]:
-        """Accumulates a micro-batch's gradients. Returns its loss totals and log-probabilities.
+    def _lacks_proximal(self) -> bool:
+        return self._proximal is None and not self._settings.likelihood
+
+    def _set_proximal(self, computed: Outputs, sequences: Iterable[TokenSequence]) -> None:
+        self._proximal = computed
+        self.sampler_gap = mismatch.checked_sampler_gap(
+            self._passes.fitting(sequences), computed, self._settings, self._group
+        )
+
+    def _backward(self, current: Round) -> tuple[torch.Tensor, Outputs]:
+        """Accumulates a round's gradients. Returns its loss totals and any new log-probabilities.
 
         The loss is a sum over tokens, so each chunk of logits is backpropagated to the hidden
         states and freed before the next one is computed.
         """
-        policy, settings = self._policy, self._settings
-        hidden, ids = policy.hidden_states("policy", micro_batch), policy.reply_ids(micro_batch)
-        behaviour = _doubles([value for each in micro_batch for value in each.log_probs])
-        advantage = _doubles([each.advantage for each in micro_batch for _ in each.reply])
+        head, settings, sequences = current.network.head, self._settings, current.sequences
+        hidden, rows = current.forward()
+        ids = current.reply_ids(rows).to(hidden.device).unsqueeze(1)
+
+        def column(vectors: Iterable[NDArray[Any]]) -> torch.Tensor:
+            return joined(vectors, np.float64)[rows]
+
+        behaviour = column(each.log_probs for each in sequences)
+        advantage = column(each.per_token("advantage") for each in sequences)
         proximal, reference = (
-            torch.cat([known[each] for each in micro_batch]) if known and micro_batch else None
+            column(known[each.number][: len(each.log_probs)] for each in sequences)
+            if known is not None
+            else None
             for known in (self._proximal, self._reference)
         )
         totals = torch.zeros(len(TOTALS), dtype=torch.float64)
         log_probs = torch.empty(len(ids))
         hidden_gradient = torch.zeros_like(hidden)
-        for chunk in policy.head.chunks(len(ids)):
+        for chunk in head.chunks(len(ids)):
             states = hidden[chunk].detach().requires_grad_()
-            distribution = policy.head.log_softmax(states)
+            distribution = head.log_softmax(states)
             now = distribution.gather(1, ids[chunk])[:, 0]
             with torch.set_grad_enabled(settings.entropy != 0):
                 entropy = -(distribution.exp() * distribution).sum(dim=1)
@@ -81,30 +105,9 @@ class PolicyGradients:
                 advantage=advantage[chunk],
                 entropy=entropy,
             )
-            totals += self._loss.backward(settings, self.tokens, tokens)
+            totals += self._loss.backward(settings, current.total_outputs, tokens)
             assert states.grad is not None
             hidden_gradient[chunk] = states.grad
             log_probs[chunk] = now.detach()
         torch.autograd.backward(hidden, hidden_gradient)
-        return totals, by_sample(micro_batch, log_probs)
-
-    def _check_sampler_gap(self) -> float:
-        local = sum(
-            float((_doubles(each.log_probs) - values).abs().sum())
-            for each, values in self._proximal.items()
-            if each.fresh
-        )
-        fresh_tokens = sum(len(each.reply) for each in self._samples if each.fresh)
-        gap = sum(self._group.gather(local)) / max(fresh_tokens, 1)
-        if gap > self._settings.max_sampler_gap:
-            raise SamplerGapError(
-                f"the sampler's log-probabilities differ from the engine's by {gap:.4g} nats per "
-                f"token, above max_sampler_gap ({self._settings.max_sampler_gap:g}); check that "
-                "the server runs the same base model and adapter, in the same precision and at "
-                "temperature 1"
-            )
-        return gap
-
-
-def _doubles(values: list[float]) -> torch.Tensor:
-    return torch.tensor(values, dtype=torch.float64)
+        return totals, current.collect(rows, log_probs) if self._lacks_proximal() else {}

@@ -8,7 +8,7 @@ class Prompt:
     """An immutable sequence of ids.
 
     Each prompt of a long episode repeats the previous one, so whole copies would take memory in
-    proportion to the square of the episode's length, on every rank.
+    proportion to the square of the episode's length.
     """
 
     def __init__(self, ids: list[int], previous: "Prompt | None" = None, shared: int = 0) -> None:

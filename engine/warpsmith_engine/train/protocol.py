@@ -10,6 +10,8 @@ from pathlib import Path
 from warpsmith_engine.train.errors import BadRequestError
 from warpsmith_engine.train.prompt import Prompt
 
+_MISMATCH_BOUNDS = ("mismatch_min_ratio", "mismatch_max_ratio", "mismatch_min_token_ratio")
+
 
 class Fields:
     """A JSON object. Its readers raise BadRequestError with the name of the offending field."""
@@ -73,6 +75,19 @@ class Fields:
                 )
             ids.append(value)
         return ids
+
+    def rows(self, key: str, columns: int) -> list[list[int]]:
+        """Reads a table of integers from 0 to 2^31 - 1."""
+        rows = []
+        for row in self._list(key):
+            if not (
+                isinstance(row, list)
+                and len(row) == columns
+                and all(type(each) is int and 0 <= each < 2**31 for each in row)
+            ):
+                raise self.invalid(key, f"lists of {columns} non-negative 32-bit integers")
+            rows.append(row)
+        return rows
 
     def prompt(self, key: str, vocabulary: int, previous: Prompt | None) -> Prompt:
         """Reads a list of ids, or an object that continues a prefix of `previous`."""
@@ -174,9 +189,18 @@ class Settings:
     max_grad_norm: float
     micro_batch_tokens: int
     max_sampler_gap: float
+    minibatches: int = 1
+    mismatch_min_ratio: float = 0.0
+    mismatch_max_ratio: float = 0.0
+    mismatch_min_token_ratio: float = 0.0
+
+    @property
+    def rejects_mismatch(self) -> bool:
+        return any(getattr(self, name) for name in _MISMATCH_BOUNDS)
 
     @staticmethod
     def parse(fields: Fields) -> "Settings":
+        given = fields.names()
         return Settings(
             likelihood=fields.flag("likelihood"),
             learning_rate=fields.number("learning_rate"),
@@ -190,12 +214,14 @@ class Settings:
             max_grad_norm=fields.number("max_grad_norm"),
             micro_batch_tokens=fields.integer("micro_batch_tokens", 1),
             max_sampler_gap=fields.number("max_sampler_gap"),
+            minibatches=fields.integer("minibatches", 1) if "minibatches" in given else 1,
+            **{name: fields.number(name) for name in _MISMATCH_BOUNDS if name in given},
         )
 
 
-@dataclass(frozen=True, eq=False)
+@dataclass(frozen=True)
 class Sample:
-    """One generation. Samples are compared and hashed by identity."""
+    """One generation of a JSON request. A sample of the critic has an empty reply."""
 
     prompt: Prompt
     reply: list[int]
@@ -207,14 +233,6 @@ class Sample:
     @property
     def tokens(self) -> int:
         return len(self.prompt) + len(self.reply)
-
-    @staticmethod
-    def of_prompt(prompt: Prompt, target: float) -> "Sample":
-        """Returns a sample for the critic.
-
-        Its reply is one placeholder, which selects the hidden state of the prompt's last token.
-        """
-        return Sample(prompt, [0], target=target)
 
     @staticmethod
     def parse(
@@ -260,5 +278,5 @@ def parse_value_samples(
         prompt = fields.prompt(key, vocabulary, samples[-1].prompt if samples else None)
         if not 0 < len(prompt) <= context_tokens:
             raise fields.invalid(key, f"between 1 and context_tokens ({context_tokens}) ids long")
-        samples.append(Sample.of_prompt(prompt, target))
+        samples.append(Sample(prompt, [], target=target))
     return samples

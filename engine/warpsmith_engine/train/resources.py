@@ -21,7 +21,8 @@ _TRAINING_BYTES = 16
 def check_memory(request: Load, layout: Layout, dtype: torch.dtype, group: Group) -> None:
     """Compares free memory with a lower bound, so that a model that fits is never refused."""
     sizes = _trainable_parameters(request, layout)
-    needed = request.context_tokens * layout.layers * layout.hidden_size * dtype.itemsize
+    tokens = request.context_tokens // request.context_parallel
+    needed = tokens * layout.layers * layout.hidden_size * dtype.itemsize
     needed += sizes.get("critic", 0) * _TRAINING_BYTES
     if request.full:
         compute_copy = 0 if dtype == torch.float32 else dtype.itemsize
@@ -33,6 +34,8 @@ def check_memory(request: Load, layout: Layout, dtype: torch.dtype, group: Group
     free = free_memory(group)
     if needed > free:
         setting = "LoRA instead of full training" if request.full else "a lower lora_rank"
+        if layout.experts:
+            setting += ", adapt_experts = false"
         raise NoSpaceError(
             f"too little memory: {request.base} needs at least {_size(needed)} per rank on "
             f"{group.device}, and {_size(free)} are free; use more GPUs, a smaller model, "
@@ -88,6 +91,11 @@ def free_memory(group: Group) -> int:
     if group.device.type == "cuda":
         cached = torch.cuda.memory_reserved() - torch.cuda.memory_allocated()
         return torch.cuda.mem_get_info(group.device)[0] + cached
+    return free_host_memory(group)
+
+
+def free_host_memory(group: Group) -> int:
+    """Returns this rank's share of its host's available memory."""
     match = re.search(r"MemAvailable: *(\d+) kB", Path("/proc/meminfo").read_text())
     assert match is not None
     free = int(match[1]) * 1024

@@ -8,7 +8,12 @@ from http.server import BaseHTTPRequestHandler
 from pathlib import Path
 from typing import Any
 
-Execute = Callable[[str, bytes], tuple[int, dict[str, Any]]]
+# It takes the route, the JSON of the body, and a function that reads the rest of the body.
+Execute = Callable[[str, bytes, Callable[[int], bytes]], tuple[int, dict[str, Any]]]
+
+# Such a body is one line of JSON, followed by binary records.
+SEQUENCES_TYPE = "application/x-warpsmith-sequences"
+_DRAIN_BYTES = 2**20
 
 
 def serve(path: Path, execute: Execute) -> None:
@@ -25,7 +30,14 @@ def serve(path: Path, execute: Execute) -> None:
             if not length.isdecimal():
                 self.send_error(400, "the request needs a Content-Length header")
                 return
-            self._reply(*execute(self.path, self.rfile.read(int(length))))
+            streamed = self.headers.get_content_type() == SEQUENCES_TYPE
+            body = (self.rfile.readline if streamed else self.rfile.read)(int(length))
+            self._unread = int(length) - len(body)
+            status, reply = execute(self.path, body, self._read)
+            # A client reads the reply to a refused request only after it has sent all of it.
+            while self._read(_DRAIN_BYTES):
+                pass
+            self._reply(status, reply)
 
         def send_error(
             self, code: int, message: str | None = None, explain: str | None = None
@@ -34,6 +46,11 @@ def serve(path: Path, execute: Execute) -> None:
 
         def log_message(self, format: str, *args: Any) -> None:
             """Logs nothing, because the learner logs every failed command."""
+
+        def _read(self, count: int) -> bytes:
+            data = self.rfile.read(min(count, self._unread))
+            self._unread -= len(data)
+            return data
 
         def _reply(self, status: int, reply: dict[str, Any]) -> None:
             body = json.dumps(reply).encode()

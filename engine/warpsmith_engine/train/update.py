@@ -1,88 +1,105 @@
-"""One training step: an optimizer update per epoch for the policy, and then for the critic."""
+"""One training step: an update per epoch and minibatch for the policy, and then for the critic."""
 
 import math
 from collections.abc import Callable
-from functools import partial
+from itertools import chain
 
+import numpy as np
+
+from warpsmith_engine.train.delivery import Share
 from warpsmith_engine.train.group import Group
 from warpsmith_engine.train.layout import Role
 from warpsmith_engine.train.loss import TOTALS, Loss
-from warpsmith_engine.train.passes import Passes
+from warpsmith_engine.train.micro_batches import joined
+from warpsmith_engine.train.passes import Passes, Round
 from warpsmith_engine.train.policy_gradients import PolicyGradients
-from warpsmith_engine.train.protocol import Sample, Settings
+from warpsmith_engine.train.protocol import Settings
+from warpsmith_engine.train.sequences import TokenSequence
 from warpsmith_engine.train.state import State
 
 Metrics = dict[str, float]
+# It accumulates a minibatch's gradients, and returns None if no rank has anything to train on.
+Accumulate = Callable[[list[TokenSequence]], Metrics | None]
+
+_NORM_NAMES = {"policy": "gradient_norm", "critic": "critic_gradient_norm"}
 
 
 class Update:
-    """`changed_weights` tells the caller whether the old state survived a failure of `run`."""
-
     def __init__(self, state: State, group: Group, loss: Loss, settings: Settings) -> None:
         self._state, self._group, self._loss, self._settings = state, group, loss, settings
         self._passes = Passes(group, settings.micro_batch_tokens)
-        self._skipped = 0
-        self.changed_weights = False
+        self._skipped_updates = 0
 
-    def run(self, samples: list[Sample], value_samples: list[Sample]) -> Metrics:
-        """Trains on the batch and returns the metrics of the /update route."""
-        state, settings = self._state, self._settings
-        metrics = dict.fromkeys(
-            (*TOTALS, "gradient_norm", "sampler_gap", "value_loss", "critic_gradient_norm"), 0.0
-        )
-        policy = PolicyGradients(
-            state.policy, self._group, self._passes, self._loss, settings, samples
-        )
-        if policy.tokens:
-            if settings.kl:
-                policy.use_reference(state.frozen())
-            metrics |= self._train(
-                "policy", settings.learning_rate, policy.accumulate, "gradient_norm"
-            )
-            metrics["sampler_gap"] = policy.sampler_gap
-        if value_samples:
-            accumulate = partial(self._accumulate_critic, value_samples)
-            metrics |= self._train(
-                "critic", settings.critic_learning_rate, accumulate, "critic_gradient_norm"
-            )
-        return {name: each if math.isfinite(each) else 0.0 for name, each in metrics.items()} | {
-            "tokens": policy.tokens,
-            "micro_batch_tokens": self._passes.max_tokens,
-            "skipped_updates": self._skipped,
-        }
+    def run(self, of_policy: Share, of_critic: Share) -> Metrics:
+        """Returns the metrics of the /update route. The two shares may be the same object.
 
-    def _train(
-        self, role: Role, learning_rate: float, accumulate: Callable[[], Metrics], norm_name: str
-    ) -> Metrics:
-        """Runs one role's epochs, and returns the means of their metrics."""
+        SamplerGapError leaves the state unchanged.
+        """
+        settings = self._settings
+        metrics = dict.fromkeys((*TOTALS, "value_loss", *_NORM_NAMES.values()), 0.0)
+        policy = PolicyGradients(self._state, self._group, self._passes, self._loss, settings)
+        accepted = policy.prepare(of_policy)
+        metrics |= self._train("policy", settings.learning_rate, accepted, policy.accumulate)
+        metrics["sampler_gap"] = policy.sampler_gap
+        rate = settings.critic_learning_rate
+        metrics |= self._train("critic", rate, of_critic, self._accumulate_critic)
+        return (
+            {name: each if math.isfinite(each) else 0.0 for name, each in metrics.items()}
+            | self._counts(of_policy, of_critic, accepted)
+            | {"micro_batch_tokens": self._passes.max_tokens}
+            | {"skipped_updates": self._skipped_updates}
+        )
+
+    def _train(self, role: Role, rate: float, share: Share, accumulate: Accumulate) -> Metrics:
+        """Runs one role's epochs, and returns the means of their updates' metrics."""
+        if not share:
+            return {}
         optimizer, settings = self._state.optimizers[role], self._settings
-        epochs: list[Metrics] = []
+        updates: list[Metrics] = []
         try:
-            for epoch in range(settings.epochs):
-                totals = accumulate()
-                norm = optimizer.reduce_gradients(settings.max_grad_norm)
-                if not math.isfinite(norm):
-                    # The weights stay as they are, so the remaining epochs would fail the same way.
-                    self._skipped += settings.epochs - epoch
-                    break
-                epochs.append(totals | {norm_name: norm})
-                if learning_rate == 0:
-                    break
-                self.changed_weights = True
-                optimizer.step(learning_rate)
-                optimizer.zero_grad()
-                self._state.updates += 1
+            # Without a learning rate, every epoch would repeat the first.
+            for _ in range(settings.epochs if rate else 1):
+                for minibatch in share:
+                    optimizer.zero_grad()
+                    totals = accumulate(minibatch)
+                    if totals is None:
+                        continue
+                    norm = optimizer.reduce_gradients(settings.max_grad_norm)
+                    if not math.isfinite(norm):
+                        self._skipped_updates += 1
+                        continue
+                    updates.append(totals | {_NORM_NAMES[role]: norm})
+                    if rate:
+                        optimizer.step(rate)
+                        self._state.updates += 1
         finally:
             optimizer.zero_grad()
-        names = epochs[0] if epochs else ()
-        return {name: sum(each[name] for each in epochs) / len(epochs) for name in names}
+        names = updates[0] if updates else ()
+        return {name: sum(each[name] for each in updates) / len(updates) for name in names}
 
-    def _accumulate_critic(self, samples: list[Sample]) -> Metrics:
+    def _accumulate_critic(self, minibatch: list[TokenSequence]) -> Metrics | None:
         critic = self._state.frozen()
 
-        def backward(micro_batch: list[Sample]) -> float:
-            targets = [each.target for each in micro_batch]
-            return self._loss.value_backward(critic.values(micro_batch), targets, len(samples))
+        def backward(current: Round) -> float:
+            hidden, rows = current.forward()
+            targets = joined((each.replies["target"] for each in current.sequences), np.float64)
+            values = critic.value_head(hidden)
+            return self._loss.value_backward(values, targets[rows].tolist(), current.total_outputs)
 
-        local = sum(self._passes.run(critic, samples, backward))
-        return {"value_loss": sum(self._group.gather(local))}
+        losses = self._passes.run(critic, "critic", minibatch, backward)
+        return {"value_loss": sum(self._group.gather(sum(losses)))} if losses else None
+
+    def _counts(self, of_policy: Share, of_critic: Share, accepted: Share) -> Metrics:
+        def replies(*shares: Share, fitting: bool) -> int:
+            sequences = [each for share in shares for each in chain(*share)]
+            kept = self._passes.fitting(sequences) if fitting else sequences
+            return sum(len(each.replies) for each in kept)
+
+        given = (of_policy,) if of_critic is of_policy else (of_policy, of_critic)
+        local = {
+            "tokens": sum(len(each.log_probs) for each in self._passes.fitting(chain(*accepted))),
+            "skipped_samples": replies(*given, fitting=False) - replies(*given, fitting=True),
+            "rejected_samples": replies(of_policy, fitting=True) - replies(accepted, fitting=True),
+        }
+        shares = self._group.gather(local)[:: self._state.policy.context_ranks]
+        return {name: sum(each[name] for each in shares) for name in local}
