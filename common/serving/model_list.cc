@@ -79,7 +79,10 @@ class Reader {
     server.model = Text(table, "model");
     server.concurrency = static_cast<int>(
         Number(table, "concurrency", (server.embedded ? 64 : 16) * use_.devices, 1, 4096));
-    server.timeout = Seconds(Number(table, "timeout_s", 600, 0.01, 1500));
+    constexpr auto kSecond = std::chrono::duration<double>(1);
+    server.timeout = Seconds(Number(table, "timeout_s", kBaseReplyTimeout / kSecond, 0.01,
+                                    kLongestReplyTimeout / kSecond));
+    server.timeout_follows_tokens = !table.contains("timeout_s");
     server.rules.patience = Seconds(Number(table, "patience_s", 1200, 0, 1500));
     server.rules.backoff = Seconds(Number(table, "backoff_s", 1, 0.001, 60));
     server.prompt_price = Number(table, "prompt_price", 0, 0, 1e6);
@@ -203,8 +206,8 @@ class Reader {
     const double context_parallel = Number(table, "context_parallel", 1, 1, 4096);
     training.context_parallel = static_cast<int>(context_parallel);
     if (training.context_parallel != context_parallel || all_ranks % training.context_parallel != 0)
-      Problem(fmt::format("context_parallel: write a divisor of the number of ranks on all hosts, {}",
-                          all_ranks));
+      Problem(fmt::format(
+          "context_parallel: write a divisor of the number of ranks on all hosts, {}", all_ranks));
     if (table.contains("adapt_experts") && !table["adapt_experts"].is_boolean())
       Problem("adapt_experts: write true or false");
     training.adapt_experts = table["adapt_experts"].value_or(true);

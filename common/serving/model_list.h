@@ -9,7 +9,7 @@
 //   key_env = "QWEN_KEY"                    # the variable that holds the key, or key_file = "..."
 //   admin_key_env = "QWEN_ADMIN_KEY"        # for weight updates, or admin_key_file; default: key
 //   concurrency = 16                        # requests at once per replica; default: 16 per GPU
-//   timeout_s = 600                         # for one whole reply
+//   timeout_s = 600                         # for one whole reply; default: by its token limit
 //   patience_s = 1200                       # with a server that is away
 //   backoff_s = 1                           # before the second try; doubles up to a minute
 //   prompt_price = 0.5                      # of a million tokens; counted against a run's budget
@@ -32,6 +32,7 @@
 #include <vector>
 
 #include "common/base/result.h"
+#include "common/model/reply_time.h"
 #include "common/serving/core/dialect.h"
 #include "common/serving/core/tries.h"
 
@@ -76,12 +77,17 @@ struct ModelServer {
   const Dialect* dialect = nullptr;
   int concurrency = 16;
   double prompt_price = 0, reply_price = 0;  // of a million tokens
-  Duration timeout = std::chrono::minutes(10);
+  Duration timeout = kBaseReplyTimeout;
+  bool timeout_follows_tokens = false;  // The entry has no `timeout_s`.
   TryRules rules;
   std::string prompts;
   std::string checkpoints;                         // folder; empty: the server keeps its weights
   std::string extra;                               // of a request: a JSON object
   std::map<std::string, std::string> field_names;  // `rename`, and `omit` with empty names
+
+  [[nodiscard]] Duration ReplyTimeout(int64_t max_tokens) const {
+    return timeout_follows_tokens ? ReplyTimeoutFor(max_tokens) : timeout;
+  }
 };
 
 using ModelList = std::map<std::string, ModelServer>;

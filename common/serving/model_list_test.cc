@@ -35,6 +35,16 @@ TEST_F(ModelListTest, AllProblemsAtOnce) {
   EXPECT_THAT(Problems("[a\n"), HasSubstr("models.toml:"));
 }
 
+TEST_F(ModelListTest, TheTimeoutFollowsTheTokenLimitUnlessItIsGiven) {
+  const auto models = Load("[a]\nurl = \"http://x\"\n[b]\nurl = \"http://x\"\ntimeout_s = 7200\n");
+  ASSERT_TRUE(models) << models.error().message;
+  EXPECT_EQ(models->at("a").ReplyTimeout(8192), std::chrono::seconds(600));
+  EXPECT_EQ(models->at("a").ReplyTimeout(128'000), std::chrono::seconds(8000));
+  EXPECT_EQ(models->at("a").ReplyTimeout(INT64_MAX), std::chrono::hours(24));
+  EXPECT_EQ(models->at("b").ReplyTimeout(128'000), std::chrono::seconds(7200));
+  EXPECT_THAT(Problems("[a]\nurl = \"http://x\"\ntimeout_s = 86401\n"), HasSubstr("timeout_s"));
+}
+
 TEST_F(ModelListTest, KeysComeFromTheEnvironmentOrAFileAndHaveOneLine) {
   ::setenv("WARPSMITH_TEST_KEY", "sesame", 1);
   ASSERT_TRUE(WriteFileAtomically(folder_.path() / "key", "open\n"));

@@ -4,6 +4,7 @@
 #include "common/model/earlier_release.h"
 #include "common/model/known.h"
 #include "common/model/plausible.h"
+#include "common/model/reply_time.h"
 #include "common/model/weight.h"
 #include "coordinator/core/archive.h"
 #include "coordinator/core/coordinator.h"
@@ -164,8 +165,15 @@ void Coordinator::OnWorker(TimePoint, Worker& worker, Heartbeat& message) {
 void Coordinator::OnWorker(TimePoint, Worker&, RegisterWorker&) {}  // OnRegister took it
 
 void Coordinator::OnWorker(TimePoint now, Worker& worker, Progress& message) {
-  if (leases_.Renew(message.job, message.fence, worker.id, now)) return;
-  Emit(SendWorker{worker.id, CancelJob{message.job, message.fence}});
+  if (!leases_.Renew(message.job, message.fence, worker.id, now))
+    return Emit(SendWorker{worker.id, CancelJob{message.job, message.fence}});
+  Job& job = *jobs_.Find(message.job);
+  if (job.episode() == nullptr || message.extra_time <= Duration()) return;
+  leases_.AllowExtraTime(job.id, std::min(message.extra_time, kLongestReplyTimeout));
+  // The group's deadline keeps its distance from the attempt's.
+  const TimePoint group_deadline =
+      leases_.Find(job.id)->total_deadline + (settings_.group_deadline - settings_.job_deadline);
+  if (job.deadline && *job.deadline < group_deadline) jobs_.SetDeadline(job, group_deadline);
 }
 
 void Coordinator::OnWorker(TimePoint now, Worker& worker, StepsDone& message) {

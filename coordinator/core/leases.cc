@@ -66,8 +66,17 @@ void LeaseTable::Extend(JobId job, TimePoint now) {
   const auto found = leases_.find(job);
   if (found == leases_.end() || !found->second.begun) return;
   deadlines_.erase({Deadline(found->second), job});
-  found->second.total_deadline = now + job_deadline_;
+  found->second.total_deadline = now + job_deadline_ + found->second.extra_time;
   deadlines_.insert({Deadline(found->second), job});
+}
+
+void LeaseTable::AllowExtraTime(JobId job, Duration extra_time) {
+  Lease& lease = leases_.at(job);
+  if (!lease.begun || extra_time <= lease.extra_time) return;
+  deadlines_.erase({Deadline(lease), job});
+  lease.total_deadline += extra_time - lease.extra_time;
+  lease.extra_time = extra_time;
+  deadlines_.insert({Deadline(lease), job});
 }
 
 void LeaseTable::Release(JobId job) {

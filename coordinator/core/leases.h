@@ -26,6 +26,7 @@ struct Lease {
   TimePoint expires{};
   TimePoint total_deadline{};
   Credit credit = Credit::kCommon;
+  Duration extra_time{};  // `total_deadline` includes it.
 
   bool confirmed() const { return !worker.value().empty(); }
 };
@@ -47,6 +48,8 @@ class LeaseTable {
   bool Renew(JobId job, Fence fence, const WorkerId& worker, TimePoint now);
   // Its attempt has come forward: the total deadline counts from now on.
   void Extend(JobId job, TimePoint now);
+  // Postpones this and every later total deadline of the attempt. Only an increase has an effect.
+  void AllowExtraTime(JobId job, Duration extra_time);
   void Release(JobId job);
 
   const Lease* Find(JobId job) const;

@@ -323,7 +323,7 @@ void LlmPolicy::Dispatch(const std::shared_ptr<Desk>& desk, Request request) {
   request.prompt_tokens = MostTokens(body);
   request.failures_before = desk->failures;
   desk->client->Ask(request.question.id, *desk->server, std::move(replicas),
-                    desk->weights == nullptr, std::move(body),
+                    desk->weights == nullptr, std::move(body), request.prompt.max_tokens,
                     [desk, request](ModelAnswer answer, int timeouts) {
                       const std::lock_guard lock(desk->mutex);
                       Answered(desk, request, std::move(answer), timeouts);

@@ -32,6 +32,7 @@ struct ModelClient::Question {
   std::vector<size_t> replicas;
   bool waits_if_down = true;
   std::string body;
+  Duration timeout{};
   Done done;
   std::optional<Tries> tries;
   TimePoint not_before{};
@@ -84,7 +85,7 @@ void ModelClient::Loop::Begin(const std::shared_ptr<Question>& question, const R
   question->too_large = false;
   question->transfer.emplace(
       replica->server, replica->server.url + std::string(server.dialect->path), question->body,
-      server.timeout,
+      question->timeout,
       [](char* bytes, size_t one, size_t count, void* to) -> size_t {
         auto* asked = static_cast<Question*>(to);
         asked->too_large = asked->received.size() + one * count > kMostReplyBytes;
@@ -116,13 +117,14 @@ ModelClient::~ModelClient() {
 }
 
 void ModelClient::Ask(uint64_t id, const ModelServer& server, std::vector<size_t> replicas,
-                      bool waits_if_down, std::string body, Done done) {
+                      bool waits_if_down, std::string body, int64_t max_tokens, Done done) {
   auto question = std::make_shared<Question>();
   question->id = id;
   question->server = &server;
   question->replicas = std::move(replicas);
   question->waits_if_down = waits_if_down;
   question->body = std::move(body);
+  question->timeout = server.ReplyTimeout(max_tokens);
   question->done = std::move(done);
   {
     const std::lock_guard lock(mutex_);

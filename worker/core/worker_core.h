@@ -72,6 +72,7 @@ struct WorkerCoreOptions {
   // What the supervisor may allow to one evaluation or one question of the policy: a start of its
   // child, and the longest silence after it.
   Duration longest_answer = std::chrono::minutes(6);
+  Duration listed_reply_timeout{};  // the longest of the model list (common/model/reply_time.h)
   size_t spool_limit = 4096;  // steps and results not acknowledged; above it no new turn begins
   Duration weights_retry = std::chrono::seconds(2);  // after a pull or a load that failed
   int policy_failures = 3;      // in a row under one job; the last of them alone with it

@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "common/model/known.h"
+#include "common/model/reply_time.h"
 #include "worker/core/worker_core_impl.h"
 
 namespace warpsmith {
@@ -63,12 +64,17 @@ void WorkerCore::Impl::On(AssignJob&& assign) {
   } else if (!task) {
     tasks_asked.try_emplace(assign.task, now);
   }
+  const auto* episode = std::get_if<EpisodeJob>(&assign.body);
+  const Duration extra_time = episode != nullptr
+                                  ? ExtraReplyTime(episode->policy, options.listed_reply_timeout)
+                                  : Duration();
   const auto begin = [&](auto work) {
     WorkerJob job{.id = assign.job,
                   .fence = assign.fence,
                   .device_index = assign.device_index,
-                  .longest = assign.total_deadline,
-                  .deadline = now + assign.total_deadline,
+                  .longest = assign.total_deadline + extra_time,
+                  .deadline = now + assign.total_deadline + extra_time,
+                  .extra_time = extra_time,
                   .task_number = assign.task,
                   .task = task,
                   .progress_at = now,
@@ -220,7 +226,7 @@ bool WorkerCore::Impl::Stands(const WorkerJob& job) const {
   // Each build has a timeout, and the job's total deadline still applies.
   if (job.baseline_asked && job.AwaitsBaseline()) return true;
   const auto since = work ? desk.Since(job.id, work->job.id.run) : std::nullopt;
-  return since && within(*since);
+  return since && within(*since + job.extra_time);
 }
 
 void WorkerCore::Impl::On(const AckSteps& ack) {
@@ -266,7 +272,7 @@ void WorkerCore::Impl::PollJobs() {
       job.progress_at = now + options.progress_interval;
       job.renew_at = now + RenewInterval();
       if (job.Finished() && !job.episode()) continue;  // its last result says as much
-      Send(Progress{id, job.fence, job.evaluations});
+      Send(Progress{id, job.fence, job.evaluations, job.extra_time});
     }
   }
 }

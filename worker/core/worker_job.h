@@ -42,6 +42,7 @@ struct WorkerJob {
   Duration longest{};  // until the deadline, from the grant, the last step, or a list's lane's last
                        // answer on
   TimePoint deadline;
+  Duration extra_time{};     // for long replies; `longest` includes it
   uint64_t task_number = 0;  // the coordinator's
   TaskPtr task;              // null: on its way
   uint64_t evaluations = 0;

@@ -22,7 +22,7 @@ add_dependencies(compiler_pool_test warpsmith-compiler)
 # The worker around them.
 warpsmith_library(worker_shell
   SRCS clockd_watch.cc config.cc gpu_watch.cc loop.cc metrics.cc policy_child.cc worker.cc
-  DEPS weights_puller process_evaluator clockd_client gpus simulated worker_jobs metrics net wire runtime model base)
+  DEPS weights_puller process_evaluator clockd_client gpus simulated worker_jobs metrics model_list net wire runtime model base)
 warpsmith_program(warpsmith-worker SRCS main.cc DEPS worker_shell warpsmith::allocator)
 warpsmith_test(worker_test THREADED SRCS metrics_test.cc policy_child_test.cc worker_test.cc DEPS worker_shell clockd_host)
 add_dependencies(worker_test warpsmith-worker worker_fake_child)

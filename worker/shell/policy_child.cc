@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/model/reply_time.h"
 #include "common/runtime/log.h"
 #include "common/wire/known.h"
 
@@ -75,6 +76,9 @@ void PolicyChild::Note(const ToPolicy& question) {
   };
   if (const auto* ask = std::get_if<AskMove>(&question)) opens(ask->id, ask->episode);
   if (const auto* load = std::get_if<LoadWeights>(&question)) opens(load->id, 0);
+  if (const auto* episode = std::get_if<OpenEpisode>(&question))
+    extra_time_ =
+        std::max(extra_time_, ExtraReplyTime(episode->policy, options_.listed_reply_timeout));
   if (const auto* close = std::get_if<CloseEpisode>(&question))
     std::erase_if(open_, [&](const auto& open) { return open.second == close->episode; });
 }
@@ -128,7 +132,7 @@ void PolicyChild::Read(uint64_t life) {
       bool hung = false;
       {
         std::lock_guard lock(mutex_);
-        hung = !open_.empty() && Now() - moved_ > options_.answer;
+        hung = !open_.empty() && Now() - moved_ > options_.answer + extra_time_;
       }
       if (hung) return Lost(life, "it timed out");
       continue;

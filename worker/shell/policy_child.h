@@ -22,10 +22,11 @@ class PolicyChild {
  public:
   struct Options {
     std::filesystem::path program;
-    std::string models;                                         // its file of them; empty: none
-    int devices = 1;                                            // of the worker
-    std::filesystem::path log_directory;                        // empty: this process's stderr
-    Duration answer = std::chrono::minutes(5);                  // silence with open questions: hung
+    std::string models;                         // its file of them; empty: none
+    int devices = 1;                            // of the worker
+    std::filesystem::path log_directory;        // empty: this process's stderr
+    Duration answer = std::chrono::minutes(5);  // silence with open questions: hung
+    Duration listed_reply_timeout{};  // It and the runs' token limits may extend `answer`.
     Duration restart_backoff = std::chrono::milliseconds(200);  // doubles, up to ten seconds
   };
 
@@ -61,6 +62,7 @@ class PolicyChild {
   int deaths_ = 0;                     // without an answer between
   std::map<uint64_t, uint64_t> open_;  // questions without an answer: whose; 0: weights
   TimePoint moved_{};                  // when the first of them was asked, or the last answer came
+  Duration extra_time_{};  // the most that an episode has needed (common/model/reply_time.h)
   Subprocess child_;
 
   // Replaced while neither thread uses it: by the writer, once the reader has ended.

@@ -16,6 +16,7 @@
 #include "common/runtime/install.h"
 #include "common/runtime/keyring.h"
 #include "common/runtime/log.h"
+#include "common/serving/model_list.h"
 #include "common/weights/weights_puller.h"
 #include "worker/clockd/clockd_lock.h"
 #include "worker/shell/clockd_watch.h"
@@ -31,9 +32,18 @@ namespace {
 
 namespace fs = std::filesystem;
 
-// A served model may think for longer than a grammar ever computes; its requests have limits of
-// their own, below this one (common/serving/model_list.h).
+// A served model may think for longer than a grammar ever computes. Requests with long timeouts
+// extend this limit (common/model/reply_time.h).
 constexpr Duration kLongestThought = std::chrono::minutes(60);
+
+// Returns 0 for a list that cannot be read, which the policy's process reports.
+Duration LongestListedTimeout(const std::string& models) {
+  Duration longest{};
+  if (models.empty()) return longest;
+  for (const auto& [name, model] : LoadModels(models, {.samples = false}).value_or(ModelList()))
+    longest = std::max(longest, model.timeout);
+  return longest;
+}
 
 // What a worker keeps in these folders is emptied when it starts. Where no worker has lived yet,
 // what stands there is somebody else's.
@@ -152,10 +162,14 @@ Result<Exit> RunWorkerProcess(const WorkerConfig& config, StopSignals& signals) 
   WorkerInbox inbox(*transport);
   auto tell = [&](WorkerEvent event) { inbox.Tell(std::move(event)); };
   const auto devices = static_cast<int>(evaluator->Devices().size());
+  const Duration listed_reply_timeout = LongestListedTimeout(config.models);
   std::optional<PolicyChild> child;
   if (!policies.empty()) {
-    PolicyChild::Options options{
-        .program = policy, .models = config.models, .devices = devices, .log_directory = logs};
+    PolicyChild::Options options{.program = policy,
+                                 .models = config.models,
+                                 .devices = devices,
+                                 .log_directory = logs,
+                                 .listed_reply_timeout = listed_reply_timeout};
     if (!config.models.empty()) options.answer = kLongestThought;
     child.emplace(std::move(options), tell);
   }
@@ -183,6 +197,7 @@ Result<Exit> RunWorkerProcess(const WorkerConfig& config, StopSignals& signals) 
                      config.capacity > 0 ? config.capacity : kCapacityPerDevice * devices),
                  .longest_answer =
                      config.models.empty() ? WorkerCoreOptions().longest_answer : kLongestThought,
+                 .listed_reply_timeout = listed_reply_timeout,
                  .drain_grace = config.drain_grace,
                  .prelude = ReadFile(ShareDirectory() / "prompts/prelude.md").value_or("")},
                 {.transport = *transport,
