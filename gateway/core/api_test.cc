@@ -312,5 +312,22 @@ TEST_F(Gateway, TheDescriptionNamesAllThatItRefersTo) {
   EXPECT_THAT(page, testing::Not(HasSubstr("http")));
 }
 
+TEST_F(Gateway, AnEpisodeStepNamesWhatIsWrongWithItsRequest) {
+  const std::pair<Json, const char*> cases[] = {
+      {{{"tools", {"debug"}}}, "there is no tool 'debug'"},
+      {{{"tool_calls", 151}}, "policy.tool_calls"},
+      {{{"turns", 0}}, "turns"},
+      {{{"reward", "1 +"}}, "reward"},
+      {{{"calls", 4'000'000'000}}, "calls"},
+      {{{"state", "[7"}}, "state"},
+      {{{"state", R"([{"judged": {}}])"}}, "state"},
+      {{{"evaluation", "[]"}}, "evaluation"}};
+  for (const auto& [body, problem] : cases) {
+    const HttpReply reply = Ask("POST", "/v1/episodes/step", body);
+    EXPECT_EQ(reply.status, 400) << body;
+    EXPECT_THAT(reply.body, HasSubstr(problem));
+  }
+}
+
 }  // namespace
 }  // namespace warpsmith

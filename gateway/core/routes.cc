@@ -13,6 +13,7 @@
 #include "common/suite/run_file.h"
 #include "common/wire/meaning.h"
 #include "gateway/core/asking.h"
+#include "gateway/core/episodes.h"
 #include "gateway/core/judging.h"
 #include "gateway/core/reading.h"
 #include "gateway/core/run_submission.h"
@@ -191,6 +192,8 @@ Result<ExchangePtr> Evaluate(const Call& call) {
   if (wanted.deadline < Duration{})
     return Fail(ErrorCode::kInvalidInput,
                 "deadline_s is below 0; write a number of seconds from now");
+  if (wanted.compile_only && wanted.depth != Depth::kVerify)
+    return Fail(ErrorCode::kInvalidInput, "compile_only needs the depth `verify`");
   RETURN_IF_ERROR(CheckRewardFormula(wanted.reward));
   ASSIGN_OR_RETURN(const bool has_problem, HasProblem(wanted));
   ASSIGN_OR_RETURN(Task task, has_problem ? Task() : FindTask(call, wanted));
@@ -207,7 +210,9 @@ Result<ExchangePtr> Evaluate(const Call& call) {
                                                    .tenant = wanted.tenant,
                                                    .needs = wanted.needs},
                                          .baselines = wanted.baselines,
-                                         .reward_formula = wanted.reward},
+                                         .reward_formula = wanted.reward,
+                                         .compile_only = wanted.compile_only,
+                                         .look = wanted.look},
                                  .device = wanted.device,
                                  .deadline = wanted.deadline},
                         .candidates = std::move(wanted.candidates),
@@ -611,8 +616,8 @@ std::vector<Route> RoutesOfTheGateway() {
 
 std::vector<Route> AllRoutes() {
   std::vector<Route> all;
-  for (auto part : {RoutesOfEvaluations(), RoutesOfRuns(), RoutesOfJobsAndScores(),
-                    RoutesOfOperators(), RoutesOfTheGateway()})
+  for (auto part : {RoutesOfEvaluations(), RoutesOfEpisodes(), RoutesOfRuns(),
+                    RoutesOfJobsAndScores(), RoutesOfOperators(), RoutesOfTheGateway()})
     std::ranges::move(part, std::back_inserter(all));
   return all;
 }

@@ -32,6 +32,7 @@ ARROWS = {
     "common/suite": PURE,
     "common/synthesis": PURE + ["common/suite"],
     "common/wire": PURE,
+    "common/episode": PURE + ["common/wire/json.h"],  # what tools are called with
     "common/lowering": PURE + ["common/runtime", "common/suite", "common/wire"],
     "common/packs": PURE + ["common/runtime/compression.h", "common/runtime/sha256.h", "common/wire"],
     "common/client": PURE + ["common/net", "common/runtime", "common/wire"],
@@ -51,7 +52,7 @@ ARROWS = {
     "policy/shell": ["policy"] + COMMON,
     "coordinator/core": PURE,
     "coordinator/shell": ["coordinator/core"] + COMMON,
-    "worker/core": PURE + ["common/wire/json.h"],  # what tools are called with
+    "worker/core": PURE + ["common/episode"],
     "worker/judgement": PURE,
     "worker/device": PURE + ["common/suite/compiler_options.h"],
     "worker/source": PURE + ["common/suite"],
@@ -80,7 +81,8 @@ ARROWS = {
     "learner/loss": ["learner/core"] + PURE,
     "learner/engine": ["learner"] + COMMON,
     "learner/shell": ["learner"] + COMMON,
-    "gateway/core": ["common/packs", "common/wire", "common/suite", "common/runtime/sha256.h", "common/client/json.h"] + PURE,
+    "gateway/core": ["common/packs", "common/wire", "common/suite", "common/runtime/sha256.h", "common/client/json.h",
+                     "common/episode", "common/serving/core"] + PURE,
     "gateway/shell": ["gateway/core"] + COMMON,
     "tools": ["*"],
     "tests": ["*"],
@@ -88,7 +90,7 @@ ARROWS = {
 }
 
 # core/ folders and judgement are pure: these bring I/O, clocks, threads or ambient randomness.
-PURE_FOLDERS = re.compile(r"(\w+/)+core/|worker/judgement/|worker/source/|generator/(aten|fusion)/[^/]+$")
+PURE_FOLDERS = re.compile(r"(\w+/)+core/|common/episode/|worker/judgement/|worker/source/|generator/(aten|fusion)/[^/]+$")
 IMPURE_HEADERS = re.compile(
     r"^(thread|mutex|condition_variable|future|fstream|iostream|cstdio|filesystem|random|ctime"
     r"|unistd\.h|fcntl\.h|sys/.*|spdlog/.*|zmq.*|hiredis/.*|sqlite3\.h)$")

@@ -1,8 +1,8 @@
 warpsmith_library(worker_jobs
-  SRCS agenda.cc coordinator_link.cc earlier_coordinator.cc episode.cc lane_board.cc policy_desk.cc steps_log.cc
-       tool_work.cc worker_core.cc worker_core_jobs.cc worker_core_lanes.cc worker_core_link.cc
+  SRCS agenda.cc coordinator_link.cc earlier_coordinator.cc lane_board.cc policy_desk.cc steps_log.cc
+       worker_core.cc worker_core_jobs.cc worker_core_lanes.cc worker_core_link.cc
        worker_core_policy.cc worker_spool.cc worker_weights.cc
-  DEPS wire model base fmt::fmt nlohmann_json::nlohmann_json)
+  DEPS episode wire model base fmt::fmt nlohmann_json::nlohmann_json)
 warpsmith_test(worker_core_test
   SRCS agenda_test.cc coordinator_link_test.cc earlier_coordinator_test.cc lane_board_test.cc language_model_episodes_test.cc policy_desk_test.cc
        steps_log_test.cc tool_work_test.cc worker_archive_test.cc worker_core_test.cc worker_spool_test.cc worker_weights_test.cc

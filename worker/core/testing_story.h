@@ -8,8 +8,8 @@
 #include <set>
 
 #include "common/base/random.h"
+#include "common/episode/episode.h"
 #include "common/model/trajectory.h"
-#include "worker/core/episode.h"
 #include "worker/core/worker_core.h"
 
 namespace warpsmith {

@@ -30,6 +30,8 @@ void WorkerCore::Impl::Start(WorkerJob& job, size_t index) {
     effect.seed = list.job.seed;
     effect.failed_on = list.job.failed_on;
     effect.profile = list.job.profile;
+    effect.compile_only = list.job.compile_only;
+    effect.look = list.job.look;
   }
   effects.emplace_back(std::move(effect));
 }

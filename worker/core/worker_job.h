@@ -10,11 +10,11 @@
 #include <vector>
 
 #include "common/base/clock.h"
+#include "common/episode/episode.h"
 #include "common/model/baselines.h"
 #include "common/model/reward_formula.h"
 #include "common/model/task.h"
 #include "schema/worker.h"
-#include "worker/core/episode.h"
 #include "worker/core/steps_log.h"
 
 namespace warpsmith {

@@ -13,7 +13,6 @@ namespace warpsmith {
 namespace {
 
 constexpr size_t kMaxToolNameLength = 64;
-constexpr const char* kNotRun = "This call was not run. Make one tool call per reply.";
 
 void RepairFunction(Json& function) {
   std::string name = TextIn(function, "name");
@@ -78,7 +77,7 @@ void AppendChatMessages(const ToolExchange& exchange, Json& messages) {
     const std::string id = EnsureCallId(call, "id", messages.size() + results.size());
     results.push_back({{"role", "tool"},
                        {"tool_call_id", id},
-                       {"content", results.empty() ? exchange.call.result : kNotRun}});
+                       {"content", results.empty() ? exchange.call.result : kToolCallNotRun}});
   }
   messages.push_back(std::move(message));
   for (Json& result : results) messages.push_back(std::move(result));
@@ -101,7 +100,7 @@ void AppendResponsesItems(const ToolExchange& exchange, Json& items) {
       const std::string id = EnsureCallId(item, "call_id", items.size());
       results.push_back({{"type", "function_call_output"},
                          {"call_id", id},
-                         {"output", results.empty() ? exchange.call.result : kNotRun}});
+                         {"output", results.empty() ? exchange.call.result : kToolCallNotRun}});
     }
     items.push_back(std::move(item));
   }

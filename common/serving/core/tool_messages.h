@@ -14,6 +14,9 @@
 
 namespace warpsmith {
 
+// The result of each call of a reply after the first.
+constexpr const char* kToolCallNotRun = "This call was not run. Make one tool call per reply.";
+
 // Returns the tool's name, description and parameters.
 [[nodiscard]] Json FunctionDeclaration(const Tool& tool);
 

@@ -19,10 +19,11 @@ add_custom_command(OUTPUT ${copies}
 
 # Each core anew, with the copies in the place of their originals.
 set(cores)
-foreach(core coordinator_core worker_jobs learner_core)
+foreach(core coordinator_core worker_jobs episode learner_core)
   get_target_property(folder warpsmith_${core} SOURCE_DIR)
   get_target_property(files warpsmith_${core} SOURCES)
   get_target_property(deps warpsmith_${core} LINK_LIBRARIES)
+  list(TRANSFORM deps REPLACE "^warpsmith(_|::)episode$" planted_episode)
   list(TRANSFORM files PREPEND ${folder}/)
   foreach(original copy IN ZIP_LISTS originals copies)
     string(REPLACE ${original} ${copy} files "${files}")

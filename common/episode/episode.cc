@@ -1,4 +1,4 @@
-#include "worker/core/episode.h"
+#include "common/episode/episode.h"
 
 #include <fmt/format.h>
 

@@ -10,11 +10,11 @@
 #include <string_view>
 #include <vector>
 
+#include "common/episode/tool_work.h"
 #include "common/model/reward.h"
 #include "common/model/tool.h"
 #include "common/model/trajectory.h"
 #include "schema/run.h"
-#include "worker/core/tool_work.h"
 
 namespace warpsmith {
 

@@ -1,4 +1,4 @@
-#include "worker/core/tool_work.h"
+#include "common/episode/tool_work.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
