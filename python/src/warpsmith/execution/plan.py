@@ -11,6 +11,7 @@ from typing import Any, Protocol
 
 import torch
 
+from warpsmith.execution.attention import attention
 from warpsmith.plans.arithmetic import values
 
 _WORD_BYTES = 8
@@ -71,6 +72,8 @@ def _launch(step: Mapping[str, Any], scope: Mapping[str, Any], types: Sequence[s
 
 def _library_step(step: Mapping[str, Any], scope: Mapping[str, Any]) -> LibraryStep:
     routine = getattr(torch, step["op"], None) or getattr(torch.nn.functional, step["op"])
+    if step["op"] == "scaled_dot_product_attention":
+        routine = attention
     settings: dict[str, Any] = {
         name: values(text, scope)
         for name, text in step.items()

@@ -31,7 +31,7 @@ POINTWISE = COMPARISONS | frozenset(
     bitwise_or bitwise_xor bitwise_left_shift bitwise_right_shift
     """.split()
 )
-# generator/aten lowers these operations.
+# These operations are not decomposed.
 _KEPT = (
     RESHAPES
     | POINTWISE
@@ -47,6 +47,8 @@ _KEPT = (
         """.split()
     )
 )
+# generator/aten lowers the nodes of these names.
+LOWERED = _KEPT - RESHAPES | {"reshape", "scaled_dot_product_attention"}
 
 
 def _attention(

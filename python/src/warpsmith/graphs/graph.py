@@ -99,7 +99,8 @@ class Graph:
             raise Unsupported(f"a write through the view {view.operation} is not supported")
         return result
 
-    def _live(self, outputs: Sequence[Value]) -> tuple[list[Node], set[Value]]:
+    def live(self, outputs: Sequence[Value]) -> tuple[list[Node], set[Value]]:
+        """Returns the nodes and the values that the outputs depend on."""
         nodes, used = [], set(outputs)
         for node in reversed(self._nodes):
             if used.intersection(node.results):
@@ -109,7 +110,7 @@ class Graph:
 
     def to_json(self, outputs: Sequence[Value], writer: Writer) -> dict[str, Any]:
         """Returns the nodes that the outputs depend on."""
-        nodes, used = self._live(outputs)
+        nodes, used = self.live(outputs)
         writer.find_exact_divisions(_reshapes(nodes))
         numbers: dict[Value, int] = {}
 

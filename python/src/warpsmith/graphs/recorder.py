@@ -25,7 +25,8 @@ def _map(kind: Any, function: Any, value: Any) -> Any:
     return function(value) if isinstance(value, kind) else value
 
 
-def _by_name(operation: Any, args: Sequence[Any], kwargs: Mapping[str, Any]) -> dict[str, Any]:
+def by_name(operation: Any, args: Sequence[Any], kwargs: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns all arguments of a call under the names of the operation's schema."""
     return {
         parameter.name: args[i]
         if i < len(args)
@@ -68,6 +69,8 @@ class Recorder(TorchDispatchMode):  # type: ignore[misc]
                 return self._update(operation, args, kwargs)
         if replacement := decompositions.find(operation):
             result = self._decompose(operation, replacement, args, kwargs)
+            if operation is aten.scaled_dot_product_attention.default:
+                self._record_attention(by_name(operation, args, kwargs), result)
             if result is not NotImplemented:
                 return result
         if operation._schema.is_mutable:
@@ -91,6 +94,13 @@ class Recorder(TorchDispatchMode):  # type: ignore[misc]
         finally:
             self._active.pop()
 
+    def _record_attention(self, arguments: dict[str, Any], decomposed: Any) -> None:
+        """Records the operation beside its decomposition, so that the generator can use either."""
+        read = _map(torch.Tensor, self._graph.read, arguments | {"decomposed": decomposed})
+        value = read["decomposed"].like()
+        self._graph.add("scaled_dot_product_attention", read, [value])
+        self._graph.bind(decomposed, value)
+
     def _update(self, operation: Any, args: Sequence[Any], kwargs: Mapping[str, Any]) -> Any:
         """Records an in-place operation as its functional form and a write."""
         if operation is aten.as_strided_.default and _keeps_layout(*args):
@@ -104,7 +114,7 @@ class Recorder(TorchDispatchMode):  # type: ignore[misc]
         return args[0]
 
     def _record(self, operation: Any, args: Sequence[Any], kwargs: Mapping[str, Any]) -> Any:
-        name, arguments = operation._opname, _by_name(operation, args, kwargs)
+        name, arguments = operation._opname, by_name(operation, args, kwargs)
         if not decompositions.is_kept(operation):
             name = operation.__name__.removesuffix(".default")
         with self._symbols.strictness(Strictness.NONE):
