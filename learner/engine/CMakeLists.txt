@@ -6,6 +6,6 @@ warpsmith_library(engine_process
   SRCS engine_process.cc sampler_gap.cc
   DEPS model_list wire nlohmann_json::nlohmann_json)
 warpsmith_library(learner_engine
-  SRCS engine_trainer.cc tokenize.cc
+  SRCS conversations.cc engine_trainer.cc tokenize.cc
   DEPS engine_process learner_shell model_list sample_encoding nlohmann_json::nlohmann_json)
 add_dependencies(warpsmith_learner_engine warpsmith-loss)

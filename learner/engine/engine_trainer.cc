@@ -16,6 +16,7 @@
 #include "learner/core/batch_report.h"
 #include "learner/core/learning_rate.h"
 #include "learner/core/token_samples.h"
+#include "learner/engine/conversations.h"
 #include "learner/engine/engine_process.h"
 #include "learner/engine/sample_encoding.h"
 #include "learner/engine/sampler_gap.h"
@@ -68,14 +69,16 @@ Result<json> ListIn(Result<json> reply, const std::string& name, size_t size) {
 
 class EngineTrainer {
  public:
-  EngineTrainer(const RunSpec& spec, ModelTraining training, EngineTrainerOptions options)
-      : policy_(PolicyOf(spec)),
+  EngineTrainer(const RunSpec& spec, const ModelServer& model, EngineTrainerOptions options)
+      : settings_(SettingsOf(spec)),
+        request_fields_(model.extra),
+        policy_(PolicyOf(spec)),
         algorithm_(spec.algorithm),
         seed_(spec.seed),
         full_(TrainsAllWeights(spec)),
         starts_from_best_(StartsFromBest(spec)),
         keeps_best_(spec.validation.has_value()),
-        training_(std::move(training)),
+        training_(model.training),
         options_(std::move(options)) {}
 
   Status Init() {
@@ -127,10 +130,15 @@ class EngineTrainer {
   Result<StepReport> Step(std::span<const Trajectory> batch) {
     const TimePoint start = SystemClock().Now();
     LogInfo("step_started", {{"step", step_ + 1}, {"episodes", batch.size()}});
-    ASSIGN_OR_RETURN(std::vector<TokenSequence> sequences, SequencesOf(batch));
+    ASSIGN_OR_RETURN(ConversationBatch chats, NextConversations());
+    std::vector<TokenSequence> sequences = std::move(chats.sequences);
+    if (settings_.conversations.empty()) {
+      ASSIGN_OR_RETURN(sequences, SequencesOf(batch));
+    }
     // Workers only estimate a prompt's length, so a server may have sampled a longer one.
     const auto context = static_cast<size_t>(NumberOf(policy_, "context_tokens"));
-    const size_t overlong = DropOverlong(sequences, context, HasCritic(algorithm_.objective));
+    const size_t overlong =
+        chats.replies_too_long + DropOverlong(sequences, context, HasCritic(algorithm_.objective));
     if (overlong > 0)
       LogWarn("samples_too_long", {{"count", overlong}, {"context_tokens", context}});
     const size_t offered = SampleCount(sequences);
@@ -163,6 +171,7 @@ class EngineTrainer {
 
     StepReport report = ReportOfBatch(batch, step_);
     report.step = ++step_;
+    report.episodes += chats.conversations;
     report.turns = static_cast<int32_t>(offered - too_large - rejected);
     report.skipped_samples = static_cast<int32_t>(overlong + too_large);
     report.rejected_samples = static_cast<int32_t>(rejected);
@@ -206,6 +215,25 @@ class EngineTrainer {
  private:
   [[nodiscard]] bool Frozen() const {
     return algorithm_.learning_rate == 0 && !HasCritic(algorithm_.objective);
+  }
+
+  // Returns an empty batch for a run without chat demonstrations.
+  Result<ConversationBatch> NextConversations() {
+    if (settings_.conversations.empty() || Frozen()) return ConversationBatch();
+    ASSIGN_OR_RETURN(
+        const json reply,
+        Call("/conversations", ConversationsRequest(settings_, step_, request_fields_)));
+    ConversationBatch chats = ReadConversationBatch(reply);
+    no_data_reason_ = "every assistant message ends beyond policy.context_tokens";
+    if (chats.skipped.empty()) return chats;
+    // A first batch without a good row means that the file or the chat template is wrong.
+    if (!updated_ && chats.sequences.empty() && chats.replies_too_long == 0)
+      return Fail(ErrorCode::kInvalidInput,
+                  "demonstrations: no row of the first batch is usable; " + chats.skipped.front());
+    LogWarn(
+        "conversations_skipped",
+        {{"step", step_ + 1}, {"count", chats.skipped.size()}, {"first", chats.skipped.front()}});
+    return chats;
   }
 
   Result<std::vector<TokenSequence>> SequencesOf(std::span<const Trajectory> batch) {
@@ -310,6 +338,8 @@ class EngineTrainer {
     return Fail(ErrorCode::kUnavailable, "the training engine's reply is no JSON object");
   }
 
+  const RunSpec settings_;
+  const std::string request_fields_;
   const PolicySpec policy_;
   const Algorithm algorithm_;
   const uint64_t seed_;
@@ -337,7 +367,7 @@ Result<TrainerPort> MakeEngineTrainer(const RunSpec& spec, const EngineTrainerOp
   if (!models) return Fail(ErrorCode::kMissing, models.error().message);
   ASSIGN_OR_RETURN(const ModelServer* model, FindModel(*models, WordOf(PolicyOf(spec), "model")));
   RETURN_IF_ERROR(CheckTrainable(*model));
-  const auto trainer = std::make_shared<EngineTrainer>(spec, model->training, options);
+  const auto trainer = std::make_shared<EngineTrainer>(spec, *model, options);
   return TrainerPort{
       .step = [trainer](std::span<const Trajectory> batch) { return trainer->Step(batch); },
       .load = [trainer](const std::string& path) { return trainer->Load(path, false); },

@@ -80,6 +80,12 @@ POST /tokenize {step, conversations: [{system, user, reply}]} -> {samples: [{pro
     generation prompt. `reply` holds the ids of the text and then the chat template's end-of-turn
     token, or the end-of-sequence token if the template has none. Lengths are not checked.
 
+POST /conversations {step, path, seed, first, count, template_kwargs}
+        -> {conversations: [[{ids, replies: [[start, length]]}]], skipped, replies_too_long}
+    Returns the token sequences of `count` rows of chat demonstrations, from position `first` of an
+    endless seeded order. `template_kwargs` is the text of a JSON object, or empty. `skipped` has a
+    message for each bad row. A reply that ends beyond `context_tokens` is only counted.
+
 POST /save {step, path} -> {}
     Writes the trainable weights, Adam's state and metadata of the policy and the critic to one
     safetensors file, atomically and durably. It loads with any number of ranks.

@@ -133,7 +133,9 @@ class ChatEncoder:
         The tokenizer splits at such a token, so the result is exact and the work stays linear in
         the length of a conversation.
         """
-        if not (known_ids and known_ids[-1] in self._control_tokens and text.startswith(known_text)):
+        if not (
+            known_ids and known_ids[-1] in self._control_tokens and text.startswith(known_text)
+        ):
             return self._encode(text)
         rest = self._encode(self._decode(known_ids[-1:]) + text[len(known_text) :])
         return known_ids + rest[1:] if rest[0] == known_ids[-1] else self._encode(text)

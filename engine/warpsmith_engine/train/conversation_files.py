@@ -96,7 +96,7 @@ class _ParquetFile:
 
     def _open(self) -> Any:
         try:
-            import pyarrow.parquet  # noqa: PLC0415
+            import pyarrow.parquet
         except ImportError as error:
             raise InputError(
                 f"{self._path}: Parquet needs pyarrow on the learner; install warpsmith[parquet]"
@@ -165,7 +165,9 @@ class ConversationFiles:
             window, skipped = divmod(offset, WINDOW_ROWS)
             unshuffled = self._blocks_from(number, window * WINDOW_ROWS)
             while rows := list(islice(unshuffled, WINDOW_ROWS)):
-                order = np.random.default_rng([self.seed, number, window + 1]).permutation(len(rows))
+                order = np.random.default_rng([self.seed, number, window + 1]).permutation(
+                    len(rows)
+                )
                 yield from (rows[index] for index in order[skipped:])
                 window, skipped = window + 1, 0
             number, offset = number + 1, 0

@@ -68,18 +68,13 @@ class ConversationReader:
         kwargs = _column({"kwargs": fields.text("template_kwargs", True)}, "kwargs", dict)
         if self._files is None or (self._files.path, self._files.seed) != (path, seed):
             self._files = ConversationFiles(path, seed)
-        sequences, skipped, too_long = [], [], 0
+        conversations, skipped, too_long = [], [], 0
         for row in self._files.read(fields.integer("first"), fields.integer("count", 1)):
             try:
                 encoded = chat.conversation(parse_conversation(row.parse(), kwargs), context_tokens)
             except InputError as error:
                 skipped.append(f"{row.place}: {error}")
                 continue
-            sequences += [vars(sequence) for sequence in encoded.sequences]
+            conversations.append([vars(sequence) for sequence in encoded.sequences])
             too_long += encoded.replies_too_long
-        return {
-            "sequences": sequences,
-            "skipped": skipped,
-            "replies_too_long": too_long,
-            "rows": self._files.rows,
-        }
+        return {"conversations": conversations, "skipped": skipped, "replies_too_long": too_long}

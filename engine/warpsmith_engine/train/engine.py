@@ -11,6 +11,7 @@ from typing import Any
 import numpy as np
 
 from warpsmith_engine.device_lock import using
+from warpsmith_engine.train.conversations import ConversationReader
 from warpsmith_engine.train.delivery import Batch, Delivery, Read, Share
 from warpsmith_engine.train.errors import (
     BadRequestError,
@@ -38,14 +39,15 @@ from warpsmith_engine.train.update import Update
 Reply = dict[str, Any]
 
 _INFERENCE_MICRO_BATCH_TOKENS = 8192
-# /load takes the device's lock itself after reading the model, and /tokenize uses no device.
-_UNLOCKED_ROUTES = ("/load", "/tokenize")
+# /load takes the device's lock itself after reading the model, and tokenizing uses no device.
+_UNLOCKED_ROUTES = ("/load", "/tokenize", "/conversations")
 
 
 class Engine:
     def __init__(self, group: Group, loss: Loss) -> None:
         self._group, self._loss = group, loss
         self._state: State | None = None
+        self._reader = ConversationReader()
         # This is true while a failure of the command would leave a state that cannot be trusted.
         self._at_risk = False
         self._read: Read = BytesIO().read
@@ -55,6 +57,7 @@ class Engine:
             "/log_probs": self._log_probs,
             "/values": self._values,
             "/tokenize": self._tokenize,
+            "/conversations": self._conversations,
             "/save": self._save,
             "/export": self._export,
         }
@@ -141,6 +144,12 @@ class Engine:
         _require_critic(state)
         rows = self._infer(state, "critic", batch, may_skip=streamed)
         return {"values": [row[0] if row else None for row in rows]}
+
+    def _conversations(self, fields: Fields) -> Reply:
+        state = self._state_at(fields)
+        if self._group.rank != 0:
+            return {}
+        return self._reader.answer(fields, state.chat, state.request.context_tokens)
 
     def _tokenize(self, fields: Fields) -> Reply:
         state = self._state_at(fields)

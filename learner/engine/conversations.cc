@@ -1,0 +1,39 @@
+#include "learner/engine/conversations.h"
+
+#include <utility>
+
+#include "common/model/run.h"
+
+namespace warpsmith {
+
+nlohmann::json ConversationsRequest(const RunSpec& spec, uint64_t step,
+                                    const std::string& request_fields) {
+  const auto fields = nlohmann::json::parse(request_fields, nullptr, false);
+  const bool has_variables = fields.is_object() && fields.contains("chat_template_kwargs");
+  const int64_t first = ConversationsAfter(spec, step);
+  return {{"step", step},
+          {"path", spec.conversations},
+          {"seed", spec.seed},
+          {"first", first},
+          {"count", ConversationsAfter(spec, step + 1) - first},
+          {"template_kwargs", has_variables ? fields["chat_template_kwargs"].dump() : ""}};
+}
+
+ConversationBatch ReadConversationBatch(const nlohmann::json& reply) {
+  ConversationBatch batch{.replies_too_long = reply.value("replies_too_long", size_t{0}),
+                          .skipped = reply.value("skipped", std::vector<std::string>())};
+  for (const nlohmann::json& conversation : reply.at("conversations")) {
+    for (const nlohmann::json& sequence : conversation) {
+      std::vector<TokenSample> samples;
+      for (const nlohmann::json& span : sequence.at("replies"))
+        samples.push_back({.start = span.at(0).get<size_t>(), .length = span.at(1).get<size_t>()});
+      batch.sequences.push_back(OwningSequence(static_cast<size_t>(batch.conversations),
+                                               sequence.at("ids").get<std::vector<int32_t>>(),
+                                               std::move(samples)));
+    }
+    batch.conversations += conversation.empty() ? 0 : 1;
+  }
+  return batch;
+}
+
+}  // namespace warpsmith
