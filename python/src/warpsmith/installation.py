@@ -38,3 +38,9 @@ def share() -> pathlib.Path:
     """Returns the directory of the programs' data files, as common/runtime/install.cc does."""
     named = os.environ.get("WARPSMITH_SHARE")
     return pathlib.Path(named) if named else programs().parent / "share" / "warpsmith"
+
+
+def cache() -> pathlib.Path:
+    """Returns the user's cache directory for Warpsmith, which may not exist yet."""
+    folder = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
+    return pathlib.Path(folder) / "warpsmith"

@@ -71,7 +71,8 @@ class Lowering:
     strings and numbers, and `sources` holds the author's source line for each.
     """
 
-    def __init__(self, module: Any, taken: set[str]) -> None:
+    def __init__(self, module: Any, taken: set[str], contiguous_outputs: bool = False) -> None:
+        """Set `contiguous_outputs` if the graph's strides need not be those of a real device."""
         self._module, self._taken = module, taken
         graph = module.graph
         self.placeholders: list[Any] = [node for node in graph.nodes if node.op == "placeholder"]
@@ -85,7 +86,8 @@ class Lowering:
                 node.args = (*node.args[:3], None, None, *node.args[5:])
         self.nodes: list[Any] = live(graph, self.outputs)
         # Attention, recurrences and backward operations return other strides on other devices.
-        self._strides_vary = module.meta.get("autograd") or any(
+        self._strides_vary = contiguous_outputs or module.meta.get("autograd")
+        self._strides_vary = self._strides_vary or any(
             re.search("attention|lstm|gru|rnn", str(node.target)) for node in self.nodes
         )
         self.names: dict[Any, str] = {}

@@ -19,6 +19,8 @@ import tempfile
 from collections.abc import Mapping
 from typing import Any
 
+from warpsmith import installation
+
 _FIELDS = ("reference", "reference64")
 _STRING_OR_COMMENT = re.compile(
     r"\"\"\".*?\"\"\"|'''.*?'''|\"(?:\\.|[^\"\\\n])*\"|'(?:\\.|[^'\\\n])*'|#[^\n]*", re.DOTALL
@@ -72,9 +74,8 @@ def _cache_file(task: Mapping[str, Any]) -> pathlib.Path | None:
     modules = {part.split()[0] for a, b in imports for part in (a or b).split(",") if part.strip()}
     if {module.partition(".")[0] for module in modules} - {"torch", *sys.stdlib_module_names}:
         return None
-    folder = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"))
     digest = hashlib.sha256(json.dumps([_version(), task], sort_keys=True).encode()).hexdigest()
-    return folder / "warpsmith" / "references" / f"{digest}.json"
+    return installation.cache() / "references" / f"{digest}.json"
 
 
 def lowered(task: Mapping[str, Any]) -> dict[str, str]:

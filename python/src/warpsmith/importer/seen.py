@@ -25,6 +25,18 @@ def _dtype(tensor, what):
     return word
 
 
+def comparison(node, lowering, in_place):
+    """Returns the fields of an output that say how it is compared."""
+    dtype = _dtype(node.meta["val"], "an output")
+    if quantized := quantized_outputs.comparison(node, lowering.operations, in_place):
+        return quantized
+    if dtype in RTOL:
+        return {"rtol": RTOL[dtype]}
+    if (source := index_expressions.indexed_tensor(node, lowering.nodes)) is not None:
+        return {"compare": "index_by_value", "index_into": lowering.names[source]}
+    return {"compare": "exact"}
+
+
 class Seen:
     """`tree`: the task with numbers. `sizes_between`: of all tensors that are made on the way. `cost`, `elements`:
     about how much is computed, and held. `labels`: what the
@@ -137,11 +149,5 @@ class Seen:
             told[name] = {"dtype": dtype, "shape": list(node.meta["val"].shape)}
             if self.labels.get(updated) in self.problem.strided:
                 raise Unusable("strided input", f"{updated} is strided and updated in place; add .contiguous()")
-            source = None if dtype in RTOL else index_expressions.indexed_tensor(node, lowering.nodes)
-            if quantized := quantized_outputs.comparison(node, lowering.operations, bool(updated)):
-                told[name] |= quantized
-            elif source is not None:
-                told[name] |= {"compare": "index_by_value", "index_into": lowering.names[source]}
-            else:
-                told[name] |= {"rtol": RTOL[dtype]} if dtype in RTOL else {"compare": "exact"}
+            told[name] |= comparison(node, lowering, bool(updated))
         return told

@@ -214,7 +214,7 @@ def make_static(problem):
     task = {**seen.tree, "dims": list(problem.sizes), "sizes": dict, "labels": seen.labels,
             "parameters": seen.parameters, "forward": seen.forward, "initial": seen.initial, "sources": seen.sources,
             "cases": {"host": {"train": [dict(problem.sizes)]}}}
-    _inline_index_sources(task)
+    inline_index_sources(task)
     return task
 
 
@@ -245,7 +245,7 @@ def _gpu_cases(finder):
     return roles if "train" in roles else {"train": [{name: own[name] for name in finder.steps}]}
 
 
-def _inline_index_sources(task):
+def inline_index_sources(task):
     """Writes `index_into` as one expression. Where that is too long, the indices must match exactly."""
     for output in task["outputs"].values():
         if "index_into" in output:
@@ -275,7 +275,7 @@ def _fitted(finder):
     task["dims"] = list(finder.steps)
     task["sizes"], task["labels"], task["parameters"] = finder.whole, seen[0][1].labels, seen[0][1].parameters
     task["forward"], task["initial"], task["sources"] = seen[0][1].forward, seen[0][1].initial, seen[0][1].sources
-    _inline_index_sources(task)
+    inline_index_sources(task)
     task["cases"] = {"gpu": gpu,
                      "host": {"train": [small], **({"edge": [odd]} if odd != small else {})}}
     return task
