@@ -41,6 +41,7 @@ export interface RunStatus {
   device: string;
   budget_evaluations: number;
   finished_evaluations: number;
+  conversations_trained?: number | null; // A run on conversations spends its budget on these.
   correct_evaluations: number;
   infrastructure_evaluations: number;
   trajectories_accepted: number;

@@ -195,7 +195,7 @@ export function Run({ id, runs }: { id: string; runs: RunStatus[] }) {
       <Figures
         of={[
           ["State", stateOf(run), ` ${run.policy} on ${run.device}`],
-          ["Budget used", <Progress done={run.finished_evaluations} all={run.budget_evaluations} name="Budget" />, ` ${count(run.finished_evaluations)} of ${count(run.budget_evaluations)}`],
+          ["Budget used", <Progress done={run.conversations_trained ?? run.finished_evaluations} all={run.budget_evaluations} name="Budget" />, ` ${count(run.conversations_trained ?? run.finished_evaluations)} of ${count(run.budget_evaluations)}`],
           ["Correct", percent(run.correct_evaluations, run.finished_evaluations), run.infrastructure_evaluations > 0 && ` ${count(run.infrastructure_evaluations)} infrastructure failures`],
           ["Best speed-up", headline ? speedup(headline.speedup) : "…", headline && headlineNote(headline)],
           ["Training step", count(run.version.step), ` (${count(run.trajectories_trained)} episodes trained, ${count(run.trajectories_stale)} stale)`],

@@ -37,7 +37,7 @@ export const kRunColumns: Column<RunStatus>[] = [
   { head: "Device", cell: (run) => run.device },
   {
     head: "Budget used",
-    cell: (run) => <Progress done={run.finished_evaluations} all={run.budget_evaluations} name={`Budget of run ${run.run}`} />,
+    cell: (run) => <Progress done={run.conversations_trained ?? run.finished_evaluations} all={run.budget_evaluations} name={`Budget of run ${run.run}`} />,
   },
   { head: "Evaluations", number: true, cell: (run) => count(run.finished_evaluations) },
   { head: "Correct", number: true, cell: (run) => percent(run.correct_evaluations, run.finished_evaluations) },

@@ -225,7 +225,8 @@ std::string ShowCluster(const ClusterStatus& cluster, const std::map<RunId, Head
       note += (note.empty() ? "" : "; ") + validation;
     runs.Add({std::to_string(r.run.value()), r.name, r.policy, r.device,
               r.paused ? "paused" : ToString(r.state),
-              fmt::format("{}/{}", r.finished_evaluations, r.budget_evaluations),
+              fmt::format("{}/{}", r.conversations_trained.value_or(r.finished_evaluations),
+                          r.budget_evaluations),
               std::to_string(r.correct_evaluations), std::to_string(r.infrastructure_evaluations),
               best, task.value(), ToString(r.version), note});
   }
