@@ -31,6 +31,7 @@ struct PullerConfig {
   std::string listen = "127.0.0.1:7412";
   std::string directory = "puller";
   std::string keys;
+  std::string relay;
 };
 
 Result<ConfigAction> LoadPullerConfig(int argc, const char* const* argv, PullerConfig* config) {
@@ -52,17 +53,21 @@ Result<ConfigAction> LoadPullerConfig(int argc, const char* const* argv, PullerC
   table.Add("keys", &config->keys,
             {.purpose = "a worker's key file from `warpsmith keys`, for a learner on another host",
              .environment = "WARPSMITH_KEYS"});
+  table.Add("relay", &config->relay,
+            {.purpose = "tcp://HOST:PORT at which other pullers get weights from this one (port * "
+                        "picks a free one); empty: it downloads from the learner alone"});
   return table.Load(argc, argv);
 }
 
 // Pulls one version at a time by the chunk protocol, and waits for it.
 class Fetcher {
  public:
-  Fetcher(const fs::path& folder, std::optional<ClientKeys> keys)
+  Fetcher(const fs::path& folder, std::optional<ClientKeys> keys, WeightsRelay* relay)
       : puller_({.directory = folder,
                  .keys = std::move(keys),
                  .silence = std::chrono::seconds(10),
-                 .runs_kept = 1},
+                 .runs_kept = 1,
+                 .relay = relay},
                 [this](PullEvent event) {
                   if (const auto* pulled = std::get_if<WeightsPulled>(&event))
                     results_.Push(fs::path(pulled->path));
@@ -128,13 +133,21 @@ Status RunPuller(const PullerConfig& config) {
   ASSIGN_OR_RETURN(const UniqueFd lock, LockDirectory(directory, "puller"));
   ASSIGN_OR_RETURN(const auto keyring, OpenKeyring(config.keys, Role::kWorker));
   std::optional<ClientKeys> to_learner;
+  std::optional<ServerKeys> to_pullers;
   if (keyring) {
     ASSIGN_OR_RETURN(to_learner, keyring->ConnectTo(Role::kLearner));
+    to_pullers = keyring->Serve({Role::kWorker});
+  }
+  std::unique_ptr<WeightsRelay> relay;
+  if (!config.relay.empty()) {
+    auto started = WeightsRelay::Start(config.relay, std::move(to_pullers));
+    if (!started) return Wrap(started.error(), "relay");
+    relay = *std::move(started);
   }
   ASSIGN_OR_RETURN(const auto listener,
                    HttpListener::Open(config.listen, replica.puller.key.empty()));
 
-  Fetcher fetcher(directory / "warpsmith-incoming", std::move(to_learner));
+  Fetcher fetcher(directory / "warpsmith-incoming", std::move(to_learner), relay.get());
   const ServerCall call = [&](const std::string& path, const std::string& body) {
     return CallWeightRoute(*model->dialect, replica, path, body);
   };
@@ -161,7 +174,9 @@ Status RunPuller(const PullerConfig& config) {
       {"/v1/check/adapter", check_adapter},
       {"/v1/check/full", [&](const Json&) { return CheckFullUpdate(checked); }}};
   std::mutex mutex;  // guards `weights` and the server
-  LogInfo("listening", {{"address", config.listen}, {"model", model->name}});
+  LogInfo("listening", {{"address", config.listen},
+                        {"model", model->name},
+                        {"relay", relay ? relay->address().endpoint : ""}});
   std::thread([&] {
     listener->Serve([&](const IncomingRequest& request) {
       return Answer(request, replica.puller.key, routes, mutex);

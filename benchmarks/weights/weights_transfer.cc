@@ -2,7 +2,9 @@
 // TCP stream to compare with.
 //
 //   weights_transfer serve FILE STEP   publishes FILE, or a folder of shards, until it is ended;
-//                                      how to pull it is in FILE.announcement once it can be
+//                                      how to pull it is in FILE.announcement once it can be,
+//                                      and in FILE.json for a puller. It then prints the bytes
+//                                      that it sent. A further argument limits its bytes per second
 //   weights_transfer pull FOLDER       a worker: for each such file that a line of its input names
 //                                      it pulls into FOLDER, and says the path
 //   weights_transfer raw BYTES [FILE]  from one process to another, which keeps them in FILE or
@@ -30,6 +32,7 @@
 #include "common/runtime/signals.h"
 #include "common/weights/weights_puller.h"
 #include "common/wire/codec.h"
+#include "common/wire/json.h"
 #include "learner/shell/publisher.h"
 #include "schema/coordinator.h"
 
@@ -43,7 +46,7 @@ Result<std::optional<Keyring>> KeysOf(Role role) {
   return OpenKeyring(file == nullptr ? "" : file, role);
 }
 
-Status Serve(const std::string& file, PolicyVersion version) {
+Status Serve(const std::string& file, PolicyVersion version, uint64_t bytes_per_s) {
   StopSignals signals;
   ASSIGN_OR_RETURN(const auto keyring, KeysOf(Role::kLearner));
   std::optional<ServerKeys> keys;
@@ -54,10 +57,12 @@ Status Serve(const std::string& file, PolicyVersion version) {
   const SystemClock clock;
   WeightsTable table(clock);
   table.Put(RunId(1), version, weights);
-  const Publisher publisher(std::move(router), table);
+  const Publisher publisher(std::move(router), table, bytes_per_s);
+  RETURN_IF_ERROR(WriteFileAtomically(file + ".json", JsonLine(ToJson(announced))));
   RETURN_IF_ERROR(WriteFileAtomically(file + ".announcement",
                                       Encode(ToCoordinator(LearnerMessage(announced)))));
   while (!signals.requested()) std::this_thread::sleep_for(std::chrono::milliseconds(20));
+  fmt::print("{}\n", publisher.sent_bytes());
   return {};
 }
 
@@ -122,13 +127,15 @@ Status Raw(uint64_t size, const std::string& kept_in) {
 }
 
 Status Do(const std::vector<std::string>& words) {
-  if (words.size() == 3 && words[0] == "serve" && ParseWhole<uint64_t>(words[2]))
-    return Serve(words[1], {1, *ParseWhole<uint64_t>(words[2])});
+  const auto rate = ParseWhole<uint64_t>(words.size() == 4 ? words[3] : "0");
+  if ((words.size() == 3 || words.size() == 4) && words[0] == "serve" &&
+      ParseWhole<uint64_t>(words[2]) && rate)
+    return Serve(words[1], {1, *ParseWhole<uint64_t>(words[2])}, *rate);
   if (words.size() == 2 && words[0] == "pull") return Pull(words[1]);
   if ((words.size() == 2 || words.size() == 3) && words[0] == "raw" &&
       ParseWhole<uint64_t>(words[1]))
     return Raw(*ParseWhole<uint64_t>(words[1]), words.size() == 3 ? words[2] : "");
-  return Fail(ErrorCode::kInvalidInput, "serve FILE STEP | pull FOLDER | raw BYTES [FILE]");
+  return Fail(ErrorCode::kInvalidInput, "serve FILE STEP [RATE] | pull FOLDER | raw BYTES [FILE]");
 }
 
 }  // namespace

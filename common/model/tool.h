@@ -1,5 +1,5 @@
 // Tools that a policy may call in an episode besides writing candidates. What each does is
-// worker/core/tool_work.h's; who writes requests for a model's server says the texts here. Pure
+// common/episode/tool_work.h's; who writes requests for a model's server says the texts here. Pure
 // data.
 #pragma once
 

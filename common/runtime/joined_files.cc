@@ -125,7 +125,7 @@ Status JoinedFiles::AddToWrite(const fs::path& path, uint64_t bytes) {
   std::error_code ignored;
   if (!fs::is_regular_file(path, ignored) || fs::hard_link_count(path, ignored) != 1)
     fs::remove_all(path, ignored);
-  UniqueFd fd(::open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0644));
+  UniqueFd fd(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644));
   if (!fd.valid() || ::ftruncate(fd.get(), static_cast<off_t>(bytes)) != 0)
     return PartError("create", path, errno);
   const uint64_t begin = size_bytes();

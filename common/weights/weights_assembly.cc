@@ -38,7 +38,7 @@ WeightsAssembly::WeightsAssembly(WeightsAnnouncement announcement, fs::path path
     : announcement_(std::move(announcement)),
       path_(std::move(path)),
       window_(window),
-      files_(std::move(files)),
+      received_(std::make_shared<ReceivedWeights>(std::move(files))),
       digests_((announcement_.size_bytes + announcement_.chunk_bytes - 1) /
                announcement_.chunk_bytes) {}
 
@@ -53,10 +53,22 @@ bool WeightsAssembly::GoOn(const WeightsAnnouncement& announcement) {
       announcement.checksums_sha256 != announcement_.checksums_sha256)
     return false;
   announcement_ = announcement;
+  AskAgain();
+  return true;
+}
+
+void WeightsAssembly::AskAgain() {
   for (auto& [offset, ask] : asked_) ask = {};
   moved_ = TimePoint::min();
   gap_ = {};
-  return true;
+}
+
+Status WeightsAssembly::Expect(std::vector<std::string> checksums) {
+  if (checksums.size() != digests_.size() ||
+      DigestOfChunks(checksums) != announcement_.checksums_sha256)
+    return Fail(ErrorCode::kCorrupt, "the chunks' checksums do not match their digest");
+  expected_ = std::move(checksums);
+  return {};
 }
 
 uint32_t WeightsAssembly::SizeAt(uint64_t offset) const {
@@ -94,14 +106,18 @@ Result<bool> WeightsAssembly::Take(TimePoint now, const Chunk& chunk, std::strin
   const auto found = asked_.find(chunk.offset);
   if (found == asked_.end()) return false;
   const std::string_view bytes = by_checksums() ? attachment : chunk.bytes;
+  const size_t index = chunk.offset / announcement_.chunk_bytes;
+  const std::string& checksum = expected_.empty() ? chunk.xxh128 : expected_[index];
   const bool sound =
-      by_checksums() ? Xxh128Hex(bytes) == chunk.xxh128 : Sha256Hex(bytes) == chunk.sha256;
+      by_checksums() ? Xxh128Hex(bytes) == checksum : Sha256Hex(bytes) == chunk.sha256;
   if (!sound || bytes.size() != SizeAt(chunk.offset))
     return Fail(ErrorCode::kCorrupt, "a chunk does not match its digest");
-  RETURN_IF_ERROR(files_.Write(chunk.offset, bytes));
-  if (by_checksums()) digests_[chunk.offset / announcement_.chunk_bytes] = chunk.xxh128;
+  RETURN_IF_ERROR(received_->files.Write(chunk.offset, bytes));
+  if (by_checksums()) digests_[index] = checksum;
   const uint64_t order = found->second.order;
   asked_.erase(found);
+  received_->verified_bytes =
+      asked_.empty() ? std::min(next_, announcement_.size_bytes) : asked_.begin()->first;
   for (auto& [offset, ask] : asked_)
     if (ask.order < order) ask = {};
   if (moved_ != TimePoint::min()) gap_ = std::max(now - moved_, gap_ / 2);

@@ -3,8 +3,10 @@
 // version, and the pull goes on where it was. Owned by one thread.
 #pragma once
 
+#include <atomic>
 #include <filesystem>
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -14,6 +16,16 @@
 #include "schema/learner.h"
 
 namespace warpsmith {
+
+constexpr uint32_t kMaxChunkBytes = 32U << 20;
+
+// The files of a download, which a relay's thread reads while they are written.
+struct ReceivedWeights {
+  explicit ReceivedWeights(JoinedFiles created) : files(std::move(created)) {}
+
+  const JoinedFiles files;
+  std::atomic<uint64_t> verified_bytes = 0;  // All bytes before this offset are final.
+};
 
 // Whatever their versions, and wherever they are served.
 bool SameWeights(const WeightsAnnouncement& a, const WeightsAnnouncement& b);
@@ -29,6 +41,15 @@ class WeightsAssembly {
   // False: these are other bytes. Else it goes on with what it has, and asks for the rest as this
   // announcement says.
   bool GoOn(const WeightsAnnouncement& announcement);
+  // Makes the open requests due at once, for a new source.
+  void AskAgain();
+  // Checks further chunks against these checksums instead of their sender's. kCorrupt: they are
+  // not those of the announcement.
+  [[nodiscard]] Status Expect(std::vector<std::string> checksums);
+
+  const WeightsAnnouncement& announcement() const { return announcement_; }
+  size_t chunk_count() const { return digests_.size(); }
+  std::shared_ptr<const ReceivedWeights> received() const { return received_; }
 
   // What to ask for now. A learner answers a worker in order, so what was asked for before
   // something that has come is lost, and due at once; else a chunk is due again when nothing at all
@@ -58,13 +79,14 @@ class WeightsAssembly {
   WeightsAnnouncement announcement_;
   const std::filesystem::path path_;
   const size_t window_;
-  JoinedFiles files_;
+  const std::shared_ptr<ReceivedWeights> received_;
   uint64_t next_ = 0;              // everything below was asked for
   std::map<uint64_t, Ask> asked_;  // by offset; what has not come
   uint64_t asks_ = 0;
   TimePoint moved_ = TimePoint::min();  // when something came, or was first asked for
   Duration gap_{};  // between chunks; a long one fades, for they may come in pairs
   std::vector<std::string> digests_;  // of the chunks that have; only such as were checked
+  std::vector<std::string> expected_;
 };
 
 }  // namespace warpsmith

@@ -9,7 +9,7 @@
 #include "common/model/trajectory.h"
 #include "common/net/zmq_transport.h"
 #include "common/runtime/files.h"
-#include "common/wire/codec.h"
+#include "common/weights/weights_download.h"
 #include "schema/learner.h"
 
 namespace warpsmith {
@@ -19,12 +19,10 @@ namespace fs = std::filesystem;
 
 constexpr size_t kMaxWaiting = 256;
 constexpr uint32_t kLeastChunk = 1024;
-constexpr uint32_t kMostChunk = 32u << 20;
 constexpr uint64_t kMostChunks = 1 << 22;  // a terabyte in the learner's chunks
 constexpr size_t kMostUnfinished = 4;
 constexpr size_t kVersionsKept = 2;                        // of each run
 constexpr Duration kLook = std::chrono::milliseconds(50);  // how often a wait looks at the clock
-constexpr Duration kConnecting = std::chrono::milliseconds(3);  // until it is asked again
 
 TimePoint Now() { return SystemClock().Now(); }
 
@@ -83,7 +81,7 @@ Status WeightsPuller::Connect(const std::string& endpoint) {
 Result<fs::path> WeightsPuller::Fetch(const PullWeights& pull) {
   const WeightsAnnouncement& announcement = pull.announcement;
   if (announcement.size_bytes == 0 || announcement.chunk_bytes < kLeastChunk ||
-      announcement.chunk_bytes > kMostChunk ||
+      announcement.chunk_bytes > kMaxChunkBytes ||
       announcement.size_bytes / announcement.chunk_bytes > kMostChunks) {
     return Fail(ErrorCode::kCorrupt, "an announcement with invalid sizes");
   }
@@ -101,8 +99,9 @@ Result<fs::path> WeightsPuller::Fetch(const PullWeights& pull) {
   if (TakeFromLast(announcement, path)) return path;
   RETURN_IF_ERROR(Connect(announcement.endpoint));
   ASSIGN_OR_RETURN(WeightsAssembly * assembly, AssemblyOf(pull, path));
-  RETURN_IF_ERROR(PullRest(announcement, *assembly));
+  RETURN_IF_ERROR(PullRest(*assembly));
   RETURN_IF_ERROR(assembly->Finish(path));
+  if (options_.relay != nullptr) relayed_[path] = assembly->received();
   unfinished_.erase(announcement.run);
   return path;
 }
@@ -135,39 +134,17 @@ Result<WeightsAssembly*> WeightsPuller::AssemblyOf(const PullWeights& pull, cons
   return (unfinished_[announcement.run] = std::move(made)).get();
 }
 
-Status WeightsPuller::PullRest(const WeightsAnnouncement& announcement, WeightsAssembly& assembly) {
-  TimePoint last_chunk = Now(), reported = last_chunk;
+Status WeightsPuller::PullRest(WeightsAssembly& assembly) {
+  WeightsDownload download(
+      {options_.keys, options_.relay, options_.repeat, options_.silence, options_.held_bytes},
+      *transport_, assembly);
+  TimePoint reported = Now();
   while (!assembly.complete()) {
     if (stopping_) return Fail(ErrorCode::kUnavailable, "the worker stops");
-    if (Now() - last_chunk > options_.silence) {
-      return Fail(ErrorCode::kTimeout, "the learner at " + announcement.endpoint +
-                                           " does not respond: check that it is reachable from "
-                                           "here (--weights-address of the learner)");
-    }
-    Duration wait = std::min(kLook, options_.repeat);
-    for (const ChunkRequest& request : assembly.Due(Now(), options_.repeat)) {
-      if (!transport_->Send({"", Encode(WeightsRequest(request))})) {
-        wait = kConnecting;
-        break;
-      }
-      assembly.Asked(request, Now());
-    }
-    std::optional<Envelope> envelope = transport_->Receive(wait);
-    if (!envelope) continue;
-    Result<WeightsReply> reply = Decode<WeightsReply>(envelope->bytes);
-    if (!reply) return tl::unexpected(reply.error());
-    if (auto* gone = std::get_if<ChunkGone>(&*reply)) {
-      if (gone->run != announcement.run || gone->version != announcement.version) continue;
-      return Fail(ErrorCode::kNotFound, "the learner no longer keeps these weights");
-    }
-    const auto* chunk = std::get_if<Chunk>(&*reply);
-    if (!chunk) continue;
-    ASSIGN_OR_RETURN(const bool taken, assembly.Take(Now(), *chunk, envelope->attachment.view));
-    if (!taken) continue;
-    last_chunk = Now();
-    if (last_chunk - reported < options_.report) continue;
+    ASSIGN_OR_RETURN(const bool arrived, download.Advance());
+    if (!arrived || Now() - reported < options_.report) continue;
     tell_(WeightsComing{});
-    reported = last_chunk;
+    reported = Now();
   }
   return {};
 }
@@ -182,6 +159,7 @@ void WeightsPuller::Prune(const fs::path& newest) {
     if (!whole_run && ++runs[run] <= kVersionsKept) return false;
     std::error_code ignored;
     fs::remove_all(whole_run ? run : file, ignored);
+    relayed_.erase(file);
     return true;
   });
 }

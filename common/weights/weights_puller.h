@@ -1,7 +1,7 @@
-// Fetches announced weights from the learner, chunk by chunk with a window, checks each chunk and
-// the whole, and leaves them as a file or a folder of shards. A pull that failed goes on later
-// where it was; weights that are here already under an earlier version are not pulled again. Its
-// own thread owns the connection and the folder.
+// Fetches announced weights from the learner or a relay, chunk by chunk with a window, checks each
+// chunk and the whole, and leaves them as a file or a folder of shards. A pull that failed goes on
+// later where it was; weights that are here already under an earlier version are not pulled again.
+// Its own thread owns the connection and the folder.
 #pragma once
 
 #include <atomic>
@@ -18,6 +18,7 @@
 #include "common/net/transport.h"
 #include "common/runtime/bounded_queue.h"
 #include "common/weights/weights_assembly.h"
+#include "common/weights/weights_relay.h"
 
 namespace warpsmith {
 
@@ -32,6 +33,8 @@ class WeightsPuller {
     Duration report = std::chrono::seconds(1);    // before each WeightsComing
     size_t runs_kept = 64;                        // files of runs pulled for longer ago are removed
     size_t held_bytes = 256 << 20;                // so much has come and was not taken: it hangs up
+    // If set, it forwards the weights, and must outlive the puller. No pull may then have a spare.
+    WeightsRelay* relay = nullptr;
   };
 
   // `tell` gets WeightsPulled or WeightsPullFailed for each Pull, and WeightsComing before that, on
@@ -50,7 +53,7 @@ class WeightsPuller {
   bool TakeFromLast(const WeightsAnnouncement& announcement, const std::filesystem::path& path);
   // What has come of these weights, or nothing yet.
   Result<WeightsAssembly*> AssemblyOf(const PullWeights& pull, const std::filesystem::path& path);
-  Status PullRest(const WeightsAnnouncement& announcement, WeightsAssembly& assembly);
+  Status PullRest(WeightsAssembly& assembly);
   Status Connect(const std::string& endpoint);
   // Keeps the run's newest two versions (the older one may be loading at this moment), and the
   // folders of so many runs.
@@ -69,6 +72,7 @@ class WeightsPuller {
   std::map<RunId, Held> last_;                 // of each run
   std::vector<std::filesystem::path> pulled_;  // what is kept, the newest first
   std::map<RunId, std::unique_ptr<WeightsAssembly>> unfinished_;
+  std::map<std::filesystem::path, std::shared_ptr<const ReceivedWeights>> relayed_;  // of `pulled_`
   std::jthread thread_;
 };
 

@@ -81,8 +81,8 @@ std::optional<ChunkAnswer> Publisher::AnswerReport(const std::string& peer,
   if (!weights) return ChunkAnswer{ChunkGone{request.run, request.version}};
   const FileDigests& digests = weights->digests;
   const RelayReport& report = *request.relay;
-  const auto relayed = relayed_.try_emplace({request.run, request.version},
-                                            RelayedVersion{weights, RelayChain(digests.size_bytes)});
+  const auto relayed = relayed_.try_emplace(
+      {request.run, request.version}, RelayedVersion{weights, RelayChain(digests.size_bytes)});
   RelayPlan plan{request.run, request.version,
                  relayed.first->second.chain.SourceFor(SystemClock().Now(), peer, report),
                  report.known_checksums};

@@ -84,7 +84,7 @@ class PushedWeights {
   std::optional<WeightsAnnouncement> weights_;
   Pin pin_;                                       // of `weights_`
   std::multimap<uint64_t, Pin::weak_type> pins_;  // by step
-  uint64_t round_ = 0;  // The result of a push that began in an earlier round is dropped.
+  uint64_t round_ = 0;            // The result of a push that began in an earlier round is dropped.
   uint64_t forgotten_round_ = 0;  // A push that began in an earlier round does not set `loaded`.
   TimePoint alive_until_{};
   std::vector<ReplicaState> replicas_;

@@ -2,8 +2,12 @@
 // worker's puller, and read as a policy does.
 #include <gtest/gtest.h>
 
+#include <fstream>
+#include <list>
+
 #include "common/net/zmq_transport.h"
 #include "common/runtime/files.h"
+#include "common/weights/testing_learner.h"
 #include "common/weights/weights_puller.h"
 #include "learner/shell/publisher.h"
 #include "policy/torch/safetensors.h"
@@ -103,6 +107,93 @@ TEST_F(WeightsOnTheirWay, ShardsThatThePolicyDidNotTakeAreReplacedByAFreshCopy) 
   fs::resize_file(path / announcement.files[1].name, 10);
   EXPECT_FALSE(ReadTensors(path));
   EXPECT_TRUE(ReadTensors(std::get<WeightsPulled>(Pull(announcement)).path).value() == Model(5, 0));
+}
+
+struct RelayingPuller {
+  explicit RelayingPuller(const fs::path& folder)
+      : relay(WeightsRelay::Start("ipc://" + folder.string() + ".relay", {}).value()),
+        puller({.directory = folder, .relay = relay.get()},
+               [this](PullEvent event) { events.Push(std::move(event)); }) {}
+
+  // Waits for the end of a pull, and returns its path.
+  std::string Pulled() {
+    for (;;)
+      if (PullEvent event = *events.Pop(); !std::holds_alternative<WeightsComing>(event))
+        return std::get<WeightsPulled>(event).path;
+  }
+
+  BoundedQueue<PullEvent> events{1000};
+  std::unique_ptr<WeightsRelay> relay;
+  WeightsPuller puller;
+};
+
+class RelayedWeights : public WeightsOnTheirWay {
+ protected:
+  RelayingPuller& Pulls(const WeightsAnnouncement& announcement) {
+    auto& one = pullers_.emplace_back(folder_.path() / std::to_string(pullers_.size()));
+    one.puller.Pull({announcement});
+    return one;
+  }
+
+  const TensorFile model_ = Model(45, 0);
+  const WeightsAnnouncement announced_ = Publish(model_);
+  std::list<RelayingPuller> pullers_;
+};
+
+TEST_F(RelayedWeights, EightPullersTakeOneCopyFromTheLearnerAndAnEarlierPullerItsOwn) {
+  for (int i = 0; i < 8; ++i) Pulls(announced_);
+  for (RelayingPuller& one : pullers_) EXPECT_TRUE(ReadTensors(one.Pulled()).value() == model_);
+  EXPECT_LE(publisher_.sent_bytes(), 2 * announced_.size_bytes);
+  EXPECT_TRUE(ReadTensors(std::get<WeightsPulled>(Pull(announced_)).path).value() == model_);
+  EXPECT_GT(publisher_.sent_bytes(), announced_.size_bytes);
+}
+
+TEST_F(RelayedWeights, ARelayWithACorruptDiskIsReplacedAtItsFirstWrongChunk) {
+  const fs::path first = Pulls(announced_).Pulled();
+  std::fstream(first / announced_.files.back().name).seekp(1000) << "corrupt";
+  EXPECT_TRUE(ReadTensors(Pulls(announced_).Pulled()).value() == model_);
+  EXPECT_LT(publisher_.sent_bytes(), 2 * announced_.size_bytes);
+}
+
+TEST_F(RelayedWeights, ARelayThatHasDeletedTheVersionIsReplaced) {
+  RelayingPuller& first = Pulls(announced_);
+  first.Pulled();
+  for (const float value : {1.0F, 2.0F}) {
+    first.puller.Pull({Publish(Model(1, value))});
+    first.Pulled();
+  }
+  EXPECT_TRUE(ReadTensors(Pulls(announced_).Pulled()).value() == model_);
+}
+
+TEST_F(RelayedWeights, ALearnerThatAssignsNoRelaysServesEveryChunk) {
+  const TempDirectory folder = *TempDirectory::Make("earlier-learner");
+  FakeLearner learner(folder.path(), 50'000);
+  RelayingPuller& one = Pulls(learner.Announce(1));
+  const fs::path path = folder_.path() / "0" / "run-3" / "1.1.safetensors";
+  learner.Serve([&] { return fs::exists(path); });
+  EXPECT_EQ(*ReadFile(one.Pulled()), learner.weights);
+}
+
+TEST(WeightsRelay, AdmitsOnlyKeysOfTheClusterAndNeedsKeysBeyondItsMachine) {
+  EXPECT_EQ(WeightsRelay::Start("tcp://gpu-4:*", {}).error().code, ErrorCode::kInvalidInput);
+  const CurveKeys own = MakeCurveKeys(), member = MakeCurveKeys();
+  const ServerKeys keys{own, [&](const std::string& key) -> std::optional<PeerIdentity> {
+                          if (key != member.public_key) return std::nullopt;
+                          return PeerIdentity{Role::kWorker, "worker"};
+                        }};
+  EXPECT_EQ(WeightsRelay::Start("tcp://0.0.0.0:*", keys).error().code, ErrorCode::kInvalidInput);
+  const auto relay = WeightsRelay::Start("tcp://127.0.0.1:*", keys).value();
+  const auto is_answered = [&](const CurveKeys& client) {
+    const auto dealer = DealerTransport::Connect(relay->address().endpoint, "puller",
+                                                 ClientKeys{"worker", client, own.public_key});
+    while ((*dealer)->counters().failed_handshakes == 0) {
+      (void)(*dealer)->Send({"", Encode(WeightsRequest(ChunkRequest{}))});
+      if ((*dealer)->Receive(std::chrono::milliseconds(20))) return true;
+    }
+    return false;
+  };
+  EXPECT_TRUE(is_answered(member));
+  EXPECT_FALSE(is_answered(MakeCurveKeys()));
 }
 
 }  // namespace

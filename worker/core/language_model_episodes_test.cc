@@ -95,7 +95,7 @@ TEST_F(LanguageModelEpisodes, AMoveMayComeFromWeightsWithinTheSlack) {
   const auto question = std::get<AskMove>(asked_.at(1));
   EXPECT_EQ(question.oldest_version, (PolicyVersion{1, 3}));
   Happens(PolicyReplied{Move{
-      .id = question.id, .generation = {.next = Candidate{"kernel"}, .versions = {{0, {1, 3}}}}}});
+      .id = question.id, .generation = {.versions = {{0, {1, 3}}}, .next = Candidate{"kernel"}}}});
   EXPECT_EQ(evaluate_.size(), 1U);
 }
 
