@@ -11,6 +11,7 @@ from test_train_support import (
     Client,
     assert_equal_bits,
     assert_same_training,
+    content_of,
     make_samples,
     make_value_samples,
 )
@@ -90,10 +91,10 @@ def test_resuming_keeps_the_critic_and_the_update_count(client: Client) -> None:
     assert (overflowing["updates"], overflowing["skipped_updates"]) == (3, 2)
     path = client.save()
     client.update(BATCH, values=VALUES)
-    expected = client.save().read_bytes()
+    expected = content_of(client.save())
     assert client.load(critic=True, checkpoint=path, seed=99)["updates"] == 3
     client.update(BATCH, values=VALUES)
-    assert client.save().read_bytes() == expected
+    assert content_of(client.save()) == expected
 
 
 def test_weights_only_loads_drops_or_creates_the_critic(client: Client) -> None:
@@ -120,7 +121,7 @@ def test_prompts_with_shared_prefixes_train_like_whole_ones(client: Client) -> N
         client.load(critic=True)
         samples = [each | {"prompt": prompt} for each, prompt in zip(BATCH, prompts, strict=True)]
         client.update(samples, values=[{"prompt": prompt, "target": 1} for prompt in prompts])
-        return client.save().read_bytes(), client.post("/values", prompts=prompts)["values"]
+        return content_of(client.save()), client.post("/values", prompts=prompts)["values"]
 
     assert train([{"shared": shared, "ids": ids} for shared, ids in deltas]) == train(whole)
 

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import psutil
 from test_train_ranks import BATCH, VALUES, Running, assert_same_update, has_ended, wait_until
-from test_train_support import Client, loss_library
+from test_train_support import Client, assert_equal_bits, loss_library, tensors_of
 
 # Like ssh, the script runs the command in another session, folder and environment, and survives
 # its caller. The host `down` is unreachable. Where user namespaces are available, the command
@@ -65,6 +65,11 @@ def test_two_hosts_train_without_a_shared_folder_and_fail_together(
             client.load(full=True, critic=True, checkpoint=client.save())
         assert_same_update(one, two, BATCH[:2], values=VALUES[:2])
         two.post("/export", path=running.folder / "export")
+        saved = running.folder / "background"
+        two.post("/save", path=saved, background=True)
+        expected = two.tensors()
+        assert len(list(saved.glob("shard-00002-*"))) == 1, "the other host's shards arrive"
+        assert_equal_bits(tensors_of(saved), expected)
 
         processes = psutil.Process(launcher.pid).children(recursive=True)
         (remote_rank,) = (each for each in processes if each.environ().get("RANK") == "1")

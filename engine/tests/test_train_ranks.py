@@ -17,12 +17,14 @@ from typing import Any
 import psutil
 import pytest
 import torch
+from safetensors.torch import load_file
 from test_train_sequences import assert_gradients_of_separate_samples
 from test_train_support import (
     Client,
     Json,
     assert_equal_bits,
     assert_same_training,
+    content_of,
     loss_library,
     make_base,
     make_episodes,
@@ -37,7 +39,8 @@ BATCH = make_samples(13)
 VALUES = make_value_samples(5)
 
 # Python imports this as `sitecustomize`. While the file `fault` exists beside it, rank 1 fails in
-# passes of more than `tokens` tokens. Rank 1 also uses activation checkpointing, unlike rank 0.
+# passes of more than `tokens` tokens, or for the kind `disk` in writes. Rank 1 also uses activation
+# checkpointing, unlike rank 0. While the file `small` exists, an export has many files.
 _FAULTS = """
 import os
 
@@ -69,6 +72,27 @@ if os.environ.get("LOCAL_RANK") == "1":
         return y
 
     LlamaMLP.forward = faulty
+    fsync = os.fsync
+
+    def full(descriptor):
+        if path.exists() and json.loads(path.read_text())["kind"] == "disk":
+            raise OSError(28, os.strerror(28))
+        fsync(descriptor)
+
+    os.fsync = full
+
+if "LOCAL_RANK" in os.environ:
+    from pathlib import Path
+
+    from warpsmith_engine.train import weight_export
+
+    plan_files = weight_export._plan_files
+
+    def small(*arguments):
+        weight_export.FILE_BYTES = 1 if Path(__file__).with_name("small").exists() else 10**9
+        return plan_files(*arguments)
+
+    weight_export._plan_files = small
 """
 
 
@@ -170,7 +194,7 @@ def assert_same_update(one: Client, two: Client, samples: list[Json], **settings
 def test_two_ranks_give_the_update_of_one(
     one: Client, two: Client, count: int, micro_batch_tokens: int
 ) -> None:
-    assert one.save().read_bytes() == two.save().read_bytes()
+    assert content_of(one.save()) == content_of(two.save())
     batch = [each | {"fresh": i % 3 != 2} for i, each in enumerate(BATCH[:count])]
     settings = {"epochs": 2, "kl": 0.1, "entropy": 0.01, "max_sampler_gap": 100}
     assert_same_update(one, two, batch, micro_batch_tokens=micro_batch_tokens, **settings)
@@ -230,7 +254,7 @@ def test_checkpoints_move_between_rank_counts(one: Client, two: Client) -> None:
     uninterrupted = two.tensors()
     assert one.load(checkpoint=path)["step"] == 1
     copy = one.save()
-    assert copy.read_bytes() == path.read_bytes()
+    assert content_of(copy) == content_of(path)
     two.load(checkpoint=copy)
     assert_same_update(one, two, BATCH, kl=0.1)
     assert_equal_bits(two.tensors(), uninterrupted)
@@ -253,7 +277,7 @@ def test_out_of_memory_on_one_rank_retries_on_all(
 def test_two_ranks_give_every_kind_of_update_of_one(one: Client, two: Client, full: bool) -> None:
     for client in (one, two):
         client.load(full=full, critic=True)
-    assert one.save().read_bytes() == two.save().read_bytes()
+    assert content_of(one.save()) == content_of(two.save())
     # With one sample, rank 1 has only an empty micro-batch.
     assert_same_update(one, two, BATCH[:1], values=VALUES[:1], likelihood=True)
     assert_same_update(one, two, [], values=VALUES)
@@ -276,14 +300,49 @@ def test_full_checkpoints_move_between_rank_counts(
     uninterrupted = two.tensors()
     for client in (one, two):
         client.load(full=True, critic=True, checkpoint=path)
-        assert client.save().read_bytes() == path.read_bytes()
+        assert content_of(client.save()) == content_of(path)
     for name, client in {"one": one, "two": two}.items():
         client.post("/export", path=tmp_path / name)
     exports = [(tmp_path / name / "model.safetensors").read_bytes() for name in ("one", "two")]
     assert exports[0] == exports[1]
-    assert "is a folder" in two.post("/save", 400, path=tmp_path)["error"]
+    assert "not an empty folder" in two.post("/save", 400, path=tmp_path)["error"]
     assert_same_update(one, two, BATCH, values=VALUES)
     assert_equal_bits(two.tensors(), uninterrupted)
+
+
+def test_each_rank_writes_its_own_files(pair: Running, one: Client, two: Client) -> None:
+    for client in (one, two):
+        client.load(full=True)
+    two.post("/save", path=two.folder / "saved", background=True)
+    two.update(BATCH)
+    assert two.post("/saved", wait=True) == {"done": True}
+    assert content_of(two.folder / "saved") == content_of(one.save())
+    sizes = [each.stat().st_size for each in (two.folder / "saved").glob("shard-*")]
+    assert len(sizes) == 2 and min(sizes) > 0.9 * max(sizes)
+
+    with pair.fault("disk", tokens=2**30):
+        two.post("/save", path=two.folder / "failed", background=True)
+        assert "disk is full" in two.post("/saved", 507, wait=True)["error"]
+    assert not list(two.folder.glob("*failed*"))
+    two.update(BATCH)
+
+
+def test_both_ranks_write_files_of_an_export(pair: Running, two: Client) -> None:
+    two.load(full=True, dtype="bfloat16")
+    two.update(BATCH)
+    two.post("/export", path=two.folder / "whole")
+    (pair.folder / "small").touch()
+    two.post("/export", path=two.folder / "parts")
+    with pair.fault("disk", tokens=0):
+        assert "disk is full" in two.post("/export", 507, path=two.folder / "failed")["error"]
+    (pair.folder / "small").unlink()
+    assert not list(two.folder.glob("*failed*"))
+    index = json.loads((two.folder / "parts/model.safetensors.index.json").read_text())
+    parts = {
+        name: load_file(two.folder / "parts" / file)[name]
+        for name, file in index["weight_map"].items()
+    }
+    assert_equal_bits(parts, load_file(two.folder / "whole/model.safetensors"))
 
 
 def test_two_ranks_train_all_weights_in_bfloat16(one: Client, two: Client) -> None:
@@ -319,7 +378,7 @@ def test_error_on_one_rank_unloads_all(pair: Running, two: Client) -> None:
 
 def test_refusals_keep_the_ranks_in_step(pair: Running, one: Client, two: Client) -> None:
     assert "max_sampler_gap" in two.update([BATCH[0] | {"fresh": True}], 400)["error"]
-    assert "is a folder" in two.post("/save", 400, path=two.folder)["error"]
+    assert "not an empty folder" in two.post("/save", 400, path=pair.folder)["error"]
     assert pair.execute("/update", b"{")[0] == 400
     assert "GET" in pair.execute("/load", b"", "GET")[1]["error"]
     assert assert_same_update(one, two, [BATCH[0] | {"advantage": 1e300}])["skipped_updates"] == 1

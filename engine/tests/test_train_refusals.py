@@ -66,7 +66,9 @@ def test_checkpoint_that_does_not_fit(client: Client, tiny_base: Path, tmp_path:
     client.load()
     path = client.save()
     truncated = tmp_path / "truncated"
-    truncated.write_bytes(path.read_bytes()[:-1])
+    save_file(client.tensors(), truncated, {"warpsmith": (path / "warpsmith.json").read_text()})
+    client.load(checkpoint=truncated)
+    truncated.write_bytes(truncated.read_bytes()[:-1])
     future = tmp_path / "future"
     save_file({"x": torch.zeros(1)}, future, {"warpsmith": json.dumps({"format": 2})})
     for fields, message in [
@@ -110,9 +112,12 @@ def test_bad_commands_change_nothing(client: Client) -> None:
     for route in ("/update", "/log_probs", "/values", "/tokenize", "/save", "/export"):
         assert "at step 1, not at step 0" in client.post(route, 409, step=0)["error"]
     assert "unknown route" in client.post("/train", 404)["error"]
-    assert "is a folder" in client.post("/save", 400, path=client.folder)["error"]
+    assert "not an empty folder" in client.post("/save", 400, path=client.folder)["error"]
     assert "not an empty folder" in client.post("/export", 400, path=client.folder)["error"]
-    assert "cannot write" in client.post("/save", 400, path=client.save() / "below")["error"]
+    assert (
+        "cannot write"
+        in client.post("/save", 400, path=client.save() / "SHA256SUMS/below")["error"]
+    )
     assert_equal_bits(client.tensors(), before)
 
 

@@ -11,9 +11,10 @@ from typing import Any
 
 import numpy as np
 import torch
-from safetensors.torch import load_file
+from safetensors.torch import save
 from transformers import AutoConfig, AutoModelForCausalLM
 
+from warpsmith_engine.train.checkpoint import Checkpoint
 from warpsmith_engine.train.engine import Engine
 from warpsmith_engine.train.group import Group
 from warpsmith_engine.train.loss import Loss, Tokens
@@ -228,7 +229,7 @@ class Client:
         return torch.tensor([value for row in rows for value in row])
 
     def save(self) -> Path:
-        path = self.folder / f"{len(list(self.folder.iterdir()))}.safetensors"
+        path = self.folder / f"{len(list(self.folder.iterdir()))}.shards"
         self.post("/save", path=path)
         return path
 
@@ -236,9 +237,19 @@ class Client:
         """Returns the checkpoint's tensors whose names start with `prefix`, without it."""
         return {
             name.removeprefix(prefix): each
-            for name, each in load_file(self.save()).items()
+            for name, each in tensors_of(self.save()).items()
             if name.startswith(prefix)
         }
+
+
+def tensors_of(checkpoint: Path) -> dict[str, torch.Tensor]:
+    saved = Checkpoint.open(checkpoint).tensors
+    return {name: saved.tensor(name) for name in sorted(saved.shapes)}
+
+
+def content_of(checkpoint: Path) -> tuple[Any, bytes]:
+    """Returns a checkpoint's metadata and tensors, whatever the number of ranks that wrote it."""
+    return Checkpoint.open(checkpoint).metadata, save(tensors_of(checkpoint))
 
 
 def assert_equal_bits(actual: Any, expected: Any) -> None:

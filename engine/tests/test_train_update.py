@@ -12,6 +12,7 @@ from test_train_support import (
     assert_equal_bits,
     assert_same_training,
     autograd_loss,
+    content_of,
     make_base,
     make_samples,
     reply_distributions,
@@ -247,10 +248,10 @@ def test_resuming_gives_equal_bits(client: Client) -> None:
     client.update([])
     path = client.save()
     expected_metrics = client.update(BATCH, kl=0.1)
-    expected = client.save().read_bytes()
+    expected = content_of(client.save())
     assert client.load(checkpoint=path, seed=99)["step"] == 2
     assert client.update(BATCH, kl=0.1) == expected_metrics
-    assert client.save().read_bytes() == expected
+    assert content_of(client.save()) == expected
 
 
 def test_weights_only_resets_the_optimizer_and_the_step(client: Client) -> None:
@@ -262,11 +263,11 @@ def test_weights_only_resets_the_optimizer_and_the_step(client: Client) -> None:
 
 
 def test_seed_determines_the_adapter(client: Client) -> None:
-    first = client.save().read_bytes()
+    first = content_of(client.save())
     counts = client.load(seed=2**64 - 1)
-    assert client.save().read_bytes() != first
+    assert content_of(client.save()) != first
     client.load()
-    assert client.save().read_bytes() == first
+    assert content_of(client.save()) == first
     sizes = [each.numel() for name, each in client.tensors().items() if "/weights/" in name]
     assert (len(sizes), sum(sizes)) == (2 * 7 * 2, counts["trainable_parameters"])
 

@@ -9,18 +9,22 @@ would round small updates away. The exit status is 2 for bad input and 1 for oth
 
 import argparse
 import sys
+from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 import torch
 from peft import PeftModel
 
 from warpsmith_engine.models import load_model, load_tokenizer
-from warpsmith_engine.train.checkpoint import Checkpoint
+from warpsmith_engine.train.checkpoint import WEIGHTS, Checkpoint
 from warpsmith_engine.train.errors import BadRequestError, classify
+from warpsmith_engine.train.group import Group
 from warpsmith_engine.train.layout import Layout
-from warpsmith_engine.train.model_folder import write_policy
-from warpsmith_engine.train.staging import new_folder
+from warpsmith_engine.train.model_folder import ModelFolder, write_adapter
+from warpsmith_engine.train.staging import GroupFolder, new_folder
+from warpsmith_engine.train.weight_export import write_model
 
 
 def export(path: Path, out: Path, merge: bool, base: str | None) -> None:
@@ -30,17 +34,30 @@ def export(path: Path, out: Path, merge: bool, base: str | None) -> None:
     if Path(base).is_dir():
         base = str(Path(base).absolute())
     with new_folder(out) as folder:
-        checkpoint.check_fits(Layout.read(base))
+        layout = Layout.read(base)
+        checkpoint.check_fits(layout)
         metadata = replace(checkpoint.metadata, base=base)
-        write_policy(folder, metadata, checkpoint.policy_weights(), torch.float32)
+        saved = partial(checkpoint.tensor, "policy", WEIGHTS)
+        if metadata.full:
+            _write_model(folder, base, layout, saved)
+        else:
+            shapes = layout.adapting(metadata.target_modules).adapter_shapes(metadata.lora_rank)
+            write_adapter(folder, metadata, {name: saved(name) for name in shapes})
         if merge and not metadata.full:
             model = load_model(base, "float32", torch.device("cpu"))
             adapted = PeftModel.from_pretrained(model, folder, torch_device="cpu")
             merged = adapted.merge_and_unload()
             for adapter_file in list(folder.iterdir()):
                 adapter_file.unlink()
-            merged.save_pretrained(folder)
+            _write_model(folder, base, layout, lambda name: merged.get_parameter(name).detach())
         load_tokenizer(base).save_pretrained(folder)
+
+
+def _write_model(
+    folder: Path, base: str, layout: Layout, whole: Callable[[str], torch.Tensor]
+) -> None:
+    model, alone = ModelFolder(base, torch.float32), Group(torch.device("cpu"))
+    write_model(GroupFolder(folder, [0]), model, layout.shapes, torch.float32, whole, alone)
 
 
 def main(arguments: list[str]) -> int:
@@ -48,7 +65,7 @@ def main(arguments: list[str]) -> int:
         prog="python -m warpsmith_engine.export",
         description="Write a checkpoint as a PEFT adapter or as a plain transformers model.",
     )
-    parser.add_argument("checkpoint", type=Path, help="file that the training engine saved")
+    parser.add_argument("checkpoint", type=Path, help="what the training engine saved")
     parser.add_argument("out", type=Path, help="folder to create; it may exist if it is empty")
     parser.add_argument("--merge", action="store_true", help="merge the adapter into the base")
     parser.add_argument("--base", help="folder or hub name of the base model, if it has moved")

@@ -7,13 +7,15 @@
 `--ranks` and `--device` apply to each host. `--hosts` lists the other hosts, and `--address` is
 this machine's IPv4 address or name as they reach it. The launcher runs the remote shell with two
 more arguments, the host and one quoted command. Every host needs the interpreter, PYTHONPATH, the
-loss library and the base model at the same paths. Only rank 0, on this machine, accesses the
-socket, checkpoints, exports and `disk_folder`. Without `--hosts`, the ranks use only loopback.
+loss library and the base model at the same paths. Only rank 0, on this machine, needs the socket,
+checkpoints, exports and `disk_folder`. Other ranks use those folders if they can reach them.
+Without `--hosts`, the ranks use only loopback.
 All ranks end when the launcher dies, and the launcher exits with a non-zero status when any rank
 or host fails.
 
 Rank 0 creates the Unix socket when all ranks are ready. It serves HTTP with JSON bodies, one
-request per connection and one at a time. Fields without a default are required, and unknown fields are ignored.
+request per connection and one at a time. Fields without a default are required, and unknown
+fields are ignored.
 `step` is the step count that the caller expects the engine to hold. A prompt in a request is a list
 of ids, or {shared, ids}: the first `shared` ids of the previous prompt in its list, then `ids`.
 
@@ -86,9 +88,15 @@ POST /conversations {step, path, seed, first, count, template_kwargs}
     endless seeded order. `template_kwargs` is the text of a JSON object, or empty. `skipped` has a
     message for each bad row. A reply that ends beyond `context_tokens` is only counted.
 
-POST /save {step, path} -> {}
-    Writes the trainable weights, Adam's state and metadata of the policy and the critic to one
-    safetensors file, atomically and durably. It loads with any number of ranks.
+POST /save {step, path, background = false} -> {}
+    Creates a folder with the trainable weights, Adam's state and metadata of the policy and the
+    critic, atomically and durably. Each rank writes its own shards, and any number of ranks can
+    load them. With `background`, the reply comes once the ranks have copied the tensors to host
+    memory, or have written them if a copy does not fit. /saved then reports the write's outcome.
+
+POST /saved {wait} -> {done}
+    Returns whether the last /save has ended, after waiting for it with `wait`, or that write's
+    error. It needs no loaded model, and a failed write leaves the state unchanged.
 
 POST /export {step, path} -> {}
     Creates a flat folder atomically: a PEFT adapter or, with `full`, a model in Hugging Face's

@@ -1,13 +1,13 @@
-"""The checkpoint file.
+"""A checkpoint's contents.
 
-A checkpoint is one safetensors file of float32 tensors named `ROLE/PART/NAME`. ROLE is `policy` or
+A checkpoint is a `ShardFolder` of float32 tensors named `ROLE/PART/NAME`. ROLE is `policy` or
 `critic`, and PART is one of `PARTS`. NAME is the tensor's name in a PEFT adapter or, for the policy
-of full training, in the model. The only metadata entry, `warpsmith`, is a JSON object with `format`
-and the fields of `Metadata`.
+of full training, in the model. Its metadata is a JSON object with `format` and the fields of
+`Metadata`. Release 0.3 wrote the same tensors as one safetensors file, with that object as the
+metadata entry `warpsmith`.
 """
 
 import json
-from collections.abc import Iterable, Iterator
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
@@ -15,8 +15,8 @@ import torch
 
 from warpsmith_engine.train.errors import BadRequestError
 from warpsmith_engine.train.layout import Layout, Role
-from warpsmith_engine.train.staging import new_file
-from warpsmith_engine.train.tensor_file import Shapes, TensorFile, write_tensors
+from warpsmith_engine.train.shard_folder import ShardFolder
+from warpsmith_engine.train.tensor_file import Shapes, TensorFile
 
 FORMAT = 1
 WEIGHTS = "weights"
@@ -37,14 +37,12 @@ class Metadata:
     lora_alpha: float
     target_modules: list[str]
 
+    def to_json(self) -> str:
+        return json.dumps({"format": FORMAT, **asdict(self)})
 
-def write_checkpoint(
-    path: Path, metadata: Metadata, shapes: dict[Role, Shapes], tensors: Iterable[torch.Tensor]
-) -> None:
-    """Writes `tensors`, which are ordered by role, then by part and then by name."""
-    text = json.dumps({"format": FORMAT, **asdict(metadata)})
-    with new_file(path) as staging:
-        write_tensors(staging, {"warpsmith": text}, _file_shapes(shapes), tensors)
+
+def tensor_key(role: Role, part: str, name: str) -> str:
+    return f"{role}/{part}/{name}"
 
 
 @dataclass(frozen=True)
@@ -52,19 +50,20 @@ class Checkpoint:
     """A checkpoint's header. Tensors are read on demand."""
 
     metadata: Metadata
-    file: TensorFile
+    tensors: ShardFolder | TensorFile
 
     @staticmethod
     def open(path: Path) -> "Checkpoint":
         try:
-            file = TensorFile.open(path)
-            fields = dict(json.loads(file.metadata["warpsmith"]))
+            tensors = ShardFolder.open(path) if path.is_dir() else TensorFile.open(path)
+            text = tensors.metadata
+            fields = dict(json.loads(text if isinstance(text, str) else text["warpsmith"]))
             if (number := fields.pop("format")) != FORMAT:
                 raise BadRequestError(
                     f"the checkpoint {path} has format {number}, but this release reads "
                     f"format {FORMAT}; use the release that wrote it"
                 )
-            return Checkpoint(Metadata(**fields), file)
+            return Checkpoint(Metadata(**fields), tensors)
         except OSError as error:
             raise BadRequestError(f"cannot read the checkpoint {path}: {error}") from error
         except (KeyError, TypeError, ValueError) as error:
@@ -80,26 +79,21 @@ class Checkpoint:
                 f"the checkpoint is for the architecture {saved.architecture} ({saved.base}), "
                 f"not for {layout.architecture}; use the base model that it was trained on"
             )
+        layout = layout.adapting(saved.target_modules)
         shapes = layout.trainable_shapes(saved.full, "critic" in saved.adam_steps, saved.lora_rank)
-        if _file_shapes(shapes) != self.file.shapes:
+        if _saved_shapes(shapes) != self.tensors.shapes:
             raise BadRequestError(
                 "the checkpoint has other layers or sizes than this base model; "
                 f"it was trained on {saved.base}"
             )
 
     def tensor(self, role: Role, part: str, name: str) -> torch.Tensor:
-        return self.file.tensor(f"{role}/{part}/{name}")
-
-    def policy_weights(self) -> Iterator[tuple[str, torch.Tensor]]:
-        prefix = f"policy/{WEIGHTS}/"
-        for key in self.file.shapes:
-            if key.startswith(prefix):
-                yield key.removeprefix(prefix), self.file.tensor(key)
+        return self.tensors.tensor(tensor_key(role, part, name))
 
 
-def _file_shapes(shapes: dict[Role, Shapes]) -> Shapes:
+def _saved_shapes(shapes: dict[Role, Shapes]) -> Shapes:
     return {
-        f"{role}/{part}/{name}": shape
+        tensor_key(role, part, name): shape
         for role in shapes
         for part in PARTS
         for name, shape in shapes[role].items()

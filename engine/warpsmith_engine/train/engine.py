@@ -11,6 +11,7 @@ from typing import Any
 import numpy as np
 
 from warpsmith_engine.device_lock import using
+from warpsmith_engine.train.checkpoint_writer import CheckpointWriter
 from warpsmith_engine.train.conversations import ConversationReader
 from warpsmith_engine.train.delivery import Batch, Delivery, Read, Share
 from warpsmith_engine.train.errors import (
@@ -39,14 +40,15 @@ from warpsmith_engine.train.update import Update
 Reply = dict[str, Any]
 
 _INFERENCE_MICRO_BATCH_TOKENS = 8192
-# /load takes the device's lock itself after reading the model, and tokenizing uses no device.
-_UNLOCKED_ROUTES = ("/load", "/tokenize", "/conversations")
+# /load takes the device's lock itself after reading the model, and the others use no device.
+_UNLOCKED_ROUTES = ("/load", "/saved", "/tokenize", "/conversations")
 
 
 class Engine:
     def __init__(self, group: Group, loss: Loss) -> None:
         self._group, self._loss = group, loss
         self._state: State | None = None
+        self._checkpoints = CheckpointWriter(group)
         self._reader = ConversationReader()
         # This is true while a failure of the command would leave a state that cannot be trusted.
         self._at_risk = False
@@ -59,6 +61,7 @@ class Engine:
             "/tokenize": self._tokenize,
             "/conversations": self._conversations,
             "/save": self._save,
+            "/saved": self._saved,
             "/export": self._export,
         }
 
@@ -165,8 +168,14 @@ class Engine:
         return {"samples": samples}
 
     def _save(self, fields: Fields) -> Reply:
-        self._state_at(fields).save(Path(fields.text("path")))
+        background = "background" in fields.names() and fields.flag("background")
+        self._state_at(fields).save(Path(fields.text("path")), self._checkpoints, background)
+        if not background:
+            self._checkpoints.has_ended(wait=True)
         return {}
+
+    def _saved(self, fields: Fields) -> Reply:
+        return {"done": self._checkpoints.has_ended(fields.flag("wait"))}
 
     def _export(self, fields: Fields) -> Reply:
         self._state_at(fields).export(Path(fields.text("path")))

@@ -75,21 +75,31 @@ class Group:
             self.vote()
             dist.broadcast(tensor, src=0, group=self._control)
 
+    def new_host_group(self) -> dist.ProcessGroup | None:
+        """Returns a process group for another thread's CPU collectives, or None for one rank."""
+        if self.size == 1:
+            return None
+        ranks: dist.ProcessGroup = dist.new_group(backend="gloo", timeout=_TIMEOUT)
+        return ranks
+
+    def first_row(self, rows: int) -> int:
+        """Returns where this rank's `own_rows` of a tensor with so many rows begin."""
+        return min(self.rank * math.ceil(rows / self.size), rows)
+
     def own_rows(self, whole: torch.Tensor) -> torch.Tensor:
         """Returns this rank's slice as FSDP cuts it. The last ranks may get fewer rows or none."""
-        rows = math.ceil(len(whole) / self.size)
-        return whole[self.rank * rows : (self.rank + 1) * rows]
+        return whole[self.first_row(len(whole)) :][: math.ceil(len(whole) / self.size)]
 
     def gather_rows(self, own: torch.Tensor, rows: int) -> torch.Tensor:
-        """Joins the ranks' `own_rows` on rank 0's CPU. The other ranks get `own` back."""
+        """Joins the ranks' `own_rows` on every rank's device."""
         if self.size == 1:
             return own
         padded = own.new_zeros(math.ceil(rows / self.size), *own.shape[1:])
         padded[: len(own)] = own
-        whole = own.new_empty(self.size, *padded.shape) if self.rank == 0 else None
+        whole = own.new_empty(self.size * len(padded), *own.shape[1:])
         self.vote()
-        dist.gather(padded, None if whole is None else list(whole), dst=0, group=self._control)
-        return own if whole is None else whole.flatten(0, 1)[:rows]
+        dist.all_gather_into_tensor(whole, padded)
+        return whole[:rows]
 
     def vote(self, error: EngineError | None = None) -> None:
         """Raises the same error on every rank if any rank passes one."""

@@ -118,13 +118,3 @@ def write_adapter(folder: Path, metadata: Metadata, weights: Weights, server: st
     (folder / "adapter_config.json").write_text(json.dumps(config, indent=2) + "\n")
     content = safetensors.torch.save(tensors, {"format": "pt"})
     (folder / "adapter_model.safetensors").write_bytes(content)
-
-
-def write_policy(folder, metadata, weights, dtype, server=""):  # TEMPORARY, until weight_export.py
-    if not metadata.full:
-        return write_adapter(folder, metadata, dict(weights), server)
-    model = ModelFolder(metadata.base, dtype)
-    tensors = model.stored({name: each.to(dtype) for name, each in weights})
-    tensors.update(model.untrained())
-    safetensors.torch.save_file(tensors, folder / SAFE_WEIGHTS_NAME, {"format": "pt"})
-    model.write_config(folder)

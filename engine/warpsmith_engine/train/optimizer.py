@@ -1,14 +1,14 @@
 """AdamW over the trainable tensors of one role, which are replicated or sharded over the ranks."""
 
 import math
-from collections.abc import Iterator
 
 import torch
 
-from warpsmith_engine.train.checkpoint import MOMENTS, PARTS, WEIGHTS, Checkpoint
+from warpsmith_engine.train.checkpoint import MOMENTS, PARTS, WEIGHTS, Checkpoint, tensor_key
 from warpsmith_engine.train.group import Group
 from warpsmith_engine.train.layout import Role
 from warpsmith_engine.train.network import Network
+from warpsmith_engine.train.shard_folder import Rows, ShardFolder
 from warpsmith_engine.train.tensor_file import Shapes
 
 
@@ -57,25 +57,44 @@ class Optimizer:
         self._adam.step()
         self._network.refresh()
 
-    def gather(self, part: str) -> Iterator[tuple[str, torch.Tensor]]:
-        """Yields each whole tensor of a part on the CPU.
+    def whole_weights(self, name: str, dtype: torch.dtype) -> torch.Tensor:
+        """Returns a parameter on this rank's device. For a sharded one, every rank must call it."""
+        local = self._local(WEIGHTS, name).to(dtype)
+        if not self._network.sharded:
+            return local
+        return self._group.gather_rows(local, self._shapes[name][0])
 
-        Every rank must iterate to the end. Only rank 0 gets meaningful tensors.
-        """
-        for name, shape in self._shapes.items():
-            local = self._local(part, name).cpu()
-            yield name, self._group.gather_rows(local, shape[0]) if self._network.sharded else local
+    def rows_to_save(self) -> dict[str, Rows]:
+        """Returns views of this rank's share of the checkpoint. Replicas are split too."""
+        rows = {}
+        for part in PARTS:
+            for name, shape in self._shapes.items():
+                local = self._local(part, name)
+                own = local if self._network.sharded else self._group.own_rows(local)
+                first = self._group.first_row(shape[0])
+                rows[tensor_key(self._role, part, name)] = Rows(own, first, shape)
+        return rows
 
     def restore(self, checkpoint: Checkpoint, weights_only: bool) -> None:
-        """Loads the role's state. Rank 0 reads one tensor at a time and broadcasts it."""
-        group = self._group
-        for part in (WEIGHTS,) if weights_only else PARTS:
-            for name, shape in self._shapes.items():
-                reads = group.rank == 0
-                whole = checkpoint.tensor(self._role, part, name) if reads else torch.empty(shape)
+        """Loads the role's state, whatever the number of ranks that saved it.
+
+        If a rank cannot read the checkpoint, rank 0 reads one tensor at a time and broadcasts it.
+        """
+        group, sharded, saved = self._group, self._network.sharded, checkpoint.tensors
+        rows = {
+            tensor_key(self._role, part, name): Rows(
+                self._local(part, name), group.first_row(shape[0]) if sharded else 0, shape
+            )
+            for part in ((WEIGHTS,) if weights_only else PARTS)
+            for name, shape in self._shapes.items()
+        }
+        if isinstance(saved, ShardFolder) and all(group.gather(saved.is_readable())):
+            saved.read(rows)
+        else:
+            for key, own in rows.items():
+                whole = saved.tensor(key) if group.rank == 0 else torch.empty(own.whole)
                 group.broadcast_tensor(whole)
-                own = group.own_rows(whole) if self._network.sharded else whole
-                self._local(part, name).copy_(own)
+                own.tensor.copy_(group.own_rows(whole) if sharded else whole)
         if not weights_only:
             for state in self._adam.state.values():
                 state["step"].fill_(checkpoint.metadata.adam_steps[self._role])

@@ -1,29 +1,31 @@
 """What a loaded engine holds: the networks, their optimizers and the counters."""
 
-from collections import deque
-from functools import cached_property
+from functools import cached_property, partial
 from pathlib import Path
 
 import torch
 
 from warpsmith_engine.device_lock import using
 from warpsmith_engine.train import resources
+from warpsmith_engine.train.adapters import plan_adapters
 from warpsmith_engine.train.chat import ChatEncoder
-from warpsmith_engine.train.checkpoint import PARTS, WEIGHTS, Checkpoint, Metadata, write_checkpoint
+from warpsmith_engine.train.checkpoint import Checkpoint, Metadata
+from warpsmith_engine.train.checkpoint_writer import CheckpointWriter
 from warpsmith_engine.train.errors import BadRequestError
 from warpsmith_engine.train.full_network import FullNetwork
 from warpsmith_engine.train.group import Group
 from warpsmith_engine.train.layout import Layout
 from warpsmith_engine.train.lora_network import LoraNetwork
-from warpsmith_engine.train.model_folder import write_policy
+from warpsmith_engine.train.model_folder import ModelFolder, write_adapter
 from warpsmith_engine.train.network import Network, load_base
 from warpsmith_engine.train.optimizer import Optimizer
 from warpsmith_engine.train.protocol import Load
-from warpsmith_engine.train.staging import new_folder
+from warpsmith_engine.train.staging import new_folder, new_group_folder
+from warpsmith_engine.train.weight_export import write_model
 
 
 class State:
-    """Only rank 0 accesses checkpoints, exports and `disk_folder`."""
+    """Only rank 0 needs access to checkpoints, exports and `disk_folder`."""
 
     def __init__(self, request: Load, group: Group) -> None:
         """Checks the request and reads the base model, and only then takes the device's lock."""
@@ -31,16 +33,19 @@ class State:
         self.step = self.updates = 0
         saved = None
         self._dtype = dtype = _dtype(request.dtype, group.device)
-        self.layout = layout = Layout.read(request.base)
-        self.shapes = layout.trainable_shapes(request.full, request.critic, request.lora_rank)
+        layout = Layout.read(request.base)
         _check_context(request, layout)
         if group.rank == 0 and request.checkpoint:
             saved = _open_checkpoint(request, layout)
+        saved = group.gather(saved)[0]
+        targets = saved.metadata.target_modules if saved else None
+        self.layout = layout = plan_adapters(layout, request, targets)
+        self.shapes = layout.trainable_shapes(request.full, request.critic, request.lora_rank)
         resources.check_memory(request, layout, dtype, group)
         if group.rank == 0:
             resources.check_disk(request, layout, dtype)
-        # This collective also keeps every rank from allocating while another measures its memory.
-        saved = group.gather(saved)[0]
+        # This collective keeps every rank from allocating while another measures its memory.
+        group.vote()
         base = load_base(request.base, dtype)
         group.vote()
         with using(group.device):
@@ -73,25 +78,28 @@ class State:
     def chat(self) -> ChatEncoder:
         return ChatEncoder(self.request.base)
 
-    def save(self, path: Path) -> None:
-        tensors = (
-            tensor
+    def save(self, path: Path, writer: CheckpointWriter, background: bool) -> None:
+        rows = {
+            key: own
             for optimizer in self.optimizers.values()
-            for part in PARTS
-            for _, tensor in optimizer.gather(part)
-        )
-        if self._group.rank == 0:
-            write_checkpoint(path, self._metadata(), self.shapes, tensors)
-        else:
-            deque(tensors, maxlen=0)
+            for key, own in optimizer.rows_to_save().items()
+        }
+        writer.start(path, self._metadata(), rows, copy=background)
 
     def export(self, path: Path) -> None:
-        weights = self.optimizers["policy"].gather(WEIGHTS)
-        if self._group.rank == 0:
-            with new_folder(path) as folder:
-                write_policy(folder, self._metadata(), weights, self._dtype)
-        else:
-            deque(weights, maxlen=0)
+        policy, shapes, group = self.optimizers["policy"], self.shapes["policy"], self._group
+        if self.request.full:
+            with new_group_folder(path, group) as folder, group.together():
+                whole = partial(policy.whole_weights, dtype=self._dtype)
+                write_model(folder, self._model_folder, shapes, self._dtype, whole, group)
+        elif group.rank == 0:
+            weights = {name: policy.whole_weights(name, torch.float32).cpu() for name in shapes}
+            with new_folder(path) as adapter:
+                write_adapter(adapter, self._metadata(), weights, self.request.server)
+
+    @cached_property
+    def _model_folder(self) -> ModelFolder:
+        return ModelFolder(self.request.base, self._dtype)
 
     def _restore(self, saved: Checkpoint | None) -> None:
         request = self.request

@@ -1,12 +1,11 @@
-"""Reads and writes safetensors files of float32 tensors, one tensor at a time.
+"""Reads a safetensors file of float32 tensors, one tensor at a time.
 
-The safetensors library needs all tensors in memory to write a file, and maps the whole file to
-read one. A checkpoint of full training can be larger than a host's memory.
+Release 0.3 wrote each checkpoint as one such file. The safetensors library maps the whole file to
+read one tensor, and a checkpoint of full training can be larger than a host's memory.
 """
 
 import json
 import math
-from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -16,25 +15,6 @@ Shapes = dict[str, tuple[int, ...]]
 
 _LENGTH_BYTES = 8
 _MAX_HEADER_BYTES = 100_000_000
-
-
-def write_tensors(
-    path: Path, metadata: dict[str, str], shapes: Shapes, tensors: Iterable[torch.Tensor]
-) -> None:
-    """Writes `tensors`, which are on the CPU and in the order of `shapes`."""
-    header: dict[str, object] = {"__metadata__": metadata}
-    end = 0
-    for name, shape in shapes.items():
-        start, end = end, end + _bytes(shape)
-        header[name] = {"dtype": "F32", "shape": shape, "data_offsets": [start, end]}
-    text = json.dumps(header).encode()
-    # The padding aligns the tensors for readers that map the file.
-    text += b" " * (-len(text) % _LENGTH_BYTES)
-    with path.open("wb") as file:
-        file.write(len(text).to_bytes(_LENGTH_BYTES, "little") + text)
-        for shape, tensor in zip(shapes.values(), tensors, strict=True):
-            assert (tensor.shape, tensor.dtype) == (shape, torch.float32)
-            file.write(tensor.contiguous().numpy().data)
 
 
 @dataclass(frozen=True)

@@ -1,0 +1,109 @@
+"""Checkpoints as folders of shards, background writes, and exports in several files."""
+
+import errno
+import json
+import os
+import shutil
+import subprocess
+import threading
+
+import pytest
+import torch
+from safetensors.torch import load_file
+from test_train_support import Client, assert_equal_bits, make_samples, reply_log_probs, tensors_of
+from torch.distributed import checkpoint as dcp
+from transformers import AutoModelForCausalLM
+
+from warpsmith_engine.train import resources, shard_folder, weight_export
+
+BATCH = make_samples(3)
+
+
+@pytest.fixture
+def client(tiny_base, tmp_path):
+    client = Client(tiny_base, tmp_path)
+    client.load(full=True)
+    client.update(BATCH)
+    return client
+
+
+def test_pytorch_and_sha256sum_read_a_checkpoint(client, monkeypatch):
+    monkeypatch.setattr(shard_folder, "FILE_BYTES", 100_000)
+    path = client.save()
+    assert len(list(path.glob("*.safetensors"))) > 2
+    subprocess.run(["sha256sum", "--check", "--quiet", "SHA256SUMS"], cwd=path, check=True)
+    ours = tensors_of(path)
+    theirs = {name: torch.empty_like(each) for name, each in ours.items()}
+    dcp.load(theirs, storage_reader=dcp.HuggingFaceStorageReader(str(path)), no_dist=True)
+    assert_equal_bits(theirs, ours)
+
+
+def test_training_goes_on_during_a_background_write(client, monkeypatch):
+    expected, path, released = client.tensors(), client.folder / "out", threading.Event()
+    write_data = shard_folder._ShardWriter.write_data
+
+    def held(*arguments):
+        assert released.wait(60)
+        return write_data(*arguments)
+
+    monkeypatch.setattr(shard_folder._ShardWriter, "write_data", held)
+    client.post("/save", path=path, background=True)
+    client.update(BATCH)
+    client.load(400, base="/no/such/model")
+    assert client.post("/saved", wait=False) == {"done": False}
+    assert not path.exists()
+    released.set()
+    assert client.post("/saved", wait=True) == {"done": True}
+    assert_equal_bits(tensors_of(path), expected)
+
+
+def test_tensors_that_do_not_fit_in_host_memory_are_written_at_once(client, monkeypatch):
+    monkeypatch.setattr(resources, "free_host_memory", lambda _: 0)
+    client.post("/save", path=client.folder / "out", background=True)
+    assert (client.folder / "out/SHA256SUMS").exists()
+
+
+def test_a_failed_background_write_leaves_nothing_and_can_be_repeated(client, monkeypatch):
+    def full(_descriptor):
+        raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
+
+    assert "call /save first" in client.post("/saved", 409, wait=True)["error"]
+    with monkeypatch.context() as patch:
+        patch.setattr(os, "fsync", full)
+        client.post("/save", path=client.folder / "out", background=True)
+        assert "disk is full" in client.post("/saved", 507, wait=True)["error"]
+    assert not list(client.folder.iterdir())
+    client.post("/save", path=client.folder / "out", background=True)
+    assert client.post("/saved", wait=True) == {"done": True}
+
+
+def test_a_damaged_folder_is_refused(client, monkeypatch):
+    monkeypatch.setattr(shard_folder, "FILE_BYTES", 100_000)
+    path = client.save()
+    shard = sorted(path.glob("*.safetensors"))[1].name
+    for name, content, message in [
+        (shard, None, "is missing"),
+        (shard, (path / shard).read_bytes()[:-1], "is damaged"),
+        ("SHA256SUMS", None, "cannot read the checkpoint"),
+        ("warpsmith.json", b"{", "is damaged"),
+        ("warpsmith.json", json.dumps({"format": 2}).encode(), "has format 2"),
+    ]:
+        copy = shutil.copytree(path, client.folder / "copy")
+        (copy / name).unlink()
+        if content:
+            (copy / name).write_bytes(content)
+        assert message in client.load(400, full=True, checkpoint=copy)["error"]
+        shutil.rmtree(copy)
+
+
+def test_a_model_in_several_files_loads_in_transformers(client, monkeypatch):
+    client.post("/export", path=client.folder / "one")
+    monkeypatch.setattr(weight_export, "FILE_BYTES", 1)
+    out = client.folder / "several"
+    client.post("/export", path=out)
+    files = [load_file(each) for each in out.glob("*.safetensors")]
+    assert len(files) > 3
+    joined = {name: tensor for each in files for name, tensor in each.items()}
+    assert_equal_bits(joined, load_file(client.folder / "one/model.safetensors"))
+    expected = reply_log_probs(AutoModelForCausalLM.from_pretrained(out), BATCH)
+    torch.testing.assert_close(client.log_probs(BATCH), expected, rtol=0, atol=2e-5)
