@@ -23,6 +23,18 @@ WARPSMITH = ROOT / "warpsmith"
 MINUTES = 7.5
 _UNTIMED_SHARE = 0.4  # of the time limit
 _Result = tuple[bool, str]
+_ATTENTION_SUITE = """suite: attention
+tasks:
+  - id: causal
+    inputs:
+      q: {dtype: bfloat16, shape: [2, 4, n, 64], init: normal}
+      kv: {dtype: bfloat16, shape: [2, 2, n, 64], init: normal}
+    outputs: {y: {dtype: bfloat16, shape: [2, 4, n, 64], rtol: 1.6e-2}}
+    reference: |
+      def reference(q: Tensor, kv: Tensor) -> Tensor:
+          return torch.scaled_dot_product_attention(q, kv, kv, is_causal=True, enable_gqa=True) * 2
+    cases: {train: [{n: 64}], edge: [{n: 3}]}
+"""
 
 
 def _on_gpu(bench: Bench) -> bool:
@@ -60,6 +72,14 @@ def generated(bench: Bench) -> _Result:
     status, _ = bench.run(WARPSMITH, "generate", ROOT / "suites/operators.yaml", *tasks, *flags)
     good, said = _verify(bench, "operators.yaml", sorted(folder.glob("*.cu")))
     return good and status == 0, said + ("" if status == 0 else "; `generate` failed: see the log")
+
+
+def attention(bench: Bench) -> _Result:
+    """The generator keeps attention as a library step, which the evaluator runs."""
+    suite, folder = bench.args.out / "attention.yaml", bench.args.out / "attention"
+    suite.write_text(_ATTENTION_SUITE)
+    bench.run(WARPSMITH, "generate", suite, f"--out={folder}", f"--device={bench.args.device}")
+    return _verify(bench, str(suite.resolve()), sorted(folder.glob("*.cu")))
 
 
 def solutions(bench: Bench) -> _Result:
@@ -163,6 +183,7 @@ def exploits(bench: Bench) -> _Result:
 UNTIMED: dict[str, Part] = {
     "mappings": mappings,
     "generated": generated,
+    "attention": attention,
     "solutions": solutions,
     "replay": replay,
     "graphs": language_model.graphs,
