@@ -40,7 +40,8 @@ function(warpsmith_install_python python source venv site_packages)
   execute_process(COMMAND "${python}" "${source}/tools/copy-packages" "${site_packages}" mcp nvidia-cutlass pip
     COMMAND_ERROR_IS_FATAL ANY)
   # The package's texts are links into the source tree, and COPY_FILE follows them.
-  file(GLOB_RECURSE files RELATIVE "${source}/python/src" "${source}/python/src/warpsmith/*")
+  file(GLOB_RECURSE files RELATIVE "${source}/python/src" "${source}/python/src/warpsmith/*"
+    "${source}/python/src/warpsmith_backend-1.dist-info/*")
   list(FILTER files EXCLUDE REGEX "__pycache__")
   foreach(file IN LISTS files)
     cmake_path(GET file PARENT_PATH folder)

@@ -70,8 +70,8 @@ add_dependencies(warpsmith_process_evaluator recorder_scripts)
 
 # `warpsmith optimize` and the modules that it writes use the same copy of the package.
 file(GLOB optimizer RELATIVE ${package} CONFIGURE_DEPENDS
-  ${package}/dropin/*.py ${package}/execution/*.py ${package}/optimizer/*.py)
-list(APPEND optimizer compiler_options.py kernels.py
+  ${package}/backend/*.py ${package}/dropin/*.py ${package}/execution/*.py ${package}/optimizer/*.py)
+list(APPEND optimizer compile_backend.py compiler_options.py kernels.py
   texts/nvrtc_prelude.cuh texts/standard_headers.inc texts/standard_names.cuh)
 set(copies)
 foreach(file IN LISTS optimizer)
@@ -81,8 +81,16 @@ foreach(file IN LISTS optimizer)
     DEPENDS ${package}/${file})
   list(APPEND copies ${installed}/${copy})
 endforeach()
+# This metadata registers the torch.compile back end wherever the package is on the path.
+foreach(file METADATA entry_points.txt)
+  set(file warpsmith_backend-1.dist-info/${file})
+  add_custom_command(OUTPUT ${installed}/${file}
+    COMMAND ${CMAKE_COMMAND} -E copy ${package}/../${file} ${installed}/${file}
+    DEPENDS ${package}/../${file})
+  list(APPEND copies ${installed}/${file})
+endforeach()
 add_custom_target(optimizer_scripts ALL DEPENDS ${copies})
-add_dependencies(optimizer_scripts importer_scripts)
+add_dependencies(optimizer_scripts tracer_scripts)
 add_dependencies(warpsmith optimizer_scripts)
 
 # The command writes its HTML pages with the same copy of the package. They need only NumPy.

@@ -26,8 +26,10 @@ ARROWS: dict[str, Arrows] = {
         "graphs": ["importer", "plans"],
         "recorder": ["importer", "plans.solve"],
         "execution": ["importer.check", "installation", "plans"],
-        "dropin": ["execution", "importer.instance"],
-        "optimizer": ["dropin", "execution", "importer", "installation", "plans"],
+        "backend": ["execution", "graphs", "importer", "installation"],
+        "dropin": ["backend", "execution", "importer.instance"],
+        "compile_backend": ["backend", "optimizer"],
+        "optimizer": ["backend", "dropin", "execution", "importer", "installation", "plans"],
         "kernels": ["execution", "installation", "plans"],
         "compiler_options": ["execution.compiler_options"],
         # The client uses the PyTorch side only to lower a suite's Python references.
@@ -55,11 +57,15 @@ ARROWS: dict[str, Arrows] = {
         ],
     },
     "warpsmith_engine": {
+        "architecture": ["errors"],
         "messages": ["errors"],
         "models": ["errors"],
         "distill": ["errors", "models"],
-        "serve": ["device_lock", "errors", "fused_norm", "messages", "models"],
-        "train": ["device_lock", "errors", "messages", "models"],
+        "serve": [
+            *("architecture", "device_lock", "errors", "expert_lora"),
+            *("fused_norm", "messages", "models"),
+        ],
+        "train": ["architecture", "device_lock", "errors", "expert_lora", "messages", "models"],
         "export": ["models", "train"],
     },
 }

@@ -3,7 +3,7 @@
 `apply` and `subclass` take the file `dropin.json` that `warpsmith optimize` writes.
 """
 
-from warpsmith.dropin.module import apply, fallback_reason, subclass
+from warpsmith.dropin.module import apply, describe, fallback_reason, subclass
 from warpsmith.dropin.source_file import load_source
 
-__all__ = ["apply", "fallback_reason", "load_source", "subclass"]
+__all__ = ["apply", "describe", "fallback_reason", "load_source", "subclass"]

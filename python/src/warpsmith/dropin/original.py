@@ -14,31 +14,13 @@ import torch
 from torch._subclasses.fake_tensor import FakeTensorMode
 from torch.utils import _pytree as pytree
 
+from warpsmith.backend.modules import FunctionModule
 from warpsmith.dropin import arguments
 from warpsmith.dropin.arguments import Description, Signature
 from warpsmith.importer.instance import state_of, without_gpu
 
 # `functional_call` swaps tensors into a module, so two threads must not use it at once.
 _swapping = threading.RLock()
-
-
-class FunctionModule(torch.nn.Module):  # type: ignore[misc]
-    """Gives a plain function the interface of a module."""
-
-    def __init__(self, function: Callable[..., Any]) -> None:
-        super().__init__()
-        self.function = function
-
-    def forward(self, *args: Any, **kwargs: Any) -> Any:
-        return self.function(*args, **kwargs)
-
-
-def as_module(target: Any) -> Any:
-    if isinstance(target, torch.nn.Module):
-        return target
-    if isinstance(target, type) or not callable(target):
-        raise TypeError(f"{target!r} is neither an instance of torch.nn.Module nor a function")
-    return FunctionModule(target)
 
 
 def signature_of(module: Any) -> Signature:

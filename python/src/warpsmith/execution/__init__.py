@@ -1,6 +1,6 @@
 """Runs a candidate's launch plan on PyTorch's tensors, on a GPU or on the CPU.
 
-`warpsmith.load_kernel` and the modules that `warpsmith optimize` writes run their kernels here.
+`warpsmith.load_kernel` and the torch.compile back end run their kernels here.
 
 | Module | Job |
 |---|---|
@@ -11,7 +11,8 @@
 | `cuda`, `nvrtc` | Compile and launch kernels on a GPU. |
 | `host` | Compiles and launches kernels on the CPU. |
 | `compiler_options` | Applies a candidate's compiler options. |
-| `custom_op` | Registers the `torch.library` operator through which every kernel runs. |
+| `limits` | Checks that integer inputs are within the values that were verified. |
+| `custom_op` | Registers the differentiable `torch.library` operator of `load_kernel`. |
 
 Importing this package does not load PyTorch.
 """

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ctypes
+import functools
 from collections.abc import Mapping, Sequence
 from typing import Any
 
@@ -11,6 +12,22 @@ from cuda.bindings import driver
 
 from warpsmith.execution.nvrtc import _checked, compile_kernels
 from warpsmith.execution.plan import Launch
+
+
+@functools.lru_cache(maxsize=4096)
+def _launch_config(launch: Launch, stream: int) -> Any:
+    config = driver.CUlaunchConfig()
+    config.gridDimX, config.gridDimY, config.gridDimZ = launch.grid
+    config.blockDimX, config.blockDimY, config.blockDimZ = launch.block
+    config.sharedMemBytes = launch.shared_bytes
+    config.hStream = stream
+    if launch.cluster != (1, 1, 1):
+        attribute = driver.CUlaunchAttribute()
+        attribute.id = driver.CUlaunchAttributeID.CU_LAUNCH_ATTRIBUTE_CLUSTER_DIMENSION
+        size = attribute.value.clusterDim
+        size.x, size.y, size.z = launch.cluster
+        config.attrs, config.numAttrs = [attribute], 1
+    return config
 
 
 class CudaKernels:
@@ -65,17 +82,7 @@ class CudaKernels:
         return self._facts
 
     def launch(self, launch: Launch, arguments: Any) -> None:
-        config = driver.CUlaunchConfig()
-        config.gridDimX, config.gridDimY, config.gridDimZ = launch.grid
-        config.blockDimX, config.blockDimY, config.blockDimZ = launch.block
-        config.sharedMemBytes = launch.shared_bytes
-        config.hStream = torch.cuda.current_stream().cuda_stream
-        if launch.cluster != (1, 1, 1):
-            attribute = driver.CUlaunchAttribute()
-            attribute.id = driver.CUlaunchAttributeID.CU_LAUNCH_ATTRIBUTE_CLUSTER_DIMENSION
-            size = attribute.value.clusterDim
-            size.x, size.y, size.z = launch.cluster
-            config.attrs, config.numAttrs = [attribute], 1
+        config = _launch_config(launch, torch.cuda.current_stream().cuda_stream)
         self._bind_context()
         function = self._functions[launch.kernel]
         _checked(driver.cuLaunchKernelEx(config, function, ctypes.addressof(arguments), 0))

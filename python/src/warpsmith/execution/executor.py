@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-import contextlib
 import functools
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 import torch
@@ -18,7 +17,14 @@ from warpsmith.plans.arithmetic import values
 from warpsmith.plans.comment import plan_of
 from warpsmith.plans.inputs import bind_inputs, dims_of
 
-_MAX_CACHED_PLANS = 256
+_MAX_CACHED_PLANS, _ALIGNMENT = 256, 16
+
+
+def _aligned(tensor: Any) -> Any:
+    """Returns a contiguous tensor whose address allows vector loads."""
+    if tensor.data_ptr() % _ALIGNMENT:
+        return tensor.clone(memory_format=torch.contiguous_format)
+    return tensor.contiguous()
 
 
 def _number(text: str) -> int | float:
@@ -45,8 +51,7 @@ class Executor:
             spec["name"]: getattr(torch, spec["dtype"]) for spec in self._task["inputs"]
         }
         self._compiled: dict[Any, CompiledKernels] = {}
-        # Each plan is stored with whether its inputs have the layout that the kernels need.
-        self._plans: dict[Any, tuple[ResolvedPlan | RecordedPlan, bool]] = {}
+        self._prepared: dict[Any, Callable[[Sequence[Any]], list[Any]]] = {}
 
     def compiled(self, device: Any) -> CompiledKernels:
         """Returns the kernels for a device. Raises RuntimeError or OSError if they do not build."""
@@ -95,32 +100,64 @@ class Executor:
         shapes = {name: tuple(map(int, t.shape)) for name, t in inputs.items() if t is not None}
         return self._with_scalars(dims_of(self._task, shapes, **given))
 
-    def run(self, tensors: Sequence[Any], settings: str) -> list[Any]:
+    def prepare(
+        self, tensors: Sequence[Any], settings: str
+    ) -> Callable[[Sequence[Any]], list[Any]]:
+        """Returns a function that runs the candidate, with little overhead.
+
+        The function does not check that its tensors have the shapes, dtypes and device of these.
+        If the task names strides, they must be equal too.
+        """
         inputs, given = self._by_name(tensors, settings)
         device = tensors[0].device
         kernels = self.compiled(device)
-        facts = kernels.facts()
+        laid_out, dims = bind_inputs(self._task, inputs, **given)
+        numbers = self._with_scalars(dims) | kernels.facts()
+        plan = (
+            RecordedPlan(self._program)
+            if self._program
+            else ResolvedPlan(self._task, self.plan, self._parameters, numbers)
+        )
+        names = [name for name, tensor in inputs.items() if tensor is not None]
+        omitted = dict.fromkeys(inputs.keys() - names)
+        has_strides = any(spec.get("strides") for spec in self._task["inputs"])
+        is_bound = has_strides and all(laid_out[name] is inputs[name] for name in names)
+        gpu = device.index if device.type == "cuda" else None
+
+        def run(tensors: Sequence[Any]) -> list[Any]:
+            bound = dict(zip(names, tensors, strict=True), **omitted)
+            for tensor in tensors:
+                has_layout = is_bound if has_strides else tensor.is_contiguous()
+                if not has_layout or tensor.data_ptr() % _ALIGNMENT:
+                    bound = bind_layout(bound)
+                    break
+            if gpu is None or gpu == torch.cuda.current_device():
+                return plan.run(kernels, bound, device)
+            with torch.cuda.device(gpu):
+                return plan.run(kernels, bound, device)
+
+        def bind_layout(inputs: dict[str, Any]) -> dict[str, Any]:
+            if has_strides:
+                return bind_inputs(self._task, inputs, **given)[0]
+            return {
+                name: tensor if tensor is None else _aligned(tensor)
+                for name, tensor in inputs.items()
+            }
+
+        return run
+
+    def run(self, tensors: Sequence[Any], settings: str) -> list[Any]:
         key = (
             settings,
-            *facts.values(),
-            *((t.shape, t.stride(), t.data_ptr() % 16) for t in tensors),
+            torch.get_num_threads(),
+            *((t.shape, t.stride(), t.dtype, t.device) for t in tensors),
         )
-        plan, has_layout = self._plans.get(key, (None, False))
-        if plan is None or not has_layout:
-            bound, dims = bind_inputs(self._task, inputs, **given)
-            if plan is None:
-                numbers = self._with_scalars(dims) | facts
-                plan = (
-                    RecordedPlan(self._program)
-                    if self._program
-                    else ResolvedPlan(self._task, self.plan, self._parameters, numbers)
-                )
-                if len(self._plans) >= _MAX_CACHED_PLANS:
-                    self._plans.clear()
-                self._plans[key] = plan, all(bound[name] is inputs[name] for name in inputs)
-            inputs = bound
-        with torch.cuda.device(device) if device.type == "cuda" else contextlib.nullcontext():
-            return plan.run(kernels, inputs, device)
+        prepared = self._prepared.get(key)
+        if prepared is None:
+            if len(self._prepared) >= _MAX_CACHED_PLANS:
+                self._prepared.clear()
+            prepared = self._prepared[key] = self.prepare(tensors, settings)
+        return prepared(tensors)
 
     def empty_outputs(self, tensors: Sequence[Any], settings: str) -> list[Any]:
         numbers = self._numbers(*self._by_name(tensors, settings))

@@ -2,10 +2,16 @@
 
 from __future__ import annotations
 
+import contextlib
 import ctypes
+import functools
+import hashlib
+import os
 import pathlib
+import shutil
 import subprocess
 import tempfile
+import uuid
 from collections.abc import Sequence
 from typing import Any
 
@@ -14,8 +20,10 @@ import torch
 from warpsmith import installation
 from warpsmith.execution.plan import Launch
 
-# This is kMaxHostShared of worker/host/runtime/protocol.h.
+# These are kMaxHostShared and kReservedSharedBytes of worker/host/runtime/protocol.h. A kernel
+# treats any access to the margin as a fault, so no tensor may lie there.
 _MAX_SHARED_BYTES = 99 * 1024
+_RESERVED_SHARED_BYTES = _MAX_SHARED_BYTES + 1024
 # These flags of worker/host/host_compiler.cc decide what a kernel computes and how fast it runs.
 _FLAGS = (
     "-std=c++20 -O2 -fvect-cost-model=dynamic -fno-strict-aliasing -fwrapv -fno-exceptions "
@@ -34,7 +42,12 @@ extern const warpsmith_kernel warpsmith_kernels[];
 const warpsmith_kernel warpsmith_kernels[] = {{{entries}}};
 }}
 """
-_Sizes = ctypes.c_uint * 3
+_RUNTIME = "runtime/in_process.o"
+
+
+@functools.lru_cache(maxsize=4096)
+def _c_array(sizes: tuple[int, ...]) -> Any:
+    return (ctypes.c_uint * 3)(*sizes)
 
 
 def _run(command: Sequence[Any], folder: pathlib.Path) -> str:
@@ -64,16 +77,14 @@ def _dynamic_shared_memory(symbols: Sequence[str]) -> str:
     lines = ['.section .tbss, "awT", @nobits', ".balign 128"]
     for name in symbols:
         lines += [f".globl {name}", f".hidden {name}", f".type {name}, @tls_object", f"{name}:"]
-    lines += [f".zero {_MAX_SHARED_BYTES}", '.section .note.GNU-stack, "", @progbits']
+    lines += [f".zero {_RESERVED_SHARED_BYTES}", '.section .note.GNU-stack, "", @progbits']
     return "\n".join(lines) + "\n"
 
 
 def _build(candidate: str, names: Sequence[str], folder: pathlib.Path) -> bool:
     """Writes kernels.so to `folder`. Returns whether a kernel has barriers or warp operations."""
     host = installation.share() / "host"
-    runtime = host / "runtime/in_process.o"
-    if not runtime.exists():
-        raise FileNotFoundError(f"{runtime} does not exist: build Warpsmith, or set WARPSMITH_BIN")
+    runtime = host / _RUNTIME
     entries = ", ".join(f"WARPSMITH_KERNEL({name})" for name in names)
     (folder / "candidate.cu").write_text(candidate, encoding="utf-8")
     (folder / "unit.cc").write_text(_UNIT.format(entries=entries), encoding="utf-8")
@@ -88,6 +99,36 @@ def _build(candidate: str, names: Sequence[str], folder: pathlib.Path) -> bool:
     return "warpsmith_barrier" in types or "warpsmith_warp" in types
 
 
+@functools.cache
+def _toolchain_digest(host: pathlib.Path) -> str:
+    """Identifies the runtime, the headers and the flags with which kernels are built."""
+    if not (runtime := host / _RUNTIME).exists():
+        raise FileNotFoundError(f"{runtime} does not exist: build Warpsmith, or set WARPSMITH_BIN")
+    files = sorted(path for path in host.rglob("*") if path.is_file())
+    digest = hashlib.sha256(pathlib.Path(__file__).read_bytes())
+    for path in files:
+        digest.update(path.read_bytes())
+    return f"{digest.hexdigest()} {torch.backends.cpu.get_cpu_capability()}"
+
+
+def _load(candidate: str, names: Sequence[str], folder: pathlib.Path) -> tuple[Any, bool]:
+    """Returns the library and whether it needs fibers. The user's cache keeps each build."""
+    identity = repr([_toolchain_digest(installation.share() / "host"), candidate, list(names)])
+    stem = installation.cache() / "host-kernels" / hashlib.sha256(identity.encode()).hexdigest()
+    library = folder / "kernels.so"
+    for needs_fibers in (False, True):
+        with contextlib.suppress(OSError):
+            # A fault is permanent in a loaded library, so each user loads its own copy.
+            shutil.copyfile(f"{stem}-{needs_fibers:d}.so", library)
+            return ctypes.CDLL(str(library)), needs_fibers
+    needs_fibers = _build(candidate, names, folder)
+    with contextlib.suppress(OSError):  # The cache may be read-only.
+        stem.parent.mkdir(parents=True, exist_ok=True)
+        partial = shutil.copyfile(library, f"{stem}.{uuid.uuid4().hex}")
+        os.replace(partial, f"{stem}-{needs_fibers:d}.so")
+    return ctypes.CDLL(str(library)), needs_fibers
+
+
 class HostKernels:
     """A candidate's kernels on the CPU. Each of PyTorch's threads counts as one SM."""
 
@@ -96,8 +137,8 @@ class HostKernels:
         if not names:
             return
         with tempfile.TemporaryDirectory(prefix="warpsmith-kernel-") as folder:
-            self._needs_fibers = _build(candidate, names, pathlib.Path(folder))
-            self._launch = ctypes.CDLL(f"{folder}/kernels.so").warpsmith_launch
+            library, self._needs_fibers = _load(candidate, names, pathlib.Path(folder))
+        self._launch = library.warpsmith_launch
         self._launch.restype = ctypes.c_char_p
 
     def facts(self) -> dict[str, int]:
@@ -107,8 +148,8 @@ class HostKernels:
     def launch(self, launch: Launch, arguments: Any) -> None:
         fault = self._launch(
             self._indices[launch.kernel],
-            _Sizes(*launch.grid),
-            _Sizes(*launch.block),
+            _c_array(launch.grid),
+            _c_array(launch.block),
             arguments,
             torch.get_num_threads(),
             self._needs_fibers,

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import ctypes
 import re
+import threading
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Protocol
@@ -86,18 +87,57 @@ def _library_step(step: Mapping[str, Any], scope: Mapping[str, Any]) -> LibraryS
 
 @contextlib.contextmanager
 def float32_precision(tf32: bool) -> Iterator[None]:
-    """Sets whether matrix products and convolutions on a GPU round their operands to TF32."""
-    # PyTorch has two interfaces for this. Only the new getter and the old setter work after both.
-    products, cudnn = torch.backends.cuda.matmul, torch.backends.cudnn
-    current = ((products, products.fp32_precision), (cudnn, cudnn.conv.fp32_precision))
-    changed = [backend for backend, precision in current if (precision == "tf32") != tf32]
+    """Sets whether matrix products and convolutions on a GPU round their operands to TF32.
+
+    PyTorch keeps the settings of an old and of a new interface. All of them are restored.
+    """
+    cudnn = torch.backends.cudnn
+    settings = [torch.backends.cuda.matmul, torch.backends.mkldnn.matmul, cudnn.conv, cudnn.rnn]
+    new = [setting.fp32_precision for setting in settings]
+    # An old getter raises if the new settings disagree with it, so they are set first.
+    for setting, precision in zip(settings, ("ieee", "ieee", "tf32", "tf32"), strict=True):
+        setting.fp32_precision = precision
+    old_products, old_convolutions = torch.get_float32_matmul_precision(), False
+    with contextlib.suppress(RuntimeError):
+        old_convolutions = cudnn.allow_tf32
     try:
-        for backend in changed:
-            backend.allow_tf32 = tf32
+        torch.backends.cuda.matmul.allow_tf32 = cudnn.allow_tf32 = tf32
+        for setting in settings[2:]:
+            setting.fp32_precision = "tf32" if tf32 else "ieee"
         yield
     finally:
-        for backend in changed:
-            backend.allow_tf32 = not tf32
+        torch.set_float32_matmul_precision(old_products)
+        cudnn.allow_tf32 = old_convolutions
+        for setting, precision in zip(settings, new, strict=True):
+            setting.fp32_precision = "none"  # It then follows the general setting.
+            if setting.fp32_precision != precision:
+                setting.fp32_precision = precision
+
+
+def plain_mode(device: Any) -> contextlib.ExitStack:
+    """Returns a context without autograd and autocast. TF32 follows the user's setting."""
+    stack = contextlib.ExitStack()
+    if torch.is_grad_enabled():
+        stack.enter_context(torch.no_grad())
+    if torch.is_autocast_enabled(device.type):
+        stack.enter_context(torch.autocast(device.type, enabled=False))
+    return stack
+
+
+class _Arguments(threading.local):
+    """The memory of a launch's arguments, which each thread fills again in every call."""
+
+    def __init__(self, launch: Launch) -> None:
+        count = len(launch.arguments)
+        words = (ctypes.c_uint64 * count)(
+            *(0 if isinstance(a, str) else a for a in launch.arguments)
+        )
+        first = ctypes.addressof(words)
+        pointers = (ctypes.c_void_p * count)(
+            *range(first, first + count * _WORD_BYTES, _WORD_BYTES)
+        )
+        buffers = [(index, a) for index, a in enumerate(launch.arguments) if isinstance(a, str)]
+        self.memory = words, pointers, buffers
 
 
 class ResolvedPlan:
@@ -130,44 +170,42 @@ class ResolvedPlan:
             else _launch(step, scope, parameters[step["kernel"]])
             for step in plan["launches"]
         ]
-        self._steps = [step for step in steps if not isinstance(step, Launch) or all(step.grid)]
-        self._tf32 = task["precision"] == "tf32"
+        self._steps: list[tuple[Any, _Arguments | None]] = [
+            (step, _Arguments(step) if isinstance(step, Launch) else None)
+            for step in steps
+            if not isinstance(step, Launch) or all(step.grid)
+        ]
+        self._updated = [spec["name"] for spec in task["inputs"] if spec["name"] in outputs]
+
+    def _allocate(self, name: str, tensors: dict[str, Any], device: Any) -> Any:
+        buffer = self._buffers[name]
+        make = torch.zeros if buffer.zero else torch.empty
+        tensor = tensors[name] = make(buffer.shape, dtype=buffer.dtype, device=device)
+        return tensor
+
+    def _tensors(self, names: Sequence[str], tensors: dict[str, Any], device: Any) -> list[Any]:
+        return [tensors[n] if n in tensors else self._allocate(n, tensors, device) for n in names]
 
     def run(self, kernels: CompiledKernels, inputs: Mapping[str, Any], device: Any) -> list[Any]:
         """Returns the outputs. An input that the task updates in place is copied first."""
         tensors = dict(inputs)
-        for name in self._outputs:
-            if name in tensors:
-                tensors[name] = tensors[name].clone()
-
-        def tensor(name: str) -> Any:
-            if name not in tensors:
-                buffer = self._buffers[name]
-                make = torch.zeros if buffer.zero else torch.empty
-                tensors[name] = make(buffer.shape, dtype=buffer.dtype, device=device)
-            return tensors[name]
-
-        def address(name: str) -> int:
-            return 0 if tensor(name) is None else int(tensors[name].data_ptr())
-
-        for step in self._steps:
-            if isinstance(step, LibraryStep):
-                tensors[step.out] = self._call(step, list(map(tensor, step.operands)), device)
+        for name in self._updated:
+            tensors[name] = tensors[name].clone()
+        for step, arguments in self._steps:
+            if arguments is None:
+                operands = self._tensors(step.operands, tensors, device)
+                tensors[step.out] = self._call(step, operands, device)
                 continue
-            count = len(step.arguments)
-            words = (ctypes.c_uint64 * count)(
-                *(address(a) if isinstance(a, str) else a for a in step.arguments)
-            )
-            first = ctypes.addressof(words)
-            pointers = range(first, first + count * _WORD_BYTES, _WORD_BYTES)
-            kernels.launch(step, (ctypes.c_void_p * count)(*pointers))
-        return list(map(tensor, self._outputs))
+            words, pointers, buffers = arguments.memory
+            for index, name in buffers:
+                tensor = tensors[name] if name in tensors else self._allocate(name, tensors, device)
+                words[index] = 0 if tensor is None else tensor.data_ptr()
+            kernels.launch(step, pointers)
+        return self._tensors(self._outputs, tensors, device)
 
     def _call(self, step: LibraryStep, operands: Sequence[Any], device: Any) -> Any:
         """Returns the routine's result, which replaces the step's buffer and so needs no copy."""
-        on_gpu = device.type == "cuda"
-        precision = float32_precision(self._tf32) if on_gpu else contextlib.nullcontext()
-        with torch.no_grad(), torch.autocast(device.type, enabled=False), precision:
+        with plain_mode(device):
             result = step.routine(*operands, **step.settings)
         # Autograd forbids in-place updates of an operator's output that is a view.
         return result.contiguous().view(self._buffers[step.out].shape).data

@@ -7,7 +7,6 @@ ResolvedPlan of schema/plan.capnp, and holds for one set of shapes.
 
 from __future__ import annotations
 
-import contextlib
 import ctypes
 import math
 from collections.abc import Callable, Mapping, Sequence
@@ -15,7 +14,7 @@ from typing import Any
 
 import torch
 
-from warpsmith.execution.plan import CompiledKernels, Launch, float32_precision
+from warpsmith.execution.plan import CompiledKernels, Launch, plain_mode
 
 _POINTER_BYTES, _ALIGNMENT = 8, 16
 _NUMBERS: dict[str, tuple[str, Callable[[Any], Any]]] = {
@@ -155,12 +154,11 @@ class RecordedPlan:
 
     def run(self, kernels: CompiledKernels, inputs: Mapping[str, Any], device: Any) -> list[Any]:
         """Returns the outputs. An input that the task updates in place is copied first."""
-        specs, tf32 = self._plan["buffers"], self._plan["precision"] == "tf32"
+        specs = self._plan["buffers"]
         for spec in specs:
             if spec["role"] == "input" and list(inputs[spec["name"]].shape) != spec["shape"]:
                 raise ValueError(f"{spec['name']} must have the recorded shape {spec['shape']}")
-        precision = float32_precision(tf32) if device.type == "cuda" else contextlib.nullcontext()
-        with torch.no_grad(), torch.autocast(device.type, enabled=False), precision:
+        with plain_mode(device):
             buffers = _Buffers(specs, inputs, device)
             for step in self._plan["launches"]:
                 if step["kind"] == "launch":

@@ -1,0 +1,25 @@
+"""The torch.compile back end, which replaces regions of a graph by verified kernels.
+
+Dynamo supplies the graphs and their guards, AOTAutograd the backward graphs, and Inductor the code
+for everything that is not replaced.
+
+| Module | Job |
+|---|---|
+| `operations` | Lists the operations that a region may contain. |
+| `partition` | Cuts a graph into groups of nodes. |
+| `extraction`, `sizes` | Turn a group into a region, and its sizes into expressions. |
+| `region` | Defines the canonical form and the key of a region. |
+| `store` | Keeps verified kernels in a folder. |
+| `compiler` | Replaces regions in a graph, and compiles the rest. |
+| `dispatch` | Selects a kernel for the sizes of each call. |
+| `capture` | Records the regions of example calls with their values. |
+| `modules` | Copies a module, and routes its `forward` through Dynamo. |
+| `guards` | Names the arguments and attributes in which two calls differ. |
+| `internals` | Wraps all private interfaces of PyTorch's compiler. |
+
+Importing this package does not load PyTorch.
+"""
+
+from warpsmith.backend.counter import kernel_calls
+
+__all__ = ["kernel_calls"]

@@ -1,0 +1,388 @@
+"""Runs example calls, and records their distinct regions with real inputs and times."""
+
+from __future__ import annotations
+
+import collections
+import contextlib
+import copy
+import dataclasses
+import operator
+import random
+import time
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+import torch
+from torch.optim.optimizer import (
+    register_optimizer_step_post_hook,
+    register_optimizer_step_pre_hook,
+)
+from torch.utils import _pytree as pytree
+from torch.utils.weak import WeakIdKeyDictionary
+
+from warpsmith.backend import extraction, guards, internals, modules, operations
+from warpsmith.backend.extraction import Occurrence
+from warpsmith.backend.region import Region
+from warpsmith.importer.instance import state_of
+
+Call = Callable[[Any], Any]
+_MAX_NESTING = 4
+
+
+@dataclass
+class Sample:
+    """The inputs of a region's first use at these dimensions. `seconds` covers all `uses`."""
+
+    dims: dict[str, int]
+    inputs: tuple[Any, ...]
+    uses: int = 0
+    seconds: float = 0.0
+
+
+@dataclass
+class CapturedRegion:
+    """A region with its samples.
+
+    `origin` is the submodule of the first use. A whole graph has the `parts` that it covers, and
+    the generator may lack one of its operations. A region that covers its graph has `labels`,
+    which name the argument or weight behind each input, or are empty strings.
+    """
+
+    region: Region
+    backward: bool
+    origin: str
+    is_whole_graph: bool = False
+    parts: list[Region] = field(default_factory=list)
+    is_generated: bool = True
+    labels: tuple[str, ...] = ()
+    samples: list[Sample] = field(default_factory=list)
+
+    @property
+    def uses(self) -> int:
+        return sum(sample.uses for sample in self.samples)
+
+    @property
+    def seconds(self) -> float:
+        return sum(sample.seconds for sample in self.samples)
+
+
+@dataclass
+class Capture:
+    """The regions by falling time. `seconds` is the time of all operations, run one by one."""
+
+    regions: list[CapturedRegion]
+    seconds: float
+    guards: dict[str, list[str]]
+
+
+def _tensors_in(value: Any, depth: int = _MAX_NESTING) -> Iterator[Any]:
+    """Yields the tensors in containers and in plain objects, such as a key-value cache."""
+    for leaf in pytree.tree_leaves(value):
+        if isinstance(leaf, torch.Tensor):
+            yield leaf
+        elif depth and hasattr(leaf, "__dict__") and not callable(leaf):
+            yield from _tensors_in(list(vars(leaf).values()), depth - 1)
+
+
+def call_with(args: Sequence[Any], kwargs: Mapping[str, Any]) -> Call:
+    """Returns a call that passes copies of these arguments, which the module may then change."""
+
+    def call(module: Any) -> Any:
+        copies = {id(leaf): leaf for leaf in pytree.tree_leaves((args, kwargs)) if callable(leaf)}
+        for tensor in _tensors_in((args, kwargs)):
+            copied = tensor.detach().clone().requires_grad_(tensor.requires_grad)
+            copies[id(tensor)] = copied if tensor.is_leaf else copied.clone()
+        copied_args, copied_kwargs = copy.deepcopy((args, dict(kwargs)), copies)
+        return module(*copied_args, **copied_kwargs)
+
+    return call
+
+
+class _SavedTensors:
+    """Restores the values and gradients of tensors, for as long as something else holds them."""
+
+    def __init__(self) -> None:
+        self._saved = WeakIdKeyDictionary()
+
+    def watch(self, tensor: Any) -> None:
+        if isinstance(tensor, torch.Tensor) and tensor.is_leaf and tensor not in self._saved:
+            gradient = tensor.grad
+            self._saved[tensor] = tensor.detach().to("cpu", copy=True), gradient
+            if gradient is not None:
+                tensor.grad = gradient.clone()
+
+    def restore(self) -> None:
+        for tensor, (values, gradient) in list(self._saved.items()):
+            if tensor.layout == torch.strided and not tensor.cpu().equal(values):
+                with torch.inference_mode(tensor.is_inference()):
+                    # A write through `data` does not invalidate the caller's autograd graphs.
+                    tensor.data.copy_(values)
+            tensor.grad = gradient
+
+
+@contextlib.contextmanager
+def _without_optimizer_steps() -> Iterator[None]:
+    """Hides the gradients from every optimizer, which then changes neither weights nor state."""
+    hidden: list[tuple[Any, Any]] = []
+
+    def hide(optimizer: Any, *_: Any) -> None:
+        for group in optimizer.param_groups:
+            for parameter in group["params"]:
+                hidden.append((parameter, parameter.grad))
+                parameter.grad = None
+
+    def show(*_: Any) -> None:
+        while hidden:
+            parameter, parameter.grad = hidden.pop()
+
+    with register_optimizer_step_pre_hook(hide), register_optimizer_step_post_hook(show):
+        yield
+
+
+@contextlib.contextmanager
+def preserved(module: Any) -> Iterator[Callable[[Any], None]]:
+    """Restores a module's tensors and gradients, and the RNG state, at the end of the context.
+
+    It yields a function that adds a tensor to those that are restored.
+    """
+    saved, state = _SavedTensors(), state_of(modules.as_module(module)).values()
+    for tensor in state:
+        saved.watch(tensor)
+    gpus = range(torch.cuda.device_count()) if torch.cuda.is_initialized() else []
+    python_state = random.getstate()
+    try:
+        with torch.random.fork_rng(devices=gpus), _without_optimizer_steps():
+            yield saved.watch
+    finally:
+        random.setstate(python_state)
+        saved.restore()
+
+
+def _origin(occurrence: Occurrence) -> str:
+    """Returns the path of the submodule that has most of a region's operations."""
+    stacks = [
+        n.meta.get("nn_module_stack") or n.meta.get("fwd_nn_module_stack") for n in occurrence.nodes
+    ]
+    paths = collections.Counter(list(stack.values())[-1][0] for stack in stacks if stack)
+    source = paths.most_common(1)[0][0] if paths else ""
+    return guards.user_name(source, []).removeprefix("self").lstrip(".")
+
+
+def _identity(tensor: Any) -> Any:
+    return (tensor.data_ptr(), tensor.shape) if tensor.layout == torch.strided else None
+
+
+class _Recording:
+    """The regions of one pass over the examples."""
+
+    def __init__(self) -> None:
+        self.regions: dict[Region, CapturedRegion] = {}
+        self.seconds = 0.0
+        self._times: dict[str, float] = {}
+        self._labels: dict[Any, str] = {}
+
+    def name_tensors(self, module: Any, args: Sequence[Any], kwargs: Mapping[str, Any]) -> None:
+        tensors = [*state_of(module).items(), *modules.named_tensors(module, args, kwargs).items()]
+        self._labels = {_identity(t): label for label, t in tensors}
+
+    def time(self, target: Any, args: Any, kwargs: Any) -> float:
+        """Returns the time of an operation that has just run, which was its warm-up."""
+        if internals.is_mutating(target):
+            return 0.0
+        leaves = pytree.tree_leaves((args, kwargs))
+        key = str(
+            [target, *((t.shape, t.stride(), t.dtype) if torch.is_tensor(t) else t for t in leaves)]
+        )
+        if key not in self._times:
+            on_gpu = any(torch.is_tensor(leaf) and leaf.is_cuda for leaf in leaves)
+            wait = torch.cuda.synchronize if on_gpu else lambda: None
+            times = []
+            for _ in range(2):
+                wait()
+                start = time.perf_counter()
+                target(*args, **kwargs)
+                wait()
+                times.append(time.perf_counter() - start)
+            self._times[key] = min(times)
+        return self._times[key]
+
+    def sample(self, found: CapturedRegion, place: Occurrence, values: Mapping[Any, Any]) -> Sample:
+        if found.labels and found.region not in self.regions:
+            tensors = [values[port.node].permute(port.order) for port in place.inputs]
+            found.labels = tuple(self._labels.get(_identity(tensor), "") for tensor in tensors)
+        samples = self.regions.setdefault(found.region, found).samples
+        sizes = [source.value(values[source.node]) for source in place.dims]
+        dims = dict(zip(found.region.dims, sizes, strict=True))
+        if not any(sample.dims == dims for sample in samples):
+            ordered = [values[port.node].detach().permute(port.order) for port in place.inputs]
+            inputs = tuple(t.clone(memory_format=torch.contiguous_format) for t in ordered)
+            samples.append(Sample(dims, inputs))
+        return next(sample for sample in samples if sample.dims == dims)
+
+
+class _RecordedGraph:
+    """Runs an ATen graph node by node, and records each region as soon as its inputs exist."""
+
+    def __init__(self, module: Any, is_backward: bool, recording: _Recording) -> None:
+        self._module, self._recording = module, recording
+        parts, whole = extraction.occurrences(module.graph)
+        places = [(part, CapturedRegion(part.region, is_backward, _origin(part))) for part in parts]
+        if whole:
+            covered = list(dict.fromkeys(part.region for part in parts))
+            found = CapturedRegion(whole.region, is_backward, "", True, covered)
+            found.is_generated = all(map(operations.is_generated, whole.nodes))
+            places.append((whole, found))
+        if whole or len(parts) == 1 and extraction.covers_graph(parts[0]):
+            places[-1][1].labels = ("",) * len(places[-1][0].inputs)
+        position = {node: index for index, node in enumerate(module.graph.nodes)}
+        last_use = {
+            node: max(node.users, key=position.__getitem__, default=node) for node in position
+        }
+        self._recorded_after = collections.defaultdict(list)
+        for place, found in places:
+            needed = [port.node for port in place.inputs] + [source.node for source in place.dims]
+            ready = max(needed, key=position.__getitem__)
+            self._recorded_after[ready].append((place, found))
+            for node in needed:
+                last_use[node] = max(last_use[node], ready, key=position.__getitem__)
+        self._freed_after = collections.defaultdict(list)
+        for node, last in last_use.items():
+            self._freed_after[last].append(node)
+
+    def __call__(self, arguments: list[Any]) -> Any:
+        values: dict[Any, Any] = {}
+        seconds: dict[Any, float] = {}
+        used: list[tuple[Occurrence, Sample]] = []
+        for node in self._module.graph.nodes:
+            args, kwargs = torch.fx.map_arg((node.args, node.kwargs), values.__getitem__)
+            if node.op == "placeholder":
+                values[node] = arguments.pop(0)
+            elif node.op == "get_attr":
+                values[node] = operator.attrgetter(node.target)(self._module)
+            elif node.op == "output":
+                break
+            else:
+                values[node] = node.target(*args, **kwargs)
+                seconds[node] = self._recording.time(node.target, args, kwargs)
+            for place, found in self._recorded_after[node]:
+                used.append((place, self._recording.sample(found, place, values)))
+            for dead in self._freed_after[node]:
+                del values[dead]
+        self._recording.seconds += sum(seconds.values())
+        for place, sample in used:
+            sample.uses += 1
+            sample.seconds += sum(seconds[node] for node in place.nodes)
+        return list(args[0])
+
+
+def _dynamic_axes(tensor: Any) -> range:
+    """Returns the axes that usually count examples or tokens, rather than features or pixels."""
+    if isinstance(tensor, torch.nn.Parameter):
+        return range(0)
+    if tensor.dim() > 3:
+        return range(1)
+    has_features = tensor.is_floating_point() and tensor.dim() > 1
+    return range(tensor.dim() - has_features)
+
+
+@contextlib.contextmanager
+def _marked_dynamic(arguments: Any) -> Iterator[None]:
+    attributes = [(tensor, vars(tensor)) for tensor in _tensors_in(arguments)]
+    for tensor, before in attributes:
+        tensor.__dict__ = {k: set(v) if isinstance(v, set) else v for k, v in before.items()}
+        for axis in _dynamic_axes(tensor):
+            internals.mark_dynamic(tensor, axis)
+    try:
+        yield
+    finally:
+        for tensor, before in attributes:
+            tensor.__dict__ = before
+
+
+def _record(
+    target: Any, calls: Sequence[Call], compile: bool, symbolic: bool, facts: dict[str, list[str]]
+) -> _Recording:
+    recording, parameters = _Recording(), modules.parameter_names(modules.as_module(target))
+    run = internals.run_inductors_graphs if compile else internals.run_eagerly
+
+    def backend(module: Any, inputs: Sequence[Any]) -> Any:
+        internals.note_frame()
+        compiled = run(module, inputs, lambda *graph: _RecordedGraph(*graph, recording))
+
+        def call(*arguments: Any) -> Any:
+            # A function's weights are not known until a graph reads them.
+            for argument in arguments:
+                watch(argument)
+            return compiled(*arguments)
+
+        return call
+
+    def remember(guarded: Mapping[str, Any]) -> None:
+        for name, value in guards.facts_of(guarded, parameters).items():
+            if value not in facts.setdefault(name, []):
+                facts[name].append(value)
+
+    def runner(module: Any, args: Sequence[Any], kwargs: Mapping[str, Any]) -> Any:
+        recording.name_tensors(module, args, kwargs)
+        with _marked_dynamic((args, kwargs) if symbolic else ()):
+            return forward(module, *args, **kwargs)
+
+    forward = internals.compile_function(modules.new_original_forward(), backend, remember)
+    module = modules.routed_copy(target, runner)
+    with internals.isolated(), preserved(module) as watch:
+        for call in calls:
+            call(module)
+    return recording
+
+
+def _merge(
+    seen: Sequence[CapturedRegion], symbolic: Sequence[CapturedRegion]
+) -> list[CapturedRegion]:
+    """Gives each sample to the most general region that contains it.
+
+    A sample of the symbolic pass counts only if the first pass has no equal one.
+    """
+    general = sorted([*seen, *symbolic], key=lambda found: -len(found.region.dims))
+    merged: dict[Region, CapturedRegion] = {}
+    owners: dict[Region, Region] = {}
+    for index, found in enumerate([*seen, *symbolic]):
+        for sample in found.samples:
+            slots = found.region.slots(sample.dims)
+            owner, dims = next(
+                (other, dims)
+                for other in general
+                if other.region.key == found.region.key
+                and (dims := other.region.solve(slots)) is not None
+            )
+            owners[found.region] = owner.region
+            empty = dataclasses.replace(found, region=owner.region, samples=[])
+            samples = merged.setdefault(owner.region, empty).samples
+            equal = next((other for other in samples if other.dims == dims), None)
+            if equal is None:
+                samples.append(dataclasses.replace(sample, dims=dims))
+            elif index < len(seen):
+                equal.uses += sample.uses
+                equal.seconds += sample.seconds
+    for found in merged.values():
+        found.parts = list(dict.fromkeys(owners[part] for part in found.parts))
+    return sorted(merged.values(), key=lambda found: -found.seconds)
+
+
+def capture(
+    target: Any, calls: Sequence[Call], *, compile: bool = True, dynamic: bool = True
+) -> Capture:
+    """Passes a copy of a module or function to each of `calls`, and returns the regions that ran.
+
+    `compile` selects Inductor's graphs rather than the eager mode's, and generates no code. The
+    first pass traces as `torch.compile` does by default. With `dynamic`, a second pass has symbolic
+    batch and sequence axes, so that a region from one example also describes other sizes.
+    """
+    facts: dict[str, list[str]] = {}
+    first = _record(target, calls, compile, False, facts)
+    symbolic: list[CapturedRegion] = []
+    if dynamic:
+        # A module that cannot be traced symbolically still gets kernels for the example's sizes.
+        with contextlib.suppress(internals.CompilerError):
+            symbolic += _record(target, calls, compile, True, facts).regions.values()
+    return Capture(_merge(list(first.regions.values()), symbolic), first.seconds, facts)

@@ -1,0 +1,177 @@
+"""Replaces the regions of a graph that have a kernel, and compiles the rest."""
+
+from __future__ import annotations
+
+import collections
+import functools
+import operator
+import warnings
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import Any
+
+import torch
+
+from warpsmith.backend import dispatch, extraction, internals
+from warpsmith.backend.extraction import Occurrence
+from warpsmith.backend.operations import value_of
+from warpsmith.backend.region import digest
+from warpsmith.backend.store import Entry, device_name
+
+aten = torch.ops.aten
+
+
+def _distance(entry: Entry, slots: Sequence[Any]) -> Any:
+    """Returns a number that is positive exactly where symbolic slots are outside an entry's sizes.
+
+    A guard on one such number keeps the sizes symbolic, whereas an equality would fix them.
+    """
+    dims = entry.region.dims_for(slots)
+    terms = [
+        term for n, (low, high) in entry.ranges.items() for term in (low - dims[n], dims[n] - high)
+    ]
+    for found, expected in zip(slots, entry.region.slots(dims), strict=True):
+        terms += [found - expected, expected - found]
+    distinct = {internals.expression(term): term for term in terms}
+    if any(isinstance(term, int) and term > 0 for term in distinct):
+        return 1
+    symbolic = [term for key, term in distinct.items() if not isinstance(key, int)]
+    return functools.reduce(torch.sym_max, symbolic) if symbolic else 0
+
+
+def _is_covered(place: Occurrence, entries: Sequence[Entry], is_backward: bool) -> bool:
+    """Returns whether a kernel serves the sizes of the call that is being compiled.
+
+    A guard makes Dynamo compile again when the answer changes, so that Inductor's code runs outside
+    the verified ranges. Correctness does not depend on it, because every call selects its kernel.
+    """
+    values = [source.value(value_of(source.node)) for source in place.dims]
+    dims = dict(zip(place.region.dims, values, strict=True))
+    if dims and not is_backward and internals.may_guard(values[0]):
+        slots = place.region.slots(dims)
+        bool(functools.reduce(torch.sym_min, [_distance(entry, slots) for entry in entries]) <= 0)
+    slots = place.region.slots({name: internals.hint(size) for name, size in dims.items()})
+    verified = [entry for entry in entries if entry.dims_for(slots) is not None]
+    return any(dispatch.builds(entry.executor, place.device) for entry in verified)
+
+
+class _Rewriter:
+    """Adds nodes to a graph, each with its fake value."""
+
+    def __init__(self, graph: Any, call: Callable[..., Any]) -> None:
+        self._graph, self._call = graph, call
+        self._replaced: dict[Any, Any] = {}
+
+    def _add(self, like: Any, target: Any, *args: Any) -> Any:
+        node = self._graph.call_function(target, args)
+        node.meta["val"] = internals.evaluate_fake(target, torch.fx.map_arg(args, value_of), like)
+        return node
+
+    def replace(self, place: Occurrence, site: str) -> None:
+        add = functools.partial(self._add, value_of(place.outputs[0].node))
+
+        def current(node: Any) -> Any:
+            return self._replaced.get(node, node)
+
+        def permuted(node: Any, order: list[int]) -> Any:
+            return node if order == sorted(order) else add(aten.permute.default, node, order)
+
+        with self._graph.inserting_before(place.nodes[-1].next):
+            dims = []
+            for source in place.dims:
+                size = current(source.node)
+                size = size if source.axis is None else add(aten.sym_size.int, size, source.axis)
+                dims.append(
+                    size if source.factor == 1 else add(operator.floordiv, size, source.factor)
+                )
+            tensors = [permuted(current(port.node), port.order) for port in place.inputs]
+            call = add(dispatch.run_region, tensors, dims, site)
+            call.target = self._call
+            for index, port in enumerate(place.outputs):
+                output = permuted(
+                    add(operator.getitem, call, index), extraction.inverse(port.order)
+                )
+                port.node.replace_all_uses_with(output)
+                self._replaced[port.node] = output
+
+
+@functools.cache
+def _warn_of_other_devices(device: str, others: tuple[str, ...]) -> None:
+    text = f"Warpsmith ignores stored kernels for {' and '.join(others)}, because this is {device}"
+    warnings.warn(f"{text}; run `warpsmith optimize` on this device", stacklevel=1)
+
+
+class Compiler:
+    """A back end for Dynamo that uses a fixed set of kernels.
+
+    With `compile`, Inductor compiles everything else with its `settings`. Otherwise everything
+    else runs eagerly.
+    """
+
+    def __init__(
+        self, entries: Iterable[Entry], compile: bool, settings: Mapping[str, Any] | None = None
+    ) -> None:
+        self._compile, self._settings = compile, settings or {}
+        self._entries = list({entry.name: entry for entry in entries}.values())
+        grouped = collections.defaultdict(list)
+        for entry in self._entries:
+            grouped[entry.region.key, entry.device].append(entry)
+        self._groups = {place: dispatch.register(group) for place, group in grouped.items()}
+
+    def joined(self, outer: Any) -> Compiler | None:
+        """Returns a back end that is `outer` with these kernels, or None if there is none."""
+        if isinstance(outer, Compiler) and outer._compile == self._compile:
+            return Compiler(outer._entries + self._entries, self._compile, outer._settings)
+        settings = internals.settings_if_inductor(outer)
+        return (
+            Compiler(self._entries, True, settings)
+            if self._compile and settings is not None
+            else None
+        )
+
+    def _site(self, place: Occurrence, is_backward: bool) -> str | None:
+        """Returns the name under which a region runs, or None if it stays in the graph."""
+        key, device = place.region.key, device_name(place.device)
+        group = self._groups.get((key, device))
+        if group is None:
+            if others := sorted(other for known, other in self._groups if known == key):
+                _warn_of_other_devices(device, tuple(others))
+            return None
+        is_covered = _is_covered(place, dispatch.entries_of(group), is_backward)
+        return dispatch.site_name(group, place.region) if is_covered else None
+
+    def _replace(self, module: Any, is_backward: bool) -> None:
+        parts, whole = extraction.occurrences(module.graph)
+        if whole and (site := self._site(whole, is_backward)):
+            sites = [(whole, site)]
+        else:
+            sites = [(part, site) for part in parts if (site := self._site(part, is_backward))]
+        if not sites:
+            return
+        call = dispatch.run_region if self._compile else dispatch.run_directly
+        rewriter = _Rewriter(module.graph, call)
+        for place, site in sites:
+            rewriter.replace(place, site)
+        internals.sort_topologically(module.graph)
+        module.graph.eliminate_dead_code()
+        module.recompile()
+
+    def _eager_function(self, module: Any, is_backward: bool) -> Any:
+        self._replace(module, is_backward)
+        return internals.eager_function(module)
+
+    def __call__(self, module: Any, inputs: Sequence[Any]) -> Any:
+        internals.note_frame()
+        if self._compile:
+            transform = self._replace if self._entries else None
+            tag = digest(sorted(self._groups.values()))
+            try:
+                return internals.run_inductor(module, inputs, self._settings, transform, tag)
+            except internals.InductorError as error:
+                cause = str(error).partition("\n")[0]
+                warnings.warn(
+                    f"Inductor failed on a graph, which runs eagerly: {cause}", stacklevel=1
+                )
+        if not self._entries:
+            return module.forward
+        run = internals.run_inductors_graphs if self._compile else internals.run_eagerly
+        return run(module, inputs, self._eager_function)

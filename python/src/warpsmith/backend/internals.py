@@ -1,0 +1,308 @@
+"""Wraps every private interface of PyTorch's compiler that Warpsmith uses.
+
+A new release of PyTorch should need changes only here. python/tests/full/test_newest_pytorch.py
+runs the back end on the newest one.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import copy
+import functools
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Any
+
+import torch
+import torch._dynamo
+import torch._functorch.config
+import torch._inductor.exc
+from torch._dynamo import pgo
+from torch._dynamo.backends.common import aot_autograd
+from torch._dynamo.symbolic_convert import InstructionTranslator
+from torch._guards import CompileContext, TracingContext
+from torch._subclasses.fake_tensor import FakeTensorMode
+from torch.autograd import forward_ad
+from torch.fx.experimental import symbolic_shapes
+from torch.fx.experimental.proxy_tensor import make_fx
+
+# A transformation receives an ATen GraphModule, and whether it is a backward graph.
+Transformation = Callable[[Any, bool], Any]
+
+CompilerError = torch._dynamo.exc.TorchDynamoException
+InductorError = torch._inductor.exc.InductorError
+
+_RECOMPILE_LIMIT = 64
+_compiled_frames: list[set[Any]] = []
+
+
+def is_operator(target: Any) -> bool:
+    return isinstance(target, torch._ops.OpOverload)
+
+
+def is_factory(operator: Any) -> bool:
+    """Returns whether an operator needs a device, because it has no tensor argument."""
+    return not any("Tensor" in str(parameter.type) for parameter in operator._schema.arguments)
+
+
+def is_mutating(target: Any) -> bool:
+    return not is_operator(target) or bool(target._schema.is_mutable)
+
+
+def _accepts_size(kind: Any) -> bool:
+    inner = kind.containedTypes()
+    return any(map(_accepts_size, inner)) or kind.kind() in (
+        "SymIntType",
+        "NumberType",
+        "TensorType",
+    )
+
+
+def arguments_by_name(
+    operator: Any, args: Sequence[Any], kwargs: Mapping[str, Any]
+) -> dict[str, Any]:
+    """Returns all arguments of a call in the order of the schema, including the defaults."""
+    defaults = {given.name: given.default_value for given in operator._schema.arguments}
+    return {**defaults, **dict(zip(defaults, args, strict=False)), **kwargs}
+
+
+@functools.cache
+def size_parameters(operator: Any) -> dict[str, bool]:
+    """Returns for each parameter of an operator whether it accepts a symbolic integer."""
+    return {given.name: _accepts_size(given.real_type) for given in operator._schema.arguments}
+
+
+def has_hint(size: Any) -> bool:
+    """Returns False for a size that depends on the values in a tensor."""
+    return isinstance(size, int) or size.node.hint is not None
+
+
+def hint(size: Any) -> int:
+    """Returns a size's value in the call that is being compiled, without adding a guard."""
+    return size if isinstance(size, int) else int(size.node.hint)
+
+
+def expression(size: Any) -> Any:
+    """Returns an integer, or the SymPy expression of a symbolic size."""
+    if isinstance(size, int):
+        return size
+    return int(size.node.expr) if size.node.expr.is_number else size.node.expr
+
+
+def may_guard(size: Any) -> bool:
+    """Returns whether a guard on a symbolic size is harmless.
+
+    Dynamo rejects a guard within a range that the user has declared, and it stops compiling a
+    function after a few guard failures.
+    """
+    compile_id = CompileContext.current_compile_id()
+    count = compile_id and compile_id.frame_compile_id
+    if count is None or 2 * count >= torch._dynamo.config.recompile_limit:
+        return False
+    return not any(
+        isinstance(constraint, symbolic_shapes.StrictMinMaxConstraint)
+        for tracked in size.node.shape_env.tracked_fakes or ()
+        for constraint in getattr(tracked.symbolic_context, "constraint_sizes", None) or ()
+    )
+
+
+def evaluate_fake(target: Any, args: Sequence[Any], like: Any) -> Any:
+    """Calls an operator on fake tensors. `like` is a fake tensor of the same graph."""
+    with like.fake_mode, torch._dispatch.python.enable_python_dispatcher():
+        return target(*args)
+
+
+def sort_topologically(graph: Any) -> None:
+    from torch._dynamo.graph_deduplication import _stable_topological_sort
+
+    _stable_topological_sort(graph, {node: [] for node in graph.nodes})
+
+
+def _boxed(function: Callable[[list[Any]], Any]) -> Any:
+    """Marks a function that takes its arguments in one list, which it may clear."""
+
+    def call(arguments: list[Any]) -> Any:
+        return function(arguments)
+
+    vars(call)["_boxed_call"] = True
+    return call
+
+
+def eager_function(module: Any) -> Callable[[list[Any]], Any]:
+    """Returns a function of a graph's argument list that frees each value after its last use."""
+    module.graph.set_codegen(torch.fx.graph._BoxedCodeGen())
+    module.recompile()
+    return module.forward  # type: ignore[no-any-return]
+
+
+def run_eagerly(module: Any, inputs: Sequence[Any], build: Transformation) -> Any:
+    """Compiles a Dynamo graph with AOTAutograd, which decomposes nothing here.
+
+    `build` returns the function that runs an ATen graph on a list of arguments.
+    """
+    return aot_autograd(
+        fw_compiler=lambda graph, _: _boxed(build(graph, False)),
+        bw_compiler=lambda graph, _: _boxed(build(graph, True)),
+        keep_inference_input_mutations=True,
+    )(module, inputs)
+
+
+def run_inductors_graphs(module: Any, inputs: Sequence[Any], build: Transformation) -> Any:
+    """Is like `run_eagerly`, but `build` receives the graphs that `run_inductor` transforms."""
+    from torch._inductor.compile_fx import compile_fx
+
+    def inner(graph: Any, _: Any, is_backward: bool = False, **settings: Any) -> Any:
+        return _boxed(build(graph, is_backward))
+
+    caches = {"enable_autograd_cache": False, "enable_remote_autograd_cache": False}
+    with torch._functorch.config.patch(caches):
+        return compile_fx(module, inputs, inner_compile=inner)
+
+
+def run_inductor(
+    module: Any,
+    inputs: Sequence[Any],
+    settings: Mapping[str, Any],
+    transform: Transformation | None,
+    tag: str,
+) -> Any:
+    """Compiles a Dynamo graph with Inductor, after `transform` has changed each ATen graph.
+
+    `tag` identifies what `transform` does. AOTAutograd's cache needs it, because a hit skips the
+    transformation. Inductor's own cache sees the transformed graph, so it does without the tag,
+    and an unchanged graph shares its code with plain `torch.compile`.
+    """
+    from torch._inductor.compile_fx import compile_fx, compile_fx_inner
+
+    if transform is None:
+        return compile_fx(module, inputs, config_patches=dict(settings))
+    config = torch.compiler.config
+    own_tag = config.cache_key_tag
+
+    def inner(graph: Any, *args: Any, **kwargs: Any) -> Any:
+        transform(graph, kwargs.get("is_backward", False))
+        with config.patch(cache_key_tag=own_tag):
+            return compile_fx_inner(graph, *args, **kwargs)
+
+    with config.patch(cache_key_tag=f"{own_tag}warpsmith-{tag}"):
+        return compile_fx(module, inputs, inner_compile=inner, config_patches=dict(settings))
+
+
+def compile_module(module: Any, inputs: Sequence[Any]) -> Callable[..., Any]:
+    """Compiles an ATen GraphModule with Inductor, for these static inputs and without Dynamo."""
+    from torch._inductor import compile
+
+    return compile(module, list(inputs))  # type: ignore[no-any-return]
+
+
+def inductor_settings(mode: str | None, options: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns Inductor's settings for torch.compile's arguments, which PyTorch checks here."""
+    return dict(torch._TorchCompileInductorWrapper(mode, dict(options), None).config)
+
+
+def _unwrapped(backend: Any) -> Any:
+    while hasattr(backend, "_torchdynamo_orig_backend"):
+        backend = backend._torchdynamo_orig_backend
+    return backend
+
+
+def name_of_backend(backend: Any) -> str | None:
+    return getattr(_unwrapped(backend), "compiler_name", None)
+
+
+def settings_if_inductor(backend: Any) -> dict[str, Any] | None:
+    """Returns the settings of a back end that is Inductor, and None for any other."""
+    backend = _unwrapped(backend)
+    return dict(backend.config) if isinstance(backend, torch._TorchCompileInductorWrapper) else None
+
+
+def replace_backend(replace: Callable[[Any], Any]) -> None:
+    """Changes the back end of the graph that Dynamo is tracing."""
+    output = InstructionTranslator.current_tx().output
+    output.compiler_fn = replace(output.compiler_fn)
+
+
+def function_of(module: Any) -> Callable[..., Any]:
+    """Returns a function that runs a Dynamo graph, and that Dynamo can trace again."""
+    return torch.fx.GraphModule(module, copy.deepcopy(module.graph))  # type: ignore[no-any-return]
+
+
+def trace_functional(function: Callable[..., Any], inputs: Sequence[Any], device: Any) -> Any:
+    """Returns the ATen graph for contiguous tensors of each (shape, dtype), or None on failure.
+
+    Its only mutations are final copies into its inputs.
+    """
+    with torch._guards.tracing(None), FakeTensorMode(allow_non_fake_inputs=True), torch.no_grad():
+        tensors = [torch.empty(shape, dtype=dtype, device=device) for shape, dtype in inputs]
+        try:
+            return make_fx(torch.func.functionalize(lambda *given: function(*given)))(*tensors)
+        except RuntimeError:
+            return None
+
+
+def note_frame() -> None:
+    """Records the function that Dynamo is compiling, for `isolated`."""
+    if _compiled_frames:
+        _compiled_frames[-1].add(TracingContext.get_traced_code()[0])
+
+
+@contextlib.contextmanager
+def isolated() -> Iterator[None]:
+    """Keeps the compilations within the context from affecting earlier and later ones.
+
+    Dynamo counts recompilations and remembers the sizes that it has seen for each function.
+    """
+    sizes_seen, pgo._CODE_STATE = pgo._CODE_STATE, pgo.defaultdict(pgo.CodeState)
+    _compiled_frames.append(set())
+    try:
+        with torch._guards.tracing(None), torch._guards.compile_context(None):
+            yield
+    finally:
+        pgo._CODE_STATE = sizes_seen
+        for code in _compiled_frames.pop():
+            torch._dynamo.reset_code(code)
+
+
+def compile_function(
+    function: Callable[..., Any],
+    backend: Any,
+    on_guards: Callable[[Mapping[str, Any]], None],
+    dynamic: bool | None = None,
+) -> Callable[..., Any]:
+    """Returns `torch.compile(function)`, which also notices hooks that are added later.
+
+    After each compilation, `on_guards` receives the guarded values by their Python expression.
+    """
+
+    def keep_all(guards: Sequence[Any]) -> list[bool]:
+        on_guards({guard.name: guard.value for guard in guards if guard.has_value})
+        return [True] * len(guards)
+
+    options = {"guard_filter_fn": keep_all}
+    compiled = torch.compile(function, backend=backend, dynamic=dynamic, options=options)
+    config = torch._dynamo.config
+    limit = max(config.recompile_limit, _RECOMPILE_LIMIT)
+    # `config.patch` would cost several microseconds in every call.
+    patch = config._make_closure_patcher(skip_nnmodule_hook_guards=False, recompile_limit=limit)
+
+    def call(*args: Any, **kwargs: Any) -> Any:
+        revert = patch()
+        try:
+            return compiled(*args, **kwargs)
+        finally:
+            revert()
+
+    return call
+
+
+def mark_dynamic(tensor: Any, axis: int) -> None:
+    """Makes Dynamo trace an axis symbolically if it can. The mark is in `vars(tensor)`."""
+    torch._dynamo.maybe_mark_dynamic(tensor, axis)
+
+
+def active_transform() -> str | None:
+    """Returns the name of a tracer or transform under which Dynamo cannot run, or None."""
+    if torch._C._are_functorch_transforms_active() or forward_ad._current_level >= 0:
+        return "a torch.func transform or forward-mode differentiation"
+    if torch._C._is_tracing() or torch.fx._symbolic_trace._is_fx_tracing_flag:
+        return "a TorchScript or FX trace"
+    return "a dispatch mode" if torch._C._len_torch_dispatch_stack() else None

@@ -1,0 +1,127 @@
+"""Runs the `forward` of optimized modules through Dynamo, and warns when no kernel runs."""
+
+from __future__ import annotations
+
+import threading
+import warnings
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+import torch
+
+from warpsmith.backend import guards, internals, kernel_calls, modules
+from warpsmith.backend.compiler import Compiler
+from warpsmith.backend.store import Entry
+from warpsmith.dropin.module_kernel import ModuleKernel
+
+_UNEXPLAINED = "no kernel was kept for the operations and the values of this call"
+
+
+class _Call(threading.local):
+    """The call that the current thread is making."""
+
+    module: Any = None
+    # These are the guarded values of each graph that has run.
+    facts: list[guards.Facts] | None = None
+
+
+class Runner:
+    """The kernels of one description with their compiled code. Copies of a module share it."""
+
+    def __init__(self, description: Mapping[str, Any]) -> None:
+        self._description, self._call, self._has_warned = description, _Call(), False
+        self._compiler: Compiler | ModuleKernel
+        if description["format"] == 1:
+            self._compiler = ModuleKernel(description)
+            self._examples: guards.Examples = {}
+        else:
+            entries = map(Entry.from_json, description["entries"])
+            self._compiler = Compiler(entries, description["compile"])
+            self._examples = dict(description["guards"])
+        self.has_kernels = description["format"] == 1 or bool(description["entries"])
+        self._newest_facts: guards.Facts = {}
+        self._forward = internals.compile_function(
+            modules.new_original_forward(),
+            self._compile_graph,
+            self._remember,
+            dynamic=False if description["format"] == 1 else None,
+        )
+        self.key = modules.register(self)
+
+    def __deepcopy__(self, memo: Any) -> Runner:
+        return self
+
+    def __reduce__(self) -> Any:
+        return Runner, (self._description,)
+
+    def _compile_graph(self, graph: Any, inputs: Sequence[Any]) -> Any:
+        compiled = self._compiler(graph, inputs)
+        facts = self._newest_facts = {}
+
+        def call(*arguments: Any) -> Any:
+            if self._call.facts is not None:
+                self._call.facts.append(facts)
+            return compiled(*arguments)
+
+        return call
+
+    def _remember(self, guarded: Mapping[str, Any]) -> None:
+        """Describes the guards of the graph that Dynamo has just compiled, if there is one."""
+        self._newest_facts |= guards.facts_of(guarded, modules.parameter_names(self._call.module))
+        self._newest_facts = {}
+
+    def _obstacle(self, module: Any, args: Sequence[Any], kwargs: Mapping[str, Any]) -> str | None:
+        """Returns why a call must bypass Dynamo, or None."""
+        if transform := internals.active_transform():
+            return f"{transform} is active"
+        if not module.recompute_gradients and torch.is_grad_enabled():
+            tensors = [*module.parameters(), *modules.named_tensors(module, args, kwargs).values()]
+            if any(tensor.requires_grad for tensor in tensors):
+                return "gradients are needed, and `recompute_gradients` is False"
+        if isinstance(self._compiler, ModuleKernel):
+            return self._compiler.other_shape(args, kwargs)
+        return None
+
+    def attempt(
+        self, module: Any, args: Sequence[Any], kwargs: Mapping[str, Any]
+    ) -> tuple[Any, str | None]:
+        """Returns the result of a call, and why it ran no kernel, or None if it ran one."""
+        if reason := self._obstacle(module, args, kwargs):
+            return modules.original_forward(module, *args, **kwargs), reason
+        call, before = self._call, kernel_calls()
+        graphs: list[guards.Facts] = []
+        call.module, call.facts = module, graphs
+        try:
+            result = self._forward(module, *args, **kwargs)
+        finally:
+            call.module = call.facts = None
+        if kernel_calls() != before:
+            if isinstance(self._compiler, ModuleKernel) and not self._examples and graphs:
+                self._examples = {name: [value] for name, value in graphs[0].items()}
+            return result, None
+        if not graphs:
+            return result, "Dynamo compiled none of the module's code"
+        facts = {name: value for graph in reversed(graphs) for name, value in graph.items()}
+        return result, "; ".join(guards.differences(facts, self._examples)) or _UNEXPLAINED
+
+    def _warn(self, name: str, reason: str) -> None:
+        if not self._has_warned:
+            self._has_warned = True
+            warnings.warn(f"this call of {name} runs no Warpsmith kernel: {reason}", stacklevel=6)
+
+    def __call__(self, module: Any, args: Sequence[Any], kwargs: Mapping[str, Any]) -> Any:
+        if self._has_warned or not self.has_kernels:
+            bypass = self._obstacle(module, args, kwargs)
+            return (modules.original_forward if bypass else self._forward)(module, *args, **kwargs)
+        result, reason = self.attempt(module, args, kwargs)
+        # A call like an example's may have its only kernels in the backward pass.
+        if reason and not (reason is _UNEXPLAINED and self._examples and torch.is_grad_enabled()):
+            self._warn(modules.name_of(module), reason)
+        return result
+
+    def join(self, outer: Any) -> Any:
+        """Returns the back end for a `torch.compile` of the user that contains the module."""
+        joined = self._compiler.joined(outer)
+        if joined is None and self.has_kernels and internals.name_of_backend(outer) != "warpsmith":
+            self._warn("an optimized module", "the torch.compile around it cannot use its kernels")
+        return joined or outer
