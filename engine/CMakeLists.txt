@@ -15,11 +15,13 @@ if(WARPSMITH_TORCH)
   set(pytest ${WARPSMITH_VENV}/bin/python3 -m pytest -q -p no:cacheprovider)
   set(tests ${CMAKE_CURRENT_SOURCE_DIR}/tests)
   add_test(NAME Engine.TrainsAndServes
-    COMMAND ${pytest} ${tests} --ignore ${tests}/test_train_ranks.py --ignore ${tests}/test_train_hosts.py)
+    COMMAND ${pytest} ${tests} --ignore ${tests}/test_train_ranks.py --ignore ${tests}/test_train_hosts.py
+            --ignore ${tests}/test_train_context_parallel.py)
+  add_test(NAME Engine.SharesSequencesAmongRanks COMMAND ${pytest} ${tests}/test_train_context_parallel.py)
   add_test(NAME Engine.TrainsOnSeveralRanks COMMAND ${pytest} ${tests}/test_train_ranks.py ${tests}/test_train_hosts.py)
   set_tests_properties(Engine.TrainsAndServes PROPERTIES LABELS integration)
-  set_tests_properties(Engine.TrainsOnSeveralRanks PROPERTIES LABELS full)
-  set_tests_properties(Engine.TrainsAndServes Engine.TrainsOnSeveralRanks PROPERTIES
+  set_tests_properties(Engine.TrainsOnSeveralRanks Engine.SharesSequencesAmongRanks PROPERTIES LABELS full)
+  set_tests_properties(Engine.TrainsAndServes Engine.TrainsOnSeveralRanks Engine.SharesSequencesAmongRanks PROPERTIES
     TIMEOUT 900
     ENVIRONMENT "WARPSMITH_LOSS_LIBRARY=$<TARGET_FILE:warpsmith-loss>;PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR};PYTHONDONTWRITEBYTECODE=1")
 endif()

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
+from warpsmith_engine.architecture import ModelLimits
 from warpsmith_engine.models import load_tokenizer
-from warpsmith_engine.serve.architecture import ModelLimits
 from warpsmith_engine.serve.chat import ChatCodec
 from warpsmith_engine.serve.protocol import ApiError, Json, parse_chat_request
 

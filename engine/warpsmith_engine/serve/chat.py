@@ -6,8 +6,8 @@ import uuid
 
 from transformers import PreTrainedTokenizerBase
 
+from warpsmith_engine.architecture import ModelLimits
 from warpsmith_engine.messages import RESERVED_KWARGS
-from warpsmith_engine.serve.architecture import ModelLimits
 from warpsmith_engine.serve.lora import Adapter
 from warpsmith_engine.serve.protocol import ApiError, ChatRequest, Json
 from warpsmith_engine.serve.scheduler import Sequence

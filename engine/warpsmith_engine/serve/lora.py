@@ -3,7 +3,9 @@
 import json
 import math
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
+from typing import Any
 
 import torch
 from safetensors import SafetensorError
@@ -14,6 +16,7 @@ from transformers import PreTrainedModel
 from transformers.pytorch_utils import Conv1D
 
 from warpsmith_engine.errors import InputError
+from warpsmith_engine.expert_lora import Routing, is_experts, run_experts, stored_layers
 
 # These PEFT options change the computation without adding tensors that would reveal them.
 _UNSUPPORTED_OPTIONS = (
@@ -32,7 +35,10 @@ _MERGE_PARAMETERS = 4_000_000
 
 @dataclass(frozen=True, eq=False)
 class Adapter:
-    """For each adapted layer, A [rank, in] and B [out, rank]. B includes the adapter's scale."""
+    """For each adapted layer, A [rank, in] and B [out, rank]. B includes the adapter's scale.
+
+    The factors of routed experts have the expert as a further first axis.
+    """
 
     path: str
     rank: int
@@ -68,12 +74,48 @@ class _LoraLinear:
         return outputs
 
 
+class _ExpertProjection:
+    """The gate, up or down projection of all experts. `weight` is [expert, out, in]."""
+
+    def __init__(self, weight: Tensor) -> None:
+        self.weight = weight
+        self.mask: Tensor | None = None
+        self.factors: tuple[Tensor, Tensor] | None = None
+
+    def use(self, factors: tuple[Tensor, Tensor] | None, _merge: bool) -> None:
+        self.factors = factors
+
+    def update(self, rows: Tensor, routing: Routing) -> Tensor:
+        if self.factors is None:
+            return rows.new_zeros(len(rows), self.weight.shape[1])
+        return routing.low_rank(rows, *self.factors, self.mask)
+
+
+class _LoraExperts:
+    """Runs a layer's routed experts. Without an adapter, they keep their own forward pass."""
+
+    def __init__(self, experts: Any) -> None:
+        weights = (*experts.gate_up_proj.chunk(2, dim=1), experts.down_proj)
+        self.projections = [_ExpertProjection(each) for each in weights]
+        self._plain, self._adapted = experts.forward, partial(run_experts, experts, self._update)
+
+    def forward(self, *args: Any, **kwargs: Any) -> Any:
+        adapted = any(each.factors is not None for each in self.projections)
+        return (self._adapted if adapted else self._plain)(*args, **kwargs)
+
+    def _update(self, name: str, rows: Tensor, routing: Routing) -> Tensor:
+        gate, up, down = self.projections
+        if name == "down_proj":
+            return down.update(rows, routing)
+        return torch.cat([gate.update(rows, routing), up.update(rows, routing)], dim=1)
+
+
 class LoraLayers:
-    """Takes over the linear layers of a model, except for its output head."""
+    """Takes over the linear layers and routed experts of a model, except for its output head."""
 
     def __init__(self, model: PreTrainedModel) -> None:
         self._dtype, self._device = model.dtype, model.device
-        self._layers: dict[str, _LoraLinear] = {}
+        self._layers: dict[str, _LoraLinear | _ExpertProjection] = {}
         # In bfloat16, merging would round away a small update.
         self._may_merge = (
             model.dtype == torch.float32 and model.num_parameters() <= _MERGE_PARAMETERS
@@ -89,8 +131,14 @@ class LoraLayers:
             # A subclass of Linear may compute something else, as the routers of some MoEs do.
             if type(module) in (nn.Linear, Conv1D) and module is not head:
                 weight = module.weight.T if isinstance(module, Conv1D) else module.weight
-                self._layers[name] = _LoraLinear(weight, module.bias)
-                module.forward = self._layers[name].forward
+                self._layers[name] = layer = _LoraLinear(weight, module.bias)
+                module.forward = layer.forward
+            elif is_experts(name, module) and module.is_concatenated and not module.is_transposed:
+                experts = _LoraExperts(module)
+                module.forward = experts.forward
+                stored, layers = stored_layers(name, model.config.model_type)
+                for each, projection in zip(layers, experts.projections, strict=True):
+                    self._layers[f"{stored}.*.{each}"] = projection
 
     def load(self, path: str) -> Adapter:
         """Reads a PEFT folder into device memory. Raises InputError unless it fits the model."""
@@ -142,12 +190,13 @@ class LoraLayers:
         """Returns the factors by layer. Raises ValueError unless every tensor fits a layer."""
         factors = {}
         for name, layer in self._layers.items():
-            down = tensors.pop(f"base_model.model.{name}.lora_A.weight", None)
-            up = tensors.pop(f"base_model.model.{name}.lora_B.weight", None)
+            down, up = (
+                _take(tensors, f"base_model.model.{name}.lora_{factor}.weight", len(layer.weight))
+                for factor in "AB"
+            )
             if down is None and up is None:
                 continue
-            outputs, inputs = layer.weight.shape
-            shapes = ((rank, inputs), (outputs, rank))
+            shapes = _factor_shapes(layer.weight, rank)
             if down is None or up is None or (down.shape, up.shape) != shapes:
                 raise ValueError(f"{name} needs lora_A and lora_B of shapes {shapes}")
             # An infinite weight would pass the mask as NaN and spoil other adapters' requests.
@@ -175,15 +224,31 @@ def _parse_config(text: str) -> tuple[int, float]:
     return rank, alpha / (math.sqrt(rank) if config.get("use_rslora") else rank)
 
 
+def _take(tensors: dict[str, Tensor], name: str, experts: int) -> Tensor | None:
+    """Removes a tensor. If `name` has a star, it removes and stacks the tensors of all experts."""
+    if "*" not in name:
+        return tensors.pop(name, None)
+    names = [name.replace("*", str(index)) for index in range(experts)]
+    found = [tensors.pop(each) for each in names if each in tensors]
+    if found and [each.shape for each in found] != [found[0].shape] * experts:
+        raise ValueError(f"{name} needs one shape for all {experts} experts")
+    return torch.stack(found) if found else None
+
+
+def _factor_shapes(weight: Tensor, rank: int) -> tuple[tuple[int, ...], tuple[int, ...]]:
+    *experts, outputs, inputs = weight.shape
+    return (*experts, rank, inputs), (*experts, outputs, rank)
+
+
 def _stack(adapters: list[Adapter], name: str, weight: Tensor) -> tuple[Tensor, Tensor] | None:
     """Returns the adapters' factors for one layer, concatenated along the rank."""
     if not any(name in adapter.factors for adapter in adapters):
         return None
     if len(adapters) == 1:
         return adapters[0].factors[name]
-    outputs, inputs = weight.shape
     pairs = [
-        a.factors.get(name) or (weight.new_zeros(a.rank, inputs), weight.new_zeros(outputs, a.rank))
+        a.factors.get(name) or tuple(map(weight.new_zeros, _factor_shapes(weight, a.rank)))
         for a in adapters
     ]
-    return torch.cat([down for down, _ in pairs]), torch.cat([up for _, up in pairs], dim=1)
+    downs, ups = zip(*pairs, strict=True)
+    return torch.cat(downs, dim=-2), torch.cat(ups, dim=-1)

@@ -4,9 +4,9 @@ import torch
 from torch import Tensor
 from transformers import PreTrainedModel
 
+from warpsmith_engine.architecture import attention_windows, model_limits, unsupported
 from warpsmith_engine.fused_norm import fuse_rms_norms
 from warpsmith_engine.models import attention_for_varying_lengths
-from warpsmith_engine.serve.architecture import attention_windows, model_limits, unsupported
 from warpsmith_engine.serve.attention import IMPLEMENTATION, PackedBatch
 from warpsmith_engine.serve.decode_graphs import DecodeGraphs, recorder_for
 from warpsmith_engine.serve.kv_cache import KvCache, next_power_of_two, padded_length

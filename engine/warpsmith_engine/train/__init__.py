@@ -31,7 +31,8 @@ ids before `start`. Rank 0 forwards each record to the ranks that train it, and 
 A streamed /update also has the flags `policy` and `critic`, which select what it trains.
 
 POST /load {base, dtype, full, critic, lora_rank, lora_alpha, seed, context_tokens, checkpoint,
-            weights_only, disk_folder, checkpoints_kept}
+            weights_only, disk_folder, checkpoints_kept,
+            context_parallel = 1, adapt_experts = true, server = "", sampled = false}
         -> {step, updates, parameters, trainable_parameters, float32}
     Loads the base model with an adapter from `seed`, or from `checkpoint` unless that is "".
     With `full`, the policy has no adapter and all its weights train. A checkpoint must have been
@@ -42,6 +43,9 @@ POST /load {base, dtype, full, critic, lora_rank, lora_alpha, seed, context_toke
     policy's, or with `full` from `seed`. Without `critic`, a checkpoint's critic is dropped.
     Both parameter counts include the adapter and the critic. `float32` is true if the engine
     computes in float32 and the base model is stored in it.
+    `context_parallel` consecutive ranks share each sequence. A new adapter covers the layers that
+    `server` (embedded, vllm or sglang) can load, and routed experts only with `adapt_experts`. A
+    checkpoint keeps its layers. With `sampled`, the engine refuses what `server` cannot load.
     A well-formed request drops the previous model, even if it then fails.
 
 POST /update {step, settings: {likelihood, learning_rate, critic_learning_rate, epochs, clip_low,
@@ -99,8 +103,9 @@ POST /saved {wait} -> {done}
     error. It needs no loaded model, and a failed write leaves the state unchanged.
 
 POST /export {step, path} -> {}
-    Creates a flat folder atomically: a PEFT adapter or, with `full`, a model in Hugging Face's
-    format and in `dtype`, without the tokenizer. A folder that is not empty is refused.
+    Creates a flat folder atomically: an adapter in the layout of `server` or, with `full`, a model
+    in Hugging Face's format and in `dtype`, without the tokenizer. A folder that is not empty is
+    refused.
 
 Errors are {"error": message}. The status is 400 for input that a retry cannot fix, 409 for a wrong
 step or no loaded model, 507 for a full disk or memory, and 500 otherwise. A failed command either

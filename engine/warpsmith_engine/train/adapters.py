@@ -8,10 +8,11 @@ from typing import Any
 
 import torch
 
+from warpsmith_engine.architecture import attention_windows, model_limits
+from warpsmith_engine.expert_lora import EXPERTS, MLP_TARGETS, stored_layers
 from warpsmith_engine.models import load_config, load_structure
-from warpsmith_engine.serve.architecture import attention_windows, model_limits
 from warpsmith_engine.train.errors import BadRequestError
-from warpsmith_engine.train.layout import EXPERTS, Layout
+from warpsmith_engine.train.layout import Layout
 from warpsmith_engine.train.protocol import Load
 
 Weights = dict[str, torch.Tensor]
@@ -28,12 +29,10 @@ _ADAPTABLE_EXPERTS = {
     "qwen3_moe",
     "qwen3_next",
 }
-_MLP_TARGETS = ("gate_proj", "up_proj", "down_proj")
-_MIXTRAL_MLP_TARGETS = ("w1", "w3", "w2")
 _SGLANG_TARGETS = {
     *("q_proj", "k_proj", "v_proj", "qkv_proj", "o_proj", "out_proj"),
     *("q_a_proj", "q_b_proj", "kv_a_proj_with_mqa", "kv_b_proj"),
-    *(*_MLP_TARGETS, "gate_up_proj", EXPERTS),
+    *(*MLP_TARGETS, "gate_up_proj", EXPERTS),
 }
 _EXPERT_FACTOR = re.compile(rf"(.*\.{EXPERTS})\.(gate_up_proj|down_proj)\.(lora_[AB]\.weight)")
 
@@ -61,9 +60,8 @@ def plan_adapters(layout: Layout, request: Load, saved_targets: list[str] | None
     adapted = layout.adapting(saved_targets)
     if request.sampled and (others := sorted(set(adapted.target_modules) - loadable)):
         raise BadRequestError(
-            f"the checkpoint's adapter covers {', '.join(others)}, which the {request.server} "
-            "server cannot load; use vLLM, or export the checkpoint with --merge and use the "
-            "result as the base"
+            f"the checkpoint's adapter covers {', '.join(others)}, which SGLang cannot load; use "
+            "vLLM, or export the checkpoint with --merge and use the result as the base"
         )
     return adapted
 
@@ -82,7 +80,7 @@ def _check_model(layout: Layout, request: Load) -> None:
 
 def _loadable(layout: Layout, server: str) -> set[str]:
     targets = set(layout.target_modules)
-    if server == "embedded" or layout.architecture not in _ADAPTABLE_EXPERTS:
+    if layout.architecture not in _ADAPTABLE_EXPERTS:
         targets.discard(EXPERTS)
     if server == "sglang":
         targets &= _SGLANG_TARGETS
@@ -112,9 +110,6 @@ def served_adapter(
     stacked = server != "sglang" and (
         architecture == "gpt_oss" or (architecture == "qwen3_5_moe_text" and (nested or not server))
     )
-    names = _MLP_TARGETS
-    if architecture == "mixtral" and server != "sglang":
-        names = _MIXTRAL_MLP_TARGETS
     served: Weights = {}
     for name, tensor in weights.items():
         if (match := _EXPERT_FACTOR.fullmatch(name)) is None:
@@ -122,10 +117,12 @@ def served_adapter(
         elif stacked:
             served |= _stacked(match, tensor)
         else:
-            served |= _per_expert(match, tensor, architecture, names)
+            served |= _per_expert(match, tensor, architecture)
     if stacked:
         parameters = [f"mlp.{EXPERTS}.gate_up_proj", f"mlp.{EXPERTS}.down_proj"]
         return served, {"target_modules": linears, "target_parameters": parameters}
+    # SGLang reads Mixtral's names in the tensors' names, but not among the targets.
+    names = MLP_TARGETS if server == "sglang" else stored_layers(EXPERTS, architecture)[1]
     return served, {"target_modules": sorted({*linears, *names})}
 
 
@@ -138,14 +135,10 @@ def _stacked(match: re.Match[str], tensor: torch.Tensor) -> Weights:
     return {f"{module}.{factor}": flat.contiguous()}
 
 
-def _per_expert(
-    match: re.Match[str], tensor: torch.Tensor, architecture: str, names: tuple[str, str, str]
-) -> Weights:
+def _per_expert(match: re.Match[str], tensor: torch.Tensor, architecture: str) -> Weights:
     """Returns a factor as if each expert had three linear layers. Two of them share their A."""
     module, projection, factor = match.groups()
-    if architecture == "mixtral":
-        module = module.replace(".mlp.", ".block_sparse_moe.")
-    gate, up, down = names
+    module, (gate, up, down) = stored_layers(module, architecture)
     if projection == "down_proj":
         parts = {down: tensor}
     elif "lora_A" in factor:

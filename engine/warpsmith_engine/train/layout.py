@@ -8,6 +8,7 @@ import torch
 from transformers.modeling_layers import GradientCheckpointingLayer
 from transformers.pytorch_utils import Conv1D
 
+from warpsmith_engine.expert_lora import EXPERTS, PROJECTIONS, is_experts
 from warpsmith_engine.models import load_config, load_structure, load_tokenizer
 from warpsmith_engine.train.errors import BadRequestError
 from warpsmith_engine.train.tensor_file import Shapes
@@ -17,9 +18,6 @@ Role = Literal["policy", "critic", "reference"]
 
 VALUE_WEIGHT = "value_head.weight"
 VALUE_BIAS = "value_head.bias"
-# This target stands for all routed experts. It is also the name of their module.
-EXPERTS = "experts"
-EXPERT_PROJECTIONS = ("gate_up_proj", "down_proj")
 
 
 def decoder_layers(model: torch.nn.Module) -> list[torch.nn.Module]:
@@ -67,8 +65,8 @@ class Layout:
                 linears[name] = (module.nx, module.nf)
             elif isinstance(module, torch.nn.Linear) and module is not head:
                 linears[name] = (module.in_features, module.out_features)
-            elif _short_name(name) == EXPERTS and getattr(module, "has_gate", False):
-                for projection in EXPERT_PROJECTIONS:
+            elif is_experts(name, module):
+                for projection in PROJECTIONS:
                     count, rows, columns = module.get_parameter(projection).shape
                     inputs, outputs = (rows, columns) if module.is_transposed else (columns, rows)
                     experts[f"{name}.{projection}"] = (count, inputs, outputs)

@@ -7,8 +7,8 @@ import torch
 from peft import LoraConfig, get_peft_model
 from transformers import PreTrainedModel
 
+from warpsmith_engine.expert_lora import Routing, run_experts
 from warpsmith_engine.train.errors import BadRequestError
-from warpsmith_engine.train.expert_lora import Factors, adapt_experts, new_factor
 from warpsmith_engine.train.fused_lora import fuse_lora_layers
 from warpsmith_engine.train.group import Group
 from warpsmith_engine.train.layout import VALUE_BIAS, VALUE_WEIGHT, Layout, Role, factor_names
@@ -90,16 +90,19 @@ class LoraNetwork(Network):
                 model.add_adapter(role, config)
             self._bind_adapter(model, role)
         fuse_lora_layers(model)
-        scale = request.lora_alpha / request.lora_rank
         for name in {each.rpartition(".")[0] for each in self._layout.experts}:
-            adapt_experts(base.get_submodule(name), partial(self._expert_factors, name), scale)
+            experts = base.get_submodule(name)
+            experts.forward = partial(run_experts, experts, partial(self._expert_update, name))
         return model
 
-    def _expert_factors(self, module: str, projection: str) -> Factors | None:
+    def _expert_update(
+        self, module: str, projection: str, rows: torch.Tensor, routing: Routing
+    ) -> torch.Tensor | None:
         if self._role not in self.trainable:
             return None
-        down, up = factor_names(f"{module}.{projection}")
-        return self.trainable[self._role][down], self.trainable[self._role][up]
+        a, b = (self.trainable[self._role][key] for key in factor_names(f"{module}.{projection}"))
+        scale = self._request.lora_alpha / self._request.lora_rank
+        return routing.low_rank(rows, a.to(self._dtype), (b * scale).to(self._dtype))
 
     def _bind_adapter(self, model: Any, role: Role) -> None:
         """Records the new model's adapter, or replaces it by the one recorded earlier."""
@@ -115,10 +118,16 @@ class LoraNetwork(Network):
         for key in (each for name in self._layout.experts for each in factor_names(name)):
             shapes[key] = expected[key]
             if key not in self.trainable[role]:
-                factor = new_factor(key, expected[key]).to(self._group.device)
+                factor = _new_factor(key, expected[key]).to(self._group.device)
                 self.trainable[role][key] = torch.nn.Parameter(factor)
         if shapes != expected:
             raise BadRequestError(
                 f"the architecture {self._layout.architecture} cannot be trained: PEFT adapts "
                 "other weights than its linear layers; choose another architecture"
             )
+
+
+def _new_factor(name: str, shape: tuple[int, ...]) -> torch.Tensor:
+    """Returns a factor as PEFT initializes it: A is uniform, and B is zero."""
+    bound = shape[-1] ** -0.5
+    return torch.empty(shape).uniform_(-bound, bound) if ".lora_A." in name else torch.zeros(shape)

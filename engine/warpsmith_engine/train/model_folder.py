@@ -54,7 +54,10 @@ class ModelFolder:
             loaded = load_base(self._base, self._dtype)
             yield from self.stored({name: loaded.get_buffer(name) for name in buffers}).items()
             copied = []
-        for name in (*copied, *sorted(self._ignored() - self.stored(state).keys())):
+        # Older files leave out the decoder's prefix.
+        prefix, own = f"{self._model.base_model_prefix}.", self.stored(state).keys()
+        copied += sorted(self._ignored() - own - {name.removeprefix(prefix) for name in own})
+        for name in copied:
             with safetensors.safe_open(self._files[name], "pt") as file:
                 yield name, file.get_tensor(name)
 

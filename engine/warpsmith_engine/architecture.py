@@ -1,4 +1,4 @@
-"""Reads what the server must know of a model's architecture, and rejects unsupported ones."""
+"""Reads what the embedded server must know of an architecture, and rejects unsupported ones."""
 
 from dataclasses import dataclass
 
