@@ -43,6 +43,10 @@ ARROWS: dict[str, Arrows] = {
         "trl": ["client", "completions"],
         "verifiers": ["client", "models"],
         "verl": ["client", "models"],
+        "episodes": ["client", "installation", "judging", "models", "prompts", "sent_suites"],
+        "rollouts": ["episodes", "prompts"],
+        "slime": ["client", "episodes", "rollouts"],
+        "verl_agent": ["client", "episodes", "rollouts"],
         "mcp_evaluation": ["client", "errors", "models", "sent_suites"],
         "mcp": ["client", "errors", "installation", "judging", "mcp_evaluation"],
         # These modules read run data through the client.
@@ -50,7 +54,9 @@ ARROWS: dict[str, Arrows] = {
         "demonstrations": ["client", "errors", "run_data"],
         "scoring": ["errors", "installation"],
         "scores": ["client", "errors"],
-        "tensorboard": ["client", "errors", "scores"],
+        "run_metrics": ["client", "errors", "scores"],
+        "tensorboard": ["client", "run_metrics"],
+        "wandb": ["client", "errors", "run_metrics"],
         "__init__": [
             *("client", "completions", "errors", "models", "run_data", "scoring", "verifiers"),
             *("importer", "kernels", "optimizer"),
