@@ -28,6 +28,7 @@ enum LibraryOp {
   convTranspose1d @9;
   convTranspose2d @10;
   convTranspose3d @11;
+  scaledDotProductAttention @12;
 }
 
 struct NamedSizes {
@@ -276,6 +277,13 @@ struct Convolution {
   groups @4 :Int64 = 1;
 }
 
+struct Attention {
+  # These are the settings of scaled_dot_product_attention.
+  isCausal @0 :Bool;
+  enableGqa @1 :Bool;
+  scale @2 :Float64;
+}
+
 struct ResolvedLaunch {
   kernel @0 :Int32;  # index into CompiledCandidate::kernels; of no meaning for a library step
   grid @1 :List(UInt32) $Record.array(3) $Record.init("1, 1, 1");
@@ -290,6 +298,7 @@ struct ResolvedLaunch {
   call @10 :OperatorCall;
   cooperative @11 :Bool;
   carveoutPercent @12 :Int32 = -1;  # This is the preferred shared-memory carveout; -1 leaves the default.
+  attention @13 :Attention;
 }
 
 struct ResolvedPlan {

@@ -28,11 +28,13 @@ constexpr bool IsPythonForm(CandidateForm form) {
 
 // Of a convolution; 0: the routine is none.
 constexpr size_t SpatialDimensions(LibraryOp op) {
-  return op < LibraryOp::kConv1d
+  return op < LibraryOp::kConv1d || op > LibraryOp::kConvTranspose3d
              ? 0
              : (static_cast<size_t>(op) - static_cast<size_t>(LibraryOp::kConv1d)) % 3 + 1;
 }
-constexpr bool IsTransposed(LibraryOp op) { return op >= LibraryOp::kConvTranspose1d; }
+constexpr bool IsTransposed(LibraryOp op) {
+  return op >= LibraryOp::kConvTranspose1d && op <= LibraryOp::kConvTranspose3d;
+}
 
 // Returns whether PyTorch executes the step: a library routine, or an operator of a ModelNew.
 inline bool IsLibraryStep(const ResolvedLaunch& step) {

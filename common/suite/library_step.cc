@@ -5,7 +5,10 @@
 
 #include <algorithm>
 #include <array>
+#include <cmath>
 #include <tuple>
+
+#include "common/base/parse.h"
 
 namespace warpsmith {
 namespace {
@@ -15,6 +18,7 @@ using Shape = std::vector<int64_t>;
 // Transposed ones have the last, too.
 constexpr std::array<std::string_view, 5> kSettings = {"stride", "padding", "dilation", "groups",
                                                        "output_padding"};
+constexpr std::array<std::string_view, 3> kAttentionSettings = {"is_causal", "enable_gqa", "scale"};
 
 constexpr int64_t kMaxSetting = 65535;  // what is reckoned with it does not overflow
 
@@ -106,6 +110,34 @@ Status CheckConvolution(LibraryOp op, const Convolution& by,
   return Has(out, wanted);
 }
 
+Status CheckAttention(const Attention& settings, std::span<const BufferSpec* const> buffers) {
+  const BufferSpec &query = *buffers[0], &key = *buffers[1], &value = *buffers[2];
+  const size_t rank = query.shape.size();
+  if (rank < 2 || rank > 4)
+    return Misfit(query, "[batch, heads, rows, width] or its last dimensions");
+  RETURN_IF_ERROR(HasRank(key, rank, "the rank of the query"));
+  RETURN_IF_ERROR(HasRank(value, rank, "the rank of the query"));
+  Shape wanted = query.shape;
+  wanted[rank - 2] = key.shape[rank - 2];
+  if (settings.enable_gqa && rank > 2) {
+    const int64_t heads = wanted[rank - 3] = key.shape[rank - 3];
+    if (heads == 0 || query.shape[rank - 3] % heads != 0)
+      return Misfit(key, "a number of heads that divides the query's");
+  }
+  RETURN_IF_ERROR(Has(key, wanted));
+  wanted.back() = value.shape.back();
+  RETURN_IF_ERROR(Has(value, wanted));
+  wanted = query.shape;
+  if (buffers.size() == 5) {
+    if (settings.is_causal)
+      return Fail(ErrorCode::kInvalidInput, "is_causal excludes a mask; remove one of them");
+    wanted.back() = key.shape[rank - 2];
+    RETURN_IF_ERROR(Stretches(*buffers[3], wanted));
+  }
+  wanted.back() = value.shape.back();
+  return Has(*buffers.back(), wanted);
+}
+
 }  // namespace
 
 std::string LibraryOpNames() {
@@ -122,6 +154,7 @@ std::vector<LibraryOp> LibraryOps(const Plan& plan) {
 }
 
 std::span<const std::string_view> SettingsOf(LibraryOp op) {
+  if (op == LibraryOp::kScaledDotProductAttention) return kAttentionSettings;
   if (SpatialDimensions(op) == 0) return {};
   return std::span(kSettings).first(IsTransposed(op) ? 5 : 4);
 }
@@ -132,7 +165,8 @@ OperandCount OperandsOf(LibraryOp op) {
     case LibraryOp::kBmm: return {2, 2};
     case LibraryOp::kAddmm:
     case LibraryOp::kBaddbmm: return {3, 3};
-    default: return {2, 3};  // a bias may follow
+    case LibraryOp::kScaledDotProductAttention: return {3, 4};  // A mask may follow.
+    default: return {2, 3};                                     // a bias may follow
   }
 }
 
@@ -168,8 +202,27 @@ Result<Convolution> ConvolutionOf(const LaunchSpec& step, const Names& names) {
   return made;
 }
 
-Status CheckLibraryStep(LibraryOp op, const Convolution& convolution,
-                        std::span<const BufferSpec* const> buffers) {
+Result<Attention> AttentionOf(const LaunchSpec& step, const Names& names, const BufferSpec& query) {
+  const int64_t width = query.shape.empty() ? 1 : std::max<int64_t>(query.shape.back(), 1);
+  Attention made{.scale = 1 / std::sqrt(static_cast<double>(width))};
+  for (const auto& [name, texts] : step.settings) {
+    if (texts.size() != 1) return Fail(ErrorCode::kInvalidInput, name + ": write one number");
+    if (name == "scale") {
+      const auto scale = ParseWhole<double>(texts[0]);
+      if (!scale || !std::isfinite(*scale))
+        return Fail(ErrorCode::kInvalidInput, "scale: write a number, such as 0.125");
+      made.scale = *scale;
+      continue;
+    }
+    const auto value = EvaluateExpression(texts[0], names);
+    if (!value) return Wrap(value.error(), name);
+    (name == "is_causal" ? made.is_causal : made.enable_gqa) = *value != 0;
+  }
+  return made;
+}
+
+Status CheckLibraryStep(const ResolvedLaunch& step, std::span<const BufferSpec* const> buffers) {
+  const LibraryOp op = step.op;
   const BufferSpec& first = *buffers[0];
   if (IsFloat8(first.dtype))
     return Fail(
@@ -180,8 +233,11 @@ Status CheckLibraryStep(LibraryOp op, const Convolution& convolution,
     return Fail(ErrorCode::kInvalidInput,
                 fmt::format("`{}` has dtype {}; library steps need a floating-point dtype",
                             first.name, ToString(first.dtype)));
-  for (const BufferSpec* buffer : buffers)
-    if (buffer->dtype != first.dtype)
+  const auto is_boolean_mask = [&](const BufferSpec* const& buffer) {
+    return buffers.size() == 5 && &buffer == &buffers[3] && buffer->dtype == Dtype::kBool;
+  };
+  for (const BufferSpec* const& buffer : buffers)
+    if (buffer->dtype != first.dtype && !is_boolean_mask(buffer))
       return Fail(ErrorCode::kInvalidInput,
                   fmt::format("`{}` has dtype {}; expected {}, as in `{}`", buffer->name,
                               ToString(buffer->dtype), ToString(first.dtype), first.name));
@@ -194,7 +250,8 @@ Status CheckLibraryStep(LibraryOp op, const Convolution& convolution,
           CheckProduct(*buffers[1], *buffers[2], *buffers[3], op == LibraryOp::kAddmm ? 2 : 3));
       return Stretches(first, buffers[3]->shape);
     case LibraryOp::kLinear: return CheckLinear(buffers);
-    default: return CheckConvolution(op, convolution, buffers);
+    case LibraryOp::kScaledDotProductAttention: return CheckAttention(step.attention, buffers);
+    default: return CheckConvolution(op, step.convolution, buffers);
   }
 }
 

@@ -1,6 +1,6 @@
 // Steps of a plan that PyTorch's routines do in place of kernels: what each takes, and the shapes
 // that fit together. Operands stand in PyTorch's order, and have its meaning; nothing is broadcast
-// but what `addmm` and `baddbmm` add. Pure.
+// but what `addmm` and `baddbmm` add, and the mask of attention. Pure.
 #pragma once
 
 #include <span>
@@ -14,14 +14,14 @@
 
 namespace warpsmith {
 
-// "mm, addmm, ..., conv_transpose3d".
+// "mm, addmm, ...".
 std::string LibraryOpNames();
 
 // The routines that a plan's steps call, each once, in the order of their first steps.
 std::vector<LibraryOp> LibraryOps(const Plan& plan);
 
-// The settings that a step of this kind may have: "stride", "padding" ... None but for
-// convolutions.
+// The settings that a step of this kind may have: "stride", "padding" ... None for
+// matrix products.
 std::span<const std::string_view> SettingsOf(LibraryOp op);
 
 // How many operands it takes: `least` without its bias.
@@ -34,10 +34,13 @@ OperandCount OperandsOf(LibraryOp op);
 // names the setting.
 Result<Convolution> ConvolutionOf(const LaunchSpec& step, const Names& names);
 
+// Returns the settings of an attention step. The default scale follows from the query's shape.
+[[nodiscard]] Result<Attention> AttentionOf(const LaunchSpec& step, const Names& names,
+                                            const BufferSpec& query);
+
 // Holds a step's buffers, its operands and then what it writes, to each other and to the routine.
 // kInvalidInput names the buffer that does not fit, and says what would. There are as many as
-// OperandsOf says, and one; `convolution` has a number for each spatial dimension.
-Status CheckLibraryStep(LibraryOp op, const Convolution& convolution,
-                        std::span<const BufferSpec* const> buffers);
+// OperandsOf says, and one; the step's `convolution` has a number for each spatial dimension.
+Status CheckLibraryStep(const ResolvedLaunch& step, std::span<const BufferSpec* const> buffers);
 
 }  // namespace warpsmith

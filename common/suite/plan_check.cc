@@ -27,14 +27,15 @@ Status Name(const std::string& name, const char* what) {
 }
 
 Status LibraryStep(const LaunchSpec& step) {
-  if (step.op > LibraryOp::kConvTranspose3d)
+  if (step.op > LibraryOp::kScaledDotProductAttention)
     return Fail(ErrorCode::kInvalidInput, "op: not a library routine");
   RETURN_IF_ERROR(Expressions(step.args, 0, kMaxArguments, "args", CheckArgument));
   const auto known = SettingsOf(step.op);
   for (const auto& [name, sizes] : step.settings) {
     if (std::ranges::find(known, name) == known.end())
       return Fail(ErrorCode::kInvalidInput, "a setting that the routine does not have");
-    RETURN_IF_ERROR(Expressions(sizes, 1, 3, "settings"));
+    RETURN_IF_ERROR(
+        Expressions(sizes, 1, 3, "settings", name == "scale" ? CheckArgument : CheckExpression));
   }
   return {};
 }

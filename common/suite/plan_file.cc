@@ -38,9 +38,10 @@ void ReadLet(const YamlNode& node, Plan* plan, YamlProblems* problems) {
 
 // One to three expressions.
 std::vector<std::string> ReadSize(const YamlNode* node, const std::string& name,
-                                  YamlProblems* problems) {
+                                  YamlProblems* problems,
+                                  Status (*check)(std::string_view) = CheckExpression) {
   if (!node) return {};
-  auto parts = ReadExpressions(*node, name, problems);
+  auto parts = ReadExpressions(*node, name, problems, check);
   if (!parts) return {};
   if (parts->empty() || parts->size() > 3) {
     problems->Add(*node, fmt::format("{}: {} sizes; write one to three", name, parts->size()));
@@ -81,7 +82,8 @@ LaunchSpec ReadLibraryStep(const YamlNode& node, const YamlNode& op, std::string
   for (const std::string_view name : settings)
     if (const auto* value = fields.Find(name))
       step.settings[std::string(name)] =
-          ReadSize(value, fmt::format("{}: {}", what, name), problems);
+          ReadSize(value, fmt::format("{}: {}", what, name), problems,
+                   name == "scale" ? CheckArgument : CheckExpression);
   return step;
 }
 

@@ -163,10 +163,12 @@ class Resolver {
     if (task_.ops == LibraryUse::kNone)
       return Reject("this task allows no library steps (`ops: none`); write a kernel");
     const auto [least, most] = OperandsOf(spec.op);
+    const bool attends = spec.op == LibraryOp::kScaledDotProductAttention;
     if (spec.args.size() < least || spec.args.size() > most)
       return Reject(fmt::format("args: {} operands; it takes {}", spec.args.size(),
                                 least == most ? fmt::format("{}", least)
-                                              : fmt::format("{}, or {} with a bias", least, most)));
+                                              : fmt::format("{}, or {} with a {}", least, most,
+                                                            attends ? "mask" : "bias")));
     ResolvedLaunch out{.op = spec.op};
     std::vector<const BufferSpec*> buffers;
     std::vector<std::string> names = spec.args;
@@ -194,8 +196,13 @@ class Resolver {
     auto convolution = ConvolutionOf(spec, scope_);
     if (!convolution) return Reject(convolution.error().message);
     out.convolution = std::move(*convolution);
+    if (attends) {
+      const auto attention = AttentionOf(spec, scope_, *buffers[0]);
+      if (!attention) return Reject(attention.error().message);
+      out.attention = *attention;
+    }
     if (ElementsOf(*buffers.back()) == 0) return true;  // nothing to write
-    if (const auto fits = CheckLibraryStep(spec.op, out.convolution, buffers); !fits)
+    if (const auto fits = CheckLibraryStep(out, buffers); !fits)
       return Reject(fits.error().message);
     resolved_.launches.push_back(std::move(out));
     return true;

@@ -320,6 +320,22 @@ class LibrarySteps : public Resolving {
   }
 };
 
+TEST_F(LibrarySteps, AttentionChecksItsHeadsMaskAndSettings) {
+  constexpr LibraryOp kOp = LibraryOp::kScaledDotProductAttention;
+  const std::vector<std::string> query = {"6", "5", "8"}, key = {"2", "7", "8"}, mask = {"5", "7"};
+  EXPECT_EQ(Step(kOp, {query, query, query, query}, {{"is_causal", {"1"}}, {"scale", {"0.5"}}}),
+            "fits");
+  EXPECT_EQ(Step(kOp, {query, key, key, mask, query}, {{"enable_gqa", {"1"}}}), "fits");
+  EXPECT_THAT(Step(kOp, {query, key, key, query}), HasSubstr("expected [6, 7, 8]"));
+  EXPECT_THAT(Step(kOp, {key, query, query, key}, {{"enable_gqa", {"1"}}}), HasSubstr("divides"));
+  EXPECT_THAT(Step(kOp, {query, query, query, mask, query}), HasSubstr("expected [6, 5, 5]"));
+  EXPECT_THAT(Step(kOp, {query, query, query, {"5"}, query}, {{"is_causal", {"1"}}}),
+              HasSubstr("excludes a mask"));
+  EXPECT_THAT(Step(kOp, {query, query, query, query}, {{"scale", {"rows"}}}),
+              HasSubstr("write a number"));
+  EXPECT_THAT(Step(kOp, {{"8"}, {"8"}, {"8"}, {"8"}}), HasSubstr("[batch, heads, rows, width]"));
+}
+
 TEST_F(LibrarySteps, ProductsFitByTheirShapes) {
   EXPECT_EQ(Step(LibraryOp::kMm, {{"2", "3"}, {"3", "5"}, {"2", "5"}}), "fits");
   EXPECT_EQ(Step(LibraryOp::kMm, {{"2", "3"}, {"5", "3"}, {"2", "5"}}),

@@ -102,6 +102,16 @@ void Linear(const at::Tensor& input, const at::Tensor& weight,
     at::mm_out(rows, input.flatten(0, -2), weight.t());
 }
 
+// PyTorch's fused kernels take only tensors with four dimensions.
+void Attend(const Attention& settings, std::vector<at::Tensor> tensors) {
+  for (at::Tensor& tensor : tensors)
+    while (tensor.dim() < 4) tensor = tensor.unsqueeze(0);
+  const auto mask = tensors.size() > 4 ? std::optional(tensors[3]) : std::nullopt;
+  tensors.back().copy_(at::scaled_dot_product_attention(tensors[0], tensors[1], tensors[2], mask, 0,
+                                                        settings.is_causal, settings.scale,
+                                                        settings.enable_gqa));
+}
+
 // `tensors`: the operands, then what is written.
 void Compute(const ResolvedLaunch& step, std::vector<at::Tensor>& tensors) {
   at::Tensor& out = tensors.back();
@@ -114,6 +124,7 @@ void Compute(const ResolvedLaunch& step, std::vector<at::Tensor>& tensors) {
     case LibraryOp::kAddmm: at::addmm_out(out, first, second, *third); return;
     case LibraryOp::kBaddbmm: at::baddbmm_out(out, first, second, *third); return;
     case LibraryOp::kLinear: Linear(first, second, third, out); return;
+    case LibraryOp::kScaledDotProductAttention: Attend(step.attention, tensors); return;
     default: Convolve(step, first, second, third, out);
   }
 }

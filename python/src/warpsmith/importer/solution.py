@@ -200,6 +200,12 @@ def _library_step(step, buffers, temps, first):
             places = [f"whole[{first + len(numbers) + i}]" for i in range(count)]
             numbers += [_python(size) for size in (sizes * count)[:count]]
             operands.append(places[0] if name == "groups" else f"std::vector<int64_t>{{{', '.join(places)}}}")
+    if step["op"] == "scaled_dot_product_attention":
+        numbers = [_python(step["settings"].get(name, ["0"])[0]) for name in ("is_causal", "enable_gqa")]
+        scale = step["settings"].get("scale")
+        operands += ["std::nullopt"] * (4 - len(operands))
+        operands += ["0.0", f"whole[{first}] != 0", f"double({scale[0]})" if scale else "std::nullopt",
+                     f"whole[{first + 1}] != 0"]
     made = f"at::{step['op']}({', '.join(operands)})"
     out = f"buffers[{buffers.index(step['out'])}]"
     return f"  {out} = {made};\n" if step["out"] in temps else f"  {out}.copy_({made});\n", numbers
