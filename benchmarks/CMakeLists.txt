@@ -60,7 +60,10 @@ if(WARPSMITH_TORCH)
   add_test(NAME benchmark.search
            COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/search/run --set operators --tasks 2
                    --evaluations 4 --seeds 1 --bin $<TARGET_FILE_DIR:warpsmith>)
-  set_tests_properties(benchmark.optimize benchmark.search PROPERTIES LABELS full TIMEOUT 3600 RUN_SERIAL TRUE)
+  add_test(NAME benchmark.models
+           COMMAND ${WARPSMITH_VENV}/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/models/run --quick --device cpu
+                   --bin $<TARGET_FILE_DIR:warpsmith>)
+  set_tests_properties(benchmark.optimize benchmark.search benchmark.models PROPERTIES LABELS full TIMEOUT 3600 RUN_SERIAL TRUE)
 endif()
 
 warpsmith_library(benchmark_long_episode
@@ -101,7 +104,7 @@ set_tests_properties(benchmark.learning_statistics PROPERTIES
   LABELS benchmark ENVIRONMENT "PYTHONPATH=${PROJECT_SOURCE_DIR}/python/src;PYTHONDONTWRITEBYTECODE=1")
 if(WARPSMITH_TORCH)
   # The manual runs these scripts directly, so each must find the project's Python environment itself.
-  foreach(name decode http learning optimize scaling search solutions synthesize tasks training)
+  foreach(name decode http learning models optimize scaling search solutions synthesize tasks training)
     add_test(NAME benchmark.starts.${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${name}/run --help)
     set_tests_properties(benchmark.starts.${name} PROPERTIES
       LABELS "benchmark,full" ENVIRONMENT "WARPSMITH_VENV=${WARPSMITH_VENV};PYTHONDONTWRITEBYTECODE=1")

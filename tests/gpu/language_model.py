@@ -1,4 +1,4 @@
-"""The parts of tests/gpu/run that measure the language model.
+"""The parts of tests/gpu/run that measure language models and other whole models.
 
 Each report is kept in the output folder, so a later call runs only the missing ones. On the host
 device, the parts use small models, which only shows that they work.
@@ -73,4 +73,27 @@ def lora(bench: Any) -> tuple:
         if ours["peak_gib"]:
             memory = ours["peak_gib"] / peer["peak_gib"]
             figures.append(figure(f"{size}: memory over that loop's", memory, most=1))
+    return held(figures)
+
+
+def models(bench: Any) -> tuple:
+    figures, on_gpu = [], bench.args.device == "cuda"
+    names = ("bert", "vit", "resnet", "llama", "mamba", "qwen3_moe") if on_gpu else ("vit",)
+    for mode in ("inference", "training") if on_gpu else ("inference",):
+        for name in names:
+            arguments = (
+                torch_device(bench),
+                "--real" if on_gpu else "--quick",
+                f"--models={name}",
+                f"--modes={mode}",
+                f"--store={bench.args.out}/models",
+                f"--bin={ROOT}/bin",
+            )
+            if not (report := _report(bench, f"models-{name}-{mode}", "models/run", *arguments)):
+                return held(figures, complete=False)
+            speedup = report["models"][0].get("speedup_compile")
+            figures += [
+                figure(f"{name}, {mode}: problems", len(report["problems"]), most=0),
+                figure(f"{name}, {mode}: speed-up over torch.compile", speedup, least=1.05),
+            ]
     return held(figures)
