@@ -114,6 +114,12 @@ def lora(bench: Bench) -> _Result:
     return status == 0, "the losses agree" if status == 0 else "the step failed: see the log"
 
 
+def engine_kernels(bench: Bench) -> _Result:
+    """Packed attention, ring attention and adapters on experts agree with the CPU's."""
+    command = (sys.executable, HERE / "engine_kernels.py", f"--device={bench.args.device}")
+    return last_line(*bench.run(*command))
+
+
 def same_kernels(bench: Bench) -> _Result:
     """The compiled baselines have the kernels of `torch.compile`."""
     command = (sys.executable, HERE / "same_kernels.py", f"--device={bench.args.device}")
@@ -188,6 +194,7 @@ UNTIMED: dict[str, Part] = {
     "replay": replay,
     "graphs": language_model.graphs,
     "lora": lora,
+    "engine_kernels": engine_kernels,
     "same_kernels": same_kernels,
 }
 TIMED: dict[str, Part] = {

@@ -35,7 +35,7 @@ _CPU_FLAGS = {
         "--sleep-on-idle",
     ],
 }
-_CPU_VARIABLES = {
+CPU_VARIABLES = {
     "DO_NOT_TRACK": "1",
     "GLOO_SOCKET_IFNAME": "lo",
     "HF_HUB_OFFLINE": "1",
@@ -77,7 +77,7 @@ class RealServer:
         # In bfloat16, rounding alone gives a sampler gap of about 1e-3.
         words += ["--host=127.0.0.1", f"--port={self._port}", "--dtype=float32"]
         variables = {
-            **_CPU_VARIABLES,
+            **CPU_VARIABLES,
             # Torch's TCP store would listen on every interface.
             "SGLANG_DISTRIBUTED_INIT_METHOD_OVERRIDE": f"file://{self._folder}/{uuid.uuid4()}",
             **self._command.variables,
