@@ -42,7 +42,7 @@ def test_the_command_writes_a_module_that_matches_the_original(tmp_path):
     done = subprocess.run(
         [f"{os.environ['WARPSMITH_BIN']}/warpsmith", "optimize", "problem.py", *flags],
         cwd=tmp_path,
-        env={**os.environ, "TMPDIR": str(tmp_path / "tmp")},
+        env={**os.environ, "TMPDIR": str(tmp_path / "tmp"), "WARPSMITH_STORE": "store"},
         capture_output=True,
         text=True,
     )

@@ -5,17 +5,19 @@ import os
 import pathlib
 import runpy
 import signal
+import socket
 import subprocess
 import sys
-import types
 
 import psutil
 import pytest
 import torch
+from conftest import up
 
+import warpsmith
 from processes import await_
 from warpsmith import dropin
-from warpsmith.optimizer import confirmation
+from warpsmith.backend import kernel_calls
 
 sys.path.append(str(pathlib.Path(__file__).parents[3] / "tests/integration/served_model"))
 from scripted_server import ScriptedServer
@@ -38,11 +40,14 @@ def tanh(x):
 def relu(x):
     return torch.relu(x)
 
-def spectrum(x):
-    return torch.fft.rfft(x).abs()
+def ordered(x):
+    return x.sort(-1).values
 
 def noisy(x):
-    return x + torch.rand_like(x)
+    return torch.rand_like(x)
+
+def broken(x):
+    return x @ x
 
 rows = 64
 
@@ -66,6 +71,7 @@ class Command:
         (folder / "mine.py").write_text(SOURCE)
         self.environment = {k: v for k, v in os.environ.items() if "proxy" not in k.lower()}
         self.environment |= {"TMPDIR": str(self.scratch), "WARPSMITH_PYTHON": sys.executable}
+        self.environment["WARPSMITH_STORE"] = str(folder / "store")
 
     def start(self, *words):
         pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "text": True}
@@ -95,23 +101,6 @@ def command(tmp_path_factory):
     return Command(tmp_path_factory.mktemp("o"))
 
 
-@pytest.mark.parametrize("later", ["valid", "infrastructure"])
-def test_a_noisy_baseline_is_timed_again(tmp_path, later):
-    def outcome(validity):
-        if validity == "infrastructure":
-            return {"infrastructure": {"kind": "too_noisy"}}
-        return {"correct": {"measurements": [{"baseline": "compile", "validity": validity}]}}
-
-    outcomes = iter(map(outcome, ["noisy", later, later]))
-
-    def evaluate(*words):
-        return subprocess.CompletedProcess(words, 0, json.dumps({"outcome": next(outcomes)}))
-
-    workspace = types.SimpleNamespace(path=tmp_path, warpsmith=evaluate)
-    record = confirmation.confirm(workspace, "task", "", "host")
-    assert record["outcome"] == outcome("valid" if later == "valid" else "noisy")
-
-
 def test_the_table_has_both_baselines(command):
     flags = ["--init=3.0", "--size=rows=128", "--minutes=0.25", "--keep-slower"]
     output, errors = command.run("mine.py:Scale", *flags)
@@ -120,9 +109,13 @@ def test_the_table_has_both_baselines(command):
     for title, member in (("eager PyTorch", "speedup_eager"), ("torch.compile", "speedup_compile")):
         [line] = [line for line in output.splitlines() if line.startswith(title)]
         assert f"{report[member]:.2f}x" in line
+    [row] = report["region_table"]
+    [line] = [line for line in output.splitlines() if line.startswith(row["name"])]
+    assert all(f"{row[name]:.1f} us" in line for name in ("before_us", "after_us"))
+    assert f"{row['share']:.1%}" in line and line.endswith("replaced")
     result, x = command.result(), torch.randn(128, 512)
     assert dropin.fallback_reason(result["ModelNew"](3.0), x) is None
-    with pytest.warns(UserWarning, match="other operations"):
+    with pytest.warns(UserWarning, match="factor"):
         assert result["ModelNew"](4.0)(x).equal(4 * x)
     files = ["suite.yaml", "Scale", "kernel.cu", "--device=host", "--depth=verify"]
     subprocess.run([WARPSMITH, "eval", *files], cwd=command.folder / "optimized", check=True)
@@ -133,12 +126,12 @@ def test_a_language_model_starts_from_the_best_kernel_of_the_search(command):
     flags = ["--model=scripted", "--evaluations=4", "--no-compile", "--json"]
     report = json.loads(command.run("mine.py:tanh", *flags)[0])
     kernels = {kernel["policy"]: kernel for kernel in report["kernels"]}
-    assert kernels["search"]["source"].strip() in server.requests[0]["messages"][-1]["content"]
+    searched = [one["source"].strip() for one in report["kernels"] if one["policy"] == "search"]
+    assert any(source in server.requests[0]["messages"][-1]["content"] for source in searched)
     assert "by_model" in kernels["model"]["source"] and report["evaluations"] == 4
-    assert report["speedup_eager"] == max(kernel["speedup_eager"] for kernel in kernels.values())
-    timings = report["kernels"][0]["timings"]
-    faster = timings["eager"]["comparison"] == "faster"
-    assert report["uses_kernel"] == (faster and report["speedup_call"] >= 1)
+    speedups = [kernel["speedup_eager"] for kernel in report["kernels"]]
+    assert speedups[0] == max(speedups) and (speedups[0] > 1 or not report["uses_kernel"])
+    assert report["uses_kernel"] == (report["speedup_call"] is not None)
     x = torch.rand(64, 512)
     tanh = command.result()["tanh"]
     assert (dropin.fallback_reason(tanh, x) is None) == report["uses_kernel"]
@@ -148,18 +141,66 @@ def test_a_language_model_starts_from_the_best_kernel_of_the_search(command):
 def test_without_a_correct_kernel_the_module_keeps_pytorchs_code(command):
     command.serve(KERNEL)
     flags = ["--model=scripted", "--evaluations=2"]
-    output, _ = command.run("mine.py:spectrum", *flags, status=1)
-    assert "cannot write optimize/spectrum" in output and "none of 2 kernels was correct" in output
+    output, _ = command.run("mine.py:ordered", *flags, status=1)
+    assert "the generator cannot write it" in output and "none of 2 kernels was correct" in output
+    assert "optimize/" not in output and "suite" not in output
     assert "keeps PyTorch's code" in output
     x = torch.rand(64, 512)
-    assert command.result()["spectrum"](x).equal(torch.fft.rfft(x).abs())
+    assert command.result()["ordered"](x).equal(x.sort(-1).values)
 
 
 def test_a_large_problem_shrinks_and_a_trivial_range_widens(command):
     (command.folder / "mine.py").write_text(SOURCE.replace("rows = 64", "rows = 1 << 22"))
     report = json.loads(command.run("mine.py:relu", "--evaluations=1", "--no-compile", "--json")[0])
     assert report["correct"] and "too large for the host device" in report["notes"][0]
-    assert "init: normal" in (command.folder / "optimized/suite.yaml").read_text()
+    assert "kind: normal" in (command.folder / "optimized/suite.yaml").read_text()
+
+
+def test_a_function_without_a_region_keeps_pytorchs_code(command):
+    output, errors = command.run("mine.py:noisy", "--no-compile", status=1)
+    assert "no operation that a kernel could replace" in output and "cluster" not in errors
+
+
+def test_a_training_step_at_two_sizes_gets_kernels_for_both_passes_and_ranges(command):
+    flags = ["--train", "--also=rows=1024", "--evaluations=1", "--no-compile", "--keep-slower"]
+    report = json.loads(command.run("mine.py:tanh", *flags, "--json")[0])
+    assert (report["regions"], report["verified"], report["replaced"]) == (2, 2, 2)
+    for is_backward in (False, True):
+        rows = [row for row in report["region_table"] if ("backward" in row["name"]) == is_backward]
+        assert sorted(row["sizes"]["n0"] for row in rows) == [[1, 128], [129, 2048]]
+    tanh = command.result()["tanh"]
+    for rows in (64, 1024, 5, 2000):
+        x, before = torch.randn(rows, 512, requires_grad=True), kernel_calls()
+        got, want = (torch.autograd.grad(y.sum(), x) for y in (tanh(x), torch.tanh(2 * x)))
+        torch.testing.assert_close(got, want)
+        assert kernel_calls() == before + 2
+
+
+def test_two_processes_share_a_store_and_a_third_searches_nothing(command):
+    flags = ["--evaluations=2", "--no-compile", "--json"]
+    processes = [
+        command.start(f"mine.py:{name}", *flags, f"--out={name}") for name in ("tanh", "relu")
+    ]
+    for process in processes:
+        output, errors = process.communicate()
+        assert process.returncode == 0 and json.loads(output)["evaluations"] == 2, errors
+    for name in ("tanh", "relu"):
+        output, errors = command.run(f"mine.py:{name}", *flags)
+        assert json.loads(output)["evaluations"] == 0 and "cluster" not in errors
+
+
+def test_the_search_runs_on_the_users_own_cluster(command, tmp_path):
+    with up(tmp_path, "host"):
+        url = (tmp_path / "runs/current/gateway/address").read_text().strip()
+        flags = ["--evaluations=3", "--no-compile", "--json", f"--cluster={url}"]
+        output, errors = command.run("mine.py:tanh", *flags)
+        [run] = warpsmith.Client(url).request("GET", "/v1/runs")["runs"]
+    assert json.loads(output)["correct"] and "local cluster" not in errors
+    assert run["finished_evaluations"] == 3 and run["state"] in ("cancelled", "complete")
+    with socket.socket() as unused:
+        unused.bind(("127.0.0.1", 0))
+        flags[-1] = f"--cluster=http://127.0.0.1:{unused.getsockname()[1]}"
+        assert "does not respond" in command.run("mine.py:relu", *flags, status=4)[1]
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
@@ -186,7 +227,9 @@ def test_an_interrupted_search_leaves_nothing_behind(command, number):
         (["absent.py"], "absent.py is not a file"),
         (["mine.py"], "defines no Model"),
         (["mine.py:Scale"], "missing 1 required positional argument"),
-        (["mine.py:noisy"], "draws random numbers"),
+        (["mine.py:broken"], "broken fails on example 1"),
+        (["mine.py:tanh", "--also=cols=3"], "the sizes are rows"),
+        (["mine.py:tanh", "--store=mine.py/kernels"], "cannot be written"),
         (["mine.py:tanh", "--evaluations=0"], "evaluations must be"),
         (["mine.py:tanh", "--evaluations=2", "--minutes=1"], "excludes"),
         (["mine.py:tanh", "--model=absent"], "WARPSMITH_MODELS"),

@@ -1,6 +1,7 @@
 """`warpsmith optimize --model` with replies that have host code, and with a server that is down."""
 
 import json
+import math
 import socket
 import threading
 
@@ -68,7 +69,7 @@ __global__ void add_tanh(Half half) {
   half.sums[i] += tanhf(*half.factor * half.x[i]) + half.shift;
 }
 
-extern "C" void solve(const float* x, float* out, int64_t example) {
+extern "C" void solve(const float* x, float* out, int64_t n0) {
   const int n = 64 * 512;
   const float factor = 2;
   float* scratch;
@@ -86,7 +87,7 @@ __global__ void squash(const float* x, float* out) {
   const int i = blockIdx.x * 512 + threadIdx.x;
   out[i] = tanhf(factor * x[i]);
 }
-extern "C" void solve(const float* x, float* out, int64_t example) {
+extern "C" void solve(const float* x, float* out, int64_t n0) {
   const float two = 2;
   cudaMemcpyToSymbol(factor, &two, sizeof(two));
   squash<<<64, 512>>>(x, out);
@@ -125,12 +126,14 @@ def test_a_model_new_becomes_the_module_at_reduced_sizes(command):
     report = json.loads(command.run("problem.py", *flags)[0])
     assert "class Model(" in server.requests[0]["messages"][-1]["content"]
     assert report["kernels"][0]["file"] == "optimized/kernel.py" and report["uses_kernel"]
-    description = json.loads((command.folder / "optimized/dropin.json").read_text())
-    shape = list(map(int, description["record"]["judged"]["task"]["inputs"][0]["shape"]))
+    [row] = [row for row in report["region_table"] if row["replaced"] and row["whole_graph"]]
+    shape = max(row["shapes"], key=math.prod)
     result = command.result()
     plain, fast, x = result["Model"](shape[1]), result["ModelNew"](shape[1]), torch.randn(shape)
     fast.load_state_dict(plain.state_dict())
-    assert dropin.fallback_reason(fast, x) is None
+    with torch.no_grad():
+        assert dropin.fallback_reason(fast, x) is None
+        assert_close(fast(x), plain(x))
     results = [
         (y := model(x), torch.autograd.grad(y.sum(), model.linear.weight))
         for model in (fast, torch.compile(fast, backend="aot_eager", fullgraph=True), plain)

@@ -10,9 +10,13 @@ from torch.testing import assert_close
 
 import warpsmith
 from warpsmith import dropin
+from warpsmith.backend import kernel_calls
+from warpsmith.backend.store import Entry, Store
+from warpsmith.optimizer.report import table
 
 BATCH, TOKENS, WIDTH, HEADS, KV_HEADS, VOCABULARY = 2, 16, 64, 4, 2, 256
 HEAD = WIDTH // HEADS
+FORCED = {"compile_baseline": False, "keep_slower": True}
 
 
 class RmsNorm(nn.Module):
@@ -94,9 +98,9 @@ def loss(module, inputs):
     return (module(*inputs) - inputs[0].roll(1, -1)).square().mean()
 
 
-def train(module, inputs):
+def train(module, inputs, steps=20):
     optimizer = torch.optim.Adam(module.parameters(), lr=0.02)
-    for _ in range(20):
+    for _ in range(steps):
         optimizer.zero_grad()
         loss(module, inputs).backward()
         optimizer.step()
@@ -109,16 +113,27 @@ def outputs_and_gradients(module, inputs):
     return module(*inputs), torch.autograd.grad(loss(module, inputs), leaves)
 
 
+def assert_all_verified(report):
+    assert 0 < report["verified"] == report["regions"], table(report)
+
+
 @pytest.mark.parametrize("kind", MODELS)
-def test_outputs_and_gradients_match_with_trained_weights(kind):
+def test_outputs_and_gradients_match_with_trained_weights(kind, tmp_path):
     torch.manual_seed(0)
     draw = MODELS[kind]
     original = train(kind(), draw())
     # The host device's timings must not decide whether the kernel is tested.
+    example = draw()
     fast = warpsmith.optimize(
-        copy.deepcopy(original), draw(), evaluations=4, compile_baseline=False, keep_slower=True
+        copy.deepcopy(original),
+        example,
+        lambda module: train(module, example, steps=1),
+        evaluations=4,
+        store=tmp_path,
+        **FORCED,
     )
-    assert fast.warpsmith_report["correct"], fast.warpsmith_report["notes"]
+    assert_close(fast.state_dict(), original.state_dict(), rtol=0, atol=0)
+    assert_all_verified(fast.warpsmith_report)
     assert fast.warpsmith_report["kernels"][0]["launches"] > 0
     compiled = torch.compile(fast, backend="aot_eager", fullgraph=True)
     for _ in range(2):
@@ -130,4 +145,55 @@ def test_outputs_and_gradients_match_with_trained_weights(kind):
         # The second round has weights that were trained through the kernel.
         original.load_state_dict(train(fast, inputs).state_dict())
     fewer = [tensor[:1] for tensor in draw()]
-    assert fast(*fewer).equal(original(*fewer))
+    assert_close(fast(*fewer), original(*fewer), rtol=1e-3, atol=1e-4)
+
+
+def unusual_calls():
+    """Returns functions with their arguments. Lint would refuse the first three as rewards."""
+    x, hidden = torch.randn(8, 64), torch.ones(64, 64).triu(1).bool()
+    image = torch.randn(2, 8, 6, 6).contiguous(memory_format=torch.channels_last)
+    return [
+        (lambda x: x * 0 + 1, (x,)),
+        (lambda x, y: x + 1e-9 * y, (x, x + 1)),
+        (lambda x: x.t().clone(memory_format=torch.contiguous_format), (x,)),
+        (lambda x, y: x.sin() * y, (torch.randn(8, 192)[:, 64:128], torch.randn(64).expand(8, 64))),
+        (lambda x: (x.sigmoid(), x.mean((2, 3)), x.amax(1) > 0), (image,)),
+        (lambda x: x.bfloat16().float() * torch.arange(64), (x,)),
+        (lambda x, v: x * v.rsqrt() + v.log(), (x, torch.rand(8, 1) ** 8 + 1e-3)),
+        (
+            lambda scores, mask: (scores + mask).softmax(-1),
+            (torch.randn(4, 64, 64), torch.zeros(64, 64).masked_fill(hidden, -torch.inf)),
+        ),
+        (lambda table, ids: table[ids].tanh(), (torch.randn(100, 16), torch.randint(9, (32,)))),
+    ]
+
+
+@pytest.mark.parametrize("compile_baseline", [False, True])
+def test_trivial_strided_masked_and_indexed_regions_verify(compile_baseline, tmp_path):
+    torch.manual_seed(0)
+    calls = unusual_calls()
+    examples = [lambda module, f=f, args=args: module(f, *args) for f, args in calls]
+    fast = warpsmith.optimize(
+        lambda function, *args: function(*args),
+        *examples,
+        evaluations=1,
+        store=tmp_path,
+        **FORCED | {"compile_baseline": compile_baseline},
+    )
+    assert_all_verified(fast.warpsmith_report)
+    # The example's indices were small, but every row of the table is in the verified range.
+    calls[-1][1][1].random_(90, 100)
+    for function, arguments in calls:
+        before, got = kernel_calls(), fast(function, *arguments)
+        assert kernel_calls() > before
+        assert_close(got, function(*arguments), check_stride=True, rtol=1e-4, atol=1e-4)
+
+
+def test_a_kernel_that_is_wrong_on_the_real_values_is_rejected(tmp_path, monkeypatch):
+    run = Entry.run
+    monkeypatch.setattr(Entry, "run", lambda *given: [out + 0.01 for out in run(*given)])
+    fast = warpsmith.optimize(
+        torch.tanh, torch.randn(8, 64), evaluations=1, store=tmp_path, **FORCED
+    )
+    [row] = fast.warpsmith_report["region_table"]
+    assert "differ from the module's" in row["reason"] and not Store(tmp_path).entries()

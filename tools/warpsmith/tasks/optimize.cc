@@ -48,12 +48,12 @@ Result<int> ExecOptimizer(std::vector<std::string> words) {
 
 void AddOptimize(CLI::App* app, std::function<Result<int>()>* action) {
   CLI::App* command =
-      app->add_subcommand("optimize", "search for a kernel that makes a PyTorch module faster");
+      app->add_subcommand("optimize", "search for kernels that make a PyTorch module faster");
   command->footer(
       "Example:\n  warpsmith optimize problem.py --minutes 5\n  warpsmith optimize model.py:Block "
       "--init 1024 --input 'torch.randn(4096, 1024)'\n\nThe command executes the file's Python "
       "code. See docs/optimize.md.\n\nExit status: 0 a correct kernel was found, even a slower "
-      "one; 1 none was found; 2 bad input;\n3 missing dependency; 4 the local cluster or the "
+      "one; 1 none was found; 2 bad input;\n3 missing dependency; 4 the cluster or the "
       "model's server is down;\n5 "
       "out of disk or memory; 70 internal error; 130 interrupted.");
   command->add_option("file")
@@ -62,15 +62,16 @@ void AddOptimize(CLI::App* app, std::function<Result<int>()>* action) {
   command->add_option("--device")
       ->description("device to optimize for (default: auto, a GPU if there is one)")
       ->check(CLI::IsMember({"auto", "cuda", "host"}));
-  CLI::Option* evaluations = command->add_option("--evaluations")
-                                 ->description("number of kernels to evaluate (default: 64)")
-                                 ->type_name("N");
+  CLI::Option* evaluations =
+      command->add_option("--evaluations")
+          ->description("number of kernels to evaluate, at least one per region (default: 64)")
+          ->type_name("N");
   command->add_option("--minutes")
       ->description("duration of the search")
       ->type_name("M")
       ->excludes(evaluations);
   command->add_option("--model")
-      ->description("language model in WARPSMITH_MODELS that improves the best kernel")
+      ->description("language model in WARPSMITH_MODELS that improves the best kernels")
       ->type_name("NAME");
   command->add_flag("--archive")
       ->description("start the model's episodes from its fastest and most different kernels");
@@ -81,16 +82,25 @@ void AddOptimize(CLI::App* app, std::function<Result<int>()>* action) {
   command->add_option("-o,--out")
       ->description("directory for the results (default: optimized)")
       ->type_name("DIR");
+  command->add_option("--store")
+      ->description("kernel store to fill (default: that of torch.compile's back end)")
+      ->type_name("DIR");
+  command->add_option("--cluster")
+      ->description("gateway of the cluster to search on (default: a private local cluster)")
+      ->type_name("URL");
   const auto add_repeated = [&](const char* flag, const char* type, const char* meaning) {
     command->add_option(flag)->description(meaning)->type_name(type)->take_all();
   };
   add_repeated("--size", "NAME=N", "a size that the file or the expressions use; may be repeated");
   add_repeated("--init", "EXPRESSION", "an argument of the constructor; may be repeated");
   add_repeated("--input", "EXPRESSION", "an argument of forward; may be repeated");
+  add_repeated("--also", "NAME=N,...", "the sizes of a further example call; may be repeated");
+  command->add_flag("--train")->description("optimize the forward and the backward pass");
   command->add_flag("--eval")->description("put the module in eval mode");
-  command->add_flag("--no-compile")->description("skip the comparison with torch.compile");
+  command->add_flag("--no-compile")
+      ->description("run the rest eagerly, and compare with eager PyTorch");
   command->add_flag("--keep-slower")
-      ->description("use the best kernel even if eager PyTorch is faster");
+      ->description("use every verified kernel, even if the call gets slower");
   command->add_flag("--json")->description("print JSON");
   command->callback([command, action] {
     *action = [words = OptimizerArguments(*command)] { return ExecOptimizer(words); };

@@ -1,12 +1,22 @@
-"""Finds a kernel for a PyTorch module: `warpsmith optimize` and `warpsmith.optimize`.
+"""Finds kernels for a PyTorch module: `warpsmith optimize` and `warpsmith.optimize`.
 
-Importing this package does not load PyTorch.
+`pipeline` runs these steps. Importing this package does not load PyTorch.
+
+| Modules | Job |
+|---|---|
+| `examples`, `problem_file` | Turn the user's examples into calls of the module. |
+| `ranges`, `region_task`, `input_values` | Write each region as a task per range of sizes. |
+| `search`, `budget`, `cluster` | Find verified kernels. |
+| `screening` | Check each kernel on real values, and time it alone. |
+| `selection`, `whole_calls`, `timing` | Keep the kernels that make whole calls faster. |
+| `report`, `output` | Describe and write the result. |
 """
 
 from __future__ import annotations
 
 import os
 import pathlib
+from collections.abc import Callable, Sequence
 from typing import Any
 
 from warpsmith.optimizer.options import Options
@@ -15,7 +25,7 @@ from warpsmith.optimizer.options import Options
 def optimize(
     module: Any,
     example_inputs: Any,
-    *,
+    *more_examples: Any,
     device: str = "auto",
     evaluations: int | None = None,
     minutes: float | None = None,
@@ -27,16 +37,18 @@ def optimize(
     archive: bool = False,
     seed_kernel: bool = True,
     form: str = "plan",
+    store: str | os.PathLike[str] | None = None,
+    cluster: str | None = None,
 ) -> Any:
-    """Returns a copy of a module or function that runs the fastest kernel found for it.
+    """Returns a copy of a module or function that runs the kernels that make its examples faster.
 
-    `example_inputs` is a tuple of arguments, or a dict of them by name. The copy shares the
-    module's weights, and it runs the original for all calls unlike the example. It always does so
-    if no kernel beats eager PyTorch, unless `keep_slower` is set. Its `warpsmith_report` holds the
-    figures. The other arguments are the flags of `warpsmith optimize` (docs/optimize.md).
+    An example is a tuple of arguments, a dict of them by name, or a function that takes the module
+    and calls it, such as a training step. The copy shares the module's weights, which this function
+    leaves unchanged. Its `warpsmith_report` holds the figures. The kernels are also added to
+    `store`. The other arguments are the flags of `warpsmith optimize` (docs/optimize.md).
 
-    Raises ValueError if the module cannot become a task, FileNotFoundError if Warpsmith's
-    programs are missing, and RuntimeError if one of them fails or the model's server is down.
+    Raises ValueError if an example fails, FileNotFoundError if Warpsmith's programs are missing,
+    and RuntimeError if one of them fails, or if the cluster or the model's server is down.
     """
     from warpsmith.optimizer import model_server, pipeline, report
     from warpsmith.optimizer.progress import Progress
@@ -52,9 +64,26 @@ def optimize(
         archive=archive,
         seed_kernel=seed_kernel,
         form=form,
+        store=None if store is None else pathlib.Path(store),
+        cluster=cluster,
     )
-    model_server.require(model)
+    model_server.require(options.local_model)
     shown = Progress(enabled=progress)
-    optimized = pipeline.optimize(module, example_inputs, options, shown)
+    optimized = pipeline.optimize(module, [example_inputs, *more_examples], options, shown)
     shown.say(report.table(optimized.warpsmith_report))
     return optimized
+
+
+def fill_store(
+    target: Any,
+    calls: Sequence[Callable[[Any], Any]],
+    *,
+    store: Any,
+    evaluations: int,
+    compile: bool,
+) -> None:
+    """Optimizes the regions of `calls` that `store` lacks, without printing anything."""
+    from warpsmith.optimizer import pipeline
+
+    options = Options(evaluations=evaluations, compile_baseline=compile)
+    pipeline.fill_store(target, calls, options, store)

@@ -16,9 +16,9 @@ from typing import Any
 from warpsmith.optimizer import model_server
 from warpsmith.optimizer.options import Options
 from warpsmith.optimizer.progress import Progress
-from warpsmith.optimizer.workspace import ProgramFailed
+from warpsmith.optimizer.workspace import BAD_INPUT, MISSING, ProgramFailed
 
-_NO_KERNEL, _BAD_INPUT, _MISSING, _EXHAUSTED, _INTERNAL, _INTERRUPTED = 1, 2, 3, 5, 70, 130
+_NO_KERNEL, _EXHAUSTED, _INTERNAL, _INTERRUPTED = 1, 5, 70, 130
 
 
 def _parse() -> argparse.Namespace:
@@ -30,10 +30,13 @@ def _parse() -> argparse.Namespace:
     parser.add_argument("--model")
     parser.add_argument("--form", default="plan")
     parser.add_argument("--out", type=pathlib.Path, default=pathlib.Path("optimized"))
-    for flag in ("--size", "--init", "--input"):
+    parser.add_argument("--store", type=pathlib.Path)
+    parser.add_argument("--cluster")
+    for flag in ("--size", "--init", "--input", "--also"):
         parser.add_argument(flag, action="append", default=[])
     for flag in (
         "--eval",
+        "--train",
         "--json",
         "--no-compile",
         "--keep-slower",
@@ -56,21 +59,26 @@ def _optimize(given: argparse.Namespace) -> dict[str, Any]:
         archive=given.archive,
         seed_kernel=not given.no_seed_kernel,
         form=given.form,
+        store=given.store,
+        cluster=given.cluster,
     )
-    model_server.require(options.model)
+    if options.needs_problem and (given.train or given.also):
+        raise ValueError(f"the form {options.form} excludes --train and --also")
+    model_server.require(options.local_model)
 
     import torch
 
-    from warpsmith.optimizer import pipeline, problem_file
+    from warpsmith.optimizer import examples, pipeline, problem_file
 
     device = given.device
     if device == "auto":
         device = "cuda" if torch.cuda.is_available() else "host"
     options = dataclasses.replace(options, device=device)
-    file = problem_file.load(given.file, device, given.size, given.init, given.input, given.eval)
-    optimized = pipeline.optimize(
-        file.target, file.inputs, options, Progress(), file.source, file.notes
+    file = problem_file.load(
+        given.file, device, given.size, given.init, given.input, given.eval, given.also
     )
+    calls = list(map(examples.TrainingStep, file.inputs)) if given.train else file.inputs
+    optimized = pipeline.optimize(file.target, calls, options, Progress(), file.source, file.notes)
     return dict(optimized.warpsmith_report)
 
 
@@ -78,10 +86,10 @@ def _status_of(error: Exception) -> int:
     if isinstance(error, ProgramFailed):
         return error.status
     if isinstance(error, (FileNotFoundError, ImportError)):
-        return _MISSING
+        return MISSING
     if isinstance(error, OSError):
         return _EXHAUSTED if error.errno in (errno.ENOSPC, errno.EDQUOT) else _INTERNAL
-    return _BAD_INPUT
+    return BAD_INPUT
 
 
 def main() -> int:

@@ -1,173 +1,243 @@
-"""Runs policies on a private local cluster, and returns their fastest kernels."""
+"""Evaluates kernels and runs policies, on a private local cluster or on the user's own."""
 
 from __future__ import annotations
 
 import collections
 import contextlib
-import http.client
 import json
-import re
+import os
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
+from warpsmith.optimizer.gateway import Gateway, Invalid
 from warpsmith.optimizer.progress import Progress
-from warpsmith.optimizer.workspace import ProgramFailed, Workspace
+from warpsmith.optimizer.workspace import UNAVAILABLE, ProgramFailed, Workspace
 
-_POLL_S = 0.25
-_REQUEST_TIMEOUT_S = 60
-_MAX_UNREACHABLE_S = 60
+Record = dict[str, Any]
+
+_START_POLL_S = 0.05
+_FIRST_CONTACT_S = 5
 _STALL_CHECK_S, _MAX_FAILED_CHECKS = 3, 3
-_UNAVAILABLE, _BAD_INPUT = 4, 2
+_ENDED = ("finishing", "complete", "failed", "cancelled")
+# The runners-up are kept too, because screenings are noisy and a kernel may fail a later check.
+_KEPT_RECORDS = 4
 
 
 @dataclass(frozen=True)
-class Candidate:
-    source: str
-    screened_speedup: float
-    policy: str
+class Run:
+    """A run file as a map, and the texts of the files that it names."""
+
+    spec: Mapping[str, Any]
+    files: Mapping[str, str]
 
 
 @dataclass
 class RunResult:
-    """`candidates` holds the fastest correct sources, and `problem` why the run gave up."""
+    """`records` has the fastest correct kernels in order, and `problem` why the run gave up."""
 
-    candidates: list[Candidate] = field(default_factory=list)
-    evaluations: int = 0
+    records: list[Record] = field(default_factory=list)
+    outcomes: collections.Counter[str] = field(default_factory=collections.Counter)
     problem: str = ""
-    outcomes: dict[str, int] = field(default_factory=dict)
     tokens: int = 0
     cost: float = 0.0
 
 
 def outcome_counts(outcomes: Mapping[str, int]) -> str:
-    return ", ".join(f"{count} {name}" for name, count in outcomes.items())
+    ordered = sorted(outcomes.items(), key=lambda item: -item[1])
+    return ", ".join(f"{count} {name}" for name, count in ordered)
+
+
+def _record(evaluation: Record, candidate: str, task: Record) -> Record:
+    """Returns an evaluation in the form that `warpsmith eval --json` prints."""
+    return evaluation | {"judged": {"candidate": candidate, "task": task, "calls": []}}
 
 
 class Cluster:
-    def __init__(self, workspace: Workspace, up: Any, progress: Progress) -> None:
-        self._workspace, self._up, self._progress = workspace, up, progress
-        directory = workspace.path / "runs/default"
-        # `warpsmith up` writes this file last.
-        while not (directory / "address").exists():
-            self._wait()
-        address = directory / "gateway/address"
-        while not address.exists():
-            self._wait()
-        self._gateway = address.read_text().strip().removeprefix("http://")
+    """`device` is a kind of device, and `needs` holds further requirements, as in a run file."""
 
-    def _wait(self) -> None:
-        if self._up.poll() is not None:
-            log = (self._workspace.path / "up.log").read_text(errors="replace").strip()
-            why = log.rpartition("warpsmith: ")[2]
-            raise ProgramFailed(f"the local cluster stopped: {why}", self._up.returncode)
-        time.sleep(_POLL_S)
+    def __init__(
+        self, gateway: Gateway, device: str, progress: Progress, needs: Mapping[str, str]
+    ) -> None:
+        self._gateway, self._progress = gateway, progress
+        self._placement = {"device": device, **({"needs": dict(needs)} if needs else {})}
 
     def _get(self, path: str) -> Any:
-        """Retries, because `warpsmith up` restarts a server that has died."""
-        deadline = time.monotonic() + _MAX_UNREACHABLE_S
-        while True:
-            connection = http.client.HTTPConnection(self._gateway, timeout=_REQUEST_TIMEOUT_S)
-            try:
-                connection.request("GET", f"/v1/runs/{path}")
-                reply = connection.getresponse()
-                body = reply.read().decode(errors="replace")
-                if reply.status == 200:
-                    return json.loads(body)
-            except (OSError, http.client.HTTPException) as error:
-                body = str(error)
-            finally:
-                connection.close()
-            if time.monotonic() > deadline:
-                raise ProgramFailed(f"the local cluster does not respond: {body}", _UNAVAILABLE)
-            self._wait()
+        return self._gateway.request("GET", path)
+
+    @contextlib.contextmanager
+    def _cancelling(self) -> Iterator[list[str]]:
+        """Cancels what is left in the list, so that no work outlives an interrupted search."""
+        paths: list[str] = []
+        try:
+            yield paths
+        finally:
+            with contextlib.suppress(ProgramFailed):
+                for path in paths:
+                    with contextlib.suppress(Invalid):
+                        self._gateway.request("DELETE", path, patience_s=0)
+
+    def verify(self, kernels: Sequence[tuple[str, str]]) -> list[Record | str]:
+        """Takes pairs of a one-task suite and a source. Returns each record, or why it is wrong."""
+        results: list[Record | str] = [""] * len(kernels)
+        tasks: dict[int, Record] = {}
+        with self._cancelling() as pending:
+            for index, (suite, source) in enumerate(kernels):
+                try:
+                    [task] = self._gateway.request("POST", "tasks", {"suite": suite})
+                    body = {"suite": suite, "task": task["id"], "candidates": [source]}
+                    body |= {"depth": "verify", **self._placement}
+                    accepted = self._gateway.request("POST", "evaluations", body)
+                except Invalid as why:
+                    results[index] = str(why)
+                    continue
+                pending.append(f"evaluations/{accepted['id']}")
+                tasks[index] = task
+            for index, task in tasks.items():
+                while not (page := self._get(pending[0]))["ended"]:
+                    self._progress.update(f"verifying: {index} of {len(kernels)} kernels")
+                    self._gateway.wait()
+                pending.pop(0)
+                [result] = page["results"]
+                if "correct" in result.get("outcome", {}):
+                    results[index] = _record(result, kernels[index][1], task)
+                else:
+                    results[index] = result["error"] or result["describe"]
+        return results
 
     def run(
         self,
-        spec: Mapping[str, Any],
+        title: str,
+        runs: Sequence[Run],
         seconds: float | None,
-        keep: int,
         outage: Callable[[], str] | None = None,
-    ) -> RunResult:
-        """Runs a run file until its budget or `seconds` are spent, and keeps `keep` candidates.
+    ) -> list[RunResult]:
+        """Runs all runs at once, until their budgets or `seconds` are spent.
 
-        `outage` is called while the run makes no progress. It returns why the run cannot go on, or
-        an empty string. A lasting reason ends the run.
+        `outage` is called while no run makes progress. It returns why they cannot go on, or an
+        empty string. A lasting reason ends them.
         """
-        name = spec["run"]
-        (self._workspace.path / f"{name}.yaml").write_text(json.dumps(spec))
-        submitted = self._workspace.warpsmith("run", f"{name}.yaml", "--detach")
-        if submitted.returncode == _BAD_INPUT:
-            # The last line has the reason why the policy cannot write for the task.
-            return RunResult(problem=submitted.stderr.strip().splitlines()[-1].strip())
-        if not (found := re.search(r"^run (\d+) submitted", submitted.stdout, re.MULTILINE)):
-            raise ProgramFailed(submitted.stderr, submitted.returncode)
-        run = found[1]
-        status = self._follow(run, name, seconds, outage)
-        # The caller confirms several candidates itself, together with `torch.compile`.
-        self._workspace.warpsmith("cancel", run)
-        points = self._get(f"{run}/history")["evaluations"]
-        result = RunResult(self._fastest(run, name, points, keep), len(points))
-        result.outcomes = dict(collections.Counter(p["outcome"] for p in points).most_common())
-        spent = self._get(run)["spent"]
-        result.tokens, result.cost = spent["tokens"], spent["cost"]
-        if status["state"] == "failed":
-            result.problem = status["problem"]
-        elif not points:
-            result.problem = status["problem"] or "no evaluation finished within the budget"
-        elif not result.candidates:
-            outcomes = outcome_counts(result.outcomes)
-            result.problem = f"none of {len(points)} kernels was correct ({outcomes})"
-        return result
-
-    def evaluations(self, run: int) -> Iterator[Any]:
-        """Yields each of a run's evaluations with its candidate, in order."""
-        for number in range(1, len(self._get(f"{run}/history")["evaluations"]) + 1):
-            yield self._get(f"{run}/evaluations/{number}")
+        results = [RunResult() for _ in runs]
+        paths: dict[int, str] = {}
+        with self._cancelling() as running:
+            for index, run in enumerate(runs):
+                body = {"file": json.dumps({**run.spec, **self._placement}), "files": run.files}
+                try:
+                    paths[index] = f"runs/{self._gateway.request('POST', 'runs', body)['run']}"
+                    running.append(paths[index])
+                except Invalid as why:
+                    results[index].problem = str(why)
+            problems = self._follow(title, running, seconds, outage)
+        for index, path in paths.items():
+            results[index] = self._result(path, problems[path])
+        return results
 
     def _follow(
-        self, run: str, name: str, seconds: float | None, outage: Callable[[], str] | None
-    ) -> Any:
-        start = time.monotonic()
+        self,
+        title: str,
+        running: list[str],
+        seconds: float | None,
+        outage: Callable[[], str] | None,
+    ) -> dict[str, str]:
+        """Removes the runs that end from `running`. Returns each run's problem, if any."""
+        start, statuses = time.monotonic(), dict[str, Any]()
         finished, checked_s, failed_checks = 0, 0.0, 0
         while True:
-            status, elapsed = self._get(run), time.monotonic() - start
-            has_ended = status["state"] in ("finishing", "complete", "failed", "cancelled")
-            if has_ended or (seconds is not None and elapsed >= seconds):
-                return status
-            if status["finished_evaluations"] > finished:
-                finished, checked_s, failed_checks = status["finished_evaluations"], elapsed, 0
+            for path in list(running):
+                statuses[path] = status = self._get(path)
+                if status["state"] == "finishing":  # The caller does its own confirmation.
+                    with contextlib.suppress(Invalid):
+                        self._gateway.request("DELETE", path)
+                if status["state"] in _ENDED:
+                    running.remove(path)
+            elapsed = time.monotonic() - start
+            if not running or (seconds is not None and elapsed >= seconds):
+                return {
+                    path: one["problem"] if one["state"] in ("failed", "running") else ""
+                    for path, one in statuses.items()
+                }
+            total = sum(one["finished_evaluations"] for one in statuses.values())
+            if total > finished:
+                finished, checked_s, failed_checks = total, elapsed, 0
             elif outage and elapsed >= checked_s + _STALL_CHECK_S:
                 why, checked_s = outage(), elapsed
                 failed_checks = failed_checks + 1 if why else 0
                 if failed_checks == _MAX_FAILED_CHECKS:
-                    return status | {"state": "failed", "problem": why}
-            budget = f" in {elapsed:.0f} of {seconds:.0f} s" if seconds else ""
-            total = "" if seconds else f" of {status['budget_evaluations']}"
-            line = f"{name}: {status['finished_evaluations']}{total} evaluations{budget}"
-            line += f", {status['correct_evaluations']} correct"
-            if status["best_speedup"]:
-                line += f", best {status['best_speedup']:.2f}x screened"
-            if status["spent"]["tokens"]:
-                line += f", {status['spent']['tokens']} tokens"
-            self._progress.update(line + (f" ({status['problem']})" if status["problem"] else ""))
-            self._wait()
+                    return {path: why if path in running else "" for path in statuses}
+            self._show(title, list(statuses.values()), elapsed, seconds)
+            self._gateway.wait()
 
-    def _fastest(self, run: str, name: str, points: list[Any], keep: int) -> list[Candidate]:
+    def _show(
+        self, title: str, statuses: Sequence[Any], elapsed: float, seconds: float | None
+    ) -> None:
+        finished, budget, correct = (
+            sum(status[f"{member}_evaluations"] for status in statuses)
+            for member in ("finished", "budget", "correct")
+        )
+        if seconds:
+            line = f"{title}: {finished} evaluations in {elapsed:.0f} of {seconds:.0f} s"
+        else:
+            line = f"{title}: {finished} of {budget} evaluations"
+        line += f", {correct} correct"
+        if tokens := sum(status["spent"]["tokens"] for status in statuses):
+            line += f", {tokens} tokens"
+        problems = [one["problem"] for one in statuses if one["state"] == "running"]
+        self._progress.update(line + (f" ({problems[0]})" if problems and all(problems) else ""))
+
+    def _result(self, path: str, problem: str) -> RunResult:
+        history = self._get(f"{path}/history")
+        points, spent = history["evaluations"], history["status"]["spent"]
+        outcomes = collections.Counter(point["outcome"] for point in points)
         correct = [(p["speedup"], n) for n, p in enumerate(points, 1) if p["outcome"] == "correct"]
-        found: dict[str, Candidate] = {}
-        for speedup, number in sorted(correct, reverse=True):
-            if len(found) == keep:
+        records: dict[str, Record] = {}
+        for _, number in sorted(correct, reverse=True):
+            if len(records) == _KEPT_RECORDS:
                 break
-            source = self._get(f"{run}/evaluations/{number}")["candidate"]
-            found.setdefault(source, Candidate(source, speedup, name))
-        return list(found.values())
+            one = self._get(f"{path}/evaluations/{number}")
+            record = _record(one["evaluation"], one["candidate"], one["task"])
+            records.setdefault(one["candidate"], record)
+        if not points:
+            problem = problem or "no evaluation finished within the budget"
+        elif not records:
+            problem = f"none of {len(points)} kernels was correct ({outcome_counts(outcomes)})"
+        return RunResult(list(records.values()), outcomes, problem, spent["tokens"], spent["cost"])
+
+    def evaluations(self, run: int) -> Iterator[Any]:
+        """Yields each of a run's evaluations with its candidate, in order."""
+        for number in range(1, len(self._get(f"runs/{run}/history")["evaluations"]) + 1):
+            yield self._get(f"runs/{run}/evaluations/{number}")
 
 
 @contextlib.contextmanager
 def local_cluster(workspace: Workspace, device: str, progress: Progress) -> Iterator[Cluster]:
+    """Starts a cluster with its own folder and ports, so that any number can run at once."""
     command = [workspace.programs / "warpsmith", "up", "--device", device]
-    with (workspace.path / "up.log").open("w") as log:
-        with workspace.start(command, stdout=log, stderr=log) as up:
-            yield Cluster(workspace, up, progress)
+    log_path, directory = workspace.path / "up.log", workspace.path / "runs/default"
+    with log_path.open("w") as log, workspace.start(command, stdout=log, stderr=log) as up:
+
+        def check() -> None:
+            if up.poll() is not None:
+                why = log_path.read_text(errors="replace").strip().rpartition("warpsmith: ")[2]
+                raise ProgramFailed(f"the local cluster stopped: {why}", up.returncode)
+
+        # `warpsmith up` writes its own address last.
+        while not all((directory / name).exists() for name in ("address", "gateway/address")):
+            check()
+            time.sleep(_START_POLL_S)
+        url = (directory / "gateway/address").read_text().strip()
+        yield Cluster(Gateway(url, check=check), device, progress, {})
+
+
+def own_cluster(url: str, device: str, model: str, progress: Progress) -> Cluster:
+    """Connects to the user's cluster. Raises ProgramFailed unless it has the device.
+
+    `model` is the name of the GPU that the module runs on. It is empty for the host device.
+    """
+    gateway = Gateway(url, os.environ.get("WARPSMITH_TOKEN", ""))
+    workers = gateway.request("GET", "workers", patience_s=_FIRST_CONTACT_S)
+    devices = [one for worker in workers for one in worker["devices"]]
+    if not any(one["kind"] == device and model in ("", one["name"]) for one in devices):
+        text = f"the cluster at {url} has no worker with the device {model or device}"
+        raise ProgramFailed(text, UNAVAILABLE)
+    return Cluster(gateway, device, progress, {"model": model} if model else {})

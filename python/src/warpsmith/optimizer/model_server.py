@@ -4,16 +4,14 @@ from __future__ import annotations
 
 import os
 
-from warpsmith.optimizer.workspace import ProgramFailed, Workspace
-
-_UNAVAILABLE = 4
+from warpsmith.optimizer.workspace import UNAVAILABLE, ProgramFailed, Workspace
 
 
 def outage(workspace: Workspace, model: str) -> str:
     """Returns why the server is down, or an empty string if it accepts connections."""
     models = os.path.abspath(os.environ["WARPSMITH_MODELS"])
     check = workspace.warpsmith("doctor", f"--models={models}", f"--connect={model}")
-    if check.returncode not in (0, _UNAVAILABLE):
+    if check.returncode not in (0, UNAVAILABLE):
         raise ProgramFailed(check.stderr, check.returncode)
     return check.stderr.strip().removeprefix("warpsmith: ") if check.returncode else ""
 
@@ -24,4 +22,4 @@ def require(model: str | None) -> None:
         return
     with Workspace() as workspace:
         if why := outage(workspace, model):
-            raise ProgramFailed(why, _UNAVAILABLE)
+            raise ProgramFailed(why, UNAVAILABLE)

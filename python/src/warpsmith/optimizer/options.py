@@ -27,6 +27,8 @@ class Options:
     archive: bool = False
     seed_kernel: bool = True
     form: str = "plan"
+    store: pathlib.Path | None = None
+    cluster: str | None = None
 
     def __post_init__(self) -> None:
         if self.device not in ("auto", "cuda", "host"):
@@ -42,10 +44,27 @@ class Options:
             raise ValueError(f"the form is `{self.form}`; write one of {', '.join(_FORMS)}")
         if "triton" in self.form and self.device == "host":
             raise ValueError("an optimized module runs Triton kernels only on a GPU")
-        if self.model is not None:
-            _check_model(self.model)
-        elif self.archive or not self.seed_kernel or self.form != "plan":
+        if self.cluster is not None and not re.match(r"https?://[^/\s]", self.cluster):
+            raise ValueError(
+                f"the cluster is `{self.cluster}`; write its gateway as http://HOST:PORT"
+            )
+        if self.local_model is not None:
+            _check_model(self.local_model)
+        if self.model is None and (self.archive or not self.seed_kernel or self.form != "plan"):
             raise ValueError("the archive, the seed kernel and the form need a model")
+
+    @property
+    def local_model(self) -> str | None:
+        """Returns the model if this machine's list defines it. Other clusters have their own."""
+        return None if self.cluster else self.model
+
+    @property
+    def needs_problem(self) -> bool:
+        return self.form.endswith("model_new")
+
+    @property
+    def baseline(self) -> str:
+        return "compile" if self.compile_baseline else "eager"
 
 
 def _check_model(name: str) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import copy
 import json
 import os
 import pathlib
@@ -10,9 +11,11 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from warpsmith.optimizer.report import Confirmed, kernel_file
+from warpsmith.optimizer.region_task import SUITE, suite_of
+from warpsmith.optimizer.report import ranked_kernels
+from warpsmith.optimizer.target import Target
 
-_OURS = re.compile(r"kernel(_\d)?\.(cu|py|json)|suite\.yaml|(optimized|original)\.py|report\.json")
+_OURS = re.compile(r"kernel(_\d+)?\.(cu|py|json)|suite\.yaml|(optimized|original)\.py|report\.json")
 _DESCRIPTION = "dropin.json"
 _MODULE = '''"""{name}, optimized by `warpsmith optimize`. report.json has the figures."""
 
@@ -56,15 +59,20 @@ class SourceFile:
     sizes: Mapping[str, int] = field(default_factory=dict)  # These replace the problem's own.
 
 
-def prepare(directory: pathlib.Path, source: SourceFile | None) -> None:
-    """Creates the directory. Raises ValueError if writing would fail or replace foreign files."""
+def require_writable(directory: pathlib.Path) -> None:
+    """Creates the directory. Raises ValueError if files cannot be written there."""
     try:
         directory.mkdir(parents=True, exist_ok=True)
-        taken = sorted(path for path in directory.iterdir() if _OURS.fullmatch(path.name))
     except OSError as error:
         raise ValueError(f"{directory} cannot be written: {error.strerror}") from None
-    if not os.access(directory, os.W_OK):
+    if not os.access(directory, os.R_OK | os.W_OK):
         raise ValueError(f"{directory} cannot be written: permission denied")
+
+
+def prepare(directory: pathlib.Path, source: SourceFile | None) -> None:
+    """Creates the directory. Raises ValueError if writing would fail or replace foreign files."""
+    require_writable(directory)
+    taken = sorted(path for path in directory.iterdir() if _OURS.fullmatch(path.name))
     if (directory / _DESCRIPTION).exists():  # An earlier optimization wrote these files.
         taken = [path for path in taken if source and path.samefile(source.path)]
     if taken:
@@ -80,22 +88,44 @@ def _module_text(name: str, source: SourceFile | None) -> str:
     return text
 
 
+def _kernel_files(
+    directory: pathlib.Path, report: dict[str, Any], targets: Sequence[Target]
+) -> dict[str, str]:
+    """Returns the kernels, their records and their suite, and adds their paths to `report`.
+
+    The task of `kernel_2.cu` is NAME_2. A region without a kernel has a task too, so that one can
+    be written by hand.
+    """
+    files: dict[str, str] = {}
+    entries: list[str] = []
+
+    def suffix() -> str:
+        return f"_{len(entries) + 1}" if entries else ""
+
+    for (_, kernel), described in zip(ranked_kernels(targets), report["kernels"], strict=True):
+        stem, task = f"kernel{suffix()}", report["name"] + suffix()
+        record = copy.deepcopy(dict(kernel.entry.record))
+        record["task"] = record["judged"]["task"]["id"] = f"{SUITE}/{task}"
+        name = stem + (".cu" if record["form"] in ("plan", "launcher") else ".py")
+        files |= {name: record["judged"]["candidate"], f"{stem}.json": json.dumps(record)}
+        described["file"] = str(directory / name)
+        entries.append(kernel.task.entry(task))
+    for target in targets:
+        if target.task and not target.kernels:
+            entries.append(target.task.entry(report["name"] + suffix()))
+    return files | ({"suite.yaml": suite_of(entries)} if entries else {})
+
+
 def write(
     directory: pathlib.Path,
     report: dict[str, Any],
-    kernels: Sequence[Confirmed],
+    targets: Sequence[Target],
     description: Mapping[str, Any],
-    suite: str,
     source: SourceFile | None,
 ) -> None:
     """Replaces the files of an earlier optimization, and adds their paths to `report`."""
     report["out"] = str(directory)
-    files = {_DESCRIPTION: json.dumps(description), "suite.yaml": suite}
-    for rank, kernel in enumerate(kernels):
-        name = kernel_file(rank, kernel.record["form"])
-        files[name] = kernel.record["judged"]["candidate"]
-        files[name.rpartition(".")[0] + ".json"] = json.dumps(kernel.record)
-        report["kernels"][rank]["file"] = str(directory / name)
+    files = {_DESCRIPTION: json.dumps(description)} | _kernel_files(directory, report, targets)
     files["optimized.py"] = _module_text(report["name"], source)
     files["report.json"] = json.dumps(report, indent=2)
     contents = {name: (text.rstrip("\n") + "\n").encode() for name, text in files.items()}

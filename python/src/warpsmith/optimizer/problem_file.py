@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import pathlib
+import re
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
@@ -25,7 +26,7 @@ _HELPERS = ("get_inputs", "get_init_inputs")
 @dataclass(frozen=True)
 class Loaded:
     target: Any
-    inputs: Any
+    inputs: list[Any]  # These are the arguments of each example call.
     source: SourceFile
     notes: list[str]
 
@@ -52,6 +53,18 @@ def _host_sizes(problem: Any) -> dict[str, int]:
     return {name: n for name, n in task.host_sizes(problem).items() if n != problem.sizes[name]}
 
 
+def _other_sizes(problem: Any, text: str) -> dict[str, int]:
+    """Returns the sizes in a value of --also."""
+    found = [re.fullmatch(r"\s*(\w+)=([1-9]\d*)\s*", part) for part in text.split(",")]
+    sizes = {one[1]: int(one[2]) for one in found if one}
+    if not all(found):
+        raise Unusable("arguments", f"--also is `{text}`; write names and sizes, as rows=8,cols=64")
+    if unknown := sorted(sizes.keys() - problem.sizes.keys()):
+        known = ", ".join(problem.sizes) or "none"
+        raise Unusable("arguments", f"--also names `{unknown[0]}`; the sizes are {known}")
+    return sizes
+
+
 def load(
     text: str,
     device: str,
@@ -59,8 +72,9 @@ def load(
     init: Sequence[str],
     inputs: Sequence[str],
     evaluation: bool,
+    also: Sequence[str] = (),
 ) -> Loaded:
-    """Executes the file. The flags are those of `warpsmith import torch`. Raises ValueError."""
+    """Executes the file. The flags are those of `warpsmith optimize`. Raises ValueError."""
     path, member = split(text)
     try:
         smaller = {}
@@ -73,7 +87,9 @@ def load(
             problem.name_literal_sizes()
         torch.manual_seed(0)
         with without_gpu():
-            target, given = problem.instantiate(smaller)
+            target, first = problem.instantiate(smaller)
+            others = [smaller | _other_sizes(problem, one) for one in also]
+            given = [first, *(problem.build(other)["get_inputs"]() for other in others)]
             names = problem.build(smaller)
     except (Exception, SystemExit) as error:  # The file's own code may raise anything.
         raise ValueError(f"{path}: {tracing.refusal(error)}") from error
@@ -86,7 +102,7 @@ def load(
     if smaller:
         told = ", ".join(f"{name}={size}" for name, size in smaller.items())
         notes.append(
-            f"The file's sizes are too large for the host device, so the kernel is for {told}. "
+            f"The file's sizes are too large for the host device, so the kernels are for {told}. "
             "--size chooses others."
         )
     is_class = isinstance(names[member], type)

@@ -18,6 +18,7 @@ class Progress:
 
     def say(self, text: str) -> None:
         """Prints a line that stays."""
+        self._updated = -math.inf
         if self._enabled:
             print("\r\x1b[K" * self._terminal + text, file=sys.stderr, flush=True)
 
@@ -27,5 +28,5 @@ class Progress:
             line = text[: shutil.get_terminal_size().columns - 1]
             print(f"\r\x1b[K{line}", end="", file=sys.stderr, flush=True)
         elif time.monotonic() >= self._updated + _LOG_INTERVAL_S:
-            self._updated = time.monotonic()
             self.say(text)
+            self._updated = time.monotonic()

@@ -2,35 +2,30 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+import collections
+import math
+import statistics
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
-from warpsmith.optimizer.cluster import outcome_counts
-from warpsmith.optimizer.confirmation import measurement
+from warpsmith.optimizer.cluster import RunResult, outcome_counts
+from warpsmith.optimizer.target import Kernel, Target
+from warpsmith.optimizer.timing import Comparison
 from warpsmith.plans.comment import plan_of
 
-_BASELINES = {"eager": "eager PyTorch", "graph": "CUDA graph", "compile": "torch.compile"}
+Timings = Mapping[str, Comparison]
+
+_BASELINES = {"eager": "eager PyTorch", "compile": "torch.compile"}
 _VERDICTS = {"faster": "faster", "slower": "slower", "tie": "a tie"}
+_MAX_ROWS, _NAME_WIDTH = 30, 56
 
 
-@dataclass(frozen=True)
-class Confirmed:
-    """A kernel that passed its confirmation and the check on the user's weights."""
-
-    record: Mapping[str, Any]
-    description: Mapping[str, Any]
-    policy: str
-
-    @property
-    def beats_eager(self) -> bool:
-        found = measurement(self.record, "eager")
-        return found is not None and found["comparison"] == "faster"
-
-
-def kernel_file(rank: int, form: str) -> str:
-    stem = "kernel" if rank == 0 else f"kernel_{rank + 1}"
-    return stem + (".cu" if form in ("plan", "launcher") else ".py")
+def ranked_kernels(targets: Iterable[Target]) -> list[tuple[Target, Kernel]]:
+    """Returns the kernels in the report's order: those of replaced regions first, each by time."""
+    ordered = sorted(
+        targets, key=lambda one: (not one.replaced, not one.is_whole_graph, -one.seconds)
+    )
+    return [(target, kernel) for target in ordered for kernel in target.kernels]
 
 
 def _step_kinds(record: Mapping[str, Any]) -> list[str]:
@@ -40,80 +35,152 @@ def _step_kinds(record: Mapping[str, Any]) -> list[str]:
     return ["operator_call" if "op" in step else "launch" for step in steps]
 
 
-def _kernel(kernel: Confirmed) -> dict[str, Any]:
-    source = kernel.record["judged"]["candidate"]
-    kinds = _step_kinds(kernel.record)
-    timings = {name: found for name in _BASELINES if (found := measurement(kernel.record, name))}
-    members = ("baseline_us", "candidate_us", "speedup", "speedup_low", "speedup_high")
+def _speedups(timings: Sequence[Timings]) -> dict[str, float | None]:
+    """Returns the geometric mean against each baseline, or None where that was not measured."""
+    means: dict[str, float | None] = {}
+    for name in _BASELINES:
+        speedups = [one[name].speedup for one in timings if name in one]
+        means[f"speedup_{name}"] = statistics.geometric_mean(speedups) if speedups else None
+    return means
+
+
+def _to_json(timings: Timings) -> dict[str, Any]:
+    return {name: one.to_json() for name, one in timings.items()}
+
+
+def _kernel(target: Target, kernel: Kernel) -> dict[str, Any]:
+    record = kernel.entry.record
+    kinds = _step_kinds(record)
     return {
         "file": None,
-        "policy": kernel.policy,
-        "form": kernel.record["form"],
+        "region": target.title,
+        "policy": kernel.entry.policy,
+        "form": record["form"],
         "launches": kinds.count("launch"),
         "library_steps": kinds.count("operator_call"),
-        "speedup_eager": kernel.record["speedup"],
-        "speedup_compile": timings["compile"]["speedup"] if "compile" in timings else None,
-        "timings": {
-            name: {member: found[member] for member in (*members, "comparison")}
-            for name, found in timings.items()
-        },
-        "source": source,
+        **_speedups([kernel.timings]),
+        "timings": _to_json(kernel.timings),
+        "source": record["judged"]["candidate"],
     }
 
 
-def summary(kernels: Sequence[Confirmed], **members: Any) -> dict[str, Any]:
-    """Returns the report. `kernels` has the fastest first."""
-    described = [_kernel(kernel) for kernel in kernels]
+def _row(target: Target, share: float) -> dict[str, Any]:
+    best = target.kernels[0] if target.kernels else None
+    timings = best.timings if best else {}
+    baseline = "compile" if "compile" in timings else "eager"
+    sample = target.sizes.samples[0]
     return {
-        "correct": bool(kernels),
-        "speedup_eager": described[0]["speedup_eager"] if kernels else None,
-        "speedup_compile": described[0]["speedup_compile"] if kernels else None,
-        **members,
-        "kernels": described,
+        "name": target.title,
+        "whole_graph": target.is_whole_graph,
+        "shapes": [list(tensor.shape) for tensor in sample.inputs],
+        "sizes": {name: list(ends) for name, ends in best.entry.ranges.items()} if best else {},
+        "calls": target.uses,
+        "share": share,
+        "baseline": baseline,
+        "before_us": timings[baseline].baseline_us if best else 1e6 * sample.seconds / sample.uses,
+        "after_us": timings[baseline].candidate_us if best else None,
+        "evaluations": target.evaluations,
+        "verified": best is not None,
+        "replaced": target.replaced,
+        "reason": target.reason,
     }
+
+
+def summary(
+    shares: Mapping[Target, float],
+    calls: Mapping[str, Timings],
+    model_runs: Sequence[RunResult],
+    **members: Any,
+) -> dict[str, Any]:
+    """Returns the report. `calls` has the whole calls' timings by example."""
+    regions = collections.defaultdict(list)
+    for target in shares:
+        regions[target.captured.region].append(target)
+    speedups = _speedups(list(calls.values()))
+    uses_kernel = any(target.replaced for target in shares)
+    return {
+        "correct": any(target.kernels for target in shares),
+        "uses_kernel": uses_kernel,
+        **speedups,
+        "speedup_call": speedups["speedup_eager"] if uses_kernel else None,
+        "regions": len(regions),
+        "verified": sum(all(one.kernels for one in ranges) for ranges in regions.values()),
+        "replaced": sum(any(one.replaced for one in ranges) for ranges in regions.values()),
+        "evaluations": sum(target.evaluations for target in shares),
+        "tokens": sum(run.tokens for run in model_runs),
+        "cost": sum((run.cost for run in model_runs), 0.0),
+        "outcomes": dict(sum((run.outcomes for run in model_runs), collections.Counter[str]())),
+        **members,
+        "calls": [{"name": name, "timings": _to_json(one)} for name, one in calls.items()],
+        "region_table": [_row(target, share) for target, share in shares.items()],
+        "kernels": [_kernel(*pair) for pair in ranked_kernels(shares)],
+    }
+
+
+def _region_lines(rows: Sequence[Mapping[str, Any]]) -> list[str]:
+    shown = [row for index, row in enumerate(rows) if index < _MAX_ROWS or row["replaced"]]
+    cells = [("region", "largest input", "share", "calls", "before ", "after", "result")]
+    for row in shown:
+        name = row["name"]
+        cells.append(
+            (
+                name if len(name) <= _NAME_WIDTH else "..." + name[3 - _NAME_WIDTH :],
+                "x".join(map(str, max(row["shapes"], key=math.prod))) or "1",
+                f"{row['share']:.1%}",
+                str(row["calls"]),
+                f"{row['before_us']:.1f} us{'*' if row['baseline'] == 'compile' else ' '}",
+                "-" if row["after_us"] is None else f"{row['after_us']:.1f} us",
+                "replaced" if row["replaced"] else row["reason"],
+            )
+        )
+    widths = [max(map(len, column)) for column in zip(*cells, strict=True)]
+    lines = [
+        "  ".join([name.ljust(widths[0]), *map(str.rjust, numbers, widths[1:]), result])
+        for name, *numbers, result in cells
+    ]
+    if len(shown) < len(rows):
+        lines.append(f"The report's region_table has {len(rows) - len(shown)} smaller regions.")
+    if any(row["baseline"] == "compile" for row in shown):
+        lines.append("* This time is Inductor's. The others are eager PyTorch's.")
+    return lines
+
+
+def _call_lines(calls: Sequence[Mapping[str, Any]]) -> list[str]:
+    lines = []
+    for call in calls:
+        title = call["name"] if len(calls) > 1 else "whole call"
+        lines.append(f"{title:16}{'before':>13}{'after':>13}{'speed-up':>10}  99 % interval")
+        for name, found in call["timings"].items():
+            lines.append(
+                f"{_BASELINES[name]:16}{found['baseline_us']:10.1f} us"
+                f"{found['candidate_us']:10.1f} us{found['speedup']:9.2f}x  "
+                f"{found['speedup_low']:.2f} to {found['speedup_high']:.2f}, "
+                f"{_VERDICTS[found['comparison']]}"
+            )
+    return lines
 
 
 def _verdict(report: Mapping[str, Any]) -> str:
+    kept = "so the module keeps PyTorch's code."
+    if not report["regions"]:
+        return f"The examples run no operation that a kernel could replace, {kept}"
     if not report["correct"]:
-        return "No correct kernel was found, so the module keeps PyTorch's code."
-    timings = report["kernels"][0]["timings"]
-    if not report["uses_kernel"] and report["speedup_call"] is not None:
-        return "The kernel makes whole calls slower, so the module keeps PyTorch's code."
+        return f"No correct kernel was found, {kept}"
     if not report["uses_kernel"]:
-        return "No kernel beats eager PyTorch, so the module keeps PyTorch's code."
-    if timings.get("eager", {}).get("comparison") != "faster":
-        return "No kernel beats eager PyTorch. The module uses the best one, as requested."
-    if timings.get("compile", {}).get("comparison", "faster") != "faster":
-        return "The module uses the kernel. It beats eager PyTorch, but not torch.compile."
-    return "The module uses the kernel."
+        return f"No kernel makes whole calls faster than {_BASELINES[report['baseline']]}, {kept}"
+    return f"The module uses kernels for {report['replaced']} of {report['regions']} regions."
 
 
 def table(report: Mapping[str, Any]) -> str:
-    lines = [f"{report['name']} on {report['device']}, {report['evaluations']} evaluations"]
+    counts = ", ".join(f"{report[name]} {name}" for name in ("regions", "verified", "evaluations"))
+    lines = [f"{report['name']} on {report['device']}: {counts}"]
     if report["model"]:
         outcomes = outcome_counts(report["outcomes"]) or "no kernel"
         spent = f"{report['tokens']} tokens, cost {report['cost']:.4f}"
         lines.append(f"model {report['model']}: {spent}; {outcomes}")
-    if report["correct"]:
-        timings = report["kernels"][0]["timings"]
-        lines.append(
-            f"{'baseline':16}{'its time':>13}{'kernel':>13}{'speed-up':>10}  95 % interval"
-        )
-        for name, title in _BASELINES.items():
-            if found := timings.get(name):
-                lines.append(
-                    f"{title:16}{found['baseline_us']:10.1f} us{found['candidate_us']:10.1f} us"
-                    f"{found['speedup']:9.2f}x  {found['speedup_low']:.2f} to "
-                    f"{found['speedup_high']:.2f}, {_VERDICTS[found['comparison']]}"
-                )
-            elif name != "graph":
-                lines.append(f"{title:16}{'not measured':>13}")
-    lines += [*report["notes"], _verdict(report)]
-    if (speedup := report["speedup_call"]) is not None:
-        lines.append(
-            f"With warm caches and Python's overhead, a call has a speed-up of {speedup:.2f}x"
-            + ("; time it in your own model." if speedup < 1 and report["uses_kernel"] else ".")
-        )
+    if report["region_table"]:
+        lines += _region_lines(report["region_table"])
+    lines += [*_call_lines(report["calls"]), *report["notes"], _verdict(report)]
     if report["out"]:
         lines.append(f"The module is {report['out']}/optimized.py.")
     return "\n".join(lines)

@@ -17,6 +17,8 @@ from typing import Any
 
 from warpsmith import installation
 
+# These are exit statuses of the `warpsmith` command.
+BAD_INPUT, MISSING, UNAVAILABLE = 2, 3, 4
 _STOP_TIMEOUT_S = 40
 _PR_SET_PDEATHSIG = 1
 # These variables would direct the programs to another cluster or change their output.
@@ -45,10 +47,21 @@ def _uninterrupted() -> Iterator[None]:
             signal.signal(number, handler or signal.SIG_DFL)
 
 
+def _device_locks() -> str:
+    """Returns this user's folder of device locks, or an empty string if it cannot be made."""
+    folder = installation.cache() / "device-locks"
+    try:
+        folder.mkdir(parents=True, exist_ok=True)
+    except OSError:
+        return ""
+    return str(folder)
+
+
 class Workspace:
     """Leaving the context removes the directory, which also holds the programs' temporary files."""
 
-    def __init__(self) -> None:
+    def __init__(self, gpu: str = "") -> None:
+        """`gpu` is the UUID of the only GPU that the programs may use."""
         self.programs = installation.programs()
         self._environment = dict(os.environ)
         for name in _IGNORED:
@@ -56,6 +69,10 @@ class Workspace:
         for name in _PATHS:
             if path := os.environ.get(f"WARPSMITH_{name}"):
                 self._environment[f"WARPSMITH_{name}"] = os.path.abspath(path)
+        if gpu:
+            # The evaluators of several private clusters take turns on a GPU that they share.
+            self._environment["CUDA_VISIBLE_DEVICES"] = gpu
+            self._environment.setdefault("WARPSMITH_DEVICE_LOCKS", _device_locks())
         self.python = os.environ.get("WARPSMITH_PYTHON") or sys.executable
         self.path = pathlib.Path(tempfile.mkdtemp(prefix="warpsmith-optimize-"))
         self._environment |= {"TMPDIR": str(self.path), "WARPSMITH_PYTHON": self.python}

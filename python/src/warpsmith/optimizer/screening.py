@@ -1,0 +1,125 @@
+"""Checks a region's verified kernels on its real values, and times them in this process."""
+
+from __future__ import annotations
+
+import functools
+import operator
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any
+
+import torch
+
+from warpsmith.backend import internals
+from warpsmith.execution.plan import float32_precision
+from warpsmith.importer.weights import close
+from warpsmith.optimizer import timing
+from warpsmith.optimizer.options import Options
+from warpsmith.optimizer.ranges import elements
+from warpsmith.optimizer.target import Kernel, Target
+
+# The evaluator has applied the task's tolerance against fp64. Here both sides have rounding errors.
+_ELEMENT_TOLERANCES, _RMS_TOLERANCES = 10, 2
+# Where terms cancel, a kernel's error against fp64 may be this multiple of PyTorch's.
+_ERROR_FACTOR = 8
+# An index or a quantized value may differ where two floats tie.
+_MAX_INEXACT_SHARE = 0.02
+_TIMING_LIMIT_S = 0.5
+# Inductor needs a few microseconds for fewer elements, which is less than the call of a kernel.
+_MIN_ELEMENTS = 1 << 15
+# Inductor is not asked for the time of a region that has less of the eager time.
+_MIN_SHARE = 0.002
+
+
+def _error(got: Any, exact: Any) -> float:
+    """Returns the norm of the differences. Only equal infinities and NaNs count as equal."""
+    got, exact = got.double(), exact.double()
+    is_same = (got == exact) | got.isnan() & exact.isnan()
+    return float((got - exact).masked_fill(is_same, 0).nan_to_num(torch.inf).norm())
+
+
+def _agrees(want: Any, got: Any, rule: Mapping[str, Any]) -> bool:
+    if rule.get("compare", "value") != "value":
+        different = ~torch.isclose(want.double(), got.double(), 0, 0, equal_nan=True)
+        return bool(different.sum() <= _MAX_INEXACT_SHARE * want.numel())
+    size = float(want.double()[want.isfinite()].norm())
+    is_near = _error(got, want) <= _RMS_TOLERANCES * rule["rtol"] * size
+    return is_near and close(want, got, _ELEMENT_TOLERANCES * rule["rtol"])
+
+
+def _is_as_accurate(want: Any, got: Any, exact: Any) -> bool:
+    return _error(got, exact) <= _ERROR_FACTOR * _error(want, exact) < torch.inf
+
+
+def _runner(target: Target, kernel: Kernel, sample: Any) -> Callable[[], Sequence[Any]] | None:
+    """Returns a call of the kernel on a sample, or None if the sample is outside its range."""
+    dims = kernel.entry.dims_for(target.region.slots(sample.dims))
+    return None if dims is None else functools.partial(kernel.entry.run, sample.inputs, dims)
+
+
+def _rejection(target: Target, kernel: Kernel, device: Any) -> str:
+    """Returns why a kernel cannot stand in for the region, or an empty string."""
+    for sample in target.sizes.outer_samples:
+        if (run := _runner(target, kernel, sample)) is None:
+            continue
+        # TF32's error would hide or mimic a wrong kernel.
+        with float32_precision(tf32=False):
+            expected = target.region.module(sample.dims, device)(*sample.inputs)
+            try:
+                outputs = run()
+            except (RuntimeError, OSError, ImportError) as error:
+                return f"it does not run in this process: {str(error).strip().splitlines()[0]}"
+        agreeing = list(map(_agrees, expected, outputs, kernel.task.outputs))
+        if not all(agreeing):
+            accurate = map(_is_as_accurate, expected, outputs, kernel.task.exact_outputs(sample))
+            if not all(map(operator.or_, agreeing, accurate)):
+                return "its outputs differ from the module's on your weights and inputs"
+    return ""
+
+
+def _slower_reason(target: Target, device: Any, options: Options, share: float) -> str:
+    """Returns why the best kernel cannot make whole calls faster, or an empty string."""
+    best, sample = target.kernels[0], target.sizes.samples[0]
+    if options.baseline == "eager":
+        return (
+            "" if best.timings["eager"].speedup > 1 else "the kernel is slower than eager PyTorch"
+        )
+    if best.timings["eager"].verdict == "slower":
+        return "the kernel is slower than eager PyTorch"
+    if not target.is_whole_graph and elements(target.region, sample.dims) < _MIN_ELEMENTS:
+        return "it is too small to repay a separate call"
+    if share < _MIN_SHARE:
+        return "its share is too small to measure"
+    module = target.region.module(sample.dims, device)
+    try:
+        compiled = functools.partial(
+            internals.compile_module(module, sample.inputs), *sample.inputs
+        )
+    except Exception:  # Inductor's failures have no common type. The trial decides without it.
+        return ""
+    for kernel in target.kernels:
+        if run := _runner(target, kernel, sample):
+            kernel.timings["compile"] = timing.compare(compiled, run, device, _TIMING_LIMIT_S)
+    return "" if best.timings["compile"].speedup > 1 else "the kernel is slower than Inductor's"
+
+
+@torch.no_grad()  # type: ignore[untyped-decorator]
+def screen(target: Target, device: Any, options: Options, share: float) -> list[str]:
+    """Keeps a target's correct kernels, the fastest first, and returns notes on the others.
+
+    The target's `reason` stays empty only if its best kernel deserves a trial in whole calls.
+    """
+    notes, sample, kernels = [], target.sizes.samples[0], []
+    eager = functools.partial(target.region.module(sample.dims, device), *sample.inputs)
+    for kernel in target.kernels:
+        if why := _rejection(target, kernel, device):
+            target.reason = f"its kernel was rejected: {why}"
+            notes.append(f"A kernel for {target.title} was rejected: {why}")
+        elif run := _runner(target, kernel, sample):
+            kernel.timings["eager"] = timing.compare(eager, run, device, _TIMING_LIMIT_S)
+            kernels.append(kernel)
+    target.kernels = sorted(kernels, key=lambda kernel: -kernel.timings["eager"].speedup)
+    if kernels:
+        target.reason = (
+            "" if options.keep_slower else _slower_reason(target, device, options, share)
+        )
+    return notes if kernels else []

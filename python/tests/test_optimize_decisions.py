@@ -1,0 +1,103 @@
+"""The optimizer's decisions: budgets, size ranges, timing verdicts and the choice of kernels."""
+
+import random
+import types
+
+import pytest
+import torch
+
+from warpsmith.backend.capture import Sample
+from warpsmith.backend.region import TensorSpec
+from warpsmith.optimizer import budget, selection, timing
+from warpsmith.optimizer.ranges import ranges_of
+
+
+def test_the_budget_follows_the_shares():
+    assert budget.apportion(100, [6, 3, 1]) == [60, 30, 10]
+    assert budget.apportion(12, [90, 9, 1], least=1) == [10, 1, 1]
+    assert budget.apportion(1, [2, 1], least=1) == [1, 1]
+    assert budget.apportion(20, [5, 4, 1], unit=8) == [12, 8, 0]
+    assert budget.apportion(5, []) == []
+    assert budget.time_slices(20, [3, 1, 0.1]) == [15, 5, 0]
+    assert budget.time_slices(1, [1, 2]) == [0, 1]
+
+
+@pytest.mark.parametrize("seed", range(20))
+def test_each_sample_lies_in_exactly_one_range(seed):
+    draw = random.Random(seed)
+    spec = TensorSpec("float32", ("n0", "64"))
+    region = types.SimpleNamespace(dims=("n0",), inputs=[spec], outputs=[spec])
+    sizes = {round(2 ** draw.uniform(1, 20)) for _ in range(draw.randint(1, 8))}
+    ranges = ranges_of(region, [Sample({"n0": n}, (), 1, n) for n in sizes], "host")
+    bounds = [one.bounds["n0"] for one in ranges]
+    assert [low for low, _ in bounds] == [1, *(high + 1 for _, high in bounds[:-1])]
+    assert sorted(sample.dims["n0"] for one in ranges for sample in one.samples) == sorted(sizes)
+    for one, (low, high) in zip(ranges, bounds, strict=True):
+        assert all(low <= sample.dims["n0"] <= high for sample in one.samples)
+        cases = [dims["n0"] for listed in one.cases().values() for dims in listed]
+        assert (min(cases), max(cases)) == (low, high) and len(set(cases)) == len(cases)
+
+
+def test_a_range_excludes_sizes_at_which_a_tensor_is_empty():
+    inputs, outputs = [TensorSpec("int64", ("n0",))], [TensorSpec("int64", ("(-1+n0)",))]
+    region = types.SimpleNamespace(dims=("n0",), inputs=inputs, outputs=outputs)
+    [found] = ranges_of(region, [Sample({"n0": 16}, (), 1, 1.0)], "host")
+    assert found.bounds == {"n0": (2, 64)}
+
+
+@pytest.mark.parametrize(("speedup", "verdict"), [(1.05, "faster"), (1, "tie"), (0.95, "slower")])
+def test_noise_and_drift_do_not_change_a_verdict(monkeypatch, speedup, verdict):
+    verdicts = []
+    for seed in range(40):
+        draw, clock = random.Random(seed), types.SimpleNamespace(now=0.0, slowdown=1.0)
+
+        def spend(seconds, draw=draw, clock=clock):
+            clock.slowdown *= draw.lognormvariate(0, 0.01)
+            pause = 5 * seconds * (draw.random() < 0.15)
+            clock.now += seconds * clock.slowdown * draw.lognormvariate(0, 0.08) + pause
+
+        def now(clock=clock):
+            return clock.now
+
+        monkeypatch.setattr(timing, "time", types.SimpleNamespace(perf_counter=now, monotonic=now))
+        calls = (lambda s=spend: s(1e-3), lambda s=spend: s(1e-3 / speedup))
+        verdicts.append(timing.compare(*calls, torch.device("cpu"), 10).verdict)
+    assert verdicts.count(verdict) >= 39
+
+
+def select(parts, wholes=None):
+    """The maps hold each candidate's gain as a share of the call. A whole graph hides its parts."""
+    wholes, trials = wholes or {}, []
+
+    def gain(chosen):
+        return sum(wholes.get(name, 0) for name in chosen) or sum(map(parts.get, chosen))
+
+    def trial(kept, added):
+        trials.append(added)
+        change = gain(kept + added) - gain(kept)
+        return "faster" if change > 0.01 else "slower" if change < -0.01 else "tie"
+
+    verdicts = selection.select(list(parts), list(wholes), trial)
+    return [name for name, verdict in verdicts.items() if verdict == "faster"], verdicts, trials
+
+
+def test_a_kernel_that_slows_the_call_is_dropped_from_its_group():
+    kept, verdicts, _ = select({"a": 0.2, "b": 0.05, "bad": -0.3, "c": 0.04})
+    assert kept == ["a", "b", "c"] and verdicts["bad"] == "slower"
+
+
+def test_gains_too_small_to_measure_add_up_in_few_trials():
+    kept, _, trials = select({f"r{i}": 0.002 for i in range(40)})
+    assert len(kept) == 40 and len(trials) == 4
+    assert select({"a": 0.002})[1] == {"a": "tie"}
+
+
+def test_a_whole_graph_must_beat_its_replaced_parts():
+    assert select({"a": 0.2}, {"whole": 0.1})[0] == ["a"]
+    assert select({"a": 0.2}, {"whole": 0.5})[0] == ["a", "whole"]
+
+
+def test_a_gain_in_one_example_does_not_excuse_a_loss_in_another():
+    assert selection.overall(["faster", "slower"]) == "slower"
+    assert selection.overall(["tie", "faster"]) == "faster"
+    assert selection.overall([]) == "tie"
