@@ -144,11 +144,12 @@ def baselines(bench: Bench) -> _Result:
 
 
 def dropin(bench: Bench) -> _Result:
-    """`warpsmith optimize` searches and confirms kernels, and PyTorch calls the result."""
+    """`warpsmith optimize` searches and verifies kernels, and PyTorch calls the result."""
     folder, device = bench.args.out / "optimized", f"--device={bench.args.device}"
     rows, budget = (8192, 12) if _on_gpu(bench) else (8, 2)
     flags = [f"--size=rows={rows}", f"--evaluations={budget}", f"--out={folder}", device]
     flags += ["--keep-slower", "--json", *([] if _on_gpu(bench) else ["--no-compile"])]
+    flags += [f"--store={folder}-store"]
     status, output = bench.run(WARPSMITH, "optimize", HERE / "norm_module.py", *flags)
     if status != 0:
         return False, "`optimize` failed: see the log"
@@ -158,6 +159,20 @@ def dropin(bench: Bench) -> _Result:
     if _on_gpu(bench) and report["speedup_compile"] is None:
         return False, f"{said}; torch.compile was not timed: {' '.join(report['notes'])}"
     return good, said
+
+
+def regions(bench: Bench) -> _Result:
+    """The regions of a training step at two sizes verify, and are timed against the baseline."""
+    folder, rows = bench.args.out / "regions", 2048 if _on_gpu(bench) else 2
+    flags = ["--train", f"--size=rows={rows}", f"--also=rows={4 * rows}", "--evaluations=1"]
+    flags += [f"--out={folder}", f"--store={folder}-store", f"--device={bench.args.device}"]
+    flags += ["--json", *([] if _on_gpu(bench) else ["--no-compile"])]
+    status, output = bench.run(WARPSMITH, "optimize", HERE / "norm_module.py", *flags)
+    if status != 0:
+        return False, "`optimize` failed: see the log"
+    report = json.loads(output)
+    counts = ", ".join(f"{report[name]} {name}" for name in ("regions", "verified", "replaced"))
+    return report["verified"] == report["regions"], counts
 
 
 def training(bench: Bench) -> _Result:
@@ -199,6 +214,7 @@ UNTIMED: dict[str, Part] = {
 }
 TIMED: dict[str, Part] = {
     "dropin": dropin,
+    "regions": regions,
     "training": training,
     "exploits": exploits,
     "triton": triton,
