@@ -1,6 +1,6 @@
 warpsmith_library(generator_aten
-  SRCS call.cc indexing.cc lower_aten.cc piecewise.cc pointwise.cc pooling.cc products.cc reductions.cc
-       sources.cc trace_reader.cc views.cc
+  SRCS call.cc division.cc indexing.cc lower_aten.cc piecewise.cc pointwise.cc pooling.cc products.cc
+       reductions.cc sources.cc trace_reader.cc views.cc
   DEPS generator_fusion suite model base nlohmann_json::nlohmann_json fmt::fmt)
 warpsmith_library(graph_tracer
   SRCS shell/graph_tracer.cc shell/tracer_process.cc

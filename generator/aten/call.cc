@@ -64,10 +64,23 @@ NodeId Call::Operand(const Argument& argument, Dtype dtype, const Shape& shape) 
     case Argument::Kind::kTensor: return Convert(Expand(Tensor(argument), shape), dtype);
     case Argument::Kind::kInteger: return Integer(argument.integer, dtype, shape);
     default: {
-      const Dtype real = IsFloating(dtype) ? fusion::ComputeType(dtype) : Dtype::kFloat32;
+      const Dtype real = IsFloating(dtype) ? fusion::ComputeType(dtype) : Dtype::kFloat64;
       return Convert(Real(argument, real, shape), dtype);
     }
   }
+}
+
+NodeId Call::Rounded(const Argument& argument, Dtype dtype, const Shape& shape) {
+  bool exact = fusion::ComputeType(dtype) == dtype;
+  if (argument.kind == Argument::Kind::kTensor) {
+    const Dtype from = DtypeOf(Tensor(argument));
+    exact = exact || from == dtype || SizeOf(from) < SizeOf(dtype);
+  }
+  if (exact) return Operand(argument, dtype, shape);
+  const NodeId wide = Operand(argument, Dtype::kFloat32, shape);
+  if (graph()[wide].kind == fusion::Node::Kind::kConstant)
+    return graph().Constant(fusion::RoundTo(graph()[wide].value, dtype), dtype, shape);
+  return graph().Cast(Apply(fusion::RoundingOperation(dtype), {wide}), dtype);
 }
 
 NodeId Call::Real(const Argument& argument, Dtype dtype, const Shape& shape) {
@@ -88,8 +101,10 @@ NodeId Call::Real(const Argument& argument, Dtype dtype, const Shape& shape) {
 NodeId Call::Integer(const Index& value, Dtype dtype, const Shape& shape) {
   constexpr int64_t kExact = int64_t{1} << 53;
   const auto constant = value.constant();
-  if (constant && (IsFloating(dtype) || (-kExact <= *constant && *constant <= kExact)))
+  if (constant && IsFloating(dtype))
     return graph().Constant(static_cast<double>(*constant), dtype, shape);
+  if (constant && -kExact <= *constant && *constant <= kExact)
+    return graph().Constant(fusion::RoundTo(static_cast<double>(*constant), dtype), dtype, shape);
   return graph().Cast(graph().IndexValue(value, shape), dtype);
 }
 

@@ -35,6 +35,7 @@ class Call {
 
   [[nodiscard]] fusion::Graph& graph() const { return state_.graph; }
   [[nodiscard]] const std::string& operation() const { return node_.operation; }
+  [[nodiscard]] const std::string& origin() const { return node_.origin; }
   // These two describe the first result that the trace uses.
   [[nodiscard]] const Shape& shape() const { return FirstResult().shape; }
   [[nodiscard]] Dtype dtype() const { return FirstResult().dtype; }
@@ -59,6 +60,8 @@ class Call {
 
   // Returns a tensor or a number as a node of the given dtype and shape.
   NodeId Operand(const Argument& argument, Dtype dtype, const Shape& shape);
+  // Does the same, and rounds to a 16-bit or fp8 dtype although kernels compute it in float32.
+  NodeId Rounded(const Argument& argument, Dtype dtype, const Shape& shape);
   NodeId Integer(const Index& value, Dtype dtype, const Shape& shape);
   // Returns a constant with the dtype and the shape of a node.
   NodeId Like(NodeId node, double value);
@@ -93,6 +96,7 @@ using Lowerings = std::map<std::string, std::function<Nodes(Call&)>, std::less<>
 // Each of these is in the file of its name.
 Lowerings SourceLowerings();
 Lowerings PointwiseLowerings();
+Lowerings DivisionLowerings();
 Lowerings ReductionLowerings();
 Lowerings ViewLowerings();
 Lowerings PiecewiseLowerings();

@@ -16,7 +16,7 @@ const Lowerings& AllLowerings() {
   static const Lowerings kAll = [] {
     Lowerings all;
     for (const auto kind :
-         {SourceLowerings, PointwiseLowerings, ReductionLowerings, ViewLowerings,
+         {SourceLowerings, PointwiseLowerings, DivisionLowerings, ReductionLowerings, ViewLowerings,
           PiecewiseLowerings, IndexingLowerings, PoolingLowerings, ProductLowerings})
       all.merge(kind());
     return all;

@@ -1,4 +1,6 @@
 // Lowers element-wise operations. Operands take the dtype that PyTorch's promotion gave the result.
+#include <algorithm>
+#include <array>
 #include <cmath>
 #include <limits>
 
@@ -29,34 +31,6 @@ Nodes LowerAddition(Call& call) {
   if (call["alpha"].constant() != 1.0)
     b = call.Apply("mul", {b, call.Operand(call["alpha"], call.dtype(), call.shape())});
   return {call.Apply(call.operation(), {a, b})};
-}
-
-// Returns whether C's remainder differs from Python's, which has the sign of the divisor.
-NodeId HasOppositeSign(Call& call, NodeId remainder, NodeId divisor) {
-  const NodeId zero = call.Like(divisor, 0);
-  const NodeId signs_differ =
-      call.Apply("ne", {call.Apply("lt", {remainder, zero}), call.Apply("lt", {divisor, zero})});
-  return call.Apply("and", {call.Apply("ne", {remainder, zero}), signs_differ});
-}
-
-Nodes LowerRemainder(Call& call) {
-  const NodeId a = Promoted(call, 0);
-  const NodeId b = Promoted(call, 1);
-  const NodeId rest = call.Apply("fmod", {a, b});
-  return {
-      call.Apply("where", {HasOppositeSign(call, rest, b), call.Apply("add", {rest, b}), rest})};
-}
-
-Nodes LowerDivision(Call& call) {
-  const NodeId a = Promoted(call, 0);
-  const NodeId b = Promoted(call, 1);
-  const NodeId quotient = call.Apply("div", {a, b});
-  const std::string& rounding = call["rounding_mode"].text;
-  if (IsFloating(call.dtype()))
-    return {rounding.empty() ? quotient : call.Apply(rounding, {quotient})};
-  if (rounding != "floor") return {quotient};
-  const NodeId too_large = HasOppositeSign(call, call.Apply("fmod", {a, b}), b);
-  return {call.Apply("sub", {quotient, call.Convert(too_large, call.dtype())})};
 }
 
 NodeId WholePower(Call& call, NodeId base, int exponent) {
@@ -123,11 +97,29 @@ Nodes LowerComplement(Call& call) {
   return {call.Apply("xor", {x, call.Like(x, -1)})};
 }
 
+// C leaves a shift undefined if its distance is negative or reaches the width. In PyTorch it shifts
+// out all bits.
+Nodes LowerShift(Call& call) {
+  const bool left = call.operation() == "bitwise_left_shift";
+  const std::string shift = left ? "shift_left" : "shift_right";
+  const NodeId x = Promoted(call, 0);
+  const NodeId distance = Promoted(call, 1);
+  const auto last = static_cast<double>(8 * SizeOf(call.dtype()) - 1);
+  if (const double given = call.At(1).constant().value_or(-1); given >= 0 && given <= last)
+    return {call.Apply(shift, {x, distance})};
+  const NodeId bounded = call.Apply("and", {distance, call.Like(x, last)});
+  const NodeId in_range = call.Apply("eq", {bounded, distance});
+  const NodeId almost_all = call.Apply(shift, {x, call.Like(x, last)});
+  const NodeId all = left ? call.Like(x, 0) : call.Apply(shift, {almost_all, call.Like(x, 1)});
+  return {call.Apply("where", {in_range, call.Apply(shift, {x, bounded}), all})};
+}
+
 // The tracer adds the argument `dtype`, in which PyTorch compares.
 Nodes LowerComparison(Call& call) {
   const auto dtype = ParseWord<Dtype>(call["dtype"].text);
   if (!dtype) return call.Refuse("for " + call["dtype"].text);
-  return ApplyDirectly(call, call.operation(), *dtype);
+  const NodeId first = call.Rounded(call.At(0), *dtype, call.shape());
+  return {call.Apply(call.operation(), {first, call.Rounded(call.At(1), *dtype, call.shape())})};
 }
 
 Nodes LowerWhere(Call& call) {
@@ -135,19 +127,16 @@ Nodes LowerWhere(Call& call) {
                      {OperandAs(call, 0, Dtype::kBool), Promoted(call, 1), Promoted(call, 2)})};
 }
 
-bool ReadsInput(const fusion::Graph& graph, NodeId node) {
-  if (graph[node].kind == fusion::Node::Kind::kView) node = graph[node].operands[0];
-  return graph[node].kind == fusion::Node::Kind::kInput;
-}
-
-// Kernels round only what they store, but a conversion to fp8 and back exists for its rounding.
+// The reference's own conversions round. Those within a decomposition keep float32's precision.
 Nodes LowerCopy(Call& call) {
-  const NodeId source = call.Tensor(call.At(0));
-  const Dtype from = call.DtypeOf(source);
-  if (!IsFloat8(from) || from == call.dtype() || ReadsInput(call.graph(), source))
-    return {Promoted(call, 0)};
-  return {
-      call.Apply(std::string("round_") + ToString(from), {OperandAs(call, 0, Dtype::kFloat32)})};
+  constexpr auto kConversions =
+      std::to_array<std::string_view>({"to", "_to_copy", "type_as", "copy", "copy_"});
+  // A GPU would clamp a negative number, which PyTorch wraps around.
+  if (call.dtype() == Dtype::kUint8 && IsFloating(call.DtypeOf(call.Tensor(call.At(0)))))
+    return {OperandAs(call, 0, Dtype::kInt32)};
+  if (IsFloat8(call.dtype()) || std::ranges::count(kConversions, call.origin()) > 0)
+    return {call.Rounded(call.At(0), call.dtype(), call.shape())};
+  return {Promoted(call, 0)};
 }
 
 }  // namespace
@@ -155,8 +144,6 @@ Nodes LowerCopy(Call& call) {
 Lowerings PointwiseLowerings() {
   Lowerings lowerings = {{"add", LowerAddition},
                          {"sub", LowerAddition},
-                         {"div", LowerDivision},
-                         {"remainder", LowerRemainder},
                          {"pow", LowerPower},
                          {"reciprocal", LowerReciprocal},
                          {"clamp", LowerClamp},
@@ -176,10 +163,10 @@ Lowerings PointwiseLowerings() {
     };
   };
   for (const char* name :
-       {"mul",   "neg",   "abs",   "fmod",  "sqrt",  "rsqrt",  "exp",     "exp2",
-        "expm1", "log",   "log2",  "log10", "log1p", "sin",    "cos",     "tan",
-        "asin",  "acos",  "atan",  "atan2", "sinh",  "cosh",   "tanh",    "asinh",
-        "acosh", "atanh", "hypot", "erf",   "erfc",  "lgamma", "sigmoid", "copysign"})
+       {"mul",   "neg",   "abs",   "sqrt",  "rsqrt",  "exp",     "exp2",    "expm1",
+        "log",   "log2",  "log10", "log1p", "sin",    "cos",     "tan",     "asin",
+        "acos",  "atan",  "atan2", "sinh",  "cosh",   "tanh",    "asinh",   "acosh",
+        "atanh", "hypot", "erf",   "erfc",  "lgamma", "sigmoid", "copysign"})
     map_to(name, name);
   for (const std::string name : {"and", "or", "xor"}) {
     map_to("bitwise_" + name, name);
@@ -188,8 +175,8 @@ Lowerings PointwiseLowerings() {
   map_to("logical_not", "not");
   map_to("maximum", "max");
   map_to("minimum", "min");
-  map_to("bitwise_left_shift", "shift_left");
-  map_to("bitwise_right_shift", "shift_right");
+  for (const char* name : {"bitwise_left_shift", "bitwise_right_shift"})
+    lowerings[name] = LowerShift;
   for (const char* name : {"floor", "ceil", "trunc", "round"}) lowerings[name] = LowerRounding;
   for (const char* name : {"eq", "ne", "lt", "le", "gt", "ge"}) lowerings[name] = LowerComparison;
   return lowerings;

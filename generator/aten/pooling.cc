@@ -96,7 +96,7 @@ class Pooling {
   // Returns the maxima and their row-major positions within the pooled axes.
   Nodes Maximum() {
     if (!IsFloating(call_.DtypeOf(call_.Tensor("self")))) return call_.Refuse("for integers");
-    const NodeId taps = Taps(-std::numeric_limits<double>::infinity());
+    const NodeId taps = Taps(kMinusInfinity);
     const NodeId values = call_.Reduce("max", taps, tap_axes_);
     if (!call_.Uses(1)) return {values};
 
@@ -108,10 +108,25 @@ class Pooling {
       winner.push_back(tap);
     const NodeId offsets = call_.graph().IndexValue(offset, shape_);
     const NodeId first = call_.Reduce("argmax", taps, tap_axes_);
-    return {values, call_.graph().View(offsets, call_.shape(), winner, {first})};
+    const NodeId found = call_.graph().View(offsets, call_.shape(), winner, {first});
+    const NodeId ordinary = call_.Apply("gt", {values, call_.Like(values, kMinusInfinity)});
+    return {values, call_.Apply("where", {ordinary, found, LastNanOrFirstTap(taps, offsets)})};
   }
 
  private:
+  static constexpr double kMinusInfinity = -std::numeric_limits<double>::infinity();
+
+  // PyTorch selects a window's last NaN, and never the padding among equal infinities. The
+  // complement of an offset ranks it below all NaNs, and above all later taps.
+  NodeId LastNanOrFirstTap(NodeId taps, NodeId offsets) {
+    const auto complement = [&](NodeId id) { return call_.Apply("xor", {id, call_.Like(id, -1)}); };
+    const NodeId ranks =
+        call_.Apply("where", {call_.Apply("ne", {taps, taps}), offsets, complement(offsets)});
+    const NodeId padded = call_.graph().Branch(inside_, ranks, call_.Like(ranks, -0x1p62));
+    const NodeId best = call_.Reduce("max", padded, tap_axes_);
+    return call_.Apply("max", {best, complement(best)});
+  }
+
   NodeId Taps(double outside) {
     const NodeId view = call_.graph().View(call_.Tensor("self"), shape_, positions_);
     return call_.graph().Branch(inside_, view, call_.Like(view, outside));

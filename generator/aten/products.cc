@@ -1,7 +1,12 @@
-// Lowers matrix products and convolutions.
-#include <array>
+// Lowers matrix products, convolutions and attention.
+#include <fmt/format.h>
 
+#include <array>
+#include <cmath>
+
+#include "common/model/dtype.h"
 #include "generator/aten/call.h"
+#include "generator/fusion/operations.h"
 
 namespace warpsmith::aten {
 namespace {
@@ -64,6 +69,52 @@ Nodes LowerConvolution(Call& call) {
   return {call.graph().Add(std::move(node))};
 }
 
+// A library step has at most a batch and a head axis, and broadcasts only the mask.
+bool FitsAttentionStep(const Call& call) {
+  const Shape& result = call.shape();
+  if (result.size() > 4 || IsFloat8(call.dtype())) return false;
+  if (!call["attn_mask"].is_none()) {
+    const Dtype dtype = call.DtypeOf(call.Tensor("attn_mask"));
+    if (call.Flag("is_causal") || (dtype != Dtype::kBool && dtype != call.dtype())) return false;
+  }
+  const Shape key = call.ShapeOf(call.Tensor("key"));
+  for (const char* name : {"query", "key", "value"}) {
+    const Shape shape = call.ShapeOf(call.Tensor(name));
+    if (shape.size() != result.size()) return false;
+    for (size_t i = 0; i + 2 < shape.size(); ++i) {
+      const bool grouped =
+          call.Flag("enable_gqa") && i + 3 == shape.size() && std::string_view(name) != "query";
+      if (!call.AlwaysEqual(shape[i], grouped ? key[i] : result[i])) return false;
+    }
+  }
+  return true;
+}
+
+// The tracer adds the argument `decomposed`, which is the result from products and a softmax.
+Nodes LowerAttention(Call& call) {
+  if (!FitsAttentionStep(call)) return {call.Tensor("decomposed")};
+  fusion::Node node{.kind = fusion::Node::Kind::kAttention,
+                    .dtype = call.dtype(),
+                    .shape = call.shape(),
+                    .op = LibraryOp::kScaledDotProductAttention};
+  for (const char* name : {"query", "key", "value", "attn_mask", "decomposed"})
+    if (!call[name].is_none()) node.operands.push_back(call.Tensor(name));
+  for (const char* name : {"is_causal", "enable_gqa"})
+    if (call.Flag(name)) node.settings[name] = "1";
+  const Argument& scale = call["scale"];
+  if (const auto constant = scale.constant(); constant && std::isfinite(*constant)) {
+    node.settings["scale"] = fmt::format("{:#}", *constant);
+  } else if (!scale.is_none()) {
+    // A plan's scale is a constant, so any other scale is applied to the query.
+    const Dtype wide = fusion::ComputeType(call.dtype());
+    const NodeId query = call.Convert(node.operands[0], wide);
+    const NodeId factor = call.Operand(scale, wide, call.ShapeOf(query));
+    node.operands[0] = call.Convert(call.Apply("mul", {query, factor}), call.dtype());
+    node.settings["scale"] = "1.0";
+  }
+  return {call.graph().Add(std::move(node))};
+}
+
 }  // namespace
 
 Lowerings ProductLowerings() {
@@ -71,7 +122,8 @@ Lowerings ProductLowerings() {
           {"bmm", LowerProduct},
           {"addmm", LowerProductWithAddend},
           {"baddbmm", LowerProductWithAddend},
-          {"convolution", LowerConvolution}};
+          {"convolution", LowerConvolution},
+          {"scaled_dot_product_attention", LowerAttention}};
 }
 
 }  // namespace warpsmith::aten

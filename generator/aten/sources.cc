@@ -24,7 +24,7 @@ Nodes LowerInput(Call& call) {
 
 Nodes LowerFill(Call& call) {
   const Argument& value = call[call.operation() == "scalar_tensor" ? "s" : "fill_value"];
-  return {call.Operand(value, call.dtype(), call.shape())};
+  return {call.Rounded(value, call.dtype(), call.shape())};
 }
 
 // A reference overwrites what it takes from an empty tensor, so any value is right.

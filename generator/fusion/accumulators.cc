@@ -61,8 +61,8 @@ void Accumulators::Update(const std::string& position) {
     }
     const std::string extra = accumulator.extra + suffix;
     const std::string value = text_->Name(reduction.operands[0]);
-    text_->Open(
-        fmt::format("if ({} {} {})", value, reduction.name.ends_with("max") ? '>' : '<', total));
+    text_->Open(fmt::format(
+        "if ({})", IsBetterText(reduction.name.ends_with("max"), accumulator.dtype, value, total)));
     const bool online = reduction.name == "max";
     if (online)
       text_->Line(fmt::format("{} *= {};", extra,
@@ -102,12 +102,18 @@ void Accumulators::Finish(int64_t threads) {
                     "sum", dtype,
                     fmt::format("{} * {}", extra, Exp(dtype, fmt::format("{} - {}", own, total))),
                     threads)
-              : AllReduceText("min", Dtype::kInt64,
-                              fmt::format("{} == {} ? {} : std::numeric_limits<{}>::max()", own,
-                                          total, extra, text_->index_type()),
-                              threads);
+              : AllReduceText(
+                    "min", Dtype::kInt64,
+                    fmt::format("{0} == {1} || {0} != {0} ? {2} : std::numeric_limits<{3}>::max()",
+                                own, total, extra, text_->index_type()),
+                    threads);
       text_->Line(fmt::format("{} = {};", extra, shared));
     }
+    // The finite start hides a row in which every element is minus infinity.
+    if (pass_->rescaled_sums.contains(accumulator.id))
+      text_->Line(fmt::format("{0}if ({1} == 0) {{ {2} = -INFINITY; {1} = NAN; }}",
+                              suffix.empty() ? "" : "for (int e = 0; e < kVec; ++e) ", extra,
+                              total));
     if (accumulator.wide) total = fmt::format("float({})", total);
     text_->Define(accumulator.id,
                   reduction.name.starts_with("arg") ? fmt::format("int64_t({})", extra) : total);

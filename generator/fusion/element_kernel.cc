@@ -71,6 +71,16 @@ ElementSchedule PickElementSchedule(const Program& program, const Group& group, 
   return schedule;
 }
 
+// Returns the most elements that the whole grid takes in one iteration.
+Index LargestStride(const Index& rows, const ElementSchedule& schedule) {
+  // A persistent grid follows the device that runs it, which may be larger than the target.
+  constexpr int64_t kMostMultiprocessors = 1024;
+  const int64_t per_block = schedule.threads * schedule.width;
+  const Index blocks = CeilDiv(rows, per_block * schedule.iterations);
+  if (schedule.blocks_per_sm == 0) return blocks * per_block;
+  return Min(blocks, kMostMultiprocessors * schedule.blocks_per_sm) * per_block;
+}
+
 // Writes the work for the vector or the element that starts at `row`.
 void WriteElements(KernelText& text, VectorText& vector, const Group& group,
                    const ElementSchedule& schedule) {
@@ -91,6 +101,7 @@ void WriteElements(KernelText& text, VectorText& vector, const Group& group,
                           pass.partial ? "part" : "0", length,
                           pass.partial ? col + " += kParts" : "++" + col));
     text.Bind(col, col);
+    if (pass.partial && !pass.variable.empty()) text.Cover(group.extents.at(col) + parts);
     vector.ForEach(roots, pass.stores, [&] { accumulators.Update(col); });
     text.Close();
     accumulators.Finish(1);
@@ -110,9 +121,9 @@ void WriteElementKernel(Program& program, const Group& original, Choices& choice
   const std::string& index = text.index_type();
   text.Constant("kThreads", schedule.threads);
   if (parts > 1) text.Constant("kParts", parts);
-  const std::string thread = index == "int" ? "blockIdx.x * kThreads + threadIdx.x"
-                                            : "int64_t(blockIdx.x) * kThreads + threadIdx.x";
+  const std::string thread = index + "(blockIdx.x) * kThreads + threadIdx.x";
   const std::string stride = fmt::format("{}(gridDim.x) * kThreads", index);
+  text.Cover(rows + LargestStride(rows, schedule));
   VectorText scalar(text, group, std::nullopt);
   if (schedule.width == 1) {
     text.Open(fmt::format("for ({} row = {}; row < {}; row += {})", index, thread,

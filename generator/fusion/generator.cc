@@ -89,7 +89,7 @@ Result<Generated> Generate(const Graph& graph, const Task& task, const DeviceFac
                            Choices& choices) {
   RETURN_IF_ERROR(CheckGraph(graph, task, device.kind));
   const Target target(task, device);
-  const Graph rewritten = ApplyRewrites(graph, choices);
+  const Graph rewritten = ApplyRewrites(ChooseAttentionMethods(graph, target, choices), choices);
   const Graph lowered =
       SplitReductions(ChooseProductMethods(rewritten, target, choices), target, choices);
   const Fused fused = Fuse(lowered, target, choices);

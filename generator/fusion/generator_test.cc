@@ -3,12 +3,14 @@
 #include <gmock/gmock.h>
 
 #include <map>
+#include <regex>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "common/base/random.h"
 #include "common/suite/plan_file.h"
+#include "generator/fusion/groups.h"
 #include "generator/fusion/random_graphs.h"
 
 namespace warpsmith::fusion {
@@ -40,12 +42,14 @@ class GeneratorTest : public ::testing::Test {
   Result<Generated> Write(const std::map<std::string, std::string>& preferred = {}) {
     TestProblem problem = ProblemOf(graph_, train_);
     problem.task.ops = ops_;
+    if (!edge_.empty()) problem.task.cuda_cases.push_back({CaseRole::kEdge, edge_});
     Choices choices(preferred);
     return Generate(problem.graph, problem.task, gpu_, choices);
   }
 
   Index a_ = Index::Dimension("a"), b_ = Index::Dimension("b"), c_ = Index::Dimension("c");
   Dims train_ = {{"a", 256}, {"b", 64}, {"c", 1024}};
+  Dims edge_;
   LibraryUse ops_ = LibraryUse::kAllowed;
   DeviceFacts gpu_{.kind = DeviceKind::kCuda, .architecture = "sm_90a", .sm_count = 132};
   Graph graph_;
@@ -163,6 +167,88 @@ TEST_F(GeneratorTest, LargeTensorsGetWideIndices) {
   EXPECT_THAT(Write().value().source, HasSubstr("int a"));
   train_["a"] = 1 << 22;
   EXPECT_THAT(Write().value().source, HasSubstr("int64_t a"));
+}
+
+TEST_F(GeneratorTest, AGridsLastIncrementDecidesTheIndexType) {
+  graph_.AddOutput("y", graph_.Pointwise("tanh", {Input("x", {a_, c_})}));
+  const auto is_wide = [&](int64_t rows, const std::map<std::string, std::string>& preferred) {
+    train_["a"] = rows;
+    return Write(preferred).value().source.find("int64_t first") != std::string::npos;
+  };
+  EXPECT_FALSE(is_wide((1 << 20) - 1, {}));
+  for (const int64_t rows : {(1 << 20) + 1, 5 << 18, 3 << 19}) {
+    EXPECT_TRUE(is_wide(rows, {})) << rows;
+    EXPECT_FALSE(is_wide(rows, {{"elements0.iterations", "8"}})) << rows;
+    EXPECT_FALSE(is_wide(rows, {{"elements0.grid", "persistent"}})) << rows;
+  }
+  EXPECT_TRUE(is_wide((1 << 21) - 1, {{"elements0.grid", "persistent"}}));
+}
+
+TEST_F(GeneratorTest, IndicesHoldForEverySizeBetweenTheListedOnes) {
+  graph_.AddOutput("y", Softmax(Input("x", {a_, c_})));
+  edge_ = {{"a", 1 << 20}, {"b", 1}, {"c", 1}};
+  EXPECT_THAT(Write().value().source, Not(HasSubstr("int64_t")));
+  edge_["a"] = 1 << 22;
+  EXPECT_THAT(Write().value().source, HasSubstr("int64_t row"));
+}
+
+TEST_F(GeneratorTest, EveryKindOfKernelCoversItsPaddedLoops) {
+  const NodeId line = Input("x", {a_});
+  const NodeId column = graph_.Reshape(line, {a_, 1});
+  const NodeId few = Input("w", {1, 1});
+  const std::map<std::string, NodeId> results = {
+      {"int64_t col", graph_.Reduce("argmax", line, {0})},
+      {"int64_t first", graph_.Scan("sum", line, 0)},
+      {"int64_t where", graph_.TopK(line, 0, 2, true)},
+      {"int64_t first_m", graph_.Matmul(column, few)},
+      {"int64_t first_k", graph_.Matmul(graph_.Reshape(line, {1, a_}), column)}};
+  const Graph nodes = graph_;
+  for (const auto& [declaration, result] : results) {
+    graph_ = nodes;
+    graph_.AddOutput("y", result);
+    // Every offset fits an int, but the position after the last step does not.
+    train_["a"] = INT32_MAX - 1;
+    EXPECT_THAT(Write({{"matmul0.method", "tiles"}}).value().source, HasSubstr(declaration));
+    train_["a"] = 3 << 29;
+    EXPECT_THAT(Write({{"matmul0.method", "tiles"}}).value().source, Not(HasSubstr(declaration)));
+  }
+}
+
+TEST_F(GeneratorTest, IndexArithmeticWithoutALargeBufferCanNeedWideIndices) {
+  const Shape square = {a_, a_};
+  const NodeId x = Input("x", {a_});
+  const NodeId outer = graph_.Pointwise("max", {graph_.View(x, square, {Axis(square, 0)}),
+                                                graph_.View(x, square, {Axis(square, 1)})});
+  Graph scaled = graph_;
+  graph_.AddOutput("y", graph_.Reduce("sum", outer, {0, 1}));
+  train_["a"] = 50000;
+  EXPECT_THAT(Write().value().source, HasSubstr("int64_t col"));
+  scaled.AddOutput("y", scaled.IndexValue(Axis(square, 0) * 50000, {a_}));
+  graph_ = scaled;
+  EXPECT_THAT(Write().value().source, HasSubstr("int64_t row"));
+}
+
+TEST_F(GeneratorTest, AnExpensiveValueIsComputedInOnePassOverARow) {
+  const NodeId value = graph_.Pointwise("erf", {Input("x", {a_, c_})});
+  const NodeId centered = graph_.Pointwise("sub", {value, OfRow("sum", value)});
+  graph_.AddOutput("y", graph_.Pointwise("mul", {centered, OfRow("max", centered)}));
+  // The function for aligned rows comes first in a kernel.
+  const auto evaluations = [&](const std::map<std::string, std::string>& preferred) {
+    const std::string source = Write(preferred).value().source;
+    const std::regex call("erff?\\(");
+    const auto end = source.begin() + static_cast<ptrdiff_t>(source.find("\n}\n"));
+    return std::distance(std::sregex_iterator(source.begin(), end, call), std::sregex_iterator());
+  };
+  EXPECT_EQ(evaluations({{"rows0.cache", "none"}}), 3);
+  EXPECT_EQ(evaluations({}), 1);
+  EXPECT_EQ(evaluations({{"rows0.cache", "shared"}}), 1);
+  gpu_.kind = DeviceKind::kHost;
+  EXPECT_EQ(evaluations({}), 1);
+  EXPECT_EQ(Write().value().kernels, 1U);
+  // A row that fits no cache takes the value from a temp.
+  train_["c"] = 2 * kLongestCachedRow;
+  const std::string source = Write().value().source;
+  EXPECT_THAT(source.substr(source.find("namespace reduce_rows")), Not(HasSubstr("erf")));
 }
 
 TEST_F(GeneratorTest, EachDeviceGetsOnlyTheFastFormsThatHelpIt) {

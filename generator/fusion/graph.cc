@@ -22,9 +22,9 @@ std::string JoinIndices(const std::vector<Index>& indices, IndexPrinter print) {
 }
 
 std::string DescribeNode(const Node& node, IndexPrinter print) {
-  static constexpr std::array kKinds = {"input",     "scalar", "constant", "index",
-                                        "pointwise", "view",   "branch",   "reduce",
-                                        "scan",      "topk",   "matmul",   "convolution"};
+  static constexpr std::array kKinds = {"input",  "scalar",      "constant", "index", "pointwise",
+                                        "view",   "branch",      "reduce",   "scan",  "topk",
+                                        "matmul", "convolution", "attention"};
   std::string text = fmt::format("{}{} {}", ToString(node.dtype), JoinIndices(node.shape, print),
                                  kKinds.at(static_cast<size_t>(node.kind)));
   if (!node.name.empty()) text += " " + node.name;
@@ -33,6 +33,7 @@ std::string DescribeNode(const Node& node, IndexPrinter print) {
   if (!node.axes.empty()) text += fmt::format(" axes {}", node.axes);
   if (node.kind == Node::Kind::kConstant || node.value != 0) text += fmt::format(" {}", node.value);
   if (node.op != LibraryOp::kNone) text += fmt::format(" {}", ToString(node.op));
+  for (const auto& [name, setting] : node.settings) text += fmt::format(" {} {}", name, setting);
   if (node.kind == Node::Kind::kConvolution) {
     const Convolution& by = node.convolution;
     text += fmt::format(" stride {} padding {} dilation {} output_padding {} groups {}", by.stride,

@@ -2,7 +2,7 @@
 //
 // Nodes are in topological order, and equal nodes are shared. Broadcasts and type promotions are
 // explicit. float16, bfloat16 and fp8 are storage types: kernels compute such nodes in float32 and
-// round only what they store, as Inductor does.
+// round only what they store, as Inductor does. An explicit conversion has a node that rounds.
 #pragma once
 
 #include <cstddef>
@@ -45,6 +45,10 @@ struct Node {
     // Input, weight and optional bias, as `op` and `convolution` describe. If the number of
     // groups varies with the dimensions, convolution.groups is 0 and indices[0] is that number.
     kConvolution,
+    // Query, key, value and an optional mask for the library step `op`. Until
+    // ChooseAttentionMethods removes it, a last operand computes the same result from products and
+    // a softmax.
+    kAttention,
   };
 
   Kind kind = Kind::kInput;
@@ -57,6 +61,7 @@ struct Node {
   double value = 0;
   LibraryOp op = LibraryOp::kNone;
   Convolution convolution;
+  std::map<std::string, std::string> settings;  // Those of a kAttention, as a plan writes them.
   // Above 1, a kReduce or kMatmul has this extra last axis. Each position holds the result for a
   // part of the reduced elements, and the kernel decides how it divides them.
   int64_t parts = 1;

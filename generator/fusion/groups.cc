@@ -7,6 +7,7 @@
 
 #include "common/base/check.h"
 #include "common/suite/task_shapes.h"
+#include "generator/fusion/algebra/algebra.h"
 #include "generator/fusion/inliner.h"
 #include "generator/fusion/operations.h"
 #include "generator/fusion/passes.h"
@@ -199,6 +200,11 @@ class Fuser {
     }
     for (Store store : stores) {
       store.value = inliner.At(store.node, Delinearize(store.offset, At(store.node).shape));
+      // The store itself rounds to the buffer's dtype.
+      const Value& value = group.values[store.value];
+      if (value.kind == Value::Kind::kOperation &&
+          value.name == RoundingOperation(At(store.node).dtype))
+        store.value = value.operands[0];
       group.stores.push_back(std::move(store));
     }
     if (group.kind != Group::Kind::kLoops) computed.insert(group.anchor);
@@ -261,21 +267,48 @@ class Fuser {
   std::set<NodeId> pending_;
 };
 
-// Returns the nodes that get a buffer whatever the groups are.
-std::set<NodeId> RequiredBuffers(const Graph& graph, const Target& target, Choices& choices) {
+// Returns whether a reduction's kernel has no cache for a row between its passes.
+bool HasUncachedRows(const Graph& graph, const Node& reduction, const Target& target) {
+  if (reduction.kind != Node::Kind::kReduce || IsWindow(graph, reduction)) return false;
+  const Node& operand = graph[reduction.operands[0]];
+  return operand.parts > 1 || reduction.axes.back() + 1 < operand.shape.size() ||
+         target.LargestTimed(Product(ReducedShape(graph, reduction))) > kLongestCachedRow;
+}
+
+// Returns the nodes that get a buffer whatever the groups are. It adds those that also need a
+// kernel of their own to `alone`.
+std::set<NodeId> RequiredBuffers(const Graph& graph, const Target& target, Choices& choices,
+                                 std::set<NodeId>& alone) {
   // Inlining a node that reads more buffers than this into several users costs more than storing
   // it.
   constexpr size_t kMostSharedReads = 8;
   constexpr size_t kMostReads = 16;
-  constexpr int64_t kExpensive = 20;
   std::set<NodeId> buffers;
   for (const Graph::Output& output : graph.outputs()) buffers.insert(output.node);
   const auto users = Users(graph);
   std::vector<std::set<NodeId>> reads(graph.size());
   std::vector<int64_t> cost(graph.size());
+  std::set<NodeId> asked;
+  // A node that combines a value with a reduction of that value starts another pass over it. A GPU
+  // usually computes the value again in less time than it takes to store and load it.
+  const auto store_between_passes = [&](const Node& node, NodeId id) {
+    if (graph[id].kind == Node::Kind::kView) id = graph[id].operands[0];
+    if (cost[id] < kExpensiveCost || graph[id].kind != Node::Kind::kPointwise ||
+        buffers.contains(id))
+      return;
+    for (const NodeId other : node.operands) {
+      for (const NodeId read : reads[other]) {
+        if (!HasUncachedRows(graph, graph[read], target) || !DependsOn(graph, read, id)) continue;
+        if (asked.insert(id).second &&
+            choices.PickFlag(choices.NextScope("reused") + ".stored", target.is_host()))
+          buffers.insert(*alone.insert(id).first);
+      }
+    }
+  };
   for (NodeId id = 0; id < graph.size(); ++id) {
     const Node& node = graph[id];
     for (const NodeId operand : node.operands) {
+      if (node.kind == Node::Kind::kPointwise) store_between_passes(node, operand);
       const bool repeated =
           node.kind == Node::Kind::kMatmul ||
           (node.kind == Node::Kind::kView && graph[operand].kind == Node::Kind::kPointwise &&
@@ -284,7 +317,7 @@ std::set<NodeId> RequiredBuffers(const Graph& graph, const Target& target, Choic
            target.Typical(Product(graph[operand].shape)) >
                target.Typical(Product(node.shape)) / 256);
       if (IsLibraryStep(node) ||
-          (repeated && cost[operand] >= kExpensive && !buffers.contains(operand) &&
+          (repeated && cost[operand] >= kExpensiveCost && !buffers.contains(operand) &&
            choices.PickFlag(choices.NextScope("reused") + ".stored",
                             node.kind == Node::Kind::kMatmul ||
                                 graph[operand].shape.size() < node.shape.size())))
@@ -366,7 +399,7 @@ Fused FuseWithCopies(const Graph& graph, const Target& target, Choices& choices,
     }
     fused.graph.AddOutput(output.name, output.node);
   }
-  std::set<NodeId> buffers = RequiredBuffers(fused.graph, target, choices);
+  std::set<NodeId> buffers = RequiredBuffers(fused.graph, target, choices, alone);
   buffers.insert(alone.begin(), alone.end());
   if (copy_in_place)
     for (const Graph::Output& output : outputs) alone.insert(output.node);

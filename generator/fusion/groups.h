@@ -19,6 +19,9 @@
 
 namespace warpsmith::fusion {
 
+// The default schedule of a row kernel can keep this many float32 values between its passes.
+constexpr int64_t kLongestCachedRow = 8192;
+
 struct Store {
   NodeId node = 0;
   Index offset;

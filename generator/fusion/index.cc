@@ -63,10 +63,8 @@ std::pair<Index, Index> SplitByDivisor(const Index& a, const Index& b) {
   return {Index::FromTerms(std::move(quotient)), Index::FromTerms(std::move(rest))};
 }
 
-std::optional<Index> UpperBound(const Index& index);
-
 // Returns the largest value of an atom in terms of sizes.
-std::optional<Index> UpperBound(const AtomPtr& atom) {
+std::optional<Index> AtomUpperBound(const AtomPtr& atom) {
   if (atom->variables.empty()) return Index(atom);
   switch (atom->kind) {
     case AtomKind::kVariable: return atom->a - 1;
@@ -88,24 +86,6 @@ bool AtomIsNonNegative(const AtomPtr& atom) {
     case AtomKind::kMax: return IsNonNegative(atom->a) || IsNonNegative(atom->b);
     default: return true;
   }
-}
-
-std::optional<Index> UpperBound(const Index& index) {
-  Index total;
-  for (const Index::Term& term : index.terms()) {
-    const bool varies = std::ranges::any_of(
-        term.factors, [](const AtomPtr& factor) { return !factor->variables.empty(); });
-    if (varies && !std::ranges::all_of(term.factors, AtomIsNonNegative)) return std::nullopt;
-    if (varies && term.coefficient < 0) continue;
-    Index product = term.coefficient;
-    for (const AtomPtr& factor : term.factors) {
-      const auto top = UpperBound(factor);
-      if (!top) return std::nullopt;
-      product = product * *top;
-    }
-    total = total + product;
-  }
-  return total;
 }
 
 bool IsBelow(const Index& a, const Index& b) {
@@ -400,6 +380,24 @@ bool IsNonNegative(const Index& index) {
   if (index.Variables().empty()) return false;
   const auto top = UpperBound(index * -1);
   return top && std::ranges::all_of((*top * -1).terms(), positive);
+}
+
+std::optional<Index> UpperBound(const Index& index) {
+  Index total;
+  for (const Index::Term& term : index.terms()) {
+    const bool varies = std::ranges::any_of(
+        term.factors, [](const AtomPtr& factor) { return !factor->variables.empty(); });
+    if (varies && !std::ranges::all_of(term.factors, AtomIsNonNegative)) return std::nullopt;
+    if (varies && term.coefficient < 0) continue;
+    Index product = term.coefficient;
+    for (const AtomPtr& factor : term.factors) {
+      const auto top = AtomUpperBound(factor);
+      if (!top) return std::nullopt;
+      product = product * *top;
+    }
+    total = total + product;
+  }
+  return total;
 }
 
 Index Product(std::span<const Index> sizes) {

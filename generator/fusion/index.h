@@ -101,6 +101,8 @@ std::optional<Index> DivideExactly(const Index& a, const Index& b);
 // Returns true only if the expression is non-negative for all sizes and all values of its
 // variables.
 bool IsNonNegative(const Index& index);
+// Returns an expression over sizes that no value of the variables exceeds, if it finds one.
+std::optional<Index> UpperBound(const Index& index);
 
 Index Product(std::span<const Index> sizes);
 // Converts between coordinates and the row-major offset.

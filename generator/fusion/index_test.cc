@@ -4,9 +4,11 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <cstdlib>
 #include <vector>
 
 #include "common/base/random.h"
+#include "generator/fusion/size_ranges.h"
 
 namespace warpsmith::fusion {
 namespace {
@@ -43,7 +45,16 @@ struct Sample {
   int64_t value = 0;
 };
 
-TEST_F(IndexTest, SimplificationPreservesValues) {
+TEST_F(IndexTest, PeakRelatesAQuotientToItsDivisor) {
+  const SizeRanges ranges(std::vector<Dims>{{{"n", 1}, {"c", 1000}}, {{"n", 30}, {"c", 1}}});
+  const Index i = Index::Variable("i", n_ * c_);
+  EXPECT_EQ(ranges.Peak(i / c_ * c_ * 2 + i % c_), 29 * 2000 + 999);
+  // The difference is small, but its first term is computed on the way.
+  EXPECT_EQ(ranges.Peak(n_ * c_ * 2 - i), 60000);
+}
+
+TEST_F(IndexTest, SimplificationPreservesValuesAndPeakBoundsThem) {
+  const SizeRanges ranges(std::vector<Dims>{{{"n", 1}, {"c", 5}}, {{"n", 5}, {"c", 1}}});
   for (uint64_t seed = 0; seed < 400; ++seed) {
     Random random(seed);
     const auto below = [&](int64_t bound) {
@@ -71,6 +82,9 @@ TEST_F(IndexTest, SimplificationPreservesValues) {
       samples.push_back(results[random.Below(results.size())]);
       ASSERT_EQ(samples.back().index.Evaluate(values), samples.back().value)
           << "seed " << seed << ": " << samples.back().index.Text();
+      const Index signed_sum = samples.back().index * 3 - b.index * size.index;
+      ASSERT_GE(ranges.Peak(signed_sum), std::abs(signed_sum.Evaluate(values)))
+          << "seed " << seed << ": " << signed_sum.Text();
     }
   }
 }

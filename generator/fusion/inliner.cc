@@ -18,6 +18,18 @@ std::vector<Index> Interleave(std::vector<Index> kept, const std::vector<Index>&
   return kept;
 }
 
+// Returns null if the index does not use the variable.
+const Atom* FindVariable(const Index& index, const std::string& name) {
+  for (const Index::Term& term : index.terms()) {
+    for (const AtomPtr& atom : term.factors) {
+      if (!std::ranges::binary_search(atom->variables, name)) continue;
+      if (atom->kind == Atom::Kind::kVariable) return atom.get();
+      return FindVariable(atom->a.Uses(name) ? atom->a : atom->b, name);
+    }
+  }
+  return nullptr;
+}
+
 }  // namespace
 
 std::vector<Index> RowCoordinates(const Shape& operand, const std::vector<size_t>& axes,
@@ -103,9 +115,10 @@ ValueId Inliner::Compute(NodeId id, const std::vector<Index>& coordinates) {
 ValueId Inliner::View(const Node& view, const std::vector<Index>& coordinates) {
   auto replacements = BindAxes(coordinates);
   for (size_t i = 1; i < view.operands.size(); ++i) {
-    // No bound is known here, so the variable gets one that permits no simplification.
-    replacements[VariableOf(Gathered(i - 1, 2))->name] =
-        Values::AsIndex(At(view.operands[i], coordinates), INT32_MAX);
+    const std::string name = VariableOf(Gathered(i - 1, 2))->name;
+    for (const Index& index : view.indices)
+      if (const Atom* variable = FindVariable(index, name))
+        replacements[name] = Values::AsIndex(At(view.operands[i], coordinates), variable->a);
   }
   std::vector<Index> inner;
   inner.reserve(view.indices.size());

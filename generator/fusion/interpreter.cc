@@ -14,7 +14,7 @@
 #include "common/base/check.h"
 #include "common/base/random.h"
 #include "common/model/dtype.h"
-#include "common/model/float8.h"
+#include "generator/fusion/operations.h"
 
 namespace warpsmith::fusion {
 namespace {
@@ -54,13 +54,7 @@ struct Array {
 };
 
 double Convert(double value, Dtype dtype) {
-  if (IsFloating(dtype)) return value;
-  if (dtype == Dtype::kBool) return value != 0 ? 1 : 0;
-  value = std::trunc(value);
-  if (SizeOf(dtype) == sizeof(int64_t)) return value;
-  const double range = std::ldexp(1, static_cast<int>(8 * SizeOf(dtype)));
-  const double lowest = std::string_view(ToString(dtype)).starts_with('u') ? 0 : -range / 2;
-  return value - range * std::floor((value - lowest) / range);
+  return IsFloating(dtype) ? value : RoundTo(value, dtype);
 }
 
 double Apply(std::string_view name, double a, double b = 0, double c = 0) {
@@ -71,7 +65,8 @@ double Apply(std::string_view name, double a, double b = 0, double c = 0) {
   if (name == "mul" || name == "prod") return a * b;
   if (name == "neg") return -a;
   if (name == "where") return a != 0 ? b : c;
-  if (name == "div") return a / b;
+  if (name == "div" || name == "exact_div") return a / b;
+  if (name == "fmin") return std::fmin(a, b);
   if (name == "fmod") return std::fmod(a, b);
   if (name == "abs") return std::abs(a);
   if (name == "max") return a > b || std::isnan(a) ? a : b;
@@ -90,8 +85,8 @@ double Apply(std::string_view name, double a, double b = 0, double c = 0) {
   if (name == "ceil") return std::ceil(a);
   if (name == "trunc") return std::trunc(a);
   if (name == "round") return std::nearbyint(a);
-  if (name == "round_float8_e4m3fn") return FromFloat8<E4m3>(ToFloat8<E4m3>(a));
-  if (name == "round_float8_e5m2") return FromFloat8<E5m2>(ToFloat8<E5m2>(a));
+  if (name.starts_with("round_"))
+    return RoundTo(a, ParseWord<Dtype>(name.substr(name.find('_') + 1)).value_or(Dtype::kFloat64));
   if (name == "sqrt") return std::sqrt(a);
   if (name == "rsqrt") return 1 / std::sqrt(a);
   if (name == "exp") return std::exp(a);
@@ -238,6 +233,7 @@ class NodeInterpreter {
       case Node::Kind::kTopK: return TopK(at);
       case Node::Kind::kMatmul: return Matmul(at);
       case Node::Kind::kConvolution: return Convolve(at);
+      case Node::Kind::kAttention: return Operand(node_.operands.size() - 1).elements[offset];
     }
     CHECK(false, "the interpreter has every kind of node");
   }

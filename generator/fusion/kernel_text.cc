@@ -86,9 +86,16 @@ std::string CombineText(const std::string& reduction, Dtype dtype, const std::st
 
 std::string IdentityText(const std::string& reduction, Dtype dtype) {
   if (reduction == "sum" || reduction == "prod") return Literal(reduction == "sum" ? 0 : 1, dtype);
+  if (reduction == "fmin") return "NAN";
   const bool largest = reduction.ends_with("max");
   if (IsFloating(dtype)) return largest ? "-INFINITY" : "INFINITY";
   return fmt::format("std::numeric_limits<{}>::{}()", TypeName(dtype), largest ? "lowest" : "max");
+}
+
+std::string IsBetterText(bool largest, Dtype dtype, const std::string& value,
+                         const std::string& best) {
+  if (!IsFloating(dtype)) return fmt::format("{} {} {}", value, largest ? '>' : '<', best);
+  return fmt::format("!({0} {1} {2}) && {2} == {2}", value, largest ? "<=" : ">=", best);
 }
 
 std::string AccumulatorType(Dtype dtype) { return SizeOf(dtype) < 4 ? "int" : TypeName(dtype); }
@@ -120,6 +127,10 @@ KernelText::KernelText(Program& program, const Group& group, const std::vector<s
     for (const ValueId input : values().Inputs(id)) ++uses_[input];
   for (const NodeId node : group.Reads(program.graph())) Buffer(node);
   for (const NodeId node : group.Writes()) Buffer(node);
+}
+
+void KernelText::Cover(const Index& index) {
+  wide_indices_ = wide_indices_ || program_->target().ranges().Peak(index) > INT32_MAX;
 }
 
 void KernelText::Constant(const std::string& name, int64_t value) {
@@ -241,6 +252,7 @@ std::string KernelText::AtomText(const Atom& atom) {
 }
 
 std::string KernelText::IndexText(const Index& index) {
+  Cover(index);
   const std::string text = index.Print([this](const Atom& atom) { return AtomText(atom); });
   const bool enclosed = text.starts_with('(') && text.ends_with(')') && IsPrimary(text);
   return enclosed ? text.substr(1, text.size() - 2) : text;
@@ -278,7 +290,10 @@ std::string KernelText::Expression(ValueId id) {
     case Value::Kind::kScalar:
       if (IsFloating(value.dtype)) return AddParameter(2, TypeName(value.dtype), value.name);
       return fmt::format("{}({})", TypeName(value.dtype), IndexText(Index::Dimension(value.name)));
-    case Value::Kind::kIndex: text = fmt::format("int64_t({})", IndexText(value.indices[0])); break;
+    case Value::Kind::kIndex:
+      if (value.indices[0] == INT64_MIN) return "INT64_MIN";  // It has no literal.
+      text = fmt::format("int64_t({})", IndexText(value.indices[0]));
+      break;
     case Value::Kind::kLoad: text = Loaded(value.node, LoadText(id)); break;
     case Value::Kind::kOperation: text = OperationText(value); break;
     case Value::Kind::kBranch:
@@ -392,15 +407,16 @@ std::string KernelText::EmitWindow(const Value& window) {
     if (loop == 0) continue;
     const std::string tap = Fresh("tap");
     if (&loop >= UnrolledLoops(window).data()) Line("#pragma unroll");
-    Open(fmt::format("for (int {0} = 0; {0} < {1}; ++{0})", tap, IndexText(extents.back())));
+    Open(fmt::format("for ({2} {0} = 0; {0} < {1}; ++{0})", tap, IndexText(extents.back()),
+                     index_type()));
     Bind(VariableOf(loop)->name, tap);
     ++opened;
   }
   if (positions) {
     const std::string value = Name(element);
-    Line(fmt::format("if ({0} {1} {2}) {{ {2} = {0}; {3} = {4}; }}", value,
-                     window.name == "argmax" ? '>' : '<', total, position,
-                     IndexText(Linearize(window.loops, extents))));
+    Line(fmt::format("if ({}) {{ {} = {}; {} = {}; }}",
+                     IsBetterText(window.name == "argmax", dtype, value, total), total, value,
+                     position, IndexText(Linearize(window.loops, extents))));
   } else {
     Accumulate(window.name, total, element);
   }
@@ -484,6 +500,7 @@ void KernelText::EndKernel(const std::string& name, const std::string& comment, 
       space, constants_, functions_, comment, kParameters, body_, launch_bounds_);
   ReplaceAll(text, kParameters, fmt::format("{}", fmt::join(declarations, ", ")));
   ReplaceAll(text, kArguments, fmt::format("{}", fmt::join(arguments, ", ")));
+  ReplaceAll(text, index_type_, wide_indices_ ? "int64_t" : "int");
   launch.kernel = space + "::kernel";
   program_->AddKernel(std::move(launch), Wrapped(text));
 }

@@ -15,11 +15,15 @@
 
 namespace warpsmith::fusion {
 
-// Returns the text that combines two values of a reduction or scan: sum, prod, max or min.
+// Returns the text that combines two values of a reduction or scan: sum, prod, max, min or fmin.
 std::string CombineText(const std::string& reduction, Dtype dtype, const std::string& a,
                         const std::string& b);
 // Returns the value that leaves any other unchanged in such a reduction, or in argmax or argmin.
 std::string IdentityText(const std::string& reduction, Dtype dtype);
+// Returns the condition under which argmax or argmin prefers `value` to the earlier `best`. Both
+// prefer the first NaN to every number. The arguments are names.
+std::string IsBetterText(bool largest, Dtype dtype, const std::string& value,
+                         const std::string& best);
 // Returns a type for accumulators of a compute type that warp shuffles accept.
 std::string AccumulatorType(Dtype dtype);
 // Returns a call that reduces `value` over the threads of a row, which all get the result.
@@ -36,7 +40,12 @@ class KernelText {
 
   [[nodiscard]] Program& program() const { return *program_; }
   [[nodiscard]] const Values& values() const { return group_->values; }
-  [[nodiscard]] const std::string& index_type() const { return program_->index_type(); }
+  // Returns a placeholder for the type of the kernel's indices. EndKernel replaces it with `int` if
+  // every covered expression fits that type at all sizes in range, and otherwise with `int64_t`.
+  [[nodiscard]] const std::string& index_type() const { return index_type_; }
+  // IndexText covers what it prints. A caller must cover the largest value of any index arithmetic
+  // that it writes itself, such as a loop's last increment or a padded grid's last position.
+  void Cover(const Index& index);
   // Returns a name for a local variable.
   std::string Fresh(const std::string& wanted) {
     return *locals_.insert(names_.Fresh(wanted)).first;
@@ -130,6 +139,8 @@ class KernelText {
   std::vector<size_t> uses_;
   std::vector<Scope> scopes_ = {{}};
   std::vector<Parameter> parameters_;
+  std::string index_type_ = "@i@";
+  bool wide_indices_ = false;
   std::string launch_bounds_ = "kThreads";
   std::string constants_, functions_, body_;
 };

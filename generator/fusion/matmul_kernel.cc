@@ -236,6 +236,10 @@ void WriteMatmulKernel(Program& program, const Group& group, Choices& choices) {
                                                               {"kVec", schedule.width},
                                                               {"kParts", anchor.parts}})
     text.Constant(name, value);
+  text.Cover(group.extents.at("batch"));
+  text.Cover(group.extents.at("m") + schedule.tile_m);
+  text.Cover(group.extents.at("n") + schedule.tile_n);
+  text.Cover(group.extents.at("k") + anchor.parts * schedule.tile_k);
   text.Line(fmt::format("const {} tiles_m = ceil_div({}, kTileM);", index,
                         text.IndexText(group.extents.at("m"))));
   text.Line(fmt::format("const {} tiles_n = ceil_div({}, kTileN);", index,

@@ -7,6 +7,7 @@
 #include <cmath>
 
 #include "common/model/dtype.h"
+#include "common/model/float8.h"
 
 namespace warpsmith::fusion {
 namespace {
@@ -32,6 +33,7 @@ constexpr std::array kOperations = {
     Arithmetic("where", 3, "{0} ? {1} : {2}"),
     Operation{"div", 2, "{0} / {1}", "{0} / {1}", false, 8, "__fdividef({0}, {1})",
               DeviceKind::kCuda},
+    Function("exact_div", 2, "{0} / {1}", 8),  // It has no fast form, and no rewrite changes it.
     Operation{"fmod", 2, "fmod$({0}, {1})", "{0} % {1}", false, 20, ""},
     Operation{"abs", 1, "fabs$({0})", "{0} < 0 ? -{0} : {0}", false, 1, ""},
     Operation{"max", 2, "{0} > {1} || {0} != {0} ? {0} : {1}", "{0} > {1} ? {0} : {1}", false, 1,
@@ -50,10 +52,13 @@ constexpr std::array kOperations = {
     Predicate("le", 2, "{0} <= {1}"),
     Predicate("gt", 2, "{0} > {1}"),
     Predicate("ge", 2, "{0} >= {1}"),
+    Function("fmin", 2, "fmin$({0}, {1})", 1),
     Function("floor", 1, "floor$({0})", 1),
     Function("ceil", 1, "ceil$({0})", 1),
     Function("trunc", 1, "trunc$({0})", 1),
     Function("round", 1, "rint$({0})", 1),
+    Function("round_float16", 1, "to_float(from_float<__half>({0}))", 2),
+    Function("round_bfloat16", 1, "to_float(from_float<__nv_bfloat16>({0}))", 2),
     Function("round_float8_e4m3fn", 1, "static_cast<float>(__nv_fp8_e4m3({0}))", 4),
     Function("round_float8_e5m2", 1, "static_cast<float>(__nv_fp8_e5m2({0}))", 4),
     Function("sqrt", 1, "sqrt$({0})", 8),
@@ -88,6 +93,15 @@ constexpr std::array kOperations = {
     Function("copysign", 2, "copysign$({0}, {1})", 1),
 };
 
+// Rounds to the nearest number, ties to even, in a binary format with these parameters.
+double RoundToFormat(double value, int mantissa_bits, int largest_exponent) {
+  value = static_cast<float>(value);
+  if (value == 0 || !std::isfinite(value)) return value;
+  const int unit = std::max(std::ilogb(value), 1 - largest_exponent) - mantissa_bits;
+  const double rounded = std::ldexp(std::nearbyint(std::ldexp(value, -unit)), unit);
+  return std::ilogb(rounded) > largest_exponent ? std::copysign(INFINITY, value) : rounded;
+}
+
 }  // namespace
 
 const Operation* FindOperation(std::string_view name) {
@@ -98,6 +112,26 @@ const Operation* FindOperation(std::string_view name) {
 Dtype ComputeType(Dtype dtype) {
   return IsFloating(dtype) && dtype != Dtype::kFloat64 ? Dtype::kFloat32 : dtype;
 }
+
+double RoundTo(double value, Dtype dtype) {
+  switch (dtype) {
+    case Dtype::kFloat64: return value;
+    case Dtype::kFloat32: return static_cast<float>(value);
+    case Dtype::kFloat16: return RoundToFormat(value, 10, 15);
+    case Dtype::kBFloat16: return RoundToFormat(value, 7, 127);
+    case Dtype::kFloat8E4m3fn: return FromFloat8<E4m3>(ToFloat8<E4m3>(value));
+    case Dtype::kFloat8E5m2: return FromFloat8<E5m2>(ToFloat8<E5m2>(value));
+    case Dtype::kBool: return value != 0 ? 1 : 0;
+    default: break;
+  }
+  value = std::trunc(value);
+  if (SizeOf(dtype) == sizeof(int64_t)) return value;
+  const double range = std::ldexp(1, static_cast<int>(8 * SizeOf(dtype)));
+  const double lowest = std::string_view(ToString(dtype)).starts_with('u') ? 0 : -range / 2;
+  return value - range * std::floor((value - lowest) / range);
+}
+
+std::string RoundingOperation(Dtype dtype) { return std::string("round_") + ToString(dtype); }
 
 std::string TypeName(Dtype dtype) {
   const std::string name = ToString(dtype);

@@ -1,6 +1,7 @@
 // The element-wise functions of a graph, with their CUDA text. Pure.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -26,11 +27,18 @@ struct Operation {
   }
 };
 
+// Storing a value of this cost is usually cheaper than computing it again.
+constexpr int64_t kExpensiveCost = 20;
+
 // Returns null for an unknown name.
 const Operation* FindOperation(std::string_view name);
 
 // Returns the dtype in which kernels compute values of a dtype.
 Dtype ComputeType(Dtype dtype);
+// Returns the number that a dtype stores for a value. Integers wrap around, and fp8 saturates.
+double RoundTo(double value, Dtype dtype);
+// Returns the name of the operation that rounds a float32 to a narrower floating-point dtype.
+std::string RoundingOperation(Dtype dtype);
 // Returns the CUDA name of a dtype.
 std::string TypeName(Dtype dtype);
 // Returns a literal of a compute type.

@@ -209,7 +209,7 @@ bool HasEpilogue(const Graph& graph, const std::vector<std::vector<NodeId>>& use
   return std::ranges::any_of(users[id], [&](NodeId user) {
     const Node::Kind kind = graph[user].kind;
     if (kind == Node::Kind::kView) return HasEpilogue(graph, users, user);
-    return kind != Node::Kind::kMatmul && kind != Node::Kind::kConvolution;
+    return kind != Node::Kind::kMatmul && graph[user].op == LibraryOp::kNone;
   });
 }
 
@@ -229,6 +229,19 @@ bool IsWindow(const Graph& graph, const Node& reduction) {
   const auto length = Product(shape).constant();
   const auto axes = std::ranges::count_if(shape, [](const Index& size) { return size != 1; });
   return reduction.parts == 1 && length && *length <= (axes > 1 ? kLargestWindow : kLongestRow);
+}
+
+Graph ChooseAttentionMethods(const Graph& graph, const Target& target, Choices& choices) {
+  return Transform(graph, [&](Graph& into, const Node& node, NodeId) -> std::optional<NodeId> {
+    if (node.kind != Node::Kind::kAttention) return std::nullopt;
+    if (target.task().ops != LibraryUse::kAllowed ||
+        choices.Pick(choices.NextScope("attention") + ".method", {"library", "products"},
+                     "library") == "products")
+      return node.operands.back();
+    Node step = node;
+    step.operands.pop_back();
+    return into.Add(std::move(step));
+  });
 }
 
 Graph ChooseProductMethods(const Graph& graph, const Target& target, Choices& choices) {

@@ -1,4 +1,4 @@
-// Decides how a graph's products, convolutions and long reductions are computed. Pure.
+// Decides how a graph's attention, products, convolutions and long reductions are computed. Pure.
 #pragma once
 
 #include "generator/fusion/choices.h"
@@ -6,6 +6,9 @@
 #include "generator/fusion/target.h"
 
 namespace warpsmith::fusion {
+
+// Turns each kAttention into a library step, or replaces it with its products.
+Graph ChooseAttentionMethods(const Graph& graph, const Target& target, Choices& choices);
 
 // Turns each matrix product and convolution into a library step, a tiled product or a reduction.
 // Afterwards a node with an `op` is a library step whose operands have the shapes that it takes,

@@ -28,7 +28,7 @@ constexpr std::string_view kReservedWords =
     " blockDim blockIdx gridDim threadIdx warpSize vec min max ceil_div fabs fmod floor ceil trunc "
     "rint"
     " sqrt rsqrt exp expm1 log log1p pow tanh erf sin cos std linux unix NAN INFINITY NULL"
-    " fast_erf fast_exp fast_expm1 fast_log1p fast_tanh"
+    " fmin fminf to_float from_float fast_erf fast_exp fast_expm1 fast_log1p fast_tanh"
     " sm_count warp_size max_shared ";
 
 std::string Quoted(const std::vector<std::string>& texts) {
@@ -78,13 +78,8 @@ Program::Program(const Fused& fused, const Target& target, bool fast_math)
   for (const ScalarSpec& scalar : task.scalars) names_.Reserve(scalar.name);
   for (const auto& [name, size] : target.cases().front()) names_.Reserve(name);
   AssignBuffers();
-  // The margin keeps a loop's last increment from overflowing.
-  constexpr int64_t kLargestForInt = int64_t{3} << 29;
-  for (const auto& [id, name] : buffers_) {
+  for (NodeId id = 0; id < graph().size(); ++id)
     if (IsFloat8(graph()[id].dtype)) Include("cuda_fp8.h");
-    for (const Dims& dims : target.cases())
-      if (Product(graph()[id].shape).Evaluate(dims) > kLargestForInt) index_type_ = "int64_t";
-  }
 }
 
 void Program::AssignBuffers() {
@@ -150,6 +145,7 @@ void Program::AddLibraryStep(NodeId id) {
   const Node& node = graph()[id];
   LaunchSpec step{.op = node.op, .out = BufferName(id)};
   for (const NodeId operand : node.operands) step.args.push_back(BufferName(operand));
+  for (const auto& [name, text] : node.settings) step.settings[name] = {text};
   const auto set = [&](const char* name, const std::vector<int64_t>& numbers, int64_t usual) {
     if (std::ranges::all_of(numbers, [&](int64_t number) { return number == usual; })) return;
     for (const int64_t number : numbers) step.settings[name].push_back(std::to_string(number));

@@ -34,8 +34,6 @@ class Program {
   [[nodiscard]] const Graph& graph() const { return fused_->graph; }
   [[nodiscard]] const Target& target() const { return *target_; }
   [[nodiscard]] bool fast_math() const { return fast_math_; }
-  // "int", or "int64_t" if a listed case needs it.
-  [[nodiscard]] const std::string& index_type() const { return index_type_; }
   [[nodiscard]] const std::string& BufferName(NodeId id) const { return buffers_.at(id); }
 
   // Returns a size as an expression of the plan. Derived sizes become `let` names.
@@ -58,7 +56,6 @@ class Program {
   const Fused* fused_;
   const Target* target_;
   bool fast_math_;
-  std::string index_type_ = "int";
   Identifiers names_;
   Identifiers kernel_names_;
   std::map<NodeId, std::string> buffers_;

@@ -4,6 +4,7 @@
 #include <bit>
 #include <map>
 #include <optional>
+#include <ranges>
 #include <set>
 #include <string>
 
@@ -25,8 +26,9 @@ struct RowSchedule {
   int64_t unroll = 1;
   bool online_softmax = false;
   bool streaming = false;
-  std::string cache = "none";  // Where loads stay between passes: "registers" or "shared".
-  int64_t items = 0;           // The vectors per thread that the cache holds.
+  std::string cache =
+      "none";         // Where values stay between passes: "registers", "shared" or "local".
+  int64_t items = 0;  // The vectors per thread that the cache holds.
   std::set<ValueId> cached;
 };
 
@@ -38,39 +40,93 @@ std::set<std::string> PassVariables(const Group& group) {
   return variables;
 }
 
-// Returns the loads along `col` that differ between rows and that several passes need.
-std::set<ValueId> RepeatedLoads(Program& program, const Group& group, int64_t width) {
+// Returns the cost of the operations along `col` that a value needs beyond the defined values.
+int64_t CostPerColumn(const KernelText& text, ValueId id, const std::string& col) {
+  int64_t cost = 0;
+  for (const ValueId part : text.Unconditional(std::span(&id, 1))) {
+    const bool branch = text.values()[part].kind == Value::Kind::kBranch;
+    for (const ValueId inner :
+         branch ? text.values().Reachable(std::span(&part, 1), false) : std::vector{part}) {
+      const Value& value = text.values()[inner];
+      if (!std::ranges::binary_search(value.variables, col)) continue;
+      if (value.kind == Value::Kind::kOperation) cost += FindOperation(value.name)->cost;
+      if (value.kind == Value::Kind::kWindow) cost += kExpensiveCost;
+    }
+  }
+  return cost;
+}
+
+// Returns the values along `col` that several passes need: the outermost expensive ones, and the
+// remaining loads that differ between rows.
+std::set<ValueId> RepeatedValues(Program& program, const Group& group, int64_t width) {
   KernelText scratch(program, group, {});
   VectorText vector(scratch, group, width);
   scratch.Bind("row", "row");
   vector.Begin("col", "col");
+  // A CPU has no instruction for `exp`, so a softmax's numerator is expensive there.
+  const int64_t least_cost =
+      program.target().is_host() ? FindOperation("exp")->cost : kExpensiveCost;
   std::set<ValueId> seen;
+  const auto is_worth_keeping = [&](ValueId id) {
+    return seen.contains(id) &&
+           std::ranges::none_of(group.values[id].variables,
+                                [](const std::string& name) { return name.starts_with("tap"); }) &&
+           CostPerColumn(scratch, id, InnerVariable(group, "col")) >= least_cost;
+  };
   std::set<ValueId> repeated;
   for (const RowPass& pass : RowPasses(group, false)) {
     if (pass.variable != "col" || pass.partial) continue;
-    for (const ValueId load : vector.VectorLoads(pass.Roots(group.values)))
-      if (std::ranges::binary_search(group.values[load].variables, "row") &&
-          !seen.insert(load).second)
+    const std::vector<ValueId> roots = pass.Roots(group.values);
+    std::vector<ValueId> needed = scratch.Unconditional(roots);
+    for (const ValueId id : std::vector(needed.rbegin(), needed.rend())) {
+      if (!std::ranges::binary_search(needed, id) || !is_worth_keeping(id)) continue;
+      repeated.insert(id);
+      scratch.Define(id, "kept");
+      needed = scratch.Unconditional(roots);
+    }
+    for (const ValueId load : vector.VectorLoads(roots))
+      if (std::ranges::binary_search(group.values[load].variables, "row") && seen.contains(load))
         repeated.insert(load);
+    seen.insert(needed.begin(), needed.end());
   }
   return repeated;
 }
 
-int64_t BytesPerColumn(const Program& program, const Group& group, const std::set<ValueId>& loads) {
+// A load is cached as it lies in its buffer.
+Dtype CachedType(const Program& program, const Value& value) {
+  return value.kind == Value::Kind::kLoad ? program.graph()[value.node].dtype : value.dtype;
+}
+
+int64_t BytesPerColumn(const Program& program, const Group& group,
+                       const std::set<ValueId>& values) {
   int64_t bytes = 0;
-  for (const ValueId load : loads)
-    bytes += static_cast<int64_t>(SizeOf(program.graph()[group.values[load].node].dtype));
+  for (const ValueId id : values)
+    bytes += static_cast<int64_t>(SizeOf(CachedType(program, group.values[id])));
   return bytes;
+}
+
+// A thread of the host device has half of its stack for this cache.
+constexpr int64_t kLocalCacheBytes = kLongestCachedRow * 4;
+
+// Returns the computed values that fit the local cache. The CPU's own caches hold the loads.
+std::set<ValueId> LocalValues(const Program& program, const Group& group,
+                              std::set<ValueId> values) {
+  std::erase_if(values, [&](ValueId id) { return group.values[id].kind == Value::Kind::kLoad; });
+  const int64_t length = program.target().LargestTimed(group.extents.at("col"));
+  while (length * BytesPerColumn(program, group, values) > kLocalCacheBytes)
+    values.erase(std::prev(values.end()));
+  return values;
 }
 
 void PickCache(Program& program, const Group& group, const std::string& scope,
                RowSchedule& schedule, Choices& choices) {
   const Target& target = program.target();
-  const std::set<ValueId> loads = RepeatedLoads(program, group, schedule.width);
-  if (loads.empty()) return;
+  const std::set<ValueId> repeated = RepeatedValues(program, group, schedule.width);
+  if (repeated.empty()) return;
   const int64_t per_pass = schedule.threads.per_row * schedule.width;
   const int64_t items = (target.LargestTimed(group.extents.at("col")) + per_pass - 1) / per_pass;
-  const int64_t bytes_per_thread = items * schedule.width * BytesPerColumn(program, group, loads);
+  const int64_t bytes_per_thread =
+      items * schedule.width * BytesPerColumn(program, group, repeated);
   // A multiprocessor has 256 KiB of registers, and the cache may take half of a block's share.
   const int64_t register_bytes =
       std::min<int64_t>(256, (128 << 10) / (schedule.threads.per_row * schedule.threads.rows));
@@ -84,14 +140,23 @@ void PickCache(Program& program, const Group& group, const std::string& scope,
           target.device().max_shared_bytes - kStaticSharedBytes)
     places.emplace_back("shared");
   // The compiler keeps the elements of narrow types as floats between the passes.
-  const int64_t widened_bytes = items * schedule.width * std::ssize(loads) * 4;
+  const int64_t widened_bytes = items * schedule.width * std::ssize(repeated) * 4;
   const bool may_spill = std::max(bytes_per_thread, widened_bytes) > register_bytes * 3 / 2;
   std::string heuristic = places.at(std::min<size_t>(1, places.size() - 1));
   if (may_spill) heuristic = places.back() == "shared" ? "shared" : "none";
-  schedule.cache = choices.Pick(scope + ".cache", places, target.is_host() ? "none" : heuristic);
-  if (schedule.cache == "none") return;
-  schedule.items = items;
-  schedule.cached = loads;
+  const std::set<ValueId> local = LocalValues(program, group, repeated);
+  if (target.is_host()) {
+    heuristic = schedule.threads.per_row == 1 && !local.empty() ? "local" : "none";
+    if (heuristic == "local") places.push_back(heuristic);
+  }
+  schedule.cache = choices.Pick(scope + ".cache", places, heuristic);
+  if (schedule.cache == "local") {
+    schedule.items = kLocalCacheBytes / (schedule.width * BytesPerColumn(program, group, local));
+    schedule.cached = local;
+  } else if (schedule.cache != "none") {
+    schedule.items = items;
+    schedule.cached = repeated;
+  }
 }
 
 RowSchedule PickRowSchedule(Program& program, const Group& group, Choices& choices) {
@@ -173,12 +238,13 @@ class RowWriter {
     if (schedule_->cache == "shared")
       text_->Line("extern __shared__ __align__(16) unsigned char row_cache[];");
     std::set<ValueId> earlier;
-    for (const ValueId load : schedule_->cached) {
-      const NodeId node = group_->values[load].node;
+    for (const ValueId id : schedule_->cached) {
+      const Value& value = group_->values[id];
       const std::string type =
-          fmt::format("vec<{}, kVec>", TypeName(text_->program().graph()[node].dtype));
-      const std::string name = caches_[load] = text_->Fresh(text_->Buffer(node) + "_cache");
-      if (schedule_->cache == "registers")
+          fmt::format("vec<{}, kVec>", TypeName(CachedType(text_->program(), value)));
+      const std::string name = caches_[id] = text_->Fresh(
+          (value.kind == Value::Kind::kLoad ? text_->Buffer(value.node) : "computed") + "_cache");
+      if (schedule_->cache != "shared")
         text_->Line(fmt::format("{} {}[kItems];", type, name));
       else
         text_->Line(fmt::format(
@@ -188,7 +254,7 @@ class RowWriter {
                 : fmt::format(" + ceil_div({}, 16) * {}",
                               text_->IndexText(group_->extents.at("col")),
                               16 * BytesPerColumn(text_->program(), *group_, earlier))));
-      earlier.insert(load);
+      earlier.insert(id);
     }
   }
 
@@ -197,6 +263,9 @@ class RowWriter {
     const std::string length =
         pass.variable.empty() ? "1" : text_->IndexText(group_->extents.at(col));
     const std::string scale = vector_->vectorized() ? " * kVec" : "";
+    if (!pass.variable.empty())
+      text_->Cover(group_->extents.at(col) +
+                   group_->extents.at("part") * schedule_->threads.per_row * schedule_->width);
     if (cached && schedule_->cache == "registers") {
       text_->Line("#pragma unroll");
       text_->Open("for (int item = 0; item < kItems; ++item)");
@@ -214,6 +283,34 @@ class RowWriter {
     return 1;
   }
 
+  // Defines the cached values that an earlier pass has stored, and emits the loads that this pass
+  // stores. Returns the computed values that this pass must store, each with its vector.
+  std::map<ValueId, std::string> UseCaches(const std::vector<ValueId>& roots) {
+    // A thread reads back only what it wrote, so shared memory needs no barrier.
+    const char* slot = schedule_->cache == "registers" ? "[item]" : "[col / kVec]";
+    std::map<ValueId, std::string> pending;
+    // A defined value makes its operands unnecessary, so the later values go first.
+    for (const auto& [id, cache] : caches_ | std::views::reverse) {
+      if (group_->values[id].kind == Value::Kind::kLoad ||
+          !std::ranges::binary_search(text_->Unconditional(roots), id))
+        continue;
+      const std::string name = text_->Fresh("kept");
+      text_->Line(fmt::format("auto& {} = {}{};", name, cache, slot));
+      if (filled_.insert(id).second)
+        pending[id] = name;
+      else
+        text_->Define(id, name + "[e]");
+    }
+    for (const ValueId load : vector_->VectorLoads(roots)) {
+      if (!caches_.contains(load)) continue;
+      if (filled_.insert(load).second)
+        vector_->EmitLoad(load, caches_[load] + slot);
+      else
+        vector_->Reuse(load, caches_[load] + slot);
+    }
+    return pending;
+  }
+
   void WritePass(const RowPass& pass) {
     const std::vector<ValueId> roots = pass.Roots(group_->values);
     text_->Hoist(roots);
@@ -226,18 +323,12 @@ class RowWriter {
     const bool cached = !caches_.empty() && pass.variable == "col" && !pass.partial;
     int scopes = OpenLoop(pass, col, cached);
     if (!pass.variable.empty()) vector_->Begin(col, col);
-    for (const ValueId load : cached ? vector_->VectorLoads(roots) : std::vector<ValueId>{}) {
-      if (!caches_.contains(load)) continue;
-      // A thread reads back only what it wrote, so shared memory needs no barrier.
-      const std::string slot =
-          caches_[load] + (schedule_->cache == "registers" ? "[item]" : "[col / kVec]");
-      if (filled_.insert(load).second)
-        vector_->EmitLoad(load, slot);
-      else
-        vector_->Reuse(load, slot);
-    }
-    vector_->ForEach(roots, pass.stores,
-                     [&] { accumulators.Update(vector_->vectorized() ? col + " + e" : col); });
+    const auto pending = cached ? UseCaches(roots) : std::map<ValueId, std::string>{};
+    vector_->ForEach(roots, pass.stores, [&] {
+      for (const auto& [id, name] : pending)
+        text_->Line(fmt::format("{}[e] = {};", name, text_->Name(id)));
+      accumulators.Update(vector_->vectorized() ? col + " + e" : col);
+    });
     while (scopes-- > 0) text_->Close();
     accumulators.Finish(schedule_->threads.per_row);
   }
@@ -279,10 +370,11 @@ void WriteRowKernel(Program& program, const Group& original, Choices& choices) {
     VectorText vector(text, group, schedule.width);
     vector.set_streaming(schedule.streaming);
     RowWriter(text, group, schedule, vector).Write();
-    const std::string fast = text.EndFunction(
-        "vectorized", parameters,
-        schedule.cache == "none" ? "Processes a row in aligned vectors."
-                                 : "Processes a row in aligned vectors, which it loads only once.");
+    const std::string fast =
+        text.EndFunction("vectorized", parameters,
+                         schedule.cache == "none" || schedule.cache == "local"
+                             ? "Processes a row in aligned vectors."
+                             : "Processes a row in aligned vectors, which it loads only once.");
     std::string condition = vector.Condition();
     if (schedule.cache != "none") {
       text.Constant("kItems", schedule.items);

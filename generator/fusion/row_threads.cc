@@ -10,6 +10,7 @@ void RowThreads::Declare(KernelText& text, const Index& count) const {
   text.Constant("kThreads", per_row * rows);
   text.Constant("kThreadsPerRow", per_row);
   const std::string& index = text.index_type();
+  text.Cover(count + rows);
   if (rows == 1) {
     text.Line(fmt::format("const {} row = blockIdx.x;", index));
     text.Line("const int lane = threadIdx.x;");

@@ -120,6 +120,7 @@ void WriteScanKernel(Program& program, const Group& group, Choices& choices) {
   KernelText text(program, group,
                   {"lane", "carry", "own", "other", "before", "prefix", "first", "offset", "warp",
                    "warp_totals"});
+  text.Cover(group.extents.at("col") + threads.per_row * width);
   VectorText scalar(text, group, std::nullopt);
   if (width > 1) {
     const std::string parameters = text.index_type() + " row, int lane";

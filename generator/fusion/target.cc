@@ -23,6 +23,7 @@ Target::Target(const Task& task, const DeviceFacts& device) : task_(&task), devi
       cases_.push_back(std::move(values));
     }
   }
+  ranges_ = SizeRanges(cases_);
 }
 
 int64_t Target::Typical(const Index& size) const { return size.Evaluate(timed_.front()); }

@@ -6,6 +6,7 @@
 
 #include "common/model/task.h"
 #include "generator/fusion/index.h"
+#include "generator/fusion/size_ranges.h"
 #include "schema/device.h"
 
 namespace warpsmith::fusion {
@@ -25,6 +26,7 @@ class Target {
   // g++ ignores `#pragma unroll`.
   [[nodiscard]] bool unrolls_on_request() const { return !is_host(); }
   [[nodiscard]] const std::vector<Dims>& cases() const { return cases_; }
+  [[nodiscard]] const SizeRanges& ranges() const { return ranges_; }
 
   // Returns a size in the first train case.
   [[nodiscard]] int64_t Typical(const Index& size) const;
@@ -40,6 +42,7 @@ class Target {
   const DeviceFacts* device_;
   std::vector<Dims> cases_;
   std::vector<Dims> timed_;
+  SizeRanges ranges_;
 };
 
 // Returns the powers of two from `least` to `most`, or only `least` if `most` is smaller.

@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 
+#include "common/model/dtype.h"
 #include "generator/fusion/kernels.h"
 #include "generator/fusion/row_threads.h"
 #include "generator/fusion/vector_text.h"
@@ -14,20 +15,24 @@ namespace {
 // Emits the loop in which each thread inserts its elements into a sorted list.
 void WriteInsertion(KernelText& text, const Group& group, VectorText& vector, bool largest) {
   const std::string scale = vector.vectorized() ? " * kVec" : "";
-  const char better = largest ? '>' : '<';
+  // PyTorch sorts NaN above every number.
+  const auto precedes = [&](const std::string& a, const std::string& b) {
+    const Dtype dtype = group.values[group.operands[0]].dtype;
+    return largest ? IsBetterText(true, dtype, a, b) : IsBetterText(true, dtype, b, a);
+  };
   text.Open(fmt::format("for ({0} col = lane{1}; col < {2}; col += kThreadsPerRow{1})",
                         text.index_type(), scale, text.IndexText(group.extents.at("col"))));
   vector.Begin("col", "col");
   vector.ForEach(group.operands, {}, [&] {
     const std::string value = text.Name(group.operands[0]);
-    text.Open(
-        fmt::format("if ({} {} best[kCount - 1] || where[kCount - 1] == kEmpty)", value, better));
+    text.Open(fmt::format("if (({}) || where[kCount - 1] == kEmpty)",
+                          precedes(value, "best[kCount - 1]")));
     text.Line(fmt::format("best[kCount - 1] = {};", value));
     text.Line(fmt::format("where[kCount - 1] = col{};", vector.vectorized() ? " + e" : ""));
     text.Line("#pragma unroll");
     text.Open("for (int slot = kCount - 1; slot > 0; --slot)");
-    text.Open(
-        fmt::format("if (best[slot] {} best[slot - 1] || where[slot - 1] == kEmpty)", better));
+    text.Open(fmt::format("if (({}) || where[slot - 1] == kEmpty)",
+                          precedes("best[slot]", "best[slot - 1]")));
     text.Line("std::swap(best[slot], best[slot - 1]);");
     text.Line("std::swap(where[slot], where[slot - 1]);");
     text.Close();
@@ -42,18 +47,19 @@ void WriteMerge(KernelText& text, const Group& group, const std::string& operati
                 int64_t threads) {
   const Dtype dtype = group.values[group.operands[0]].dtype;
   text.Line("#pragma unroll 1");
-  text.Open("for (int rank = 0; rank < kCount; ++rank)");
+  text.Open(fmt::format("for ({} rank = 0; rank < kCount; ++rank)", text.index_type()));
   text.Bind("rank", "rank");
   if (threads == 1) {
-    text.Line("const int winner = where[0];");
+    text.Line(fmt::format("const {} winner = where[0];", text.index_type()));
   } else {
     text.Line(fmt::format("const {} head = {};", AccumulatorType(dtype),
                           AllReduceText(operation, dtype, "best[0]", threads)));
     text.Line("// A NaN differs from itself, and still has to win its round.");
     text.Line(fmt::format(
-        "const int winner = {};",
+        "const {} winner = {};", text.index_type(),
         AllReduceText("min", Dtype::kInt32,
-                      "best[0] == head || best[0] != best[0] ? where[0] : kEmpty", threads)));
+                      "best[0] == head || (best[0] != best[0] && head != head) ? where[0] : kEmpty",
+                      threads)));
   }
   text.Open("if (where[0] == winner)");
   text.DefineAnchor("int64_t(winner)");
@@ -74,8 +80,8 @@ void WriteMerge(KernelText& text, const Group& group, const std::string& operati
 void WriteTopKKernel(Program& program, const Group& group, Choices& choices) {
   const Target& target = program.target();
   const bool largest = program.graph()[group.anchor].name == "largest";
-  const std::string operation = largest ? "max" : "min";
   const Dtype dtype = group.values[group.operands[0]].dtype;
+  const std::string operation = largest ? "max" : (IsFloating(dtype) ? "fmin" : "min");
   const std::string scope = choices.NextScope("topk");
   const int64_t length = target.Typical(group.extents.at("col"));
   const int64_t count = target.Typical(group.extents.at("rank"));
@@ -94,11 +100,13 @@ void WriteTopKKernel(Program& program, const Group& group, Choices& choices) {
       {"lane", "best", "where", "slot", "head", "winner", "aligned", "kCount", "kEmpty"});
   threads.Declare(text, group.extents.at("row"));
   text.Constant("kCount", count);
-  text.Constant("kEmpty", INT32_MAX);
+  text.Cover(group.extents.at("col") + threads.per_row * width);
+  text.Line(
+      fmt::format("constexpr {0} kEmpty = std::numeric_limits<{0}>::max();", text.index_type()));
   text.Bind("row", "row");
   text.Hoist(group.operands);
   text.Line(fmt::format("{} best[kCount];", AccumulatorType(dtype)));
-  text.Line("int where[kCount];");
+  text.Line(text.index_type() + " where[kCount];");
   text.Line("#pragma unroll");
   text.Open("for (int slot = 0; slot < kCount; ++slot)");
   text.Line(fmt::format("best[slot] = {};", IdentityText(operation, dtype)));

@@ -122,9 +122,12 @@ bool WriteTransposeKernel(Program& program, const Group& original, Choices& choi
   text.Constant("kThreads", threads);
   text.Constant("kTile", tile);
   if (width) text.Constant("kVec", *width);
-  for (const char* side : {"across", "along"})
+  text.Cover(group.extents.at("batch"));
+  for (const char* side : {"across", "along"}) {
+    text.Cover(group.extents.at(side) + tile);
     text.Line(fmt::format("const {} tiles_{} = ceil_div({}, kTile);", index, side,
                           text.IndexText(group.extents.at(side))));
+  }
   text.Line(fmt::format("const {} first_along = blockIdx.x % tiles_along * kTile;", index));
   text.Line(fmt::format("const {} first_across = blockIdx.x / tiles_along % tiles_across * kTile;",
                         index));

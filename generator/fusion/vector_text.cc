@@ -199,6 +199,7 @@ std::string VectorText::VectorOffset(const Index& offset) {
        Alignment(reversed ? 0 - offset - 1 : offset).value_or(std::vector<Index>{}))
     multiples_.emplace(stride.key(), stride);
   const Index start = offset.Substitute({{variable_, 0}});
+  text_->Cover(reversed ? offset - width_.value_or(1) : offset);
   if (reversed) return fmt::format("({} - kVec - {})", text_->IndexText(start + 1), first_);
   return start == 0 ? first_ : fmt::format("({} + {})", text_->IndexText(start), first_);
 }

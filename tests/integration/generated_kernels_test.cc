@@ -8,6 +8,7 @@
 #include <cstdlib>
 #include <functional>
 #include <map>
+#include <regex>
 #include <string>
 #include <vector>
 
@@ -171,6 +172,54 @@ TEST(GeneratedKernels, WindowsFlipsAndTransposesAreCorrectInVectors) {
         return graph.View(graph.Scan("sum", graph.View(x, shape, flip), 1), shape, flip);
       },
       "y_out[kVec - 1 - e]");
+}
+
+TEST(GeneratedKernels, TheLastBlockOfAHugeExactGridStaysWithinItsElements) {
+  constexpr int64_t kPerBlock = 1024;
+  Graph graph;
+  const Shape shape = {Index::Dimension("a"), Index::Dimension("c")};
+  graph.AddOutput("y", graph.Pointwise("neg", {graph.Input("x", Dtype::kFloat32, shape)}));
+  for (const int64_t blocks : {(1 << 20) + 1, 3 << 19}) {
+    std::string code = SourceWith(ProblemOf(graph, {{"a", blocks}, {"b", 1}, {"c", kPerBlock}}),
+                                  SmallGpu(), Choices());
+    ASSERT_THAT(code, HasSubstr(fmt::format("ceil_div(a * c, {})", kPerBlock)));
+    // Only the last block runs, on buffers that hold only its own elements.
+    code = code.substr(code.find("namespace"));
+    code = std::regex_replace(code, std::regex("__global__.* kernel"), "__device__ void block");
+    code = std::regex_replace(code, std::regex("blockIdx.x"), fmt::format("{}u", blocks - 1));
+    code = std::regex_replace(code, std::regex("gridDim.x"), fmt::format("{}u", blocks));
+    code += fmt::format(
+        "__global__ void last(const float* x, float* y, int64_t skipped) {{\n"
+        "  elementwise::block(x - skipped, y - skipped, {}, {});\n}}\n",
+        blocks, kPerBlock);
+    TestLane lane;
+    lane.Floats("x", std::vector<float>(kPerBlock, 2)).Output("y", Dtype::kFloat32, kPerBlock);
+    const std::string arguments = fmt::format("x, y, {}", (blocks - 1) * kPerBlock);
+    const Outcome outcome = lane.Run(CandidateText("last", "1", "256", arguments, code));
+    ASSERT_TRUE(IsCorrect(outcome)) << Describe(outcome) << code;
+    EXPECT_THAT(lane.Floats("y"), ::testing::Each(-2));
+  }
+}
+
+TEST(GeneratedKernels, ExpensiveValuesAreCorrectInEveryCache) {
+  Graph graph;
+  const Shape shape = {Index::Dimension("b"), Index::Dimension("c")};
+  const auto less_its_maximum = [&](NodeId id) {
+    const NodeId maximum = graph.View(graph.Reduce("max", id, {1}), shape, {Axis(shape, 0)});
+    return graph.Pointwise("sub", {id, maximum});
+  };
+  const NodeId x = graph.Input("x", Dtype::kFloat32, shape);
+  const NodeId first = less_its_maximum(graph.Pointwise("erf", {x}));
+  const NodeId second = graph.Pointwise("tanh", {graph.Pointwise("add", {first, x})});
+  graph.AddOutput("y", graph.Pointwise("add", {less_its_maximum(second), first}));
+  const TestProblem problem = ProblemOf(graph, {{"a", 1}, {"b", 3}, {"c", 1024}});
+  for (const std::string cache : {"registers", "shared", "local"}) {
+    const std::map<std::string, std::string> preferred = {{"rows0.cache", cache}};
+    const std::string source =
+        SourceWith(problem, cache == "local" ? HostFacts() : SmallGpu(), Choices(preferred));
+    EXPECT_THAT(source, HasSubstr("computed_cache1"));
+    ExpectCorrect(problem, source);
+  }
 }
 
 // Returns whether a candidate has an instruction that takes eight square roots at once.

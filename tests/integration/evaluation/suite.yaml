@@ -86,6 +86,18 @@ tasks:
       gpu: {train: [{g: 16, m: 256, k: 128, o: 512}], edge: [{g: 1, m: 3, k: 5, o: 2}]}
       host: {train: [{g: 2, m: 16, k: 24, o: 32}], edge: [{g: 1, m: 3, k: 5, o: 2}]}
 
+  - id: attention
+    inputs:
+      q: {dtype: float32, shape: [4, n, 8], init: normal}
+      kv: {dtype: float32, shape: [2, n, 8], init: normal}
+      bias: {dtype: float32, shape: [n, n], init: normal}
+    outputs: {y: {dtype: float32, shape: [4, n, 8], rtol: 1e-4}}
+    reference: |
+      def reference(q: Tensor, kv: Tensor, bias: Tensor) -> Tensor:
+          first = torch.scaled_dot_product_attention(q, q, q, is_causal=True)
+          return torch.scaled_dot_product_attention(first, kv, kv, bias, scale=0.25, enable_gqa=True)
+    cases: {train: [{n: 32}], edge: [{n: 3}]}
+
   - id: by_hand
     inputs:
       a: {dtype: float32, shape: [n, n], init: normal}

@@ -46,29 +46,10 @@ constexpr auto kTypicalGpus = std::to_array<TypicalGpu>({{75, "T4", 40, 64, 16, 
                                                          {100, "B200", 148, 227, 180, 126},
                                                          {120, "RTX 5090", 170, 99, 32, 96}});
 
-Result<DeviceFacts> TypicalDevice(const std::string& architecture) {
-  const int capability = ComputeCapability(architecture).value_or(0);
-  std::vector<std::string> known;
-  for (const TypicalGpu& gpu : kTypicalGpus) {
-    known.push_back(fmt::format("sm_{}{}", gpu.capability, gpu.capability >= 90 ? "a" : ""));
-    if (gpu.capability != capability) continue;
-    return DeviceFacts{.kind = DeviceKind::kCuda,
-                       .name = gpu.name,
-                       .architecture = known.back(),
-                       .sm_count = gpu.sm_count,
-                       .max_shared_bytes = gpu.shared_kib << 10,
-                       .reserved_shared_bytes = capability >= 80 ? 1024 : 0,
-                       .memory_bytes = gpu.memory_gib << 30,
-                       .l2_bytes = gpu.l2_mib << 20};
-  }
-  return Fail(ErrorCode::kInvalidInput, fmt::format("--compile-for takes one of {}, not `{}`",
-                                                    fmt::join(known, ", "), architecture));
-}
-
 // `target` is the file of an evaluation record, or an architecture, which gives only a device.
 Result<Evaluation> RecordToCompileFor(const std::string& target) {
   if (!target.ends_with(".json")) {
-    ASSIGN_OR_RETURN(DeviceFacts device, TypicalDevice(target));
+    ASSIGN_OR_RETURN(DeviceFacts device, TypicalDevice(target, "--compile-for"));
     return Evaluation{.device = std::move(device)};
   }
   ASSIGN_OR_RETURN(const std::string text, ReadFile(target));
@@ -232,6 +213,25 @@ Result<PreparedCandidate> PrepareAndWait(CandidatePreparer& preparer, PrepareOrd
 }
 
 }  // namespace
+
+Result<DeviceFacts> TypicalDevice(const std::string& architecture, const std::string& flag) {
+  const int capability = ComputeCapability(architecture).value_or(0);
+  std::vector<std::string> known;
+  for (const TypicalGpu& gpu : kTypicalGpus) {
+    known.push_back(fmt::format("sm_{}{}", gpu.capability, gpu.capability >= 90 ? "a" : ""));
+    if (gpu.capability != capability) continue;
+    return DeviceFacts{.kind = DeviceKind::kCuda,
+                       .name = gpu.name,
+                       .architecture = known.back(),
+                       .sm_count = gpu.sm_count,
+                       .max_shared_bytes = gpu.shared_kib << 10,
+                       .reserved_shared_bytes = capability >= 80 ? 1024 : 0,
+                       .memory_bytes = gpu.memory_gib << 30,
+                       .l2_bytes = gpu.l2_mib << 20};
+  }
+  return Fail(ErrorCode::kInvalidInput, fmt::format("{} takes one of {}, not `{}`", flag,
+                                                    fmt::join(known, ", "), architecture));
+}
 
 Result<int> CheckCompilation(const EvalOptions& options, const SharedTask& task,
                              const std::vector<std::string>& candidates) {

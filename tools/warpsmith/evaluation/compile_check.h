@@ -12,6 +12,10 @@
 
 namespace warpsmith {
 
+// Returns a common GPU model of an architecture such as "sm_90a". An error names `flag`.
+[[nodiscard]] Result<DeviceFacts> TypicalDevice(const std::string& architecture,
+                                                const std::string& flag);
+
 // Prints a report for each candidate, and returns the highest exit status. `candidates` holds the
 // sources of `options.files`.
 [[nodiscard]] Result<int> CheckCompilation(const EvalOptions& options, const SharedTask& task,

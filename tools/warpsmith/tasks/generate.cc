@@ -15,6 +15,7 @@
 #include "common/wire/json.h"
 #include "generator/aten/shell/graph_tracer.h"
 #include "generator/fusion/generator.h"
+#include "tools/warpsmith/evaluation/compile_check.h"
 #include "tools/warpsmith/evaluation/judging.h"
 #include "tools/warpsmith/tasks/find_task.h"
 #include "tools/warpsmith/tasks/shipped_files.h"
@@ -26,6 +27,7 @@ struct GenerateOptions {
   std::string suite;
   std::string task;  // If it is empty, the command takes all tasks.
   std::string device = "auto";
+  std::string architecture;          // If it is set, the command needs no device.
   std::vector<std::string> choices;  // Each is NAME=VALUE.
   std::string output;
   bool graph = false;
@@ -48,6 +50,10 @@ class TaskWriter {
       preferred_[choice.substr(0, equals)] = choice.substr(equals + 1);
     }
     if (options.graph) return {};
+    if (!options.architecture.empty()) {
+      ASSIGN_OR_RETURN(device_, TypicalDevice(options.architecture, "--arch"));
+      return {};
+    }
     ASSIGN_OR_RETURN(const auto judge, StartJudge(options.device, {}));
     device_ = judge->Devices().at(0);
     return {};
@@ -165,9 +171,13 @@ void AddGenerate(CLI::App* app, Invocation* action) {
       RunGenerate);
   command->add_option("suite", o->suite, "suite file")->required();
   command->add_option("task", o->task, "task name (default: all tasks)");
-  command->add_option("--device", o->device, "device to tune for")
-      ->check(CLI::IsMember(Texts(RealDeviceWords())))
-      ->capture_default_str();
+  auto* device = command->add_option("--device", o->device, "device to tune for")
+                     ->check(CLI::IsMember(Texts(RealDeviceWords())))
+                     ->capture_default_str();
+  command
+      ->add_option("--arch", o->architecture,
+                   "GPU architecture to tune for, such as sm_90a; needs no GPU")
+      ->excludes(device);
   auto* choice =
       command->add_option("--choice", o->choices, "NAME=VALUE: replace a decision of the heuristic")
           ->allow_extra_args(false);

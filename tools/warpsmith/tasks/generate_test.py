@@ -15,7 +15,9 @@ TASK = """
     reference: |
       def reference(x: Tensor) -> Tensor:
           return {body}
-    cases: {{host: {{train: [{{rows: 8, cols: 256}}], edge: [{{rows: 1, cols: 3}}]}}}}"""
+    cases:
+      host: {{train: [{{rows: 8, cols: 256}}], edge: [{{rows: 1, cols: 3}}]}}
+      gpu: {{train: [{{rows: 4096, cols: 32768}}]}}"""
 BODIES = {"softmax": "torch.softmax(x, -1)", "rows": "x.sort(1)[0]", "columns": "x.sort(0)[0]"}
 
 
@@ -30,8 +32,9 @@ class Generate(unittest.TestCase):
 
     @classmethod
     def generate(cls, *arguments, **environment):
+        device = [] if "--arch" in arguments else ["--device", "host"]
         return subprocess.run(
-            [WARPSMITH, "generate", "suite.yaml", "--device", "host", *arguments],
+            [WARPSMITH, "generate", "suite.yaml", *device, *arguments],
             cwd=cls.folder,
             env={**os.environ, "XDG_CACHE_HOME": str(cls.folder / "cache"), **environment},
             capture_output=True,
@@ -67,6 +70,15 @@ class Generate(unittest.TestCase):
             result = self.generate("softmax", "--choice", choice)
             self.assert_fails(result, 2, "rows0.vector: 1, 2")
             self.assertEqual(result.stdout, "")
+
+    def test_writes_for_an_architecture_without_a_gpu(self):
+        # A row takes 128 KiB of shared memory, which only the larger GPU has.
+        for architecture, caches in (("sm_90a", True), ("sm_86", False)):
+            result = self.generate("softmax", "--arch", architecture, CUDA_VISIBLE_DEVICES="")
+            self.assertEqual(result.returncode, 0, result.stderr)
+            self.assertEqual("__shared__" in result.stdout, caches)
+        self.assert_fails(self.generate("--arch", "sm_1"), 2, "--arch takes one of sm_75, sm_80")
+        self.assert_fails(self.generate("--arch", "sm_80", "--device", "host"), 2, "excludes")
 
     def test_suggests_a_task(self):
         self.assert_fails(self.generate("sofmax"), 2, "did you mean own/softmax")
