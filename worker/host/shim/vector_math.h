@@ -79,24 +79,20 @@ __forceinline__ float warpsmith_log1p(float x) {
   return __builtin_copysignf(__logf(sum) + (lost == lost ? lost : 0.0f), x);
 }
 
-// The polynomials are minimax fits of erf(x) / x - 1 on [0, 1] and of log(erfc(x)) on [1, 4].
+// erf(x) is t / sqrt(1 + t^2), where the polynomial is a minimax fit of t / x - 1 on [0, 4]. An
+// explicit fused multiply-add rounds alike on every CPU.
 __forceinline__ float warpsmith_erf(float x) {
-  const float size = __builtin_fabsf(x) > 4.0f ? 4.0f : __builtin_fabsf(x);
-  const float square = size * size;
-  float p = -5.63135196e-4f;
-  p = p * square + 4.91753547e-3f;
-  p = p * square - 2.67112982e-2f;
-  p = p * square + 1.12801798e-1f;
-  p = p * square - 3.76123250e-1f;
-  p = p * square + 1.28379121e-1f;
-  const float beyond = size - 1.0f;
-  float q = -1.10660121e-3f;
-  q = q * beyond + 8.92055128e-3f;
-  q = q * beyond - 4.09440212e-2f;
-  q = q * beyond - 8.43250573e-1f;
-  q = q * beyond - 2.63895631f;
-  q = q * beyond - 1.84960568f;
-  const float inner = size + size * p;
-  const float outer = 1.0f - __expf(q);
-  return __builtin_copysignf(size < 1.0f ? inner : outer, x);
+  const float square = x * x;
+  float p = 2.18812602e-7f;
+  p = __builtin_fmaf(p, square, -1.59310127e-6f);
+  p = __builtin_fmaf(p, square, 2.51249912e-5f);
+  p = __builtin_fmaf(p, square, 9.33395640e-5f);
+  p = __builtin_fmaf(p, square, 1.46018877e-3f);
+  p = __builtin_fmaf(p, square, 1.25898030e-2f);
+  p = __builtin_fmaf(p, square, 8.04802924e-2f);
+  p = __builtin_fmaf(p, square, 3.42219710e-1f);
+  p = __builtin_fmaf(p, square, 1.28379211e-1f);
+  const float t = __builtin_fmaf(x, p, x);
+  const float result = t / __builtin_sqrtf(__builtin_fmaf(t, t, 1.0f));
+  return square > 16.0f ? __builtin_copysignf(1.0f, x) : result;
 }
