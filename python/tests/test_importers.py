@@ -199,6 +199,15 @@ class Block(nn.Module):
         return (x @ x.mT / 16).masked_fill(~self.causal[:length, :length], -1e9).softmax(-1) @ x
 
 
+def test_a_clone_keeps_its_memory_format(tmp_path):
+    class Transposed(nn.Module):
+        def forward(self, x):
+            return (x * 2).mT.clone(memory_format=torch.contiguous_format)
+
+    text = warpsmith.task_from(Transposed(), (torch.randn(8, 64),), dynamic_shapes=[{0: Dim("n")}])
+    assert_lint_passes(text, tmp_path)
+
+
 def test_task_from_names_dims_as_torch_export_does(tmp_path):
     module, state = Block(), torch.get_rng_state()
     shapes = {"tokens": {0: Dim("batch"), 1: Dim("length", max=64)}}

@@ -19,7 +19,10 @@ INFIX = {"add": "+", "sub": "-", "mul": "*", "div": "/", "gt": ">", "lt": "<", "
          "ne": "!=", "pow": "**"}
 METHODS = {"view", "expand", "permute", "contiguous", "to", "size", "repeat", "masked_fill", "type_as", "expand_as",
            "view_as", "unfold"}
-DROPPED = {"layout", "pin_memory", "memory_format"}  # what a reference says of its tensors' memory
+DROPPED = {"layout", "pin_memory"}  # what a reference says of its tensors' memory
+# TorchScript takes memory formats as integers.
+MEMORY_FORMATS = {torch.contiguous_format: "0", torch.preserve_format: "1", torch.channels_last: "2",
+                  torch.channels_last_3d: "3"}
 FLOAT8 = {torch.float8_e4m3fn, torch.float8_e5m2}
 # TorchScript takes dtypes as integers, and the oracle replaces only the names of a task's dtypes.
 COMPLEX = {torch.complex64: "9", torch.complex128: "10"}
@@ -63,6 +66,8 @@ class Emitter:
             if argument in self.widened and (argument.is_floating_point or argument.is_complex):
                 return [Widened(text, "torch.float64" if argument.is_floating_point else COMPLEX[torch.complex128])]
             return [text]
+        if isinstance(argument, torch.memory_format):
+            return [MEMORY_FORMATS[argument]]
         if isinstance(argument, torch.device):
             return [f"{self.device_of}.device"]
         if isinstance(argument, (list, tuple)):
@@ -77,7 +82,8 @@ class Emitter:
 
     def call(self, target, args, kwargs):
         name = target.overloadpacket.__name__
-        kwargs = {key: value for key, value in kwargs.items() if key not in DROPPED and value is not None}
+        kwargs = {key: value for key, value in kwargs.items() if key not in DROPPED and value is not None
+                  and value is not torch.preserve_format}
         if name in INFIX and len(args) == 2 and not kwargs:
             sides = [self.value(side) for side in args]
             for side in sides:
