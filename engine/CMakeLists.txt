@@ -19,9 +19,11 @@ if(WARPSMITH_TORCH)
             --ignore ${tests}/test_train_context_parallel.py)
   add_test(NAME Engine.SharesSequencesAmongRanks COMMAND ${pytest} ${tests}/test_train_context_parallel.py)
   add_test(NAME Engine.TrainsOnSeveralRanks COMMAND ${pytest} ${tests}/test_train_ranks.py ${tests}/test_train_hosts.py)
-  set_tests_properties(Engine.TrainsAndServes PROPERTIES LABELS integration)
+  add_test(NAME Engine.MergesSequencesOnTwoRanks COMMAND ${pytest} ${tests}/test_train_ranks.py -k merged_sequences)
+  set_tests_properties(Engine.TrainsAndServes Engine.MergesSequencesOnTwoRanks PROPERTIES LABELS integration)
   set_tests_properties(Engine.TrainsOnSeveralRanks Engine.SharesSequencesAmongRanks PROPERTIES LABELS full)
-  set_tests_properties(Engine.TrainsAndServes Engine.TrainsOnSeveralRanks Engine.SharesSequencesAmongRanks PROPERTIES
+  set_tests_properties(Engine.TrainsAndServes Engine.TrainsOnSeveralRanks Engine.SharesSequencesAmongRanks
+    Engine.MergesSequencesOnTwoRanks PROPERTIES
     TIMEOUT 900
     ENVIRONMENT "WARPSMITH_LOSS_LIBRARY=$<TARGET_FILE:warpsmith-loss>;PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR};PYTHONDONTWRITEBYTECODE=1")
 endif()

@@ -1,5 +1,6 @@
 """Streams of merged sequences: gradients, packing, minibatches, rejection and skipping."""
 
+import gc
 import math
 import random
 from dataclasses import replace
@@ -173,6 +174,7 @@ def test_samples_that_do_not_fit_are_skipped_and_counted(
     expected = client.tensors()
     client.load(critic=True)
     spy_on_layers(monkeypatch, max_tokens)
+    monkeypatch.setattr(gc, "collect", int)  # A collection after each failure would take seconds.
     metrics = client.update_merged(SAMPLES, critic=True, epochs=2)
     assert metrics["micro_batch_tokens"] > max_tokens // 2
     changes = {"skipped_samples": len(SAMPLES) - len(fit), "micro_batch_tokens": 4096}

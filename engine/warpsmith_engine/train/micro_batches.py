@@ -1,16 +1,20 @@
 """Divides a batch into minibatches, among ranks, and into micro-batches."""
 
+from __future__ import annotations
+
 import bisect
 import heapq
 from collections.abc import Iterable
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 import torch
 from numpy.typing import NDArray
 
-from warpsmith_engine.train.layout import Role
 from warpsmith_engine.train.sequences import MicroBatch, Shape, TokenSequence
+
+if TYPE_CHECKING:
+    from warpsmith_engine.train.layout import Role
 
 # A layer's attention costs as much as its matrix products in a sequence of this many hidden sizes.
 _ATTENTION_BREAK_EVEN = 12

@@ -38,7 +38,7 @@ class Round:
     total_outputs: int
 
     def forward(self) -> tuple[torch.Tensor, torch.Tensor]:
-        """Returns the hidden states that this rank computed, and their indexes among the outputs."""
+        """Returns this rank's hidden states, and their indexes among the round's outputs."""
         return self.network.hidden_states(self.role, micro_batches.pack(self.sequences, self.role))
 
     def reply_ids(self, rows: torch.Tensor) -> torch.Tensor:
