@@ -43,7 +43,7 @@ ARROWS: dict[str, Arrows] = {
         "trl": ["client", "completions"],
         "verifiers": ["client", "models"],
         "verl": ["client", "models"],
-        "episodes": ["client", "installation", "judging", "models", "prompts", "sent_suites"],
+        "episodes": ["client", "errors", "installation", "judging", "models", "prompts", "sent_suites"],
         "rollouts": ["episodes", "prompts"],
         "slime": ["client", "episodes", "rollouts"],
         "verl_agent": ["client", "episodes", "rollouts"],

@@ -9,6 +9,7 @@ the run's settings. A later call adds only new points.
 """
 
 import argparse
+import contextlib
 import importlib.util
 import json
 import re
@@ -21,13 +22,8 @@ from pathlib import Path
 from typing import Any
 
 from warpsmith.client import Client
-from warpsmith.errors import Unavailable, WarpsmithError
-from warpsmith.scores import scores_of
+from warpsmith.run_metrics import EVALUATION_REWARD, RunExporter, Scalar, export_command
 
-_WINDOW = 32
-_POLL_S = 5
-_ENDED = ("complete", "cancelled", "failed")
-_REWARD = "evaluations/reward"
 # A TFRecord is the data's length, that length's checksum, the data and the data's checksum.
 _LENGTH, _CHECKSUM = struct.Struct("<Q"), struct.Struct("<I")
 
@@ -87,72 +83,26 @@ def _record(**fields: object) -> bytes:
     return b"".join(part + _CHECKSUM.pack(masked_crc32c(part)) for part in parts)
 
 
-def _training_points(history: Mapping[str, Any]) -> Iterator[Point]:
-    if spec := history.get("spec"):
-        # TensorBoard renders text as Markdown, where an indented block is code.
-        yield "configuration", 0, textwrap.indent(json.dumps(spec, indent=2), "    ")
-    for report in history["steps"]:
-        # The report of the initial weights describes no batch.
-        if report["step"] > 0:
-            for name, value in report.items():
-                if name != "step" and type(value) in (int, float):
-                    yield f"train/{name}", report["step"], value
-
-
-def _validation_points(history: Mapping[str, Any]) -> Iterator[Point]:
-    for scores in history.get("validations", []):
-        step = scores["version"]["step"]
-        if scores["evaluations"] > 0:
-            yield "validation/reward", step, scores["mean_reward"]
-            yield "validation/correct_rate", step, scores["correct_rate"]
-            yield "validation/fast_p", step, scores["fast_p"]
-        if scores["timed_evaluations"] > 0:
-            yield "validation/speedup", step, scores["speedup"]
-
-
-def _evaluation_points(page: Mapping[str, Any]) -> Iterator[Point]:
-    """Yields the scores of each window. The last one may be short once the run has ended."""
-    points, ended = page["evaluations"], page["status"]["state"] in _ENDED
-    for start in range(0, len(points), _WINDOW):
-        window = points[start : start + _WINDOW]
-        rewarded = any(point["outcome"] != "infrastructure" for point in window)
-        if rewarded and (ended or len(window) == _WINDOW):
-            scores, count = scores_of(window), page["first"] + start + len(window)
-            yield "evaluations/correct_rate", count, scores.correct_rate
-            if scores.speedup is not None:
-                yield "evaluations/speedup", count, scores.speedup
-            # The reward comes last, because the next export resumes after it.
-            yield _REWARD, count, scores.reward
-
-
-class Exporter:
+class Exporter(RunExporter):
     """Copies new points of runs to `logdir`."""
 
     def __init__(self, client: Client, logdir: Path) -> None:
-        self._client, self._logdir = client, logdir
+        super().__init__(client)
+        self._logdir = logdir
         self._files: dict[int, EventFile] = {}
-        self._ended: set[int] = set()
 
-    def export(self, runs: Sequence[int]) -> bool:
-        """Exports `runs`, or all runs if it is empty. Returns whether all of them have ended."""
-        runs = runs or [status["run"] for status in self._client.request("GET", "/v1/runs")]
-        for run in runs:
-            if run not in self._ended:
-                self._export(run)
-        return self._ended.issuperset(runs)
+    def _begin(self, history: Mapping[str, Any]) -> int:
+        status = history["status"]
+        if status["run"] not in self._files:
+            self._files[status["run"]] = self._open(status)
+        return self._files[status["run"]].last_step(EVALUATION_REWARD)
 
-    def _export(self, run: int) -> None:
-        path = f"/v1/runs/{run}/history"
-        # Only the first page has the step reports.
-        history = self._client.request("GET", path, params={"count": 1})
-        if run not in self._files:
-            self._files[run] = self._open(history["status"])
-        file = self._files[run]
-        page = self._client.request("GET", path, params={"first": file.last_step(_REWARD)})
-        file.add([*_training_points(history), *_validation_points(history)])
-        file.add(list(_evaluation_points(page)))
-        if history["status"]["state"] in _ENDED:
-            self._ended.add(run)
+    def _write(self, history: Mapping[str, Any], points: Sequence[Scalar]) -> None:
+        file = self._files[history["status"]["run"]]
+        if spec := history.get("spec"):
+            # TensorBoard renders text as Markdown, where an indented block is code.
+            file.add([("configuration", 0, textwrap.indent(json.dumps(spec, indent=2), "    "))])
+        file.add(points)
 
     def _open(self, status: Mapping[str, Any]) -> EventFile:
         name = re.sub(r"[^A-Za-z0-9_.-]", "_", status["name"])
@@ -163,16 +113,6 @@ class Exporter:
         if any(other != path for other in folder.glob("*tfevents*")):
             raise FileExistsError(f"{folder} holds the events of another run; name a new LOGDIR")
         return EventFile(path)
-
-
-def _follow(exporter: Exporter, runs: Sequence[int]) -> None:
-    while True:
-        time.sleep(_POLL_S)
-        try:
-            if exporter.export(runs) and runs:
-                return
-        except Unavailable as error:
-            print(f"warpsmith.tensorboard: {error}; retrying", file=sys.stderr)
 
 
 def main() -> int:
@@ -193,18 +133,13 @@ def main() -> int:
         problem = "tensorboardX is missing; install it with `pip install tensorboardX`"
         print(f"warpsmith.tensorboard: {problem}", file=sys.stderr)
         return 2
-    try:
+
+    @contextlib.contextmanager
+    def open_exporter() -> Iterator[RunExporter]:
         with Client() as client:
-            exporter = Exporter(client, given.logdir)
-            finished = exporter.export(given.runs) and given.runs
-            if given.follow and not finished:
-                _follow(exporter, given.runs)
-    except (WarpsmithError, OSError) as error:
-        print(f"warpsmith.tensorboard: {error}", file=sys.stderr)
-        return 2
-    except KeyboardInterrupt:
-        return 130
-    return 0
+            yield Exporter(client, given.logdir)
+
+    return export_command("warpsmith.tensorboard", open_exporter, given.runs, follow=given.follow)
 
 
 if __name__ == "__main__":

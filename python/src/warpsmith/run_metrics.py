@@ -1,0 +1,117 @@
+"""Reads the curves of runs from a gateway, for the exporters to TensorBoard and W&B."""
+
+import abc
+import sys
+import time
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager
+from typing import Any
+
+from warpsmith.client import Client
+from warpsmith.errors import Unavailable, WarpsmithError
+from warpsmith.scores import scores_of
+
+_WINDOW = 32
+_POLL_S = 5
+_ENDED = ("complete", "cancelled", "failed")
+EVALUATION_REWARD = "evaluations/reward"
+
+Scalar = tuple[str, int, float]
+"""A tag, a step and a value. The steps of `evaluations/*` count evaluations."""
+
+
+def has_ended(status: Mapping[str, Any]) -> bool:
+    return status["state"] in _ENDED
+
+
+def _training_points(history: Mapping[str, Any]) -> Iterator[Scalar]:
+    for report in history["steps"]:
+        # The report of the initial weights describes no batch.
+        if report["step"] > 0:
+            for name, value in report.items():
+                if name != "step" and type(value) in (int, float):
+                    yield f"train/{name}", report["step"], value
+
+
+def _validation_points(history: Mapping[str, Any]) -> Iterator[Scalar]:
+    for scores in history.get("validations", []):
+        step = scores["version"]["step"]
+        if scores["evaluations"] > 0:
+            yield "validation/reward", step, scores["mean_reward"]
+            yield "validation/correct_rate", step, scores["correct_rate"]
+            yield "validation/fast_p", step, scores["fast_p"]
+        if scores["timed_evaluations"] > 0:
+            yield "validation/speedup", step, scores["speedup"]
+
+
+def _evaluation_points(page: Mapping[str, Any]) -> Iterator[Scalar]:
+    """Yields the scores of each window. The last one may be short once the run has ended."""
+    points, ended = page["evaluations"], has_ended(page["status"])
+    for start in range(0, len(points), _WINDOW):
+        window = points[start : start + _WINDOW]
+        rewarded = any(point["outcome"] != "infrastructure" for point in window)
+        if rewarded and (ended or len(window) == _WINDOW):
+            scores, count = scores_of(window), page["first"] + start + len(window)
+            yield "evaluations/correct_rate", count, scores.correct_rate
+            if scores.speedup is not None:
+                yield "evaluations/speedup", count, scores.speedup
+            # The reward comes last, because the next export resumes after it.
+            yield EVALUATION_REWARD, count, scores.reward
+
+
+class RunExporter(abc.ABC):
+    """Passes the points of runs to a subclass, which drops those that it already has."""
+
+    def __init__(self, client: Client) -> None:
+        self._client = client
+        self._ended: set[int] = set()
+
+    def export(self, runs: Sequence[int]) -> bool:
+        """Exports `runs`, or all runs if it is empty. Returns whether all of them have ended."""
+        runs = runs or [status["run"] for status in self._client.request("GET", "/v1/runs")]
+        for run in runs:
+            if run not in self._ended:
+                self._export(run)
+        return self._ended.issuperset(runs)
+
+    def _export(self, run: int) -> None:
+        path = f"/v1/runs/{run}/history"
+        # Only the first page has the step reports.
+        history = self._client.request("GET", path, params={"count": 1})
+        page = self._client.request("GET", path, params={"first": self._begin(history)})
+        points = [*_training_points(history), *_validation_points(history)]
+        self._write(history, [*points, *_evaluation_points(page)])
+        if has_ended(history["status"]):
+            self._ended.add(run)
+
+    @abc.abstractmethod
+    def _begin(self, history: Mapping[str, Any]) -> int:
+        """Prepares an export of the run, and returns the number of evaluations exported so far."""
+
+    @abc.abstractmethod
+    def _write(self, history: Mapping[str, Any], points: Sequence[Scalar]) -> None: ...
+
+
+def export_command(
+    program: str,
+    open_exporter: Callable[[], AbstractContextManager[RunExporter]],
+    runs: Sequence[int],
+    *,
+    follow: bool,
+) -> int:
+    """Exports the runs once, or with `follow` until they have ended. Returns the exit status."""
+    try:
+        with open_exporter() as exporter:
+            finished = exporter.export(runs) and runs
+            while follow and not finished:
+                time.sleep(_POLL_S)
+                try:
+                    finished = exporter.export(runs) and runs
+                except Unavailable as error:
+                    print(f"{program}: {error}; retrying", file=sys.stderr)
+    except (WarpsmithError, OSError) as error:
+        print(f"{program}: {error}", file=sys.stderr)
+        return 2
+    except KeyboardInterrupt:
+        return 130
+    return 0
