@@ -164,7 +164,7 @@ def run_trl(
             torch.cuda.synchronize(device)
         return np.array([time.perf_counter(), time.process_time()])
 
-    class Timer(TrainerCallback):
+    class Timer(TrainerCallback):  # type: ignore[misc]
         def on_step_end(self, *_: Any, **__: Any) -> None:
             spans.append(now() - began[0])
             after_step()
