@@ -42,7 +42,9 @@ def region():
 @pytest.fixture(scope="module")
 def description(region):
     with torch.no_grad():
-        found = capture(Gate(), [call_with([torch.randn(4, WIDTH)], {})], compile=False, dynamic=False)
+        found = capture(
+            Gate(), [call_with([torch.randn(4, WIDTH)], {})], compile=False, dynamic=False
+        )
     return dropin.describe([entry_for(region, GATE)], compile=False, guards=found.guards)
 
 
@@ -54,9 +56,9 @@ def kernels_run(fast, plain, *args, **kwargs):
     return kernel_calls() - before
 
 
-def compiled(module, store, **options):
+def compiled(module, store, dynamic=None, **options):
     options = {"store": store.path, "compile": False} | options
-    return torch.compile(module, backend="warpsmith", options=options)
+    return torch.compile(module, backend="warpsmith", dynamic=dynamic, options=options)
 
 
 def test_a_key_holds_operations_dtypes_and_layouts_but_no_size():
@@ -80,7 +82,9 @@ class Counting(nn.Module):
     def __init__(self):
         super().__init__()
         self.calls, self.norm = 0, nn.BatchNorm1d(WIDTH)
-        self.layers = nn.Sequential(*(m for _ in "ab" for m in (nn.Linear(WIDTH, WIDTH), nn.GELU())))
+        self.layers = nn.Sequential(
+            *(m for _ in "ab" for m in (nn.Linear(WIDTH, WIDTH), nn.GELU()))
+        )
 
     def forward(self, x):
         self.calls += 1
@@ -125,6 +129,15 @@ def test_a_declared_range_falls_back_without_a_guard(region, tmp_path):
     torch._dynamo.mark_dynamic(x, 0, min=2, max=100)
     fast = compiled(module, store)
     assert [kernels_run(fast, module, given) for given in (x, torch.randn(50, WIDTH))] == [1, 0]
+
+
+def test_dynamic_true_keeps_floats_constant_until_they_change(region, tmp_path):
+    store, module, x = Store(tmp_path), Gate(), torch.randn(4, WIDTH)
+    store.add(entry_for(region, GATE))
+    fast = compiled(module, store, dynamic=True)
+    assert [kernels_run(fast, module, *given) for given in ([x], [x[:3]])] == [1, 1]
+    module.temperature = 0.5
+    assert kernels_run(fast, module, x) == 0
 
 
 def test_a_slower_kernel_runs_only_on_request(region, tmp_path):
@@ -198,7 +211,8 @@ def test_transforms_run_the_original(description):
     with pytest.warns(UserWarning, match="torch.func"):
         assert torch.vmap(fast)(x[None]).equal(torch.vmap(module)(x[None]))
     assert torch.export.export(fast, (x,)).module()(x).equal(module(x))
-    assert torch.jit.trace(fast, x)(x).equal(module(x))
+    if hasattr(torch.jit, "trace"):  # The newest PyTorch has removed it.
+        assert torch.jit.trace(fast, x)(x).equal(module(x))
 
 
 @dataclasses.dataclass

@@ -2,8 +2,9 @@
 
     call_dropin.py FOLDER ROWS
 
-The checks cover a plain call, the gradients, `torch.compile` and, on a GPU, a CUDA graph. A failed
-check prints its traceback, and the others still run.
+The checks cover a plain call, the gradients, `torch.compile`, the back end with the store
+FOLDER-store and, on a GPU, CUDA graphs. A failed check prints its traceback, and the others still
+run.
 """
 
 import importlib
@@ -41,6 +42,32 @@ def compiled(fast: Any, original: Any, inputs: Inputs) -> None:
     torch.testing.assert_close(module(*inputs), original(*inputs), **_CLOSE)
 
 
+def _from_store(original: Any, on_gpu: bool, cuda_graphs: bool = False) -> Any:
+    options = {"store": f"{sys.argv[1]}-store", "keep_slower": True, "compile": on_gpu}
+    options["triton.cudagraphs"] = cuda_graphs
+    return torch.compile(original, backend="warpsmith", options=options)
+
+
+@torch.no_grad()
+def back_end(fast: Any, original: Any, inputs: Inputs) -> None:
+    # optimized.py has put the package on the path.
+    kernel_calls = importlib.import_module("warpsmith.backend").kernel_calls
+    module = _from_store(original, inputs[0].is_cuda)
+    for rows in (len(inputs[0]), len(inputs[0]) - 1):
+        given = [tensor[:rows] for tensor in inputs]
+        before = kernel_calls()
+        torch.testing.assert_close(module(*given), original(*given), **_CLOSE)
+        assert kernel_calls() > before, f"no kernel for {rows} rows"
+
+
+@torch.no_grad()
+def inductor_cuda_graphs(fast: Any, original: Any, inputs: Inputs) -> None:
+    module = _from_store(original, True, cuda_graphs=True)
+    for _ in range(3):  # Inductor warms up, records and replays.
+        inputs[0].normal_()
+        torch.testing.assert_close(module(*inputs), original(*inputs), **_CLOSE)
+
+
 @torch.no_grad()
 def cuda_graph(fast: Any, original: Any, inputs: Inputs) -> None:
     fast(*inputs)
@@ -70,7 +97,8 @@ def main() -> int:
     if reason := optimized.dropin.fallback_reason(fast, *inputs):
         print(f"the original runs instead of the kernel: {reason}")
         return 1
-    checks, failed = [call, gradients, compiled, *([cuda_graph] if on_gpu else [])], []
+    checks, failed = [call, gradients, compiled, back_end], []
+    checks += [cuda_graph, inductor_cuda_graphs] if on_gpu else []
     for check in checks:
         try:
             check(fast, original, inputs)

@@ -144,7 +144,7 @@ def baselines(bench: Bench) -> _Result:
 
 
 def dropin(bench: Bench) -> _Result:
-    """`warpsmith optimize` searches and verifies kernels, and PyTorch calls the result."""
+    """`warpsmith optimize` verifies kernels, and the module and the back end run them."""
     folder, device = bench.args.out / "optimized", f"--device={bench.args.device}"
     rows, budget = (8192, 12) if _on_gpu(bench) else (8, 2)
     flags = [f"--size=rows={rows}", f"--evaluations={budget}", f"--out={folder}", device]

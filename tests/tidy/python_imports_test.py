@@ -27,7 +27,7 @@ ARROWS: dict[str, Arrows] = {
         "recorder": ["importer", "plans.solve"],
         "execution": ["importer.check", "installation", "plans"],
         "backend": ["execution", "graphs", "importer", "installation"],
-        "dropin": ["backend", "execution", "importer.instance"],
+        "dropin": ["backend", "execution"],
         "compile_backend": ["backend", "optimizer"],
         "optimizer": ["backend", "dropin", "execution", "importer", "installation", "plans"],
         "kernels": ["execution", "installation", "plans"],

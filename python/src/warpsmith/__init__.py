@@ -8,8 +8,9 @@ The top-level modules are the client, the trainer adapters and the commands that
 point for running a kernel.
 
 The sub-packages are the PyTorch side. `importer` converts PyTorch code to tasks, `graphs` traces references, `recorder`
-records solutions, `plans` reads launch plans, `execution` runs them, `optimizer` finds a kernel for a module, `dropin`
-wraps that kernel as a module, and `baselines` builds torch.compile baselines. `report` writes HTML pages.
+records solutions, `plans` reads launch plans, `execution` runs them, `backend` puts kernels into compiled graphs,
+`optimizer` finds kernels for a module, `dropin` wraps them as a module, and `baselines` builds torch.compile baselines.
+`report` writes HTML pages.
 
 Importing this package does not load PyTorch.
 """

@@ -1,9 +1,10 @@
-"""Optimized modules with handwritten kernels, which the real evaluator verifies on the host."""
+"""The descriptions that version 0.3 wrote for handwritten kernels, and `load_kernel`."""
 
 import copy
 import inspect
 import json
 import os
+import pathlib
 import pickle
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
@@ -16,11 +17,11 @@ from torch.testing import assert_close
 
 import warpsmith
 from warpsmith import dropin
-from warpsmith.execution.executor import Executor
-from warpsmith.optimizer.acceptance import Acceptance, Rejected
-from warpsmith.optimizer.example import Example, ExampleTask
+from warpsmith.backend import counter
 
 WARPSMITH = f"{os.environ['WARPSMITH_BIN']}/warpsmith"
+RELEASE = pathlib.Path(__file__).resolve().parents[3] / "tests/compatibility/0.3"
+DESCRIPTIONS = json.loads((RELEASE / "dropin-descriptions.json").read_text())
 ROWS, WIDTH = 16, 64
 CLOSE = {"rtol": 1e-4, "atol": 1e-4}
 
@@ -32,28 +33,6 @@ def evaluate(folder, suite, name, source):
     done = subprocess.run([WARPSMITH, *words], cwd=folder, capture_output=True, text=True)
     assert done.returncode == 0, f"{suite}\n{done.stderr}{done.stdout[:2000]}"
     return json.loads(done.stdout)
-
-
-def verified(folder, module, inputs, source):
-    """Returns the description of a kernel. `source` may be a function of the task."""
-    task = ExampleTask(Example(dropin.module.plain_copy(module), inputs), "host")
-    text = source(task.task) if callable(source) else source
-    acceptance = Acceptance(task, evaluate(folder, task.suite(), task.example.name, text))
-    acceptance.check()
-    return json.loads(json.dumps(acceptance.description))
-
-
-def elementwise(parameters, expression, out="out"):
-    """Returns a kernel with one thread for each element of a ROWS by WIDTH output."""
-    names = ", ".join(parameter.split()[-1] for parameter in parameters.split(","))
-    return f"""/* warpsmith
-launches: [{{kernel: k, grid: {ROWS}, block: {WIDTH}, args: "{names}"}}]
-*/
-__global__ void k({parameters}) {{
-  const int column = threadIdx.x, row = blockIdx.x * {WIDTH}, i = row + column;
-  {out}[i] = {expression};
-}}
-"""
 
 
 def train(module):
@@ -72,8 +51,8 @@ def gradients(module, x):
 @pytest.fixture
 def launches(monkeypatch):
     """Holds one entry for each run of a kernel's plan."""
-    counted, run = [], Executor.run
-    monkeypatch.setattr(Executor, "run", lambda *given: counted.append(1) or run(*given))
+    counted, count = [], counter.count_call
+    monkeypatch.setattr(counter, "count_call", lambda: counted.append(1) or count())
     return counted
 
 
@@ -92,37 +71,10 @@ class Block(nn.Module):
         return self.norm(x + scale * self.down(self.activation(self.up(x))))
 
 
-# The plan has library steps, a reused temp, an empty grid, barriers and dynamic shared memory.
-BLOCK = """/* warpsmith
-temps: {a: {dtype: float32, shape: "16, 64"}, b: {dtype: float32, shape: "16, 64"}}
-launches:
-  - {op: linear, args: "x, up_weight, up_bias", out: a}
-  - {kernel: activate, grid: 16, block: 64, args: "a, b"}
-  - {kernel: activate, grid: 0, block: 64, args: "a, b"}
-  - {op: linear, args: "b, down_weight", out: a}
-  - {kernel: finish, grid: 16, block: 64, shared: 256,
-     args: "x, a, norm_weight, norm_bias, out, 2.0"}
-*/
-__global__ void activate(const float* a, float* b) {
-  const int i = blockIdx.x * 64 + threadIdx.x;
-  b[i] = 0.5f * a[i] * (1 + erff(a[i] * 0.70710678f));
-}
-__global__ void finish(const float* x, const float* a, const float* weight, const float* bias,
-                       float* out, float scale) {
-  extern __shared__ float row[];
-  const int c = threadIdx.x, i = blockIdx.x * 64 + c;
-  row[63 - c] = x[i] + scale * a[i];
-  __syncthreads();
-  const float centered = row[63 - c] - block_reduce_sum<64>(row[c]) / 64;
-  const float variance = block_reduce_sum<64>(centered * centered) / 64;
-  out[i] = centered * rsqrtf(variance + 1e-5f) * weight[c] + bias[c];
-}
-"""
-
-
-@pytest.fixture(scope="module")
-def description(tmp_path_factory):
-    return verified(tmp_path_factory.mktemp("block"), Block(), (torch.randn(ROWS, WIDTH),), BLOCK)
+@pytest.fixture
+def description():
+    """The plan has library steps, a reused temp, an empty grid, barriers and shared memory."""
+    return DESCRIPTIONS["block"]
 
 
 @pytest.fixture
@@ -164,6 +116,7 @@ def test_first_and_second_derivatives_are_the_originals(block, fast, launches):
 def test_falls_back_outside_what_was_verified(block, fast, launches):
     x = torch.randn(ROWS, WIDTH)
     assert dropin.fallback_reason(fast, x) is None
+    launches.clear()
     assert "shape" in dropin.fallback_reason(fast, x[:3])
     assert fast(x[:3]).equal(block(x[:3])) and fast(x, 3.0).equal(block(x, 3.0))
     assert copy.deepcopy(fast).double()(x.double()).equal(copy.deepcopy(block).double()(x.double()))
@@ -171,10 +124,9 @@ def test_falls_back_outside_what_was_verified(block, fast, launches):
         assert fast(x).equal(block(x))
     assert torch.vmap(fast)(x[None]).equal(torch.vmap(block)(x[None]))
     assert torch.export.export(fast, (x,)).module()(x).equal(block(x))
-    seen = []
-    hook = fast.up.register_forward_hook(lambda *_: seen.append(1))
-    assert fast(x).equal(block(x)) and seen == [1]
-    hook.remove()
+    hooks = [one.up.register_forward_hook(lambda *given: -given[2]) for one in (block, fast)]
+    with hooks[0], hooks[1]:
+        assert fast(x).equal(block(x))
     for owner, name, value in (("norm", "eps", 0.5), ("", "activation", torch.relu)):
         changed, plain = copy.deepcopy(fast), copy.deepcopy(block)
         for module in (changed, plain):
@@ -185,10 +137,9 @@ def test_falls_back_outside_what_was_verified(block, fast, launches):
 
 def test_a_module_with_other_operations_never_gets_the_kernel(description, launches):
     other, x = Block(functional.silu), torch.randn(ROWS, WIDTH)
-    with pytest.warns(UserWarning, match="other operations"):
-        assert dropin.apply(other, description)(x).equal(other(x))
-    with pytest.warns(UserWarning, match="other parameters"):
-        dropin.apply(nn.Linear(WIDTH, WIDTH), description)
+    for module in (other, nn.Linear(WIDTH, WIDTH)):
+        with pytest.warns(UserWarning, match="runs no Warpsmith kernel"):
+            assert dropin.apply(module, description)(x).equal(module(x))
     assert not launches
 
 
@@ -219,7 +170,8 @@ def test_survives_copies_pickling_and_threads(block, fast, launches):
     assert len(launches) == 10
 
 
-def test_a_missing_compiler_is_a_warning(block, fast, monkeypatch):
+def test_a_missing_compiler_is_a_warning(block, fast, monkeypatch, tmp_path):
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
     monkeypatch.setenv("PATH", "")
     x = torch.randn(ROWS, WIDTH)
     with pytest.warns(UserWarning, match=r"needs g\+\+"):
@@ -242,16 +194,11 @@ class Masked(nn.Module):
         return {"y": (x + self.table + masks[0]).exp() * masks[1], "weights": None}
 
 
-def test_masks_and_tables_are_read_instead_of_recomputed(tmp_path, launches):
+def test_masks_and_tables_are_read_instead_of_recomputed(launches):
     module, x = Masked(), torch.randn(ROWS, WIDTH)
     causal = torch.ones(ROWS, WIDTH, dtype=torch.bool).tril()
     masks = (torch.zeros(ROWS, WIDTH).masked_fill(~causal, -torch.inf), causal)
-    parameters = "const float* x, const float* masks_0, const bool* masks_1, const float* table"
-    source = elementwise(
-        f"{parameters}, float* out", "expf(x[i] + table[column] + masks_0[i]) * masks_1[i]"
-    )
-    fast = dropin.apply(module, verified(tmp_path, module, (x, masks), source))
-    launches.clear()
+    fast = dropin.apply(module, DESCRIPTIONS["masked"])
     module.table.mul_(-2)
     others = (masks[0].flip(0), torch.rand(ROWS, WIDTH) < 0.5)
     assert_close(fast(x, others), module(x, others))
@@ -262,12 +209,9 @@ def pick(x, index):
     return x * functional.nll_loss(x, index, reduction="none")[:, None]
 
 
-def test_integers_outside_the_verified_range_reach_the_original(tmp_path, launches):
+def test_integers_outside_the_verified_range_reach_the_original(launches):
     x, index = torch.randn(ROWS, WIDTH), torch.randint(40, 60, (ROWS,))
-    parameters = "const float* x, const int64_t* index, float* out"
-    picked = "-x[i] * x[row + index[blockIdx.x]]"
-    fast = dropin.apply(pick, verified(tmp_path, pick, (x, index), elementwise(parameters, picked)))
-    launches.clear()
+    fast = dropin.apply(pick, DESCRIPTIONS["pick"])
     index[:2] = torch.tensor([0, WIDTH - 1])
     assert_close(fast(x, index), pick(x, index))
     assert launches == [1]
@@ -278,30 +222,28 @@ def test_integers_outside_the_verified_range_reach_the_original(tmp_path, launch
     assert launches == [1]
 
     # An example with the marker has the kernel verified on it.
-    ignoring = elementwise(parameters, f"index[blockIdx.x] == -100 ? 0 : {picked}")
-    fast = dropin.apply(pick, verified(tmp_path, pick, (x, index), ignoring))
+    fast = dropin.apply(pick, DESCRIPTIONS["pick_ignoring"])
     assert dropin.fallback_reason(fast, x, index) is None
     assert_close(fast(x, index), pick(x, index))
 
 
-def test_training_mode_keeps_dropout_and_running_statistics(tmp_path, launches):
+def test_training_mode_keeps_dropout_and_running_statistics(launches):
     module, x = nn.Sequential(nn.BatchNorm1d(WIDTH)), torch.randn(ROWS, WIDTH)
-    weights = ", ".join(
-        f"const float* _0_{name}" for name in ("weight", "bias", "running_mean", "running_var")
-    )
-    source = elementwise(
-        f"const float* input, {weights}, float* out",
-        "(input[i] - _0_running_mean[column]) * rsqrtf(_0_running_var[column] + 1e-5f)"
-        " * _0_weight[column] + _0_bias[column]",
-    )
-    fast = dropin.apply(copy.deepcopy(module), verified(tmp_path, module, (x,), source))
-    launches.clear()
+    fast = dropin.apply(copy.deepcopy(module), DESCRIPTIONS["batch_norm"])
     assert fast(x).equal(module(x)) and not launches
     assert_close(fast.state_dict(), module.state_dict())
     assert_close(fast.eval()(x), module.eval()(x))
     assert launches == [1]
-    dropping = ExampleTask(Example(nn.Sequential(nn.Tanh(), nn.Dropout()), (x,)), "host")
-    assert "eval mode only" in dropping.note and len(dropping.traces) == 1
+
+
+def test_a_pickled_module_still_runs_its_kernel(launches):
+    fast, x = (
+        torch.load(RELEASE / "optimized-module.pt", weights_only=False),
+        torch.randn(ROWS, WIDTH),
+    )
+    assert_close(fast(x), x, **CLOSE)
+    assert_close(pickle.loads(pickle.dumps(fast))(x), x, **CLOSE)
+    assert launches == [1, 1]
 
 
 class Deep(nn.Module):
@@ -313,26 +255,11 @@ class Deep(nn.Module):
         return x + sum(shift * (index + 1) for index, shift in enumerate(self.shifts))
 
 
-def test_packed_weights_are_never_stale(tmp_path, launches):
-    def source(task):
-        terms = [
-            f"{flat}[{8 * place}] * {int(name.removeprefix('shifts_')) + 1}"
-            for flat, parts in task["packed"].items()
-            for place, (name, _) in enumerate(parts)
-        ]
-        terms += [
-            f"{name}[0] * {int(name.removeprefix('shifts_')) + 1}"
-            for name in task["inputs"]
-            if name.startswith("shifts_")
-        ]
-        inputs = "".join(f"const float* {name}, " for name in task["inputs"])
-        return elementwise(f"{inputs}float* out", f"x[i] + ({' + '.join(terms)})")
-
+def test_packed_weights_are_never_stale(launches):
     module, x = Deep(), 100 * torch.randn(ROWS, WIDTH)
     for shift in module.shifts:
         shift.data.fill_(1)
-    fast = dropin.apply(module, verified(tmp_path, module, (x,), source))
-    launches.clear()
+    fast = dropin.apply(module, DESCRIPTIONS["deep"])
     for _ in range(2):
         train(module)
         assert_close(fast(x), module(x), rtol=1e-4, atol=1e-3)
@@ -351,11 +278,9 @@ class Idle(nn.Module):
         return torch.sigmoid(x + self.shift - self.shift) + torch.relu(self.floor - 1)
 
 
-def test_an_ignored_weight_may_change_only_if_it_has_no_effect(tmp_path, launches):
+def test_an_ignored_weight_may_change_only_if_it_has_no_effect(launches):
     module, x = Idle(), torch.randn(ROWS, WIDTH)
-    source = elementwise("const float* x, float* out", "1 / (1 + expf(-x[i]))")
-    fast = dropin.apply(module, verified(tmp_path, module, (x,), source))
-    launches.clear()
+    fast = dropin.apply(module, DESCRIPTIONS["idle"])
     module.shift.data.normal_()
     assert_close(fast(x), module(x))
     module.floor.data += 2
@@ -363,62 +288,39 @@ def test_an_ignored_weight_may_change_only_if_it_has_no_effect(tmp_path, launche
     assert launches == [1]
 
 
-def test_a_kernel_that_is_wrong_on_the_users_weights_is_rejected(tmp_path):
-    module, x = Idle(), torch.randn(ROWS, WIDTH)
-    task = ExampleTask(Example(module, (x,)), "host")
-    source = elementwise("const float* x, float* out", "1 / (1 + expf(-x[i]))")
-    record = evaluate(tmp_path, task.suite(), "Idle", source)
-    module.floor.data += 2
-    with pytest.raises(Rejected, match="differ"):
-        Acceptance(task, record).check()
-
-
 def scale_in_place(x, factor):
     return x.mul_(factor)
 
 
-def test_an_argument_is_still_updated_in_place(tmp_path, launches):
+def test_an_argument_is_still_updated_in_place(launches):
     x, factor = torch.randn(ROWS, WIDTH), torch.randn(WIDTH)
-    source = elementwise("float* x, const float* factor", "x[i] * factor[column]", out="x")
-    fast = dropin.apply(scale_in_place, verified(tmp_path, scale_in_place, (x, factor), source))
-    launches.clear()
+    fast = dropin.apply(scale_in_place, DESCRIPTIONS["in_place"])
     updated = x.clone()
     assert fast(updated, factor.requires_grad_()) is updated and launches == [1]
     assert_close(updated, x * factor)
     assert_close(torch.autograd.grad(updated.sum(), factor)[0], x.sum(0))
 
 
-def test_the_result_of_a_library_step_may_be_updated_in_place(tmp_path, launches):
+def test_the_result_of_a_library_step_may_be_updated_in_place(launches):
     module, x = nn.Linear(WIDTH, WIDTH), torch.randn(2, ROWS, WIDTH)
-    source = "/* warpsmith\nlaunches: [{op: linear, args: 'input, weight, bias', out: out}]\n*/"
-    fast = dropin.apply(module, verified(tmp_path, module, (x,), source))
-    launches.clear()
+    fast = dropin.apply(module, DESCRIPTIONS["linear"])
     found, expected = (gradients(nn.Sequential(m, nn.ReLU(True)), x) for m in (fast, module))
     assert_close(found, expected)
     assert launches == [1]
 
 
-class Counter(nn.Module):
-    def __init__(self):
-        super().__init__()
-        self.calls = 0
+class Counting(Block):
+    calls = 0
 
     def forward(self, x):
         self.calls += 1
-        return x * self.calls
+        return super().forward(x)
 
 
-def test_side_effects_hooks_and_opaque_arguments_are_refused():
-    x, hooked = torch.randn(ROWS, WIDTH), Block()
-    hooked.up.register_forward_hook(print)
-    for module, inputs, message in (
-        (Counter(), (x,), "sets attributes"),
-        (hooked, (x,), "submodule up has a hook"),
-        (Block(), (x, object()), "argument scale is a object"),
-        (Block(), (x[:, :3],), "does not run|RuntimeError"),
-    ):
-        with pytest.raises(ValueError, match=message):
-            ExampleTask(Example(module, inputs), "host")
+def test_side_effects_happen_beside_the_kernel(description, launches):
+    fast, x = dropin.apply(Counting(), description), torch.randn(ROWS, WIDTH)
+    fast(x), fast(x)
+    assert fast.calls == 2 and launches == [1, 1]
 
 
 SCALE_SUITE = """suite: mine

@@ -12,6 +12,7 @@ for everything that is not replaced.
 | `store` | Keeps verified kernels in a folder. |
 | `compiler` | Replaces regions in a graph, and compiles the rest. |
 | `dispatch` | Selects a kernel for the sizes of each call. |
+| `counter` | Counts the calls of kernels. |
 | `capture` | Records the regions of example calls with their values. |
 | `modules` | Copies a module, and routes its `forward` through Dynamo. |
 | `guards` | Names the arguments and attributes in which two calls differ. |

@@ -6,8 +6,10 @@ import collections
 import contextlib
 import copy
 import dataclasses
+import functools
 import operator
 import random
+import re
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -27,7 +29,8 @@ from warpsmith.backend.region import Region
 from warpsmith.importer.instance import state_of
 
 Call = Callable[[Any], Any]
-_MAX_NESTING = 4
+_MAX_NESTING, _MAX_SAMPLES = 4, 8
+_NOT_IN_PATHS = ("L", "G", "self", "_modules", "getattr")
 
 
 @dataclass
@@ -92,6 +95,8 @@ def call_with(args: Sequence[Any], kwargs: Mapping[str, Any]) -> Call:
         copies = {id(leaf): leaf for leaf in pytree.tree_leaves((args, kwargs)) if callable(leaf)}
         for tensor in _tensors_in((args, kwargs)):
             copied = tensor.detach().clone().requires_grad_(tensor.requires_grad)
+            if isinstance(tensor, torch.nn.Parameter):
+                copied = torch.nn.Parameter(copied, tensor.requires_grad)
             copies[id(tensor)] = copied if tensor.is_leaf else copied.clone()
         copied_args, copied_kwargs = copy.deepcopy((args, dict(kwargs)), copies)
         return module(*copied_args, **copied_kwargs)
@@ -134,7 +139,8 @@ def _without_optimizer_steps() -> Iterator[None]:
 
     def show(*_: Any) -> None:
         while hidden:
-            parameter, parameter.grad = hidden.pop()
+            parameter, gradient = hidden.pop()
+            parameter.grad = gradient
 
     with register_optimizer_step_pre_hook(hide), register_optimizer_step_post_hook(show):
         yield
@@ -166,7 +172,7 @@ def _origin(occurrence: Occurrence) -> str:
     ]
     paths = collections.Counter(list(stack.values())[-1][0] for stack in stacks if stack)
     source = paths.most_common(1)[0][0] if paths else ""
-    return guards.user_name(source, []).removeprefix("self").lstrip(".")
+    return ".".join(word for word in re.findall(r"\w+", source) if word not in _NOT_IN_PATHS)
 
 
 def _identity(tensor: Any) -> Any:
@@ -217,14 +223,17 @@ class _Recording:
         if not any(sample.dims == dims for sample in samples):
             ordered = [values[port.node].detach().permute(port.order) for port in place.inputs]
             inputs = tuple(t.clone(memory_format=torch.contiguous_format) for t in ordered)
-            samples.append(Sample(dims, inputs))
+            if len(samples) < _MAX_SAMPLES:
+                samples.append(Sample(dims, inputs))
+            else:  # A long generation has new sizes in every step, and its last are the largest.
+                samples[-1].dims, samples[-1].inputs = dims, inputs
         return next(sample for sample in samples if sample.dims == dims)
 
 
 class _RecordedGraph:
     """Runs an ATen graph node by node, and records each region as soon as its inputs exist."""
 
-    def __init__(self, module: Any, is_backward: bool, recording: _Recording) -> None:
+    def __init__(self, recording: _Recording, module: Any, is_backward: bool) -> None:
         self._module, self._recording = module, recording
         parts, whole = extraction.occurrences(module.graph)
         places = [(part, CapturedRegion(part.region, is_backward, _origin(part))) for part in parts]
@@ -308,7 +317,7 @@ def _record(
 
     def backend(module: Any, inputs: Sequence[Any]) -> Any:
         internals.note_frame()
-        compiled = run(module, inputs, lambda *graph: _RecordedGraph(*graph, recording))
+        compiled = run(module, inputs, functools.partial(_RecordedGraph, recording))
 
         def call(*arguments: Any) -> Any:
             # A function's weights are not known until a graph reads them.

@@ -127,6 +127,7 @@ def _empty_outputs(tensors: Sequence[Any], dims: Sequence[Any], name: str) -> li
 _library = torch.library.Library("warpsmith", "FRAGMENT")
 _library.define("region(Tensor[] tensors, SymInt[] dims, str site) -> Tensor[]")
 _library.impl("region", run_directly, "CompositeExplicitAutograd")
+_library.impl("region", torch.library.fallthrough_kernel, "Autograd")
 torch.library.register_fake("warpsmith::region", _empty_outputs, lib=_library)
 
 run_region = torch.ops.warpsmith.region.default

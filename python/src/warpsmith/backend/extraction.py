@@ -6,7 +6,6 @@ a few operations and merged, inner copies are dropped, and values are renumbered
 
 from __future__ import annotations
 
-import dataclasses
 import itertools
 import json
 import operator
@@ -205,7 +204,7 @@ class _Terms:
             return _Term(node.target, (args[0], list(shape)), shape=shape)
         if node.target is operator.getitem:
             if operations.is_attention(name):
-                return dataclasses.replace(args[0], shape=shape)
+                return _Term(args[0].operator, args[0].args, args[0].kwargs, shape)
             return _Term(node.target, args, shape=shape)
         kwargs = {key: given for key, given in kwargs.items() if key not in _IGNORED_KEYWORDS}
         if self._roles[node] is Role.FACTORY:

@@ -21,7 +21,7 @@ _MODULE_GLOBAL = re.compile(r"^G\['(?:__import_)?(\w+)'\]")
 _CONTAINER = re.compile(r"\.(?:_modules|_parameters|_buffers|__dict__)\['(\w+)'\]")
 
 
-def user_name(source: str, parameters: Sequence[str]) -> str:
+def _user_name(source: str, parameters: Sequence[str]) -> str:
     """Returns the user's spelling of an expression over the arguments of `original_forward`."""
     source = _CONTAINER.sub(r".\1", re.sub(r"L\['(\w+)'\]", r"\1", source))
     source = _CLASS_ATTRIBUTE.sub(r"\1.\2", source)
@@ -36,7 +36,7 @@ def facts_of(guarded: Mapping[str, Any], parameters: Sequence[str]) -> Facts:
     """Describes the tensors, constants and functions among the guarded values."""
     facts = {}
     for source, value in guarded.items():
-        name = user_name(source, parameters)
+        name = _user_name(source, parameters)
         if ".__" in name or "_warpsmith" in name or name.startswith("torch."):
             continue
         if isinstance(value, torch.Tensor):
@@ -60,13 +60,17 @@ def facts_of(guarded: Mapping[str, Any], parameters: Sequence[str]) -> Facts:
     return facts
 
 
+def unlike(name: str, values: Sequence[str]) -> str:
+    return f"{name} is not {' or '.join(values)}, as it was in the example"
+
+
 def differences(facts: Mapping[str, str], examples: Examples) -> list[str]:
     """Returns a clause for each of the first facts that no example had. Shapes come last."""
     changed = [name for name in facts if facts[name] not in examples.get(name, [facts[name]])]
     changed += [name for name in facts if name not in examples and re.fullmatch(r"`\w+`", name)]
     changed.sort(key=lambda name: name.startswith("the shape"))
     return [
-        f"{name} is not {' or '.join(examples[name])}, as it was in the example"
+        unlike(name, examples[name])
         if name in examples
         else f"{name} was not passed in the example"
         for name in changed[:_MAX_DIFFERENCES]

@@ -7,8 +7,8 @@ runs the back end on the newest one.
 from __future__ import annotations
 
 import contextlib
-import copy
 import functools
+import weakref
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 
@@ -18,7 +18,7 @@ import torch._functorch.config
 import torch._inductor.exc
 from torch._dynamo import pgo
 from torch._dynamo.backends.common import aot_autograd
-from torch._dynamo.symbolic_convert import InstructionTranslator
+from torch._dynamo.symbolic_convert import InstructionTranslator, TensorifyState
 from torch._guards import CompileContext, TracingContext
 from torch._subclasses.fake_tensor import FakeTensorMode
 from torch.autograd import forward_ad
@@ -32,6 +32,7 @@ CompilerError = torch._dynamo.exc.TorchDynamoException
 InductorError = torch._inductor.exc.InductorError
 
 _RECOMPILE_LIMIT = 64
+_first_floats: weakref.WeakKeyDictionary[Any, dict[str, float]] = weakref.WeakKeyDictionary()
 _compiled_frames: list[set[Any]] = []
 
 
@@ -221,11 +222,6 @@ def replace_backend(replace: Callable[[Any], Any]) -> None:
     output.compiler_fn = replace(output.compiler_fn)
 
 
-def function_of(module: Any) -> Callable[..., Any]:
-    """Returns a function that runs a Dynamo graph, and that Dynamo can trace again."""
-    return torch.fx.GraphModule(module, copy.deepcopy(module.graph))  # type: ignore[no-any-return]
-
-
 def trace_functional(function: Callable[..., Any], inputs: Sequence[Any], device: Any) -> Any:
     """Returns the ATen graph for contiguous tensors of each (shape, dtype), or None on failure.
 
@@ -237,6 +233,25 @@ def trace_functional(function: Callable[..., Any], inputs: Sequence[Any], device
             return make_fx(torch.func.functionalize(lambda *given: function(*given)))(*tensors)
         except RuntimeError:
             return None
+
+
+def fix_steady_floats(module: Any) -> None:
+    """Makes Dynamo trace again with constants for the symbolic floats that have never changed.
+
+    `dynamic=True` turns every float, such as a norm's epsilon, into an input of the graph, whereas
+    a kernel has it as a constant.
+    """
+    first_values = _first_floats.setdefault(TracingContext.get_traced_code()[0], {})
+    steady = []
+    for node in module.graph.find_nodes(op="call_method", target="item"):
+        value, source = node.meta.get("example_value"), node.args[0]
+        if isinstance(value, torch.SymFloat) and has_hint(value) and source.op == "placeholder":
+            if first_values.setdefault(source.name, value.node.hint) == value.node.hint:
+                steady.append(str(value.node.expr))
+    if not all(map(TensorifyState.should_specialize, steady)):
+        for name in steady:
+            TensorifyState.specialize(name)
+        raise torch._dynamo.exc.TensorifyScalarRestartAnalysis
 
 
 def note_frame() -> None:
@@ -303,6 +318,6 @@ def active_transform() -> str | None:
     """Returns the name of a tracer or transform under which Dynamo cannot run, or None."""
     if torch._C._are_functorch_transforms_active() or forward_ad._current_level >= 0:
         return "a torch.func transform or forward-mode differentiation"
-    if torch._C._is_tracing() or torch.fx._symbolic_trace._is_fx_tracing_flag:
+    if torch._C._is_tracing() or torch.fx._symbolic_trace.is_fx_symbolic_tracing():
         return "a TorchScript or FX trace"
     return "a dispatch mode" if torch._C._len_torch_dispatch_stack() else None

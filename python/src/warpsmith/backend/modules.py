@@ -30,6 +30,9 @@ class JoiningRunner(Runner, Protocol):
 
     key: int
 
+    def other_shape(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> str | None:
+        """Names an argument whose shape rules out all kernels. Dynamo traces and guards this."""
+
     def join(self, outer: Any) -> Any:
         """Returns the back end to use in place of `outer`."""
 
@@ -119,6 +122,11 @@ def plain_copy(target: Any) -> Any:
     return module
 
 
+def copy_of_graph(module: Any) -> Any:
+    """Returns a GraphModule that later changes to the graph of `module` do not affect."""
+    return torch.fx.GraphModule(module, copy.deepcopy(module.graph))
+
+
 def new_instance(base: type) -> Any:
     return object.__new__(routed_class(base))
 
@@ -130,7 +138,7 @@ def routed_class(base: Any) -> Any:
     def forward(self: Any, /, *args: Any, **kwargs: Any) -> Any:
         runner = self._warpsmith_replacement
         if torch.compiler.is_dynamo_compiling():
-            if hasattr(runner, "key"):
+            if hasattr(runner, "key") and runner.other_shape(args, kwargs) is None:
                 _join_compilation(runner.key)
         elif runner is not None and not torch.compiler.is_exporting():
             return runner(self, args, kwargs)

@@ -75,7 +75,8 @@ class Entry:
         try:
             known = {member.name for member in dataclasses.fields(cls)}
             members = {name: value for name, value in data["entry"].items() if name in known}
-            entry = cls(**members | {"region": Region.from_json(members["region"])})
+            members["region"] = Region.from_json(members["region"])
+            entry = cls(**members)
             entry.region.steps()
         except (AttributeError, LookupError, TypeError) as error:
             raise ValueError(f"this version cannot use it: {error}") from None

@@ -18,7 +18,7 @@ _IGNORED_ARGUMENTS = {"device", "layout", "pin_memory", "memory_format", "non_bl
 
 @dataclass(frozen=True)
 class Match:
-    """A result is an index into the reference's outputs, and a position one into the graph's inputs."""
+    """A result indexes the reference's outputs, and a position indexes the graph's inputs."""
 
     inputs: list[list[int]]  # These positions are packed into each input of the reference.
     outputs: list[int]  # Each output of the graph is one of the results.
@@ -81,7 +81,7 @@ def _pair(wanted: Any, found: Any, leaves: set[Any], pairs: dict[Any, Any]) -> b
 def _is_same_step(ours: Any, theirs: Any, leaves: set[Any]) -> bool:
     if ours in leaves:
         is_packed = ours.op != "placeholder"
-        return theirs.op == "placeholder" and (is_packed or _kind(ours) == _kind(theirs))
+        return bool(theirs.op == "placeholder" and (is_packed or _kind(ours) == _kind(theirs)))
     if ours.op != theirs.op or _kind(ours) != _kind(theirs):
         return False
     if ours.op == "get_attr":

@@ -84,7 +84,7 @@ def subclass(base: Any, source: Source) -> Any:
         base.__init__(self, *args, **kwargs)
         self._warpsmith_replacement = runner
 
-    members = {"__init__": initialize, "__module__": base.__module__}
+    members = {"__init__": initialize, "__module__": base.__module__, "__qualname__": "ModelNew"}
     return type(base)(base.__name__, (modules.routed_class(base),), members)
 
 

@@ -11,7 +11,6 @@ gradients come from running that graph again. These members of the description a
 
 from __future__ import annotations
 
-import copy
 import operator
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
@@ -19,7 +18,7 @@ from typing import Any
 import torch
 from torch.utils import _pytree as pytree
 
-from warpsmith.backend import counter, dispatch, internals
+from warpsmith.backend import counter, dispatch, guards, internals, modules
 from warpsmith.backend.extraction import inverse
 from warpsmith.backend.operations import memory_order
 from warpsmith.dropin.graph_matching import Match, match
@@ -124,8 +123,8 @@ class ModuleKernel:
         """Names an argument whose shape no tensor of a call has, which saves a compilation."""
         shapes = [list(t.shape) for t in pytree.tree_leaves((args, kwargs)) if torch.is_tensor(t)]
         for tensor in self._arguments:
-            if tensor["shape"] not in shapes:
-                return f"the shape of `{tensor['tensor']}` is not {tensor['shape']}, as it was in the example"
+            if not any(shape == tensor["shape"] for shape in shapes):
+                return guards.unlike(f"the shape of `{tensor['tensor']}`", [str(tensor["shape"])])
         return None
 
     def _match(self, module: Any, inputs: Sequence[Any]) -> Match | None:
@@ -155,7 +154,7 @@ class ModuleKernel:
 
     def _rewritten(self, module: Any, inputs: Sequence[Any]) -> Any:
         if found := self._match(module, inputs):
-            original = torch.fx.GraphModule(module, copy.deepcopy(module.graph))
+            original = modules.copy_of_graph(module)
             self._computations.append(
                 _Computation(self._executor, original, found, self._description)
             )

@@ -5,6 +5,7 @@ from __future__ import annotations
 import threading
 import warnings
 from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
 from typing import Any
 
 import torch
@@ -17,12 +18,19 @@ from warpsmith.dropin.module_kernel import ModuleKernel
 _UNEXPLAINED = "no kernel was kept for the operations and the values of this call"
 
 
+@dataclass
+class _Graph:
+    """The guarded values of a compiled graph, and how they differ from the examples'."""
+
+    facts: guards.Facts = field(default_factory=dict)
+    difference: str | None = None
+
+
 class _Call(threading.local):
     """The call that the current thread is making."""
 
     module: Any = None
-    # These are the guarded values of each graph that has run.
-    facts: list[guards.Facts] | None = None
+    graphs: list[_Graph] | None = None  # These have run so far.
 
 
 class Runner:
@@ -39,7 +47,7 @@ class Runner:
             self._compiler = Compiler(entries, description["compile"])
             self._examples = dict(description["guards"])
         self.has_kernels = description["format"] == 1 or bool(description["entries"])
-        self._newest_facts: guards.Facts = {}
+        self._newest = _Graph()
         self._forward = internals.compile_function(
             modules.new_original_forward(),
             self._compile_graph,
@@ -56,19 +64,24 @@ class Runner:
 
     def _compile_graph(self, graph: Any, inputs: Sequence[Any]) -> Any:
         compiled = self._compiler(graph, inputs)
-        facts = self._newest_facts = {}
+        described = self._newest = _Graph()
 
         def call(*arguments: Any) -> Any:
-            if self._call.facts is not None:
-                self._call.facts.append(facts)
+            if self._call.graphs is not None:
+                self._call.graphs.append(described)
             return compiled(*arguments)
 
         return call
 
     def _remember(self, guarded: Mapping[str, Any]) -> None:
         """Describes the guards of the graph that Dynamo has just compiled, if there is one."""
-        self._newest_facts |= guards.facts_of(guarded, modules.parameter_names(self._call.module))
-        self._newest_facts = {}
+        self._newest.facts |= guards.facts_of(guarded, modules.parameter_names(self._call.module))
+        self._newest = _Graph()
+
+    def other_shape(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> str | None:
+        if isinstance(self._compiler, ModuleKernel):
+            return self._compiler.other_shape(args, kwargs)
+        return None
 
     def _obstacle(self, module: Any, args: Sequence[Any], kwargs: Mapping[str, Any]) -> str | None:
         """Returns why a call must bypass Dynamo, or None."""
@@ -78,9 +91,7 @@ class Runner:
             tensors = [*module.parameters(), *modules.named_tensors(module, args, kwargs).values()]
             if any(tensor.requires_grad for tensor in tensors):
                 return "gradients are needed, and `recompute_gradients` is False"
-        if isinstance(self._compiler, ModuleKernel):
-            return self._compiler.other_shape(args, kwargs)
-        return None
+        return self.other_shape(args, kwargs)
 
     def attempt(
         self, module: Any, args: Sequence[Any], kwargs: Mapping[str, Any]
@@ -89,20 +100,24 @@ class Runner:
         if reason := self._obstacle(module, args, kwargs):
             return modules.original_forward(module, *args, **kwargs), reason
         call, before = self._call, kernel_calls()
-        graphs: list[guards.Facts] = []
-        call.module, call.facts = module, graphs
+        graphs: list[_Graph] = []
+        call.module, call.graphs = module, graphs
         try:
             result = self._forward(module, *args, **kwargs)
         finally:
-            call.module = call.facts = None
+            call.module = call.graphs = None
         if kernel_calls() != before:
             if isinstance(self._compiler, ModuleKernel) and not self._examples and graphs:
-                self._examples = {name: [value] for name, value in graphs[0].items()}
+                self._examples = {name: [value] for name, value in graphs[0].facts.items()}
             return result, None
         if not graphs:
             return result, "Dynamo compiled none of the module's code"
-        facts = {name: value for graph in reversed(graphs) for name, value in graph.items()}
-        return result, "; ".join(guards.differences(facts, self._examples)) or _UNEXPLAINED
+        return result, next(filter(None, map(self._difference, graphs)), _UNEXPLAINED)
+
+    def _difference(self, graph: _Graph) -> str:
+        if graph.difference is None and self._examples:
+            graph.difference = "; ".join(guards.differences(graph.facts, self._examples))
+        return graph.difference or ""
 
     def _warn(self, name: str, reason: str) -> None:
         if not self._has_warned:
