@@ -76,6 +76,7 @@ def test_only_ranks_reach_ranks_and_only_workers_reach_servers(objects: Objects)
     assert sources("learner", "any") == {"trainer"}
     assert sources("learner", "weights") == {"worker-h200", "server", "trainer"}
     assert sources("server", "model") == sources("server", "puller") == {"worker-h200"}
+    assert sources("server", "relay") == {"server"}
     for source, target in itertools.product(["server", "trainer"], ["redis", "coordinator"]):
         assert not any(connects(objects, source, target, port) for port in ["redis", "zeromq"])
 

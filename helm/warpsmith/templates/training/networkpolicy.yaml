@@ -29,10 +29,16 @@ spec:
     - ports: [{port: model}, {port: puller}]
       from:
         - {{ include "warpsmith.peer" (list . "worker") }}
+    - ports: [{port: relay}]
+      from:
+        - {{ include "warpsmith.peer" (list . "server") }}
     - ports: [{port: model}]  # The servers export metrics on their only port.
       from: {{- toYaml .Values.metrics.readers | nindent 8 }}
   egress:
     - {{- toYaml $dns | nindent 6 }}
+    - ports: [{port: relay}]
+      to:
+        - {{ include "warpsmith.peer" (list . "server") }}
     - ports: [{port: weights}]
       to:
         - {{ include "warpsmith.peer" (list . "learner") }}

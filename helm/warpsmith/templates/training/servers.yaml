@@ -19,6 +19,7 @@ spec:
   ports:
     - {name: model, port: 8000, targetPort: model}
     - {name: puller, port: 7412, targetPort: puller}
+    - {name: relay, port: 7414, targetPort: relay}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -123,13 +124,16 @@ spec:
             - --models=/training/puller.toml
             - --model={{ $training.model }}
             - --listen=0.0.0.0:7412
+            - --relay=tcp://$(POD_NAME).{{ $name }}-server:7414
             - --directory=/weights
             - --keys=/keys/worker.key
           env:
             {{- include "warpsmith.log" . | nindent 12 }}
+            - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             {{- include "warpsmith.append" (list $puller.env 12) }}
           ports:
             - {name: puller, containerPort: 7412}
+            - {name: relay, containerPort: 7414}
           readinessProbe:
             httpGet: {path: /healthz, port: puller}
             periodSeconds: 5
