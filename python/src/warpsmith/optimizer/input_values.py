@@ -34,6 +34,7 @@ _MOVES = frozenset(
     """reshape expand permute transpose t slice select clone _to_copy cat constant_pad_nd where
     flip repeat""".split()
 )
+_TARGET_POSITION = {"nll_loss_forward": 1, "nll_loss_backward": 2}
 _INDEXED_AXIS = ("gather", "index_select", "scatter", "scatter_add", "index_add", "index_copy")
 
 
@@ -86,14 +87,14 @@ def _indexed_sizes(index: Any) -> Iterator[int]:
         elif name in ("index", "_unsafe_index", "index_put"):
             shape = args[0].meta["val"].shape
             yield from (shape[axis] for axis, one in enumerate(args[1]) if one is index)
-        elif name == "nll_loss_forward" and args[1] is index:
-            yield args[0].meta["val"].shape[-1]
+        elif name in _TARGET_POSITION and args[_TARGET_POSITION[name]] is index:
+            yield args[_TARGET_POSITION[name] - 1].meta["val"].shape[-1]
 
 
 def _markers(index: Any) -> Iterator[int]:
     """Yields the negative constants that a node is compared with, such as an `ignore_index`."""
     for user in index.users:
-        if _name(user) in ("eq", "ne", "nll_loss_forward"):
+        if _name(user) in ("eq", "ne", *_TARGET_POSITION):
             yield from (n for n in tree_leaves(user.args) if type(n) is int and n < 0)
 
 
@@ -101,6 +102,9 @@ def _integers(node: Any, values: Any, distinct: bool | None) -> Values:
     moved = _reach(node, _MOVES)
     marker = min((n for one in moved for n in _markers(one)), default=None)
     bound = min((size for one in moved for size in _indexed_sizes(one)), default=None)
+    negative = values[values < 0].unique()
+    if marker is None and len(negative) == 1 and negative[0] < -1 and values.max() >= 0:
+        marker = int(negative[0])  # The values between it and 0 are unlikely to be valid.
     if marker is not None and bool((values != marker).any()):
         values = values[values != marker]
     low, high = int(values.min()), int(values.max())

@@ -136,11 +136,9 @@ class _Optimization:
             target.replaced, target.reason = verdict == "faster", selection.REASONS.get(verdict, "")
         for target in self.targets:
             for rank, kernel in enumerate(target.kernels):
-                others = {*kernel.entry.faster_than} - {baseline}
-                beaten = tuple(
-                    sorted(others | {baseline} if target.replaced and not rank else others)
-                )
-                if beaten != tuple(kernel.entry.faster_than):
+                is_faster = target.replaced and rank == 0
+                if is_faster != (baseline in kernel.entry.faster_than):
+                    beaten = sorted({*kernel.entry.faster_than} ^ {baseline})
                     kernel.entry = dataclasses.replace(kernel.entry, faster_than=beaten)
                     store.add(kernel.entry)
         return [target for target in promising if target.replaced]

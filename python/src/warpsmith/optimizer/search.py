@@ -34,7 +34,10 @@ _MAX_STATIC_SIZES = 3
 _SEARCH_TURNS = 64
 _SUITE_FILE = "suite.yaml"
 # The user did not write the tasks, so messages omit their names and the places in their suite.
-_TASK_NAME = re.compile(rf"(\S*suite\S*:\d+(:\d+)?: |(task )?{SUITE}/[\w-]+[:,] )")
+_TASK_NAME = re.compile(
+    rf"\S*suite\S*:\d+(:\d+)?: |(task )?{SUITE}/[\w-]+[:,] |infrastructure\(bad_task\): "
+    r"|case \{example: 1\}: "
+)
 
 
 def _plain(message: str) -> str:
@@ -122,8 +125,8 @@ class Search:
         target = Target(captured, region, sizes)
         try:
             target.task = self._task(target, sizes)
-        except Unusable as why:
-            target.reason = f"it cannot be verified: {why}"
+        except (Unusable, RuntimeError) as why:  # An operation may lack a meta implementation.
+            target.reason = f"it cannot be verified: {_plain(str(why))}"
             return target
         if not captured.is_generated:
             target.reason = "the generator cannot write it, because it lacks one of its operations"
