@@ -156,6 +156,26 @@ def test_the_server_and_the_model_list_choose_the_targets(base_of, tmp_path):
     )
 
 
+def test_vllm_gets_qwen3_5s_adapter_under_the_name_of_its_language_model(base_of, tmp_path):
+    client = Client(base_of("qwen3_5"), tmp_path)
+    client.load(server="vllm")
+    client.post("/export", path=tmp_path / "out")
+    layers = {key.partition(".lora_")[0] for key in stored_tensors(tmp_path / "out")}
+    in_base = stored_tensors(base_of("qwen3_5"))
+    assert len(layers) == 15
+    assert all(f"{each.removeprefix('base_model.model.')}.weight" in in_base for each in layers)
+
+
+def test_gpt_oss_keeps_no_attention_scores(base_of, tmp_path):
+    client, sizes, tokens = Client(base_of("gpt_oss"), tmp_path), [], 500
+    client.load(context_tokens=tokens)
+    with torch.autograd.graph.saved_tensors_hooks(
+        lambda tensor: sizes.append(tensor.numel()) or tensor, lambda tensor: tensor
+    ):
+        client.update([{"prompt": [1] * (tokens - 1), "reply": [2]}], likelihood=True)
+    assert tokens < max(sizes) < (tokens - 1) ** 2
+
+
 def test_a_checkpoint_keeps_its_own_targets(base_of, tmp_path):
     client = Client(base_of("mixtral"), tmp_path)
     client.load(adapt_experts=False, critic=True)
@@ -205,3 +225,27 @@ def test_gpt_oss_trains_from_its_published_mxfp4_format(tiny_base, tmp_path):
     client.post("/export", path=tmp_path / "out")
     exported = AutoModelForCausalLM.from_pretrained(tmp_path / "out")
     assert (client.log_probs(BATCH) - reply_log_probs(exported, BATCH)).abs().median() < 0.1
+
+
+def test_deepseek_v3_trains_from_its_published_fp8_format(tiny_base, tmp_path):
+    base = make_architecture(tiny_base, tmp_path / "base", "deepseek_v3")
+    tensors = load_file(base / "model.safetensors")
+    rounded = {
+        name: (4 * each).to(torch.float8_e4m3fn)
+        for name, each in tensors.items()
+        if "_proj" in name
+    }
+    tensors |= {name: each.float() / 4 for name, each in rounded.items()}
+    save_file(tensors, base / "model.safetensors", {"format": "pt"})
+    expected = reply_log_probs(AutoModelForCausalLM.from_pretrained(base), BATCH)
+    for name, each in rounded.items():
+        scales = torch.full((each.shape[0] // 8, each.shape[1] // 8), 0.25)
+        tensors |= {name: each, f"{name}_scale_inv": scales}
+    save_file(tensors, base / "model.safetensors", {"format": "pt"})
+    config = json.loads((base / "config.json").read_text())
+    config["quantization_config"] = {"quant_method": "fp8", "weight_block_size": [8, 8]}
+    (base / "config.json").write_text(json.dumps(config))
+    client = Client(base, tmp_path)
+    client.load()
+    torch.testing.assert_close(client.log_probs(BATCH), expected, rtol=0, atol=5e-5)
+    assert client.update(BATCH)["gradient_norm"] > 0

@@ -94,3 +94,10 @@ def test_four_ranks_form_two_pairs_or_one_ring(tiny_base, tmp_path):
         # The second pair has no sequence.
         assert_same_gradients(tiny_base, tmp_path, four, 2, BATCH[:1])
         assert_same_gradients(tiny_base, tmp_path, four, 4, critic=True)
+
+
+@pytest.mark.parametrize("full", [False, True])
+def test_ranks_recover_from_a_failed_test_of_packing(pair, tiny_base, tmp_path, full):
+    # StableLM's layers drop the keyword arguments that describe a packed row.
+    base = make_base(tiny_base, tmp_path / "base", "stablelm")
+    assert_same_gradients(base, tmp_path, pair, 1, full=full)

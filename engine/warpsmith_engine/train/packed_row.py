@@ -134,7 +134,8 @@ def _attention(
     width = max(query.shape[-1], value.shape[-1])
     inputs = [_widened(each[0].transpose(0, 1), width, value.dtype) for each in (query, key, value)]
     sinks = None if s_aux is None else s_aux.float()
-    output = _Attention.apply(packed_row.kernel(inputs[0], scale, window), sinks, *inputs)
+    attend: Callable[..., Tensor] = _Attention.apply
+    output = attend(packed_row.kernel(inputs[0], scale, window), sinks, *inputs)
     return output[None, ..., : value.shape[-1]].contiguous(), None
 
 

@@ -34,7 +34,7 @@ def check_memory(request: Load, layout: Layout, dtype: torch.dtype, group: Group
     free = free_memory(group)
     if needed > free:
         setting = "LoRA instead of full training" if request.full else "a lower lora_rank"
-        if layout.experts:
+        if layout.experts and not request.full:
             setting += ", adapt_experts = false"
         raise NoSpaceError(
             f"too little memory: {request.base} needs at least {_size(needed)} per rank on "
