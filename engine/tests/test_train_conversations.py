@@ -11,7 +11,7 @@ from pathlib import Path
 import pyarrow as pa
 import pyarrow.parquet as pq
 import pytest
-from test_train_support import Client, content_of
+from test_train_support import Client
 from transformers import AutoTokenizer
 
 from warpsmith_engine.errors import InputError
@@ -181,7 +181,7 @@ def test_bad_rows_are_skipped_with_their_place_and_problem(tiny_base, tmp_path):
         },
     }
     path = write_lines(tmp_path / "rows.jsonl", [*bad.values(), {"messages": [ask, answer]}])
-    path.write_bytes(content_of(path) + b'{"messages": [\xff')
+    path.write_bytes(path.read_bytes() + b'{"messages": [\xff')
     client = Client(tiny_base, tmp_path)
     client.load()
     request = {"path": str(path), "seed": 1, "first": 0, "count": 13, "template_kwargs": ""}
