@@ -88,7 +88,7 @@ add_test(NAME benchmark.weights
          COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/weights/run --mib 8 --shard-mib 3 --workers 3
                  --bin $<TARGET_FILE_DIR:weights_transfer>)
 add_test(NAME benchmark.relay
-         COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/weights/relay --mib 8 --learner-mb-s 2
+         COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/weights/relay --mib 16 --learner-mb-s 4
                  --only-relays --bin $<TARGET_FILE_DIR:weights_transfer>)
 set_tests_properties(benchmark.weights benchmark.relay PROPERTIES TIMEOUT 300 LABELS benchmark)
 
