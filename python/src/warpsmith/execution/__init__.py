@@ -6,6 +6,7 @@
 |---|---|
 | `executor` | Runs one candidate on any inputs that its task accepts. |
 | `plan` | Resolves a launch plan to numbers once per shape, and runs its steps. |
+| `attention` | Runs the library step of that name. |
 | `recorded_plan` | Replays the recorded steps of a launcher or a ModelNew. |
 | `triton_file`, `triton_function` | Export a Triton candidate, and run its `solve` with Triton. |
 | `cuda`, `nvrtc` | Compile and launch kernels on a GPU. |
