@@ -126,13 +126,14 @@ def recipe():
 def cluster(tmp_path_factory, sglang):
     keys = {"key_file": "key", "admin_key_file": "admin_key"}
     models = {**MODELS, "sglang": {**TINY, "url": sglang.url, "dialect": "sglang", **keys}}
-    with local_cluster(tmp_path_factory.mktemp("trained"), models, steps=300) as running:
+    with local_cluster(tmp_path_factory.mktemp("trained"), models) as running:
+        running.call("tiny-model", "two.yaml", "tiny", "--steps", 300)
         yield running
 
 
 @contextlib.contextmanager
-def local_cluster(folder, models, steps):
-    """Runs `warpsmith up` with these models, and trains the model `tiny` for so many steps."""
+def local_cluster(folder, models):
+    """Runs `warpsmith up` with these models."""
     torch.set_num_threads(1)
     suite = yaml.safe_load((ROOT / "suites/tiny/train.yaml").read_text())
     suite["tasks"] = [task for task in suite["tasks"] if task["id"] in ("scale", "relu")]
@@ -149,8 +150,6 @@ def local_cluster(folder, models, steps):
     with subprocess.Popen(command, cwd=folder, preexec_fn=die_with_parent) as up:
         try:
             await_("the cluster", (folder / "runs/current/address").exists)
-            running = LocalCluster(folder, up.pid)
-            running.call("tiny-model", "two.yaml", "tiny", "--steps", steps)
-            yield running
+            yield LocalCluster(folder, up.pid)
         finally:
             up.terminate()
