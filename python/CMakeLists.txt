@@ -16,8 +16,12 @@ set_tests_properties(Python.ClientAndAdapters Python.ImportsAModuleAndADefinitio
   TIMEOUT 600
   ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith-gateway>;PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}/src;PYTHONDONTWRITEBYTECODE=1")
 add_test(NAME Python.Optimize
-  COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest ${CMAKE_CURRENT_SOURCE_DIR}/tests/full)
-set_tests_properties(Python.Optimize PROPERTIES
+  COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest ${CMAKE_CURRENT_SOURCE_DIR}/tests/full
+          -k "not test_backend_ and not test_newest_pytorch")
+add_test(NAME Python.Backend
+  COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest ${CMAKE_CURRENT_SOURCE_DIR}/tests/full
+          -k "test_backend_ or test_newest_pytorch")
+set_tests_properties(Python.Optimize Python.Backend PROPERTIES
   LABELS full TIMEOUT 2400
   ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}/src;PYTHONDONTWRITEBYTECODE=1")
 add_test(NAME Python.Types
