@@ -419,7 +419,10 @@ void Coordinator::OnWorker(TimePoint now, Worker& worker, JobFailed& message) {
     hold = {message.detail, now + settings_.repeat};
     return HandBack(now, job);
   }
-  if (message.policy_refuses && job.episode() != nullptr) {
+  // A worker of an earlier release reports a reward formula as an unknown value of this field.
+  const bool lacks_formulas = message.detail.find(".reward (value ") != std::string::npos;
+  if (lacks_formulas) message.detail = "reward formulas need a newer worker; upgrade the workers";
+  if ((message.policy_refuses || lacks_formulas) && job.episode() != nullptr) {
     TrainingRun& run = runs_.at(job.episode()->id.run);
     worker.cannot_write[run.id()] = message.detail;
     if (AllRefuse(run)) {

@@ -155,5 +155,19 @@ TEST_F(LanguageModelRuns, AnEpisodeCarriesTheFormulaAndAnotherRewardIsRefused) {
   EXPECT_EQ(StatusOf(run).finished_evaluations, 0);
 }
 
+TEST_F(LanguageModelRuns, ARunWithAFormulaFailsIfEveryWorkerIsOfAnEarlierRelease) {
+  RunSpec spec = Episodes(2);
+  spec.policy = "llm";
+  spec.reward_formula = "2 * speedup";
+  const RunId run = Submit(spec);
+  const AssignJob job = Assigned(kAnna);
+  Says(kAnna, JobFailed{.job = job.job,
+                        .fence = job.fence,
+                        .detail = "episode_job.reward (value 32769) is of a later release; bring "
+                                  "this program to that release"});
+  EXPECT_EQ(StatusOf(run).state, RunState::kFailed);
+  EXPECT_THAT(StatusOf(run).problem, testing::HasSubstr("upgrade the workers"));
+}
+
 }  // namespace
 }  // namespace warpsmith

@@ -146,6 +146,7 @@ TEST_F(RewardFormulaJobs, AFormulaOfALaterReleaseIsRefused) {
   job.reward_formula = "2 * future_figure";
   Assign(1, job);
   EXPECT_NE(Sent<JobFailed>().at(0).detail.find("future_figure"), std::string::npos);
+  EXPECT_TRUE(Sent<JobFailed>().at(0).policy_refuses);
 }
 
 TEST_F(RewardFormulaJobs, AnEvaluationJobKeepsItsVerdictsAndAddsTheValueOrTheProblem) {

@@ -45,7 +45,10 @@ void WorkerCore::Impl::On(AssignJob&& assign) {
   // A later release may have more figures and functions.
   const std::string formula = RewardFormulaOf(assign.body);
   if (const Status known = CheckRewardFormula(formula); !known)
-    return refuse(InfrastructureKind::kInternal, known.error().message);
+    return Send(JobFailed{.job = assign.job,
+                          .fence = assign.fence,
+                          .detail = known.error().message,
+                          .policy_refuses = true});
   if (drain_deadline)
     return Send(JobFailed{assign.job, assign.fence, InfrastructureKind::kWorkerLost,
                           "the worker is draining", false, true});
