@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 import torch
-from model_state import log_probs, newest_checkpoint
+from model_state import continued, log_probs, newest_checkpoint
 from resume_test import System, await_, check_ended_runs, check_training_went_on, rows
 
 import warpsmith
@@ -52,6 +52,14 @@ def test_checkpoints_export_the_same_models(model_release, tmp_path):
         assert export.main([str(checkpoint), str(out), f"--base={tmp_path / 'base'}"]) == 0
         assert log_probs(out, expected["ids"]) == pytest.approx(golden, abs=1e-4)
         assert untrained != pytest.approx(golden, abs=1e-3)
+
+
+def test_training_continues_from_checkpoints_as_in_their_release(model_release, tmp_path):
+    expected = json.loads((model_release / "model-expected.json").read_text())
+    for run, golden in expected["continued"].items():
+        checkpoint = newest_checkpoint(tmp_path / "house", run)
+        found = continued(checkpoint, tmp_path / "base", PROGRAM.parent, expected["ids"])
+        assert found == pytest.approx(golden, abs=1e-3)
 
 
 def test_the_interrupted_run_completes_and_is_exported(model_release, tmp_path):

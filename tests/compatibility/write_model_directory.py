@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any
 
 import torch
-from model_state import log_probs, newest_checkpoint
+from model_state import continued, log_probs, newest_checkpoint
 from resume_test import System, await_
 from tokenizers import Regex, Tokenizer, decoders, models, pre_tokenizers, trainers
 from transformers import LlamaConfig, LlamaForCausalLM, PreTrainedTokenizerFast
@@ -148,12 +148,14 @@ def main() -> None:
             raise
         finally:
             kill_all(system)
-        expected |= {"ids": ids, "log_probs": {}}
+        expected |= {"ids": ids, "log_probs": {}, "continued": {}}
         for run in (*expected["runs"], expected["interrupted"]["run"]):
             out = folder / f"exported-{run}"
-            if export.main([str(newest_checkpoint(system.house, run)), str(out)]) != 0:
+            checkpoint = newest_checkpoint(system.house, run)
+            if export.main([str(checkpoint), str(out)]) != 0:
                 sys.exit(f"Run {run} cannot be exported.")
             expected["log_probs"][run] = log_probs(out, ids)
+            expected["continued"][run] = continued(checkpoint, folder / "base", program.parent, ids)
         names = ("house", "base", "prompts", "models.toml")
         archive(release / "model-directory.tar.xz", folder, *names)
     (release / "model-expected.json").write_text(json.dumps(expected, indent=1) + "\n")

@@ -1,7 +1,7 @@
 """Trains a tiny language model with RL on a local cluster whose roles share one device.
 
-One run trains a LoRA adapter and another trains all weights. FOLDER is emptied first, and keeps
-the cluster's logs.
+One run trains a LoRA adapter and another trains all weights. Both write checkpoints in the
+background. FOLDER is emptied first, and keeps the cluster's logs.
 """
 
 import argparse
@@ -45,11 +45,12 @@ class Loop:
     def train(self, run: int, tuning: str) -> str:
         """Completes and exports a run, and returns its summary."""
         policy = {"kind": "trained_llm", "model": "tiny", "tuning": tuning}
+        algorithm = {"turns": 2, "group": 4, "batch_episodes": 4, "learning_rate": 1e-4}
         spec = {
             "run": tuning,
             "suites": ["relu.yaml"],
             "policy": policy | {"max_tokens": 128, "context_tokens": 2048},
-            "algorithm": {"turns": 2, "group": 4, "batch_episodes": 4, "learning_rate": 1e-4},
+            "algorithm": algorithm | {"checkpoint_steps": 2},
             "budget": {"evaluations": _EVALUATIONS[tuning]},
             "device": self._device,
         }

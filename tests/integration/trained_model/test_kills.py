@@ -32,7 +32,7 @@ POINTS = {
     "update": ("logs", MODIFY, "learner.log", "step_started"),
     "export": ("learner/run-{run}", DELETE, "published", None),
     "save": ("learner/run-{run}", CREATE, "*.safetensors.tmp*", None),
-    "announcement": ("learner/run-{run}", MOVED_TO, "*.json", None),
+    "announcement": ("learner/run-{run}", MOVED_TO, "*.report", None),
 }
 
 
