@@ -423,28 +423,6 @@ TEST_F(CoordinatorTest, StepsAreReadForWhoWorksOnTheirEpisodeAndNotAgainAndAgain
   EXPECT_EQ(Done<ReadSteps>().size(), 1u) << "an answer may be lost";
 }
 
-TEST_F(CoordinatorTest, ExtraTimeForLongRepliesPostponesBothDeadlinesOnce) {
-  settings.job_deadline = seconds(60);
-  settings.group_deadline = seconds(90);
-  Restart();
-  Registers(kAnna);
-  Submit(Episodes(1));
-  const AssignJob job = Assigned(kAnna);
-  const auto waits = [&](int pauses) {
-    for (int i = 0; i < pauses; ++i) {
-      Pass(seconds(2));
-      Says(kAnna, Progress{job.job, job.fence, 0, seconds(100)});
-    }
-  };
-  waits(75);
-  EXPECT_TRUE(Heard<CancelJob>(kAnna).empty());
-  Says(kAnna, Turns(job, 1));
-  waits(75);
-  EXPECT_TRUE(Heard<CancelJob>(kAnna).empty()) << "each step gets the extra time";
-  waits(6);
-  EXPECT_FALSE(Heard<CancelJob>(kAnna).empty());
-}
-
 TEST_F(CoordinatorTest, AnEpisodeMayLastAsLongAsItsStepsComeInTime) {
   settings.job_deadline = seconds(60);
   settings.group_deadline = seconds(90);

@@ -163,5 +163,21 @@ TEST_F(RewardFormulaJobs, AnEvaluationJobKeepsItsVerdictsAndAddsTheValueOrThePro
   EXPECT_NE(missing.problem.find("`kernel_share` was not measured"), std::string::npos);
 }
 
+TEST_F(LanguageModelEpisodes, AHighTokenLimitPostponesTheDeadlineAndKeepsTheLease) {
+  Welcome();
+  EpisodeJob job = Rollout(0, 1);
+  job.policy = {"llm", {{"max_tokens", "32000"}}};  // Its replies may take 2,000 s.
+  Assign(5, job);
+  PassInTouch(1600s);
+  sent_.clear();
+  PassInTouch(10s);
+  ASSERT_FALSE(Sent<Progress>().empty());
+  EXPECT_EQ(Sent<Progress>()[0].extra_time, 1400s);
+  PassInTouch(780s);
+  EXPECT_TRUE(Sent<JobFailed>().empty());
+  PassInTouch(20s);
+  EXPECT_EQ(Sent<JobFailed>().size(), 1U);
+}
+
 }  // namespace
 }  // namespace warpsmith

@@ -360,22 +360,6 @@ TEST_F(WorkerStory, AJobPastItsTotalDeadlineFails) {
   EXPECT_NE(Sent<JobFailed>()[0].detail.find("deadline"), std::string::npos);
 }
 
-TEST_F(WorkerStory, AHighTokenLimitPostponesTheDeadlineAndKeepsTheLease) {
-  Welcome();
-  EpisodeJob job = Rollout(0, 1);
-  job.policy = {"llm", {{"max_tokens", "32000"}}};  // Its replies may take 2,000 s.
-  Assign(5, job);
-  PassInTouch(1600s);
-  sent_.clear();
-  PassInTouch(10s);
-  ASSERT_FALSE(Sent<Progress>().empty());
-  EXPECT_EQ(Sent<Progress>()[0].extra_time, 1400s);
-  PassInTouch(780s);
-  EXPECT_TRUE(Sent<JobFailed>().empty());
-  PassInTouch(20s);
-  EXPECT_EQ(Sent<JobFailed>().size(), 1U);
-}
-
 TEST_F(WorkerStory, AListsTimeRunsOnlyWhileItsLaneAnswersNothing) {
   Welcome();
   for (uint64_t id = 1; id <= 8; ++id) Assign(id, EvaluationJob{.candidates = {"a", "b"}});
