@@ -12,6 +12,7 @@ namespace warpsmith {
 namespace {
 
 constexpr Duration kReportInterval = std::chrono::milliseconds(500);
+constexpr Duration kRelayConnectTimeout = std::chrono::seconds(5);
 constexpr Duration kLongestWait = std::chrono::milliseconds(50);
 constexpr Duration kWaitToConnect = std::chrono::milliseconds(3);
 
@@ -36,6 +37,8 @@ Result<bool> WeightsDownload::Advance() {
                                          "here (--weights-address of the learner)");
   const bool reported = !reports_ || now < next_report_ || SendReport();
   const bool requested = RequestChunks();
+  if (requested) last_connected_ = now;
+  if (relay_ && now - last_connected_ > kRelayConnectTimeout) RejectRelay("it cannot be reached");
   const Duration wait =
       reported && requested ? std::min(kLongestWait, options_.repeat) : kWaitToConnect;
   ASSIGN_OR_RETURN(bool arrived, Receive(learner_, relay_ ? Duration::zero() : wait));
@@ -138,6 +141,7 @@ void WeightsDownload::UseSource(const RelayAddress& source) {
                                             options_.held_bytes);
   if (!connected) return RejectRelay(connected.error().message);
   relay_ = *std::move(connected);
+  last_connected_ = SystemClock().Now();
   source_ = relay_.get();
 }
 

@@ -50,7 +50,7 @@ class WeightsDownload {
   std::unique_ptr<Transport> relay_;  // the source, if that is a relay
   std::string source_endpoint_, rejected_endpoint_;
   std::vector<std::string> checksums_;
-  TimePoint last_heard_, next_report_{};
+  TimePoint last_heard_, last_connected_{}, next_report_{};
 };
 
 }  // namespace warpsmith

@@ -17,7 +17,7 @@ class RelayChainTest : public ::testing::Test {
   struct SimulatedPuller {
     uint64_t received = 0, upload = kRate, download = kRate;
     int dies_at = std::numeric_limits<int>::max();
-    bool corrupt = false;
+    bool corrupt = false;  // Its successor rejects it, as it also rejects an unreachable relay.
     std::string rejected;
   };
 
@@ -88,8 +88,8 @@ TEST_F(RelayChainTest, APullerWithASlowDownloadIsBypassed) {
 }
 
 TEST_F(RelayChainTest, PullersThatCannotReachEachOtherFallBackToTheLearner) {
-  pullers_.assign(64, {.upload = 0});
-  EXPECT_LT(Run(), 4 * kTicks);
+  pullers_.assign(64, {.corrupt = true});
+  EXPECT_LT(Run(), kTicks * 5 / 4);
 }
 
 TEST_F(RelayChainTest, EverySoundPullerFinishesUnderAnyMixOfFaults) {

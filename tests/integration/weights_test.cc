@@ -165,6 +165,12 @@ TEST_F(RelayedWeights, ARelayThatHasDeletedTheVersionIsReplaced) {
   EXPECT_TRUE(ReadTensors(Pulls(announced_).Pulled()).value() == model_);
 }
 
+TEST_F(RelayedWeights, ARelayThatHasStoppedIsReplaced) {
+  Pulls(announced_).Pulled();
+  pullers_.front().relay.reset();
+  EXPECT_TRUE(ReadTensors(Pulls(announced_).Pulled()).value() == model_);
+}
+
 TEST_F(RelayedWeights, ALearnerThatAssignsNoRelaysServesEveryChunk) {
   const TempDirectory folder = *TempDirectory::Make("earlier-learner");
   FakeLearner learner(folder.path(), 50'000);
