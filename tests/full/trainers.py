@@ -21,7 +21,8 @@ from processes import await_, die_with_parent  # noqa: E402
 
 DAY = "2026-12-20"
 NOT_HERE = "\n".join(f"{name}; sys_platform == 'never'" for name in ("torch", "torchaudio", "torchvision"))
-VERL = ["verl==0.9.1", "trl==1.20.0"]  # TRL ships the chat templates of many models.
+# verl's agent loop expects two of vLLM's dependencies, and TRL ships the chat templates of many models.
+VERL = ["verl==0.9.1", "cachetools", "fastapi", "trl==1.20.0"]
 SLIME_COMMIT = "a6272da0d4f3d0a08520c99a2f3b4f6c887960dc"
 CHECKS = {  # the environment, what to install in it, and the script in adapters/
     "verl_episodes": ("verl", VERL, "verl_episodes.py"),

@@ -1,6 +1,5 @@
 """Reads the curves of runs from a gateway, for the exporters to TensorBoard and W&B."""
 
-import abc
 import sys
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -18,6 +17,8 @@ EVALUATION_REWARD = "evaluations/reward"
 
 Scalar = tuple[str, int, float]
 """A tag, a step and a value. The steps of `evaluations/*` count evaluations."""
+Export = Callable[[Sequence[int]], bool]
+"""It has the contract of `RunCurves.export`."""
 
 
 def has_ended(status: Mapping[str, Any]) -> bool:
@@ -59,11 +60,19 @@ def _evaluation_points(page: Mapping[str, Any]) -> Iterator[Scalar]:
             yield EVALUATION_REWARD, count, scores.reward
 
 
-class RunExporter(abc.ABC):
-    """Passes the points of runs to a subclass, which drops those that it already has."""
+class RunCurves:
+    """Passes the points of runs to a writer, which drops those that it already has.
 
-    def __init__(self, client: Client) -> None:
-        self._client = client
+    Both functions take a run's history. `begin` returns the number of evaluations written so far.
+    """
+
+    def __init__(
+        self,
+        client: Client,
+        begin: Callable[[Mapping[str, Any]], int],
+        write: Callable[[Mapping[str, Any], Sequence[Scalar]], None],
+    ) -> None:
+        self._client, self._begin, self._write = client, begin, write
         self._ended: set[int] = set()
 
     def export(self, runs: Sequence[int]) -> bool:
@@ -84,29 +93,22 @@ class RunExporter(abc.ABC):
         if has_ended(history["status"]):
             self._ended.add(run)
 
-    @abc.abstractmethod
-    def _begin(self, history: Mapping[str, Any]) -> int:
-        """Prepares an export of the run, and returns the number of evaluations exported so far."""
-
-    @abc.abstractmethod
-    def _write(self, history: Mapping[str, Any], points: Sequence[Scalar]) -> None: ...
-
 
 def export_command(
     program: str,
-    open_exporter: Callable[[], AbstractContextManager[RunExporter]],
+    open_exporter: Callable[[], AbstractContextManager[Export]],
     runs: Sequence[int],
     *,
     follow: bool,
 ) -> int:
     """Exports the runs once, or with `follow` until they have ended. Returns the exit status."""
     try:
-        with open_exporter() as exporter:
-            finished = exporter.export(runs) and runs
+        with open_exporter() as export:
+            finished = export(runs) and runs
             while follow and not finished:
                 time.sleep(_POLL_S)
                 try:
-                    finished = exporter.export(runs) and runs
+                    finished = export(runs) and runs
                 except Unavailable as error:
                     print(f"{program}: {error}; retrying", file=sys.stderr)
     except (WarpsmithError, OSError) as error:

@@ -22,7 +22,7 @@ from pathlib import Path
 from typing import Any
 
 from warpsmith.client import Client
-from warpsmith.run_metrics import EVALUATION_REWARD, RunExporter, Scalar, export_command
+from warpsmith.run_metrics import EVALUATION_REWARD, Export, RunCurves, Scalar, export_command
 
 # A TFRecord is the data's length, that length's checksum, the data and the data's checksum.
 _LENGTH, _CHECKSUM = struct.Struct("<Q"), struct.Struct("<I")
@@ -83,13 +83,17 @@ def _record(**fields: object) -> bytes:
     return b"".join(part + _CHECKSUM.pack(masked_crc32c(part)) for part in parts)
 
 
-class Exporter(RunExporter):
+class Exporter:
     """Copies new points of runs to `logdir`."""
 
     def __init__(self, client: Client, logdir: Path) -> None:
-        super().__init__(client)
+        self._curves = RunCurves(client, self._begin, self._write)
         self._logdir = logdir
         self._files: dict[int, EventFile] = {}
+
+    def export(self, runs: Sequence[int]) -> bool:
+        """Exports `runs`, or all runs if it is empty. Returns whether all of them have ended."""
+        return self._curves.export(runs)
 
     def _begin(self, history: Mapping[str, Any]) -> int:
         status = history["status"]
@@ -135,9 +139,9 @@ def main() -> int:
         return 2
 
     @contextlib.contextmanager
-    def open_exporter() -> Iterator[RunExporter]:
+    def open_exporter() -> Iterator[Export]:
         with Client() as client:
-            yield Exporter(client, given.logdir)
+            yield Exporter(client, given.logdir).export
 
     return export_command("warpsmith.tensorboard", open_exporter, given.runs, follow=given.follow)
 

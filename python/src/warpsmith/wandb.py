@@ -19,7 +19,7 @@ from typing import Any
 
 from warpsmith.client import Client
 from warpsmith.errors import WarpsmithError
-from warpsmith.run_metrics import RunExporter, Scalar, export_command, has_ended
+from warpsmith.run_metrics import Export, RunCurves, Scalar, export_command, has_ended
 
 # Each section has its own x-axis, because W&B's step may only increase.
 _AXES = {"train": "train/step", "validation": "validation/step", "evaluations": "evaluations/count"}
@@ -39,13 +39,17 @@ def _run_id(status: Mapping[str, Any]) -> str:
     return f"warpsmith-{status['started_at_ms']}-{status['run']}"
 
 
-class WandbExporter(RunExporter):
+class WandbExporter:
     """Logs new points of runs to a project. It must be closed."""
 
     def __init__(self, client: Client, project: str, directory: Path) -> None:
-        super().__init__(client)
+        self._curves = RunCurves(client, self._begin, self._write)
         self._project, self._directory = project, directory
         self._open_runs: dict[str, Any] = {}
+
+    def export(self, runs: Sequence[int]) -> bool:
+        """Exports `runs`, or all runs if it is empty. Returns whether all of them have ended."""
+        return self._curves.export(runs)
 
     def close(self) -> None:
         while self._open_runs:
@@ -143,11 +147,11 @@ def main() -> int:
         return 2
 
     @contextlib.contextmanager
-    def open_exporter() -> Iterator[RunExporter]:
+    def open_exporter() -> Iterator[Export]:
         with Client() as client:
             exporter = WandbExporter(client, given.project, given.directory)
             with contextlib.closing(exporter):
-                yield exporter
+                yield exporter.export
 
     return export_command("warpsmith.wandb", open_exporter, given.runs, follow=given.follow)
 
