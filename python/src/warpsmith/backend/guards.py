@@ -56,7 +56,8 @@ def facts_of(guarded: Mapping[str, Any], parameters: Sequence[str]) -> Facts:
             facts[f"`{name}`"] = getattr(value, "__name__", type(value).__name__)
     autocast = any(map(torch.is_autocast_enabled, ("cpu", "cuda")))
     facts["autocast"] = "on" if autocast else "off"
-    facts["gradient mode"] = "on" if torch.is_grad_enabled() else "off"
+    if any(torch.is_tensor(value) and value.requires_grad for value in guarded.values()):
+        facts["gradient mode"] = "on" if torch.is_grad_enabled() else "off"
     return facts
 
 
