@@ -269,9 +269,11 @@ class Fuser {
 
 // Returns whether a reduction's kernel has no cache for a row between its passes.
 bool HasUncachedRows(const Graph& graph, const Node& reduction, const Target& target) {
-  if (reduction.kind != Node::Kind::kReduce || IsWindow(graph, reduction)) return false;
+  if (reduction.kind != Node::Kind::kReduce) return false;
   const Node& operand = graph[reduction.operands[0]];
-  return operand.parts > 1 || reduction.axes.back() + 1 < operand.shape.size() ||
+  if (operand.parts > 1) return true;
+  if (IsWindow(graph, reduction)) return false;
+  return reduction.axes.back() + 1 < operand.shape.size() ||
          target.LargestTimed(Product(ReducedShape(graph, reduction))) > kLongestCachedRow;
 }
 

@@ -66,13 +66,15 @@ INTEGERS = [
 ]
 BOOLEANS = parse("x + y; x * y; ~x; x ^ y; x > y; x.sum(1); x.amax(1); x.any(1); x.all(0)")
 CONVERSIONS = parse("""
-    x.half().float(); x.to(torch.bfloat16).float(); x - x.to(torch.bfloat16); x.half() > y; x.double(); x.half()
-    x.to(torch.bfloat16).half().float(); x.to(torch.bool); torch.empty_like(x).half().copy_(x).float()
+    x.half().float(); x.to(torch.bfloat16).float(); x - x.to(torch.bfloat16)
+    x.half() > y; x.double(); x.half()
+    x.to(torch.bfloat16).half().float(); x.to(torch.bool)
+    torch.empty_like(x).half().copy_(x).float()
     x.nan_to_num(0.).clamp(-440, 440).to(torch.float8_e4m3fn).float()
     x.nan_to_num(0.).clamp(-5e4, 5e4).to(torch.float8_e5m2).float()
     (steps - 4).to(torch.uint8); (steps - 4).long(); x.to(torch.bfloat16) == 0.1; x.half() >= 0.1
-    x + torch.full([1], 0.1, dtype=torch.bfloat16); torch.full_like(x, 1234567891.0, dtype=torch.long)
-    steps.to(torch.bfloat16) % 0.3
+    x + torch.full([1], 0.1, dtype=torch.bfloat16)
+    torch.full_like(x, 1234567891.0, dtype=torch.long); steps.to(torch.bfloat16) % 0.3
 """)
 REDUCTIONS = [
     *_calls("sum prod mean var any all argmax argmin", "rows, 1"),
@@ -92,9 +94,11 @@ ORDERS = [
 ]
 POOLS = [
     *parse("""
-        torch.max_pool2d_with_indices(image, [3], [2], [1])[1]; torch.avg_pool2d(image, [3], [2], [1])
+        torch.max_pool2d_with_indices(image, [3], [2], [1])[1]
+        torch.avg_pool2d(image, [3], [2], [1])
         torch.adaptive_max_pool2d(image, [3, 2])[1]; torch.adaptive_avg_pool2d(image, [3, 2])
-        torch.max_pool3d_with_indices(image[None], [1, 2, 2])[1]; torch.avg_pool3d(image[None], [1, 2, 2])
+        torch.max_pool3d_with_indices(image[None], [1, 2, 2])[1]
+        torch.avg_pool3d(image[None], [1, 2, 2])
         torch.adaptive_max_pool3d(image[None], [1, 2, 3])[1]
         torch.adaptive_avg_pool3d(image[None], [1, 2, 3])
     """),
@@ -112,6 +116,7 @@ MOVES = parse("""
     torch.empty([0]).sum() + torch.empty_like(x[:0]).sum() + torch.empty_strided([0], [1]).sum()
 """)
 _HEADS = "steps.view(2, 4, 2, 8)"
+_GROUPED = f"{_HEADS}, {_HEADS}[:, :2], {_HEADS}[:, 2:]"
 _MASK = "steps[0, :4].view(2, 2) > 0.5"  # Its first row hides every key.
 PRODUCTS = parse(
     f"""
@@ -119,7 +124,7 @@ PRODUCTS = parse(
     torch.addmm(rows[:, :1], rows[:, 3:6], rows[:, 4:7].t(), beta=0)
     torch.baddbmm(image[:, :, :8], image, image.mT, alpha=2)
     torch.conv2d(image[:, None], steps[:2, 1:10].reshape(2, 1, 3, 3))
-    torch.scaled_dot_product_attention({_HEADS}, {_HEADS}[:, :2], {_HEADS}[:, 2:], {_MASK}, enable_gqa=True)
+    torch.scaled_dot_product_attention({_GROUPED}, {_MASK}, enable_gqa=True)
     torch.scaled_dot_product_attention(steps, steps.flip(0), steps, is_causal=True, scale=0.01)
     torch.scaled_dot_product_attention({_HEADS}, {_HEADS}[:1], {_HEADS}[:1], {_MASK})
     """,

@@ -109,7 +109,6 @@ def generate(tmp_path_factory):
         (folder / "suite.yaml").write_text(json.dumps({"suite": "special", "tasks": tasks}))
         done = subprocess.run(
             [WARPSMITH, "generate", folder / "suite.yaml", "--json", *flags],
-            env=os.environ | {"XDG_CACHE_HOME": str(folder)},
             capture_output=True,
             text=True,
         )
@@ -117,7 +116,9 @@ def generate(tmp_path_factory):
         assert len(lines) == len(tasks), done.stderr
         return lines
 
-    return run
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("XDG_CACHE_HOME", str(folder))
+        yield run
 
 
 def agrees(case, got, expected):
@@ -141,7 +142,8 @@ def differences(problem, source):
             right |= agrees(case, got, exact)
         for at in map(tuple, (~right).nonzero()[:3].tolist()):
             given = {n: t[at].item() for n, t in problem.inputs.items() if t.shape == got.shape}
-            yield f"{problem.name}: {case.expression} at {at} with {given} is {got[at]}, not {expected[at]}"
+            place = f"{problem.name}: {case.expression} at {at} with {given}"
+            yield f"{place} is {got[at]}, not {expected[at]}"
 
 
 def assert_match_pytorch(generate, problems, *flags):

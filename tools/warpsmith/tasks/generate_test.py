@@ -17,7 +17,7 @@ TASK = """
           return {body}
     cases:
       host: {{train: [{{rows: 8, cols: 256}}], edge: [{{rows: 1, cols: 3}}]}}
-      gpu: {{train: [{{rows: 4096, cols: 32768}}]}}"""
+      gpu: {{train: [{{rows: 4096, cols: 49152}}]}}"""
 BODIES = {"softmax": "torch.softmax(x, -1)", "rows": "x.sort(1)[0]", "columns": "x.sort(0)[0]"}
 
 
@@ -72,7 +72,7 @@ class Generate(unittest.TestCase):
             self.assertEqual(result.stdout, "")
 
     def test_writes_for_an_architecture_without_a_gpu(self):
-        # A row takes 128 KiB of shared memory, which only the larger GPU has.
+        # A row takes 192 KiB of shared memory, which only the larger GPU has.
         for architecture, caches in (("sm_90a", True), ("sm_86", False)):
             result = self.generate("softmax", "--arch", architecture, CUDA_VISIBLE_DEVICES="")
             self.assertEqual(result.returncode, 0, result.stderr)
