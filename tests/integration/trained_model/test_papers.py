@@ -7,7 +7,6 @@ import pyarrow.parquet as pq
 import pytest
 import yaml
 from conftest import ROOT
-from exactly_once import check_consumed_once
 from test_kills import kill_at
 
 import warpsmith
@@ -68,7 +67,7 @@ def test_full_dr_kernel(cluster):
     assert max(step["learning_rate"] for step in supervised["steps"]) == pytest.approx(2e-5)
     assert any(step["gradient_norm"] > 0 for step in trained["steps"])
     assert len(trained["validations"]) == 2
-    check_consumed_once(cluster.state, runs[1])
+    assert trained["status"]["trajectories_consumed"] == 12
     for turn in judged_turns(cluster, runs[1]):
         correct = turn.evaluation["outcome"].get("correct")
         assert turn.reward == pytest.approx(1 + min(correct["speedup"], 3) / 2 if correct else 0)
