@@ -6,11 +6,19 @@ import pytest
 import torch
 from peft import PeftModel
 from safetensors.torch import load_file, save_file
-from test_train_support import Client, assert_equal_bits, make_base, make_samples, reply_log_probs
+from test_train_support import (
+    Client,
+    assert_equal_bits,
+    make_base,
+    make_samples,
+    make_value_samples,
+    reply_log_probs,
+)
 from tiny_architectures import ARCHITECTURES, make_architecture
 from transformers import AutoConfig, AutoModelForCausalLM
 from transformers.integrations.mxfp4 import convert_moe_packed_tensors
 
+from warpsmith_engine.export import export
 from warpsmith_engine.models import load_model
 from warpsmith_engine.serve.runner import ModelRunner
 from warpsmith_engine.train.packed_row import PackedRow
@@ -69,6 +77,42 @@ def test_lora_trains_every_layer_and_peft_loads_the_export(name, base_of, tmp_pa
     client.post("/export", path=tmp_path / "out")
     model = AutoModelForCausalLM.from_pretrained(base_of(name))
     assert_reproduces(PeftModel.from_pretrained(model, tmp_path / "out"), client)
+
+
+@pytest.mark.parametrize(
+    ("name", "adapt_experts"), [("deepseek_v3", True), ("glm4_moe", False), ("qwen2_moe", True)]
+)
+@pytest.mark.filterwarnings("ignore:.*Found missing adapter keys")
+def test_a_critic_adapts_dense_layers_beside_experts(name, adapt_experts, tiny_base, tmp_path):
+    # PEFT shortens a list of 20 targets or more, which needs a third layer.
+    base = make_architecture(tiny_base, tmp_path / "base", name, num_hidden_layers=3)
+    client = Client(base, tmp_path)
+    client.load(critic=True, adapt_experts=adapt_experts)
+    for _ in range(3):  # The value head and the factors B start at zero.
+        client.update(BATCH, values=make_value_samples(3))
+    assert all(each.any() for each in client.tensors("critic/exp_avg/").values())
+    export(client.save(), tmp_path / "out", merge=True, base=None)
+    assert_reproduces(AutoModelForCausalLM.from_pretrained(tmp_path / "out"), client)
+
+
+@pytest.mark.parametrize(
+    ("model_type", "fields"), [("phimoe", {"num_local_experts": 4}), ("mamba", {"state_size": 4})]
+)
+def test_an_architecture_without_lora_is_refused_but_trains_in_full(
+    tiny_base, tmp_path, model_type, fields
+):
+    client = Client(make_base(tiny_base, tmp_path / "base", model_type, **fields), tmp_path)
+    for adapted in ({}, {"full": True, "critic": True}):
+        assert f"no LoRA for the architecture {model_type}" in client.load(400, **adapted)["error"]
+    client.load(full=True)
+    assert client.update(BATCH[:1], kl=0.1)["gradient_norm"] > 0
+
+
+def test_llama_4_is_refused(tiny_base, tmp_path):
+    fields = {"num_local_experts": 4, "head_dim": 8, "intermediate_size_mlp": 32}
+    client = Client(make_base(tiny_base, tmp_path / "base", "llama4_text", **fields), tmp_path)
+    for full in (False, True):
+        assert "Llama4ForCausalLM cannot be trained" in client.load(400, full=full)["error"]
 
 
 @pytest.mark.parametrize("name", ARCHITECTURES)

@@ -126,3 +126,12 @@ def test_a_step_of_the_ring_attends_to_all_keys_of_its_sequence(kernel):
     torch.testing.assert_close((output, lse), (expected, scores.logsumexp(-1).T))
     gradients = local.backward(inputs, output, lse, upstream)
     torch.testing.assert_close(tuple(gradients), torch.autograd.grad(expected, leaves, upstream))
+
+
+def test_rejects_sparse_attention_instead_of_ignoring_its_keys():
+    inputs = [torch.zeros(1, 1, 2, 8)] * 3
+    row = PackedRow(MicroBatch(torch.arange(2), [2], torch.arange(2)))
+    with pytest.raises(NotImplementedError, match="block_indices"):
+        AttentionInterface()[IMPLEMENTATION](
+            None, *inputs, None, packed_row=row, block_indices=torch.zeros(1, 2, 1)
+        )

@@ -29,6 +29,8 @@ _ADAPTABLE_EXPERTS = {
     "qwen3_moe",
     "qwen3_next",
 }
+# PEFT cannot wrap PhiMoE's router, and Mamba's kernels bypass an adapted output projection.
+_WITHOUT_LORA = {"falcon_h1", "falcon_mamba", "mamba", "mamba2", "nemotron_h", "phimoe"}
 _SGLANG_TARGETS = {
     *("q_proj", "k_proj", "v_proj", "qkv_proj", "o_proj", "out_proj"),
     *("q_a_proj", "q_b_proj", "kv_a_proj_with_mqa", "kv_b_proj"),
@@ -40,9 +42,14 @@ _EXPERT_FACTOR = re.compile(rf"(.*\.{EXPERTS})\.(gate_up_proj|down_proj)\.(lora_
 def plan_adapters(layout: Layout, request: Load, saved_targets: list[str] | None) -> Layout:
     """Returns `layout` with the targets of the run's adapters. A checkpoint keeps its own.
 
-    Raises BadRequestError or InputError if the run samples from a server that cannot load the
-    model or the trained weights.
+    Raises BadRequestError or InputError if the architecture takes no adapter, or if the run samples
+    from a server that cannot load the model or the trained weights.
     """
+    if layout.architecture in _WITHOUT_LORA and (request.critic or not request.full):
+        raise BadRequestError(
+            f"the engine has no LoRA for the architecture {layout.architecture}; set "
+            "policy.tuning to full, and use an algorithm without a critic, which is an adapter"
+        )
     if request.sampled:
         _check_model(layout, request)
     # No server loads an adapter of full training, where only the critic has one.

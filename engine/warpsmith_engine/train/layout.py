@@ -70,10 +70,11 @@ class Layout:
                     count, rows, columns = module.get_parameter(projection).shape
                     inputs, outputs = (rows, columns) if module.is_transposed else (columns, rows)
                     experts[f"{name}.{projection}"] = (count, inputs, outputs)
-        if not (layers and linears and isinstance(head, torch.nn.Linear)):
+        has_decoder = layers and model.base_model is not model
+        if not (has_decoder and linears and isinstance(head, torch.nn.Linear)):
             raise BadRequestError(
-                f"{type(model).__name__} cannot be trained: the engine needs standard decoder "
-                "layers and a linear output head; choose another architecture"
+                f"{type(model).__name__} cannot be trained: the engine needs a standard decoder "
+                "and a linear output head; choose another architecture"
             )
         return Layout(
             architecture=model.config.model_type,

@@ -1,5 +1,7 @@
 """The frozen base model with a LoRA adapter for each trained role."""
 
+from collections.abc import Iterator
+from contextlib import contextmanager
 from functools import partial
 from typing import Any
 
@@ -76,7 +78,6 @@ class LoraNetwork(Network):
         self._role = role
 
     def _add_adapters(self, base: PreTrainedModel) -> Any:
-        # PEFT would take a short name such as down_proj to mean the experts too.
         request, targets = self._request, list(self._layout.linears)
         torch.manual_seed(request.seed)
         model: Any = None
@@ -84,10 +85,11 @@ class LoraNetwork(Network):
             config = LoraConfig(
                 r=request.lora_rank, lora_alpha=request.lora_alpha, target_modules=targets
             )
-            if model is None:
-                model = get_peft_model(base, config, adapter_name=role)
-            else:
-                model.add_adapter(role, config)
+            with _hidden_architecture(base):
+                if model is None:
+                    model = get_peft_model(base, config, adapter_name=role)
+                else:
+                    model.add_adapter(role, config)
             self._bind_adapter(model, role)
         fuse_lora_layers(model)
         for name in {each.rpartition(".")[0] for each in self._layout.experts}:
@@ -125,6 +127,16 @@ class LoraNetwork(Network):
                 f"the architecture {self._layout.architecture} cannot be trained: PEFT adapts "
                 "other weights than its linear layers; choose another architecture"
             )
+
+
+@contextmanager
+def _hidden_architecture(base: Any) -> Iterator[None]:
+    """Keeps PEFT from mapping a target such as down_proj to the weights of a model's experts."""
+    architecture, base.config.model_type = base.config.model_type, ""
+    try:
+        yield
+    finally:
+        base.config.model_type = architecture
 
 
 def _new_factor(name: str, shape: tuple[int, ...]) -> torch.Tensor:

@@ -52,6 +52,7 @@ def may_pack(model: PreTrainedModel, context_tokens: int) -> bool:
         model._can_set_attn_implementation()
         and "position_ids" in inspect.signature(type(model.base_model).forward).parameters
         and not getattr(config, "attention_chunk_size", None)
+        and not getattr(config, "index_topk", None)
         and not switches
     )
 
@@ -123,9 +124,13 @@ def _attention(
     packed_row: PackedRow,
     scaling: float | None = None,
     s_aux: Tensor | None = None,
-    **_: object,
+    **others: object,
 ) -> tuple[Tensor, None]:
     """Maps inputs of shape [1, head, token, channel] to [1, token, head, channel]."""
+    for name, each in others.items():
+        # Sparse attention selects every key of a short test pass, which would hide the difference.
+        if isinstance(each, Tensor) and name != "position_ids":
+            raise NotImplementedError(f"the model's attention also depends on {name}")
     window = None if attention_mask is None else attention_mask.tokens
     if window is not None:
         packed_row.windows.add(window)
