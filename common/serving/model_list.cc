@@ -68,13 +68,15 @@ class Reader {
     server.training = ReadTraining(table);
     server.embedded = !server.training.base.empty() && !table.contains("url");
     server.replicas = ReadReplicas(table, server.embedded);
-    const std::string dialect = Text(table, "dialect", server.embedded ? "vllm" : "openai");
+    // Helm and Slurm run the embedded server at a `url`. It has the routes and fields of vLLM.
+    const std::string kind = Text(table, "dialect", server.embedded ? "embedded" : "openai");
+    const std::string dialect = kind == "embedded" ? "vllm" : kind;
     if (server.embedded && (dialect != "vllm" || table.contains("checkpoints")))
       Problem("the embedded server has the dialect vllm and takes no `checkpoints`: add a `url`");
-    server.training.server = server.embedded ? "embedded" : dialect;
+    server.training.server = server.embedded ? "embedded" : kind;
     server.dialect = FindDialect(dialect);
     if (server.dialect == nullptr)
-      Problem(fmt::format("dialect: '{}' is not one of {}", dialect, DialectNames()));
+      Problem(fmt::format("dialect: '{}' is not one of {}, embedded", dialect, DialectNames()));
     if (server.dialect != nullptr) server.field_names = ReadFieldNames(table, *server.dialect);
     server.model = Text(table, "model");
     server.concurrency = static_cast<int>(

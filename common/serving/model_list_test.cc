@@ -119,6 +119,19 @@ TEST_F(ModelListTest, ReadsWhatDecidesTheEnginesAdaptersAndContextParallelism) {
     EXPECT_THAT(problems, HasSubstr(setting));
 }
 
+TEST_F(ModelListTest, NamesTheEmbeddedServerAtAUrlToTheEngine) {
+  const auto models = Load(
+      "[a]\nbase = 'm'\nurl = 'http://x'\ndialect = 'embedded'\n"
+      "[b]\nbase = 'm'\ndialect = 'vllm'\n");
+  ASSERT_TRUE(models) << models.error().message;
+  EXPECT_FALSE(models->at("a").embedded);
+  for (const auto& [name, model] : *models) {
+    EXPECT_EQ(model.training.server, "embedded") << name;
+    EXPECT_EQ(model.dialect, FindDialect("vllm")) << name;
+    EXPECT_TRUE(CheckTrainable(model)) << name;
+  }
+}
+
 TEST_F(ModelListTest, NamesTheDialectThatCannotBeTrained) {
   const auto models =
       Load("[a]\nurl = 'http://x'\nbase = 'm'\n[b]\nurl = 'http://x'\ndialect = 'vllm'\n");

@@ -113,6 +113,8 @@ def test_scaling_the_servers_restarts_their_clients_but_no_server_or_trainer(
         ("vllm", False, {"--max-loras=4", "VLLM_RUNTIME_LORA_ALLOWED_PATH_PREFIXES"}),
         ("vllm", True, {"VLLM_SERVER_DEV_MODE", "VLLM_API_KEY"}),
         ("sglang", False, {"--enable-lora", "--lora-target-modules=all", "MODEL_ADMIN_KEY"}),
+        ("sglang", False, {"--disable-shared-experts-fusion"}),
+        ("embedded", False, {"warpsmith_engine.serve"}),
     ],
 )
 def test_servers_are_prepared_for_weight_updates(kind: str, full: bool, wanted: set[str]) -> None:

@@ -276,6 +276,7 @@ def test_run_survives_preemption_in_apptainer(slurm: PrivateSlurm):
     assert (worker / "root/.singularity.d").exists() and not (worker / "root/for-servers").exists()
     (server,) = (each for node in NODES for each in slurm.processes(node, "sglang.launch_server"))
     assert (server / "root/for-servers").exists()
+    assert b"--disable-shared-experts-fusion" in (server / "cmdline").read_bytes()
     set_delay(slurm, 0)
     preempt(job)
     check_complete(job, 960, restarts=1)

@@ -60,8 +60,7 @@ true
 
 {{/* Returns the settings that both model lists share as JSON, given $. */}}
 {{- define "warpsmith.modelEntry" -}}
-{{- $dialect := eq .Values.training.servers.kind "sglang" | ternary "sglang" "vllm" }}
-{{- dict "base" .Values.training.base "dialect" $dialect "key_file" "/keys/model-key" | toJson }}
+{{- dict "base" .Values.training.base "dialect" .Values.training.servers.kind "key_file" "/keys/model-key" | toJson }}
 {{- end }}
 
 {{/*

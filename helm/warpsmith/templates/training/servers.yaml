@@ -81,6 +81,7 @@ spec:
             - --enable-lora
             - --max-lora-rank={{ $servers.maxLoraRank }}
             - --lora-target-modules=all
+            - --disable-shared-experts-fusion  # A fused shared expert takes no adapter.
             {{- end }}
           {{- end }}
             {{- include "warpsmith.append" (list $servers.args 12) }}
