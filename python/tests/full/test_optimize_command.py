@@ -194,7 +194,7 @@ def test_the_search_runs_on_the_users_own_cluster(command, tmp_path):
         url = (tmp_path / "runs/current/gateway/address").read_text().strip()
         flags = ["--evaluations=3", "--no-compile", "--json", f"--cluster={url}"]
         output, errors = command.run("mine.py:tanh", *flags)
-        [run] = warpsmith.Client(url).request("GET", "/v1/runs")["runs"]
+        [run] = warpsmith.Client(url).request("GET", "/v1/runs")
     assert json.loads(output)["correct"] and "local cluster" not in errors
     assert run["finished_evaluations"] == 3 and run["state"] in ("cancelled", "complete")
     with socket.socket() as unused:
