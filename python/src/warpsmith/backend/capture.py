@@ -30,7 +30,7 @@ from warpsmith.importer.instance import state_of
 
 Call = Callable[[Any], Any]
 _MAX_NESTING, _MAX_SAMPLES = 4, 8
-_NOT_IN_PATHS = ("L", "G", "self", "_modules", "getattr")
+_NOT_IN_PATHS = ("L", "G", "self", "__dict__", "_modules", "getattr")
 
 
 @dataclass
