@@ -60,12 +60,13 @@ class WholeCalls:
                 before = kernel_calls()
                 run()
                 counts.append(kernel_calls() - before)
-            # A whole graph can replace one part, so equal counts prove equal code only if it is 0.
+            # A whole graph can take the place of one part, which leaves the count unchanged.
             is_affected = (
                 counts[0] != counts[1] or counts[0] and any(t.is_whole_graph for t in added)
             )
             if is_affected:
-                verdicts.append(timing.compare(*runs, self._device, _TRIAL_LIMIT_S).verdict)
+                found = timing.compare(runs[0], runs[1], self._device, _TRIAL_LIMIT_S)
+                verdicts.append(found.verdict)
                 if verdicts[-1] == "slower":
                     break
         return selection.overall(verdicts)
