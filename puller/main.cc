@@ -149,7 +149,7 @@ Status RunPuller(const PullerConfig& config) {
 
   Fetcher fetcher(directory / "warpsmith-incoming", std::move(to_learner), relay.get());
   const ServerCall call = [&](const std::string& path, const std::string& body) {
-    return CallWeightRoute(*model->dialect, replica, path, body);
+    return CallWeightRoute(*model, replica, path, body);
   };
   const SystemClock clock;
   ServerWeights weights(

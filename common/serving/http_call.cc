@@ -12,8 +12,6 @@ namespace {
 
 constexpr Duration kConnectLimit = std::chrono::seconds(20);
 constexpr Duration kCallLimit = std::chrono::minutes(30);
-// A weight update waits for the replies under way, and then reads a whole model.
-constexpr Duration kWeightUpdateLimit = kLongestReplyTimeout + kCallLimit;
 constexpr size_t kMostCallBytes = size_t{1} << 30;
 
 long Milliseconds(Duration duration) {
@@ -135,17 +133,19 @@ Result<std::string> CallServer(const HttpEndpoint& endpoint, const std::string& 
   return SuccessfulBody(std::move(reply), path, endpoint.key);
 }
 
-Result<std::string> CallWeightRoute(const Dialect& dialect, const Replica& replica,
+Duration WeightUpdateTimeout(const ModelServer& model) { return model.timeout + kCallLimit; }
+
+Result<std::string> CallWeightRoute(const ModelServer& model, const Replica& replica,
                                     const std::string& path, const std::string& body,
                                     std::stop_token stop) {
   const HttpEndpoint& endpoint = NeedsAdminKey(path) ? replica.admin : replica.server;
-  const Duration limit = body.empty() ? kCallLimit : kWeightUpdateLimit;
+  const Duration limit = body.empty() ? kCallLimit : WeightUpdateTimeout(model);
   ASSIGN_OR_RETURN(const HttpResponse reply,
                    CallHttp(endpoint, path, body, limit, std::move(stop)));
   Result<std::string> result = SuccessfulBody(reply, path, endpoint.key);
   if (result) return result;
   // The advice comes first, because a long message is cut on its way to the user.
-  const std::string advice = WeightRouteAdvice(dialect, path, reply.status, reply.body);
+  const std::string advice = WeightRouteAdvice(*model.dialect, path, reply.status, reply.body);
   if (!advice.empty()) return Wrap(result.error(), advice);
   return result;
 }

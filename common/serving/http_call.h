@@ -63,9 +63,13 @@ struct HttpUpload {
 [[nodiscard]] Result<std::string> CallServer(const HttpEndpoint& endpoint, const std::string& path,
                                              const std::string& body, std::stop_token stop = {});
 
+// A weight update waits for the replies under way, and then reads a whole model. Its callers know
+// no run's token limit, so a model without `timeout_s` counts with kBaseReplyTimeout.
+[[nodiscard]] Duration WeightUpdateTimeout(const ModelServer& model);
+
 // As CallServer, for a route that lists or loads weights. It sends the key that the route takes,
 // and an error begins with the flag or setting that is missing.
-[[nodiscard]] Result<std::string> CallWeightRoute(const Dialect& dialect, const Replica& replica,
+[[nodiscard]] Result<std::string> CallWeightRoute(const ModelServer& model, const Replica& replica,
                                                   const std::string& path, const std::string& body,
                                                   std::stop_token stop = {});
 

@@ -5,6 +5,7 @@
 #include <cstdlib>
 
 #include "common/runtime/files.h"
+#include "common/serving/http_call.h"
 
 namespace warpsmith {
 namespace {
@@ -43,6 +44,13 @@ TEST_F(ModelListTest, TheTimeoutFollowsTheTokenLimitUnlessItIsGiven) {
   EXPECT_EQ(models->at("a").ReplyTimeout(INT64_MAX), std::chrono::hours(24));
   EXPECT_EQ(models->at("b").ReplyTimeout(128'000), std::chrono::seconds(7200));
   EXPECT_THAT(Problems("[a]\nurl = \"http://x\"\ntimeout_s = 86401\n"), HasSubstr("timeout_s"));
+}
+
+TEST_F(ModelListTest, AWeightUpdateWaitsForOneReplyAndOneLoad) {
+  const auto models = Load("[a]\nurl = \"http://x\"\n[b]\nurl = \"http://x\"\ntimeout_s = 7200\n");
+  ASSERT_TRUE(models) << models.error().message;
+  EXPECT_EQ(WeightUpdateTimeout(models->at("a")), std::chrono::minutes(40));
+  EXPECT_EQ(WeightUpdateTimeout(models->at("b")), std::chrono::minutes(150));
 }
 
 TEST_F(ModelListTest, KeysComeFromTheEnvironmentOrAFileAndHaveOneLine) {

@@ -83,7 +83,7 @@ class ReplicaCheck {
 
   [[nodiscard]] ServerCall WeightRoutes() const {
     return [this](const std::string& path, const std::string& body) {
-      return CallWeightRoute(*model_.dialect, replica_, path, body);
+      return CallWeightRoute(model_, replica_, path, body);
     };
   }
 
