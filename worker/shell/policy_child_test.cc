@@ -5,6 +5,7 @@
 
 #include <chrono>
 
+#include "common/model/reply_time.h"
 #include "common/runtime/bounded_queue.h"
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
@@ -22,10 +23,11 @@ class PolicyChildTest : public ::testing::Test {
     std::filesystem::create_symlink(ProgramDirectory() / "worker_fake_child",
                                     folder_.path() / "policy");
   }
-  void Start(Duration answer) {
+  void Start(Duration answer, Duration listed_reply_timeout = {}) {
     child_.emplace(PolicyChild::Options{.program = folder_.path() / "policy",
                                         .log_directory = folder_.path(),
                                         .answer = answer,
+                                        .listed_reply_timeout = listed_reply_timeout,
                                         .restart_backoff = 1ms},
                    [this](WorkerEvent event) { heard_.Push(std::move(event)); });
   }
@@ -64,6 +66,18 @@ TEST_F(PolicyChildTest, SilenceIsADeathOnlyWhileAnAnswerIsOwed) {
   EXPECT_EQ(Next(), 2u) << "nobody waits for an answer to a closed episode";
   Ask(3, kSilent);
   EXPECT_EQ(Next(), 0u);
+}
+
+TEST_F(PolicyChildTest, OnlyALanguageModelWithALongReplyTimeoutMayBeSilentForLonger) {
+  Start(300ms, kBaseReplyTimeout + 1h);
+  child_->Ask({OpenEpisode{.episode = 1, .policy = {.kind = "random"}}, 0});
+  Ask(1, kSilent);
+  EXPECT_EQ(Next(), 0U);
+  child_->Ask({OpenEpisode{.episode = 2, .policy = {.kind = "llm"}}, 1});
+  Ask(2, kSilent, 1);
+  std::this_thread::sleep_for(2500ms);  // The watchdog checks every second.
+  Ask(3, 0, 1);
+  EXPECT_EQ(Next(), 3U);
 }
 
 }  // namespace
