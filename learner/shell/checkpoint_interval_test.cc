@@ -85,6 +85,20 @@ TEST_F(CheckpointInterval, TrainingWaitsWhileBackgroundWritesFail) {
   EXPECT_EQ(Announced(), (PolicyVersion{1, 5}));
 }
 
+TEST_F(CheckpointInterval, AStepThatCannotPublishCommitsTheWriteInProgress) {
+  background.slow = true;
+  Train(4);
+  disk_is_full = true;
+  Train(1);
+  EXPECT_EQ(Announced(), (PolicyVersion{1, 4}));
+  EXPECT_EQ(WeightsOf({1, 4}), WeightsOfGroups(8));
+  EXPECT_EQ(reports.size(), 4U);
+  disk_is_full = false;
+  RunCloses();
+  Train(0);
+  EXPECT_EQ(WeightsOf({1, 5}), WeightsOfGroups(10));
+}
+
 TEST_F(CheckpointInterval, AStopAndACancellationSaveTheLastStep) {
   Train(1);
   learner->SaveBeforeStopping();

@@ -172,7 +172,8 @@ Result<TrainedStep> RunTrainer::Step(std::shared_ptr<const StepJob> job) {
   if (!trained_ || trained_->first != job->version) {
     Result<StepReport> trained = trainer_->step(job->batch.trajectories);
     if (!trained) {
-      LoseWeights();
+      lost_ = true;
+      AwaitWrite();
       return tl::unexpected(trained.error());
     }
     trained_ = std::pair(job->version, *std::move(trained));
@@ -190,7 +191,10 @@ Result<TrainedStep> RunTrainer::Step(std::shared_ptr<const StepJob> job) {
   Result<std::shared_ptr<const PublishedWeights>> published;
   if (job->publishes) published = WriteForWorkers(*trainer_, *folder_);
   if (!published) return NotSaved(published.error());
-  if (auto recorded = folder_->Record(report); !recorded) return OfFiles(recorded.error());
+  if (auto recorded = folder_->Record(report); !recorded) {
+    AwaitWrite();
+    return OfFiles(recorded.error());
+  }
   trained_.reset();
   unsaved_.push_back(std::move(job));
   return TrainedStep{std::move(report), std::move(*published), WhyUntrained()};
@@ -239,13 +243,13 @@ Status RunTrainer::FinishWrite(bool wait) {
   return {};
 }
 
-void RunTrainer::LoseWeights() {
-  lost_ = true;
+void RunTrainer::AwaitWrite() {
   (void)FinishWrite(true);  // After an error, the next Save writes the checkpoint again.
 }
 
 tl::unexpected<Error> RunTrainer::NotSaved(Error error) {
-  if (error.code == ErrorCode::kUnavailable) LoseWeights();
+  if (error.code == ErrorCode::kUnavailable) lost_ = true;
+  AwaitWrite();
   return OfFiles(std::move(error));
 }
 

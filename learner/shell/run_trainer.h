@@ -116,8 +116,9 @@ class RunTrainer {
   [[nodiscard]] Status Recover();
   // Commits the checkpoint that is being written if the trainer has finished it.
   [[nodiscard]] Status FinishWrite(bool wait);
-  // Notes that the weights are lost, and commits a checkpoint that the trainer can still finish.
-  void LoseWeights();
+  // Commits a checkpoint that the trainer can still finish. A failed step must call it, because no
+  // Save follows, and pruning the oldest checkpoint may free the space that the step needs.
+  void AwaitWrite();
   // Notes what an error of `save`, `saved` or `publish` means for the trainer's weights.
   tl::unexpected<Error> NotSaved(Error error);
   std::string WhyUntrained() const {
