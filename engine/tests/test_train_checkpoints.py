@@ -15,6 +15,7 @@ from torch.distributed import checkpoint as dcp
 from transformers import AutoModelForCausalLM
 
 from warpsmith_engine.train import resources, shard_folder, weight_export
+from warpsmith_engine.train.group import Group
 
 BATCH = make_samples(3)
 
@@ -61,6 +62,22 @@ def test_tensors_that_do_not_fit_in_host_memory_are_written_at_once(client, monk
     monkeypatch.setattr(resources, "free_host_memory", lambda _: 0)
     client.post("/save", path=client.folder / "out", background=True)
     assert (client.folder / "out/SHA256SUMS").exists()
+
+
+@pytest.mark.parametrize(
+    ("own", "limited"), [("/", ""), ("/not/mounted", ""), ("/job/step/task", "job")]
+)
+def test_memory_that_a_cgroup_already_uses_is_not_free(tmp_path, monkeypatch, own, limited):
+    for folder in ("job", "job/step/task", limited):
+        (tmp_path / folder).mkdir(parents=True, exist_ok=True)
+        (tmp_path / folder / "memory.max").write_text("9000\n" if folder == limited else "max\n")
+        (tmp_path / folder / "memory.stat").write_text(
+            "anon 7000\nfile 1500\nshmem 500\nanon_thp 4000\nactive_anon 7000\n"
+        )
+    (tmp_path / "own").write_text(f"1:cpu:/other\n0::{own}\n")
+    monkeypatch.setattr(resources, "CGROUP_ROOT", tmp_path)
+    monkeypatch.setattr(resources, "OWN_CGROUP", tmp_path / "own")
+    assert resources.free_host_memory(Group(torch.device("cpu"))) == 1500
 
 
 def test_a_failed_background_write_leaves_nothing_and_can_be_repeated(client, monkeypatch):

@@ -3,6 +3,7 @@
 import math
 import re
 import shutil
+from collections.abc import Iterator
 from pathlib import Path
 
 import torch
@@ -16,6 +17,9 @@ from warpsmith_engine.train.protocol import Load
 _CHECKPOINT_BYTES = 12
 # Training adds the gradient.
 _TRAINING_BYTES = 16
+
+CGROUP_ROOT = Path("/sys/fs/cgroup")
+OWN_CGROUP = Path("/proc/self/cgroup")
 
 
 def check_memory(request: Load, layout: Layout, dtype: torch.dtype, group: Group) -> None:
@@ -95,14 +99,25 @@ def free_memory(group: Group) -> int:
 
 
 def free_host_memory(group: Group) -> int:
-    """Returns this rank's share of its host's available memory."""
+    """Returns this rank's share of the memory that its host and its cgroups have left."""
     match = re.search(r"MemAvailable: *(\d+) kB", Path("/proc/meminfo").read_text())
     assert match is not None
-    free = int(match[1]) * 1024
-    container_limit = Path("/sys/fs/cgroup/memory.max")
-    if container_limit.exists() and (limit := container_limit.read_text().strip()).isdigit():
-        free = min(free, int(limit))
-    return free // group.ranks_per_host
+    return min([int(match[1]) * 1024, *_free_in_cgroups()]) // group.ranks_per_host
+
+
+def _free_in_cgroups() -> Iterator[int]:
+    """Yields what each cgroup v2 limit leaves. Slurm sets its limit on an ancestor of a task."""
+    own = re.search(r"^0::/(.*)", OWN_CGROUP.read_text(), re.M) if OWN_CGROUP.exists() else None
+    path = Path(own[1] if own else "")
+    for folder in (CGROUP_ROOT / each for each in (path, *path.parents)):
+        try:
+            limit, usage = ((folder / name).read_text() for name in ("memory.max", "memory.stat"))
+        except OSError:
+            continue
+        if limit.strip().isdigit():
+            # The kernel reclaims the page cache, so only these two kinds count as used.
+            used = sum(map(int, re.findall(r"^(?:anon|shmem) (\d+)$", usage, re.M)))
+            yield max(int(limit) - used, 0)
 
 
 def _size(count: int) -> str:
