@@ -16,10 +16,10 @@ if(WARPSMITH_TORCH)
   set(tests ${CMAKE_CURRENT_SOURCE_DIR}/tests)
   add_test(NAME Engine.TrainsAndServes
     COMMAND ${pytest} ${tests} --ignore ${tests}/test_train_ranks.py --ignore ${tests}/test_train_hosts.py
-            --ignore ${tests}/test_train_context_parallel.py)
+            --ignore ${tests}/test_train_context_parallel.py --ignore ${tests}/test_train_forked_ranks.py)
   add_test(NAME Engine.SharesSequencesAmongRanks COMMAND ${pytest} ${tests}/test_train_context_parallel.py)
   add_test(NAME Engine.TrainsOnSeveralRanks COMMAND ${pytest} ${tests}/test_train_ranks.py ${tests}/test_train_hosts.py)
-  add_test(NAME Engine.MergesSequencesOnTwoRanks COMMAND ${pytest} ${tests}/test_train_ranks.py -k merged_sequences)
+  add_test(NAME Engine.MergesSequencesOnTwoRanks COMMAND ${pytest} ${tests}/test_train_forked_ranks.py)
   set_tests_properties(Engine.TrainsAndServes Engine.MergesSequencesOnTwoRanks PROPERTIES LABELS integration)
   set_tests_properties(Engine.TrainsOnSeveralRanks Engine.SharesSequencesAmongRanks PROPERTIES LABELS full)
   set_tests_properties(Engine.TrainsAndServes Engine.TrainsOnSeveralRanks Engine.SharesSequencesAmongRanks

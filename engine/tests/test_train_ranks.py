@@ -18,7 +18,6 @@ import psutil
 import pytest
 import torch
 from safetensors.torch import load_file
-from test_train_sequences import assert_gradients_of_separate_samples
 from test_train_support import (
     Client,
     Json,
@@ -212,13 +211,6 @@ def test_two_ranks_give_the_gradients_of_one(one: Client, two: Client) -> None:
     for name, expected in one.tensors().items():
         if name.startswith("policy/exp_avg/"):
             assert (actual[name] - expected).norm() < 1e-5 * expected.norm(), name
-
-
-@pytest.mark.parametrize("critic", [False, True])
-def test_merged_sequences_give_the_gradients_of_separate_samples(
-    two: Client, tiny_base: Path, critic: bool
-) -> None:
-    assert_gradients_of_separate_samples(two, tiny_base, critic)
 
 
 def test_minibatches_and_rejection_do_not_depend_on_the_ranks(one: Client, two: Client) -> None:
