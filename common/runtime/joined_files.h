@@ -22,7 +22,7 @@ class JoinedFiles {
  public:
   // To read, but for names that begin with a dot. kInvalidInput: a folder of too many.
   static Result<JoinedFiles> Open(const std::filesystem::path& path);
-  // To write and read: a folder of `files`, or one file where there are none. Of what is at `path`, a file
+  // To write: a folder of `files`, or one file where there are none. Of what is at `path`, a file
   // that is wanted again and has no second name keeps its pages; all else is removed. `files` may
   // be a stranger's. kCorrupt: too many, not plain names in their order, or not of `size_bytes`.
   static Result<JoinedFiles> Create(const std::filesystem::path& path,

@@ -2,8 +2,8 @@
 // come to (core/attempts.h), and one reply, whose candidate is judged whatever it is: what cannot
 // be read is `rejected`, and the model sees that on its next turn. A turn for which the server
 // fails is masked instead, and several failures in a row fail the run. For a model that the learner
-// trains, each request waits until a replica has recent enough weights, and each reply must have exact
-// token ids. A failed update of the weights holds the run.
+// trains, each request waits until a replica has recent enough weights, and each reply must have
+// exact token ids. A failed update of the weights holds the run.
 #pragma once
 
 #include <map>
