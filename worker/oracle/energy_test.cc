@@ -3,6 +3,7 @@
 #include <dlfcn.h>
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <cstdlib>
 
 #include "tests/support/clockd_host.h"
@@ -91,11 +92,16 @@ TEST(Energy, AConfirmationReportsItWhereNvmlHasTheCounter) {
   EXPECT_GT(screened.baseline_joules.value_or(0), 0);
 }
 
-TEST(KernelShare, OfAPlanWithLibraryStepsIsMeasuredOnRequestAndChangesNoTime) {
+CompiledCandidate LaunchAndLibraryStep() {
   CompiledCandidate mixed = OneLaunch();
   mixed.plan.temps = {{.name = "w", .shape = {"cols", "cols"}},
                       {.name = "h", .shape = {"rows", "cols"}}};
   mixed.plan.launches.push_back({.args = {"x", "w"}, .op = LibraryOp::kMm, .out = "h"});
+  return mixed;
+}
+
+TEST(KernelShare, OfAPlanWithLibraryStepsIsMeasuredOnRequestAndChangesNoTime) {
+  const CompiledCandidate mixed = LaunchAndLibraryStep();
   FakeBehaviour behaviour = Claiming(100);
   behaviour.said_us = [](const FakeRun& run, double) {
     return IsKernelLaunch(run.plan.launches.front()) ? 100.0 : 25.0;
@@ -114,6 +120,25 @@ TEST(KernelShare, OfAPlanWithLibraryStepsIsMeasuredOnRequestAndChangesNoTime) {
   EXPECT_EQ(share(mixed, Depth::kScreen), 0.75);
   EXPECT_EQ(oracle.Get<Correct>().measurements.at(0).candidate_us, 100);
   EXPECT_EQ(oracle.reply().operator_time_share, 0);
+}
+
+TEST(KernelShare, DoesNotGrowIfAKernelIdlesOnlyAfterItsTiming) {
+  Task task = SoftmaxTask();
+  task.host_cases.push_back({CaseRole::kTrain, {{"rows", 12}, {"cols", 64}}});
+  // The first case's library step runs alone after all timing, and before the second case's share.
+  std::atomic<bool> idles = false;
+  FakeBehaviour behaviour = Claiming(50);
+  behaviour.said_us = [&](const FakeRun& run, double) {
+    if (IsKernelLaunch(run.plan.launches.front())) return idles ? 100.0 : 50.0;
+    idles = true;
+    return 25.0;
+  };
+  OracleUnderTest oracle;
+  oracle.device().time_us = 200;
+  oracle.extra.kernel_share = true;
+  ASSERT_EQ(oracle.Label(task, behaviour, Depth::kScreen, LaunchAndLibraryStep()), "correct")
+      << oracle.Story();
+  EXPECT_EQ(oracle.reply().kernel_share, 0.5);
 }
 
 }  // namespace

@@ -133,7 +133,8 @@ Outcome Judge::Run(const EvaluateRequest& request, PartTimes& parts, EvaluateRep
   Outcome outcome = Run(bench, steps, reply.tuned);
   reply.verified = bench.verified;
   if (!IsCorrect(outcome)) reply.failed_on = std::move(bench.trial);
-  if (const auto share = IsCorrect(outcome) ? OperatorTimeShare(bench, steps) : std::nullopt) {
+  const auto* correct = std::get_if<Correct>(&outcome);
+  if (const auto share = correct ? OperatorTimeShare(bench, steps, *correct) : std::nullopt) {
     reply.kernel_share = 1 - *share;
     // A launch plan has library steps but no PyTorch operators.
     if (request.compiled.form != CandidateForm::kPlan) reply.operator_time_share = *share;

@@ -7,6 +7,7 @@
 #include <variant>
 #include <vector>
 
+#include "common/model/outcome.h"
 #include "common/suite/aten_operators.h"
 #include "worker/judgement/launch_substitutes.h"
 #include "worker/oracle/plan_variants.h"
@@ -85,7 +86,8 @@ Ending CheckKernelsContribute(Bench& bench, const EvaluationSteps& steps) {
   return std::nullopt;
 }
 
-std::optional<double> OperatorTimeShare(Bench& bench, const EvaluationSteps& steps) {
+std::optional<double> OperatorTimeShare(Bench& bench, const EvaluationSteps& steps,
+                                        const Correct& timed) {
   std::vector<std::pair<size_t, ResolvedPlan>> plans;
   size_t library_steps = 0, all_steps = 0;
   for (const size_t index : steps.timed) {
@@ -109,6 +111,9 @@ std::optional<double> OperatorTimeShare(Bench& bench, const EvaluationSteps& ste
     ResolvedPlan alone = plan;
     std::erase_if(alone.launches, [](const ResolvedLaunch& step) { return !IsLibraryStep(step); });
     double least_whole_us = INFINITY, least_operators_us = INFINITY;
+    // A kernel that idles only in these runs would raise its share without losing any speed-up.
+    for (const Measurement& checked : MeasurementsAgainst(timed, "eager"))
+      if (checked.timed_case == bench.case_at(index)) least_whole_us = checked.candidate_us;
     for (size_t round = 0; round < kShareRounds; ++round) {
       // The whole plan runs first, so that the operators then read valid intermediate values.
       const auto whole = variants.Time(plan);

@@ -21,6 +21,8 @@ namespace warpsmith {
 // Returns the share of the candidate's time over the timed cases that its operators and library
 // steps take, from 0 to 1. It runs after all timing. Returns nothing if no case is timed or if the
 // measurement fails. A launch plan with library steps is measured only for `steps.extra`.
-[[nodiscard]] std::optional<double> OperatorTimeShare(Bench& bench, const EvaluationSteps& steps);
+// These runs have no output checks, so a case's whole time is capped at its time in `timed`.
+[[nodiscard]] std::optional<double> OperatorTimeShare(Bench& bench, const EvaluationSteps& steps,
+                                                      const Correct& timed);
 
 }  // namespace warpsmith
