@@ -85,6 +85,13 @@ def test_a_bad_call_gets_an_error_and_a_call_beyond_the_limit_ends_the_turn():
 
 
 @pytest.mark.usefixtures("simulated")
+def test_a_reply_may_repeat_a_call_any_number_of_times():
+    _, [_, results] = play([calls("prelude", count=2000)], tools=TOOLS)
+    assert "warp_reduce_sum" in results[0]["content"]
+    assert [one["content"][:21] for one in results[1:]] == ["This call was not run"] * 1999
+
+
+@pytest.mark.usefixtures("simulated")
 def test_bad_settings_are_named():
     with pytest.raises(ValueError, match="no tool `debug`"):
         play([], tools=["debug"])
@@ -95,9 +102,10 @@ def test_bad_settings_are_named():
 
 
 @pytest.mark.usefixtures("simulated")
-def test_a_turn_without_a_reward_masks_the_episode(starter):
+def test_a_turn_without_a_reward_masks_the_episode(starter, caplog):
     episode, messages = play([Reply(starter)], turns=2, reward="correct ? log(-speedup) : 0")
     assert (messages[-1], episode.masked, episode.reward) == ([], True, 0)
+    assert re.search(r"an episode is masked: .*log\(-.*is not finite", caplog.text)
 
 
 class CharacterTokenizer:

@@ -11,6 +11,7 @@ import asyncio
 import contextlib
 import dataclasses
 import json
+import logging
 import statistics
 from collections.abc import Callable, Sequence
 from typing import Any
@@ -143,15 +144,17 @@ class Episode:
                 **wanted,
             )
             if not result.outcome:  # Its job was cancelled, or failed on every worker.
-                self.masked = True
+                self._mask(result)
                 return []
             request["evaluation"] = result.model_dump_json()
             progress = await self._client.request("POST", "/v1/episodes/step", json=request)
-        self._state, self.masked = progress["state"], progress["masked"]
-        if self.masked:
+        self._state = progress["state"]
+        if progress["masked"]:
+            self._mask(result)
             return []
         if results := progress["tool_results"]:
             self.tool_calls += 1
+            results += results[-1:] * (len(reply.calls) - len(results))
             messages = [
                 {"role": "tool", "content": text} | ({"tool_call_id": call.id} if call.id else {})
                 for call, text in zip(reply.calls, results, strict=True)
@@ -170,6 +173,12 @@ class Episode:
             messages = [feedback]
         return [] if progress["ended"] else messages
 
+    def _mask(self, result: Evaluation) -> None:
+        """Logs the reason, because a trainer shows only that it trains on fewer tokens."""
+        self.masked = True
+        reason = (result.formula_reward or {}).get("problem") or result.error or result.describe
+        logging.getLogger("warpsmith").warning("an episode is masked: %s", reason)
+
     def _limits(self) -> Limits:
         return Limits(
             tool_calls=self.settings.tool_calls if self.settings.tools else 0,
@@ -186,7 +195,8 @@ class Episode:
             "state": self._state,
             "reply": reply.text,
             "cut_off": reply.cut_off,
-            "calls": len(reply.calls),
+            # All calls after the first get the same result, and the gateway limits their number.
+            "calls": min(len(reply.calls), 2),
         }
         if reply.calls:
             request |= {"tool": reply.calls[0].name, "arguments": reply.calls[0].arguments}
