@@ -164,6 +164,7 @@ def test_weights_and_the_context_limit_leave_out_single_replies(tiny_base):
 def test_bad_rows_are_skipped_with_their_place_and_problem(tiny_base, tmp_path):
     ask, answer = {"role": "user", "content": "?"}, {"role": "assistant", "content": "!"}
     call = {"function": CALL}
+    nested = {"function": {"name": "verify", "arguments": "[" * 100_000}}
     bad = {
         "not a JSON object": [],
         "no `messages`": {"prompt": "?"},
@@ -175,6 +176,7 @@ def test_bad_rows_are_skipped_with_their_place_and_problem(tiny_base, tmp_path):
         "drops the reasoning": {"messages": [ask, answer | {"reasoning": "hm"}]},
         "drops a tool call": {"messages": [ask, answer | {"tool_calls": [call]}]},
         "must have a `function`": {"messages": [ask, answer | {"tool_calls": [1]}]},
+        "a string of JSON": {"messages": [ask, answer | {"tool_calls": [nested]}]},
         "not a template variable": {
             "messages": [ask, answer],
             "chat_template_kwargs": {"chat_template": "x"},
@@ -184,11 +186,11 @@ def test_bad_rows_are_skipped_with_their_place_and_problem(tiny_base, tmp_path):
     path.write_bytes(path.read_bytes() + b'{"messages": [\xff')
     client = Client(tiny_base, tmp_path)
     client.load()
-    request = {"path": str(path), "seed": 1, "first": 0, "count": 13, "template_kwargs": ""}
+    request = {"path": str(path), "seed": 1, "first": 0, "count": 14, "template_kwargs": ""}
     reply = client.post("/conversations", **request)
     assert len(reply["conversations"]) == 1
     problems = dict(each.split(": ", 1) for each in reply["skipped"])
-    assert "not valid JSON" in problems[f"{path}:13"]
+    assert "not valid JSON" in problems[f"{path}:14"]
     for number, problem in enumerate(bad, 1):
         assert problem in problems[f"{path}:{number}"]
     error = client.post("/conversations", 400, **request | {"path": str(tmp_path / "absent")})

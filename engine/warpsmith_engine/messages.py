@@ -40,7 +40,7 @@ def _template_call(call: Any) -> Message:
         if not isinstance(arguments, dict):
             arguments = json.loads(arguments)
         return {**call, "function": {**function, "arguments": arguments}}
-    except (KeyError, TypeError, ValueError) as error:
+    except (KeyError, TypeError, ValueError, RecursionError) as error:
         raise InputError(
             "Each of `tool_calls` must have a `function` whose `arguments` is a string of JSON."
         ) from error
