@@ -1,7 +1,7 @@
 // One attempt to download the missing chunks of some weights. A puller with a relay reports its
 // progress to the learner, which names its source (learner/core/relay_chain.h). It first gets all
-// checksums from the learner, so a relay can delay it but cannot corrupt it. Any other download
-// uses only the learner. Owned by one thread.
+// checksums from the learner, which detect a relay's corrupt chunks but not forged ones. Any other
+// download uses only the learner. Owned by one thread.
 #pragma once
 
 #include <memory>
