@@ -61,13 +61,12 @@ void AddCriticalBits(const Node& node, std::string& write, std::string& read) {
     if (carrier == node.fields.end() || carrier->type.kind != Kind::kEnum)
       throw Refused(node.name + "." + f.name + ": critical must name an enum field of the struct");
     const std::string name = Capital(carrier->name), member = "to." + Snake(carrier->name);
-    const std::string is_set = Snake(f.name) + (f.type.kind == Kind::kScalar ? " != 0) " : ".size() != 0) ");
-    write += "  if (from." + is_set + "to.set" + name + "(static_cast<" +
-             carrier->type.wire + ">(static_cast<unsigned>(to.get" + name + "()) | " +
-             std::to_string(bit) + "u));\n";
-    read += "  if (to." + is_set + member + " = static_cast<" +
-            carrier->type.cpp + ">(static_cast<unsigned>(" + member + ") & ~" +
-            std::to_string(bit) + "u);\n";
+    const std::string is_set =
+        Snake(f.name) + (f.type.kind == Kind::kScalar ? " != 0) " : ".size() != 0) ");
+    write += "  if (from." + is_set + "to.set" + name + "(static_cast<" + carrier->type.wire +
+             ">(static_cast<unsigned>(to.get" + name + "()) | " + std::to_string(bit) + "u));\n";
+    read += "  if (to." + is_set + member + " = static_cast<" + carrier->type.cpp +
+            ">(static_cast<unsigned>(" + member + ") & ~" + std::to_string(bit) + "u);\n";
     bit >>= 1;
   }
 }
