@@ -23,6 +23,8 @@ from warpsmith.backend import internals, kernel_calls
 from warpsmith.backend.capture import call_with, capture
 from warpsmith.backend.store import Entry, Store
 from warpsmith.execution.plan import float32_precision
+from warpsmith.optimizer.ranges import SizeRange
+from warpsmith.optimizer.region_task import RegionTask
 
 pytestmark = pytest.mark.filterwarnings("error:.*Warpsmith")
 
@@ -243,6 +245,73 @@ def test_side_effects_layouts_and_objects_are_the_originals():
     for x in (images(), images()):
         assert_close(fast(x).gate, module(x).gate, check_stride=True)
     assert kernel_calls() == before + 2
+
+
+def affine(x):
+    return x * 2.0 + 1.0
+
+
+def test_a_channels_last_output_may_be_updated_in_place():
+    x = torch.randn(2, 4, 3, 3).contiguous(memory_format=torch.channels_last).requires_grad_()
+    [region] = regions_of(affine, x, dynamic=False)
+    description = dropin.describe([entry_for(region, "x0[i] * 2 + 1")], compile=False)
+    fast, before = dropin.apply(affine, description), kernel_calls()
+    assert_close(*(torch.autograd.grad(f(x).relu_().sum(), x) for f in (fast, affine)))
+    assert kernel_calls() == before + 1
+
+
+class Critic(nn.Module):
+    """It updates buffers, and its results are views of one intermediate tensor."""
+
+    def __init__(self):
+        super().__init__()
+        self.gate, self.norm = Gate(), nn.BatchNorm1d(WIDTH)
+
+    def forward(self, x, noisy=False):
+        return nn.functional.dropout(self.norm(self.gate(x)).tanh(), training=noisy).chunk(2, 1)
+
+
+def test_second_derivatives_are_the_originals_or_an_error(description):
+    module, x = Critic().double(), torch.randn(4, WIDTH, dtype=torch.double, requires_grad=True)
+    fast = dropin.apply(copy.deepcopy(module), description)
+
+    def penalty(critic, **arguments):
+        loss = (critic(x, **arguments)[0] * critic(x * 2, **arguments)[1]).sum()
+        [first] = torch.autograd.grad(loss, x, create_graph=True)
+        second = torch.autograd.grad(first.square().sum(), [x, *critic.parameters()])
+        return first, second, critic.state_dict()
+
+    with pytest.warns(UserWarning, match="`x` is not a tensor without gradients"):
+        assert_close(penalty(fast), penalty(module))
+    with pytest.raises(RuntimeError, match="random numbers.*recompute_gradients = False"):
+        penalty(fast, noisy=True)
+    fast.recompute_gradients = False
+    assert penalty(fast, noisy=True)[0].requires_grad
+
+
+@pytest.mark.parametrize("tf32", [False, True])
+def test_only_results_of_tf32_products_get_a_wider_tolerance(tf32):
+    x = torch.randn(4, 4)
+    call = call_with([x, x.cos()], {})
+    found = capture(lambda a, b: (a @ b, a.exp() + 1), [call], compile=False, dynamic=False)
+    tasks = {}
+    for one in found.regions:
+        with float32_precision(tf32):
+            task = RegionTask("t", one.region, SizeRange.static(one.samples[0]), "cuda")
+        tasks[one.is_whole_graph] = "tf32" in task.suite(), [out["rtol"] for out in task.outputs]
+    assert tasks == {True: (tf32, [1e-2 if tf32 else 1e-4, 1e-4]), False: (False, [1e-4])}
+
+
+def test_a_models_kernel_for_tf32_runs_only_while_tf32_is_allowed():
+    x = torch.randn(4, 4)
+    [region] = regions_of(torch.mm, x, x.clone(), dynamic=False)
+    entry = entry_for(region, "0", policy="model")  # Its wrong result shows where it runs.
+    entry.record["judged"]["task"]["precision"] = "tf32"
+    fast = dropin.apply(torch.mm, dropin.describe([entry], compile=False))
+    with float32_precision(tf32=True):
+        assert not fast(x, x.cos()).any()
+    with float32_precision(tf32=False), pytest.warns(UserWarning, match="no Warpsmith kernel"):
+        assert fast(x, x.cos()).equal(x @ x.cos())
 
 
 @pytest.mark.parametrize(

@@ -4,6 +4,7 @@ import os
 import pathlib
 import subprocess
 import sys
+import uuid
 
 import pytest
 import torch
@@ -11,9 +12,10 @@ from handwritten_entries import GATE, WIDTH, Gate, entry_for, gate_region
 from torch.testing import assert_close
 
 from warpsmith import dropin
-from warpsmith.backend import internals, kernel_calls
+from warpsmith.backend import dispatch, internals, kernel_calls
 from warpsmith.backend.capture import capture
 from warpsmith.backend.store import Store
+from warpsmith.execution.executor import Executor
 
 # A new process has only the package's directory on its path, and it does not import the package.
 CALL = """import sys, torch
@@ -76,6 +78,42 @@ def test_a_training_step_runs_kernels_in_both_passes(tmp_path):
         before = kernel_calls()
         assert_close(step(fast, rows), step(product, rows))
         assert kernel_calls() == before + 2
+
+
+def test_a_module_allows_retained_graphs_and_second_derivatives():
+    def function(x, weight):
+        return ((x @ weight) * x * 0.5).softmax(1) @ weight.cos()
+
+    def derivatives(function, rows):
+        x = torch.linspace(-1, 1, rows * WIDTH).view(rows, WIDTH).requires_grad_()
+        torch.autograd.grad(function(x, weight).sum(), x)
+        loss = function(x, weight).square().sum()
+        retained = torch.autograd.grad(loss, weight, retain_graph=True)
+        [first] = torch.autograd.grad(loss, x, create_graph=True)
+        return retained, first, torch.autograd.grad(first.square().sum(), [x, weight])
+
+    weight = (torch.randn(WIDTH, WIDTH) / 4).requires_grad_()
+    fast = dropin.apply(function, dropin.describe([], compile=True))
+    assert_close(derivatives(fast, 4), derivatives(function, 4), rtol=1e-3, atol=1e-4)
+
+
+def test_a_failed_build_does_not_stay_in_the_disk_cache(region, tmp_path, monkeypatch):
+    def fail(*_):
+        raise RuntimeError("planted")
+
+    def calls():
+        with internals.isolated():
+            fast = torch.compile(module, backend="warpsmith", options={"store": tmp_path})
+            return kernels_run(fast, module, torch.randn(4, WIDTH))
+
+    module = Gate()
+    Store(tmp_path).add(entry_for(region, f"{GATE} /* {uuid.uuid4()} */"))
+    with monkeypatch.context() as patch, pytest.warns(UserWarning, match="planted"):
+        patch.setattr(Executor, "compiled", fail)
+        assert calls() == 0
+    dispatch._unbuildable.clear()  # A new process would have neither of these.
+    dispatch._site.cache_clear()
+    assert calls() == 1
 
 
 def test_the_disk_cache_hits_until_the_store_changes(region, tmp_path):

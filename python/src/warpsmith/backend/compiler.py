@@ -6,7 +6,7 @@ import collections
 import functools
 import operator
 import warnings
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 import torch
@@ -43,6 +43,7 @@ def _is_covered(place: Occurrence, entries: Sequence[Entry], is_backward: bool) 
 
     A guard makes Dynamo compile again when the answer changes, so that Inductor's code runs outside
     the verified ranges. Correctness does not depend on it, because every call selects its kernel.
+    The disk cache keeps the answer, so it must not depend on whether a kernel builds.
     """
     values = [source.value(value_of(source.node)) for source in place.dims]
     dims = dict(zip(place.region.dims, values, strict=True))
@@ -50,15 +51,19 @@ def _is_covered(place: Occurrence, entries: Sequence[Entry], is_backward: bool) 
         slots = place.region.slots(dims)
         bool(functools.reduce(torch.sym_min, [_distance(entry, slots) for entry in entries]) <= 0)
     slots = place.region.slots({name: internals.hint(size) for name, size in dims.items()})
-    verified = [entry for entry in entries if entry.dims_for(slots) is not None]
-    return any(dispatch.builds(entry.executor, place.device) for entry in verified)
+    return any(entry.dims_for(slots) is not None for entry in entries)
+
+
+def _permute_output(tensor: Any, order: Sequence[int]) -> Any:
+    """Returns no view, because autograd forbids in-place updates of a graph's unexpected views."""
+    return tensor.permute(order).data
 
 
 class _Rewriter:
-    """Adds nodes to a graph, each with its fake value."""
+    """Adds nodes to a graph, each with its fake value. Python runs a graph that `is_eager`."""
 
-    def __init__(self, graph: Any, call: Callable[..., Any]) -> None:
-        self._graph, self._call = graph, call
+    def __init__(self, graph: Any, is_eager: bool) -> None:
+        self._graph, self._is_eager = graph, is_eager
         self._replaced: dict[Any, Any] = {}
 
     def _add(self, like: Any, target: Any, *args: Any) -> Any:
@@ -85,11 +90,13 @@ class _Rewriter:
                 )
             tensors = [permuted(current(port.node), port.order) for port in place.inputs]
             call = add(dispatch.run_region, tensors, dims, site)
-            call.target = self._call
+            if self._is_eager:
+                call.target = dispatch.run_directly
             for index, port in enumerate(place.outputs):
-                output = permuted(
-                    add(operator.getitem, call, index), extraction.inverse(port.order)
-                )
+                item = add(operator.getitem, call, index)
+                output = permuted(item, extraction.inverse(port.order))
+                if self._is_eager and output is not item:
+                    output.target = _permute_output
                 port.node.replace_all_uses_with(output)
                 self._replaced[port.node] = output
 
@@ -139,7 +146,7 @@ class Compiler:
         is_covered = _is_covered(place, dispatch.entries_of(group), is_backward)
         return dispatch.site_name(group, place.region) if is_covered else None
 
-    def _replace(self, module: Any, is_backward: bool) -> None:
+    def _replace(self, module: Any, is_backward: bool, is_eager: bool = False) -> None:
         parts, whole = extraction.occurrences(module.graph)
         if whole and (site := self._site(whole, is_backward)):
             sites = [(whole, site)]
@@ -147,8 +154,7 @@ class Compiler:
             sites = [(part, site) for part in parts if (site := self._site(part, is_backward))]
         if not sites:
             return
-        call = dispatch.run_region if self._compile else dispatch.run_directly
-        rewriter = _Rewriter(module.graph, call)
+        rewriter = _Rewriter(module.graph, is_eager)
         for place, site in sites:
             rewriter.replace(place, site)
         internals.sort_topologically(module.graph)
@@ -156,7 +162,7 @@ class Compiler:
         module.recompile()
 
     def _eager_function(self, module: Any, is_backward: bool) -> Any:
-        self._replace(module, is_backward)
+        self._replace(module, is_backward, is_eager=True)
         return internals.eager_function(module)
 
     def __call__(self, module: Any, inputs: Sequence[Any]) -> Any:

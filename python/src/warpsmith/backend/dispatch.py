@@ -86,7 +86,8 @@ class _Site:
 
         def operations(tensors: Sequence[Any]) -> list[Any]:
             with plain_mode(device):
-                return list(module().forward(*tensors))
+                # Like a kernel's outputs, these must not be views.
+                return [output.data for output in module().forward(*tensors)]
 
         slots = self.region.slots(own_dims)
         for entry in self._entries:
@@ -101,6 +102,8 @@ def _run_kernel(
     entry: Entry, kernel: Function, operations: Function, tensors: Sequence[Any]
 ) -> list[Any]:
     if entry.limits and not are_within(tensors, entry.limits):
+        return operations(tensors)
+    if entry.needs_tf32 and torch.backends.cuda.matmul.fp32_precision != "tf32":
         return operations(tensors)
     counter.count_call()
     return kernel(entry.task_inputs(tensors))

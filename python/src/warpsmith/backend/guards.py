@@ -47,9 +47,8 @@ def facts_of(guarded: Mapping[str, Any], parameters: Sequence[str]) -> Facts:
             facts[f"the axis order of `{name}`"] = (
                 "contiguous" if value.is_contiguous() else str(order)
             )
-            facts[f"`{name}`"] = (
-                "a tensor that needs gradients" if value.requires_grad else "a tensor"
-            )
+            gradients = "with" if value.requires_grad else "without"
+            facts[f"`{name}`"] = f"a tensor {gradients} gradients"
         elif value is None or isinstance(value, (bool, int, float, str, torch.dtype)):
             facts[f"`{name}`"] = repr(value)
         elif callable(value):

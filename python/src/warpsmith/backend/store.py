@@ -97,6 +97,11 @@ class Entry:
     def executor(self) -> Executor:
         return Executor({"evaluation": self.record, **self.record["judged"]})
 
+    @functools.cached_property
+    def needs_tf32(self) -> bool:
+        """Returns whether the kernel may round to TF32 by itself. The generator's never do."""
+        return self.policy == "model" and self.record["judged"]["task"].get("precision") == "tf32"
+
     def dims_for(self, slots: Sequence[int]) -> dict[str, int] | None:
         """Returns the dimensions for a region with this key, or None unless they were verified."""
         dims = self.region.solve(slots)

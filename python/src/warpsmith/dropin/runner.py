@@ -13,6 +13,7 @@ import torch
 from warpsmith.backend import guards, internals, kernel_calls, modules
 from warpsmith.backend.compiler import Compiler
 from warpsmith.backend.store import Entry
+from warpsmith.dropin.double_backward import TwiceDifferentiable
 from warpsmith.dropin.module_kernel import ModuleKernel
 
 _UNEXPLAINED = "no kernel was kept for the operations and the values of this call"
@@ -63,7 +64,11 @@ class Runner:
         return Runner, (self._description,)
 
     def _compile_graph(self, graph: Any, inputs: Sequence[Any]) -> Any:
-        compiled = self._compiler(graph, inputs)
+        if isinstance(self._compiler, ModuleKernel):
+            compiled = self._compiler(graph, inputs)
+        else:
+            with internals.keeping_saved_tensors():
+                compiled = TwiceDifferentiable(graph, self._compiler(graph, inputs))
         described = self._newest = _Graph()
 
         def call(*arguments: Any) -> Any:

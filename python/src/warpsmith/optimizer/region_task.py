@@ -9,7 +9,7 @@ from typing import Any
 import torch
 from torch.utils import _pytree as pytree
 
-from warpsmith.backend import internals
+from warpsmith.backend import internals, operations
 from warpsmith.backend.region import Region, Size, Value
 from warpsmith.importer import check, seen, suite_text, task
 from warpsmith.importer.binding import Binding, Source
@@ -66,24 +66,30 @@ def _traced(region: Region, dims: Mapping[str, int]) -> tuple[Any, dict[Any, str
     return torch.fx.GraphModule(torch.nn.Module(), graph), texts
 
 
-def _rounds_to_half(output: Any) -> bool:
-    """Returns whether a value that `output` depends on is rounded to 16 bits."""
+def _is_float32_product(node: Any) -> bool:
+    name = operations.name_of(node)
+    return name.endswith(("mm", "attention")) and node.meta["val"].dtype == torch.float32
+
+
+def _rounds_to_half(output: Any, tf32: bool) -> bool:
+    """Returns whether a value that `output` depends on is rounded to 16 bits or to TF32."""
     found, pending = {output}, [output]
     while pending:
         node = pending.pop()
         is_computed = node.op == "call_function" and not getattr(node.target, "is_view", False)
         if is_computed and getattr(node.meta["val"], "dtype", None) in _HALF:
             return True
+        if tf32 and (_is_float32_product(node) or operations.name_of(node) == "convolution"):
+            return True
         pending += set(node.all_input_nodes) - found
         found.update(node.all_input_nodes)
     return False
 
 
-def _precision(device: str) -> str:
-    """Returns where the user's settings let PyTorch's libraries use TF32."""
-    if device == "cuda" and torch.backends.cuda.matmul.fp32_precision == "tf32":
-        return "tf32"
-    return "pytorch"
+def _uses_tf32(graph: Any, device: str) -> bool:
+    """Returns whether the user's settings round the operands of a graph's products to TF32."""
+    is_allowed = device == "cuda" and torch.backends.cuda.matmul.fp32_precision == "tf32"
+    return is_allowed and any(map(_is_float32_product, graph.nodes))
 
 
 class RegionTask:
@@ -113,11 +119,11 @@ class RegionTask:
                 self.limits.append({"index": index, **drawn.limits})
         lowering.names |= size_texts
         lowering.emit({})
-        outputs = {}
+        outputs, tf32 = {}, _uses_tf32(module.graph, device)
         for index, (spec, node) in enumerate(zip(region.outputs, lowering.outputs, strict=True)):
             rule = seen.comparison(node, lowering, in_place=False)
             if spec.dtype in seen.RTOL:
-                rtol = seen.RTOL["float16" if _rounds_to_half(node) else spec.dtype]
+                rtol = seen.RTOL["float16" if _rounds_to_half(node, tf32) else spec.dtype]
                 rule = {"rtol": rtol, "equal_nan": True}
             own = unique_name("out" if len(region.outputs) == 1 else f"out{index}", taken)
             outputs[own] = {"dtype": spec.dtype, "shape": list(spec.shape), **rule}
@@ -127,7 +133,7 @@ class RegionTask:
             "outputs": outputs,
             "lines": lowering.lines,
             "dims": list(region.dims),
-            "precision": _precision(device),
+            "precision": "tf32" if tf32 else "pytorch",
             "allow_trivial": True,
         }
         task.inline_index_sources(self._task)
