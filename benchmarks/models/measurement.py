@@ -1,6 +1,7 @@
 """Optimizes one model, and compares the back end with eager PyTorch and Inductor in every mode."""
 
 import copy
+import math
 import random
 import statistics
 import time
@@ -17,7 +18,9 @@ import warpsmith
 from warpsmith.backend import kernel_calls
 
 Figures = dict[str, Any]
-_MIN_ROUNDS = 15
+_MIN_ROUNDS = 30
+# Timing ends when the median ratio's standard error is below this value, or when time is up.
+_STANDARD_ERROR = 0.004
 
 
 @dataclass(frozen=True)
@@ -45,20 +48,28 @@ def _call_seconds(call: Call, module: Any, device: torch.device) -> float:
     return time.perf_counter() - start
 
 
+def _standard_error(ratios: list[float]) -> float:
+    """Returns the standard error of the median, estimated from the order statistics."""
+    ordered, middle, reach = sorted(ratios), len(ratios) // 2, math.isqrt(len(ratios))
+    return (ordered[middle + reach] - ordered[middle - reach]) / 4
+
+
 def _speedups(call: Call, modules: dict[str, Any], settings: Settings) -> dict[str, float]:
     """Returns the median ratio of Inductor's time to each module's, over shuffled rounds."""
-    rounds: list[dict[str, float]] = []
+    ratios: dict[str, list[float]] = {name: [] for name in modules}
     names, order = list(modules), random.Random(0)
     end = time.monotonic() + settings.seconds
-    while len(rounds) < _MIN_ROUNDS or time.monotonic() < end:
+    while len(ratios["default"]) < _MIN_ROUNDS or (
+        time.monotonic() < end and _standard_error(ratios["default"]) > _STANDARD_ERROR
+    ):
         order.shuffle(names)
-        rounds.append({})
+        seconds = {}
         for name in names:
             call(modules[name])  # This call refills the caches that the previous module evicted.
-            rounds[-1][name] = _call_seconds(call, modules[name], settings.device)
-    return {
-        name: statistics.median(each["inductor"] / each[name] for each in rounds) for name in names
-    }
+            seconds[name] = _call_seconds(call, modules[name], settings.device)
+        for name in names:
+            ratios[name].append(seconds["inductor"] / seconds[name])
+    return {name: statistics.median(each) for name, each in ratios.items()}
 
 
 def _measure_call(call: Call, modules: dict[str, Any], settings: Settings) -> Figures:
