@@ -36,7 +36,7 @@ def _random_states(devices: Sequence[Any]) -> list[Any]:
 
 
 class _Call:
-    """The inputs of one call of a graph. It must not refer to the node that owns its hook."""
+    """The inputs of one call of a graph. It must not refer to the node that owns its hooks."""
 
     def __init__(self, graph: Any, arguments: Sequence[Any], tensors: Sequence[Any]) -> None:
         self._graph, self._saved = graph, _Save.apply(*tensors)
@@ -45,6 +45,7 @@ class _Call:
         self._autocast = {kind: torch.get_autocast_dtype(kind) for kind in kinds}
         # Each output of the node is a result of the graph, or else the base of one.
         self._results: dict[int, tuple[int, bool]] = {}
+        self._output_gradients: Sequence[Any] = ()
 
     def attach(self, results: Sequence[Any]) -> None:
         node = None
@@ -56,6 +57,7 @@ class _Call:
                     break
         if node is not None:
             internals.allow_retained_graph(node)
+            node.register_prehook(self._before_backward)
             node.register_hook(self._after_backward)
 
     def _run(self, tensors: Sequence[Any]) -> Sequence[Any]:
@@ -105,7 +107,16 @@ class _Call:
         return tuple(map(dict(zip(wanted, found, strict=True)).get, range(len(compiled))))
 
     @torch.compiler.disable  # type: ignore[untyped-decorator]
-    def _after_backward(self, compiled: Sequence[Any], output_gradients: Sequence[Any]) -> Any:
+    def _before_backward(self, output_gradients: Sequence[Any]) -> Any:
+        """Detaches the compiled code's gradients, which it may fail to copy into another layout."""
+        if not torch.is_grad_enabled():
+            return None
+        self._output_gradients = output_gradients
+        return tuple(None if given is None else given.detach() for given in output_gradients)
+
+    @torch.compiler.disable  # type: ignore[untyped-decorator]
+    def _after_backward(self, compiled: Sequence[Any], _: Sequence[Any]) -> Any:
+        output_gradients, self._output_gradients = self._output_gradients, ()
         found = self._recomputed(compiled, output_gradients) if torch.is_grad_enabled() else None
         if not internals.is_graph_retained():
             self._saved = None
