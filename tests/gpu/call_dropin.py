@@ -2,7 +2,7 @@
 
     call_dropin.py FOLDER ROWS
 
-The checks cover a plain call, the gradients, `torch.compile`, the back end with the store
+The checks cover a plain call, two derivatives, `torch.compile`, the back end with the store
 FOLDER-store and, on a GPU, CUDA graphs. A failed check prints its traceback, and the others still
 run.
 """
@@ -33,6 +33,17 @@ def gradients(fast: Any, original: Any, inputs: Inputs) -> None:
         for module in (fast, original)
     )
     torch.testing.assert_close(ours, theirs, **_CLOSE)
+
+
+def second_derivatives(fast: Any, original: Any, inputs: Inputs) -> None:
+    weights = torch.randn_like(inputs[0])
+
+    def second(module: Any) -> Any:
+        [first] = torch.autograd.grad(module(*inputs), module.bias, weights, create_graph=True)
+        return torch.autograd.grad(first.square().sum(), module.bias)[0]
+
+    ours, theirs = second(fast), second(original)
+    assert (ours - theirs).norm() <= _CLOSE["rtol"] * theirs.norm()
 
 
 @torch.no_grad()
@@ -97,7 +108,7 @@ def main() -> int:
     if reason := optimized.dropin.fallback_reason(fast, *inputs):
         print(f"the original runs instead of the kernel: {reason}")
         return 1
-    checks, failed = [call, gradients, compiled, back_end], []
+    checks, failed = [call, gradients, second_derivatives, compiled, back_end], []
     checks += [cuda_graph, inductor_cuda_graphs] if on_gpu else []
     for check in checks:
         try:
