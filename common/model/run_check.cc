@@ -135,18 +135,6 @@ Status CheckPromptForm(const RunSpec& spec) {
   return {};
 }
 
-// A policy could earn the reward of such a task without computing anything.
-Status CheckNoTrivialTasks(const RunSpec& spec) {
-  if (!Learns(spec)) return {};
-  for (const Task* task : AllTasks(spec))
-    if (task->allow_trivial)
-      return Fail(ErrorCode::kInvalidInput,
-                  fmt::format("suites: task {} has allow_trivial, so a policy cannot train on it; "
-                              "remove that field and pass `warpsmith lint`",
-                              task->id.value()));
-  return {};
-}
-
 // Returns the first setting that only a trained language model may have, or null.
 const char* LanguageModelSetting(const RunSpec& spec) {
   if (spec.algorithm.kl != 0) return "algorithm.kl";
@@ -174,6 +162,17 @@ Status CheckTaskCount(const RunSpec& spec) {
               fmt::format("suites: the run has {} tasks, and the limit is {}; name fewer suites, "
                           "or divide them among several runs",
                           count, kMaxTasksOfRun));
+}
+
+Status CheckNoTrivialTasks(const RunSpec& spec) {
+  if (!Learns(spec)) return {};
+  for (const Task* task : AllTasks(spec))
+    if (task->allow_trivial)
+      return Fail(ErrorCode::kInvalidInput,
+                  fmt::format("suites: task {} has allow_trivial, so a policy cannot train on it; "
+                              "remove that field and pass `warpsmith lint`",
+                              task->id.value()));
+  return {};
 }
 
 Status CheckPackedBytes(uint64_t bytes) {

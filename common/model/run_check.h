@@ -30,6 +30,9 @@ Status CheckPolicyAndAlgorithm(const RunSpec& spec);
 constexpr size_t kMaxTasksOfRun = 100'000;
 // kInvalidInput: the run has too many tasks. The message gives their number and the remedy.
 [[nodiscard]] Status CheckTaskCount(const RunSpec& spec);
+// kInvalidInput: the policy learns, and a task that is not in a pack has `allow_trivial`. A policy
+// could earn the reward of such a task without computing anything.
+[[nodiscard]] Status CheckNoTrivialTasks(const RunSpec& spec);
 // kInvalidInput: the run's task packs are too large together, before compression.
 [[nodiscard]] Status CheckPackedBytes(uint64_t bytes);
 

@@ -304,6 +304,8 @@ RunSpec ReadRun(const YamlNode& root, const SuiteLoader& loader, YamlProblems* p
     ReadValidation(*validation, loader, &spec, problems, suite_problems);
   if (const Status counted = CheckTaskCount(spec); !counted)
     problems->Add(suites != nullptr ? *suites : root, counted.error().message);
+  if (const Status checked = CheckNoTrivialTasks(spec); !checked)
+    problems->Add(suites != nullptr ? *suites : root, checked.error().message);
   spec.algorithm = DefaultAlgorithm(spec);
   if (const auto* algorithm = fields.Find("algorithm"))
     ReadAlgorithm(*algorithm, Learns(spec), &spec.algorithm, problems);
