@@ -36,13 +36,16 @@ def test_wheel_replaces_the_client():
     assert (whole["name"], whole["version"]) == (client["name"], client["version"])
     assert f"VERSION {whole['version']} " in (ROOT / "CMakeLists.txt").read_text()
     assert set(client["dependencies"]) <= set(whole["dependencies"])
+    assert whole["entry-points"] == client["entry-points"]
     for extra, requirements in client["optional-dependencies"].items():
         assert whole["optional-dependencies"][extra] == ([] if extra == "torch" else requirements)
 
 
 def test_wheel_accepts_the_tested_versions():
     lines = re.findall(r"(?m)^(\S+)==(\S+)", (ROOT / "tools/requirements.txt").read_text())
-    pins = {canonicalize_name(name): version for name, version in lines}
+    # These packages are tested in environments of their own.
+    lines += re.findall(r'"([\w-]+)==([\w.]+)"', (ROOT / "tests/full/trainers.py").read_text())
+    pins = {canonicalize_name(name): version for name, version in reversed(lines)}
     wanted = WHOLE["build-system"]["requires"] + WHOLE["project"]["dependencies"]
     for extra in WHOLE["project"]["optional-dependencies"].values():
         wanted += extra
