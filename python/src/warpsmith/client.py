@@ -169,8 +169,8 @@ class Client:
 
     def rewards(self, task: TaskName, candidates: Sequence[str], *, kind: str = "hybrid", **options: Any
                 ) -> list[float | None]:
-        """One a candidate, by `kind`: hybrid, milestone, speedup or a formula. None: nobody could judge it, through
-        no fault of its own, and the sample must not count."""
+        """Returns one reward per candidate. `kind` is hybrid, milestone, speedup or a formula. A reward is None if
+        the infrastructure failed or the formula has no finite value, and the caller must then mask that sample."""
         options = reward_options(kind) | options
         return [result.reward(kind) for result in self.evaluate(task, candidates, **options)]
 
