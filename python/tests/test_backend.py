@@ -271,11 +271,12 @@ class Critic(nn.Module):
         return nn.functional.dropout(self.norm(self.gate(x)).tanh(), training=noisy).chunk(2, 1)
 
 
-def test_second_derivatives_are_the_originals_or_an_error(description):
+def test_second_derivatives_are_the_originals(description):
     module, x = Critic().double(), torch.randn(4, WIDTH, dtype=torch.double, requires_grad=True)
     fast = dropin.apply(copy.deepcopy(module), description)
 
     def penalty(critic, **arguments):
+        torch.manual_seed(1)
         loss = (critic(x, **arguments)[0] * critic(x * 2, **arguments)[1]).sum()
         [first] = torch.autograd.grad(loss, x, create_graph=True)
         second = torch.autograd.grad(first.square().sum(), [x, *critic.parameters()])
@@ -283,10 +284,44 @@ def test_second_derivatives_are_the_originals_or_an_error(description):
 
     with pytest.warns(UserWarning, match="`x` is not a tensor without gradients"):
         assert_close(penalty(fast), penalty(module))
+    assert_close(penalty(fast, noisy=True), penalty(module, noisy=True))
+    assert "draws random numbers" in dropin.fallback_reason(fast, x, noisy=True)
+
+    fast = dropin.apply(module, description | {"trains": True, "guards": {}})
     with pytest.raises(RuntimeError, match="random numbers.*recompute_gradients = False"):
         penalty(fast, noisy=True)
     fast.recompute_gradients = False
-    assert penalty(fast, noisy=True)[0].requires_grad
+    with pytest.warns(UserWarning, match="`recompute_gradients` is False"):
+        assert penalty(fast, noisy=True)[0].requires_grad
+
+
+def test_an_overwritten_argument_has_second_derivatives(description):
+    def second(function):
+        argument = x * 2
+        loss = (function(argument) * argument).sum()
+        [first] = torch.autograd.grad(loss, x, create_graph=True)
+        return first, torch.autograd.grad(first.square().sum(), x)
+
+    def overwrite(x):
+        return x.tanh_().exp()
+
+    x = torch.randn(4, WIDTH, requires_grad=True)
+    with pytest.warns(UserWarning, match="overwrites an argument"):
+        assert_close(second(dropin.apply(overwrite, description)), second(overwrite))
+
+
+@pytest.mark.parametrize("dropout", [0.0, 0.5])
+def test_attention_is_random_only_with_dropout(dropout):
+    def attend(x):
+        return nn.functional.scaled_dot_product_attention(x, x, x, dropout_p=dropout)
+
+    def backend(graph, inputs):
+        found.append(internals.side_effects(graph, inputs))
+        return graph.forward
+
+    found = []
+    torch.compile(attend, backend=backend, dynamic=True)(torch.randn(2, 3, 4, 8))
+    assert found == [(dropout > 0, [])]
 
 
 @pytest.mark.parametrize("tf32", [False, True])

@@ -5,15 +5,21 @@ import os
 import subprocess
 import sys
 
+import torch
+
+import warpsmith
+
 PROBLEM = """import torch
 
 class Model(torch.nn.Module):
     def __init__(self, width):
         super().__init__()
+        self.scale = torch.nn.Parameter(torch.ones(width))
         self.bias = torch.nn.Parameter(torch.zeros(width))
+        self.dropout = torch.nn.Dropout()
 
     def forward(self, x):
-        return torch.relu(x + self.bias) * x
+        return self.dropout(torch.relu(self.bias + x)) * self.scale
 
 def get_inputs():
     return [torch.randn(64, 512)]
@@ -24,7 +30,7 @@ def get_init_inputs():
 USE = """import torch
 from optimized.optimized import Model, ModelNew, dropin, get_inputs
 
-plain, fast = Model(512), ModelNew(512)
+plain, fast = Model(512).eval(), ModelNew(512).eval()
 plain.bias.data.normal_()
 fast.load_state_dict(plain.state_dict())
 [x] = get_inputs()
@@ -54,3 +60,7 @@ def test_the_command_writes_a_module_that_matches_the_original(tmp_path):
     # Without PYTHONPATH, the module finds the package that wrote it.
     environment = {"PATH": os.environ["PATH"]}
     subprocess.run([sys.executable, "-c", USE], cwd=tmp_path, env=environment, check=True)
+    # The first kernel is the whole module's in eval mode. It takes the arguments, then the weights.
+    kernel = warpsmith.load_kernel(tmp_path / "optimized/kernel.json")
+    x, (scale, bias) = torch.randn(64, 512), torch.randn(2, 512)
+    torch.testing.assert_close(kernel(x, scale, bias), torch.relu(bias + x) * scale)

@@ -1,6 +1,7 @@
 """The descriptions that version 0.3 wrote for handwritten kernels, and `load_kernel`."""
 
 import copy
+import dataclasses
 import inspect
 import json
 import os
@@ -18,6 +19,7 @@ from torch.testing import assert_close
 import warpsmith
 from warpsmith import dropin
 from warpsmith.backend import counter
+from warpsmith.execution.plan import ResolvedPlan, float32_precision
 
 WARPSMITH = f"{os.environ['WARPSMITH_BIN']}/warpsmith"
 RELEASE = pathlib.Path(__file__).resolve().parents[3] / "tests/compatibility/0.3"
@@ -111,6 +113,23 @@ def test_first_and_second_derivatives_are_the_originals(block, fast, launches):
     fast.recompute_gradients = False
     assert_close(gradients(fast, x), gradients(block, x), rtol=0, atol=0)
     assert len(launches) == 2
+
+
+@pytest.mark.parametrize("tf32", [False, True])
+def test_library_steps_run_under_the_users_tf32_setting(block, description, tf32, monkeypatch):
+    seen, call = [], ResolvedPlan._call
+
+    def recording(plan, step, *given):
+        def routine(*operands, **settings):
+            seen.append(torch.backends.cuda.matmul.allow_tf32)
+            return step.routine(*operands, **settings)
+
+        return call(plan, dataclasses.replace(step, routine=routine), *given)
+
+    monkeypatch.setattr(ResolvedPlan, "_call", recording)
+    with float32_precision(tf32):
+        dropin.apply(block, description)(torch.randn(ROWS, WIDTH))
+        assert set(seen) == {tf32} and torch.backends.cuda.matmul.allow_tf32 == tf32
 
 
 def test_falls_back_outside_what_was_verified(block, fast, launches):

@@ -1,6 +1,8 @@
 """Parts of real models go through `warpsmith.optimize`, and keep their outputs and gradients."""
 
 import copy
+import functools
+import tempfile
 
 import pytest
 import torch
@@ -9,10 +11,11 @@ from torch.nn import functional
 from torch.testing import assert_close
 
 import warpsmith
-from warpsmith import dropin
+from warpsmith import dropin, installation
 from warpsmith.backend import kernel_calls
 from warpsmith.backend.store import Entry, Store
 from warpsmith.optimizer.report import table
+from warpsmith.optimizer.whole_calls import WholeCalls
 
 BATCH, TOKENS, WIDTH, HEADS, KV_HEADS, VOCABULARY = 2, 16, 64, 4, 2, 256
 HEAD = WIDTH // HEADS
@@ -197,3 +200,53 @@ def test_a_kernel_that_is_wrong_on_the_real_values_is_rejected(tmp_path, monkeyp
     )
     [row] = fast.warpsmith_report["region_table"]
     assert "differ from the module's" in row["reason"] and not Store(tmp_path).entries()
+
+
+def test_the_back_end_keeps_using_a_kernel_that_beat_inductor(tmp_path, monkeypatch):
+    def row_sums(x, weight):
+        return (x @ weight).sum(1)
+
+    def calls():
+        torch.compiler.reset()
+        compiled = torch.compile(row_sums, backend="warpsmith", options={"store": tmp_path})
+        before = kernel_calls()
+        assert_close(compiled(*inputs), row_sums(*inputs), rtol=1e-3, atol=1e-2)
+        return kernel_calls() - before
+
+    # The rewrite of the sum saves all but a five-hundredth of the arithmetic.
+    inputs = torch.randn(1024, 512), torch.randn(512, 1024)
+    report = warpsmith.optimize(row_sums, inputs, evaluations=1, store=tmp_path).warpsmith_report
+    assert report["uses_kernel"] and "compile" in report["kernels"][0]["timings"], table(report)
+    assert calls() == 1
+    for verdict, expected in (("tie", 1), ("slower", 0)):
+        monkeypatch.setattr(WholeCalls, "trial", lambda *_, verdict=verdict: verdict)
+        warpsmith.optimize(row_sums, inputs, evaluations=1, store=tmp_path)
+        assert calls() == expected
+
+
+def test_the_first_kernel_takes_the_functions_arguments_whatever_the_store_holds(tmp_path):
+    x, y = torch.randn(2, 8, 64)
+    for function in (lambda x, y: (x.relu(), y.tanh()), lambda y, x: (x.relu(), y.tanh())):
+        warpsmith.optimize(
+            function, (x, y), evaluations=1, store=tmp_path, out=tmp_path / "out", **FORCED
+        )
+        assert_close(warpsmith.load_kernel(tmp_path / "out/kernel.json")(x, y), function(x, y))
+
+
+def test_a_call_without_a_kernel_is_explained_and_the_default_store_is_optional(
+    tmp_path, monkeypatch
+):
+    (tmp_path / "file").touch()
+    monkeypatch.setattr(installation, "cache", lambda: tmp_path / "file")
+    monkeypatch.setattr(tempfile, "mkdtemp", functools.partial(tempfile.mkdtemp, dir=tmp_path))
+    monkeypatch.delenv("WARPSMITH_STORE", raising=False)
+    rows, ids = torch.randn(100, 16, requires_grad=True), torch.randint(9, (32,))
+    with torch.no_grad():
+        fast = warpsmith.optimize(
+            lambda rows, ids: rows[ids].tanh(), (rows, ids), evaluations=1, **FORCED
+        )
+        assert "so the kernel store is" in fast.warpsmith_report["notes"][0]
+        assert "the call fails" in dropin.fallback_reason(fast, rows, ids.float())
+        assert "`ids` from 0 to 99" in dropin.fallback_reason(fast, rows, ids - 9)
+    with pytest.warns(UserWarning, match="runs no Warpsmith kernel"):
+        assert_close(fast(rows, ids - 9), rows[ids - 9].tanh())

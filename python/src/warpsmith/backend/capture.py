@@ -49,7 +49,8 @@ class CapturedRegion:
 
     `origin` is the submodule of the first use. A whole graph has the `parts` that it covers, and
     the generator may lack one of its operations. A region that covers its graph has `labels`,
-    which name the argument or weight behind each input, or are empty strings.
+    which name the argument or weight behind each input, or are empty strings. Its `order` lists
+    the inputs as the module does: first the arguments, and then the weights.
     """
 
     region: Region
@@ -59,6 +60,7 @@ class CapturedRegion:
     parts: list[Region] = field(default_factory=list)
     is_generated: bool = True
     labels: tuple[str, ...] = ()
+    order: tuple[int, ...] = ()
     samples: list[Sample] = field(default_factory=list)
 
     @property
@@ -189,8 +191,10 @@ class _Recording:
         self._labels: dict[Any, str] = {}
 
     def name_tensors(self, module: Any, args: Sequence[Any], kwargs: Mapping[str, Any]) -> None:
-        tensors = [*state_of(module).items(), *modules.named_tensors(module, args, kwargs).items()]
-        self._labels = {_identity(t): label for label, t in tensors}
+        arguments = modules.named_tensors(module, args, kwargs)
+        self._labels = {}
+        for label, tensor in [*arguments.items(), *state_of(module).items()]:
+            self._labels.setdefault(_identity(tensor), label)
 
     def time(self, target: Any, args: Any, kwargs: Any) -> float:
         """Returns the time of an operation that has just run, which was its warm-up."""
@@ -217,6 +221,8 @@ class _Recording:
         if found.labels and found.region not in self.regions:
             tensors = [values[port.node].permute(port.order) for port in place.inputs]
             found.labels = tuple(self._labels.get(_identity(tensor), "") for tensor in tensors)
+            ranks = list(map([*self._labels.values(), ""].index, found.labels))
+            found.order = tuple(sorted(range(len(ranks)), key=ranks.__getitem__))
         samples = self.regions.setdefault(found.region, found).samples
         sizes = [source.value(values[source.node]) for source in place.dims]
         dims = dict(zip(found.region.dims, sizes, strict=True))

@@ -1,6 +1,14 @@
-"""Counts the calls of stored kernels."""
+"""Counts the calls of stored kernels, and keeps the reason why the last one was skipped."""
+
+import threading
+
+
+class _Skip(threading.local):
+    reason: str | None = None
+
 
 _calls = 0
+last_skip = _Skip()
 
 
 def count_call() -> None:

@@ -15,7 +15,7 @@ from typing import Any
 
 import torch
 
-from warpsmith.backend import counter, sizes
+from warpsmith.backend import counter, internals, sizes
 from warpsmith.backend.region import Region, digest
 from warpsmith.backend.store import Entry, by_preference, settings_of
 from warpsmith.execution.executor import Executor
@@ -102,8 +102,10 @@ def _run_kernel(
     entry: Entry, kernel: Function, operations: Function, tensors: Sequence[Any]
 ) -> list[Any]:
     if entry.limits and not are_within(tensors, entry.limits):
+        counter.last_skip.reason = entry.limits_text
         return operations(tensors)
     if entry.needs_tf32 and torch.backends.cuda.matmul.fp32_precision != "tf32":
+        counter.last_skip.reason = "the kernel may use TF32, which your settings forbid"
         return operations(tensors)
     counter.count_call()
     return kernel(entry.task_inputs(tensors))
@@ -134,3 +136,4 @@ _library.impl("region", torch.library.fallthrough_kernel, "Autograd")
 torch.library.register_fake("warpsmith::region", _empty_outputs, lib=_library)
 
 run_region = torch.ops.warpsmith.region.default
+internals.call_without_dispatcher(run_region, run_directly)

@@ -323,7 +323,10 @@ def occurrences(graph: Any) -> tuple[list[Occurrence], Occurrence | None]:
     """Returns the regions of a graph, and the whole graph as a region if it is another one."""
     roles = operations.roles_of(graph)
     parts = list(filter(None, (extract(group, roles, False) for group in partition.cut(roles))))
+    # The copy that updates a buffer is no work that a larger kernel could share.
+    computing = [part for part in parts if set(part.region.operations) != {"copy"}]
+    is_larger = len(computing) > 1 or Role.LIBRARY in roles.values()
     if len(parts) > 1:
         parts = [part for part in parts if not _is_one_elementwise_step(part.region)]
-    whole = partition.whole_graph(roles)
+    whole = partition.whole_graph(roles) if is_larger else None
     return parts, extract(whole, roles, True) if whole else None

@@ -24,6 +24,7 @@ from torch._subclasses.fake_tensor import FakeTensorMode
 from torch.autograd import forward_ad
 from torch.fx.experimental import symbolic_shapes
 from torch.fx.experimental.proxy_tensor import make_fx
+from torch.utils._python_dispatch import TorchDispatchMode
 
 # A transformation receives an ATen GraphModule, and whether it is a backward graph.
 Transformation = Callable[[Any, bool], Any]
@@ -188,6 +189,20 @@ def run_inductor(
         return compile_fx(module, inputs, inner_compile=inner, config_patches=dict(settings))
 
 
+def call_without_dispatcher(operator: Any, implementation: Callable[..., Any]) -> None:
+    """Makes Inductor's Python code call an operator's implementation, which is much cheaper."""
+    try:
+        from torch._inductor.codegen import custom_extern_kernel_codegen as registry
+    except ImportError:  # An older PyTorch has no such registry.
+        return
+    name, operator.implementation = f"torch.ops.{operator}", implementation
+
+    def write(node: Any, write_line: Callable[[str], None]) -> None:
+        write_line(f"{node.get_name()} = {name}.implementation({', '.join(node.codegen_args())})")
+
+    registry.CUSTOM_EXTERN_KERNEL_CODEGEN[name] = registry.CustomCodegen(python=write)
+
+
 def compile_module(module: Any, inputs: Sequence[Any]) -> Callable[..., Any]:
     """Compiles an ATen GraphModule with Inductor, for these static inputs and without Dynamo."""
     from torch._inductor import compile
@@ -233,6 +248,41 @@ def trace_functional(function: Callable[..., Any], inputs: Sequence[Any], device
             return make_fx(torch.func.functionalize(lambda *given: function(*given)))(*tensors)
         except RuntimeError:
             return None
+
+
+class _RandomnessDetector(TorchDispatchMode):  # type: ignore[misc]
+    supports_higher_order_operators = True
+    is_random = False
+
+    def __torch_dispatch__(self, target: Any, types: Any, args: Any, kwargs: Any = None) -> Any:
+        if is_operator(target) and torch.Tag.nondeterministic_seeded in target.tags:
+            # Attention has this tag even without dropout.
+            self.is_random |= arguments_by_name(target, args, kwargs or {}).get("dropout_p") != 0
+        return target(*args, **(kwargs or {}))
+
+
+def side_effects(module: Any, inputs: Sequence[Any]) -> tuple[bool, list[Any]]:
+    """Returns whether a Dynamo graph draws random numbers, and the inputs that it overwrites.
+
+    The graph runs on fake tensors. If it cannot finish there, the result covers the part that ran.
+    """
+    mode, detector = FakeTensorMode(allow_non_fake_inputs=True), _RandomnessDetector()
+    versions: dict[int, int] = {}
+
+    def fake_of(given: Any) -> Any:
+        if not torch.is_tensor(given):
+            return hint(given)
+        # Dynamo passes a float that varies as a tensor, and the graph needs its value.
+        is_number = given.dim() == 0 and given.is_cpu
+        real = given.detach().clone() if is_number else given.detach()
+        return mode.fake_tensor_converter.from_real_tensor(mode, real, make_constant=is_number)
+
+    with torch._guards.tracing(None), torch.no_grad(), contextlib.suppress(Exception):
+        fakes = list(map(fake_of, inputs))
+        versions = {i: version_of(fake) for i, fake in enumerate(fakes) if torch.is_tensor(fake)}
+        with mode, detector:
+            module.forward(*fakes)
+    return detector.is_random, [inputs[i] for i in versions if versions[i] != version_of(fakes[i])]
 
 
 def fix_steady_floats(module: Any) -> None:

@@ -135,7 +135,7 @@ def cut(roles: Roles) -> list[Group]:
 
 
 def whole_graph(roles: Roles) -> Group | None:
-    """Returns all computing nodes, or None unless a task can hold them and one is a library call.
+    """Returns all computing nodes, or None unless a task can hold them.
 
     The updates of the graph's inputs stay outside.
     """
@@ -146,4 +146,4 @@ def whole_graph(roles: Roles) -> Group | None:
     # An unknown view could make an output an alias of an input.
     if any(getattr(node.target, "is_view", False) for node in outputs_of(group, roles)):
         return None
-    return group if Role.LIBRARY in roles.values() else None
+    return group

@@ -102,6 +102,16 @@ class Entry:
         """Returns whether the kernel may round to TF32 by itself. The generator's never do."""
         return self.policy == "model" and self.record["judged"]["task"].get("precision") == "tf32"
 
+    @functools.cached_property
+    def limits_text(self) -> str:
+        """Explains a call that is outside the `limits`."""
+        specs = self.record["judged"]["task"]["inputs"]
+        names = dict(zip(self.inputs or range(len(specs)), specs, strict=True))
+        return "the kernel is verified only for " + " and ".join(
+            f"`{names[one['index']]['name']}` from {one['low']} to {one['high']}"
+            for one in self.limits
+        )
+
     def dims_for(self, slots: Sequence[int]) -> dict[str, int] | None:
         """Returns the dimensions for a region with this key, or None unless they were verified."""
         dims = self.region.solve(slots)

@@ -22,6 +22,21 @@ def _unsupported(reason: str) -> RuntimeError:
     )
 
 
+def obstacle(graph: Any, inputs: Sequence[Any]) -> str | None:
+    """Returns why a Dynamo graph would have no second derivatives once it is compiled, or None."""
+    tensors = list(filter(torch.is_tensor, inputs))
+    if not (torch.is_grad_enabled() and any(tensor.requires_grad for tensor in tensors)):
+        return None
+    is_random, overwritten = internals.side_effects(graph, inputs)
+    if any(map(_is_saved_without_copy, overwritten)):
+        return "it overwrites an argument or a weight"
+    return "it draws random numbers" if is_random else None
+
+
+def _is_saved_without_copy(tensor: Any) -> bool:
+    return tensor.requires_grad or isinstance(tensor, torch.nn.Parameter)
+
+
 class _Save(torch.autograd.Function):  # type: ignore[misc]
     """Saves tensors as an operator does, with version checks and the user's saved-tensor hooks."""
 
@@ -142,7 +157,7 @@ class TwiceDifferentiable:
             versions = {
                 index: internals.version_of(tensor)
                 for index, tensor in enumerate(tensors)
-                if not (tensor.requires_grad or isinstance(tensor, torch.nn.Parameter))
+                if not _is_saved_without_copy(tensor)
             }
             copied = set(versions)
         saved = [t.clone() if i in copied or t.is_inference() else t for i, t in enumerate(tensors)]

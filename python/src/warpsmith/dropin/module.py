@@ -1,7 +1,8 @@
 """Builds modules whose `forward` runs through Dynamo with the kernels of a description.
 
 A description of format 2 has the store's `entries`, whether Inductor should `compile` the rest,
-and the `guards` of the example calls. `module_kernel` reads format 1, which version 0.3 wrote.
+the `guards` of the example calls, and whether one of them `trains`. Only then are graphs compiled
+that would lose their second derivatives. `module_kernel` reads format 1, which version 0.3 wrote.
 """
 
 from __future__ import annotations
@@ -31,11 +32,20 @@ _MEMBERS = {
 
 
 def describe(
-    entries: Iterable[Entry], *, compile: bool, guards: guards.Examples | None = None
+    entries: Iterable[Entry],
+    *,
+    compile: bool,
+    guards: guards.Examples | None = None,
+    trains: bool = False,
 ) -> dict[str, Any]:
     """Returns the JSON description of a module that uses all of `entries`."""
-    stored = [entry.to_json() for entry in entries]
-    return {"format": FORMAT, "compile": compile, "entries": stored, "guards": dict(guards or {})}
+    return {
+        "format": FORMAT,
+        "compile": compile,
+        "trains": trains,
+        "entries": [entry.to_json() for entry in entries],
+        "guards": dict(guards or {}),
+    }
 
 
 def _runner(source: Source) -> Runner | None:
@@ -102,5 +112,8 @@ def fallback_reason(module: Any, /, *args: Any, **kwargs: Any) -> str | None:
         return runner.attempt(trial, args, kwargs)[1]
 
     with capture.preserved(trial):
-        reason: str | None = capture.call_with(args, kwargs)(attempt)
+        try:
+            reason: str | None = capture.call_with(args, kwargs)(attempt)
+        except Exception as error:  # The module's own code may raise anything.
+            return f"the call fails: {error}"
     return reason

@@ -10,10 +10,10 @@ from typing import Any
 
 import torch
 
-from warpsmith.backend import guards, internals, kernel_calls, modules
+from warpsmith.backend import counter, guards, internals, kernel_calls, modules
 from warpsmith.backend.compiler import Compiler
 from warpsmith.backend.store import Entry
-from warpsmith.dropin.double_backward import TwiceDifferentiable
+from warpsmith.dropin import double_backward
 from warpsmith.dropin.module_kernel import ModuleKernel
 
 _UNEXPLAINED = "no kernel was kept for the operations and the values of this call"
@@ -48,6 +48,7 @@ class Runner:
             self._compiler = Compiler(entries, description["compile"])
             self._examples = dict(description["guards"])
         self.has_kernels = description["format"] == 1 or bool(description["entries"])
+        self._trains = bool(description.get("trains"))
         self._newest = _Graph()
         self._forward = internals.compile_function(
             modules.new_original_forward(),
@@ -64,12 +65,16 @@ class Runner:
         return Runner, (self._description,)
 
     def _compile_graph(self, graph: Any, inputs: Sequence[Any]) -> Any:
+        described = _Graph()
         if isinstance(self._compiler, ModuleKernel):
             compiled = self._compiler(graph, inputs)
+        elif not self._trains and (obstacle := double_backward.obstacle(graph, inputs)):
+            compiled = graph.forward
+            described.difference = f"{obstacle} under autograd, and no example was a training step"
         else:
             with internals.keeping_saved_tensors():
-                compiled = TwiceDifferentiable(graph, self._compiler(graph, inputs))
-        described = self._newest = _Graph()
+                compiled = double_backward.TwiceDifferentiable(graph, self._compiler(graph, inputs))
+        self._newest = described
 
         def call(*arguments: Any) -> Any:
             if self._call.graphs is not None:
@@ -106,7 +111,7 @@ class Runner:
             return modules.original_forward(module, *args, **kwargs), reason
         call, before = self._call, kernel_calls()
         graphs: list[_Graph] = []
-        call.module, call.graphs = module, graphs
+        call.module, call.graphs, counter.last_skip.reason = module, graphs, None
         try:
             result = self._forward(module, *args, **kwargs)
         finally:
@@ -117,7 +122,8 @@ class Runner:
             return result, None
         if not graphs:
             return result, "Dynamo compiled none of the module's code"
-        return result, next(filter(None, map(self._difference, graphs)), _UNEXPLAINED)
+        reasons = [counter.last_skip.reason, *map(self._difference, graphs)]
+        return result, next(filter(None, reasons), _UNEXPLAINED)
 
     def _difference(self, graph: _Graph) -> str:
         if graph.difference is None and self._examples:
@@ -134,8 +140,8 @@ class Runner:
             bypass = self._obstacle(module, args, kwargs)
             return (modules.original_forward if bypass else self._forward)(module, *args, **kwargs)
         result, reason = self.attempt(module, args, kwargs)
-        # A call like an example's may have its only kernels in the backward pass.
-        if reason and not (reason is _UNEXPLAINED and self._examples and torch.is_grad_enabled()):
+        # A call like a training example's may have its only kernels in the backward pass.
+        if reason and not (reason is _UNEXPLAINED and self._trains and torch.is_grad_enabled()):
             self._warn(modules.name_of(module), reason)
         return result
 

@@ -61,7 +61,8 @@ def _run(command: Sequence[Any], folder: pathlib.Path) -> str:
 
 
 def _flags(host: pathlib.Path, folder: pathlib.Path) -> list[str]:
-    flags = [*_FLAGS, f"-I{host / 'shim'}", f"-I{host / 'include'}"]
+    # Unrolling keeps a kernel's short vectors in registers, and changes no result.
+    flags = [*_FLAGS, "-fpeel-loops", f"-I{host / 'shim'}", f"-I{host / 'include'}"]
     if torch.backends.cpu.get_cpu_capability().startswith("AVX"):
         flags += ["-march=x86-64-v3", "-mmove-max=256"]
     plugin = [f"-fplugin={host / 'runtime/gcc_plugin.so'}", "-fplugin-arg-gcc_plugin-in_process"]

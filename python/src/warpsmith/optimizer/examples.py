@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import copy
+import dataclasses
+import functools
 import itertools
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
@@ -11,7 +13,8 @@ from typing import Any
 import torch
 from torch.utils import _pytree as pytree
 
-from warpsmith.backend.capture import Call, call_with
+from warpsmith.backend.capture import Call, call_with, preserved
+from warpsmith.backend.modules import plain_copy
 from warpsmith.optimizer.workspace import MISSING, ProgramFailed
 
 Arguments = tuple[Sequence[Any], Mapping[str, Any]]
@@ -30,6 +33,7 @@ class Example:
     call: Call
     prepare: Callable[[Any], Call]
     is_implied: bool = False
+    sets_eval_mode: bool = False
 
 
 @dataclass(frozen=True)
@@ -100,14 +104,57 @@ def _function_example(name: str, call: Call) -> Example:
     return Example(name, call, lambda module: call)
 
 
-def examples_of(module: Any, given: Sequence[Any], implies_autograd: bool) -> list[Example]:
-    """Returns the examples in order. Arguments stand for an inference call.
+def _in_eval_mode(call: Call, module: Any) -> Any:
+    training = [owner for owner in module.modules() if owner.training]
+    module.eval()
+    try:
+        return call(module)
+    finally:
+        for owner in training:
+            owner.training = True
 
-    With `implies_autograd` and in grad mode, they also stand for the call that autograd records,
-    because that has other graphs.
+
+def _eval_example(example: Example) -> Example:
+    return dataclasses.replace(
+        example,
+        name=f"{example.name} in eval mode",
+        call=functools.partial(_in_eval_mode, example.call),
+        prepare=lambda module: functools.partial(_in_eval_mode, example.prepare(module)),
+        sets_eval_mode=True,
+    )
+
+
+def _differs_in_eval_mode(module: Any, call: Call) -> bool:
+    try:
+        with preserved(module):
+            results = [call(plain_copy(module)), _in_eval_mode(call, plain_copy(module))]
+    except Exception:  # The module's own code may raise anything, and the capture reports it.
+        return False
+    first, second = map(_tensors, results)
+    return len(first) != len(second) or not all(map(torch.equal, first, second))
+
+
+def _examples_from(name: str, arguments: Arguments, module: Any, implies: bool) -> list[Example]:
+    found = [_example(name, arguments, _without_autograd)]
+    if not implies:
+        return found
+    tensors = itertools.chain(module.parameters(), _tensors(arguments))
+    if torch.is_grad_enabled() and any(tensor.requires_grad for tensor in tensors):
+        found.append(_example(f"{name} with autograd", arguments, _with_autograd, True))
+    if module.training and _differs_in_eval_mode(module, found[0].call):
+        # A new module is in training mode, so the report describes inference in eval mode.
+        implied = [dataclasses.replace(example, is_implied=True) for example in found]
+        return [*map(_eval_example, found), *implied]
+    return found
+
+
+def examples_of(module: Any, given: Sequence[Any], implies: bool) -> list[Example]:
+    """Returns the examples in order. Arguments stand for a call without autograd.
+
+    With `implies`, they also stand for the calls that have other graphs: those that autograd
+    records, and those in eval mode.
     """
     examples = []
-    trains = any(parameter.requires_grad for parameter in module.parameters())
     for number, inputs in enumerate(given, 1):
         name = f"example {number}"
         if isinstance(inputs, TrainingStep):
@@ -120,11 +167,7 @@ def examples_of(module: Any, given: Sequence[Any], implies_autograd: bool) -> li
         elif callable(inputs):
             examples.append(_function_example(name, inputs))
         else:
-            arguments = _arguments(inputs)
-            examples.append(_example(name, arguments, _without_autograd))
-            needs_gradients = trains or any(t.requires_grad for t in _tensors(arguments))
-            if implies_autograd and needs_gradients and torch.is_grad_enabled():
-                examples.append(_example(f"{name} with autograd", arguments, _with_autograd, True))
+            examples += _examples_from(name, _arguments(inputs), module, implies)
     return examples
 
 

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import os
+import tempfile
 import warnings
 from collections.abc import Iterator, Sequence
 from typing import Any
@@ -56,13 +58,17 @@ class _Optimization:
             for found, device in zip(self.captured.regions, devices, strict=True)
             if device == self.device and (found.is_generated or options.model)
         ]
+        graphs = [one for one in self.regions if one.labels and all(one.labels)]
+        graphs = [one for one in graphs if not one.backward]
+        # A graph that autograd records also returns the values that it saves.
+        self._forward = min(graphs, key=lambda one: len(one.region.outputs), default=None)
         self.targets: list[Target] = []
         self.notes: list[str] = []
         self.model_runs: list[RunResult] = []
         self._calls = WholeCalls(
             self._module,
             self._examples,
-            self.captured.guards,
+            self.captured,
             self.device,
             options.compile_baseline,
             progress,
@@ -86,15 +92,11 @@ class _Optimization:
 
     def _prepare_for_model(self, target: Target, task: RegionTask) -> bool:
         """Attaches the KernelBench problem to the region that computes just its `forward`."""
-        graphs = [found for found in self.regions if found.labels and all(found.labels)]
-        graphs = [found for found in graphs if not found.backward]
-        # A graph that autograd records also returns the values that it saves.
-        forward = min(graphs, key=lambda found: len(found.region.outputs), default=None)
         source = self._source
-        if not (source and source.problem and target.captured is forward):
+        if not (source and source.problem and target.captured is self._forward):
             return not self._options.needs_problem
-        state = list(state_of(self._module))
-        task.accept_solutions(source.problem, source.sizes, state, not self._module.training)
+        is_eval = not self._module.training or any(one.sets_eval_mode for one in self._examples)
+        task.accept_solutions(source.problem, source.sizes, list(state_of(self._module)), is_eval)
         return True
 
     def share(self, target: Target) -> float:
@@ -108,6 +110,7 @@ class _Optimization:
         self.notes += search.notes
         self.model_runs = search.model_runs
         for done, target in enumerate(self.targets):
+            target.is_forward = target.captured is self._forward
             self._progress.update(f"timing regions: {done} of {len(self.targets)}")
             self.notes += screening.screen(target, self.device, options, self.share(target))
             # An interruption of the trials must not lose what the search has found.
@@ -132,9 +135,11 @@ class _Optimization:
         promising.sort(key=_expected_gain, reverse=True)
         parts = [target for target in promising if not target.is_whole_graph]
         wholes = [target for target in promising if target.is_whole_graph]
-        for target, verdict in selection.select(parts, wholes, calls.trial).items():
+        verdicts = selection.select(parts, wholes, calls.trial)
+        for target, verdict in verdicts.items():
             target.replaced, target.reason = verdict == "faster", selection.REASONS.get(verdict, "")
-        for target in self.targets:
+        # Another module may use a stored kernel, so only a clear verdict changes its record.
+        for target in (one for one in verdicts if verdicts[one] in ("faster", "slower")):
             for rank, kernel in enumerate(target.kernels):
                 is_faster = target.replaced and rank == 0
                 if is_faster != (baseline in kernel.entry.faster_than):
@@ -158,6 +163,18 @@ def fill_store(target: Any, calls: Sequence[Any], options: Options, store: Store
         optimization.select(whole_calls, store)
 
 
+def _require_store(store: Store, options: Options) -> tuple[Store, list[str]]:
+    """Returns a writable store, with a note if it stands in for the default one."""
+    try:
+        output.require_writable(store.path)
+    except ValueError as error:
+        if options.store or os.environ.get("WARPSMITH_STORE"):
+            raise
+        temporary = Store(tempfile.mkdtemp(prefix="kernels-"))
+        return temporary, [f"{error}, so the kernel store is {temporary.path}."]
+    return store, []
+
+
 def optimize(
     target: Any,
     given: Sequence[Any],
@@ -171,7 +188,7 @@ def optimize(
         raise ValueError(f"the form {options.form} needs a file that is a KernelBench problem")
     store = Store(options.store)
     optimization = _Optimization(target, given, options, progress, source)
-    output.require_writable(store.path)
+    store, store_notes = _require_store(store, options)
     if options.out:
         output.prepare(options.out, source)
     optimization.find_kernels(store)
@@ -187,7 +204,7 @@ def optimize(
         device=device_kind(optimization.device),
         baseline=options.baseline,
         model=options.model,
-        notes=[*notes, *optimization.notes],
+        notes=[*notes, *store_notes, *optimization.notes],
         store=str(store.path),
         out=None,
     )

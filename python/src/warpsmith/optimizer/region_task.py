@@ -11,6 +11,7 @@ from torch.utils import _pytree as pytree
 
 from warpsmith.backend import internals, operations
 from warpsmith.backend.region import Region, Size, Value
+from warpsmith.backend.store import Entry
 from warpsmith.importer import check, seen, suite_text, task
 from warpsmith.importer.binding import Binding, Source
 from warpsmith.importer.lowering import Lowering, unique_name
@@ -93,23 +94,32 @@ def _uses_tf32(graph: Any, device: str) -> bool:
 
 
 class RegionTask:
-    """The task of a region over a range of sizes. It has the region's inputs and outputs in order.
+    """The task of a region over a range of sizes. It has the region's outputs in order.
 
-    `limits` holds the range that is drawn for each integer input.
+    `order` holds the region's input for each input of the task, and `limits` the range that is
+    drawn for each integer input of the region.
     """
 
     def __init__(
-        self, name: str, region: Region, sizes: SizeRange, device: str, labels: Sequence[str] = ()
+        self,
+        name: str,
+        region: Region,
+        sizes: SizeRange,
+        device: str,
+        labels: Sequence[str] = (),
+        order: Sequence[int] = (),
     ) -> None:
         """`labels` are the user's names of the inputs. Raises Unusable if there is no task."""
         self.name, self.sizes, self._device = name, sizes, device
+        self._region, self.order = region, list(order or range(len(region.inputs)))
         module, size_texts = _traced(region, sizes.samples[0].dims)
         taken = {*region.dims, "example"}
         lowering = Lowering(module, taken, contiguous_outputs=True)
         self.limits: list[dict[str, int]] = []
         self._labels: dict[str, str] = {}
         inputs = {}
-        for index, spec in enumerate(region.inputs):
+        for index in self.order:
+            spec = region.inputs[index]
             node, label = lowering.placeholders[index], labels[index] if labels else ""
             own = lowering.names[node] = unique_name(label or node.name, taken)
             drawn = values_like(node, [sample.inputs[index] for sample in sizes.samples])
@@ -142,6 +152,12 @@ class RegionTask:
     @property
     def outputs(self) -> list[dict[str, Any]]:
         return list(self._task["outputs"].values())
+
+    def is_task_of(self, entry: Entry) -> bool:
+        """Returns whether a stored kernel names and orders its inputs and sizes as this task."""
+        names = [spec["name"] for spec in entry.record["judged"]["task"]["inputs"]]
+        order = list(entry.inputs or range(len(names)))
+        return (entry.region, names, order) == (self._region, list(self._labels), self.order)
 
     def accept_solutions(
         self, problem: Problem, sizes: Mapping[str, int], state: Sequence[str], evaluation: bool
@@ -183,8 +199,7 @@ class RegionTask:
     def exact_outputs(self, sample: Any) -> list[Any]:
         """Returns the outputs of the fp64 reference on a captured sample."""
         function = check.compiled(suite_text.reference(self._task, wide=True))
-        wide = [
-            tensor.double() if tensor.is_floating_point() else tensor for tensor in sample.inputs
-        ]
+        inputs = [sample.inputs[index] for index in self.order]
+        wide = [tensor.double() if tensor.is_floating_point() else tensor for tensor in inputs]
         arguments = dict(zip(self._task["inputs"], wide, strict=True))
         return list(check.run(function, arguments | sample.dims))

@@ -21,10 +21,8 @@ _MAX_ROWS, _NAME_WIDTH = 30, 56
 
 
 def ranked_kernels(targets: Iterable[Target]) -> list[tuple[Target, Kernel]]:
-    """Returns the kernels in the report's order: those of replaced regions first, each by time."""
-    ordered = sorted(
-        targets, key=lambda one: (not one.replaced, not one.is_whole_graph, -one.seconds)
-    )
+    """Returns the kernels of the whole forward pass, of replaced regions, and then the others."""
+    ordered = sorted(targets, key=lambda one: (not one.is_forward, not one.replaced, -one.seconds))
     return [(target, kernel) for target in ordered for kernel in target.kernels]
 
 

@@ -76,6 +76,23 @@ def _rejection(target: Target, kernel: Kernel, device: Any) -> str:
     return ""
 
 
+def _time_against_inductor(target: Target, device: Any) -> None:
+    """Adds the timing "compile" to the kernels, unless Inductor fails on the region."""
+    sample = target.sizes.samples[0]
+    if "compile" in target.kernels[0].timings:
+        return
+    try:
+        compiled = internals.compile_module(
+            target.region.module(sample.dims, device), sample.inputs
+        )
+    except Exception:  # Inductor's failures have no common type. The trial decides without it.
+        return
+    baseline = functools.partial(compiled, *sample.inputs)
+    for kernel in target.kernels:
+        if run := _runner(target, kernel, sample):
+            kernel.timings["compile"] = timing.compare(baseline, run, device, _TIMING_LIMIT_S)
+
+
 def _slower_reason(target: Target, device: Any, options: Options, share: float) -> str:
     """Returns why the best kernel cannot make whole calls faster, or an empty string."""
     best, sample = target.kernels[0], target.sizes.samples[0]
@@ -89,17 +106,9 @@ def _slower_reason(target: Target, device: Any, options: Options, share: float) 
         return "it is too small to repay a separate call"
     if share < _MIN_SHARE:
         return "its share is too small to measure"
-    module = target.region.module(sample.dims, device)
-    try:
-        compiled = functools.partial(
-            internals.compile_module(module, sample.inputs), *sample.inputs
-        )
-    except Exception:  # Inductor's failures have no common type. The trial decides without it.
-        return ""
-    for kernel in target.kernels:
-        if run := _runner(target, kernel, sample):
-            kernel.timings["compile"] = timing.compare(compiled, run, device, _TIMING_LIMIT_S)
-    return "" if best.timings["compile"].speedup > 1 else "the kernel is slower than Inductor's"
+    _time_against_inductor(target, device)
+    found = best.timings.get("compile")
+    return "the kernel is slower than Inductor's" if found and found.speedup <= 1 else ""
 
 
 @torch.no_grad()  # type: ignore[untyped-decorator]
@@ -118,6 +127,8 @@ def screen(target: Target, device: Any, options: Options, share: float) -> list[
             kernel.timings["eager"] = timing.compare(eager, run, device, _TIMING_LIMIT_S)
             kernels.append(kernel)
     target.kernels = sorted(kernels, key=lambda kernel: -kernel.timings["eager"].speedup)
+    if kernels and target.is_forward and options.compile_baseline:
+        _time_against_inductor(target, device)
     if kernels:
         target.reason = (
             "" if options.keep_slower else _slower_reason(target, device, options, share)

@@ -117,8 +117,8 @@ class Search:
 
     def _task(self, target: Target, sizes: SizeRange) -> RegionTask:
         self._tasks += 1
-        name = f"{self._name[:50]}_{self._tasks}"
-        return RegionTask(name, target.region, sizes, self._kind, target.captured.labels)
+        name, found = f"{self._name[:50]}_{self._tasks}", target.captured
+        return RegionTask(name, target.region, sizes, self._kind, found.labels, found.order)
 
     def _target(self, captured: Any, region: Any, sizes: SizeRange) -> Target:
         """Returns a target with its task, and with the kernels that the store has for it."""
@@ -132,7 +132,8 @@ class Search:
             target.reason = "the generator cannot write it, because it lacks one of its operations"
         found = [self._store.find(region, one.dims, self._device) for one in sizes.outer_samples]
         if all(found):
-            target.kernels = [Kernel(entry, target.task) for entry in found[0]]
+            task = target.task
+            target.kernels = [Kernel(entry, task) for entry in found[0] if task.is_task_of(entry)]
         return target
 
     def _static_targets(self, target: Target) -> list[Target]:
@@ -155,6 +156,7 @@ class Search:
             device=device_name(self._device),
             ranges=sizes.bounds,
             record=record,
+            inputs=task.order,
             limits=tuple(task.limits) if is_limited else (),
             policy=policy,
         )
@@ -310,8 +312,7 @@ class Search:
             "algorithm": {"turns": max(1, turns), "group": _GROUP, "batch_episodes": _GROUP},
             "budget": {"evaluations": evaluations},
         }
-        # A stored kernel may be for another region's dimensions, so it is no starter of this task.
-        records = [k.entry.record for k in target.kernels if k.entry.region == target.region]
+        records = [kernel.entry.record for kernel in target.kernels]
         plans = [record for record in records if record["form"] == "plan"]
         if not plans:
             return Run(spec, {_SUITE_FILE: task.suite()})

@@ -28,7 +28,8 @@ class Kernel:
 class Target:
     """`region` is that of `captured`, or its static form if the symbolic one has no kernel.
 
-    `kernels` has the fastest first once they are timed, and `reason` says why none is used.
+    `kernels` has the fastest first once they are timed, and `reason` says why none is used. A
+    target `is_forward` if it computes the module's results from its arguments and weights.
     """
 
     captured: Any
@@ -39,6 +40,7 @@ class Target:
     evaluations: int = 0
     reason: str = ""
     replaced: bool = False
+    is_forward: bool = False
 
     @property
     def seconds(self) -> float:

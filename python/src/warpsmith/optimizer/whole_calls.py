@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import functools
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 from warpsmith import dropin
 from warpsmith.backend import kernel_calls
+from warpsmith.backend.capture import Capture
 from warpsmith.backend.modules import plain_copy
 from warpsmith.optimizer import selection, timing
 from warpsmith.optimizer.examples import Example
@@ -25,12 +26,12 @@ class WholeCalls:
         self,
         module: Any,
         examples: Sequence[Example],
-        guards: Mapping[str, Any],
+        captured: Capture,
         device: Any,
         compile: bool,
         progress: Progress,
     ) -> None:
-        self._module, self._examples, self._guards = module, examples, guards
+        self._module, self._examples, self._captured = module, examples, captured
         self._device, self._compile, self._progress = device, compile, progress
         self._eager = plain_copy(module)
         self._built: dict[frozenset[Target], Any] = {}
@@ -41,8 +42,12 @@ class WholeCalls:
 
     def description(self, targets: Sequence[Target]) -> Any:
         """Returns what `dropin.apply` needs to use the best kernel of each target."""
-        entries = [target.kernels[0].entry for target in targets]
-        return dropin.describe(entries, compile=self._compile, guards=self._guards)
+        return dropin.describe(
+            [target.kernels[0].entry for target in targets],
+            compile=self._compile,
+            guards=self._captured.guards,
+            trains=any(found.backward for found in self._captured.regions),
+        )
 
     def _with(self, targets: Sequence[Target]) -> Any:
         key = frozenset(targets)
