@@ -1,8 +1,7 @@
 """Parts of real models go through `warpsmith.optimize`, and keep their outputs and gradients."""
 
 import copy
-import functools
-import tempfile
+import shutil
 
 import pytest
 import torch
@@ -151,17 +150,21 @@ def test_outputs_and_gradients_match_with_trained_weights(kind, tmp_path):
     assert_close(fast(*fewer), original(*fewer), rtol=1e-3, atol=1e-4)
 
 
-def unusual_calls():
+def unusual_calls(compile):
     """Returns functions with their arguments. Lint would refuse the first three as rewards."""
     x, hidden = torch.randn(8, 64), torch.ones(64, 64).triu(1).bool()
     image = torch.randn(2, 8, 6, 6).contiguous(memory_format=torch.channels_last)
     return [
-        (lambda x: x * 0 + 1, (x,)),
+        (lambda x: (-x.abs()).relu() + 1, (x,)),
         (lambda x, y: x + 1e-9 * y, (x, x + 1)),
         (lambda x: x.t().clone(memory_format=torch.contiguous_format), (x,)),
         (lambda x, y: x.sin() * y, (torch.randn(8, 192)[:, 64:128], torch.randn(64).expand(8, 64))),
         (lambda x: (x.sigmoid(), x.mean((2, 3)), x.amax(1) > 0), (image,)),
-        (lambda x: x.bfloat16().float() * torch.arange(64), (x,)),
+        # Inductor removes a conversion to 16 bits and back before the back end sees the graph.
+        (
+            lambda x: x.bfloat16().float() * torch.arange(64),
+            (x.bfloat16().float() if compile else x,),
+        ),
         (lambda x, v: x * v.rsqrt() + v.log(), (x, torch.rand(8, 1) ** 8 + 1e-3)),
         (
             lambda scores, mask: (scores + mask).softmax(-1),
@@ -174,7 +177,7 @@ def unusual_calls():
 @pytest.mark.parametrize("compile_baseline", [False, True])
 def test_trivial_strided_masked_and_indexed_regions_verify(compile_baseline, tmp_path):
     torch.manual_seed(0)
-    calls = unusual_calls()
+    calls = unusual_calls(compile_baseline)
     examples = [lambda module, f=f, args=args: module(f, *args) for f, args in calls]
     fast = warpsmith.optimize(
         lambda function, *args: function(*args),
@@ -238,7 +241,6 @@ def test_a_call_without_a_kernel_is_explained_and_the_default_store_is_optional(
 ):
     (tmp_path / "file").touch()
     monkeypatch.setattr(installation, "cache", lambda: tmp_path / "file")
-    monkeypatch.setattr(tempfile, "mkdtemp", functools.partial(tempfile.mkdtemp, dir=tmp_path))
     monkeypatch.delenv("WARPSMITH_STORE", raising=False)
     rows, ids = torch.randn(100, 16, requires_grad=True), torch.randint(9, (32,))
     with torch.no_grad():
@@ -246,6 +248,7 @@ def test_a_call_without_a_kernel_is_explained_and_the_default_store_is_optional(
             lambda rows, ids: rows[ids].tanh(), (rows, ids), evaluations=1, **FORCED
         )
         assert "so the kernel store is" in fast.warpsmith_report["notes"][0]
+        shutil.rmtree(fast.warpsmith_report["store"])
         assert "the call fails" in dropin.fallback_reason(fast, rows, ids.float())
         assert "`ids` from 0 to 99" in dropin.fallback_reason(fast, rows, ids - 9)
     with pytest.warns(UserWarning, match="runs no Warpsmith kernel"):

@@ -113,7 +113,13 @@ def test_score_samples_triton(cluster, server):
 
 def test_optimize_on_a_cpu_keeps_its_search_if_the_model_answers_in_triton(tmp_path_factory):
     optimize = Command(tmp_path_factory.mktemp("o"))
-    optimize.serve("").script = lambda *_: ("says", reply(GOOD))
+    # The difference cancels near zero, which this task's tolerance does not allow.
+    accurate = GOOD.replace(
+        "tl.store(y + i, 2 * tl.sigmoid(4 * tl.load(x + i, i < n)) - 1, i < n)",
+        "v = 2 * tl.load(x + i, i < n)\n"
+        "    tl.store(y + i, tl.where(tl.abs(v) < 0.01, v, 2 * tl.sigmoid(2 * v) - 1), i < n)",
+    )
+    optimize.serve("").script = lambda *_: ("says", reply(accurate))
     flags = ("--model=scripted", "--no-compile", "--keep-slower", "--evaluations=2", "--json")
     report = json.loads(optimize.run("mine.py:tanh", *flags)[0])
     assert [kernel["policy"] for kernel in report["kernels"]] == ["search"]

@@ -46,8 +46,8 @@ def _host_sizes(problem: Any) -> dict[str, int]:
     problem.required = []
     try:
         seen = Seen(problem, {})
-    except Unusable:
-        return {}  # The module may still become a task in eval mode, or gets its refusal later.
+    except Exception:  # Dynamo runs modules that the importer cannot, and names a real fault.
+        return {}
     if seen.elements <= _MAX_HOST_ELEMENTS and seen.cost <= _MAX_HOST_OPERATIONS:
         return {}
     return {name: n for name, n in task.host_sizes(problem).items() if n != problem.sizes[name]}
