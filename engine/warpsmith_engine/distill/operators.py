@@ -69,7 +69,12 @@ _SUM = _fold("sum", "0", "a + b")
 _TOP = _fold("top", "-INFINITY", "a > b ? a : b")
 _EXPONENTIALS = _TOP + _fold("sum", "0", "a + b", "return fast_exp(v - top[j]);")
 _DEVIATIONS = _SUM + _fold("squares", "0", "a + b", "v -= sum[j] * (1.0f / size); return v * v;")
-_NORM = Reduction(_DEVIATIONS, "(value - sum[j] / size) * rsqrtf(squares[j] / size + 1e-5f)", True)
+# `rest` corrects the rounding error of the mean, which a constant row amplifies 300 times.
+_NORM = Reduction(
+    _DEVIATIONS + _fold("rest", "0", "a + b", "return v - sum[j] / size;"),
+    "(value - sum[j] / size - rest[j] / size) * rsqrtf(squares[j] / size + 1e-5f)",
+    True,
+)
 
 REDUCTIONS = {
     "sum": Reduction(_SUM, "sum[j]"),
