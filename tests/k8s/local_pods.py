@@ -89,14 +89,16 @@ class LocalPods:
         for each in container["env"]:
             if secret := each.get("valueFrom", {}).get("secretKeyRef"):
                 env[each["name"]] = (self.secrets / secret["name"] / secret["key"]).read_text()
+            elif each.get("valueFrom") == {"fieldRef": {"fieldPath": "metadata.name"}}:
+                env[each["name"]] = f"warpsmith-{pod}"
             else:
                 env[each["name"]] = self._localize(each["value"], pod, container)
         # A program has the same name as its Service, so only the arguments are localized.
         program, *arguments = container["args"]
-        words = [program, *(self._localize(word, pod, container) for word in arguments)]
+        arguments = [re.sub(r"\$\((\w+)\)", lambda found: env[found[1]], a) for a in arguments]
         with (self._folder / f"{pod}.log").open("a") as log:
             return subprocess.Popen(
-                [re.sub(r"\$\((\w+)\)", lambda found: env[found[1]], word) for word in words],
+                [program, *(self._localize(word, pod, container) for word in arguments)],
                 cwd=self._folder,
                 env=env,
                 stdin=subprocess.DEVNULL,
