@@ -20,7 +20,7 @@ from warpsmith.backend import kernel_calls
 Figures = dict[str, Any]
 _MIN_ROUNDS = 30
 # Timing ends when the median ratio's standard error is below this value, or when time is up.
-_STANDARD_ERROR = 0.004
+_STANDARD_ERROR, _MAX_SECONDS = 0.004, 20
 
 
 @dataclass(frozen=True)
@@ -29,7 +29,6 @@ class Settings:
     layers: int | None
     modes: list[str]
     evaluations: int
-    seconds: float
     progress: bool
 
 
@@ -58,7 +57,7 @@ def _speedups(call: Call, modules: dict[str, Any], settings: Settings) -> dict[s
     """Returns the median ratio of Inductor's time to each module's, over shuffled rounds."""
     ratios: dict[str, list[float]] = {name: [] for name in modules}
     names, order = list(modules), random.Random(0)
-    end = time.monotonic() + settings.seconds
+    end = time.monotonic() + _MAX_SECONDS
     while len(ratios["default"]) < _MIN_ROUNDS or (
         time.monotonic() < end and _standard_error(ratios["default"]) > _STANDARD_ERROR
     ):
