@@ -8,7 +8,7 @@ import torch
 
 from warpsmith.backend.capture import Sample
 from warpsmith.backend.region import TensorSpec
-from warpsmith.optimizer import budget, selection, timing
+from warpsmith.optimizer import budget, examples, selection, timing
 from warpsmith.optimizer.ranges import ranges_of
 
 
@@ -101,3 +101,16 @@ def test_a_gain_in_one_example_does_not_excuse_a_loss_in_another():
     assert selection.overall(["faster", "slower"]) == "slower"
     assert selection.overall(["tie", "faster"]) == "faster"
     assert selection.overall([]) == "tie"
+
+
+def test_an_example_in_eval_mode_leaves_the_module_as_it_was():
+    class Merging(torch.nn.Linear):
+        def train(self, mode=True):
+            self.weight.data += -1 if mode else 1
+            return super().train(mode)
+
+    module = torch.nn.Sequential(Merging(8, 8), torch.nn.Dropout())
+    x, weight = torch.randn(16, 8), module[0].weight.clone()
+    [listed] = [one for one in examples.examples_of(module, [x], True) if not one.is_implied]
+    assert listed.call(module).equal(module[0](x))
+    assert module[0].weight.equal(weight) and all(one.training for one in module.modules())

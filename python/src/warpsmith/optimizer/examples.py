@@ -105,8 +105,10 @@ def _function_example(name: str, call: Call) -> Example:
 
 
 def _in_eval_mode(call: Call, module: Any) -> Any:
+    """Sets only the flags, because a module's own `eval` may change weights, as LoRA's does."""
     training = [owner for owner in module.modules() if owner.training]
-    module.eval()
+    for owner in training:
+        owner.training = False
     try:
         return call(module)
     finally:
