@@ -49,15 +49,19 @@ def kernels_run(fast, plain, x):
     return kernel_calls() - before
 
 
-def test_one_example_serves_other_sizes_and_inductor_the_rest(region, tmp_path):
+def test_one_example_serves_other_sizes_and_inductor_the_rest(region, tmp_path, monkeypatch):
     Store(tmp_path).add(entry_for(region, GATE))
     module = Gate()
     fast = torch.compile(module, backend="warpsmith", options={"store": tmp_path})
     sizes = (4, 9, 40, 16)
     assert [kernels_run(fast, module, torch.randn(n, WIDTH)) for n in sizes] == [1, 1, 0, 1]
-    with torch.profiler.profile() as profile:
-        kernels_run(fast, module, torch.randn(50, WIDTH))
-    assert "warpsmith::region" not in {event.name for event in profile.events()}
+    # Outside the range, the compiled code must not even enter the region's fallback.
+    entered, site = [], dispatch._site
+    monkeypatch.setattr(dispatch, "_site", lambda name: entered.append(name) or site(name))
+    kernels_run(fast, module, torch.randn(50, WIDTH))
+    assert not entered
+    kernels_run(fast, module, torch.randn(9, WIDTH))
+    assert len(entered) == 1
 
 
 def test_a_training_step_runs_kernels_in_both_passes(tmp_path):
