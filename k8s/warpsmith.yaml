@@ -9,9 +9,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: coordinator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.3.0
+    helm.sh/chart: warpsmith-0.4.0
 spec:
   podSelector: {matchLabels: {"app.kubernetes.io/component":"coordinator","app.kubernetes.io/instance":"warpsmith","app.kubernetes.io/name":"warpsmith"}}
   policyTypes: [Ingress, Egress]
@@ -58,9 +58,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: learner
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.3.0
+    helm.sh/chart: warpsmith-0.4.0
 spec:
   podSelector: {matchLabels: {"app.kubernetes.io/component":"learner","app.kubernetes.io/instance":"warpsmith","app.kubernetes.io/name":"warpsmith"}}
   policyTypes: [Ingress, Egress]
@@ -107,9 +107,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: worker
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.3.0
+    helm.sh/chart: warpsmith-0.4.0
 spec:
   podSelector: {matchLabels: {"app.kubernetes.io/component":"worker","app.kubernetes.io/instance":"warpsmith","app.kubernetes.io/name":"warpsmith"}}
   policyTypes: [Ingress, Egress]
@@ -152,9 +152,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.3.0
+    helm.sh/chart: warpsmith-0.4.0
 spec:
   podSelector: {matchLabels: {"app.kubernetes.io/component":"gateway","app.kubernetes.io/instance":"warpsmith","app.kubernetes.io/name":"warpsmith"}}
   policyTypes: [Ingress, Egress]
@@ -184,9 +184,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: redis
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.3.0
+    helm.sh/chart: warpsmith-0.4.0
 spec:
   podSelector: {matchLabels: {"app.kubernetes.io/component":"redis","app.kubernetes.io/instance":"warpsmith","app.kubernetes.io/name":"warpsmith"}}
   policyTypes: [Ingress, Egress]
@@ -205,9 +205,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: test
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.3.0
+    helm.sh/chart: warpsmith-0.4.0
 spec:
   podSelector: {matchLabels: {"app.kubernetes.io/component":"test","app.kubernetes.io/instance":"warpsmith","app.kubernetes.io/name":"warpsmith"}}
   policyTypes: [Ingress, Egress]
@@ -236,9 +236,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: keys
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.3.0
+    helm.sh/chart: warpsmith-0.4.0
 spec:
   podSelector: {matchLabels: {"app.kubernetes.io/component":"keys","app.kubernetes.io/instance":"warpsmith","app.kubernetes.io/name":"warpsmith"}}
   policyTypes: [Ingress, Egress]
@@ -265,9 +265,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.3.0
+    helm.sh/chart: warpsmith-0.4.0
 spec:
   maxUnavailable: 1
   unhealthyPodEvictionPolicy: AlwaysAllow  # A gateway is not ready while the coordinator moves to another node.
@@ -287,9 +287,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: worker
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.3.0
+    helm.sh/chart: warpsmith-0.4.0
 spec:
   maxUnavailable: 100%
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -310,9 +310,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: keys
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.3.0
+    helm.sh/chart: warpsmith-0.4.0
 automountServiceAccountToken: false
 ---
 # Source: warpsmith/templates/keys.yaml
@@ -325,9 +325,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: keys
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.3.0
+    helm.sh/chart: warpsmith-0.4.0
 ---
 # Source: warpsmith/templates/keys.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -338,9 +338,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: keys
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.3.0
+    helm.sh/chart: warpsmith-0.4.0
 rules:
   - {apiGroups: [""], resources: [secrets], resourceNames: [warpsmith-keys], verbs: [get, patch]}
 ---
@@ -353,9 +353,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: keys
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.3.0
+    helm.sh/chart: warpsmith-0.4.0
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: warpsmith-keys}
 subjects:
   - {kind: ServiceAccount, name: warpsmith-keys, namespace: warpsmith}
@@ -369,9 +369,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: coordinator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.3.0
+    helm.sh/chart: warpsmith-0.4.0
 spec:
   selector:
     app.kubernetes.io/name: warpsmith
@@ -391,9 +391,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.3.0
+    helm.sh/chart: warpsmith-0.4.0
 spec:
   selector:
     app.kubernetes.io/name: warpsmith
@@ -411,9 +411,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: learner
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.3.0
+    helm.sh/chart: warpsmith-0.4.0
 spec:
   selector:
     app.kubernetes.io/name: warpsmith
@@ -432,9 +432,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: redis
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.3.0
+    helm.sh/chart: warpsmith-0.4.0
 spec:
   selector:
     app.kubernetes.io/name: warpsmith
@@ -452,9 +452,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.3.0
+    helm.sh/chart: warpsmith-0.4.0
 spec:
   replicas: 1
   selector:
@@ -469,8 +469,8 @@ spec:
         app.kubernetes.io/instance: warpsmith
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: warpsmith
-        app.kubernetes.io/version: 0.3.0
-        helm.sh/chart: warpsmith-0.3.0
+        app.kubernetes.io/version: 0.4.0
+        helm.sh/chart: warpsmith-0.4.0
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false  # WARPSMITH_... are settings
@@ -483,7 +483,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: gateway
-          image: registry.example.com/team/warpsmith-gateway:0.3.0
+          image: registry.example.com/team/warpsmith-gateway:0.4.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -542,9 +542,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: redis
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.3.0
+    helm.sh/chart: warpsmith-0.4.0
 spec:
   replicas: 1
   selector:
@@ -560,8 +560,8 @@ spec:
         app.kubernetes.io/instance: warpsmith
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: warpsmith
-        app.kubernetes.io/version: 0.3.0
-        helm.sh/chart: warpsmith-0.3.0
+        app.kubernetes.io/version: 0.4.0
+        helm.sh/chart: warpsmith-0.4.0
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false  # WARPSMITH_... are settings
@@ -574,7 +574,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: redis
-          image: registry.example.com/team/warpsmith-redis:0.3.0
+          image: registry.example.com/team/warpsmith-redis:0.4.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -628,9 +628,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: worker
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.3.0
+    helm.sh/chart: warpsmith-0.4.0
     pool: host
 spec:
   replicas: 1
@@ -649,8 +649,8 @@ spec:
         app.kubernetes.io/instance: warpsmith
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: warpsmith
-        app.kubernetes.io/version: 0.3.0
-        helm.sh/chart: warpsmith-0.3.0
+        app.kubernetes.io/version: 0.4.0
+        helm.sh/chart: warpsmith-0.4.0
         pool: host
     spec:
       automountServiceAccountToken: false
@@ -666,7 +666,7 @@ spec:
       terminationGracePeriodSeconds: 135
       containers:
         - name: worker
-          image: registry.example.com/team/warpsmith-worker:0.3.0
+          image: registry.example.com/team/warpsmith-worker:0.4.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -729,9 +729,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: coordinator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.3.0
+    helm.sh/chart: warpsmith-0.4.0
 spec:
   serviceName: warpsmith-coordinator
   replicas: 1
@@ -747,8 +747,8 @@ spec:
         app.kubernetes.io/instance: warpsmith
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: warpsmith
-        app.kubernetes.io/version: 0.3.0
-        helm.sh/chart: warpsmith-0.3.0
+        app.kubernetes.io/version: 0.4.0
+        helm.sh/chart: warpsmith-0.4.0
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false  # WARPSMITH_... are settings
@@ -761,7 +761,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: coordinator
-          image: registry.example.com/team/warpsmith-coordinator:0.3.0
+          image: registry.example.com/team/warpsmith-coordinator:0.4.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -845,9 +845,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: learner
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.3.0
+    helm.sh/chart: warpsmith-0.4.0
 spec:
   serviceName: warpsmith-learner
   replicas: 1
@@ -863,8 +863,8 @@ spec:
         app.kubernetes.io/instance: warpsmith
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: warpsmith
-        app.kubernetes.io/version: 0.3.0
-        helm.sh/chart: warpsmith-0.3.0
+        app.kubernetes.io/version: 0.4.0
+        helm.sh/chart: warpsmith-0.4.0
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false  # WARPSMITH_... are settings
@@ -877,7 +877,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: learner
-          image: registry.example.com/team/warpsmith-learner:0.3.0
+          image: registry.example.com/team/warpsmith-learner:0.4.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -961,9 +961,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: keys
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.3.0
+    helm.sh/chart: warpsmith-0.4.0
 spec:
   template:
     metadata:
@@ -972,8 +972,8 @@ spec:
         app.kubernetes.io/instance: warpsmith
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: warpsmith
-        app.kubernetes.io/version: 0.3.0
-        helm.sh/chart: warpsmith-0.3.0
+        app.kubernetes.io/version: 0.4.0
+        helm.sh/chart: warpsmith-0.4.0
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false  # WARPSMITH_... are settings
@@ -988,7 +988,7 @@ spec:
       restartPolicy: OnFailure
       containers:
         - name: keys
-          image: registry.example.com/team/warpsmith-tools:0.3.0
+          image: registry.example.com/team/warpsmith-tools:0.4.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
