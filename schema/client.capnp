@@ -192,6 +192,16 @@ struct GetRunScores {
   run @0 :UInt64 $Record.type("RunId");
 }
 
+struct GetValidationSamples {
+  # Asks for a page of a complete validation round's samples. Answered by ValidationSamples.
+  run @0 :UInt64 $Record.type("RunId");
+  round @1 :UInt32;  # the round's number
+  task @2 :Text $Record.type("TaskId");
+  # If set, the reply has only this task's samples, and includes their kernels and the task.
+  first @3 :UInt64;  # the number of samples to skip
+  count @4 :UInt32;  # the most samples to return; 0: as many as fit into a page
+}
+
 struct PauseRun {
   # An operator's: the run gets no new jobs; what is under way ends normally.
   run @0 :UInt64 $Record.type("RunId");
@@ -252,6 +262,7 @@ struct ClientRequest {
     putScore @23 :PutScore;
     listScores @24 :ListScores;
     getRunScores @25 :GetRunScores;
+    getValidationSamples @26 :GetValidationSamples;
   }
 }
 
@@ -298,6 +309,24 @@ enum ValidationState {
   abandoned @2;  # Its run has ended, or a restarted learner has lost its weights.
 }
 
+struct ValidationEstimates {
+  # A complete round's scores with 95 % intervals that treat the task as the sampling unit
+  # (common/model/validation_estimates.h). A figure is null if no evaluation contributes to it. With
+  # one task, the interval of a mean is unbounded, and JSON has null for an infinite end.
+  meanReward @0 :ScoreFigure $Record.optional;
+  correctRate @1 :ScoreFigure $Record.optional;
+  fastP @2 :ScoreFigure $Record.optional;  # This and the next are over eager PyTorch.
+  speedup @3 :ScoreFigure $Record.optional;
+  fastPCompile @4 :ScoreFigure $Record.optional;
+  # This and the next are over the baseline `compile`, and are null if it was never timed.
+  speedupCompile @5 :ScoreFigure $Record.optional;
+  compileTimedEvaluations @6 :Int64;  # correct evaluations that have a speed-up over `compile`
+  gain @7 :ScoreFigure $Record.optional;
+  # The geometric mean over tasks of this round's speed-up over eager divided by that of the first
+  # complete round. 1 means no gain. The first complete round has null.
+  gainTasks @8 :Int64;  # This many tasks have a speed-up in both rounds.
+}
+
 struct ValidationRound {
   # One evaluation of one version of a run's weights on its held-out tasks. The scores cover all
   # turns that were not masked, as those of `warpsmith.scores` do.
@@ -317,6 +346,31 @@ struct ValidationRound {
   speedup @13 :Float64;  # the geometric mean over the timed evaluations; 0 if there are none
   spent @14 :Spending;  # It does not count toward the run's limits.
   bestRound @15 :UInt32;  # the number of the round with the best checkpoint so far; 0: none
+  estimates @16 :ValidationEstimates $Record.optional;
+  # It is null until the round is complete, and if release 0.4 evaluated any part of the round.
+}
+
+struct ValidationSample {
+  # One evaluation of a validation round. A speed-up or a time is 0 if it was not measured.
+  task @0 :Text $Record.type("TaskId");
+  group @1 :UInt64 $Record.type("GroupId");  # With `episode`, it identifies the episode (AskSteps).
+  episode @2 :UInt32;
+  turn @3 :Int32;
+  outcome @4 :Text;  # as in EvaluationPoint; `infrastructure` is masked
+  reward @5 :Float64;
+  speedup @6 :Float64;  # over eager PyTorch
+  speedupCompile @7 :Float64;
+  candidateUs @8 :Float64;  # The times are geometric means over the timed cases.
+  eagerUs @9 :Float64;
+  compileUs @10 :Float64;
+  candidate @11 :Text;
+  # The kernel's source. It is empty unless the request names a task, or if retention deleted it.
+}
+
+struct ValidationSamples {
+  samples @0 :List(ValidationSample);  # in the order of the run's tasks, then by episode and turn
+  more @1 :Bool;  # Further samples follow the last one.
+  task @2 :Task $Record.optional;  # the task that the request names
 }
 
 struct ValidationStatus {
@@ -530,6 +584,7 @@ struct EvaluationPoint {
   rewardVersion @6 :UInt32 = 1;  # of the formula that gave the reward
   group @7 :UInt64 $Record.type("GroupId");  # that its episode belongs to
   episode @8 :UInt32;
+  speedupCompile @9 :Float64;  # over the baseline `compile`; 0 if not timed, or stored by release 0.4
 }
 
 struct History {
@@ -575,5 +630,6 @@ struct ClientReply {
     jobList @15 :JobList;
     scoreList @16 :ScoreList;
     scoreRow @17 :ScoreRow;
+    validationSamples @18 :ValidationSamples;
   }
 }

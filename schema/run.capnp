@@ -128,6 +128,7 @@ struct ValidationSettings {
   everySteps @0 :Int32 = 10;  # learner steps between two rounds
   samples @1 :Int32 = 1;  # episodes per task and round
   fastThreshold @2 :Float64 = 1;  # the p of fast_p
+  baselines @3 :List(Text);  # Validation episodes time these in addition to the run's baselines.
 }
 
 struct RunSpec $Record.message(17) {
