@@ -137,11 +137,13 @@ std::string StatusJson(const ClusterStatus& status) {
   return JsonLine(json);
 }
 
-std::string RunJson(const History& history, const BestTable& best, Json episodes) {
+std::string RunJson(const History& history, const BestTable& best, Json episodes,
+                    const Json& beside) {
   Json json = ToJson(history);
   json["best"] = ToJson(best.rows);
   json["scores"] = ToJson(ScoreRowOf("", SamplesOfRun(history.evaluations)));
   json["episodes"] = std::move(episodes);
+  json.update(beside);
   return JsonLine(json);
 }
 

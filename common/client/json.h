@@ -27,8 +27,9 @@ Json StepsJson(const StepsPage& page);
 Json JobJson(const JobStatus& status);
 
 // All that a report shows of one run: the History, the rows of the BestTable as "best", a ScoreRow
-// as "scores", and "episodes", a StepsJson each.
-std::string RunJson(const History& history, const BestTable& best, Json episodes = Json::array());
+// as "scores", and "episodes", a StepsJson each. The members of `beside` are added.
+std::string RunJson(const History& history, const BestTable& best, Json episodes = Json::array(),
+                    const Json& beside = Json::object());
 
 // `best --json`.
 std::string BestJson(const BestTable& best);

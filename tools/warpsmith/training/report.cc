@@ -17,6 +17,7 @@
 #include "tools/warpsmith/commands.h"
 #include "tools/warpsmith/process/html_page.h"
 #include "tools/warpsmith/terminal/show.h"
+#include "tools/warpsmith/training/validation_examples.h"
 
 namespace warpsmith {
 namespace {
@@ -97,6 +98,64 @@ Result<Json> FetchEpisodes(Client& client, const std::vector<TrajectoryId>& want
   return episodes;
 }
 
+// Returns all samples of a validation round, without their kernels.
+Result<std::vector<ValidationSample>> FetchRoundForReport(Client& client, RunId run,
+                                                          uint32_t round) {
+  std::vector<ValidationSample> samples;
+  for (bool more = true; more;) {
+    const GetValidationSamples ask{.run = run, .round = round, .first = samples.size()};
+    ASSIGN_OR_RETURN(auto page, client.Ask<ValidationSamples>(ask, kFetchLimit));
+    more = page.more && !page.samples.empty();
+    std::ranges::move(page.samples, std::back_inserter(samples));
+  }
+  return samples;
+}
+
+// Returns the sample with its kernel and its counts, and stores its task's definition in `task`.
+Result<Json> FetchTypicalSample(Client& client, RunId run, uint32_t round,
+                                const TypicalSample& typical, Task* task) {
+  const GetValidationSamples ask{
+      .run = run, .round = round, .task = typical.sample.task, .first = typical.index, .count = 1};
+  ASSIGN_OR_RETURN(auto page, client.Ask<ValidationSamples>(ask, kFetchLimit));
+  if (page.task) *task = std::move(*page.task);
+  Json json = ToJson(page.samples.empty() ? typical.sample : page.samples.front());
+  json["correct"] = typical.correct;
+  json["evaluations"] = typical.evaluations;
+  return json;
+}
+
+// Compares a few held-out tasks in the first and the last round. The best round is not used,
+// because its scores are biased upward. Returns null if there is nothing to compare.
+Result<Json> FetchValidationExamples(Client& client, RunId run, const History& history) {
+  if (history.validations.size() < 2) return Json();
+  const uint32_t first = history.validations.front().number;
+  const uint32_t last = history.validations.back().number;
+  const auto before = FetchRoundForReport(client, run, first);
+  // A coordinator of release 0.4 rejects the request.
+  if (!before && before.error().code == ErrorCode::kInvalidInput) return Json();
+  if (!before) return tl::unexpected(before.error());
+  ASSIGN_OR_RETURN(const auto after, FetchRoundForReport(client, run, last));
+  const ValidationExamples chosen = ChooseValidationExamples(*before, after);
+
+  Json json = Json::object();
+  json["ranked_tasks"] = chosen.ranked_tasks;
+  json["lost_tasks"] = chosen.lost_tasks;
+  json["solved_tasks"] = chosen.solved_tasks;
+  json["examples"] = Json::array();
+  for (const ValidationExample& example : chosen.examples) {
+    Task task{.id = example.after.sample.task};
+    ASSIGN_OR_RETURN(Json earlier, FetchTypicalSample(client, run, first, example.before, &task));
+    ASSIGN_OR_RETURN(Json later, FetchTypicalSample(client, run, last, example.after, &task));
+    Json shown = Json::object();
+    shown["rule"] = std::string(example.rule);
+    shown["task"] = ToJson(task);
+    shown["before"] = std::move(earlier);
+    shown["after"] = std::move(later);
+    json["examples"].push_back(std::move(shown));
+  }
+  return json;
+}
+
 Result<int> DrawPage(const std::string& module, const std::string& output,
                      const std::vector<std::string>& texts) {
   ASSIGN_OR_RETURN(const int status, WriteHtmlPage(module, output, texts));
@@ -126,7 +185,10 @@ Result<int> RunReport(const ReportOptions& options) {
     ASSIGN_OR_RETURN(const auto history, FetchHistory(client, run, kFetchLimit));
     ASSIGN_OR_RETURN(const auto best, FetchBestTable(client, run, kFetchLimit));
     ASSIGN_OR_RETURN(Json episodes, FetchEpisodes(client, EpisodesByInterest(history, best)));
-    texts.push_back(RunJson(history, best, std::move(episodes)));
+    ASSIGN_OR_RETURN(Json examples, FetchValidationExamples(client, run, history));
+    Json beside = Json::object();
+    beside["validation_examples"] = std::move(examples);
+    texts.push_back(RunJson(history, best, std::move(episodes), beside));
   }
   return DrawPage("warpsmith.report.runs", options.output, texts);
 }
