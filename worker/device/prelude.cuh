@@ -114,19 +114,13 @@ __device__ __forceinline__ float fast_tanh(float x, Yield...) {
 template <typename... Yield>
 __device__ __forceinline__ float fast_exp(float x, Yield...) { return __expf(x); }
 
-// A GPU has no faster forms of these functions. The host device's forms can be vectorized.
-#ifdef WARPSMITH_HOST_DEVICE
-#define WARPSMITH_FAST(name) warpsmith_##name
-#else
-#define WARPSMITH_FAST(name) name##f
-#endif
+// Neither device has faster forms of these functions.
 template <typename... Yield>
-__device__ __forceinline__ float fast_expm1(float x, Yield...) { return WARPSMITH_FAST(expm1)(x); }
+__device__ __forceinline__ float fast_expm1(float x, Yield...) { return expm1f(x); }
 template <typename... Yield>
-__device__ __forceinline__ float fast_log1p(float x, Yield...) { return WARPSMITH_FAST(log1p)(x); }
+__device__ __forceinline__ float fast_log1p(float x, Yield...) { return log1pf(x); }
 template <typename... Yield>
-__device__ __forceinline__ float fast_erf(float x, Yield...) { return WARPSMITH_FAST(erf)(x); }
-#undef WARPSMITH_FAST
+__device__ __forceinline__ float fast_erf(float x, Yield...) { return erff(x); }
 
 // std::numeric_limits of the half types, beside those of all others. By a template, of which only
 // what a text uses costs time to compile.

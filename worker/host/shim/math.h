@@ -5,10 +5,10 @@
 #include "std.h"
 #include "vector_math.h"
 
-#define WARPSMITH_MATH1(name)                                               \
-  extern "C" float name##f(float) noexcept;                                 \
+// Adds libm's double function, the overloads and the std:: names to a float function.
+#define WARPSMITH_OVERLOADS1(name)                                          \
   extern "C" double name(double) noexcept;                                  \
-  inline float name(float x) { return name##f(x); }                         \
+  __forceinline__ float name(float x) { return name##f(x); }                \
   template <typename T, typename = std::enable_if_t<std::is_integral_v<T>>> \
   inline double name(T x) {                                                 \
     return name(static_cast<double>(x));                                    \
@@ -17,6 +17,9 @@
   using ::name;                                                             \
   using ::name##f;                                                          \
   }
+#define WARPSMITH_MATH1(name)               \
+  extern "C" float name##f(float) noexcept; \
+  WARPSMITH_OVERLOADS1(name)
 #define WARPSMITH_MATH2(name)                                                                 \
   extern "C" float name##f(float, float) noexcept;                                            \
   extern "C" double name(double, double) noexcept;                                            \
@@ -32,14 +35,14 @@
   using ::name##f;                                                                            \
   }
 
-WARPSMITH_MATH1(exp);
+WARPSMITH_OVERLOADS1(exp);
 WARPSMITH_MATH1(exp2);
 WARPSMITH_MATH1(exp10);
-WARPSMITH_MATH1(expm1);
-WARPSMITH_MATH1(log);
+WARPSMITH_OVERLOADS1(expm1);
+WARPSMITH_OVERLOADS1(log);
 WARPSMITH_MATH1(log2);
 WARPSMITH_MATH1(log10);
-WARPSMITH_MATH1(log1p);
+WARPSMITH_OVERLOADS1(log1p);
 WARPSMITH_MATH1(sqrt);
 WARPSMITH_MATH1(cbrt);
 WARPSMITH_MATH1(sin);
@@ -50,8 +53,8 @@ WARPSMITH_MATH1(acos);
 WARPSMITH_MATH1(atan);
 WARPSMITH_MATH1(sinh);
 WARPSMITH_MATH1(cosh);
-WARPSMITH_MATH1(tanh);
-WARPSMITH_MATH1(erf);
+WARPSMITH_OVERLOADS1(tanh);
+WARPSMITH_OVERLOADS1(erf);
 WARPSMITH_MATH1(erfc);
 WARPSMITH_MATH1(floor);
 WARPSMITH_MATH1(ceil);

@@ -1,98 +1,175 @@
-// Host device: the fast float functions. They have no calls and no tables, so g++ vectorizes the
-// loops that use them. A vector and a scalar evaluation give the same bits, as on a GPU.
+// Host device: the float functions that most kernels use. They have no calls, tables or branches,
+// so g++ vectorizes the loops that use them. Every operation is correctly rounded, so the results
+// have the same bits in scalar and vector code and on every CPU.
+//
+// Each function stays within the error that the CUDA programming guide documents for it. The
+// polynomials are minimax fits of the relative error of the result.
 #pragma once
 
 #include "types.h"
 
-// The argument of exp is split as x = exponent * log(2) + r, where |r| <= log(2) / 2.
-struct warpsmith_exp_parts {
-  int exponent;
-  float expm1_of_r;
-};
+// The functions are constexpr because g++ also accepts libm's functions in constant expressions.
+#define WARPSMITH_INLINE constexpr __forceinline__
 
-// x is at least -104. The polynomial is that of Cephes' expf (Moshier, 1992).
-__forceinline__ warpsmith_exp_parts warpsmith_split_exp(float x) {
-  const float highest = 89.0f;  // Its exp overflows.
-  const float bounded = x > highest ? highest : x;
-  // Adding 1.5 * 2^23 rounds to an integer, and leaves that integer in the low bits.
-  const float shifter = 12582912.0f;
-  const float shifted = bounded * 1.44269504088896341f + shifter;
-  const float n = shifted - shifter;
-  const float r = (bounded - n * 0.693359375f) + n * 2.12194440e-4f;
-  float p = 1.9875691500e-4f;
-  p = p * r + 1.3981999507e-3f;
-  p = p * r + 8.3334519073e-3f;
-  p = p * r + 4.1665795894e-2f;
-  p = p * r + 1.6666665459e-1f;
-  p = p * r + 5.0000001201e-1f;
-  return {__builtin_bit_cast(int, shifted) - __builtin_bit_cast(int, shifter), p * r * r + r};
+WARPSMITH_INLINE int warpsmith_int(float x) { return __builtin_bit_cast(int, x); }
+WARPSMITH_INLINE float warpsmith_float(int bits) { return __builtin_bit_cast(float, bits); }
+
+// Returns `condition ? a : b` without a branch. g++ duplicates the code that follows a branch with
+// a constant operand, and then often fails to vectorize it.
+WARPSMITH_INLINE int warpsmith_select(bool condition, int a, int b) {
+  return b ^ ((a ^ b) & -static_cast<int>(condition));
+}
+WARPSMITH_INLINE float warpsmith_select(bool condition, float a, float b) {
+  return warpsmith_float(warpsmith_select(condition, warpsmith_int(a), warpsmith_int(b)));
 }
 
-__forceinline__ float warpsmith_power_of_two(int exponent) {
-  return __builtin_bit_cast(float, static_cast<unsigned int>(exponent + 127) << 23);
+// Returns the smaller of x and a positive limit in one instruction. A NaN may become the limit.
+WARPSMITH_INLINE float warpsmith_at_most(float x, float limit) {
+  const int bits = warpsmith_int(x);
+  const int highest = warpsmith_int(limit);
+  return warpsmith_float(bits < highest ? bits : highest);
 }
 
-__forceinline__ float __expf(float x) {
-  // A product that underflows is slow on some CPUs, and masked logits would all cause one.
-  const bool underflows = x < -104.0f;
-  const warpsmith_exp_parts parts = warpsmith_split_exp(underflows ? 0.0f : x);
-  // The scale has two factors, because 2^128 and 2^-127 are not normal floats.
-  const int half = parts.exponent >> 1;
-  const float result = (parts.expm1_of_r + 1.0f) * warpsmith_power_of_two(half) *
-                       warpsmith_power_of_two(parts.exponent - half);
-  return underflows ? 0.0f : result;
+// Evaluates a polynomial by Horner's rule. The constant coefficient comes first.
+WARPSMITH_INLINE float warpsmith_horner(float x, float c0, float c1, float c2) {
+  return __builtin_fmaf(__builtin_fmaf(c2, x, c1), x, c0);
+}
+WARPSMITH_INLINE float warpsmith_horner(float x, float c0, float c1, float c2, float c3, float c4) {
+  return warpsmith_horner(x, c0, c1, warpsmith_horner(x, c2, c3, c4));
 }
 
-__forceinline__ float warpsmith_expm1(float x) {
-  const warpsmith_exp_parts parts = warpsmith_split_exp(x < -18.0f ? -18.0f : x);
-  const float half_scale = warpsmith_power_of_two(parts.exponent - 1);
-  const float result = 2.0f * (half_scale * parts.expm1_of_r + (half_scale - 0.5f));
-  return __builtin_fabsf(x) < 0x1p-25f ? x : result;
+// ---- exponentials
+
+// Adding this number rounds a float to an integer, and leaves that integer in the low bits.
+constexpr float warpsmith_shifter = 0x1.8p23f;
+constexpr float warpsmith_log2e = 1.44269504f;
+constexpr float warpsmith_ln2 = 0.693147182f;
+constexpr float warpsmith_ln2_low = -1.90465430e-9f;
+
+// Returns x - n * log(2).
+WARPSMITH_INLINE float warpsmith_reduce(float x, float n) {
+  return __builtin_fmaf(n, -warpsmith_ln2_low, __builtin_fmaf(n, -warpsmith_ln2, x));
 }
 
-__forceinline__ float __tanhf(float x) {
+// Returns 2^n for `shifted` = n + warpsmith_shifter + 127.
+WARPSMITH_INLINE float warpsmith_power_of_two(float shifted) {
+  return warpsmith_float(warpsmith_int(shifted) << 23);
+}
+
+// Returns x * 2^n for `shifted` = n + warpsmith_shifter + 254. Two factors cover overflows and
+// subnormal results. Both are zero for n = -254.
+WARPSMITH_INLINE float warpsmith_scale(float x, float shifted) {
+  const int first = warpsmith_int(shifted) << 22 & 0x7f800000;
+  const unsigned int both = static_cast<unsigned int>(warpsmith_int(shifted)) << 23;
+  return x * warpsmith_float(first) * warpsmith_float(static_cast<int>(both - first));
+}
+
+// Returns exp(r) for |r| <= log(2) / 2.
+WARPSMITH_INLINE float warpsmith_exp_reduced(float r) {
+  const float p = warpsmith_horner(r, 0.9999997f, 0.49999148f, 0.16667649f, 0.041898157f, 0.00828962f);
+  return __builtin_fmaf(p, r, 1.0f);
+}
+
+WARPSMITH_INLINE float expf(float x) {
+  // A product that underflows is slow on some CPUs, and masked logits would all cause one. These
+  // arguments therefore get n = -254.
+  x = warpsmith_select(x < -104.0f, -176.0f, x);
+  const float shifter = warpsmith_shifter + 254;
+  // The remainder comes from the unbounded argument, so it propagates a NaN.
+  const float shifted = __builtin_fmaf(warpsmith_at_most(x, 89.0f), warpsmith_log2e, shifter);
+  return warpsmith_scale(warpsmith_exp_reduced(warpsmith_reduce(x, shifted - shifter)), shifted);
+}
+
+WARPSMITH_INLINE float expm1f(float x) {
+  const float bounded = warpsmith_select(x < -18.0f, -18.0f, x);
+  const float shifter = warpsmith_shifter + 126;  // The scale is halved, because n can be 128.
+  // The offset puts r into [-0.288, 0.406], so that the result for n = 1 is at least 0.5 and
+  // cancels fewer bits.
+  const float shifted =
+      __builtin_fmaf(warpsmith_at_most(bounded, 89.0f), warpsmith_log2e, -0.085f) + shifter;
+  const float r = warpsmith_reduce(bounded, shifted - shifter);
+  const float p = warpsmith_horner(r, 0.5000001f, 0.16666585f, 0.041659717f, 0.008358687f, 0.0014597747f);
+  const float scale = warpsmith_power_of_two(shifted);
+  const float half = __builtin_fmaf(scale, __builtin_fmaf(p * r, r, r), scale - 0.5f);
+  return warpsmith_select(__builtin_fabsf(x) < 0x1p-25f, x, half + half);
+}
+
+// Returns expm1(x) for |x| <= 21. The rounding error of log(2) grows with |x|, where tanh and erf
+// no longer depend on it.
+WARPSMITH_INLINE float warpsmith_expm1_bounded(float x) {
+  const float shifter = warpsmith_shifter + 127;
+  const float shifted = __builtin_fmaf(x, warpsmith_log2e, shifter);
+  const float r = __builtin_fmaf(shifted - shifter, -warpsmith_ln2, x);
+  const float high = __builtin_fmaf(0.00019763333f, r, 0.0013932327f);
+  const float p = warpsmith_horner(r, 0.5f, 0.16666666f, 0.041666493f, 0.008333544f, high);
+  const float scale = warpsmith_power_of_two(shifted);
+  return __builtin_fmaf(scale, __builtin_fmaf(p * r, r, r), scale - 1.0f);
+}
+
+WARPSMITH_INLINE float tanhf(float x) {
   const float size = __builtin_fabsf(x);
-  const float power = warpsmith_expm1(size > 10.0f ? 20.0f : 2.0f * size);
+  const float power = warpsmith_expm1_bounded(warpsmith_select(size > 10.0f, 20.0f, size + size));
   return __builtin_copysignf(power / (power + 2.0f), x);
 }
 
-// With x = 2^exponent * (1 + f) and s = f / (2 + f), log(1 + f) is the series of 2 * atanh(s).
-__forceinline__ float __logf(float x) {
-  const bool subnormal = x < 0x1p-126f;
-  const int bits = __builtin_bit_cast(int, x * (subnormal ? 0x1p23f : 1.0f));
-  const int exponent = (bits - __builtin_bit_cast(int, 0.70710678f)) >> 23;
-  const float f = __builtin_bit_cast(float, bits - exponent * (1 << 23)) - 1.0f;
-  const float s = f / (2.0f + f);
-  const float z = s * s;
-  const float tail = z * (2.0f / 3 + z * (2.0f / 5 + z * (2.0f / 7 + z * (2.0f / 9))));
-  const float n = static_cast<float>(exponent) - (subnormal ? 23.0f : 0.0f);
-  const float result = n * 0.693359375f + (f - (s * (f - tail) + n * 2.12194440e-4f));
-  const float infinity = __builtin_inff();
-  const float special = x == 0 ? -infinity : x > 0 ? infinity : __builtin_nanf("");
-  return (x > 0) & (x < infinity) ? result : special;
+// erf(a) is -expm1(log(erfc(a))), and the polynomial fits -log(erfc(a)) / a - 1 on [0, 4].
+WARPSMITH_INLINE float erff(float x) {
+  const float size = __builtin_fabsf(x);
+  const float a = warpsmith_select(size > 4.0f, 4.0f, size);
+  const float high = warpsmith_horner(a, -0.00016951175f, 0.0016756874f, -0.0006373708f, 0.00011886361f, -9.388222e-06f);
+  const float p = warpsmith_horner(a, 0.12837917f, 0.63661957f, 0.102776304f, -0.01914782f, high);
+  return __builtin_copysignf(warpsmith_expm1_bounded(-__builtin_fmaf(p, a, a)), x);
 }
 
-__forceinline__ float warpsmith_log1p(float x) {
+// ---- logarithms
+
+// A positive number is 2^exponent * (1 + fraction), where the fraction is in [-0.25, 0.5).
+struct warpsmith_log_parts {
+  float exponent;
+  float fraction;
+};
+
+WARPSMITH_INLINE warpsmith_log_parts warpsmith_split_log(float x) {
+  // Converting a subnormal number's bits normalizes it, and avoids a slow subnormal product.
+  const int normalized = warpsmith_int(static_cast<float>(warpsmith_int(x))) - (149 << 23);
+  const int bits = warpsmith_select(x < 0x1p-126f, normalized, warpsmith_int(x));
+  const int offset = bits - warpsmith_int(0.75f);
+  return {static_cast<float>(offset >> 23),
+          warpsmith_float((offset & 0x7fffff) + warpsmith_int(0.75f)) - 1.0f};
+}
+
+// Returns (log1p(f) - f) / f for f in [-0.25, 0.5].
+WARPSMITH_INLINE float warpsmith_log_tail(float f) {
+  const float high = warpsmith_horner(f, -0.16646987f, 0.14478253f, -0.13163997f, 0.10469738f, -0.045121204f);
+  return f * warpsmith_horner(f, -0.5f, 0.3333345f, -0.25000104f, 0.19990821f, high);
+}
+
+// Returns `result` if x is positive and finite, and otherwise the logarithm of x.
+WARPSMITH_INLINE float warpsmith_log_special(float x, float result) {
+  result = warpsmith_select(x < __builtin_inff(), result, x);
+  result = warpsmith_select(x == 0, -__builtin_inff(), result);
+  return warpsmith_select(x < 0, __builtin_nanf(""), result);
+}
+
+WARPSMITH_INLINE float logf(float x) {
+  const warpsmith_log_parts parts = warpsmith_split_log(x);
+  const float f = parts.fraction;
+  const float log1p = __builtin_fmaf(warpsmith_log_tail(f), f, f);
+  return warpsmith_log_special(x, __builtin_fmaf(parts.exponent, warpsmith_ln2, log1p));
+}
+
+// The rounded sum 1 + x gives only the exponent e. The fraction is (1 + x) * 2^-e - 1, which is
+// computed from x itself. The signs of the terms keep the sign of a zero.
+WARPSMITH_INLINE float log1pf(float x) {
   const float sum = 1.0f + x;
-  // This term restores what the sum's rounding lost. It is NaN if the sum is zero or infinite.
-  const float lost = (x - (sum - 1.0f)) / sum;
-  return __builtin_copysignf(__logf(sum) + (lost == lost ? lost : 0.0f), x);
+  const int minus_e = (warpsmith_int(0.75f) + 0x7fffff - warpsmith_int(sum)) & -0x800000;
+  const float scale = warpsmith_float(warpsmith_int(4.0f) + minus_e);  // 2^-e alone may be subnormal.
+  const float f = warpsmith_float(warpsmith_int(x) + minus_e) - __builtin_fmaf(scale, -0.25f, 1.0f);
+  const float log1p = __builtin_fmaf(warpsmith_log_tail(f), f, f);
+  return warpsmith_log_special(
+      sum, __builtin_fmaf(static_cast<float>(minus_e), -0x1p-23f * warpsmith_ln2, log1p));
 }
 
-// erf(x) is t / sqrt(1 + t^2), where the polynomial is a minimax fit of t / x - 1 on [0, 4]. An
-// explicit fused multiply-add rounds alike on every CPU.
-__forceinline__ float warpsmith_erf(float x) {
-  const float square = x * x;
-  float p = 2.18812602e-7f;
-  p = __builtin_fmaf(p, square, -1.59310127e-6f);
-  p = __builtin_fmaf(p, square, 2.51249912e-5f);
-  p = __builtin_fmaf(p, square, 9.33395640e-5f);
-  p = __builtin_fmaf(p, square, 1.46018877e-3f);
-  p = __builtin_fmaf(p, square, 1.25898030e-2f);
-  p = __builtin_fmaf(p, square, 8.04802924e-2f);
-  p = __builtin_fmaf(p, square, 3.42219710e-1f);
-  p = __builtin_fmaf(p, square, 1.28379211e-1f);
-  const float t = __builtin_fmaf(x, p, x);
-  const float result = t / __builtin_sqrtf(__builtin_fmaf(t, t, 1.0f));
-  return square > 16.0f ? __builtin_copysignf(1.0f, x) : result;
-}
+WARPSMITH_INLINE float __expf(float x) { return expf(x); }
+WARPSMITH_INLINE float __logf(float x) { return logf(x); }
+WARPSMITH_INLINE float __tanhf(float x) { return tanhf(x); }
