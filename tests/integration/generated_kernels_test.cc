@@ -222,17 +222,17 @@ TEST(GeneratedKernels, ExpensiveValuesAreCorrectInEveryCache) {
   }
 }
 
-// Returns whether a candidate has an instruction that takes eight square roots at once.
+// Returns whether a candidate has an instruction that takes 8 or 16 square roots at once.
 bool HasVectorSquareRoot(const std::string& source) {
   const TempDirectory folder = TempDirectory::Make("warpsmith-disassembly-").value();
   EXPECT_TRUE(WriteText(folder.path() / "candidate", MustCompile(source).binary));
-  return RunTool({"/bin/sh", "-c", "objdump -d candidate | grep -q 'vsqrtps.*ymm'"}, folder.path(),
+  return RunTool({"/bin/sh", "-c", "objdump -d candidate | grep -q 'vsqrtps.*[yz]mm'"}, folder.path(),
                  {})
       .ok;
 }
 
 TEST(GeneratedKernels, DefaultReductionsOfFastFunctionsAreVectorizedOnTheHost) {
-  if (!HasVectorsOfV3()) GTEST_SKIP() << "this CPU lacks AVX2";
+  if (HostInstructionSet() == "x86-64") GTEST_SKIP() << "this CPU lacks AVX2";
   const auto source_of = [](const std::string& function, size_t axis, Choices choices) {
     Graph graph;
     const NodeId x =

@@ -341,11 +341,7 @@ CompileResult CompileInFolder(const Tools& tools, const std::filesystem::path& f
 
   std::vector<std::string> compile = {tools.toolchain.gxx};
   compile.insert(compile.end(), kCompilerFlags.begin(), kCompilerFlags.end());
-  if (HasVectorsOfV3()) {
-    compile.push_back("-march=x86-64-v3");
-    // Copies as wide as the vectors: two halves stored and read back as one vector stall the CPU.
-    compile.push_back("-mmove-max=256");
-  }
+  for (std::string& flag : HostVectorFlags()) compile.push_back(std::move(flag));
   const auto plugin = tools.options.share / "runtime/gcc_plugin.so";
   if (TakesPlugin(tools.toolchain.gxx, plugin, tools.options.own_group))
     compile.push_back("-fplugin=" + plugin.string());

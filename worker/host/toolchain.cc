@@ -96,15 +96,29 @@ std::vector<fs::path> FilesOf(const Toolchain& toolchain, const std::vector<fs::
   return {files.begin(), files.end()};
 }
 
-bool HasVectorsOfV3() {
-  return __builtin_cpu_supports("avx2") && __builtin_cpu_supports("bmi2") &&
-         __builtin_cpu_supports("fma") && __builtin_cpu_supports("f16c");
+std::string_view HostInstructionSet() {
+  if (!__builtin_cpu_supports("avx2") || !__builtin_cpu_supports("bmi2") ||
+      !__builtin_cpu_supports("fma") || !__builtin_cpu_supports("f16c"))
+    return "x86-64";
+  const bool avx512 = __builtin_cpu_supports("avx512f") && __builtin_cpu_supports("avx512bw") &&
+                      __builtin_cpu_supports("avx512cd") && __builtin_cpu_supports("avx512dq") &&
+                      __builtin_cpu_supports("avx512vl");
+  return avx512 ? "x86-64-v4" : "x86-64-v3";
+}
+
+// Copies are as wide as the vectors, because two halves that are stored and read back as one vector
+// stall the CPU.
+std::vector<std::string> HostVectorFlags() {
+  const std::string_view level = HostInstructionSet();
+  if (level == "x86-64-v4")
+    return {"-march=x86-64-v4", "-mprefer-vector-width=512", "-mmove-max=512"};
+  if (level == "x86-64-v3") return {"-march=x86-64-v3", "-mmove-max=256"};
+  return {};
 }
 
 std::string HostToolkit() {
   const std::string version = GxxVersion();
-  return (version.empty() ? "no g++" : "g++ " + version) +
-         (HasVectorsOfV3() ? ", x86-64-v3" : ", x86-64");
+  return (version.empty() ? "no g++" : "g++ " + version) + ", " + std::string(HostInstructionSet());
 }
 
 }  // namespace warpsmith

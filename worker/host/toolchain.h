@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <initializer_list>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace warpsmith {
@@ -23,9 +24,13 @@ struct Toolchain {
 std::vector<std::filesystem::path> FilesOf(const Toolchain& toolchain,
                                            const std::vector<std::filesystem::path>& others);
 
-// A candidate runs where it is compiled, so it may use what this CPU has: the vectors of x86-64-v3.
-// Without contraction the results are the same.
-bool HasVectorsOfV3();
+// Returns the highest of "x86-64-v4", "x86-64-v3" and "x86-64" that this CPU supports. A candidate
+// runs where it is compiled, so it uses this level. Without contraction, every level gives the same
+// results.
+[[nodiscard]] std::string_view HostInstructionSet();
+
+// Returns the g++ flags that select this level and its full vector width.
+[[nodiscard]] std::vector<std::string> HostVectorFlags();
 
 // "g++ 12.2.0, x86-64-v3": two machines that say the same make the same of a text. Asks g++, which
 // takes some milliseconds.

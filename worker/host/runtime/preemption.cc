@@ -10,7 +10,7 @@ extern "C" {
 // A point calls while its gate is above zero. That of an update counts down; that of all waits is
 // the number of those who are kept from running.
 std::atomic<int32_t> warpsmith_gates[warpsmith::host::kGates];
-bool warpsmith_has_avx = false;  // point.S
+uint32_t warpsmith_vector_bytes = 16;  // point.S saves vector registers of this width.
 }
 
 namespace warpsmith::host {
@@ -82,7 +82,8 @@ void BeforeWait() {
 }  // namespace
 
 void StartStandIns(void (*work)()) {
-  warpsmith_has_avx = __builtin_cpu_supports("avx");
+  if (__builtin_cpu_supports("avx")) warpsmith_vector_bytes = 32;
+  if (__builtin_cpu_supports("avx512bw")) warpsmith_vector_bytes = 64;
   work_on_launch = work;
   for (StandIn& stand_in : stand_ins) StartThread(StandInMain, &stand_in);
 }

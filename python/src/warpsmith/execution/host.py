@@ -31,6 +31,11 @@ _FLAGS = (
     "-fcf-protection=none -ffp-contract=off -fno-math-errno -fno-trapping-math -nostdinc "
     "-nostdinc++ -w -fPIC -fvisibility=hidden"
 ).split()
+# These are the flags of HostVectorFlags in worker/host/toolchain.cc.
+_VECTOR_FLAGS = {
+    "AVX2": ["-march=x86-64-v3", "-mmove-max=256"],
+    "AVX512": ["-march=x86-64-v4", "-mprefer-vector-width=512", "-mmove-max=512"],
+}
 _UNIT = """#include "parts.h"
 #include "entry.h"
 #include "barred.h"
@@ -63,8 +68,7 @@ def _run(command: Sequence[Any], folder: pathlib.Path) -> str:
 def _flags(host: pathlib.Path, folder: pathlib.Path) -> list[str]:
     # Unrolling keeps a kernel's short vectors in registers, and changes no result.
     flags = [*_FLAGS, "-fpeel-loops", f"-I{host / 'shim'}", f"-I{host / 'include'}"]
-    if torch.backends.cpu.get_cpu_capability().startswith("AVX"):
-        flags += ["-march=x86-64-v3", "-mmove-max=256"]
+    flags += _VECTOR_FLAGS.get(torch.backends.cpu.get_cpu_capability(), [])
     plugin = [f"-fplugin={host / 'runtime/gcc_plugin.so'}", "-fplugin-arg-gcc_plugin-in_process"]
     try:
         _run(["g++", *plugin, "-fsyntax-only", "-nostdinc", "-x", "c++", "/dev/null"], folder)
