@@ -37,4 +37,17 @@ Result<History> FetchHistory(Client& client, RunId run, Duration timeout) {
   return history;
 }
 
+Result<ValidationSamples> FetchValidationSamples(Client& client, RunId run, uint32_t round,
+                                                 const TaskId& task, Duration timeout) {
+  GetValidationSamples ask{.run = run, .round = round, .task = task};
+  ASSIGN_OR_RETURN(ValidationSamples all, client.Ask<ValidationSamples>(ask, timeout));
+  while (all.more) {
+    ask.first = all.samples.size();
+    ASSIGN_OR_RETURN(ValidationSamples page, client.Ask<ValidationSamples>(ask, timeout));
+    all.more = page.more && !page.samples.empty();
+    std::ranges::move(page.samples, std::back_inserter(all.samples));
+  }
+  return all;
+}
+
 }  // namespace warpsmith

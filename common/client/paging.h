@@ -8,5 +8,10 @@ namespace warpsmith {
 // `timeout` applies to each page.
 [[nodiscard]] Result<BestTable> FetchBestTable(Client& client, RunId run, Duration timeout);
 [[nodiscard]] Result<History> FetchHistory(Client& client, RunId run, Duration timeout);
+// Returns the samples of a complete validation round. If `task` is not empty, it returns only that
+// task's samples, with their kernels.
+[[nodiscard]] Result<ValidationSamples> FetchValidationSamples(Client& client, RunId run,
+                                                               uint32_t round, const TaskId& task,
+                                                               Duration timeout);
 
 }  // namespace warpsmith

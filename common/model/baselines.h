@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "common/base/result.h"
+#include "schema/outcome.h"
 #include "schema/task.h"
 
 namespace warpsmith {
@@ -19,6 +20,9 @@ inline constexpr std::array<std::string_view, 2> kCompiledBaselines = {kCompileB
 
 // Returns kInvalidInput, with the known names, if a name is not that of a compiled baseline.
 [[nodiscard]] Status CheckBaselines(std::span<const std::string> names);
+
+// Returns the speed-up over `compile`, or 0 unless the outcome is correct and was timed against it.
+[[nodiscard]] double SpeedupOverCompile(const Outcome& outcome);
 
 // Returns the precision under which baselines may use TF32 only where candidates may. PyTorch's
 // default allows it in the baselines' convolutions, but not in a candidate's library steps.

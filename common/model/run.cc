@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "common/model/baselines.h"
 #include "common/model/policy_kind.h"
 #include "common/model/validation.h"
 
@@ -41,10 +40,6 @@ bool HasCritic(Objective objective) {
 
 bool Imitates(Objective objective) {
   return objective == Objective::kSupervised || objective == Objective::kRejection;
-}
-
-bool ScreensAgainstCompile(const RunSpec& spec) {
-  return std::ranges::find(spec.baselines, kCompileBaseline) != spec.baselines.end();
 }
 
 std::vector<std::string> DemonstrationFor(const RunSpec& spec, size_t tasks, const TaskId& task,

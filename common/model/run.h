@@ -24,9 +24,6 @@ bool TrainsAllWeights(const RunSpec& spec);
 bool HasCritic(Objective objective);
 bool Imitates(Objective objective);
 
-// Returns whether the run names the baseline `compile`.
-bool ScreensAgainstCompile(const RunSpec& spec);
-
 // Returns the kernels that an episode of supervised fine-tuning plays, or nothing if its task has
 // no demonstration. A task's episodes take its demonstrations in turn. `tasks` is the number
 // of the run's training tasks.

@@ -23,19 +23,19 @@ double StudentQuantile(size_t degrees) {
 template <typename RateOfProblem>
 std::optional<ScoreEstimate> MeanRate(std::span<const ProblemSamples> problems,
                                       const RateOfProblem& rate_of) {
-  double sum = 0, n = 0;
-  for (const ProblemSamples& samples : problems) {
-    if (samples.empty()) continue;
-    sum += rate_of(samples);
-    ++n;
+  std::vector<ProblemSum> rates;
+  for (const ProblemSamples& samples : problems)
+    if (!samples.empty()) rates.push_back({.sum = rate_of(samples), .count = 1});
+  return ClusteredRate(rates);
+}
+
+ProblemSum TotalOf(std::span<const ProblemSum> problems) {
+  ProblemSum all;
+  for (const ProblemSum& problem : problems) {
+    all.sum += problem.sum;
+    all.count += problem.count;
   }
-  if (n == 0) return std::nullopt;
-  const double z2 = kNormalQuantile * kNormalQuantile, rate = sum / n;
-  const double center = (sum + z2 / 2) / (n + z2);
-  const double half = kNormalQuantile * std::sqrt(sum * (1 - rate) + z2 / 4) / (n + z2);
-  return ScoreEstimate{.value = rate,
-                       .low = std::clamp(center - half, 0.0, rate),
-                       .high = std::clamp(center + half, rate, 1.0)};
+  return all;
 }
 
 template <typename Predicate>
@@ -48,6 +48,45 @@ std::optional<ScoreEstimate> MeanShare(std::span<const ProblemSamples> problems,
 }
 
 }  // namespace
+
+std::optional<ScoreEstimate> ClusteredMean(std::span<const ProblemSum> problems) {
+  const ProblemSum all = TotalOf(problems);
+  if (all.count == 0) return std::nullopt;
+  const double mean = all.sum / all.count;
+  size_t clusters = 0;
+  double squares = 0;
+  for (const ProblemSum& problem : problems) {
+    if (problem.count > 0) ++clusters;
+    squares += std::pow(problem.sum - problem.count * mean, 2);
+  }
+  double half = std::numeric_limits<double>::infinity();
+  if (clusters > 1) {
+    const auto n = static_cast<double>(clusters);
+    half = StudentQuantile(clusters - 1) * std::sqrt(squares * n / (n - 1)) / all.count;
+  }
+  return ScoreEstimate{.value = mean, .low = mean - half, .high = mean + half};
+}
+
+std::optional<ScoreEstimate> ClusteredGeometricMean(std::span<const ProblemSum> logs) {
+  const auto mean = ClusteredMean(logs);
+  if (!mean) return std::nullopt;
+  return ScoreEstimate{
+      .value = std::exp(mean->value), .low = std::exp(mean->low), .high = std::exp(mean->high)};
+}
+
+std::optional<ScoreEstimate> ClusteredRate(std::span<const ProblemSum> problems) {
+  const ProblemSum all = TotalOf(problems);
+  if (all.count == 0) return std::nullopt;
+  double squares = 0;
+  for (const ProblemSum& problem : problems) squares += problem.count * problem.count;
+  const double n = all.count * all.count / squares, rate = all.sum / all.count, hits = rate * n;
+  const double z2 = kNormalQuantile * kNormalQuantile;
+  const double center = (hits + z2 / 2) / (n + z2);
+  const double half = kNormalQuantile * std::sqrt(hits * (1 - rate) + z2 / 4) / (n + z2);
+  return ScoreEstimate{.value = rate,
+                       .low = std::clamp(center - half, 0.0, rate),
+                       .high = std::clamp(center + half, rate, 1.0)};
+}
 
 void ScoredSample::AddTurn(std::string_view outcome, double turn_speedup) {
   compiled = compiled || (outcome != "rejected" && outcome != "compile_error");
@@ -91,33 +130,13 @@ std::optional<ScoreEstimate> FastP(std::span<const ProblemSamples> problems, dou
 }
 
 std::optional<ScoreEstimate> GeometricMeanSpeedup(std::span<const ProblemSamples> problems) {
-  struct Cluster {
-    double log_sum = 0, count = 0;
-  };
-  std::vector<Cluster> clusters;
-  Cluster all;
+  std::vector<ProblemSum> logs;
   for (const ProblemSamples& samples : problems) {
-    Cluster cluster;
-    for (const ScoredSample& sample : samples) {
-      if (sample.speedup <= 0) continue;
-      cluster.log_sum += std::log(sample.speedup);
-      ++cluster.count;
-    }
-    if (cluster.count > 0) clusters.push_back(cluster);
-    all.log_sum += cluster.log_sum;
-    all.count += cluster.count;
+    ProblemSum& problem = logs.emplace_back();
+    for (const ScoredSample& sample : samples)
+      if (sample.speedup > 0) problem.Add(std::log(sample.speedup));
   }
-  if (clusters.empty()) return std::nullopt;
-  const double mean = all.log_sum / all.count;
-  double half = std::numeric_limits<double>::infinity();
-  if (clusters.size() > 1) {
-    double squares = 0;
-    for (const Cluster& one : clusters) squares += std::pow(one.log_sum - one.count * mean, 2);
-    const auto n = static_cast<double>(clusters.size());
-    half = StudentQuantile(clusters.size() - 1) * std::sqrt(squares * n / (n - 1)) / all.count;
-  }
-  return ScoreEstimate{
-      .value = std::exp(mean), .low = std::exp(mean - half), .high = std::exp(mean + half)};
+  return ClusteredGeometricMean(logs);
 }
 
 std::vector<size_t> ReportedKs(std::span<const ProblemSamples> problems) {

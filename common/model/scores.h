@@ -33,6 +33,26 @@ struct ScoreEstimate {
   double high = 0;
 };
 
+// The values that one problem contributes to a mean.
+struct ProblemSum {
+  double sum = 0;
+  double count = 0;
+
+  void Add(double value) {
+    sum += value;
+    ++count;
+  }
+};
+
+// Returns the mean of all values, or nothing without one. The t interval uses the cluster-robust
+// variance. With one problem, it is unbounded.
+[[nodiscard]] std::optional<ScoreEstimate> ClusteredMean(std::span<const ProblemSum> problems);
+// Returns the geometric mean of values whose logarithms were added, with that interval.
+[[nodiscard]] std::optional<ScoreEstimate> ClusteredGeometricMean(std::span<const ProblemSum> logs);
+// Returns the mean of values from 0 to 1 with a Wilson interval, or nothing without a value. Each
+// problem counts as one draw, and problems of unequal size as fewer (Kish's effective sample size).
+[[nodiscard]] std::optional<ScoreEstimate> ClusteredRate(std::span<const ProblemSum> problems);
+
 // Returns one entry per task that has a turn which was not masked, and one sample per episode.
 [[nodiscard]] std::vector<ProblemSamples> SamplesOfRun(std::span<const EvaluationPoint> points);
 

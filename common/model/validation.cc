@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "common/base/random.h"
+#include "common/model/baselines.h"
 #include "common/model/policy_kind.h"
 #include "common/model/run.h"
 
@@ -88,6 +89,14 @@ uint64_t SeedOfGroup(const RunSpec& spec, GroupId group) {
   return MixSeed({spec.seed, group.value()});
 }
 
+std::vector<std::string> BaselinesOfGroup(const RunSpec& spec, GroupId group) {
+  std::vector<std::string> names = spec.baselines;
+  if (!spec.validation || !IsValidationGroup(group)) return names;
+  for (const std::string& name : spec.validation->baselines)
+    if (std::ranges::find(names, name) == names.end()) names.push_back(name);
+  return names;
+}
+
 bool IsValidationSuite(const RunSpec& spec, std::string_view suite) {
   return std::ranges::find(spec.validation_suites, suite) != spec.validation_suites.end();
 }
@@ -137,6 +146,8 @@ Status CheckValidation(const RunSpec& spec) {
   RETURN_IF_ERROR(CheckValidationSetting("samples", settings.samples, 1, kMaxValidationSamples));
   RETURN_IF_ERROR(
       CheckValidationSetting("fast_threshold", settings.fast_threshold, 0, kMaxFastThreshold));
+  if (const Status known = CheckBaselines(settings.baselines); !known)
+    return Wrap(known.error(), "validation");
   return CheckHeldOut(spec, spec);
 }
 

@@ -3,7 +3,9 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "common/base/result.h"
 #include "schema/run.h"
@@ -24,9 +26,16 @@ constexpr uint64_t kFirstValidationGroup = uint64_t{1} << 32;
 [[nodiscard]] inline bool IsValidationGroup(GroupId group) {
   return group.value() >= kFirstValidationGroup;
 }
+// Returns the number of the group's round, or 0 for a training group.
+[[nodiscard]] inline uint32_t RoundOfGroup(GroupId group) {
+  return static_cast<uint32_t>(group.value() / kFirstValidationGroup);
+}
 // Returns the seed of a group's sampling. A validation task has the same seed in every round, so
 // that rounds differ only by their weights.
 [[nodiscard]] uint64_t SeedOfGroup(const RunSpec& spec, GroupId group);
+
+// Returns the compiled baselines that a group's episodes time, each once.
+[[nodiscard]] std::vector<std::string> BaselinesOfGroup(const RunSpec& spec, GroupId group);
 
 [[nodiscard]] bool IsValidationSuite(const RunSpec& spec, std::string_view suite);
 

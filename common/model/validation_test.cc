@@ -47,6 +47,8 @@ TEST(HeldOutTasks, OtherSizesTypesOrComputationsAreOtherTasks) {
 
 TEST(HeldOutTasks, NeedAPolicyThatLearnsAndSettingsInRange) {
   RunSpec spec = RunThatHoldsOut(ReluTask("test/relu", "x", 128));
+  spec.validation->baselines = {"fastest"};
+  EXPECT_THAT(ValidationProblem(spec), testing::HasSubstr("validation: baselines: 'fastest'"));
   spec.validation->every_steps = 0;
   EXPECT_THAT(ValidationProblem(spec), testing::HasSubstr("validation.every_steps: 0"));
   spec.policy = "llm";

@@ -64,7 +64,7 @@ TEST(RecipeFile, StagesInheritKeyByKey) {
   EXPECT_EQ(ppo.budget_evaluations, 7);
   EXPECT_EQ(ppo.seed, 2U);
   EXPECT_EQ(ppo.limits.tokens, 5000);
-  EXPECT_TRUE(ScreensAgainstCompile(ppo));
+  EXPECT_EQ(ppo.baselines, std::vector<std::string>{"compile"});
   EXPECT_EQ(AllTasks(ppo).size(), 2U);
 }
 

@@ -132,10 +132,22 @@ Status AddValidationSuite(Suite suite, RunSpec* spec) {
                           Shown(name)));
 }
 
+std::vector<std::string> ReadBaselines(const YamlNode& node, const std::string& field,
+                                       YamlProblems* problems) {
+  if (!node.is_list()) problems->Add(node, field + ": write a list, as [compile]");
+  std::vector<std::string> names;
+  for (const YamlNode& item : node.items)
+    if (const auto word =
+            ReadWord(item, field, {kCompiledBaselines.begin(), kCompiledBaselines.end()}, problems))
+      names.push_back(*word);
+  return names;
+}
+
 // The run's training suites and its policy must have been read.
 void ReadValidation(const YamlNode& node, const SuiteLoader& loader, RunSpec* spec,
                     YamlProblems* problems, std::string* suite_problems) {
-  const Fields fields(node, "validation", {"suites", "every_steps", "samples", "fast_threshold"},
+  const Fields fields(node, "validation",
+                      {"suites", "every_steps", "samples", "fast_threshold", "baselines"},
                       problems);
   ValidationSettings& settings = spec->validation.emplace();
   const auto read_count = [&](const char* name, int32_t high, int32_t& count) {
@@ -150,6 +162,8 @@ void ReadValidation(const YamlNode& node, const SuiteLoader& loader, RunSpec* sp
     settings.fast_threshold =
         ReadBounded(*threshold, "validation: fast_threshold", 0, kMaxFastThreshold, problems)
             .value_or(settings.fast_threshold);
+  if (const auto* baselines = fields.Find("baselines"))
+    settings.baselines = ReadBaselines(*baselines, "validation: baselines", problems);
   const YamlNode* suites = fields.Require("suites", "suites: [held_out.yaml]");
   if (suites == nullptr) return;
   for (Suite& suite : ReadSuites(*suites, loader, problems, suite_problems))
@@ -314,13 +328,8 @@ RunSpec ReadRun(const YamlNode& root, const SuiteLoader& loader, YamlProblems* p
     const auto word = ReadWord(*order, "task_order", {"shuffled", "learning_progress"}, problems);
     if (word) spec.task_order = *ParseWord<TaskOrder>(*word);
   }
-  if (const auto* baselines = fields.Find("baselines")) {
-    if (!baselines->is_list()) problems->Add(*baselines, "baselines: write a list, as [compile]");
-    for (const YamlNode& item : baselines->items)
-      if (const auto word = ReadWord(
-              item, "baselines", {kCompiledBaselines.begin(), kCompiledBaselines.end()}, problems))
-        spec.baselines.push_back(*word);
-  }
+  if (const auto* baselines = fields.Find("baselines"))
+    spec.baselines = ReadBaselines(*baselines, "baselines", problems);
   if (const auto* budget = fields.Require("budget", "budget: {evaluations: 10000}")) {
     const Fields budget_fields(*budget, "budget", {"evaluations", "tokens", "cost", "calls"},
                                problems);

@@ -35,7 +35,7 @@ TEST(RunFileValidation, StagesInheritItKeyByKeyOrTurnItOff) {
   const auto stages = ParseValidatedRun(R"(validation: {suites: [b.mul], samples: 4}
 stages:
   - {stage: start, demonstrations: d.jsonl, algorithm: {objective: supervised}}
-  - {stage: rl, validation: {every_steps: 3, fast_threshold: 1.5}}
+  - {stage: rl, validation: {every_steps: 3, fast_threshold: 1.5, baselines: [compile]}}
   - {stage: last, validation: null, policy: {start_checkpoint: best}}
 )");
   ASSERT_TRUE(stages) << stages.error().message;
@@ -45,7 +45,8 @@ stages:
   EXPECT_EQ(AllTasks(start).size(), 2U);
   ASSERT_EQ(start.demonstrations.size(), 1U);
   EXPECT_EQ(start.demonstrations[0].task, TaskId("a/add"));
-  EXPECT_EQ(stages->at(1).spec.validation, (ValidationSettings{3, 4, 1.5}));
+  EXPECT_EQ(stages->at(1).spec.validation, (ValidationSettings{3, 4, 1.5, {"compile"}}));
+  EXPECT_TRUE(stages->at(1).spec.baselines.empty());
   EXPECT_FALSE(stages->at(2).spec.validation);
   EXPECT_EQ(AllTasks(stages->at(2).spec).size(), 1U);
 }
@@ -62,6 +63,8 @@ TEST(RunFileValidation, OverlapIsAnErrorThatNamesATask) {
 TEST(RunFileValidation, RejectsWhatCannotWork) {
   ExpectValidationError("validation: {samples: 2}", "validation lacks `suites`");
   ExpectValidationError("validation: {suites: [b.mul], every_steps: 0}", "every_steps is `0`");
+  ExpectValidationError("validation: {suites: [b.mul], baselines: compile}", "write a list");
+  ExpectValidationError("validation: {suites: [b.mul], baselines: [fastest]}", "`fastest`");
   ExpectValidationError("validation: {suites: [a.mul]}", "a training suite is also named a");
   ExpectValidationError("stages: [{stage: one}, {stage: two, policy: {start_checkpoint: best}}]",
                         "stage one has no validation");

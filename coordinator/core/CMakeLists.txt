@@ -4,7 +4,7 @@ warpsmith_library(coordinator_core
        coordinator_waits.cc coordinator_worker.cc cordons.cc device_model_pins.cc dispatch.cc drains.cc ended_jobs.cc finalists.cc
        jobs.cc leaderboard.cc learner.cc leases.cc ledger.cc record.cc repeats.cc runs.cc shares.cc
        store_image.cc submission_room.cc submissions.cc task_index.cc task_pack_cache.cc
-       task_sampler.cc task_shelf.cc vacancies.cc validation_rounds.cc version_line.cc workers.cc
+       task_sampler.cc task_shelf.cc vacancies.cc validation_rounds.cc validation_samples.cc version_line.cc workers.cc
   DEPS base model scores fmt::fmt)
 warpsmith_test(coordinator_core_test
   SRCS archive_test.cc coordinator_disk_test.cc coordinator_finalists_test.cc coordinator_fleet_test.cc coordinator_learning_test.cc

@@ -51,7 +51,8 @@ void Coordinator::On(TimePoint now, ClientAsked& event) {
     } else if constexpr (kIsOneOf<Request, GetLeaderboard, ListJobs, ListScores>) {
       AskStore({event.client, event.call, {}, "", ""});
       return std::nullopt;
-    } else if constexpr (kIsOneOf<Request, GetBest, GetHistory, GetEvaluation, GetRunScores>) {
+    } else if constexpr (kIsOneOf<Request, GetBest, GetHistory, GetEvaluation, GetRunScores,
+                                  GetValidationSamples>) {
       return QueryRun(now, event, request.run);
     } else if constexpr (std::is_same_v<Request, PutScore>) {
       if (const Status checked = CheckSubmission(request); !checked) return Failed(checked.error());

@@ -302,14 +302,15 @@ std::optional<AckSteps> Coordinator::Take(TimePoint now, Worker& worker, StepsDo
                          ? "task " + plan.task.value() + ": " + why
                          : why;
       }
+    const size_t bytes = WeightOf(steps);
+    StepsAccepted accepted{job->id, plan.id, plan.task, before, std::move(steps)};
     if (TrainingRun& run = runs_.at(plan.id.run); validates) {
-      run.validation.Score(steps);
+      run.validation.Score(accepted);
       Put(run.validation.Change());
-    } else if (run.Spend(steps)) {
+    } else if (run.Spend(accepted.steps)) {
       Put(run.Change());
     }
-    const size_t bytes = WeightOf(steps);
-    PutResult(StepsAccepted{job->id, plan.id, plan.task, before, std::move(steps)}, bytes);
+    PutResult(std::move(accepted), bytes);
   }
   TrainingRun& run = runs_.at(job->episode()->id.run);
   if (message.ended) EndEpisode(now, worker, *job, message.finished_at_ms);

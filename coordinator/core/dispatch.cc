@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "common/base/check.h"
+#include "common/model/baselines.h"
 #include "common/model/device_kind.h"
 #include "common/model/earlier_release.h"
 #include "coordinator/core/coordinator.h"
@@ -349,8 +350,8 @@ EpisodeJob Coordinator::BodyOf(const Job& job, const EpisodePlan& plan) const {
   if (run.learns()) body.min_version = run.line.required();
   body.slack_steps = run.SlackSteps(plan.id.group);
   body.done = job.done;
-  body.compile_baseline = ScreensAgainstCompile(run.spec());
-  body.baselines = run.spec().baselines;
+  body.baselines = BaselinesOfGroup(run.spec(), plan.id.group);
+  body.compile_baseline = std::ranges::count(body.baselines, kCompileBaseline) > 0;
   body.demonstration = run.DemonstrationOf(plan);
   if (!body.demonstration.empty())
     body.turns = std::min(body.turns, static_cast<int32_t>(body.demonstration.size()));

@@ -83,8 +83,9 @@ struct AnswerClient {
   ClientId client;
   ClientAnswer answer;
 };
-// The store answers this call: GetBest, GetHistory, GetEvaluation, GetRunScores and AskSteps (with
-// `status` filled in), GetJob, ListJobs, ListScores or GetLeaderboard.
+// The store answers this call: GetBest, GetHistory, GetEvaluation, GetRunScores,
+// GetValidationSamples and AskSteps (with `status` filled in), GetJob, ListJobs, ListScores or
+// GetLeaderboard.
 struct QueryStore {
   ClientId client;  // empty: the core itself, which hears StoreAnswered
   ClientCall call;

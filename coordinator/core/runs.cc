@@ -33,7 +33,7 @@ TrainingRun::TrainingRun(RunSnapshot snapshot)
     : ledger(std::move(snapshot.ledger)),
       line(LineOf(snapshot)),
       validation(snapshot.added.run, snapshot.added.spec.validation,
-                 std::move(snapshot.validations)),
+                 std::move(snapshot.validations), snapshot.validation_samples),
       added_(std::move(snapshot.added)),
       changed_(std::move(snapshot.changed)),
       tasks_(spec(), packs()),

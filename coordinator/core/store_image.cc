@@ -4,6 +4,7 @@
 #include <ranges>
 
 #include "common/base/check.h"
+#include "common/model/baselines.h"
 #include "common/model/score_rows.h"
 #include "common/model/validation.h"
 #include "coordinator/core/archive.h"
@@ -94,6 +95,8 @@ void StoreImage::On(const StepsAccepted& record) {
     job.steps.push_back(step);
     Count(step, job.done);
   }
+  for (const StoredSample& stored : ValidationSamplesOf(record))
+    run.samples.emplace(std::pair(record.id, stored.sample.turn), stored);
 }
 
 void StoreImage::On(const TrajectoryAccepted& record) {
@@ -186,7 +189,13 @@ RunSnapshot StoreImage::SnapshotOf(const StoredRun& run) const {
     for (const RunEvaluation& evaluation : EvaluationsOf(run))
       if (const Judged& judged = *evaluation.turn.judged; IsRewarded(judged.evaluation.outcome))
         row.trends[evaluation.plan.task].Add(judged.reward, run.added.spec.algorithm);
-  if (run.changed.live()) return row;
+  if (run.changed.live()) {
+    for (const uint32_t round : RoundsToResume(run.validations))
+      for (const auto& [turn, stored] : run.samples)
+        if (RoundOfGroup(stored.sample.group) == round)
+          row.validation_samples.push_back(stored.sample);
+    return row;
+  }
   row.added.packs = {};
   row.added.spec.task_packs.clear();
   row.added.spec.suites.clear();
@@ -303,6 +312,8 @@ ClientReply StoreImage::Query(const QueryStore& query) const {
     const ClientReply all = HistoryOf({.call = {.request = GetHistory{}}, .status = query.status});
     return ScoreRowOf("", SamplesOfRun(std::get<History>(all).evaluations));
   }
+  if (const auto* ask = std::get_if<GetValidationSamples>(&query.call.request))
+    return SamplesOf(*ask);
   return JobOf(query);
 }
 
@@ -366,7 +377,8 @@ ClientReply StoreImage::HistoryOf(const QueryStore& query) const {
                                    SpeedupOf(judged.evaluation.outcome), judged.reward,
                                    OldestVersion(*found.turn.generation).step, found.number,
                                    judged.reward_version, found.plan.id.group,
-                                   found.plan.id.episode});
+                                   found.plan.id.episode,
+                                   SpeedupOverCompile(judged.evaluation.outcome)});
   }
   if (ask.first > 0) return history;
   for (const auto& [version, checkpoint] : run.checkpoints)
@@ -388,6 +400,32 @@ ClientReply StoreImage::EvaluationOf(const GetEvaluation& ask) const {
   judged.calls = *CallsFor(place, step);
   judged.generation = *GenerationFor(place, step);
   return judged;
+}
+
+ClientReply StoreImage::SamplesOf(const GetValidationSamples& ask) const {
+  const StoredRun& run = runs_.at(ask.run);
+  const auto round = std::ranges::find(run.validations, ask.round, &ValidationRound::number);
+  if (round == run.validations.end() || round->state != ValidationState::kComplete)
+    return NoCompleteRound(ask);
+  ValidationSamples page;
+  if (!ask.task.value().empty()) {
+    page.task = run.ReadTask(ask.task);
+    if (!page.task) return NoSuchTask(ask);
+  }
+  if (!round->estimates) return page;
+  uint64_t matches = 0;
+  size_t bytes = 0;
+  for (const auto& [turn, stored] : run.samples) {
+    if (RoundOfGroup(stored.sample.group) != ask.round) continue;
+    if ((page.task && stored.sample.task != ask.task) || matches++ < ask.first) continue;
+    page.more = page.samples.size() == SamplesPerPage(ask) || bytes >= kMaxSamplePageBytes;
+    if (page.more) break;
+    page.samples.push_back(stored.sample);
+    const auto* written = std::get_if<Generation>(&jobs_.at(stored.job).steps[stored.step - 1]);
+    if (page.task && written != nullptr) page.samples.back().candidate = CandidateOf(*written);
+    bytes += page.samples.back().candidate.size();
+  }
+  return page;
 }
 
 ClientReply StoreImage::JobOf(const QueryStore& query) const {

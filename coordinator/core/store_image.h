@@ -11,6 +11,7 @@
 #include "common/base/result.h"
 #include "coordinator/core/event.h"
 #include "coordinator/core/record.h"
+#include "coordinator/core/validation_samples.h"
 #include "schema/client.h"
 
 namespace warpsmith {
@@ -47,7 +48,8 @@ class StoreImage {
     std::vector<LedgerEntry> ledger;                      // by publish_seq
     std::vector<LineForked> forks;
     std::map<PolicyVersion, CheckpointDurable> checkpoints;
-    std::vector<ValidationRound> validations;  // by number
+    std::vector<ValidationRound> validations;                          // by number
+    std::map<std::pair<TrajectoryId, int32_t>, StoredSample> samples;  // by episode and turn
     int64_t masked = 0;
     TaskIndex tasks;
 
@@ -99,6 +101,7 @@ class StoreImage {
   ClientReply Best(const QueryStore& query) const;
   ClientReply HistoryOf(const QueryStore& query) const;
   ClientReply EvaluationOf(const GetEvaluation& ask) const;
+  ClientReply SamplesOf(const GetValidationSamples& ask) const;
   ClientReply JobOf(const QueryStore& query) const;
   ClientReply EndedJobsOf(const ListJobs& ask) const;
   ClientReply LeaderboardOf(const GetLeaderboard& ask) const;

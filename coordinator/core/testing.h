@@ -85,6 +85,18 @@ inline Steps MakeTurns(const Task& task, int first, int turns, PolicyVersion ver
   }
   return steps;
 }
+// Returns one turn that took 10 us, and was timed against eager PyTorch and `compile`.
+inline Steps MakeTimedTurn(const std::string& kernel, double speedup, double speedup_compile) {
+  const Correct correct{
+      .measurements = {{.candidate_us = 10, .baseline_us = 10 * speedup, .speedup = speedup},
+                       {.baseline = "compile",
+                        .candidate_us = 10,
+                        .baseline_us = 10 * speedup_compile,
+                        .speedup = speedup_compile}},
+      .speedup = speedup};
+  return {Generation{.versions = {{0, {}}}, .next = Candidate{kernel}},
+          Judged{.evaluation = {.outcome = correct}, .reward = speedup}};
+}
 // Of a task without cases, so that nothing was measured.
 inline Steps MakeTurns(const TaskId& task, int first, int turns, PolicyVersion version = {}) {
   return MakeTurns(Task{.id = task}, first, turns, version);

@@ -1,9 +1,13 @@
 #include "coordinator/core/validation_rounds.h"
 
+#include <algorithm>
 #include <cmath>
+#include <utility>
 
 #include "common/base/check.h"
 #include "common/model/outcome.h"
+#include "common/model/validation.h"
+#include "coordinator/core/validation_samples.h"
 
 namespace warpsmith {
 namespace {
@@ -49,6 +53,18 @@ bool HasNewestWeights(const ValidationRound& round, const VersionLine& line) {
 }
 
 }  // namespace
+
+ValidationRounds::ValidationRounds(RunId run, std::optional<ValidationSettings> settings,
+                                   std::vector<ValidationRound> rounds,
+                                   std::span<const ValidationSample> samples)
+    : run_(run), settings_(std::move(settings)), rounds_(std::move(rounds)) {
+  const ValidationRound* round = running();
+  if (round != nullptr) running_totals_ = RoundTotals(round->fast_threshold);
+  for (const ValidationSample& sample : samples) {
+    const bool is_running = round != nullptr && RoundOfGroup(sample.group) == round->number;
+    (is_running ? running_totals_ : first_totals_).Add(sample);
+  }
+}
 
 const ValidationRound* ValidationRounds::running() const {
   const bool runs = !rounds_.empty() && rounds_.back().state == ValidationState::kRunning;
@@ -98,6 +114,7 @@ bool ValidationRounds::Start(const ValidateWeights& request, const VersionLine& 
                      .version = request.version,
                      .fast_threshold = settings_->fast_threshold,
                      .best_round = FindComplete(request.best_round) ? request.best_round : 0});
+  running_totals_ = RoundTotals(settings_->fast_threshold);
   return true;
 }
 
@@ -113,12 +130,22 @@ void ValidationRounds::AdmitTask(size_t tasks) {
   rounds_.back().episodes = static_cast<int64_t>(tasks) * settings_->samples;
 }
 
-void ValidationRounds::Score(const Steps& steps) {
+void ValidationRounds::Score(const StepsAccepted& accepted) {
   CHECK(running() != nullptr, "a validation episode belongs to the running round");
-  for (const Step& step : steps) {
+  for (const Step& step : accepted.steps) {
     Count(step, rounds_.back().spent);
     if (const auto* judged = std::get_if<Judged>(&step)) AddEvaluation(*judged, rounds_.back());
   }
+  for (const StoredSample& one : ValidationSamplesOf(accepted)) running_totals_.Add(one.sample);
+}
+
+void ValidationRounds::Estimate() {
+  RoundTotals totals = std::exchange(running_totals_, RoundTotals());
+  // Release 0.4 stored no samples, so the totals of a round that it started are incomplete.
+  if (totals.evaluations() != rounds_.back().evaluations) return;
+  rounds_.back().estimates = totals.Estimates(first_totals_);
+  if (std::ranges::count(rounds_, ValidationState::kComplete, &ValidationRound::state) == 0)
+    first_totals_ = std::move(totals);
 }
 
 std::optional<WeightsValidated> ValidationRounds::EndEpisode(int64_t masked_evaluations) {
@@ -127,6 +154,7 @@ std::optional<WeightsValidated> ValidationRounds::EndEpisode(int64_t masked_eval
   round.masked_evaluations += masked_evaluations;
   if (++round.finished_episodes < round.episodes) return std::nullopt;
   if (Outscores(round, FindComplete(round.best_round))) round.best_round = round.number;
+  Estimate();
   round.state = ValidationState::kComplete;
   return VerdictOn(round.version);
 }

@@ -9,10 +9,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <utility>
+#include <span>
 #include <vector>
 
 #include "common/model/trajectory.h"
+#include "common/model/validation_estimates.h"
 #include "coordinator/core/record.h"
 #include "coordinator/core/version_line.h"
 #include "schema/client.h"
@@ -22,10 +23,10 @@ namespace warpsmith {
 
 class ValidationRounds {
  public:
-  // `rounds` are the stored ones, in order.
+  // `rounds` are the stored ones, in order, and `samples` are those of their RoundsToResume.
   ValidationRounds(RunId run, std::optional<ValidationSettings> settings,
-                   std::vector<ValidationRound> rounds = {})
-      : run_(run), settings_(settings), rounds_(std::move(rounds)) {}
+                   std::vector<ValidationRound> rounds = {},
+                   std::span<const ValidationSample> samples = {});
 
   // Returns the running round, or null.
   [[nodiscard]] const ValidationRound* running() const;
@@ -45,7 +46,7 @@ class ValidationRounds {
   [[nodiscard]] std::optional<uint32_t> NextTask(size_t tasks) const;
   void AdmitTask(size_t tasks);
   // Adds accepted steps of the running round to its scores.
-  void Score(const Steps& steps);
+  void Score(const StepsAccepted& accepted);
   // Returns the message for the learner if this was the round's last episode.
   [[nodiscard]] std::optional<WeightsValidated> EndEpisode(int64_t masked_evaluations);
 
@@ -57,10 +58,14 @@ class ValidationRounds {
   // Returns null unless the round exists and is complete.
   [[nodiscard]] const ValidationRound* FindComplete(uint32_t number) const;
   [[nodiscard]] WeightsValidated VerdictOn(const PolicyVersion& version) const;
+  // Gives the running round its estimates as it completes.
+  void Estimate();
 
   RunId run_;
   std::optional<ValidationSettings> settings_;
   std::vector<ValidationRound> rounds_;  // Round n has index n - 1.
+  RoundTotals first_totals_;             // of the first complete round
+  RoundTotals running_totals_;
 };
 
 }  // namespace warpsmith

@@ -2,6 +2,8 @@
 
 #include <gmock/gmock.h>
 
+#include <cmath>
+
 #include "coordinator/core/testing_story.h"
 
 namespace warpsmith {
@@ -20,8 +22,13 @@ class Rounds : public testing::Test {
     line.Advance({1, step});
     EXPECT_TRUE(rounds.Start({RunId(1), {1, step}, best_round}, line));
     rounds.AdmitTask(1);
-    rounds.Score(steps);
+    rounds.Score(InRunningRound(steps));
     return rounds.EndEpisode(masked).value_or(WeightsValidated{});
+  }
+  StepsAccepted InRunningRound(const Steps& steps) const {
+    return {.id = {.group = ValidationGroup(rounds.running()->number, 0)},
+            .task = TaskId("unseen/relu"),
+            .steps = steps};
   }
 
   VersionLine line;
@@ -40,6 +47,43 @@ TEST_F(Rounds, ScoresCoverTheEvaluationsThatAreNotMasked) {
   EXPECT_EQ(round.correct_rate, 0.75);
   EXPECT_EQ(round.fast_p, 0.25);
   EXPECT_DOUBLE_EQ(round.speedup, 2);
+  EXPECT_DOUBLE_EQ(round.estimates->mean_reward->value, round.mean_reward);
+  EXPECT_EQ(round.estimates->correct_rate->value, round.correct_rate);
+  EXPECT_EQ(round.estimates->fast_p->value, round.fast_p);
+  EXPECT_DOUBLE_EQ(round.estimates->speedup->value, round.speedup);
+}
+
+TEST_F(Rounds, TheGainIsOverTheFirstCompleteRoundAndAnAbandonedRoundLeavesNoTrace) {
+  const auto abandon = [&](uint64_t step) {
+    line.Advance({1, step});
+    ASSERT_TRUE(rounds.Start({RunId(1), {1, step}}, line));
+    rounds.Score(InRunningRound(MakeTimedTurn("lost", 100, 100)));
+    ASSERT_TRUE(rounds.Abandon());
+  };
+  abandon(0);
+  Play(0, 0, MakeTimedTurn("first", 2, 0.5));
+  Play(1, 0, MakeTimedTurn("second", 3, 0.75));
+  abandon(2);
+  Play(2, 0, MakeTimedTurn("third", 8, 2));
+  EXPECT_FALSE(rounds.Status()->first->estimates->gain);
+  const ValidationEstimates last = *rounds.Status()->latest->estimates;
+  EXPECT_NEAR(last.gain->value, 4, 1e-9);
+  EXPECT_NEAR(last.speedup_compile->value, 2, 1e-9);
+  EXPECT_EQ(last.compile_timed_evaluations, 1);
+}
+
+TEST_F(Rounds, ARoundThatWasStartedWithoutSamplesHasNoEstimatesAndGivesNoGain) {
+  line.Advance({1, 0});
+  rounds = ValidationRounds(
+      RunId(1), ValidationSettings{},
+      {{.number = 1, .version = {1, 0}, .tasks = 1, .episodes = 1, .evaluations = 1}});
+  rounds.Score(InRunningRound(MakeTimedTurn("rest", 2, 1)));
+  ASSERT_TRUE(rounds.EndEpisode(0));
+  EXPECT_FALSE(rounds.Status()->latest->estimates);
+  Play(1, 0, MakeTimedTurn("second", 3, 1));
+  Play(2, 0, MakeTimedTurn("third", 3, 1));
+  EXPECT_TRUE(rounds.Status()->latest->estimates->speedup);
+  EXPECT_FALSE(rounds.Status()->latest->estimates->gain);
 }
 
 TEST_F(Rounds, OnlyAHigherRewardOfAMostlyUnmaskedRoundReplacesTheBestCheckpoint) {
@@ -133,6 +177,27 @@ TEST_F(ValidatingCoordinator, ARoundResumesWithItsOwnWeightsAfterARestart) {
   EXPECT_EQ(std::get<EpisodeJob>(again.body).min_version, (PolicyVersion{1, 0}));
   Finishes(kAnna, again, {1, 0});
   EXPECT_EQ(StatusOf(run).validation->latest->evaluations, 4);
+  Do(ClientAsked{ClientId("client"), {++calls, GetValidationSamples{run, 1}}});
+  const auto page = std::get<ValidationSamples>(image.Query(Done<QueryStore>().at(0)));
+  EXPECT_EQ(page.samples.size(), 4U);
+  EXPECT_NEAR(StatusOf(run).validation->latest->estimates->speedup->value, std::sqrt(1.25), 1e-9);
+}
+
+TEST_F(ValidatingCoordinator, OnlyValidationEpisodesTimeTheBaselinesOfValidation) {
+  RunSpec spec = WithValidation(GrammarSpec(), 10);
+  spec.baselines = {"max-autotune"};
+  spec.validation->baselines = {"compile", "max-autotune"};
+  AsksForRound(Submit(spec), {1, 0});
+  Registers(kAnna);
+  for (const bool validates : {true, true, false}) {
+    const AssignJob job = Assigned(kAnna);
+    const auto& body = std::get<EpisodeJob>(job.body);
+    std::vector<std::string> expected = {"max-autotune"};
+    if (validates) expected.emplace_back("compile");
+    EXPECT_EQ(body.baselines, expected);
+    EXPECT_EQ(body.compile_baseline, validates);
+    Finishes(kAnna, job, {1, 0});
+  }
 }
 
 TEST_F(ValidatingCoordinator, ARoundIsAbandonedWithItsWeightsOrItsRun) {

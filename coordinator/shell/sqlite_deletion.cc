@@ -21,6 +21,8 @@ constexpr const char* kPieces[] = {
     "RETURNING 1",
     "DELETE FROM trajectories WHERE ord IN (SELECT ord FROM trajectories WHERE run = ? LIMIT 256) "
     "RETURNING 1",
+    "DELETE FROM validation_samples WHERE run = ?1 AND grp IN "
+    "(SELECT grp FROM validation_samples WHERE run = ?1 LIMIT 256) RETURNING 1",
     "DELETE FROM forks WHERE run = ? RETURNING 1",
     "DELETE FROM checkpoints WHERE run = ? RETURNING 1",
 };

@@ -192,7 +192,8 @@ Result<ClientReply> HistoryOf(Database& db, const GetHistory& ask, const QuerySt
   history.status = status;
   history.first = ask.first;
   RETURN_IF_ERROR(db.Each(
-      "SELECT e.task, outcome, speedup, reward, step, turn, reward_version, grp, episode "
+      "SELECT e.task, outcome, speedup, reward, step, turn, reward_version, grp, episode, "
+      "speedup_compile "
       "FROM evaluations AS e INDEXED BY evaluations_in_order LEFT JOIN jobs USING (job) "
       "WHERE e.run = ? AND ord >= (SELECT ord FROM evaluations INDEXED BY evaluations_in_order "
       "WHERE run = ? ORDER BY ord LIMIT 1 OFFSET ?) "
@@ -201,7 +202,7 @@ Result<ClientReply> HistoryOf(Database& db, const GetHistory& ask, const QuerySt
         history.evaluations.push_back({TaskId(row.Text(0)), row.Text(1), row.Real(2), row.Real(3),
                                        row.Id(4), static_cast<int32_t>(row.Int(5)),
                                        static_cast<uint32_t>(row.Int(6)), GroupId(row.Id(7)),
-                                       static_cast<uint32_t>(row.Int(8))});
+                                       static_cast<uint32_t>(row.Int(8)), row.Real(9)});
         return {};
       },
       status.run.value(), status.run.value(), ask.first,
@@ -244,6 +245,38 @@ Result<ClientReply> EvaluationOf(Database& db, const GetEvaluation& ask) {
   ASSIGN_OR_RETURN(const Task* of, tasks.Find(task));
   if (of != nullptr) found.task = *of;
   return found;
+}
+
+Result<ClientReply> SamplesOf(Database& db, const GetValidationSamples& ask) {
+  ASSIGN_OR_RETURN(const auto rounds, ReadValidations(db, ask.run));
+  const auto round = std::ranges::find(rounds, ask.round, &ValidationRound::number);
+  if (round == rounds.end() || round->state != ValidationState::kComplete)
+    return NoCompleteRound(ask);
+  ValidationSamples page;
+  if (!ask.task.value().empty()) {
+    RunTaskReader tasks(db, ask.run);
+    ASSIGN_OR_RETURN(const Task* task, tasks.Find(ask.task));
+    if (task == nullptr) return NoSuchTask(ask);
+    page.task = *task;
+  }
+  if (!round->estimates) return page;
+  GetValidationSamples with_next = ask;
+  with_next.count = SamplesPerPage(ask) + 1;
+  ASSIGN_OR_RETURN(auto samples, ReadValidationSamples(db, with_next));
+  size_t bytes = 0;
+  for (StoredSample& stored : samples) {
+    page.more = page.samples.size() == SamplesPerPage(ask) || bytes >= kMaxSamplePageBytes;
+    if (page.more) break;
+    if (page.task) {
+      ArchivedKernel kernel;
+      RETURN_IF_ERROR(
+          UnlessBrokenOrPruned(ReadJudged(db, stored.job.value(), stored.step, kernel)));
+      bytes += kernel.candidate.size();
+      stored.sample.candidate = std::move(kernel.candidate);
+    }
+    page.samples.push_back(std::move(stored.sample));
+  }
+  return page;
 }
 
 Result<ClientReply> JobOf(Database& db, const QueryStore& query) {
@@ -328,6 +361,8 @@ Result<ClientReply> AnswerQuery(Database& database, const QueryStore& query) {
   if (std::holds_alternative<ListScores>(query.call.request)) return ReadScores(database);
   if (const auto* ask = std::get_if<GetRunScores>(&query.call.request))
     return ReadRunScores(database, ask->run);
+  if (const auto* ask = std::get_if<GetValidationSamples>(&query.call.request))
+    return SamplesOf(database, *ask);
   if (const auto* ask = std::get_if<AskSteps>(&query.call.request)) {
     ASSIGN_OR_RETURN(StepsPage page, StepsOf(database, *ask));
     return page;

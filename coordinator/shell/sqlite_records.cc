@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/model/baselines.h"
 #include "common/model/outcome.h"
 #include "common/model/validation.h"
 #include "common/wire/codec.h"
@@ -109,7 +110,8 @@ Status Write(Database& db, const DeviceModelPinned& record) {
 
 constexpr const char* kInsertEvaluation =
     "INSERT INTO evaluations (run, job, place, task, outcome, speedup, reward, step, "
-    "reward_version, turn, candidate, evaluation) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, '', x'')";
+    "reward_version, turn, speedup_compile, candidate, evaluation) "
+    "VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, '', x'')";
 
 Status Write(Database& db, const StepsAccepted& record) {
   EpisodeSummary done = record.before;
@@ -124,8 +126,9 @@ Status Write(Database& db, const StepsAccepted& record) {
     RETURN_IF_ERROR(db.Run(kInsertEvaluation, record.id.run.value(), record.job.value(), place,
                            record.task.value(), OutcomeName(outcome), SpeedupOf(outcome),
                            judged->reward, done.newest.step, judged->reward_version,
-                           done.generations - 1));
+                           done.generations - 1, SpeedupOverCompile(outcome)));
   }
+  RETURN_IF_ERROR(WriteValidationSamples(db, record));
   return db.Run(
       "UPDATE jobs SET steps = ?, generations = ?, evaluations = ?, rewarded = ?, "
       "oldest_incarnation = ?, oldest_step = ?, newest_incarnation = ?, newest_step = ? "

@@ -3,6 +3,7 @@
 #include "common/model/outcome.h"
 #include "common/model/validation.h"
 #include "coordinator/core/ledger.h"
+#include "coordinator/core/validation_samples.h"
 #include "coordinator/shell/sqlite_payloads.h"
 #include "coordinator/shell/sqlite_task_packs.h"
 #include "coordinator/shell/sqlite_validations.h"
@@ -216,6 +217,11 @@ Status ReadRuns(Database& db, Snapshot& snapshot) {
                                        : ReadEndedRun(db, run, snapshot.counts));
     if (!run.added.spec.validation) continue;
     ASSIGN_OR_RETURN(run.validations, ReadValidations(db, run.added.run));
+    if (!run.changed.live()) continue;
+    for (const uint32_t round : RoundsToResume(run.validations)) {
+      ASSIGN_OR_RETURN(auto samples, ReadValidationSamples(db, {run.added.run, round}));
+      for (StoredSample& one : samples) run.validation_samples.push_back(std::move(one.sample));
+    }
   }
   return {};
 }

@@ -8,7 +8,7 @@ namespace warpsmith {
 
 // Raised with every change of a table. A file of an earlier format is brought to this one when it
 // is opened (kMigrations), one of a later format is refused; neither is ever misread.
-constexpr int kSchemaVersion = 12;
+constexpr int kSchemaVersion = 13;
 
 // Ids and places are 64-bit integers; states and fates are the numbers of their enums; payload
 // and evaluation are wire-encoded records. `ord` is the order of acceptance.
@@ -241,6 +241,26 @@ CREATE TRIGGER validations_gone AFTER DELETE ON runs BEGIN
 END;
 )sql";
 
+// The estimates and samples of validation rounds, and the speed-up over `compile`. A round without
+// estimates has NULL in its two new columns. `job` and `place` locate a sample's record. Likewise.
+constexpr const char* kValidationSampleTables = R"sql(
+ALTER TABLE evaluations ADD COLUMN speedup_compile REAL NOT NULL DEFAULT 0;
+ALTER TABLE validations ADD COLUMN compile_timed_evaluations INTEGER;
+ALTER TABLE validations ADD COLUMN gain_tasks INTEGER;
+CREATE TABLE validation_figures (
+  run INTEGER NOT NULL, number INTEGER NOT NULL, name TEXT NOT NULL, at REAL, value REAL, low REAL,
+  high REAL, PRIMARY KEY (run, number, name)) WITHOUT ROWID;
+CREATE TRIGGER validation_figures_gone AFTER DELETE ON runs BEGIN
+  DELETE FROM validation_figures WHERE run = old.run;
+END;
+CREATE TABLE validation_samples (
+  run INTEGER NOT NULL, grp INTEGER NOT NULL, episode INTEGER NOT NULL, turn INTEGER NOT NULL,
+  task TEXT NOT NULL, outcome TEXT NOT NULL, reward REAL NOT NULL, speedup REAL NOT NULL,
+  speedup_compile REAL NOT NULL, candidate_us REAL NOT NULL, eager_us REAL NOT NULL,
+  compile_us REAL NOT NULL, job INTEGER NOT NULL, place INTEGER NOT NULL,
+  PRIMARY KEY (run, grp, episode, turn)) WITHOUT ROWID;
+)sql";
+
 constexpr const char* kClaimColumns = R"sql(
 ALTER TABLE runs ADD COLUMN priority INTEGER NOT NULL DEFAULT 0;
 ALTER TABLE runs ADD COLUMN paused INTEGER NOT NULL DEFAULT 0;
@@ -290,6 +310,7 @@ constexpr std::initializer_list<const char*> kMigrations[] = {
     {"ALTER TABLE runs ADD COLUMN cut_off_replies INTEGER NOT NULL DEFAULT 0", kTaskPackTables,
      kModelPinTable},
     {kValidationTable},
+    {kValidationSampleTables},
 };
 static_assert(std::size(kMigrations) == kSchemaVersion - 1);
 

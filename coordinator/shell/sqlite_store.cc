@@ -125,6 +125,7 @@ Status SqliteStore::Prepare() {
   RETURN_IF_ERROR(db.Execute(kTaskPackTables));
   RETURN_IF_ERROR(db.Execute(kModelPinTable));
   RETURN_IF_ERROR(db.Execute(kValidationTable));
+  RETURN_IF_ERROR(db.Execute(kValidationSampleTables));
   RETURN_IF_ERROR(db.Run("INSERT INTO meta VALUES ('epoch', ?)", EpochBeforeTheFirst()));
   RETURN_IF_ERROR(db.Run("INSERT INTO meta VALUES ('cluster', ?)",
                          fmt::format("{:012x}", SecretSeed() & 0xffffffffffff)));

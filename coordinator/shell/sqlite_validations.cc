@@ -1,19 +1,85 @@
 #include "coordinator/shell/sqlite_validations.h"
 
+#include <array>
 #include <cstdint>
+#include <limits>
+#include <optional>
+#include <string>
+
+#include "common/model/validation.h"
 
 namespace warpsmith {
+namespace {
+
+struct StoredFigure {
+  const char* name;
+  std::optional<ScoreFigure> ValidationEstimates::*member;
+};
+constexpr std::array<StoredFigure, 7> kStoredFigures = {
+    {{"mean_reward", &ValidationEstimates::mean_reward},
+     {"correct_rate", &ValidationEstimates::correct_rate},
+     {"fast_p", &ValidationEstimates::fast_p},
+     {"speedup", &ValidationEstimates::speedup},
+     {"fast_p_compile", &ValidationEstimates::fast_p_compile},
+     {"speedup_compile", &ValidationEstimates::speedup_compile},
+     {"gain", &ValidationEstimates::gain}}};
+
+Status WriteEstimates(Database& db, RunId run, uint32_t round,
+                      const ValidationEstimates& estimates) {
+  for (const auto& [name, member] : kStoredFigures) {
+    const std::optional<ScoreFigure>& figure = estimates.*member;
+    if (!figure) continue;
+    RETURN_IF_ERROR(db.Run("INSERT OR REPLACE INTO validation_figures VALUES (?, ?, ?, ?, ?, ?, ?)",
+                           run.value(), round, name, figure->at, figure->value, figure->low,
+                           figure->high));
+  }
+  return db.Run(
+      "UPDATE validations SET compile_timed_evaluations = ?, gain_tasks = ? "
+      "WHERE run = ? AND number = ?",
+      estimates.compile_timed_evaluations, estimates.gain_tasks, run.value(), round);
+}
+
+Status ReadFigures(Database& db, RunId run, uint32_t round, ValidationEstimates& estimates) {
+  return db.Each(
+      "SELECT name, at, value, low, high FROM validation_figures WHERE run = ? AND number = ?",
+      [&](const Row& row) -> Status {
+        const std::string stored_name = row.Text(0);
+        for (const auto& [name, member] : kStoredFigures)
+          if (stored_name == name)
+            estimates.*member = ScoreFigure{
+                .at = row.Real(1), .value = row.Real(2), .low = row.Real(3), .high = row.Real(4)};
+        return {};
+      },
+      run.value(), round);
+}
+
+// This query returns a row for the jobs that HasReportedValidationKernel names. State 1 is
+// `complete`, and the upper half of a group's id is its round.
+constexpr const char* kReportedEpisode = R"sql(
+SELECT 1 FROM jobs WHERE job = ?1
+  AND job = (SELECT job FROM validation_samples WHERE run = jobs.run AND grp = jobs.grp
+             ORDER BY speedup DESC, episode LIMIT 1)
+  AND (grp >> 32 >= (SELECT ifnull(max(number), 0) FROM validations
+                     WHERE run = jobs.run AND state = 1)
+    OR grp >> 32 = (SELECT min(number) FROM validations WHERE run = jobs.run AND state = 1)
+    OR grp >> 32 = (SELECT best_round FROM validations WHERE run = jobs.run AND state = 1
+                    ORDER BY number DESC LIMIT 1))
+)sql";
+
+}  // namespace
 
 Status WriteValidation(Database& db, const ValidationChanged& record) {
   const ValidationRound& round = record.round;
-  return db.Run(
+  RETURN_IF_ERROR(db.Run(
       "INSERT OR REPLACE INTO validations "
-      "VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+      "VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, NULL, NULL)",
       record.run.value(), round.number, round.version.incarnation, round.version.step,
       static_cast<int>(round.state), round.tasks, round.episodes, round.finished_episodes,
       round.evaluations, round.masked_evaluations, round.timed_evaluations, round.mean_reward,
       round.correct_rate, round.fast_p, round.fast_threshold, round.speedup, round.spent.tokens,
-      round.spent.cost, round.spent.calls, round.best_round);
+      round.spent.cost, round.spent.calls, round.best_round));
+  if (!round.estimates) return {};
+  return WriteEstimates(db, record.run, round.number, *round.estimates);
 }
 
 Result<std::vector<ValidationRound>> ReadValidations(Database& db, RunId run) {
@@ -36,11 +102,66 @@ Result<std::vector<ValidationRound>> ReadValidations(Database& db, RunId run) {
                       .speedup = row.Real(15),
                       .spent = {row.Int(16), row.Real(17), row.Int(18)},
                       .best_round = count(19)});
-    return {};
+    if (row.Null(20)) return {};
+    ValidationEstimates& estimates = rounds.back().estimates.emplace();
+    estimates.compile_timed_evaluations = row.Int(20);
+    estimates.gain_tasks = row.Int(21);
+    return ReadFigures(db, run, count(1), estimates);
   };
   RETURN_IF_ERROR(
       db.Each("SELECT * FROM validations WHERE run = ? ORDER BY number", add, run.value()));
   return rounds;
+}
+
+Status WriteValidationSamples(Database& db, const StepsAccepted& record) {
+  for (const auto& [sample, job, step] : ValidationSamplesOf(record))
+    RETURN_IF_ERROR(db.Run(
+        "INSERT INTO validation_samples VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+        record.id.run.value(), sample.group.value(), sample.episode, sample.turn,
+        sample.task.value(), sample.outcome, sample.reward, sample.speedup, sample.speedup_compile,
+        sample.candidate_us, sample.eager_us, sample.compile_us, job.value(), step));
+  return {};
+}
+
+Result<std::vector<StoredSample>> ReadValidationSamples(Database& db,
+                                                        const GetValidationSamples& request) {
+  std::vector<StoredSample> samples;
+  const auto add = [&](const Row& row) -> Status {
+    samples.push_back({.sample = {.task = TaskId(row.Text(4)),
+                                  .group = GroupId(row.Id(1)),
+                                  .episode = static_cast<uint32_t>(row.Int(2)),
+                                  .turn = static_cast<int32_t>(row.Int(3)),
+                                  .outcome = row.Text(5),
+                                  .reward = row.Real(6),
+                                  .speedup = row.Real(7),
+                                  .speedup_compile = row.Real(8),
+                                  .candidate_us = row.Real(9),
+                                  .eager_us = row.Real(10),
+                                  .compile_us = row.Real(11)},
+                       .job = JobId(row.Id(12)),
+                       .step = static_cast<uint32_t>(row.Int(13))});
+    return {};
+  };
+  // SQLite would read a larger offset as a negative one, and skip nothing.
+  if (request.first > uint64_t{std::numeric_limits<int64_t>::max()}) return samples;
+  const uint64_t first_group = ValidationGroup(request.round, 0).value();
+  RETURN_IF_ERROR(
+      db.Each("SELECT * FROM validation_samples WHERE run = ?1 AND grp >= ?2 AND grp < ?3 "
+              "AND ?4 IN ('', task) ORDER BY grp, episode, turn LIMIT ?5 OFFSET ?6",
+              add, request.run.value(), first_group, first_group + kFirstValidationGroup,
+              request.task.value(), request.count == 0 ? int64_t{-1} : int64_t{request.count},
+              request.first));
+  return samples;
+}
+
+Result<bool> HasReportedValidationKernel(Database& db, JobId job) {
+  bool reported = false;
+  const auto found = [&](const Row&) -> Status {
+    reported = true;
+    return {};
+  };
+  RETURN_IF_ERROR(db.Each(kReportedEpisode, found, job.value()));
+  return reported;
 }
 
 }  // namespace warpsmith

@@ -11,6 +11,7 @@
 #include "coordinator/shell/sqlite_archive.h"
 #include "coordinator/shell/sqlite_blobs.h"
 #include "coordinator/shell/sqlite_runs.h"
+#include "coordinator/shell/sqlite_validations.h"
 
 namespace warpsmith {
 namespace {
@@ -60,6 +61,8 @@ Result<bool> StepPruner::IsExpendable(Database& db, uint64_t job) {
       },
       job));
   if (!run) return false;
+  ASSIGN_OR_RETURN(const bool is_reported, HasReportedValidationKernel(db, JobId(job)));
+  if (is_reported) return false;
   if (!has_archive_.contains(*run)) {
     const Result<RunSpec> spec = ReadSpec(db, RunId(*run));
     RETURN_IF_ERROR(UnlessBroken(spec.map([](const RunSpec&) {})));

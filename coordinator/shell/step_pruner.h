@@ -2,9 +2,9 @@
 // kernels and evaluation details) of the oldest finished episodes, and SQLite reuses their pages.
 //
 // It keeps episodes that a learner has yet to consume, the episodes with each task's best kernels,
-// the episodes from which an unfinished group draws its archive, and every row that counters,
-// charts and the training ledger are computed from. A restart therefore reads the same snapshot as
-// without pruning.
+// the validation episodes that a report shows, the episodes from which an unfinished group draws
+// its archive, and every row that counters, charts and the training ledger are computed from. A
+// restart therefore reads the same snapshot as without pruning.
 #pragma once
 
 #include <cstdint>

@@ -189,6 +189,17 @@ TEST_F(Gateway, ListsJobsAndScores) {
   EXPECT_EQ(talk.asked.back(), ClientRequest(GetRunScores{RunId(2)}));
 }
 
+TEST_F(Gateway, ReturnsTheSamplesOfAValidationRound) {
+  talk.coordinator = [](const ClientRequest&) -> ClientReply {
+    return ValidationSamples{.samples = {{.speedup_compile = 1.5}}};
+  };
+  const Json page = JsonOf(Ask("GET", "/v1/runs/2/validations/3?task=a%2Fb&first=4&count=5"));
+  EXPECT_EQ(page["samples"][0]["speedup_compile"], 1.5);
+  EXPECT_EQ(talk.asked.back(),
+            ClientRequest(GetValidationSamples{RunId(2), 3, TaskId("a/b"), 4, 5}));
+  EXPECT_EQ(Ask("GET", "/v1/runs/2/validations/4294967297").status, 400);
+}
+
 TEST_F(Gateway, ARoleMayDoWhatItsRoutesSay) {
   const Visitor anonymous{}, reader{"rosa", AccessLevel::kReader};
   EXPECT_EQ(Ask("GET", "/healthz", {}, anonymous).status, 200);

@@ -10,8 +10,8 @@ Json PathParameters(const std::string& path) {
   Json parameters = Json::array();
   for (size_t open = path.find('{'); open != std::string::npos; open = path.find('{', open + 1)) {
     const std::string name = path.substr(open + 1, path.find('}', open) - open - 1);
-    const bool number =
-        name == "run" || name == "job" || name == "number" || name == "group" || name == "episode";
+    const bool number = name == "run" || name == "job" || name == "number" || name == "group" ||
+                        name == "episode" || name == "round";
     parameters.push_back({{"name", name},
                           {"in", "path"},
                           {"required", true},

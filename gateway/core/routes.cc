@@ -300,6 +300,20 @@ Result<GetBest> ReadBestPage(const Call& call) {
   return request;
 }
 
+Result<GetValidationSamples> ReadSamplePage(const Call& call) {
+  constexpr uint64_t kLargest = std::numeric_limits<uint32_t>::max();
+  ASSIGN_OR_RETURN(GetValidationSamples request, AboutRun<GetValidationSamples>(call));
+  ASSIGN_OR_RETURN(const uint64_t round, ReadNumber(call.path, "round", 0));
+  if (round > kLargest) return Fail(ErrorCode::kInvalidInput, "the round number is out of range");
+  request.round = static_cast<uint32_t>(round);
+  ASSIGN_OR_RETURN(request.first, ReadNumber(call.query, "first", 0));
+  ASSIGN_OR_RETURN(const uint64_t count, ReadNumber(call.query, "count", 0));
+  request.count = static_cast<uint32_t>(std::min(count, kLargest));
+  if (const auto task = call.query.find("task"); task != call.query.end())
+    request.task = TaskId(task->second);
+  return request;
+}
+
 // A coordinator of 0.1 answers with all there is.
 History WhatWasAsked(const GetHistory& request, History history) {
   auto& all = history.evaluations;
@@ -512,6 +526,17 @@ std::vector<Route> RoutesOfRuns() {
        .begin = ShowHistory,
        .parameters = {{"first", "query", kCount, "index of the first evaluation, from 0"},
                       {"count", "query", kCount, "number of evaluations; 0: all"}}},
+      Asks<ValidationSamples>(
+          {.method = "GET",
+           .path = "/v1/runs/{run}/validations/{round}",
+           .name = "get_validation_samples",
+           .about = "Returns each evaluation of a complete validation round with its speed-ups and "
+                    "times. A large round must be read in pages, until `more` is false.",
+           .parameters =
+               {{"task", "query", {{"type", "string"}}, "only this task, with its kernels"},
+                {"first", "query", kCount, "index of the first sample, from 0"},
+                {"count", "query", kCount, "the most samples; 0: a full page"}}},
+          ReadSamplePage),
       Asks<StepsPage>(
           {.method = "GET",
            .path = "/v1/runs/{run}/groups/{group}/episodes/{episode}",

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "common/model/validation_estimates.h"
 #include "tests/simulation/world.h"
 
 namespace warpsmith::sim {
@@ -28,8 +29,31 @@ bool ScoresMatchSteps(const Disk& disk, const RunSnapshot& run, const Validation
         rewards += judged->reward;
       }
   }
-  return round.finished_episodes == int64_t{tasks} * samples && round.evaluations == evaluations &&
+  const bool estimated =
+      round.estimates && std::abs(round.estimates->mean_reward.value_or(ScoreFigure{}).value -
+                                  round.mean_reward) < 1e-6;
+  return estimated && round.finished_episodes == int64_t{tasks} * samples &&
+         round.evaluations == evaluations &&
          std::abs(round.mean_reward * static_cast<double>(evaluations) - rewards) < 1e-6;
+}
+
+// Returns whether the round's gain follows from its stored samples and those of `first`.
+bool GainMatchesSamples(const Disk& disk, RunId run, const ValidationRound& first,
+                        const ValidationRound& round) {
+  const auto totals_of = [&](const ValidationRound& one) {
+    const ClientReply page =
+        disk.image.Query({.call = {.request = GetValidationSamples{run, one.number}}});
+    RoundTotals totals;
+    for (const ValidationSample& sample : std::get<ValidationSamples>(page).samples)
+      totals.Add(sample);
+    return totals;
+  };
+  const ValidationEstimates expected =
+      totals_of(round).Estimates(round.number == first.number ? RoundTotals() : totals_of(first));
+  const ValidationEstimates found = round.estimates.value_or(ValidationEstimates{});
+  return found.gain_tasks == expected.gain_tasks &&
+         std::abs(found.gain.value_or(ScoreFigure{}).value -
+                  expected.gain.value_or(ScoreFigure{}).value) < 1e-6;
 }
 
 }  // namespace
@@ -38,8 +62,7 @@ void Invariants::SampledFromItsRound(const Coordinator& core, const StepsAccepte
   const TrainingRun& run = core.runs().at(accepted.id.run);
   const ValidationRound* round = run.validation.running();
   // The same step of the coordinator may have ended the round.
-  if (round == nullptr || round->number != accepted.id.group.value() / kFirstValidationGroup)
-    return;
+  if (round == nullptr || round->number != RoundOfGroup(accepted.id.group)) return;
   for (const Step& step : accepted.steps)
     if (const auto* move = std::get_if<Generation>(&step))
       for (const VersionSpan& span : move->versions)
@@ -72,7 +95,8 @@ void World::CheckValidationRounds(const RunSnapshot& run, const SimLearner::RunD
       invariants_.Broken(name + "step " + std::to_string(step) + " was not validated");
   }
   for (const ValidationRound& round : rounds)
-    if (!ScoresMatchSteps(disk_, run, round))
+    if (!ScoresMatchSteps(disk_, run, round) ||
+        !GainMatchesSamples(disk_, run.added.run, rounds.front(), round))
       invariants_.Broken(name + "the scores of round " + std::to_string(round.number) +
                          " are not those of its steps");
   if (!rounds.empty() && rounds.back().best_round != learner.best_round)

@@ -14,6 +14,7 @@
 #include "common/model/baselines.h"
 #include "common/model/reward_formula.h"
 #include "common/model/task.h"
+#include "common/model/validation.h"
 #include "schema/worker.h"
 #include "worker/core/steps_log.h"
 
@@ -42,7 +43,7 @@ struct WorkerJob {
   Duration longest{};  // until the deadline, from the grant, the last step, or a list's lane's last
                        // answer on
   TimePoint deadline;
-  Duration extra_time{};     // for long replies; `longest` includes it
+  Duration extra_time{};     // for long replies, as in `longest`, and for waits for baselines
   uint64_t task_number = 0;  // the coordinator's
   TaskPtr task;              // null: on its way
   uint64_t evaluations = 0;
@@ -70,6 +71,16 @@ struct WorkerJob {
     for (const std::string& name : formula_needs.baselines)
       if (std::ranges::find(names, name) == names.end()) names.push_back(name);
     return names;
+  }
+  // Returns whether the job cannot go on without its baselines. Any other job's records list them
+  // as missing, so a task that `torch.compile` fails on does not end a run in its validation.
+  bool RequiresBaselines() const {
+    const EpisodeWork* one = episode();
+    if (one == nullptr) return false;
+    const bool decides_reward = one->job.reward_formula.empty()
+                                    ? one->job.reward == RewardKind::kMilestone
+                                    : !formula_needs.baselines.empty();
+    return decides_reward || !IsValidationGroup(one->job.id.group);
   }
   bool AwaitsBaseline() const { return !baseline_prepared && !Baselines().empty(); }
   bool WaitsFor(int lane) const {

@@ -335,6 +335,14 @@ std::string ShowBest(const BestTable& best) {
   return Printable(table.ToString() + notes);
 }
 
+std::string ShowFirstBest(BestTable best, size_t count) {
+  const size_t tasks = best.rows.size();
+  if (tasks <= count) return ShowBest(best);
+  best.rows.resize(count);
+  return fmt::format("{}These are {} of {} tasks; `warpsmith best {}` lists all.\n", ShowBest(best),
+                     count, tasks, best.run.value());
+}
+
 std::string ShowLeaderboard(const Leaderboard& leaderboard, bool whole) {
   Table table(
       {"task", ">rank", ">speed-up", ">interval", "by", "confirmed", "", "device", "toolkit"});

@@ -35,6 +35,8 @@ std::string ShowCordons(const WorkerStatus& worker);
 // A row a task: outcomes, and the best candidate with its figures. Its speed-up is that of the
 // confirmation, beside the one that it was chosen by; where there is none a line says why.
 std::string ShowBest(const BestTable& best);
+// Returns ShowBest of at most `count` rows, and a line that names the command for the others.
+[[nodiscard]] std::string ShowFirstBest(BestTable best, size_t count);
 
 // Kernels with who wrote them; `whole`: not only the first of each board.
 std::string ShowLeaderboard(const Leaderboard& leaderboard, bool whole);

@@ -2,8 +2,70 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <cmath>
+#include <string_view>
+#include <vector>
+
+#include "common/model/baselines.h"
+#include "common/model/run.h"
+#include "common/model/validation.h"
+#include "tools/warpsmith/terminal/table.h"
+
 namespace warpsmith {
 namespace {
+
+// Returns the round's estimates. A round of release 0.4 has its scores with unbounded intervals.
+ValidationEstimates EstimatesToShow(const ValidationRound& round) {
+  if (round.estimates) return *round.estimates;
+  ValidationEstimates estimates;
+  if (round.evaluations > 0)
+    estimates.correct_rate = ScoreFigure{.value = round.correct_rate, .high = HUGE_VAL};
+  if (round.timed_evaluations > 0)
+    estimates.speedup = ScoreFigure{.value = round.speedup, .high = HUGE_VAL};
+  return estimates;
+}
+
+std::string RateWithInterval(const std::optional<ScoreFigure>& rate) {
+  if (!rate) return "-";
+  std::string text = fmt::format("{:.0f}%", 100 * rate->value);
+  if (std::isfinite(rate->high))
+    text += fmt::format(" ({:.0f}-{:.0f})", 100 * rate->low, 100 * rate->high);
+  return text;
+}
+
+std::string RatioWithInterval(const std::optional<ScoreFigure>& ratio) {
+  if (!ratio) return "-";
+  std::string text = fmt::format("{:.2f}x", ratio->value);
+  if (std::isfinite(ratio->high)) text += fmt::format(" ({:.2f}-{:.2f})", ratio->low, ratio->high);
+  return text;
+}
+
+// Returns the sentences about the latest round that follow the table.
+std::string ConclusionOf(const ValidationRound& latest, std::string_view training,
+                         bool times_compile) {
+  if (!latest.estimates) return "";
+  const ValidationEstimates& estimates = *latest.estimates;
+  std::string text;
+  if (const int64_t lost = latest.timed_evaluations - estimates.compile_timed_evaluations;
+      times_compile && lost > 0)
+    text += fmt::format(
+        "At step {}, {} of {} correct kernels have no valid timing beside torch.compile.\n",
+        latest.version.step, lost, latest.timed_evaluations);
+  if (times_compile && latest.timed_evaluations > 0 && estimates.compile_timed_evaluations == 0)
+    text +=
+        "A worker needs `baseline_builders` or prebuilt packages; its log names each failure.\n";
+  if (const auto& fast = estimates.fast_p_compile)
+    text += fmt::format(
+        "At step {}, {} of the kernels are correct and {} torch.compile.\n", latest.version.step,
+        RateWithInterval(fast),
+        fast->at == 1 ? "faster than" : fmt::format("more than {:g}x as fast as", fast->at));
+  if (estimates.gain)
+    text += fmt::format("Paired on {} {}, the kernels after {} are {} as fast as before.\n",
+                        estimates.gain_tasks, estimates.gain_tasks == 1 ? "task" : "tasks",
+                        training, RatioWithInterval(estimates.gain));
+  return text;
+}
 
 std::string RunningRoundText(const ValidationRound& round) {
   std::string text = fmt::format("validating step {}", round.version.step);
@@ -21,6 +83,8 @@ std::string RoundText(const ValidationRound& round) {
       "step {}: correct {:.0f}%, fast_{:g} {:.0f}%, speed-up {}, reward {:.3f}", round.version.step,
       100 * round.correct_rate, round.fast_threshold, 100 * round.fast_p,
       round.timed_evaluations > 0 ? fmt::format("{:.2f}x", round.speedup) : "-", round.mean_reward);
+  if (round.estimates && round.estimates->speedup_compile)
+    text += fmt::format(", over torch.compile {:.2f}x", round.estimates->speedup_compile->value);
   if (round.masked_evaluations > 0) text += fmt::format(", {} masked", round.masked_evaluations);
   return text;
 }
@@ -40,6 +104,35 @@ std::string ValidationSummary(const RunStatus& status) {
   if (best) text += "  best checkpoint at " + RoundText(*best) + "\n";
   if (running) text += "  " + RunningRoundText(*running) + "\n";
   return text.empty() ? "  validation: no round is complete\n" : text;
+}
+
+std::string ValidationTable(const RunStatus& status, const std::optional<RunSpec>& spec) {
+  if (!status.validation || !status.validation->first || !status.validation->latest) return "";
+  const ValidationRound& first = *status.validation->first;
+  const ValidationRound& latest = *status.validation->latest;
+  const std::string_view training =
+      spec && !Imitates(spec->algorithm.objective) ? "RL" : "training";
+  const bool times_compile =
+      EstimatesToShow(latest).speedup_compile ||
+      (spec && latest.estimates &&
+       std::ranges::count(BaselinesOfGroup(*spec, ValidationGroup(1, 0)), kCompileBaseline) > 0);
+  std::vector<std::string> headers = {"", ">step", "correct", "over eager"};
+  if (times_compile) headers.emplace_back("over torch.compile");
+  Table table(headers);
+  const auto add = [&](const ValidationRound& round) {
+    const ValidationEstimates estimates = EstimatesToShow(round);
+    std::vector<std::string> cells = {
+        fmt::format("{} {}", round.version.step == 0 ? "before" : "after", training),
+        std::to_string(round.version.step), RateWithInterval(estimates.correct_rate),
+        RatioWithInterval(estimates.speedup)};
+    if (times_compile) cells.push_back(RatioWithInterval(estimates.speedup_compile));
+    table.Add(cells);
+  };
+  if (first.number != latest.number) add(first);
+  add(latest);
+  return fmt::format("{} unseen {}{}:\n{}{}", latest.tasks, latest.tasks == 1 ? "task" : "tasks",
+                     latest.estimates ? ", with 95 % intervals" : "", table.ToString(),
+                     ConclusionOf(latest, training, times_compile));
 }
 
 }  // namespace warpsmith

@@ -29,6 +29,7 @@ namespace {
 constexpr Duration kAnswerLimit = std::chrono::seconds(5);
 constexpr Duration kBestLimit = std::chrono::seconds(30);
 constexpr Duration kLook = std::chrono::milliseconds(500);
+constexpr size_t kMaxClosingRows = 20;
 
 // Something on the way, which must not end the command: main says at the end that it was lost.
 void Say(const std::string& text) { (void)WriteStdout(text); }
@@ -51,6 +52,23 @@ uint32_t ShowNewRounds(Client& client, const RunStatus& status, uint32_t shown, 
   return shown;
 }
 
+// Returns the summary of a run that has ended, and one table: that of its validation, or else that
+// of its best kernels.
+std::string ClosingText(Client& client, const RunStatus& status) {
+  BestTable best;
+  if (status.state == RunState::kComplete)
+    best = FetchBestTable(client, status.run, kBestLimit).value_or(BestTable{});
+  std::string text = Summary(status, HeadlineOf(best));
+  if (status.validation && status.validation->latest) {
+    const auto history =
+        client.Ask<History>(GetHistory{.run = status.run, .count = 1}, kAnswerLimit);
+    text += "\n" + ValidationTable(status, history ? history->spec : std::nullopt);
+  } else if (!best.rows.empty()) {
+    text += "\n" + ShowFirstBest(std::move(best), kMaxClosingRows);
+  }
+  return text;
+}
+
 Result<int> Follow(Client& client, RunId run, StopSignals& signals) {
   Display display(stdout);
   ProgressLine progress;
@@ -65,12 +83,7 @@ Result<int> Follow(Client& client, RunId run, StopSignals& signals) {
     if (status) shown_round = ShowNewRounds(client, *status, shown_round, display);
     if (status && HasEnded(status->state)) {
       display.End();
-      BestTable best;
-      if (status->state == RunState::kComplete)
-        best = FetchBestTable(client, run, kBestLimit).value_or(BestTable{});
-      std::string summary = Summary(*status, HeadlineOf(best));
-      if (!best.rows.empty()) summary += "\n" + ShowBest(best);
-      RETURN_IF_ERROR(WriteStdout(summary));
+      RETURN_IF_ERROR(WriteStdout(ClosingText(client, *status)));
       return status->state == RunState::kComplete ? 0 : 1;
     }
     if (status) {

@@ -1,0 +1,36 @@
+// The scores of a validation round with their 95 % intervals, which treat the task as the sampling
+// unit (scores.h). Every evaluation that was not masked weighs the same. Pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+
+#include "common/model/scores.h"
+#include "schema/client.h"
+
+namespace warpsmith {
+
+// The sums of one round's samples. Its size depends only on the number of tasks.
+class RoundTotals {
+ public:
+  explicit RoundTotals(double fast_threshold = 1) : fast_threshold_(fast_threshold) {}
+
+  // Ignores a masked sample.
+  void Add(const ValidationSample& sample);
+  [[nodiscard]] int64_t evaluations() const { return evaluations_; }
+
+  // The gain is relative to `first`, over the tasks that have a speed-up in both rounds. A correct
+  // kernel that was not timed against a baseline does not count as fast.
+  [[nodiscard]] ValidationEstimates Estimates(const RoundTotals& first) const;
+
+ private:
+  struct TaskTotals {
+    ProblemSum reward, correct, fast, log_speedup, fast_compile, log_speedup_compile;
+  };
+
+  double fast_threshold_;
+  int64_t evaluations_ = 0;
+  std::map<TaskId, TaskTotals> tasks_;
+};
+
+}  // namespace warpsmith

@@ -1,0 +1,88 @@
+#include "coordinator/core/validation_samples.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cmath>
+#include <string_view>
+
+#include "common/model/baselines.h"
+#include "common/model/validation.h"
+
+namespace warpsmith {
+namespace {
+
+// Returns the geometric mean of one time over the cases that were timed against `baseline`, or 0.
+double MeanTimeUs(const Correct& correct, std::string_view baseline, double Measurement::*time) {
+  double logs = 0, cases = 0;
+  for (const Measurement& measurement : correct.measurements) {
+    if (measurement.baseline != baseline) continue;
+    logs += std::log(measurement.*time);
+    ++cases;
+  }
+  const double mean = cases > 0 ? std::exp(logs / cases) : 0;
+  return std::isfinite(mean) ? mean : 0;
+}
+
+ValidationSample SampleOfTurn(const StepsAccepted& accepted, const Judged& judged, int32_t turn) {
+  const Outcome& outcome = judged.evaluation.outcome;
+  ValidationSample sample{
+      .task = accepted.task,
+      .group = accepted.id.group,
+      .episode = accepted.id.episode,
+      .turn = turn,
+      .outcome = IsRewarded(outcome) ? OutcomeName(outcome) : OutcomeName(Infrastructure{}),
+      .reward = judged.reward,
+      .speedup = SpeedupOf(outcome),
+      .speedup_compile = SpeedupOverCompile(outcome)};
+  if (const auto* correct = std::get_if<Correct>(&outcome)) {
+    sample.candidate_us = MeanTimeUs(*correct, "eager", &Measurement::candidate_us);
+    sample.eager_us = MeanTimeUs(*correct, "eager", &Measurement::baseline_us);
+    if (sample.speedup_compile > 0)
+      sample.compile_us = MeanTimeUs(*correct, kCompileBaseline, &Measurement::baseline_us);
+  }
+  return sample;
+}
+
+}  // namespace
+
+std::vector<StoredSample> ValidationSamplesOf(const StepsAccepted& accepted) {
+  std::vector<StoredSample> samples;
+  if (!IsValidationGroup(accepted.id.group)) return samples;
+  EpisodeSummary done = accepted.before;
+  for (const Step& step : accepted.steps) {
+    if (const auto* judged = std::get_if<Judged>(&step))
+      samples.push_back(
+          {.sample = SampleOfTurn(accepted, *judged, static_cast<int32_t>(done.evaluations)),
+           .job = accepted.job,
+           .step = done.steps});
+    Count(step, done);
+  }
+  return samples;
+}
+
+std::vector<uint32_t> RoundsToResume(std::span<const ValidationRound> rounds) {
+  std::vector<uint32_t> numbers;
+  const auto first = std::ranges::find(rounds, ValidationState::kComplete, &ValidationRound::state);
+  if (first != rounds.end() && first->estimates) numbers.push_back(first->number);
+  if (!rounds.empty() && rounds.back().state == ValidationState::kRunning)
+    numbers.push_back(rounds.back().number);
+  return numbers;
+}
+
+uint32_t SamplesPerPage(const GetValidationSamples& request) {
+  return request.count == 0 ? kMaxSamplesPerPage : std::min(request.count, kMaxSamplesPerPage);
+}
+
+RequestFailed NoCompleteRound(const GetValidationSamples& request) {
+  return {.code = ToString(ErrorCode::kNotFound),
+          .why = fmt::format("run {} has no complete validation round {}; its history lists them",
+                             request.run.value(), request.round)};
+}
+
+RequestFailed NoSuchTask(const GetValidationSamples& request) {
+  return {.code = ToString(ErrorCode::kNotFound),
+          .why = fmt::format("run {} has no task {}", request.run.value(), request.task.value())};
+}
+
+}  // namespace warpsmith
