@@ -126,6 +126,26 @@ def test_validation_rounds_are_written_by_step_without_missing_measurements(tmp_
     }
 
 
+def test_the_estimates_of_a_round_add_intervals_and_the_speedup_over_compile(tmp_path):
+    run = GrowingRun()
+    estimates = {
+        "speedup": {"value": 2.0, "low": 1.5, "high": 2.5},
+        "speedup_compile": {"value": 1.25, "low": 0.0, "high": None},
+        "gain": None,
+    }
+    counts = {"evaluations": 0, "timed_evaluations": 2}
+    run.validations = [{"version": {"step": 3}, **counts, "speedup": 2.0, "estimates": estimates}]
+    tensorboard.Exporter(run, tmp_path).export([7])
+    curves = read(tmp_path / "7-a_b")
+    del curves["configuration"]
+    assert curves == {
+        "validation/speedup": [(3, 2.0)],
+        "validation/speedup_low": [(3, 1.5)],
+        "validation/speedup_high": [(3, 2.5)],
+        "validation/speedup_compile": [(3, 1.25)],
+    }
+
+
 def test_refuses_the_folder_of_another_clusters_run(tmp_path):
     run = GrowingRun()
     tensorboard.Exporter(run, tmp_path).export([7])

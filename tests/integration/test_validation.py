@@ -1,12 +1,15 @@
 """Validation of a grammar run on the simulated device, through real programs."""
 
 import json
+import math
 import os
 import re
 import sqlite3
 import subprocess
 import sys
+from collections import defaultdict
 from pathlib import Path
+from statistics import fmean
 
 import pytest
 import yaml
@@ -76,6 +79,36 @@ def episodes_of(client, run, number):
             yield client.request("GET", f"/v1/runs/{run}/groups/{group}/episodes/{sample}")["steps"]
 
 
+def mean_log_speedups(samples):
+    logs = defaultdict(list)
+    for sample in samples:
+        if sample["speedup"] > 0:
+            logs[sample["task"]].append(math.log(sample["speedup"]))
+    return {task: fmean(own) for task, own in logs.items()}
+
+
+def check_estimates(client, run, rounds):
+    """Checks each round's samples, and recomputes its estimates from them."""
+    first = None
+    for one in rounds:
+        path = f"/v1/runs/{run}/validations/{one['number']}"
+        samples, estimates = client.request("GET", path)["samples"], one["estimates"]
+        assert len(samples) == one["evaluations"]
+        reward = estimates["mean_reward"]
+        assert reward["value"] == pytest.approx(fmean(sample["reward"] for sample in samples))
+        assert reward["low"] <= one["mean_reward"] <= reward["high"]
+        own = mean_log_speedups(samples)
+        gains = [own[task] - first[task] for task in own if task in (first or {})]
+        assert estimates["gain_tasks"] == len(gains)
+        assert not gains or estimates["gain"]["value"] == pytest.approx(math.exp(fmean(gains)))
+        first = own if first is None else first
+        of_task = client.request("GET", path, params={"task": samples[0]["task"]})
+        assert of_task["task"]["id"] == samples[0]["task"]
+        kernels = [sample["candidate"] for sample in of_task["samples"]]
+        assert len(kernels) == SAMPLES * TURNS
+        assert all(kernels)
+
+
 def check_complete_run(cluster, client, run, every_steps):
     """Checks the rounds against their episodes and the learner's folder, and returns them."""
     history = client.request("GET", f"/v1/runs/{run}/history")
@@ -90,6 +123,7 @@ def check_complete_run(cluster, client, run, every_steps):
         assert one["mean_reward"] == pytest.approx(sum(rewards) / len(rewards))
         spans = [span for step in steps for span in step.get("generation", {}).get("versions", [])]
         assert {span["version"]["step"] for span in spans} == {one["version"]["step"]}
+    check_estimates(client, run, rounds)
     best = max(rounds, key=lambda one: one["mean_reward"])
     assert status["validation"]["best"] == best
     [manifest] = (cluster.house / f"learner/run-{run}/best").glob("*.json")
@@ -114,12 +148,14 @@ def test_a_packed_run_shows_each_round_in_its_progress_status_and_report(cluster
     scores = r"correct \d+%, fast_1 \d+%, speed-up"
     printed = re.findall(rf"(?m)^validation at step (\d+): {scores}", done.stdout)
     assert list(map(int, printed)) == [one["version"]["step"] for one in rounds]
+    closing = done.stdout.split("\n\n")[-1]
+    assert re.match(r"2 unseen tasks.*\n.*over eager\nbefore RL .*\nafter RL ", closing)
     assert re.search(scores, cluster.command(BINARIES, "status").stdout)
     assert "best checkpoint at step" in cluster.command(BINARIES, "status", str(run)).stdout
     command = [sys.executable, "-m", "warpsmith.scores", "--validation", str(run)]
     url = (cluster.house / "gateway/address").read_text().strip()
     table = subprocess.check_output(command, env={**os.environ, "WARPSMITH_URL": url}, text=True)
-    assert [line.split()[-6:-3] for line in table.splitlines()[1:]] == [
+    assert [line.split()[2:5] for line in table.splitlines()[1:]] == [
         [str(one["version"]["step"]), str(one["evaluations"]), f"{one['mean_reward']:.3f}"]
         for one in rounds
     ]

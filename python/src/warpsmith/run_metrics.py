@@ -14,6 +14,16 @@ _WINDOW = 32
 _POLL_S = 5
 _ENDED = ("complete", "cancelled", "failed")
 EVALUATION_REWARD = "evaluations/reward"
+# These are the names of a validation round's curves, and the members of its `estimates`.
+_ESTIMATED_CURVES = {
+    "reward": "mean_reward",
+    "correct_rate": "correct_rate",
+    "fast_p": "fast_p",
+    "speedup": "speedup",
+    "fast_p_compile": "fast_p_compile",
+    "speedup_compile": "speedup_compile",
+    "gain": "gain",
+}
 
 Scalar = tuple[str, int, float]
 """A tag, a step and a value. The steps of `evaluations/*` count evaluations."""
@@ -43,6 +53,15 @@ def _validation_points(history: Mapping[str, Any]) -> Iterator[Scalar]:
             yield "validation/fast_p", step, scores["fast_p"]
         if scores["timed_evaluations"] > 0:
             yield "validation/speedup", step, scores["speedup"]
+        estimates = scores.get("estimates") or {}
+        for name, member in _ESTIMATED_CURVES.items():
+            figure = estimates.get(member) or {}
+            # The curves above have the other values, also for the rounds of release 0.4.
+            if member not in scores and figure.get("value") is not None:
+                yield f"validation/{name}", step, figure["value"]
+            if figure.get("low") is not None and figure.get("high") is not None:
+                yield f"validation/{name}_low", step, figure["low"]
+                yield f"validation/{name}_high", step, figure["high"]
 
 
 def _evaluation_points(page: Mapping[str, Any]) -> Iterator[Scalar]:
@@ -56,6 +75,8 @@ def _evaluation_points(page: Mapping[str, Any]) -> Iterator[Scalar]:
             yield "evaluations/correct_rate", count, scores.correct_rate
             if scores.speedup is not None:
                 yield "evaluations/speedup", count, scores.speedup
+            if scores.speedup_compile is not None:
+                yield "evaluations/speedup_compile", count, scores.speedup_compile
             # The reward comes last, because the next export resumes after it.
             yield EVALUATION_REWARD, count, scores.reward
 

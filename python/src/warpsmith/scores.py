@@ -33,6 +33,10 @@ class Scores:
     pass_at_k: float | None
     """The chance that one of `k` episodes has a correct kernel, averaged over tasks (Chen et al.,
     2021). It is None if a task has fewer than `k` episodes."""
+    speedup_compile: float | None = None
+    """The geometric mean over the kernels that were timed beside `torch.compile`, or None."""
+    fast_p_compile: float | None = None
+    """Like `fast_p`, but over `torch.compile`. It is None if no kernel was timed beside it."""
 
 
 def scores_of(points: Iterable[Mapping[str, Any]], k: int = 1, p: float = 1.0) -> Scores:
@@ -49,6 +53,7 @@ def scores_of(points: Iterable[Mapping[str, Any]], k: int = 1, p: float = 1.0) -
     chances = [1 - math.comb(n - right, k) / math.comb(n, k) for n, right in counts if n >= k]
     correct = [point["speedup"] for point in counted if point["outcome"] == "correct"]
     timed = [speedup for speedup in correct if speedup > 0]
+    compared = [point["speedup_compile"] for point in counted if point.get("speedup_compile")]
     return Scores(
         evaluations=len(counted),
         reward=statistics.fmean(point["reward"] for point in counted),
@@ -56,6 +61,8 @@ def scores_of(points: Iterable[Mapping[str, Any]], k: int = 1, p: float = 1.0) -
         speedup=statistics.geometric_mean(timed) if timed else None,
         fast_p=sum(speedup > p for speedup in correct) / len(counted),
         pass_at_k=statistics.fmean(chances) if len(chances) == len(counts) else None,
+        speedup_compile=statistics.geometric_mean(compared) if compared else None,
+        fast_p_compile=sum(one > p for one in compared) / len(counted) if compared else None,
     )
 
 
@@ -73,7 +80,29 @@ def _row(client: Client, run: int, k: int, p: float) -> list[str]:
         "-" if scores.pass_at_k is None else f"{scores.pass_at_k:.0%}",
         f"{scores.fast_p:.0%}",
         "-" if scores.speedup is None else f"{scores.speedup:.2f}x",
+        "-" if scores.fast_p_compile is None else f"{scores.fast_p_compile:.0%}",
+        "-" if scores.speedup_compile is None else f"{scores.speedup_compile:.2f}x",
     ]
+
+
+def _figure_text(
+    figure: Mapping[str, float | None] | None, digits: int, unit: str = "", scale: int = 1
+) -> str:
+    """Formats a value and, if it is known and bounded, its interval."""
+    if figure is None or (value := figure["value"]) is None:
+        return "-"
+    text = f"{scale * value:.{digits}f}{unit}"
+    low, high = figure.get("low"), figure.get("high")
+    if low is None or high is None:
+        return text
+    return f"{text} ({scale * low:.{digits}f}, {scale * high:.{digits}f})"
+
+
+def _estimates_of(one: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Returns a round's estimates. A round of release 0.4 has only scores without intervals."""
+    names = ["mean_reward", "correct_rate", "fast_p"] if one["evaluations"] else []
+    names += ["speedup"] if one["timed_evaluations"] else []
+    return one.get("estimates") or {name: {"value": one[name]} for name in names}
 
 
 def _validation_rows(client: Client, run: int) -> list[list[str]]:
@@ -85,21 +114,35 @@ def _validation_rows(client: Client, run: int) -> list[list[str]]:
             f"{run} {history['status']['name']}",
             str(one["version"]["step"]),
             str(one["evaluations"]),
-            f"{one['mean_reward']:.3f}",
-            f"{one['correct_rate']:.0%}",
-            f"{one['fast_p']:.0%}",
-            f"{one['speedup']:.2f}x" if one["timed_evaluations"] else "-",
+            _figure_text(estimates.get("mean_reward"), 3),
+            _figure_text(estimates.get("correct_rate"), 0, "%", 100),
+            _figure_text(estimates.get("fast_p"), 0, "%", 100),
+            _figure_text(estimates.get("speedup"), 2, "x"),
+            _figure_text(estimates.get("fast_p_compile"), 0, "%", 100),
+            _figure_text(estimates.get("speedup_compile"), 2, "x"),
+            _figure_text(estimates.get("gain"), 2, "x"),
         ]
-        for one in rounds
+        for one, estimates in zip(rounds, map(_estimates_of, rounds), strict=True)
     ]
 
 
 def _table(client: Client, given: argparse.Namespace) -> list[list[str]]:
+    """Returns a header and rows. An optional column appears only if some row has a figure in it."""
     if given.validation:
+        names = ["run", "step", "evaluations", "reward", "correct", "fast_p", "speed-up"]
+        optional = ["fast_p compile", "over compile", "paired gain"]
         rows = [row for run in given.runs for row in _validation_rows(client, run)]
-        return [["run", "step", "evaluations", "reward", "correct", "fast_p", "speed-up"], *rows]
-    names = ["evaluations", "reward", "correct", f"pass@{given.k}", f"fast_{given.p:g}", "speed-up"]
-    return [["run", *names], *(_row(client, run, given.k, given.p) for run in given.runs)]
+    else:
+        fast = f"fast_{given.p:g}"
+        names = ["run", "evaluations", "reward", "correct", f"pass@{given.k}", fast, "speed-up"]
+        optional = [f"{fast} compile", "over compile"]
+        rows = [_row(client, run, given.k, given.p) for run in given.runs]
+    columns = [
+        column
+        for column in zip([*names, *optional], *rows, strict=True)
+        if column[0] in names or set(column[1:]) != {"-"}
+    ]
+    return [list(row) for row in zip(*columns, strict=True)]
 
 
 def main() -> int:
@@ -108,7 +151,9 @@ def main() -> int:
     parser.add_argument("-k", type=int, default=4, help="of pass@k (default: 4)")
     parser.add_argument("-p", type=float, default=1.0, help="of fast_p (default: 1)")
     parser.add_argument(
-        "--validation", action="store_true", help="print the runs' validation rounds instead"
+        "--validation",
+        action="store_true",
+        help="print the runs' validation rounds instead, with their intervals",
     )
     given = parser.parse_args()
     try:
@@ -117,9 +162,9 @@ def main() -> int:
     except (WarpsmithError, ValueError) as error:
         print(f"warpsmith.scores: {error}", file=sys.stderr)
         return 2
-    width = max(len(row[0]) for row in rows)
+    width, *widths = (max(map(len, column)) for column in zip(*rows, strict=True))
     for name, *figures in rows:
-        print(name.ljust(width), *(figure.rjust(11) for figure in figures))
+        print(name.ljust(width), *map(str.rjust, figures, widths), sep="  ")
     return 0
 
 

@@ -4,8 +4,9 @@
 
 `train/*` has every number of the learner's step reports, by step. `evaluations/*` has the reward,
 correct rate and speed-up of each 32 evaluations, by evaluation count, so it also covers runs that
-do not learn. `validation/*` has the scores on held-out tasks, by step. The text `configuration` has
-the run's settings. A later call adds only new points.
+do not learn. `validation/*` has the scores on held-out tasks, by step, and the ends of their 95 %
+intervals as `*_low` and `*_high`. The text `configuration` has the run's settings. A later call
+adds only new points.
 """
 
 import argparse
