@@ -20,6 +20,15 @@ from cluster import Cluster  # noqa: E402
 from processes import await_  # noqa: E402
 
 TOKENS = "".join(f"{role} {role[0]} {role * 6}\n" for role in ("reader", "operator"))
+UNSEEN = "suite: unseen\ntasks:\n" + "".join(f"""\
+  - id: {name}
+    inputs: {{x: {{dtype: float32, shape: [n], init: normal}}}}
+    outputs: {{y: {{dtype: float32, shape: [n], rtol: 1e-4}}}}
+    reference: |
+      def reference(x: Tensor) -> Tensor:
+          return torch.{name}(x * x - x)
+    cases: {{train: [{{n: 65536}}], edge: [{{n: 1001}}]}}
+""" for name in ("relu", "tanh", "sigmoid"))
 
 
 class House(Cluster):
@@ -34,8 +43,11 @@ class House(Cluster):
                         "--directory", str(file.parent), *flags])
         return await_("the gateway", lambda: file.exists() and file.read_text().strip())
 
-    def submit(self, name, evaluations, device="auto"):
+    def submit(self, name, evaluations, device="auto", validated=False):
         text = (ROOT / "suites" / "runs" / f"{name}.yaml").read_text()
+        if validated:
+            (self.house / "unseen.yaml").write_text(UNSEEN)
+            text += "validation: {suites: [unseen.yaml], every_steps: 4, samples: 2, baselines: [compile]}\n"
         file = self.house / f"{name}-{device}.yaml"
         file.write_text(text.replace("suites/", f"{ROOT}/suites/").replace("evaluations: 320", f"evaluations: {evaluations}")
                         .replace("device: auto", f"device: {device}"))
@@ -63,7 +75,7 @@ def main():
         await_("a run that ends", lambda: (house.status(binaries, "1") or {}).get("state") == "complete")
         done = house.command(binaries, "score", f"{ROOT}/suites/starter.yaml", "--answers", f"{ROOT}/suites/starter", "--out", "score")
         assert done.returncode == 0, done.stderr
-        house.submit("grammar", 1_000_000)
+        house.submit("grammar", 1_000_000, validated=True)
         await_("a run that learns", lambda: (house.status(binaries, "2") or {}).get("finished_evaluations", 0) > 600)
         look(address, "busy", pictures)
 

@@ -9,7 +9,7 @@ import { inspect, launch, open } from "./chromium.mjs";
 const [address, state, folder, reader, operator] = process.argv.slice(2);
 const kSaid = {
   empty: { "": /Start one with/, runs: /No runs yet/, scores: /No scores yet/, jobs: /No evaluation job has finished/, leaderboards: /No kernel is confirmed/, workers: /No worker is connected/ },
-  busy: { "": /Recent runs[^]*grammar[^]*complete/, runs: /× screened[^]*complete[^]*× confirmed/, leaderboards: /starter\//, workers: /alive/, "runs/2": /pass@1[^]*fast_1.2[^]*Entropy[^]*Mean reward/,
+  busy: { "": /Recent runs[^]*grammar[^]*complete/, runs: /× screened[^]*complete[^]*× confirmed/, leaderboards: /starter\//, workers: /alive/, "runs/2": /pass@1[^]*fast_1.2[^]*Error bars[^]*Entropy[^]*Mean reward/,
     scores: /pass@1[^]*8 of 8/, jobs: /newest first[^]*starter\/swiglu\s+finished/ },
   broken: { "": /Needs attention[^]*Redis/, workers: /unresponsive/, "runs/4": /cuda/ },
 };
@@ -138,7 +138,9 @@ async function report() {
       await page.screenshot({ path: `${folder}/report-${name}-${size}.png` });
     };
     await page.goto(address);
-    await sees(/offline report[^]*random search[^]*Fraction correct[^]*Mean reward by task[^]*Entropy[^]*Outcomes/, "summary");
+    await sees(/offline report[^]*On 3 unseen tasks[^]*random search[^]*Error bars[^]*Median gain[^]*def reference[^]*__global__/, "summary");
+    await page.getByText("other diagnostics").click();
+    await sees(/Fraction correct[^]*Entropy[^]*Mean reward by task[^]*Outcomes/, "curves");
     assert.ok((await page.locator("#summary canvas").count()) >= 12);
     await page.getByRole("link", { name: "turn by turn" }).last().click();
     await sees(/Run 2[^]*pass@1[^]*Entropy[^]*Mean reward[^]*newest first/, "run");

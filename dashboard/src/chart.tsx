@@ -2,12 +2,14 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import uPlot from "uplot";
 import "uplot/dist/uPlot.min.css";
-import { axisRange, type Bounds } from "./axis";
+import { type Interval, spacedSteps, stepRange, type ValueAxis, valueRange } from "./axis";
+import { drawErrorBars, drawReference } from "./chart_marks";
 import { clock, compact, count } from "./format";
 
 export interface Line {
   name: string;
   values: (number | null)[];
+  intervals?: (Interval | null)[]; // Each value's confidence interval is drawn as an error bar.
   tone: "main" | "faint" | "second";
   series?: number; // It selects a colour of the stylesheet's palette, which a faint line shows translucent.
 }
@@ -19,7 +21,8 @@ interface Props {
   time?: boolean; // and amounts, which begin at 0
   perStep?: boolean; // Charts over training steps share their cursor and list their readings below the plot.
   realX?: boolean; // The x axis has fractional marks, and the readings are those at 1 by default.
-  bounds?: Bounds; // The value axis stays within them.
+  discrete?: boolean; // Each value is a separate measurement. It gets a marker, and a line needs three of them.
+  axis?: ValueAxis;
   lines: Line[];
   tellX: (x: number) => string;
   tell: (value: number) => string;
@@ -31,18 +34,30 @@ const kIntegers = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9].flatMap((power) => [1, 2, 5].ma
 
 const heightOf = (em: number, small?: boolean) => (small ? 11 * em : Math.max(13 * em, innerHeight / 4)); // it grows with a wall
 
+const kMaxMarkedSteps = 6; // A discrete chart with at most this many steps labels exactly those.
+const kMaxLargeMarkers = 30;
+
+const pointsOf = (values: ArrayLike<number | null | undefined> = []) => Array.from(values).filter((value) => value != null).length;
+
 // A line through a single point is invisible, so that point gets a marker.
-const hasOnePoint = (plot: uPlot, line: number) => Array.from(plot.data[line] ?? []).filter((value) => value != null).length === 1;
+const hasOnePoint = (plot: uPlot, line: number) => pointsOf(plot.data[line]) === 1;
+
+const intervalText = ([low, high]: Interval, tell: Props["tell"]) => (Number.isFinite(high - low) ? ` (${tell(low)} to ${tell(high)})` : " (no interval)");
 
 const dark = window.matchMedia("(prefers-color-scheme: dark)");
 
 // `values` change often and are only handed over; other lines, or other colours, make a new chart.
-export function Chart({ title, unit, x, time, perStep, realX, bounds, lines, tellX, tell }: Props) {
+export function Chart({ title, unit, x, time, perStep, realX, discrete, axis: valueAxis, lines, tellX, tell }: Props) {
   const place = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot>();
   const [at, setAt] = useState<number | null>(null);
   const [night, setNight] = useState(dark.matches);
-  const shape = lines.map((line) => line.name + line.tone + line.series).join("\n");
+  const joined = (line: Line) => !discrete || pointsOf(line.values) >= 3;
+  const fewSteps = discrete && x.length <= kMaxMarkedSteps;
+  const marker = x.length > kMaxLargeMarkers ? 4 : 8;
+  const shape = [fewSteps, discrete && marker, ...lines.map((line) => line.name + line.tone + line.series + joined(line))].join("\n");
+  const latest = useRef(lines); // The chart outlives a rendering, so its callbacks read the intervals from here.
+  latest.current = lines;
   const data = [x, ...lines.map((line) => line.values)] as uPlot.AlignedData;
 
   useEffect(() => {
@@ -59,6 +74,8 @@ export function Chart({ title, unit, x, time, perStep, realX, bounds, lines, tel
     const font = `${em}px ${style.fontFamily}`;
     const axis = { stroke: colour("--soft"), font, grid: { stroke: colour("--line"), width: 1 }, ticks: { show: false } };
     const tones = { main: colour("--accent"), second: colour("--soft"), faint: colour("--faint") };
+    const strokeOf = (line: Line) => (line.series === undefined ? tones[line.tone] : colour(`--series-${line.series}`));
+    const intervals = () => latest.current.flatMap((line) => line.intervals ?? []).filter((interval) => interval !== null);
     const made = new uPlot(
       {
         width: home.clientWidth,
@@ -66,28 +83,42 @@ export function Chart({ title, unit, x, time, perStep, realX, bounds, lines, tel
         padding: [perStep ? 0.6 * em : null, (perStep ? 2 : 2.5) * em, null, null], // half of the last mark's text
         legend: { show: false },
         cursor: { drag: { x: false, y: false }, points: { size: 6 }, ...(perStep && { y: false, sync: { key: "step" } }) },
-        scales: { x: { time: Boolean(time) }, y: { range: (_, low, high) => (time ? [0, 1.1 * high || 10] : axisRange(low, high, bounds)) } },
+        scales: {
+          x: { time: Boolean(time), ...(discrete && { range: (self) => stepRange(Array.from(self.data[0])) }) },
+          y: { range: (_, low, high) => (time ? [0, 1.1 * high || 10] : valueRange(low, high, intervals(), valueAxis)) },
+        },
         axes: [
           {
             ...axis,
             size: 2 * em,
             space: (perStep ? 3.6 : 6) * em,
-            values: (_, at) => at.map(time ? (seconds) => clock(1000 * seconds) : realX ? compact : count),
+            values: (_, at) => at.map((value) => (value === null ? "" : time ? clock(1000 * value) : realX ? compact(value) : count(value))),
             incrs: time ? kSeconds : realX ? [0.25, 0.5, 1] : kIntegers,
+            ...(discrete && { filter: (_, at) => at.map((step) => (step < 0 ? null : step)) }),
+            ...(fewSteps && { splits: (self) => spacedSteps(Array.from(self.data[0])) }),
           },
           perStep ? { ...axis, size: 4.4 * em, space: 1.7 * em, values: (_, at) => at.map(compact) } : { ...axis, size: 3.6 * em },
         ],
         series: [
           {},
           ...lines.map((line) => ({
-            stroke: line.series === undefined ? tones[line.tone] : colour(`--series-${line.series}`),
+            stroke: strokeOf(line),
             alpha: line.series !== undefined && line.tone === "faint" ? 0.3 : 1,
             width: line.tone === "main" ? 2 : 1,
             spanGaps: true,
-            points: { show: perStep ? hasOnePoint : x.length < 3 },
+            points: discrete ? { show: true, size: marker, fill: strokeOf(line) } : { show: perStep ? hasOnePoint : x.length < 3 },
+            ...(!joined(line) && { paths: () => null }),
           })),
         ],
-        hooks: { setCursor: [(self) => setAt(self.cursor.idx ?? null)] },
+        hooks: {
+          setCursor: [(self) => setAt(self.cursor.idx ?? null)],
+          drawAxes: [
+            (self) => {
+              if (valueAxis?.reference !== undefined) drawReference(self, valueAxis.reference, colour("--ink"));
+              for (const line of latest.current) drawErrorBars(self, line.intervals ?? [], strokeOf(line), marker);
+            },
+          ],
+        },
       },
       data,
       home,
@@ -105,9 +136,10 @@ export function Chart({ title, unit, x, time, perStep, realX, bounds, lines, tel
   const where = at ?? (realX ? x.indexOf(1) : x.length - 1);
   const shown = lines.filter((line) => line.tone !== "faint");
   // Without a cursor, a run that ended before the others still shows its last value.
-  const reading = ({ name, values }: Line) => {
-    const value = perStep && !realX && at === null ? values.filter((one) => one !== null).at(-1) : values[where];
-    return `${name}${perStep ? ":" : ""} ${value == null ? "–" : tell(value)}`;
+  const reading = ({ name, values, intervals }: Line) => {
+    const index = perStep && !realX && at === null ? values.map((one) => one !== null).lastIndexOf(true) : where;
+    const [value, interval] = [values[index], intervals?.[index]];
+    return `${name}${perStep ? ":" : ""} ${value == null ? "–" : tell(value)}${interval ? intervalText(interval, tell) : ""}`;
   };
   const said = shown.map(reading).join(", ");
   return (

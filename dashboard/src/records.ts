@@ -18,6 +18,12 @@ export interface Spending {
   calls: number;
 }
 
+// A figure is null if no evaluation contributes to it.
+export interface ValidationEstimates
+  extends Record<"mean_reward" | "correct_rate" | "fast_p" | "speedup" | "fast_p_compile" | "speedup_compile" | "gain", ScoreFigure | null> {
+  gain_tasks: number;
+}
+
 export interface ValidationRound {
   number: number;
   version: Version;
@@ -31,6 +37,18 @@ export interface ValidationRound {
   fast_threshold: number;
   speedup: number | null;
   best_round: number;
+  estimates?: ValidationEstimates | null; // A round of release 0.4 has none.
+}
+
+// A speed-up or a time is 0 if it was not measured.
+export interface ValidationSample {
+  outcome: string;
+  speedup: number | null;
+  speedup_compile: number | null;
+  candidate_us: number | null;
+  eager_us: number | null;
+  compile_us: number | null;
+  candidate: string;
 }
 
 export interface RunStatus {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import type { Evaluation } from "./records";
-import { curveOf, meanCurve, repetitionsOf, tasksByEvaluations, utilizationOf } from "./report_curves";
+import { curveOf, meanCurve, repetitionsOf, tasksWithCurves, utilizationOf } from "./report_curves";
 
 test("a curve has the mean of each twelfth, and skips values that were not finite", () => {
   const values: (number | null)[] = Array.from({ length: 24 }, (_, i) => i);
@@ -22,8 +22,11 @@ test("runs are grouped by name, policy and device", () => {
   assert.deepEqual(groups.map((group) => group.length), [2, 1, 1]);
 });
 
-test("the most evaluated task comes first", () => {
-  assert.deepEqual(tasksByEvaluations([[{ task: "c" }, { task: "b" }], [{ task: "c" }, { task: "a" }]]), ["c", "a", "b"]);
+test("only a task that a run revisited has a curve, and the most evaluated comes first", () => {
+  const visits = (task: string, groups: number[]) => groups.map((group) => ({ task, group, step: 0 }));
+  const run = [...visits("a", [1, 2, 3, 4]), ...visits("b", [5, 6, 7, 8, 8]), ...visits("once", Array(8).fill(9)), ...visits("split", [10, 11])];
+  assert.deepEqual(tasksWithCurves([run, visits("split", [1, 2])]), ["b", "a"]);
+  assert.deepEqual(tasksWithCurves([[0, 1, 2, 3].map((step) => ({ task: "old", group: 0, step }))]), ["old"]);
 });
 
 test("utilization uses the slowest case and needs the device's peaks", () => {

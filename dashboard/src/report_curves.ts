@@ -31,11 +31,23 @@ export function repetitionsOf<Run extends { status: Pick<RunStatus, "name" | "po
   return [...groups.values()];
 }
 
-// Returns the tasks of the points, the most evaluated first.
-export function tasksByEvaluations(runs: Pick<EvaluationPoint, "task">[][]): string[] {
+const kMinVisits = 4;
+
+// Returns the tasks that have a learning curve, the most evaluated first. The samples of one group share their weights,
+// so a task has a curve only if some run returned to it several times. Release 0.1 numbers no groups, so steps count too.
+export function tasksWithCurves(runs: Pick<EvaluationPoint, "task" | "group" | "step">[][]): string[] {
   const counts = new Map<string, number>();
-  for (const points of runs) for (const { task } of points) counts.set(task, (counts.get(task) ?? 0) + 1);
-  return [...counts].sort(([a, inA], [b, inB]) => inB - inA || (a < b ? -1 : 1)).map(([task]) => task);
+  const revisited = new Set<string>();
+  for (const points of runs) {
+    const visits = new Map<string, Set<number>>();
+    const numbered = points.some(({ group }) => group > 0);
+    for (const { task, group, step } of points) {
+      counts.set(task, (counts.get(task) ?? 0) + 1);
+      if (!visits.has(task)) visits.set(task, new Set());
+      if (visits.get(task)!.add(numbered ? group : step).size >= kMinVisits) revisited.add(task);
+    }
+  }
+  return [...revisited].sort((a, b) => counts.get(b)! - counts.get(a)! || (a < b ? -1 : 1));
 }
 
 export interface Utilization {

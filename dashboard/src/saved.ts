@@ -1,6 +1,23 @@
 // A report is this page in one file, with the runs that it is about inside (warpsmith.report.one_file). They answer in
 // a gateway's place.
-import type { BestRow, Board, EvaluationPoint, RunStatus, ScoreRow, Step, TrainingHistory } from "./records";
+import type { BestRow, Board, EvaluationPoint, RunStatus, ScoreRow, Step, TrainingHistory, ValidationSample } from "./records";
+
+// tools/warpsmith/training/validation_examples.h defines these three records.
+export interface TypicalSample extends ValidationSample {
+  correct: number;
+  evaluations: number;
+}
+
+export interface ValidationExample {
+  rule: "median" | "worst" | "best" | "lost" | "solved";
+  task: { id: string; reference: string; reference_source?: string };
+  before: TypicalSample;
+  after: TypicalSample;
+}
+
+export interface ValidationExamples extends Record<"ranked_tasks" | "lost_tasks" | "solved_tasks", number> {
+  examples: ValidationExample[];
+}
 
 export interface SavedRun extends TrainingHistory {
   status: RunStatus;
@@ -8,6 +25,7 @@ export interface SavedRun extends TrainingHistory {
   best: BestRow[];
   scores: ScoreRow;
   episodes: { id: { group: number; episode: number }; steps: Step[] }[];
+  validation_examples?: ValidationExamples | null;
 }
 
 // Null: a gateway serves this page.

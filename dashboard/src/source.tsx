@@ -1,6 +1,7 @@
-// Highlighted source code with a copy button, alone or as a diff.
+// Highlighted source code with a copy button, alone, as a diff or beside an earlier version.
 import { Fragment } from "preact";
 import { useMemo, useState } from "preact/hooks";
+import { type Changes, changesOf, markRanges } from "./changes";
 import { difference } from "./episode";
 import { count } from "./format";
 import { highlightLines, languageOf, type Token } from "./highlight";
@@ -58,7 +59,7 @@ function Lines({ lines, prefix = "" }: { lines: Line[]; prefix?: string }) {
   ));
 }
 
-function Listing({ text }: { text: string }) {
+export function Listing({ text }: { text: string }) {
   return (
     <pre class="source" tabIndex={0} aria-label="Source">
       <Lines lines={linesOf(text)} />
@@ -113,6 +114,47 @@ export function Source({ text, before }: { text: string; before?: string }) {
     <div class="listing">
       <CopyButton text={text} />
       {code}
+    </div>
+  );
+}
+
+function Side({ text, label, changes, kind }: { text: string; label: string; changes: Changes; kind: "removed" | "added" }) {
+  if (!text) return <p class="soft">The kernel's source is not available.</p>;
+  return (
+    <div class="listing">
+      <CopyButton text={text} />
+      <div class="source" role="group" aria-label={label} tabIndex={0}>
+        {linesOf(text).map((line, index) => {
+          const ranges = changes.get(index);
+          return (
+            <pre key={index} class={ranges && kind}>
+              <Lines lines={[{ ...line, tokens: markRanges(line.tokens, ranges ?? []) }]} prefix={kPrefixes[ranges ? kind : "same"]} />
+            </pre>
+          );
+        })}
+      </div>
+    </div>
+  );
+}
+
+// Shows two whole sources side by side, and marks the lines and words that differ. An empty source is unknown.
+export function SourcePair({ before, after, labels }: { before: string; after: string; labels: [string, string] }) {
+  const changes = useMemo(() => (before && after ? changesOf(before, after) : [new Map(), new Map()]), [before, after]);
+  if (before && before === after)
+    return (
+      <>
+        <h4>The kernel is the same before and after</h4>
+        <Source text={after} />
+      </>
+    );
+  return (
+    <div class="pair sides">
+      {[before, after].map((text, side) => (
+        <div key={side}>
+          <h4>{labels[side]}</h4>
+          <Side text={text} label={labels[side]!} changes={changes[side]!} kind={side ? "added" : "removed"} />
+        </div>
+      ))}
     </div>
   );
 }

@@ -1,29 +1,33 @@
 // The learner's step reports as chart series.
-import { type Bounds, kPercentBounds } from "./axis";
+import { kPercentBounds, kRateAxis, kSpeedupAxis, type ValueAxis } from "./axis";
 import { compact, fixed, speedup } from "./format";
 import type { StepReport } from "./records";
 
 export type Values = (number | null)[];
 
-export interface Metric<Report = StepReport> {
+export interface Metric {
   title: string;
   unit: string;
-  read: (report: Report) => number | null | undefined;
+  read: (report: StepReport) => number | null | undefined;
   format: (value: number) => string;
-  bounds?: Bounds;
+  axis?: ValueAxis;
   // A learner that does not measure this metric reports 0 at every step.
   optional?: boolean;
 }
 
-export const asPercentage = { format: (value: number) => `${fixed(value, 1)} %`, bounds: kPercentBounds };
+export const asPercentage = { format: (value: number) => `${fixed(value, 1)} %`, axis: kRateAxis };
 export const inPercent = (fraction: number | null) => (fraction === null ? null : 100 * fraction);
 const throughput = ({ tokens, seconds }: StepReport) => (tokens && seconds ? tokens / seconds : 0);
 
-export const kMetrics: Metric[] = [
+// These metrics describe the kernels. The others describe the optimizer and the sampler.
+export const kKernelMetrics: Metric[] = [
   { title: "Reward", unit: "mean per turn", read: (report) => report.mean_reward, format: compact },
   { title: "Correct rate", unit: "% of turns", read: (report) => inPercent(report.pass_rate), ...asPercentage },
   // A batch without a correct kernel reports a speed-up of 0, which is no measurement.
-  { title: "Speed-up", unit: "screened, mean if correct", read: (report) => report.mean_speedup || null, format: speedup },
+  { title: "Speed-up", unit: "screened, mean if correct", read: (report) => report.mean_speedup || null, format: speedup, axis: kSpeedupAxis },
+];
+
+export const kOptimizerMetrics: Metric[] = [
   { title: "Loss", unit: "", read: (report) => report.loss, format: compact },
   { title: "Approximate KL", unit: "nats per token", read: (report) => report.approx_kl, format: compact },
   { title: "KL from base model", unit: "nats per token", read: (report) => report.reference_kl, format: compact, optional: true },
@@ -32,11 +36,14 @@ export const kMetrics: Metric[] = [
   { title: "Staleness", unit: "mean steps", read: (report) => report.mean_staleness, format: compact },
   { title: "Gradient norm", unit: "before clipping", read: (report) => report.gradient_norm, format: compact, optional: true },
   { title: "Sampler gap", unit: "mean |Δ log-probability|", read: (report) => report.sampler_gap, format: compact, optional: true },
-  { title: "Clip fraction", unit: "% of tokens", read: (report) => inPercent(report.clip_fraction), ...asPercentage, optional: true },
+  // A healthy clip fraction is a few percent, which a full axis would hide.
+  { title: "Clip fraction", unit: "% of tokens", read: (report) => inPercent(report.clip_fraction), ...asPercentage, axis: { bounds: kPercentBounds, includes: [0] }, optional: true },
   { title: "Training throughput", unit: "tokens per second", read: throughput, format: compact, optional: true },
   { title: "Value loss", unit: "critic", read: (report) => report.value_loss, format: compact, optional: true },
-  { title: "Explained variance", unit: "critic", read: (report) => report.explained_variance, format: compact, bounds: [-Infinity, 1], optional: true },
+  { title: "Explained variance", unit: "critic", read: (report) => report.explained_variance, format: compact, axis: { bounds: [-Infinity, 1] }, optional: true },
 ];
+
+export const kMetrics = [...kKernelMetrics, ...kOptimizerMetrics];
 
 // Returns the reports that led to the newest weights. A restarted learner repeats step numbers, and each repeated step
 // replaces the earlier reports from that step on.
@@ -57,10 +64,13 @@ export function alignSteps<Report extends { step: number }>(runs: Report[][]): {
 }
 
 // Returns undefined if the run did not measure the metric at any step.
-export function seriesOf<Report>(metric: Metric<Report>, reports: (Report | undefined)[]): Values | undefined {
+export function seriesOf(metric: Metric, reports: (StepReport | undefined)[]): Values | undefined {
   const values = reports.map((report) => (report && metric.read(report)) ?? null);
   return values.some((value) => value !== null && (value !== 0 || !metric.optional)) ? values : undefined;
 }
+
+// Returns whether a chart of the series would show more than one value.
+export const varies = (series: Values[]) => new Set(series.flat().filter((value) => value !== null)).size > 1;
 
 // Returns the exponential moving average with bias correction, as TensorBoard draws it. `weight` is in [0, 1), and 0
 // leaves the values unchanged. Gaps stay gaps.

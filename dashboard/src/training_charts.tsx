@@ -7,7 +7,7 @@ import { compareSpecs, type Setting } from "./configuration";
 import { count, fixed } from "./format";
 import { ProblemNote, Table } from "./parts";
 import type { RunSpec, RunStatus, TrainingHistory } from "./records";
-import { alignSteps, kMetrics, seriesOf, smooth } from "./training";
+import { alignSteps, kMetrics, type Metric, seriesOf, smooth, varies } from "./training";
 import { ValidationCharts, ValidationTable } from "./validation_charts";
 
 // Step reports and the configuration come only with the first page of a history.
@@ -47,17 +47,25 @@ function Legend({ runs, remove }: { runs: RunStatus[]; remove: (run: number) => 
   );
 }
 
-export function Charts({ runs, histories, smoothing }: { runs: RunStatus[]; histories: (TrainingHistory | undefined)[]; smoothing: number }) {
+interface ChartsProps {
+  runs: RunStatus[];
+  histories: (TrainingHistory | undefined)[];
+  smoothing: number;
+  metrics?: Metric[];
+  onlyVarying?: boolean; // A constant metric gets no chart.
+}
+
+export function Charts({ runs, histories, smoothing, metrics = kMetrics, onlyVarying }: ChartsProps) {
   const { steps, reports } = alignSteps(histories.map((history) => history?.steps ?? []));
   if (steps.length === 0) return <p class="empty">{histories[0] ? "This run has no training steps." : "Loading …"}</p>;
   return (
     <div class="charts">
-      {kMetrics.map((metric) => {
+      {metrics.map((metric) => {
         const raw = runs.flatMap(({ run }, series): Line[] => {
           const values = seriesOf(metric, reports[series]!);
           return values ? [{ name: `run ${run}`, values, tone: "faint", series }] : [];
         });
-        if (raw.length === 0) return null;
+        if (raw.length === 0 || (onlyVarying && !varies(raw.map(({ values }) => values)))) return null;
         const smoothed = raw.map((line): Line => ({ ...line, values: smooth(line.values, smoothing), tone: "main" }));
         return (
           <Chart
@@ -65,7 +73,7 @@ export function Charts({ runs, histories, smoothing }: { runs: RunStatus[]; hist
             title={metric.title}
             unit={metric.unit}
             perStep
-            bounds={metric.bounds}
+            axis={metric.axis}
             x={steps}
             lines={[...raw, ...smoothed]}
             tellX={(step) => `step ${count(step)}`}
@@ -116,8 +124,8 @@ export function Training({ run, runs }: { run: RunStatus; runs: RunStatus[] }) {
   const charts = useMemo(
     () => (
       <>
-        <Charts runs={shown} histories={histories} smoothing={options.smoothing} />
         <ValidationCharts runs={shown} histories={histories} />
+        <Charts runs={shown} histories={histories} smoothing={options.smoothing} />
       </>
     ),
     [answers, compare.join(), options.smoothing],

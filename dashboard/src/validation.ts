@@ -1,7 +1,22 @@
-// The validation rounds of runs as chart series.
-import { compact, speedup } from "./format";
-import type { ValidationRound } from "./records";
-import { alignSteps, asPercentage, inPercent, type Metric, seriesOf } from "./training";
+// The validation rounds of runs as chart series and table columns. The coordinator computes all figures and intervals.
+import { type Interval, kSpeedupAxis, type ValueAxis } from "./axis";
+import { fixed, speedup } from "./format";
+import type { ValidationEstimates, ValidationRound } from "./records";
+import { alignSteps, asPercentage, type Values } from "./training";
+
+export interface ValidationMetric {
+  member: Exclude<keyof ValidationEstimates, "gain_tasks">;
+  title: string;
+  unit: string;
+  format: (value: number) => string;
+  axis: ValueAxis;
+  scale?: number; // It converts the record's figure to the unit.
+}
+
+export interface Reading {
+  value: number;
+  interval: Interval | null; // A round of release 0.4 has none.
+}
 
 // fast_p is named after its threshold, unless the rounds have different ones.
 export function fastName(rounds: ValidationRound[]) {
@@ -9,15 +24,40 @@ export function fastName(rounds: ValidationRound[]) {
   return `fast_${thresholds.length === 1 ? thresholds[0] : "p"}`;
 }
 
-// Returns the validated steps, and for each metric one series per run. A fully masked round is a gap.
-export function validationSeries(runs: ValidationRound[][]) {
-  const metrics: Metric<ValidationRound>[] = [
-    { title: "Validation reward", unit: "mean per turn", read: (round) => round.mean_reward, format: compact },
-    { title: "Validation correct rate", unit: "% of turns", read: (round) => inPercent(round.correct_rate), ...asPercentage },
-    { title: `Validation ${fastName(runs.flat())}`, unit: "% of turns", read: (round) => inPercent(round.fast_p), ...asPercentage },
-    { title: "Validation speed-up", unit: "geometric mean", read: (round) => round.speedup || null, format: speedup },
+export function validationMetrics(rounds: ValidationRound[]): ValidationMetric[] {
+  // An interval's lower end can be 0, which `speedup` would show as not measured.
+  const asSpeedup = { unit: "", format: (value: number) => (value > 0 ? speedup(value) : "0×"), axis: kSpeedupAxis };
+  const asRate = { unit: "% of turns", scale: 100, ...asPercentage };
+  return [
+    { member: "speedup", title: "Speed-up over eager", ...asSpeedup },
+    { member: "speedup_compile", title: "Speed-up over torch.compile", ...asSpeedup },
+    { member: "correct_rate", title: "Correct", ...asRate },
+    { member: "fast_p", title: `${fastName(rounds)} over eager`, ...asRate },
+    { member: "fast_p_compile", title: `${fastName(rounds)} over torch.compile`, ...asRate },
+    { member: "mean_reward", title: "Reward", unit: "mean per turn", format: (value) => fixed(value, 3), axis: { includes: [0] } },
+    { member: "gain", title: "Gain over the first round", ...asSpeedup },
   ];
-  const scored = runs.map((rounds) => rounds.filter((round) => round.evaluations > 0).map((round) => ({ ...round, step: round.version.step })));
-  const { steps, reports } = alignSteps(scored);
+}
+
+// Returns null if the round did not measure the metric, as in a fully masked round.
+export function readingOf(round: ValidationRound | undefined, { member, scale = 1 }: ValidationMetric): Reading | null {
+  if (!round?.evaluations) return null;
+  const figure = round.estimates?.[member];
+  if (figure?.value != null) return { value: scale * figure.value, interval: [scale * (figure.low ?? -Infinity), scale * (figure.high ?? Infinity)] };
+  const plain: Partial<Record<typeof member, number | null>> = { ...round, speedup: round.speedup || null };
+  const value = plain[member];
+  return value == null ? null : { value: scale * value, interval: null };
+}
+
+// Returns the validated steps, and for each metric one series per run. A run that never measured a metric has no series.
+// The gain has no chart, because it has the shape of the speed-up over eager.
+export function validationSeries(runs: ValidationRound[][]) {
+  const { steps, reports } = alignSteps(runs.map((rounds) => rounds.filter((round) => round.evaluations > 0).map((round) => ({ ...round, step: round.version.step }))));
+  const seriesOf = (metric: ValidationMetric, rounds: (ValidationRound | undefined)[]) => {
+    const readings = rounds.map((round) => readingOf(round, metric));
+    const values: Values = readings.map((reading) => reading?.value ?? null);
+    return readings.some(Boolean) ? { values, intervals: readings.map((reading) => reading?.interval ?? null) } : undefined;
+  };
+  const metrics = validationMetrics(runs.flat()).filter(({ member }) => member !== "gain");
   return { steps, charts: metrics.map((metric) => ({ metric, series: reports.map((rounds) => seriesOf(metric, rounds)) })) };
 }

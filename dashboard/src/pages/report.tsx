@@ -1,28 +1,31 @@
 // The first page of a report. The file holds its text and tables, and this page draws the charts into their placeholders.
 import { render } from "preact";
 import { useEffect, useMemo, useState } from "preact/hooks";
-import { type Bounds, kFractionBounds } from "../axis";
+import { kFractionAxis, type ValueAxis } from "../axis";
 import { Chart, type Line } from "../chart";
 import { kMaxCompared } from "../chart_options";
 import { count, fixed, percent } from "../format";
 import { kOutcomes } from "../learning";
 import { Page, Progress, Search, Table } from "../parts";
 import type { EvaluationPoint } from "../records";
-import { curveOf, kProgress, meanCurve, repetitionsOf, tasksByEvaluations, utilizationOf } from "../report_curves";
+import { curveOf, kProgress, meanCurve, repetitionsOf, tasksWithCurves, utilizationOf } from "../report_curves";
 import type { SavedRun } from "../saved";
 import { matches } from "../search";
+import { kKernelMetrics, kOptimizerMetrics, varies } from "../training";
 import { Charts } from "../training_charts";
 import { ValidationCharts } from "../validation_charts";
+import { Examples } from "../validation_examples";
 
 const kColours = kMaxCompared + 1;
 const kTaskCharts = 12;
 const kSmoothing = 0.6;
+const kMinCurveSteps = 3;
 
 const progressText = (x: number) => `at ${fixed(x, 0)} %`;
 
 // Draws one line for each group of runs, and a faint line for each run of a larger group.
-function GroupChart(props: { title: string; groups: SavedRun[][]; task?: string; bounds?: Bounds; value: (point: EvaluationPoint) => number | null }) {
-  const { title, groups, task, bounds, value } = props;
+function GroupChart(props: { title: string; groups: SavedRun[][]; task?: string; axis?: ValueAxis; value: (point: EvaluationPoint) => number | null }) {
+  const { title, groups, task, axis, value } = props;
   const lines = groups.flatMap((runs, index): Line[] => {
     const series = index % kColours;
     const curves = runs.map(({ evaluations }) =>
@@ -32,17 +35,17 @@ function GroupChart(props: { title: string; groups: SavedRun[][]; task?: string;
     const faint = curves.map((values): Line => ({ name, values, tone: "faint", series }));
     return [...(runs.length > 1 ? faint : []), { name, values: meanCurve(curves), tone: "main", series }];
   });
-  return <Chart title={title} unit="by % of evaluations" perStep bounds={bounds} x={kProgress} lines={lines} tellX={progressText} tell={(y) => fixed(y, 2)} />;
+  return <Chart title={title} unit="by % of evaluations" perStep axis={axis} x={kProgress} lines={lines} tellX={progressText} tell={(y) => fixed(y, 2)} />;
 }
 
 function TaskCharts({ groups }: { groups: SavedRun[][] }) {
   const [filter, setFilter] = useState("");
-  const tasks = useMemo(() => tasksByEvaluations(groups.flat().map((run) => run.evaluations)), [groups]);
+  const tasks = useMemo(() => tasksWithCurves(groups.flat().map((run) => run.evaluations)), [groups]);
   const matching = tasks.filter((task) => matches(filter, [task]));
   if (tasks.length === 0) return null;
   return (
     <>
-      <h2>Mean reward by task</h2>
+      <h3>Mean reward by task</h3>
       {tasks.length > kTaskCharts && (
         <Search label="Find a task" onChange={setFilter}>
           {count(matching.length)} tasks{matching.length > kTaskCharts && `; the ${kTaskCharts} most evaluated are shown`}
@@ -59,29 +62,34 @@ function TaskCharts({ groups }: { groups: SavedRun[][] }) {
 
 function LearningCharts({ runs }: { runs: SavedRun[] }) {
   const groups = repetitionsOf(runs);
-  const trained = runs.filter((run) => run.steps?.length).slice(0, kColours);
-  const validated = runs.filter((run) => run.validations?.length).slice(0, kColours);
+  const trained = runs.filter((run) => (run.steps?.length ?? 0) >= kMinCurveSteps).slice(0, kColours);
+  const perStep = { runs: trained.map((run) => run.status), histories: trained, smoothing: kSmoothing, onlyVarying: true };
+  // The curves of a single trained run would repeat its charts per step.
+  const byProgress = (runs.length > 1 || trained.length === 0) && runs.some((run) => run.evaluations.length > 1);
   return (
     <>
-      {validated.length > 0 && (
+      {byProgress && (
         <>
-          <h2>Validation</h2>
-          <ValidationCharts runs={validated.map((run) => run.status)} histories={validated} />
+          <h3>Learning curves</h3>
+          {groups.length < runs.length && <p class="soft">A line is the mean of runs that differ only in their seeds. Faint lines are the single runs.</p>}
+          <div class="charts large">
+            <GroupChart title="Mean reward" groups={groups} value={(point) => point.reward} />
+            <GroupChart title="Fraction correct" groups={groups} axis={kFractionAxis} value={(point) => Number(point.outcome === "correct")} />
+          </div>
         </>
       )}
-      <h2>Learning curves</h2>
-      <p class="soft">A line is the mean of runs that differ only in their seeds. Faint lines are the single runs.</p>
-      <div class="charts large">
-        <GroupChart title="Mean reward" groups={groups} value={(point) => point.reward} />
-        <GroupChart title="Fraction correct" groups={groups} bounds={kFractionBounds} value={(point) => Number(point.outcome === "correct")} />
-      </div>
-      <TaskCharts groups={groups} />
       {trained.length > 0 && (
         <>
-          <h2>Training</h2>
-          <Charts runs={trained.map((run) => run.status)} histories={trained} smoothing={kSmoothing} />
+          <h3>Training batches, by step</h3>
+          <p class="soft">A batch has only some of the tasks, so these curves also vary with the tasks. Solid lines are smoothed.</p>
+          <Charts {...perStep} metrics={kKernelMetrics} />
+          <details>
+            <summary>Loss, KL, entropy and other diagnostics</summary>
+            <Charts {...perStep} metrics={kOptimizerMetrics} />
+          </details>
         </>
       )}
+      <TaskCharts groups={groups} />
     </>
   );
 }
@@ -93,7 +101,7 @@ function RunCharts({ run }: { run: SavedRun }) {
   const utilization = utilizationOf(run.best).sort((a, b) => b.memory - a.memory);
   return (
     <>
-      {outcomes.length > 0 && <Chart title="Outcomes" unit="by % of evaluations" perStep bounds={kFractionBounds} x={kProgress} lines={outcomes} tellX={progressText} tell={percent} />}
+      {outcomes.some(({ values }) => varies([values])) && <Chart title="Outcomes" unit="by % of evaluations" perStep axis={kFractionAxis} x={kProgress} lines={outcomes} tellX={progressText} tell={percent} />}
       {utilization.length > 0 && (
         <Table
           caption={`Roofline utilization of the best kernels of run ${run.status.run}`}
@@ -111,14 +119,22 @@ function RunCharts({ run }: { run: SavedRun }) {
   );
 }
 
-// `summary` is what the file shows without scripts. A placeholder's `data-charts` is "all" or the index of a run.
+// A placeholder's `data-charts` is "validation", "all" or the index of a run. Its `data-examples` is the index of a run.
+function contentOf({ charts, examples }: DOMStringMap, runs: SavedRun[]) {
+  if (examples !== undefined) return <Examples run={runs[Number(examples)]!} named={runs.length > 1} />;
+  if (charts === "all") return <LearningCharts runs={runs} />;
+  if (charts !== "validation") return <RunCharts run={runs[Number(charts)]!} />;
+  const validated = runs.filter((run) => run.validations?.length).slice(0, kColours);
+  return <ValidationCharts runs={validated.map((run) => run.status)} histories={validated} />;
+}
+
+// `summary` is what the file shows without scripts.
 export function ReportSummary({ runs, summary }: { runs: SavedRun[]; summary: Element }) {
   useEffect(() => {
-    const placeholders = [...summary.querySelectorAll<HTMLElement>("[data-charts]")];
+    const placeholders = [...summary.querySelectorAll<HTMLElement>("[data-charts], [data-examples]")];
     for (const placeholder of placeholders) {
-      const run = runs[Number(placeholder.dataset["charts"])];
       placeholder.replaceChildren();
-      render(run ? <RunCharts run={run} /> : <LearningCharts runs={runs} />, placeholder);
+      render(contentOf(placeholder.dataset, runs), placeholder);
     }
     return () => placeholders.forEach((placeholder) => render(null, placeholder));
   }, [runs, summary]);

@@ -1,5 +1,5 @@
 // The report that `warpsmith score` writes. The command computes all figures.
-import { kFractionBounds } from "../axis";
+import { kFractionAxis } from "../axis";
 import { Chart, type Line } from "../chart";
 import { count, figure, percent, words } from "../format";
 import { type Column, Figures, Page, Table } from "../parts";
@@ -47,7 +47,7 @@ function Curves({ row: [name, level] }: { row: Row }) {
   if (curves.length === 0) return null;
   const lines = curves.map(([baseline, { curve }], series): Line => ({ name: baseline, tone: "main", series, values: curve.map(([, share]) => share) }));
   const x = curves[0]![1].curve.map(([p]) => p);
-  return <Chart title={`fast_p of ${name}`} unit="by speed-up p" perStep realX bounds={kFractionBounds} x={x} lines={lines} tellX={(p) => `p = ${p}`} tell={percent} />;
+  return <Chart title={`fast_p of ${name}`} unit="by speed-up p" perStep realX axis={kFractionAxis} x={x} lines={lines} tellX={(p) => `p = ${p}`} tell={percent} />;
 }
 
 export function ScoreReport({ score }: { score: SavedScore }) {
