@@ -66,15 +66,16 @@ def said(learned, control):
 
 class Validation(unittest.TestCase):
     def test_many_rounds_are_reduced_to_the_first_the_best_and_the_last(self):
-        rounds = [{"number": i + 1, "version": {"step": 10 * i}, "evaluations": 8, "masked_evaluations": 0,
+        rounds = [{"number": i + 1, "tasks": 4, "version": {"step": 10 * i}, "evaluations": 8, "masked_evaluations": 0,
                    "timed_evaluations": i, "correct_rate": 0.75, "fast_p": 0.25, "fast_threshold": 1.0,
                    "speedup": 1.5, "mean_reward": 0.5, "best_round": min(i + 1, 4)} for i in range(30)]
         page = report.page([report.Run({**made_up(1, "grammar", 1.0), "validations": rounds})], None)
-        table = re.search(r"all 30 rounds.*?</table>", page)[0]
-        rows = [re.sub(r"<[^>]*>", " ", row).split() for row in table.split("<tr>")[1:]]
-        self.assertEqual(rows[0][:4], ["step", "correct", "fast_1", "speed-up"])
-        self.assertEqual([" ".join(row) for row in rows[1:]], [
-            "0 75 % 25 % - 0.500 8 0", "30 75 % 25 % 1.500x 0.500 8 0 best", "290 75 % 25 % 1.500x 0.500 8 0"])
+        self.assertIn("all 30 rounds", page)
+        table = re.search(r"<table>.*?</table>", page)[0]
+        rows = [" ".join(re.sub(r"<[^>]*>", " ", row).split()) for row in table.split("<tr>")[1:]]
+        self.assertEqual(rows, [
+            "step speed-up over eager correct fast_1 over eager reward evaluations masked checkpoint",
+            "0 - 75.0 % 25.0 % 0.500 8 0", "30 1.50× 75.0 % 25.0 % 0.500 8 0 best", "290 1.50× 75.0 % 25.0 % 0.500 8 0"])
 
 
 class Headline(unittest.TestCase):

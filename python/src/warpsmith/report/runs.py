@@ -2,9 +2,9 @@
 
     python -m warpsmith.report.runs -o report.html run-1.json [run-2.json ...]
 
-Each file is what `warpsmith report` fetched: {"status", "evaluations", "steps", "best", "episodes"}. Runs of one name and
-policy are taken for repetitions with other seeds, and drawn as one. Figures of different device kinds are never
-compared. Exit status: as `warpsmith report`.
+Each file is what `warpsmith report` fetched: {"status", "evaluations", "steps", "best", "episodes"}, and for a
+validated run "validations" and "validation_examples". Runs of one name and policy are taken for repetitions with other
+seeds, and drawn as one. Figures of different device kinds are never compared. Exit status: as `warpsmith report`.
 """
 import argparse
 import gc
@@ -14,6 +14,7 @@ import math
 import sys
 
 from warpsmith.report import one_file
+from warpsmith.report.result import device_text, missing_result, validation_result
 from warpsmith.report.trimming import listed_rows, standing, trim_run
 from warpsmith.report.validation import validation_table
 
@@ -35,7 +36,7 @@ h1{font-size:1.6rem}h2{font-size:1.2rem;margin-top:2.2rem}
 text-align:left}td.n,th.n{text-align:right;font-variant-numeric:tabular-nums}
 .verdict{padding:1rem;background:#f3f6f8;border-left:4px solid #1b6ca8}
 pre{background:#f7f7f7;padding:1rem;overflow-x:auto;font-size:.85rem}summary{cursor:pointer}
-.note,.soft{color:#555;font-size:.9rem}
+.result{font-size:1.25rem}.below{display:block}.note,.soft,.footnote,.below{color:#555;font-size:.9rem}
 """
 
 
@@ -55,12 +56,17 @@ class Run:
         self.status = numbers(data["status"])
         self.best = numbers(data["best"])
         self.validations = numbers(data.get("validations", []))
+        self.spec = data.get("spec") or {}
         self.points = [numbers(p) if None in p.values() else p for p in data["evaluations"]]
         self.rewarded = [p for p in self.points if p["outcome"] != "infrastructure"]
 
     @property
     def device(self):
         return self.status["device"]
+
+    @property
+    def device_names(self):
+        return sorted({row["evaluation"]["device"]["name"] for row in self.listed if row["candidate"]} - {""})
 
     @property
     def learns(self):
@@ -294,33 +300,54 @@ def summary(run):
             f"<td class=n>{len(run.points) - len(run.rewarded)}</td></tr>")
 
 
-def page(runs, web_page):
-    """`web_page`: of one_file.head; without it the summary is all."""
-    body = [f"<p>Device: <b>{e(devices(runs))}</b>. Results from one kind of device do not carry over to "
-            "another.</p>"]
+def results(runs):
+    """Returns the opening paragraphs: each run's result on unseen tasks, and its comparison with a random control."""
     groups = repetitions(runs)
     learned = [group for group in groups if group[0].learns]
     randoms = [group for group in groups if not group[0].learns]
-    if learned and randoms:
+    body = [validation_result(run.status, run.spec, run.validations, device_text(run.device, run.device_names),
+                              run.title if len(runs) > 1 else "") for run in runs if run.validations]
+    if randoms:
         body += [verdict(group, randoms[0]) for group in learned]
-    elif learned:
-        body.append("<p class=verdict>No random run is shown, so this report cannot show whether learning "
-                    "helped: add one of equal budget to compare.</p>")
+    return body + [missing_result(run.status, bool(randoms)) for run in runs if run.learns and not run.validations]
+
+
+def validation_section(runs, charts_note):
+    """Returns the validation charts, then each validated run's table of rounds and its examples."""
+    validated = [(index, run) for index, run in enumerate(runs) if run.validations]
+    if not validated:
+        return []
+    body = ["<h2>Validation</h2>", f"<div data-charts=validation>{charts_note}</div>"]
+    for _, run in validated:
+        body += [f"<h3>{e(run.title)}</h3>" if len(runs) > 1 else "", validation_table(run.validations)]
+    return body + [f"<div data-examples={index}></div>" for index, _ in validated]
+
+
+def page(runs, web_page):
+    """`web_page`: of one_file.head; without it the summary is all."""
+    missing = "The charts need JavaScript." if web_page else f"There are no charts, because {one_file.NOT_BUILT}."
+    charts_note = f"<p class=note>{missing}</p>"
+    body = results(runs)
+    body.append(f"<p class=soft>Device: <b>{e(devices(runs))}</b>. Results from one kind of device do not carry over to "
+                "another.</p>")
+    body += validation_section(runs, charts_note)
+    body.append("<h2>Training tasks</h2>" if any(run.validations for run in runs) else "<h2>Runs</h2>")
     head = "".join(f"<th class={c}>{t}</th>" for t, c in [
         ("run", "n"), ("name", "t"), ("policy", "t"), ("device", "t"), ("state", "t"), ("best speed-up", "t"),
         ("evaluations", "n"), ("correct", "n"), ("masked", "n")])
     body.append(f"<div class=wide tabindex=0><table><tr>{head}</tr>{''.join(summary(run) for run in runs)}</table></div>")
-    missing = "The charts need JavaScript." if web_page else f"There are no charts, because {one_file.NOT_BUILT}."
-    body.append(f"<div data-charts=all><p class=note>{missing}</p></div>")
+    body.append(f"<div data-charts=all>{charts_note}</div>")
     for index, run in enumerate(runs):
         body.append(f"<h2>{e(run.title)}</h2>")
         if web_page:
             body.append(f"<p><a href='#/runs/{run.status['run']}'>Its evaluations and episodes, turn by turn</a></p>")
-        body.append(validation_table(run.validations))
         body.append(f"<div data-charts={index}></div>")
-        body += ["<p class=soft>The best correct kernel of each task. Its speed-up was measured from scratch "
-                 "once the run had ended; <i>screened</i> is the best of many short timings, which selected it and is "
-                 "biased upward.</p>", coverage(run), best_table(run)]
+        best = ["<p class=soft>The best correct kernel of each task. Its speed-up was measured from scratch "
+                "once the run had ended; <i>screened</i> is the best of many short timings, which selected it and is "
+                "biased upward.</p>", coverage(run), best_table(run)]
+        # The best kernels are the result of a run only if it has none on unseen tasks.
+        folded = ["<details><summary>Best kernels of the training tasks</summary>", *best, "</details>"]
+        body += folded if run.validations else best
         if run.status.get("problem"):
             body.append(f"<p class=note>{e(run.status['problem'])}</p>")
     return one_file.document("Warpsmith report", web_page or f"<style>{STYLE}</style>",

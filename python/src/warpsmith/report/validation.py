@@ -1,43 +1,107 @@
-"""The table of a run's validation rounds in its report."""
+"""The tables of a run's validation rounds in its report."""
 
-from collections.abc import Mapping, Sequence
+import math
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any
+
+Round = Mapping[str, Any]
+Figure = Mapping[str, float]
 
 MAX_LISTED_ROUNDS = 20
 
 
-def _row(scores: Mapping[str, Any], best: int) -> str:
-    figures = ["-"] * 4
-    if scores["evaluations"] > 0:
-        figures = [
-            f"{100 * scores['correct_rate']:.0f} %",
-            f"{100 * scores['fast_p']:.0f} %",
-            f"{scores['speedup']:.3f}x" if scores["timed_evaluations"] > 0 else "-",
-            f"{scores['mean_reward']:.3f}",
-        ]
-    counts = [scores["evaluations"], scores["masked_evaluations"]]
-    cells = "".join(
-        f"<td class=n>{one}</td>" for one in [scores["version"]["step"], *figures, *counts]
-    )
-    return f"<tr>{cells}<td>{'best' if scores['number'] == best else ''}</td></tr>"
+def estimate(scores: Round, name: str) -> Figure | None:
+    """Returns a round's figure with its interval, or None if the round has none.
+
+    A round that release 0.4 evaluated has no estimates. JSON's null may arrive as None or NaN.
+    """
+    estimates = scores.get("estimates")
+    figure = estimates.get(name) if isinstance(estimates, Mapping) else None
+    return figure if isinstance(figure, Mapping) and _finite(figure["value"]) else None
 
 
-def validation_table(rounds: Sequence[Mapping[str, Any]]) -> str:
+def value_of(scores: Round, name: str) -> float | None:
+    """Returns a round's figure without an interval, or None if the round did not measure it."""
+    if figure := estimate(scores, name):
+        return figure["value"]
+    measured = scores["timed_evaluations" if name == "speedup" else "evaluations"] > 0
+    return float(scores[name]) if measured and _finite(scores.get(name)) else None
+
+
+def bounded(figure: Figure) -> bool:
+    """Returns whether both ends of the interval are finite, which needs at least two tasks."""
+    return _finite(figure["low"]) and _finite(figure["high"])
+
+
+def times(value: float) -> str:
+    return f"{value:.2f}×"
+
+
+def percent(value: float) -> str:
+    return f"{100 * value:.1f} %"
+
+
+def _finite(value: float | None) -> bool:
+    return value is not None and math.isfinite(value)
+
+
+def _cell(scores: Round, name: str, show: Callable[[float], str]) -> str:
+    value = value_of(scores, name)
+    text = "-" if value is None else show(value)
+    if figure := estimate(scores, name):
+        interval = "no interval"
+        if bounded(figure):
+            interval = " to ".join(show(figure[end]).rstrip(" %×") for end in ("low", "high"))
+        text += f"<small class=below>{interval}</small>"
+    return f"<td class=n>{text}</td>"
+
+
+def validation_table(rounds: Sequence[Round]) -> str:
     """Returns HTML for the `validations` of a history, or "" if there are none.
 
-    Of many rounds, it lists only the first, the best and the last.
+    Of many rounds, it lists only the first, the best and the last. It omits a figure that no round
+    measured.
     """
     if not rounds:
         return ""
     best = rounds[-1]["best_round"]
-    text = "Validation on held-out tasks, which the run never trained on."
+    threshold = f"{rounds[0]['fast_threshold']:g}"
+    notes = [
+        "Speed-ups are geometric means over the correct kernels.",
+        f"fast_{threshold} is the share of kernels that are correct with a speed-up above {threshold}.",
+    ]
+    if any(estimate(scores, "gain") for scores in rounds):
+        notes.append("The gain compares each task with itself in the first round.")
+    if any(estimate(scores, "correct_rate") for scores in rounds):
+        notes.append("Ranges are 95 % confidence intervals over tasks.")
+    notes.append(
+        "The best checkpoint has the highest mean reward, so its scores are biased upward."
+    )
     if len(rounds) > MAX_LISTED_ROUNDS:
-        text += f" The run's page lists all {len(rounds)} rounds."
+        notes.append(f"The run's page lists all {len(rounds)} rounds.")
         listed = (rounds[0]["number"], best, rounds[-1]["number"])
         rounds = [scores for scores in rounds if scores["number"] in listed]
-    fast = f"fast_{rounds[0]['fast_threshold']:g}"
-    names = ["step", "correct", fast, "speed-up", "reward", "evaluations", "masked"]
-    head = "".join(f"<th class=n>{name}</th>" for name in names) + "<th>checkpoint</th>"
-    rows = "".join(_row(scores, best) for scores in rounds)
-    table = f"<table><tr>{head}</tr>{rows}</table>"
-    return f"<p class=soft>{text}</p><div class=wide tabindex=0>{table}</div>"
+    figures: list[tuple[str, str, Callable[[float], str]]] = [
+        ("speed-up over eager", "speedup", times),
+        ("speed-up over torch.compile", "speedup_compile", times),
+        ("gain", "gain", times),
+        ("correct", "correct_rate", percent),
+        (f"fast_{threshold} over eager", "fast_p", percent),
+        (f"fast_{threshold} over torch.compile", "fast_p_compile", percent),
+        ("reward", "mean_reward", "{:.3f}".format),
+    ]
+    figures = [one for one in figures if any(value_of(r, one[1]) is not None for r in rounds)]
+    titles = ["step", *(title for title, _, _ in figures), "evaluations", "masked"]
+    rows = ["".join(f"<th class=n>{title}</th>" for title in titles) + "<th>checkpoint</th>"]
+    rows += [
+        f"<td class=n>{scores['version']['step']}</td>"
+        + "".join(_cell(scores, name, show) for _, name, show in figures)
+        + f"<td class=n>{scores['evaluations']}</td><td class=n>{scores['masked_evaluations']}</td>"
+        + f"<td>{'best' if scores['number'] == best else ''}</td>"
+        for scores in rounds
+    ]
+    table = "".join(f"<tr>{row}</tr>" for row in rows)
+    return (
+        f"<div class=wide tabindex=0><table>{table}</table></div>"
+        f"<p class=footnote>{' '.join(notes)}</p>"
+    )
