@@ -68,7 +68,7 @@ def validation_table(rounds: Sequence[Round]) -> str:
     threshold = f"{rounds[0]['fast_threshold']:g}"
     notes = [
         "Speed-ups are geometric means over the correct kernels.",
-        f"fast_{threshold} is the share of kernels that are correct with a speed-up above {threshold}.",
+        f"fast_{threshold} is the share that is correct with a speed-up above {threshold}.",
     ]
     if any(estimate(scores, "gain") for scores in rounds):
         notes.append("The gain compares each task with itself in the first round.")
