@@ -137,6 +137,27 @@ def check_complete_run(cluster, client, run, every_steps):
     return rounds
 
 
+def check_report(cluster, client, run, rounds):
+    """Checks the report's result, and its examples against the episodes that they come from."""
+    assert cluster.command(BINARIES, "report", str(run), "-o", "report.html").returncode == 0
+    page = (cluster.house / "report.html").read_text()
+    assert "<td>best</td>" in page
+    assert f"<p class=result>On {HELD_OUT_TASKS} unseen tasks on the simulated device" in page
+    saved = re.search("id=saved>(.*?)</script>", page)
+    if not saved:
+        return  # A build without npm has no dashboard, and embeds no data.
+    examples = json.loads(saved[1])[0]["validation_examples"]["examples"]
+    assert examples
+    for example in examples:
+        assert "def reference" in example["task"]["reference"]
+        for sample, one in ((example["before"], rounds[0]), (example["after"], rounds[-1])):
+            assert (sample["task"], sample["group"] >> 32) == (example["task"]["id"], one["number"])
+            path = f"/v1/runs/{run}/groups/{sample['group']}/episodes/{sample['episode']}"
+            steps = client.request("GET", path)["steps"]
+            written = [step["generation"]["next"] for step in steps if "generation" in step]
+            assert sample["candidate"] == written[sample["turn"]]["candidate"]["text"]
+
+
 def test_a_packed_run_shows_each_round_in_its_progress_status_and_report(cluster, client):
     copies = [{**STARTER[0], "id": f"t{i}", "description": "x" * 1000} for i in range(300)]
     write_suite(cluster, "large", copies)
@@ -159,8 +180,7 @@ def test_a_packed_run_shows_each_round_in_its_progress_status_and_report(cluster
         [str(one["version"]["step"]), str(one["evaluations"]), f"{one['mean_reward']:.3f}"]
         for one in rounds
     ]
-    assert cluster.command(BINARIES, "report", str(run), "-o", "report.html").returncode == 0
-    assert "<td>best</td>" in (cluster.house / "report.html").read_text()
+    check_report(cluster, client, run, rounds)
 
 
 def test_rounds_survive_a_kill_of_each_process(cluster, client):
