@@ -15,6 +15,7 @@ from test_serve_scheduler import (
     teacher_forced,
 )
 
+from warpsmith_engine.attention_kernels import UnfusedKernel
 from warpsmith_engine.models import load_model
 from warpsmith_engine.serve import attention, decode_graphs, runner
 from warpsmith_engine.serve.decode_graphs import DecodeGraphs
@@ -28,7 +29,7 @@ def device(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> t
     """On the CPU, a replay calls the recorded pass again, which reads the recorded inputs."""
     if request.param == "cpu":
         monkeypatch.setattr(runner, "recorder_for", lambda _: lambda forward: forward)
-        monkeypatch.setattr(attention, "_PADDING_DEVICES", ("cpu",))
+        monkeypatch.setattr(attention, "kernel_for", lambda _, pattern: UnfusedKernel(pattern))
     return torch.device(request.param)
 
 

@@ -7,14 +7,15 @@ import pytest
 import torch
 from transformers import AttentionInterface, AttentionMaskInterface
 
-from warpsmith_engine.train import attention_kernels, packed_row
-from warpsmith_engine.train.attention_kernels import (
+from warpsmith_engine import attention_kernels
+from warpsmith_engine.attention_kernels import (
     CpuKernel,
     FlashKernel,
     Inputs,
     Pattern,
     UnfusedKernel,
 )
+from warpsmith_engine.train import packed_row
 from warpsmith_engine.train.packed_row import IMPLEMENTATION, PackedRow
 from warpsmith_engine.train.sequences import MicroBatch
 

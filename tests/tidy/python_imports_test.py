@@ -76,10 +76,13 @@ ARROWS: dict[str, Arrows] = {
         "models": ["errors"],
         "distill": ["errors", "models"],
         "serve": [
-            *("architecture", "device_lock", "errors", "expert_lora"),
+            *("architecture", "attention_kernels", "device_lock", "errors", "expert_lora"),
             *("fused_norm", "messages", "models"),
         ],
-        "train": ["architecture", "device_lock", "errors", "expert_lora", "messages", "models"],
+        "train": [
+            *("architecture", "attention_kernels", "device_lock", "errors", "expert_lora"),
+            *("messages", "models"),
+        ],
         "export": ["models", "train"],
     },
 }

@@ -5,7 +5,6 @@ the whole prompts of the joining ones. Only attention mixes tokens, so the rest 
 model runs unchanged, and no linear layer computes on padding.
 """
 
-from itertools import accumulate
 from typing import Any
 
 import torch
@@ -13,45 +12,10 @@ from torch import Tensor
 from torch.nn.functional import scaled_dot_product_attention
 from transformers import AttentionInterface
 
-from warpsmith_engine.serve.kv_cache import KvCache, next_power_of_two
+from warpsmith_engine.attention_kernels import Kernel, Pattern, kernel_for, kernel_inputs
+from warpsmith_engine.serve.kv_cache import KvCache
 
 IMPLEMENTATION = "warpsmith_packed"
-
-_PADDING_DEVICES = ("cuda",)
-
-
-class _PromptGroup:
-    """Prompts that share one attention call. Causal attention ignores padding on the right."""
-
-    def __init__(self, spans: list[range], device: torch.device) -> None:
-        width = max(map(len, spans))
-        starts, ends = torch.tensor([(span.start, span.stop) for span in spans]).T.unsqueeze(2)
-        grid = starts + torch.arange(width)
-        real = (grid < ends).flatten().nonzero()[:, 0]
-        # The padding repeats the prompt's own last token, so no NaN crosses between prompts.
-        self._padded = torch.minimum(grid, ends - 1).to(device)
-        self._real = real.to(device)
-        self.tokens = grid.flatten()[real].to(device)
-
-    def attend(self, inputs: list[Tensor], window: int | None, scale: float | None) -> Tensor:
-        """Maps queries, keys and values [token, head, channel] to the output at `tokens`."""
-        query, key, value = (each[self._padded].transpose(1, 2) for each in inputs)
-        length, mask = query.shape[2], None
-        if window is not None and window < length:
-            mask = query.new_ones(length, length, dtype=torch.bool).tril_().triu_(1 - window)
-        output = scaled_dot_product_attention(
-            query, key, value, attn_mask=mask, is_causal=mask is None, scale=scale, enable_gqa=True
-        )
-        return output.transpose(1, 2).flatten(0, 1)[self._real]
-
-
-def _group_prompts(first: int, lengths: list[int], device: torch.device) -> list[_PromptGroup]:
-    """Groups by length. A GPU's time goes into launches, so its groups span a factor of two."""
-    groups: dict[int, list[range]] = {}
-    for start, length in zip(accumulate(lengths, initial=first), lengths, strict=False):
-        size = next_power_of_two(length) if device.type in _PADDING_DEVICES else length
-        groups.setdefault(size, []).append(range(start, start + length))
-    return [_PromptGroup(spans, device) for spans in groups.values()]
 
 
 class PackedBatch:
@@ -81,7 +45,8 @@ class PackedBatch:
             self._rows = torch.repeat_interleave(counts).to(device)
         else:
             self._rows = torch.arange(rows, device=device)
-        self._groups = _group_prompts(self._decoding, prompt_lengths, device)
+        self._prompt_lengths = prompt_lengths
+        self._kernels: dict[tuple[int | None, float, int], Kernel] = {}
         self._masks: dict[int | None, Tensor | None] = {}
         self._calls = 0
         cache.reserve(rows, max([extent.stop, *prompt_lengths]))
@@ -97,14 +62,30 @@ class PackedBatch:
         query, key, value = (each[0].transpose(0, 1) for each in (query, key, value))
         keys[self._rows, :, self.positions] = key
         values[self._rows, :, self.positions] = value
-        if not self._groups:
+        if not self._prompt_lengths:
             return self._decode(query, keys, values, window, scale).unsqueeze(0)
-        output = query.new_empty(*query.shape[:2], value.shape[2])
-        if rows := self._decoding:
-            output[:rows] = self._decode(query[:rows], keys, values, window, scale)
-        for group in self._groups:
-            output[group.tokens] = group.attend([query, key, value], window, scale)
-        return output.unsqueeze(0)
+        rows = self._decoding
+        output = self._prefill(query[rows:], key[rows:], value[rows:], window, scale)
+        if rows:
+            output = torch.cat([self._decode(query[:rows], keys, values, window, scale), output])
+        return output.contiguous().unsqueeze(0)
+
+    def _prefill(
+        self, query: Tensor, key: Tensor, value: Tensor, window: int | None, scale: float | None
+    ) -> Tensor:
+        """Runs the training engine's kernels, whose memory is linear in a prompt's length.
+
+        `scaled_dot_product_attention` would store all scores on a GPU if grouped queries came with
+        a sliding window or in float32.
+        """
+        scale = query.shape[-1] ** -0.5 if scale is None else scale
+        inputs = kernel_inputs(query, key, value)
+        variant = window, scale, inputs.query.shape[-1]
+        if variant not in self._kernels:
+            pattern = Pattern(self._prompt_lengths, self._prompt_lengths, scale, window=window)
+            self._kernels[variant] = kernel_for(inputs.query, pattern)
+        output, _ = self._kernels[variant].forward(inputs)
+        return output[..., : value.shape[-1]]
 
     def _decode(
         self, query: Tensor, keys: Tensor, values: Tensor, window: int | None, scale: float | None

@@ -13,7 +13,7 @@ import torch.distributed as dist
 from torch import Tensor
 from torch.distributed.tensor.experimental._context_parallel import _attention as ring
 
-from warpsmith_engine.train.attention_kernels import (
+from warpsmith_engine.attention_kernels import (
     Inputs,
     Kernel,
     Pattern,

@@ -12,10 +12,16 @@ from typing import Any
 
 import torch
 from torch import Tensor
-from torch.nn.functional import pad
 from transformers import AttentionInterface, AttentionMaskInterface, PreTrainedModel
 
-from warpsmith_engine.train.attention_kernels import Inputs, Kernel, Pattern, kernel_for
+from warpsmith_engine.attention_kernels import (
+    Inputs,
+    Kernel,
+    Pattern,
+    by_token,
+    kernel_for,
+    kernel_inputs,
+)
 from warpsmith_engine.train.sequences import MicroBatch
 
 IMPLEMENTATION = "warpsmith_packed_row"
@@ -96,8 +102,7 @@ class _Attention(torch.autograd.Function):
 
     @staticmethod
     def forward(ctx: Any, kernel: Kernel, sinks: Tensor | None, *inputs: Tensor) -> Tensor:
-        with torch.autocast(inputs[0].device.type, enabled=False):
-            output, lse = kernel.forward(Inputs(*inputs))
+        output, lse = kernel.forward(Inputs(*inputs))
         if sinks is not None:
             output = (output * torch.sigmoid(lse - sinks).unsqueeze(-1)).to(output.dtype)
             lse = torch.logaddexp(lse, sinks)
@@ -135,18 +140,11 @@ def _attention(
     if window is not None:
         packed_row.windows.add(window)
     scale = query.shape[-1] ** -0.5 if scaling is None else scaling
-    # Fused kernels need one width, but multi-head latent attention has narrower values.
-    width = max(query.shape[-1], value.shape[-1])
-    inputs = [_widened(each[0].transpose(0, 1), width, value.dtype) for each in (query, key, value)]
+    inputs = kernel_inputs(*(by_token(each) for each in (query, key, value)))
     sinks = None if s_aux is None else s_aux.float()
     attend: Callable[..., Tensor] = _Attention.apply
     output = attend(packed_row.kernel(inputs[0], scale, window), sinks, *inputs)
     return output[None, ..., : value.shape[-1]].contiguous(), None
-
-
-def _widened(tensor: Tensor, width: int, dtype: torch.dtype) -> Tensor:
-    missing = width - tensor.shape[-1]
-    return (pad(tensor, (0, missing)) if missing else tensor).to(dtype).contiguous()
 
 
 AttentionInterface.register(IMPLEMENTATION, _attention)

@@ -15,6 +15,7 @@ from typing import NamedTuple, Protocol
 import torch
 from torch import Tensor
 from torch.nn.attention.varlen import AuxRequest, varlen_attn
+from torch.nn.functional import pad
 
 _FLASH_MAX_CHANNELS = 256
 # A tile of the CPU's kernel has this many queries if a sliding window needs a mask.
@@ -27,6 +28,20 @@ class Inputs(NamedTuple):
     query: Tensor
     key: Tensor
     value: Tensor
+
+
+def kernel_inputs(query: Tensor, key: Tensor, value: Tensor) -> Inputs:
+    """Returns contiguous tensors of one dtype and width, as the fused kernels require.
+
+    Multi-head latent attention has narrower values. The caller removes the output's padding.
+    """
+    width = max(query.shape[-1], value.shape[-1])
+
+    def widened(tensor: Tensor) -> Tensor:
+        missing = width - tensor.shape[-1]
+        return (pad(tensor, (0, missing)) if missing else tensor).to(value.dtype).contiguous()
+
+    return Inputs(widened(query), widened(key), widened(value))
 
 
 class Kernel(Protocol):
