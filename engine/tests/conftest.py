@@ -7,6 +7,8 @@ import torch
 from tokenizers import Tokenizer, decoders, models, pre_tokenizers, trainers
 from transformers import LlamaConfig, LlamaForCausalLM, PreTrainedTokenizerFast
 
+from warpsmith_engine.models import pick_device
+
 _CHAT_TEMPLATE = (
     "{% for message in messages %}"
     "<|start|>{{ message.role }}\n{{ message.content }}<|end|>"
@@ -23,6 +25,14 @@ _CORPUS = [
 def pytest_configure() -> None:
     """Uses one CPU thread. On a busy machine, OpenMP's spinning slows tiny models several times."""
     torch.set_num_threads(1)
+
+
+@pytest.fixture(params=["cpu", "cuda"])
+def any_device(request: pytest.FixtureRequest) -> torch.device:
+    """tests/gpu/first.py runs the cases for CUDA."""
+    if request.param == "cuda" and not torch.cuda.is_available():
+        pytest.skip("needs a CUDA GPU")
+    return pick_device(request.param)
 
 
 def _train_tokenizer() -> PreTrainedTokenizerFast:

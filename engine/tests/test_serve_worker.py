@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import logging
 import threading
 import weakref
 from collections.abc import Callable, MutableMapping
@@ -14,6 +15,7 @@ from peft import LoraConfig, get_peft_model
 from warpsmith_engine.models import load_model
 from warpsmith_engine.serve.app import Api
 from warpsmith_engine.serve.protocol import Json, ServerOptions
+from warpsmith_engine.serve.runner import ModelRunner
 from warpsmith_engine.serve.worker import Worker
 
 T = TypeVar("T")
@@ -103,6 +105,28 @@ def test_failed_step_fails_its_requests_and_not_the_server(tiny_base: Path) -> N
         assert (await server.post(CHAT, REQUEST | {"max_tokens": 5}))[0] == 200
 
     asyncio.run(story())
+
+
+def test_failed_step_releases_its_memory(tiny_base: Path, monkeypatch: Any) -> None:
+    tensors, alive_at_release = [], []
+
+    def fail() -> None:
+        activations = torch.empty(1)
+        tensors.append(weakref.ref(activations))
+        raise torch.OutOfMemoryError("out of memory")
+
+    def release(_: object) -> None:
+        alive_at_release.extend(each() is not None for each in tensors)
+        if tensors:
+            raise RuntimeError("the device has failed")
+
+    monkeypatch.setattr(ModelRunner, "release", release)
+    # pytest would keep the logged traceback, and with it the tensor.
+    monkeypatch.setattr(logging.getLogger(Worker.__module__), "disabled", True)
+    server = Server(tiny_base)
+    server.worker.hook = (3, fail)
+    assert asyncio.run(server.post(CHAT, REQUEST | {"max_tokens": 5}))[0] == 500
+    assert alive_at_release == [False]
 
 
 def test_request_outlives_its_unloaded_adapter(tiny_base: Path, tmp_path: Path) -> None:

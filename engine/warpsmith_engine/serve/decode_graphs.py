@@ -115,6 +115,8 @@ class DecodeGraphs:
         assert self._recorder is not None
         if len(self._graphs) == _MAX_GRAPHS:
             del self._graphs[next(iter(self._graphs))]
+        # Each graph has a private memory pool, which stays reserved after the graph is dropped.
+        torch.cuda.empty_cache()
         try:
             self._graphs[shape] = inputs, self._recorder(partial(self._decode, inputs, shape[1]))
         except torch.OutOfMemoryError:

@@ -1,5 +1,6 @@
 """The keys and values of the running sequences."""
 
+import torch
 from torch import Tensor
 
 _MIN_ROWS = 4
@@ -37,8 +38,11 @@ class KvCache:
         self._rows = max(self._rows, _MIN_ROWS, next_power_of_two(rows))
         if length > self._length:
             self._length = padded_length(length)
-        for index, (keys, values) in enumerate(self._layers):
-            self._layers[index] = (self._grown(keys), self._grown(values))
+        for index in range(len(self._layers)):
+            self._grow_layer(index)
+            # The old tensors are too small for any later growth, but PyTorch's allocator would
+            # keep them from the trainer and the evaluator on the same GPU.
+            torch.cuda.empty_cache()
 
     def layer(self, index: int, key: Tensor, value: Tensor) -> tuple[Tensor, Tensor]:
         """Returns a layer's keys and values. The first call takes their shapes from its input."""
@@ -60,6 +64,10 @@ class KvCache:
 
     def _allocate(self, like: Tensor) -> Tensor:
         return like.new_zeros(self._rows, like.shape[1], self._length, like.shape[3])
+
+    def _grow_layer(self, index: int) -> None:
+        keys, values = self._layers[index]
+        self._layers[index] = (self._grown(keys), self._grown(values))
 
     def _grown(self, old: Tensor) -> Tensor:
         new = self._allocate(old)

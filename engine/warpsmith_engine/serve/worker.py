@@ -137,11 +137,17 @@ class Worker:
 
     def _step(self) -> None:
         codec, scheduler = self._load()
+        failed = False
         try:
             finished = self._on_device(scheduler.step)
         except Exception as error:
             _log.exception("A decode step failed")
-            finished = scheduler.abort(f"Decoding failed: {error}")
+            finished, failed = scheduler.abort(f"Decoding failed: {error}"), True
+        if failed:
+            # The exception referred to the step's tensors until here. If the device itself has
+            # failed, this call fails too, and the next step reports that.
+            with contextlib.suppress(Exception):
+                self._on_device(scheduler.runner.release)
         for sequence in finished:
             request, future = self._pending.pop(sequence)
             with _reporting_errors(future):
