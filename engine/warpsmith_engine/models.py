@@ -4,9 +4,12 @@ A base is a folder in Hugging Face's format or a name on the hub. Code that ship
 never run.
 """
 
+import importlib.util
 import re
+import sys
 from contextlib import AbstractContextManager
 from pathlib import Path
+from typing import Any
 
 import torch
 from safetensors import SafetensorError
@@ -27,6 +30,8 @@ from warpsmith_engine.errors import InputError
 _DTYPES = {"float32": torch.float32, "bfloat16": torch.bfloat16}
 # gpt-oss and DeepSeek-V3 are published in these formats, whose layers have no backward pass.
 _DEQUANTIZED_METHODS = ("mxfp4", "fp8")
+# transformers calls these packages' kernels whenever it can import them, even on CPU tensors.
+_GPU_KERNEL_PACKAGES = ("causal_conv1d", "fla", "mamba_ssm")
 
 
 def pick_device(name: str) -> torch.device:
@@ -45,6 +50,14 @@ def pick_device(name: str) -> torch.device:
             "devices; use cpu, or check the driver and CUDA_VISIBLE_DEVICES"
         )
     return torch.device("cuda", index)
+
+
+def hide_gpu_kernel_packages() -> None:
+    """Makes transformers use its PyTorch fallbacks for the architectures that it imports later."""
+    modules: dict[str, Any] = sys.modules
+    for name in _GPU_KERNEL_PACKAGES:
+        if name not in modules and importlib.util.find_spec(name):
+            modules[name] = None
 
 
 def attention_for_varying_lengths() -> AbstractContextManager[None]:

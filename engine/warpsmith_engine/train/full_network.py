@@ -4,6 +4,7 @@ The model holds its weights in the compute dtype, exactly as a server does. The 
 float32 master weights, which also accumulate the gradients. Each rank holds a slice of both.
 """
 
+from collections.abc import Callable
 from functools import partial
 from typing import Any
 
@@ -13,22 +14,20 @@ from transformers import PreTrainedModel
 
 from warpsmith_engine.train.errors import BadRequestError
 from warpsmith_engine.train.group import Group
-from warpsmith_engine.train.head import Head
 from warpsmith_engine.train.layout import Layout, Role
 from warpsmith_engine.train.network import Network
 from warpsmith_engine.train.protocol import Load
 
 
-class _Decoder(torch.nn.Module):
-    """Runs only the decoder, but also owns the head, so that FSDP gathers the head with it."""
+class _Root(torch.nn.Module):
+    """FSDP's root module. It gathers the head even for a pass that runs only the decoder."""
 
     def __init__(self, base: PreTrainedModel) -> None:
         super().__init__()
         self.base = base
 
-    def forward(self, ids: torch.Tensor, **packing: Any) -> torch.Tensor:
-        hidden: torch.Tensor = self.base.base_model(input_ids=ids, use_cache=False, **packing)[0]
-        return hidden
+    def forward(self, run: Callable[[PreTrainedModel], Any]) -> Any:
+        return run(self.base)
 
 
 class FullNetwork(Network):
@@ -44,9 +43,11 @@ class FullNetwork(Network):
                 "tie_word_embeddings in config.json"
             )
         self.trainable["policy"] = {}
-        # A sharded model can run only through `_Decoder`, so the check comes first.
-        Head(base).verify(base, torch.device("cpu"))
         self._build(base)
+        # The check needs the device, because an optional kernel package may accept no CPU tensor.
+        with group.together(), torch.no_grad():
+            self._model(partial(self.head.verify, device=group.device))
+        self.refresh()
         self._start_packing(base, "policy")
 
     @torch.no_grad()
@@ -62,7 +63,7 @@ class FullNetwork(Network):
                 master.data = local.detach()
 
     def _place(self, base: PreTrainedModel) -> torch.nn.Module:
-        model = _Decoder(base.requires_grad_(True))
+        model = _Root(base.requires_grad_(True))
         if self._group.size > 1:
             from warpsmith_engine.train.sharding import shard_all
 
@@ -77,7 +78,9 @@ class FullNetwork(Network):
 
     def _decode(self, role: Role, ids: torch.Tensor, **packing: Any) -> torch.Tensor:
         assert role == "policy"
-        hidden: torch.Tensor = self._model(ids, **packing)
+        hidden: torch.Tensor = self._model(
+            lambda base: base.base_model(input_ids=ids, use_cache=False, **packing)[0]
+        )
         return hidden
 
 

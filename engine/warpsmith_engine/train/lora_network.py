@@ -35,7 +35,7 @@ class LoraNetwork(Network):
                 for name, shape in layout.value_head_shapes.items()
             }
         self._build(base)
-        with group.together(), self._autocast():
+        with group.together():
             self.head.verify(base, group.device)
         self._start_packing(base, "reference")
 

@@ -4,7 +4,6 @@ import gc
 import logging
 from abc import ABC, abstractmethod
 from collections.abc import Callable
-from contextlib import AbstractContextManager
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -53,7 +52,11 @@ def load_base(base: str, dtype: torch.dtype) -> PreTrainedModel:
 
 
 class Network(ABC):
-    """The model stays in evaluation mode, because dropout would change its log-probabilities."""
+    """The model computes as it does in a server, so that their log-probabilities agree.
+
+    It stays in evaluation mode, which disables dropout. It runs without autocast, which would round
+    the float32 routers of models such as DeepSeek-V3 and so select other experts.
+    """
 
     # Each rank holds a slice of every trainable tensor if this is true, and a copy otherwise.
     sharded: bool
@@ -144,8 +147,7 @@ class Network(ABC):
     def _run(self, role: Role, row: PackedRow, packed: bool) -> torch.Tensor:
         device = self._group.device
         packing = {"position_ids": row.positions[None].to(device), "packed_row": row}
-        with self._autocast():
-            hidden = self._decode(role, row.ids[None].to(device), **(packing if packed else {}))
+        hidden = self._decode(role, row.ids[None].to(device), **(packing if packed else {}))
         return hidden[0, row.outputs.to(device)]
 
     def _start_packing(self, base: PreTrainedModel, role: Role) -> None:
@@ -217,11 +219,6 @@ class Network(ABC):
         if index < self._recomputed_layers:
             return checkpoint(partial(forward, **kwargs), *args, use_reentrant=False)
         return forward(*args, **kwargs)
-
-    def _autocast(self) -> AbstractContextManager[Any]:
-        """Runs a float32 adapter's matrix products in the base model's precision."""
-        enabled = self._dtype != torch.float32
-        return torch.autocast(self._group.device.type, torch.bfloat16, enabled=enabled)
 
 
 def _call_with_varying_lengths(forward: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:

@@ -6,6 +6,7 @@ from pathlib import Path
 import torch
 
 from warpsmith_engine.device_lock import using
+from warpsmith_engine.models import hide_gpu_kernel_packages
 from warpsmith_engine.train import resources
 from warpsmith_engine.train.adapters import plan_adapters
 from warpsmith_engine.train.chat import ChatEncoder
@@ -33,6 +34,8 @@ class State:
         self.step = self.updates = 0
         saved = None
         self._dtype = dtype = _dtype(request.dtype, group.device)
+        if group.device.type == "cpu":
+            hide_gpu_kernel_packages()
         layout = Layout.read(request.base)
         _check_context(request, layout)
         if group.rank == 0 and request.checkpoint:
