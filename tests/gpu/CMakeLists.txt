@@ -12,6 +12,8 @@ if(WARPSMITH_TORCH)
   add_test(NAME Baselines.AllHaveTheKernelsOfTorchCompileOnAMockGpu COMMAND ${same_kernels} --device mock)
   add_test(NAME Baselines.AllHaveTheKernelsOfTorchCompileOnTheHostDevice COMMAND ${same_kernels} --device host)
   set(pytest ${WARPSMITH_VENV}/bin/python3 -B -m pytest -q -p no:cacheprovider -p no:logging)
+  add_test(NAME Python.UploadsSuitCudaGraphs COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/uploads_test.py)
+  set_tests_properties(Python.UploadsSuitCudaGraphs PROPERTIES ENVIRONMENT PYTEST_DISABLE_PLUGIN_AUTOLOAD=1)
   add_test(NAME Baselines.HaveValidGpuWrappers COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/baselines_test.py)
   add_test(NAME Generator.DefaultKernelsHaveNoSpillsAndWideAccesses
            COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/default_kernels_test.py)

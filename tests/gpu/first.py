@@ -120,6 +120,29 @@ def engine_kernels(bench: Bench) -> _Result:
     return last_line(*bench.run(*command))
 
 
+def _cuda_tests(bench: Bench, *files: Path) -> _Result:
+    """Runs the files' tests for CUDA, and fails if one is skipped. The host runs the others."""
+    cases = "cuda" if _on_gpu(bench) else "not cuda"
+    pytest = (sys.executable, "-m", "pytest", "-q", "-k", cases, f"-opythonpath={ROOT}/engine")
+    good, said = last_line(*bench.run(*pytest, *files))
+    return good and "skipped" not in said, said
+
+
+def server_memory(bench: Bench) -> _Result:
+    """Long prompts, a growing KV cache and dropped CUDA graphs reserve no excess memory."""
+    return _cuda_tests(bench, ROOT / "tests/engine/test_serve_memory.py")
+
+
+def architectures(bench: Bench) -> _Result:
+    """Models with experts or recurrent layers train in bfloat16, and route in float32."""
+    return _cuda_tests(bench, ROOT / "tests/engine/test_train_devices.py")
+
+
+def uploads(bench: Bench) -> _Result:
+    """A recorded program with a constant runs under `mode="reduce-overhead"`."""
+    return _cuda_tests(bench, HERE / "uploads_test.py")
+
+
 def same_kernels(bench: Bench) -> _Result:
     """The compiled baselines have the kernels of `torch.compile`."""
     command = (sys.executable, HERE / "same_kernels.py", f"--device={bench.args.device}")
@@ -210,6 +233,9 @@ UNTIMED: dict[str, Part] = {
     "graphs": language_model.graphs,
     "lora": lora,
     "engine_kernels": engine_kernels,
+    "server_memory": server_memory,
+    "architectures": architectures,
+    "uploads": uploads,
     "same_kernels": same_kernels,
 }
 TIMED: dict[str, Part] = {

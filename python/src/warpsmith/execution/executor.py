@@ -50,6 +50,8 @@ class Executor:
         self._dtypes = {
             spec["name"]: getattr(torch, spec["dtype"]) for spec in self._task["inputs"]
         }
+        # A CUDA graph reads this plan's uploads, so the plan must outlive the cache `_prepared`.
+        self._recorded = RecordedPlan(self._program) if self._program else None
         self._compiled: dict[Any, CompiledKernels] = {}
         self._prepared: dict[Any, Callable[[Sequence[Any]], list[Any]]] = {}
 
@@ -113,11 +115,7 @@ class Executor:
         kernels = self.compiled(device)
         laid_out, dims = bind_inputs(self._task, inputs, **given)
         numbers = self._with_scalars(dims) | kernels.facts()
-        plan = (
-            RecordedPlan(self._program)
-            if self._program
-            else ResolvedPlan(self._task, self.plan, self._parameters, numbers)
-        )
+        plan = self._recorded or ResolvedPlan(self._task, self.plan, self._parameters, numbers)
         names = [name for name, tensor in inputs.items() if tensor is not None]
         omitted = dict.fromkeys(inputs.keys() - names)
         has_strides = any(spec.get("strides") for spec in self._task["inputs"])

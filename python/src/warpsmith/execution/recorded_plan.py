@@ -10,6 +10,7 @@ from __future__ import annotations
 import ctypes
 import math
 from collections.abc import Callable, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import torch
@@ -144,6 +145,16 @@ def _argument_bytes(argument: Mapping[str, Any], buffers: _Buffers) -> bytes:
     return bytes(data)
 
 
+def _upload(data: bytearray, device: Any) -> Any:
+    """Returns a copy on the device that may outlive the call.
+
+    While `torch.compile` warms up a CUDA graph, the calling thread allocates from the graph's
+    private pool, where only the graph's outputs may stay alive. Another thread therefore copies.
+    """
+    with ThreadPoolExecutor(1) as thread:
+        return thread.submit(lambda: torch.frombuffer(data, dtype=torch.uint8).to(device)).result()
+
+
 class RecordedPlan:
     """A program without an `unsupported_feature`. It has the interface of `ResolvedPlan`."""
 
@@ -188,6 +199,5 @@ class RecordedPlan:
         else:
             key = buffers.device, source["aggregate"]
             if key not in self._uploads:
-                data = torch.frombuffer(bytearray.fromhex(key[1]), dtype=torch.uint8)
-                self._uploads[key] = data.to(buffers.device)
+                self._uploads[key] = _upload(bytearray.fromhex(key[1]), buffers.device)
             target.copy_(self._uploads[key].view(target.shape))
