@@ -32,7 +32,7 @@ Status CheckGraph(const Graph& graph, const Task& task, DeviceKind device) {
 }
 
 // The approximate functions are exact enough for 16-bit results. On the host device, they are also
-// exact enough for float32, and g++ can vectorize them, unlike libm's.
+// exact enough for float32.
 bool PickFastMath(const Graph& graph, const Target& target, Choices& choices) {
   bool narrow = true;
   for (const OutputSpec& output : target.task().outputs) {

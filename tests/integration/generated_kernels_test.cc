@@ -245,8 +245,7 @@ TEST(GeneratedKernels, DefaultReductionsOfFastFunctionsAreVectorizedOnTheHost) {
   size_t count = 0;
   for (const char* function : {"exp", "expm1", "log", "log1p", "tanh", "erf", "sigmoid"})
     EXPECT_TRUE(HasVectorSquareRoot(source_of(function, count++ % 2, Choices()))) << function;
-  const Choices with_libm(std::map<std::string, std::string>{{"math.fast", "no"}});
-  EXPECT_FALSE(HasVectorSquareRoot(source_of("exp", 0, with_libm)));
+  EXPECT_FALSE(HasVectorSquareRoot(source_of("lgamma", 0, Choices())));  // This is a libm call.
 }
 
 // The host device has no tensor cores. This function computes the same product from the fragments

@@ -99,8 +99,8 @@ __device__ __forceinline__ T from_float(float value, Yield...) {
   return warpsmith_from_float<T>::convert(value);
 }
 
-// Quicker and less exact than tanhf and expf: about 2^-11 relative on a GPU, and 3e-7 on the
-// host device.
+// Quicker and less exact than tanhf and expf: about 2^-11 relative on a GPU. On the host device,
+// they equal tanhf and expf.
 template <typename... Yield>
 __device__ __forceinline__ float fast_tanh(float x, Yield...) {
 #ifdef WARPSMITH_HOST_DEVICE

@@ -31,11 +31,12 @@ std::vector<std::string> ShimParts::Needed(std::string_view text) const {
   for (size_t at = 0; at < text.size();) {
     size_t end = at;
     while (end < text.size() && IsIdentifierCharacter(text[end])) ++end;
-    // Short names such as norm and y0 are mostly variables: those count where they are called.
+    // The short names of special.h, such as norm and y0, are mostly variables. They count only
+    // where they are called.
     const bool called = end < text.size() && text[end] == '(';
-    if (end > at && (called || end - at > 4))
-      if (const auto found = headers_.find(text.substr(at, end - at)); found != headers_.end())
-        needed.insert(found->second);
+    const auto found = headers_.find(text.substr(at, end - at));
+    if (found != headers_.end() && (called || end - at > 4 || found->second != "special.h"))
+      needed.insert(found->second);
     at = end + 1;
   }
   return {needed.begin(), needed.end()};

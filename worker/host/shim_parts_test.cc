@@ -22,6 +22,9 @@ TEST(ShimParts, ATextGetsWhatItHasNamesOf) {
   EXPECT_THAT(parts->Needed("namespace cg = cooperative_groups;"), ElementsAre("groups.h"));
   EXPECT_THAT(parts->Needed("const float norm = 2, y0 = norm;"), ElementsAre());
   EXPECT_THAT(parts->Needed("const float length = norm(2, p);"), ElementsAre("special.h"));
+  EXPECT_THAT(parts->Needed("y[i] = tanhf(expf(x[i]) + logf(x[i]));"), ElementsAre());
+  EXPECT_THAT(parts->Needed("y[i] = std::pow (apply(sinf, x[i]), 2);"),
+              ElementsAre("vector_powers.h", "vector_trigonometry.h"));
   EXPECT_THAT(parts->Needed("#define ADD(kind) __h##kind"), Contains("halves.h"));
   EXPECT_FALSE(ShimParts::Read("/nonexistent"));
 }

@@ -1,5 +1,6 @@
-// Host device: CUDA's mathematics that kernels use most, in terms of libm; the rest is in headers
-// of its own. The fast-math intrinsics that vector_math.h does not define are exact here.
+// Host device: CUDA's mathematics that kernels use most; the rest is in headers of its own. The
+// float functions that no vector_*.h header defines are libm's. The fast-math intrinsics are as
+// accurate as the plain functions here.
 #pragma once
 
 #include "std.h"
@@ -35,31 +36,24 @@
   using ::name##f;                                                                            \
   }
 
+// The addend is the largest float below 0.5, so that only a half or more carries.
+WARPSMITH_INLINE float roundf(float x) {
+  return __builtin_truncf(x + __builtin_copysignf(0x1.fffffep-2f, x));
+}
+
 WARPSMITH_OVERLOADS1(exp);
-WARPSMITH_MATH1(exp2);
-WARPSMITH_MATH1(exp10);
 WARPSMITH_OVERLOADS1(expm1);
 WARPSMITH_OVERLOADS1(log);
-WARPSMITH_MATH1(log2);
-WARPSMITH_MATH1(log10);
 WARPSMITH_OVERLOADS1(log1p);
 WARPSMITH_MATH1(sqrt);
-WARPSMITH_MATH1(cbrt);
-WARPSMITH_MATH1(sin);
-WARPSMITH_MATH1(cos);
-WARPSMITH_MATH1(tan);
 WARPSMITH_MATH1(asin);
 WARPSMITH_MATH1(acos);
-WARPSMITH_MATH1(atan);
-WARPSMITH_MATH1(sinh);
-WARPSMITH_MATH1(cosh);
 WARPSMITH_OVERLOADS1(tanh);
 WARPSMITH_OVERLOADS1(erf);
-WARPSMITH_MATH1(erfc);
 WARPSMITH_MATH1(floor);
 WARPSMITH_MATH1(ceil);
 WARPSMITH_MATH1(trunc);
-WARPSMITH_MATH1(round);
+WARPSMITH_OVERLOADS1(round);
 WARPSMITH_MATH1(rint);
 WARPSMITH_MATH1(nearbyint);
 WARPSMITH_MATH1(fabs);
@@ -81,8 +75,6 @@ WARPSMITH_GREATER(double, fmax, >);
 WARPSMITH_GREATER(double, fmin, <);
 
 extern "C" {
-float powf(float, float) noexcept;
-double pow(double, double) noexcept;
 float fmaf(float, float, float) noexcept;
 double fma(double, double, double) noexcept;
 float ldexpf(float, int) noexcept;
@@ -91,26 +83,17 @@ float frexpf(float, int*) noexcept;
 double frexp(double, int*) noexcept;
 float modff(float, float*) noexcept;
 double modf(double, double*) noexcept;
-void sincosf(float, float*, float*) noexcept;
-void sincos(double, double*, double*) noexcept;
 int abs(int) noexcept;
 long labs(long) noexcept;
 long long llabs(long long) noexcept;
 }
 
-inline float pow(float x, float y) { return powf(x, y); }
-inline float pow(float x, int y) { return powf(x, static_cast<float>(y)); }
-inline double pow(double x, int y) { return pow(x, static_cast<double>(y)); }
-inline double pow(int x, int y) { return pow(static_cast<double>(x), static_cast<double>(y)); }
-inline double pow(float x, double y) { return pow(static_cast<double>(x), y); }
-inline double pow(double x, float y) { return pow(x, static_cast<double>(y)); }
 inline float fma(float x, float y, float z) { return fmaf(x, y, z); }
 inline float ldexp(float x, int e) { return ldexpf(x, e); }
 inline float abs(float x) { return fabsf(x); }
 inline double abs(double x) { return fabs(x); }
 inline long abs(long x) { return labs(x); }
 inline long long abs(long long x) { return llabs(x); }
-inline void sincos(float x, float* s, float* c) { sincosf(x, s, c); }
 
 #undef isnan
 #undef isinf
@@ -132,8 +115,6 @@ using ::isfinite;
 using ::isinf;
 using ::isnan;
 using ::ldexp;
-using ::pow;
-using ::powf;
 using ::signbit;
 }  // namespace std
 
@@ -161,14 +142,9 @@ inline float rsqrtf(float x) { return 1.0f / sqrtf(x); }
 inline double rsqrt(double x) { return 1.0 / sqrt(x); }
 inline float rsqrt(float x) { return rsqrtf(x); }
 
-inline float __exp10f(float x) { return exp10f(x); }
-inline float __log2f(float x) { return log2f(x); }
-inline float __log10f(float x) { return log10f(x); }
-inline float __powf(float x, float y) { return powf(x, y); }
-inline float __sinf(float x) { return sinf(x); }
-inline float __cosf(float x) { return cosf(x); }
-inline float __tanf(float x) { return tanf(x); }
-inline void __sincosf(float x, float* s, float* c) { sincosf(x, s, c); }
+__forceinline__ float __expf(float x) { return expf(x); }
+__forceinline__ float __logf(float x) { return logf(x); }
+__forceinline__ float __tanhf(float x) { return tanhf(x); }
 // A huge divisor makes 0, as on a GPU.
 inline float __fdividef(float a, float b) { return fabsf(b) > 0x1p126f ? a * 0.0f : a / b; }
 inline float __saturatef(float x) { return x > 0 ? (x < 1 ? x : 1.0f) : 0.0f; }

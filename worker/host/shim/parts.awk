@@ -13,7 +13,8 @@ function declares(name) {
 /^# [0-9]+ "/ {
   header = $3
   gsub(/^.*\/|"/, "", header)
-  part = header ~ /^(complex|constants|fp8|integers|rounding|special|halves|atomics|groups|vectors)\.h$/
+  part = header ~ /^(complex|constants|fp8|integers|rounding|special|halves|atomics|groups|vectors)\.h$/ ||
+         header ~ /^vector_(powers|trigonometry)\.h$/
   next
 }
 /^#define / {

@@ -13,4 +13,6 @@
 #include "integers.h"
 #include "rounding.h"
 #include "special.h"
+#include "vector_powers.h"
+#include "vector_trigonometry.h"
 #include "vectors.h"

@@ -4,6 +4,8 @@
 
 #include "math.h"
 #include "rounding.h"
+#include "vector_powers.h"
+#include "vector_trigonometry.h"
 
 WARPSMITH_MATH1(asinh);
 WARPSMITH_MATH1(acosh);
