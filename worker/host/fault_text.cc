@@ -112,7 +112,7 @@ std::string PlaceText(const Fault& fault, const ResolvedPlan& plan,
                       const std::vector<KernelInfo>& kernels) {
   std::string place =
       fmt::format(", block ({},{},{})", fault.block[0], fault.block[1], fault.block[2]);
-  if (fault.kind != FaultKind::kDivergence)
+  if (fault.kind != FaultKind::kDivergence && fault.thread[0] != host::kUnknownThread)
     place += fmt::format(" thread ({},{},{})", fault.thread[0], fault.thread[1], fault.thread[2]);
   return place + LaunchText(fault.launch, plan, kernels);
 }

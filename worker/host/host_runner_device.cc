@@ -204,6 +204,8 @@ RunnerDevice::Reply HostRunnerDevice::Run(const RunPlan& run) {
       command.reversed = untimed_runs_++ % 2;
     // Of a verification's two runs the one that is not reversed; all others take threads in order.
     command.preempted = run.dirty_shared && run.sets.size() > 1 && !command.reversed;
+    // Verification is scalar, because it must find races and name the thread of a fault.
+    command.vectorized = !run.dirty_shared;
     has_run_ = true;
     auto ran = RunOnce(command);
     if (auto* failed = std::get_if<Failed>(&ran)) {

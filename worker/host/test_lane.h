@@ -41,6 +41,11 @@ class TestLane {
     sets_ = {0, 1};
     return *this;
   }
+  // Runs use the vector loop, as those of a measurement do.
+  TestLane& Vectorized() {
+    vectorized_ = true;
+    return *this;
+  }
   TestLane& RunLimit(Duration limit) {
     options_.run_limit = limit;
     return *this;
@@ -69,6 +74,7 @@ class TestLane {
   HostRunnerOptions options_;
   Placement placement_ = Placement::kEndsAtGuard;
   std::vector<uint32_t> sets_ = {0};
+  bool vectorized_ = false;
   Task task_;
   Dims dims_;
   std::map<std::string, std::string> inputs_;

@@ -8,6 +8,7 @@
 #include "worker/host/runtime/fault.h"
 #include "worker/host/runtime/fibers.h"
 #include "worker/host/runtime/primitives.h"
+#include "worker/host/runtime/vector_loop.h"
 
 namespace warpsmith::host {
 namespace {
@@ -35,13 +36,13 @@ struct BlockQueue {
 [[gnu::noinline]] void RunBlocks(BlockQueue& queue) {
   const unsigned int* grid = queue.grid;
   warpsmith_set_launch(grid, queue.block);
+  VectorLoop vector_loop(queue.kernel, queue.arguments, queue.block, /*enabled=*/true);
   while (!faulted) {
     const uint64_t begin = queue.next.fetch_add(queue.chunk);
     if (begin >= queue.count) return;
     for (uint64_t i = begin; i < begin + queue.chunk && i < queue.count; ++i) {
-      warpsmith_set_block(static_cast<uint32_t>(i % grid[0]),
-                          static_cast<uint32_t>(i / grid[0] % grid[1]),
-                          static_cast<uint32_t>(i / grid[0] / grid[1]));
+      SetBlock(i, grid);
+      if (vector_loop.TryBlock()) continue;
       if (queue.fibers)
         RunWithFibers(queue.kernel, queue.arguments, queue.block, /*reversed=*/false);
       else

@@ -17,6 +17,7 @@
 #include "worker/host/runtime/primitives.h"
 #include "worker/host/runtime/protocol.h"
 #include "worker/host/runtime/threads.h"
+#include "worker/host/runtime/vector_loop.h"
 
 namespace warpsmith::host {
 namespace {
@@ -37,6 +38,7 @@ struct Work {
   void* const* arguments = nullptr;
   bool reversed = false;
   bool fibers = false;
+  bool vectorized = false;
   uint32_t dirty_shared = 0;
   uint64_t blocks = 0;
   uint64_t chunk = 1;
@@ -62,16 +64,14 @@ void WorkOnLaunch() {
   warpsmith_set_launch(launch.grid, launch.block);
   // A block may count on it that those before it have begun, if it can wait for them.
   const bool backwards = work.reversed && Has(kNeverWaits);
+  VectorLoop vector_loop(work.kernel, work.arguments, launch.block, work.vectorized);
   while (!StandInMustStop()) {
     const uint64_t begin = __atomic_fetch_add(&work.next, work.chunk, __ATOMIC_RELAXED);
     if (begin >= work.blocks) return;
     const uint64_t end = begin + work.chunk < work.blocks ? begin + work.chunk : work.blocks;
     for (uint64_t turn = begin; turn < end; ++turn) {
-      const uint64_t i = backwards ? work.blocks - 1 - turn : turn;
-      const uint64_t rest = i / launch.grid[0];
-      warpsmith_set_block(static_cast<uint32_t>(i % launch.grid[0]),
-                          static_cast<uint32_t>(rest % launch.grid[1]),
-                          static_cast<uint32_t>(rest / launch.grid[1]));
+      SetBlock(backwards ? work.blocks - 1 - turn : turn, launch.grid);
+      if (vector_loop.TryBlock()) continue;
       if (work.fibers)
         RunWithFibers(work.kernel, work.arguments, launch.block, work.reversed);
       else
@@ -149,6 +149,7 @@ void RunLaunch(const Step& launch, const Set& set, const Command& command) {
   work.reversed = command.reversed != 0;
   const bool preempted = command.preempted != 0 && Has(kUpdates);
   work.fibers = Has(kMeets) || (preempted && Has(kSmallFrames));
+  work.vectorized = command.vectorized != 0;
   work.dirty_shared = command.dirty_shared;
   work.blocks = uint64_t{launch.grid[0]} * launch.grid[1] * launch.grid[2];
   work.chunk = work.blocks / (uint64_t{program.workers} * 8);

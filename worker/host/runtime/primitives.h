@@ -39,6 +39,7 @@ extern "C" {
 struct warpsmith_kernel {
   void (*thread)(void* const* arguments);
   void (*loop)(void* const* arguments, bool reversed);
+  unsigned int (*vector)(void* const* arguments, unsigned int threads);
 };
 extern const warpsmith_kernel warpsmith_kernels[];
 extern const unsigned int warpsmith_kernel_count;

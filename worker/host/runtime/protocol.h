@@ -112,6 +112,9 @@ enum class FaultKind : uint32_t {
 // In step with warpsmith_access_kind in worker/host/shim/types.h.
 enum class AccessKind : uint32_t { kRead, kWrite, kAtomic };
 
+// In vector code, threadIdx.x has this value, and a fault's report names no thread.
+constexpr uint32_t kUnknownThread = UINT32_MAX;
+
 struct Fault {
   FaultKind kind = FaultKind::kNone;
   AccessKind access = AccessKind::kRead;
@@ -156,6 +159,7 @@ struct Command {
   uint32_t dirty_shared = 0;  // fills shared memory with this word before each launch; 0: nothing
   uint32_t reversed = 0;      // threads, and blocks that never wait, from the last to the first
   uint32_t preempted = 0;     // see preemption.h
+  uint32_t vectorized = 0;    // The run may use vector_loop.h.
   uint32_t first_launch = 0;  // of those that this run is for; with 0 it zero-fills before them
   uint32_t end_launch = 0;
   Mapping mappings[kMaxHostBuffers];

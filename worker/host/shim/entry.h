@@ -85,6 +85,8 @@ struct warpsmith_variable {
 struct warpsmith_kernel {
   void (*thread)(void* const* arguments);               // one thread, indices set
   void (*loop)(void* const* arguments, bool reversed);  // all threads of a block, one after another
+  // Runs the first threads of the row at threadIdx.y and threadIdx.z, and returns their number.
+  unsigned int (*vector)(void* const* arguments, unsigned int threads);
 };
 
 template <auto Kernel>
@@ -127,6 +129,16 @@ struct warpsmith_entry<Kernel> {
   static void warpsmith_loop(void* const* arguments, bool reversed) {
     unpack_and_loop(arguments, reversed, typename count<sizeof...(P)>::type());
   }
+#if __has_attribute(warpsmith_vectorize) && defined(__AVX2__)
+  // The plugin replaces this body with a vector loop, or removes the call.
+  __attribute__((warpsmith_vectorize, flatten, noipa)) static unsigned int warpsmith_vector(
+      void* const* arguments, unsigned int) {
+    call(arguments, typename count<sizeof...(P)>::type());
+    return 0;
+  }
+#else
+  static unsigned int warpsmith_vector(void* const*, unsigned int) { return 0; }
+#endif
   static_assert((0 + ... + sizeof(P)) <= 4096, "a kernel's parameters take at most 4096 bytes");
   static constexpr warpsmith_parameters warpsmith_codes{sizeof...(P),
                                                         {warpsmith_parameter<P>::code...},
@@ -137,10 +149,11 @@ template <typename... P, void (*Kernel)(P...) noexcept>
 struct warpsmith_entry<Kernel> : warpsmith_entry<static_cast<void (*)(P...)>(Kernel)> {};
 
 // warpsmith_kernels is the runtime's, warpsmith_signatures the compiler's.
-#define WARPSMITH_KERNEL(...)                          \
-  {                                                    \
-    warpsmith_entry<(__VA_ARGS__)>::warpsmith_thread,  \
-        warpsmith_entry<(__VA_ARGS__)>::warpsmith_loop \
+#define WARPSMITH_KERNEL(...)                            \
+  {                                                      \
+    warpsmith_entry<(__VA_ARGS__)>::warpsmith_thread,    \
+        warpsmith_entry<(__VA_ARGS__)>::warpsmith_loop,  \
+        warpsmith_entry<(__VA_ARGS__)>::warpsmith_vector \
   }
 #define WARPSMITH_VARIABLE(...) \
   { (void*)__builtin_addressof(__VA_ARGS__), sizeof(__VA_ARGS__) }
