@@ -15,6 +15,7 @@ target_link_libraries(warpsmith_host_test_lane PUBLIC warpsmith_host warpsmith_h
 warpsmith_test(host_kernels_test SRCS host_fp8_test.cc host_kernels_test.cc host_races_test.cc DEPS host_test_lane)
 warpsmith_test(host_faults_test SRCS host_escape_test.cc host_faults_test.cc syscall_filter_test.cc DEPS host_test_lane)
 warpsmith_test(host_memory_checks_test SRCS host_memory_checks_test.cc DEPS host_test_lane)
+warpsmith_test(host_vectorizer_test SRCS host_vectorizer_test.cc random_kernel.cc DEPS host_test_lane)
 warpsmith_test(host_compiler_test SRCS host_compiler_test.cc shim_parts_test.cc DEPS host_test_lane)
 warpsmith_test(host_devices_test SRCS host_devices_test.cc triton_launches_test.cc DEPS host_test_lane)
 warpsmith_test(host_prelude_test SRCS host_prelude_test.cc DEPS host_test_lane)

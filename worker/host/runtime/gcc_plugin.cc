@@ -5,7 +5,8 @@
 // - __launch_bounds__(n), whose n may hang on template parameters, is told to HostCompiler: beside
 //   each function warpsmith_bound_<i> (shim/entry.h) the object gets an absolute symbol
 //   warpsmith_threads_<i> of value n.
-// gcc_points.cc adds race detection, and gcc_memory_checks.cc checks memory accesses.
+// gcc_points.cc adds race detection, gcc_memory_checks.cc checks memory accesses, and
+// gcc_vectorizer.cc vectorizes kernels across their threads.
 
 // g++'s headers need this order.
 // clang-format off
@@ -29,6 +30,7 @@
 #include "worker/host/runtime/gcc_memory_checks.h"
 #include "worker/host/runtime/gcc_pointer_origin.h"
 #include "worker/host/runtime/gcc_points.h"
+#include "worker/host/runtime/gcc_vectorizer.h"
 
 int plugin_is_GPL_compatible;
 
@@ -154,6 +156,7 @@ int plugin_init(plugin_name_args* plugin, plugin_gcc_version* version) {
       },
       nullptr);
   RegisterMemoryChecks(plugin->base_name);
+  RegisterVectorizer(plugin->base_name);
   // The only argument is `in_process`, which the Python package passes for a verified kernel.
   if (plugin->argc == 0) RegisterPreemptionPoints(plugin->base_name);
   return 0;

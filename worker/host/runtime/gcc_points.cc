@@ -5,6 +5,7 @@
 
 #include "worker/host/runtime/gcc_points.h"
 
+#include "worker/host/runtime/gcc_vectorizer.h"
 #include "worker/host/runtime/protocol.h"
 
 // g++'s headers need this order.
@@ -131,6 +132,9 @@ const pass_data kPointsPass = {
 class PointsPass : public gimple_opt_pass {
  public:
   explicit PointsPass(gcc::context* context) : gimple_opt_pass(kPointsPass, context) {}
+
+  // Verification never runs vector code.
+  bool gate(function* of) override { return !IsVectorEntry(of->decl); }
 
   unsigned int execute(function* of) override {
     CountFrame(of);

@@ -131,7 +131,7 @@ struct warpsmith_entry<Kernel> {
   }
 #if __has_attribute(warpsmith_vectorize) && defined(__AVX2__)
   // The plugin replaces this body with a vector loop, or removes the call.
-  __attribute__((warpsmith_vectorize, flatten, noipa)) static unsigned int warpsmith_vector(
+  __attribute__((warpsmith_vectorize, noipa)) static unsigned int warpsmith_vector(
       void* const* arguments, unsigned int) {
     call(arguments, typename count<sizeof...(P)>::type());
     return 0;
