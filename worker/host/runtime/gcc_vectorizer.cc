@@ -1,6 +1,5 @@
 #include "worker/host/runtime/gcc_vectorizer.h"
 
-#include "worker/host/runtime/gcc_pointer_origin.h"
 #include "worker/host/runtime/gcc_simd_control.h"
 #include "worker/host/runtime/gcc_simd_lowering.h"
 
@@ -17,6 +16,7 @@
 #include <ipa-inline.h>
 #include <tree-cfgcleanup.h>
 #include <tree-into-ssa.h>
+#include "worker/host/runtime/gcc_pointer_origin.h"
 // clang-format on
 
 namespace warpsmith::host {
