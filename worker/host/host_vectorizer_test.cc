@@ -90,6 +90,10 @@ TEST_F(HostVectorizer, CommonIdiomsBecomeVectorInstructions) {
          if (i >= n) return;
          const float4 v = ((const float4*)x)[i];
          ((float4*)y)[i] = make_float4(v.x * 3, v.y * 3, v.z * 3, v.w * 3);)",
+      R"(auto v = load_vec<4>(x + 4 * THREAD);
+         for (int k = 0; k < 4; ++k) v[k] = softplus(v[k]);
+         store_vec(y + 4 * THREAD, v);)",
+      "const auto v = load_vec<4>(x + 4 * THREAD); y[THREAD] = v[0] * v[1] + v[2] * v[3];",
       "int i = THREAD; if (i < n) ((half*)y)[i] = float(((const half*)x)[i]) * 3;"};
   EXPECT_EQ(CountVectorized(CompileBodies(idioms), "vmulps.*%[xyz]mm"), idioms.size());
 }

@@ -24,7 +24,11 @@ const Choices kBodies = {
     "y[i] = f - g; ((int4*)z)[i] = make_int4(j, u, r, a);",
     "const float4 v = ((const float4*)x)[i]; const int2 w = ((const int2*)k)[i];\n"
     "float f = v.x - v.z, g = v.y * v.w; int j = w.x, u = 1, r = w.y; T a = i;\n$S $S $S\n"
-    "y[i] = f * g; c[i] = j + u + r + a;"};
+    "y[i] = f * g; c[i] = j + u + r + a;",
+    "const auto v = load_vec<4>(x + 4 * i); auto w = load_vec<4>(k + 4 * i);\n"
+    "float f = v[0] - v[2], g = v[1] * v[3]; int j = w[1], u = 3, r = 0; T a = i;\n$S $S\n"
+    "for (int t = 0; t < 4; ++t) w[t] += j * t + r;\n"
+    "y[i] = f + g + u + a; store_vec(z + 4 * i, w);"};
 // Each index is in [0, n).
 const Choices kIndices = {"i",        "i",        "i",      "a",      "a",      "n - 1 - i",
                           "i % cols", "i / cols", "i >> 3", "i & 15", "i % 10", "cols - 1"};

@@ -15,6 +15,9 @@ namespace {
 constexpr unsigned kMaxUnguardedStatements = 24;
 // With a smaller divisor, the passes have so few lanes that scalar code is faster.
 constexpr int kMinDivisor = 4;
+constexpr int kPrefetchIterations = 4;
+// A loop with more accesses already keeps enough cache misses in flight.
+constexpr size_t kMaxPrefetches = 8;
 
 bool IsHeader(basic_block block) { return block->loop_father->header == block; }
 
@@ -25,6 +28,22 @@ bool IsBackEdge(edge way) {
 std::vector<edge> EdgesFrom(basic_block block) {
   if (block->succs == nullptr) return {};
   return {block->succs->begin(), block->succs->end()};
+}
+
+// A grid-stride loop jumps kilobytes between iterations, which the CPU's prefetchers do not follow.
+std::vector<const gimple*> PrefetchedAccesses(const ThreadAnalysis& analysis,
+                                              const class loop* cycle) {
+  std::vector<const gimple*> accesses;
+  if (cycle->inner != nullptr) return accesses;
+  for (basic_block block : analysis.blocks()) {
+    if (block->loop_father != cycle) continue;
+    for (gimple_stmt_iterator at = gsi_start_bb(block); !gsi_end_p(at); gsi_next(&at))
+      if (AccessOf(gsi_stmt(at)) != NULL_TREE &&
+          analysis.MethodOf(gsi_stmt(at)) == Method::kContiguous)
+        accesses.push_back(gsi_stmt(at));
+  }
+  if (accesses.size() > kMaxPrefetches) accesses.clear();
+  return accesses;
 }
 
 // ---- The nesting of blocks
@@ -309,6 +328,8 @@ class ControlEmitter {
 
   void EmitLoop(basic_block header, tree mask) {
     AwaitArrivals(regions_[header].after_loop);
+    for (const gimple* access : PrefetchedAccesses(analysis_, header->loop_father))
+      previous_addresses_[access] = b_.Variable(size_zero_node);
     Arrival& arrival = arrivals_.at(header);
     arrival.depth = ++depth_;
     b_.DoWhile(Odds::kLikely, [&] {
@@ -348,6 +369,7 @@ class ControlEmitter {
       } else if (method == Method::kThreadX) {
         values_.Define(result, b_.Cast(TREE_TYPE(result), first_thread_));
       } else if (method != Method::kLaunchValue) {
+        if (previous_addresses_.count(statement) != 0) Prefetch(statement);
         values_.Emit(statement, mask);
       }
       if (gimple_store_p(statement)) {
@@ -358,6 +380,20 @@ class ControlEmitter {
     AwaitArrivals(regions_[block].nested);
     TakeEdges(block, mask);
     for (basic_block child : regions_[block].nested) EmitNested(child, mask, false);
+  }
+
+  // Extrapolates the address from those of this iteration and the previous one.
+  void Prefetch(const gimple* access) {
+    const tree variable = previous_addresses_.at(access);
+    const tree address = b_.Cast(sizetype, values_.Base(TREE_OPERAND(AccessOf(access), 0)));
+    const tree previous = b_.Read(variable);
+    b_.Write(variable, address);
+    b_.If(b_.Test(NE_EXPR, previous, size_zero_node), Odds::kLikely, [&] {
+      const tree step = b_.Op(MINUS_EXPR, sizetype, address, previous);
+      const tree ahead = b_.Op(MULT_EXPR, sizetype, step, size_int(kPrefetchIterations));
+      b_.Add(gimple_build_call(builtin_decl_explicit(BUILT_IN_PREFETCH), 1,
+                               b_.Cast(ptr_type_node, b_.Op(PLUS_EXPR, sizetype, address, ahead))));
+    });
   }
 
   void EmitPasses(gimple_stmt_iterator at, tree mask) {
@@ -405,6 +441,7 @@ class ControlEmitter {
   std::map<basic_block, Arrival> arrivals_;
   // The divisions of the enclosing blocks, which `i / n` and `i % n` share.
   std::vector<Speculator::Division> divisions_;
+  std::map<const gimple*, tree> previous_addresses_;
   unsigned depth_ = 0;
   tree first_thread_ = NULL_TREE;
   tree has_stored_ = NULL_TREE;

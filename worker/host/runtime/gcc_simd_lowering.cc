@@ -150,9 +150,57 @@ bool LowerStatement(gimple_stmt_iterator* at) {
     return true;
   }
   if (!is_gimple_call(statement)) return gimple_code(statement) == GIMPLE_RETURN;
+  if (gimple_call_builtin_p(statement, BUILT_IN_ASSUME_ALIGNED) &&
+      gimple_call_lhs(statement) != NULL_TREE) {
+    gsi_replace(at, gimple_build_assign(gimple_call_lhs(statement), gimple_call_arg(statement, 0)),
+                false);
+    return true;
+  }
   for (unsigned i = 0; i < gimple_call_num_args(statement); ++i)
     if (!is_gimple_val(gimple_call_arg(statement, i))) return false;
   return IsVectorizableCall(statement) && !gimple_store_p(statement);
+}
+
+// Returns the statement that loads the value, if the value is an integer of 16 bytes.
+gimple* WideLoadOf(tree value) {
+  if (TREE_CODE(value) != SSA_NAME || TYPE_MODE(TREE_TYPE(value)) != TImode) return nullptr;
+  gimple* load = SSA_NAME_DEF_STMT(value);
+  const bool loads = gimple_assign_single_p(load) && TREE_CODE(gimple_assign_rhs1(load)) == MEM_REF;
+  return loads ? load : nullptr;
+}
+
+tree PartOf(tree whole, tree type, int64_t offset) {
+  return SimdBuilder::Memory(type, unshare_expr(TREE_OPERAND(whole, 0)),
+                             int_cst_value(TREE_OPERAND(whole, 1)) + offset);
+}
+
+tree LoadPart(gimple* load, tree type, int64_t offset) {
+  gimple_stmt_iterator at = gsi_for_stmt(load);
+  return Assign(&at, type, PartOf(gimple_assign_rhs1(load), type, offset));
+}
+
+// load_vec and store_vec copy through one wide integer, which has no vector form.
+void SplitWideCopy(gimple_stmt_iterator* at) {
+  gimple* statement = gsi_stmt(*at);
+  if (!gimple_assign_single_p(statement)) return;
+  const tree to = gimple_assign_lhs(statement);
+  const tree from = gimple_assign_rhs1(statement);
+  if (TREE_CODE(from) == BIT_FIELD_REF && tree_to_uhwi(TREE_OPERAND(from, 1)) == 32 &&
+      tree_to_uhwi(TREE_OPERAND(from, 2)) % 32 == 0) {
+    if (gimple* load = WideLoadOf(TREE_OPERAND(from, 0))) {
+      const int64_t offset = tree_to_uhwi(TREE_OPERAND(from, 2)) / BITS_PER_UNIT;
+      gimple_assign_set_rhs_from_tree(at, LoadPart(load, TREE_TYPE(from), offset));
+      update_stmt(gsi_stmt(*at));
+    }
+  } else if (gimple* load = WideLoadOf(from); load != nullptr && TREE_CODE(to) == MEM_REF) {
+    for (int offset = 0; offset < 16; offset += 4) {
+      const tree word = LoadPart(load, unsigned_type_node, offset);
+      gsi_insert_before(at, gimple_build_assign(PartOf(to, unsigned_type_node, offset), word),
+                        GSI_SAME_STMT);
+    }
+    unlink_stmt_vdef(statement);
+    gsi_replace(at, gimple_build_nop(), false);
+  }
 }
 
 bool HasNoEffect(const gimple* statement) {
@@ -160,12 +208,37 @@ bool HasNoEffect(const gimple* statement) {
          gimple_code(statement) == GIMPLE_LABEL || gimple_code(statement) == GIMPLE_PREDICT;
 }
 
-bool LowerBlock(basic_block block) {
+bool NoteUse(gimple*, tree object, tree, void* used) {
+  static_cast<std::set<tree>*>(used)->insert(get_base_address(object));
+  return false;
+}
+
+// Returns the objects that the function loads from, or whose address it takes.
+std::set<tree> UsedObjects(function* of) {
+  std::set<tree> used;
+  basic_block block = nullptr;
+  FOR_EACH_BB_FN(block, of) {
+    for (gimple_stmt_iterator at = gsi_start_bb(block); !gsi_end_p(at); gsi_next(&at))
+      walk_stmt_load_store_addr_ops(gsi_stmt(at), &used, NoteUse, nullptr, NoteUse);
+  }
+  return used;
+}
+
+// Splitting a struct into scalars can leave an unused copy of it behind.
+bool IsDeadStore(const gimple* statement, const std::set<tree>& used) {
+  if (!is_gimple_assign(statement) || !gimple_store_p(statement) ||
+      gimple_has_volatile_ops(statement))
+    return false;
+  const tree object = get_base_address(gimple_assign_lhs(statement));
+  return auto_var_p(object) && used.count(object) == 0;
+}
+
+bool LowerBlock(basic_block block, const std::set<tree>& used) {
   if ((block->flags & BB_IRREDUCIBLE_LOOP) != 0) return false;
   for (gphi_iterator at = gsi_start_phis(block); !gsi_end_p(at); gsi_next(&at))
     if (UsesPerThreadObject(at.phi())) return false;
   for (gimple_stmt_iterator at = gsi_start_bb(block); !gsi_end_p(at);) {
-    if (HasNoEffect(gsi_stmt(at))) {
+    if (HasNoEffect(gsi_stmt(at)) || IsDeadStore(gsi_stmt(at), used)) {
       unlink_stmt_vdef(gsi_stmt(at));
       gsi_remove(&at, true);
       continue;
@@ -207,12 +280,24 @@ bool IsVectorizableCall(const gimple* call) {
   return gimple_call_noreturn_p(call) && DECL_EXTERNAL(gimple_call_fndecl(call));
 }
 
+void PrepareSmallArrays(function* of) {
+  basic_block block = nullptr;
+  FOR_EACH_BB_FN(block, of) {
+    for (gimple_stmt_iterator at = gsi_start_bb(block); !gsi_end_p(at); gsi_next(&at))
+      SplitWideCopy(&at);
+  }
+  mark_virtual_operands_for_renaming(of);
+  // g++ completely unrolls a loop that has fewer iterations than this field.
+  for (class loop* cycle : loops_list(of, LI_ONLY_INNERMOST)) cycle->unroll = 5;
+}
+
 bool LowerForVectorization(function* of) {
   if (n_basic_blocks_for_fn(of) > kMaxBlocks) return false;
   mark_irreducible_loops();
+  const std::set<tree> used = UsedObjects(of);
   basic_block block = nullptr;
   FOR_EACH_BB_FN(block, of) {
-    if (!LowerBlock(block)) return false;
+    if (!LowerBlock(block, used)) return false;
   }
   split_critical_edges();
   mark_virtual_operands_for_renaming(of);

@@ -5,6 +5,10 @@
 
 namespace warpsmith::host {
 
+// Runs before g++ optimizes the inlined code. It helps g++ to turn local arrays of up to four
+// elements, such as a vec<float, 4>, into scalars.
+void PrepareSmallArrays(function* of);
+
 // Returns false if the function has anything that the vectorizer does not support. Otherwise:
 // - Every statement is an assignment, a branch on one boolean, a return, or a call of a const
 //   function, of a function that does not return, or of the array bounds check.

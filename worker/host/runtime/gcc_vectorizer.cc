@@ -208,6 +208,16 @@ class InlinePass : public simple_ipa_opt_pass {
     DECL_ATTRIBUTES(entry) = tree_cons(get_identifier("flatten"), NULL_TREE, attributes);
     early_inliner(cfun);
     DECL_ATTRIBUTES(entry) = attributes;
+    cleanup_tree_cfg(TODO_update_ssa);
+    if (need_ssa_update_p(cfun)) update_ssa(TODO_update_ssa);
+    PrepareSmallArrays(cfun);
+    // The memory checks recognize a kernel's argument by the location of its load.
+    basic_block block = nullptr;
+    FOR_EACH_BB_FN(block, cfun) {
+      for (gimple_stmt_iterator at = gsi_start_bb(block); !gsi_end_p(at); gsi_next(&at))
+        if (LoadsLaunchValue(gsi_stmt(at)))
+          gimple_set_location(gsi_stmt(at), DECL_SOURCE_LOCATION(entry));
+    }
   }
 };
 
