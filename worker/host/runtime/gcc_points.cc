@@ -1,6 +1,6 @@
-// Puts points of preemption into a candidate once it is optimised, so that what is verified is the
-// very code that is timed. A point whose gate is shut costs a comparison and a branch not taken.
-// What was found is told to HostCompiler as the absolute symbol warpsmith_found (protocol.h:
+// Puts points of preemption into a candidate's scalar code once it is optimised, so that they do
+// not change the code that is timed. A point whose gate is shut costs a comparison and a branch not
+// taken. What was found is told to HostCompiler as the absolute symbol warpsmith_found (protocol.h:
 // Trait).
 
 #include "worker/host/runtime/gcc_points.h"
