@@ -57,7 +57,7 @@ CREATE TABLE evaluations (
   ord INTEGER PRIMARY KEY, run INTEGER, job INTEGER NOT NULL, place INTEGER, task TEXT NOT NULL,
   outcome TEXT NOT NULL, speedup REAL NOT NULL, reward REAL NOT NULL, step INTEGER NOT NULL,
   turn INTEGER NOT NULL, candidate TEXT NOT NULL, evaluation BLOB NOT NULL,
-  reward_version INTEGER NOT NULL DEFAULT 1);
+  reward_version INTEGER NOT NULL DEFAULT 1, speedup_compile REAL NOT NULL DEFAULT 0);
 CREATE INDEX evaluations_of_run ON evaluations (run, task, outcome, speedup) WHERE run IS NOT NULL;
 CREATE UNIQUE INDEX evaluations_of_job ON evaluations (job, place) WHERE place IS NOT NULL;
 
@@ -241,10 +241,9 @@ CREATE TRIGGER validations_gone AFTER DELETE ON runs BEGIN
 END;
 )sql";
 
-// The estimates and samples of validation rounds, and the speed-up over `compile`. A round without
-// estimates has NULL in its two new columns. `job` and `place` locate a sample's record. Likewise.
+// The estimates and samples of validation rounds. A round without estimates has NULL in the two
+// columns below. `job` and `place` locate a sample's record. Likewise.
 constexpr const char* kValidationSampleTables = R"sql(
-ALTER TABLE evaluations ADD COLUMN speedup_compile REAL NOT NULL DEFAULT 0;
 ALTER TABLE validations ADD COLUMN compile_timed_evaluations INTEGER;
 ALTER TABLE validations ADD COLUMN gain_tasks INTEGER;
 CREATE TABLE validation_figures (
@@ -310,7 +309,8 @@ constexpr std::initializer_list<const char*> kMigrations[] = {
     {"ALTER TABLE runs ADD COLUMN cut_off_replies INTEGER NOT NULL DEFAULT 0", kTaskPackTables,
      kModelPinTable},
     {kValidationTable},
-    {kValidationSampleTables},
+    {"ALTER TABLE evaluations ADD COLUMN speedup_compile REAL NOT NULL DEFAULT 0",
+     kValidationSampleTables},
 };
 static_assert(std::size(kMigrations) == kSchemaVersion - 1);
 
