@@ -59,11 +59,9 @@ std::string LoopsSource(std::span<const std::string> calls) {
   std::string functions;
   std::string cases;
   for (size_t i = 0; i < calls.size(); ++i) {
-    // The attribute keeps g++ from inlining or merging the functions.
     functions += fmt::format(R"(
-__device__ __attribute__((noipa)) float scalar_{0}(float a, float b) {{ return {1}; }}
-__device__ __attribute__((noipa))
-void loop_{0}(const float* as, const float* bs, float* y, int n) {{
+__device__ __noinline__ float scalar_{0}(float a, float b) {{ return {1}; }}
+__device__ __noinline__ void loop_{0}(const float* as, const float* bs, float* y, int n) {{
   for (int i = 0; i < n; ++i) {{
     [[maybe_unused]] const float a = as[i], b = bs[i];
     y[i] = {1};
