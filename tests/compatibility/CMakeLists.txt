@@ -29,14 +29,20 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
     LABELS "integration,compatibility" TIMEOUT 300
     ENVIRONMENT "WARPSMITH_BINARIES=$<TARGET_FILE_DIR:warpsmith>;PYTEST_DISABLE_PLUGIN_AUTOLOAD=1")
 
-  # Language-model runs resume and export, and the folders of `warpsmith optimize` load.
-  add_test(NAME Compatibility.ModelsAndOptimizedModulesStillWork
-    COMMAND ${WARPSMITH_VENV}/bin/python3 -B -m pytest -q -p no:cacheprovider --tb=short
-            ${CMAKE_CURRENT_SOURCE_DIR}/test_models_and_modules.py)
+  # Language-model runs resume and export, scores resume, and optimized modules and stores load.
+  set(pytest ${WARPSMITH_VENV}/bin/python3 -B -m pytest -q -p no:cacheprovider --tb=short)
+  set(models ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_models_and_modules.py)
+  add_test(NAME Compatibility.ModelsAndOptimizedModulesStillWork COMMAND ${models} -k "not inductor")
+  add_test(NAME Compatibility.StoredKernelsRunUnderInductor COMMAND ${models} -k inductor)
+  add_test(NAME Compatibility.ScoresResume
+    COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_score_folders.py)
   set(path ${PROJECT_SOURCE_DIR}/python/src:${PROJECT_SOURCE_DIR}/engine)
-  set_tests_properties(Compatibility.ModelsAndOptimizedModulesStillWork PROPERTIES
+  set_tests_properties(Compatibility.ModelsAndOptimizedModulesStillWork
+    Compatibility.StoredKernelsRunUnderInductor Compatibility.ScoresResume PROPERTIES
     LABELS "integration,compatibility" TIMEOUT 600
     ENVIRONMENT "WARPSMITH_BINARIES=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${path};PYTEST_DISABLE_PLUGIN_AUTOLOAD=1")
+  set_tests_properties(Compatibility.StoredKernelsRunUnderInductor PROPERTIES
+    LABELS "integration,compatibility,full")
 endif()
 
 # What may never change has not changed.

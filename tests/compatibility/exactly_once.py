@@ -2,6 +2,9 @@
 import json
 import sqlite3
 
+# Validation episodes are never trained on. Their groups start at kFirstValidationGroup.
+TRAINING = f"trajectories WHERE run = ? AND grp < {1 << 32}"
+
 
 def rows(house, query, *values):
     with sqlite3.connect(f"file:{house}/coordinator/store.sqlite?mode=ro", uri=True) as store:
@@ -12,11 +15,11 @@ def check_consumed_once(house, run, restored=False):
     """Every accepted trajectory has one place in the run's stream and was consumed; the newest weights have
     passed each exactly once; no step of training is missing or there twice. Gives the (incarnation, step)
     of all checkpoints in order. `restored`: the learner went back to a copy, and the steps that it left behind do not count."""
-    count = "SELECT COUNT(*) FROM trajectories WHERE run = ?"
+    count = f"SELECT COUNT(*) FROM {TRAINING}"
     [(accepted,)], [(lost,)] = rows(house, count, run), rows(house, count + " AND consumed = 0", run)
     assert accepted > 0 and lost == 0, f"{lost} of {accepted} trajectories were not consumed"
     places = [place for place, in rows(
-        house, "SELECT publish_seq FROM trajectories WHERE run = ? ORDER BY publish_seq", run)]
+        house, f"SELECT publish_seq FROM {TRAINING} ORDER BY publish_seq", run)]
     assert places == list(range(accepted)), f"places in the stream: {places}"
     steps = rows(house, "SELECT incarnation, step FROM checkpoints WHERE run = ? ORDER BY 1, 2", run)
     if restored:

@@ -101,19 +101,21 @@ std::string Difference(const DynamicValue::Reader& expected, const DynamicValue:
   }
 }
 
-// Reads a dtype by name or by number. A critical field (schema/record.capnp) sets a high bit in a
-// dtype, and Cap'n Proto writes such a value as a number but does not read it back.
+// Reads an enum by name or by number. A critical field (schema/record.capnp) sets a high bit in an
+// enum, and Cap'n Proto writes such a value as a number but does not read it back.
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wnon-virtual-dtor"  // Cap'n Proto's base class has none.
-class DtypeHandler final : public capnp::JsonCodec::Handler<capnp::DynamicEnum> {
+template <typename Enum>
+class CriticalEnumHandler final : public capnp::JsonCodec::Handler<capnp::DynamicEnum> {
  public:
+  void AddTo(capnp::JsonCodec& codec) { codec.addTypeHandler(capnp::Schema::from<Enum>(), *this); }
   void encode(const capnp::JsonCodec&, capnp::DynamicEnum input,
               capnp::JsonValue::Builder output) const override {
     output.setNumber(input.getRaw());
   }
   capnp::DynamicEnum decode(const capnp::JsonCodec&,
                             capnp::JsonValue::Reader input) const override {
-    const capnp::EnumSchema schema = capnp::Schema::from<wire::Dtype>();
+    const capnp::EnumSchema schema = capnp::Schema::from<Enum>();
     if (input.isNumber()) return {schema, static_cast<uint16_t>(input.getNumber())};
     return schema.getEnumerantByName(input.getString());
   }
@@ -123,9 +125,15 @@ class DtypeHandler final : public capnp::JsonCodec::Handler<capnp::DynamicEnum> 
 // The golden JSON under this release's schema. A field that this schema does not know throws.
 template <typename Message>
 void ReadJson(const std::string& json, capnp::MallocMessageBuilder& message) {
-  DtypeHandler dtypes;
+  CriticalEnumHandler<wire::Dtype> dtypes;
+  CriticalEnumHandler<wire::Objective> objectives;
+  CriticalEnumHandler<wire::RewardKind> rewards;
+  CriticalEnumHandler<wire::Depth> depths;
   capnp::JsonCodec codec;
-  codec.addTypeHandler(capnp::Schema::from<wire::Dtype>(), dtypes);
+  dtypes.AddTo(codec);
+  objectives.AddTo(codec);
+  rewards.AddTo(codec);
+  depths.AddTo(codec);
   codec.setRejectUnknownFields(true);
   codec.decode(kj::arrayPtr(json.data(), json.size()),
                message.initRoot<typename Kind<Message>::Struct>());

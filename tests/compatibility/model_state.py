@@ -17,8 +17,16 @@ from warpsmith_engine.train.loss import Loss
 
 def newest_checkpoint(house: Path, run: int | str) -> Path:
     """Returns the file or folder of the newest checkpoint that has its manifest."""
-    manifests = (house / "learner" / f"run-{run}").glob("*.json")
-    newest = max(manifests, key=lambda path: tuple(map(int, path.stem.split("."))))
+    return _newest_in(house / "learner" / f"run-{run}")
+
+
+def best_checkpoint(house: Path, run: int | str) -> Path:
+    """Returns the checkpoint of a validated run's best round."""
+    return _newest_in(house / "learner" / f"run-{run}" / "best")
+
+
+def _newest_in(folder: Path) -> Path:
+    newest = max(folder.glob("*.json"), key=lambda path: tuple(map(int, path.stem.split("."))))
     shards = newest.with_suffix(".shards")
     return shards if shards.exists() else newest.with_suffix(".safetensors")
 

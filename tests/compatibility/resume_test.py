@@ -16,6 +16,7 @@ import subprocess
 import sys
 import tarfile
 import tempfile
+import urllib.request
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "support"))
@@ -45,6 +46,7 @@ class System:
     def __init__(self, program, folder, *options):
         self.program, self.folder, self.house = program, folder, folder / "house"
         (self.house / "address").unlink(missing_ok=True)  # of the killed one
+        (self.house / "gateway" / "address").unlink(missing_ok=True)
         self.log = open(folder / "up.log", "w", encoding="utf-8")
         self.up = subprocess.Popen([program, "up", "--device", "simulated", "--directory", "house", *options],
                                    cwd=folder, stdout=self.log, stderr=subprocess.STDOUT,
@@ -68,6 +70,14 @@ class System:
         taker.chmod(0o755)
         self.command("report", str(run), environment={"WARPSMITH_PYTHON": str(taker)})
         return json.loads((self.folder / "taken.json").read_text())
+
+    def scores(self):
+        """Returns the scores that `warpsmith score` has published to this cluster."""
+        address = self.house / "gateway" / "address"
+        await_("the gateway", address.exists)
+        without_proxy = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        with without_proxy.open(address.read_text().strip() + "/v1/scores", timeout=PATIENCE_S) as reply:
+            return json.load(reply)["scores"]
 
     def stop(self):
         if self.up.poll() is None:
@@ -130,6 +140,7 @@ def resume(program, release, folder):
         expect_says(pins, expected.get("model_pins", {}), "model pins")
         check_ended_runs(system, expected["runs"])
         check_queries(system, expected.get("queries", {}))
+        expect_says(system.scores(), expected.get("scores", []), "scores")
         quotas = {tenant["name"]: tenant["quota"] for tenant in system.status()["tenants"]}
         expect_says(quotas, expected.get("quotas", {}), "quotas")
         await_(f"the end of run {run}", lambda: system.status(run)["state"] not in ("running", "finishing"))

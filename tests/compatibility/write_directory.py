@@ -17,6 +17,7 @@ import sys
 import tarfile
 import tempfile
 import threading
+import time
 from pathlib import Path
 from typing import Any
 
@@ -78,6 +79,12 @@ def write_inputs(folder: Path, model_port: int) -> None:
     for name in ("small", "unfinished"):
         text = yaml.safe_dump({"suite": name, "tasks": tasks}, sort_keys=False)
         (folder / f"{name}.yaml").write_text(text)
+    held_out = [
+        task | {"reference": task["reference"].replace("return ", "return 1.0 * ")}
+        for task in tasks
+    ]
+    text = yaml.safe_dump({"suite": "unseen", "tasks": held_out}, sort_keys=False)
+    (folder / "unseen.yaml").write_text(text)
     # This suite is large enough to be stored in task packs.
     copies = [task | {"id": f"{task['id']}_{i}"} for i in range(PACKED_COPIES) for task in tasks]
     packed = yaml.safe_dump({"suite": "packed", "tasks": copies}, sort_keys=False)
@@ -128,6 +135,16 @@ def query(system: System, command: str, *keys: str) -> dict[str, Any]:
     return {command: {key: output[key] for key in keys}}
 
 
+def publish_score(system: System) -> Any:
+    """Scores one answer on the cluster, and returns the scores that the cluster lists."""
+    address = (system.house / "address").read_text().strip()
+    flags = [f"--answers={KERNEL.name}", "--against=eager", "--device=simulated"]
+    system.command("score", "small.yaml", *flags, f"--coordinator={address}")
+    scores = system.scores()
+    assert scores
+    return scores
+
+
 def add_finished_work(system: System) -> dict[str, Any]:
     """Adds the work that ends before the kill, and returns its part of expected.json."""
     search = submit(system, "search", 16)
@@ -141,20 +158,24 @@ def add_finished_work(system: System) -> dict[str, Any]:
     policy = {"kind": "llm", "model": "mock", "tools": ["verify"]}
     served = submit(system, "served", 4, policy=policy)
     await_state(system, served, "complete")
+    validation = {"suites": ["unseen.yaml"], "every_steps": 1, "samples": 2}
+    validated = submit(system, "validated", 32, policy={"kind": "grammar"}, validation=validation)
+    await_state(system, validated, "complete")
     jobs = {}
     for depth in ("verify", "measure", "confirm"):
         evaluation = json.loads(system.command(*eval_arguments(system, depth)))
         jobs[max(list_jobs(system))] = evaluation
         del evaluation["judged"], evaluation["file"]  # The command adds them to the stored record.
-    reports = {run: system.report(run) for run in (search, cancelled, served)}
-    for run in (search, cancelled):
+    reports = {run: system.report(run) for run in (search, cancelled, served, validated)}
+    assert reports[validated]["validations"]
+    for run in (search, cancelled, validated):
         del reports[run]["episodes"]  # They are large, and one run with episodes is enough.
     [(retried,)] = rows(system.house, "SELECT MIN(job) FROM failed_attempts")
     queries = {
         **query(system, "leaderboard small/softmax_rows --json", "boards"),
         **query(system, f"status --job {retried} --json", "failed"),
     }
-    return {"jobs": jobs, "runs": reports, "queries": queries}
+    return {"jobs": jobs, "runs": reports, "queries": queries, "scores": publish_score(system)}
 
 
 def add_operator_state(system: System, expected: dict[str, Any]) -> None:
@@ -194,14 +215,22 @@ def interrupt_training(system: System, expected: dict[str, Any]) -> None:
         system, "learning", TRAINING_BUDGET, suites=["unfinished.yaml"], policy={"kind": "grammar"}
     )
     await_("a checkpoint", lambda: system.status(run)["trajectories_consumed"] > 0)
-    send(system, "learner", signal.SIGSTOP)
 
     def batch_is_waiting() -> bool:
         status = system.status(run)
         waiting = status["trajectories_accepted"] - status["trajectories_consumed"]
         return waiting >= BATCH_EPISODES + 2 and status["jobs_leased"] > 0
 
-    await_("a batch for the learner", batch_is_waiting, 20)
+    def stop_learner_with_waiting_batch() -> bool:
+        """Returns False if the workers stall, as they do if they still lack the newest weights."""
+        send(system, "learner", signal.SIGSTOP)
+        with contextlib.suppress(AssertionError):
+            return bool(await_("a batch for the learner", batch_is_waiting, 3))
+        send(system, "learner", signal.SIGCONT)
+        time.sleep(0.2)
+        return False
+
+    await_("a batch for the learner", stop_learner_with_waiting_batch, 60)
     send(system, "worker", signal.SIGSTOP)
     finished = set(list_jobs(system))
     client = subprocess.Popen(

@@ -74,9 +74,10 @@ void AddCovered(const DynamicValue::Reader& value, Features& features) {
   } else if (value.getType() == DynamicValue::ENUM) {
     const auto word = value.as<capnp::DynamicEnum>();
     const auto enumerants = word.getSchema().getEnumerants();
-    // A critical field sets a high bit in an enum (schema/record.capnp), which then has no name.
-    if (word.getRaw() >= enumerants.size()) return;
-    features.insert(FeatureName(word.getSchema(), enumerants[word.getRaw()].getProto().getName()));
+    // Critical fields set bits in the high byte of an enum (schema/record.capnp).
+    const unsigned index = word.getRaw() & 0xffU;
+    if (index >= enumerants.size()) return;
+    features.insert(FeatureName(word.getSchema(), enumerants[index].getProto().getName()));
   } else if (value.getType() == DynamicValue::STRUCT) {
     const auto record = value.as<capnp::DynamicStruct>();
     for (const auto field : record.getSchema().getFields()) {

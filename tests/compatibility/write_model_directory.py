@@ -3,8 +3,9 @@
 
     write_model_directory.py WARPSMITH FOLDER
 
-A local cluster completes a run that trains all weights and a critic. It is then killed in the
-middle of a run that trains a LoRA adapter. The base model has about 10,000 parameters.
+A local cluster completes a run that trains all weights and a critic on two ranks. It is then killed
+in the middle of a validation round of a run that trains a LoRA adapter. The base model has about
+10,000 parameters.
 """
 
 import json
@@ -15,11 +16,11 @@ from pathlib import Path
 from typing import Any
 
 import torch
-from model_state import continued, log_probs, newest_checkpoint
+from model_state import best_checkpoint, continued, log_probs, newest_checkpoint
 from resume_test import System, await_
 from tokenizers import Regex, Tokenizer, decoders, models, pre_tokenizers, trainers
 from transformers import LlamaConfig, LlamaForCausalLM, PreTrainedTokenizerFast
-from write_directory import archive, await_state, kill_all, new_release, send, stored_only, submit
+from write_directory import archive, kill_all, new_release, send, stored_only, submit
 
 from warpsmith_engine import export
 
@@ -45,6 +46,8 @@ __global__ void relu(const float* x, float* y, int n) {
 }
 ```"""
 MAX_TOKENS = 16
+# Loading an engine takes minutes on a busy machine.
+PATIENCE_S = 900
 # The rewards of these replies differ, and the last reply is cut off at the token limit.
 REPLIES = (KERNEL % (32, 32), KERNEL % (256, 256), "1 " * MAX_TOKENS)
 FILES = {
@@ -56,7 +59,11 @@ FILES = {
     "house/coordinator.toml": "lease_ms = 10000\nheartbeat_ms = 500\nrepeat_ms = 500\n",
     "house/learner.toml": "repeat_s = 1\nkeep = 2\n",
 }
-BUDGET, BATCH_EPISODES = 64, 4
+SHARDED_MODEL = FILES["models.toml"].replace("[golden]", "[sharded]") + "ranks = 2\n"
+HELD_OUT_SUITE = SUITE.replace("suite: one", "suite: two").replace("return ", "return 1.0 * ")
+PROMPTS = ("one/relu", "two/relu")
+VALIDATION = {"suites": ["unseen.yaml"], "every_steps": 2, "samples": 6}
+BUDGET, BATCH_EPISODES, TURNS = 64, 4, 2
 
 
 def write_base_model(folder: Path) -> list[int]:
@@ -71,7 +78,7 @@ def write_base_model(folder: Path) -> list[int]:
     trainer = trainers.BpeTrainer(
         special_tokens=["<|end|>"], initial_alphabet=alphabet, show_progress=False
     )
-    bpe.train_from_iterator([*REPLIES, "one/relu"], trainer)
+    bpe.train_from_iterator([*REPLIES, *PROMPTS], trainer)
     template = "{% for m in messages if m.content %}{{ m.content }}<|end|>{% endfor %}"
     tokenizer = PreTrainedTokenizerFast(
         tokenizer_object=bpe, eos_token="<|end|>", chat_template=template
@@ -89,7 +96,8 @@ def write_base_model(folder: Path) -> list[int]:
         eos_token_id=tokenizer.eos_token_id,
     )
     model = LlamaForCausalLM(config)
-    samples = [torch.tensor([tokenizer.encode(f"one/relu<|end|>{r}<|end|>")]) for r in REPLIES]
+    texts = [f"{prompt}<|end|>{reply}<|end|>" for prompt in PROMPTS for reply in REPLIES]
+    samples = [torch.tensor([tokenizer.encode(text)]) for text in texts]
     optimizer = torch.optim.Adam(model.parameters(), 1e-2)
     for _ in range(400):
         optimizer.zero_grad()
@@ -100,35 +108,52 @@ def write_base_model(folder: Path) -> list[int]:
     return samples[0][0].tolist()
 
 
-def submit_training(system: System, tuning: str, objective: str, budget: int) -> int:
-    policy = {"kind": "trained_llm", "model": "golden", "tuning": tuning}
+def submit_training(
+    system: System, model: str, tuning: str, objective: str, budget: int, **fields: Any
+) -> int:
+    policy = {"kind": "trained_llm", "model": model, "tuning": tuning}
     policy |= {"max_tokens": MAX_TOKENS, "context_tokens": 1024}
-    algorithm = {"objective": objective, "turns": 2, "group": 4, "learning_rate": 1e-3}
+    algorithm = {"objective": objective, "turns": TURNS, "group": 4, "learning_rate": 1e-3}
     algorithm |= {"batch_episodes": BATCH_EPISODES}
-    return submit(system, tuning, budget, suites=["relu.yaml"], policy=policy, algorithm=algorithm)
+    fields |= {"suites": ["relu.yaml"], "policy": policy, "algorithm": algorithm}
+    return submit(system, tuning, budget, **fields)
+
+
+def freeze_in_third_round(system: System, run: int) -> dict[str, Any]:
+    """Stops the worker once the round has finished some episodes, and returns the run's status."""
+
+    def is_partly_done() -> bool:
+        running = system.status(run)["validation"].get("running")
+        return bool(running and running["number"] == 3 and running["finished_episodes"] > 0)
+
+    await_("the third validation round", is_partly_done, PATIENCE_S)
+    send(system, "worker", signal.SIGSTOP)
+    assert is_partly_done(), "The round ended too early. Run the script again."
+    status: dict[str, Any] = system.status(run)
+    return status
 
 
 def train_until_the_kill(system: System) -> dict[str, Any]:
-    """Returns with a frozen cluster, in which a batch waits for the learner."""
-    finished = submit_training(system, "full", "ppo", 16)
-    await_state(system, finished, "complete")
+    """Returns with a frozen cluster, in which the learner waits for a validation round."""
+    finished = submit_training(system, "sharded", "full", "ppo", 16)
+    await_("the first run", lambda: system.status(finished)["state"] == "complete", PATIENCE_S)
     report = system.report(finished)
     assert report["status"]["cut_off_replies"] > 0, report["status"]
-    run = submit_training(system, "lora", "rl", BUDGET)
-    await_("three steps", lambda: system.status(run)["version"]["step"] >= 3)
-    send(system, "learner", signal.SIGSTOP)
-
-    def with_waiting_batch() -> Any:
-        status = system.status(run)
-        waiting = status["trajectories_accepted"] - status["trajectories_consumed"]
-        return waiting >= BATCH_EPISODES and status
-
-    status = await_("a batch for the learner", with_waiting_batch, 20)
-    send(system, "worker", signal.SIGSTOP)
+    run = submit_training(system, "golden", "lora", "rl", BUDGET, validation=VALIDATION)
+    status = freeze_in_third_round(system, run)
     assert status["finished_evaluations"] < BUDGET, status
     version = newest_checkpoint(system.house, run).stem
     interrupted = {"run": run, "budget": BUDGET, "version": version}
-    return {"runs": {finished: stored_only(report)}, "interrupted": interrupted}
+    validation = {"every_steps": VALIDATION["every_steps"], "turns": TURNS}
+    validation |= {"status": status["validation"], "rounds": system.report(run)["validations"]}
+    runs = {finished: stored_only(report)}
+    return {"runs": runs, "interrupted": interrupted, "validation": validation}
+
+
+def exported_log_probs(checkpoint: Path, out: Path, ids: list[int]) -> list[float]:
+    if export.main([str(checkpoint), str(out)]) != 0:
+        sys.exit(f"{checkpoint} cannot be exported.")
+    return log_probs(out, ids)
 
 
 def main() -> None:
@@ -136,7 +161,11 @@ def main() -> None:
     torch.set_num_threads(1)
     with tempfile.TemporaryDirectory(prefix="warpsmith-golden-") as scratch:
         folder = Path(scratch)
-        for name, text in FILES.items():
+        files = FILES | {"unseen.yaml": HELD_OUT_SUITE}
+        files["models.toml"] += SHARDED_MODEL
+        # Slow evaluations leave time to stop the worker in the middle of a round.
+        files["house/worker.toml"] = "simulated_delay_ms = 300\n"
+        for name, text in files.items():
             (folder / name).parent.mkdir(exist_ok=True)
             (folder / name).write_text(text)
         ids = write_base_model(folder / "base")
@@ -148,13 +177,15 @@ def main() -> None:
             raise
         finally:
             kill_all(system)
+        (system.house / "worker.toml").unlink()
         expected |= {"ids": ids, "log_probs": {}, "continued": {}}
-        for run in (*expected["runs"], expected["interrupted"]["run"]):
+        interrupted = expected["interrupted"]["run"]
+        best = best_checkpoint(system.house, interrupted)
+        expected["validation"]["log_probs"] = exported_log_probs(best, folder / "best", ids)
+        for run in (*expected["runs"], interrupted):
             out = folder / f"exported-{run}"
             checkpoint = newest_checkpoint(system.house, run)
-            if export.main([str(checkpoint), str(out)]) != 0:
-                sys.exit(f"Run {run} cannot be exported.")
-            expected["log_probs"][run] = log_probs(out, ids)
+            expected["log_probs"][run] = exported_log_probs(checkpoint, out, ids)
             expected["continued"][run] = continued(checkpoint, folder / "base", program.parent, ids)
         names = ("house", "base", "prompts", "models.toml")
         archive(release / "model-directory.tar.xz", folder, *names)

@@ -1,7 +1,10 @@
 #!/usr/bin/env python3
-"""Writes optimized.tar.xz of a new release: a folder from that release's `warpsmith optimize`.
+"""Writes optimized.tar.xz and kernel-store.tar.xz of a new release, with its `warpsmith optimize`.
 
-write_optimized.py WARPSMITH FOLDER
+    write_optimized.py WARPSMITH FOLDER
+
+The first archive has the folder of an optimization with `--no-compile`. The second has the folder
+of an optimization with Inductor, and the store that both have filled. Both cover training steps.
 """
 
 import os
@@ -22,12 +25,13 @@ def main() -> None:
         (folder / "norm.py").write_text(MODULE.read_text().replace("8192, 4096", "16, 256"))
         # optimized.py names the package that wrote it. That copy must not outlive this script.
         shutil.copytree(program.parents[1] / "share/warpsmith", folder / "share")
-        flags = ["--device=host", "--evaluations=4", "--no-compile", "--keep-slower"]
+        command = [program, "optimize", "norm.py", "--device=host", "--evaluations=4"]
+        command += ["--keep-slower", "--train", "--store=store"]
         environment = os.environ | {"WARPSMITH_SHARE": str(folder / "share")}
-        subprocess.run(
-            [program, "optimize", "norm.py", *flags], cwd=folder, env=environment, check=True
-        )
+        for flags in (["--no-compile"], ["--out=compiled"]):
+            subprocess.run([*command, *flags], cwd=folder, env=environment, check=True)
         archive(release / "optimized.tar.xz", folder, "optimized")
+        archive(release / "kernel-store.tar.xz", folder, "store", "compiled")
 
 
 if __name__ == "__main__":

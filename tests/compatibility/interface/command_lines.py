@@ -74,6 +74,8 @@ def arguments_in(help_text: str) -> Iterator[Argument]:
     for names, notes in re.findall(row, help_text, re.MULTILINE):
         if choices := re.search(r"(?:TEXT\S*| ):\{(.*?)\}", notes):
             values = choices[1].split(",")
+        elif choices := re.match(r" (\w+(?:\|\w+)+)", notes):
+            values = choices[1].split("|")
         elif least := re.match(r" U?INT\S* in \[(\d+) - ", notes):
             values = [str(max(int(least[1]), 1))]
         elif kind := re.match(r" (TEXT|U?INT|FLOAT)", notes):
