@@ -58,6 +58,7 @@ static_assert(kMaxArguments == host::kMaxHostArguments);
 constexpr std::array kCompilerFlags = {"-std=c++20",
                                        "-O2",
                                        "-fvect-cost-model=dynamic",
+                                       "-finline-limit=1000",  // A call keeps its loop scalar.
                                        "-pipe",
                                        "-fno-pie",
                                        "-fno-strict-aliasing",

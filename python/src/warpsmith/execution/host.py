@@ -29,7 +29,7 @@ _FLAGS = (
     "-std=c++20 -O2 -fvect-cost-model=dynamic -fno-strict-aliasing -fwrapv -fno-exceptions "
     "-fno-rtti -fno-extern-tls-init -fno-stack-protector -fno-threadsafe-statics "
     "-fcf-protection=none -ffp-contract=off -fno-math-errno -fno-trapping-math -nostdinc "
-    "-nostdinc++ -w -fPIC -fvisibility=hidden"
+    "-nostdinc++ -finline-limit=1000 -w -fPIC -fvisibility=hidden"
 ).split()
 # These are the flags of HostVectorFlags in worker/host/toolchain.cc.
 _VECTOR_FLAGS = {
