@@ -124,7 +124,13 @@ export function Training({ run, runs }: { run: RunStatus; runs: RunStatus[] }) {
   const charts = useMemo(
     () => (
       <>
-        <ValidationCharts runs={shown} histories={histories} />
+        {histories.some((history) => history?.validations?.length) && (
+          <>
+            <h3>Validation</h3>
+            <ValidationCharts runs={shown} histories={histories} />
+            <h3>Training batches</h3>
+          </>
+        )}
         <Charts runs={shown} histories={histories} smoothing={options.smoothing} />
       </>
     ),
