@@ -15,7 +15,8 @@ from warpsmith_engine.distill import training
 from warpsmith_engine.distill.drafts import BUGS, TaskDrafts
 from warpsmith_engine.distill.examples import examples_of, first_answers
 from warpsmith_engine.distill.muon import Muon
-from warpsmith_engine.distill.sample import Estimates, choose_tasks, judge_sample
+from warpsmith_engine.distill.sample import Estimates, balanced_tasks, choose_tasks, judge_sample
+from warpsmith_engine.distill.schedules import MAX_FLOAT4_READS, SCHEDULES
 from warpsmith_engine.distill.shapes import UnsupportedError, broadcast_index, evaluate
 from warpsmith_engine.distill.tasks import (
     is_validation,
@@ -31,7 +32,7 @@ from warpsmith_engine.errors import InputError
 SUITES = Path(__file__).resolve().parents[2] / "suites"
 
 
-def drafts(*lines, cols=256, name="task", tensor="x"):
+def drafts(*lines, cols=256, name="task", tensor="x", device="host"):
     buffer = {"dtype": "float32", "shape": ["rows", "cols"]}
     body = "".join(f"    {line}\n" for line in lines)
     task = {
@@ -41,7 +42,7 @@ def drafts(*lines, cols=256, name="task", tensor="x"):
         "reference": f"def reference({tensor}: Tensor) -> Tensor:\n{body}",
         "cases": {"train": [{"rows": 64, "cols": cols}]},
     }
-    return TaskDrafts(task, "host")
+    return TaskDrafts(task, device)
 
 
 def row_sum(cols, name):
@@ -64,7 +65,7 @@ def estimates_of(tasks, speedup, failure="wrong_output"):
 
 
 def long_rows_like_accumulators(task, schedule):
-    best = "vector32" if task.sizes["cols"] > 64 else "vector1"
+    best = "vector16" if task.sizes["cols"] > 64 else "vector1"
     return 3.0 if schedule.name == best else 1.0
 
 
@@ -76,13 +77,34 @@ def test_the_shipped_tasks_have_kernels_and_none_is_held_out():
         for task in train + held_out
         for one in TaskDrafts(task, "cuda").by_schedule.values()
     ]
-    assert len(set(sources)) == 24 * 4
+    assert len(set(sources)) == len(sources) >= 24 * 4
+
+
+@pytest.mark.parametrize("device", SCHEDULES)
+def test_first_answers_are_neutral_among_the_schedules(device):
+    task = drafts("t1 = torch.relu(x)", "return torch.var(t1, [1], True, False)", device=device)
+    estimates = estimates_of([task], lambda _, one: one.count * (1 + one.one_pass))
+    examples = examples_of(task, estimates, False, random.Random(0))
+    answers = [one.answer for one in examples if one.kind == "first answer"]
+    assert [one.schedule for one in answers] == list(SCHEDULES[device]["two_pass_reduction"])
+    assert len({one.source for one in answers}) == 8
+    for one in answers:
+        assert one.source.count("each([&]") == (1 if one.schedule.one_pass else 2)
+
+
+def test_vector_loads_are_left_out_where_they_would_be_wrong():
+    def uses_vector_loads(*lines):
+        own = drafts(*lines, device="cuda").by_schedule
+        return any("load_vec" in one.source for one in own.values())
+
+    assert uses_vector_loads("return " + " + ".join(["x"] * MAX_FLOAT4_READS))
+    assert not uses_vector_loads("return " + " + ".join(["x"] * (MAX_FLOAT4_READS + 1)))
 
 
 def test_a_nested_expression_keeps_its_order_of_operations():
     source = first_answers(drafts("return x / (torch.abs(x) + 1)"))[0].reply
-    assert "t1_1_0 = fabsf(x[i]);\nconst float t1_1 = t1_1_0 + 1.0f;\n" in source
-    assert "t1 = x[i] / t1_1;\n" in source
+    assert "t1_1_0 = fabsf(read(x, i));\nconst float t1_1 = t1_1_0 + 1.0f;\n" in source
+    assert "t1 = read(x, i) / t1_1;\n" in source
 
 
 @pytest.mark.parametrize(
@@ -127,15 +149,22 @@ def test_the_sample_covers_rare_sizes():
     assert {task.name for task in choose_tasks(tasks, 3)} == {"long0", "short", "map"}
 
 
+def test_the_suite_for_rl_has_as_many_column_reductions_as_other_tasks():
+    tasks = [row_sum(8 << k, "rows") for k in range(8)]
+    tasks += [drafts("return x * 2", name="map") for _ in range(8)]
+    tasks += [drafts("return torch.sum(x, [0], False)", name="columns") for _ in range(2)]
+    assert [task.name for task in balanced_tasks(tasks, 6)] == ["rows", "map", "columns"] * 2
+
+
 def test_an_unjudged_task_gets_the_fastest_schedule_of_tasks_with_its_sizes():
     judged = [row_sum(cols, f"judged{cols}") for cols in (6, 8, 10, 200, 256, 300)]
     estimates = estimates_of(judged, long_rows_like_accumulators)
-    for cols, best in ((12, "vector1"), (320, "vector32")):
+    for cols, best in ((12, "vector1"), (320, "vector16")):
         examples = list(examples_of(row_sum(cols, "new"), estimates, True, random.Random(0)))
         assert {one.answer.schedule.name for one in examples} == {best}
         assert all(f"cols={cols}\n" in one.prompt for one in examples)
     table = estimates.schedule_table()["reduction"]
-    assert [table[name]["fastest_on"] for name in ("vector1", "vector8", "vector32")] == [3, 0, 3]
+    assert [table[name]["fastest_on"] for name in ("vector1", "tile16", "vector16")] == [3, 0, 3]
 
 
 def test_later_answers_depend_on_the_feedback():
@@ -158,20 +187,20 @@ def test_later_answers_depend_on_the_feedback():
     uneven, even = (
         answers("improvement", one) for one in (long_rows_like_accumulators, lambda *_: 3)
     )
-    assert {one.answer.schedule.name for one in uneven.values()} == {"vector32"}
+    assert {one.answer.schedule.name for one in uneven.values()} == {"vector16"}
     assert all(one.answer is one.last for one in even.values())
 
 
 def test_a_kernel_that_was_judged_wrong_is_no_answer():
     tasks = [row_sum(256, "first"), row_sum(256, "second")]
-    estimates = estimates_of(tasks, lambda task, one: (task.name, one.name) != ("first", "tile32"))
+    estimates = estimates_of(tasks, lambda task, one: (task.name, one.name) != ("first", "tile64"))
     answers = {
         one.answer.schedule.name
         for one in examples_of(tasks[0], estimates, False, random.Random(0))
     }
-    assert answers == {"vector1", "vector8", "vector32"}
+    assert answers == {"vector1", "vector16", "tile16"}
     with pytest.raises(CommandError, match="only 2 of 8"):
-        estimates_of(tasks, lambda _, one: one.name == "tile32")
+        estimates_of(tasks, lambda _, one: one.name == "tile64")
 
 
 def test_families_select_tasks_that_have_no_other_operator():
@@ -190,7 +219,7 @@ def test_an_operator_or_a_schedule_is_one_token_and_any_text_round_trips():
         return [tokenizer.decode([one]) for one in tokenizer.encode(text)]
 
     assert tokens("cols=256\nt1 = relu(x)\n") == ["cols=256\n", "t1 = ", "relu(", "x", ")\n"]
-    assert example.answer.schedule.loop() in tokens(example.reply)
+    assert any(one.endswith(example.answer.schedule.loop()) for one in tokens(example.reply))
     rng = random.Random(1)
     for _ in range(200):
         text = "".join(chr(rng.randrange(rng.choice((128, 0xD7FF)))) for _ in range(20))

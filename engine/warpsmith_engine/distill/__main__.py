@@ -17,13 +17,14 @@ from pathlib import Path
 from warpsmith_engine.distill import tasks as suites
 from warpsmith_engine.distill.drafts import TaskDrafts
 from warpsmith_engine.distill.examples import PROMPTS, Example, examples_of, first_answers
-from warpsmith_engine.distill.sample import Estimates, choose_tasks, judge_sample
+from warpsmith_engine.distill.sample import Estimates, balanced_tasks, choose_tasks, judge_sample
 from warpsmith_engine.distill.shapes import UnsupportedError
 from warpsmith_engine.distill.verdicts import CommandError, Judge
 from warpsmith_engine.errors import InputError
 
 SUMMARY = "summary.json"
 _VERDICTS = "verdicts.jsonl"
+_BALANCED_TASKS = 60
 
 
 def _check_folder(folder: Path) -> None:
@@ -116,6 +117,8 @@ def distill(options: argparse.Namespace) -> None:
     shutil.copytree(PROMPTS, folder / "prompts", dirs_exist_ok=True)
     if validation:
         suites.write_suite(folder / "validation.yaml", [one.task for one in validation])
+    balanced = balanced_tasks(training, _BALANCED_TASKS)
+    suites.write_suite(folder / "balanced.yaml", [one.task for one in balanced])
     skipped = {"no_compact_form": len(selected) - len(tasks)} if len(selected) > len(tasks) else {}
     summary = {
         "device": device,

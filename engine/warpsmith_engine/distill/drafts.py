@@ -5,7 +5,7 @@ import math
 import random
 from dataclasses import dataclass
 
-from warpsmith_engine.distill.operators import ELEMENTWISE
+from warpsmith_engine.distill.operators import ELEMENTWISE, REDUCTIONS
 from warpsmith_engine.distill.reference import read_program
 from warpsmith_engine.distill.schedules import SCHEDULES, Schedule
 from warpsmith_engine.distill.shapes import evaluate, product
@@ -35,13 +35,17 @@ class TaskDrafts:
         self.task, self.name = task, str(task["id"])
         self.sizes = timed_sizes(task, device)
         self._program = program = read_program(task, device)
-        views = [step.view[1:] for step in program.steps.values() if isinstance(step, Reduce)]
-        self.kind = "reduction" if views else "elementwise"
+        self._device = device
+        reductions = [step for step in program.steps.values() if isinstance(step, Reduce)]
+        self.kind = "reduction" if reductions else "elementwise"
+        if any(REDUCTIONS[step.operator].one_pass for step in reductions):
+            self.kind = "two_pass_reduction"
+        views = [step.view[1:] for step in reductions]
         extents = views[0] if views else (product(program.shape(program.result)), "1")
         self.profile = tuple(math.log2(max(evaluate(one, self.sizes), 1)) for one in extents)
         """These are the logarithms of `size` and `inner`, on which the best schedule depends."""
         self.by_schedule = {
-            schedule: Draft(tuple(write_candidate(program, schedule)), schedule)
+            schedule: Draft(tuple(write_candidate(program, schedule, device)), schedule)
             for schedule in SCHEDULES[device][self.kind]
         }
 
@@ -49,12 +53,13 @@ class TaskDrafts:
         """Returns a draft in a random schedule, or None if the task offers no place for the bug."""
         schedules = list(self.by_schedule)
         if bug == "missing_guard":
-            schedules = [one for one in schedules[1:] if one.method != "warp"]
+            schedules = [one for one in schedules if one.count > 1 and not one.cooperative]
         schedule = rng.choice(schedules)
         pieces = list(self.by_schedule[schedule].pieces)
         maps = [step for step in self._program.steps.values() if isinstance(step, Map)]
         if bug == "missing_guard":
-            pieces = write_candidate(self._program, dataclasses.replace(schedule, guarded=False))
+            unguarded = dataclasses.replace(schedule, guarded=False)
+            pieces = write_candidate(self._program, unguarded, self._device)
             bug += f" {schedule.name}"
         elif bug == "missing_argument":
             _remove_last(pieces, argument(self._program.output))
@@ -77,7 +82,8 @@ class TaskDrafts:
         others = [name for name in others if ELEMENTWISE[name] != own] or others
         wrong = dataclasses.replace(step, operator=rng.choice(others))
         steps = {**self._program.steps, step.name: wrong}
-        return write_candidate(dataclasses.replace(self._program, steps=steps), schedule)
+        program = dataclasses.replace(self._program, steps=steps)
+        return write_candidate(program, schedule, self._device)
 
 
 def _remove_last(pieces: Pieces, piece: str) -> None:

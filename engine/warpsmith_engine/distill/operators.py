@@ -1,6 +1,6 @@
 """The CUDA C++ of each element-wise operator and each reduction.
 
-The functions are accurate on a GPU, and g++ vectorizes all but `logf` on the host device.
+The functions are accurate on a GPU, and g++ vectorizes them on the host device.
 """
 
 from dataclasses import dataclass
@@ -52,45 +52,94 @@ ELEMENTWISE: dict[str, tuple[str, ...]] = {
 @dataclass(frozen=True)
 class Reduction:
     statistics: str
-    """These statements call the schedule's `fold`. Each statistic has one entry per result `j`."""
+    """These statements use the schedule's `each` and `merge`. Entry `j` belongs to result `j`."""
     result: str
     keeps_shape: bool = False
     """Whether there is one result per element, which may then use that element's `value`."""
+    one_pass: str = ""
+    """If `statistics` needs several passes, these statements define the same names with one."""
 
 
-def _fold(name: str, initial: str, combine: str, term: str = "return v;") -> str:
-    return (
-        f"const auto {name} = fold({initial}, [](float a, float b) {{ return {combine}; }},\n"
-        f"[&](float v, long j) {{ {term} }});\n"
+def _filled(name: str, initial: str) -> str:
+    return f"vec<float, slots> {name};\nfor (int k = 0; k < slots; ++k) {name}[k] = {initial};\n"
+
+
+def _pass(body: str) -> str:
+    return f"each([&](float v, long, int k) {{ {body} }});\n"
+
+
+def _merge(name: str, combine: str = "a + b") -> str:
+    return f"merge({name}, [](auto a, auto b) {{ return {combine}; }});\n"
+
+
+def _sum(name: str, term: str = "v") -> str:
+    return f"vec<float, slots> {name} = {{}};\n{_pass(f'{name}[k] += {term};')}{_merge(name)}"
+
+
+def _extreme(name: str, initial: str, comparison: str) -> str:
+    update = _pass(f"{name}[k] = {name}[k] {comparison} v ? {name}[k] : v;")
+    return _filled(name, initial) + update + _merge(name, f"a {comparison} b ? a : b")
+
+
+_SUM = _sum("sum")
+_TOP = _extreme("top", "-INFINITY", ">")
+_EXPONENTIALS = _TOP + _sum("sum", "fast_exp(v - top[k])")
+# This is the online softmax (Milakov and Gimelshein, 2018), with one exponential per element. The
+# maximum starts finite, so that an input of -inf adds zero and no NaN.
+_ONLINE_EXPONENTIALS = (
+    _filled("seen", "-FLT_MAX")
+    + "vec<float, slots> sum = {};\n"
+    + _pass(
+        "const float old = seen[k], e = fast_exp(-fabsf(v - old));\n"
+        "sum[k] = fmaf(sum[k], v > old ? e : 1.0f, v > old ? 1.0f : e);\n"
+        "seen[k] = v > old ? v : old;"
     )
-
-
-_SUM = _fold("sum", "0", "a + b")
-_TOP = _fold("top", "-INFINITY", "a > b ? a : b")
-_EXPONENTIALS = _TOP + _fold("sum", "0", "a + b", "return fast_exp(v - top[j]);")
-_DEVIATIONS = _SUM + _fold("squares", "0", "a + b", "v -= sum[j] * (1.0f / size); return v * v;")
-# `rest` corrects the rounding error of the mean, which a constant row amplifies 300 times.
+    + "auto top = seen;\n"
+    + _merge("top", "a > b ? a : b")
+    + "for (int k = 0; k < slots; ++k) sum[k] *= fast_exp(seen[k] - top[k]);\n"
+    + _merge("sum")
+)
+_DEVIATIONS = (
+    _SUM + _filled("mean", "sum[k] / size") + _sum("squares", "(v - mean[k]) * (v - mean[k])")
+)
+# In float, the difference of these two sums would lose a small variance beside a large mean.
+_MOMENTS = (
+    "vec<double, slots> sum = {}, raw_squares = {};\n"
+    + _pass("sum[k] += v; raw_squares[k] += double(v) * v;")
+    + _merge("sum")
+    + _merge("raw_squares")
+    + "const double reciprocal = 1.0 / size;\n"
+    + _filled("squares", "fmax(raw_squares[k] - sum[k] * sum[k] * reciprocal, 0.0)")
+)
+# `residue` corrects the rounding error of the mean, which a constant row amplifies 300 times.
 _NORM = Reduction(
-    _DEVIATIONS + _fold("rest", "0", "a + b", "return v - sum[j] / size;"),
-    "(value - sum[j] / size - rest[j] / size) * rsqrtf(squares[j] / size + 1e-5f)",
+    _DEVIATIONS + _sum("residue", "v - mean[k]"),
+    "(value - mean[j] - residue[j] / size) * rsqrtf(squares[j] / size + 1e-5f)",
     True,
+    _MOMENTS
+    + _filled("mean", "sum[k] * reciprocal")
+    + _filled("residue", "sum[k] - double(mean[k]) * size"),
 )
 
 REDUCTIONS = {
     "sum": Reduction(_SUM, "sum[j]"),
     "mean": Reduction(_SUM, "sum[j] / size"),
     "amax": Reduction(_TOP, "top[j]"),
-    "amin": Reduction(_fold("bottom", "INFINITY", "a < b ? a : b"), "bottom[j]"),
-    "logsumexp": Reduction(_EXPONENTIALS, "top[j] + logf(sum[j])"),
-    "var": Reduction(_DEVIATIONS, "squares[j] / (size - 1)"),
-    "std": Reduction(_DEVIATIONS, "sqrtf(squares[j] / (size - 1))"),
-    "softmax": Reduction(_EXPONENTIALS, "fast_exp(value - top[j]) / sum[j]", True),
-    "log_softmax": Reduction(_EXPONENTIALS, "value - top[j] - logf(sum[j])", True),
-    "cumsum": Reduction("vec<double, 32> running = {};\n", "running[j] += value", True),
+    "amin": Reduction(_extreme("bottom", "INFINITY", "<"), "bottom[j]"),
+    "logsumexp": Reduction(_EXPONENTIALS, "top[j] + logf(sum[j])", False, _ONLINE_EXPONENTIALS),
+    "var": Reduction(_DEVIATIONS, "squares[j] / (size - 1)", False, _MOMENTS),
+    "std": Reduction(_DEVIATIONS, "sqrtf(squares[j] / (size - 1))", False, _MOMENTS),
+    "softmax": Reduction(
+        _EXPONENTIALS, "fast_exp(value - top[j]) / sum[j]", True, _ONLINE_EXPONENTIALS
+    ),
+    "log_softmax": Reduction(
+        _EXPONENTIALS, "value - top[j] - logf(sum[j])", True, _ONLINE_EXPONENTIALS
+    ),
+    "cumsum": Reduction(
+        "vec<double, results> running = {};\n", "running[j % results] += value", True
+    ),
     "rms_norm": Reduction(
-        _fold("squares", "0", "a + b", "return v * v;"),
-        "value * rsqrtf(squares[j] / size + 1e-5f)",
-        True,
+        _sum("squares", "v * v"), "value * rsqrtf(squares[j] / size + 1e-5f)", True
     ),
     "layer_norm": _NORM,
     "group_norm": _NORM,

@@ -5,7 +5,7 @@ import itertools
 import math
 import random
 import statistics
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Hashable, Mapping, Sequence
 
 from warpsmith_engine.distill.drafts import BUGS, Draft, TaskDrafts
 from warpsmith_engine.distill.schedules import Schedule
@@ -19,14 +19,29 @@ _LEAST_CORRECT_SHARE = 0.8
 Judged = dict[TaskDrafts, dict[Draft, Outcome]]
 
 
-def choose_tasks(tasks: Sequence[TaskDrafts], count: int) -> list[TaskDrafts]:
-    """Takes tasks in turn from each class of similar sizes, so that the sample covers them all."""
+def _in_turn(
+    tasks: Sequence[TaskDrafts], count: int, class_of: Callable[[TaskDrafts], Hashable]
+) -> list[TaskDrafts]:
     classes = collections.defaultdict(list)
     for task in tasks:
-        classes[task.kind, *(round(extent / 2) for extent in task.profile)].append(task)
+        classes[class_of(task)].append(task)
     largest_first = sorted(classes.values(), key=len, reverse=True)
     in_turn = itertools.chain.from_iterable(itertools.zip_longest(*largest_first))
     return list(itertools.islice(filter(None, in_turn), count))
+
+
+def choose_tasks(tasks: Sequence[TaskDrafts], count: int) -> list[TaskDrafts]:
+    """Takes tasks in turn from each class of similar sizes, so that the sample covers them all."""
+    return _in_turn(tasks, count, lambda one: (one.kind, *(round(e / 2) for e in one.profile)))
+
+
+def balanced_tasks(tasks: Sequence[TaskDrafts], count: int) -> list[TaskDrafts]:
+    """Takes element-wise tasks, reductions of rows and reductions of columns in equal shares.
+
+    Each of them has other fast schedules, and only one synthesized task in nine reduces columns.
+    The choice uses no timing.
+    """
+    return _in_turn(tasks, count, lambda one: (one.kind == "elementwise", one.profile[1] > 0))
 
 
 def judge_sample(

@@ -10,13 +10,15 @@ A small model can learn this form from a thousand tasks, unlike the fusion gener
 A source is a list of pieces, and each distinct piece becomes one token of the model.
 """
 
+import dataclasses
 from collections.abc import Sequence
 
 from warpsmith_engine.distill.operators import ELEMENTWISE, REDUCTIONS
 from warpsmith_engine.distill.schedules import (
     EACH_ELEMENT,
     EACH_RESULT,
-    LAUNCH,
+    LAUNCHES,
+    MAX_FLOAT4_READS,
     ONE_ACCUMULATOR,
     Schedule,
 )
@@ -26,11 +28,12 @@ from warpsmith_engine.distill.steps import Gather, Library, Map, Program, Reduce
 Pieces = list[str]
 
 # The element-wise kernels of a task with a reduction have this schedule.
-_DEFAULT_RUN = Schedule("run", 4)
-_ELEMENTWISE_LOCALS = {"i", "t", "size", "load"}
+_DEFAULT_RUNS = {"host": Schedule("run", 256), "cuda": Schedule("run", 4, float4=True)}
+_ELEMENTWISE_LOCALS = {"i", "size", "load", "read", "load4", "store"}
 _REDUCTION_LOCALS = {
-    *("c", "j", "outer", "inner", "result", "start", "results", "lane", "lanes", "tiles", "column"),
-    *("fold", "value", "sum", "top", "bottom", "squares", "running"),
+    *("j", "t", "outer", "inner", "result", "start", "results", "slots", "lane", "tiles", "column"),
+    *("each", "merge", "each_result", "value", "rest", "sum", "top", "bottom", "seen", "mean"),
+    *("squares", "raw_squares", "reciprocal", "residue", "running"),
 }
 _GATHER_LOCALS = {"a", "c", "n", "o", "r", "s"}
 
@@ -45,7 +48,7 @@ def argument(name: str) -> str:
     return f"{name}, "
 
 
-def write_candidate(program: Program, schedule: Schedule) -> Pieces:
+def write_candidate(program: Program, schedule: Schedule, device: str) -> Pieces:
     """Raises UnsupportedError if the task uses a name that the kernels need for a variable."""
     kinds = {type(step) for step in program.steps.values()}
     taken = _ELEMENTWISE_LOCALS | (_REDUCTION_LOCALS if Reduce in kinds else set())
@@ -53,12 +56,19 @@ def write_candidate(program: Program, schedule: Schedule) -> Pieces:
     names = {*program.inputs, program.output, *program.dimensions, *program.steps}
     if clashes := sorted(names & taken):
         raise UnsupportedError(f"the kernels need the name `{clashes[0]}` for a variable")
-    return _Writer(program, schedule).write()
+    return _Writer(program, schedule, device).write()
+
+
+def _loop(schedule: Schedule, load: Pieces, permuted: bool = False) -> str:
+    """Returns the schedule's source, with scalar loads if `load` does not allow vector loads."""
+    if permuted or sum(piece.startswith("read(") for piece in load) > MAX_FLOAT4_READS:
+        schedule = dataclasses.replace(schedule, float4=False)
+    return schedule.loop()
 
 
 class _Writer:
-    def __init__(self, program: Program, schedule: Schedule) -> None:
-        self._program, self._schedule = program, schedule
+    def __init__(self, program: Program, schedule: Schedule, device: str) -> None:
+        self._program, self._schedule, self._device = program, schedule, device
         self._buffers = {name: name for name in program.inputs}
         self._temps: dict[str, Shape] = {}
         self._bodies: list[Pieces] = []
@@ -71,7 +81,7 @@ class _Writer:
         parameters = [f"const float* __restrict__ {name}, " for name in program.inputs]
         parameters += [f"float* __restrict__ {name}, " for name in written]
         sizes = ", ".join(f"long {name}" for name in program.dimensions) or "long"
-        parameters.append(f"{sizes}) {{\nauto load = [&](long i) {{\n")
+        parameters.append(f"{sizes}) {{\nauto load = [&](long i, auto read) {{\n")
         arguments = [argument(name) for name in (*program.inputs, *written)]
         arguments.append((", ".join(program.dimensions) or "0") + '"}\n')
 
@@ -87,9 +97,10 @@ class _Writer:
         for name, shape in self._temps.items():
             pieces += [f'  {name}: {{dtype: float32, shape: "', ", ".join(shape) + '"}\n']
         pieces.append("launches:\n" if self._temps else "/* warpsmith\nlaunches:\n")
+        geometry = LAUNCHES[self._device]
         for launch in self._launches:
             if isinstance(launch, int):
-                launch = [f'  - {{kernel: kernel{launch}, {LAUNCH}, args: "', *arguments]
+                launch = [f'  - {{kernel: kernel{launch}, {geometry}, args: "', *arguments]
             pieces += launch
         return [*pieces, "*/\n"]
 
@@ -167,15 +178,16 @@ class _Writer:
         if isinstance(fused, Reduce):
             body = self._reduction(fused, space)
         else:
-            schedule = self._schedule if self._schedule.method == "run" else _DEFAULT_RUN
+            own = self._schedule.method == "run"
+            schedule = self._schedule if own else _DEFAULT_RUNS[self._device]
             body = self._load(name, space)
-            body += [f"const long size = {product(space)};\n", schedule.loop()]
+            body += [f"const long size = {product(space)};\n", _loop(schedule, body)]
         target = target or self._temp(name, space)
         if isinstance(fused, Reduce):
             body += self._statements(name, space)
-            body += [f"{target}[i] = ", *self._operand(name, space), ";\n}\n}\n}\n"]
+            body += [f"{target}[i] = ", *self._operand(name, space), ";\n});\n}\n}\n"]
         else:
-            body.append(f"{target}[i] = load(i);\n}}\n")
+            body.append(f"store({target});\n}}\n")
         self._launches.append(len(self._bodies))
         self._bodies.append(body)
         return target
@@ -189,15 +201,20 @@ class _Writer:
         for needed in (*self._cone(step.operand)[1], *(name for name, _ in step.affine)):
             self._buffer(needed)
         reduction, (outer, size, inner) = REDUCTIONS[step.operator], step.view
-        sequential = step.operator == "cumsum" and self._schedule.method == "warp"
+        sequential = step.operator == "cumsum" and self._schedule.cooperative
         permute = [f"i = {step.permutation};\n"] if step.permutation else []
         per_element = reduction.keeps_shape or space != step.shape
+        statistics = (self._schedule.one_pass and reduction.one_pass) or reduction.statistics
+        load = [*permute, *self._load(step.operand, self._program.shape(step.operand))]
+        loop = _loop(ONE_ACCUMULATOR if sequential else self._schedule, load, bool(permute))
+        # With this comment, rows and columns get different tokens for one schedule. RL can then
+        # change the odds of a schedule for rows without changing them for columns.
+        layout = "adjacent" if inner == "1" else "`inner` apart"
         return [
-            *permute,
-            *self._load(step.operand, self._program.shape(step.operand)),
+            *load,
             *(f"const long outer = {outer}, ", f"size = {size}, ", f"inner = {inner};\n"),
-            (ONE_ACCUMULATOR if sequential else self._schedule).loop(),
-            reduction.statistics + (EACH_ELEMENT if per_element else EACH_RESULT),
+            f"// The elements of one result are {layout}.\n{loop}",
+            statistics + (EACH_ELEMENT if per_element else EACH_RESULT),
             *permute,
         ]
 
@@ -235,4 +252,4 @@ class _Writer:
             return [operand]
         index = broadcast_index(self._program.shape(operand), space)
         buffer = self._buffers[operand]
-        return [f"{buffer}[i]"] if index == "i" else [buffer, f"[{index}]"]
+        return [f"read({buffer}, i)"] if index == "i" else [buffer, f"[{index}]"]

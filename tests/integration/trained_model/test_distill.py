@@ -93,6 +93,26 @@ def test_kernels_for_random_tasks_are_correct(cluster):
         assert_correct(cluster, suite, chosen)
 
 
+@pytest.mark.parametrize("device", ["host", "cuda"])
+def test_every_schedule_is_correct_along_rows_and_columns(cluster, device):
+    # The schedules for a GPU run on the host device here, so both devices' cases are the same.
+    lines = "t1 = x * y", "return torch.{}(t1, [{}], {}False)"
+    tasks = [TASKS[0]]
+    for name, axis, shape, unbiased in (("std", 0, "cols", "True, "), ("logsumexp", 1, "rows", "")):
+        result = lines[1].format(name, axis, unbiased)
+        tasks.append(task(name, "reduction", shape, lines[0], result))
+    tasks = [{**one, "cases": one["cases"]["host"]} for one in tasks]
+    suite = cluster.folder / f"schedules_{device}.yaml"
+    write_suite(suite, tasks)
+    candidates = [
+        (one["id"], draft)
+        for one in tasks
+        for schedule, draft in TaskDrafts(one, device).by_schedule.items()
+        if schedule.count > 1 and (schedule.one_pass or schedule.method == "run")
+    ]
+    assert_correct(cluster, suite, candidates)
+
+
 def test_full_kernels_of_all_families_are_correct_and_compile_for_a_gpu(cluster):
     rng, families = random.Random(2), set()
     for suite in synthesized(cluster, seed=8, count=150):
