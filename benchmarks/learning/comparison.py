@@ -21,6 +21,8 @@ Curve = Sequence[tuple[float, float]]
 """For each training step, the seconds since the trainer's start and the batch's mean reward."""
 
 _RESAMPLES = 4000
+_LEAST_CORRECT_RATE = 0.6
+_LEAST_CORRECT_RATE_BESIDE_COMPILER = 0.9
 # A batch holds only a quarter of the tasks, so the training reward is a mean over this many steps.
 _SMOOTHING_STEPS = 8
 
@@ -35,6 +37,10 @@ def _correct(point: Point) -> float | None:
 
 def _log_speedup(point: Point) -> float | None:
     return math.log(point["speedup"]) if point["speedup"] > 0 else None
+
+
+def _log_speedup_compile(point: Point) -> float | None:
+    return math.log(point["speedup_compile"]) if point.get("speedup_compile") else None
 
 
 def _cells(samples: Samples, value: Callable[[Point], float | None]) -> Cells:
@@ -64,13 +70,17 @@ def _estimate(name: str, cells: Cells, show: Callable[[float], float]) -> dict[s
 
 
 def summarize(samples: Samples) -> dict[str, Any]:
-    """Returns the scores of all seeds together. The reward weights every task equally."""
+    """Returns the scores of all seeds together.
+
+    The reward and the speed-up over `torch.compile` weight every task equally.
+    """
     points = [
         {**point, "task": (seed, point["task"])} for seed, own in samples.items() for point in own
     ]
     return {
         **asdict(scores_of(points)),
         **_estimate("reward", _cells(samples, _reward), float),
+        **_estimate("speedup_compile", _cells(samples, _log_speedup_compile), math.exp),
         "reward_by_seed": [scores_of(own).reward for own in samples.values()],
     }
 
@@ -95,6 +105,24 @@ def compare(ours: Samples, theirs: Samples) -> dict[str, float | None]:
         **_estimate("correct", paired(_correct), float),
         **_estimate("speed", paired(_log_speedup), math.exp),
     }
+
+
+def rl_wins(figures: Mapping[str, Any]) -> bool:
+    """Returns whether RL beats its start and its control, and is mostly correct."""
+    against = figures["rl_against"]
+    gains = [against[name] for name in ("supervised", "shuffled") if name in against]
+    better = all(gain["reward_low"] > 0 and (gain["speed_low"] or 0) > 1 for gain in gains)
+    return better and bool(figures["rl"]["correct_rate"] >= _LEAST_CORRECT_RATE)
+
+
+def rl_beats_compiler(figures: Mapping[str, Any]) -> bool:
+    """Returns whether RL's kernels also match the compiler and beat the best fixed schedule."""
+    own = figures["rl"]
+    return bool(
+        own["correct_rate"] >= _LEAST_CORRECT_RATE_BESIDE_COMPILER
+        and (own["speedup_compile"] or 0) >= 1
+        and (figures["rl_against"]["fixed_schedule"]["speed_low"] or 0) > 1
+    )
 
 
 def _smoothed(curve: Curve) -> Curve:

@@ -3,7 +3,7 @@
 import random
 
 import pytest
-from comparison import compare, compare_curves, correctness, summarize
+from comparison import compare, compare_curves, correctness, rl_beats_compiler, summarize
 
 
 def samples(rng, gain=0.0, faster=1.0):
@@ -70,3 +70,22 @@ def test_one_lucky_batch_does_not_reach_the_peers_final_reward():
     assert found["target_reward"] == 1
     assert (found["rl"]["seconds_to_target"], found["rl"]["training_seconds"]) == (12, 24)
     assert (found["trl"]["seconds_to_target"], found["trl"]["training_seconds"]) == (190, 240)
+
+
+def test_beating_the_compiler_needs_its_speed_and_a_lead_over_the_fixed_schedule():
+    rng = random.Random(4)
+
+    def figures(over_compile, over_fixed):
+        ours = samples(rng, faster=over_fixed)
+        for point in (point for own in ours.values() for point in own):
+            point["speedup_compile"] = over_compile
+        return {
+            "rl": summarize(ours),
+            "rl_against": {"fixed_schedule": compare(ours, samples(rng))},
+        }
+
+    ahead = figures(1.2, 1.5)
+    assert ahead["rl"]["speedup_compile"] == pytest.approx(1.2)
+    assert rl_beats_compiler(ahead)
+    assert not rl_beats_compiler({**ahead, "rl": {**ahead["rl"], "correct_rate": 0.89}})
+    assert not any(rl_beats_compiler(figures(*one)) for one in ((0.9, 1.5), (0, 1.5), (1.2, 1)))

@@ -26,6 +26,8 @@ class TaskSets:
     samples_per_task: int
     device: str = "host"
     """The tasks run on this device, with its cases."""
+    baselines: tuple[str, ...] = ()
+    """The samples of frozen models are timed beside these compiled baselines too."""
 
 
 def model_entry(name: str) -> str:
@@ -62,6 +64,7 @@ class Experiment:
         suites = list(self._tasks.sampled.values())
         spec, group = self._spec("tiny_frozen", suites), self._tasks.samples_per_task
         spec["policy"].update(policy)
+        spec["baselines"] = list(self._tasks.baselines)
         spec["algorithm"].update(group=group, turns=1)
         spec["budget"]["evaluations"] = len(load_tasks(suites)) * group
         points = self.evaluate(spec)

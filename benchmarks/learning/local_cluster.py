@@ -2,10 +2,11 @@
 
 import contextlib
 import re
+import statistics
 import subprocess
 import sys
 import time
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -53,10 +54,20 @@ class Cluster:
             pass
         return list(self.history(run)["evaluations"])
 
-    def screen(self, suite: Path, task: str, source: str) -> dict[str, Any]:
+    def screen(
+        self, suite: Path, task: str, source: str, baselines: Sequence[str] = ()
+    ) -> dict[str, Any]:
         """Evaluates one kernel as an episode would, and returns it as a point of a history."""
-        [result] = self._client.evaluate(task, [source], suite=suite, depth="screen")
-        figures = {"reward": result.reward("hybrid"), "speedup": result.speedup or 0}
+        [result] = self._client.evaluate(
+            task, [source], suite=suite, depth="screen", baselines=list(baselines)
+        )
+        measurements = result.outcome.get("correct", {}).get("measurements", [])
+        compared = [one["speedup"] for one in measurements if one["baseline"] == "compile"]
+        figures = {
+            "reward": result.reward("hybrid"),
+            "speedup": result.speedup or 0,
+            "speedup_compile": statistics.geometric_mean(compared) if compared else 0,
+        }
         place = {"task": f"{suite.stem}/{task}", "group": 0, "episode": 0}
         return {**place, "outcome": next(iter(result.outcome), "infrastructure"), **figures}
 

@@ -2,26 +2,27 @@
 
 import itertools
 import json
+import os
 import shutil
 import subprocess
 import sys
 from collections import defaultdict
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
-from typing import Any
 
-from experiment import Experiment, Measured, TaskSets, local_experiment, model_entry
-from local_cluster import Cluster, Points
+from experiment import SUITES, Experiment, Measured, TaskSets, local_experiment, model_entry
+from local_cluster import Points
 from saved_steps import once
+from teacher import fastest_schedules, fixed_schedules, screen_schedules
 
-from warpsmith_engine.distill.drafts import TaskDrafts
-from warpsmith_engine.distill.tasks import Task, is_validation, load_tasks, write_suite
+from warpsmith_engine.distill.tasks import is_validation, load_tasks, write_suite
 from warpsmith_engine.errors import InputError
 
 # tools/quickstart synthesizes the same tasks.
 _SYNTHESIS = ("--seed=1", "--count=1250", "--families=elementwise,reduction")
+_TEST_SYNTHESIS = ("--seed=2", "--count=1500", "--families=elementwise,reduction")
 _HELD_OUT_TASKS = 100
 _SAMPLED_TRAINING_TASKS = 16
 
@@ -33,6 +34,7 @@ def measure_transfer(
     if (earlier := once(folder, "device", lambda: device)) != device:
         raise InputError(f"{folder} holds a benchmark on the device {earlier}")
     tasks = _task_sets(program, folder, device)
+    _build_baselines(folder / "baselines", tasks)
     found: Measured = {name: defaultdict(dict) for name in tasks.sampled}
     for seed in seeds:
         own = folder / f"seed-{seed}"
@@ -46,31 +48,42 @@ def measure_transfer(
     return found
 
 
-def _task_sets(program: Path, folder: Path, device: str) -> TaskSets:
-    synthesized = folder / "tasks"
-    if not synthesized.exists():
-        unfinished = folder / "tasks.partial"
+def _synthesize(program: Path, folder: Path, device: str, *flags: str) -> list[Path]:
+    """Returns the suite of training tasks, and then those of the held-out splits."""
+    if not folder.exists():
+        unfinished = folder.with_suffix(".partial")
         shutil.rmtree(unfinished, ignore_errors=True)
-        command = [
-            str(program),
-            "synthesize",
-            *_SYNTHESIS,
-            f"--device={device}",
-            f"--out={unfinished}",
-        ]
+        command = [str(program), "synthesize", *flags, f"--device={device}", f"--out={unfinished}"]
         subprocess.run(command, stdout=sys.stderr, check=True)
-        unfinished.rename(synthesized)
-    training, test, pairs = (synthesized / f"{name}-01.yaml" for name in ("train", "test", "pairs"))
+        unfinished.rename(folder)
+    return [folder / f"{name}-01.yaml" for name in ("train", "test", "pairs")]
+
+
+def _task_sets(program: Path, folder: Path, device: str) -> TaskSets:
+    training, *validated = _synthesize(program, folder / "tasks", device, *_SYNTHESIS)
+    # Settings are tuned on the quickstart's validation, so the test set excludes those graphs. The
+    # held-out splits of any seed are disjoint from the training split.
+    excluded = (f"--exclude={suite}" for suite in validated)
+    _, *unseen = _synthesize(program, folder / "test_tasks", device, *_TEST_SYNTHESIS, *excluded)
     seen = (task for task in load_tasks([training]) if not is_validation(task))
     chosen = {
         "train": list(itertools.islice(seen, _SAMPLED_TRAINING_TASKS)),
-        "held_out": load_tasks([test, pairs])[:_HELD_OUT_TASKS],
+        "held_out": load_tasks(unseen)[:_HELD_OUT_TASKS],
     }
     if len(chosen["held_out"]) < _HELD_OUT_TASKS:
         raise RuntimeError(f"the synthesis gave only {len(chosen['held_out'])} held-out tasks")
+    sampled = {name: folder / f"{name}.yaml" for name in chosen}
     for name, own in chosen.items():
-        write_suite(folder / f"{name}.yaml", own)
-    return TaskSets(training, {name: folder / f"{name}.yaml" for name in chosen}, 2, device)
+        write_suite(sampled[name], own)
+    return TaskSets(training, sampled, 2, device, ("compile",))
+
+
+def _build_baselines(folder: Path, tasks: TaskSets) -> None:
+    """Builds the packages that all seeds share, so that no build runs beside a timing."""
+    command = [sys.executable, SUITES.parent / "tools/baselines", *tasks.sampled.values()]
+    command += ["--no-holdout", f"--device={tasks.device}", f"--output={folder}"]
+    subprocess.run(list(map(str, command)), stdout=sys.stderr, check=True)
+    os.environ["WARPSMITH_BASELINES"] = str(folder)
 
 
 def _supervised_starts(experiment: Experiment, folder: Path, verdicts: Path) -> None:
@@ -95,37 +108,21 @@ def _sample_models(
 ) -> dict[str, dict[str, Points]]:
     def trained(advantage: str) -> dict[str, Points]:
         spec = experiment.training_spec("transfer", advantage=advantage)
+        spec["suites"] = [str(folder / "tiny/balanced.yaml")]
         run, _ = once(folder, f"{advantage}_run", partial(experiment.train, spec))
         return experiment.sample(start_run=run)
 
-    schedules = json.loads((folder / "tiny/summary.json").read_bytes())["schedules"]
+    cluster = experiment.cluster
+    table = json.loads((folder / "tiny/summary.json").read_bytes())["schedules"]
+    # Choosing the fastest schedules is separate from timing them, so a lucky timing gains nothing.
+    fastest = once(folder.parent, "fastest", partial(fastest_schedules, cluster, tasks))
     samplers: dict[str, Callable[[], dict[str, Points]]] = {
         "supervised": experiment.sample,
         "rl": partial(trained, "trloo_discounted"),
         **({"shuffled": partial(trained, "shuffled")} if control else {}),
         "supervised_greedy": partial(experiment.sample, temperature=0),
         "imitation": partial(experiment.sample, model="imitation"),
-        "fixed_schedule": partial(_fixed_schedule, experiment.cluster, tasks, schedules),
+        "fixed_schedule": partial(screen_schedules, cluster, tasks, fixed_schedules(tasks, table)),
+        "fastest_schedule": partial(screen_schedules, cluster, tasks, fastest),
     }
     return {name: once(folder, name, sample) for name, sample in samplers.items()}
-
-
-def _fixed_schedule(
-    cluster: Cluster, tasks: TaskSets, schedules: Mapping[str, Mapping[str, Any]]
-) -> dict[str, Points]:
-    """Judges the writer's own kernels in the schedule that is best on the judged training tasks.
-
-    Element-wise kernels and reductions have different schedules, so each kind gets its best one.
-    """
-
-    def judge(suite: Path, task: Task) -> dict[str, Any]:
-        drafts = TaskDrafts(task, tasks.device)
-        own = schedules[drafts.kind]
-        best = max(drafts.by_schedule, key=lambda schedule: own[schedule.name]["speedup"])
-        return cluster.screen(suite, drafts.name, drafts.by_schedule[best].source)
-
-    with ThreadPoolExecutor(4) as pool:
-        return {
-            name: list(pool.map(partial(judge, suite), load_tasks([suite])))
-            for name, suite in tasks.sampled.items()
-        }
