@@ -3,9 +3,10 @@
 #   warpsmith synthesize --count 1250 --families elementwise,reduction --out tasks
 #   warpsmith tiny-model tasks/train-01.yaml tiny
 run: transfer
-suites: [tasks/train-01.yaml]
-# The interval exceeds the run's 24 steps, so only the first and the final weights are validated.
-validation: {suites: [tasks/test-01.yaml, tasks/pairs-01.yaml], every_steps: 100, samples: 2}
+# Rare kinds of task have a full share of this suite. Its 60 tasks recur, so most kernels are compiled only once.
+suites: [tiny/balanced.yaml]
+# The interval exceeds the run's 60 steps, so only the first and the final weights are validated.
+validation: {suites: [tasks/test-01.yaml], every_steps: 100, samples: 2, baselines: [compile]}
 policy:
   kind: trained_llm
   model: tiny
@@ -18,8 +19,17 @@ policy:
   max_grad_norm: 0.02
 # The supervised model already improves on a second turn, so one turn gives RL more signal per
 # evaluation. A higher learning rate finds faster schedules, but breaks some kernels.
-algorithm: {turns: 1, group: 8, batch_episodes: 32, staleness: 1, learning_rate: 7e-4}
+algorithm:
+  turns: 1
+  group: 4
+  batch_episodes: 16
+  staleness: 1
+  learning_rate: 7e-4
+  lr_decay: linear
+  lr_decay_steps: 60
+  min_lr_ratio: 0.3
+  checkpoint_steps: 10
 reward: hybrid
-budget: {evaluations: 768}
+budget: {evaluations: 960}
 device: auto
 seed: 1
