@@ -956,7 +956,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: warpsmith-keys-c220d3  # A Job's pod is immutable, so a changed pod needs a new Job.
+  name: warpsmith-keys-32b03e  # A Job's pod is immutable, so a changed pod needs a new Job.
   labels:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
