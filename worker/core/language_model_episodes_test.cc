@@ -32,12 +32,24 @@ TEST_F(LanguageModelEpisodes, OnlyItsOwnEvaluationWaitsForABaselineAndItsLeaseIs
   EXPECT_EQ(evaluate_.front().baselines, std::vector<std::string>{"compile"});
 }
 
+TEST_F(LanguageModelEpisodes, AScreeningNeedsNoPackagesForTheHoldoutCases) {
+  Welcome();
+  EpisodeJob episode = Rollout(0, 1);
+  episode.baselines = {"compile"};
+  Assign(1, episode);
+  Assign(2, EvaluationJob{.candidates = {"a"}, .depth = Depth::kScreen, .baselines = {"compile"}});
+  ASSERT_EQ(prepare_.size(), 2U);
+  EXPECT_FALSE(prepare_[0].holdout);
+  EXPECT_FALSE(prepare_[1].holdout);
+}
+
 TEST_F(LanguageModelEpisodes, AnEvaluationJobWaitsForItsBaselinesButIsEvaluatedWithoutThem) {
   Welcome();
   const std::vector<std::string> named{"compile", "max-autotune"};
   Assign(1, EvaluationJob{.candidates = {"a"}, .baselines = named});
   ASSERT_EQ(prepare_.size(), 1U);
   EXPECT_EQ(prepare_.front().baselines, named);
+  EXPECT_TRUE(prepare_.front().holdout);
   EXPECT_TRUE(evaluate_.empty());
   Happens(BaselinePrepared{JobId(1), "no packages"});
   EXPECT_TRUE(Sent<JobFailed>().empty());

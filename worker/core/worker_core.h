@@ -158,6 +158,7 @@ struct PrepareBaseline {
   SharedTask task;
   int device_index = 0;
   std::vector<std::string> baselines = {};
+  bool holdout = false;  // The holdout cases need packages too.
   bool operator==(const PrepareBaseline&) const = default;
 };
 struct AskPolicy {

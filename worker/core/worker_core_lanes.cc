@@ -5,6 +5,21 @@
 #include "worker/core/worker_core_impl.h"
 
 namespace warpsmith {
+namespace {
+
+bool ScreensHoldout(const EpisodeJob& job) {
+  const PolicyKind* policy = FindPolicyKind(job.policy.kind);
+  return policy != nullptr && policy->screens_holdout;
+}
+
+bool NeedsHoldoutPackages(const WorkerJob& job) {
+  const EpisodeWork* work = job.episode();
+  if (work == nullptr) return std::get<EvaluationWork>(job.work).job.depth >= Depth::kMeasure;
+  // The confirmation of a run's best candidate builds only the baselines that the run lists.
+  return ScreensHoldout(work->job) || job.Baselines() != work->job.baselines;
+}
+
+}  // namespace
 
 void WorkerCore::Impl::Start(WorkerJob& job, size_t index) {
   uint64_t id = ++last_id;
@@ -21,8 +36,7 @@ void WorkerCore::Impl::Start(WorkerJob& job, size_t index) {
     effect.compile_only = wanted.compile_only;
     effect.profile = wanted.profile;
     effect.look = wanted.look;
-    const PolicyKind* policy = FindPolicyKind(work->job.policy.kind);
-    effect.holdout = policy != nullptr && policy->screens_holdout;
+    effect.holdout = ScreensHoldout(work->job);
   } else {
     const auto& list = std::get<EvaluationWork>(job.work);
     effect.candidate = list.job.candidates[index];
@@ -104,7 +118,8 @@ void WorkerCore::Impl::PollLanes() {
     WorkerJob& job = jobs.at(id);
     if (job.task && job.AwaitsBaseline() && !std::exchange(job.baseline_asked, true))
       effects.emplace_back(PrepareBaseline{id, SharedTask(job.task, &job.task->task),
-                                           job.device_index, job.Baselines()});
+                                           job.device_index, job.Baselines(),
+                                           NeedsHoldoutPackages(job)});
     lanes.LineUp(job);
   }
   if (Draining()) return;

@@ -45,9 +45,9 @@ class Evaluator {
   // Builds the named baselines' packages for a task's timed cases unless they exist, while
   // evaluations go on. `done` is called at most once, on any thread. An error means that this
   // evaluator cannot time the baseline for any run; a reference that fails to compile is only
-  // missing from the records.
+  // missing from the records. The holdout cases get packages only with `holdout`.
   virtual void PrepareBaseline(SharedTask /*task*/, int /*device_index*/,
-                               const std::vector<std::string>& /*baselines*/,
+                               const std::vector<std::string>& /*baselines*/, bool /*holdout*/,
                                const std::function<void(Status)>& done) {
     done({});
   }

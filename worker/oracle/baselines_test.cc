@@ -5,6 +5,7 @@
 
 #include <filesystem>
 #include <fstream>
+#include <functional>
 #include <thread>
 
 #include "common/runtime/files.h"
@@ -77,6 +78,53 @@ TEST(Baselines, AConfirmationHasAFigureForEachAndTheScoreIsOverEagerAlone) {
     EXPECT_EQ(m.candidate_block_us.size(), m.baseline_block_us.size()) << "paired, block by block";
     EXPECT_NEAR(m.speedup, 2, 1e-9);
   }
+}
+
+// Eager PyTorch under another name, whose n-th run takes the time that `set_time(n)` sets.
+class Clocked : public BaselineKind {
+ public:
+  Clocked(std::string name, std::function<void(int)> set_time)
+      : name_(std::move(name)), set_time_(std::move(set_time)) {}
+
+  std::string name() const override { return name_; }
+  Result<std::unique_ptr<Baseline>> MakeReady(const BaselineCase& of) override {
+    auto ready = std::make_unique<Ready>();
+    ASSIGN_OR_RETURN(ready->eager, EagerBaseline()->MakeReady(of));
+    ready->set_time = set_time_;
+    return std::unique_ptr<Baseline>(std::move(ready));
+  }
+
+ private:
+  struct Ready : Baseline {
+    void Renew(size_t set) override { eager->Renew(set); }
+    Result<Values> Run(size_t set) override {
+      set_time(runs++);
+      return eager->Run(set);
+    }
+    std::unique_ptr<Baseline> eager;
+    std::function<void(int)> set_time;
+    int runs = 0;
+  };
+  const std::string name_;
+  const std::function<void(int)> set_time_;
+};
+
+TEST(Baselines, ANoisyTieWithTheCompilerGetsMoreRounds) {
+  double* time_us = nullptr;
+  BaselineKinds kinds{.eager = std::make_unique<Clocked>("eager", [&](int) { *time_us = 200; }),
+                      .others = {}};
+  // The first run checks the values, and each round then has four runs.
+  kinds.others.push_back(std::make_unique<Clocked>(
+      "compile", [&](int run) { *time_us = (run + 3) / 4 % 2 == 0 ? 92 : 108; }));
+  OracleUnderTest oracle(std::move(kinds));
+  time_us = &oracle.device().time_us;
+  *time_us = 200;
+  oracle.named_baselines = {"compile"};
+  ASSERT_EQ(oracle.Label(Claiming(100), Depth::kScreen), "correct") << oracle.Story();
+  const Correct correct = oracle.Get<Correct>();
+  ASSERT_THAT(Names(correct), ElementsAre("eager", "compile"));
+  EXPECT_EQ(correct.measurements[1].comparison, Comparison::kTie);
+  EXPECT_EQ(correct.measurements[1].validity, Validity::kValid);
 }
 
 TEST(Baselines, OtherDepthsTimeAgainstEagerOnly) {
@@ -171,12 +219,14 @@ DeviceFacts AHost() {
 
 // Why the softmax's case cannot be timed against a compiler's kernels, with this folder of
 // packages.
-std::string WhyNoPackage(const std::filesystem::path& packages) {
+std::string WhyNoPackage(const std::filesystem::path& packages,
+                         std::string_view instruction_set = "x86-64-v3") {
   const Task task = SoftmaxTask();
   const auto reference = *Reference::Compile(task, DeviceKind::kHost, 0);
   const auto buffers = *TaskBuffers(task, task.host_cases[0].dims);
-  const auto ready = CompiledBaseline("compile", AHost(), packages)
-                         ->MakeReady({task, task.host_cases[0], reference, buffers, {}});
+  const auto ready =
+      CompiledBaseline("compile", AHost(), PlatformOf(AHost(), instruction_set), packages)
+          ->MakeReady({task, task.host_cases[0], reference, buffers, {}});
   return ready ? "" : ready.error().message;
 }
 
@@ -187,15 +237,35 @@ TEST(Baselines, APackageThatIsNotThereOrBrokenSaysWhatToDo) {
 
   const Task task = SoftmaxTask();
   const auto order = *OrderPackage(task, task.host_cases[0], DeviceKind::kHost,
-                                   PackagePlatform(AHost()), "compile");
+                                   PlatformOf(AHost(), "x86-64-v3"), "compile");
   std::filesystem::create_directories(folder.path() / order.folder);
   std::ofstream(folder.path() / order.folder / "model.so") << "cut";
   EXPECT_THAT(WhyNoPackage(folder.path()), HasSubstr("delete it and run tools/baselines again"));
 }
 
+TEST(Baselines, AnAvx512MachineFallsBackToThePackagesOfEarlierReleases) {
+  const auto folder = *TempDirectory::Make("packages");
+  const Task task = SoftmaxTask();
+  // The library is broken, so that the error names the package that the oracle chose.
+  const auto add = [&](std::string_view instruction_set) {
+    const auto order = *OrderPackage(task, task.host_cases[0], DeviceKind::kHost,
+                                     PlatformOf(AHost(), instruction_set), "compile");
+    std::filesystem::create_directories(folder.path() / order.folder);
+    std::ofstream(folder.path() / order.folder / "model.so") << "cut";
+    EXPECT_THAT(order.folder, HasSubstr(std::string(instruction_set) + "/"));
+    return order.folder + " does not load";
+  };
+  const std::string narrow = add("x86-64-v3");
+  EXPECT_THAT(WhyNoPackage(folder.path(), "x86-64-v4"), HasSubstr(narrow));
+  EXPECT_THAT(WhyNoPackage(folder.path(), "x86-64"), HasSubstr("no package"));
+  const std::string wide = add("x86-64-v4");
+  EXPECT_THAT(WhyNoPackage(folder.path(), "x86-64-v4"), HasSubstr(wide));
+  EXPECT_THAT(WhyNoPackage(folder.path(), "x86-64-v3"), HasSubstr(narrow));
+}
+
 TEST(Baselines, MaxAutotuneIsTimedOrMissedOnlyWhereItIsNamed) {
   BaselineKinds kinds = Beside({Other("graph"), Other("compile")});
-  kinds.others.push_back(CompiledBaseline("max-autotune", AHost(), ""));
+  kinds.others.push_back(CompiledBaseline("max-autotune", AHost(), {.name = "here"}, ""));
   OracleUnderTest oracle(std::move(kinds));
   oracle.device().time_us = 200;
   ASSERT_EQ(oracle.Label(Claiming(100), Depth::kConfirm), "correct") << oracle.Story();
@@ -210,7 +280,8 @@ TEST(Baselines, MaxAutotuneIsTimedOrMissedOnlyWhereItIsNamed) {
 TEST(Baselines, APackageServesOneCaseOfOneReferenceAtOnePrecision) {
   const Task task = SoftmaxTask();
   const auto folder = [](const Task& of, size_t index, const std::string& platform = "here") {
-    return OrderPackage(of, of.host_cases[index], DeviceKind::kHost, platform, "compile")->folder;
+    return OrderPackage(of, of.host_cases[index], DeviceKind::kHost, {.name = platform}, "compile")
+        ->folder;
   };
   Task same = task, text = task, precision = task;
   same.id = TaskId("another/softmax_rows");
@@ -223,9 +294,9 @@ TEST(Baselines, APackageServesOneCaseOfOneReferenceAtOnePrecision) {
   EXPECT_NE(folder(task, 0), folder(text, 0));
   EXPECT_NE(folder(task, 0), folder(precision, 0));
   EXPECT_NE(folder(task, 0), folder(task, 0, "there"));
-  EXPECT_NE(
-      folder(task, 0),
-      OrderPackage(task, task.host_cases[0], DeviceKind::kHost, "here", "max-autotune")->folder);
+  EXPECT_NE(folder(task, 0), OrderPackage(task, task.host_cases[0], DeviceKind::kHost,
+                                          {.name = "here"}, "max-autotune")
+                                 ->folder);
 }
 
 }  // namespace

@@ -10,7 +10,7 @@
 #undef CHECK  // libtorch's logging has one of its own
 #include "common/model/baselines.h"
 #include "common/model/device_kind.h"
-#include "worker/oracle/packages.h"
+#include "common/runtime/log.h"
 #include "worker/oracle/torch_values.h"
 
 namespace warpsmith {
@@ -84,11 +84,12 @@ class Compiled : public Baseline {
 
 class CompiledKind : public BaselineKind {
  public:
-  CompiledKind(std::string_view name, const DeviceFacts& device, fs::path packages)
+  CompiledKind(std::string_view name, const DeviceFacts& device, PackagePlatform platform,
+               fs::path packages)
       : name_(name),
         device_(device),
         packages_(std::move(packages)),
-        platform_(PackagePlatform(device)) {}
+        platform_(std::move(platform)) {}
 
   std::string name() const override { return name_; }
   bool is_default() const override { return name_ == kCompileBaseline; }
@@ -100,7 +101,16 @@ class CompiledKind : public BaselineKind {
                   "--baselines or WARPSMITH_BASELINES");
     ASSIGN_OR_RETURN(const PackageOrder order,
                      OrderPackage(of.task, of.timed_case, device_.kind, platform_, name_));
-    const fs::path folder = packages_ / order.folder;
+    fs::path folder = packages_ / order.folder;
+    if (LibraryIn(folder).empty() && !order.fallback.empty() &&
+        !LibraryIn(packages_ / order.fallback).empty()) {
+      folder = packages_ / order.fallback;
+      if (!std::exchange(warned_, true))
+        LogWarn(
+            "baseline_narrower",
+            {{"package", folder.string()},
+             {"why", "candidates use wider vectors than this package: run tools/baselines again"}});
+    }
     const fs::path library = LibraryIn(folder);
     if (library.empty())
       return Fail(ErrorCode::kMissing,
@@ -131,21 +141,24 @@ class CompiledKind : public BaselineKind {
   const std::string name_;
   const DeviceFacts device_;
   const fs::path packages_;
-  const std::string platform_;
+  const PackagePlatform platform_;
+  bool warned_ = false;
 };
 
 }  // namespace
 
-std::string PackagePlatform(const DeviceFacts& device) {
+PackagePlatform PlatformOf(const DeviceFacts& device, std::string_view instruction_set) {
   const std::string torch = "torch-" + BuildSetting("TORCH_VERSION");
   if (TraitsOf(device.kind).memory == BufferMemory::kDevice)
-    return torch + "-cuda-" + BuildSetting("CUDA_VERSION") + "-" + device.architecture;
-  return torch + "-x86-64-v3";  // the instructions that candidates are compiled for as well
+    return {.name = torch + "-cuda-" + BuildSetting("CUDA_VERSION") + "-" + device.architecture};
+  // Releases up to 0.4 built every package for x86-64-v3.
+  return {.name = torch + "-" + std::string(instruction_set),
+          .fallback = instruction_set == "x86-64-v4" ? torch + "-x86-64-v3" : ""};
 }
 
 std::unique_ptr<BaselineKind> CompiledBaseline(std::string_view name, const DeviceFacts& device,
-                                               fs::path packages) {
-  return std::make_unique<CompiledKind>(name, device, std::move(packages));
+                                               PackagePlatform platform, fs::path packages) {
+  return std::make_unique<CompiledKind>(name, device, std::move(platform), std::move(packages));
 }
 
 }  // namespace warpsmith

@@ -8,16 +8,19 @@
 
 #include "schema/device.h"
 #include "worker/oracle/baseline.h"
+#include "worker/oracle/packages.h"
 
 namespace warpsmith {
 
-// What packages depend on besides their case: "torch-2.11.0-cuda-13.0-sm_90a".
-std::string PackagePlatform(const DeviceFacts& device);
+// `instruction_set` is the x86-64 level that the host device compiles candidates for. Baselines use
+// the same level, so that neither side has wider vectors.
+PackagePlatform PlatformOf(const DeviceFacts& device, std::string_view instruction_set);
 
 // `name` is one of kCompiledBaselines.
 // `packages`: the folder of all of them, which is read only; empty: there is none. A package is a
 // library that is loaded into this process: whoever may write there is trusted.
 std::unique_ptr<BaselineKind> CompiledBaseline(std::string_view name, const DeviceFacts& device,
+                                               PackagePlatform platform,
                                                std::filesystem::path packages);
 
 }  // namespace warpsmith

@@ -4,8 +4,11 @@
 // warpsmith-oracle --packages auto|host|cuda SUITE...: tells tools/baselines what to make for this
 // machine.
 //
-// warpsmith-oracle --task-packages host|cuda ARCHITECTURE FILE: the same for a worker, which has
-// written one task into FILE as JSON. It opens no device.
+// warpsmith-oracle --task-packages host|cuda ARCHITECTURE FILE: the same for one task, which FILE
+// holds as JSON. It opens no device.
+//
+// warpsmith-oracle --serve-packages: the same for a worker. Each line of the standard input has a
+// `device`, an `architecture` and a `task`, and its reply has `orders` or an `error`.
 //
 // warpsmith-oracle --lint auto|host|cuda SUITE...: looks for tasks that cannot be used, or cheated.
 // With --lint-json, it prints the problems as JSON lines.
@@ -35,6 +38,7 @@
 #include "worker/cuda/torch_cuda.h"
 #include "worker/host/cpu_facts.h"
 #include "worker/host/host_oracle_device.h"
+#include "worker/host/toolchain.h"
 #include "worker/oracle/baseline.h"
 #include "worker/oracle/compiled_baseline.h"
 #include "worker/oracle/graph_baseline.h"
@@ -87,7 +91,8 @@ BaselineKinds BaselinesOf(const DeviceFacts& device, const std::filesystem::path
   if (TraitsOf(device.kind).memory == BufferMemory::kDevice)
     kinds.others.push_back(GraphBaseline(device.index));
   for (const std::string_view name : kCompiledBaselines)
-    kinds.others.push_back(CompiledBaseline(name, device, packages));
+    kinds.others.push_back(
+        CompiledBaseline(name, device, PlatformOf(device, HostInstructionSet()), packages));
   return kinds;
 }
 
@@ -135,20 +140,49 @@ int ListPackages(const std::string& device, const std::vector<std::string>& suit
     return ExitStatus(opened.error().code);
   }
   const DeviceFacts& facts = (*opened)->facts();
-  return PrintOrders(suites, facts.kind, PackagePlatform(facts));
+  return PrintOrders(suites, facts.kind, PlatformOf(facts, HostInstructionSet()));
+}
+
+Result<std::vector<PackageOrder>> TaskPackages(const std::string& device,
+                                               const std::string& architecture, const Json& json) {
+  const DeviceFacts facts{.kind = device == "cuda" ? DeviceKind::kCuda : DeviceKind::kHost,
+                          .architecture = architecture};
+  Task task;
+  RETURN_IF_ERROR(FromJson(json, task));
+  // A reference that an oracle would refuse never reaches PyTorch's compiler.
+  ConfigureTorch(1);
+  RETURN_IF_ERROR(Reference::Compile(task, DeviceKind::kHost, 0));
+  return OrderPackages(task, facts.kind, PlatformOf(facts, HostInstructionSet()));
 }
 
 Status ListTaskPackages(const std::string& device, const std::string& architecture,
                         const std::string& file) {
-  const DeviceFacts facts{.kind = device == "cuda" ? DeviceKind::kCuda : DeviceKind::kHost,
-                          .architecture = architecture};
   ASSIGN_OR_RETURN(const std::string text, ReadFile(file));
-  Task task;
-  RETURN_IF_ERROR(FromJson(Json::parse(text, nullptr, false), task));
-  // A reference that an oracle would refuse never reaches PyTorch's compiler.
-  ConfigureTorch(1);
-  RETURN_IF_ERROR(Reference::Compile(task, DeviceKind::kHost, 0));
-  return PrintOrders(task, facts.kind, PackagePlatform(facts));
+  ASSIGN_OR_RETURN(const auto orders,
+                   TaskPackages(device, architecture, Json::parse(text, nullptr, false)));
+  for (const PackageOrder& order : orders) std::cout << order.json << "\n";
+  return {};
+}
+
+Result<Json> PackagesReply(Json request) {
+  if (!request.is_object() || !request["device"].is_string() ||
+      !request["architecture"].is_string())
+    return Fail(ErrorCode::kInvalidInput, "a request needs a device, an architecture and a task");
+  const Json task = request["task"];
+  ASSIGN_OR_RETURN(const auto orders, TaskPackages(request.value("device", ""),
+                                                   request.value("architecture", ""), task));
+  Json reply = {{"orders", Json::array()}};
+  for (const PackageOrder& order : orders) reply["orders"].push_back(Json::parse(order.json));
+  return reply;
+}
+
+int ServePackages() {
+  for (std::string line; std::getline(std::cin, line);) {
+    const Result<Json> reply = PackagesReply(Json::parse(line, nullptr, false));
+    std::cout << JsonLine(reply ? *reply : Json{{"error", reply.error().message}}) << "\n"
+              << std::flush;
+  }
+  return 0;
 }
 
 LintSettings PrepareLint(const std::string& device, const std::vector<std::string>& suites) {
@@ -198,6 +232,8 @@ int main(int argc, char** argv) {
     return warpsmith::PrintFilterVerdicts(argv[2]);
   if (argc > 3 && std::string_view(argv[1]) == "--packages")
     return warpsmith::ListPackages(argv[2], {argv + 3, argv + argc});
+  if (argc == 2 && std::string_view(argv[1]) == "--serve-packages")
+    return warpsmith::ServePackages();
   if (argc == 5 && std::string_view(argv[1]) == "--task-packages") {
     const warpsmith::Status listed = warpsmith::ListTaskPackages(argv[2], argv[3], argv[4]);
     if (!listed) std::cerr << listed.error().message << "\n";

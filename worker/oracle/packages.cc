@@ -1,6 +1,7 @@
 #include "worker/oracle/packages.h"
 
 #include <iostream>
+#include <utility>
 
 #include "common/lowering/own_suite.h"
 #include "common/model/baselines.h"
@@ -22,7 +23,7 @@ constexpr int kRecipe = 2;
 }  // namespace
 
 Result<PackageOrder> OrderPackage(const Task& task, const Case& timed_case, DeviceKind kind,
-                                  const std::string& platform, std::string_view baseline) {
+                                  const PackagePlatform& platform, std::string_view baseline) {
   ASSIGN_OR_RETURN(const auto buffers, TaskBuffers(task, timed_case.dims));
   Json order = {{"recipe", kRecipe},
                 {"baseline", baseline},
@@ -52,37 +53,49 @@ Result<PackageOrder> OrderPackage(const Task& task, const Case& timed_case, Devi
   }
   const std::string name = task.id.value().substr(task.id.value().find('/') + 1);
   PackageOrder made;
-  made.folder = platform + "/" + name + "-" + Sha256Hex(JsonLine(order)).substr(0, 16);
+  const std::string package = "/" + name + "-" + Sha256Hex(JsonLine(order)).substr(0, 16);
+  made.folder = platform.name + package;
   order["folder"] = made.folder;
+  if (!platform.fallback.empty()) {
+    made.fallback = platform.fallback + package;
+    order["fallback"] = made.fallback;
+  }
+  order["holdout"] = timed_case.role == CaseRole::kHoldout;
   order["task"] = task.id.value();
   order["case"] = CaseLabel(timed_case);
   made.json = JsonLine(order);
   return made;
 }
 
-Status PrintOrders(const Task& task, DeviceKind kind, const std::string& platform) {
+Result<std::vector<PackageOrder>> OrderPackages(const Task& task, DeviceKind kind,
+                                                const PackagePlatform& platform) {
+  std::vector<PackageOrder> orders;
   for (const Case& of : CasesOf(task, kind)) {
     if (of.role == CaseRole::kEdge) continue;
     for (const std::string_view baseline : kCompiledBaselines) {
-      ASSIGN_OR_RETURN(const PackageOrder order, OrderPackage(task, of, kind, platform, baseline));
-      std::cout << order.json << "\n";
+      ASSIGN_OR_RETURN(PackageOrder order, OrderPackage(task, of, kind, platform, baseline));
+      orders.push_back(std::move(order));
     }
   }
-  return {};
+  return orders;
 }
 
-int PrintOrders(std::span<const std::string> suites, DeviceKind kind, const std::string& platform) {
+int PrintOrders(std::span<const std::string> suites, DeviceKind kind,
+                const PackagePlatform& platform) {
   for (const std::string& path : suites) {
     const auto suite = LoadOwnSuite(path);
     if (!suite) {
       std::cerr << suite.error().message << "\n";
       return ExitStatus(suite.error().code);
     }
-    for (const Task& task : suite->tasks)
-      if (const Status printed = PrintOrders(task, kind, platform); !printed) {
-        std::cerr << path << ": " << printed.error().message << "\n";
-        return ExitStatus(printed.error().code);
+    for (const Task& task : suite->tasks) {
+      const auto orders = OrderPackages(task, kind, platform);
+      if (!orders) {
+        std::cerr << path << ": " << orders.error().message << "\n";
+        return ExitStatus(orders.error().code);
       }
+      for (const PackageOrder& order : *orders) std::cout << order.json << "\n";
+    }
   }
   return std::cout.flush() ? 0 : ExitStatus(ErrorCode::kExhausted);
 }

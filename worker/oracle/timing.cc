@@ -8,8 +8,8 @@
 #include <numeric>
 #include <utility>
 
-#include "common/suite/expression.h"
 #include "common/suite/task_shapes.h"
+#include "worker/oracle/case_work.h"
 #include "worker/oracle/energy.h"
 #include "worker/oracle/timed_baseline.h"
 
@@ -22,29 +22,6 @@ constexpr double kUpdatesInARow = 8;
 
 double Sum(const std::vector<double>& values) {
   return std::accumulate(values.begin(), values.end(), 0.0);
-}
-
-// The least work of a case: what the task says, else all inputs read and all outputs written. But
-// of what is updated in place perhaps a row alone changes.
-Result<WorkAmount> WorkOf(const Task& task, const Case& judged, const ResolvedPlan& plan) {
-  WorkAmount amount;
-  for (const BufferSpec& buffer : plan.buffers) {
-    if (IsUpdatedInPlace(task, buffer.name)) continue;
-    if (buffer.role == BufferRole::kInput)
-      amount.read_bytes += static_cast<double>(DataBytesOf(buffer));
-    if (buffer.role == BufferRole::kOutput)
-      amount.write_bytes += static_cast<double>(BytesOf(buffer));
-  }
-  const std::pair<const std::string*, double*> fields[] = {
-      {&task.work.read_bytes, &amount.read_bytes},
-      {&task.work.write_bytes, &amount.write_bytes},
-      {&task.work.flops, &amount.flops}};
-  for (const auto& [text, value] : fields) {
-    if (text->empty()) continue;
-    ASSIGN_OR_RETURN(const int64_t number, EvaluateExpression(*text, judged.dims));
-    *value = static_cast<double>(number);
-  }
-  return amount;
 }
 
 template <typename T>
@@ -112,6 +89,7 @@ class CaseTimer {
   Ending UnlessGranted(double beyond_us, const std::string& what);
   Measurement Summary(const TimedBaseline& baseline) const;
   TimedCase Summaries() const;
+  bool AnyIsNoisy() const;
 
   Bench& bench_;
   const EvaluationSteps& steps_;
@@ -632,6 +610,12 @@ TimedCase CaseTimer::Summaries() const {
   return timed;
 }
 
+// A tie needs less noise than a clear result, and candidates tie with the compiler far more often
+// than with eager PyTorch. So each baseline can ask for more rounds.
+bool CaseTimer::AnyIsNoisy() const {
+  return std::ranges::count(Summaries().measurements, Validity::kNoisy, &Measurement::validity) > 0;
+}
+
 std::variant<TimedCase, Outcome> CaseTimer::Run() {
   if (auto ending = Prepare()) return std::move(*ending);
   const StageClock clock(bench_.stages, steps_.timing);
@@ -658,11 +642,10 @@ std::variant<TimedCase, Outcome> CaseTimer::Run() {
   };
   do {
     if (auto ending = RunBlock(true)) return std::move(*ending);
-  } while (
-      criterion.Decide(
-          {.log_ratios = eager_.log_ratios, .blocks_run = blocks_run_, .spent = spent()}) ==
-          StopReason::kGoOn ||
-      (blocks_run_ < steps_.rules.blocks_if_noisy && Summary(eager_).validity == Validity::kNoisy));
+  } while (criterion.Decide(
+               {.log_ratios = eager_.log_ratios, .blocks_run = blocks_run_, .spent = spent()}) ==
+               StopReason::kGoOn ||
+           (blocks_run_ < steps_.rules.blocks_if_noisy && AnyIsNoisy()));
 
   if (auto ending = FinishChecks(Median(candidate_runs_))) return std::move(*ending);
   if (auto ending = CheckTimedRuns()) return std::move(*ending);

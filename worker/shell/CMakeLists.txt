@@ -2,18 +2,21 @@
 warpsmith_library(process_evaluator
   SRCS baseline_builder.cc candidate_preparer.cc case_recorder.cc launcher_recorder.cc recorder_output.cc recorder_pool.cc
        compile_cache.cc compiled.cc compiler_identity.cc compiler_pool.cc cores.cc gpu_presence.cc lane.cc measuring_clock.cc
-       fork_server.cc model_recorder.cc process_evaluator.cc runner_child.cc task_quarantine.cc triton_builder.cc
+       fork_server.cc line_process.cc model_recorder.cc process_evaluator.cc runner_child.cc task_quarantine.cc triton_builder.cc
   DEPS device judgement recording source suite wire frames runtime model base)
-set(inductor_script ${PROJECT_BINARY_DIR}/share/warpsmith/inductor/compile.py)
-add_custom_command(OUTPUT ${inductor_script}
-  COMMAND ${CMAKE_COMMAND} -E copy ${PROJECT_SOURCE_DIR}/python/src/warpsmith/baselines/compile.py ${inductor_script}
-  DEPENDS ${PROJECT_SOURCE_DIR}/python/src/warpsmith/baselines/compile.py)
-add_custom_target(inductor_files ALL DEPENDS ${inductor_script})
+foreach(name build_server.py compile.py precompiled.py)
+  set(script ${PROJECT_BINARY_DIR}/share/warpsmith/inductor/${name})
+  add_custom_command(OUTPUT ${script}
+    COMMAND ${CMAKE_COMMAND} -E copy ${PROJECT_SOURCE_DIR}/python/src/warpsmith/baselines/${name} ${script}
+    DEPENDS ${PROJECT_SOURCE_DIR}/python/src/warpsmith/baselines/${name})
+  list(APPEND inductor_scripts ${script})
+endforeach()
+add_custom_target(inductor_files ALL DEPENDS ${inductor_scripts})
 add_dependencies(warpsmith_process_evaluator inductor_files warpsmith-recorder)
 warpsmith_program(worker_fake_child SRCS testing/fake_child.cc DEPS wire frames runtime)
 warpsmith_test(process_evaluator_test THREADED
   SRCS case_recorder_test.cc compiled_test.cc gpu_presence_test.cc measuring_clock_test.cc process_evaluator_test.cc
-       triton_builder_test.cc
+       baseline_builder_test.cc triton_builder_test.cc
   DEPS process_evaluator clockd_host)
 add_dependencies(process_evaluator_test worker_fake_child)
 warpsmith_test(compiler_pool_test SRCS compiler_pool_test.cc DEPS process_evaluator)

@@ -1,11 +1,11 @@
 #include "worker/shell/baseline_builder.h"
 
-#include <fcntl.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <sstream>
+#include <memory>
+#include <system_error>
 #include <utility>
 
 #include "common/runtime/files.h"
@@ -14,32 +14,109 @@
 #include "common/runtime/python_command.h"
 #include "common/runtime/sha256.h"
 #include "common/wire/json.h"
+#include "worker/shell/line_process.h"
 
 namespace warpsmith {
 namespace {
-
-constexpr Duration kBuildLimit = std::chrono::minutes(10);
 
 tl::unexpected<Error> NoBaseline(const std::string& why) {
   return Fail(ErrorCode::kMissing, "a compiled baseline is named, but " + why);
 }
 
-std::string LastLineOf(std::string log) {
-  log.erase(log.find_last_not_of(" \n") + 1);
-  return log.substr(log.rfind('\n') + 1).substr(0, 400);
+bool PackageExists(const std::filesystem::path& package) {
+  std::error_code ignored;
+  return std::filesystem::exists(package, ignored);
+}
+
+// Returns the reply of a child, which is an object with the member `error` after a failure.
+Result<Json> AskForJson(LineProcess& child, const Json& request, Duration limit,
+                        const std::stop_token& stop) {
+  ASSIGN_OR_RETURN(const std::string line, child.Ask(JsonLine(request), limit, stop));
+  Json reply = Json::parse(line, nullptr, false);
+  if (!reply.is_object()) return Fail(ErrorCode::kCorrupt, "its reply is not a JSON object");
+  if (reply.contains("error")) return Fail(ErrorCode::kInternal, reply.value("error", ""));
+  return reply;
 }
 
 }  // namespace
 
+// The children of one builder thread.
+class BaselineBuilder::Session {
+ public:
+  Session(const Options& options, TempDirectory scratch)
+      : options_(options),
+        scratch_(std::move(scratch)),
+        oracle_({.argv = {options.oracle, "--serve-packages"},
+                 .stderr_path = scratch_.path() / "oracle.log",
+                 .cores = options.cores}),
+        compiler_({.argv = {"/usr/bin/env", Python(), ShareDirectory() / "inductor/build_server.py",
+                            scratch_.path()},
+                   .stderr_path = scratch_.path() / "compiler.log",
+                   .cores = options.cores}) {}
+
+  [[nodiscard]] Status Build(const Request& request, const std::stop_token& stop) {
+    const auto listed = AskForJson(oracle_,
+                                   {{"device", ToString(request.device.kind)},
+                                    {"architecture", request.device.architecture},
+                                    {"task", request.task}},
+                                   options_.limit, stop);
+    if (!listed) return NoBaseline("its packages cannot be listed: " + listed.error().message);
+    for (const Json& order : listed->value("orders", Json::array()))
+      if (std::ranges::count(request.baselines, order.value("baseline", "")) > 0 &&
+          (request.holdout || !order.value("holdout", false)))
+        RETURN_IF_ERROR(BuildPackage(order, request.device, stop));
+    return {};
+  }
+
+ private:
+  [[nodiscard]] Status BuildPackage(const Json& order, const DeviceFacts& device,
+                                    const std::stop_token& stop) {
+    const std::filesystem::path package = options_.folder / order.value("folder", "");
+    if (PackageExists(package)) return {};
+    if (options_.builders == 0) {
+      if (order.contains("fallback") &&
+          PackageExists(options_.folder / order.value("fallback", "")))
+        return {};
+      return NoBaseline(fmt::format(
+          "{} does not exist: run tools/baselines, or start the worker with --baseline-builders 1",
+          package.string()));
+    }
+    RETURN_IF_ERROR(MakeDirectories(package.parent_path()));
+    // The build autotunes on the job's GPU, because another one may belong to a trainer.
+    const auto made = AskForJson(
+        compiler_, {{"order", order}, {"folder", package.string()}, {"gpu", device.index}},
+        options_.limit, stop);
+    // Another worker that shares the folder may have finished first.
+    if (PackageExists(package)) {
+      LogInfo("baseline_built", {{"package", package.string()}});
+      return {};
+    }
+    // The server survives a failed build, and exits if it has no working PyTorch. No task would
+    // have the baseline then, which must not pass unnoticed.
+    if (!made && made.error().code == ErrorCode::kUnavailable)
+      return NoBaseline("PyTorch does not start: " + made.error().message);
+    LogWarn("baseline_not_built",
+            {{"package", package.string()}, {"why", made ? "no output" : made.error().message}});
+    return {};
+  }
+
+  const Options& options_;
+  const TempDirectory scratch_;
+  LineProcess oracle_;
+  LineProcess compiler_;
+};
+
 void BaselineBuilder::Prepare(const Task& task, const DeviceFacts& device,
-                              const std::vector<std::string>& baselines, const Done& done) {
+                              const std::vector<std::string>& baselines, bool holdout,
+                              const Done& done) {
   if (options_.folder.empty())
     return done(NoBaseline(
         "this worker has no packages of torch.compile: start it with --baseline-builders 1, or "
         "with --baselines and a folder that tools/baselines has made"));
-  Request request{.task = JsonLine(ToJson(task)), .device = device, .baselines = baselines};
-  request.key = fmt::format("{} {} {}", Sha256Hex(request.task), device.architecture,
-                            fmt::join(baselines, " "));
+  Request request{
+      .task = ToJson(task), .device = device, .baselines = baselines, .holdout = holdout};
+  request.key = fmt::format("{} {} {} {}", Sha256Hex(JsonLine(request.task)), device.architecture,
+                            holdout, fmt::join(baselines, " "));
   std::unique_lock lock(mutex_);
   const auto [found, fresh] = tasks_.try_emplace(request.key, std::vector<Done>());
   auto& waiting = found->second;
@@ -56,12 +133,24 @@ void BaselineBuilder::Prepare(const Task& task, const DeviceFacts& device,
 }
 
 void BaselineBuilder::Work(const std::stop_token& stop) {
+  std::unique_ptr<Session> session;
   std::unique_lock lock(mutex_);
-  while (queued_.wait(lock, stop, [&] { return !queue_.empty(); })) {
+  while (!stop.stop_requested()) {
+    if (!queued_.wait_for(lock, stop, options_.idle, [&] { return !queue_.empty(); })) {
+      lock.unlock();
+      session.reset();
+      lock.lock();
+      continue;
+    }
     const Request request = std::move(queue_.front());
     queue_.pop_front();
     lock.unlock();
-    const Status built = Build(request, stop);
+    Status built;
+    if (session == nullptr)
+      built = TempDirectory::Make("warpsmith-baseline").map([&](TempDirectory scratch) {
+        session = std::make_unique<Session>(options_, std::move(scratch));
+      });
+    if (built) built = session->Build(request, stop);
     if (stop.stop_requested()) return;
     lock.lock();
     const auto waiting = std::exchange(tasks_.at(request.key), std::nullopt);
@@ -70,63 +159,6 @@ void BaselineBuilder::Work(const std::stop_token& stop) {
     for (const Done& done : waiting.value_or(std::vector<Done>())) done(built);
     lock.lock();
   }
-}
-
-Status BaselineBuilder::Build(const Request& request, const std::stop_token& stop) const {
-  const DeviceFacts& device = request.device;
-  const auto orders =
-      RunProgram({.argv = {options_.oracle, "--task-packages", ToString(device.kind),
-                           device.architecture, "/dev/stdin"}},
-                 request.task, stop);
-  if (!orders) return NoBaseline("its packages cannot be listed: " + orders.error().message);
-  std::istringstream lines(*orders);
-  for (std::string line; std::getline(lines, line);) {
-    const Json order = Json::parse(line, nullptr, false);
-    if (!order.is_object()) return NoBaseline("the oracle's list of packages is not JSON");
-    if (std::ranges::count(request.baselines, order.value("baseline", "")) == 0) continue;
-    const std::filesystem::path package = options_.folder / order.value("folder", "");
-    std::error_code ignored;
-    if (std::filesystem::exists(package, ignored)) continue;
-    if (options_.builders == 0)
-      return NoBaseline(fmt::format(
-          "{} does not exist: run tools/baselines, or start the worker with --baseline-builders 1",
-          package.string()));
-    RETURN_IF_ERROR(MakeDirectories(package.parent_path()));
-    const std::string script = ShareDirectory() / "inductor/compile.py";
-    const auto made = RunProgram({.argv = {"/usr/bin/env", Python(), script, package}}, line, stop);
-    // Another worker that shares the folder may have finished first.
-    if (std::filesystem::exists(package, ignored)) {
-      LogInfo("baseline_built", {{"package", package.string()}});
-      continue;
-    }
-    // Without a working PyTorch no task would have the baseline, which must not pass unnoticed.
-    const Status has_torch =
-        RunProgram({.argv = {"/usr/bin/env", Python(), "-c", "import torch"}}, "", stop)
-            .map([](const std::string&) {});
-    if (!has_torch) return NoBaseline("PyTorch does not start: " + has_torch.error().message);
-    LogWarn("baseline_not_built",
-            {{"package", package.string()}, {"why", made ? "no output" : made.error().message}});
-  }
-  return {};
-}
-
-Result<std::string> BaselineBuilder::RunProgram(SubprocessOptions program, const std::string& input,
-                                                const std::stop_token& stop) const {
-  ASSIGN_OR_RETURN(const TempDirectory scratch, TempDirectory::Make("warpsmith-baseline"));
-  RETURN_IF_ERROR(WriteFileAtomically(scratch.path() / "in", input, Sync::kNo));
-  const UniqueFd in(::open((scratch.path() / "in").c_str(), O_RDONLY | O_CLOEXEC));
-  program.fds = {{0, in.get()}};
-  program.stdout_path = scratch.path() / "out";
-  program.stderr_path = scratch.path() / "err";
-  program.cores = options_.cores;
-  ASSIGN_OR_RETURN(Subprocess child, Subprocess::Start(program));
-  const TimePoint deadline = SystemClock().Now() + kBuildLimit;
-  while (!stop.stop_requested() && SystemClock().Now() < deadline)
-    if (const auto ended = child.Wait(std::chrono::milliseconds(100))) {
-      if (ended->status == 0) return ReadFile(program.stdout_path);
-      return Fail(ErrorCode::kInternal, LastLineOf(ReadFile(program.stderr_path).value_or("")));
-    }
-  return Fail(ErrorCode::kTimeout, "it did not finish within 10 minutes");
 }
 
 }  // namespace warpsmith

@@ -1,7 +1,11 @@
 // Builds the packages of the compiled baselines (worker/oracle/packages.h) in the background,
 // once per task and kind of device. The folder is the cache, so workers may share it.
+//
+// Each builder thread keeps two children alive while requests arrive: an oracle that lists a task's
+// packages, and python/src/warpsmith/baselines/build_server.py. It ends both after `idle`.
 #pragma once
 
+#include <chrono>
 #include <condition_variable>
 #include <deque>
 #include <filesystem>
@@ -12,10 +16,12 @@
 #include <stop_token>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
+#include "common/base/clock.h"
 #include "common/base/result.h"
-#include "common/runtime/subprocess.h"
+#include "common/wire/json.h"
 #include "schema/device.h"
 #include "schema/task.h"
 
@@ -29,6 +35,8 @@ class BaselineBuilder {
     int builders = 0;              // With 0, it only checks that the packages exist.
     std::filesystem::path oracle;  // warpsmith-oracle, which names the packages of a task
     std::vector<int> cores;        // for the builds; empty: any
+    Duration limit = std::chrono::minutes(10);  // for one package
+    Duration idle = std::chrono::minutes(5);
   };
   using Done = std::function<void(Status)>;
 
@@ -36,21 +44,19 @@ class BaselineBuilder {
 
   // As Evaluator::PrepareBaseline. `done` must not block.
   void Prepare(const Task& task, const DeviceFacts& device,
-               const std::vector<std::string>& baselines, const Done& done);
+               const std::vector<std::string>& baselines, bool holdout, const Done& done);
 
  private:
   struct Request {
     std::string key;
-    std::string task;  // as JSON
+    Json task;
     DeviceFacts device;
     std::vector<std::string> baselines;
+    bool holdout = false;
   };
+  class Session;
 
   void Work(const std::stop_token& stop);
-  [[nodiscard]] Status Build(const Request& request, const std::stop_token& stop) const;
-  // Returns the program's standard output, or an error with the end of its standard error.
-  [[nodiscard]] Result<std::string> RunProgram(SubprocessOptions program, const std::string& input,
-                                               const std::stop_token& stop) const;
 
   const Options options_;
   std::mutex mutex_;  // guards what follows

@@ -98,7 +98,7 @@ class Loop {
   }
   void Do(PrepareBaseline effect) {
     parts_.evaluator.PrepareBaseline(
-        std::move(effect.task), effect.device_index, effect.baselines,
+        std::move(effect.task), effect.device_index, effect.baselines, effect.holdout,
         [&inbox = parts_.inbox, job = effect.job](const Status& status) {
           inbox.Tell(BaselinePrepared{job, status ? "" : status.error().message});
         });

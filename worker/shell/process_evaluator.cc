@@ -234,10 +234,10 @@ Outcome ProcessEvaluator::TryCompiler(int device_index) {
 }
 
 void ProcessEvaluator::PrepareBaseline(SharedTask task, int device_index,
-                                       const std::vector<std::string>& baselines,
+                                       const std::vector<std::string>& baselines, bool holdout,
                                        const std::function<void(Status)>& done) {
   impl_->builder->Prepare(*task, impl_->devices.at(static_cast<size_t>(device_index)), baselines,
-                          done);
+                          holdout, done);
 }
 
 void ProcessEvaluator::Submit(EvaluationOrder order, std::function<void(Evaluation)> done) {
@@ -331,6 +331,7 @@ void ProcessEvaluator::Submit(EvaluationOrder order, std::function<void(Evaluati
     if (!resized || failure || judging->baselines.empty()) return lane->Submit(std::move(*judging));
     // The new train case needs its own packages. The oracle lists those that it lacks as missing.
     builder->Prepare(*judging->task, device, judging->baselines,
+                     judging->holdout || judging->depth >= Depth::kMeasure,
                      [lane, judging](const Status&) { lane->Submit(std::move(*judging)); });
   };
   impl_->preparer->Submit(std::move(prepare), std::move(compiled));

@@ -82,7 +82,7 @@ class ProcessEvaluator : public Evaluator {
   std::vector<DeviceFacts> Devices() const override;
   void Submit(EvaluationOrder order, std::function<void(Evaluation)> done) override;
   void PrepareBaseline(SharedTask task, int device_index, const std::vector<std::string>& baselines,
-                       const std::function<void(Status)>& done) override;
+                       bool holdout, const std::function<void(Status)>& done) override;
 
   // Has a candidate that is right compiled for a lane's device: Correct{}, or what stands in the
   // way. Blocks.

@@ -52,7 +52,7 @@ Status BuildBaselines(Evaluator& judge, const StopSignals& signals, const Judgin
   if (orders.against.empty() || orders.depth == Depth::kVerify) return {};
   const auto built = std::make_shared<std::promise<Status>>();
   std::future<Status> status = built->get_future();
-  judge.PrepareBaseline(orders.task, 0, orders.against,
+  judge.PrepareBaseline(orders.task, 0, orders.against, orders.depth >= Depth::kMeasure,
                         [built](Status result) { built->set_value(std::move(result)); });
   if (status.wait_for(std::chrono::seconds(5)) != std::future_status::ready)
     fmt::print(stderr, "building the compiled baselines, one package per timed case\n");

@@ -12,20 +12,19 @@ A failed build is listed with its log, and the others continue. It needs a pytho
 tools/setup is enough for CPUs, and a GPU needs a complete PyTorch installation.
 """
 import argparse
-import concurrent.futures
+import contextlib
 import difflib
 import json
 import os
 import pathlib
 import subprocess
 import sys
+import tempfile
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE))
 import programs  # noqa: E402
 from compile import MODES  # noqa: E402
-
-LIMIT_S = 1800  # a package; a search for the best kernel takes a minute or two
 
 
 def python():
@@ -40,21 +39,28 @@ def require_torch(interpreter):
         sys.exit(f"baselines: {interpreter} has no PyTorch: run tools/setup, or name another (--python)")
 
 
-def compile_one(order, folder, interpreter):
-    """Why it failed; nothing: it is there."""
-    log = folder.with_suffix(".log")
-    folder.parent.mkdir(parents=True, exist_ok=True)
-    with open(log, "w") as out:
-        try:
-            done = subprocess.run([interpreter, HERE / "compile.py", folder],
-                                  input=json.dumps(order), text=True, stdout=out, stderr=out, timeout=LIMIT_S)
-        except subprocess.TimeoutExpired:
-            return f"not done after {LIMIT_S} s ({log})"
-    if done.returncode == 0:
-        log.unlink()
-        return None
-    lines = [line for line in log.read_text(errors="replace").splitlines() if line.strip()]
-    return f"{lines[-1] if lines else f'ended by {done.returncode}'} ({log})"
+def build_all(orders, interpreter, jobs):
+    """Yields the folder of each package of `orders` when its build ends, and the error or None."""
+    waiting = list(reversed(orders))
+    with (tempfile.TemporaryDirectory(prefix="warpsmith-compile-") as scratch,
+          tempfile.TemporaryFile("w+", errors="replace") as errors,
+          subprocess.Popen([interpreter, HERE / "build_server.py", scratch], text=True,
+                           stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors) as server):
+        for finished in range(len(orders)):
+            while waiting and len(orders) - len(waiting) - finished < jobs:
+                folder = waiting.pop()
+                folder.parent.mkdir(parents=True, exist_ok=True)
+                request = {"order": orders[folder], "folder": str(folder), "log": str(folder.with_suffix(".log"))}
+                with contextlib.suppress(BrokenPipeError), open(server.stdin.fileno(), "w", closefd=False) as requests:
+                    print(json.dumps(request), file=requests)
+            if not (line := server.stdout.readline()):
+                status = server.wait()
+                errors.seek(0)
+                why = errors.read().strip().rpartition("\n")[2]
+                sys.exit(f"baselines: the compiler of {interpreter} ended with status {status}: {why}")
+            reply = json.loads(line)
+            folder = pathlib.Path(reply["folder"])
+            yield folder, f"{reply['error']} ({folder.with_suffix('.log')})" if "error" in reply else None
 
 
 def main():
@@ -65,6 +71,7 @@ def main():
     parser.add_argument("--against", default="compile", type=lambda names: names.split(","), metavar="NAMES",
                         help=f"baselines to build, of {','.join(MODES)} (default: compile)")
     parser.add_argument("--task", action="append", help="compile only this task; may be repeated")
+    parser.add_argument("--no-holdout", action="store_true", help="skip the holdout cases, which a screening does not time")
     parser.add_argument("--jobs", type=int, default=min(16, os.cpu_count() or 1), help="parallel builds")
     parser.add_argument("--python", default=python(), help="Python with the PyTorch that the oracle loads")
     given = parser.parse_args()
@@ -74,6 +81,8 @@ def main():
     wanted = {}
     orders = programs.orders(given.device, given.suites, given.against)
     for order in orders:
+        if given.no_holdout and order.get("holdout"):
+            continue
         if not given.task or {order["task"], order["task"].split("/")[-1]} & set(given.task):
             wanted.setdefault(given.output.absolute() / order["folder"], order)
     if not wanted:
@@ -87,12 +96,10 @@ def main():
         return 0
     require_torch(given.python)
     failed = 0
-    with concurrent.futures.ThreadPoolExecutor(max(1, given.jobs)) as pool:
-        begun = {pool.submit(compile_one, order, folder, given.python): order for folder, order in missing.items()}
-        for done in concurrent.futures.as_completed(begun):
-            order, why = begun[done], done.result()
-            failed += why is not None
-            print(f"{order['task']}, {order['case']}, {order['baseline']}: {'made' if why is None else 'FAILED: ' + why}", flush=True)
+    for folder, why in build_all(missing, given.python, max(1, given.jobs)):
+        order = missing[folder]
+        failed += why is not None
+        print(f"{order['task']}, {order['case']}, {order['baseline']}: {'made' if why is None else 'FAILED: ' + why}", flush=True)
     if failed:
         print(f"{failed} of {len(missing)} failed; the others are in {given.output}", file=sys.stderr)
     return 1 if failed else 0

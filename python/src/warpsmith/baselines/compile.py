@@ -1,6 +1,4 @@
-"""One reference through PyTorch's compiler, for tools/baselines and workers, which start this program.
-
-    compile.py FOLDER     makes FOLDER from the order on standard input (warpsmith-oracle --packages)
+"""One reference through PyTorch's compiler, for build_server.py. An order is a line of warpsmith-oracle --packages.
 
 The reference is run by the interpreter of TorchScript, as the oracle runs it, and what it calls is
 recorded: so both mean the same, to the letter. What is compiled is unpacked, so that the oracle loads it
@@ -17,12 +15,11 @@ and autotune_at_compile_time.
     autotuning               at build time on synthetic inputs, so repeat_interleave stays an ATen call; a limit
     1 - x                    TorchScript computes -x + 1, in the same kernel
     CUDA graphs              off, and irrelevant, because timing excludes the launch overhead
-    CPU code                 built for x86-64-v3 and any number of threads, like the candidates
+    CPU code                 built for the candidates' x86-64 level, so without AMX, and for any number of threads
 
 Both compile static shapes, keep the weights as inputs without freezing, and fold the same constants.
 """
 import fcntl
-import json
 import os
 import pathlib
 import re
@@ -34,6 +31,7 @@ from typing import Any
 
 RECIPE = 2  # It equals kRecipe in worker/oracle/packages.cc, and is part of each package's name.
 MODES = {"compile": "default", "max-autotune": "max-autotune-no-cudagraphs"}
+VECTOR_BITS = {"x86-64-v4": 512, "x86-64-v3": 256, "x86-64": 0}
 
 # A mix-order reduction ends with this line of Python, which reduces the blocks' partial results.
 FINAL_REDUCTION = re.compile(r"(\w+) = (\w+)\[(\d+) \* .*\]\.view\((\d+), (\d+)\)\.(sum|prod)\(dim=0\).*")
@@ -58,6 +56,18 @@ static AtenTensorHandle final_reduction(AtenTensorHandle workspace, int64_t inde
   values = stable::to(values, static_cast<torch::headeronly::ScalarType>(dtype));
   TORCH_ERROR_CODE_CHECK(aoti_torch_new_tensor_handle(values.get(), &handle));
   return handle;
+}
+"""
+
+# With one thread, torch.compile writes no parallel region. A package always has one, and entering it costs about
+# 10 microseconds with cold caches. The linker redirects it to this function, which calls the region's body.
+SERIAL_REGION_CPP = """
+extern "C" int omp_get_max_threads();
+extern "C" void __real_GOMP_parallel(void (*)(void*), void*, unsigned, unsigned);
+extern "C" [[gnu::visibility("hidden")]] void __wrap_GOMP_parallel(void (*body)(void*), void* data, unsigned threads,
+                                                                   unsigned flags) {
+  if (threads == 0 && omp_get_max_threads() == 1) return body(data);
+  __real_GOMP_parallel(body, data, threads, flags);
 }
 """
 
@@ -168,8 +178,15 @@ def allow_fused_bias() -> None:
     ExternKernelCaller.output_node = output_node_for_any_wrapper
 
 
+def disable_isa_extensions() -> None:
+    """Makes Inductor's probes for VNNI, BF16 and AMX fail, because x86-64-v4 does not include them."""
+    from torch._inductor.cpu_vec_isa import VecISA
+    VecISA.check_build = lambda self, code: code == VecISA._avx_code
+
+
 def prepare_inductor() -> None:
     """Removes the differences from torch.compile that no setting controls. Call it once per process."""
+    disable_isa_extensions()
     allow_mix_order_reduction()
     allow_fused_bias()
 
@@ -193,12 +210,18 @@ def time_alone(lock):
     timer.benchmark_gpu = alone
 
 
+def toolkit_with_headers(found: str | None, wheels: pathlib.Path) -> str:
+    """Returns the toolkit that PyTorch has found if it has CUDA's headers, which a runtime image lacks."""
+    needed = ("cuda.h", "cuda_runtime.h", "crt/host_config.h")
+    return found if found and all(pathlib.Path(found, "include", name).exists() for name in needed) else str(wheels)
+
+
 def find_toolkit(torch, scratch):
     """For the link with -lcuda, also where the toolkit is that of PyTorch's wheels, or the driver's library has
     no name that linkers look for, as in containers. Something is on the GPU by now, so that it is loaded."""
     from torch.utils import cpp_extension
     wheels = pathlib.Path(torch.__file__).parents[1] / "nvidia" / "cu13"
-    cpp_extension.CUDA_HOME = cpp_extension.CUDA_HOME or str(wheels)
+    cpp_extension.CUDA_HOME = toolkit_with_headers(cpp_extension.CUDA_HOME, wheels)
     loaded = {line.split()[-1] for line in open("/proc/self/maps") if "/libcuda.so" in line}
     for driver in sorted(loaded)[:1]:
         (scratch / "libcuda.so").symlink_to(driver)
@@ -212,6 +235,7 @@ def build(torch: Any, order: dict[str, Any], scratch: pathlib.Path) -> str:
     gpu = order["device"] == "cuda"
     if gpu:
         find_toolkit(torch, scratch)
+    level = next((name for name in VECTOR_BITS if f"-{name}/" in order.get("folder", "")), None)
     compiler = scratch / "g++"  # for every CPU that candidates are compiled for, not for this one alone
     fp8 = scratch / "fp8.h"  # Inductor's CPU wrapper names the fp8 types without including their headers.
     fp8.write_text("#if defined(__cplusplus) && __has_include(<torch/headeronly/util/Float8_e5m2.h>)\n"
@@ -219,7 +243,11 @@ def build(torch: Any, order: dict[str, Any], scratch: pathlib.Path) -> str:
                    "#include <torch/headeronly/util/Float8_e5m2.h>\n#endif\n")
     dtypes = {str(getattr(node.meta.get("val"), "dtype", "")) for node in graph.graph.nodes}
     include = f' -include "{fp8}"' if not gpu and any("float8" in dtype for dtype in dtypes) else ""
-    compiler.write_text('#!/usr/bin/env bash\nexec "${CXX:-g++}" "${@/-march=native/-march=x86-64-v3}"' + include + "\n")
+    serial = scratch / "serial_region.cpp"
+    serial.write_text(SERIAL_REGION_CPP)
+    link = "" if gpu else f'[[ " $* " == *" -shared "* ]] && set -- "{serial}" "$@" -Wl,--wrap=GOMP_parallel\n'
+    compiler.write_text(f'#!/usr/bin/env bash\n{link}exec "${{CXX:-g++}}" -mtune=native '
+                        f'"${{@/-march=native/-march={level or "x86-64-v3"}}}"{include}\n')
     compiler.chmod(0o755)
     with torch.no_grad():
         return torch._inductor.aoti_compile_and_package(
@@ -229,22 +257,20 @@ def build(torch: Any, order: dict[str, Any], scratch: pathlib.Path) -> str:
                 "compile_threads": 1,  # packages are made side by side
                 "cpp.cxx": (str(compiler),),
                 "cpp.dynamic_threads": True,  # as many as the oracle has
-                "cpp.vec_isa_ok": True,  # ATEN_CPU_CAPABILITY names it
+                "cpp.simdlen": VECTOR_BITS.get(level),
                 "aot_inductor.link_libtorch": False,  # the oracle's own serves
-                "aot_inductor.precompile_headers": False,  # pays from the third package on
+                "aot_inductor.precompile_headers": False,  # precompiled.py does more
             })
 
 
-def main(folder, scratch):
-    order = json.load(sys.stdin)
+def make_package(torch: Any, order: dict[str, Any], folder: pathlib.Path, scratch: pathlib.Path) -> None:
+    """Call prepare_inductor first."""
     if order["recipe"] != RECIPE:
         sys.exit("warpsmith-oracle and this script are of different releases: use the tools/baselines of its release")
-    import torch
     version = torch.__version__.split("+")[0]
     if not order["folder"].startswith(f"torch-{version}-"):
         sys.exit(f"this python3 has PyTorch {version}, and {order['folder'].split('/')[0]} is wanted: "
                  "name the python3 of the libtorch that the oracle loads (--python)")
-    prepare_inductor()
     if order["device"] == "cuda":
         time_alone(pathlib.Path(tempfile.gettempdir()) / "warpsmith-baselines.lock")
     package = build(torch, order, scratch)
@@ -254,16 +280,9 @@ def main(folder, scratch):
         for name in files.namelist():
             if "/aotinductor/" in name and not name.endswith((".cpp", "_metadata.json")):
                 (made / pathlib.Path(name).name).write_bytes(files.read(name))
-    os.rename(made, folder)  # whole, or not there
-
-
-if __name__ == "__main__":
-    work = pathlib.Path(tempfile.mkdtemp(prefix="warpsmith-compile-"))
-    for variable in [name for name in os.environ if name.startswith("TORCHINDUCTOR_")]:
-        del os.environ[variable]  # It would change the package, but not the package's name.
-    os.environ.update(TORCHINDUCTOR_CACHE_DIR=str(work / "inductor"), TRITON_CACHE_DIR=str(work / "triton"),
-                      ATEN_CPU_CAPABILITY="avx2")
     try:
-        main(pathlib.Path(sys.argv[1]), work)
-    finally:
-        shutil.rmtree(work, ignore_errors=True)
+        os.rename(made, folder)  # whole, or not there
+    except OSError:
+        shutil.rmtree(made)
+        if not folder.is_dir():  # Otherwise another builder has finished first.
+            raise

@@ -1,0 +1,71 @@
+"""The build server of the compiled baselines, with a stand-in for PyTorch."""
+
+import json
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from warpsmith.baselines import __main__ as tool
+from warpsmith.baselines import compile as compiler
+
+SERVER = Path(compiler.__file__).with_name("build_server.py")
+
+
+@pytest.fixture
+def torch_is(tmp_path, monkeypatch):
+    """Returns a function that sets the code that `import torch` runs."""
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path))
+    return (tmp_path / "torch.py").write_text
+
+
+def serve(tmp_path, *gpus):
+    requests = [{"order": {"device": "cuda"}, "folder": str(gpu), "gpu": gpu} for gpu in gpus]
+    lines = "".join(json.dumps(request) + "\n" for request in requests)
+    done = subprocess.run(
+        [sys.executable, SERVER, tmp_path], input=lines, capture_output=True, text=True, check=True
+    )
+    return {reply["folder"]: reply["error"] for reply in map(json.loads, done.stdout.splitlines())}
+
+
+@pytest.mark.parametrize(("visible", "chosen"), [(None, "1"), ("5,GPU-ab,7", "GPU-ab")])
+def test_a_build_sees_only_the_gpu_of_its_job(tmp_path, monkeypatch, torch_is, visible, chosen):
+    monkeypatch.delenv("CUDA_VISIBLE_DEVICES", raising=False)
+    if visible:
+        monkeypatch.setenv("CUDA_VISIBLE_DEVICES", visible)
+    torch_is("import os, sys; sys.exit(os.environ['CUDA_VISIBLE_DEVICES'])")
+    assert serve(tmp_path, 1) == {"1": chosen}
+
+
+def test_a_crash_or_a_timeout_ends_only_its_own_build(tmp_path, monkeypatch, torch_is):
+    monkeypatch.setenv("CUDA_VISIBLE_DEVICES", "SIGKILL,SIGALRM,SIGCONT")
+    torch_is(
+        "import os, signal, sys\n"
+        "signal.raise_signal(signal.Signals[os.environ['CUDA_VISIBLE_DEVICES']])\n"
+        "print('not a reply'); sys.exit('still running')"
+    )
+    assert serve(tmp_path, 0, 1, 2) == {
+        "0": "killed by signal 9",
+        "1": "not done after 1800 s",
+        "2": "still running",
+    }
+
+
+@pytest.mark.parametrize("device", ["cpu", "cuda"])
+def test_a_pytorch_that_does_not_load_ends_all_builds(tmp_path, torch_is, device):
+    torch_is("raise ImportError('libtorch.so is missing')")
+    orders = {tmp_path / name: {"device": device} for name in "abc"}
+    with pytest.raises(SystemExit, match=r"status 1: ImportError: libtorch\.so is missing"):
+        list(tool.build_all(orders, sys.executable, jobs=2))
+
+
+def test_a_toolkit_without_headers_is_passed_over(tmp_path):
+    toolkit, wheels = tmp_path / "cuda", tmp_path / "wheels"
+    os.makedirs(toolkit / "include/crt")
+    assert compiler.toolkit_with_headers(None, wheels) == str(wheels)
+    for header in ("cuda.h", "cuda_runtime.h", "crt/host_config.h"):
+        assert compiler.toolkit_with_headers(str(toolkit), wheels) == str(wheels)
+        (toolkit / "include" / header).touch()
+    assert compiler.toolkit_with_headers(str(toolkit), wheels) == str(toolkit)

@@ -1,0 +1,40 @@
+// A child that stays alive between requests, because it is slow to start. It reads one request per
+// line of its standard input, and writes one reply per line of its standard output.
+#pragma once
+
+#include <optional>
+#include <stop_token>
+#include <string>
+#include <utility>
+
+#include "common/base/clock.h"
+#include "common/base/result.h"
+#include "common/base/unique_fd.h"
+#include "common/runtime/subprocess.h"
+
+namespace warpsmith {
+
+// One thread owns the object, because the kernel ends a child with the thread that started it. The
+// child starts with the first request, and again after a failure. Destruction kills it.
+class LineProcess {
+ public:
+  // The error of a child that ends is the last line of the file `program.stderr_path`.
+  explicit LineProcess(SubprocessOptions program) : program_(std::move(program)) {}
+
+  // Returns the reply without its newline. After `limit` or `stop`, it kills the child's process
+  // group and returns kTimeout.
+  [[nodiscard]] Result<std::string> Ask(const std::string& request, Duration limit,
+                                        const std::stop_token& stop);
+
+ private:
+  [[nodiscard]] Status Start();
+  [[nodiscard]] Result<std::string> Exchange(const std::string& line, Duration limit,
+                                             const std::stop_token& stop);
+  [[nodiscard]] std::string WhyItEnded();
+
+  const SubprocessOptions program_;
+  UniqueFd socket_;
+  std::optional<Subprocess> child_;
+};
+
+}  // namespace warpsmith
