@@ -4,7 +4,7 @@ warpsmith_library(oracle TORCH
   SRCS arrangement.cc autotuning.cc baseline.cc bench.cc bounds.cc case_buffers.cc case_judge.cc case_plans.cc case_work.cc comparator.cc
        compiled_baseline.cc energy.cc evaluate.cc graph_baseline.cc guesses.cc hand_over.cc lint.cc
        local_tolerance.cc operator_observer.cc operator_share.cc oracle_server.cc packages.cc plan_variants.cc pointed_axis.cc profile.cc reference.cc runner_link.cc
-       timed_baseline.cc timing.cc verify.cc
+       timed_baseline.cc timing.cc torch_cache.cc verify.cc
        distinct_indices.cc index_targets.cc row_orders.cc unrounded_graph.cc values.cc widening.cc write_conflicts.cc
   DEPS judgement device lowering recording suite wire frames model runtime base)
 warpsmith_library(lint_support SRCS forked_pool.cc lint_cache.cc lint_progress.cc DEPS model runtime wire)
@@ -31,8 +31,8 @@ warpsmith_test(baselines_gpu_test TORCH
   DEPS oracle cuda_device
   LABELS gpu SERIAL)
 warpsmith_test(lint_test TORCH
-  SRCS lint_test.cc local_tolerance_test.cc pointed_axis_test.cc task_filters_test.cc
-  DEPS lint_suites oracle fake_oracle_device)
+  SRCS lint_test.cc local_tolerance_test.cc pointed_axis_test.cc task_filters_test.cc torch_cache_test.cc
+  DEPS lint_suites oracle synthesis fake_oracle_device)
 set(release ${PROJECT_BINARY_DIR}/generated/release.cc)
 add_custom_target(revision
   COMMAND ${CMAKE_COMMAND} -D VERSION=${PROJECT_VERSION} -D SOURCE=${PROJECT_SOURCE_DIR} -D OUTPUT=${release}

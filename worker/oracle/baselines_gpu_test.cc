@@ -9,6 +9,7 @@
 #include "worker/oracle/graph_baseline.h"
 #include "worker/oracle/testing_tasks.h"
 #include "worker/oracle/timed_baseline.h"
+#include "worker/oracle/torch_cache.h"
 
 namespace warpsmith {
 namespace {
@@ -103,6 +104,23 @@ TEST_F(Graphs, AReferenceThatWaitsForTheDeviceHasNoneAndHarmsNothing) {
     ASSERT_TRUE(values) << values.error().message;
     EXPECT_TRUE(AllFinite(*values, 0));
   }
+}
+
+TEST_F(Graphs, ABufferGetsTheMemoryThatLibtorchHasCached) {
+  const auto bytes = static_cast<uint64_t>(device_->facts().memory_bytes) / 20 * 11;
+  const auto allocate = [&] {
+    return AllocateBuffer(*device_, bytes, Access::kReadOnly, Placement::kAligned256);
+  };
+  const auto first = allocate();
+  if (!first) GTEST_SKIP() << "other processes hold the GPU's memory";
+  const TensorView views[] = {{first->data, Dtype::kUint8, {static_cast<int64_t>(bytes)}}};
+  const Values like = ViewOf(views, DeviceKind::kCuda, 0);
+  device_->Release(*first);
+  (void)FilledLike(like, 0, 1);  // It reads only the shape, and leaves a block in the cache.
+  EXPECT_FALSE(device_->Allocate(bytes, Access::kReadOnly, Placement::kAligned256));
+  const auto second = allocate();
+  ASSERT_TRUE(second) << second.error().message;
+  device_->Release(*second);
 }
 
 }  // namespace

@@ -11,6 +11,7 @@
 #include "common/suite/task_shapes.h"
 #include "worker/device/buffer_content.h"
 #include "worker/oracle/distinct_indices.h"
+#include "worker/oracle/torch_cache.h"
 
 namespace warpsmith {
 
@@ -68,8 +69,9 @@ DrawnInputs::~DrawnInputs() {
 Status DrawnInputs::Allocate() {
   device_.RetireLent();  // what is found out here holds for all candidates to come
   for (size_t i = 0; i < task_.inputs.size(); ++i) {
-    ASSIGN_OR_RETURN(OracleBuffer buffer, device_.Allocate(BytesOf(buffers_[i]), Access::kReadOnly,
-                                                           Placement::kAligned256));
+    ASSIGN_OR_RETURN(
+        OracleBuffer buffer,
+        AllocateBuffer(device_, BytesOf(buffers_[i]), Access::kReadOnly, Placement::kAligned256));
     views_.push_back(ViewOfBuffer(buffer.data, buffers_[i]));
     held_.push_back(buffer);
   }

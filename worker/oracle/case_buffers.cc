@@ -2,6 +2,7 @@
 
 #include "common/suite/task_shapes.h"
 #include "worker/oracle/bounds.h"
+#include "worker/oracle/torch_cache.h"
 
 namespace warpsmith {
 namespace {
@@ -37,9 +38,9 @@ Status BufferSet::Allocate(Placement placement) {
   std::vector<TensorView> outputs;
   for (const BufferSpec& spec : plan_.buffers) {
     const bool input = spec.role == BufferRole::kInput;
-    ASSIGN_OR_RETURN(
-        const OracleBuffer buffer,
-        device_.Allocate(BytesOf(spec), input ? Access::kReadOnly : Access::kReadWrite, placement));
+    ASSIGN_OR_RETURN(const OracleBuffer buffer,
+                     AllocateBuffer(device_, BytesOf(spec),
+                                    input ? Access::kReadOnly : Access::kReadWrite, placement));
     held_.push_back(buffer);
     if (input) inputs_.push_back(ViewOfBuffer(buffer.data, spec));
     if (spec.role == BufferRole::kOutput) outputs.push_back(ViewOfBuffer(buffer.data, spec));

@@ -5,6 +5,7 @@
 #include "common/wire/known.h"
 #include "worker/device/runner_device.h"
 #include "worker/oracle/evaluate.h"
+#include "worker/oracle/torch_cache.h"
 
 namespace warpsmith {
 namespace {
@@ -82,7 +83,10 @@ Status OracleServer::Serve() {
     }
     const EvaluateRequest request = std::move(requests_.front());
     requests_.pop_front();
-    state = Tell(judge.Evaluate(request));
+    const EvaluateReply reply = judge.Evaluate(request);
+    // The reply ends this evaluation's turn on the device, so the memory is returned first.
+    TrimTorchCache(device_.facts());
+    state = Tell(reply);
   }
   if (state.error().code == ErrorCode::kUnavailable) return {};
   return state;
