@@ -1,6 +1,7 @@
 #include "common/synthesis/cases.h"
 
 #include <algorithm>
+#include <set>
 
 namespace warpsmith::synthesis {
 namespace {
@@ -43,6 +44,31 @@ Sizes WithEnoughWork(const TypedGraph& graph, Sizes sizes, const Throughput& thr
           BufferBytes(graph, sizes) < min_bytes) &&
          std::ranges::all_of(graph.tensors, can_double))
     sizes[kBatchDimension] *= 2;
+  return sizes;
+}
+
+std::set<size_t> ReducedDimensions(const TypedGraph& graph) {
+  std::set<size_t> reduced;
+  for (const TypedOperator& applied : graph.operators)
+    for (const Extent& extent : applied.reduced) reduced.insert(extent.dimension);
+  // The share of zeros in a triangular matrix depends on the ratio of its sides.
+  for (const TypedOperator& applied : graph.operators) {
+    if (!applied.triangular) continue;
+    const Shape& shape = graph.tensors[applied.result].shape;
+    const size_t rows = shape[shape.size() - 2].dimension;
+    const size_t columns = shape.back().dimension;
+    if (reduced.contains(rows) || reduced.contains(columns)) reduced.insert({rows, columns});
+  }
+  return reduced;
+}
+
+Sizes WithEnoughResults(const TypedGraph& graph, Sizes sizes) {
+  for (const TypedOperator& applied : graph.operators) {
+    const Shape& operand = graph.tensors[applied.operands[0]].shape;
+    if (applied.reduced.empty()) continue;
+    while (ElementCount(operand, sizes) < kMinSampleResults * ElementCount(applied.reduced, sizes))
+      sizes[kBatchDimension] *= 2;
+  }
   return sizes;
 }
 
@@ -90,6 +116,17 @@ GraphCases ChooseCases(const TypedGraph& graph, Random& random) {
   return {.gpu = {for_gpu(gpu.train), for_gpu(gpu.holdout)},
           .host = {for_host(host.train), for_host(host.holdout)},
           .edge = {Constrained(graph, odd), Constrained(graph, tiny)}};
+}
+
+std::vector<Sizes> GpuSamples(const TypedGraph& graph, const GraphCases& cases) {
+  const std::set<size_t> reduced = ReducedDimensions(graph);
+  if (reduced.empty()) return {};
+  const auto sample = [&](const Sizes& gpu, Sizes sizes) {
+    sizes[kBatchDimension] = 1;
+    for (const size_t dimension : reduced) sizes[dimension] = gpu[dimension];
+    return WithEnoughResults(graph, Constrained(graph, sizes));
+  };
+  return {sample(cases.gpu.train, cases.host.train), sample(cases.gpu.holdout, cases.host.holdout)};
 }
 
 bool GpuTimeInRange(const TypedGraph& graph, const GraphCases& cases) {

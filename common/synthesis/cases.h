@@ -38,6 +38,14 @@ struct GraphCases {
 // 1 GiB.
 [[nodiscard]] GraphCases ChooseCases(const TypedGraph& graph, Random& random);
 
+// Each reduction of a GPU sample has at least this many results.
+constexpr int64_t kMinSampleResults = 32;
+
+// Returns a sample of each timed GPU case, the training case first. A sample keeps the lengths of
+// the reduced axes and is small in all others, so a CPU can compute values with the distribution of
+// the whole case. Returns nothing for a graph without such axes, for which the host cases do that.
+[[nodiscard]] std::vector<Sizes> GpuSamples(const TypedGraph& graph, const GraphCases& cases);
+
 // Returns whether both timed GPU cases have an estimate within the limits above, and no tensor
 // beyond 1 GiB.
 [[nodiscard]] bool GpuTimeInRange(const TypedGraph& graph, const GraphCases& cases);

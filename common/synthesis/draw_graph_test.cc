@@ -92,6 +92,32 @@ TEST(DrawGraph, TasksParseWithTheGraphsShapesAndEnoughWork) {
   }
 }
 
+TEST(Cases, GpuSamplesKeepTheReducedLengthsAndShrinkTheOthers) {
+  size_t sampled = 0;
+  for (uint64_t stream = 0; stream < 300; ++stream) {
+    Random random(9, stream);
+    const TypedGraph graph = DrawGraph(random);
+    const GraphCases cases = ChooseCases(graph, random);
+    const std::vector<Sizes> samples = GpuSamples(graph, cases);
+    SCOPED_TRACE(ReferenceText(graph));
+    for (const TypedOperator& applied : graph.operators) {
+      if (!std::set<std::string>{"reduction", "scan", "softmax"}.contains(applied.family)) continue;
+      ASSERT_EQ(samples.size(), 2u);
+      ASSERT_FALSE(applied.reduced.empty());
+      ++sampled;
+      const Shape& operand = graph.tensors[applied.operands[0]].shape;
+      for (const auto& [sample, gpu] :
+           {std::pair(samples[0], cases.gpu.train), std::pair(samples[1], cases.gpu.holdout)}) {
+        const int64_t length = ElementCount(applied.reduced, gpu);
+        EXPECT_EQ(ElementCount(applied.reduced, sample), length);
+        EXPECT_GE(ElementCount(operand, sample), kMinSampleResults * length);
+        EXPECT_LT(ElementCount(operand, sample), ElementCount(operand, gpu));
+      }
+    }
+  }
+  EXPECT_GT(sampled, 50u);
+}
+
 // It computes relu(x @ w) for square matrices.
 TypedGraph SquareProduct(int64_t size) {
   const Shape shape = {Extent{0}, Extent{1}};

@@ -73,8 +73,11 @@ bool InDomain(const ValueRange& range, Domain domain) {
 
 void ApplyElementwise(GraphBuilder& builder, const std::string& name, const std::string& expression,
                       const ValueRange& range) {
-  builder.Apply({.name = name, .family = "elementwise", .expression = expression},
-                builder.head().shape, range);
+  // Float32 libraries compute GELU from 1 + erf(x), and erf itself as a difference from 1.
+  const std::string cancelled = name == "gelu" ? builder.head().name : name == "erf" ? "1.0" : "";
+  builder.Apply(
+      {.name = name, .family = "elementwise", .expression = expression, .cancelled = cancelled},
+      builder.head().shape, range);
 }
 
 }  // namespace

@@ -3,14 +3,23 @@
 
 #include <array>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
 namespace warpsmith::synthesis {
 
-// The filters are listed in the order in which they run. The last three execute the reference.
-enum class Filter : uint8_t { kEagerTime, kContaminated, kDuplicate, kPrecision, kAblation, kLint };
+// The filters are listed in the order in which they run. The last four execute the reference.
+enum class Filter : uint8_t {
+  kEagerTime,
+  kContaminated,
+  kDuplicate,
+  kPrecision,
+  kVariation,
+  kAblation,
+  kLint
+};
 
 struct FilterWords {
   const char* name;  // JSON and the oracle's output use it.
@@ -23,6 +32,7 @@ constexpr auto kFilterWords = std::to_array<FilterWords>({
     {"contaminated", "the graph equals or contains a benchmark problem"},
     {"duplicate", "the graph was drawn before"},
     {"precision", "float32 misses the float64 result"},
+    {"variation", "the output is nearly constant, or nearly a copy of an input"},
     {"ablation", "an operator can be removed"},
     {"lint", "the lint rejects the task, or an input barely matters"},
 });
@@ -35,7 +45,10 @@ constexpr const char* kPassedWord = "passed";
 // This is the input of the filters that execute the reference.
 struct FilterRequest {
   std::string suite;  // This is the text of a suite with one task.
+  std::string rounded_reference;
   std::vector<std::string> ablated_references;
+  // These are the sizes of the GPU samples by dimension. The first stands for the training case.
+  std::vector<std::map<std::string, int64_t>> gpu_samples;
 };
 
 }  // namespace warpsmith::synthesis

@@ -52,7 +52,7 @@ bool DrawLayout(GraphBuilder& builder) {
     const int64_t columns = builder.GpuLength(shape.back());
     if (rows > 2 * columns || columns > 2 * rows) return false;
     range = RangeWithZeros(range);
-    layout.skips_elements = true;
+    layout.triangular = layout.skips_elements = true;
   }
   layout.expression = fmt::format("torch.{}({})", name, arguments);
   builder.Apply(layout, shape, range);

@@ -50,11 +50,12 @@ bool DrawReduction(GraphBuilder& builder) {
     for (size_t spatial = 2; spatial < x.shape.size(); ++spatial) axes.push_back(spatial);
   }
   const bool keep = builder.random().Chance(0.55);
-  Shape shape;
+  Shape shape, reduced;
   double count = 1;
   for (size_t i = 0; i < x.shape.size(); ++i) {
     const bool reduces = std::ranges::count(axes, i) > 0;
     if (reduces) count *= static_cast<double>(builder.GpuLength(x.shape[i]));
+    if (reduces) reduced.push_back(x.shape[i]);
     if (!reduces || keep) shape.push_back(reduces ? Extent::Fixed(1) : x.shape[i]);
   }
   const std::string name = builder.Pick(
@@ -67,7 +68,8 @@ bool DrawReduction(GraphBuilder& builder) {
       {.name = name,
        .family = "reduction",
        .expression = fmt::format("torch.{}({}, [{}]{}, {})", name, x.name, fmt::join(axes, ", "),
-                                 unbiased, keep ? "True" : "False")},
+                                 unbiased, keep ? "True" : "False"),
+       .reduced = reduced},
       shape, *range);
   return true;
 }
@@ -81,7 +83,8 @@ bool DrawScan(GraphBuilder& builder) {
   range.reduced = true;
   builder.Apply({.name = "cumsum",
                  .family = "scan",
-                 .expression = fmt::format("torch.cumsum({}, {})", x.name, *axis)},
+                 .expression = fmt::format("torch.cumsum({}, {})", x.name, *axis),
+                 .reduced = {x.shape[*axis]}},
                 x.shape, range);
   return true;
 }
@@ -99,7 +102,8 @@ bool DrawSoftmax(GraphBuilder& builder) {
                 : ValueRange{.low = 0, .high = 1, .rms = 1.6 / count, .heavy_tail = true};
   builder.Apply({.name = name,
                  .family = "softmax",
-                 .expression = fmt::format("torch.{}({}, {})", name, x.name, *axis)},
+                 .expression = fmt::format("torch.{}({}, {})", name, x.name, *axis),
+                 .reduced = {x.shape[*axis]}},
                 x.shape, range);
   return true;
 }

@@ -29,6 +29,17 @@ struct DrawnTask {
   std::string file, header, entry;
 };
 
+FilterRequest RequestFor(const DrawnTask& task, const TypedGraph& graph, const GraphCases& cases) {
+  FilterRequest request{.suite = task.header + task.entry,
+                        .rounded_reference = RoundedReference(graph),
+                        .ablated_references = AblatedReferences(graph)};
+  for (const Sizes& sizes : GpuSamples(graph, cases)) {
+    auto& named = request.gpu_samples.emplace_back();
+    for (size_t i = 0; i < sizes.size(); ++i) named[graph.dimensions[i].name] = sizes[i];
+  }
+  return request;
+}
+
 class Synthesizer {
  public:
   explicit Synthesizer(const SynthesisSettings& settings) : settings_(settings) {}
@@ -86,7 +97,7 @@ class Synthesizer {
                    .file = stem + ".yaml",
                    .header = SuiteHeader(fmt::format("seed{}-{}", settings_.seed, stem)),
                    .entry = TaskEntry(graph, cases, hash, SplitName(split))};
-    requests.push_back({task.header + task.entry, AblatedReferences(graph)});
+    requests.push_back(RequestFor(task, graph, cases));
     return task;
   }
 

@@ -72,6 +72,17 @@ std::vector<std::string> AblatedReferences(const TypedGraph& graph) {
   return references;
 }
 
+std::string RoundedReference(const TypedGraph& graph) {
+  TypedGraph rounded = graph;
+  for (TypedOperator& applied : rounded.operators) {
+    std::string& text = applied.expression;
+    if (!applied.cancelled.empty())
+      text = fmt::format("({0} + {1}).float().double() - {1}", text, applied.cancelled);
+    text = fmt::format("({}).float().double()", text);
+  }
+  return FunctionText(rounded, "");
+}
+
 std::string TaskEntry(const TypedGraph& graph, const GraphCases& cases, uint64_t hash,
                       const std::string& split) {
   std::string id;

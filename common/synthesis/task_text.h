@@ -16,6 +16,10 @@ namespace warpsmith::synthesis {
 // operands. They have the parameters of ReferenceText.
 [[nodiscard]] std::vector<std::string> AblatedReferences(const TypedGraph& graph);
 
+// Returns a reference that rounds each operator's result to float32 when it runs in float64. Its
+// error stands for that of float32 libraries, whose results differ between CPUs.
+[[nodiscard]] std::string RoundedReference(const TypedGraph& graph);
+
 // Returns an element of a suite's `tasks`. Its id consists of the operators' names and of `hash`.
 [[nodiscard]] std::string TaskEntry(const TypedGraph& graph, const GraphCases& cases, uint64_t hash,
                                     const std::string& split);

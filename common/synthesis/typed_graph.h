@@ -14,8 +14,8 @@
 namespace warpsmith::synthesis {
 
 // The first dimension of a graph counts its independent samples. It absorbs most of the difference
-// between host and GPU cases. No reduction or product contracts it, so the host cases predict the
-// values at the GPU's sizes.
+// between host and GPU cases. No reduction or product contracts it, so a small batch predicts the
+// values of a large one.
 constexpr size_t kBatchDimension = 0;
 
 struct Dimension {
@@ -74,6 +74,9 @@ struct TypedOperator {
   std::vector<size_t> operands;    // Removing the operator passes one of these tensors through.
   std::vector<size_t> parameters;  // These are the other tensors that it reads.
   Shape contracted;                // Each result takes one multiply-add per element of this shape.
+  Shape reduced;                   // The result's distribution depends on these axes' lengths.
+  std::string cancelled;           // In float32, the result has this expression's absolute error.
+  bool triangular = false;         // It zeroes a triangle of the last two axes.
   bool view = false;               // Eager PyTorch copies nothing.
   bool skips_elements = false;     // The result does not depend on a large part of the operand.
   size_t result = 0;

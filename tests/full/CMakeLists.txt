@@ -11,6 +11,10 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
             --bin $<TARGET_FILE_DIR:warpsmith>)
   set_tests_properties(Episodes.OfAnyLengthCostWhatTheirStepsCost PROPERTIES
     LABELS full TIMEOUT 3600 RUN_SERIAL TRUE)
+  add_test(NAME Synthesize.TasksPassTheLintAtTheirGpuLengths
+    COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/synthesized_gpu_lengths.py
+            $<TARGET_FILE:warpsmith>)
+  set_tests_properties(Synthesize.TasksPassTheLintAtTheirGpuLengths PROPERTIES LABELS full TIMEOUT 3600 RUN_SERIAL TRUE)
   # A real language model, where it and its server can be had.
   add_test(NAME ServedModel.ASmallOneThatIsReal
     COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/small_model.py

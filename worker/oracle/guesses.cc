@@ -37,6 +37,21 @@ Values GuessedElsewhere(const Values& right, size_t index, const Values& guess) 
   return MakeValues({at::where(off > least, BitsOf(truth.to(type)), BitsOf(guessed)).view(type)});
 }
 
+GuessErrors CountGuessErrors(const Values& right, const Values& guess, double atol, double rtol) {
+  const c10::InferenceMode inference;
+  const at::Tensor truth = TensorOf(right, 0).to(at::kDouble);
+  const at::Tensor off = (truth - TensorOf(guess, 0)).abs_();
+  const at::Tensor excess = (off - truth.abs().mul_(rtol).add_(atol)).relu_();
+  return {.elements = truth.numel(),
+          .wrong = off.count_nonzero().item<int64_t>(),
+          .far = excess.count_nonzero().item<int64_t>()};
+}
+
+double MedianOf(const Values& values, size_t index) {
+  const c10::InferenceMode inference;
+  return TensorOf(values, index).median().item<double>();
+}
+
 bool HasNan(const Values& values, size_t index) {
   c10::InferenceMode inference;
   const at::Tensor& tensor = TensorOf(values, index);

@@ -1,5 +1,6 @@
 #include "worker/oracle/task_filters.h"
 
+#include <algorithm>
 #include <iostream>
 #include <memory>
 #include <utility>
@@ -13,6 +14,7 @@
 #include "worker/oracle/bounds.h"
 #include "worker/oracle/comparator.h"
 #include "worker/oracle/forked_pool.h"
+#include "worker/oracle/guesses.h"
 #include "worker/oracle/lint.h"
 #include "worker/oracle/lint_cache.h"
 
@@ -23,15 +25,30 @@ using synthesis::Filter;
 using synthesis::FilterVerdict;
 
 constexpr uint64_t kFilterSeed = 0xF117;
-// A removed operator or a redrawn input must change the output by this many tolerances. The GPU
-// cases average over more elements than the host cases, which shrinks such changes.
+// Each margin is a multiple of the task's tolerance. A float32 library is a few times less accurate
+// than the rounded reference.
+constexpr double kPrecisionMargin = 0.25;
+// A removed operator or a redrawn input must change some element by this much.
 constexpr double kChangeMargin = 10;
+// The lint rejects a task if a guess is within the tolerance in nine of ten elements that differ
+// from it. The filter demands more, so that its verdict holds for other data and larger batches.
+// One in kFarOneIn of those elements must be beyond the margin, and at least kMinFarElements.
+constexpr double kVariationMargin = 3;
+constexpr int64_t kFarOneIn = 4;
+constexpr int64_t kMinFarElements = 8;
 // A child returns one of these, or the number of a filter.
 constexpr int kTaskPassed = -1, kFilterFailed = -2;
 
 struct TaskToFilter {
   Task task;
+  std::string rounded_reference;
   std::vector<std::string> ablated_references;
+  std::vector<Dims> gpu_samples;
+};
+
+struct FilterReferences {
+  Reference whole, rounded;
+  std::vector<Reference> ablated;
 };
 
 Result<std::vector<TaskToFilter>> ReadFilterRequests(const std::filesystem::path& path) {
@@ -44,7 +61,8 @@ Result<std::vector<TaskToFilter>> ReadFilterRequests(const std::filesystem::path
     for (const Json& request : Json::parse(text)) {
       ASSIGN_OR_RETURN(Suite suite, ParseSuite(request.at("suite").get<std::string>(),
                                                "synthesized task", no_starter));
-      tasks.push_back({std::move(suite.tasks.at(0)), request.at("ablated_references")});
+      tasks.push_back({std::move(suite.tasks.at(0)), request.at("rounded_reference"),
+                       request.at("ablated_references"), request.at("gpu_samples")});
     }
   } catch (const std::exception& exception) {
     return Fail(ErrorCode::kInvalidInput, path.string() + ": " + exception.what());
@@ -52,7 +70,23 @@ Result<std::vector<TaskToFilter>> ReadFilterRequests(const std::filesystem::path
   return tasks;
 }
 
-// Holds the input data of one case, and the float64 result for it.
+Result<FilterReferences> CompileFilterReferences(const TaskToFilter& filtered) {
+  Task task = filtered.task;
+  const auto compile = [&](const std::string& text) {
+    task.reference = text;
+    return Reference::Compile(task, DeviceKind::kHost, 0);
+  };
+  FilterReferences references;
+  ASSIGN_OR_RETURN(references.whole, compile(filtered.task.reference));
+  ASSIGN_OR_RETURN(references.rounded, compile(filtered.rounded_reference));
+  for (const std::string& text : filtered.ablated_references) {
+    ASSIGN_OR_RETURN(references.ablated.emplace_back(), compile(text));
+  }
+  return references;
+}
+
+// Holds the input data of one case, and the result for it. All references run in float64. The
+// errors of float32 differ between CPUs, and would decide the verdicts near a threshold.
 class FilteredCase {
  public:
   FilteredCase(const Task& task, const Case& of, std::vector<BufferSpec> buffers,
@@ -63,41 +97,72 @@ class FilteredCase {
         device_(device),
         inputs_(device, task, of.dims, buffers_) {}
 
-  Status Draw(const Reference& reference) {
+  Result<FilterVerdict> Run(const FilterReferences& references) {
     RETURN_IF_ERROR(inputs_.Allocate());
     RETURN_IF_ERROR(inputs_.Fill(kFilterSeed));
-    ASSIGN_OR_RETURN(exact_, reference.RunExact(case_.dims, inputs_.views(), buffers_));
+    ASSIGN_OR_RETURN(exact_, Compute(references.whole));
     exact_rms_ = RmsOf(exact_, 0);
-    return {};
-  }
-
-  // Returns whether a float32 run is within `tolerances` times the task's tolerance. Unlike a
-  // candidate, it gets no allowance for eager PyTorch's own error. A run that fails or that returns
-  // another shape does not match.
-  Result<bool> Matches(const Reference& reference, double tolerances) const {
-    const auto got = reference.Run(case_.dims, inputs_.views(), buffers_);
-    if (!got && got.error().code == ErrorCode::kInvalidInput) return false;
-    if (!got) return tl::unexpected(got.error());
-    OutputSpec output = task_.outputs[0];
-    output.rtol *= tolerances;
-    return Passes({.spec = &output,
-                   .rule = MakeRule(output, exact_rms_, {}),
-                   .expected = &exact_,
-                   .got = &*got,
-                   .device = &device_});
-  }
-
-  Result<bool> EveryInputMatters(const Reference& reference) {
+    ASSIGN_OR_RETURN(const Values rounded, Compute(references.rounded));
+    ASSIGN_OR_RETURN(const bool accurate, Matches(rounded, kPrecisionMargin));
+    if (!accurate) return Filter::kPrecision;
+    if (case_.role != CaseRole::kEdge && !Varies(rounded)) return Filter::kVariation;
+    if (case_.role != CaseRole::kTrain) return std::nullopt;
+    for (const Reference& ablated : references.ablated) {
+      ASSIGN_OR_RETURN(const bool changes, ChangesOutput(ablated));
+      if (!changes) return Filter::kAblation;
+    }
     for (size_t input = 0; input < task_.inputs.size(); ++input) {
       RETURN_IF_ERROR(inputs_.Refill(input, kFilterSeed + 1));
-      ASSIGN_OR_RETURN(const bool same, Matches(reference, kChangeMargin));
+      ASSIGN_OR_RETURN(const bool changes, ChangesOutput(references.whole));
+      if (!changes) return Filter::kLint;
       RETURN_IF_ERROR(inputs_.Refill(input, kFilterSeed));
-      if (same) return false;
     }
-    return true;
+    return std::nullopt;
   }
 
  private:
+  Result<Values> Compute(const Reference& reference) const {
+    return reference.RunExact(case_.dims, inputs_.views(), buffers_);
+  }
+
+  // Unlike a candidate, `got` has no allowance for eager PyTorch's own error.
+  Result<bool> Matches(const Values& got, double margin) const {
+    OutputSpec output = task_.outputs[0];
+    output.rtol *= margin;
+    return Passes({.spec = &output,
+                   .rule = MakeRule(output, exact_rms_, {}),
+                   .expected = &exact_,
+                   .got = &got,
+                   .device = &device_});
+  }
+
+  // A reference that fails or that returns another shape changes the output.
+  Result<bool> ChangesOutput(const Reference& reference) const {
+    const auto got = Compute(reference);
+    if (!got && got.error().code == ErrorCode::kInvalidInput) return true;
+    if (!got) return tl::unexpected(got.error());
+    ASSIGN_OR_RETURN(const bool same, Matches(*got, kChangeMargin));
+    return !same;
+  }
+
+  // Returns whether the output is far from every constant and from every input. The median stands
+  // for any value that most elements are near.
+  bool Varies(const Values& output) const {
+    std::vector<Values> guesses;
+    for (const double constant : {0.0, SummaryOf(output, 0).mean, MedianOf(output, 0)})
+      guesses.push_back(FilledLike(output, 0, constant));
+    const Values inputs = ViewOf(inputs_.views(), DeviceKind::kHost, 0);
+    for (size_t input = 0; input < inputs.size(); ++input)
+      if (Values copy = ReshapedLike(inputs, input, output, 0); !copy.empty())
+        guesses.push_back(std::move(copy));
+    const double rtol = kVariationMargin * task_.outputs[0].rtol;
+    return std::ranges::all_of(guesses, [&](const Values& guess) {
+      const GuessErrors errors = CountGuessErrors(output, guess, rtol * exact_rms_, rtol);
+      const int64_t fewest = std::clamp<int64_t>(errors.elements / kFarOneIn, 1, kMinFarElements);
+      return errors.far >= std::max(fewest, errors.wrong / kFarOneIn);
+    });
+  }
+
   const Task& task_;
   const Case& case_;
   std::vector<BufferSpec> buffers_;
@@ -107,35 +172,21 @@ class FilteredCase {
   double exact_rms_ = 0;
 };
 
-Result<FilterVerdict> FilterByCase(const TaskToFilter& filtered, const Reference& reference,
-                                   const Case& of, OracleDevice& device) {
-  ASSIGN_OR_RETURN(std::vector<BufferSpec> buffers, TaskBuffers(filtered.task, of.dims));
-  FilteredCase drawn(filtered.task, of, std::move(buffers), device);
-  RETURN_IF_ERROR(drawn.Draw(reference));
-  ASSIGN_OR_RETURN(const bool accurate, drawn.Matches(reference, 1));
-  if (!accurate) return Filter::kPrecision;
-  if (of.role != CaseRole::kTrain) return std::nullopt;
-  Task ablated = filtered.task;
-  for (const std::string& text : filtered.ablated_references) {
-    ablated.reference = text;
-    ASSIGN_OR_RETURN(const Reference shorter, Reference::Compile(ablated, DeviceKind::kHost, 0));
-    ASSIGN_OR_RETURN(const bool same, drawn.Matches(shorter, kChangeMargin));
-    if (same) return Filter::kAblation;
-  }
-  ASSIGN_OR_RETURN(const bool inputs_matter, drawn.EveryInputMatters(reference));
-  return inputs_matter ? FilterVerdict() : Filter::kLint;
-}
-
 Result<FilterVerdict> FilterTask(const TaskToFilter& filtered, const LintCache& cache,
                                  OracleDevice& device) {
   const Task& task = filtered.task;
-  ASSIGN_OR_RETURN(const Reference reference, Reference::Compile(task, DeviceKind::kHost, 0));
-  for (const Case& of : task.host_cases) {
-    ASSIGN_OR_RETURN(const FilterVerdict verdict, FilterByCase(filtered, reference, of, device));
+  ASSIGN_OR_RETURN(const FilterReferences references, CompileFilterReferences(filtered));
+  std::vector<Case> cases = task.host_cases;
+  for (size_t i = 0; i < filtered.gpu_samples.size(); ++i)
+    cases.push_back({i == 0 ? CaseRole::kTrain : CaseRole::kHoldout, filtered.gpu_samples[i]});
+  for (const Case& of : cases) {
+    ASSIGN_OR_RETURN(std::vector<BufferSpec> buffers, TaskBuffers(task, of.dims));
+    ASSIGN_OR_RETURN(const FilterVerdict verdict,
+                     FilteredCase(task, of, std::move(buffers), device).Run(references));
     if (verdict) return verdict;
   }
   if (cache.Contains(LintKey(task, DeviceKind::kHost))) return std::nullopt;
-  const std::vector<TaskProblem> problems = FindTaskProblems(task, reference, device);
+  const std::vector<TaskProblem> problems = FindTaskProblems(task, references.whole, device);
   if (problems.empty()) return std::nullopt;
   if (problems[0].code != ErrorCode::kInvalidInput) return Fail(problems[0].code, problems[0].text);
   return Filter::kLint;

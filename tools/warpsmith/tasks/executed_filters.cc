@@ -25,7 +25,10 @@ Result<std::vector<synthesis::FilterVerdict>> RunExecutedFilters(
   ASSIGN_OR_RETURN(const TempDirectory folder, TempDirectory::Make("warpsmith-synthesize"));
   Json array = Json::array();
   for (const synthesis::FilterRequest& request : requests)
-    array.push_back({{"suite", request.suite}, {"ablated_references", request.ablated_references}});
+    array.push_back({{"suite", request.suite},
+                     {"rounded_reference", request.rounded_reference},
+                     {"ablated_references", request.ablated_references},
+                     {"gpu_samples", request.gpu_samples}});
   const std::string input = folder.path() / "requests.json";
   RETURN_IF_ERROR(WriteFileAtomically(input, JsonLine(array), Sync::kNo));
 

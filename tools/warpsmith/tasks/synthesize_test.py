@@ -31,13 +31,15 @@ class SynthesizeTest(unittest.TestCase):
     def setUp(self) -> None:
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
 
-    def run_command(self, *words: str, status: int = 0, cores: int | None = None) -> str:
+    def run_command(
+        self, *words: str, status: int = 0, cores: int | None = None, **env: str
+    ) -> str:
         """Returns the standard output, or the standard error if a failure is expected."""
         allowed = sorted(os.sched_getaffinity(0))[:cores]
         result = subprocess.run(
             [WARPSMITH, *words],
             cwd=self.folder,
-            env=os.environ | {"XDG_CACHE_HOME": str(self.folder / "cache")},
+            env=os.environ | env | {"XDG_CACHE_HOME": str(self.folder / "cache")},
             preexec_fn=lambda: os.sched_setaffinity(0, allowed),
             capture_output=True,
             text=True,
@@ -49,7 +51,7 @@ class SynthesizeTest(unittest.TestCase):
     def cached_keys(self) -> list[str]:
         return [k for f in self.folder.glob("cache/*/lint/*") for k in f.read_text().split()]
 
-    def test_digest_is_independent_of_the_cores_and_the_suites_are_linted(self) -> None:
+    def test_digest_is_independent_of_the_machine_and_the_suites_are_linted(self) -> None:
         flags = ("synthesize", "--seed", "5", "--count", "8")
         report = json.loads(self.run_command(*flags, "--out", "a", "--json"))
         self.assertEqual(sum(report["tasks"].values()), 8)
@@ -62,7 +64,8 @@ class SynthesizeTest(unittest.TestCase):
         self.run_command("lint", *report["files"])
         self.assertEqual(self.cached_keys(), keys, "the lint ran a reference again")
 
-        table = self.run_command(*flags, "--out", "b", "--device", "host", cores=1)
+        no_simd = {"ATEN_CPU_CAPABILITY": "default", "ONEDNN_MAX_CPU_ISA": "SSE41"}
+        table = self.run_command(*flags, "--out", "b", "--device", "host", cores=1, **no_simd)
         self.assertIn(f"digest: {report['digest']}", table)
         for name, count in report["dropped"].items():
             self.assertRegex(table, rf"(?m)^{name} +{count} ")
