@@ -2,8 +2,11 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include "common/model/outcome.h"
+#include "worker/sandbox/sandbox.h"
 
 namespace warpsmith {
 namespace {
@@ -22,6 +25,19 @@ TEST(TritonCompiler, DoesNotBlameTheKernelIfTritonIsMissing) {
   const CompileReply reply = compiler.Compile({.architecture = "sm_90a", .triton = TritonKernel{}});
   EXPECT_EQ(std::get<Outcome>(reply.result),
             Outcome(Infrastructure{InfrastructureKind::kInternal, "install it"}));
+}
+
+TEST(TritonCompiler, ItsFilesFitInAPrivateRoot) {
+  if (!ProbeSandbox().value().private_root.value()) GTEST_SKIP() << "no user namespaces here";
+  // As for the system's Python, the interpreter lies in a folder that is readable already.
+  const TritonCompiler compiler(TritonInstallation{.interpreter = "/usr/bin/env",
+                                                   .packages = "/usr/share",
+                                                   .standard_library = "/usr/lib/python3"});
+  const pid_t child = fork();
+  if (child == 0) _exit(ApplyPrivateRoot({.readable = compiler.Files()}).empty() ? 0 : 1);
+  int status = -1;
+  ASSERT_EQ(waitpid(child, &status, 0), child);
+  EXPECT_EQ(status, 0);
 }
 
 TEST(TritonCompiler, ScreensTheTextBeforeTritonReadsIt) {

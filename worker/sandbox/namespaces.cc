@@ -27,31 +27,46 @@ bool WriteText(const char* path, const std::string& text) {
          write(fd.get(), text.data(), text.size()) == static_cast<ssize_t>(text.size());
 }
 
-// Makes `target` so that `source` can be mounted on it.
-std::string MakePlace(const fs::path& source, const fs::path& target) {
+// Creates `target` as a folder or file like `source`. An existing target belongs to an earlier
+// mount, which may be read-only.
+std::string MakeMountPoint(const fs::path& source, const fs::path& target) {
   std::error_code error;
-  if (fs::is_directory(source, error)) {
-    fs::create_directories(target, error);
-    return error ? target.string() + ": " + error.message() : "";
+  if (fs::exists(fs::symlink_status(target, error))) return "";
+  const int made = fs::is_directory(source, error) ? mkdir(target.c_str(), 0755)
+                                                   : mknod(target.c_str(), S_IFREG | 0600, 0);
+  return made == 0 ? "" : Because(target);
+}
+
+// Resolves `path`, starting at `resolved`, and repeats each folder and symbolic link on its way
+// under `root`. The kernel must never follow a link under `root` before pivot_root, because an
+// absolute link would lead back to the old root. The path must exist, which rules out loops.
+std::string MirrorPath(const fs::path& root, const fs::path& path, fs::path& resolved) {
+  for (const fs::path& name : path) {
+    if (name.empty() || name == ".") continue;
+    const fs::path next = name == ".." ? resolved.parent_path() : resolved / name;
+    const fs::path target = root / next.relative_path();
+    std::error_code error;
+    const fs::path link = fs::read_symlink(next, error);
+    if (error) {
+      resolved = next;
+      if (std::string problem = MakeMountPoint(next, target); !problem.empty()) return problem;
+      continue;
+    }
+    if (!fs::is_symlink(target, error) && symlink(link.c_str(), target.c_str()) != 0)
+      return Because(target);
+    if (std::string problem = MirrorPath(root, link, resolved); !problem.empty()) return problem;
   }
-  fs::create_directories(target.parent_path(), error);
-  UniqueFd fd(open(target.c_str(), O_CREAT | O_WRONLY | O_CLOEXEC, 0600));
-  return fd.valid() ? "" : Because(target);
+  return "";
 }
 
 std::string Bind(const fs::path& root, const fs::path& path, unsigned long flags) {
   std::error_code error;
-  fs::path target = root / path.relative_path();
-  const bool linked = fs::is_symlink(fs::symlink_status(path, error));
-  if (linked && fs::is_directory(root / fs::canonical(path, error).relative_path(), error)) {
-    // /lib on a merged /usr: the same link, to the same relative or absolute place in the new root.
-    fs::create_directories(target.parent_path(), error);
-    fs::copy_symlink(path, target, error);
-    return "";
-  }
   if (!fs::exists(path, error)) return "";
-  if (std::string problem = MakePlace(path, target); !problem.empty()) return problem;
-  if (mount(path.c_str(), target.c_str(), nullptr, MS_BIND | MS_REC, nullptr) != 0) {
+  fs::path source;
+  if (std::string problem = MirrorPath(root, fs::absolute(path, error), source); !problem.empty())
+    return problem;
+  const fs::path target = root / source.relative_path();
+  if (mount(source.c_str(), target.c_str(), nullptr, MS_BIND | MS_REC, nullptr) != 0) {
     return Because("bind " + path.string());
   }
   struct statvfs about {};  // what holds there already cannot be taken back

@@ -144,6 +144,44 @@ TEST_F(Sandbox, APrivateRootHoldsWhatIsReachedThroughLinks) {
   EXPECT_EQ(status, 0);
 }
 
+TEST_F(Sandbox, APrivateRootTakesOverlappingPathsInAnyOrder) {
+  if (InChild([&] { return ApplyPrivateRoot(options_).empty() ? 0 : 1; }) != 0)
+    GTEST_SKIP() << "no user namespaces here";
+  const fs::path bin = outside_.path() / "bin";
+  const fs::path opt = outside_.path() / "opt";
+  fs::create_directories(bin);
+  fs::create_directories(opt / "lib");
+  for (const fs::path& file : {bin / "tool", opt / "python", opt / "lib" / "a", opt / "lib" / "b"})
+    std::ofstream(file) << "text";
+  fs::create_symlink(opt / "python", bin / "absolute");
+  fs::create_symlink("../opt/python", bin / "relative");
+  fs::create_directory_symlink(opt / "lib", bin / "lib");
+  fs::create_symlink("missing", bin / "dangling");
+
+  struct Paths {
+    fs::path first, second, read;
+  };
+  const Paths all[] = {{bin, bin / "tool", bin / "tool"},
+                       {bin / "tool", bin / "tool", bin / "tool"},
+                       {bin, bin / "absolute", bin / "absolute"},
+                       {bin, bin / "relative", bin / "relative"},
+                       {bin, bin / "lib", bin / "lib" / "a"},
+                       {bin, bin / "lib" / "a", bin / "lib" / "a"},
+                       {opt / "lib" / "a", bin / "lib", bin / "lib" / "b"},
+                       {bin, bin / "dangling", bin / "tool"},
+                       {opt, bin / ".." / "opt" / "", bin / ".." / "opt" / "python"}};
+  for (const Paths& paths : all)
+    for (const auto& readable :
+         {std::vector{paths.first, paths.second}, std::vector{paths.second, paths.first}}) {
+      const int status = InChild([&] {
+        if (!ApplyPrivateRoot({.readable = readable}).empty()) return 1;
+        if (!CanRead(paths.read)) return 2;
+        return CanWrite(paths.read) ? 3 : TryWhetherFilesExist();
+      });
+      EXPECT_EQ(status, 0) << readable[0] << " and " << readable[1];
+    }
+}
+
 TEST_F(Sandbox, AStarterOfOthersHasNoFilesAndGivesEachAWorldOfItsOwn) {
   int status = InChild([&] {
     const SandboxReport report = LeaveFiles();
