@@ -94,6 +94,21 @@ def test_descriptors_become_tensor_maps_and_scratch_memory_or_pointers():
     assert not any(argument["tensor_maps"] for argument in launch["arguments"])
 
 
+def test_a_descriptor_made_in_a_kernel_needs_an_allocator_where_triton_needs_one(tmp_path):
+    file = edited(tmp_path, "vector_add_descriptors.py", "triton.set_allocator(", "(")
+    on_host = evaluate("vector_add", file, "--device=host", "--depth=verify")
+    for report in (compiled("vector_add", file), on_host):
+        assert report["label"] not in ("compiled", "correct")
+        assert "line 20" in report["describe"]
+        assert "Use triton.set_allocator to specify an allocator" in report["describe"]
+    # Triton's compiler asks for no scratch memory without TMA, or for an unused descriptor.
+    older = compiled("vector_add", file, "sm_80")
+    file.write_text(file.read_text().replace(" + b_tiles.load([start])", ""))
+    for report in (older, compiled("vector_add", file)):
+        assert report["label"] == "compiled", report["describe"]
+        assert report["kernels"][0]["triton"]["scratch_bytes"] == 0
+
+
 def test_num_ctas_is_the_cluster_size(tmp_path):
     file = edited(tmp_path, "half_axpy.py", "BLOCK=1024", "BLOCK=1024, num_ctas=2")
     [launch] = compiled("half_axpy", file)["plan"]["launches"]

@@ -22,6 +22,7 @@ from warpsmith.recorder.runtime import SOLUTION_DIRECTORY, current_line, located
 
 _TMA_CAPABILITY = 90  # The host device has this generation's types, such as float8.
 _TF32_DOT = re.compile(r"tt\.dot [^:\n]*inputPrecision = tf32\b[^:\n]*: tensor<[\dx]+f32>")
+_DEVICE_DESCRIPTOR = "= tt.make_tensor_descriptor "
 _INTEGERS = {
     f"{sign[0]}{bits}": f"{sign}{bits}" for sign in ("int", "uint") for bits in (8, 16, 32, 64)
 }
@@ -44,6 +45,7 @@ class Emitted:
     arguments: list[tuple[str, Any]]  # These are the ParameterType and the value of each parameter.
     bound: dict[str, Any]  # A grid function gets these arguments.
     cooperative: bool
+    needs_allocator: bool  # The launch takes scratch memory from `triton.set_allocator`.
 
 
 def _innermost_place(error: BaseException) -> tuple[int, str]:
@@ -102,7 +104,7 @@ class Frontend:
             options, *source = function._pack_args(
                 self._backend, kwargs, bound, specialization, given
             )
-            text = self._text(function, source, options)
+            text, needs_allocator = self._lower(function, source, options)
             kernel = {
                 "name": printable(function.__name__),
                 "ir": text,
@@ -114,25 +116,36 @@ class Frontend:
                 "fuse_floats": bool(options.enable_fp_fusion),
                 "tf32": bool(_TF32_DOT.search(text)),
             }
-            known[key] = kernel, bool(options.launch_cooperative_grid)
-        kernel, cooperative = known[key]
-        return Emitted(kernel, arguments, bound, cooperative)
+            known[key] = kernel, bool(options.launch_cooperative_grid), needs_allocator
+        kernel, cooperative, needs_allocator = known[key]
+        return Emitted(kernel, arguments, bound, cooperative, needs_allocator)
 
-    def _text(self, function: Any, source: list[Any], options: Any) -> str:
+    def _lower(self, function: Any, source: list[Any], options: Any) -> tuple[str, bool]:
+        """Returns the kernel's IR, and whether its launch needs an allocator.
+
+        With TMA, each descriptor that a kernel makes and uses lives in scratch memory. The host
+        device stands for a GPU with TMA.
+        """
         backend, context = self._backend, ir.context()
         ir.load_dialects(context)
         backend.load_dialects(context)
         generators = backend.get_codegen_implementation(options), backend.get_module_map()
+
+        def generate() -> Any:
+            return ASTSource(function, *source).make_ir(self.target, options, *generators, context)
+
         try:
-            module = ASTSource(function, *source).make_ir(
-                self.target, options, *generators, context
+            module = generate()
+            text = str(module)
+            needs_allocator = _DEVICE_DESCRIPTOR in text and _DEVICE_DESCRIPTOR in str(
+                backend.make_ttir(generate(), {}, options, self.target.arch)
             )
             if not self._for_gpu:
                 # These passes inline calls, and turn block pointers and descriptors into pointers.
-                backend.make_ttir(module, {}, options, _TMA_CAPABILITY - 10)
+                text = str(backend.make_ttir(module, {}, options, _TMA_CAPABILITY - 10))
         except Exception as error:
             raise FrontendError(_explain(error)) from error
-        return str(module)
+        return text, needs_allocator
 
     def _parameters(self, kind: Any, value: Any) -> Iterator[tuple[str, Any]]:
         """Flattens an argument as Triton's launcher does."""

@@ -14,6 +14,7 @@ import torch
 import triton
 import triton.language as tl
 from triton.compiler.errors import CompileTimeAssertionFailure
+from triton.runtime import _allocation
 from triton.runtime.autotuner import Autotuner
 from triton.runtime.jit import JITFunction, MockTensor, TensorWrapper
 from triton.tools.tensor_descriptor import TensorDescriptor
@@ -50,6 +51,13 @@ def _tensors(value: Any) -> Iterator[torch.Tensor]:
     yield from found(value, torch.Tensor)
     for wrapper in (*found(value, TensorWrapper), *found(value, TensorDescriptor)):
         yield from _tensors(wrapper.base)
+
+
+def _require_allocator() -> None:
+    """Raises Triton's own error if none is set. The worker allocates the scratch memory itself."""
+    allocator = _allocation._allocator.get()
+    if isinstance(allocator, _allocation.NullAllocator):
+        allocator(0, 0, None)
 
 
 class _KernelLimitError(Exception):
@@ -112,6 +120,8 @@ class _Launcher:
                 raise
             self._runtime.fail_compilation(str(error))
         if not warmup:
+            if emitted.needs_allocator:
+                _require_allocator()
             self._append(emitted, _grid(grid(emitted.bound) if callable(grid) else grid))
         return _CompiledKernel(function, kwargs)
 
