@@ -66,6 +66,39 @@ TEST_F(LanguageModelEpisodes, AWorkerWithoutTheBaselineRefusesTheRun) {
   EXPECT_TRUE(Sent<JobFailed>().at(0).policy_refuses);
 }
 
+TEST_F(LanguageModelEpisodes, ValidationGoesOnWithoutABaselineUnlessItDecidesTheReward) {
+  Welcome();
+  EpisodeJob job = Rollout(0, 1);
+  job.id.group = ValidationGroup(1, 0);
+  job.baselines = {"compile"};
+  Assign(1, job);
+  PolicyActs();
+  Happens(BaselinePrepared{JobId(1), "the compiler failed"});
+  EXPECT_TRUE(Sent<JobFailed>().empty());
+  EXPECT_EQ(evaluate_.size(), 1U);
+  job.id.group = ValidationGroup(1, 1);
+  job.reward = RewardKind::kMilestone;
+  Assign(2, job);
+  Happens(BaselinePrepared{JobId(2), "the compiler failed"});
+  EXPECT_TRUE(Sent<JobFailed>().at(0).policy_refuses);
+}
+
+TEST_F(LanguageModelEpisodes, WaitingBehindOtherBuildsPostponesTheDeadline) {
+  Welcome();
+  EpisodeJob job = Rollout(0, 1);
+  job.baselines = {"compile"};
+  Assign(1, job);
+  job.id.episode = 1;
+  Assign(2, job);
+  PassInTouch(100s);
+  sent_.clear();
+  Happens(BaselinePrepared{JobId(1)});
+  PassInTouch(10s);
+  EXPECT_TRUE(std::ranges::any_of(Sent<Progress>(), [](const Progress& one) {
+    return one.job == JobId(2) && one.extra_time == 100s;
+  }));
+}
+
 TEST_F(LanguageModelEpisodes, ThePolicyGetsTheDemonstrationAndTheTurnsLeft) {
   Welcome();
   EpisodeJob job = Rollout(0, 2);

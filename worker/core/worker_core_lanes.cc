@@ -65,10 +65,17 @@ void WorkerCore::Impl::On(Evaluated&& event) {
 }
 
 void WorkerCore::Impl::On(const BaselinePrepared& event) {
+  // An episode's wait behind other builds does not count toward its deadline while builds finish.
+  for (auto& [id, waiting] : jobs) {
+    if (waiting.episode() == nullptr || !waiting.baseline_asked || !waiting.AwaitsBaseline())
+      continue;
+    waiting.extra_time += now + waiting.longest - waiting.deadline;
+    waiting.deadline = now + waiting.longest;
+    Moved(waiting);
+  }
   WorkerJob* job = Find(event.job);
   if (!job || !job->AwaitsBaseline()) return;
-  // A run's rewards may depend on the baseline. An evaluation job's records list it as missing.
-  if (!event.problem.empty() && job->episode() != nullptr)
+  if (!event.problem.empty() && job->RequiresBaselines())
     return FailJob(job->id, InfrastructureKind::kInternal, event.problem, true);
   job->baseline_prepared = true;
   Moved(*job);
