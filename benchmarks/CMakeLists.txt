@@ -99,9 +99,10 @@ set_tests_properties(benchmark.http PROPERTIES TIMEOUT 300 LABELS benchmark)
 
 add_test(NAME benchmark.learning_statistics
          COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest -q -p no:cacheprovider
-                 ${CMAKE_CURRENT_SOURCE_DIR}/learning/comparison_test.py)
+                 ${CMAKE_CURRENT_SOURCE_DIR}/learning/comparison_test.py ${CMAKE_CURRENT_SOURCE_DIR}/learning/teacher_test.py)
 set_tests_properties(benchmark.learning_statistics PROPERTIES
-  LABELS benchmark ENVIRONMENT "PYTHONPATH=${PROJECT_SOURCE_DIR}/python/src;PYTHONDONTWRITEBYTECODE=1")
+  LABELS benchmark
+  ENVIRONMENT "PYTHONPATH=${PROJECT_SOURCE_DIR}/python/src:${PROJECT_SOURCE_DIR}/engine;PYTHONDONTWRITEBYTECODE=1")
 if(WARPSMITH_TORCH)
   # The manual runs these scripts directly, so each must find the project's Python environment itself.
   foreach(name baselines decode http learning models optimize scaling search solutions synthesize tasks training)

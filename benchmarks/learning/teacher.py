@@ -1,6 +1,8 @@
 """Times the teacher's own kernels, which need no model, as references for the learned ones."""
 
-from collections.abc import Mapping
+import math
+from collections import defaultdict
+from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
@@ -14,6 +16,8 @@ from warpsmith_engine.distill.tasks import load_tasks
 
 Choice = dict[str, str]
 """This is the name of a schedule by task."""
+Timings = dict[str, Any]
+"""These are a `task`, its `kind`, and its `speedups` by schedule."""
 
 _CONCURRENT_REQUESTS = 4
 
@@ -22,28 +26,40 @@ def _drafts(tasks: TaskSets, suite: Path) -> list[TaskDrafts]:
     return [TaskDrafts(task, tasks.device) for task in load_tasks([suite])]
 
 
-def fixed_schedules(tasks: TaskSets, table: Mapping[str, Mapping[str, Any]]) -> Choice:
-    """Gives each kind of task the schedule that is best on the judged training tasks."""
-    best = {kind: max(own, key=lambda name: own[name]["speedup"]) for kind, own in table.items()}
-    suites = tasks.sampled.values()
-    return {task.name: best[task.kind] for suite in suites for task in _drafts(tasks, suite)}
+def time_schedules(cluster: Cluster, tasks: TaskSets) -> list[Timings]:
+    """Screens every schedule of every task."""
 
-
-def fastest_schedules(cluster: Cluster, tasks: TaskSets) -> Choice:
-    """Screens every schedule of every task, and returns the fastest ones."""
-
-    def fastest(suite: Path, task: TaskDrafts) -> tuple[str, str]:
+    def timings(suite: Path, task: TaskDrafts) -> Timings:
         speedups = {
             schedule.name: cluster.screen(suite, task.name, draft.source)["speedup"]
             for schedule, draft in task.by_schedule.items()
         }
-        return task.name, max(speedups, key=speedups.__getitem__)
+        return {"task": task.name, "kind": task.kind, "speedups": speedups}
 
-    choice: Choice = {}
     with ThreadPoolExecutor(_CONCURRENT_REQUESTS) as pool:
-        for suite in tasks.sampled.values():
-            choice.update(pool.map(partial(fastest, suite), _drafts(tasks, suite)))
-    return choice
+        return [
+            one
+            for suite in tasks.sampled.values()
+            for one in pool.map(partial(timings, suite), _drafts(tasks, suite))
+        ]
+
+
+def fastest_schedules(timings: Sequence[Timings]) -> Choice:
+    return {one["task"]: max(one["speedups"], key=one["speedups"].get) for one in timings}
+
+
+def fixed_schedules(timings: Sequence[Timings]) -> Choice:
+    """Gives each kind of task the schedule with the best geometric mean on these very tasks.
+
+    A task with a failed or masked screening has no part in the choice.
+    """
+    totals: dict[str, dict[str, float]] = defaultdict(dict)
+    for one in timings:
+        complete, own = all(one["speedups"].values()), totals[one["kind"]]
+        for name, speedup in one["speedups"].items():
+            own[name] = own.get(name, 0) + (math.log(speedup) if complete else 0)
+    best = {kind: max(own, key=own.__getitem__) for kind, own in totals.items()}
+    return {one["task"]: best[one["kind"]] for one in timings}
 
 
 def screen_schedules(cluster: Cluster, tasks: TaskSets, choice: Choice) -> dict[str, Points]:

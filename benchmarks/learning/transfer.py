@@ -1,7 +1,6 @@
 """Trains the quickstart's model on synthesized tasks, and samples it on tasks that it never saw."""
 
 import itertools
-import json
 import os
 import shutil
 import subprocess
@@ -15,7 +14,7 @@ from pathlib import Path
 from experiment import SUITES, Experiment, Measured, TaskSets, local_experiment, model_entry
 from local_cluster import Points
 from saved_steps import once
-from teacher import fastest_schedules, fixed_schedules, screen_schedules
+from teacher import fastest_schedules, fixed_schedules, screen_schedules, time_schedules
 
 from warpsmith_engine.distill.tasks import is_validation, load_tasks, write_suite
 from warpsmith_engine.errors import InputError
@@ -113,16 +112,15 @@ def _sample_models(
         return experiment.sample(start_run=run)
 
     cluster = experiment.cluster
-    table = json.loads((folder / "tiny/summary.json").read_bytes())["schedules"]
-    # Choosing the fastest schedules is separate from timing them, so a lucky timing gains nothing.
-    fastest = once(folder.parent, "fastest", partial(fastest_schedules, cluster, tasks))
+    # The chosen schedules are timed again, so a lucky timing gains nothing.
+    timings = once(folder.parent, "schedules", partial(time_schedules, cluster, tasks))
     samplers: dict[str, Callable[[], dict[str, Points]]] = {
         "supervised": experiment.sample,
         "rl": partial(trained, "trloo_discounted"),
         **({"shuffled": partial(trained, "shuffled")} if control else {}),
         "supervised_greedy": partial(experiment.sample, temperature=0),
         "imitation": partial(experiment.sample, model="imitation"),
-        "fixed_schedule": partial(screen_schedules, cluster, tasks, fixed_schedules(tasks, table)),
-        "fastest_schedule": partial(screen_schedules, cluster, tasks, fastest),
+        "fixed_schedule": partial(screen_schedules, cluster, tasks, fixed_schedules(timings)),
+        "fastest_schedule": partial(screen_schedules, cluster, tasks, fastest_schedules(timings)),
     }
     return {name: once(folder, name, sample) for name, sample in samplers.items()}
