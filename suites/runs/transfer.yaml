@@ -5,7 +5,7 @@
 run: transfer
 # Rare kinds of task have a full share of this suite. Its 60 tasks recur, so most kernels are compiled only once.
 suites: [tiny/balanced.yaml]
-# The interval exceeds the run's 60 steps, so only the first and the final weights are validated.
+# The interval exceeds the run's 80 steps, so only the first and the final weights are validated.
 validation: {suites: [tasks/test-01.yaml], every_steps: 100, samples: 2, baselines: [compile]}
 policy:
   kind: trained_llm
@@ -24,12 +24,12 @@ algorithm:
   group: 4
   batch_episodes: 16
   staleness: 1
-  learning_rate: 7e-4
+  learning_rate: 1e-3
   lr_decay: linear
-  lr_decay_steps: 60
-  min_lr_ratio: 0.3
+  lr_decay_steps: 80
+  min_lr_ratio: 0.2
   checkpoint_steps: 10
 reward: hybrid
-budget: {evaluations: 960}
+budget: {evaluations: 1280}
 device: auto
 seed: 1
