@@ -226,8 +226,8 @@ TEST(GeneratedKernels, ExpensiveValuesAreCorrectInEveryCache) {
 bool HasVectorSquareRoot(const std::string& source) {
   const TempDirectory folder = TempDirectory::Make("warpsmith-disassembly-").value();
   EXPECT_TRUE(WriteText(folder.path() / "candidate", MustCompile(source).binary));
-  return RunTool({"/bin/sh", "-c", "objdump -d candidate | grep -q 'vsqrtps.*[yz]mm'"}, folder.path(),
-                 {})
+  return RunTool({"/bin/sh", "-c", "objdump -d candidate | grep -q 'vsqrtps.*[yz]mm'"},
+                 folder.path(), {})
       .ok;
 }
 
