@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "common/model/validation.h"
 #include "worker/core/testing_story.h"
 
 namespace warpsmith {

@@ -9,7 +9,12 @@
 #include "types.h"
 
 // The functions are constexpr because g++ also accepts libm's functions in constant expressions.
+// Clang, which only lints this file, cannot evaluate their built-ins at compile time.
+#ifdef __clang__
+#define WARPSMITH_INLINE __forceinline__
+#else
 #define WARPSMITH_INLINE constexpr __forceinline__
+#endif
 
 WARPSMITH_INLINE int warpsmith_int(float x) { return __builtin_bit_cast(int, x); }
 WARPSMITH_INLINE float warpsmith_float(int bits) { return __builtin_bit_cast(float, bits); }
