@@ -203,7 +203,8 @@ def test_the_first_call_without_a_kernel_names_its_cause(
     fast = dropin.apply(module, description)
     with pytest.warns(UserWarning, match=f"Gate runs no Warpsmith kernel: {cause}") as caught:
         assert kernels_run(fast, module, x, **arguments) == 0
-    assert caught[0].filename == __file__
+    # Other code may warn during the call too.
+    assert [one.filename for one in caught if "Warpsmith" in str(one.message)] == [__file__]
     assert kernels_run(fast, module, x, **arguments) == 0
 
 
