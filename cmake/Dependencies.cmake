@@ -13,6 +13,10 @@ find_package(benchmark REQUIRED)
 find_package(civetweb REQUIRED)
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(zmq REQUIRED IMPORTED_TARGET libzmq)
+# Only the first configuration moves libzmq's -isystem flag to its include directories. The cached values keep the
+# flags the same in later configurations, which would otherwise recompile every user of the library.
+set_target_properties(PkgConfig::zmq PROPERTIES
+  INTERFACE_INCLUDE_DIRECTORIES "$CACHE{zmq_INCLUDE_DIRS}" INTERFACE_COMPILE_OPTIONS "$CACHE{zmq_CFLAGS_OTHER}")
 pkg_check_modules(hiredis REQUIRED IMPORTED_TARGET hiredis)
 pkg_check_modules(sqlite3 REQUIRED IMPORTED_TARGET sqlite3)
 pkg_check_modules(prometheus REQUIRED IMPORTED_TARGET prometheus-cpp-core)
