@@ -396,8 +396,9 @@ void Coordinator::AbandonRun(TimePoint now, TrainingRun& run, RunState state,
   if (run.validation.Abandon()) Put(run.validation.Change());
   CancelEpisodes(run, state == RunState::kFailed ? "its run failed" : "its run was cancelled");
   EndRun(now, run, state, problem);
+  // A worker leases many confirmations ahead, which would occupy its device long after a cancel.
   for (const JobId id : std::set(run.finals.jobs))
-    if (Job& job = *jobs_.Find(id); job.state == JobState::kQueued)
+    if (Job& job = *jobs_.Find(id); job.state == JobState::kQueued || state == RunState::kCancelled)
       CancelList(now, job, "its run ended");
 }
 

@@ -2,7 +2,7 @@
 // they are (BestOfTask), and each becomes a list of one candidate, which costs none of the budget.
 // Once all have ended the store is asked again, since one that did not survive makes room for the
 // next best; when it names nobody new, the run's finals are through. Whatever a restart forgets is
-// asked for again. A cancel of the run ends the asking and leaves alone what is under way.
+// asked for again. Cancelling the run also cancels its confirmations.
 // A large run does all this for one page of its tasks after another.
 #include "common/model/device_kind.h"
 #include "common/model/outcome.h"

@@ -251,28 +251,17 @@ TEST_F(FinalistsTest, NobodyWaitsForEverForADeviceThatIsGone) {
   EXPECT_TRUE(IsInfrastructure(BestOf(run).confirmation->outcome));
 }
 
-TEST_F(FinalistsTest, ACancelLeavesAConfirmationThatIsUnderWayAloneAndBeginsNone) {
-  Joins(kAnna, {Gpu("one")});
-  const RunId run = Searches(kAnna, 4);
-  const AssignJob job = Assigned(kAnna);
-  EXPECT_EQ(std::get<RunStatus>(Ask(CancelRun{run})).state, RunState::kCancelled);
-  EXPECT_TRUE(Heard<CancelJob>(kAnna).empty());
-  Judges(kAnna, job, WrongOutput{});
-  EXPECT_EQ(StatusOf(run).state, RunState::kCancelled);
-  EXPECT_TRUE(Heard<AssignJob>(kAnna).empty());
-  EXPECT_EQ(BestOf(run).candidate, "candidate 2");
-  EXPECT_FALSE(BestOf(run).confirmation);
-}
-
-TEST_F(FinalistsTest, WhatIsLeftOfACancelledRunCanBeCancelledToo) {
+TEST_F(FinalistsTest, CancellingARunCancelsItsLeasedConfirmations) {
   Joins(kAnna, {Gpu("one")});
   const RunId run = Searches(kAnna, 4);
   const AssignJob job = Assigned(kAnna);
   EXPECT_THAT(std::get<RequestFailed>(Ask(CancelEvaluation{job.job})).why, HasSubstr("cancel 1"));
-  Ask(CancelRun{run});
-  EXPECT_EQ(std::get<JobStatus>(Ask(CancelEvaluation{job.job})).state, "cancelled");
+  EXPECT_EQ(std::get<RunStatus>(Ask(CancelRun{run})).state, RunState::kCancelled);
   EXPECT_EQ(Heard<CancelJob>(kAnna).size(), 1u);
   EXPECT_EQ(core->jobs().counts().queued + core->jobs().counts().leased, 0);
+  EXPECT_TRUE(Heard<AssignJob>(kAnna).empty());
+  EXPECT_EQ(BestOf(run).candidate, "candidate 2");
+  EXPECT_FALSE(BestOf(run).confirmation);
   EXPECT_TRUE(std::holds_alternative<RunStatus>(Ask(DeleteRun{run})));
 }
 
