@@ -39,9 +39,8 @@ class Experiment:
     def __init__(self, cluster: Cluster, seed: int, tasks: TaskSets) -> None:
         self.cluster, self._seed, self._tasks = cluster, seed, tasks
 
-    def supervised_start(self, model: str = "tiny", *flags: str) -> None:
-        seed = f"--seed={self._seed}"
-        self.cluster.call("tiny-model", self._tasks.training, model, seed, *flags)
+    def supervised_start(self) -> None:
+        self.cluster.call("tiny-model", self._tasks.training, "tiny", f"--seed={self._seed}")
 
     def training_spec(self, run_file: str, **algorithm: object) -> dict[str, Any]:
         """Returns a shipped run without its validation, so that it never sees a held-out task."""
@@ -51,11 +50,15 @@ class Experiment:
         return spec
 
     def train(self, spec: dict[str, Any]) -> tuple[int, Curve]:
-        """Returns the number of the completed run, and its training curve."""
+        """Returns the number of the ended run, and its training curve."""
         began, seconds = time.monotonic(), [0.0]
         [run] = self.cluster.submit(spec)
         for status in self.cluster.poll(run, until={"complete"}):
             seconds += [time.monotonic() - began] * (status["version"]["step"] + 1 - len(seconds))
+            trained = status["trajectories_consumed"] == status["trajectories_accepted"]
+            if trained and status["state"] == "finishing":
+                self.cluster.skip_confirmations(run)
+                break
         steps = self.cluster.history(run)["steps"]
         return run, [(seconds[one["step"]], one["mean_reward"]) for one in steps if one["episodes"]]
 

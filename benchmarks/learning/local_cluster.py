@@ -72,7 +72,7 @@ class Cluster:
         return {**place, "outcome": next(iter(result.outcome), "infrastructure"), **figures}
 
     def skip_confirmations(self, run: int) -> None:
-        """Ends a run whose samples are complete. Its confirmations would add no sample."""
+        """Ends a finishing run. Its confirmations would add no sample and no training step."""
         self.call("cancel", str(run), check=False)  # This fails if the run has ended meanwhile.
 
 

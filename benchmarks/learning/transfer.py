@@ -1,6 +1,7 @@
 """Trains the quickstart's model on synthesized tasks, and samples it on tasks that it never saw."""
 
 import itertools
+import json
 import os
 import shutil
 import subprocess
@@ -12,15 +13,16 @@ from functools import partial
 from pathlib import Path
 
 from experiment import SUITES, Experiment, Measured, TaskSets, local_experiment, model_entry
-from local_cluster import Points
+from local_cluster import Points, local_cluster
 from saved_steps import once
 from teacher import fastest_schedules, fixed_schedules, screen_schedules, time_schedules
 
 from warpsmith_engine.distill.tasks import is_validation, load_tasks, write_suite
 from warpsmith_engine.errors import InputError
 
-# tools/quickstart synthesizes the same tasks.
+# tools/quickstart synthesizes and judges the same tasks.
 _SYNTHESIS = ("--seed=1", "--count=1250", "--families=elementwise,reduction")
+_JUDGED_TASKS = "--sample=16"
 _TEST_SYNTHESIS = ("--seed=2", "--count=1500", "--families=elementwise,reduction")
 _HELD_OUT_TASKS = 100
 _SAMPLED_TRAINING_TASKS = 16
@@ -34,14 +36,14 @@ def measure_transfer(
         raise InputError(f"{folder} holds a benchmark on the device {earlier}")
     tasks = _task_sets(program, folder, device)
     _build_baselines(folder / "baselines", tasks)
+    _supervised_starts(program, folder, seeds, tasks)
     found: Measured = {name: defaultdict(dict) for name in tasks.sampled}
     for seed in seeds:
-        own = folder / f"seed-{seed}"
-        own.mkdir(exist_ok=True)
-        models = map(model_entry, ("tiny", "imitation"))
+        own, first = folder / f"seed-{seed}", seed == seeds[0]
+        _share_compile_cache(own, folder / "compiled")
+        models = map(model_entry, ("tiny", "imitation") if first else ("tiny",))
         with local_experiment(program, own, seed, tasks, *models) as experiment:
-            _supervised_starts(experiment, own, folder / "verdicts.jsonl")
-            for model, samples in _sample_models(experiment, own, tasks, control).items():
+            for model, samples in _sample_models(experiment, own, tasks, control, first).items():
                 for name, points in samples.items():
                     found[name][model][seed] = points
     return found
@@ -85,25 +87,41 @@ def _build_baselines(folder: Path, tasks: TaskSets) -> None:
     os.environ["WARPSMITH_BASELINES"] = str(folder)
 
 
-def _supervised_starts(experiment: Experiment, folder: Path, verdicts: Path) -> None:
-    """Trains both models side by side. All models share one judged sample, in `verdicts`."""
-    if not verdicts.exists():
-        shutil.rmtree(folder / "sample", ignore_errors=True)
-        experiment.supervised_start("sample", "--steps=1")
-        (folder / "sample/verdicts.jsonl").rename(verdicts)
+def _share_compile_cache(cluster_folder: Path, cache: Path) -> None:
+    """All seeds sample mostly the same kernels, which then compile only once."""
+    settings = cluster_folder / "runs/default/worker.toml"
+    settings.parent.mkdir(parents=True, exist_ok=True)
+    lines = f"cache_directory = {json.dumps(str(cache))}\nbaseline_builders = 1\n"
+    settings.write_text(lines, encoding="utf-8")
 
-    def train(model: str, flags: list[str]) -> None:
-        if not (folder / model / "summary.json").exists():
-            (folder / model).mkdir(exist_ok=True)
-            shutil.copy(verdicts, folder / model)
-            experiment.supervised_start(model, *flags)
 
-    with ThreadPoolExecutor() as pool:
-        list(pool.map(train, ("tiny", "imitation"), ([], ["--fastest"])))
+def _supervised_starts(program: Path, folder: Path, seeds: range, tasks: TaskSets) -> None:
+    """Trains one model per core. All models share one judged sample."""
+    wanted = {folder / f"seed-{seed}/tiny": [f"--seed={seed}"] for seed in seeds}
+    wanted[folder / f"seed-{seeds[0]}/imitation"] = [f"--seed={seeds[0]}", "--fastest"]
+    missing = [model for model in wanted if not (model / "summary.json").exists()]
+    if not missing:
+        return
+    scratch, verdicts = folder / "judge", folder / "verdicts.jsonl"
+    _share_compile_cache(scratch, folder / "compiled")
+    with local_cluster(program, scratch, [], tasks.device) as cluster:
+        tiny_model = partial(cluster.call, "tiny-model", _JUDGED_TASKS, tasks.training)
+        if not verdicts.exists():
+            shutil.rmtree(scratch / "sample", ignore_errors=True)
+            tiny_model("sample", "--steps=1")
+            (scratch / "sample/verdicts.jsonl").rename(verdicts)
+
+        def train(model: Path) -> None:
+            model.mkdir(parents=True, exist_ok=True)
+            shutil.copy(verdicts, model)
+            tiny_model(model, *wanted[model])
+
+        with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
+            list(pool.map(train, missing))
 
 
 def _sample_models(
-    experiment: Experiment, folder: Path, tasks: TaskSets, control: bool
+    experiment: Experiment, folder: Path, tasks: TaskSets, control: bool, first_seed: bool
 ) -> dict[str, dict[str, Points]]:
     def trained(advantage: str) -> dict[str, Points]:
         spec = experiment.training_spec("transfer", advantage=advantage)
@@ -118,9 +136,11 @@ def _sample_models(
         "supervised": experiment.sample,
         "rl": partial(trained, "trloo_discounted"),
         **({"shuffled": partial(trained, "shuffled")} if control else {}),
-        "supervised_greedy": partial(experiment.sample, temperature=0),
-        "imitation": partial(experiment.sample, model="imitation"),
         "fixed_schedule": partial(screen_schedules, cluster, tasks, fixed_schedules(timings)),
-        "fastest_schedule": partial(screen_schedules, cluster, tasks, fastest_schedules(timings)),
     }
+    if first_seed:  # The exit status does not depend on these rows.
+        fastest = fastest_schedules(timings)
+        samplers["fastest_schedule"] = partial(screen_schedules, cluster, tasks, fastest)
+        samplers["supervised_greedy"] = partial(experiment.sample, temperature=0)
+        samplers["imitation"] = partial(experiment.sample, model="imitation")
     return {name: once(folder, name, sample) for name, sample in samplers.items()}
