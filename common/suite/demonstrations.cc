@@ -46,7 +46,11 @@ bool HoldsConversations(std::string_view head) {
   if (head.starts_with("PAR1")) return true;
   head.remove_prefix(std::min(head.find_first_not_of(" \t\r\n\xef\xbb\xbf"), head.size()));
   const auto first = nlohmann::json::parse(head.substr(0, head.find('\n')), nullptr, false);
-  return first.is_object() && first.contains("messages") && !first.contains("candidates");
+  if (!first.is_object() || first.contains("candidates")) return false;
+  // The engine's conversation_formats.py reads these formats.
+  return first.contains("messages") || first.contains("conversations") ||
+         (first.contains("prompt") && first.contains("completion")) ||
+         (first.contains("instruction") && first.contains("output"));
 }
 
 Result<std::vector<std::string>> AddDemonstrations(std::string_view text, std::string_view file,

@@ -136,6 +136,10 @@ TEST(RecipeFile, DamagedFilesAreReadOrRejected) {
 TEST(RecipeFile, TellsConversationsFromKernelsByTheFirstLine) {
   EXPECT_TRUE(HoldsConversations("PAR1\x15"));
   EXPECT_TRUE(HoldsConversations("\xef\xbb\xbf\r\n{\"id\": 1, \"messages\": []}\r\n{\"mess"));
+  for (const char* head : {R"({"conversations": []})", R"({"prompt": "a", "completion": "b"})",
+                           R"({"instruction": "a", "output": "b"})"})
+    EXPECT_TRUE(HoldsConversations(head)) << head;
+  EXPECT_FALSE(HoldsConversations(R"({"task": "a", "prompt": "b"})"));
   for (const char* head : {kLines, "", "[]", R"({"task": "a", "candidates": [], "messages": []})"})
     EXPECT_FALSE(HoldsConversations(head)) << head;
 }

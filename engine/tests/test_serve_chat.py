@@ -47,6 +47,16 @@ def exchange(base: Path, reply: str, **fields: object) -> tuple[str, Json]:
     return str(tokenizer.decode(sequence.prompt)), codec.decode(request, sequence)["choices"][0]
 
 
+def test_stops_at_the_end_of_a_turn_that_is_no_eos_token(tiny_base: Path) -> None:
+    tokenizer = load_tokenizer(str(tiny_base))
+    tokenizer.eos_token = "<|start|>"
+    codec = ChatCodec(tokenizer, ModelLimits(512, 300, frozenset()))
+    sequence = codec.encode(parse_chat_request({"messages": [USER]}, "m"), None)
+    for token in tokenizer.encode("y<|end|>"):
+        sequence.append(token, -1.0)
+    assert sequence.finish_reason == "stop"
+
+
 def test_rejects_tokens_without_an_embedding(tiny_base: Path) -> None:
     codec = ChatCodec(load_tokenizer(str(tiny_base)), ModelLimits(512, 10, frozenset()))
     with pytest.raises(ApiError, match="only 10 embeddings"):

@@ -18,7 +18,7 @@ from warpsmith_engine.errors import InputError
 from warpsmith_engine.train import conversation_files
 from warpsmith_engine.train.chat import ChatEncoder
 from warpsmith_engine.train.conversation_files import ConversationFiles
-from warpsmith_engine.train.conversations import parse_conversation
+from warpsmith_engine.train.conversation_formats import parse_conversation
 
 PARAMETERS = {"type": "object", "properties": {"source": {"type": "string", "description": "."}}}
 TOOL = {"name": "verify", "description": "Checks a kernel.", "parameters": PARAMETERS}
@@ -182,15 +182,17 @@ def test_bad_rows_are_skipped_with_their_place_and_problem(tiny_base, tmp_path):
             "chat_template_kwargs": {"chat_template": "x"},
         },
     }
-    path = write_lines(tmp_path / "rows.jsonl", [*bad.values(), {"messages": [ask, answer]}])
+    path = write_lines(
+        tmp_path / "rows.jsonl", [*bad.values(), *[{"messages": [ask, answer]}] * 13]
+    )
     path.write_bytes(path.read_bytes() + b'{"messages": [\xff')
     client = Client(tiny_base, tmp_path)
     client.load()
-    request = {"path": str(path), "seed": 1, "first": 0, "count": 14, "template_kwargs": ""}
+    request = {"path": str(path), "seed": 1, "first": 0, "count": 26, "template_kwargs": ""}
     reply = client.post("/conversations", **request)
-    assert len(reply["conversations"]) == 1
+    assert len(reply["conversations"]) == 13
     problems = dict(each.split(": ", 1) for each in reply["skipped"])
-    assert "not valid JSON" in problems[f"{path}:14"]
+    assert "not valid JSON" in problems[f"{path}:26"]
     for number, problem in enumerate(bad, 1):
         assert problem in problems[f"{path}:{number}"]
     error = client.post("/conversations", 400, **request | {"path": str(tmp_path / "absent")})

@@ -73,15 +73,16 @@ ARROWS: dict[str, Arrows] = {
     "warpsmith_engine": {
         "architecture": ["errors"],
         "messages": ["errors"],
+        "chat_format": ["errors", "messages"],
         "models": ["errors"],
         "distill": ["errors", "models"],
         "serve": [
             *("architecture", "attention_kernels", "device_lock", "errors", "expert_lora"),
-            *("fused_norm", "messages", "models"),
+            *("chat_format", "fused_norm", "messages", "models"),
         ],
         "train": [
             *("architecture", "attention_kernels", "device_lock", "errors", "expert_lora"),
-            *("messages", "models"),
+            *("chat_format", "messages", "models"),
         ],
         "export": ["models", "train"],
     },

@@ -7,6 +7,7 @@ import uuid
 from transformers import PreTrainedTokenizerBase
 
 from warpsmith_engine.architecture import ModelLimits
+from warpsmith_engine.chat_format import ChatFormat
 from warpsmith_engine.messages import RESERVED_KWARGS
 from warpsmith_engine.serve.lora import Adapter
 from warpsmith_engine.serve.protocol import ApiError, ChatRequest, Json
@@ -19,7 +20,8 @@ class ChatCodec:
     def __init__(self, tokenizer: PreTrainedTokenizerBase, limits: ModelLimits) -> None:
         self._tokenizer = tokenizer
         self._limits = limits
-        self._stop_ids = limits.eos_ids | ({tokenizer.eos_token_id} - {None})
+        eos_ids = limits.eos_ids | ({tokenizer.eos_token_id} - {None})
+        self._stop_ids = eos_ids | ChatFormat(tokenizer).stop_ids()
         self._token_entries: dict[int, Json] = {}
 
     def encode(self, request: ChatRequest, adapter: Adapter | None) -> Sequence:

@@ -17,24 +17,29 @@ from typing import Any
 import numpy as np
 
 from warpsmith_engine.errors import InputError
+from warpsmith_engine.train.conversation_formats import OTHER_FORMATS, used_columns
+from warpsmith_engine.train.data_splits import training_files
 
 WINDOW_ROWS = 1024
 _BLOCK_LINES = 8
 _MAX_LINE_BYTES = 64 << 20
 _PARQUET_BATCH_ROWS = 32
 _BOM = b"\xef\xbb\xbf"
-COLUMNS = ("messages", "tools", "chat_template_kwargs", "enable_thinking")
 
 
 @dataclass(frozen=True)
 class Row:
     place: str  # the file and the number of the line or row, for messages
     data: bytes | dict[str, Any]
+    arrow_type: Any = None  # It describes the data of a Parquet row.
 
     def parse(self) -> dict[str, Any]:
         """Returns the row's columns. Raises InputError unless it is an object."""
         try:
-            row = json.loads(self.data) if isinstance(self.data, bytes) else self.data
+            if isinstance(self.data, bytes):
+                row = json.loads(self.data)
+            else:
+                row = _from_arrow(self.data, self.arrow_type)
         except (ValueError, RecursionError) as error:
             raise InputError(f"the line is not valid JSON ({error})") from error
         if not isinstance(row, dict):
@@ -78,11 +83,11 @@ class _ParquetFile:
     def __init__(self, path: Path) -> None:
         self._path = path
         with self._open() as file:
-            self._columns = [name for name in COLUMNS if name in file.schema_arrow.names]
+            self._columns = used_columns(file.schema_arrow.names)
             groups = range(file.num_row_groups)
             self.block_rows = array("q", (file.metadata.row_group(i).num_rows for i in groups))
-        if "messages" not in self._columns:
-            raise InputError(f"{path}: the file has no column `messages`")
+        if not self._columns:
+            raise InputError(f"{path}: the file has no column `messages`, and no {OTHER_FORMATS}")
 
     def read(self, block: int) -> Iterator[Row]:
         number = sum(self.block_rows[:block])
@@ -90,9 +95,10 @@ class _ParquetFile:
             for batch in file.iter_batches(
                 _PARQUET_BATCH_ROWS, [block], self._columns, use_threads=False
             ):
-                for row in batch.to_pylist():
+                rows = batch.to_struct_array()
+                for row in rows.to_pylist():
                     number += 1
-                    yield Row(f"{self._path}: row {number}", _without_nulls(row))
+                    yield Row(f"{self._path}: row {number}", row, rows.type)
 
     def _open(self) -> Any:
         try:
@@ -105,11 +111,21 @@ class _ParquetFile:
         return pyarrow.parquet.ParquetFile(self._path, buffer_size=1 << 20, pre_buffer=False)
 
 
-def _without_nulls(value: Any) -> Any:
-    """Removes the null members that Parquet adds to give all rows the same structure."""
+def _from_arrow(value: Any, kind: Any) -> Any:
+    """Removes the null members that Parquet adds to give all rows the same structure.
+
+    It also decodes the type JSON, which `datasets` gives to values of varying structure.
+    """
     if isinstance(value, dict):
-        return {key: _without_nulls(each) for key, each in value.items() if each is not None}
-    return [_without_nulls(each) for each in value] if isinstance(value, list) else value
+        return {
+            key: _from_arrow(each, kind[key].type)
+            for key, each in value.items()
+            if each is not None
+        }
+    if isinstance(value, list) and hasattr(kind, "value_type"):
+        return [_from_arrow(each, kind.value_type) for each in value]
+    is_json = getattr(kind, "extension_name", "") == "arrow.json"
+    return json.loads(value) if is_json and value is not None else value
 
 
 def _open_file(path: Path) -> _LinesFile | _ParquetFile:
@@ -123,11 +139,11 @@ def _file_paths(path: Path) -> list[Path]:
         if path.exists() and not path.is_file():
             raise InputError(f"{path} is neither a regular file nor a folder")
         return [path]
-    return sorted(each for each in path.iterdir() if each.suffix in (".jsonl", ".parquet"))
+    return training_files(path)
 
 
 class ConversationFiles:
-    """One file, or the .jsonl and .parquet files of a folder. Methods raise InputError."""
+    """One file, or the files of a folder's training split. Methods raise InputError."""
 
     def __init__(self, path: Path, seed: int) -> None:
         self.path, self.seed = path, seed
