@@ -86,3 +86,53 @@ def test_bad_input_exits_with_one_line(
         (line,) = capsys.readouterr().err.splitlines()
         assert message in line
         assert list(tmp_path.iterdir()) == [other]
+
+
+def in_the_format_of_transformers_4(base: Path, folder: Path, **tokenizer_fields: object) -> Path:
+    shutil.copytree(base, folder)
+    config = json.loads((folder / "config.json").read_text())
+    config["rope_theta"] = config.pop("rope_parameters")["rope_theta"]
+    del config["dtype"]
+    (folder / "config.json").write_text(json.dumps(config | {"torch_dtype": "bfloat16"}))
+    template = folder / "chat_template.jinja"
+    tokenizer = {
+        "tokenizer_class": "PreTrainedTokenizerFast",
+        "chat_template": template.read_text(),
+        "eos_token": "<|end|>",
+    }
+    (folder / "tokenizer_config.json").write_text(json.dumps(tokenizer | tokenizer_fields))
+    (folder / "special_tokens_map.json").write_text("{}")
+    template.unlink()
+    return folder
+
+
+def test_export_keeps_the_files_of_its_base(
+    trained: Client, tiny_base: Path, tmp_path: Path
+) -> None:
+    base, out = in_the_format_of_transformers_4(tiny_base, tmp_path / "base"), tmp_path / "out"
+    assert main([str(trained.save()), str(out), "--merge", "--base", str(base)]) == 0
+    before, after = (
+        {each.name: each.read_bytes() for each in one.iterdir()} for one in (base, out)
+    )
+    assert after.keys() == before.keys()
+    assert {name for name in before if before[name] != after[name]} == {
+        "config.json",
+        "model.safetensors",
+    }
+    expected = json.loads(before["config.json"]) | {"torch_dtype": "float32"}
+    assert json.loads(after["config.json"]) == expected
+    assert_log_probs_match(AutoModelForCausalLM.from_pretrained(out), trained)
+
+
+@pytest.mark.parametrize("has_generation_config", [True, False])
+def test_export_stops_at_the_end_of_a_turn(
+    trained: Client, tiny_base: Path, tmp_path: Path, has_generation_config: bool
+) -> None:
+    template = "{% for m in messages %}{{ m.content }}<|start|>{% endfor %}"
+    base = in_the_format_of_transformers_4(tiny_base, tmp_path / "base", chat_template=template)
+    if not has_generation_config:
+        (base / "generation_config.json").unlink()
+    out = tmp_path / "out"
+    assert main([str(trained.save()), str(out), "--merge", "--base", str(base)]) == 0
+    stop_ids = AutoModelForCausalLM.from_pretrained(out).generation_config.eos_token_id
+    assert AutoTokenizer.from_pretrained(out).decode(stop_ids) == "<|end|><|start|>"

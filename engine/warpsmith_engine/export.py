@@ -2,9 +2,9 @@
 
     python -m warpsmith_engine.export CHECKPOINT OUT [--merge] [--base BASE]
 
-OUT holds the tokenizer and a PEFT adapter. With --merge, and for a checkpoint of full training, it
-holds a plain model instead of the adapter. A plain model is saved in float32, because bfloat16
-would round small updates away. The exit status is 2 for bad input and 1 for other failures.
+OUT holds the base's tokenizer files and a PEFT adapter. With --merge, and for a checkpoint of full
+training, it holds a plain model instead of the adapter. A plain model is saved in float32, because
+bfloat16 would round small updates away. The exit status is 2 for bad input and 1 for other errors.
 """
 
 import argparse
@@ -17,7 +17,8 @@ from pathlib import Path
 import torch
 from peft import PeftModel
 
-from warpsmith_engine.models import load_model, load_tokenizer
+from warpsmith_engine.models import load_model
+from warpsmith_engine.train.base_files import copy_tokenizer
 from warpsmith_engine.train.checkpoint import WEIGHTS, Checkpoint
 from warpsmith_engine.train.errors import BadRequestError, classify
 from warpsmith_engine.train.group import Group
@@ -50,7 +51,7 @@ def export(path: Path, out: Path, merge: bool, base: str | None) -> None:
             for adapter_file in list(folder.iterdir()):
                 adapter_file.unlink()
             _write_model(folder, base, layout, lambda name: merged.get_parameter(name).detach())
-        load_tokenizer(base).save_pretrained(folder)
+        copy_tokenizer(base, folder)
 
 
 def _write_model(

@@ -2,7 +2,6 @@
 
 import json
 import re
-import shutil
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -11,18 +10,14 @@ import torch
 from transformers.core_model_loading import revert_weight_conversion
 from transformers.utils import SAFE_WEIGHTS_INDEX_NAME, SAFE_WEIGHTS_NAME, cached_file
 
-from warpsmith_engine.models import load_config, load_structure
+from warpsmith_engine.models import load_structure
 from warpsmith_engine.train.adapters import Weights, served_adapter
+from warpsmith_engine.train.base_files import copy_config, find_file
 from warpsmith_engine.train.checkpoint import Metadata
 from warpsmith_engine.train.network import load_base
 
 # Qwen3.5 stores its language model under this prefix, beside a vision encoder.
 _NESTED_PREFIX = "model.language_model."
-_COPIED_FILES = (
-    "generation_config.json",
-    "preprocessor_config.json",
-    "video_preprocessor_config.json",
-)
 
 
 class ModelFolder:
@@ -62,14 +57,7 @@ class ModelFolder:
                 yield name, file.get_tensor(name)
 
     def write_config(self, folder: Path) -> None:
-        config = load_config(self._base)
-        config.dtype = config.get_text_config().dtype = self._dtype
-        config.architectures = config.architectures or [type(self._model).__name__]
-        vars(config).pop("quantization_config", None)
-        config.save_pretrained(folder)
-        for name in _COPIED_FILES:
-            if path := _find(self._base, name):
-                shutil.copyfile(path, folder / name)
+        copy_config(self._base, folder, self._dtype, type(self._model).__name__)
 
     def _nest(self, name: str) -> str:
         if self._nested and name not in self._files and not name.startswith(_NESTED_PREFIX):
@@ -84,17 +72,12 @@ class ModelFolder:
         return {name for name in names if not quantized or ".visual." in name}
 
 
-def _find(base: str, name: str) -> str | None:
-    path: str | None = cached_file(base, name, _raise_exceptions_for_missing_entries=False)
-    return path
-
-
 def _files_by_tensor(base: str) -> dict[str, Path]:
     """Returns nothing for a model that is not stored in safetensors files."""
-    if path := _find(base, SAFE_WEIGHTS_NAME):
+    if path := find_file(base, SAFE_WEIGHTS_NAME):
         with safetensors.safe_open(path, "pt") as file:
             return dict.fromkeys(file.keys(), Path(path))
-    if path := _find(base, SAFE_WEIGHTS_INDEX_NAME):
+    if path := find_file(base, SAFE_WEIGHTS_INDEX_NAME):
         names = json.loads(Path(path).read_text())["weight_map"]
         files = {each: Path(cached_file(base, each) or each) for each in set(names.values())}
         return {name: files[each] for name, each in names.items()}
