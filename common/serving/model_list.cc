@@ -356,7 +356,7 @@ Result<const ModelServer*> FindModel(const ModelList& models, const std::string&
   if (models.empty())
     return Fail(ErrorCode::kInvalidInput,
                 "this worker has no language models: list them in a file, and name it in the "
-                "worker's setting `models` (docs/scoring.md)");
+                "worker's setting `models` (docs/models.md)");
   return Fail(
       ErrorCode::kInvalidInput,
       fmt::format("policy: the list of models has no model '{}': write one of {}", name, names));

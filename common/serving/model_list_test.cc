@@ -85,7 +85,7 @@ TEST_F(ModelListTest, ARunNamesAModelThatIsThere) {
   EXPECT_THAT(FindModel(one, "http://evil").error().message, HasSubstr("write one of a"));
   const ModelList two = *Load("[a]\nurl = \"http://x\"\n[b]\nurl = \"http://y\"\n");
   EXPECT_THAT(FindModel(two, "").error().message, HasSubstr("a, b"));
-  EXPECT_THAT(FindModel({}, "a").error().message, HasSubstr("docs/scoring.md"));
+  EXPECT_THAT(FindModel({}, "a").error().message, HasSubstr("docs/models.md"));
 }
 
 TEST_F(ModelListTest, AModelWithABaseAndNoUrlUsesTheEmbeddedServer) {

@@ -134,7 +134,7 @@ workerDefaults:
   maxUnavailable: 100%
   # Locks GPU clocks during measurements. It needs `clockd.enabled` and mounts a host directory.
   lockClocks: false
-  # A Secret with `models.toml` (docs/scoring.md) and the API key files that it names as /models/NAME.
+  # A Secret with `models.toml` (docs/models.md) and the API key files that it names as /models/NAME.
   modelsSecret: ""
   # Extra pod labels.
   labels: {}

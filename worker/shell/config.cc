@@ -70,7 +70,7 @@ Result<ConfigAction> LoadConfig(int argc, const char* const* argv, WorkerConfig*
             {.purpose = "kinds of policy that this worker runs; empty: evaluations only"});
   table.Add("models", &config->models,
             {.purpose = "file of the language models that this worker may sample; enables llm "
-                        "policies (docs/scoring.md)",
+                        "policies (docs/models.md)",
              .environment = "WARPSMITH_MODELS"});
   table.Add("policy_program", &config->policy_program,
             {.purpose = "path of warpsmith-policy; empty: beside this program"});

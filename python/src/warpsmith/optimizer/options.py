@@ -71,7 +71,7 @@ def _check_model(name: str) -> None:
     path = os.environ.get("WARPSMITH_MODELS")
     if not path:
         raise ValueError(
-            f"model `{name}` needs a model list: set WARPSMITH_MODELS (docs/scoring.md)"
+            f"model `{name}` needs a model list: set WARPSMITH_MODELS (docs/models.md)"
         )
     try:
         text = pathlib.Path(path).read_text(encoding="utf-8", errors="replace")
