@@ -260,7 +260,7 @@ TEST_F(FinalistsTest, CancellingARunCancelsItsLeasedConfirmations) {
   EXPECT_EQ(Heard<CancelJob>(kAnna).size(), 1u);
   EXPECT_EQ(core->jobs().counts().queued + core->jobs().counts().leased, 0);
   EXPECT_TRUE(Heard<AssignJob>(kAnna).empty());
-  EXPECT_EQ(BestOf(run).candidate, "candidate 2");
+  EXPECT_EQ(BestOf(run).candidate, "candidate 3");
   EXPECT_FALSE(BestOf(run).confirmation);
   EXPECT_TRUE(std::holds_alternative<RunStatus>(Ask(DeleteRun{run})));
 }
