@@ -77,11 +77,14 @@ class Experiment:
         }
 
     def evaluate(self, spec: dict[str, Any]) -> Points:
-        """Returns the evaluations of a run with frozen weights."""
+        """Returns the evaluations of a run with frozen weights, each with its `kernel`."""
         [run] = self.cluster.submit(spec)
         points = self.cluster.samples(run)
         self.cluster.skip_confirmations(run)
-        return points
+        return [
+            point | {"kernel": self.cluster.kernel(run, number)}
+            for number, point in enumerate(points, 1)
+        ]
 
     def _spec(self, name: str, suites: list[Path]) -> dict[str, Any]:
         spec = dict(yaml.safe_load((SUITES / f"runs/{name}.yaml").read_bytes()))

@@ -12,9 +12,23 @@ from typing import Any
 
 import yaml
 
-from warpsmith import Client
+from warpsmith import Client, Evaluation
 
 Points = list[dict[str, Any]]
+
+
+def _point(task: str, result: Evaluation) -> dict[str, Any]:
+    measurements = result.outcome.get("correct", {}).get("measurements", [])
+    compared = [one["speedup"] for one in measurements if one["baseline"] == "compile"]
+    return {
+        "task": task,
+        "group": 0,
+        "episode": 0,
+        "outcome": next(iter(result.outcome), "infrastructure"),
+        "reward": result.reward("hybrid"),
+        "speedup": result.speedup or 0,
+        "speedup_compile": statistics.geometric_mean(compared) if compared else 0,
+    }
 
 
 class Cluster:
@@ -54,22 +68,17 @@ class Cluster:
             pass
         return list(self.history(run)["evaluations"])
 
+    def kernel(self, run: int, number: int) -> str:
+        return str(self._client.request("GET", f"/v1/runs/{run}/evaluations/{number}")["candidate"])
+
     def screen(
-        self, suite: Path, task: str, source: str, baselines: Sequence[str] = ()
-    ) -> dict[str, Any]:
-        """Evaluates one kernel as an episode would, and returns it as a point of a history."""
-        [result] = self._client.evaluate(
-            task, [source], suite=suite, depth="screen", baselines=list(baselines)
+        self, suite: Path, task: str, sources: Sequence[str], baselines: Sequence[str] = ()
+    ) -> Points:
+        """Evaluates kernels in one job as episodes would, and returns points of a history."""
+        results = self._client.evaluate(
+            task, sources, suite=suite, depth="screen", baselines=list(baselines)
         )
-        measurements = result.outcome.get("correct", {}).get("measurements", [])
-        compared = [one["speedup"] for one in measurements if one["baseline"] == "compile"]
-        figures = {
-            "reward": result.reward("hybrid"),
-            "speedup": result.speedup or 0,
-            "speedup_compile": statistics.geometric_mean(compared) if compared else 0,
-        }
-        place = {"task": f"{suite.stem}/{task}", "group": 0, "episode": 0}
-        return {**place, "outcome": next(iter(result.outcome), "infrastructure"), **figures}
+        return [_point(f"{suite.stem}/{task}", result) for result in results]
 
     def skip_confirmations(self, run: int) -> None:
         """Ends a finishing run. Its confirmations would add no sample and no training step."""

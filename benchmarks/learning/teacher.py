@@ -1,8 +1,9 @@
 """Times the teacher's own kernels, which need no model, as references for the learned ones."""
 
 import math
+import random
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
@@ -19,6 +20,7 @@ Choice = dict[str, str]
 Timings = dict[str, Any]
 """These are a `task`, its `kind`, and its `speedups` by schedule."""
 
+RETIMED = "rl_retimed"
 _CONCURRENT_REQUESTS = 4
 
 
@@ -30,10 +32,9 @@ def time_schedules(cluster: Cluster, tasks: TaskSets) -> list[Timings]:
     """Screens every schedule of every task."""
 
     def timings(suite: Path, task: TaskDrafts) -> Timings:
-        speedups = {
-            schedule.name: cluster.screen(suite, task.name, draft.source)["speedup"]
-            for schedule, draft in task.by_schedule.items()
-        }
+        sources = [draft.source for draft in task.by_schedule.values()]
+        points = zip(task.by_schedule, cluster.screen(suite, task.name, sources), strict=True)
+        speedups = {schedule.name: point["speedup"] for schedule, point in points}
         return {"task": task.name, "kind": task.kind, "speedups": speedups}
 
     with ThreadPoolExecutor(_CONCURRENT_REQUESTS) as pool:
@@ -62,15 +63,35 @@ def fixed_schedules(timings: Sequence[Timings]) -> Choice:
     return {one["task"]: best[one["kind"]] for one in timings}
 
 
-def screen_schedules(cluster: Cluster, tasks: TaskSets, choice: Choice) -> dict[str, Points]:
-    """Returns the evaluations of the chosen kernels by task set."""
+def screen_beside_samples(
+    cluster: Cluster, tasks: TaskSets, choices: Mapping[str, Choice], samples: Mapping[str, Points]
+) -> dict[str, dict[str, Points]]:
+    """Times each task's chosen schedules and correct samples in one job, in a random order.
 
-    def screen(suite: Path, task: TaskDrafts) -> dict[str, Any]:
-        by_name = {schedule.name: draft for schedule, draft in task.by_schedule.items()}
-        return cluster.screen(suite, task.name, by_name[choice[task.name]].source, tasks.baselines)
+    A shared host's speed drifts within minutes, and with it the speed-up of an unchanged kernel.
+    The result has a row for each choice and the row RETIMED, and each row has points by task set.
+    """
 
+    def screen(suite: Path, task: TaskDrafts) -> dict[str, Points]:
+        drafts = {schedule.name: draft.source for schedule, draft in task.by_schedule.items()}
+        chosen = {row: drafts[choice[task.name]] for row, choice in choices.items()}
+        own = [one for one in samples[suite.stem] if one["task"] == f"{suite.stem}/{task.name}"]
+        sources = sorted({*chosen.values(), *(one["kernel"] for one in own if one["speedup"])})
+        random.Random(task.name).shuffle(sources)
+        points = cluster.screen(suite, task.name, sources, tasks.baselines)
+        timed = dict(zip(sources, points, strict=True))
+        retimed = [
+            timed[one["kernel"]] | {key: one[key] for key in ("group", "episode")}
+            if one["speedup"]
+            else one
+            for one in own
+        ]
+        return {RETIMED: retimed, **{row: [timed[source]] for row, source in chosen.items()}}
+
+    rows: dict[str, dict[str, Points]] = defaultdict(lambda: defaultdict(list))
     with ThreadPoolExecutor(_CONCURRENT_REQUESTS) as pool:
-        return {
-            name: list(pool.map(partial(screen, suite), _drafts(tasks, suite)))
-            for name, suite in tasks.sampled.items()
-        }
+        for name, suite in tasks.sampled.items():
+            for found in pool.map(partial(screen, suite), _drafts(tasks, suite)):
+                for row, points in found.items():
+                    rows[row][name] += points
+    return rows

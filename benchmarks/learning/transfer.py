@@ -15,7 +15,7 @@ from pathlib import Path
 from experiment import SUITES, Experiment, Measured, TaskSets, local_experiment, model_entry
 from local_cluster import Points, local_cluster
 from saved_steps import once
-from teacher import fastest_schedules, fixed_schedules, screen_schedules, time_schedules
+from teacher import fastest_schedules, fixed_schedules, screen_beside_samples, time_schedules
 
 from warpsmith_engine.distill.tasks import is_validation, load_tasks, write_suite
 from warpsmith_engine.errors import InputError
@@ -136,11 +136,12 @@ def _sample_models(
         "supervised": experiment.sample,
         "rl": partial(trained, "trloo_discounted"),
         **({"shuffled": partial(trained, "shuffled")} if control else {}),
-        "fixed_schedule": partial(screen_schedules, cluster, tasks, fixed_schedules(timings)),
     }
+    choices = {"fixed_schedule": fixed_schedules(timings)}
     if first_seed:  # The exit status does not depend on these rows.
-        fastest = fastest_schedules(timings)
-        samplers["fastest_schedule"] = partial(screen_schedules, cluster, tasks, fastest)
+        choices["fastest_schedule"] = fastest_schedules(timings)
         samplers["supervised_greedy"] = partial(experiment.sample, temperature=0)
         samplers["imitation"] = partial(experiment.sample, model="imitation")
-    return {name: once(folder, name, sample) for name, sample in samplers.items()}
+    found = {name: once(folder, name, sample) for name, sample in samplers.items()}
+    schedules = partial(screen_beside_samples, cluster, tasks, choices, found["rl"])
+    return {**found, **once(folder, "schedules_beside_rl", schedules)}
