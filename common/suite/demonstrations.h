@@ -17,7 +17,7 @@ namespace warpsmith {
 constexpr size_t kMaxDemonstrationsBytes = size_t{32} << 20;
 
 // Returns whether a file that begins with `head` holds chat demonstrations, which the learner reads
-// itself: it is Parquet, or its first line has `messages` and no `candidates`.
+// itself: it is Parquet, or its first line has the columns of a chat format and no `candidates`.
 [[nodiscard]] bool HoldsConversations(std::string_view head);
 
 // Puts the episodes for the run's tasks into `spec`, shuffled by its seed, and removes the tasks
