@@ -1,10 +1,11 @@
 warpsmith_library(coordinator_core
-  SRCS archive.cc coordinator.cc coordinator_client.cc coordinator_finalists.cc coordinator_fleet.cc
-       coordinator_learner.cc coordinator_operator.cc coordinator_retention.cc coordinator_trust.cc
-       coordinator_waits.cc coordinator_worker.cc cordons.cc device_model_pins.cc dispatch.cc drains.cc ended_jobs.cc finalists.cc
-       jobs.cc leaderboard.cc learner.cc leases.cc ledger.cc record.cc repeats.cc runs.cc shares.cc
-       store_image.cc submission_room.cc submissions.cc task_index.cc task_pack_cache.cc
-       task_sampler.cc task_shelf.cc vacancies.cc validation_rounds.cc validation_samples.cc version_line.cc workers.cc
+  SRCS archive.cc client_handler.cc cluster_state.cc confirmations.cc coordinator.cc cordons.cc device_model_pins.cc
+       dispatch.cc drains.cc eligibility.cc ended_jobs.cc finalists.cc fleet_control.cc jobs.cc leaderboard.cc
+       learner.cc learner_handler.cc leases.cc ledger.cc lifecycle.cc operator_handler.cc outbox.cc peer_checks.cc
+       record.cc repeats.cc result_handler.cc retention.cc runs.cc shares.cc status_reporter.cc store_image.cc
+       submission_room.cc submissions.cc task_index.cc task_pack_cache.cc task_sampler.cc task_shelf.cc
+       training_notifier.cc vacancies.cc validation_rounds.cc validation_samples.cc version_line.cc wait_reasons.cc
+       worker_handler.cc workers.cc
   DEPS base model scores fmt::fmt)
 warpsmith_test(coordinator_core_test
   SRCS archive_test.cc coordinator_disk_test.cc coordinator_finalists_test.cc coordinator_fleet_test.cc coordinator_learning_test.cc

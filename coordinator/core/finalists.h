@@ -1,7 +1,7 @@
 // A run's finalists: the best correct candidate of each task, judged again from scratch once the
 // run has spent its budget, since the figure that chose it is the luckiest of many. Here is the
 // rule that says who stands for a task, for every store; when they are judged, and where, is in
-// coordinator_finalists.cc.
+// confirmations.cc.
 #pragma once
 
 #include <cstdint>

@@ -2,8 +2,11 @@
 // name weights that it can have, and fit their task (common/model/plausible.h); a learner's
 // versions follow from what it was given to train on. What is refused is told to its sender, logged
 // and counted, and the job goes elsewhere.
+#include "coordinator/core/peer_checks.h"
+
+#include <algorithm>
+
 #include "common/model/plausible.h"
-#include "coordinator/core/coordinator.h"
 
 namespace warpsmith {
 namespace {
@@ -13,9 +16,20 @@ constexpr uint64_t kMostLearnersAhead = 1'000'000;
 
 }  // namespace
 
-Status Coordinator::CheckVersion(const TrainingRun& run, const PolicyVersion& version) const {
+Result<uint32_t> PeerChecks::CommonProtocol(const char* peer, uint32_t oldest, uint32_t newest) {
+  newest = std::max(newest, oldest);
+  if (newest >= kOldestProtocol && oldest <= kNewestProtocol)
+    return std::min(newest, kNewestProtocol);
+  return Fail(ErrorCode::kInvalidInput,
+              "this coordinator supports protocols " + std::to_string(kOldestProtocol) + " to " +
+                  std::to_string(kNewestProtocol) + ", the " + peer + " " + std::to_string(oldest) +
+                  " to " + std::to_string(newest) +
+                  ": only releases that are at most one apart are compatible");
+}
+
+Status PeerChecks::CheckVersion(const TrainingRun& run, const PolicyVersion& version) const {
   const bool can_be = version.step <= run.most_steps();
-  if (can_be && version.incarnation <= learner_.last_incarnation()) return {};
+  if (can_be && version.incarnation <= state_.learner.last_incarnation()) return {};
   return Fail(ErrorCode::kInvalidInput,
               "version " + ToString(version) + " of run " + std::to_string(run.id().value()) +
                   (can_be ? ", from an unknown learner"
@@ -25,34 +39,20 @@ Status Coordinator::CheckVersion(const TrainingRun& run, const PolicyVersion& ve
 
 // Workers hear of weights through here only. Of a learner that has said nothing since this
 // coordinator's start the newest version is not known: what it can have is.
-Status Coordinator::CheckWeights(const TrainingRun& run, const PolicyVersion& version) const {
+Status PeerChecks::CheckWeights(const TrainingRun& run, const PolicyVersion& version) const {
   RETURN_IF_ERROR(CheckVersion(run, version));
-  const auto* talk = learner_.FindTalk(run.id());
+  const auto* talk = state_.learner.FindTalk(run.id());
   if (talk == nullptr || !talk->weights || version <= talk->weights->version) return {};
   return Fail(ErrorCode::kInvalidInput, "version " + ToString(version) +
                                             " of weights, where the newest is " +
                                             ToString(talk->weights->version));
 }
 
-bool Coordinator::MayLearn(TimePoint now, const std::string& peer) {
-  if (!learner_.alive(now) || peer == learner_.peer()) return true;
-  if (learner_.IsHeardBeside(peer, now, settings_.heartbeat)) {
-    const std::string why = "another learner (" + learner_.peer() +
-                            ") is active, and only one is allowed: stop that one first";
-    Warn("learner_refused", {{"peer", peer}, {"why", why}});
-    Emit(SendLearner{peer, Refused{why}});
-  } else {
-    // If that one has died, this finds nobody.
-    Emit(SendLearner{learner_.peer(), HeartbeatReply{epoch_}});
-  }
-  return false;
-}
-
 // What its checkpoints say of runs that are still to be trained.
-Status Coordinator::CheckRegistration(const RegisterLearner& message) const {
+Status PeerChecks::CheckRegistration(const RegisterLearner& message) const {
   for (const LearnerRunState& state : message.runs) {
-    const auto run = runs_.find(state.run);
-    if (run == runs_.end() || !run->second.live()) continue;
+    const auto run = state_.runs.find(state.run);
+    if (run == state_.runs.end() || !run->second.live()) continue;
     const PolicyVersion& version = state.version;
     // It would take new episodes for those that it consumed at their places.
     const uint64_t end = run->second.ledger.end();
@@ -62,7 +62,7 @@ Status Coordinator::CheckRegistration(const RegisterLearner& message) const {
     };
     if (!is_ahead(state.watermark) && !is_ahead(state.taken) &&
         version.step <= run->second.most_steps() &&
-        version.incarnation <= learner_.last_incarnation() + kMostLearnersAhead)
+        version.incarnation <= state_.learner.last_incarnation() + kMostLearnersAhead)
       continue;
     return Fail(ErrorCode::kInvalidInput,
                 "its checkpoint " + ToString(version) + " of run " +
@@ -74,9 +74,8 @@ Status Coordinator::CheckRegistration(const RegisterLearner& message) const {
   return {};
 }
 
-Status Coordinator::CheckStep(const Worker& worker, const Job& job,
-                              const warpsmith::Step& step) const {
-  const TrainingRun& run = runs_.at(job.episode()->id.run);
+Status PeerChecks::CheckStep(const Worker& worker, const Job& job, const Step& step) const {
+  const TrainingRun& run = state_.runs.at(job.episode()->id.run);
   // Twice: a worker counts what its policy wrote, not what the evaluation adds.
   if (std::holds_alternative<Unrecognized>(step) || BytesOf(step) > 2 * kMaxStepBytes)
     return Fail(ErrorCode::kInvalidInput, "a step that is too large to forward");
@@ -92,30 +91,13 @@ Status Coordinator::CheckStep(const Worker& worker, const Job& job,
   return {};
 }
 
-Status Coordinator::CheckResult(const Worker& worker, const Job& job,
-                                const EvaluationResult& result) const {
-  if (!leases_.Had(job.id, worker.id))
+Status PeerChecks::CheckResult(const Worker& worker, const Job& job,
+                               const EvaluationResult& result) const {
+  if (!state_.leases.Had(job.id, worker.id))
     return Fail(ErrorCode::kInvalidInput, "a result of a job that was never assigned to it");
   if (result.index >= job.judged.size())
     return Fail(ErrorCode::kInvalidInput, "a result of a candidate that the job does not have");
   return CheckEvaluation(result.evaluation, job.task->task, worker.offer.devices);
-}
-
-void Coordinator::Refuse(Worker& worker, const std::string& why) {
-  ++worker.disbelieved;
-  Warn("worker_disbelieved", {{"worker", worker.id.value()}, {"why", why}});
-}
-
-void Coordinator::RefuseResult(TimePoint now, Worker& worker, Job& job, const std::string& why) {
-  Refuse(worker, "job " + std::to_string(job.id.value()) + ": " + why);
-  const Lease* lease = leases_.Find(job.id);
-  if (lease == nullptr || lease->worker != worker.id) {
-    Emit(SendWorker{worker.id, CancelJob{job.id, {}, why}});
-    return;
-  }
-  Emit(SendWorker{worker.id, CancelJob{job.id, lease->fence, why}});
-  FailAttempt(now, job, "its worker sent an implausible result: " + why,
-              InfrastructureKind::kInternal);
 }
 
 }  // namespace warpsmith

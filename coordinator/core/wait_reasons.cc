@@ -1,10 +1,11 @@
 // Why things wait, and what would change it: for `warpsmith explain` and `status`, and for the
 // core, which gives up nothing that only waits for its turn.
+#include "coordinator/core/wait_reasons.h"
+
 #include <algorithm>
 
 #include "common/model/device_filter.h"
 #include "common/model/device_kind.h"
-#include "coordinator/core/coordinator.h"
 #include "coordinator/core/waits.h"
 
 namespace warpsmith {
@@ -72,87 +73,84 @@ std::string ProblemOf(const std::vector<Wait>& waits, bool worked_on) {
   return first->why + (first->remedy.empty() ? "" : ": " + first->remedy);
 }
 
-Claim Coordinator::ClaimOf(const Job& job) const {
-  const RunId run = job.queue->key.run;
-  return run == RunId{} ? job.queue->key.claim : runs_.at(run).claim();
-}
-
 // What people, or the state of the whole cluster, hold back.
-void Coordinator::AddHeld(const TrainingRun* run, const Claim& claim,
+void WaitReasons::AddHeld(const TrainingRun* run, const Claim& claim,
                           std::vector<Wait>& waits) const {
-  if (const std::string why = WhyNoAdmission(); !why.empty())
+  if (const std::string why = outbox_.WhyNoAdmission(); !why.empty())
     waits.push_back({WaitReason::kStore, why, ""});
   if (run != nullptr && run->paused())
     waits.push_back({WaitReason::kPaused, "it is paused",
                      "`warpsmith resume " + std::to_string(run->id().value()) + "` resumes it"});
   const std::string tenant = TenantOf(claim);
-  if (shares_.AtCap(tenant))
+  if (state_.shares.AtCap(tenant))
     waits.push_back({WaitReason::kCap,
-                     "tenant " + tenant + " holds " + std::to_string(shares_.LeasedOf(tenant)) +
-                         " jobs, of at most " + std::to_string(shares_.QuotaOf(tenant).cap),
+                     "tenant " + tenant + " holds " +
+                         std::to_string(state_.shares.LeasedOf(tenant)) + " jobs, of at most " +
+                         std::to_string(state_.shares.QuotaOf(tenant).cap),
                      "`warpsmith quota " + tenant + " --cap N` allows more"});
 }
 
-void Coordinator::AddLearner(TimePoint now, const TrainingRun& run,
+void WaitReasons::AddLearner(TimePoint now, const TrainingRun& run,
                              std::vector<Wait>& waits) const {
-  const auto* talk = learner_.FindTalk(run.id());
-  if (talk == nullptr || !learner_.alive(now)) return;
+  const auto* talk = state_.learner.FindTalk(run.id());
+  if (talk == nullptr || !state_.learner.alive(now)) return;
   if (!talk->waits.empty())
     waits.push_back({WaitReason::kLearner, "its learner waits: " + talk->waits, ""});
   if (!talk->lost) return;
   const std::string number = std::to_string(run.id().value());
   waits.push_back(
       {WaitReason::kLearner,
-       "its checkpoints are missing: learner " + learner_.peer() + " finds no folder run-" +
+       "its checkpoints are missing: learner " + state_.learner.peer() + " finds no folder run-" +
            number + " in " +
-           (learner_.directory().empty() ? "its directory" : learner_.directory()),
+           (state_.learner.directory().empty() ? "its directory" : state_.learner.directory()),
        "restore it and restart the learner, or train from the start with `warpsmith restart " +
            number + "`"});
 }
 
 // Workers that a run could use, whatever they do now.
-void Coordinator::AddFleet(const TrainingRun& run, std::vector<Wait>& waits) const {
+void WaitReasons::AddFleet(const TrainingRun& run, std::vector<Wait>& waits) const {
   const auto can = [&](const auto& entry) { return entry.second.Can(run.spec().policy); };
-  if (std::ranges::none_of(workers_.all(), can)) {
+  if (std::ranges::none_of(state_.workers.all(), can)) {
     Wait wait{WaitReason::kWorker, "waits for a worker that runs policy " + run.spec().policy,
               "start warpsmith-worker"};
     if (run.spec().policy == "llm" || TrainsLanguageModel(run.spec()))
       wait.remedy = "only a worker or `warpsmith up` with --models FILE runs language models";
-    waits.push_back(UnlessWorkersStart(std::move(wait), settings_, workers_));
+    waits.push_back(UnlessWorkersStart(std::move(wait), state_.settings, state_.workers));
     return;
   }
-  const auto kind = KindFor(run);
+  const auto kind = eligibility_.KindFor(run);
   const auto has = [&](const auto& entry) {
     return can(entry) && entry.second.Has(run.Wish(*kind));
   };
   const auto owns = [&](const auto& entry) {
     return can(entry) && entry.second.Owns(run.Wish(*kind));
   };
-  if (kind && std::ranges::none_of(workers_.all(), has) &&
-      std::ranges::any_of(workers_.all(), owns)) {
+  if (kind && std::ranges::none_of(state_.workers.all(), has) &&
+      std::ranges::any_of(state_.workers.all(), owns)) {
     waits.push_back(kCordoned);
     return;
   }
-  if (!kind || std::ranges::none_of(workers_.all(), has)) {
+  if (!kind || std::ranges::none_of(state_.workers.all(), has)) {
     waits.push_back(ForDevice(run.device() ? "of kind " + std::string(ToString(*run.device()))
                                            : "that its tasks have train cases for",
                               run.spec().claim.needs,
                               "start one, or name another `device` in the run file"));
     return;
   }
-  for (const auto& [id, worker] : workers_.all()) {
+  for (const auto& [id, worker] : state_.workers.all()) {
     // A hold that persists is renewed by the first episode after it.
     const auto hold = worker.held.find(run.id());
-    if (hold == worker.held.end() || now_ >= hold->second.until + settings_.repeat) continue;
+    if (hold == worker.held.end() || state_.now >= hold->second.until + state_.settings.repeat)
+      continue;
     waits.push_back({WaitReason::kWeightsHeld,
                      "is held by a failed weight update: " + hold->second.why,
                      "it resumes when the update succeeds"});
     break;
   }
-  const auto [able, refusing] = Refusals(run);
+  const auto [able, refusing] = eligibility_.Refusals(run);
   if (refusing == 0) return;
   std::string what = "its weights " + ToString(run.line.required());
-  for (const auto& [id, worker] : workers_.all())
+  for (const auto& [id, worker] : state_.workers.all())
     if (const auto why = worker.cannot_write.find(run.id()); why != worker.cannot_write.end())
       what = "its tasks (" + why->second + ")";
   waits.push_back(
@@ -162,27 +160,28 @@ void Coordinator::AddFleet(const TrainingRun& run, std::vector<Wait>& waits) con
 }
 
 // Why none of the workers that could take it does so now. Of a run's next episode, or of a job.
-void Coordinator::AddWorkers(TimePoint now, const TrainingRun* run, const Job* job,
+void WaitReasons::AddWorkers(TimePoint now, const TrainingRun* run, const Job* job,
                              std::vector<Wait>& waits) const {
   size_t able = 0, silent = 0, stale = 0, left = 0, full = 0;
-  const auto run_kind = run != nullptr ? KindFor(*run) : std::nullopt;
-  for (const auto& [id, worker] : workers_.all()) {
-    const auto kind = run == nullptr ? KindFor(job->queue->needs(), worker) : run_kind;
+  const auto run_kind = run != nullptr ? eligibility_.KindFor(*run) : std::nullopt;
+  for (const auto& [id, worker] : state_.workers.all()) {
+    const auto kind = run == nullptr ? eligibility_.KindFor(job->queue->needs(), worker) : run_kind;
     if (!kind || (run != nullptr && !worker.Has(run->Wish(*kind, job ? job->model : "")))) continue;
     if (run != nullptr &&
         (!worker.Can(run->spec().policy) || worker.Refuses(run->id(), run->line.required())))
       continue;
     ++able;
-    if (worker.leaving || workers_.torpid(worker, now))
+    if (worker.leaving || state_.workers.torpid(worker, now))
       ++silent;
-    else if (!HasRoom(worker, Credit::kCommon) &&
-             !(job != nullptr && HasUrgentRoom(worker, *job) &&
-               shares_.BelowLastPlace(TenantOf(ClaimOf(*job)))))
+    else if (!eligibility_.HasRoom(worker, Credit::kCommon) &&
+             !(job != nullptr && eligibility_.HasUrgentRoom(worker, *job) &&
+               state_.shares.BelowLastPlace(TenantOf(state_.ClaimOf(*job)))))
       ++full;
-    else if (run != nullptr && !FreshEnough(now, worker, *run))
+    else if (run != nullptr && !eligibility_.FreshEnough(now, worker, *run))
       ++stale;
-    else if (job != nullptr && (!MayTry(now, worker, *job, *kind) ||
-                                (job->evaluation() && !WishOf(now, worker, *job, *kind))))
+    else if (job != nullptr &&
+             (!eligibility_.MayTry(now, worker, *job, *kind) ||
+              (job->evaluation() && !eligibility_.WishOf(now, worker, *job, *kind))))
       ++left;
     else
       return;  // it is next
@@ -201,14 +200,14 @@ void Coordinator::AddWorkers(TimePoint now, const TrainingRun* run, const Job* j
       "add workers, or raise the run's priority with `warpsmith priority`");
 }
 
-void Coordinator::AddFinishing(TimePoint now, const TrainingRun& run,
+void WaitReasons::AddFinishing(TimePoint now, const TrainingRun& run,
                                std::vector<Wait>& waits) const {
-  if (!TrainedToTheEnd(now, run))
-    waits.push_back(learner_.alive(now)
+  if (!eligibility_.TrainedToTheEnd(now, run))
+    waits.push_back(state_.learner.alive(now)
                         ? Wait{WaitReason::kLastBatch, "waits for the learner's last batch", ""}
-                        : ForLearner(settings_));
+                        : ForLearner(state_.settings));
   for (const JobId job : run.finals.jobs)
-    for (Wait& wait : WaitsOf(now, *jobs_.Find(job))) {
+    for (Wait& wait : WaitsOf(now, *state_.jobs.Find(job))) {
       if (PassesByItself(wait.reason) || wait.reason == WaitReason::kPaused) continue;
       waits.push_back(
           {wait.reason, "a best kernel awaits confirmation: " + wait.why, std::move(wait.remedy)});
@@ -218,42 +217,43 @@ void Coordinator::AddFinishing(TimePoint now, const TrainingRun& run,
     waits.push_back({WaitReason::kFinals, "confirming its best kernels", ""});
 }
 
-std::vector<Wait> Coordinator::WaitsOf(TimePoint now, const TrainingRun& run) const {
+std::vector<Wait> WaitReasons::WaitsOf(TimePoint now, const TrainingRun& run) const {
   std::vector<Wait> waits;
   if (!run.live()) return waits;
   AddHeld(&run, run.claim(), waits);
-  if (const TrainingRun* before = IncompleteStageBefore(run, runs_)) {
+  if (const TrainingRun* before = IncompleteStageBefore(run, state_.runs)) {
     waits.push_back({WaitReason::kPreviousStage,
                      "waits for its previous stage, run " + std::to_string(before->id().value()),
                      ""});
     return waits;
   }
-  if (const RunId start = StartRunOf(run.spec()); live_.contains(start)) {
+  if (const RunId start = StartRunOf(run.spec()); state_.live.contains(start)) {
     waits.push_back({WaitReason::kPreviousStage,
                      "waits for the final weights of run " + std::to_string(start.value()), ""});
     return waits;
   }
   // A dead Redis comes first, because it also makes the learner wait.
-  if (run.learns() && !redis_.ok)
-    waits.push_back({WaitReason::kRedis, "waits for Redis: " + redis_.problem, ""});
+  if (run.learns() && !state_.redis.ok)
+    waits.push_back({WaitReason::kRedis, "waits for Redis: " + state_.redis.problem, ""});
   AddLearner(now, run, waits);
   if (!run.samples()) {
     AddFinishing(now, run, waits);
     return waits;
   }
   if (!run.trains_on_conversations() || run.validation.running() != nullptr) AddFleet(run, waits);
-  if (run.learns() && !learner_.alive(now)) waits.push_back(ForLearner(settings_));
+  if (run.learns() && !state_.learner.alive(now)) waits.push_back(ForLearner(state_.settings));
   if (waits.empty() && run.awaits_first_weights())
     waits.push_back({WaitReason::kLearner, "waits for the learner to load the model", ""});
   std::set<std::string_view> models;
-  for (const JobId id : jobs_.ReadyOf(run.id()))
-    if (const Job& job = *jobs_.Find(id); models.insert(job.model).second)
-      if (auto wait = pins_.WaitOf(job, runs_, workers_)) waits.push_back(*std::move(wait));
-  const bool queued = jobs_.QueuedOf(run.id()) > 0;
-  const auto kind = KindFor(run);
+  for (const JobId id : state_.jobs.ReadyOf(run.id()))
+    if (const Job& job = *state_.jobs.Find(id); models.insert(job.model).second)
+      if (auto wait = state_.pins.WaitOf(job, state_.runs, state_.workers))
+        waits.push_back(*std::move(wait));
+  const bool queued = state_.jobs.QueuedOf(run.id()) > 0;
+  const auto kind = eligibility_.KindFor(run);
   const auto next = kind ? run.NextGroup(*kind) : std::nullopt;
   const std::string tenant = TenantOf(run.claim());
-  if (const int64_t left = shares_.QuotaOf(tenant).evaluations;
+  if (const int64_t left = state_.shares.QuotaOf(tenant).evaluations;
       !queued && next && next->evaluations() > left)
     waits.push_back({WaitReason::kQuota,
                      "tenant " + tenant + " may begin " + std::to_string(left) +
@@ -265,36 +265,36 @@ std::vector<Wait> Coordinator::WaitsOf(TimePoint now, const TrainingRun& run) co
     waits.push_back(
         {WaitReason::kStaleness, "waits for the learner to consume the accepted trajectories", ""});
   if (!waits.empty() || (!queued && !next)) return waits;
-  const std::set<JobId>& ready = jobs_.ReadyOf(run.id());
+  const std::set<JobId>& ready = state_.jobs.ReadyOf(run.id());
   if (ready.empty() && !next)
     waits.push_back({WaitReason::kBackOff, "its last jobs failed and will be retried soon", ""});
   else
-    AddWorkers(now, &run, next ? nullptr : jobs_.Find(*ready.begin()), waits);
+    AddWorkers(now, &run, next ? nullptr : state_.jobs.Find(*ready.begin()), waits);
   return waits;
 }
 
-std::vector<Wait> Coordinator::WaitsOf(TimePoint now, const Job& job) const {
+std::vector<Wait> WaitReasons::WaitsOf(TimePoint now, const Job& job) const {
   std::vector<Wait> waits;
   if (job.state != JobState::kQueued) return waits;
   const RunId id = job.queue->key.run;
-  const TrainingRun* run = id == RunId{} ? nullptr : &runs_.at(id);
-  AddHeld(run, ClaimOf(job), waits);
-  if (auto wait = pins_.WaitOf(job, runs_, workers_)) {
+  const TrainingRun* run = id == RunId{} ? nullptr : &state_.runs.at(id);
+  AddHeld(run, state_.ClaimOf(job), waits);
+  if (auto wait = state_.pins.WaitOf(job, state_.runs, state_.workers)) {
     waits.push_back(*std::move(wait));
   } else if (job.episode() != nullptr) {
     AddFleet(*run, waits);
-  } else if (std::ranges::none_of(workers_.all(), [&](const auto& entry) {
-               return KindFor(job.queue->needs(), entry.second).has_value();
+  } else if (std::ranges::none_of(state_.workers.all(), [&](const auto& entry) {
+               return eligibility_.KindFor(job.queue->needs(), entry.second).has_value();
              })) {
     const Needs needs = job.queue->needs();
-    const bool owned = std::ranges::any_of(workers_.all(), [&](const auto& entry) {
+    const bool owned = std::ranges::any_of(state_.workers.all(), [&](const auto& entry) {
       return std::ranges::any_of(
           needs.kinds, [&](DeviceKind kind) { return entry.second.Owns(needs.Wish(kind)); });
     });
     waits.push_back(
         owned ? kCordoned
               : UnlessWorkersStart(ForDevice("of kind " + DeviceOf(job), needs.filter, "start one"),
-                                   settings_, workers_));
+                                   state_.settings, state_.workers));
   }
   if (job.ready_at > now)
     waits.push_back(
@@ -304,7 +304,7 @@ std::vector<Wait> Coordinator::WaitsOf(TimePoint now, const Job& job) const {
   return waits;
 }
 
-bool Coordinator::HeldBack(TimePoint now, const Job& job) const {
+bool WaitReasons::HeldBack(TimePoint now, const Job& job) const {
   return !job.promised() && std::ranges::any_of(WaitsOf(now, job), [](const Wait& wait) {
     return wait.reason == WaitReason::kStore || wait.reason == WaitReason::kPaused ||
            wait.reason == WaitReason::kCap || wait.reason == WaitReason::kBusy ||
@@ -313,11 +313,11 @@ bool Coordinator::HeldBack(TimePoint now, const Job& job) const {
 }
 
 // A run's next group counts although nobody has admitted it: that happens only when a worker asks.
-int64_t Coordinator::Demand(TimePoint now, DeviceKind kind) const {
+int64_t WaitReasons::Demand(TimePoint now, DeviceKind kind) const {
   const auto goes_to = [&](const Needs& needs) {
     const std::vector<DeviceKind>& kinds = needs.kinds;
     const auto there = std::ranges::find_if(kinds, [&](DeviceKind one) {
-      return std::ranges::any_of(workers_.all(), [&](const auto& entry) {
+      return std::ranges::any_of(state_.workers.all(), [&](const auto& entry) {
         return (needs.policy.empty() || entry.second.Can(needs.policy)) &&
                entry.second.Owns(needs.Wish(one));
       });
@@ -332,15 +332,16 @@ int64_t Coordinator::Demand(TimePoint now, DeviceKind kind) const {
     });
   };
   int64_t jobs = 0;
-  for (const auto& [key, queue] : jobs_.all_queues()) {
+  for (const auto& [key, queue] : state_.jobs.all_queues()) {
     if (queue.jobs == 0) continue;
-    const TrainingRun* run = key.kinds.empty() ? &runs_.at(key.run) : nullptr;  // of episodes
+    const TrainingRun* run = key.kinds.empty() ? &state_.runs.at(key.run) : nullptr;  // of episodes
     if (!goes_to(run ? run->needs() : queue.needs())) continue;
     jobs += queue.leased;
-    if (!queue.ready.empty() && more_workers_help(WaitsOf(now, *jobs_.Find(*queue.ready.begin()))))
+    if (!queue.ready.empty() &&
+        more_workers_help(WaitsOf(now, *state_.jobs.Find(*queue.ready.begin()))))
       jobs += static_cast<int64_t>(queue.ready.size());
   }
-  for (const auto& [id, run] : live_) {
+  for (const auto& [id, run] : state_.live) {
     if (!goes_to(run->needs()) || !more_workers_help(WaitsOf(now, *run))) continue;
     if (const auto next = run->NextGroup(kind)) jobs += next->episodes;
   }

@@ -1,0 +1,41 @@
+// Wires the parts of the coordinator's core together. A part may call only the parts above it.
+#pragma once
+
+#include <utility>
+
+#include "coordinator/core/client_handler.h"
+#include "coordinator/core/worker_handler.h"
+
+namespace warpsmith {
+
+struct CoordinatorParts {
+  CoordinatorParts(CoordinatorSettings settings, const Snapshot& snapshot, TimePoint now)
+      : state(std::move(settings), snapshot, now),
+        notifier(state, outbox, snapshot.cluster),
+        client_handler(state, outbox, waits, fleet, retention, notifier, lifecycle, dispatcher,
+                       learner_handler, reporter, operator_handler, snapshot.highest.run) {}
+  // The parts refer to each other, so the whole can be neither copied nor moved.
+  CoordinatorParts(const CoordinatorParts&) = delete;
+  CoordinatorParts& operator=(const CoordinatorParts&) = delete;
+
+  ClusterState state;
+  Outbox outbox{state};
+  Eligibility eligibility{state};
+  PeerChecks checks{state};
+  WaitReasons waits{state, outbox, eligibility};
+  FleetControl fleet{state, outbox};
+  Retention retention{state, outbox};
+  TrainingNotifier notifier;
+  Confirmations confirmations{state, outbox};
+  Lifecycle lifecycle{state, outbox, eligibility, waits, fleet, retention, notifier, confirmations};
+  Dispatcher dispatcher{state, outbox, eligibility, fleet, notifier, lifecycle};
+  ResultHandler results{state, outbox, checks, fleet, confirmations, lifecycle};
+  WorkerHandler worker_handler{state,    outbox,    eligibility, checks, fleet,
+                               notifier, lifecycle, dispatcher,  results};
+  LearnerHandler learner_handler{state, outbox, checks, notifier, lifecycle};
+  StatusReporter reporter{state, outbox, waits, fleet};
+  OperatorHandler operator_handler{state, outbox, lifecycle, reporter};
+  ClientHandler client_handler;
+};
+
+}  // namespace warpsmith

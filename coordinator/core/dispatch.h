@@ -1,0 +1,63 @@
+// Admits groups and assigns queued jobs to workers.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "coordinator/core/cluster_state.h"
+#include "coordinator/core/eligibility.h"
+#include "coordinator/core/fleet_control.h"
+#include "coordinator/core/lifecycle.h"
+#include "coordinator/core/outbox.h"
+#include "coordinator/core/training_notifier.h"
+
+namespace warpsmith {
+
+class Dispatcher {
+ public:
+  Dispatcher(ClusterState& state, Outbox& outbox, const Eligibility& eligibility,
+             FleetControl& fleet, TrainingNotifier& notifier, Lifecycle& lifecycle)
+      : state_(state),
+        outbox_(outbox),
+        eligibility_(eligibility),
+        fleet_(fleet),
+        notifier_(notifier),
+        lifecycle_(lifecycle) {}
+
+  void Dispatch(TimePoint now);
+  // Updates the fair shares of the queues that have changed since the last call.
+  void Rank();
+  // Returns false, and spends nothing, if the tenant's quota is too small.
+  [[nodiscard]] bool Spend(const std::string& tenant, int64_t evaluations);
+  // Sends an assignment that has become durable, unless its lease has ended since.
+  void SendGrant(TimePoint now, const GrantStored& grant);
+  // Counts the searches for a worker's next job, which measure the cost of dispatch.
+  uint64_t looks() const { return looks_; }
+
+ private:
+  // Uses the workers' remaining credits of this class.
+  void Fill(TimePoint now, Credit credit);
+  Vacancies::Look AssignOne(TimePoint now, Worker& worker, Credit credit);
+  Shares::Answer AssignFromRun(TimePoint now, Worker& worker, TrainingRun& run);
+  Shares::Answer AssignEvaluation(TimePoint now, Worker& worker, const JobQueue& queue,
+                                  Credit credit);
+  // Returns null if the worker may try none of the run's queued episodes.
+  Job* NextEpisode(TimePoint now, const Worker& worker, const TrainingRun& run, DeviceKind kind);
+  void AdmitGroup(TimePoint now, TrainingRun& run, const GroupPlan& plan,
+                  const DeviceFacts& device);
+  void Grant(TimePoint now, Job& job, Worker& worker, const DeviceWish& wish, Credit credit);
+  EpisodeJob BodyOf(const Job& job, const EpisodePlan& plan) const;
+  static EvaluationJob BodyOf(const Job& job, const EvaluationPlan& plan);
+
+  ClusterState& state_;
+  Outbox& outbox_;
+  const Eligibility& eligibility_;
+  FleetControl& fleet_;
+  TrainingNotifier& notifier_;
+  Lifecycle& lifecycle_;
+
+  size_t sweep_queues_at_ = 0;
+  uint64_t looks_ = 0;
+};
+
+}  // namespace warpsmith

@@ -1,0 +1,304 @@
+// What learners say.
+#include "coordinator/core/learner_handler.h"
+
+#include <algorithm>
+
+#include "coordinator/core/task_pack_cache.h"
+
+namespace warpsmith {
+namespace {
+
+std::optional<LearnerRunState> StateOf(RunId run, const RegisterLearner& registration) {
+  for (const LearnerRunState& state : registration.runs)
+    if (state.run == run) return state;
+  return std::nullopt;
+}
+
+}  // namespace
+
+bool LearnerHandler::MayLearn(TimePoint now, const std::string& peer) {
+  if (!state_.learner.alive(now) || peer == state_.learner.peer()) return true;
+  if (state_.learner.IsHeardBeside(peer, now, state_.settings.heartbeat)) {
+    const std::string why = "another learner (" + state_.learner.peer() +
+                            ") is active, and only one is allowed: stop that one first";
+    outbox_.Warn("learner_refused", {{"peer", peer}, {"why", why}});
+    outbox_.Emit(SendLearner{peer, Refused{why}});
+  } else {
+    // If that one has died, this finds nobody.
+    outbox_.Emit(SendLearner{state_.learner.peer(), HeartbeatReply{state_.epoch}});
+  }
+  return false;
+}
+
+void LearnerHandler::On(TimePoint now, LearnerSaid& event) {
+  using Standing = LearnerSession::Standing;
+  const Standing standing = state_.learner.StandingOf(event.peer);
+  if (standing == Standing::kReplaced) {
+    outbox_.Emit(
+        SendLearner{event.peer, Refused{state_.learner.peer().empty()
+                                            ? "the store was restored from a backup: restart this "
+                                              "learner with the checkpoints from the same time"
+                                            : "a newer learner has taken over: stop this one"}});
+    return;
+  }
+  if (auto* registration = std::get_if<RegisterLearner>(&event.message)) {
+    OnRegisterLearner(now, event.peer, std::move(*registration));
+    return;
+  }
+  if (standing == Standing::kPending && state_.learner.Remembers(event.peer)) {
+    if (!MayLearn(now, event.peer)) return;
+    TakeOver(now, event.peer);
+  }
+  if (!state_.learner.registered(event.peer)) {
+    outbox_.Emit(SendLearner{event.peer, Unknown{}});
+    return;
+  }
+  state_.learner.Heard(now);
+  const auto handle = [&]<typename Message>(Message& message) {
+    if constexpr (std::is_same_v<Message, AskTaskPacks>) {
+      if (const TrainingRun* run = state_.FindRun(message.run); run != nullptr && run->live())
+        outbox_.Emit(SendLearner{event.peer, PageOfPacks(run->packs(), message)});
+      else
+        outbox_.Durably(SendLearner{event.peer, ForgetRun{message.run}});
+    } else if constexpr (std::is_same_v<Message, ValidateWeights>) {
+      // The learner repeats the request, so replies must not pile up while the store cannot write.
+      const auto live = state_.live.find(message.run);
+      if (live == state_.live.end() || outbox_.StoreStands()) return;
+      TrainingRun& run = *live->second;
+      if (const auto verdict = run.validation.Answer(message, run.line)) {
+        outbox_.Durably(SendLearner{event.peer, *verdict});
+      } else if (run.validation.Start(message, run.line)) {
+        outbox_.Put(run.validation.Change());
+        state_.jobs.Touch(run.id());
+      }
+    } else if constexpr (std::is_same_v<Message, TrajectoriesTaken>) {
+      const auto live = state_.live.find(message.run);
+      if (live == state_.live.end() || outbox_.StoreStands()) return;
+      live->second->ledger.Take(message.watermark);
+      state_.jobs.Touch(message.run);
+      // Redis need not hold the batches between two checkpoints, because a restarted learner gets a
+      // new stream from the store.
+      outbox_.Durably(
+          TrimStream{message.run, std::min(message.watermark.below, live->second->ledger.end())});
+    } else {
+      OnLearner(now, message);
+    }
+  };
+  std::visit(handle, event.message);
+}
+
+void LearnerHandler::OnLearner(TimePoint, Unrecognized& message) {
+  outbox_.Warn("message_unrecognized",
+               {{"learner", state_.learner.peer()}, {"number", std::to_string(message.number)}});
+}
+
+void LearnerHandler::On(TimePoint, LearnerGone& event) {
+  if (!state_.learner.registered(event.peer)) return;
+  state_.learner.Gone();
+  for (const std::string& other : state_.learner.TakeWaiting())
+    outbox_.Emit(SendLearner{other, Unknown{}});
+}
+
+void LearnerHandler::OnRegisterLearner(TimePoint now, const std::string& peer,
+                                       RegisterLearner message) {
+  const auto protocol =
+      PeerChecks::CommonProtocol("learner", message.protocol_version, message.newest_protocol);
+  if (!protocol) {
+    outbox_.Warn("learner_refused", {{"peer", peer}, {"why", protocol.error().message}});
+    outbox_.Emit(SendLearner{peer, Refused{protocol.error().message}});
+    return;
+  }
+  if (const Status can_be = checks_.CheckRegistration(message); !can_be) {
+    outbox_.Warn("learner_refused", {{"peer", peer}, {"why", can_be.error().message}});
+    outbox_.Emit(SendLearner{peer, Refused{can_be.error().message}});
+    return;
+  }
+  if (!MayLearn(now, peer)) return;
+  if (state_.learner.StandingOf(peer) == LearnerSession::Standing::kUnknown) {
+    uint64_t above = 0;
+    for (const LearnerRunState& state : message.runs)
+      above = std::max(above, state.version.incarnation);
+    const LearnerRegistered registered = state_.learner.Admit(peer, above);
+    outbox_.Put(registered);
+    outbox_.Say("learner_registered",
+                {{"peer", peer}, {"incarnation", std::to_string(registered.incarnation)}});
+  }
+  outbox_.Durably(SendLearner{
+      peer, WelcomeLearner{state_.epoch, state_.learner.IncarnationOf(peer),
+                           state_.settings.heartbeat, state_.settings.redis, *protocol, true}});
+  for (const LearnerRunState& state : message.runs) {
+    const TrainingRun* run = state_.FindRun(state.run);
+    if (run == nullptr || !run->live()) outbox_.Durably(SendLearner{peer, ForgetRun{state.run}});
+  }
+  if (state_.learner.StandingOf(peer) == LearnerSession::Standing::kPending) {
+    state_.learner.Remember(peer, std::move(message));
+    return;
+  }
+  // The same process as before: its watermark may be older than what it has reported since
+  // (messages can be late), so it moves nothing.
+  state_.learner.Readmit(now, message);
+  for (const auto& [id, run] : state_.runs) (void)HasCheckpointOf(run, message);
+  TellAllRuns(now);
+}
+
+void LearnerHandler::TakeOver(TimePoint now, const std::string& peer) {
+  const RegisterLearner registration = state_.learner.TakeOver(peer, now);
+  outbox_.Put(LearnerTookOver{state_.learner.incarnation()});
+  outbox_.Say("learner_took_over",
+              {{"peer", peer}, {"incarnation", std::to_string(state_.learner.incarnation())}});
+  for (auto& [id, run] : state_.runs) {
+    if (!run.live() || !run.learns()) continue;
+    if (!HasCheckpointOf(run, registration)) continue;
+    const auto state = StateOf(id, registration);
+    ResumeRun(run, state ? *state : LearnerRunState{id, {}, {}});
+  }
+  TellAllRuns(now);
+}
+
+bool LearnerHandler::HasCheckpointOf(const TrainingRun& run, const RegisterLearner& registration) {
+  if (!run.live() || run.ledger.consumed() == 0 || StateOf(run.id(), registration)) return true;
+  state_.learner.Talk(run.id()).lost = true;
+  outbox_.Warn("run_checkpoints_lost", {{"run", std::to_string(run.id().value())},
+                                        {"learner", state_.learner.peer()},
+                                        {"directory", state_.learner.directory()}});
+  return false;
+}
+
+void LearnerHandler::TellAllRuns(TimePoint now) {
+  for (auto& [id, run] : state_.runs) {
+    if (!run.live() || !run.learns() || state_.learner.Talk(id).lost) continue;
+    notifier_.OpenStreamOf(run);
+    notifier_.TellLearner(now, run);
+  }
+}
+
+void LearnerHandler::ResumeRun(TrainingRun& run, const LearnerRunState& state) {
+  const auto resumed = run.ledger.Resume(run.id(), state.watermark, state.version);
+  for (const auto& mark : resumed.consumed) outbox_.Put(mark);
+  for (const auto& mark : resumed.undone) outbox_.Put(mark);
+  ForkLine(run, state.version);
+  outbox_.Say("run_resumed", {{"run", std::to_string(run.id().value())},
+                              {"version", ToString(state.version)},
+                              {"consumed", std::to_string(run.ledger.consumed())},
+                              {"undone", std::to_string(resumed.undone.size())}});
+}
+
+void LearnerHandler::ForkLine(TrainingRun& run, const PolicyVersion& from) {
+  run.line.Fork(from, state_.learner.incarnation());
+  state_.jobs.Touch(run.id());
+  outbox_.Put(LineForked{run.id(), from, state_.learner.incarnation()});
+  if (!run.validation.AbandonIfWeightsLost(run.line)) return;
+  outbox_.Put(run.validation.Change());
+  lifecycle_.CancelEpisodes(run, "the learner lost the weights of its validation round",
+                            IsValidationGroup);
+}
+
+void LearnerHandler::OnLearner(TimePoint, RegisterLearner&) {}  // OnRegisterLearner took it
+
+void LearnerHandler::OnLearner(TimePoint, Heartbeat&) {
+  outbox_.Emit(SendLearner{state_.learner.peer(), HeartbeatReply{state_.epoch}});
+}
+
+void LearnerHandler::OnLearner(TimePoint now, WeightsAnnouncement& message) {
+  TrainingRun* run = state_.FindRun(message.run);
+  if (run == nullptr || !run->live()) {
+    outbox_.Emit(SendLearner{state_.learner.peer(), ForgetRun{message.run}});
+    return;
+  }
+  auto& talk = state_.learner.Confirm(message.run);
+  Status can_be = checks_.CheckVersion(*run, message.version);
+  if (can_be && message.version.incarnation != state_.learner.incarnation())
+    can_be =
+        Fail(ErrorCode::kInvalidInput, "version " + ToString(message.version) + " from learner " +
+                                           std::to_string(state_.learner.incarnation()));
+  if (!can_be) {
+    outbox_.Warn("announcement_refused",
+                 {{"learner", state_.learner.peer()}, {"why", can_be.error().message}});
+    return;
+  }
+  if (talk.weights && message.version < talk.weights->version) return;  // late
+  const bool newer = !talk.weights || message.version > talk.weights->version;
+  talk.weights = message;
+  if (newer) talk.waits.clear();
+  run->line.Advance(message.version);
+  state_.jobs.Touch(message.run);
+  for (auto& [id, worker] : state_.workers.all()) {
+    if (newer) worker.announced.erase(message.run);
+    notifier_.AnnounceTo(now, worker, message.run);
+  }
+}
+
+void LearnerHandler::OnLearner(TimePoint now, CheckpointDurable& message) {
+  // It is said until it is acknowledged, and must not pile up while the store cannot write.
+  if (outbox_.StoreStands()) return;
+  const std::string peer = state_.learner.peer();
+  const auto live = state_.live.find(message.run);
+  TrainingRun* run = live == state_.live.end() ? nullptr : live->second;
+  if (const Status can_be = run == nullptr ? Status() : checks_.CheckVersion(*run, message.version);
+      !can_be) {
+    outbox_.Warn("learner_refused", {{"peer", peer}, {"why", can_be.error().message}});
+    outbox_.Emit(SendLearner{peer, Refused{can_be.error().message}});
+    return;
+  }
+  outbox_.Durably(SendLearner{peer, AckCheckpoint{message.run, message.version}});
+  if (run == nullptr) {  // what a run has ended with stays
+    outbox_.Durably(SendLearner{peer, ForgetRun{message.run}});
+    return;
+  }
+  state_.learner.Confirm(message.run);
+  const int64_t errors = run->ledger.errors();
+  const auto marks = run->ledger.Consume(message);
+  if (run->ledger.errors() != errors)
+    outbox_.Warn("consumed_twice", {{"run", std::to_string(message.run.value())},
+                                    {"version", ToString(message.version)},
+                                    {"places", std::to_string(run->ledger.errors() - errors)}});
+  run->line.Advance(message.version);
+  const RunId id = message.run;
+  state_.jobs.Touch(id);
+  const uint64_t below = std::min(message.watermark.below, run->ledger.base());
+  outbox_.Put(CheckpointRecorded{std::move(message)});
+  for (const auto& mark : marks) outbox_.Put(mark);
+  outbox_.Durably(TrimStream{id, below});
+  lifecycle_.SettleRun(now, *run);
+}
+
+void LearnerHandler::OnLearner(TimePoint now, RunTrained& message) {
+  TrainingRun* run = state_.FindRun(message.run);
+  if (run == nullptr || !run->live()) {
+    outbox_.Durably(SendLearner{state_.learner.peer(), ForgetRun{message.run}});
+    return;
+  }
+  auto& talk = state_.learner.Confirm(message.run);
+  if (run->state() != RunState::kFinishing) return;  // of a close that a restart has forgotten
+  if (!talk.trained) talk.trained = now;
+  lifecycle_.SettleRun(now, *run);
+}
+
+void LearnerHandler::OnLearner(TimePoint, RunWaits& message) {
+  const TrainingRun* run = state_.FindRun(message.run);
+  if (run == nullptr || !run->live()) {
+    outbox_.Durably(SendLearner{state_.learner.peer(), ForgetRun{message.run}});
+    return;
+  }
+  auto& talk = state_.learner.Confirm(message.run);
+  if (talk.weights && message.version < talk.weights->version) return;  // late
+  if (talk.waits != message.why && !message.why.empty())
+    outbox_.Warn("run_waits", {{"run", std::to_string(message.run.value())}, {"why", message.why}});
+  talk.waits = std::move(message.why);
+}
+
+void LearnerHandler::OnLearner(TimePoint, AskSteps& message) {
+  outbox_.Emit(ReadSteps{state_.learner.peer(), message});
+}
+
+void LearnerHandler::OnLearner(TimePoint now, RunRefused& message) {
+  TrainingRun* run = state_.FindRun(message.run);
+  if (run == nullptr || !run->live()) {
+    outbox_.Durably(SendLearner{state_.learner.peer(), ForgetRun{message.run}});
+    return;
+  }
+  lifecycle_.AbandonRun(now, *run, RunState::kFailed,
+                        "the learner cannot train it: " + message.why);
+}
+
+}  // namespace warpsmith

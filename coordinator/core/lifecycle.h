@@ -1,0 +1,77 @@
+// Ends leases, attempts, jobs and runs, and decides whether a failed job is retried.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "coordinator/core/cluster_state.h"
+#include "coordinator/core/confirmations.h"
+#include "coordinator/core/eligibility.h"
+#include "coordinator/core/fleet_control.h"
+#include "coordinator/core/outbox.h"
+#include "coordinator/core/retention.h"
+#include "coordinator/core/training_notifier.h"
+#include "coordinator/core/wait_reasons.h"
+
+namespace warpsmith {
+
+class Lifecycle {
+ public:
+  Lifecycle(ClusterState& state, Outbox& outbox, const Eligibility& eligibility,
+            const WaitReasons& waits, FleetControl& fleet, Retention& retention,
+            TrainingNotifier& notifier, Confirmations& confirmations)
+      : state_(state),
+        outbox_(outbox),
+        eligibility_(eligibility),
+        waits_(waits),
+        fleet_(fleet),
+        retention_(retention),
+        notifier_(notifier),
+        confirmations_(confirmations) {}
+
+  void TellCancelled(const Lease& lease);
+  void CancelLease(const Job& job);
+  // Releases the lease, so that its worker can take another job.
+  void EndLease(JobId job);
+  void FailAttempt(TimePoint now, Job& job, const std::string& why,
+                   InfrastructureKind kind = InfrastructureKind::kWorkerLost);
+  // Queues the job again without counting a failure.
+  void HandBack(TimePoint now, Job& job);
+
+  void FinishJob(TimePoint now, Job& job);
+  // Cancels an evaluation job.
+  void CancelList(TimePoint now, Job& job, const std::string& why);
+  // If `chosen` is not null, it selects the groups to cancel.
+  void CancelEpisodes(TrainingRun& run, const std::string& why, bool (*chosen)(GroupId) = nullptr);
+  void GiveUpOverdueJobs(TimePoint now);
+
+  // Moves the run to its next state if its work allows that.
+  void SettleRun(TimePoint now, TrainingRun& run);
+  // Ends an unfinished run, and cancels its queued and leased jobs.
+  void AbandonRun(TimePoint now, TrainingRun& run, RunState state, const std::string& problem);
+  void KeepToLimits(TimePoint now, TrainingRun& run);
+  // Settles all live runs, and retransmits their unanswered messages.
+  void ReviewRuns(TimePoint now);
+  std::optional<TimePoint> NextReview() const;
+
+ private:
+  void GiveUp(TimePoint now, Job& job, const std::string& why);
+  // Gives up one candidate that failed while it ran alone. The job's other candidates continue.
+  void Quarantine(TimePoint now, Job& job, uint32_t index, const std::string& why);
+  // Does nothing for a job that is not a run's confirmation.
+  void FinalistEnded(TimePoint now, const Job& job);
+  void EndRun(TimePoint now, TrainingRun& run, RunState state, const std::string& problem);
+
+  ClusterState& state_;
+  Outbox& outbox_;
+  const Eligibility& eligibility_;
+  const WaitReasons& waits_;
+  FleetControl& fleet_;
+  Retention& retention_;
+  TrainingNotifier& notifier_;
+  Confirmations& confirmations_;
+
+  TimePoint look_at_runs_{};
+};
+
+}  // namespace warpsmith

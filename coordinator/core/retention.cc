@@ -1,0 +1,52 @@
+// What is kept no longer: runs that somebody deletes or that ended long ago, and the oldest lists
+// of candidates.
+#include "coordinator/core/retention.h"
+
+namespace warpsmith {
+
+std::string Retention::WhyKept(const TrainingRun& run) const {
+  const std::string number = std::to_string(run.id().value());
+  if (run.live())
+    return "run " + number + " has not ended: `warpsmith cancel " + number + "` first";
+  if (!run.finals.jobs.empty())
+    return "the best kernels of run " + number + " are still being confirmed: try again afterwards";
+  return "";
+}
+
+void Retention::Ended(const TrainingRun& run) { ended_runs_.insert({EndOf(run), run.id()}); }
+
+TimePoint Retention::EndOf(const TrainingRun& run) const {
+  return state_.SteadyTime(run.ended_at_ms());
+}
+
+void Retention::Delete(TrainingRun& run) {
+  if (ended_runs_.erase({EndOf(run), run.id()}) == 0) return;  // it is being deleted
+  state_.submissions.Forget(run.key());
+  outbox_.Put(RunDeleted{run.id()});
+  outbox_.Durably(RunDeletionStored{run.id()});
+  outbox_.Say("run_deleted", {{"run", std::to_string(run.id().value())}});
+}
+
+std::optional<TimePoint> Retention::NextRunToDelete() const {
+  if (state_.settings.keep_runs == Duration{} || !outbox_.store_ok()) return std::nullopt;
+  for (const auto& [ended, id] : ended_runs_)
+    if (WhyKept(state_.runs.at(id)).empty()) return ended + state_.settings.keep_runs;
+  return std::nullopt;
+}
+
+void Retention::DeleteOldRuns(TimePoint now) {
+  if (state_.settings.keep_runs == Duration{} || !outbox_.store_ok()) return;
+  for (auto next = ended_runs_.begin(); next != ended_runs_.end();) {
+    const auto [ended, id] = *next++;
+    if (ended + state_.settings.keep_runs > now) return;
+    if (TrainingRun& run = state_.runs.at(id); WhyKept(run).empty()) Delete(run);
+  }
+}
+
+void Retention::DeleteOldLists() {
+  if (!outbox_.store_ok()) return;
+  std::vector<JobId> old = state_.submissions.ForgetOldLists(state_.settings.keep_lists);
+  if (!old.empty()) outbox_.Put(ListsDeleted{std::move(old)});
+}
+
+}  // namespace warpsmith

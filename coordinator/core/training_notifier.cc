@@ -1,0 +1,63 @@
+#include "coordinator/core/training_notifier.h"
+
+#include "common/model/earlier_release.h"
+
+namespace warpsmith {
+
+void TrainingNotifier::AnnounceTo(TimePoint now, Worker& worker, RunId run) {
+  const auto* talk = state_.learner.FindTalk(run);
+  if (talk == nullptr || !talk->weights) return;
+  const auto in_use = worker.in_use.find(run);
+  if (in_use != worker.in_use.end() && in_use->second >= talk->weights->version) return;
+  worker.announced.emplace(run, now);
+  outbox_.Emit(SendWorker{worker.id, *talk->weights});
+}
+
+std::string TrainingNotifier::StreamOf(RunId run) const {
+  // A stream of its own for each incarnation: a learner that goes back to an older checkpoint needs
+  // trajectories again that its predecessor's stream has dropped for good.
+  return StreamPrefix(cluster_) + std::to_string(run.value()) + ":" +
+         std::to_string(state_.learner.incarnation());
+}
+
+void TrainingNotifier::OpenStreamOf(const TrainingRun& run) {
+  outbox_.Durably(OpenStream{run.id(), StreamOf(run.id()), run.ledger.base(), run.ledger.end(),
+                             IsRelease01(state_.learner.protocol())});
+}
+
+void TrainingNotifier::TellLearner(TimePoint now, TrainingRun& run) {
+  if (state_.learner.peer().empty()) return;
+  // The learner hears that the run with this one's first weights has ended before it hears of this
+  // one.
+  const RunId start = StartRunOf(run.spec());
+  if (IncompleteStageBefore(run, state_.runs) != nullptr || state_.live.contains(start) ||
+      state_.ending.contains(start))
+    return;
+  auto& talk = state_.learner.Talk(run.id());
+  if (talk.lost) return;
+  if (talk.told && now - *talk.told < state_.settings.repeat) return;
+  const bool train = !talk.confirmed;
+  const bool close = run.state() == RunState::kFinishing;
+  if (!train && !close) return;
+  talk.told = now;
+  if (!state_.learner.alive(now)) return;
+  if (run.spec().validation && !state_.learner.validates()) {
+    talk.waits = "its release does not support validation; upgrade the learner";
+    return;
+  }
+  if (train) {
+    auto spec =
+        state_.learner.fetches_task_packs() ? run.spec() : UnpackedSpec(run.spec(), run.packs());
+    if (!spec) {
+      talk.waits = "its release cannot receive " + std::to_string(TaskCount(run.spec())) +
+                   " tasks; upgrade the learner";
+      return;
+    }
+    outbox_.Durably(SendLearner{state_.learner.peer(),
+                                TrainRun{run.id(), std::move(*spec), StreamOf(run.id())}});
+  }
+  if (close)
+    outbox_.Durably(SendLearner{state_.learner.peer(), CloseRun{run.id(), run.ledger.end()}});
+}
+
+}  // namespace warpsmith
