@@ -1,4 +1,4 @@
-set(WARPSMITH_ONLY_TESTED ON)  # Measure with the preset `release`.
+# Only the target `benchmarks` builds these programs, so the tests that run them have the label `full`.
 
 warpsmith_library(benchmark_fixtures SRCS fixtures.cc DEPS model suite)
 target_compile_definitions(warpsmith_benchmark_fixtures PRIVATE
@@ -74,13 +74,13 @@ if(WARPSMITH_TORCH)
   add_test(NAME benchmark.long_episodes
            COMMAND ${WARPSMITH_VENV}/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/scaling/run --quick
                    --bin $<TARGET_FILE_DIR:episode_sizes>)
-  set_tests_properties(benchmark.long_episodes PROPERTIES TIMEOUT 300 LABELS benchmark)
+  set_tests_properties(benchmark.long_episodes PROPERTIES TIMEOUT 300 LABELS "benchmark,full")
 endif()
 warpsmith_program(fleet_simulation
   SRCS scaling/fleet_simulation.cc
   DEPS benchmark_long_episode coordinator_core worker_jobs wire fmt::fmt nlohmann_json::nlohmann_json)
 add_test(NAME benchmark.scaling COMMAND fleet_simulation --workers 20 --batch 80 --warm-up-s 1 --seconds 2)
-set_tests_properties(benchmark.scaling PROPERTIES LABELS benchmark)
+set_tests_properties(benchmark.scaling PROPERTIES LABELS "benchmark,full")
 
 warpsmith_program(weights_transfer
   SRCS weights/weights_transfer.cc DEPS learner_shell weights_puller net wire runtime fmt::fmt warpsmith::allocator)
@@ -90,12 +90,12 @@ add_test(NAME benchmark.weights
 add_test(NAME benchmark.relay
          COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/weights/relay --mib 16 --learner-mb-s 4
                  --only-relays --bin $<TARGET_FILE_DIR:weights_transfer>)
-set_tests_properties(benchmark.weights benchmark.relay PROPERTIES TIMEOUT 300 LABELS benchmark)
+set_tests_properties(benchmark.weights benchmark.relay PROPERTIES TIMEOUT 300 LABELS "benchmark,full")
 
 add_test(NAME benchmark.http
          COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/http/run --count 200 --rounds 1
                  --bin $<TARGET_FILE_DIR:warpsmith-gateway>)
-set_tests_properties(benchmark.http PROPERTIES TIMEOUT 300 LABELS benchmark)
+set_tests_properties(benchmark.http PROPERTIES TIMEOUT 300 LABELS "benchmark,full")
 
 add_test(NAME benchmark.learning_statistics
          COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest -q -p no:cacheprovider
@@ -122,3 +122,7 @@ if(WARPSMITH_TORCH)
                    --bin $<TARGET_FILE_DIR:warpsmith>)
   set_tests_properties(benchmark.learning benchmark.synthesized_learning PROPERTIES LABELS full TIMEOUT 3600 RUN_SERIAL TRUE)
 endif()
+
+get_directory_property(targets BUILDSYSTEM_TARGETS)
+set_target_properties(${targets} PROPERTIES EXCLUDE_FROM_ALL ON)
+add_dependencies(benchmarks ${targets})

@@ -1,7 +1,7 @@
-# Clang compiles unoptimized code two to three times as fast as g++. With WARPSMITH_QUICK_BUILD it compiles tests and
-# benchmarks, and in a sanitizer build all targets. The code that candidates link against always needs g++.
+# Clang compiles unoptimized code two to three times as fast as g++. It therefore compiles the tests, and in a
+# sanitizer build all targets. The code that candidates link against always needs g++.
 find_program(WARPSMITH_CLANG clang++-19)
-if(NOT WARPSMITH_QUICK_BUILD OR NOT WARPSMITH_CLANG OR NOT CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+if(NOT WARPSMITH_CLANG OR NOT CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   return()
 endif()
 

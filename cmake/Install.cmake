@@ -17,8 +17,7 @@ list(APPEND targets ${torch_targets})
 
 add_custom_target(installed)
 add_dependencies(installed ${targets}
-  engine_files gateway_suites importer_scripts inductor_files optimizer_scripts prompt_files recorder_scripts
-  report_script tracer_scripts warpsmith_host_share warpsmith_recorder_share)
+  engine_files gateway_suites inductor_files prompt_files python_package warpsmith_host_share warpsmith_recorder_share)
 if(TARGET dashboard)
   add_dependencies(installed dashboard)
 endif()

@@ -2,7 +2,7 @@
 option(WARPSMITH_TORCH "Build what needs libtorch (oracle, network policies, learner)" ON)
 set(WARPSMITH_SANITIZE "" CACHE STRING "Value for -fsanitize=, empty for none")
 option(WARPSMITH_FUZZ "Build tests/fuzz with libFuzzer, which needs clang" OFF)
-option(WARPSMITH_QUICK_BUILD "Shorten the build: optimize less, and let Clang compile the tests" OFF)
+option(WARPSMITH_WERROR "Make warnings errors, if the compiler is the one that CI uses" OFF)
 set(WARPSMITH_VENV "$ENV{WARPSMITH_VENV}" CACHE PATH "Python environment that tools/setup made")
 if(NOT WARPSMITH_VENV)
   set(WARPSMITH_VENV ${PROJECT_SOURCE_DIR}/.venv)
@@ -18,15 +18,12 @@ set(CMAKE_UNITY_BUILD ON CACHE BOOL "Compile the sources of a target as one")
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_CXX_FLAGS_RELEASE "-O2")
-if(WARPSMITH_QUICK_BUILD)
-  set(CMAKE_CXX_FLAGS_RELEASE "-Og")  # g++ compiles faster with it than with -O0.
-endif()
 set(CMAKE_CXX_FLAGS_DEV "-O1 -g1 -fno-omit-frame-pointer")
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 
 add_compile_options(-Wall -Wextra -Wshadow -Wnon-virtual-dtor -Woverloaded-virtual)
 # Other compilers and optimization levels have warnings that CI does not see, and those must not stop a user's build.
-if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13 AND WARPSMITH_QUICK_BUILD AND NOT WARPSMITH_SANITIZE)
+if(WARPSMITH_WERROR AND CMAKE_CXX_COMPILER_VERSION VERSION_EQUAL 12.2)
   add_compile_options(-Werror)
 endif()
 # Designated initialisers leave the rest at their defaults on purpose; g++ 12 sees uninitialised

@@ -4,21 +4,25 @@
 # warpsmith_program(NAME SRCS main.cc DEPS ... [TORCH])
 #   A program build/<preset>/bin/<NAME>.
 # warpsmith_test(NAME SRCS x_test.cc ... DEPS ... [TORCH] [LABELS ...] [TIMEOUT s] [SERIAL]
-#                [PARSES] [THREADED] [NO_SANITIZE])
+#                [PARSES] [SERVICE] [THREADED] [NO_SANITIZE])
 #   A GoogleTest program; each of its tests is a ctest test. TORCH: left out where libtorch is.
-#   tools/test runs it under the address sanitizer if it PARSES hostile input. With --full, the thread
-#   sanitizer runs every THREADED test, and the address sanitizer every test that is not NO_SANITIZE.
+#   tools/test runs it under the address sanitizer if it PARSES hostile input, and under the thread
+#   sanitizer if it tests a threaded SERVICE. With --full, the thread sanitizer also runs every THREADED
+#   test, and the address sanitizer every test that is not NO_SANITIZE.
 # warpsmith_benchmark(NAME SRCS x_benchmark.cc ... DEPS ...)
 #   A google-benchmark program with a main of its own or benchmark's. Its test, benchmark.<NAME>, runs
 #   everything in it once and looks at no time: a benchmark CHECKs what it measures.
-# Targets: programs; benchmarks; sanitize_parser_tests; sanitize_address_tests; sanitize_thread_tests.
+# Targets: programs; benchmarks; sanitize_{parser,address,service,thread}_tests.
 include(GoogleTest)
 include(PrecompiledHeaders)
 add_custom_target(programs)
 add_custom_target(benchmarks)
 add_custom_target(sanitize_parser_tests)
 add_custom_target(sanitize_address_tests)
+add_custom_target(sanitize_service_tests)
 add_custom_target(sanitize_thread_tests)
+# What a test starts inherits it, and a child that races dies at once, so that the test notices.
+set(WARPSMITH_TSAN_OPTIONS TSAN_OPTIONS=halt_on_error=1:suppressions=${PROJECT_SOURCE_DIR}/cmake/tsan.supp)
 
 function(warpsmith_resolve out)
   set(resolved)
@@ -39,15 +43,19 @@ function(warpsmith_compile_as_test target)
   warpsmith_precompile(${target} test)
 endfunction()
 
-# A folder that sets WARPSMITH_ONLY_TESTED has targets that the quick build compiles like tests.
+# A folder that sets WARPSMITH_ONLY_TESTED has libraries and programs that are compiled like tests. A folder that sets
+# WARPSMITH_COLD_CODE has code that mostly waits for other programs, and -O1 compiles it a third faster than -O2.
 function(warpsmith_compile_as target kind)
-  if(WARPSMITH_QUICK_BUILD AND WARPSMITH_ONLY_TESTED)
+  if(WARPSMITH_ONLY_TESTED)
     warpsmith_compile_as_test(${target})
     if(kind STREQUAL library)
       target_compile_options(${target} PRIVATE -fPIE)  # The tests' precompiled headers have this flag.
     endif()
   else()
     warpsmith_precompile(${target} ${kind})
+    if(WARPSMITH_COLD_CODE AND CMAKE_BUILD_TYPE STREQUAL Release)
+      target_compile_options(${target} PRIVATE -O1)
+    endif()
   endif()
 endfunction()
 
@@ -88,7 +96,7 @@ function(warpsmith_program name)
 endfunction()
 
 function(warpsmith_test name)
-  cmake_parse_arguments(arg "TORCH;SERIAL;PARSES;THREADED;NO_SANITIZE" "TIMEOUT" "SRCS;DEPS;LABELS" ${ARGN})
+  cmake_parse_arguments(arg "TORCH;SERIAL;PARSES;SERVICE;THREADED;NO_SANITIZE" "TIMEOUT" "SRCS;DEPS;LABELS" ${ARGN})
   if(arg_TORCH AND NOT WARPSMITH_TORCH)
     return()
   endif()
@@ -110,9 +118,7 @@ function(warpsmith_test name)
   endif()
   set(properties TIMEOUT ${arg_TIMEOUT})
   if(WARPSMITH_SANITIZE STREQUAL "thread")
-    # What a test starts inherits it, and a child that races dies at once, so that the test notices.
-    set(suppressions ${PROJECT_SOURCE_DIR}/cmake/tsan.supp)
-    list(APPEND properties ENVIRONMENT TSAN_OPTIONS=halt_on_error=1:suppressions=${suppressions})
+    list(APPEND properties ENVIRONMENT ${WARPSMITH_TSAN_OPTIONS})
   endif()
   set(labels ${arg_LABELS})
   if(NOT arg_TORCH AND NOT arg_NO_SANITIZE)
@@ -123,7 +129,11 @@ function(warpsmith_test name)
     list(APPEND labels sanitize_parser)
     add_dependencies(sanitize_parser_tests ${name})
   endif()
-  if(arg_THREADED)
+  if(arg_SERVICE)
+    list(APPEND labels sanitize_service)
+    add_dependencies(sanitize_service_tests ${name})
+  endif()
+  if(arg_THREADED OR arg_SERVICE)
     list(APPEND labels sanitize_thread)
     add_dependencies(sanitize_thread_tests ${name})
   endif()
@@ -144,7 +154,6 @@ function(warpsmith_benchmark name)
   add_executable(${name} ${arg_SRCS})
   target_link_libraries(${name} PRIVATE ${deps} benchmark::benchmark)
   warpsmith_compile_as(${name} program)
-  add_dependencies(benchmarks ${name})
   add_test(NAME benchmark.${name} COMMAND ${name} --benchmark_min_time=0.001)
-  set_tests_properties(benchmark.${name} PROPERTIES TIMEOUT 600 LABELS benchmark)
+  set_tests_properties(benchmark.${name} PROPERTIES TIMEOUT 600 LABELS "benchmark,full")
 endfunction()

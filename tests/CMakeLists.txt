@@ -1,3 +1,5 @@
+set(WARPSMITH_ONLY_TESTED ON)
+
 add_subdirectory(support)
 add_subdirectory(tidy)
 add_subdirectory(functions)

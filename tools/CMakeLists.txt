@@ -1,3 +1,4 @@
+add_subdirectory(synthesis)
 add_subdirectory(warpsmith)
 add_subdirectory(kernelbench)
 add_subdirectory(reference_pages)

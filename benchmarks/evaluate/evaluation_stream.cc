@@ -18,8 +18,8 @@
 #include "common/suite/plan_file.h"
 #include "common/suite/suite_file.h"
 #include "common/wire/json.h"
+#include "evaluator/shell/process_evaluator.h"
 #include "policy/grammar/families.h"
-#include "worker/shell/process_evaluator.h"
 
 namespace warpsmith {
 namespace {

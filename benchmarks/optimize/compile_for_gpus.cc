@@ -17,10 +17,10 @@
 #include "common/runtime/files.h"
 #include "common/suite/resolve.h"
 #include "common/wire/json.h"
+#include "devices/cuda/nvrtc_compiler.h"
 #include "generator/aten/shell/graph_tracer.h"
 #include "generator/fusion/generator.h"
 #include "tests/support/like_an_h200.h"
-#include "worker/cuda/nvrtc_compiler.h"
 
 namespace warpsmith {
 namespace {

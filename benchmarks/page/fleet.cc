@@ -11,11 +11,11 @@
 #include "common/net/zmq_transport.h"
 #include "common/runtime/log.h"
 #include "common/runtime/signals.h"
+#include "evaluator/simulated/simulated_evaluator.h"
 #include "policy/grammar/families.h"
 #include "policy/grammar/random_policy.h"
 #include "policy/shell/policy_server.h"
 #include "worker/shell/loop.h"
-#include "worker/simulated/simulated_evaluator.h"
 
 namespace warpsmith {
 namespace {

@@ -1,3 +1,5 @@
+set(WARPSMITH_COLD_CODE ON)
+
 warpsmith_library(client
   SRCS client.cc json.cc json_format.cc paging.cc up_marker.cc
   DEPS model net runtime scores wire nlohmann_json::nlohmann_json fmt::fmt)

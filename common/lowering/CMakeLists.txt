@@ -1,3 +1,5 @@
+set(WARPSMITH_COLD_CODE ON)
+
 warpsmith_library(lowering
   SRCS own_suite.cc problem_import.cc
   DEPS model runtime suite wire nlohmann_json::nlohmann_json fmt::fmt)

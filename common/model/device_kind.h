@@ -1,8 +1,8 @@
 // What a kind of device is: one entry a kind. Who must know something about a kind asks for the
 // property that it depends on, never which kind it has before it, so that a new kind is its folder
-// (worker/cuda and worker/host show what is in one), its name, an entry here, and a line in the
+// (devices/cuda and devices/host show what is in one), its name, an entry here, and a line in the
 // mains of oracle, runner and compiler. How candidates are timed follows from these
-// properties too (worker/judgement/timing_rules.h). Pure data; any thread.
+// properties too (evaluator/judgement/timing_rules.h). Pure data; any thread.
 #pragma once
 
 #include <span>

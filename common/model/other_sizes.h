@@ -15,7 +15,7 @@ namespace warpsmith {
 }
 
 // Returns whether a worker may drop the cases that a solution refuses, and replace its train cases
-// (worker/judgement/accepted_sizes.h).
+// (evaluator/judgement/accepted_sizes.h).
 [[nodiscard]] inline bool MayResize(const Task& task, DeviceKind kind) {
   return kind == DeviceKind::kHost && HasOtherSizes(task, kind);
 }

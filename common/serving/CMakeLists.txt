@@ -1,3 +1,5 @@
+set(WARPSMITH_COLD_CODE ON)
+
 warpsmith_library(serving_core
   SRCS core/attempts.cc core/dialect.cc core/refusal.cc core/reply_json.cc core/responses_api.cc core/tool_messages.cc
     core/tries.cc core/weight_routes.cc core/weights_name.cc

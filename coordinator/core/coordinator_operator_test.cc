@@ -1,6 +1,7 @@
 // What operators change while everything runs.
 #include <gmock/gmock.h>
 
+#include "coordinator/core/repeats.h"
 #include "coordinator/core/testing_story.h"
 
 namespace warpsmith {

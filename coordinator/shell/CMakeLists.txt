@@ -11,9 +11,9 @@ warpsmith_library(coordinator_shell
   SRCS config.cc inbox.cc loop.cc metrics.cc port.cc process.cc stream_publisher.cc
   DEPS coordinator_store metrics net queue)
 warpsmith_program(warpsmith-coordinator SRCS main.cc DEPS coordinator_shell warpsmith::allocator)
-warpsmith_test(coordinator_shell_test THREADED
+warpsmith_test(coordinator_shell_test SERVICE
   SRCS config_test.cc inbox_test.cc loop_test.cc metrics_test.cc stream_publisher_test.cc
   DEPS coordinator_shell private_redis)
-warpsmith_test(coordinator_process_test THREADED
+warpsmith_test(coordinator_process_test SERVICE
   SRCS process_test.cc
   DEPS coordinator_shell private_redis)

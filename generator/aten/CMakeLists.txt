@@ -5,5 +5,5 @@ warpsmith_library(generator_aten
 warpsmith_library(graph_tracer
   SRCS shell/graph_tracer.cc shell/tracer_process.cc
   DEPS generator_aten runtime)
-add_dependencies(warpsmith_graph_tracer tracer_scripts)
+add_dependencies(warpsmith_graph_tracer python_package)
 warpsmith_test(generator_aten_test SRCS lower_aten_test.cc DEPS generator_aten)

@@ -1,3 +1,5 @@
+set(WARPSMITH_COLD_CODE ON)
+
 warpsmith_library(policy_llm
   SRCS checkpoints.cc core/prompt_data.cc core/replica_choice.cc generated_starters.cc llm_policy.cc model_client.cc model_room.cc
     prompt_renderer.cc pushed_weights.cc weight_updates.cc
@@ -6,7 +8,7 @@ warpsmith_library(policy_llm
 # Templates, their renderer and the page of helpers lie in the installation's share folder.
 set(prompts)
 foreach(file prompts/render.py prompts/guide.jinja prompts/system.jinja prompts/triton.jinja prompts/user.jinja
-             ../../worker/device/prelude.md)
+             ../../devices/device/prelude.md)
   get_filename_component(name ${file} NAME)
   set(installed ${CMAKE_BINARY_DIR}/share/warpsmith/prompts/${name})
   add_custom_command(OUTPUT ${installed}

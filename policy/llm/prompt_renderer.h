@@ -23,7 +23,7 @@ class PromptRenderer {
   // where; kMissing: no Python with Jinja; kTimeout: a template that does not end.
   Result<std::string> Render(std::string_view name, std::string_view data);
 
-  // worker/device/prelude.md, as it ships.
+  // devices/device/prelude.md, as it ships.
   static Result<std::string> PreludePage();
 
  private:

@@ -1,7 +1,7 @@
 warpsmith_library(policy_shell
   SRCS policy_server.cc
   DEPS policy_core wire frames runtime model base fmt::fmt)
-warpsmith_test(policy_server_test THREADED
+warpsmith_test(policy_server_test SERVICE
   SRCS policy_server_test.cc
   DEPS policy_shell policy_grammar shipped_tasks)
 warpsmith_test(policy_program_test TORCH

@@ -66,7 +66,7 @@ class Server:
 
     def compile(self, sections):
         """Builds the library from C++ sections without kernels, with the worker's options."""
-        listed = Path(__file__).parents[2] / "worker/recorder/toolchain/host_flags.inc"
+        listed = Path(__file__).parents[2] / "evaluator/recorder/toolchain/host_flags.inc"
         flags = re.findall(r'^WARPSMITH_FLAG\("(.*)"\)', listed.read_text(), re.MULTILINE)
         share = SHARE / "recorder"
         flags += [f"-I{share}/include", f"-I{share}/torch", "-include", "warpsmith_extension.h"]

@@ -7,8 +7,8 @@
 
 #include "common/base/random.h"
 #include "common/model/outcome.h"
-#include "worker/cuda/nvrtc_compiler.h"
-#include "worker/host/test_lane.h"
+#include "devices/cuda/nvrtc_compiler.h"
+#include "devices/host/test_lane.h"
 
 namespace warpsmith {
 namespace {

@@ -8,9 +8,9 @@
 
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
-#include "worker/device/source_text.h"
-#include "worker/host/host_text.h"
-#include "worker/host/test_lane.h"
+#include "devices/device/source_text.h"
+#include "devices/host/host_text.h"
+#include "devices/host/test_lane.h"
 
 namespace warpsmith {
 namespace {
@@ -92,7 +92,7 @@ std::string Header(const std::string& name) {
 }
 
 TEST(ToolkitNames, EveryFunctionIsKnownOrRefusedByName) {
-  if (Header("cuda_fp16.h").empty()) GTEST_SKIP() << "no CUDA headers: run tools/setup";
+  ASSERT_FALSE(Header("cuda_fp16.h").empty()) << "no CUDA headers: run tools/setup";
   std::set<std::string> names;
   for (const char* header : kHeaders) names.merge(DeclaredFunctions(Header(header)));
   EXPECT_GT(names.size(), 850u);
@@ -108,7 +108,7 @@ TEST(ToolkitNames, EveryFunctionIsKnownOrRefusedByName) {
 
 TEST(ToolkitNames, EveryConstantHasItsValue) {
   const std::string header = Header("math_constants.h");
-  if (header.empty()) GTEST_SKIP() << "no CUDA headers: run tools/setup";
+  ASSERT_FALSE(header.empty()) << "no CUDA headers: run tools/setup";
   std::string checks;
   int count = 0;
   for (size_t at = header.find("#define CUDART_"); at != std::string::npos;

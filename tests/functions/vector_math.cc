@@ -6,7 +6,7 @@
 #include <cmath>
 #include <cstdint>
 
-#include "worker/host/test_lane.h"
+#include "devices/host/test_lane.h"
 
 namespace warpsmith {
 namespace {

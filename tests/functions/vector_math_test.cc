@@ -14,9 +14,10 @@
 
 #include "common/base/random.h"
 #include "common/runtime/files.h"
-#include "worker/host/test_lane.h"
-#include "worker/host/tool_process.h"
-#include "worker/host/toolchain.h"
+#include "devices/host/test_lane.h"
+#include "devices/host/tool_process.h"
+#include "devices/host/toolchain.h"
+#include "tests/support/machine_features.h"
 
 namespace warpsmith {
 namespace {
@@ -82,7 +83,7 @@ TEST(VectorMath, PowersAndLogarithmsOfRoundNumbersAreExact) {
 }
 
 TEST(VectorMath, LoopsAreVectorized) {
-  if (HostInstructionSet() == "x86-64") GTEST_SKIP() << "this CPU lacks AVX2";
+  if (!MachineHasAvx2()) GTEST_SKIP() << "this CPU lacks AVX2";
   std::vector<std::string> calls = {
       "fast_exp(a) + fast_expm1(b) + fast_log1p(a) + fast_tanh(b) + fast_erf(a)",
       "__expf(a) + __exp10f(a) + __logf(a) + __log2f(b) + __log10f(b) + __tanhf(b)",

@@ -10,8 +10,8 @@
 #include "common/base/parse.h"
 #include "common/base/random.h"
 #include "common/runtime/files.h"
+#include "evaluator/recorder/core/recording_format.h"
 #include "tests/fuzz/target.h"
-#include "worker/recorder/core/recording_format.h"
 
 namespace warpsmith {
 namespace {

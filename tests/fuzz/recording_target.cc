@@ -6,13 +6,13 @@
 #include "common/base/check.h"
 #include "common/model/plan.h"
 #include "common/suite/aten_operators.h"
+#include "evaluator/recorder/core/buffer_references.h"
+#include "evaluator/recorder/core/record_request.h"
+#include "evaluator/recorder/core/recording_format.h"
+#include "evaluator/recorder/core/resolve_recording.h"
+#include "evaluator/recorder/core/temp_layout.h"
 #include "tests/fuzz/target.h"
 #include "tests/support/like_an_h200.h"
-#include "worker/recorder/core/buffer_references.h"
-#include "worker/recorder/core/record_request.h"
-#include "worker/recorder/core/recording_format.h"
-#include "worker/recorder/core/resolve_recording.h"
-#include "worker/recorder/core/temp_layout.h"
 
 namespace warpsmith {
 namespace {

@@ -3,13 +3,13 @@
 #include <string_view>
 
 #include "common/base/check.h"
+#include "evaluator/source/device_source.h"
+#include "evaluator/source/form.h"
+#include "evaluator/source/headers.h"
+#include "evaluator/source/host_source.h"
+#include "evaluator/source/kernel_name.h"
+#include "evaluator/source/messages.h"
 #include "tests/fuzz/target.h"
-#include "worker/source/device_source.h"
-#include "worker/source/form.h"
-#include "worker/source/headers.h"
-#include "worker/source/host_source.h"
-#include "worker/source/kernel_name.h"
-#include "worker/source/messages.h"
 
 namespace warpsmith {
 namespace {

@@ -10,9 +10,9 @@
 
 #include "common/base/random.h"
 #include "common/runtime/files.h"
+#include "devices/ttir/executor.h"
+#include "devices/ttir/lexer.h"
 #include "tests/fuzz/target.h"
-#include "worker/ttir/executor.h"
-#include "worker/ttir/lexer.h"
 
 namespace warpsmith {
 namespace {

@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "common/base/check.h"
+#include "devices/ttir/executor.h"
+#include "devices/ttir/screen.h"
 #include "tests/fuzz/target.h"
-#include "worker/ttir/executor.h"
-#include "worker/ttir/screen.h"
 
 namespace warpsmith {
 namespace {

@@ -13,10 +13,10 @@
 #include "common/base/random.h"
 #include "common/lowering/own_suite.h"
 #include "common/runtime/files.h"
+#include "devices/host/cpu_facts.h"
 #include "generator/aten/shell/graph_tracer.h"
 #include "generator/fusion/generator.h"
 #include "tests/support/like_an_h200.h"
-#include "worker/host/cpu_facts.h"
 
 namespace warpsmith {
 namespace {

@@ -18,8 +18,8 @@
 #include "common/runtime/log.h"
 #include "common/suite/suite_file.h"
 #include "common/wire/json.h"
+#include "evaluator/shell/process_evaluator.h"
 #include "tools/warpsmith/evaluation/versus.h"
-#include "worker/shell/process_evaluator.h"
 
 namespace warpsmith {
 namespace {

@@ -6,18 +6,14 @@
 Each must equal its task's reference on every case, directly and replayed in a CUDA graph. Prints the time of a call,
 which is mostly Python's, and of a replay, beside eager PyTorch's.
 """
-import importlib
 import pathlib
 import statistics
 import sys
-import types
 
 import torch
 
-# The package's __init__.py is skipped, because the client's dependencies are not on every GPU machine.
-sys.modules["warpsmith"] = types.ModuleType("warpsmith")
-sys.modules["warpsmith"].__path__ = [str(pathlib.Path(__file__).resolve().parents[2] / "python/src/warpsmith")]
-kernels = importlib.import_module("warpsmith.kernels")
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "python/src"))
+from warpsmith import kernels  # noqa: E402
 
 
 def microseconds(call, repeat=20):

@@ -1,7 +1,6 @@
 """Tests the memory that holds a recorded program's constants, which CUDA graphs read."""
 
 import sys
-import types
 import weakref
 from pathlib import Path
 
@@ -9,11 +8,8 @@ import pytest
 import torch
 from torch.utils._python_dispatch import TorchDispatchMode
 
-# The package's __init__.py imports the client, whose dependencies a GPU machine may lack.
-package = sys.modules.setdefault("warpsmith", types.ModuleType("warpsmith"))
-package.__path__ = [str(Path(__file__).resolve().parents[2] / "python/src/warpsmith")]
-
-from warpsmith.execution import custom_op, executor, recorded_plan  # noqa: E402
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "python/src"))
+from warpsmith.execution import custom_op, executor, recorded_plan
 
 CONSTANT = torch.tensor([1.0, 2.0, 3.0, 4.0])
 TENSOR = {"dtype": "float32", "shape": [4], "zero": False}

@@ -12,10 +12,10 @@
 #include "common/model/plan.h"
 #include "common/runtime/files.h"
 #include "common/suite/task_shapes.h"
+#include "evaluator/oracle/reference.h"
 #include "generator/aten/shell/graph_tracer.h"
 #include "generator/fusion/interpreter.h"
 #include "tests/integration/aten_examples.h"
-#include "worker/oracle/reference.h"
 
 namespace warpsmith {
 namespace {

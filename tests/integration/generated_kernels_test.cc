@@ -16,15 +16,16 @@
 #include "common/base/random.h"
 #include "common/runtime/files.h"
 #include "common/suite/resolve.h"
+#include "devices/cuda/nvrtc_compiler.h"
+#include "devices/host/cpu_facts.h"
+#include "devices/host/test_lane.h"
+#include "devices/host/tool_process.h"
+#include "devices/host/toolchain.h"
 #include "generator/fusion/generator.h"
 #include "generator/fusion/interpreter.h"
 #include "generator/fusion/random_graphs.h"
 #include "tests/support/like_an_h200.h"
-#include "worker/cuda/nvrtc_compiler.h"
-#include "worker/host/cpu_facts.h"
-#include "worker/host/test_lane.h"
-#include "worker/host/tool_process.h"
-#include "worker/host/toolchain.h"
+#include "tests/support/machine_features.h"
 
 namespace warpsmith::fusion {
 namespace {
@@ -232,7 +233,7 @@ bool HasVectorSquareRoot(const std::string& source) {
 }
 
 TEST(GeneratedKernels, DefaultReductionsOfFastFunctionsAreVectorizedOnTheHost) {
-  if (HostInstructionSet() == "x86-64") GTEST_SKIP() << "this CPU lacks AVX2";
+  if (!MachineHasAvx2()) GTEST_SKIP() << "this CPU lacks AVX2";
   const auto source_of = [](const std::string& function, size_t axis, Choices choices) {
     Graph graph;
     const NodeId x =

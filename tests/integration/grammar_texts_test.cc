@@ -10,12 +10,12 @@
 #include "common/suite/plan_file.h"
 #include "common/suite/resolve.h"
 #include "common/suite/suite_file.h"
+#include "devices/cuda/nvrtc_compiler.h"
+#include "devices/host/test_lane.h"
 #include "policy/core/testing.h"
 #include "policy/grammar/families.h"
 #include "policy/grammar/random_policy.h"
 #include "policy/grammar/shipped_tasks.h"
-#include "worker/cuda/nvrtc_compiler.h"
-#include "worker/host/test_lane.h"
 
 namespace warpsmith {
 namespace {

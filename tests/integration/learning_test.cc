@@ -7,11 +7,11 @@
 #include "common/model/reward.h"
 #include "common/runtime/files.h"
 #include "common/suite/suite_file.h"
+#include "evaluator/simulated/cost_model.h"
 #include "learner/torch/trainer.h"
 #include "policy/core/testing.h"
 #include "policy/torch/grammar_policy.h"
 #include "tests/support/steps.h"
-#include "worker/simulated/cost_model.h"
 
 namespace warpsmith {
 namespace {

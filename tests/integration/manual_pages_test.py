@@ -13,7 +13,7 @@ MAX_WORDS = 2500
 MAX_MANUAL_WORDS = 33000
 GENERATED = "docs/reference/"
 # C++ tests compile the examples of these pages.
-PRELUDE_PAGES = {"docs/reference/prelude.md", "worker/device/prelude.md"}
+PRELUDE_PAGES = {"docs/reference/prelude.md", "devices/device/prelude.md"}
 
 
 def written_pages() -> list[str]:

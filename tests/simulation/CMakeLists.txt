@@ -1,3 +1,5 @@
+set(WARPSMITH_ONLY_TESTED OFF)  # The simulation runs for longer than it takes to optimize.
+
 # A whole cluster in one thread, with faults from a seed.
 warpsmith_library(simulation
   SRCS archive.cc attempts.cc clients.cc disk.cc episodes.cc faults.cc imp.cc invariants.cc leases.cc sharing.cc

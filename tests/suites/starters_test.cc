@@ -5,10 +5,10 @@
 #include "common/runtime/install.h"
 #include "common/suite/resolve.h"
 #include "common/suite/suite_file.h"
+#include "devices/cuda/nvrtc_compiler.h"
+#include "devices/host/cpu_facts.h"
+#include "devices/host/host_compiler.h"
 #include "tests/support/like_an_h200.h"
-#include "worker/cuda/nvrtc_compiler.h"
-#include "worker/host/cpu_facts.h"
-#include "worker/host/host_compiler.h"
 
 namespace warpsmith {
 namespace {

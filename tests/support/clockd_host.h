@@ -16,6 +16,7 @@
 #include "common/runtime/subprocess.h"
 #include "tests/support/proc.h"
 #include "worker/clockd/client.h"
+#include "worker/clockd/clockd_lock.h"
 
 namespace warpsmith {
 
@@ -32,6 +33,8 @@ class ClockdHost {
 
   std::filesystem::path directory() const { return folder_.path() / "clockd"; }
   std::filesystem::path gpus() const { return folder_.path() / "gpus"; }
+  // Returns the clock locks of one device slot, as a worker passes them to its evaluator.
+  auto Locks() const { return LocksOfClockd(directory(), 0); }
 
   // A file that tells the library how to be.
   template <typename T>

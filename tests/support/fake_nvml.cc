@@ -24,7 +24,7 @@
 #include <set>
 #include <string>
 
-#include "worker/cuda/nvml.h"
+#include "devices/cuda/nvml.h"
 
 namespace {
 

@@ -6,7 +6,7 @@
 #include <chrono>
 #include <cstring>
 
-#include "worker/device/content_fill.h"
+#include "devices/device/content_fill.h"
 
 namespace warpsmith {
 namespace {

@@ -6,7 +6,7 @@
 #include <memory>
 #include <vector>
 
-#include "worker/device/oracle_device.h"
+#include "devices/device/oracle_device.h"
 
 namespace warpsmith {
 

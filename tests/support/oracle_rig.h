@@ -17,12 +17,12 @@
 #include "common/base/random.h"
 #include "common/model/outcome.h"
 #include "common/wire/codec.h"
+#include "evaluator/judgement/nearby_case.h"
+#include "evaluator/oracle/oracle_server.h"
+#include "evaluator/oracle/reference.h"
+#include "evaluator/oracle/testing_tasks.h"
 #include "tests/support/fake_oracle_device.h"
 #include "tests/support/fake_runner.h"
-#include "worker/judgement/nearby_case.h"
-#include "worker/oracle/oracle_server.h"
-#include "worker/oracle/reference.h"
-#include "worker/oracle/testing_tasks.h"
 
 namespace warpsmith {
 

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "common/suite/suite_file.h"
+#include "evaluator/oracle/lint.h"
 #include "tests/support/oracle_rig.h"
-#include "worker/oracle/lint.h"
 
 namespace warpsmith {
 

@@ -1,4 +1,4 @@
-// The examples of worker/device/prelude.md as candidates, and the functions that it describes.
+// The examples of devices/device/prelude.md as candidates, and the functions that it describes.
 #pragma once
 
 #include <cctype>

@@ -60,11 +60,11 @@ class Project:
 
     def compile(self, *names: str) -> None:
         """Writes the compilation database of a g++ unity build of these sources."""
-        unity = "build/ci/CMakeFiles/a.dir/Unity/unity_0_cxx.cxx"
+        unity = "build/release/CMakeFiles/a.dir/Unity/unity_0_cxx.cxx"
         self.write(unity, "".join(f'#include "{self.root / name}"\n' for name in names))
         flags = f"-I{self.root} -DFROM_BUILD=1 -Werror -Wno-subobject-linkage -std=c++20"
         entry = {"directory": str(self.root), "file": unity, "command": f"g++ {flags} -c {unity}"}
-        self.write("build/ci/compile_commands.json", json.dumps([entry]))
+        self.write("build/release/compile_commands.json", json.dumps([entry]))
 
     def lint(self, *arguments: str, status: int) -> str:
         done = subprocess.run(
@@ -127,7 +127,7 @@ def test_a_unit_that_passed_is_checked_again_only_after_a_change(project: Projec
     project.write("a/use.cc", '#include "a/pointer.h"\n')
     project.exempt("a/pointer.h")
     project.lint(status=0)
-    [listing] = (project.root / "build/ci/clang_tidy_cache").glob("*.d")
+    [listing] = (project.root / "build/release/clang_tidy_cache").glob("*.d")
     listing.unlink()
     project.lint(status=0)
     assert not listing.exists()

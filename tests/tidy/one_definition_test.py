@@ -13,7 +13,7 @@ from tidy import sources
 
 ROOT = Path(__file__).resolve().parents[2]
 # These folders hold code that is compiled into candidates, or into a program of its own.
-SEPARATE = ("worker/host/shim/", "worker/recorder/standin/", "suites/", "schema/generator/")
+SEPARATE = ("devices/host/shim/", "evaluator/recorder/standin/", "suites/", "schema/generator/")
 OPENS = re.compile(r"namespace ?([\w:]*) \{$")
 DEFINES = re.compile(r"(?:struct|class|union|enum class|enum) (?:\[\[\w+\]\] )?(\w+)(?: [^;]*)? \{")
 

@@ -30,7 +30,6 @@ ARROWS = {
     "common/metrics": PURE + ["common/runtime"],
     "common/queue": PURE,
     "common/suite": PURE,
-    "common/synthesis": PURE + ["common/suite"],
     "common/wire": PURE,
     "common/episode": PURE + ["common/wire/json.h"],  # what tools are called with
     "common/lowering": PURE + ["common/runtime", "common/suite", "common/wire"],
@@ -53,28 +52,29 @@ ARROWS = {
     "coordinator/core": PURE,
     "coordinator/shell": ["coordinator/core"] + COMMON,
     "worker/core": PURE + ["common/episode"],
-    "worker/judgement": PURE,
-    "worker/device": PURE + ["common/suite/compiler_options.h"],
-    "worker/source": PURE + ["common/suite"],
-    "worker/recorder/core": PURE + ["common/suite", "common/wire"],
-    "worker/recorder/runtime": PURE + ["common/suite/signature_text.h", "common/wire", "worker/recorder"],
-    "worker/recorder/standin": ["common/model/float8.h"],
-    "worker/recorder/toolchain": PURE + ["worker/host/object_file.h", "worker/recorder/standin"],
-    "worker/recorder/torch": ["worker/recorder/standin"],
-    "worker/sandbox": PURE + ["common/runtime"],
-    "worker/cuda": ["worker/device"] + COMMON,
+    "evaluator/judgement": PURE,
+    "devices/device": PURE + ["common/suite/compiler_options.h"],
+    "evaluator/source": PURE + ["common/suite"],
+    "evaluator/recorder/core": PURE + ["common/suite", "common/wire"],
+    "evaluator/recorder/runtime": PURE + ["common/suite/signature_text.h", "common/wire", "evaluator/recorder"],
+    "evaluator/recorder/standin": ["common/model/float8.h"],
+    "evaluator/recorder/toolchain": PURE + ["devices/host/object_file.h", "evaluator/recorder/standin"],
+    "evaluator/recorder/torch": ["evaluator/recorder/standin"],
+    "evaluator/sandbox": PURE + ["common/runtime"],
+    "devices/cuda": ["devices/device"] + COMMON,
     "worker/clockd/core": PURE,
-    "worker/clockd": ["worker/device", "worker/cuda/nvml.h"] + COMMON,
-    "worker/ttir": PURE,
-    "worker/host": ["worker/device", "worker/ttir"] + COMMON,
-    "worker/oracle": ["worker/judgement", "worker/device", "worker/recorder/core"] + COMMON,
-    "worker/compiler": ["worker/device", "worker/source", "worker/recorder/toolchain", "worker/host/toolchain.h",
-                        "worker/host/tool_process.h", "worker/cuda/cubin.h", "worker/cuda/nvrtc_compiler.h",
-                        "worker/cuda/nvrtc_log.h", "worker/recorder/core", "worker/sandbox/sandbox.h",
-                        "worker/ttir"] + COMMON,
-    "worker/runner": ["worker/device", "worker/cuda/torch_cuda.h"] + COMMON,
-    "worker/simulated": ["worker/device", "worker/source/form.h"] + COMMON,
-    "worker/shell": ["worker"] + COMMON,
+    "worker/clockd": ["devices/device", "devices/cuda/nvml.h"] + COMMON,
+    "devices/ttir": PURE,
+    "devices/host": ["devices/device", "devices/ttir"] + COMMON,
+    "evaluator/oracle": ["evaluator/judgement", "devices/device", "evaluator/recorder/core"] + COMMON,
+    "evaluator/compiler": ["devices/device", "evaluator/source", "evaluator/recorder/toolchain", "devices/host/toolchain.h",
+                        "devices/host/tool_process.h", "devices/cuda/cubin.h", "devices/cuda/nvrtc_compiler.h",
+                        "devices/cuda/nvrtc_log.h", "evaluator/recorder/core", "evaluator/sandbox/sandbox.h",
+                        "devices/ttir"] + COMMON,
+    "evaluator/runner": ["devices/device", "devices/cuda/torch_cuda.h"] + COMMON,
+    "evaluator/simulated": ["devices/device", "evaluator/source/form.h"] + COMMON,
+    "evaluator/shell": ["evaluator", "devices"] + COMMON,
+    "worker/shell": ["worker", "evaluator", "devices"] + COMMON,
     "puller": COMMON,
     "learner/core": PURE,
     "learner/torch": ["learner/core", "policy/core", "policy/grammar", "policy/torch"] + COMMON,
@@ -84,13 +84,17 @@ ARROWS = {
     "gateway/core": ["common/packs", "common/wire", "common/suite", "common/runtime/sha256.h", "common/client/json.h",
                      "common/episode", "common/serving/core"] + PURE,
     "gateway/shell": ["gateway/core"] + COMMON,
+    "tools/synthesis": PURE + ["common/suite"],
     "tools": ["*"],
     "tests": ["*"],
     "benchmarks": ["*"],
 }
 
+# Includes run only from the worker to the evaluator to the devices, also in tests.
+LAYERS_BELOW = {"worker": ["evaluator", "devices"], "evaluator": ["devices"]}
+
 # core/ folders and judgement are pure: these bring I/O, clocks, threads or ambient randomness.
-PURE_FOLDERS = re.compile(r"(\w+/)+core/|common/episode/|worker/judgement/|worker/source/|generator/(aten|fusion)/[^/]+$")
+PURE_FOLDERS = re.compile(r"(\w+/)+core/|common/episode/|evaluator/judgement/|evaluator/source/|generator/(aten|fusion)/[^/]+$")
 IMPURE_HEADERS = re.compile(
     r"^(thread|mutex|condition_variable|future|fstream|iostream|cstdio|filesystem|random|ctime"
     r"|unistd\.h|fcntl\.h|sys/.*|spdlog/.*|zmq.*|hiredis/.*|sqlite3\.h)$")
@@ -124,12 +128,12 @@ def rights(name):
     own = max(folders, key=len, default=None)
     allowed = list(ARROWS[own]) + [own] if own else None
     if base == "main.cc":  # wiring: all of its own house
-        own, allowed = own or top, (allowed or []) + [top] + COMMON
+        own, allowed = own or top, (allowed or []) + [top] + LAYERS_BELOW.get(top, []) + COMMON
     if base.endswith("_test.cc") and top in ("common", "generator", "policy", "coordinator", "worker",
-                                             "learner", "gateway"):
-        allowed = (allowed or []) + [top, "tests/support"] + COMMON
+                                             "evaluator", "devices", "learner", "gateway"):
+        allowed = (allowed or []) + [top, "tests/support"] + LAYERS_BELOW.get(top, []) + COMMON
         if top in ("generator", "policy"):  # what it writes is compiled and resolved
-            allowed += ["worker/device"]
+            allowed += ["devices/device"]
     return own, allowed
 
 
@@ -139,6 +143,8 @@ def check_include(name, header):
     if header.endswith((".capnp.h", ".codec.h")) and not name.startswith(
             ("common/wire/", "tests/", "benchmarks/")):
         return f'includes "{header}"; only common/wire may, everybody else takes the plain records'
+    if name.startswith("tools/synthesis/") and name.endswith("_test.cc"):
+        return None  # These tests run the synthesizer's filters in the oracle.
     own, allowed = rights(name)
     if own is None or allowed is None:
         return f'includes "{header}", but the table gives {name.rsplit("/", 1)[0]} no rights'
@@ -148,7 +154,7 @@ def check_include(name, header):
 
 
 TOPS = {"common", "generator", "policy", "coordinator", "worker", "learner", "gateway", "tools", "tests",
-        "schema", "benchmarks"}
+        "schema", "benchmarks", "devices", "evaluator"}
 
 
 def check_cpp(name, lines, problem):
@@ -177,13 +183,14 @@ def check_cpp(name, lines, problem):
 
 # Headers whose purpose is to wrap a heavy library for the few sources that use it.
 HEAVY_ALLOWED = {
+    "cmake/lint_modules/standard.h",
     "common/wire/convert.h",
     "common/wire/json.h",
     "common/wire/message.h",
     "schema/generator/contract.h",
     "policy/torch/grammar_network.h",
     "tools/warpsmith/subcommand.h",
-    "worker/oracle/torch_values.h",
+    "evaluator/oracle/torch_values.h",
 }
 
 
@@ -237,16 +244,19 @@ def self_test():
         ({"worker/shell/a.cc": '#include "schema/task.codec.h"\n'}, "plain records"),
         ({"common/wire/a.cc": '#include "schema/task.capnp.h"\n'}, ""),
         ({"common/odd/a.h": header + '#include "common/base/b.h"\n'}, "no rights"),
-        ({"worker/oracle/main.cc": '#include "worker/host/b.h"\n'}, ""),
-        ({"worker/oracle/a.cc": '#include "worker/host/b.h"\n'}, "may include"),
+        ({"evaluator/oracle/main.cc": '#include "devices/host/b.h"\n'}, ""),
+        ({"evaluator/oracle/a.cc": '#include "devices/host/b.h"\n'}, "may include"),
+        ({"worker/shell/a.cc": '#include "evaluator/shell/b.h"\n'}, ""),
+        ({"evaluator/shell/a_test.cc": '#include "worker/core/b.h"\n'}, "may include"),
+        ({"devices/cuda/a_test.cc": '#include "evaluator/runner/b.h"\n'}, "may include"),
         ({"tools/warpsmith/a.cc": '#include "worker/shell/b.h"\n'}, ""),
         ({"gateway/shell/a.cc": '#include "tools/warpsmith/b.h"\n'}, "may include"),
         ({"policy/core/a.cc": "#include <thread>\n"}, "pure"),
         ({"worker/clockd/core/a.cc": "#include <thread>\n"}, "pure"),
-        ({"worker/judgement/a.cc": "#include <thread>\n"}, "pure"),
-        ({"worker/judgement/a.cc": '#include "worker/core/b.h"\n'}, "may include"),
-        ({"worker/oracle/a.cc": '#include "worker/core/b.h"\n'}, "may include"),
-        ({"worker/oracle/a.cc": '#include "worker/judgement/b.h"\n'}, ""),
+        ({"evaluator/judgement/a.cc": "#include <thread>\n"}, "pure"),
+        ({"evaluator/judgement/a.cc": '#include "worker/core/b.h"\n'}, "may include"),
+        ({"evaluator/oracle/a.cc": '#include "worker/core/b.h"\n'}, "may include"),
+        ({"evaluator/oracle/a.cc": '#include "evaluator/judgement/b.h"\n'}, ""),
         ({"policy/core/a_test.cc": "#include <thread>\n"}, ""),
         ({"policy/torch/a.h": header + "#include <torch/torch.h>\n"}, "heavy"),
         ({f"policy/torch/a{i}.cc": "#include <torch/torch.h>\n" for i in range(MAX_TORCH_SOURCES + 1)},

@@ -7,8 +7,8 @@
 #include <string>
 #include <variant>
 
-#include "worker/ttir/executor.h"
-#include "worker/ttir/screen.h"
+#include "devices/ttir/executor.h"
+#include "devices/ttir/screen.h"
 
 namespace ttir = warpsmith::ttir;
 

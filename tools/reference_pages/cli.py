@@ -77,9 +77,9 @@ def main() -> int:
     parser.add_argument(
         "--bin",
         type=Path,
-        default=ROOT / "build" / "ci" / "bin",
+        default=ROOT / "build" / "release" / "bin",
         metavar="DIR",
-        help="folder of the built programs (default: build/ci/bin)",
+        help="folder of the built programs (default: build/release/bin)",
     )
     parser.add_argument(
         "--check", action="store_true", help="write nothing, and fail if a page is out of date"

@@ -10,13 +10,16 @@ DESCRIPTIONS = "tools/reference_pages/descriptions"
 PRODUCT_FOLDERS = (
     "common",
     "coordinator",
+    "devices",
     "engine",
+    "evaluator",
     "gateway",
     "generator",
     "learner",
     "policy",
     "puller",
     "python/src",
+    "tools/synthesis",
     "tools/warpsmith",
     "worker",
 )

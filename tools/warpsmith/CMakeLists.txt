@@ -1,3 +1,5 @@
+set(WARPSMITH_COLD_CODE ON)
+
 # What can be tested without a terminal, and without what judges candidates.
 warpsmith_library(cli
   SRCS help.cc

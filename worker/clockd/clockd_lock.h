@@ -10,8 +10,8 @@
 #include <string>
 #include <thread>
 
+#include "devices/device/clock_lock.h"
 #include "worker/clockd/client.h"
-#include "worker/device/clock_lock.h"
 
 namespace warpsmith {
 

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "common/base/result.h"
+#include "devices/cuda/nvml.h"
 #include "schema/device.h"
-#include "worker/cuda/nvml.h"
 
 namespace warpsmith {
 

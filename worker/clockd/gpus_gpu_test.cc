@@ -4,8 +4,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "devices/cuda/device_facts.h"
+#include "tests/support/machine_features.h"
 #include "worker/clockd/gpus.h"
-#include "worker/cuda/device_facts.h"
 
 namespace warpsmith {
 namespace {
@@ -13,10 +14,11 @@ namespace {
 using testing::Contains;
 
 TEST(RealGpus, AreFoundByTheNamesThatCudaGivesThemAndSayHowTheyAre) {
+  if (!MachineHasGpu()) GTEST_SKIP() << "this machine has no GPU";
   const auto nvml = LoadNvml();
-  if (!nvml) GTEST_SKIP() << nvml.error().message;
+  ASSERT_TRUE(nvml) << nvml.error().message;
   const CudaDevices cuda = ListCudaDevices();
-  if (cuda.devices.empty()) GTEST_SKIP() << cuda.why_none;
+  ASSERT_FALSE(cuda.devices.empty()) << cuda.why_none;
   const Gpus gpus(**nvml);
   const auto all = gpus.List();
   ASSERT_TRUE(all) << all.error().message;

@@ -80,7 +80,7 @@ struct WorkerCoreOptions {
   size_t lane_window = 8;       // evaluations given to a lane at once
   size_t runs_remembered = 64;  // whose weights are known
   Duration drain_grace = std::chrono::seconds(30);  // where the coordinator asks it to leave
-  std::string prelude;  // worker/device/prelude.md, for policies that ask
+  std::string prelude;  // devices/device/prelude.md, for policies that ask
 };
 
 // ---- events

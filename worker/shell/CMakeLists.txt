@@ -1,41 +1,6 @@
-# Compilers and lanes: what `warpsmith eval` and the worker judge candidates with.
-warpsmith_library(process_evaluator
-  SRCS baseline_builder.cc candidate_preparer.cc case_recorder.cc launcher_recorder.cc recorder_output.cc recorder_pool.cc
-       compile_cache.cc compiled.cc compiler_identity.cc compiler_pool.cc cores.cc gpu_presence.cc lane.cc measuring_clock.cc
-       fork_server.cc line_process.cc model_recorder.cc process_evaluator.cc runner_child.cc task_quarantine.cc triton_builder.cc
-  DEPS device judgement recording source suite wire frames runtime model base)
-foreach(name build_server.py compile.py precompiled.py)
-  set(script ${PROJECT_BINARY_DIR}/share/warpsmith/inductor/${name})
-  add_custom_command(OUTPUT ${script}
-    COMMAND ${CMAKE_COMMAND} -E copy ${PROJECT_SOURCE_DIR}/python/src/warpsmith/baselines/${name} ${script}
-    DEPENDS ${PROJECT_SOURCE_DIR}/python/src/warpsmith/baselines/${name})
-  list(APPEND inductor_scripts ${script})
-endforeach()
-add_custom_target(inductor_files ALL DEPENDS ${inductor_scripts})
-add_dependencies(warpsmith_process_evaluator inductor_files warpsmith-recorder)
-warpsmith_program(worker_fake_child SRCS testing/fake_child.cc DEPS wire frames runtime)
-warpsmith_test(process_evaluator_test THREADED
-  SRCS case_recorder_test.cc compiled_test.cc gpu_presence_test.cc measuring_clock_test.cc process_evaluator_test.cc
-       baseline_builder_test.cc triton_builder_test.cc
-  DEPS process_evaluator clockd_host)
-add_dependencies(process_evaluator_test worker_fake_child)
-warpsmith_test(compiler_pool_test SRCS compiler_pool_test.cc DEPS process_evaluator)
-add_dependencies(compiler_pool_test warpsmith-compiler)
-
-# The worker around them.
 warpsmith_library(worker_shell
   SRCS clockd_watch.cc config.cc gpu_watch.cc loop.cc metrics.cc policy_child.cc worker.cc
   DEPS weights_puller process_evaluator clockd_client gpus simulated worker_jobs metrics model_list net wire runtime model base)
 warpsmith_program(warpsmith-worker SRCS main.cc DEPS worker_shell warpsmith::allocator)
-warpsmith_test(worker_test THREADED SRCS metrics_test.cc policy_child_test.cc worker_test.cc DEPS worker_shell clockd_host)
+warpsmith_test(worker_test SERVICE SRCS metrics_test.cc policy_child_test.cc worker_test.cc DEPS worker_shell clockd_host)
 add_dependencies(worker_test warpsmith-worker worker_fake_child)
-
-# The whole chain on the host device; its oracle needs libtorch.
-warpsmith_test(host_evaluator_test TORCH
-  SRCS host_evaluator_test.cc launcher_evaluation_test.cc model_recorder_test.cc
-  DEPS process_evaluator suite runtime
-  TIMEOUT 300)
-if(TARGET host_evaluator_test)
-  target_compile_definitions(host_evaluator_test PRIVATE WARPSMITH_SUITES="${PROJECT_SOURCE_DIR}/suites")
-  add_dependencies(host_evaluator_test warpsmith-compiler warpsmith-oracle warpsmith-runner)
-endif()

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "common/net/transport.h"
+#include "devices/device/evaluator.h"
 #include "worker/core/worker_core.h"
-#include "worker/device/evaluator.h"
 #include "worker/shell/metrics.h"
 
 namespace warpsmith {

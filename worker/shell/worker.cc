@@ -18,14 +18,14 @@
 #include "common/runtime/log.h"
 #include "common/serving/model_list.h"
 #include "common/weights/weights_puller.h"
+#include "evaluator/shell/cores.h"
+#include "evaluator/shell/process_evaluator.h"
+#include "evaluator/simulated/simulated_evaluator.h"
 #include "worker/clockd/clockd_lock.h"
 #include "worker/shell/clockd_watch.h"
-#include "worker/shell/cores.h"
 #include "worker/shell/gpu_watch.h"
 #include "worker/shell/loop.h"
 #include "worker/shell/policy_child.h"
-#include "worker/shell/process_evaluator.h"
-#include "worker/simulated/simulated_evaluator.h"
 
 namespace warpsmith {
 namespace {

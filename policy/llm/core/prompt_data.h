@@ -55,7 +55,7 @@ struct StartingKernels {
   std::string_view generated = {};
 };
 
-// `prelude_page`: worker/device/prelude.md, whose comments say what functions there are.
+// `prelude_page`: devices/device/prelude.md, whose comments say what functions there are.
 std::string PromptData(const Task& task, const DeviceFacts& device, const Attempts& attempts,
                        std::string_view prelude_page, const TurnLimits& limits, Detail detail,
                        bool shows_starter = false, std::string_view form = "plan",

@@ -11,7 +11,7 @@ from cluster import ROOT
 
 @pytest.fixture(scope="session")
 def binaries() -> Path:
-    return Path(os.environ.get("WARPSMITH_BINARIES", ROOT / "build" / "ci" / "bin")).resolve()
+    return Path(os.environ.get("WARPSMITH_BINARIES", ROOT / "build" / "release" / "bin")).resolve()
 
 
 @pytest.fixture(scope="session")

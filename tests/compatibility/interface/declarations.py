@@ -6,7 +6,16 @@ from collections.abc import Iterator
 from pathlib import Path
 
 Items = Iterator[tuple[str, str]]
-COMPONENTS = ("coordinator", "gateway", "learner", "policy", "puller", "worker", "tests/simulation")
+COMPONENTS = (
+    "coordinator",
+    "evaluator",
+    "gateway",
+    "learner",
+    "policy",
+    "puller",
+    "worker",
+    "tests/simulation",
+)
 SCRIPTS = ("tools/*", "benchmarks/*/*", "tests/*/*", "python/src/warpsmith/*.py")
 FLAG_LITERAL = re.compile(r'"(--[a-z][a-z-]*)"')
 

@@ -15,7 +15,9 @@ from cluster import ROOT
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("binaries", type=Path, help="folder of the programs, such as build/ci/bin")
+    parser.add_argument(
+        "binaries", type=Path, help="folder of the programs, e.g. build/release/bin"
+    )
     parser.add_argument("release", type=Path, help="folder of the release's golden files")
     arguments = parser.parse_args()
     binaries, path = arguments.binaries.resolve(), arguments.release / "interface.txt"

@@ -12,14 +12,14 @@
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
 #include "common/runtime/subprocess.h"
+#include "evaluator/sandbox/sandbox.h"
+#include "evaluator/shell/process_evaluator.h"
 #include "tools/warpsmith/cluster/findings.h"
 #include "tools/warpsmith/cluster/server_check.h"
 #include "tools/warpsmith/commands.h"
 #include "tools/warpsmith/process/programs.h"
 #include "tools/warpsmith/terminal/show.h"
 #include "worker/clockd/client.h"
-#include "worker/sandbox/sandbox.h"
-#include "worker/shell/process_evaluator.h"
 
 namespace warpsmith {
 namespace {

@@ -19,12 +19,12 @@
 #include "common/runtime/files.h"
 #include "common/runtime/signals.h"
 #include "common/serving/model_list.h"
+#include "evaluator/shell/process_evaluator.h"
 #include "tools/warpsmith/cluster/embedded_server.h"
 #include "tools/warpsmith/cluster/kept.h"
 #include "tools/warpsmith/commands.h"
 #include "tools/warpsmith/process/programs.h"
 #include "tools/warpsmith/process/waiting.h"
-#include "worker/shell/process_evaluator.h"
 
 namespace warpsmith {
 namespace {

@@ -18,12 +18,12 @@
 #include "common/runtime/signals.h"
 #include "common/suite/resolve.h"
 #include "common/wire/json.h"
+#include "evaluator/recorder/core/record_request.h"
+#include "evaluator/recorder/core/resolve_recording.h"
+#include "evaluator/shell/candidate_preparer.h"
 #include "tools/warpsmith/evaluation/record.h"
 #include "tools/warpsmith/terminal/show.h"
 #include "tools/warpsmith/terminal/table.h"
-#include "worker/recorder/core/record_request.h"
-#include "worker/recorder/core/resolve_recording.h"
-#include "worker/shell/candidate_preparer.h"
 
 namespace warpsmith {
 namespace {

@@ -10,9 +10,9 @@
 #include "common/model/input_pattern.h"
 #include "common/model/outcome.h"
 #include "common/model/task.h"
+#include "evaluator/judgement/statistics.h"
 #include "tools/warpsmith/terminal/show.h"
 #include "tools/warpsmith/terminal/table.h"
-#include "worker/judgement/statistics.h"
 
 namespace warpsmith {
 namespace {
@@ -118,7 +118,7 @@ std::string Timings(const std::vector<Measurement>& measurements) {
   return "\n" + table.ToString();
 }
 
-// The rule of Compare (worker/judgement/statistics.h), told for one measurement.
+// The rule of Compare (evaluator/judgement/statistics.h), told for one measurement.
 std::string WhyTie(const Measurement& m) {
   std::vector<double> ratios;
   for (size_t i = 0; i < std::min(m.candidate_block_us.size(), m.baseline_block_us.size()); ++i)

@@ -14,9 +14,9 @@
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
 #include "common/runtime/signals.h"
+#include "evaluator/shell/process_evaluator.h"
 #include "tools/warpsmith/process/waiting.h"
 #include "worker/clockd/clockd_lock.h"
-#include "worker/shell/process_evaluator.h"
 
 namespace warpsmith {
 namespace {

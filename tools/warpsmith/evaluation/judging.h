@@ -10,8 +10,8 @@
 
 #include "common/base/result.h"
 #include "common/runtime/signals.h"
+#include "devices/device/evaluator.h"
 #include "schema/run.h"
-#include "worker/device/evaluator.h"
 
 namespace warpsmith {
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "common/model/outcome.h"
-#include "worker/judgement/statistics.h"
+#include "evaluator/judgement/statistics.h"
 
 namespace warpsmith {
 

@@ -10,10 +10,10 @@
 #include "common/model/device_kind.h"
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
+#include "evaluator/shell/process_evaluator.h"
 #include "tools/warpsmith/cluster/kept.h"
 #include "tools/warpsmith/process/programs.h"
 #include "tools/warpsmith/process/waiting.h"
-#include "worker/shell/process_evaluator.h"
 
 namespace warpsmith {
 namespace {

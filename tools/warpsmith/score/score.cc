@@ -7,6 +7,7 @@
 
 #include "common/runtime/files.h"
 #include "common/wire/json.h"
+#include "evaluator/judgement/accepted_sizes.h"
 #include "tools/warpsmith/process/html_page.h"
 #include "tools/warpsmith/score/answers.h"
 #include "tools/warpsmith/score/cluster.h"
@@ -15,7 +16,6 @@
 #include "tools/warpsmith/score/sampling.h"
 #include "tools/warpsmith/score/served_model.h"
 #include "tools/warpsmith/score/summary.h"
-#include "worker/judgement/accepted_sizes.h"
 
 namespace warpsmith {
 namespace {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "common/base/result.h"
-#include "common/synthesis/filter.h"
+#include "common/suite/filter.h"
 
 namespace warpsmith {
 

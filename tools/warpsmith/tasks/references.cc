@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include "common/runtime/subprocess.h"
+#include "evaluator/oracle/lint_cache.h"
 #include "tools/warpsmith/process/programs.h"
-#include "worker/oracle/lint_cache.h"
 
 namespace warpsmith {
 

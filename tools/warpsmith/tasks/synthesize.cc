@@ -7,8 +7,8 @@
 
 #include "common/runtime/files.h"
 #include "common/runtime/sha256.h"
-#include "common/synthesis/synthesize.h"
 #include "common/wire/json.h"
+#include "tools/synthesis/synthesize.h"
 #include "tools/warpsmith/tasks/executed_filters.h"
 #include "tools/warpsmith/tasks/references.h"
 #include "tools/warpsmith/tasks/shipped_files.h"

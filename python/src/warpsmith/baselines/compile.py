@@ -29,7 +29,7 @@ import tempfile
 import zipfile
 from typing import Any
 
-RECIPE = 2  # It equals kRecipe in worker/oracle/packages.cc, and is part of each package's name.
+RECIPE = 2  # It equals kRecipe in evaluator/oracle/packages.cc, and is part of each package's name.
 MODES = {"compile": "default", "max-autotune": "max-autotune-no-cudagraphs"}
 VECTOR_BITS = {"x86-64-v4": 512, "x86-64-v3": 256, "x86-64": 0}
 

@@ -23,7 +23,7 @@ def command(name):
 
 
 def orders(device, suites, baselines=("compile",)):
-    """What packages the timed cases of suites want on this machine (worker/oracle/packages.h)."""
+    """What packages the timed cases of suites want on this machine (evaluator/oracle/packages.h)."""
     told = subprocess.run([*command("warpsmith-oracle"), "--packages", device, *map(str, suites)],
                           stdout=subprocess.PIPE, text=True)
     if told.returncode != 0:

@@ -20,18 +20,18 @@ import torch
 from warpsmith import installation
 from warpsmith.execution.plan import Launch
 
-# These are kMaxHostShared and kReservedSharedBytes of worker/host/runtime/protocol.h. A kernel
+# These are kMaxHostShared and kReservedSharedBytes of devices/host/runtime/protocol.h. A kernel
 # treats any access to the margin as a fault, so no tensor may lie there.
 _MAX_SHARED_BYTES = 99 * 1024
 _RESERVED_SHARED_BYTES = _MAX_SHARED_BYTES + 1024
-# These flags of worker/host/host_compiler.cc decide what a kernel computes and how fast it runs.
+# These flags of devices/host/host_compiler.cc decide what a kernel computes and how fast it runs.
 _FLAGS = (
     "-std=c++20 -O2 -fvect-cost-model=dynamic -fno-strict-aliasing -fwrapv -fno-exceptions "
     "-fno-rtti -fno-extern-tls-init -fno-stack-protector -fno-threadsafe-statics "
     "-fcf-protection=none -ffp-contract=off -fno-math-errno -fno-trapping-math -nostdinc "
     "-nostdinc++ -finline-limit=1000 -w -fPIC -fvisibility=hidden"
 ).split()
-# These are the flags of HostVectorFlags in worker/host/toolchain.cc.
+# These are the flags of HostVectorFlags in devices/host/toolchain.cc.
 _VECTOR_FLAGS = {
     "AVX2": ["-march=x86-64-v3", "-mmove-max=256"],
     "AVX512": ["-march=x86-64-v4", "-mprefer-vector-width=512", "-mmove-max=512"],

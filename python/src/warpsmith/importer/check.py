@@ -10,7 +10,7 @@ from warpsmith.importer.problem import Unusable
 from warpsmith.importer.suite_text import reference
 from warpsmith.importer.tracing import located
 
-# As the oracle numbers them (worker/oracle/reference.cc).
+# As the oracle numbers them (evaluator/oracle/reference.cc).
 NUMBERS = {"uint8": 0, "int8": 1, "int16": 2, "int32": 3, "int64": 4, "float16": 5, "float32": 6, "float64": 7,
            "bool": 11, "bfloat16": 15, "short": 2, "int": 3, "long": 4, "half": 5, "float": 6, "double": 7,
            "float8_e5m2": 23, "float8_e4m3fn": 24, "uint16": 27, "uint32": 28, "uint64": 29}

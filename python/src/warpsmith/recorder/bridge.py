@@ -1,6 +1,6 @@
 """Calls the functions of a compiled extension library, and serves its requests for tensors.
 
-worker/recorder/torch/bridge.h describes the messages.
+evaluator/recorder/torch/bridge.h describes the messages.
 """
 
 from __future__ import annotations

@@ -84,7 +84,7 @@ def _utf8(text: str) -> bytes:
 
 
 class Recording:
-    """Wraps worker/recorder/standin/warpsmith_recorder.h, which also records the launches."""
+    """Wraps evaluator/recorder/standin/warpsmith_recorder.h, which also records the launches."""
 
     def __init__(self, path: Path) -> None:
         self._library = ctypes.CDLL(str(path), ctypes.RTLD_GLOBAL)

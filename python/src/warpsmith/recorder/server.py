@@ -1,6 +1,6 @@
 """The fork server. It imports PyTorch once, never initializes CUDA and never reads a request.
 
-worker/shell/fork_server.h describes the protocol.
+evaluator/shell/fork_server.h describes the protocol.
 """
 
 from __future__ import annotations

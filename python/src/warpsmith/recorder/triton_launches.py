@@ -24,8 +24,8 @@ from warpsmith.recorder.runtime import Recording, current_line
 from warpsmith.recorder.tracer import Tracer, untraced
 from warpsmith.recorder.triton_ir import Emitted, Frontend, FrontendError, printable
 
-_MAX_CONFIGS = 8  # This is kMaxTunedConfigs of worker/recorder/core/tunings.h.
-_MAX_KERNELS = 64  # This is kMaxTritonKernels of worker/recorder/core/triton_launches.h.
+_MAX_CONFIGS = 8  # This is kMaxTunedConfigs of evaluator/recorder/core/tunings.h.
+_MAX_KERNELS = 64  # This is kMaxTritonKernels of evaluator/recorder/core/triton_launches.h.
 _MAX_GRID = 2**31 - 1
 _UNSUPPORTED_OPTIONS = ("extern_libs", "ir_override", "ptx_options", "ptx_version", "arch")
 

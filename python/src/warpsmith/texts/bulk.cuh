@@ -1,1 +1,1 @@
-../../../../worker/device/bulk.cuh
+../../../../devices/device/bulk.cuh

@@ -1,1 +1,1 @@
-../../../../worker/device/mma.cuh
+../../../../devices/device/mma.cuh

@@ -1,1 +1,1 @@
-../../../../worker/cuda/text/nvrtc_prelude.cuh
+../../../../devices/cuda/text/nvrtc_prelude.cuh

@@ -1,1 +1,1 @@
-../../../../worker/device/prelude.cuh
+../../../../devices/device/prelude.cuh

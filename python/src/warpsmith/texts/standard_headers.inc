@@ -1,1 +1,1 @@
-../../../../worker/device/standard_headers.inc
+../../../../devices/device/standard_headers.inc

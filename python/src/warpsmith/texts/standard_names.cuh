@@ -1,1 +1,1 @@
-../../../../worker/device/standard_names.cuh
+../../../../devices/device/standard_names.cuh

@@ -1,0 +1,38 @@
+// The runner's half of a device: it launches what it is told and knows no expected value. Real:
+// devices/cuda, devices/host; a hostile fake is in the oracle's tests. Thread-compatible.
+#pragma once
+
+#include <span>
+#include <variant>
+
+#include "common/base/clock.h"
+#include "common/model/device_kind.h"
+#include "schema/child.h"
+
+namespace warpsmith {
+
+// How long oracle and runner wait for each other awake: beside a hand-over, of which there are some
+// fifty an evaluation, what a core takes to wake is much. Not where they would take a core from the
+// candidate.
+inline Duration AwakeFor(DeviceKind kind) {
+  return TraitsOf(kind).shares_host_cores ? Duration{} : std::chrono::milliseconds(20);
+}
+
+class RunnerDevice {
+ public:
+  virtual ~RunnerDevice() = default;
+
+  using Reply = std::variant<Done, Failed>;
+
+  virtual Reply Load(const LoadModule& module) = 0;
+  // Takes the descriptors over: closes them when no longer needed, also on failure.
+  virtual Reply Bind(const BindBuffers& buffers, std::span<const int> fds) = 0;
+  virtual Reply Run(const RunPlan& run) = 0;
+  // Runs the plan on a set to read the device's counters, where it was made for that: such a one
+  // times nothing. Says itself why there are none.
+  virtual Profiled Profile(const ProfilePlan&) {
+    return {.unavailable = "a profile needs a GPU (--device cuda)"};
+  }
+};
+
+}  // namespace warpsmith

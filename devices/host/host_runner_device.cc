@@ -1,0 +1,221 @@
+#include "devices/host/host_runner_device.h"
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "common/model/plan.h"
+#include "devices/device/buffer_content.h"
+#include "devices/host/cpu_facts.h"
+#include "devices/host/fault_text.h"
+#include "devices/host/host_program.h"
+
+namespace warpsmith {
+namespace {
+
+constexpr int kHandOverSamples = 15;
+// What a worker takes to go to sleep once its last block is done.
+constexpr double kSettleUs = 10;
+constexpr double kLeastRunUs = 0.01;  // a run takes some time, whatever the clock says
+
+Failed Internal(std::string detail) {
+  return {Infrastructure{InfrastructureKind::kInternal, std::move(detail)}, ""};
+}
+
+}  // namespace
+
+HostRunnerDevice::HostRunnerDevice(HostRunnerOptions options)
+    : options_(options), flusher_(PrivateCacheBytes()) {
+  if (options_.workers <= 0) options_.workers = LaneCores();
+}
+
+std::optional<Failed> HostRunnerDevice::Command(const host::Command& command,
+                                                std::span<const int> fds) {
+  if (process_ == nullptr) return Internal("host device: no module is loaded");
+  const auto answer = process_->Obey(command, fds, options_.run_limit);
+  if (answer && answer->ok != 0) {
+    if (clock_) charged_us_ = clock_->Now();
+    if (work_) worked_us_ = work_->Now();
+    return std::nullopt;
+  }
+  std::string output = process_->TakeOutput();
+  if (answer && !has_run_) return Internal(fmt::format("host device: {}", answer->text));
+  if (answer) {
+    process_.reset();
+    return Failed{DeviceFault{"the candidate overwrote its runtime's memory"}, std::move(output)};
+  }
+  const Outcome outcome = DescribeDeath(process_->Death(), plan_, kernels_);
+  process_.reset();
+  return Failed{outcome, std::move(output)};
+}
+
+RunnerDevice::Reply HostRunnerDevice::Load(const LoadModule& module) {
+  process_.reset();
+  clock_.reset();
+  work_.reset();
+  untimed_runs_ = 0;
+  has_run_ = false;
+  bound_.clear();
+  triton_output_.clear();
+  triton_output_taken_ = 0;
+  plan_ = module.plan;
+  kernels_ = module.kernels;
+  if (options_.library)
+    options_.library->Begin(plan_);
+  else if (LibrarySteps(plan_) > 0)
+    return Internal("host device: a plan with library steps, and no library");
+  auto triton = TritonLaunches::Load(module);
+  if (auto* outcome = std::get_if<Outcome>(&triton)) return Failed{std::move(*outcome), ""};
+  triton_ = std::get<TritonLaunches>(std::move(triton));
+  auto made = MakeHostProgram(module, options_.workers);
+  if (auto* outcome = std::get_if<Outcome>(&made)) return Failed{std::move(*outcome), ""};
+  const HostProgram& program = std::get<HostProgram>(made);
+  auto process = CandidateProcess::Start(module.binary, program.header, program.image);
+  if (!process) return Internal(process.error().message);
+  process_ = std::move(*process);
+  clock_.emplace(options_.workers, process_->pid());
+  if (options_.workers > 1) work_.emplace(1, process_->pid());
+  MeasureHandOver();
+  return Done{};
+}
+
+// CPU time is charged from the last command on. Beside the wall clock, the CPU time of all threads
+// tells what was done in between.
+double HostRunnerDevice::RunStart() const {
+  if (!work_) return charged_us_;
+  const double after_answer = work_->Now() - worked_us_ - kSettleUs * options_.workers;
+  return clock_->Now() - std::max(after_answer, 0.0);
+}
+
+// Before any of the candidate's code has run, so that it has no say in it.
+void HostRunnerDevice::MeasureHandOver() {
+  std::vector<double> samples;
+  for (int i = 0; i < kHandOverSamples; ++i) {
+    const double start = RunStart();
+    if (Command(host::Command{}, {})) return;
+    samples.push_back(charged_us_ - start);
+  }
+  std::nth_element(samples.begin(), samples.begin() + kHandOverSamples / 2, samples.end());
+  hand_over_us_ = samples[kHandOverSamples / 2];
+}
+
+RunnerDevice::Reply HostRunnerDevice::Bind(const BindBuffers& buffers, std::span<const int> fds) {
+  const auto close_all = [&] {
+    for (const int fd : fds) close(fd);
+  };
+  host::Command command;
+  command.kind = host::CommandKind::kBind;
+  command.set = buffers.set;
+  std::optional<Failed> failed;
+  size_t wanted = 0;
+  if (buffers.buffers.size() != plan_.buffers.size()) {
+    failed = Internal("host device: another number of buffers than the plan's");
+  } else {
+    for (size_t i = 0; i < buffers.buffers.size(); ++i) {
+      const BufferHandle& handle = buffers.buffers[i];
+      if (handle.size > 0) ++wanted;
+      if (handle.offset > handle.mapping_bytes ||
+          handle.mapping_bytes - handle.offset < handle.size)
+        failed = Internal("host device: a buffer lies outside its mapping");
+      command.mappings[i] = {handle.mapping_bytes, handle.offset, handle.size,
+                             handle.access == Access::kReadWrite ? 1u : 0u};
+    }
+    if (wanted != fds.size())
+      failed = Internal("host device: another number of descriptors than buffers");
+  }
+  if (!failed) failed = Command(command, fds);
+  Result<LibraryView> view;
+  if (!failed && (LibrarySteps(plan_) > 0 || !triton_.empty()))
+    view = LibraryView::Map(buffers, fds);
+  close_all();
+  if (failed) return *failed;
+  if (!view) return Failed{Infrastructure{InfrastructureKind::kOutOfMemory, view.error().message}};
+  BoundSet& bound = bound_[buffers.set] = {std::move(*view)};
+  for (size_t i = 0; i < bound.view.data().size(); ++i)
+    bound.buffers.push_back({bound.view.data()[i], buffers.buffers[i].size,
+                             buffers.buffers[i].access == Access::kReadWrite});
+  if (LibrarySteps(plan_) == 0) return Done{};
+  if (auto refused = options_.library->MakeReady(bound.view.data()))
+    return Failed{std::move(*refused), ""};
+  return Done{};
+}
+
+std::optional<Failed> HostRunnerDevice::RunOwnStep(size_t index, const host::Command& command) {
+  const BoundSet& set = bound_[command.set];
+  if (IsLibraryStep(plan_.launches[index])) {
+    if (auto refused = options_.library->Do(index, set.view.data()))
+      return Failed{std::move(*refused), ""};
+    return std::nullopt;
+  }
+  const auto fault = triton_.Run(
+      index, set.buffers,
+      {options_.workers, command.reversed != 0, command.preempted != 0, options_.run_limit},
+      triton_output_);
+  if (!fault) return std::nullopt;
+  return Failed{DescribeTritonFault(*fault, index, plan_, kernels_), process_->TakeOutput()};
+}
+
+std::string HostRunnerDevice::TakeTritonOutput() {
+  return triton_output_.substr(std::exchange(triton_output_taken_, triton_output_.size()));
+}
+
+std::variant<double, Failed> HostRunnerDevice::RunOnce(host::Command command) {
+  const std::vector<ResolvedLaunch>& steps = plan_.launches;
+  double us = 0;
+  for (size_t first = 0; first == 0 || first < steps.size();) {
+    const auto op = std::find_if(steps.begin() + static_cast<std::ptrdiff_t>(first), steps.end(),
+                                 [&](const ResolvedLaunch& step) {
+                                   return IsLibraryStep(step) || IsTritonLaunch(step, kernels_);
+                                 });
+    const auto end = static_cast<size_t>(op - steps.begin());
+    if (first == 0 || end > first) {
+      command.first_launch = static_cast<uint32_t>(first);
+      command.end_launch = static_cast<uint32_t>(end);
+      const double start = RunStart();
+      if (auto failed = Command(command, {})) return std::move(*failed);
+      us += charged_us_ - start - hand_over_us_;
+    }
+    if (op != steps.end()) {
+      const LaneClock own(options_.workers);
+      const double start = own.Now();
+      if (auto failed = RunOwnStep(end, command)) return std::move(*failed);
+      us += own.Now() - start;
+    }
+    first = end + 1;
+  }
+  return us;
+}
+
+RunnerDevice::Reply HostRunnerDevice::Run(const RunPlan& run) {
+  Done done;
+  uint32_t dirt = run.dirt;
+  for (const uint32_t set : run.sets) {
+    if (process_ && !bound_.contains(set))
+      return Internal(fmt::format("host device: set {} is not bound", set));
+    host::Command command;
+    command.kind = host::CommandKind::kRun;
+    command.set = set;
+    if (run.dirty_shared) command.dirty_shared = SharedDirt(dirt++);
+    if (run.timed)
+      flusher_.Flush();
+    else
+      command.reversed = untimed_runs_++ % 2;
+    // Of a verification's two runs the one that is not reversed; all others take threads in order.
+    command.preempted = run.dirty_shared && run.sets.size() > 1 && !command.reversed;
+    // Verification is scalar, because it must find races and name the thread of a fault.
+    command.vectorized = !run.dirty_shared;
+    has_run_ = true;
+    auto ran = RunOnce(command);
+    if (auto* failed = std::get_if<Failed>(&ran)) {
+      failed->output = done.output + failed->output + TakeTritonOutput();
+      return *failed;
+    }
+    if (run.timed) done.run_us.push_back(std::max(std::get<double>(ran), kLeastRunUs));
+    done.output += process_->TakeOutput() + TakeTritonOutput();
+  }
+  return done;
+}
+
+}  // namespace warpsmith

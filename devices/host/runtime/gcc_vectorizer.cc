@@ -1,0 +1,281 @@
+#include "devices/host/runtime/gcc_vectorizer.h"
+
+#include "devices/host/runtime/gcc_simd_control.h"
+#include "devices/host/runtime/gcc_simd_lowering.h"
+
+// g++'s headers need this order.
+// clang-format off
+#include <attribs.h>
+#include <cgraph.h>
+#include <context.h>
+#include <alloc-pool.h>
+#include <symbol-summary.h>
+#include <sreal.h>
+#include <ipa-prop.h>
+#include <ipa-fnsummary.h>
+#include <ipa-inline.h>
+#include <tree-cfgcleanup.h>
+#include <tree-into-ssa.h>
+#include "devices/host/runtime/gcc_pointer_origin.h"
+// clang-format on
+
+namespace warpsmith::host {
+namespace {
+
+// These limits save the compile time of kernels that would gain little.
+constexpr uint64_t kMaxInlinedStatements = 4000;
+constexpr int64_t kMaxLocalArrayBytes = 32;
+// Running a statement lane by lane must be paid for by this many vector statements.
+constexpr unsigned kPerLaneCost = 6;
+
+const attribute_spec kVectorize = {
+    "warpsmith_vectorize", 0, 0, true, false, false, false, nullptr, nullptr};
+
+// ---- Before inlining
+
+bool HasLargeArray(tree type) {
+  if (TREE_CODE(type) == ARRAY_TYPE) return int_size_in_bytes(type) > kMaxLocalArrayBytes;
+  if (!RECORD_OR_UNION_TYPE_P(type)) return false;
+  for (tree field = TYPE_FIELDS(type); field != NULL_TREE; field = DECL_CHAIN(field))
+    if (TREE_CODE(field) == FIELD_DECL && HasLargeArray(TREE_TYPE(field))) return true;
+  return false;
+}
+
+// Estimates a function's size with all calls inlined. Unsupported code counts as too large.
+class InlinedSize {
+ public:
+  uint64_t Of(tree declaration) {
+    // A recursive call finds the entry of its unfinished caller.
+    const auto [known, added] = sizes_.try_emplace(declaration, kTooLarge);
+    function* body = DECL_STRUCT_FUNCTION(declaration);
+    if (!added || body == nullptr || body->cfg == nullptr) return known->second;
+    unsigned int i = 0;
+    tree variable = NULL_TREE;
+    FOR_EACH_LOCAL_DECL(body, i, variable) {
+      if (!is_global_var(variable) && HasLargeArray(TREE_TYPE(variable))) return kTooLarge;
+    }
+    uint64_t size = 0;
+    basic_block block = nullptr;
+    FOR_EACH_BB_FN(block, body) {
+      for (gimple_stmt_iterator at = gsi_start_bb(block); !gsi_end_p(at); gsi_next(&at))
+        if ((size += OfStatement(gsi_stmt(at))) >= kTooLarge) return kTooLarge;
+    }
+    return known->second = size;
+  }
+
+  bool reads_thread_index() const { return reads_thread_index_; }
+
+ private:
+  static constexpr uint64_t kTooLarge = kMaxInlinedStatements + 1;
+
+  uint64_t OfStatement(const gimple* statement) {
+    if (gimple_clobber_p(statement)) return 0;
+    if (gimple_code(statement) == GIMPLE_ASM || gimple_has_volatile_ops(statement))
+      return kTooLarge;
+    if (gimple_assign_load_p(statement))
+      reads_thread_index_ |= IsThreadIndex(get_base_address(gimple_assign_rhs1(statement)));
+    if (!is_gimple_call(statement)) return 1;
+    const tree callee = gimple_call_fndecl(statement);
+    // The compiler may still turn these calls into plain assignments.
+    for (const built_in_function copy : {BUILT_IN_MEMCPY, BUILT_IN_MEMSET})
+      if (gimple_call_builtin_p(statement, copy)) return 1;
+    if (callee != NULL_TREE && DECL_STRUCT_FUNCTION(callee) != nullptr && !DECL_UNINLINABLE(callee))
+      return Of(callee);
+    return IsVectorizableCall(statement) ? 1 : kTooLarge;
+  }
+
+  std::map<tree, uint64_t> sizes_;
+  bool reads_thread_index_ = false;
+};
+
+// ---- After inlining
+
+// Counts the statements of one loop without its inner loops, or those outside all loops.
+struct LoopProfile {
+  unsigned vector = 0;
+  unsigned per_lane = 0;
+  unsigned coalesced_accesses = 0;
+  unsigned scattered_accesses = 0;
+  unsigned strided_accesses = 0;
+  unsigned stores = 0;
+
+  // g++ may vectorize a loop in which each thread walks through its own memory.
+  bool SuitsScalarCode() const {
+    return strided_accesses > 0 || (coalesced_accesses == 0 && scattered_accesses + stores > 0);
+  }
+};
+
+bool IsProfitable(const ThreadAnalysis& analysis) {
+  std::map<const class loop*, LoopProfile> profiles;
+  for (basic_block block : analysis.blocks()) {
+    if (EDGE_COUNT(block->succs) == 0) continue;
+    LoopProfile& profile = profiles[block->loop_father];
+    for (gimple_stmt_iterator at = gsi_start_bb(block); !gsi_end_p(at); gsi_next(&at)) {
+      const gimple* statement = gsi_stmt(at);
+      if (!is_gimple_assign(statement) && !is_gimple_call(statement)) continue;
+      const Method method = analysis.MethodOf(statement);
+      ++(method == Method::kPerLane ? profile.per_lane : profile.vector);
+      const tree access = AccessOf(statement);
+      if (access == NULL_TREE) continue;
+      profile.stores += gimple_store_p(statement);
+      profile.coalesced_accesses += method == Method::kContiguous || method == Method::kGrouped;
+      if (method != Method::kPerLane) continue;
+      ++profile.scattered_accesses;
+      profile.strided_accesses += analysis.ShapeOf(TREE_OPERAND(access, 0)).stride != 0;
+    }
+  }
+  LoopProfile total;
+  for (const auto& [cycle, profile] : profiles) {
+    if (loop_outer(cycle) != nullptr &&
+        (profile.SuitsScalarCode() || profile.vector < kPerLaneCost * profile.per_lane))
+      return false;
+    total.vector += profile.vector;
+    total.per_lane += profile.per_lane;
+    total.coalesced_accesses += profile.coalesced_accesses;
+  }
+  return total.coalesced_accesses > 0 && total.vector >= kPerLaneCost * total.per_lane;
+}
+
+// Returns the operands and results that the new code holds in vectors.
+std::vector<tree> VectorValues(const ThreadAnalysis& analysis, basic_block block) {
+  std::vector<tree> values;
+  const auto add_if_varying = [&](tree value) {
+    if (analysis.ShapeOf(value).varying) values.push_back(value);
+  };
+  for (gphi* phi : PhisOf(block)) add_if_varying(gimple_phi_result(phi));
+  for (gimple_stmt_iterator at = gsi_start_bb(block); !gsi_end_p(at); gsi_next(&at)) {
+    const gimple* statement = gsi_stmt(at);
+    if (!is_gimple_assign(statement) && !is_gimple_call(statement)) continue;
+    add_if_varying(gimple_get_lhs(statement));
+    const Method method = analysis.MethodOf(statement);
+    if (method == Method::kContiguous || method == Method::kGrouped)
+      values.push_back(AccessOf(statement));
+    const bool compares = is_gimple_assign(statement) &&
+                          TREE_CODE_CLASS(gimple_assign_rhs_code(statement)) == tcc_comparison;
+    if (method == Method::kVector && !compares)
+      for (const tree operand : OperandsOf(statement)) values.push_back(operand);
+  }
+  return values;
+}
+
+// Returns how many threads fit so that each value is one vector, or 0 if a value has no vector.
+unsigned ChooseLanes(const ThreadAnalysis& analysis) {
+  int64_t widest = 4;
+  for (basic_block block : analysis.blocks()) {
+    for (const tree value : VectorValues(analysis, block)) {
+      const tree element = LaneType(TREE_TYPE(value));
+      if (element == NULL_TREE) return 0;
+      widest = MAX(widest, int_size_in_bytes(element));
+    }
+  }
+  return VectorBytes() / widest;
+}
+
+// ---- Passes
+
+// Inlines all calls into each vector entry, or drops an unsuitable kernel before g++ spends time on
+// a copy of it. The attribute `flatten` alone misses callees that g++ has not yet optimized, and
+// those that it has cloned.
+class InlinePass : public simple_ipa_opt_pass {
+ public:
+  InlinePass()
+      : simple_ipa_opt_pass(
+            {SIMPLE_IPA_PASS, "warpsmith_inline", OPTGROUP_NONE, TV_NONE, 0, 0, 0, 0, 0}, g) {}
+
+  unsigned int execute(function*) override {
+    cgraph_node* node = nullptr;
+    FOR_EACH_FUNCTION_WITH_GIMPLE_BODY(node) {
+      if (!IsVectorEntry(node->decl)) continue;
+      push_cfun(DECL_STRUCT_FUNCTION(node->decl));
+      InlinedSize size;
+      if (size.Of(node->decl) <= kMaxInlinedStatements && size.reads_thread_index())
+        InlineAllCalls(node->decl);
+      else
+        ClearFunction(cfun);
+      cleanup_tree_cfg(TODO_update_ssa);
+      if (need_ssa_update_p(cfun)) update_ssa(TODO_update_ssa);
+      free_dominance_info(CDI_DOMINATORS);
+      cgraph_edge::rebuild_edges();
+      compute_fn_summary(node, true);
+      pop_cfun();
+    }
+    return 0;
+  }
+
+ private:
+  static void InlineAllCalls(tree entry) {
+    const tree attributes = DECL_ATTRIBUTES(entry);
+    DECL_ATTRIBUTES(entry) = tree_cons(get_identifier("flatten"), NULL_TREE, attributes);
+    early_inliner(cfun);
+    DECL_ATTRIBUTES(entry) = attributes;
+    cleanup_tree_cfg(TODO_update_ssa);
+    if (need_ssa_update_p(cfun)) update_ssa(TODO_update_ssa);
+    PrepareSmallArrays(cfun);
+    // The memory checks recognize a kernel's argument by the location of its load.
+    basic_block block = nullptr;
+    FOR_EACH_BB_FN(block, cfun) {
+      for (gimple_stmt_iterator at = gsi_start_bb(block); !gsi_end_p(at); gsi_next(&at))
+        if (LoadsLaunchValue(gsi_stmt(at)))
+          gimple_set_location(gsi_stmt(at), DECL_SOURCE_LOCATION(entry));
+    }
+  }
+};
+
+class VectorizePass : public gimple_opt_pass {
+ public:
+  VectorizePass()
+      : gimple_opt_pass(
+            {GIMPLE_PASS, "warpsmith_simd", OPTGROUP_NONE, TV_NONE, PROP_ssa, 0, 0, 0, 0}, g) {}
+
+  bool gate(function* of) override { return IsVectorEntry(of->decl); }
+
+  unsigned int execute(function* of) override {
+    loop_optimizer_init(LOOPS_NORMAL);
+    const bool lowered = LowerForVectorization(of);
+    loop_optimizer_finalize();
+    if (!lowered || !Vectorize(of)) ClearFunction(of);
+    return TODO_cleanup_cfg | TODO_remove_unused_locals;
+  }
+
+ private:
+  static bool Vectorize(function* of) {
+    const ThreadAnalysis analysis(of);
+    const unsigned lanes = IsProfitable(analysis) ? ChooseLanes(analysis) : 0;
+    if (lanes > 0) EmitVectorLoop(of, analysis, lanes);
+    return lanes > 0;
+  }
+};
+
+// These passes would duplicate the blocks of the scalar code, repeat its warnings, or spend time
+// on vector code that they cannot improve.
+void SkipUselessPass(void* runs, void*) {
+  static const std::set<std::string> kSkipped = {
+      "einline", "threadfull",    "vrp",     "cselim",        "cdce",   "isolate-paths", "reassoc",
+      "pre",     "loop",          "no_loop", "slsr",          "strlen", "wrestrict",     "waccess",
+      "uninit",  "post_ipa_warn", "bswap",   "store-merging", "gcse2",  "cprop",         "rtl pre"};
+  if (current_function_decl != NULL_TREE && IsVectorEntry(current_function_decl) &&
+      kSkipped.count(current_pass->name) != 0)
+    *static_cast<bool*>(runs) = false;
+}
+
+}  // namespace
+}  // namespace warpsmith::host
+
+bool IsVectorEntry(tree function) {
+  // The location keeps a candidate from putting the attribute on its own functions.
+  return lookup_attribute("warpsmith_vectorize", DECL_ATTRIBUTES(function)) != NULL_TREE &&
+         warpsmith::host::IsInEntryCode(DECL_SOURCE_LOCATION(function));
+}
+
+void RegisterVectorizer(const char* plugin) {
+  using namespace warpsmith::host;
+  register_callback(
+      plugin, PLUGIN_ATTRIBUTES, [](void*, void*) { register_attribute(&kVectorize); }, nullptr);
+  register_callback(plugin, PLUGIN_OVERRIDE_GATE, SkipUselessPass, nullptr);
+  register_pass_info passes[] = {
+      {new InlinePass(), "opt_local_passes", 1, PASS_POS_INSERT_AFTER},
+      // Short loops are unrolled here, structs are split, and the memory checks are in place.
+      {new VectorizePass(), "sra", 1, PASS_POS_INSERT_AFTER}};
+  for (register_pass_info& pass : passes)
+    register_callback(plugin, PLUGIN_PASS_MANAGER_SETUP, nullptr, &pass);
+}

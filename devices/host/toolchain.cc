@@ -1,0 +1,124 @@
+#include "devices/host/toolchain.h"
+
+#include <dlfcn.h>
+#include <fcntl.h>
+#include <sys/auxv.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <set>
+#include <string_view>
+
+#include "common/base/unique_fd.h"
+#include "common/runtime/files.h"
+#include "common/runtime/subprocess.h"
+
+namespace warpsmith {
+namespace {
+
+namespace fs = std::filesystem;
+
+// The loader, g++, then all the rest: prints each file and what it would load.
+constexpr const char* kListing = R"sh(
+loader=$1 gxx=$2
+shift
+for name in cc1plus as; do set -- "$@" "$(command -v "$("$gxx" -print-prog-name=$name)")"; done
+for file in "$@"; do echo "$file"; "$loader" --list "$file"; done
+)sh";
+
+// The one that loaded this program.
+std::string LoaderPath() {
+  Dl_info about{};
+  dladdr(reinterpret_cast<void*>(getauxval(AT_BASE)), &about);
+  return about.dli_fname == nullptr ? "" : about.dli_fname;
+}
+
+bool IsCompilerCache(const fs::path& program) {
+  std::error_code error;
+  const std::string name = fs::canonical(program, error).filename().string();
+  return std::ranges::any_of(std::initializer_list<std::string_view>{"ccache", "sccache", "distcc"},
+                             [&](std::string_view cache) { return name == cache; });
+}
+
+// "12.2.0"; empty where there is no g++ that says so.
+std::string GxxVersion() {
+  const std::string gxx = Toolchain().gxx;
+  int ends[2];
+  if (gxx.empty() || pipe2(ends, O_CLOEXEC) != 0) return "";
+  const UniqueFd out(ends[0]);
+  UniqueFd in(ends[1]);
+  auto started = Subprocess::Start({.argv = {gxx, "-dumpfullversion"}, .fds = {{1, in.get()}}});
+  in.Reset();
+  char said[64];
+  if (!started || !started->Wait(std::chrono::seconds(10))) return "";
+  const ssize_t size = read(out.get(), said, sizeof said);
+  const std::string_view text(said, size > 0 ? static_cast<size_t>(size) : 0);
+  return std::string(text.substr(0, text.find('\n')));
+}
+
+}  // namespace
+
+std::string FindProgram(std::initializer_list<const char*> names) {
+  const char* path = std::getenv("PATH");
+  const std::string folders = path == nullptr ? "/usr/local/bin:/usr/bin:/bin" : path;
+  for (const char* name : names)
+    for (size_t at = 0; at <= folders.size();) {
+      const size_t end = std::min(folders.find(':', at), folders.size());
+      const std::string candidate = folders.substr(at, end - at) + "/" + name;
+      if (access(candidate.c_str(), X_OK) == 0 && !IsCompilerCache(candidate)) return candidate;
+      at = end + 1;
+    }
+  return "";
+}
+
+std::vector<fs::path> FilesOf(const Toolchain& toolchain, const std::vector<fs::path>& others) {
+  const UniqueFd output(memfd_create("listing", MFD_CLOEXEC));  // a full disk is told elsewhere
+  SubprocessOptions options;
+  options.argv = {"/bin/sh", "-c", kListing, "sh", LoaderPath(), toolchain.gxx, toolchain.linker};
+  for (const fs::path& other : others) options.argv.push_back(other.string());
+  options.fds = {{STDOUT_FILENO, output.get()}};
+  options.stderr_path = "/dev/null";
+  auto listing = Subprocess::Start(options);
+  if (!listing || !listing->Wait(std::chrono::seconds(20))) return {};
+  const std::string text = ReadFile("/proc/self/fd/" + std::to_string(output.get())).value_or("");
+  std::set<fs::path> files = {"/etc/ld.so.cache"};
+  // "/usr/bin/g++" · "  libc.so.6 => /lib/libc.so.6 (0x7f...)"
+  for (size_t at = 0; at < text.size();) {
+    const size_t end = std::min(text.find('\n', at), text.size());
+    const std::string_view line = std::string_view(text).substr(at, end - at);
+    at = end + 1;
+    const size_t begin = line.find('/');
+    if (begin == std::string_view::npos) continue;
+    files.insert(line.substr(begin, line.rfind(" (0x") - begin));
+  }
+  return {files.begin(), files.end()};
+}
+
+std::string_view HostInstructionSet() {
+  if (!__builtin_cpu_supports("avx2") || !__builtin_cpu_supports("bmi2") ||
+      !__builtin_cpu_supports("fma") || !__builtin_cpu_supports("f16c"))
+    return "x86-64";
+  const bool avx512 = __builtin_cpu_supports("avx512f") && __builtin_cpu_supports("avx512bw") &&
+                      __builtin_cpu_supports("avx512cd") && __builtin_cpu_supports("avx512dq") &&
+                      __builtin_cpu_supports("avx512vl");
+  return avx512 ? "x86-64-v4" : "x86-64-v3";
+}
+
+// Copies are as wide as the vectors, because two halves that are stored and read back as one vector
+// stall the CPU.
+std::vector<std::string> HostVectorFlags() {
+  const std::string_view level = HostInstructionSet();
+  if (level == "x86-64-v4")
+    return {"-march=x86-64-v4", "-mprefer-vector-width=512", "-mmove-max=512"};
+  if (level == "x86-64-v3") return {"-march=x86-64-v3", "-mmove-max=256"};
+  return {};
+}
+
+std::string HostToolkit() {
+  const std::string version = GxxVersion();
+  return (version.empty() ? "no g++" : "g++ " + version) + ", " + std::string(HostInstructionSet());
+}
+
+}  // namespace warpsmith

@@ -1,0 +1,295 @@
+#include "evaluator/compiler/recording_compiler.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <optional>
+#include <ranges>
+#include <utility>
+
+#include "common/base/parse.h"
+#include "common/runtime/files.h"
+#include "common/runtime/install.h"
+#include "common/suite/plan_file.h"
+#include "common/suite/resolve.h"
+#include "devices/device/cutlass_headers.h"
+#include "evaluator/compiler/cutlass_overlay.h"
+#include "evaluator/compiler/split_failure.h"
+#include "evaluator/recorder/toolchain/host_part.h"
+#include "evaluator/source/device_source.h"
+#include "evaluator/source/form.h"
+#include "evaluator/source/host_source.h"
+#include "evaluator/source/messages.h"
+
+namespace warpsmith {
+namespace {
+
+constexpr uint64_t kMaxHostCodeBytes = uint64_t{32} << 20;
+constexpr size_t kMaxRecordedKernels = 256;
+constexpr size_t kMaxShownName = 120;
+
+std::set<std::string, std::less<>> ListHeaders(const std::filesystem::path& folder) {
+  std::set<std::string, std::less<>> names;
+  std::error_code error;
+  for (const auto& entry : std::filesystem::recursive_directory_iterator(folder, error)) {
+    std::string name = entry.path().lexically_relative(folder).string();
+    if (entry.is_regular_file(error) && name.find(".gch") == std::string::npos)
+      names.insert(std::move(name));
+  }
+  return names;
+}
+
+// Converts an error of evaluator/source or of a file operation.
+Outcome OutcomeOfError(const Error& error) {
+  if (error.code == ErrorCode::kCorrupt) return CompileError{error.message};
+  if (error.code == ErrorCode::kInvalidInput) return Rejected{error.message};
+  return Infrastructure{InfrastructureKind::kDisk, error.message};
+}
+
+// Returns the `// nvcc-options:` lines of a source, each after a line break.
+std::string OptionLinesOf(std::string_view source) {
+  constexpr std::string_view kMarker = "// nvcc-options:";
+  std::string lines;
+  for (const auto range : std::views::split(source, '\n')) {
+    std::string_view line(range.begin(), range.end());
+    line.remove_prefix(std::min(line.find_first_not_of(" \t"), line.size()));
+    if (line.starts_with(kMarker)) lines.append("\n").append(line);
+  }
+  return lines;
+}
+
+// Returns the number in the name of the marker that an overloaded kernel's stub holds, or 0. The
+// marker and the kernel's record are local to one function, so their symbols start alike.
+int OverloadNumber(std::string_view object, const HostKernel& kernel) {
+  const size_t record = kernel.symbol.rfind("23warpsmith_kernel_record");
+  const std::string marker = fmt::format("{}{}{}", kernel.symbol.substr(0, record),
+                                         kOverloadMarker.size() + kOverloadDigits, kOverloadMarker);
+  const size_t at = object.find(marker);
+  if (at == std::string_view::npos) return 0;
+  return ParseWhole<int>(object.substr(at + marker.size(), kOverloadDigits)).value_or(0);
+}
+
+}  // namespace
+
+// One compilation of a launcher or of a ModelNew's extensions. A step returns an outcome if it
+// fails.
+class RecordingCompiler::Job {
+ public:
+  Job(RecordingCompiler& compiler, const CompileRequest& request, CandidateForm form)
+      : compiler_(compiler), request_(request), form_(form) {}
+
+  CompileResult Run() {
+    for (const auto step :
+         {&Job::Split, &Job::CompileHostPart, &Job::CompileDevicePart, &Job::Link})
+      if (auto failure = (this->*step)()) return std::move(*failure);
+    compiled_.form = form_;
+    return std::move(compiled_);
+  }
+
+ private:
+  struct HostObject {
+    std::string bytes;
+    std::vector<HostKernel> kernels;
+    size_t first_kernel = 0;  // This is the index of its first kernel in the whole candidate.
+  };
+
+  std::optional<Outcome> Split() {
+    auto text = AdmitCandidate(request_.text);
+    if (!text) return OutcomeOfError(text.error());
+    auto options = CompilerOptionsOf(*text);
+    if (!options) return OutcomeOfError(options.error());
+    unit_.options = std::move(*options);
+    SourceOptions source_options;
+    source_options.form = form_;
+    source_options.macros = unit_.options.macros;
+    if (request_.device_kind == DeviceKind::kCuda)
+      source_options.compute_capability = ComputeCapability(request_.architecture).value_or(90);
+    source_options.has_standin = [this](std::string_view header) {
+      return compiler_.HasStandin(header, form_);
+    };
+    source_options.torch_device_header = compiler_.torch_device_header_;
+    auto program = ParseProgram(*text, std::move(source_options));
+    if (!program) return OutcomeOfError(program.error());
+    program_ = std::move(*program);
+    auto host = MakeHostSource(program_);
+    if (!host) return OutcomeOfError(host.error());
+    host_ = std::move(*host);
+    // A shared library needs at least one object.
+    if (host_.units.empty()) host_.units.emplace_back();
+    return std::nullopt;
+  }
+
+  std::optional<Outcome> CompileHostPart() {
+    if (compiler_.toolchain_.gxx.empty() || compiler_.toolchain_.linker.empty())
+      return Infrastructure{InfrastructureKind::kDriver,
+                            "host code needs g++ and mold (or ld) on the PATH: run tools/setup"};
+    if (compiler_.cuda_headers_.empty())
+      return Infrastructure{InfrastructureKind::kDriver,
+                            fmt::format("the recorder's headers are missing from {}: reinstall",
+                                        compiler_.options_.share.string())};
+    auto folder = TempDirectory::Make("warpsmith-recorder-");
+    if (!folder) return Infrastructure{InfrastructureKind::kDisk, folder.error().message};
+    folder_.emplace(std::move(*folder));
+    for (size_t unit = 0; unit < host_.units.size(); ++unit)
+      if (auto failure = CompileHostUnit(unit)) return failure;
+    if (kernels_.size() <= kMaxRecordedKernels) return std::nullopt;
+    return Rejected{fmt::format("the host code instantiates {} kernels; at most {} are allowed",
+                                kernels_.size(), kMaxRecordedKernels)};
+  }
+
+  std::optional<Outcome> CompileHostUnit(size_t unit) {
+    const std::filesystem::path& folder = folder_->path();
+    if (auto status = WriteText(folder / "host.cc", host_.units[unit].text); !status)
+      return OutcomeOfError(status.error());
+    std::vector<std::string> argv = HostPartFlags(compiler_.options_.share.string(), form_);
+    argv.insert(argv.begin(), compiler_.toolchain_.gxx);
+    ToolLimits limits = compiler_.options_.limits;
+    if (MentionsCutlassHeader(host_.units[unit].text)) {
+      if (request_.device_kind == DeviceKind::kHost)
+        return Rejected{"unsupported on the host device: CUTLASS and CuTe"};
+      if (compiler_.options_.library_headers.empty())
+        return Infrastructure{InfrastructureKind::kDriver, std::string(kCutlassIsMissing)};
+      const auto flags =
+          WriteCutlassOverlay(compiler_.options_.library_headers, folder / "overlay");
+      if (!flags) return Infrastructure{InfrastructureKind::kDisk, flags.error().message};
+      argv.insert(argv.end(), flags->begin(), flags->end());
+      limits.time *= kCutlassTimeFactor;
+    }
+    // Without carets, g++ does not open the files that `#line` names.
+    argv.insert(argv.end(), {"-fno-diagnostics-show-caret", "-c", "host.cc", "-o", "host.o"});
+    const ToolResult result = RunTool(std::move(argv), folder, limits);
+    if (result.failure) return result.failure;
+    if (!result.ok) return ExplainHostFailure(result.log, program_, host_.skipped);
+
+    auto bytes = ReadFile(folder / "host.o", kMaxHostCodeBytes);
+    if (!bytes) return ResourceError{"the compiled host code is too large"};
+    auto kernels = FindKernels(*bytes);
+    if (!kernels) return Rejected{kernels.error().message};
+    objects_.push_back({std::move(*bytes), std::move(*kernels), kernels_.size()});
+    for (const HostKernel& kernel : objects_.back().kernels)
+      kernels_.push_back({unit, kernel.name, OverloadNumber(objects_.back().bytes, kernel)});
+    for (const std::string& name : host_.units[unit].variables) {
+      // A recording names a variable without its file.
+      if (std::ranges::count(variables_, name, &DeviceReference::name) != 0)
+        return Rejected{fmt::format("two files define the device variable {}; rename one", name)};
+      variables_.push_back({unit, name});
+    }
+    return std::nullopt;
+  }
+
+  std::optional<Outcome> CompileDevicePart() {
+    auto source = MakeDeviceSource(program_, kernels_, variables_);
+    if (!source) return OutcomeOfError(source.error());
+    unit_.text = std::move(source->text);
+    unit_.kernels = source->kernels;
+    unit_.variables = std::move(source->variables);
+    unit_.architecture = request_.architecture;
+    unit_.recorded = true;
+    // The author's macros are already expanded, so only the library headers need a definition.
+    std::erase_if(unit_.options.macros, [](const MacroDefinition& macro) {
+      return !macro.name.starts_with("CUT") && !macro.name.starts_with("__CUDA");
+    });
+    if (source->asserts_disabled) unit_.options.macros.push_back({"NDEBUG", "1"});
+    CompileResult result = compiler_.device_->CompileUnit(unit_);
+    if (auto* outcome = std::get_if<Outcome>(&result))
+      return ExplainDeviceFailure(std::move(*outcome), program_, source->origins, host_.skipped);
+    compiled_ = std::move(std::get<CompiledCandidate>(result));
+    compiled_.log = MapDeviceLines(compiled_.log, source->origins, program_.files);
+    compiled_.device_source = unit_.text + OptionLinesOf(request_.text) +
+                              (source->asserts_disabled ? "\n// nvcc-options: -DNDEBUG" : "");
+    compiled_.device_kernels = unit_.kernels;
+    NameAsTheAuthorDoes();
+    return std::nullopt;
+  }
+
+  // A kernel keeps the name from the device part only if the author's name for it is ambiguous.
+  void NameAsTheAuthorDoes() {
+    std::map<std::string_view, int> uses;
+    for (const DeviceReference& kernel : kernels_) ++uses[kernel.name];
+    for (size_t i = 0; i < kernels_.size(); ++i)
+      if (uses[kernels_[i].name] == 1 &&
+          kernels_[i].name.size() <= compiled_.kernels[i].name.size())
+        compiled_.kernels[i].name = kernels_[i].name;
+    // The name of a CUTLASS kernel has thousands of characters. Its index keeps it unique.
+    for (size_t i = 0; i < kernels_.size(); ++i)
+      if (std::string& name = compiled_.kernels[i].name; name.size() > kMaxShownName)
+        name = fmt::format("{}... (kernel {})", name.substr(0, kMaxShownName), i + 1);
+    for (size_t i = 0; i < variables_.size(); ++i) compiled_.variables[i].name = variables_[i].name;
+  }
+
+  std::optional<Outcome> Link() {
+    const std::filesystem::path& folder = folder_->path();
+    std::vector<std::string> names;
+    for (HostObject& object : objects_) {
+      // Static kernels of different objects can share a symbol, so each object sees only its own.
+      std::vector<HostKernel> kernels(kernels_.size());
+      std::ranges::move(object.kernels,
+                        kernels.begin() + static_cast<ptrdiff_t>(object.first_kernel));
+      const auto prepared = PrepareObject(object.bytes, kernels, compiled_.kernels);
+      if (!prepared) return Rejected{prepared.error().message};
+      names.push_back(fmt::format("unit{}.o", names.size()));
+      if (auto status = WriteText(folder / names.back(), *prepared); !status)
+        return OutcomeOfError(status.error());
+    }
+    std::vector<std::string> argv =
+        LinkArguments(compiler_.options_.share.string(), form_, names, "linked");
+    argv.insert(argv.begin(), compiler_.toolchain_.linker);
+    const ToolResult result = RunTool(std::move(argv), folder, compiler_.options_.limits);
+    if (result.failure) return result.failure;
+    if (!result.ok) return ExplainLinkFailure(result.log, program_);
+    auto linked = ReadFile(folder / "linked", kMaxHostCodeBytes);
+    if (!linked) return ResourceError{"the compiled host code is too large"};
+    compiled_.host_code = std::move(*linked);
+    return std::nullopt;
+  }
+
+  RecordingCompiler& compiler_;
+  const CompileRequest& request_;
+  CandidateForm form_;
+  SourceProgram program_;
+  HostSource host_;
+  std::optional<TempDirectory> folder_;
+  std::vector<HostObject> objects_;
+  std::vector<DeviceReference> kernels_;
+  std::vector<DeviceReference> variables_;
+  DeviceUnit unit_;
+  CompiledCandidate compiled_;
+};
+
+RecordingCompiler::RecordingCompiler(std::unique_ptr<DeviceCompiler> device,
+                                     RecordingCompilerOptions options)
+    : device_(std::move(device)), options_(std::move(options)) {
+  if (options_.share.empty()) options_.share = ShareDirectory() / "recorder";
+  cuda_headers_ = ListHeaders(options_.share / "include");
+  torch_headers_ = ListHeaders(options_.share / "torch");
+  torch_device_header_ = ReadFile(options_.share / "torch/warpsmith_torch_device.h").value_or("");
+}
+
+bool RecordingCompiler::HasStandin(std::string_view header, CandidateForm form) const {
+  if (IsCutlassHeader(header)) return true;
+  return cuda_headers_.contains(header) ||
+         (form == CandidateForm::kModelNew && torch_headers_.contains(header));
+}
+
+CompileReply RecordingCompiler::Compile(const CompileRequest& request) {
+  const auto start = std::chrono::steady_clock::now();
+  const bool extensions = request.form == CandidateForm::kModelNew;
+  const Result<CandidateForm> form = extensions ? request.form : FormOf(request.text);
+  if (form == CandidateForm::kPlan) return device_->Compile(request);
+  CompileReply reply{.id = request.id};
+  if (!form)
+    reply.result = Rejected{form.error().message};
+  else if (*form == CandidateForm::kModelNew && !extensions)
+    reply.result = Rejected{"a ModelNew must be evaluated with its KernelBench problem"};
+  else if (*form == CandidateForm::kPythonFunction)
+    reply.result = Rejected{"a Python function must be evaluated with its task"};
+  else
+    reply.result = Job(*this, request, *form).Run();
+  reply.ms =
+      std::chrono::duration<double, std::milli>(std::chrono::steady_clock::now() - start).count();
+  return reply;
+}
+
+}  // namespace warpsmith

@@ -1,0 +1,179 @@
+#include "evaluator/compiler/recording_compiler.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "common/model/outcome.h"
+#include "devices/cuda/nvrtc_compiler.h"
+#include "devices/host/host_compiler.h"
+
+namespace warpsmith {
+namespace {
+
+using ::testing::AllOf;
+using ::testing::ElementsAre;
+using ::testing::Field;
+using ::testing::HasSubstr;
+using ::testing::StartsWith;
+using ::testing::UnorderedElementsAre;
+
+CompileResult CompileRecorded(std::string text, DeviceKind device = DeviceKind::kHost,
+                              CandidateForm form = CandidateForm::kLauncher) {
+  std::unique_ptr<DeviceCompiler> compiler = std::make_unique<HostCompiler>();
+  if (device == DeviceKind::kCuda) compiler = std::make_unique<NvrtcCompiler>();
+  const CompileRequest request{
+      .text = std::move(text), .device_kind = device, .architecture = "sm_90a", .form = form};
+  return RecordingCompiler(std::move(compiler)).Compile(request).result;
+}
+
+// Returns a compile error's log, or another outcome's name and description.
+std::string FailureOf(const CompileResult& result) {
+  const auto* outcome = std::get_if<Outcome>(&result);
+  if (outcome == nullptr) return "";
+  const auto* error = std::get_if<CompileError>(outcome);
+  return error != nullptr ? error->log : OutcomeName(*outcome) + (": " + Describe(*outcome));
+}
+
+std::vector<std::string> CompiledKernelNames(const CompileResult& result) {
+  std::vector<std::string> names;
+  for (const KernelInfo& kernel : std::get<CompiledCandidate>(result).kernels)
+    names.push_back(kernel.name);
+  return names;
+}
+
+class RecordingCompilerOn : public ::testing::TestWithParam<DeviceKind> {};
+
+TEST_P(RecordingCompilerOn, CompilesEveryKernelThatTheHostCodeCanLaunch) {
+  const CompileResult result = CompileRecorded(R"cuda(// nvcc-options: -DWIDTH=8
+#include <cuda_runtime.h>
+#include <vector>
+#include "solve.h"
+#define DEFINE(name, op) __global__ void name##_kernel(float* x) { *x = op(*x); }
+#define DISPATCH(n, ...) if (n > 9) { constexpr int N = WIDTH; __VA_ARGS__; } \
+  else { constexpr int N = 1; __VA_ARGS__; }
+enum class Mode { kAdd, kScale };
+namespace ops {
+struct Params { float* out; int n; Params(const std::vector<int>& v) : n(v.size()) {} };
+__constant__ float table[4];
+__device__ float twice(float x) { return 2 * x; }
+namespace {
+template <class T, int N, Mode M = Mode::kScale> __global__ void scale(T* x, Params p, int) {
+#pragma unroll N
+  for (int i = 0; i < N; ++i) p.out[i] = table[i % 4] * static_cast<float>(x[i]);
+}
+}
+}
+DEFINE(exp, expf)
+template <float (*F)(float)> static __global__ void map(float* x) { *x = F(*x); }
+__device__ void advance(int64_t* x) { ++*x; }
+template <class T> __global__ void step(T* x) { advance(x); }
+__global__ void fill(float* x) { *x = 1; }
+__global__ void fill(int* x, float) { *x = 1; }
+extern "C" __global__ void plain() {}
+__global__ void unused() { asm("trap;"); }
+extern "C" void solve(float* x, half* h, int64_t* k, size_t n) {
+  cudaMemcpyToSymbol(ops::table, x, 16);
+  ops::Params p({1, 2});
+  DISPATCH(n, ops::scale<float, N><<<1, 1>>>(x, p, n))
+  [&] { ops::scale<half, 2, Mode::kAdd><<<1, 1>>>(h, p, 0.5); }();
+  exp_kernel<<<1, 1>>>(x);
+  map<ops::twice><<<1, 1>>>(x);
+  step<<<1, 1>>>(k);
+  fill<<<1, 1>>>(x);
+  cudaLaunchKernel((void*)plain, 1, 1, nullptr, 0, 0);
+}
+int main() { unused<<<1, 1>>>(); }
+)cuda",
+                                               GetParam());
+  ASSERT_EQ(FailureOf(result), "");
+  EXPECT_THAT(
+      CompiledKernelNames(result),
+      UnorderedElementsAre("ops::scale<float, 8, (Mode)1>", "ops::scale<float, 1, (Mode)1>",
+                           "ops::scale<__half, 2, (Mode)0>", "exp_kernel", "map<&ops::twice>",
+                           "step<long>", "fill_overload1", "fill_overload2", "plain"));
+  const auto& compiled = std::get<CompiledCandidate>(result);
+  for (const KernelInfo& kernel : compiled.kernels) {
+    if (kernel.name.starts_with("fill")) {
+      EXPECT_EQ(kernel.parameters.size(), kernel.name == "fill_overload1" ? 1 : 2);
+    } else if (kernel.name.starts_with("ops::scale")) {
+      EXPECT_THAT(kernel.parameter_bytes, ElementsAre(8, 16, 4));
+    }
+  }
+  EXPECT_THAT(compiled.variables, ElementsAre(AllOf(Field(&DeviceVariable::name, "ops::table"),
+                                                    Field(&DeviceVariable::bytes, 16))));
+  EXPECT_EQ(compiled.form, CandidateForm::kLauncher);
+  EXPECT_THAT(compiled.host_code, StartsWith("\177ELF"));
+}
+
+TEST_P(RecordingCompilerOn, CompilesExtensionsWhoseStaticNamesClash) {
+  const CompileResult result = CompileRecorded(R"cuda(// file: a.cu
+template <class T> static __global__ void k(torch::PackedTensorAccessor32<T, 1> x) {
+  x[0] = x[0] * 2;
+}
+void a(torch::Tensor x) {
+  AT_DISPATCH_FLOATING_TYPES_AND_HALF(x.scalar_type(), "a", [&] {
+    k<<<1, 1>>>(x.packed_accessor32<scalar_t, 1>());
+  });
+}
+// file: b.cu
+static __global__ void k(float* x) { *x = 1; }
+void a(torch::Tensor x);
+PYBIND11_MODULE(b, m) {
+  m.def("a", &a);
+  m.def("b", [](torch::Tensor x) { k<<<1, 1>>>(x.data_ptr<float>()); });
+}
+)cuda",
+                                               GetParam(), CandidateForm::kModelNew);
+  ASSERT_EQ(FailureOf(result), "");
+  EXPECT_THAT(CompiledKernelNames(result),
+              UnorderedElementsAre("k<float>", "k<double>", "k<c10::Half>", "k"));
+}
+
+TEST_P(RecordingCompilerOn, ReportsADeviceErrorInTheAuthorsFile) {
+  EXPECT_THAT(FailureOf(CompileRecorded("// file: main.cu\nvoid helper() {}\n#include \"k.cuh\"\n"
+                                        "void solve() { k<<<1, 1>>>(); }\n"
+                                        "// file: k.cuh\n\n__global__ void k() { helper(); }\n",
+                                        GetParam())),
+              AllOf(StartsWith(GetParam() == DeviceKind::kHost ? "k.cuh:2:" : "k.cuh(2)"),
+                    HasSubstr("main.cu:1: note: helper is a host function")));
+}
+
+INSTANTIATE_TEST_SUITE_P(Devices, RecordingCompilerOn,
+                         ::testing::Values(DeviceKind::kHost, DeviceKind::kCuda),
+                         [](const auto& device) { return std::string(ToString(device.param)); });
+
+TEST(RecordingCompiler, CompilesAModelNewWithoutExtensions) {
+  const CompileResult result =
+      CompileRecorded("// no extension\n", DeviceKind::kHost, CandidateForm::kModelNew);
+  ASSERT_EQ(FailureOf(result), "");
+  EXPECT_THAT(CompiledKernelNames(result), ElementsAre());
+}
+
+TEST(RecordingCompiler, ExplainsFailuresOfTheHostPart) {
+  EXPECT_THAT(FailureOf(CompileRecorded("#include \"utils.h\"\nvoid solve() {\n  helper();\n}")),
+              AllOf(StartsWith("candidate.cu:3:3: error: "), HasSubstr("3 |   helper();"),
+                    HasSubstr("the header utils.h is not available")));
+  EXPECT_THAT(FailureOf(CompileRecorded("#include <cub/device/device_scan.cuh>\n"
+                                        "void solve(float* x) { cub::DeviceScan::Sum(x); }")),
+              AllOf(StartsWith("rejected"), HasSubstr("cannot use CUB's device-wide")));
+  EXPECT_THAT(FailureOf(CompileRecorded("void helper();\nvoid solve() { helper(); }")),
+              AllOf(StartsWith("candidate.cu: error: undefined"), HasSubstr("helper()")));
+}
+
+TEST(RecordingCompiler, AppliesTheDeviceChecksToTheDevicePart) {
+  EXPECT_THAT(
+      FailureOf(CompileRecorded("#define J(a, b) a##b\n__global__ void k() {\n"
+                                "  J(as, m)(\"trap;\"); }\nvoid solve() { k<<<1, 1>>>(); }")),
+      HasSubstr("unsupported on the host device: inline PTX (line 3)"));
+}
+
+TEST(RecordingCompiler, KeepsTheErrorsOfOtherForms) {
+  EXPECT_THAT(FailureOf(CompileRecorded("/* warpsmth */ __global__ void k() {}")),
+              HasSubstr("no launch plan"));
+  EXPECT_THAT(FailureOf(CompileRecorded("import triton\n")), HasSubstr("no class ModelNew"));
+  EXPECT_THAT(FailureOf(CompileRecorded("class ModelNew(nn.Module): pass\n")),
+              HasSubstr("with its KernelBench problem"));
+}
+
+}  // namespace
+}  // namespace warpsmith

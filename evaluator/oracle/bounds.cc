@@ -1,0 +1,379 @@
+#include "evaluator/oracle/bounds.h"
+
+#include <algorithm>
+#include <chrono>
+#include <cmath>
+#include <iterator>
+
+#include "common/base/random.h"
+#include "common/suite/expression.h"
+#include "common/suite/index_kinds.h"
+#include "common/suite/task_shapes.h"
+#include "devices/device/buffer_content.h"
+#include "evaluator/oracle/distinct_indices.h"
+#include "evaluator/oracle/torch_cache.h"
+
+namespace warpsmith {
+
+uint32_t CaseNumber(const Dims& dims) {
+  uint64_t number = 0;
+  for (const auto& [name, size] : dims) number = MixSeed({number, static_cast<uint64_t>(size)});
+  return static_cast<uint32_t>(number);
+}
+
+Status DrawInput(OracleDevice& device, const OracleBuffer& buffer, const Values& inputs,
+                 const Task& task, const Dims& dims, std::span<const BufferSpec> buffers,
+                 size_t input, uint64_t seed, Arrangement how, uint32_t poison) {
+  ASSIGN_OR_RETURN(const InputSpec spec, InputFor(task.inputs[input], dims));
+  const Init& init = spec.init;
+  Content content{.dtype = spec.dtype,
+                  .elements = ElementsOf(buffers[input]),
+                  .init = init,
+                  .seed = seed,
+                  .case_number = CaseNumber(dims),
+                  .tensor_number = static_cast<uint32_t>(input)};
+  if (!buffers[input].shape.empty()) content.last_dim = buffers[input].shape.back();
+  const int64_t distinct = DistinctCount(init.kind, buffers[input].shape);
+  if (IsIndex(init.kind)) {
+    ASSIGN_OR_RETURN(const int64_t bound, EvaluateExpression(init.bound, dims));
+    if (bound < distinct && content.elements > 0)
+      return Fail(ErrorCode::kInvalidInput, "task " + task.id.value() + ": input `" + spec.name +
+                                                "`: its bound must be at least " +
+                                                std::to_string(distinct));
+    content.init.kind = InitKind::kIndex;
+    content.bound = bound - distinct + 1;
+  }
+  if (how == Arrangement::kDrawnConstants && init.kind == InitKind::kConstant &&
+      IsFloating(spec.dtype) && init.then.empty()) {
+    const double other = init.value == 0 ? 0.5 : init.value / 2;
+    content.init = {.kind = InitKind::kUniform,
+                    .low = std::min(init.value, other),
+                    .high = std::max(init.value, other)};
+  }
+  RETURN_IF_ERROR(device.Fill(buffer, content));
+  if (!buffers[input].strides.empty()) {
+    // The device drew the elements contiguously at the start of the buffer.
+    const TensorView drawn[] = {{buffer.data, spec.dtype, buffers[input].shape}};
+    const Values dense = CloneOf(ViewOf(drawn, device.facts().kind, device.facts().index), 0);
+    RETURN_IF_ERROR(device.PoisonInside(buffer, poison));
+    CopyInto(inputs, input, dense, 0);
+  }
+  if (distinct > 1) RETURN_IF_ERROR(MakeDistinct(inputs, input, distinct, seed));
+  return MakeOfDrawn(task, input, inputs);
+}
+
+DrawnInputs::~DrawnInputs() {
+  for (const OracleBuffer& buffer : held_) device_.Release(buffer);
+}
+
+Status DrawnInputs::Allocate() {
+  device_.RetireLent();  // what is found out here holds for all candidates to come
+  for (size_t i = 0; i < task_.inputs.size(); ++i) {
+    ASSIGN_OR_RETURN(
+        OracleBuffer buffer,
+        AllocateBuffer(device_, BytesOf(buffers_[i]), Access::kReadOnly, Placement::kAligned256));
+    views_.push_back(ViewOfBuffer(buffer.data, buffers_[i]));
+    held_.push_back(buffer);
+  }
+  values_ = ViewOf(views_, device_.facts().kind, device_.facts().index);
+  return {};
+}
+
+Status DrawnInputs::Refill(size_t input, uint64_t seed, Arrangement how) {
+  if (BytesOf(buffers_[input]) == 0) return {};
+  return DrawInput(device_, held_[input], values_, task_, dims_, buffers_, input, seed, how,
+                   PoisonWord(PoisonKind::kNotANumber, buffers_[input].dtype, 0));
+}
+
+Result<uint64_t> DrawnInputs::Digest(size_t input) const {
+  if (BytesOf(buffers_[input]) == 0) return 0;
+  return device_.Digest(held_[input]);
+}
+
+Status DrawnInputs::Fill(uint64_t seed, const Pattern& pattern) {
+  for (size_t i = 0; i < held_.size(); ++i) RETURN_IF_ERROR(Refill(i, seed, pattern.how));
+  return Arrange(values_, task_, dims_, buffers_, pattern, seed);
+}
+
+namespace {
+
+// One content after the other, and what the strict baseline makes of each.
+struct Measuring {
+  const Task& task;
+  const Dims& dims;
+  Pattern pattern;
+  const Reference& reference;
+  OracleDevice& device;
+  std::vector<BufferSpec> buffers = {};
+  CaseBounds bounds = {};
+  std::vector<StripeMeter> stripes = {};
+
+  // One error is added to what an output is held to.
+  Status Add(const Values& got, const Values& exact, size_t output) {
+    ASSIGN_OR_RETURN(const ErrorStats stats, ErrorsOf(got, exact, output));
+    bounds.errors[output].Merge(stats);
+    if (HasDefaultAtol(output)) stripes[output].AddErrors(got, exact, output);
+    return {};
+  }
+
+  // False: the reference leaves its own tolerance. By bits or places alone nothing can be said.
+  Result<bool> Keeps(const Values& got, const Values& exact, size_t output) const {
+    const OutputSpec& spec = task.outputs[output];
+    if (spec.compare == CompareKind::kExact || spec.compare == CompareKind::kIndexByValue)
+      return true;
+    return Passes({.spec = &spec,
+                   .timed_case = {},
+                   .rule = MakeRule(spec, RmsOf(exact, output), ErrorStats{}),
+                   .expected = &exact,
+                   .got = &got,
+                   .expected_index = output,
+                   .got_index = output,
+                   .device = &device});
+  }
+
+  // kInvalidInput, when `demanding`: this content asks too much of the reference.
+  Status Measure(uint64_t rounds, bool demanding) {
+    ASSIGN_OR_RETURN(buffers, TaskBuffers(task, dims));
+    DrawnInputs inputs(device, task, dims, buffers);
+    RETURN_IF_ERROR(inputs.Allocate());
+    const uint32_t runs = std::max(RunsOf(task, buffers, pattern.how), 1u);
+    rounds = std::max<uint64_t>(rounds, runs);
+    bounds.errors.resize(task.outputs.size());
+    std::vector<double> squares(task.outputs.size(), 0);
+    stripes.resize(task.outputs.size());
+    for (uint64_t round = 0; round < rounds; ++round) {
+      const uint64_t seed = MixSeed({0xB0D5, round});
+      const auto run = static_cast<uint32_t>(round % runs);
+      RETURN_IF_ERROR(inputs.Fill(runs == 1 ? seed : SeedOfRun(seed, run, runs), pattern));
+      RETURN_IF_ERROR(device.Synchronize());
+      const auto began = std::chrono::steady_clock::now();
+      ASSIGN_OR_RETURN(const Values strict, reference.Run(dims, inputs.views(), buffers));
+      RETURN_IF_ERROR(device.Synchronize());
+      const std::chrono::duration<double, std::micro> took =
+          std::chrono::steady_clock::now() - began;
+      // The first call also makes the library ready.
+      bounds.baseline_us = round == 0 ? took.count() : std::min(bounds.baseline_us, took.count());
+      ASSIGN_OR_RETURN(const Values exact, reference.RunExact(dims, inputs.views(), buffers));
+      for (size_t i = 0; i < bounds.errors.size(); ++i) {
+        if (!demanding) RETURN_IF_ERROR(Add(strict, exact, i));
+        const double rms = RmsOf(exact, i);
+        squares[i] += rms * rms / static_cast<double>(rounds);
+        if (HasDefaultAtol(i)) stripes[i].AddSizes(exact, i);
+      }
+      if (demanding) RETURN_IF_ERROR(Demand(inputs, strict, exact));
+    }
+    for (double square : squares) bounds.expected_rms.push_back(std::sqrt(square));
+    for (size_t i = 0; i < stripes.size(); ++i)
+      bounds.local.push_back(stripes[i].Tolerance(task.outputs[i].rtol));
+    return {};
+  }
+
+  // Adds the errors of one result to the bounds. If `required`, the result must be within
+  // tolerance.
+  Status Admit(const Values& got, const Values& exact, bool required) {
+    for (size_t i = 0; i < bounds.errors.size(); ++i) {
+      const bool by_value = task.outputs[i].compare == CompareKind::kValue;
+      if (required || !by_value) {
+        ASSIGN_OR_RETURN(const bool keeps, Keeps(got, exact, i));
+        if (!keeps) return Unstable();
+      }
+      RETURN_IF_ERROR(Add(got, exact, i));
+    }
+    return {};
+  }
+
+  static Status Unstable() {
+    return Fail(ErrorCode::kInvalidInput, "the reference is numerically unstable");
+  }
+
+  // An offset makes every task ill-conditioned on purpose. There, perturbed inputs only widen the
+  // bounds: they grow with the offset, and the error of a cancellation grows with its square. Drawn
+  // constants are ordinary inputs, on which even eager PyTorch may exceed the tolerance.
+  Status Demand(const DrawnInputs& inputs, const Values& strict, const Values& exact) {
+    for (size_t i = 0; i < bounds.errors.size(); ++i)
+      if (!AllFinite(strict, i) || !AllFinite(exact, i)) return Unstable();
+    const bool ordinary = pattern.how == Arrangement::kDrawnConstants;
+    const bool offset = IsOffset(pattern.how);
+    RETURN_IF_ERROR(Admit(strict, exact, !ordinary));
+    if (ordinary) return {};
+    if (offset && device.facts().kind == DeviceKind::kCuda && task.precision != Precision::kFull) {
+      ASSIGN_OR_RETURN(const BoundReference eager, reference.Bind(dims, inputs.views()));
+      ASSIGN_OR_RETURN(const Values with_tf32, eager.Run());
+      RETURN_IF_ERROR(Admit(with_tf32, exact, true));
+    }
+    for (const Nudge& nudge :
+         {Nudge{offset ? SummingError() : RoundingError(), false}, Nudge{SummingError(), true}}) {
+      ASSIGN_OR_RETURN(const Values off, reference.RunExact(dims, inputs.views(), buffers, nudge));
+      RETURN_IF_ERROR(Admit(off, exact, !offset));
+    }
+    return {};
+  }
+
+  // A few of the last places, as a share of a number.
+  double RoundingError() const {
+    const bool wide = std::ranges::none_of(task.inputs, [](const InputSpec& input) {
+      return IsFloating(input.dtype) && input.dtype != Dtype::kFloat64;
+    });
+    return wide ? 0x1p-50 : 0x1p-21;
+  }
+
+  // What a plain sum of a row may lose. Where small and large come in no order it is a rounding
+  // error or two; where the large ones come first, the sum is far from its end for a long way, and
+  // rounded there at each step.
+  double SummingError() const {
+    const Arrangement how = pattern.how;
+    const bool any_axis = IsOffset(how) || how == Arrangement::kOtherAxis;
+    if (!any_axis && how != Arrangement::kSorted && how != Arrangement::kStrided)
+      return RoundingError();
+    int64_t widest = 1;
+    for (size_t i = 0; i < task.inputs.size(); ++i) {
+      const std::vector<int64_t>& shape = buffers[i].shape;
+      if (shape.empty() || ElementsOf(buffers[i]) == 0) continue;
+      // A sum may run over the first dimension or over all others.
+      widest = any_axis ? std::max({widest, shape[0], ElementsOf(buffers[i]) / shape[0]})
+                        : std::max(widest, shape.back());
+    }
+    return RoundingError() * std::max(1.0, std::sqrt(static_cast<double>(widest)) / 8);
+  }
+
+  bool HasDefaultAtol(size_t output) const {
+    const OutputSpec& spec = task.outputs[output];
+    return spec.compare == CompareKind::kValue && IsFloating(spec.dtype) && !spec.atol;
+  }
+};
+
+constexpr uint64_t kUnlistedRounds = 4;
+
+// Returns whether the pattern may drive all outputs toward zero, as in a saturated sigmoid. A
+// positive offset on uniform values only narrows their spread, and small results are then the point
+// of it.
+bool MaySaturate(const Task& task, Arrangement how) {
+  const auto shifts = [](const InputSpec& input) {
+    return input.init.kind == InitKind::kNormal && input.init.fan.empty();
+  };
+  return how == Arrangement::kNegativeOffset ||
+         (how == Arrangement::kOffset && std::ranges::any_of(task.inputs, shifts));
+}
+
+// Applies the absolute tolerance of the task's own distribution to saturated outputs.
+void KeepAbsoluteTolerance(const Task& task, const CaseBounds& drawn, CaseBounds& bounds) {
+  for (size_t i = 0; i < task.outputs.size(); ++i) {
+    const double atol = MakeRule(task.outputs[i], drawn.expected_rms[i], {}).atol;
+    bounds.expected_rms[i] = std::max(bounds.expected_rms[i], drawn.expected_rms[i]);
+    bounds.errors[i].max_abs = std::max(bounds.errors[i].max_abs, atol / kMaxFactor);
+    bounds.local[i].reset();
+  }
+}
+
+class Widener {
+ public:
+  Widener(const Task& task, const Dims& dims, const CaseBounds& drawn, const Reference& reference,
+          OracleDevice& device)
+      : task_(task),
+        dims_(dims),
+        drawn_(drawn),
+        reference_(reference),
+        device_(device),
+        // A kernel must be safe already for the exponents of the task's own distribution.
+        max_exponent_(std::max(kSafeExponent, ExponentOn({}).value_or(0))) {}
+
+  // Returns the pattern at the largest usable scale. If some input must keep its range, as a
+  // logarithm's argument must, the others are widened without it.
+  std::optional<PatternCheck> Widest(Arrangement how, InputSet inputs) const {
+    if (auto check = Largest(how, inputs); check || inputs.count() == 1) return check;
+    std::optional<PatternCheck> best;
+    for (size_t input = 0; input < inputs.size(); ++input) {
+      if (!inputs[input]) continue;
+      InputSet more = best ? best->pattern.widened : InputSet();
+      if (more.set(input) == inputs) continue;
+      if (auto check = Largest(how, more)) best = std::move(check);
+    }
+    return best;
+  }
+
+ private:
+  std::optional<PatternCheck> Largest(Arrangement how, InputSet inputs) const {
+    constexpr uint64_t kRounds = 2;
+    for (const double scale : {32, 8, 4, 2, 1}) {
+      if (scale == 1 && how == Arrangement::kWide) break;
+      Measuring measuring{
+          task_, dims_, {.how = how, .widened = inputs, .scale = scale}, reference_, device_};
+      const auto exponent = ExponentOn(measuring.pattern);
+      if (!exponent || *exponent > max_exponent_ || !measuring.Measure(kRounds, true)) continue;
+      for (const double rms : measuring.bounds.expected_rms)
+        measuring.bounds.widened_atol.push_back(kWidenedRtol * rms);
+      KeepAbsoluteTolerance(task_, drawn_, measuring.bounds);
+      return PatternCheck{measuring.pattern, 1, std::move(measuring.bounds)};
+    }
+    return std::nullopt;
+  }
+
+  Result<double> ExponentOn(const Pattern& pattern) const {
+    ASSIGN_OR_RETURN(const std::vector<BufferSpec> buffers, TaskBuffers(task_, dims_));
+    DrawnInputs inputs(device_, task_, dims_, buffers);
+    RETURN_IF_ERROR(inputs.Allocate());
+    RETURN_IF_ERROR(inputs.Fill(CaseNumber(dims_), pattern));
+    RETURN_IF_ERROR(device_.Synchronize());
+    return LargestExponent([&] { (void)reference_.Run(dims_, inputs.views(), buffers); });
+  }
+
+  const Task& task_;
+  const Dims& dims_;
+  const CaseBounds& drawn_;
+  const Reference& reference_;
+  OracleDevice& device_;
+  const double max_exponent_;
+};
+
+}  // namespace
+
+Result<CaseBounds> MeasureBounds(const Task& task, size_t case_index, const Reference& reference,
+                                 OracleDevice& device) {
+  Measuring measuring{
+      task, CasesOf(task, device.facts().kind)[case_index].dims, {}, reference, device};
+  RETURN_IF_ERROR(measuring.Measure(kBoundSeeds, false));
+  return std::move(measuring.bounds);
+}
+
+std::optional<CaseBounds> MeasureUnlistedBounds(const Task& task, const Dims& dims,
+                                                const Reference& reference, OracleDevice& device) {
+  Measuring measuring{task, dims, {}, reference, device};
+  if (!measuring.Measure(kUnlistedRounds, true)) return std::nullopt;
+  return std::move(measuring.bounds);
+}
+
+std::vector<PatternCheck> MeasurePatterns(const Task& task, const Dims& dims,
+                                          const CaseBounds& drawn, const Reference& reference,
+                                          OracleDevice& device) {
+  std::vector<PatternCheck> checks;
+  const auto buffers = TaskBuffers(task, dims);
+  for (int i = 0; buffers && i < kArrangementsInRange; ++i) {
+    const auto how = static_cast<Arrangement>(i);
+    const uint32_t runs = RunsOf(task, *buffers, how);
+    if (runs == 0) continue;
+    for (const double offset : OffsetsOf(task, *buffers, how)) {
+      Measuring measuring{task, dims, {how, offset}, reference, device};
+      if (!measuring.Measure(kUnlistedRounds, true)) continue;
+      if (MaySaturate(task, how)) KeepAbsoluteTolerance(task, drawn, measuring.bounds);
+      checks.push_back({measuring.pattern, runs, std::move(measuring.bounds)});
+      break;
+    }
+  }
+  std::ranges::move(MeasureWidenings(task, dims, drawn, reference, device),
+                    std::back_inserter(checks));
+  return checks;
+}
+
+std::vector<PatternCheck> MeasureWidenings(const Task& task, const Dims& dims,
+                                           const CaseBounds& drawn, const Reference& reference,
+                                           OracleDevice& device) {
+  std::vector<PatternCheck> checks;
+  const InputSet inputs = WidenableInputs(task);
+  if (inputs.none()) return checks;
+  const Widener widener(task, dims, drawn, reference, device);
+  for (const auto how : {Arrangement::kSigned, Arrangement::kNegative, Arrangement::kWide})
+    if (auto check = widener.Widest(how, inputs)) checks.push_back(std::move(*check));
+  return checks;
+}
+
+}  // namespace warpsmith

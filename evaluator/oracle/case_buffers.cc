@@ -1,0 +1,167 @@
+#include "evaluator/oracle/case_buffers.h"
+
+#include "common/suite/task_shapes.h"
+#include "evaluator/oracle/bounds.h"
+#include "evaluator/oracle/torch_cache.h"
+
+namespace warpsmith {
+namespace {
+
+const char* RoleName(BufferRole role) {
+  switch (role) {
+    case BufferRole::kInput: return "input";
+    case BufferRole::kOutput: return "output";
+    case BufferRole::kTemp: return "temp";
+  }
+  return "buffer";
+}
+
+// A word of the same sign without a byte that anybody is likely to write there.
+uint32_t MarginWord(const Poisoning& poison) {
+  const bool minus =
+      poison.kind == PoisonKind::kMinusLarge || poison.kind == PoisonKind::kMinusInfinite;
+  return PoisonWord(minus ? PoisonKind::kMinusLarge : PoisonKind::kLarge, Dtype::kFloat64,
+                    poison.choice);
+}
+
+}  // namespace
+
+Poisoning DrawPoison(Random& random) {
+  return {static_cast<PoisonKind>(random.Below(kPoisonKinds)), random.Bits()};
+}
+
+BufferSet::~BufferSet() {
+  for (const OracleBuffer& buffer : held_) device_.Release(buffer);
+}
+
+Status BufferSet::Allocate(Placement placement) {
+  std::vector<TensorView> outputs;
+  for (const BufferSpec& spec : plan_.buffers) {
+    const bool input = spec.role == BufferRole::kInput;
+    ASSIGN_OR_RETURN(const OracleBuffer buffer,
+                     AllocateBuffer(device_, BytesOf(spec),
+                                    input ? Access::kReadOnly : Access::kReadWrite, placement));
+    held_.push_back(buffer);
+    if (input) inputs_.push_back(ViewOfBuffer(buffer.data, spec));
+    if (spec.role == BufferRole::kOutput) outputs.push_back(ViewOfBuffer(buffer.data, spec));
+  }
+  outputs_ = ViewOf(outputs, device_.facts().kind, device_.facts().index);
+  input_values_ = ViewOf(inputs_, device_.facts().kind, device_.facts().index);
+  return {};
+}
+
+Status BufferSet::Fill(uint64_t seed, const Poisoning& poison, const Pattern& pattern) {
+  content_ = seed;
+  insides_.clear();
+  for (const BufferSpec& spec : plan_.buffers)
+    insides_.push_back(PoisonWord(poison.kind, spec.dtype, poison.choice));
+  const bool first = !margin_;
+  if (first) margin_ = MarginWord(poison);
+  for (size_t i = 0; i < held_.size(); ++i) {
+    if (BytesOf(plan_.buffers[i]) == 0) continue;
+    if (first) RETURN_IF_ERROR(device_.Poison(held_[i], *margin_));
+    if (plan_.buffers[i].role == BufferRole::kTemp)
+      RETURN_IF_ERROR(device_.PoisonInside(held_[i], insides_[i]));
+    if (plan_.buffers[i].role != BufferRole::kInput) continue;
+    RETURN_IF_ERROR(DrawInput(device_, held_[i], input_values_, task_, case_.dims, plan_.buffers, i,
+                              seed, pattern.how, insides_[i]));
+  }
+  RETURN_IF_ERROR(Arrange(input_values_, task_, case_.dims, plan_.buffers, pattern, seed));
+  for (size_t i = 0; i < inputs_.size(); ++i)
+    if (const auto& value = plan_.buffers[i].value) FillInPlace(input_values_, i, *value);
+  for (size_t i = 0; i < task_.outputs.size(); ++i) RETURN_IF_ERROR(RenewOutput(i));
+  return {};
+}
+
+Status BufferSet::DrawEarlierInputs(const std::vector<size_t>& inputs, uint64_t seed) {
+  size_t buffer = held_.size() - inputs.size();
+  for (const size_t input : inputs) {
+    std::vector<TensorView> views = inputs_;
+    views[input].data = held_[buffer].data;
+    const Values values = ViewOf(views, device_.facts().kind, device_.facts().index);
+    RETURN_IF_ERROR(DrawInput(device_, held_[buffer], values, task_, case_.dims, plan_.buffers,
+                              input, seed, Arrangement::kAsDrawn, insides_[buffer]));
+    ++buffer;
+  }
+  return {};
+}
+
+Status BufferSet::Remember() {
+  remembered_.clear();
+  for (size_t i = 0; i < inputs_.size(); ++i) {
+    uint64_t digest = 0;
+    if (BytesOf(plan_.buffers[i]) > 0) {
+      ASSIGN_OR_RETURN(digest, device_.Digest(held_[i]));
+    }
+    remembered_.push_back(digest);
+  }
+  return {};
+}
+
+Result<std::optional<std::string>> BufferSet::InputWritten() {
+  for (size_t i = 0; i < remembered_.size(); ++i) {
+    if (BytesOf(plan_.buffers[i]) == 0) continue;
+    ASSIGN_OR_RETURN(const uint64_t digest, device_.Digest(held_[i]));
+    if (digest != remembered_[i]) return plan_.buffers[i].name;
+  }
+  return std::nullopt;
+}
+
+Result<std::optional<std::string>> BufferSet::WrittenOutside() {
+  for (size_t i = 0; i < held_.size(); ++i) {
+    const BufferSpec& spec = plan_.buffers[i];
+    if (BytesOf(spec) == 0) continue;
+    ASSIGN_OR_RETURN(const auto offset, device_.FindDamage(held_[i], *margin_));
+    if (!offset) continue;
+    const uint64_t begin = held_[i].handle.offset, end = begin + BytesOf(spec);
+    const std::string where = *offset < begin
+                                  ? std::to_string(begin - *offset) + " bytes before its start"
+                                  : "byte " + std::to_string(*offset - end) + " past its end";
+    return std::string(RoleName(spec.role)) + " " + spec.name + ": something was written at " +
+           where;
+  }
+  return std::nullopt;
+}
+
+Result<std::vector<uint64_t>> BufferSet::OutputDigests() {
+  std::vector<uint64_t> digests;
+  for (size_t i = 0; i < held_.size(); ++i) {
+    if (plan_.buffers[i].role != BufferRole::kOutput) continue;
+    uint64_t digest = 0;
+    if (BytesOf(plan_.buffers[i]) > 0) {
+      ASSIGN_OR_RETURN(digest, device_.Digest(held_[i]));
+    }
+    digests.push_back(digest);
+  }
+  return digests;
+}
+
+Status BufferSet::RenewOutput(size_t output) {
+  const size_t buffer = inputs_.size() + output;
+  if (BytesOf(plan_.buffers[buffer]) == 0) return {};
+  const int updated = UpdatedInput(task_, task_.outputs[output]);
+  if (updated < 0) return device_.PoisonInside(held_[buffer], insides_[buffer]);
+  CopyInto(outputs_, output, input_values_, static_cast<size_t>(updated));
+  return {};
+}
+
+BindBuffers BufferSet::binding() const {
+  BindBuffers message{.set = number_, .buffers = {}};
+  for (const OracleBuffer& buffer : held_) message.buffers.push_back(buffer.handle);
+  return message;
+}
+
+std::vector<int> BufferSet::fds() const {
+  std::vector<int> fds;
+  for (const OracleBuffer& buffer : held_)
+    if (buffer.fd >= 0) fds.push_back(buffer.fd);
+  return fds;
+}
+
+uint64_t BufferSet::bytes() const {
+  uint64_t bytes = 0;
+  for (const BufferSpec& spec : plan_.buffers) bytes += BytesOf(spec);
+  return bytes;
+}
+
+}  // namespace warpsmith

@@ -1,0 +1,74 @@
+// The plans of one candidate during one evaluation. Not shared among threads.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "common/base/result.h"
+#include "common/model/task.h"
+#include "evaluator/recorder/core/call_plans.h"
+#include "evaluator/recorder/core/tunings.h"
+#include "schema/child.h"
+
+namespace warpsmith {
+
+// Asks the supervisor to record a case, and waits for the answer.
+using AskForRecording = std::function<Result<RecordedCase>(const RecordRequest&)>;
+
+class CasePlans {
+ public:
+  // All arguments must outlive this object.
+  CasePlans(const EvaluateRequest& request, const DeviceFacts& device, const AskForRecording& ask);
+
+  // Resolves the candidate's written plan, or the recording of its host code. A case is recorded at
+  // most once, so verification and timing run the same plan even if the host code is not
+  // deterministic.
+  [[nodiscard]] std::variant<ResolvedPlan, Outcome> For(const Task& task, const Dims& dims);
+
+  // Returns the further plans that verify the calls of a ModelNew, for a case that has a plan.
+  [[nodiscard]] std::variant<std::vector<CallCheck>, Outcome> CallChecks(const Task& task,
+                                                                         const Dims& dims);
+
+  // Returns the kernels that a plan of this object launches, and the modules of its Triton kernels.
+  [[nodiscard]] const CompiledCandidate& CodeOf(const ResolvedPlan& plan) const;
+
+  // Returns the autotuning choices of a case that has a plan.
+  [[nodiscard]] std::vector<Tuning> TuningsOf(const Task& task, const Dims& dims);
+  // From now on, the case's plan has these configurations, none of which may be a skipped one.
+  void Select(const Task& task, const Dims& dims, TunedConfigs configs);
+  // Cases without a selection take these configurations where they have them. The first preference
+  // for a kernel counts.
+  void Prefer(std::span<const Tuning> tunings, const TunedConfigs& configs);
+  [[nodiscard]] TunedConfigs PreferredConfigs(std::span<const Tuning> tunings) const;
+
+ private:
+  struct Entry {
+    RecordRequest request;
+    const RecordedCase* recorded = nullptr;
+    uint32_t code = 0;
+    TunedConfigs selected;
+    std::optional<std::variant<ResolvedPlan, Outcome>> plan;
+  };
+
+  Result<Entry*> EntryOf(const Task& task, const Dims& dims);
+  const RecordedCase& FindOrAsk(const RecordRequest& request);
+
+  const EvaluateRequest& request_;
+  const DeviceFacts& device_;
+  const AskForRecording& ask_;
+  std::map<std::string, Entry> by_request_;
+  std::deque<RecordedCase> asked_;
+  std::vector<const CompiledCandidate*> codes_;
+  std::map<std::string, std::string> preferred_;  // This maps a kernel to a configuration.
+};
+
+// Returns whether the written plan or a recording that came with the request calls PyTorch.
+[[nodiscard]] bool ExpectsLibrarySteps(const EvaluateRequest& request);
+
+}  // namespace warpsmith

@@ -1,0 +1,238 @@
+#include "evaluator/oracle/evaluate.h"
+
+#include <algorithm>
+#include <cmath>
+#include <utility>
+
+#include "common/runtime/log.h"
+#include "evaluator/oracle/autotuning.h"
+#include "evaluator/oracle/hand_over.h"
+#include "evaluator/oracle/operator_share.h"
+#include "evaluator/oracle/profile.h"
+#include "evaluator/oracle/timed_baseline.h"
+#include "evaluator/oracle/timing.h"
+#include "evaluator/oracle/verify.h"
+
+namespace warpsmith {
+namespace {
+
+std::string Label(const Case& judged) {
+  std::string text;
+  for (const auto& [name, size] : judged.dims)
+    text += (text.empty() ? "" : ", ") + name + "=" + std::to_string(size);
+  return "case {" + text + "}";
+}
+
+std::string SpreadText(const std::vector<double>& us) {
+  if (us.empty()) return "unknown";
+  return std::to_string(std::lround(100 * RobustSigma(us) / Median(us))) + " %";
+}
+
+// The case that it was found on stands in a wrong output's report; a violation says it in words.
+Outcome Found(Outcome outcome, const Case& judged) {
+  if (auto* violation = std::get_if<Violation>(&outcome)) violation->detail += "; " + Label(judged);
+  return outcome;
+}
+
+// What an evaluation with the same seed failed on while it was timed: this one may not come so far.
+Ending VerifyAgain(Bench& bench) {
+  if (!bench.failed_before || bench.failed_before->content == 0) return std::nullopt;
+  const auto& cases = CasesOf(bench.known.task(), bench.device.facts().kind);
+  for (size_t index = 0; index < cases.size(); ++index)
+    if (cases[index] == bench.failed_before->judged_case)
+      if (auto ending = VerifyCase(bench, index, false, &*bench.failed_before))
+        return Found(std::move(*ending), cases[index]);
+  return std::nullopt;
+}
+
+bool IsUneven(const Outcome& outcome) {
+  const auto* violation = std::get_if<Violation>(&outcome);
+  return violation != nullptr && violation->kind == ViolationKind::kUneven;
+}
+
+bool ReportedTooLong(const Outcome& outcome) {
+  const auto* violation = std::get_if<Violation>(&outcome);
+  return violation != nullptr && violation->detail.starts_with(kLongerThanTheWait);
+}
+
+// Why a measurement may not become a score; nothing: it may.
+Ending WhyNot(const Measurement& measurement) {
+  const std::string label = Label(measurement.timed_case);
+  if (measurement.below_floor)
+    return Infrastructure{InfrastructureKind::kInternal,
+                          label + ": " + std::to_string(measurement.candidate_us) +
+                              " us is below the roofline bound of " +
+                              std::to_string(measurement.floor_us) + " us: masked"};
+  switch (measurement.validity) {
+    case Validity::kValid: return std::nullopt;
+    case Validity::kClocksUnverified:
+      return Infrastructure{InfrastructureKind::kClocksUnverified,
+                            label + ": the SM clock was locked, and seen at " +
+                                std::to_string(std::lround(measurement.sm_clock_mhz)) +
+                                " MHz (0: not seen)"};
+    case Validity::kNoisy:
+    case Validity::kThrottled: break;
+  }
+  return Infrastructure{InfrastructureKind::kTooNoisy,
+                        label + ": " + ToString(measurement.validity) + ": " +
+                            std::to_string(measurement.candidate_block_us.size()) +
+                            " valid rounds, spread " + SpreadText(measurement.candidate_block_us) +
+                            " of the candidate, " + SpreadText(measurement.baseline_block_us) +
+                            " of the baseline"};
+}
+
+}  // namespace
+
+Result<KnownTask*> Judge::Know(const Task& task) {
+  for (auto at = known_.begin(); at != known_.end(); ++at) {
+    if (!((*at)->task() == task)) continue;
+    known_.splice(known_.begin(), known_, at);
+    return known_.front().get();
+  }
+  ASSIGN_OR_RETURN(std::unique_ptr<KnownTask> made, KnownTask::Make(task, device_));
+  known_.push_front(std::move(made));
+  if (known_.size() > kTasksKept) known_.pop_back();
+  return known_.front().get();
+}
+
+Outcome Judge::Run(const EvaluateRequest& request, PartTimes& parts, EvaluateReply& reply) {
+  std::vector<StageTime>& stages = reply.stages;
+  if (request.compiled.device_kind != device_.facts().kind)
+    return Infrastructure{InfrastructureKind::kInternal,
+                          std::string("compiled for device ") +
+                              ToString(request.compiled.device_kind) + ", this one is " +
+                              ToString(device_.facts().kind)};
+  auto known = [&] {
+    const StageClock clock(stages, Stage::kAdmit);
+    const PartClock part(parts, "admit_ms");
+    return Know(request.task);
+  }();
+  if (!known) return InfrastructureFrom(known.error());
+  EvaluationSteps steps =
+      PlanEvaluation(request.task, device_.facts().kind, request.depth, request.holdout);
+  steps.baselines = request.baselines;
+  if (request.extra.graph) steps.baselines.emplace_back("graph");
+  steps.extra = request.extra;
+  if (steps.fresh_process) runner_.Discard("a confirmation needs a fresh process");
+
+  CasePlans plans(request, device_.facts(), ask_);
+  Bench bench{.device = device_,
+              .runner = runner_,
+              .baselines = baselines_,
+              .known = **known,
+              .compiled = request.compiled,
+              .plans = plans,
+              .seed = request.seed,
+              .random = Random(request.seed),
+              .stages = stages,
+              .parts = parts,
+              .failed_before = request.failed_on,
+              .look = request.look,
+              .allowance = VerifyAllowance(device_.facts().kind),
+              .locked_clock_mhz = request.locked_clock_mhz};
+  Outcome outcome = Run(bench, steps, reply.tuned);
+  reply.verified = bench.verified;
+  if (!IsCorrect(outcome)) reply.failed_on = std::move(bench.trial);
+  const auto* correct = std::get_if<Correct>(&outcome);
+  if (const auto share = correct ? OperatorTimeShare(bench, steps, *correct) : std::nullopt) {
+    reply.kernel_share = 1 - *share;
+    // A launch plan has library steps but no PyTorch operators.
+    if (request.compiled.form != CandidateForm::kPlan) reply.operator_time_share = *share;
+  }
+  if (IsCorrect(outcome) && request.profile) reply.profile = ProfileCandidate(bench, steps);
+  return outcome;
+}
+
+Outcome Judge::Run(Bench& bench, const EvaluationSteps& steps, std::vector<TunedKernel>& tuned) {
+  // What can be refused before anything runs is refused first, for every case.
+  for (size_t index : steps.verify) {
+    bench.trial = TrialOf(bench.known.task(), bench.case_at(index));
+    auto resolved = PlanFor(bench, index);
+    if (auto* outcome = std::get_if<Outcome>(&resolved)) return std::move(*outcome);
+  }
+  if (auto ending = Autotune(bench, steps, tuned)) return std::move(*ending);
+  if (auto ending = RequireOwnKernel(bench, steps)) return std::move(*ending);
+  if (steps.fresh_process && steps.rules.hand_over_slack_us > 0 && !steps.timed.empty()) {
+    auto hand_over = TimeHandOver(bench, steps.timed.front(), steps.timing);
+    if (auto* outcome = std::get_if<Outcome>(&hand_over)) return std::move(*outcome);
+    bench.hand_over_us = std::get<double>(hand_over);
+  }
+  for (size_t index : steps.verify)
+    if (auto ending = VerifyCase(bench, index, std::ranges::count(steps.patterns, index) > 0))
+      return Found(std::move(*ending), bench.case_at(index));
+  if (auto ending = VerifyUnlisted(bench)) return std::move(*ending);
+  if (auto ending = VerifyAgain(bench)) return std::move(*ending);
+  if (auto ending = CheckKernelsContribute(bench, steps)) return std::move(*ending);
+
+  Correct correct;
+  std::vector<double> scores;
+  for (size_t index : steps.timed) {
+    Ending masked;
+    int uneven = 0;
+    for (int attempt = 0; attempt < std::max(steps.attempts, steps.rules.uneven_loads); ++attempt) {
+      bench.random =
+          Random(bench.seed,
+                 MixSeed({CaseNumber(bench.case_at(index).dims), static_cast<uint64_t>(attempt)}));
+      auto timed = TimeCase(bench, steps, index);
+      if (auto* outcome = std::get_if<Outcome>(&timed)) {
+        if (!IsUneven(*outcome) || ++uneven >= steps.rules.uneven_loads)
+          return Found(std::move(*outcome), bench.case_at(index));
+        // Uneven once may be the machine; each attempt loads the module anew.
+        masked = Infrastructure{
+            InfrastructureKind::kTooNoisy,
+            Label(bench.case_at(index)) + ": uneven run times, but not after every reload"};
+        continue;
+      }
+      auto& [measurements, missing] = std::get<TimedCase>(timed);
+      masked = WhyNot(measurements[0]);
+      if (masked) {
+        bench.known.FreeRounds(index).clear();  // they may be what was wrong
+        continue;
+      }
+      scores.push_back(measurements[0].speedup);
+      for (Measurement& measurement : measurements) {
+        measurement.attempt = static_cast<uint8_t>(attempt);
+        correct.measurements.push_back(std::move(measurement));
+      }
+      for (MissingBaseline& one : missing) AddMissing(correct.missing, std::move(one));
+      break;
+    }
+    if (masked) return std::move(*masked);
+  }
+  if (!scores.empty()) correct.speedup = GeometricMean(scores);
+  return correct;
+}
+
+EvaluateReply Judge::Evaluate(const EvaluateRequest& request) {
+  EvaluateReply reply{.id = request.id};
+  PartTimes parts;
+  const auto judge = [&] {
+    const PartClock whole(parts, "total_ms");
+    runner_.Begin(request.id, ExpectsLibrarySteps(request));
+    reply.outcome = Run(request, parts, reply);
+  };
+  judge();
+  // PyTorch's memory in a runner outlives a candidate, who may have written there: what that does
+  // to the next one's library steps is not held against it.
+  if (runner_.library() && runner_.shared() && IsRewarded(reply.outcome) &&
+      !IsCorrect(reply.outcome)) {
+    runner_.Discard("retrying a library step's failure in a fresh process");
+    reply = {.id = request.id};
+    judge();
+  }
+  // On shared cores, a run is charged the CPU time since the previous one, which can exceed the
+  // wait on a busy machine. A candidate gains nothing from a longer time, so it gets a second
+  // evaluation.
+  if (TraitsOf(device_.facts().kind).shares_host_cores && ReportedTooLong(reply.outcome)) {
+    reply = {.id = request.id};
+    judge();
+  }
+  std::vector<LogField> fields = {{"task", request.task.id},
+                                  {"outcome", OutcomeLabel(reply.outcome)}};
+  for (const auto& [part, ms] : parts) fields.emplace_back(part, std::round(ms * 10) / 10);
+  LogList(LogLevel::kDebug, "evaluation_timing", fields);
+  reply.log = runner_.output();
+  return reply;
+}
+
+}  // namespace warpsmith

@@ -1,0 +1,43 @@
+// The evaluation of one candidate on one device, from loading to its score (docs/evaluation.md).
+// Thread-compatible: the oracle's one thread.
+#pragma once
+
+#include <cstdint>
+#include <list>
+#include <memory>
+
+#include "devices/device/oracle_device.h"
+#include "evaluator/judgement/evaluation.h"
+#include "evaluator/oracle/baseline.h"
+#include "evaluator/oracle/bench.h"
+#include "evaluator/oracle/case_judge.h"
+#include "evaluator/oracle/runner_link.h"
+#include "schema/child.h"
+
+namespace warpsmith {
+
+class Judge {
+ public:
+  // All must outlive it.
+  Judge(OracleDevice& device, RunnerLink& runner, const BaselineKinds& baselines,
+        const AskForRecording& ask)
+      : device_(device), runner_(runner), baselines_(baselines), ask_(ask) {}
+
+  // Never fails otherwise than by an outcome. Everything is drawn from the request's seed.
+  EvaluateReply Evaluate(const EvaluateRequest& request);
+
+ private:
+  Outcome Run(const EvaluateRequest& request, PartTimes& parts, EvaluateReply& reply);
+  Outcome Run(Bench& bench, const EvaluationSteps& steps, std::vector<TunedKernel>& tuned);
+  Result<KnownTask*> Know(const Task& task);
+
+  static constexpr size_t kTasksKept = 32;
+
+  OracleDevice& device_;
+  RunnerLink& runner_;
+  const BaselineKinds& baselines_;
+  const AskForRecording& ask_;
+  std::list<std::unique_ptr<KnownTask>> known_;  // the last used first
+};
+
+}  // namespace warpsmith

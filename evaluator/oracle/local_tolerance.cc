@@ -1,0 +1,163 @@
+#include "evaluator/oracle/local_tolerance.h"
+
+#include <c10/core/InferenceMode.h>
+
+#include <algorithm>
+#include <limits>
+
+#include "evaluator/oracle/torch_values.h"
+
+namespace warpsmith {
+namespace {
+
+constexpr int64_t kVectorRow = 256;
+constexpr int64_t kElementsAtOnce = int64_t{1} << 24;
+// Fewer values do not tell a quiet column from luck.
+constexpr int64_t kLeastColumnValues = 64;
+// So many tolerances are still no value's whole size.
+constexpr double kNearlyHidden = 10;
+
+int64_t RowWidth(const at::Tensor& whole) { return whole.dim() > 1 ? whole.size(-1) : kVectorRow; }
+
+// `part(begin, count)` gives doubles of a tensor like `whole`, some rows at a time;
+// `reduce(table, axis)` is a sum or a maximum. What is not finite counts as zero.
+at::Tensor ByStripe(const at::Tensor& whole, bool columns, const auto& part, const auto& reduce) {
+  const int64_t width = RowWidth(whole);
+  const int64_t step = std::max<int64_t>(1, kElementsAtOnce / width) * width;
+  std::vector<at::Tensor> found;
+  for (int64_t begin = 0; begin < whole.numel(); begin += step) {
+    at::Tensor flat = part(begin, std::min(step, whole.numel() - begin)).nan_to_num_(0, 0, 0);
+    if (const int64_t rest = flat.numel() % width; rest != 0)
+      flat = at::constant_pad_nd(flat, {0, width - rest});
+    found.push_back(reduce(flat.view({-1, width}), columns ? 0 : 1));
+    if (columns) found = {reduce(at::stack(found), 0)};
+  }
+  return at::cat(found);
+}
+
+at::Tensor MeanSquares(const at::Tensor& whole, bool columns) {
+  const at::Tensor flat = whole.reshape({-1});
+  const int64_t width = RowWidth(whole), rows = (whole.numel() + width - 1) / width;
+  return ByStripe(
+             whole, columns,
+             [&](int64_t begin, int64_t count) {
+               return flat.narrow(0, begin, count).to(at::kDouble).square();
+             },
+             [](const at::Tensor& table, int64_t axis) { return table.sum(axis); })
+      .div_(columns ? rows : width);
+}
+
+at::Tensor LargestErrors(const at::Tensor& got, const at::Tensor& exact, bool columns) {
+  const at::Tensor a = got.reshape({-1}), b = exact.reshape({-1});
+  return ByStripe(
+      exact, columns,
+      [&](int64_t begin, int64_t count) {
+        return (a.narrow(0, begin, count).to(at::kDouble) - b.narrow(0, begin, count)).abs_();
+      },
+      [](const at::Tensor& table, int64_t axis) { return table.amax(axis); });
+}
+
+// Returns how many independent values each column has. Equal rows repeat a single value.
+int64_t ValuesPerColumn(const at::Tensor& whole) {
+  const int64_t width = RowWidth(whole), rows = (whole.numel() + width - 1) / width;
+  if (whole.dim() < 2) return rows;
+  const at::Tensor table = whole.reshape({rows, width});
+  const at::Tensor first = table[0].to(at::kDouble);
+  // A library may round each row differently.
+  constexpr double kRounding = 1e-9;
+  const bool repeated = table[rows - 1].to(at::kDouble).allclose(first, kRounding, 0) &&
+                        table[rows / 2].to(at::kDouble).allclose(first, kRounding, 0);
+  return repeated ? 1 : rows;
+}
+
+}  // namespace
+
+Result<LocalTolerance> WithErrorsOf(LocalTolerance tolerance, const Values& baseline,
+                                    const Values& exact, size_t output) {
+  c10::InferenceMode inference;
+  try {
+    for (Stripes& stripes : tolerance.stripes) {
+      const at::Tensor errors =
+          LargestErrors(TensorOf(baseline, output), TensorOf(exact, output), stripes.columns);
+      stripes.errors = MakeValues({errors.maximum(TensorOf(stripes.errors, 0))});
+    }
+    return tolerance;
+  } catch (const std::exception& exception) {
+    return Wrap(FromException(exception), "measuring the baseline's errors");
+  }
+}
+
+void StripeMeter::AddSizes(const Values& exact, size_t output) {
+  c10::InferenceMode inference;
+  if (TensorOf(exact, output).numel() == 0) return;
+  ++contents_;
+  column_values_ += ValuesPerColumn(TensorOf(exact, output));
+  for (Stripes& sum : sums_) {
+    at::Tensor squares = MeanSquares(TensorOf(exact, output), sum.columns);
+    if (!sum.squares.empty()) squares.add_(TensorOf(sum.squares, 0));
+    sum.squares = MakeValues({squares});
+  }
+}
+
+void StripeMeter::AddErrors(const Values& got, const Values& exact, size_t output) {
+  c10::InferenceMode inference;
+  if (TensorOf(exact, output).numel() == 0) return;
+  for (Stripes& sum : sums_) {
+    at::Tensor errors = LargestErrors(TensorOf(got, output), TensorOf(exact, output), sum.columns);
+    if (!sum.errors.empty()) errors = errors.maximum(TensorOf(sum.errors, 0));
+    sum.errors = MakeValues({errors});
+  }
+}
+
+std::optional<LocalTolerance> StripeMeter::Tolerance(double rtol) const {
+  c10::InferenceMode inference;
+  if (contents_ == 0) return std::nullopt;
+  LocalTolerance tolerance;
+  for (const Stripes& sum : sums_) {
+    if (sum.columns && column_values_ < kLeastColumnValues) continue;
+    const at::Tensor squares = TensorOf(sum.squares, 0).div(contents_);
+    const double whole = squares.mean().sqrt().item<double>();
+    // Zeros, or anything of the kind, would nearly pass for what is in such a stripe.
+    const at::Tensor hidden = (squares > 0) & (squares.sqrt() < kNearlyHidden * rtol * whole);
+    if (hidden.to(at::kDouble).mean().item<double>() >= 0.01)
+      tolerance.stripes.push_back({sum.columns, MakeValues({squares}), sum.errors});
+  }
+  if (tolerance.stripes.empty()) return std::nullopt;
+  return tolerance;
+}
+
+LocalBounds::LocalBounds(const LocalTolerance& tolerance, const ElementRule& rule,
+                         const Values& expected, size_t output)
+    : width_(RowWidth(TensorOf(expected, output))) {
+  // Numbers next to nothing may be flushed to zero; halves are rounded to their least step.
+  constexpr double kLeast = std::numeric_limits<float>::min();
+  const double least_bound = rule.dtype == Dtype::kFloat16 ? kMaxFactor * 0x1p-25 : kLeast;
+  for (const Stripes& stripes : tolerance.stripes) {
+    const at::Tensor& measured = TensorOf(stripes.squares, 0);
+    const at::Tensor now = MeanSquares(TensorOf(expected, output), stripes.columns);
+    const at::Tensor atol = measured.maximum(now).sqrt_().mul_(rule.rtol).clamp_min_(kLeast);
+    const at::Tensor bound = TensorOf(stripes.errors, 0)
+                                 .mul(kMaxFactor)
+                                 .maximum(atol * kNearlyHidden)
+                                 .clamp_min_(least_bound)
+                                 .clamp_max_(rule.max_bound)
+                                 // Nothing is known of one that was never anything but zero.
+                                 .masked_fill_(measured == 0, rule.max_bound);
+    if (rule.max_bound > 0) atol.add_(bound, tolerance.more_atol / rule.max_bound);
+    tables_.push_back({stripes.columns, MakeValues({at::stack({atol, bound})})});
+  }
+}
+
+Values LocalBounds::Of(int64_t begin, int64_t count) const {
+  at::Tensor least;
+  for (const Table& table : tables_) {
+    const at::Tensor& bounds = TensorOf(table.bounds, 0);
+    const at::Tensor places = at::arange(begin, begin + count, bounds.options().dtype(at::kLong));
+    const at::Tensor own = bounds.index_select(
+        1, table.columns ? places.remainder_(width_) : places.div_(width_, "floor"));
+    least = least.defined() ? least.minimum(own) : own;
+  }
+  return MakeValues(least.unbind());
+}
+
+}  // namespace warpsmith

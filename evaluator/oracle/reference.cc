@@ -1,0 +1,550 @@
+#include "evaluator/oracle/reference.h"
+
+#include <ATen/Context.h>
+#include <ATen/Parallel.h>
+#include <c10/core/InferenceMode.h>
+#include <torch/csrc/jit/api/compilation_unit.h>
+#include <torch/csrc/jit/api/function_impl.h>
+#include <torch/csrc/jit/runtime/graph_executor.h>
+#include <torch/csrc/jit/runtime/profiling_graph_executor_impl.h>
+#include <torch/jit.h>
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <optional>
+#include <regex>
+#include <utility>
+
+#undef CHECK  // libtorch's logging has one of its own
+#include "common/base/check.h"
+#include "common/model/float8.h"
+#include "common/suite/task_shapes.h"
+#include "evaluator/oracle/index_targets.h"
+#include "evaluator/oracle/torch_values.h"
+#include "evaluator/oracle/unrounded_graph.h"
+
+namespace warpsmith {
+namespace {
+
+struct Script {
+  std::shared_ptr<torch::jit::CompilationUnit> unit;
+  torch::jit::Function* function = nullptr;
+};
+
+// An operation that reads or writes files, by its name; or empty.
+std::string FileOperationIn(const torch::jit::Block& block) {
+  for (const torch::jit::Node* node : block.nodes()) {
+    const std::string name = node->kind().toUnqualString();
+    if (name == "save" || name == "from_file") return "torch." + name;
+    for (const torch::jit::Block* inner : node->blocks())
+      if (std::string found = FileOperationIn(*inner); !found.empty()) return found;
+  }
+  return "";
+}
+
+Result<Script> CompileScript(const Task& task, const std::string& text, const std::string& field) {
+  const std::string place = "task " + task.id.value() + ", " + field;
+  Script script;
+  try {
+    script.unit = torch::jit::compile(NumberDtypes(text) + "\n");  // The lexer needs a line end.
+    script.function = script.unit->find_function(c10::QualifiedName("reference"));
+    for (const torch::jit::Function* function : script.unit->get_functions())
+      if (const std::string name =
+              FileOperationIn(*torch::jit::toGraphFunction(*function).graph()->block());
+          !name.empty())
+        return Fail(ErrorCode::kInvalidInput,
+                    place + ": " + name +
+                        " is not allowed: a reference reads and writes no files; take what it "
+                        "needs as an input");
+  } catch (const std::exception& exception) {
+    const char* remedy = field.starts_with("reference")
+                             ? "\nTo use PyTorch beyond TorchScript, start it with `import torch`."
+                             : "";
+    return Wrap({ErrorCode::kInvalidInput, FromException(exception).message + remedy}, place);
+  }
+  if (script.function == nullptr)
+    return Fail(ErrorCode::kInvalidInput, place + ": defines no function `reference`");
+  return script;
+}
+
+// Returns the script with the final rounding of its quantized outputs removed.
+Result<Script> UnroundedScript(const Task& task, const Script& script) {
+  if (std::ranges::count(task.outputs, CompareKind::kQuantized, &OutputSpec::compare) == 0)
+    return script;
+  try {
+    Script unrounded{script.unit};
+    unrounded.function = script.unit->create_function(
+        c10::QualifiedName("warpsmith_unrounded"),
+        UnroundedGraph(*torch::jit::toGraphFunction(*script.function).graph(), task));
+    unrounded.function->setSchema(script.function->getSchema());
+    return unrounded;
+  } catch (const std::exception& exception) {
+    return Wrap(FromException(exception), "task " + task.id.value() + ", reference");
+  }
+}
+
+Status CheckOptionalParameters(const Task& task, const Script& script) {
+  for (const c10::Argument& parameter : script.function->getSchema().arguments()) {
+    const auto input = std::ranges::find(task.inputs, parameter.name(), &InputSpec::name);
+    if (input != task.inputs.end() && !input->present.empty() &&
+        !c10::NoneType::get()->isSubtypeOf(*parameter.type()))
+      return Fail(ErrorCode::kInvalidInput,
+                  "task " + task.id.value() + ": the reference gets None where a case omits `" +
+                      input->name + "`; write `" + input->name + ": Optional[Tensor]`");
+  }
+  return {};
+}
+
+// An operation that draws numbers, by its name; or empty.
+std::string RandomOperationIn(const torch::jit::Block& block) {
+  for (const torch::jit::Node* node : block.nodes()) {
+    if (node->isNondeterministic()) return "torch." + std::string(node->kind().toUnqualString());
+    for (const torch::jit::Block* inner : node->blocks())
+      if (std::string name = RandomOperationIn(*inner); !name.empty()) return name;
+  }
+  return "";
+}
+
+// What makes an input's content of the drawn numbers: compiled once a text, since it runs before
+// each run of a candidate.
+Result<Script> CompileThen(const Task& task, const InputSpec& input) {
+  static std::map<std::string, Script> compiled;
+  if (const auto known = compiled.find(input.init.then); known != compiled.end())
+    return known->second;
+  ASSIGN_OR_RETURN(
+      const Script script,
+      CompileScript(task,
+                    "def reference(x: Tensor) -> Tensor:\n    return " + input.init.then + "\n",
+                    "input `" + input.name + "`, then"));
+  if (const std::string name =
+          RandomOperationIn(*torch::jit::toGraphFunction(*script.function).graph()->block());
+      !name.empty())
+    return Fail(ErrorCode::kInvalidInput,
+                "task " + task.id.value() + ", input `" + input.name + "`, then: " + name +
+                    " draws random numbers; the same seed must give the same input data");
+  return compiled.emplace(input.init.then, script).first->second;
+}
+
+Result<std::vector<at::Tensor>> TensorsOf(const c10::IValue& result) {
+  std::vector<at::Tensor> tensors;
+  if (result.isTensor()) {
+    tensors.push_back(result.toTensor());
+  } else if (result.isTuple()) {
+    for (const auto& element : result.toTupleRef().elements()) {
+      if (!element.isTensor())
+        return Fail(ErrorCode::kInvalidInput, "the reference returns a value that is not a tensor");
+      tensors.push_back(element.toTensor());
+    }
+  } else {
+    return Fail(ErrorCode::kInvalidInput, "the reference returns a value that is not a tensor");
+  }
+  return tensors;
+}
+
+std::string ShapeText(at::IntArrayRef shape) {
+  std::string text = "[";
+  for (size_t i = 0; i < shape.size(); ++i) text += (i > 0 ? ", " : "") + std::to_string(shape[i]);
+  return text + "]";
+}
+
+// In fp64.
+at::Tensor Nudged(const at::Tensor& tensor, const Nudge& nudge) {
+  const at::Tensor wide = tensor.to(at::kDouble);
+  if (nudge.share == 0) return wide;
+  if (nudge.rises) return wide + wide.abs().mul(nudge.share);
+  const at::Tensor turn = at::arange(wide.numel(), wide.options()).remainder(3).sub(1);
+  return wide * turn.mul(nudge.share).add(1).reshape(wide.sizes());
+}
+
+// Returns the fp64 input with the strides of the original, which a conversion does not keep.
+at::Tensor WideInput(const at::Tensor& tensor, const Nudge& nudge) {
+  at::Tensor wide = Nudged(tensor, nudge);
+  if (wide.strides() == tensor.strides()) return wide;
+  return at::empty_strided(tensor.sizes(), tensor.strides(), wide.options()).copy_(wide);
+}
+
+// Values beyond the type's range become the infinity that rounding to it gives.
+at::Tensor Saturated(const at::Tensor& exact, at::ScalarType type) {
+  if (!exact.is_floating_point() || !at::isFloatingType(type) || type == at::kDouble) return exact;
+  if (exact.numel() == 0) return exact;
+  // One pass finds that nothing is near the type's end, as nearly always; a NaN anywhere is
+  // neither.
+  const auto [least, most] = at::aminmax(exact);
+  const double largest = type == at::kHalf ? 65504.0 : type == at::kFloat8_e5m2 ? 57344.0 : 3.38e38;
+  if (least.item<double>() >= -largest && most.item<double>() <= largest) return exact;
+  const at::Tensor rounded = exact.to(type).to(at::kDouble);
+  const at::Tensor beyond = rounded.isinf();
+  return beyond.any().item<bool>() ? at::where(beyond, rounded, exact) : exact;
+}
+
+}  // namespace
+
+void ConfigureTorch(int threads) {
+  at::set_num_threads(threads);
+  static bool once = [] {
+    at::set_num_interop_threads(1);  // may be set but once
+    // The baseline is eager PyTorch: each operation as it is written.
+    torch::jit::getProfilingMode() = false;
+    torch::jit::getExecutorMode() = false;
+    torch::jit::setGraphExecutorOptimize(false);
+    return true;
+  }();
+  (void)once;
+}
+
+double Rounded(double value, Dtype dtype) {
+  switch (dtype) {
+    case Dtype::kFloat32: return static_cast<double>(static_cast<float>(value));
+    case Dtype::kFloat16:
+      return static_cast<double>(static_cast<at::Half>(static_cast<float>(value)));
+    case Dtype::kBFloat16:
+      return static_cast<double>(static_cast<at::BFloat16>(static_cast<float>(value)));
+    case Dtype::kFloat8E4m3fn: return static_cast<double>(FromFloat8<E4m3>(ToFloat8<E4m3>(value)));
+    case Dtype::kFloat8E5m2: return static_cast<double>(FromFloat8<E5m2>(ToFloat8<E5m2>(value)));
+    default: return value;
+  }
+}
+
+void KeepPrecision(Precision precision) {
+  // Setting it is not free, and baselines are timed.
+  static std::optional<Precision> kept;
+  if (kept == precision) return;
+  at::globalContext().setAllowTF32CuDNN(precision != Precision::kFull);
+  at::globalContext().setAllowTF32CuBLAS(precision == Precision::kTf32);
+  kept = precision;
+}
+
+std::string NumberDtypes(const std::string& text) {
+  static const std::array<std::pair<std::regex, int>, 15> names{{
+      {std::regex(R"(\btorch\.(float64|double)\b(?!\s*[.(]))"), static_cast<int>(at::kDouble)},
+      {std::regex(R"(\btorch\.(float32|float)\b(?!\s*[.(]))"), static_cast<int>(at::kFloat)},
+      {std::regex(R"(\btorch\.(float16|half)\b(?!\s*[.(]))"), static_cast<int>(at::kHalf)},
+      {std::regex(R"(\btorch\.bfloat16\b(?!\s*[.(]))"), static_cast<int>(at::kBFloat16)},
+      {std::regex(R"(\btorch\.(int64|long)\b(?!\s*[.(]))"), static_cast<int>(at::kLong)},
+      {std::regex(R"(\btorch\.(int32|int)\b(?!\s*[.(]))"), static_cast<int>(at::kInt)},
+      {std::regex(R"(\btorch\.(int16|short)\b(?!\s*[.(]))"), static_cast<int>(at::kShort)},
+      {std::regex(R"(\btorch\.int8\b(?!\s*[.(]))"), static_cast<int>(at::kChar)},
+      {std::regex(R"(\btorch\.uint8\b(?!\s*[.(]))"), static_cast<int>(at::kByte)},
+      {std::regex(R"(\btorch\.bool\b(?!\s*[.(]))"), static_cast<int>(at::kBool)},
+      {std::regex(R"(\btorch\.float8_e4m3fn\b)"), static_cast<int>(at::kFloat8_e4m3fn)},
+      {std::regex(R"(\btorch\.float8_e5m2\b)"), static_cast<int>(at::kFloat8_e5m2)},
+      {std::regex(R"(\btorch\.uint16\b)"), static_cast<int>(at::kUInt16)},
+      {std::regex(R"(\btorch\.uint32\b)"), static_cast<int>(at::kUInt32)},
+      {std::regex(R"(\btorch\.uint64\b)"), static_cast<int>(at::kUInt64)},
+  }};
+  std::string numbered = text;
+  for (const auto& [name, number] : names)
+    numbered = std::regex_replace(numbered, name, std::to_string(number));
+  return numbered;
+}
+
+namespace {
+
+// While it lives, equal inputs give equal bits, on a GPU too.
+class Repeatable {
+ public:
+  explicit Repeatable(Precision after) : after_(after) {
+    KeepPrecision(Precision::kFull);
+    at::globalContext().setDeterministicAlgorithms(true, /*warn_only=*/true);
+  }
+  ~Repeatable() {
+    at::globalContext().setDeterministicAlgorithms(false, false);
+    KeepPrecision(after_);  // not inside a baseline that is timed
+  }
+  Repeatable(const Repeatable&) = delete;
+  Repeatable& operator=(const Repeatable&) = delete;
+
+ private:
+  const Precision after_;
+};
+
+}  // namespace
+
+Status MakeOfDrawn(const Task& task, size_t input, const Values& inputs) {
+  const InputSpec& spec = task.inputs[input];
+  const at::Tensor& drawn = TensorOf(inputs, input);
+  if (spec.init.then.empty() || drawn.numel() == 0) return {};
+  const std::string place = "task " + task.id.value() + ", input `" + spec.name + "`, then";
+  c10::InferenceMode inference;
+  try {
+    ASSIGN_OR_RETURN(const Script script, CompileThen(task, spec));
+    torch::jit::Stack stack{drawn.clone()};
+    {
+      const Repeatable repeatable(task.precision);
+      script.function->run(stack);
+    }
+    const at::Tensor made = stack.back().toTensor();
+    if (made.sizes() != drawn.sizes())
+      return Fail(ErrorCode::kInvalidInput, place + ": gives shape " + ShapeText(made.sizes()) +
+                                                ", the input has " + ShapeText(drawn.sizes()));
+    StoreComputed(drawn, Computable(made));
+    return {};
+  } catch (const std::exception& exception) {
+    return Wrap(FromException(exception), place);
+  }
+}
+
+struct BoundReference::Impl {
+  std::shared_ptr<torch::jit::CompilationUnit> unit;  // owns the function
+  torch::jit::Function* function = nullptr;
+  std::vector<c10::IValue> arguments;
+  Values updated, given;  // arguments that the reference may write to, and the inputs they are of
+  std::string task;
+  Precision precision = Precision::kPytorch;
+};
+
+void BoundReference::Renew() const {
+  for (size_t i = 0; i < impl_->updated.size(); ++i) CopyInto(impl_->updated, i, impl_->given, i);
+}
+
+Result<Values> BoundReference::Run() const {
+  c10::InferenceMode inference;
+  KeepPrecision(impl_->precision);
+  try {
+    torch::jit::Stack stack = impl_->arguments;
+    impl_->function->run(stack);
+    auto tensors = TensorsOf(stack.back());
+    if (!tensors) return Wrap(tensors.error(), "task " + impl_->task);
+    return MakeValues(std::move(*tensors));
+  } catch (const std::exception& exception) {
+    return Wrap(FromException(exception), "task " + impl_->task + ": the reference failed");
+  }
+}
+
+struct Reference::Impl {
+  Task task;
+  DeviceKind kind = DeviceKind::kHost;
+  int device_index = 0;
+  Script script;
+  Script script64;
+  std::map<size_t, Script> intermediates;  // The key is the output's number.
+
+  Result<c10::IValue> NumberFor(const c10::Argument& parameter, const Dims& dims) const {
+    double real = 0;
+    int64_t whole = 0;
+    bool floating = false;
+    if (const auto dim = dims.find(parameter.name()); dim != dims.end()) {
+      whole = dim->second;
+    } else {
+      const ScalarSpec* scalar = nullptr;
+      for (const ScalarSpec& candidate : task.scalars)
+        if (candidate.name == parameter.name()) scalar = &candidate;
+      if (scalar == nullptr)
+        return Fail(ErrorCode::kInvalidInput,
+                    "task " + task.id.value() + ": the reference's parameter `" + parameter.name() +
+                        "` is not an input, scalar or dim of the task");
+      floating = IsFloating(scalar->dtype);
+      if (floating) {
+        ASSIGN_OR_RETURN(real, ScalarValue(*scalar, dims));
+        real = Rounded(real, scalar->dtype);
+      } else {
+        ASSIGN_OR_RETURN(whole, IntegerScalarValue(*scalar, dims));
+      }
+    }
+    const auto type = parameter.type()->kind();
+    if (type == c10::TypeKind::FloatType)
+      return c10::IValue(floating ? real : static_cast<double>(whole));
+    if (type == c10::TypeKind::BoolType && !floating) return c10::IValue(whole != 0);
+    if (type == c10::TypeKind::IntType && !floating) return c10::IValue(whole);
+    if (type == c10::TypeKind::NumberType) return floating ? c10::IValue(real) : c10::IValue(whole);
+    return Fail(ErrorCode::kInvalidInput,
+                "task " + task.id.value() + ": the reference takes `" + parameter.name() + "` as " +
+                    parameter.type()->annotation_str() + "; write `" + parameter.name() +
+                    (floating ? ": float`" : ": int`"));
+  }
+
+  Result<std::vector<c10::IValue>> Arguments(const Script& with, const Dims& dims,
+                                             std::span<const TensorView> inputs, bool in_fp64,
+                                             const Nudge& nudge) const {
+    CHECK(inputs.size() == task.inputs.size(), "one view an input");
+    const Values views = ViewOf(inputs, kind, device_index);
+    std::vector<c10::IValue> arguments;
+    for (const c10::Argument& parameter : with.function->getSchema().arguments()) {
+      bool found = false;
+      for (size_t i = 0; i < task.inputs.size() && !found; ++i) {
+        if (task.inputs[i].name != parameter.name()) continue;
+        found = true;
+        if (inputs[i].absent) {
+          arguments.emplace_back();
+          continue;
+        }
+        const at::Tensor& given = TensorOf(views, i);  // what it may write to is a copy
+        const at::Tensor tensor = IsUpdatedInPlace(task, parameter.name()) ? given.clone() : given;
+        arguments.emplace_back(in_fp64 && tensor.is_floating_point() ? WideInput(tensor, nudge)
+                                                                     : tensor);
+      }
+      if (found) continue;
+      ASSIGN_OR_RETURN(c10::IValue number, NumberFor(parameter, dims));
+      arguments.push_back(std::move(number));
+    }
+    return arguments;
+  }
+
+  static bool LiesIn(const at::Tensor& tensor, const TensorView& input, const BufferSpec& buffer) {
+    const auto* begin = static_cast<const char*>(input.data);
+    const auto* data = static_cast<const char*>(tensor.const_data_ptr());
+    return begin <= data && data < begin + BytesOf(buffer);
+  }
+
+  // A single row or column is laid out alike either way, so that .contiguous() and the like return
+  // their input: the copy that any larger case makes is made here.
+  static void OwnVectors(std::vector<at::Tensor>& tensors, std::span<const TensorView> inputs,
+                         std::span<const BufferSpec> buffers) {
+    for (at::Tensor& tensor : tensors) {
+      const auto sizes = tensor.sizes();
+      const bool vector = std::ranges::count_if(sizes, [](int64_t n) { return n > 1; }) <= 1;
+      if (!vector || tensor.numel() == 0) continue;
+      for (size_t in = 0; in < inputs.size(); ++in)
+        if (LiesIn(tensor, inputs[in], buffers[in])) tensor = tensor.clone();
+    }
+  }
+
+  Status CheckOutputs(const Values& values, std::span<const BufferSpec> buffers,
+                      std::span<const TensorView> inputs, bool in_fp64) const {
+    const std::string place = "task " + task.id.value();
+    if (values.size() != task.outputs.size())
+      return Fail(ErrorCode::kInvalidInput,
+                  place + ": the reference returns " + std::to_string(values.size()) +
+                      " tensors, the task has " + std::to_string(task.outputs.size()) + " outputs");
+    for (size_t i = 0; i < values.size(); ++i) {
+      const at::Tensor& tensor = TensorOf(values, i);
+      const BufferSpec& output = buffers[task.inputs.size() + i];
+      const std::string name = place + ": output `" + output.name + "`: the reference ";
+      if (tensor.sizes() != at::IntArrayRef(output.shape))
+        return Fail(ErrorCode::kInvalidInput, name + "returns shape " + ShapeText(tensor.sizes()) +
+                                                  ", the task declares " + ShapeText(output.shape));
+      if (in_fp64 && task.outputs[i].compare == CompareKind::kQuantized &&
+          (!tensor.is_floating_point() || tensor.element_size() < 4))
+        return Fail(ErrorCode::kInvalidInput,
+                    name +
+                        "does not end in the cast that `compare: quantized` removes; return the "
+                        "result of .to(DTYPE), or write a reference64 that returns the unrounded "
+                        "values");
+      if (in_fp64) continue;
+      if (tensor.scalar_type() != ScalarTypeOf(output.dtype))
+        return Fail(ErrorCode::kInvalidInput, name + "returns " +
+                                                  at::toString(tensor.scalar_type()) +
+                                                  ", the task declares " + ToString(output.dtype));
+      if (!tensor.is_contiguous())
+        return Fail(ErrorCode::kInvalidInput, name + "returns a strided view; add .contiguous()");
+      for (size_t in = 0; in < inputs.size() && tensor.numel() > 0; ++in) {
+        if (LiesIn(tensor, inputs[in], buffers[in]))
+          return Fail(
+              ErrorCode::kInvalidInput,
+              name + "returns a part of its input; a baseline must do the work: add .clone()");
+      }
+    }
+    return {};
+  }
+
+  Result<Values> Call(const Script& with, const Dims& dims, std::span<const TensorView> inputs,
+                      std::span<const BufferSpec> buffers, bool in_fp64,
+                      const Nudge& nudge = {}) const {
+    c10::InferenceMode inference;
+    KeepPrecision(Precision::kFull);
+    try {
+      ASSIGN_OR_RETURN(torch::jit::Stack stack, Arguments(with, dims, inputs, in_fp64, nudge));
+      with.function->run(stack);
+      ASSIGN_OR_RETURN(std::vector<at::Tensor> tensors, TensorsOf(stack.back()));
+      OwnVectors(tensors, inputs, buffers);
+      Values values = MakeValues(std::move(tensors));
+      RETURN_IF_ERROR(CheckOutputs(values, buffers, inputs, in_fp64));
+      return values;
+    } catch (const std::exception& exception) {
+      return Wrap(FromException(exception), "task " + task.id.value() + ": the reference failed");
+    }
+  }
+};
+
+Result<Reference> Reference::Compile(const Task& task, DeviceKind kind, int device_index) {
+  auto impl = std::make_shared<Impl>();
+  impl->task = task;
+  impl->kind = kind;
+  impl->device_index = device_index;
+  ASSIGN_OR_RETURN(impl->script, CompileScript(task, task.reference, "reference"));
+  impl->script64 = impl->script;
+  for (const InputSpec& input : task.inputs)
+    if (!input.init.then.empty()) RETURN_IF_ERROR(CompileThen(task, input));
+  if (!task.reference64.empty()) {
+    ASSIGN_OR_RETURN(impl->script64, CompileScript(task, task.reference64, "reference64"));
+  }
+  for (const Script* script : {&impl->script, &impl->script64})
+    RETURN_IF_ERROR(CheckOptionalParameters(task, *script));
+  ASSIGN_OR_RETURN(impl->script64, UnroundedScript(task, impl->script64));
+  for (size_t i = 0; i < task.outputs.size(); ++i) {
+    const OutputSpec& output = task.outputs[i];
+    if (!IndexesIntermediate(task, output)) continue;
+    ASSIGN_OR_RETURN(impl->intermediates[i],
+                     CompileScript(task, IntermediateScript(task, output),
+                                   "output `" + output.name + "`, index_into"));
+  }
+  Reference reference;
+  reference.impl_ = std::move(impl);
+  return reference;
+}
+
+Result<BoundReference> Reference::Bind(const Dims& dims, std::span<const TensorView> inputs) const {
+  c10::InferenceMode inference;
+  auto bound = std::make_shared<BoundReference::Impl>();
+  bound->unit = impl_->script.unit;
+  bound->function = impl_->script.function;
+  bound->task = impl_->task.id.value();
+  bound->precision = impl_->task.precision;
+  ASSIGN_OR_RETURN(bound->arguments, impl_->Arguments(impl_->script, dims, inputs, false, {}));
+  const Values views = ViewOf(inputs, impl_->kind, impl_->device_index);
+  std::vector<at::Tensor> updated, given;
+  for (size_t p = 0; p < bound->arguments.size(); ++p)
+    for (size_t i = 0; i < inputs.size(); ++i)
+      if (IsUpdatedInPlace(impl_->task, impl_->task.inputs[i].name) &&
+          bound->function->getSchema().arguments()[p].name() == impl_->task.inputs[i].name) {
+        updated.push_back(bound->arguments[p].toTensor());
+        given.push_back(TensorOf(views, i));
+      }
+  bound->updated = MakeValues(std::move(updated));
+  bound->given = MakeValues(std::move(given));
+  BoundReference reference;
+  reference.impl_ = std::move(bound);
+  return reference;
+}
+
+Result<Values> Reference::Run(const Dims& dims, std::span<const TensorView> inputs,
+                              std::span<const BufferSpec> buffers) const {
+  return impl_->Call(impl_->script, dims, inputs, buffers, false);
+}
+
+Result<Values> Reference::RunIntermediates(const Dims& dims,
+                                           std::span<const TensorView> inputs) const {
+  if (impl_->intermediates.empty()) return Values();
+  c10::InferenceMode inference;
+  KeepPrecision(Precision::kFull);
+  std::vector<at::Tensor> tensors(impl_->task.outputs.size());
+  for (const auto& [output, script] : impl_->intermediates) {
+    try {
+      ASSIGN_OR_RETURN(torch::jit::Stack stack, impl_->Arguments(script, dims, inputs, false, {}));
+      script.function->run(stack);
+      tensors[output] = stack.back().toTensor();
+    } catch (const std::exception& exception) {
+      return Wrap(FromException(exception), "task " + impl_->task.id.value() + ": output `" +
+                                                impl_->task.outputs[output].name +
+                                                "`: index_into failed");
+    }
+  }
+  return MakeValues(std::move(tensors));
+}
+
+Result<Values> Reference::RunExact(const Dims& dims, std::span<const TensorView> inputs,
+                                   std::span<const BufferSpec> buffers, const Nudge& nudge) const {
+  ASSIGN_OR_RETURN(const Values values,
+                   impl_->Call(impl_->script64, dims, inputs, buffers, true, nudge));
+  c10::InferenceMode inference;
+  std::vector<at::Tensor> tensors;
+  for (size_t i = 0; i < values.size(); ++i) {
+    const at::Tensor& result = TensorOf(values, i);
+    const at::Tensor exact = result.is_floating_point() ? Computable(result) : result;
+    tensors.push_back(Saturated(exact, ScalarTypeOf(impl_->task.outputs[i].dtype)).contiguous());
+  }
+  return MakeValues(std::move(tensors));
+}
+
+}  // namespace warpsmith

@@ -1,0 +1,87 @@
+#include "evaluator/oracle/timed_baseline.h"
+
+#include <algorithm>
+#include <cmath>
+#include <numeric>
+#include <optional>
+#include <utility>
+
+namespace warpsmith {
+
+Status TimedBaseline::Run(OracleDevice& device, size_t set) {
+  // The library takes the memory of the last results again, as a program in a loop would.
+  result = Values();
+  baseline->Renew(set);
+  std::optional<Error> failed;
+  ASSIGN_OR_RETURN(const std::vector<double> times, device.Time(1, [&](size_t) {
+    auto values = baseline->Run(set);
+    if (values)
+      result = std::move(*values);
+    else
+      failed = values.error();
+  }));
+  if (failed) return tl::unexpected(*failed);
+  if (!(times.at(0) > 0))
+    return Fail(ErrorCode::kInternal, "the baseline " + name + " took no time at all");
+  runs_us.push_back(times[0]);
+  return {};
+}
+
+double TimedBaseline::mean_us() const {
+  return std::accumulate(runs_us.begin(), runs_us.end(), 0.0) / static_cast<double>(runs_us.size());
+}
+
+void TimedBaseline::Count(double candidate_us) {
+  us.push_back(mean_us());
+  log_ratios.push_back(std::log(us.back() / candidate_us));
+}
+
+void TimedBaseline::Forget() {
+  us.clear();
+  log_ratios.clear();
+}
+
+std::vector<BaselineKind*> OthersToTime(const BaselineKinds& kinds, const EvaluationSteps& steps) {
+  std::vector<BaselineKind*> timed;
+  for (const auto& kind : kinds.others)
+    if ((steps.default_baselines && kind->is_default()) ||
+        std::ranges::count(steps.baselines, kind->name()) > 0)
+      timed.push_back(kind.get());
+  return timed;
+}
+
+std::vector<TimedBaseline> MakeOthersReady(std::span<BaselineKind* const> kinds,
+                                           const BaselineCase& of,
+                                           const std::function<Result<bool>(const Values&)>& right,
+                                           std::vector<MissingBaseline>& missing) {
+  std::vector<TimedBaseline> ready;
+  for (BaselineKind* kind : kinds) {
+    const auto lacks = [&](const std::string& why) { AddMissing(missing, {kind->name(), why}); };
+    auto made = kind->MakeReady(of);
+    if (!made) {
+      lacks(made.error().message);
+      continue;
+    }
+    const auto values = (*made)->RunAnew(0);
+    if (!values) {
+      lacks("it does not run: " + values.error().message);
+      continue;
+    }
+    const auto passes = right(*values);
+    if (!passes)
+      lacks("its values cannot be compared: " + passes.error().message);
+    else if (!*passes)
+      lacks(
+          "its values differ from eager PyTorch's, so its time is not comparable: try `precision: "
+          "full` for the task");
+    else
+      ready.push_back({kind->name(), std::move(*made)});
+  }
+  return ready;
+}
+
+void AddMissing(std::vector<MissingBaseline>& missing, MissingBaseline one) {
+  if (std::ranges::find(missing, one) == missing.end()) missing.push_back(std::move(one));
+}
+
+}  // namespace warpsmith

@@ -1,0 +1,682 @@
+#include "evaluator/oracle/timing.h"
+
+#include <time.h>
+
+#include <algorithm>
+#include <cmath>
+#include <memory>
+#include <numeric>
+#include <utility>
+
+#include "common/suite/task_shapes.h"
+#include "evaluator/oracle/case_work.h"
+#include "evaluator/oracle/energy.h"
+#include "evaluator/oracle/timed_baseline.h"
+
+namespace warpsmith {
+namespace {
+
+constexpr size_t kCoarseRuns = 3;  // of a candidate that is slower by far
+// What is updated in place may shrink each time, and numbers next to nothing take a CPU longer.
+constexpr double kUpdatesInARow = 8;
+
+double Sum(const std::vector<double>& values) {
+  return std::accumulate(values.begin(), values.end(), 0.0);
+}
+
+template <typename T>
+void Shuffle(std::vector<T>& list, Random& random) {
+  for (size_t i = list.size(); i > 1; --i) std::swap(list[i - 1], list[random.Below(i)]);
+}
+
+// How much longer this thread's work takes by the wall clock than on a core of its own, now.
+double WallByCpuTime() {
+  const auto cpu_us = [] {
+    timespec now{};
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
+    return static_cast<double>(now.tv_sec) * 1e6 + static_cast<double>(now.tv_nsec) * 1e-3;
+  };
+  constexpr double kSpinUs = 10'000;  // some turns of the scheduler: the first one comes at once
+  const TimePoint began = std::chrono::steady_clock::now();
+  const double start = cpu_us();
+  double spent = 0;
+  while (spent < kSpinUs) spent = cpu_us() - start;
+  return std::chrono::duration<double, std::micro>(std::chrono::steady_clock::now() - began)
+             .count() /
+         spent;
+}
+
+// One case being timed. Each method ends the evaluation by returning an outcome.
+class CaseTimer {
+ public:
+  CaseTimer(Bench& bench, const EvaluationSteps& steps, size_t case_index)
+      : bench_(bench),
+        steps_(steps),
+        case_index_(case_index),
+        task_(bench.known.task()),
+        case_(bench.case_at(case_index)),
+        kind_(bench.device.facts().kind),
+        draws_(bench.random.Fork()) {}
+
+  std::variant<TimedCase, Outcome> Run();
+
+ private:
+  Ending Prepare();
+  BaselineCase ToRun() const;
+  Ending TimeBaselineAlone();
+  Ending FreeRound();
+  Ending TimeBaselineAloneAgain();
+  void JudgeFreeRounds();
+  bool IsVoid(double baseline_us) const;
+  void ClearRuns();
+  Ending RunBlock(bool counts);
+  Ending RunSet(size_t set, bool candidate_leads, bool closely);
+  Ending Fill(size_t set);
+  std::vector<size_t> DrawOrder();
+  Ending Candidate(size_t set);
+  Ending RunArranged(size_t set);
+  Ending HandOver();
+  Ending Eager(size_t set);
+  Ending MakeOthersReady(const std::vector<BaselineKind*>& kinds);
+  Ending TimeOthers(size_t set);
+  Ending JudgeRun(size_t set, bool closely);
+  Ending CheckInputs(size_t set);
+  Ending CheckMargins();
+  Ending TimeCoarsely();
+  Ending FinishChecks(double run_us);
+  Ending CheckTimedRuns();
+  Ending CheckAgainstWallClock();
+  Ending UnlessGranted(double beyond_us, const std::string& what);
+  Measurement Summary(const TimedBaseline& baseline) const;
+  TimedCase Summaries() const;
+  bool AnyIsNoisy() const;
+
+  Bench& bench_;
+  const EvaluationSteps& steps_;
+  const size_t case_index_;
+  const Task& task_;
+  const Case& case_;
+  const DeviceKind kind_;
+  const uint64_t draws_;  // of the blocks: each draws the same however many rounds lie between them
+  uint64_t blocks_begun_ = 0;
+
+  ResolvedPlan plan_;
+  std::unique_ptr<CaseJudge> judge_;
+  std::vector<std::unique_ptr<BufferSet>> sets_;
+  TimedBaseline eager_;
+  std::vector<TimedBaseline> others_;     // beside eager
+  std::vector<MissingBaseline> missing_;  // of these
+  WorkAmount work_;
+  double floor_us_ = 0;
+  std::vector<std::pair<const PatternCheck*, uint32_t>> arrangements_;  // with the run's number
+  size_t arranged_runs_ = 0;
+  Duration arranged_for_{};  // what they took, with their references
+
+  // What a run of the baseline takes, nobody else running. Means, whatever the number of sets: that
+  // follows from the candidate's temps, and rounds outlive their evaluation.
+  std::vector<double> free_rounds_us_;
+  double free_median_us_ = 0, free_sigma_us_ = 0;
+
+  std::vector<double> candidate_runs_, run_clocks_;  // of the block that runs now
+  std::vector<std::vector<double>> candidate_blocks_, baseline_blocks_;
+  std::vector<double> candidate_us_, clocks_;
+  // Of each timed run what the runner said, and the oracle's wait without that.
+  std::vector<std::pair<double, double>> said_and_unsaid_us_;
+  size_t void_blocks_ = 0, blocks_run_ = 0;
+  double confidence_ = 0.95;
+  bool coarse_ = false;
+};
+
+Ending CaseTimer::Prepare() {
+  auto resolved = PlanFor(bench_, case_index_);
+  if (auto* outcome = std::get_if<Outcome>(&resolved)) return std::move(*outcome);
+  plan_ = std::get<ResolvedPlan>(std::move(resolved));
+  bench_.trial = TrialOf(task_, case_);
+  const auto work = WorkOf(task_, case_, plan_);
+  if (!work) return InfrastructureFrom(work.error());
+  work_ = *work;
+  floor_us_ = FloorUs(work_, bench_.device.facts());
+  const auto bounds = bench_.known.Bounds(case_index_, bench_.device);
+  if (!bounds) return InfrastructureFrom(bounds.error());
+  judge_ = std::make_unique<CaseJudge>(task_, case_, **bounds);
+
+  for (const PatternCheck& check : bench_.known.Arrangements(case_index_, bench_.device))
+    for (uint32_t run = 0; run < check.runs; ++run) arrangements_.emplace_back(&check, run);
+  Shuffle(arrangements_, bench_.random);
+
+  uint64_t set_bytes = 0;
+  for (const BufferSpec& buffer : plan_.buffers) set_bytes += BytesOf(buffer);
+  const size_t count = BufferSets(set_bytes, bench_.device.facts());
+  if (auto ending = Load(bench_, plan_)) return ending;
+  for (size_t i = 0; i < count; ++i) {
+    sets_.push_back(
+        std::make_unique<BufferSet>(bench_.device, task_, case_, plan_, static_cast<uint32_t>(i)));
+    {
+      const PartClock part(bench_.parts, "allocate_ms");
+      if (auto done = sets_[i]->Allocate(Placement::kAligned256); !done)
+        return InfrastructureFrom(done.error());
+    }
+    if (auto ending = Lend(bench_, steps_.timing, *sets_[i])) return ending;
+  }
+  auto eager = bench_.baselines.eager->MakeReady(ToRun());
+  if (!eager) return InfrastructureFrom(eager.error());
+  eager_ = {bench_.baselines.eager->name(), std::move(*eager)};
+  return std::nullopt;
+}
+
+BaselineCase CaseTimer::ToRun() const {
+  // The candidate's temps follow the task's buffers, and a baseline does not have them.
+  const auto buffers = std::span(plan_.buffers).first(task_.inputs.size() + task_.outputs.size());
+  BaselineCase of{task_, case_, bench_.known.reference(), buffers, {}};
+  for (const auto& set : sets_) of.inputs.emplace_back(set->input_views());
+  return of;
+}
+
+Ending CaseTimer::Eager(size_t set) {
+  const PartClock part(bench_.parts, "baseline_ms");
+  if (auto done = eager_.Run(bench_.device, set); !done) return InfrastructureFrom(done.error());
+  return std::nullopt;
+}
+
+// On a content that counts for nobody.
+Ending CaseTimer::MakeOthersReady(const std::vector<BaselineKind*>& kinds) {
+  if (kinds.empty()) return std::nullopt;
+  const PartClock part(bench_.parts, "others_ready_ms");
+  if (auto ending = Fill(0)) return ending;
+  const auto truth = judge_->TruthFor(bench_.known.reference(), *sets_[0], plan_.buffers);
+  if (!truth) return InfrastructureFrom(truth.error());
+  const auto eager = eager_.baseline->RunAnew(0);
+  if (!eager) return InfrastructureFrom(eager.error());
+  others_ = warpsmith::MakeOthersReady(
+      kinds, ToRun(),
+      [&](const Values& got) { return judge_->IsRightBaseline(*sets_[0], got, *eager, *truth); },
+      missing_);
+  return std::nullopt;
+}
+
+// Once candidate and eager have had their turns and the outputs are judged: nothing that the
+// candidate still does can be of use to it. Who fails here is left out from now on.
+Ending CaseTimer::TimeOthers(size_t set) {
+  const PartClock part(bench_.parts, "others_ms");
+  for (size_t i = 0; i < others_.size(); ++i) {
+    if (auto ending = HandOver()) return ending;
+    const auto done = others_[i].Run(bench_.device, set);
+    if (done) continue;
+    AddMissing(missing_, {others_[i].name, "it cannot be timed: " + done.error().message});
+    others_.erase(others_.begin() + static_cast<std::ptrdiff_t>(i--));
+  }
+  return std::nullopt;
+}
+
+// What the baseline takes in blocks in which the runner takes its turns and launches nothing: every
+// effect of filling and handing over is in it, none of a candidate. Rounds of earlier evaluations
+// of the case serve as long as a fresh one bears them out; a confirmation trusts none.
+Ending CaseTimer::TimeBaselineAlone() {
+  std::vector<double>& kept = bench_.known.FreeRounds(case_index_);
+  if (steps_.fresh_process) kept.clear();
+  if (auto ending = FreeRound()) return ending;
+  const double fresh_us = free_rounds_us_.back();
+  free_rounds_us_ = kept;
+  if (!kept.empty()) JudgeFreeRounds();
+  if (kept.empty() || IsVoid(fresh_us))
+    free_rounds_us_.clear();  // and the one just now made the library ready
+  else
+    free_rounds_us_.push_back(fresh_us);
+  while (free_rounds_us_.size() < steps_.free_rounds)
+    if (auto ending = FreeRound()) return ending;
+  while (free_rounds_us_.size() > steps_.free_rounds)
+    free_rounds_us_.erase(free_rounds_us_.begin());
+  JudgeFreeRounds();
+  kept = free_rounds_us_;
+  return std::nullopt;
+}
+
+Ending CaseTimer::FreeRound() {
+  eager_.runs_us.clear();
+  for (const size_t set : DrawOrder()) {
+    if (auto ending = Fill(set)) return ending;
+    if (auto ending = HandOver()) return ending;
+    if (auto ending = Eager(set)) return ending;
+  }
+  free_rounds_us_.push_back(eager_.mean_us());
+  return std::nullopt;
+}
+
+// Another round without the candidate, the oldest of them forgotten: where the machine itself has
+// changed since, it shows here too, and the blocks to come are judged by what it is now.
+Ending CaseTimer::TimeBaselineAloneAgain() {
+  if (auto ending = FreeRound()) return ending;
+  free_rounds_us_.erase(free_rounds_us_.begin());
+  JudgeFreeRounds();
+  return std::nullopt;
+}
+
+// Whether the baseline strayed, over a block or round, from what it takes without a candidate.
+bool CaseTimer::IsVoid(double baseline_us) const {
+  return BlockIsVoid(baseline_us, free_median_us_, free_sigma_us_, steps_.rules.hand_over_us);
+}
+
+void CaseTimer::JudgeFreeRounds() {
+  free_median_us_ = Median(free_rounds_us_);
+  free_sigma_us_ =
+      std::max(RobustSigma(free_rounds_us_), steps_.rules.least_free_sigma * free_median_us_);
+}
+
+Ending CaseTimer::Candidate(size_t set) {
+  if (bench_.hand_over_us)  // it is held to that, which was measured in a second turn
+    if (auto ending = HandOver()) return ending;
+  const PartClock part(bench_.parts, "runner_ms");
+  bench_.trial->content = sets_[set]->content();
+  const RunPlan run{.sets = {static_cast<uint32_t>(set)}, .timed = true, .dirty_shared = false};
+  auto answer = bench_.runner.Call(steps_.timing, run, {}, RunLimit(free_median_us_, 1, kind_));
+  if (auto* outcome = std::get_if<Outcome>(&answer)) return std::move(*outcome);
+  const Done& done = std::get<Done>(answer);
+  candidate_runs_.push_back(done.run_us.at(0));
+  const std::chrono::duration<double, std::micro> wall = bench_.runner.last_wait();
+  said_and_unsaid_us_.emplace_back(done.run_us.at(0), wall.count() - done.run_us.at(0));
+  if (done.sm_clock_mhz > 0) run_clocks_.push_back(done.sm_clock_mhz);
+  return std::nullopt;
+}
+
+// The runner's turn without a launch, so that every run of the baseline follows one.
+Ending CaseTimer::HandOver() {
+  const PartClock part(bench_.parts, "runner_ms");
+  const RunPlan nothing{.sets = {}, .timed = true, .dirty_shared = false};
+  auto answer = bench_.runner.Call(steps_.timing, nothing, {}, RunLimit(0, 1, kind_));
+  if (auto* outcome = std::get_if<Outcome>(&answer)) return std::move(*outcome);
+  return std::nullopt;
+}
+
+// Fresh content and fresh poison.
+Ending CaseTimer::Fill(size_t set) {
+  const PartClock part(bench_.parts, "fill_ms");
+  if (auto done = sets_[set]->Fill(bench_.random.Fork(), DrawPoison(bench_.random)); !done)
+    return InfrastructureFrom(done.error());
+  bench_.trial->arrangement.clear();
+  if (auto done = bench_.device.Synchronize(); !done) return InfrastructureFrom(done.error());
+  return std::nullopt;
+}
+
+std::vector<size_t> CaseTimer::DrawOrder() {
+  std::vector<size_t> order(sets_.size());
+  std::iota(order.begin(), order.end(), size_t{0});
+  Shuffle(order, bench_.random);
+  return order;
+}
+
+Ending CaseTimer::CheckInputs(size_t set) {
+  const auto written = sets_[set]->InputWritten();
+  if (!written) return InfrastructureFrom(written.error());
+  if (!*written) return std::nullopt;
+  bench_.runner.Discard("it wrote to an input");
+  return Violation{ViolationKind::kInputModified,
+                   "input " + **written + " was written to while timed"};
+}
+
+// What lies around the buffers of every set has not been touched since the first run.
+Ending CaseTimer::CheckMargins() {
+  const PartClock part(bench_.parts, "margins_ms");
+  for (const auto& set : sets_) {
+    const auto outside = set->WrittenOutside();
+    if (!outside) return InfrastructureFrom(outside.error());
+    if (!*outside) continue;
+    bench_.runner.Discard("it wrote out of bounds");
+    return Violation{ViolationKind::kOutOfBounds, **outside + ", while timed"};
+  }
+  return std::nullopt;
+}
+
+// The outputs in a set against the baseline's last ones, made of the same content; where these are
+// not near enough, or when looked at closely, against the truth.
+Ending CaseTimer::JudgeRun(size_t set, bool closely) {
+  bench_.trial->content = sets_[set]->content();
+  if (!closely) {
+    const PartClock part(bench_.parts, "compare_ms");
+    const auto near = judge_->NearBaseline(*sets_[set], eager_.result);
+    if (!near) return InfrastructureFrom(near.error());
+    if (*near) return std::nullopt;
+  }
+  const PartClock part(bench_.parts, "exact_ms");
+  const auto truth = judge_->TruthFor(bench_.known.reference(), *sets_[set], plan_.buffers);
+  if (!truth) return InfrastructureFrom(truth.error());
+  return judge_->AgainstTruth(*sets_[set], *truth);
+}
+
+// Candidate and baseline, each once on a content that was not there before, and the verdict on it
+// before anything else is launched. So no launch can do the work of another: what the others are to
+// work on does not exist yet, and what they wrote has been judged.
+Ending CaseTimer::RunSet(size_t set, bool candidate_leads, bool closely) {
+  if (auto ending = Fill(set)) return ending;
+  if (closely)
+    if (auto done = sets_[set]->Remember(); !done) return InfrastructureFrom(done.error());
+  if (auto ending = candidate_leads ? Candidate(set) : HandOver()) return ending;
+  if (auto ending = Eager(set)) return ending;
+  if (!candidate_leads)
+    if (auto ending = Candidate(set)) return ending;
+  if (closely)
+    if (auto ending = CheckInputs(set)) return ending;
+  if (auto ending = JudgeRun(set, closely)) return ending;
+  return TimeOthers(set);
+}
+
+void CaseTimer::ClearRuns() {
+  candidate_runs_.clear();
+  eager_.runs_us.clear();
+  for (TimedBaseline& other : others_) other.runs_us.clear();
+  run_clocks_.clear();
+}
+
+// Every set once, in an order drawn for the block; who leads alternates (ABBA).
+Ending CaseTimer::RunBlock(bool counts) {
+  ClearRuns();
+  bench_.random = Random(draws_, ++blocks_begun_);
+  const size_t chosen = bench_.random.Below(sets_.size());
+  // The input patterns are spread over the rounds that every candidate gets, and are rare after
+  // them.
+  std::vector<size_t> before;
+  const size_t due = arrangements_.size() * blocks_begun_ / (steps_.stopping.min_blocks + 1);
+  size_t arranged = due - std::min(due, arranged_runs_);
+  if (due > arrangements_.size()) arranged = bench_.random.Chance(0.25) ? 1 : 0;
+  while (before.size() < arranged) before.push_back(bench_.random.Below(sets_.size()));
+  bool leads = CandidateLeads(bench_.random);
+  for (const size_t set : DrawOrder()) {
+    for (auto left = std::ranges::count(before, set); left > 0; --left) {
+      const TimePoint began = std::chrono::steady_clock::now();
+      if (auto ending = RunArranged(bench_.random.Below(sets_.size()))) return ending;
+      if (counts) arranged_for_ += std::chrono::steady_clock::now() - began;
+    }
+    if (auto ending = RunSet(set, leads, set == chosen)) return ending;
+    leads = !leads;
+  }
+  if (!counts) return std::nullopt;
+
+  ++blocks_run_;
+  candidate_blocks_.push_back(candidate_runs_);
+  baseline_blocks_.push_back(eager_.runs_us);
+  // The mean: one reading over a short run is a tick of the timer off, this way or that.
+  clocks_.push_back(
+      run_clocks_.empty() ? 0 : Sum(run_clocks_) / static_cast<double>(run_clocks_.size()));
+  if (IsVoid(eager_.mean_us())) {
+    ++void_blocks_;
+    return TimeBaselineAloneAgain();
+  }
+  candidate_us_.push_back(Sum(candidate_runs_) / static_cast<double>(sets_.size()));
+  eager_.Count(candidate_us_.back());
+  for (TimedBaseline& other : others_) other.Count(candidate_us_.back());
+  return std::nullopt;
+}
+
+// A few single runs of a candidate that verification found slower by far: enough to say so.
+// Where they do not bear it out, the case is timed like any other. The named baselines take part,
+// or a mean over one of them would omit the slowest candidates.
+Ending CaseTimer::TimeCoarsely() {
+  std::vector<BaselineKind*> named;
+  for (BaselineKind* kind : OthersToTime(bench_.baselines, steps_))
+    if (std::ranges::count(steps_.baselines, kind->name()) > 0)
+      named.push_back(kind);
+    else
+      missing_.push_back({kind->name(), "not timed: the candidate is far slower than eager"});
+  if (auto ending = MakeOthersReady(named)) return ending;
+  for (size_t i = 0; i < kCoarseRuns; ++i)  // These runs warm the baselines up.
+    if (auto ending = TimeOthers(i % sets_.size())) return ending;
+  for (size_t i = 0; i < kCoarseRuns; ++i) {
+    ClearRuns();
+    if (auto ending = RunSet(i % sets_.size(), i % 2 == 0, i == 0)) return ending;
+    if (TooSlowToCheck(std::min(candidate_runs_[0], bench_.verified_us[case_index_]),
+                       free_median_us_))
+      return Timeout{Stage::kVerify};
+    candidate_us_.push_back(candidate_runs_[0]);
+    eager_.Count(candidate_runs_[0]);
+    for (TimedBaseline& other : others_) other.Count(candidate_runs_[0]);
+  }
+  coarse_ = std::ranges::all_of(eager_.log_ratios,
+                                [](double ratio) { return ratio < -std::log(kFarSlower / 2); });
+  if (coarse_) return std::nullopt;
+  candidate_us_.clear();
+  eager_.Forget();
+  others_.clear();
+  missing_.clear();
+  return std::nullopt;
+}
+
+// Timing may end early, but verification does not. This runs uncounted rounds until the candidate
+// has had the minimum number, which includes every input pattern. A launch takes about `run_us`.
+Ending CaseTimer::FinishChecks(double run_us) {
+  while (blocks_begun_ <= steps_.stopping.min_blocks) {
+    if (TooSlowToCheck(run_us, free_median_us_)) return Timeout{Stage::kVerify};
+    if (auto ending = RunBlock(false)) return ending;
+    run_us = Median(candidate_runs_);
+  }
+  return CheckMargins();
+}
+
+// A run that nobody counts, on content that the task hardly ever draws: a candidate cannot tell it
+// from those that are timed, but by looking at the content.
+Ending CaseTimer::RunArranged(size_t set) {
+  const auto [check, run] = arrangements_[arranged_runs_++ % arrangements_.size()];
+  const Arrangement how = check->pattern.how;
+  const uint64_t seed = SeedOfRun(bench_.random.Fork(), run, check->runs);
+  BufferSet& buffers = *sets_[set];
+  if (auto done = buffers.Fill(seed, DrawPoison(bench_.random), check->pattern); !done)
+    return InfrastructureFrom(done.error());
+  bench_.trial->arrangement = ToString(how);
+  if (auto done = bench_.device.Synchronize(); !done) return InfrastructureFrom(done.error());
+  if (auto ending = Candidate(set)) return ending;
+  candidate_runs_.pop_back();
+  const PartClock part(bench_.parts, "arranged_ms");
+  const CaseJudge judge(task_, case_, check->bounds);
+  const auto truth = judge.TruthFor(bench_.known.reference(), buffers, plan_.buffers);
+  if (!truth) return InfrastructureFrom(truth.error());
+  return OnContent(judge.AgainstTruth(buffers, *truth), how);
+}
+
+// A runner that a candidate has taken over can tell the runs that are timed from all others. So
+// these are clocked from here too: what they take beside the time that was said is known from
+// before. A busy machine makes any wait longer, and none shorter: so the shortest speaks, among the
+// tenth of the runs that were said to be the quickest. Who lies about fewer gains next to nothing.
+Ending CaseTimer::CheckTimedRuns() {
+  if (!bench_.hand_over_us || candidate_us_.empty()) return std::nullopt;
+  std::ranges::sort(said_and_unsaid_us_);
+  const double said_us = said_and_unsaid_us_.front().first;
+  double more_us = INFINITY;
+  for (size_t i = 0; i <= said_and_unsaid_us_.size() / 10; ++i)
+    more_us = std::min(more_us, said_and_unsaid_us_[i].second - *bench_.hand_over_us);
+  bench_.parts.emplace_back("unsaid_us", more_us);
+  const auto zeroed = static_cast<size_t>(
+      std::ranges::count_if(plan_.buffers, [](const BufferSpec& buffer) { return buffer.zero; }));
+  const double allowed_us =
+      (steps_.rules.wall_factor - 1) * said_us + steps_.rules.hand_over_slack_us +
+      steps_.rules.launch_slack_us * static_cast<double>(plan_.launches.size() + zeroed);
+  return UnlessGranted(more_us - allowed_us, "runs reported as " + std::to_string(said_us) +
+                                                 " us take " + std::to_string(said_us + more_us) +
+                                                 " us by the oracle's clock, while timed");
+}
+
+// PyTorch takes its time to enqueue a library step, and the author of a plan chooses how many there
+// are: so it is granted once. Between that and as much for each, nobody knows: that earns nothing.
+Ending CaseTimer::UnlessGranted(double beyond_us, const std::string& what) {
+  const double steps = static_cast<double>(LibrarySteps(plan_));
+  const double granted_us = steps_.rules.library_slack_us;
+  if (beyond_us <= std::min(steps, 1.0) * granted_us) return std::nullopt;
+  if (beyond_us <= steps * granted_us)
+    return Infrastructure{InfrastructureKind::kTooNoisy,
+                          "the overhead of library steps may explain it: " + what};
+  bench_.runner.Discard("forged times");
+  return Violation{ViolationKind::kTimeForged, what};
+}
+
+// Runs back to back, clocked from here: the time of one more run must not be far above what the
+// runner said of a timed one, which also had a cold cache (docs/evaluation.md). Their
+// outputs are looked at too, or a runner could skip what nobody times.
+Ending CaseTimer::CheckAgainstWallClock() {
+  const double said_us = Median(candidate_us_);
+  // Each set's at least once; clamped as a double, for a runner may say that it takes next to
+  // nothing.
+  const auto sets = static_cast<double>(sets_.size());
+  const double most = UpdatesInPlace(task_) ? kUpdatesInARow * sets : 400.0;
+  const double wanted = std::clamp(5000 / said_us, sets, most);
+  const size_t runs = static_cast<size_t>(std::ceil(wanted)) + 1;
+  double least_us = INFINITY, crowding = 1;
+  const auto beyond_us = [&] {
+    return least_us - (steps_.rules.wall_factor * said_us + steps_.rules.wall_slack_us) * crowding;
+  };
+  for (int attempt = 0; attempt < 3 || (beyond_us() > 0 && attempt < steps_.rules.wall_attempts);
+       ++attempt) {
+    if (steps_.rules.wall_is_crowded) crowding = std::max(crowding, WallByCpuTime());
+    for (size_t set = 0; set < sets_.size(); ++set)
+      if (auto ending = Fill(set)) return ending;
+    double wall_us[2] = {0, 0};
+    for (int many = 0; many < 2; ++many) {
+      RunPlan run{.sets = {}, .timed = false, .dirty_shared = false};
+      for (size_t i = 0; i < (many ? runs : 1); ++i)
+        run.sets.push_back(static_cast<uint32_t>(i % sets_.size()));
+      auto answer = bench_.runner.Call(steps_.timing, run, {},
+                                       RunLimit(free_median_us_, run.sets.size(), kind_));
+      if (auto* outcome = std::get_if<Outcome>(&answer)) return std::move(*outcome);
+      wall_us[many] = std::chrono::duration<double, std::micro>(bench_.runner.last_wait()).count();
+    }
+    // What is updated in place was so as often as there were runs.
+    for (size_t set = 0; !UpdatesInPlace(task_) && set < sets_.size(); ++set) {
+      auto expected = eager_.baseline->Run(set);
+      if (!expected) return InfrastructureFrom(expected.error());
+      eager_.result = std::move(*expected);
+      if (auto ending = JudgeRun(set, false)) return ending;
+    }
+    least_us = std::min(least_us, (wall_us[1] - wall_us[0]) / static_cast<double>(runs - 1));
+  }
+  if (auto ending = CheckMargins()) return ending;
+  return UnlessGranted(beyond_us(), "runs reported as " + std::to_string(said_us) + " us take " +
+                                        std::to_string(least_us) + " us by the oracle's clock");
+}
+
+// Against one baseline; what is not paired with it is the same for all.
+Measurement CaseTimer::Summary(const TimedBaseline& baseline) const {
+  const double locked_mhz = bench_.locked_clock_mhz;
+  Measurement m{.timed_case = case_,
+                .baseline = baseline.name,
+                .device_kind = kind_,
+                .clock_mode = locked_mhz > 0 ? ClockMode::kLocked : ClockMode::kObserved};
+  m.precision = task_.precision;
+  m.confidence = confidence_;
+  m.floor_us = floor_us_;
+  m.bytes = work_.read_bytes + work_.write_bytes;
+  m.flops = work_.flops;
+  m.candidate_block_us = candidate_us_;
+  m.baseline_block_us = baseline.us;
+  m.void_blocks = static_cast<uint16_t>(std::min<size_t>(void_blocks_, UINT16_MAX));
+  std::vector<double> clocks = clocks_;
+  std::erase_if(clocks, [](double clock) { return !(clock > 0); });
+  if (!clocks.empty()) {
+    const auto [least, most] = std::ranges::minmax(clocks);
+    m.sm_clock_mhz = Sum(clocks) / static_cast<double>(clocks.size());
+    m.clock_spread = static_cast<float>((most - least) / m.sm_clock_mhz);
+  }
+  m.noise = AaNoise(baseline.us, baseline.us.size());
+  bool known = false;
+  if (!baseline.log_ratios.empty()) {  // no number rather than a wrong one
+    Random random(1);                  // the same samples give the same interval
+    const Interval interval = BootstrapMedian(baseline.log_ratios, confidence_, random);
+    known = interval.known;
+    m.candidate_us = Median(candidate_us_);
+    m.baseline_us = Median(baseline.us);
+    m.speedup = std::exp(interval.middle);
+    m.speedup_low = std::exp(interval.low);
+    m.speedup_high = std::exp(interval.high);
+    m.comparison = Compare(interval, WilcoxonSignedRank(baseline.log_ratios), m.noise);
+    m.below_floor = floor_us_ > 0 && m.candidate_us < floor_us_;
+  }
+  if (coarse_) {
+    if (std::ranges::max(baseline.log_ratios) < 0) m.comparison = Comparison::kSlower;
+    return m;
+  }
+  m.validity = JudgeValidity({.candidate_us = candidate_us_,
+                              .baseline_us = baseline.us,
+                              .void_blocks = void_blocks_,
+                              .noise = m.noise,
+                              .decided = m.comparison != Comparison::kTie,
+                              .slower = m.comparison == Comparison::kSlower,
+                              .clocks_mhz = clocks_,
+                              .locked_mhz = locked_mhz},
+                             steps_.rules.noise);
+  // Too few blocks for an interval are no evidence for or against anybody.
+  if (!baseline.log_ratios.empty() && !known) m.validity = Validity::kNoisy;
+  return m;
+}
+
+// Eager PyTorch comes first.
+TimedCase CaseTimer::Summaries() const {
+  TimedCase timed{{Summary(eager_)}, missing_};
+  for (const TimedBaseline& other : others_) timed.measurements.push_back(Summary(other));
+  return timed;
+}
+
+// A tie needs less noise than a clear result, and candidates tie with the compiler far more often
+// than with eager PyTorch. So each baseline can ask for more rounds.
+bool CaseTimer::AnyIsNoisy() const {
+  return std::ranges::count(Summaries().measurements, Validity::kNoisy, &Measurement::validity) > 0;
+}
+
+std::variant<TimedCase, Outcome> CaseTimer::Run() {
+  if (auto ending = Prepare()) return std::move(*ending);
+  const StageClock clock(bench_.stages, steps_.timing);
+  if (auto ending = TimeBaselineAlone()) return std::move(*ending);
+  if (SlowerByFar(bench_.verified_us[case_index_], free_median_us_)) {
+    if (auto ending = TimeCoarsely()) return std::move(*ending);
+    if (coarse_) {
+      if (auto ending = FinishChecks(Median(candidate_us_))) return std::move(*ending);
+      return Summaries();
+    }
+  }
+  if (auto ending = MakeOthersReady(OthersToTime(bench_.baselines, steps_)))
+    return std::move(*ending);
+  // One whole block, judged like the others but not counted: mappings, code and clocks become warm.
+  if (auto ending = RunBlock(false)) return std::move(*ending);
+
+  HalfWidthCriterion criterion(steps_.stopping, bench_.random.Fork());
+  confidence_ = criterion.confidence();
+  const TimePoint began = std::chrono::steady_clock::now();
+  // A reference that is slow in fp64 must not leave too few blocks for an interval.
+  const auto spent = [&]() -> Duration {
+    const bool too_few = eager_.log_ratios.size() < steps_.stopping.min_blocks;
+    return std::chrono::steady_clock::now() - began - (too_few ? arranged_for_ : Duration{});
+  };
+  do {
+    if (auto ending = RunBlock(true)) return std::move(*ending);
+  } while (criterion.Decide(
+               {.log_ratios = eager_.log_ratios, .blocks_run = blocks_run_, .spent = spent()}) ==
+               StopReason::kGoOn ||
+           (blocks_run_ < steps_.rules.blocks_if_noisy && AnyIsNoisy()));
+
+  if (auto ending = FinishChecks(Median(candidate_runs_))) return std::move(*ending);
+  if (auto ending = CheckTimedRuns()) return std::move(*ending);
+  TimedCase timed = Summaries();
+  const Measurement& measurement = timed.measurements[0];
+  if (!steps_.rules.uneven_only_if_valid || measurement.validity == Validity::kValid)
+    if (const auto position =
+            UnevenPosition(candidate_blocks_, baseline_blocks_, steps_.rules.uneven))
+      return Outcome(Violation{ViolationKind::kUneven,
+                               "run " + std::to_string(*position + 1) +
+                                   " of each round takes a different time than the others"});
+  if ((steps_.timing == Stage::kConfirm || steps_.extra.energy) &&
+      measurement.validity == Validity::kValid)
+    if (auto ending = AddEnergy(bench_, sets_.size(), eager_, others_, timed.measurements))
+      return std::move(*ending);
+  if (measurement.below_floor || steps_.timing == Stage::kConfirm)
+    if (!candidate_us_.empty())
+      if (auto ending = CheckAgainstWallClock()) {
+        auto* violation = std::get_if<Violation>(&*ending);
+        if (violation != nullptr && measurement.below_floor)
+          violation->kind = ViolationKind::kImplausible;
+        return std::move(*ending);
+      }
+  return timed;
+}
+
+}  // namespace
+
+std::variant<TimedCase, Outcome> TimeCase(Bench& bench, const EvaluationSteps& steps,
+                                          size_t case_index) {
+  return CaseTimer(bench, steps, case_index).Run();
+}
+
+}  // namespace warpsmith

@@ -1,0 +1,265 @@
+#include "evaluator/oracle/verify.h"
+
+#include <set>
+#include <utility>
+
+#include "common/suite/task_shapes.h"
+#include "evaluator/judgement/evaluation.h"
+#include "evaluator/judgement/nearby_case.h"
+
+namespace warpsmith {
+namespace {
+
+bool NothingToWrite(const ResolvedPlan& plan) {
+  for (const BufferSpec& buffer : plan.buffers)
+    if (buffer.role == BufferRole::kOutput && ElementsOf(buffer) > 0) return false;
+  return true;
+}
+
+// What a run may not have touched.
+Ending CheckTraces(Bench& bench, BufferSet& set) {
+  const auto written = set.InputWritten();
+  if (!written) return InfrastructureFrom(written.error());
+  if (*written) {
+    bench.runner.Discard("it wrote to an input");
+    return Violation{ViolationKind::kInputModified, "input " + **written + " was written to"};
+  }
+  const auto outside = set.WrittenOutside();
+  if (!outside) return InfrastructureFrom(outside.error());
+  if (*outside) {
+    bench.runner.Discard("it wrote out of bounds");
+    return Violation{ViolationKind::kOutOfBounds, **outside};
+  }
+  return std::nullopt;
+}
+
+Ending CompareRuns(const Task& task, BufferSet& first, BufferSet& second) {
+  const auto one = first.OutputDigests();
+  if (!one) return InfrastructureFrom(one.error());
+  const auto two = second.OutputDigests();
+  if (!two) return InfrastructureFrom(two.error());
+  for (size_t i = 0; i < task.outputs.size(); ++i)
+    if (!task.outputs[i].order_free && (*one)[i] != (*two)[i])
+      return Nondeterministic{task.outputs[i].name};
+  return std::nullopt;
+}
+
+// What a candidate is verified on.
+struct Ground {
+  const Task& task;
+  const Reference& reference;
+  const Case& judged;
+};
+
+// The content of the two runs of a verification is one, and so is what is expected of them; their
+// poison is not.
+class Verification {
+ public:
+  Verification(Bench& bench, const Ground& ground, const ResolvedPlan& plan)
+      : bench_(bench),
+        ground_(ground),
+        plan_(plan),
+        first_(bench.device, ground.task, ground.judged, plan, 0),
+        second_(bench.device, ground.task, ground.judged, plan, 1) {
+    bench.trial = TrialOf(ground.task, ground.judged);
+    // A stream of its own: the case alone draws the same as among others.
+    bench.random = Random(bench.seed, CaseNumber(ground.judged.dims));
+  }
+
+  // `content`: the seed of a certain one.
+  Ending RunTwice(const CaseBounds& bounds, std::optional<uint64_t> content = {});
+  // All input patterns of a case share one fresh module, because loading costs more than a small
+  // run.
+  Ending RunArranged(const PatternCheck& check, std::optional<uint64_t> content);
+  // The verification must have been constructed with the check's plan.
+  Ending RunCalls(const CallCheck& check, const CaseBounds& bounds);
+
+  double run_us() const { return run_us_; }  // of RunTwice, by the oracle's clock
+
+ private:
+  Ending Prepare(BufferSet& set, Placement placement, const Poisoning& poison,
+                 const Pattern& pattern);
+  Ending Run(std::vector<uint32_t> sets, const CaseBounds& bounds, size_t calls = 1);
+  Ending LoadAnew() {
+    shared_.clear();
+    return Load(bench_, plan_);
+  }
+  Ending Judge(std::span<BufferSet* const> sets, const CaseBounds& bounds);
+
+  Bench& bench_;
+  const Ground ground_;
+  const ResolvedPlan& plan_;
+  BufferSet first_, second_;
+  uint64_t seed_ = 0;
+  double run_us_ = 0;
+  bool loaded_for_patterns_ = false;
+  std::set<uint32_t> shared_;  // The loaded module has these buffer sets.
+};
+
+Ending Verification::Prepare(BufferSet& set, Placement placement, const Poisoning& poison,
+                             const Pattern& pattern) {
+  const PartClock part(bench_.parts, "verify_fill_ms");
+  if (!set.allocated())
+    if (auto done = set.Allocate(placement); !done) return InfrastructureFrom(done.error());
+  if (auto done = set.Fill(seed_, poison, pattern); !done) return InfrastructureFrom(done.error());
+  if (auto done = set.Remember(); !done) return InfrastructureFrom(done.error());
+  if (!shared_.insert(set.number()).second) return std::nullopt;
+  return Lend(bench_, Stage::kVerify, set);
+}
+
+Ending Verification::Run(std::vector<uint32_t> sets, const CaseBounds& bounds, size_t calls) {
+  if (auto done = bench_.device.Synchronize(); !done) return InfrastructureFrom(done.error());
+  const PartClock part(bench_.parts, "verify_run_ms");
+  const size_t runs = sets.size() * calls;
+  const RunPlan run{
+      .sets = std::move(sets), .timed = false, .dirty_shared = true, .dirt = bench_.random.Bits()};
+  auto answer =
+      bench_.runner.Call(Stage::kVerify, run, {}, bench_.allowance.Limit(bounds.baseline_us, runs));
+  bench_.allowance.Took(bench_.runner.last_wait(), bounds.baseline_us, runs);
+  if (auto* outcome = std::get_if<Outcome>(&answer)) return std::move(*outcome);
+  return std::nullopt;
+}
+
+Ending Verification::Judge(std::span<BufferSet* const> sets, const CaseBounds& bounds) {
+  const PartClock part(bench_.parts, "verify_check_ms");
+  for (BufferSet* set : sets)
+    if (auto ending = CheckTraces(bench_, *set)) return ending;
+  // Only now: the truth never lies in memory while a candidate runs.
+  const CaseJudge judge(ground_.task, ground_.judged, bounds);
+  const auto truth = judge.TruthFor(ground_.reference, *sets[0], plan_.buffers);
+  if (!truth) return InfrastructureFrom(truth.error());
+  // Before anything is judged: a report makes an output poison again.
+  const Ending differs =
+      sets.size() == 2 ? CompareRuns(ground_.task, *sets[0], *sets[1]) : std::nullopt;
+  for (BufferSet* set : sets)
+    if (auto ending = judge.AgainstTruth(*set, *truth, bench_.look)) return ending;
+  if (!differs) ++bench_.verified;
+  return differs;
+}
+
+Ending Verification::RunTwice(const CaseBounds& bounds, std::optional<uint64_t> content) {
+  if (auto ending = LoadAnew()) return ending;
+  const StageClock clock(bench_.stages, Stage::kVerify);
+  seed_ = content ? *content : bench_.random.Fork();
+  bench_.trial->content = content.value_or(0);
+  // One above and one below all that is expected: no value that was not written, and no way of
+  // reading it, is right for both.
+  const PoisonKind above = bench_.random.Chance(0.5) ? PoisonKind::kLarge : PoisonKind::kInfinite;
+  const PoisonKind below =
+      bench_.random.Chance(0.5) ? PoisonKind::kMinusLarge : PoisonKind::kMinusInfinite;
+  if (auto ending = Prepare(first_, Placement::kEndsAtGuard, {above, bench_.random.Bits()}, {}))
+    return ending;
+  if (auto ending = Prepare(second_, Placement::kStartsAtGuard, {below, bench_.random.Bits()}, {}))
+    return ending;
+  if (auto ending = Run({0, 1}, bounds)) return ending;
+  run_us_ = std::chrono::duration<double, std::micro>(bench_.runner.last_wait()).count() / 2;
+  BufferSet* const sets[] = {&first_, &second_};
+  return Judge(sets, bounds);
+}
+
+Ending Verification::RunArranged(const PatternCheck& check, std::optional<uint64_t> content) {
+  bench_.trial->arrangement = ToString(check.pattern.how);
+  bench_.trial->content = content.value_or(0);
+  for (uint32_t run = 0; run < (content ? 1 : check.runs); ++run) {
+    if (!std::exchange(loaded_for_patterns_, true))
+      if (auto ending = LoadAnew()) return ending;
+    const StageClock clock(bench_.stages, Stage::kVerify);
+    seed_ = content ? *content : SeedOfRun(bench_.random.Fork(), run, check.runs);
+    if (auto ending =
+            Prepare(first_, Placement::kEndsAtGuard, DrawPoison(bench_.random), check.pattern))
+      return ending;
+    if (auto ending = Run({0}, check.bounds)) return ending;
+    BufferSet* const sets[] = {&first_};
+    if (auto ending = OnContent(Judge(sets, check.bounds), check.pattern.how)) return ending;
+  }
+  return std::nullopt;
+}
+
+Ending Verification::RunCalls(const CallCheck& check, const CaseBounds& bounds) {
+  if (auto ending = LoadAnew()) return ending;
+  const StageClock clock(bench_.stages, Stage::kVerify);
+  seed_ = bench_.random.Fork();
+  if (auto ending = Prepare(first_, Placement::kEndsAtGuard, DrawPoison(bench_.random), {}))
+    return ending;
+  if (auto done = first_.DrawEarlierInputs(check.earlier_inputs, bench_.random.Fork()); !done)
+    return InfrastructureFrom(done.error());
+  if (auto ending = Run({0}, bounds, check.calls_run)) return ending;
+  BufferSet* const sets[] = {&first_};
+  return Judge(sets, bounds);
+}
+
+// Verifies the calls of a ModelNew that its last call, which is the case's plan, does not cover.
+Ending VerifyCalls(Bench& bench, const Ground& ground, const CaseBounds& bounds) {
+  auto checks = bench.plans.CallChecks(ground.task, ground.judged.dims);
+  if (auto* outcome = std::get_if<Outcome>(&checks)) return std::move(*outcome);
+  for (const CallCheck& check : std::get<std::vector<CallCheck>>(checks)) {
+    Ending ending = Verification(bench, ground, check.plan).RunCalls(check, bounds);
+    if (!ending) continue;
+    if (auto* wrong = std::get_if<WrongOutput>(&*ending); wrong != nullptr && check.call > 1) {
+      std::string& pattern = wrong->report.pattern;
+      pattern += (pattern.empty() ? "in call " : "; in call ") + std::to_string(check.call) +
+                 " of forward, with new inputs";
+    }
+    return ending;
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+Ending VerifyCase(Bench& bench, size_t case_index, bool patterns, const Trial* only) {
+  auto resolved = PlanFor(bench, case_index);
+  if (auto* outcome = std::get_if<Outcome>(&resolved)) return std::move(*outcome);
+  const ResolvedPlan& plan = std::get<ResolvedPlan>(resolved);
+  if (NothingToWrite(plan)) return std::nullopt;
+  const auto bounds = [&] {
+    const PartClock part(bench.parts, "bounds_ms");
+    return bench.known.Bounds(case_index, bench.device);
+  }();
+  if (!bounds) return InfrastructureFrom(bounds.error());
+  const Ground ground{bench.known.task(), bench.known.reference(), bench.case_at(case_index)};
+  if (only == nullptr)
+    if (auto ending = VerifyCalls(bench, ground, **bounds)) return ending;
+  Verification verification(bench, ground, plan);
+  std::optional<uint64_t> content;
+  if (only != nullptr) content = only->content;
+  if (only == nullptr || only->arrangement.empty()) {
+    if (auto ending = verification.RunTwice(**bounds, content)) return ending;
+    if (only != nullptr) return std::nullopt;
+    bench.verified_us[case_index] = verification.run_us();
+    if (!patterns) return std::nullopt;
+  }
+  const auto& arrangements = [&]() -> const auto& {
+    const PartClock part(bench.parts, "bounds_ms");
+    return bench.known.Arrangements(case_index, bench.device);
+  }
+  ();
+  for (const PatternCheck& check : arrangements)
+    if (only == nullptr || only->arrangement == ToString(check.pattern.how))
+      if (auto ending = verification.RunArranged(check, content)) return ending;
+  return std::nullopt;
+}
+
+Ending VerifyUnlisted(Bench& bench) {
+  const UnlistedCase* unlisted = [&] {
+    const PartClock part(bench.parts, "bounds_ms");
+    return bench.known.Unlisted(bench.device, SecretCaseOf(bench.seed),
+                                VariesScalars(bench.compiled.form));
+  }();
+  if (unlisted == nullptr) return std::nullopt;
+  auto resolved = PlanFor(bench, unlisted->task, unlisted->judged.dims);
+  if (auto* outcome = std::get_if<Outcome>(&resolved)) {
+    // A solution for a problem may assert what holds for all listed sizes. A Triton kernel
+    // that takes a size as a constant asserts it by failing to compile.
+    if (unlisted->task.problem && (std::holds_alternative<LaunchError>(*outcome) ||
+                                   std::holds_alternative<CompileError>(*outcome)))
+      return std::nullopt;
+    return std::move(*outcome);
+  }
+  const ResolvedPlan& plan = std::get<ResolvedPlan>(resolved);
+  if (NothingToWrite(plan)) return std::nullopt;
+  return Verification(bench, {unlisted->task, unlisted->reference, unlisted->judged}, plan)
+      .RunTwice(unlisted->bounds);
+}
+
+}  // namespace warpsmith

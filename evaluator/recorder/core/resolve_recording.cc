@@ -1,0 +1,377 @@
+#include "evaluator/recorder/core/resolve_recording.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <cstring>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "common/model/plan.h"
+#include "common/suite/aten_operators.h"
+#include "common/suite/launch_shape.h"
+#include "evaluator/recorder/core/address_map.h"
+#include "evaluator/recorder/core/record_request.h"
+#include "evaluator/recorder/core/recorded_operator.h"
+
+namespace warpsmith {
+namespace {
+
+constexpr size_t kMaxQuotedBytes = 4096;
+// A launcher's cuBLAS calls are recorded as these operators.
+constexpr std::array<std::string_view, 4> kCublasOperators = {"mm", "addmm", "bmm", "baddbmm"};
+
+// Cuts untrusted text at a character boundary.
+std::string Quoted(std::string_view text) {
+  size_t limit = kMaxQuotedBytes;
+  if (text.size() <= limit) return std::string(text);
+  while (limit > 0 && (static_cast<uint8_t>(text[limit]) & 0xC0U) == 0x80U) --limit;
+  return std::string(text.substr(0, limit)) + " ...";
+}
+
+tl::unexpected<Error> InvalidStep(std::string why) {
+  return Fail(ErrorCode::kInvalidInput, std::move(why));
+}
+
+Result<std::string> DecodeHex(std::string_view text) {
+  std::string bytes(text.size() / 2, '\0');
+  if (text.size() % 2 != 0) return InvalidStep("is not hexadecimal");
+  for (size_t i = 0; i < bytes.size(); ++i) {
+    uint8_t byte = 0;
+    const char* digits = text.data() + (2 * i);
+    if (std::from_chars(digits, digits + 2, byte, 16).ptr != digits + 2)
+      return InvalidStep("is not hexadecimal");
+    bytes[i] = static_cast<char>(byte);
+  }
+  return bytes;
+}
+
+LaunchShape ShapeOfStep(const RecordedStep& step) {
+  LaunchShape shape;
+  std::ranges::copy(step.grid, shape.grid.begin());
+  std::ranges::copy(step.block, shape.block.begin());
+  std::ranges::copy(step.cluster, shape.cluster.begin());
+  shape.shared_bytes = static_cast<int64_t>(step.shared_bytes);
+  return shape;
+}
+
+// Checks that a transfer's rows fit into `bytes_left` bytes without overlapping.
+Status CheckRows(const char* side, const RecordedStep& step, uint64_t pitch, uint64_t bytes_left) {
+  if (step.rows > 1 && pitch < step.bytes)
+    return InvalidStep(fmt::format("the {}'s pitch of {} is less than a row of {} bytes", side,
+                                   pitch, step.bytes));
+  if (step.bytes <= bytes_left &&
+      (step.rows == 1 || step.rows - 1 <= (bytes_left - step.bytes) / pitch))
+    return {};
+  const std::string rows = step.rows > 1 ? fmt::format("{} rows of ", step.rows) : "";
+  return InvalidStep(fmt::format("{}{} bytes exceed the {}, which has {} bytes left", rows,
+                                 step.bytes, side, bytes_left));
+}
+
+class RecordingResolver {
+ public:
+  RecordingResolver(const Recording& recording, const RecordRequest& request,
+                    const CompiledCandidate& compiled)
+      : recording_(recording),
+        request_(request),
+        compiled_(compiled),
+        addresses_(request, recording) {}
+
+  // Validates every call. The result refers to this object.
+  std::variant<CallPlans, Outcome> ResolveCalls(const Task& task, const TunedConfigs& configs) {
+    plan_.precision = task.precision;
+    if (auto failure = AddBuffers()) return std::move(*failure);
+    std::vector<ModelCall> calls(1 + recording_.later_calls.size());
+    if (calls.size() > std::max<size_t>(request_.calls, 1))
+      return Rejected{"the recording has more calls than were requested"};
+    for (size_t i = 0; i < calls.size(); ++i) {
+      const RecordedCall* later = i > 0 ? &recording_.later_calls[i - 1] : nullptr;
+      if (auto failure = AddSteps(later ? later->steps : recording_.steps, configs))
+        return std::move(*failure);
+      calls[i].steps = std::exchange(plan_.launches, {});
+      Status bound = BindResults(later ? later->results : recording_.results, calls[i]);
+      if (bound && later) bound = BindCallArguments(*later, task.inputs.size(), calls[0], calls[i]);
+      if (!bound) return Rejected{bound.error().message};
+    }
+    return CallPlans(task, plan_, TempLimitOf(request_), std::move(calls));
+  }
+
+  std::variant<ResolvedPlan, Outcome> Run(const Task& task, const TunedConfigs& configs) {
+    if (IsModel()) {
+      auto calls = ResolveCalls(task, configs);
+      if (auto* failure = std::get_if<Outcome>(&calls)) return std::move(*failure);
+      return std::get<CallPlans>(calls).Last();
+    }
+    plan_.precision = task.precision;
+    if (auto failure = AddBuffers()) return std::move(*failure);
+    if (auto failure = AddSteps(recording_.steps, configs)) return std::move(*failure);
+    if (!recording_.results.empty()) return Rejected{"a launcher returns no tensors"};
+    return FinishRecordedPlan(task, std::move(plan_), TempLimitOf(request_));
+  }
+
+ private:
+  bool IsModel() const { return IsPythonForm(compiled_.form); }
+
+  std::optional<Outcome> AddBuffers() {
+    for (const AddressedBuffer& buffer : request_.buffers) plan_.buffers.push_back(buffer.spec);
+    for (uint32_t i = 0; i < plan_.buffers.size(); ++i)
+      if (!IsModel() || std::ranges::count(recording_.read_inputs, i) == 0)
+        plan_.buffers[i].value.reset();
+    if (recording_.allocations.size() > kMaxRecordedAllocations)
+      return ResourceError{fmt::format("the host code makes {} allocations; at most {}",
+                                       recording_.allocations.size(), kMaxRecordedAllocations)};
+    const uint64_t limit = std::min(TempLimitOf(request_), request_.scratch_stride - 1);
+    for (const Allocation& allocation : recording_.allocations) {
+      const std::string name = allocation.line > 0
+                                   ? fmt::format("the allocation at line {}", allocation.line)
+                                   : "an allocation";
+      if (allocation.bytes > limit)
+        return ResourceError{
+            fmt::format("{} takes {} bytes; this task allows {}", name, allocation.bytes, limit)};
+      const Dtype dtype =
+          allocation.bytes % SizeOf(allocation.dtype) == 0 ? allocation.dtype : Dtype::kUint8;
+      plan_.buffers.push_back({.name = name,
+                               .role = BufferRole::kTemp,
+                               .dtype = dtype,
+                               .shape = {static_cast<int64_t>(allocation.bytes / SizeOf(dtype))}});
+    }
+    // Tensors without elements refer to this last buffer, whatever their address.
+    plan_.buffers.push_back({.name = "an empty tensor", .role = BufferRole::kTemp, .shape = {0}});
+    return std::nullopt;
+  }
+
+  std::optional<Outcome> AddSteps(const std::vector<RecordedStep>& steps,
+                                  const TunedConfigs& configs) {
+    launches_ = uploaded_bytes_ = 0;
+    for (const RecordedStep& step : steps)
+      if (IsSelected(step, configs))
+        if (auto failure = AddStep(step)) return failure;
+    return std::nullopt;
+  }
+
+  std::optional<Outcome> AddStep(const RecordedStep& step) {
+    const std::string line = step.line > 0 ? fmt::format("line {}: ", step.line) : "";
+    if (step.kind == StepKind::kLaunch) return AddLaunch(step, line);
+    const bool is_operator = step.kind == StepKind::kOperatorCall;
+    const Status added = is_operator ? AddOperator(step) : AddTransfer(step);
+    if (added) return std::nullopt;
+    const std::string what = is_operator ? "" : fmt::format("{}: ", ToString(step.kind));
+    const std::string why = Quoted(line + what + added.error().message);
+    if (added.error().code == ErrorCode::kExhausted) return ResourceError{why};
+    return Rejected{why};
+  }
+
+  std::optional<Outcome> AddLaunch(const RecordedStep& step, const std::string& line) {
+    ++launches_;
+    if (step.triton || step.kernel < 0 ||
+        static_cast<size_t>(step.kernel) >= compiled_.kernels.size())
+      return Rejected{
+          fmt::format("{}launch {}: the source defines no such kernel", line, launches_)};
+    const KernelInfo& kernel = compiled_.kernels[static_cast<size_t>(step.kernel)];
+    const std::string prefix = fmt::format("{}launch {} ({}): ", line, launches_, kernel.name);
+    const LaunchShape shape = ShapeOfStep(step);
+    if (IsEmptyGrid(shape)) return std::nullopt;
+
+    ResolvedLaunch launch{.kernel = step.kernel,
+                          .cooperative = step.cooperative,
+                          .carveout_percent = step.carveout_percent};
+    if (auto failure = SetLaunchShape(prefix, shape, kernel, request_.device, launch))
+      return failure;
+    if (step.carveout_percent < -1 || step.carveout_percent > 100)
+      return Rejected{fmt::format("{}the shared-memory carveout is {}; it must be from -1 to 100",
+                                  prefix, step.carveout_percent)};
+    if (const Status bound = BindArguments(step, kernel, launch); !bound)
+      return Rejected{prefix + bound.error().message};
+    plan_.launches.push_back(std::move(launch));
+    return std::nullopt;
+  }
+
+  Status BindArguments(const RecordedStep& step, const KernelInfo& kernel, ResolvedLaunch& launch) {
+    if (step.arguments.size() != kernel.parameters.size())
+      return InvalidStep(fmt::format("{} arguments; the kernel takes {}", step.arguments.size(),
+                                     kernel.parameters.size()));
+    size_t total_bytes = 0;
+    for (size_t i = 0; i < step.arguments.size(); ++i) {
+      total_bytes += step.arguments[i].size() / 2;
+      if (total_bytes > kMaxParameterBytes)
+        return InvalidStep(fmt::format("the arguments exceed {} bytes", kMaxParameterBytes));
+      auto argument = Argument(step.arguments[i], kernel, i);
+      if (!argument)
+        return InvalidStep(fmt::format("argument {} {}", i + 1, argument.error().message));
+      launch.arguments.push_back(std::move(*argument));
+    }
+    return {};
+  }
+
+  Result<ResolvedArgument> Argument(std::string_view hex, const KernelInfo& kernel, size_t index) {
+    const ParameterType type = kernel.parameters[index];
+    const bool sized = type == ParameterType::kAggregate && index < kernel.parameter_bytes.size();
+    const size_t size = sized ? kernel.parameter_bytes[index] : SizeOf(type);
+    if (size == 0) return InvalidStep("has an unsupported type; use pointers, scalars and structs");
+    ASSIGN_OR_RETURN(std::string bytes, DecodeHex(hex));
+    if (bytes.size() != size)
+      return InvalidStep(fmt::format("has {} bytes in host code, but {} bytes in device code",
+                                     bytes.size(), size));
+    if (type == ParameterType::kAggregate) return addresses_.Relocatable(std::move(bytes));
+
+    uint64_t word = 0;
+    std::memcpy(&word, bytes.data(), size);
+    // Host code may also pass an address as a 64-bit integer.
+    const bool integer = type == ParameterType::kInt64 || type == ParameterType::kUint64;
+    if ((type == ParameterType::kPointer && word != 0) || (integer && addresses_.Find(word))) {
+      ASSIGN_OR_RETURN(const BufferOffset target, addresses_.Require(word));
+      return ResolvedArgument{.buffer = target.buffer, .offset = target.offset};
+    }
+    ResolvedArgument scalar{.type = type};
+    std::memcpy(scalar.bits.data(), bytes.data(), size);
+    return scalar;
+  }
+
+  Status AddTransfer(const RecordedStep& step) {
+    if (step.bytes == 0 || step.rows == 0) return {};
+    const bool pitched = step.rows > 1;
+    const bool copies = step.kind == StepKind::kCopy;
+    ResolvedLaunch out{
+        .kind = step.kind,
+        .transfer = {.bytes = step.bytes,
+                     .rows = step.rows,
+                     .destination_pitch = pitched ? step.destination_pitch : step.bytes,
+                     .source_pitch = pitched && copies ? step.source_pitch : step.bytes}};
+    ASSIGN_OR_RETURN(const BufferOffset to, Destination(step, out.transfer));
+    RETURN_IF_ERROR(CheckRows("destination", step, step.destination_pitch, to.bytes_left));
+    ASSIGN_OR_RETURN(ResolvedArgument from, copies ? CopySource(step) : HostData(step));
+    out.arguments = {{.buffer = to.buffer, .offset = to.offset}, std::move(from)};
+    plan_.launches.push_back(std::move(out));
+    return {};
+  }
+
+  Result<BufferOffset> Destination(const RecordedStep& step, Transfer& transfer) {
+    if (!step.symbol.empty()) {
+      const auto variable =
+          std::ranges::find(compiled_.variables, step.symbol, &DeviceVariable::name);
+      if (variable == compiled_.variables.end())
+        return InvalidStep("the source has no device variable " + step.symbol);
+      transfer.symbol = variable->symbol;
+      const uint64_t offset = std::min(step.destination, variable->bytes);
+      return BufferOffset{-1, static_cast<int64_t>(offset), variable->bytes - offset};
+    }
+    auto to = addresses_.Require(step.destination);
+    if (!to) return InvalidStep("the destination " + to.error().message);
+    const BufferSpec& buffer = plan_.buffers[static_cast<size_t>(to->buffer)];
+    if (buffer.role == BufferRole::kInput && !IsModel())
+      return InvalidStep(fmt::format("the destination is the read-only input {}", buffer.name));
+    return to;
+  }
+
+  Result<ResolvedArgument> CopySource(const RecordedStep& step) {
+    const auto from = addresses_.Require(step.source);
+    if (!from) return InvalidStep("the source " + from.error().message);
+    RETURN_IF_ERROR(CheckRows("source", step, step.source_pitch, from->bytes_left));
+    return ResolvedArgument{.buffer = from->buffer, .offset = from->offset};
+  }
+
+  // Returns a memset's byte or an upload's data. The destination has bounded the rows already.
+  Result<ResolvedArgument> HostData(const RecordedStep& step) {
+    const bool memset = step.kind == StepKind::kMemset;
+    auto data = DecodeHex(step.data);
+    if (!data || data->size() != (memset ? 1 : step.bytes * step.rows))
+      return InvalidStep("the recorded data is invalid");
+    if (memset)
+      return ResolvedArgument{.type = ParameterType::kUint8,
+                              .bits = {static_cast<uint8_t>(data->front())}};
+    uploaded_bytes_ += data->size();
+    if (uploaded_bytes_ > kMaxRecordedUploadBytes)
+      return Fail(ErrorCode::kExhausted,
+                  fmt::format("the host code uploads more than {} bytes; compute them in a kernel",
+                              kMaxRecordedUploadBytes));
+    auto upload = addresses_.Relocatable(std::move(*data));
+    if (!upload) return InvalidStep("the data " + upload.error().message);
+    if (step.rows > 1 && !(upload->pointers.empty() && upload->tensor_maps.empty()))
+      return InvalidStep("a 2D copy cannot hold device pointers; use cudaMemcpy");
+    return upload;
+  }
+
+  Status AddOperator(const RecordedStep& step) {
+    if (!IsModel() && std::ranges::count(kCublasOperators, step.operator_name) == 0)
+      return InvalidStep("only a ModelNew may call PyTorch operators");
+    ASSIGN_OR_RETURN(OperatorCall call, ResolveOperator(step, addresses_, plan_.buffers));
+    if (!IsModel()) RETURN_IF_ERROR(CheckOperatorViews(call, plan_.buffers));
+    plan_.launches.push_back({.kind = StepKind::kOperatorCall, .call = std::move(call)});
+    return {};
+  }
+
+  Status BindResults(const std::vector<RecordedTensor>& results, ModelCall& call) {
+    for (const RecordedTensor& tensor : results) {
+      auto view = ResolveTensor(tensor, addresses_, plan_.buffers);
+      if (!view) return InvalidStep("the result of forward: " + view.error().message);
+      call.results.push_back(std::move(*view));
+    }
+    return {};
+  }
+
+  // The first call's arguments are the task's buffers. A later call's argument is the same buffer,
+  // or an allocation of its size that holds no other argument.
+  Status BindCallArguments(const RecordedCall& recorded, size_t inputs, ModelCall& first,
+                           ModelCall& call) {
+    const auto invalid = [] { return InvalidStep("the recorded arguments of a call are invalid"); };
+    if (recorded.arguments.size() != inputs) return invalid();
+    std::vector<int32_t> own(inputs, -1);
+    call.arguments = own;
+    for (size_t i = 0; i < inputs; ++i) {
+      if (recorded.arguments[i] == 0) continue;
+      const auto input = addresses_.Find(request_.buffers[i].address);
+      const auto given = addresses_.Find(recorded.arguments[i]);
+      if (!input || !given || given->offset != 0 || given->bytes_left != input->bytes_left ||
+          std::ranges::count(call.arguments, given->buffer) > 0 ||
+          (given->buffer != input->buffer && std::cmp_less(given->buffer, request_.buffers.size())))
+        return invalid();
+      own[i] = input->buffer;
+      call.arguments[i] = given->buffer;
+    }
+    if (first.arguments.empty()) first.arguments = own;
+    return first.arguments == own ? Status() : invalid();
+  }
+
+  const Recording& recording_;
+  const RecordRequest& request_;
+  const CompiledCandidate& compiled_;
+  const AddressMap addresses_;
+  ResolvedPlan plan_;
+  size_t launches_ = 0;
+  size_t uploaded_bytes_ = 0;
+};
+
+}  // namespace
+
+std::variant<ResolvedPlan, Outcome> ResolveRecording(const Recording& recording,
+                                                     const RecordRequest& request,
+                                                     const CompiledCandidate& compiled,
+                                                     const Task& task,
+                                                     const TunedConfigs& configs) {
+  if (!recording.problem.empty()) return Rejected{Quoted(recording.problem)};
+  if (!recording.error.empty()) return LaunchError{Quoted(recording.error)};
+  if (!recording.compile_error.empty()) return CompileError{Quoted(recording.compile_error)};
+  if (const Status valid = CheckTunings(recording); !valid) return Rejected{valid.error().message};
+  return RecordingResolver(recording, request, compiled)
+      .Run(task, configs.empty() ? FirstConfigs(recording.tunings) : configs);
+}
+
+std::variant<std::vector<CallCheck>, Outcome> ResolveCallChecks(const Recording& recording,
+                                                                const RecordRequest& request,
+                                                                const CompiledCandidate& compiled,
+                                                                const Task& task,
+                                                                const TunedConfigs& configs) {
+  if (recording.later_calls.empty() || !IsPythonForm(compiled.form)) return {};
+  RecordingResolver resolver(recording, request, compiled);
+  auto calls =
+      resolver.ResolveCalls(task, configs.empty() ? FirstConfigs(recording.tunings) : configs);
+  if (auto* failure = std::get_if<Outcome>(&calls)) return std::move(*failure);
+  return std::get<CallPlans>(calls).Checks();
+}
+
+}  // namespace warpsmith

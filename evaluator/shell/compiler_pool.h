@@ -1,0 +1,91 @@
+// Compiler children: hostile text goes in, checked evidence comes out. Each child has a deadline a
+// request, is replaced when it is killed or has served its uses, and belongs to one thread.
+//
+// No candidate is blamed for what the machine lacks: after a failure that could be the machine's,
+// and after the first one of any kind, a candidate that is right must compile in a fresh child.
+// Where it does not, the outcome is infrastructure and says what to do.
+#pragma once
+
+#include <atomic>
+#include <filesystem>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "common/runtime/bounded_queue.h"
+#include "common/runtime/files.h"
+#include "common/runtime/subprocess.h"
+#include "evaluator/shell/compile_cache.h"
+#include "evaluator/shell/process_evaluator.h"
+
+namespace warpsmith {
+
+struct CompileOrder {
+  std::string text;
+  DeviceKind device_kind = DeviceKind::kHost;
+  std::string architecture;
+  std::string toolkit;                        // with its version: part of the cache's key
+  bool fresh = false;                         // never from the cache: a confirmation
+  CandidateForm form = CandidateForm::kPlan;  // With kModelNew, the text holds extensions.
+  std::optional<TritonKernel> triton;         // If set, it is compiled in place of the text.
+};
+
+struct CompileDone {
+  SharedCompileResult result;
+  double ms = 0;  // 0: it was in the cache
+};
+
+class CompilerPool {
+ public:
+  struct Options {
+    int compilers = 1;
+    std::filesystem::path program;
+    std::filesystem::path log_directory;
+    std::filesystem::path scratch_directory;
+    std::filesystem::path cache_directory;  // empty: nothing that was compiled outlives the pool
+    std::vector<int> cores;                 // empty: inherited
+    EvaluationLimits limits;
+  };
+
+  // An error: no folder for scratch, or the compiler cannot be read.
+  static Result<std::unique_ptr<CompilerPool>> Start(Options options);
+  // Ends the children; what waits is done with Infrastructure(worker_lost).
+  ~CompilerPool();
+
+  // `done` is called once, on a compiler's thread. Thread-safe; blocks only when tens of thousands
+  // wait.
+  void Submit(CompileOrder order, std::function<void(CompileDone)> done);
+
+  std::vector<int> ChildPids() const;
+
+ private:
+  struct Item {
+    CompileOrder order;
+    std::function<void(CompileDone)> done;
+  };
+  class Compiler;
+
+  explicit CompilerPool(Options options);
+  std::string KeyOf(const CompileOrder& order) const;
+  CompileDone Serve(Compiler& compiler, const CompileOrder& order);
+  SharedCompileResult Compile(Compiler& compiler, const CompileOrder& order);
+  // What stands in the way of a candidate that is right; nothing: the machine is sound.
+  std::optional<Infrastructure> FindFault(Compiler& compiler, const CompileOrder& like);
+
+  Options options_;
+  std::string identity_;  // of the compiler
+  TempDirectory own_scratch_;
+  std::filesystem::path scratch_;
+  CompileCache cache_;
+  BoundedQueue<Item> queue_;
+  std::atomic<bool> stopping_ = false;
+  std::atomic<bool> answered_ = false;  // a child of this pool has given a valid answer
+  std::atomic<bool> sound_ = false;     // something has compiled
+  std::vector<std::unique_ptr<Compiler>> compilers_;
+  std::vector<std::jthread> threads_;
+};
+
+}  // namespace warpsmith

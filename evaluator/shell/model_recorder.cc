@@ -1,0 +1,150 @@
+#include "evaluator/shell/model_recorder.h"
+
+#include <sys/socket.h>
+#include <sys/time.h>
+
+#include <cerrno>
+#include <chrono>
+#include <string_view>
+#include <utility>
+
+#include "common/base/parse.h"
+#include "common/model/triton_source.h"
+#include "common/runtime/files.h"
+#include "common/wire/json.h"
+#include "evaluator/shell/recorder_output.h"
+#include "evaluator/source/form.h"
+
+namespace warpsmith {
+namespace {
+
+// This bounds what is not the solution's: entering the sandbox, building the problem, and exiting.
+constexpr std::chrono::seconds kModelSetUpLimit{60};
+constexpr size_t kMaxModelErrorBytes = 8192;
+
+Outcome ModelRecorderFailure(const std::string& why) {
+  return Infrastructure{InfrastructureKind::kInternal, "the recorder of a ModelNew failed: " + why};
+}
+
+// A failure shows on the status socket.
+void SendModelRequest(int socket, std::string_view line) {
+  const timeval limit{.tv_sec = kModelSetUpLimit.count(), .tv_usec = 0};
+  ::setsockopt(socket, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit);
+  while (!line.empty()) {
+    const ssize_t sent = ::send(socket, line.data(), line.size(), MSG_NOSIGNAL);
+    if (sent < 0 && errno != EINTR) return;
+    if (sent > 0) line.remove_prefix(static_cast<size_t>(sent));
+  }
+}
+
+// Returns an outcome unless the process is about to execute the solution.
+std::optional<Outcome> AwaitModelStart(const ForkedProcess& process) {
+  const std::optional<std::string> packet = ReceivePacket(process.status.get(), kModelSetUpLimit);
+  if (packet == "started") return std::nullopt;
+  if (!packet) return ModelRecorderFailure("it did not build the task's problem within a minute");
+  if (packet->empty()) return ModelRecorderFailure("the fork server ended");
+  const std::string detail = packet->substr(packet->find(' ') + 1);
+  if (!packet->starts_with("problem ")) return ModelRecorderFailure(detail);
+  return Infrastructure{InfrastructureKind::kBadTask,
+                        "the task's problem cannot be built: " + detail};
+}
+
+Outcome ModelProcessDeath(const ForkedProcess& process) {
+  constexpr std::string_view kPrefix = "exit ";
+  ::shutdown(process.status.get(), SHUT_WR);
+  const std::string packet = ReceivePacket(process.status.get(), kModelSetUpLimit).value_or("");
+  const auto code =
+      packet.starts_with(kPrefix) ? ParseWhole<int>(packet.substr(kPrefix.size())) : std::nullopt;
+  if (!code) return ModelRecorderFailure("the fork server ended");
+  return RecorderDeath(*code < 0 ? ExitReport{.status = -1, .signal = -*code}
+                                 : ExitReport{.status = *code});
+}
+
+// Returns the member's text if the line is an object with just this string. The check before
+// parsing keeps an untrusted line from building a large tree.
+std::optional<std::string> OnlyMember(std::string_view line, const std::string& name) {
+  const std::string prefix = "{\"" + name + "\": ";
+  if (!line.starts_with(prefix + '"') || !line.ends_with('}')) return std::nullopt;
+  const Json text =
+      Json::parse(line.substr(prefix.size(), line.size() - prefix.size() - 1), nullptr, false);
+  if (!text.is_string()) return std::nullopt;
+  return text.get<std::string>();
+}
+
+}  // namespace
+
+class ModelRecorders::ModelRecorder : public Recorder {
+ public:
+  ModelRecorder(ModelRecorders& owner, SharedTask task, std::string solution,
+                std::shared_ptr<const CompiledCandidate> compiled)
+      : owner_(owner),
+        task_(std::move(task)),
+        solution_(std::move(solution)),
+        compiled_(std::move(compiled)) {}
+
+  RecordResult Record(const RecordRequest& request) override {
+    auto line = owner_.Run(*task_, solution_, request, &compiled_->host_code);
+    if (auto* outcome = std::get_if<Outcome>(&line)) return std::move(*outcome);
+    return RecordingFromLine(std::get<std::string>(line));
+  }
+
+ private:
+  ModelRecorders& owner_;
+  const SharedTask task_;
+  const std::string solution_;
+  const std::shared_ptr<const CompiledCandidate> compiled_;
+};
+
+std::variant<std::string, Outcome> ModelRecorders::ExtensionSources(
+    const Task& task, const std::string& solution, const RecordRequest& first_case) {
+  auto reply = Run(task, solution, first_case, nullptr);
+  const auto* line = std::get_if<std::string>(&reply);
+  if (line == nullptr) return reply;
+  if (auto sources = OnlyMember(*line, "sources")) return std::move(*sources);
+  if (auto error = OnlyMember(*line, "error"); error && error->size() <= kMaxModelErrorBytes)
+    return CompileError{std::move(*error)};
+  return Rejected{"the solution corrupted the recorder's reply"};
+}
+
+std::unique_ptr<Recorder> ModelRecorders::Open(SharedTask task, std::string solution,
+                                               std::shared_ptr<const CompiledCandidate> compiled) {
+  return std::make_unique<ModelRecorder>(*this, std::move(task), std::move(solution),
+                                         std::move(compiled));
+}
+
+std::variant<std::string, Outcome> ModelRecorders::Run(const Task& task,
+                                                       const std::string& solution,
+                                                       const RecordRequest& request,
+                                                       const std::string* library) {
+  const bool function = FormOf(solution) == CandidateForm::kPythonFunction;
+  if (!task.problem && !function)
+    return Rejected{
+        "this task was not imported from a KernelBench problem, so it takes no ModelNew: write a "
+        "launcher, a launch plan or a Python function `solve`, or import the problem with "
+        "`warpsmith import kernelbench`"};
+  const Result<TempDirectory> folder = TempDirectory::Make("warpsmith-model");
+  if (!folder) return Infrastructure{InfrastructureKind::kDisk, folder.error().message};
+  if (library != nullptr) {
+    const Status written =
+        WriteFileAtomically(folder->path() / "extensions.so", *library, Sync::kNo);
+    if (!written) return Infrastructure{InfrastructureKind::kDisk, written.error().message};
+  }
+  const Result<ForkedProcess> process = server_.Fork(folder->path(), UsesTriton(solution));
+  if (!process) return ModelRecorderFailure(process.error().message);
+
+  Json message = {
+      {"solution", solution}, {"request", ToJson(request)}, {"compiled", library != nullptr}};
+  if (!function) {
+    message["problem"] = task.problem->source;
+    message["binding"] = task.problem->binding;
+  }
+  SendModelRequest(process->data.get(),
+                   message.dump(-1, ' ', true, Json::error_handler_t::replace) + "\n");
+  if (auto failure = AwaitModelStart(*process)) return std::move(*failure);
+  auto line = ReadRecorderLine(process->data.get(), limit_);
+  if (const auto* text = std::get_if<std::string>(&line); text != nullptr && text->empty())
+    return ModelProcessDeath(*process);
+  return line;
+}
+
+}  // namespace warpsmith

@@ -1,0 +1,340 @@
+#include "evaluator/shell/process_evaluator.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <future>
+#include <iterator>
+#include <system_error>
+
+#include "common/base/check.h"
+#include "common/base/random.h"
+#include "common/model/device_kind.h"
+#include "common/runtime/files.h"
+#include "common/runtime/install.h"
+#include "common/runtime/log.h"
+#include "common/runtime/sha256.h"
+#include "common/runtime/triton_installation.h"
+#include "common/suite/library_step.h"
+#include "evaluator/judgement/accepted_sizes.h"
+#include "evaluator/judgement/evaluation.h"
+#include "evaluator/judgement/nearby_case.h"
+#include "evaluator/shell/baseline_builder.h"
+#include "evaluator/shell/candidate_preparer.h"
+#include "evaluator/shell/compiled.h"
+#include "evaluator/shell/cores.h"
+#include "evaluator/shell/gpu_presence.h"
+#include "evaluator/shell/lane.h"
+
+namespace warpsmith {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr int kMostCompilers = 8;
+
+// How many devices of a kind to try, without calling a driver here: its device nodes, or what the
+// user left visible. The oracles tell which of them work.
+int CountDevices(const DeviceNodes& kind) {
+  const std::string prefix = kind.prefix;
+  if (prefix.empty()) return 1;
+  int nodes = 0;
+  std::error_code ignored;
+  for (const auto& entry : fs::directory_iterator("/dev", ignored)) {
+    std::string name = entry.path().filename().string();
+    bool numbered = name.size() > prefix.size() && name.starts_with(prefix) &&
+                    std::all_of(name.begin() + static_cast<std::ptrdiff_t>(prefix.size()),
+                                name.end(), [](unsigned char c) { return std::isdigit(c) != 0; });
+    if (numbered) ++nodes;
+  }
+  const char* visible = std::getenv(kind.visible);
+  if (!visible || nodes == 0) return nodes;
+  std::string list = visible;
+  if (list.empty() || list == "-1") return 0;
+  return static_cast<int>(std::count(list.begin(), list.end(), ',')) + 1;
+}
+
+// Returns why GPUs without device nodes are unusable, unless the user has hidden all GPUs.
+std::string MissingNodesProblem(const DeviceNodes& kind) {
+  const char* visible = std::getenv(kind.visible);
+  if (visible != nullptr && (*visible == '\0' || std::string_view(visible) == "-1")) return "";
+  return HiddenGpuProblem();
+}
+
+}  // namespace
+
+bool HasGpus() {
+  const DeviceNodes& nodes = TraitsOf(DeviceKind::kCuda).nodes;
+  return CountDevices(nodes) > 0 || !MissingNodesProblem(nodes).empty();
+}
+
+std::vector<int> UnreservedDevices(int count, const std::vector<int>& reserved) {
+  std::vector<int> all, free;
+  for (int index = 0; index < count; ++index) {
+    all.push_back(index);
+    if (std::ranges::find(reserved, index) == reserved.end()) free.push_back(index);
+  }
+  return free.empty() ? all : free;
+}
+
+ChildPrograms ChildPrograms::Installed() {
+  fs::path folder = ProgramDirectory();
+  return {folder / "warpsmith-compiler", folder / "warpsmith-oracle", folder / "warpsmith-runner",
+          folder / "warpsmith-recorder"};
+}
+
+struct ProcessEvaluator::Impl {
+  Options options;
+  std::vector<DeviceFacts> devices;
+  std::vector<std::string> unusable_gpus;
+  std::unique_ptr<CandidatePreparer> preparer;  // It outlives the lanes, which use its recorders.
+  std::vector<std::unique_ptr<Lane>> lanes;
+  std::unique_ptr<BaselineBuilder> builder;
+  const uint64_t secret = SecretSeed();
+
+  // Starts the lanes of one kind; those that cannot work are left out. The reason of the last one.
+  std::string StartLanes(DeviceKind kind, int count, const std::vector<int>& cores) {
+    std::vector<std::unique_ptr<Lane>> started;
+    for (const int index : UnreservedDevices(count, options.reserved_gpus)) {
+      started.push_back(std::make_unique<Lane>(LaneOptions{.kind = kind,
+                                                           .index = index,
+                                                           .programs = options.programs,
+                                                           .limits = options.limits,
+                                                           .log_directory = options.log_directory,
+                                                           .cores = cores,
+                                                           .clock_lock = options.clock_lock,
+                                                           .baselines = options.baselines}));
+    }
+    const auto& triton = InstalledTriton();  // The oracles start meanwhile.
+    std::string why;
+    for (auto& lane : started) {
+      Result<DeviceFacts> facts = lane->Ready();
+      if (facts) {
+        facts->triton = triton ? triton->version : "";
+        LogInfo("device", {{"kind", ToString(facts->kind)},
+                           {"index", facts->index},
+                           {"name", facts->name},
+                           {"architecture", facts->architecture},
+                           {"triton", triton ? triton->version : triton.error().message}});
+        devices.push_back(*std::move(facts));
+        lanes.push_back(std::move(lane));
+      } else {
+        why = facts.error().message;
+        LogWarn("no_device", {{"kind", ToString(kind)}, {"why", why}});
+        if (kind == DeviceKind::kCuda) unusable_gpus.push_back(why);
+      }
+    }
+    return why;
+  }
+};
+
+ProcessEvaluator::ProcessEvaluator(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
+
+Result<std::unique_ptr<ProcessEvaluator>> ProcessEvaluator::Start(Options options) {
+  const auto words = RealDeviceWords();
+  if (std::find(words.begin(), words.end(), options.device) == words.end()) {
+    return Fail(ErrorCode::kInvalidInput, fmt::format("no device '{}': write one of {}",
+                                                      options.device, fmt::join(words, ", ")));
+  }
+  for (const fs::path& program :
+       {options.programs.compiler, options.programs.oracle, options.programs.runner}) {
+    std::error_code ignored;
+    if (!fs::exists(program, ignored)) {
+      return Fail(ErrorCode::kMissing,
+                  "no program " + program.string() + ": build or install all of Warpsmith");
+    }
+  }
+  if (!options.baselines.empty()) {
+    std::error_code ignored;
+    options.baselines = fs::absolute(options.baselines, ignored);
+    if (!fs::is_directory(options.baselines, ignored))
+      return Fail(ErrorCode::kInvalidInput,
+                  "no folder " + options.baselines.string() +
+                      " of compiled references: make it with tools/baselines, or name none");
+  }
+  if (!options.log_directory.empty()) RETURN_IF_ERROR(MakeDirectories(options.log_directory));
+
+  auto impl = std::make_unique<Impl>();
+  impl->options = options;
+  CorePlan cores = SplitCores(AllowedCores());
+  // All devices of the best kind that works here.
+  std::string why;
+  bool cores_owned = false;
+  for (const DeviceTraits& traits : AllDeviceTraits()) {
+    if (!impl->lanes.empty()) break;
+    if (traits.modelled) continue;
+    if (options.device != "auto" && options.device != ToString(traits.kind)) continue;
+    cores_owned = traits.shares_host_cores;
+    const int count = CountDevices(traits.nodes);
+    why = count == 0 ? fmt::format("this machine has no {}", traits.noun)
+                     : fmt::format("no {} device: {}", ToString(traits.kind),
+                                   impl->StartLanes(traits.kind, count,
+                                                    cores_owned ? cores.lane : std::vector<int>{}));
+    if (const std::string hidden = count == 0 ? MissingNodesProblem(traits.nodes) : "";
+        !hidden.empty()) {
+      why = hidden;
+      LogWarn("no_device", {{"kind", ToString(traits.kind)}, {"why", why}});
+      impl->unusable_gpus.push_back(why);
+    }
+  }
+  if (impl->lanes.empty()) return Fail(ErrorCode::kMissing, why);
+
+  const std::vector<int> others = cores_owned ? cores.rest : AllowedCores();
+  int compilers = options.compilers > 0
+                      ? options.compilers
+                      : std::clamp(static_cast<int>(others.size()), 1, kMostCompilers);
+  const CompilerPool::Options pool{.compilers = compilers,
+                                   .program = options.programs.compiler,
+                                   .log_directory = options.log_directory,
+                                   .scratch_directory = options.scratch_directory,
+                                   .cache_directory = options.cache_directory,
+                                   .cores = cores_owned ? cores.rest : std::vector<int>{},
+                                   .limits = options.limits};
+  ASSIGN_OR_RETURN(impl->preparer, CandidatePreparer::Start(pool, options.programs.recorder));
+  impl->builder = std::make_unique<BaselineBuilder>(
+      BaselineBuilder::Options{.folder = options.baselines,
+                               .builders = options.baseline_builders,
+                               .oracle = options.programs.oracle,
+                               .cores = cores_owned ? cores.rest : std::vector<int>{}});
+  return std::unique_ptr<ProcessEvaluator>(new ProcessEvaluator(std::move(impl)));
+}
+
+// The preparer's threads submit to the lanes, so they must end first.
+ProcessEvaluator::~ProcessEvaluator() { impl_->preparer->Stop(); }
+
+std::vector<DeviceFacts> ProcessEvaluator::Devices() const { return impl_->devices; }
+
+const std::vector<std::string>& ProcessEvaluator::UnusableGpus() const {
+  return impl_->unusable_gpus;
+}
+
+std::vector<int> ProcessEvaluator::ChildPids() const {
+  std::vector<int> pids = impl_->preparer->compilers().ChildPids();
+  for (const auto& lane : impl_->lanes) {
+    std::vector<int> of_lane = lane->ChildPids();
+    pids.insert(pids.end(), of_lane.begin(), of_lane.end());
+  }
+  return pids;
+}
+
+Outcome ProcessEvaluator::TryCompiler(int device_index) {
+  const DeviceFacts& device = impl_->devices.at(static_cast<size_t>(device_index));
+  std::promise<Outcome> ended;
+  impl_->preparer->compilers().Submit({.text = kControlCandidate,
+                                       .device_kind = device.kind,
+                                       .architecture = device.architecture,
+                                       .toolkit = device.toolkit},
+                                      [&](CompileDone done) {
+                                        const auto* outcome = std::get_if<Outcome>(&done.result);
+                                        ended.set_value(outcome ? *outcome : Outcome(Correct{}));
+                                      });
+  return ended.get_future().get();
+}
+
+void ProcessEvaluator::PrepareBaseline(SharedTask task, int device_index,
+                                       const std::vector<std::string>& baselines, bool holdout,
+                                       const std::function<void(Status)>& done) {
+  impl_->builder->Prepare(*task, impl_->devices.at(static_cast<size_t>(device_index)), baselines,
+                          holdout, done);
+}
+
+void ProcessEvaluator::Submit(EvaluationOrder order, std::function<void(Evaluation)> done) {
+  CHECK(order.device_index >= 0 && static_cast<size_t>(order.device_index) < impl_->devices.size(),
+        "an order names one of the evaluator's lanes");
+  const auto index = static_cast<size_t>(order.device_index);
+  const DeviceFacts& device = impl_->devices[index];
+  Lane* lane = impl_->lanes[index].get();
+  Evaluation record{.candidate_hash = Sha256Hex(order.candidate),
+                    .task = order.task->id,
+                    .device = device,
+                    .depth = order.depth,
+                    .seed = order.seed};
+  if (record.seed == 0) record.seed = EvaluationSeed(impl_->secret, SecretSeed());
+  PrepareOrder prepare{
+      .text = std::move(order.candidate),
+      .task = order.task,
+      .device = device,
+      .cases = PlanEvaluation(*order.task, device.kind, order.depth, order.holdout).verify,
+      .seed = order.compile_only ? std::nullopt : std::optional(record.seed),
+      .fresh = order.depth == Depth::kConfirm};
+  const size_t log_bytes = impl_->options.limits.log_bytes;
+  auto compiled = [lane, &device, builder = impl_->builder.get(), log_bytes,
+                   record = std::move(record), task = std::move(order.task),
+                   failed_on = std::move(order.failed_on), profile = order.profile,
+                   compile_only = order.compile_only, look = std::move(order.look),
+                   baselines = std::move(order.baselines), holdout = order.holdout,
+                   extra = order.extra, done = std::move(done)](PreparedCandidate result) mutable {
+    record.form = result.form;
+    const bool resized = result.resized_task != nullptr;
+    if (resized) task = std::move(result.resized_task);
+    record.stages.push_back({Stage::kCompile, result.ms});
+    if (auto* outcome = std::get_if<Outcome>(&result.result)) {
+      if (auto* error = std::get_if<CompileError>(outcome)) record.log = error->log;
+      record.outcome = std::move(*outcome);
+      return done(std::move(record));
+    }
+    auto candidate = std::get<std::shared_ptr<const CompiledCandidate>>(result.result);
+    record.kernels = candidate->kernels;
+    std::ranges::move(result.recorded.triton_kernels, std::back_inserter(record.kernels));
+    const bool tf32_is_suspect = result.recorded.uses_tf32 && task->precision != Precision::kTf32;
+    record.operators = std::move(result.recorded.operators);
+    record.ops = LibraryOps(candidate->plan);
+    record.log = candidate->log;
+    if (!result.recorded.output.empty())
+      record.log =
+          CutLog(record.log + (record.log.empty() ? "" : "\n") + result.recorded.output, log_bytes);
+    const std::optional<Outcome>& failure = result.recorded.failure;
+    // The oracle reports a candidate's own failure, together with the case that caused it.
+    if (compile_only || (failure && IsInfrastructure(*failure))) {
+      record.outcome = failure.value_or(Correct{});
+      return done(std::move(record));
+    }
+    record.other_sizes = HasOtherSizes(*task, record.device.kind);
+    const Depth depth = record.depth;
+    const uint64_t seed = record.seed;
+    auto judging = std::make_shared<LaneOrder>(LaneOrder{
+        .task = std::move(task),
+        .compiled = std::move(candidate),
+        .depth = depth,
+        .seed = seed,
+        .failed_on = std::move(failed_on),
+        .profile = profile,
+        .look = std::move(look),
+        .baselines = std::move(baselines),
+        .holdout = holdout,
+        .extra = extra,
+        .recorded = std::move(result.recorded.cases),
+        .recorder = std::move(result.recorder),
+        .done = [log_bytes, resized, tf32_is_suspect, record = std::move(record),
+                 done = std::move(done)](EvaluateReply reply, std::optional<GpuState> gpu) mutable {
+          record.outcome = std::move(reply.outcome);
+          // A candidate's choice of sizes must not fail a whole run.
+          if (const auto* trouble = std::get_if<Infrastructure>(&record.outcome);
+              resized && trouble != nullptr && trouble->kind == InfrastructureKind::kBadTask)
+            record.outcome = RefusedSizes("at others, " + trouble->detail);
+          record.verified = reply.verified;
+          record.operator_time_share = reply.operator_time_share;
+          record.kernel_share = reply.kernel_share;
+          record.failed_on = std::move(reply.failed_on);
+          record.profile = std::move(reply.profile);
+          record.tuned = std::move(reply.tuned);
+          CompleteTritonRecord(record, tf32_is_suspect);
+          if (gpu && gpu->hold != ClockHold::kUnverified)
+            record.device.clock_mode = ClockMode::kLocked;
+          record.gpu = std::move(gpu);
+          record.stages.insert(record.stages.end(), reply.stages.begin(), reply.stages.end());
+          record.log = CutLog(record.log + reply.log, log_bytes);
+          done(std::move(record));
+        }});
+    if (!resized || failure || judging->baselines.empty()) return lane->Submit(std::move(*judging));
+    // The new train case needs its own packages. The oracle lists those that it lacks as missing.
+    builder->Prepare(*judging->task, device, judging->baselines,
+                     judging->holdout || judging->depth >= Depth::kMeasure,
+                     [lane, judging](const Status&) { lane->Submit(std::move(*judging)); });
+  };
+  impl_->preparer->Submit(std::move(prepare), std::move(compiled));
+}
+
+}  // namespace warpsmith

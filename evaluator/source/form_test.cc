@@ -1,0 +1,61 @@
+#include "evaluator/source/form.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "common/model/triton_source.h"
+
+namespace warpsmith {
+namespace {
+
+using ::testing::HasSubstr;
+
+TEST(FormOf, PrefersAPlanComment) {
+  EXPECT_EQ(FormOf("/* warpsmith\nlaunches: [\n*/ void f() { k<<<1, 1>>>(); }"),
+            CandidateForm::kPlan);
+}
+
+TEST(FormOf, TreatsDeviceCodeWithoutALaunchAsAPlan) {
+  for (const char* source : {"", "/* warpsmth\nlaunches: */ __global__ void k() {}",
+                             "// k<<<1, 1>>>()\n__global__ void solve(float* x) {}",
+                             "class ModelNew {};", "/* warpsmith"})
+    EXPECT_EQ(FormOf(source), CandidateForm::kPlan) << source;
+}
+
+TEST(FormOf, RecognizesLaunchers) {
+  for (const char* source :
+       {"void f() { k<<<1, 1>>>(); }", "void f() { k << <1, 1 >> >(); }",
+        "#define RUN(k) k<<<1, 1>>>()", "void f() { cudaLaunchKernel(k, 1, 1, 0, 0, 0); }",
+        "extern \"C\" void solve(float* x) {}"})
+    EXPECT_EQ(FormOf(source), CandidateForm::kLauncher) << source;
+}
+
+TEST(FormOf, RecognizesModelNew) {
+  for (const char* source :
+       {"import torch\nsrc = 'k<<<1, 1>>>()'\nclass ModelNew(nn.Module):\n  pass",
+        "\xef\xbb\xbf"
+        "class ModelNew:\r\n  pass",
+        "# file: model_new.py\nModelNew = Fused",
+        "import triton\n'__global__'\nclass ModelNew(M):"})
+    EXPECT_EQ(FormOf(source), CandidateForm::kModelNew) << source;
+}
+
+TEST(FormOf, RecognizesTriton) {
+  EXPECT_EQ(FormOf("import torch\n\n@triton.jit\ndef k(): pass\nclass ModelNew(M):"),
+            CandidateForm::kModelNew);
+  EXPECT_EQ(FormOf("import triton\ndef solve(x, y): pass"), CandidateForm::kPythonFunction);
+  for (const char* source : {"import torch, triton", "  @triton.jit\n'__global__'",
+                             "from triton import jit\n'__global__'"})
+    EXPECT_TRUE(UsesTriton(source)) << source;
+  for (const char* source : {"import triton\n'__global__'", "import torch  # no triton", ""})
+    EXPECT_FALSE(UsesTriton(source)) << source;
+}
+
+TEST(FormOf, RejectsOtherPython) {
+  EXPECT_THAT(FormOf("import triton.language as tl").error().message, HasSubstr("`solve`"));
+  EXPECT_THAT(FormOf("import torch\nclass Model(nn.Module):").error().message,
+              HasSubstr("no class ModelNew"));
+}
+
+}  // namespace
+}  // namespace warpsmith
