@@ -59,8 +59,11 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
     COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/served_model/test_hosted.py)
   add_test(NAME ServedModel.Archive
     COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/served_model/test_archive.py)
-  set_tests_properties(ServedModel.HostedProviders ServedModel.Archive PROPERTIES LABELS integration TIMEOUT 300
-    ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/support;PYTHONDONTWRITEBYTECODE=1")
+  add_test(NAME ServedModel.PythonBuildsTheSamePrompts
+    COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/served_model/test_same_prompts.py)
+  set_tests_properties(ServedModel.HostedProviders ServedModel.Archive ServedModel.PythonBuildsTheSamePrompts PROPERTIES
+    LABELS integration TIMEOUT 300
+    ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${PROJECT_SOURCE_DIR}/python/src:${PROJECT_SOURCE_DIR}/tests/support;PYTHONDONTWRITEBYTECODE=1")
 endif()
 
 if(WARPSMITH_TORCH AND TARGET warpsmith)

@@ -20,8 +20,8 @@ PACKAGES = {"warpsmith": "python/src/warpsmith", "warpsmith_engine": "engine/war
 # without a row may import nothing from either package. The rows themselves must form no cycle.
 ARROWS: dict[str, Arrows] = {
     "warpsmith": {
-        # The PyTorch side never imports the client, because the programs run a copy of it that
-        # lacks the client's dependencies.
+        # On the PyTorch side, only the optimizer imports the client. The rest runs in a Python that
+        # has only PyTorch.
         "importer": ["installation", "plans"],
         "graphs": ["importer", "plans"],
         "recorder": ["importer", "plans.solve"],
@@ -29,7 +29,10 @@ ARROWS: dict[str, Arrows] = {
         "backend": ["execution", "graphs", "importer", "installation"],
         "dropin": ["backend", "execution"],
         "compile_backend": ["backend", "optimizer"],
-        "optimizer": ["backend", "dropin", "execution", "importer", "installation", "plans"],
+        "optimizer": [
+            *("backend", "dropin", "execution", "importer", "installation", "plans"),
+            *("client", "errors"),
+        ],
         "kernels": ["execution", "installation", "plans"],
         "compiler_options": ["execution.compiler_options"],
         # The client uses the PyTorch side only to lower a suite's Python references.

@@ -103,6 +103,18 @@ def _run_files(file: SuiteText) -> dict[str, Any]:
     return {"file": text, "files": files}
 
 
+def retried(request: Callable[[], Any], patience_s: float, wait: Callable[[], None]) -> Any:
+    """Repeats an idempotent request while the cluster is unavailable, for at most `patience_s`."""
+    patience_ends = time.monotonic() + patience_s
+    while True:
+        try:
+            return request()
+        except Unavailable:
+            if time.monotonic() >= patience_ends:
+                raise
+            wait()
+
+
 class Client:
     """Thread-safe. `url` and `token` come from WARPSMITH_URL and WARPSMITH_TOKEN where they are not given, and from
     the `warpsmith up` that was started in this folder."""
@@ -182,7 +194,10 @@ class Client:
             raise Unavailable(f"no answer from the gateway ({error}): is `warpsmith up` running?") from error
         if response.is_error:
             raise error_of(response.status_code, response.content)
-        return response.json()
+        try:
+            return response.json()
+        except ValueError:
+            raise error_of(response.status_code, response.content) from None
 
     def _post_by_digest(self, path: str, short: dict[str, Any], whole: dict[str, Any], **arguments: Any) -> Any:
         """Posts the body that names a digest, and the whole one only if the gateway lacks that digest."""
@@ -248,14 +263,8 @@ class Client:
         is asked for again: there is one run, however often it is sent."""
         body, headers = _run_files(file), {"Idempotency-Key": uuid.uuid4().hex}
         short = {"file": body["file"], "files_digest": files_digest(body["files"])} if body.get("files") else body
-        patience_ends = time.monotonic() + self._patience_s
-        while True:
-            try:
-                return int(self._post_by_digest("/v1/runs", short, body, headers=headers)["run"])
-            except Unavailable:
-                if time.monotonic() > patience_ends:
-                    raise
-                time.sleep(1)
+        submit = functools.partial(self._post_by_digest, "/v1/runs", short, body, headers=headers)
+        return int(retried(submit, self._patience_s, lambda: time.sleep(1))["run"])
 
     def run(self, run: int) -> dict[str, Any]:
         """How far it is, and why it waits."""

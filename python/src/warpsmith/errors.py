@@ -15,9 +15,9 @@ class NoGateway(WarpsmithError):
 class Refused(WarpsmithError):
     """The request is wrong, or not allowed: sent again it would be refused again."""
 
-    def __init__(self, status: int, detail: str) -> None:
-        super().__init__(detail)
-        self.status = status
+    def __init__(self, status: int, detail: str, title: str = "") -> None:
+        super().__init__(f"{title}: {detail}" if title else detail)
+        self.status, self.detail = status, detail
 
 
 class Unavailable(WarpsmithError):
@@ -28,7 +28,7 @@ def error_of(status: int, body: bytes) -> WarpsmithError:
     """The error that an answer tells of (RFC 9457)."""
     try:
         problem = json.loads(body)
-        detail = f"{problem['title']}: {problem['detail']}"
+        refusal = Refused(status, problem["detail"], problem["title"])
     except (ValueError, KeyError, TypeError):
-        detail = f"the gateway answered {status}: {body[:200]!r}; check that this is a gateway's address"
-    return Unavailable(detail) if status in (429, 502, 503, 504) else Refused(status, detail)
+        refusal = Refused(status, f"the gateway answered {status}: {body[:200]!r}; check that this is a gateway's address")
+    return Unavailable(str(refusal)) if status in (429, 502, 503, 504) else refusal

@@ -66,7 +66,7 @@ def prompt_of(task: Mapping[str, Any], device: Mapping[str, Any],
         raise ValueError("the gateway is too old to take launchers; upgrade it, or ask for a plan")
     cuda = device["kind"] == "cuda"
     tries = [{"turn": turn, "candidate": candidate, "lost": "", "note": "", "cut_off": False,
-              "evaluation": evaluation, "told": told(evaluation),
+              "evaluation": evaluation, "told": evaluation.get("describe") or told(evaluation),
               "advice": evaluation.get("advice", "")} for turn, (candidate, evaluation) in enumerate(attempts, 1)]
     right = [one for one in tries if "correct" in one["evaluation"]["outcome"]]
     data = {"task": {**task, "cases": task["cuda_cases" if cuda else "host_cases"]}, "device": device, "form": form,

@@ -4,25 +4,33 @@ from __future__ import annotations
 
 import collections
 import contextlib
+import functools
 import json
-import os
 import time
+import uuid
+import weakref
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from warpsmith.optimizer.gateway import Gateway, Invalid
+from warpsmith.client import Client, retried
+from warpsmith.errors import Refused, Unavailable
 from warpsmith.optimizer.progress import Progress
-from warpsmith.optimizer.workspace import UNAVAILABLE, ProgramFailed, Workspace
+from warpsmith.optimizer.workspace import BAD_INPUT, UNAVAILABLE, ProgramFailed, Workspace
 
 Record = dict[str, Any]
 
-_START_POLL_S = 0.05
+_START_POLL_S, _POLL_S = 0.05, 0.1
+_INVALID_STATUSES = (400, 413, 422)
 _FIRST_CONTACT_S = 5
 _STALL_CHECK_S, _MAX_FAILED_CHECKS = 3, 3
 _ENDED = ("finishing", "complete", "failed", "cancelled")
 # The runners-up are kept too, because screenings are noisy and a kernel may fail a later check.
 _KEPT_RECORDS = 4
+
+
+class _Invalid(Exception):
+    """The gateway rejected the content of a request, such as a task."""
 
 
 @dataclass(frozen=True)
@@ -55,16 +63,50 @@ def _record(evaluation: Record, candidate: str, task: Record) -> Record:
 
 
 class Cluster:
-    """`device` is a kind of device, and `needs` holds further requirements, as in a run file."""
+    """`device` is a kind of device, and `needs` holds further requirements, as in a run file.
+
+    `check` is called in every wait, and raises if the cluster has ended.
+    """
 
     def __init__(
-        self, gateway: Gateway, device: str, progress: Progress, needs: Mapping[str, str]
+        self,
+        url: str,
+        device: str,
+        progress: Progress,
+        needs: Mapping[str, str],
+        check: Callable[[], None] = lambda: None,
     ) -> None:
-        self._gateway, self._progress = gateway, progress
+        self._client, self._url, self._progress, self._check = Client(url), url, progress, check
+        weakref.finalize(self, self._client.close)
         self._placement = {"device": device, **({"needs": dict(needs)} if needs else {})}
 
+    def _wait(self) -> None:
+        self._check()
+        time.sleep(_POLL_S)
+
+    def _request(self, method: str, path: str, body: Any = None, patience_s: float = 60) -> Any:
+        """Retries for `patience_s`, because a server that has died is restarted."""
+        headers = {"Idempotency-Key": uuid.uuid4().hex}
+        send = functools.partial(
+            self._client.request, method, f"/v1/{path}", json=body, headers=headers
+        )
+        try:
+            return retried(send, patience_s, self._wait)
+        except Refused as refusal:
+            if refusal.status in _INVALID_STATUSES:
+                raise _Invalid(refusal.detail) from None
+            text = f"{self._url} refused a request: {refusal.detail}"
+            raise ProgramFailed(text, BAD_INPUT) from None
+        except Unavailable as error:
+            text = f"the cluster at {self._url} does not respond: {error.__cause__ or error}"
+            raise ProgramFailed(text, UNAVAILABLE) from None
+
+    def devices(self) -> list[Record]:
+        workers = self._request("GET", "workers", patience_s=_FIRST_CONTACT_S)
+        return [one for worker in workers for one in worker["devices"]]
+
     def _get(self, path: str) -> Any:
-        return self._gateway.request("GET", path)
+        return self._request("GET", path)
 
     @contextlib.contextmanager
     def _cancelling(self) -> Iterator[list[str]]:
@@ -75,8 +117,8 @@ class Cluster:
         finally:
             with contextlib.suppress(ProgramFailed):
                 for path in paths:
-                    with contextlib.suppress(Invalid):
-                        self._gateway.request("DELETE", path, patience_s=0)
+                    with contextlib.suppress(_Invalid):
+                        self._request("DELETE", path, patience_s=0)
 
     def verify(self, kernels: Sequence[tuple[str, str]]) -> list[Record | str]:
         """Takes pairs of a one-task suite and a source. Returns each record, or why it is wrong."""
@@ -85,11 +127,11 @@ class Cluster:
         with self._cancelling() as pending:
             for index, (suite, source) in enumerate(kernels):
                 try:
-                    [task] = self._gateway.request("POST", "tasks", {"suite": suite})
+                    [task] = self._request("POST", "tasks", {"suite": suite})
                     body = {"suite": suite, "task": task["id"], "candidates": [source]}
                     body |= {"depth": "verify", **self._placement}
-                    accepted = self._gateway.request("POST", "evaluations", body)
-                except Invalid as why:
+                    accepted = self._request("POST", "evaluations", body)
+                except _Invalid as why:
                     results[index] = str(why)
                     continue
                 pending.append(f"evaluations/{accepted['id']}")
@@ -97,7 +139,7 @@ class Cluster:
             for index, task in tasks.items():
                 while not (page := self._get(pending[0]))["ended"]:
                     self._progress.update(f"verifying: {index} of {len(kernels)} kernels")
-                    self._gateway.wait()
+                    self._wait()
                 pending.pop(0)
                 [result] = page["results"]
                 if "correct" in result.get("outcome", {}):
@@ -124,9 +166,9 @@ class Cluster:
             for index, run in enumerate(runs):
                 body = {"file": json.dumps({**run.spec, **self._placement}), "files": run.files}
                 try:
-                    paths[index] = f"runs/{self._gateway.request('POST', 'runs', body)['run']}"
+                    paths[index] = f"runs/{self._request('POST', 'runs', body)['run']}"
                     running.append(paths[index])
-                except Invalid as why:
+                except _Invalid as why:
                     results[index].problem = str(why)
             problems = self._follow(title, running, seconds, outage)
         for index, path in paths.items():
@@ -147,8 +189,8 @@ class Cluster:
             for path in list(running):
                 statuses[path] = status = self._get(path)
                 if status["state"] == "finishing":  # The caller does its own confirmation.
-                    with contextlib.suppress(Invalid):
-                        self._gateway.request("DELETE", path)
+                    with contextlib.suppress(_Invalid):
+                        self._request("DELETE", path)
                 if status["state"] in _ENDED:
                     running.remove(path)
             elapsed = time.monotonic() - start
@@ -166,7 +208,7 @@ class Cluster:
                 if failed_checks == _MAX_FAILED_CHECKS:
                     return {path: why if path in running else "" for path in statuses}
             self._show(title, list(statuses.values()), elapsed, seconds)
-            self._gateway.wait()
+            self._wait()
 
     def _show(
         self, title: str, statuses: Sequence[Any], elapsed: float, seconds: float | None
@@ -226,7 +268,7 @@ def local_cluster(workspace: Workspace, device: str, progress: Progress) -> Iter
             check()
             time.sleep(_START_POLL_S)
         url = (directory / "gateway/address").read_text().strip()
-        yield Cluster(Gateway(url, check=check), device, progress, {})
+        yield Cluster(url, device, progress, {}, check)
 
 
 def own_cluster(url: str, device: str, model: str, progress: Progress) -> Cluster:
@@ -234,10 +276,8 @@ def own_cluster(url: str, device: str, model: str, progress: Progress) -> Cluste
 
     `model` is the name of the GPU that the module runs on. It is empty for the host device.
     """
-    gateway = Gateway(url, os.environ.get("WARPSMITH_TOKEN", ""))
-    workers = gateway.request("GET", "workers", patience_s=_FIRST_CONTACT_S)
-    devices = [one for worker in workers for one in worker["devices"]]
-    if not any(one["kind"] == device and model in ("", one["name"]) for one in devices):
+    cluster = Cluster(url, device, progress, {"model": model} if model else {})
+    if not any(one["kind"] == device and model in ("", one["name"]) for one in cluster.devices()):
         text = f"the cluster at {url} has no worker with the device {model or device}"
         raise ProgramFailed(text, UNAVAILABLE)
-    return Cluster(gateway, device, progress, {"model": model} if model else {})
+    return cluster
