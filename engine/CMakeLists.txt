@@ -20,10 +20,13 @@ if(WARPSMITH_TORCH)
   add_test(NAME Engine.SharesSequencesAmongRanks COMMAND ${pytest} ${tests}/test_train_context_parallel.py)
   add_test(NAME Engine.TrainsOnSeveralRanks COMMAND ${pytest} ${tests}/test_train_ranks.py ${tests}/test_train_hosts.py)
   add_test(NAME Engine.MergesSequencesOnTwoRanks COMMAND ${pytest} ${tests}/test_train_forked_ranks.py)
-  set_tests_properties(Engine.TrainsAndServes Engine.MergesSequencesOnTwoRanks PROPERTIES LABELS integration)
+  add_test(NAME Engine.LaunchesTwoRanksThatGiveTheUpdateOfOne
+    COMMAND ${pytest} ${tests}/test_train_ranks.py::test_two_ranks_give_the_update_of_one)
+  set_tests_properties(Engine.TrainsAndServes Engine.MergesSequencesOnTwoRanks
+    Engine.LaunchesTwoRanksThatGiveTheUpdateOfOne PROPERTIES LABELS integration)
   set_tests_properties(Engine.TrainsOnSeveralRanks Engine.SharesSequencesAmongRanks PROPERTIES LABELS full)
   set_tests_properties(Engine.TrainsAndServes Engine.TrainsOnSeveralRanks Engine.SharesSequencesAmongRanks
-    Engine.MergesSequencesOnTwoRanks PROPERTIES
+    Engine.MergesSequencesOnTwoRanks Engine.LaunchesTwoRanksThatGiveTheUpdateOfOne PROPERTIES
     TIMEOUT 900
     ENVIRONMENT "WARPSMITH_LOSS_LIBRARY=$<TARGET_FILE:warpsmith-loss>;PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR};PYTHONDONTWRITEBYTECODE=1")
 endif()

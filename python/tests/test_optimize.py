@@ -1,4 +1,4 @@
-"""One short optimization by the command. tests/full has the long ones."""
+"""Short optimizations by the command. tests/full has the long ones."""
 
 import json
 import os
@@ -39,12 +39,28 @@ results = [(y := model(x), torch.autograd.grad(y.sum(), model.bias)) for model i
 torch.testing.assert_close(*results)
 assert fast(x[:3]).equal(plain(x[:3]))
 """
+# Timing decides which kernels the module keeps, but the store has them all.
+USE_STORE = """import torch
+from optimized.optimized import Model, ModelNew, get_inputs
+from warpsmith.backend import kernel_calls
+
+plain, kept = Model(512).eval(), ModelNew(512).eval()
+plain.bias.data.normal_()
+kept.load_state_dict(plain.state_dict())
+[x] = get_inputs()
+with torch.no_grad():
+    torch.testing.assert_close(kept(x), plain(x))
+    before = kernel_calls()
+    compiled = torch.compile(plain, backend="warpsmith", options={"keep_slower": True})
+    torch.testing.assert_close(compiled(x), plain(x))
+assert kernel_calls() > before
+"""
 
 
-def test_the_command_writes_a_module_that_matches_the_original(tmp_path):
+def optimize(tmp_path, *flags):
     (tmp_path / "problem.py").write_text(PROBLEM)
     (tmp_path / "tmp").mkdir()
-    flags = ["--device=host", "--evaluations=1", "--no-compile", "--keep-slower", "--json"]
+    flags = ["--device=host", "--evaluations=1", "--json", *flags]
     done = subprocess.run(
         [f"{os.environ['WARPSMITH_BIN']}/warpsmith", "optimize", "problem.py", *flags],
         cwd=tmp_path,
@@ -53,7 +69,18 @@ def test_the_command_writes_a_module_that_matches_the_original(tmp_path):
         text=True,
     )
     assert done.returncode == 0, done.stdout + done.stderr
-    report = json.loads(done.stdout)
+    return json.loads(done.stdout)
+
+
+def test_the_default_mode_stores_kernels_that_run_inside_inductors_code(tmp_path):
+    report = optimize(tmp_path)
+    assert report["correct"] and report["speedup_eager"] > 0 and report["speedup_compile"] > 0
+    environment = {**os.environ, "WARPSMITH_STORE": "store"}
+    subprocess.run([sys.executable, "-c", USE_STORE], cwd=tmp_path, env=environment, check=True)
+
+
+def test_the_command_writes_a_module_that_matches_the_original(tmp_path):
+    report = optimize(tmp_path, "--no-compile", "--keep-slower")
     assert report["correct"] and report["speedup_eager"] > 0 and report["speedup_compile"] is None
     assert (tmp_path / report["kernels"][0]["file"]).read_text().startswith("/* warpsmith")
     assert not list((tmp_path / "tmp").glob("warpsmith*"))
