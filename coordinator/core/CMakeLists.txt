@@ -9,7 +9,7 @@ warpsmith_library(coordinator_core
   DEPS base model scores fmt::fmt)
 warpsmith_test(coordinator_core_test
   SRCS archive_test.cc coordinator_disk_test.cc coordinator_finalists_test.cc coordinator_fleet_test.cc coordinator_learning_test.cc
-       coordinator_limits_test.cc coordinator_operator_test.cc coordinator_parts_test.cc coordinator_restart_test.cc coordinator_retention_test.cc
+       coordinator_limits_test.cc coordinator_operator_test.cc core_parts_test.cc coordinator_restart_test.cc coordinator_retention_test.cc
        coordinator_test.cc coordinator_trust_test.cc coordinator_waits_test.cc cordons_test.cc
        device_model_pins_test.cc
        dispatch_test.cc finalists_test.cc jobs_test.cc language_model_runs_test.cc leaderboard_test.cc learner_test.cc leases_test.cc ledger_test.cc runs_test.cc

@@ -4,12 +4,12 @@
 
 #include "common/base/check.h"
 #include "common/model/weight.h"
-#include "coordinator/core/coordinator_parts.h"
+#include "coordinator/core/core_parts.h"
 
 namespace warpsmith {
 namespace {
 
-void RestoreRuns(CoordinatorParts& parts, Snapshot& snapshot) {
+void RestoreRuns(CoreParts& parts, Snapshot& snapshot) {
   ClusterState& state = parts.state;
   for (RunSnapshot& run : snapshot.runs) {
     const RunId id = run.added.run;
@@ -27,7 +27,7 @@ void RestoreRuns(CoordinatorParts& parts, Snapshot& snapshot) {
   }
 }
 
-void RestoreJobs(CoordinatorParts& parts, Snapshot& snapshot, TimePoint now) {
+void RestoreJobs(CoreParts& parts, Snapshot& snapshot, TimePoint now) {
   ClusterState& state = parts.state;
   std::set<JobId> ended;
   for (const auto& [key, job] : snapshot.evaluation_keys) {
@@ -68,7 +68,7 @@ void RestoreJobs(CoordinatorParts& parts, Snapshot& snapshot, TimePoint now) {
   }
 }
 
-void Perform(CoordinatorParts& parts, TimePoint now, AfterStored&& action) {
+void Perform(CoreParts& parts, TimePoint now, AfterStored&& action) {
   ClusterState& state = parts.state;
   if (auto* effect = std::get_if<Effect>(&action)) {
     parts.outbox.Emit(std::move(*effect));
@@ -130,14 +130,14 @@ struct EventRouter {
     parts.fleet.ForgetOld(now);
   }
 
-  CoordinatorParts& parts;
+  CoreParts& parts;
   TimePoint now;
 };
 
 }  // namespace
 
 Coordinator::Coordinator(CoordinatorSettings settings, Snapshot snapshot, TimePoint now)
-    : parts_(std::make_unique<CoordinatorParts>(std::move(settings), snapshot, now)),
+    : parts_(std::make_unique<CoreParts>(std::move(settings), snapshot, now)),
       state_(parts_->state) {
   parts_->fleet.Restore(snapshot.cordons, now);
   RestoreRuns(*parts_, snapshot);
@@ -149,7 +149,7 @@ Coordinator::~Coordinator() = default;
 Effects Coordinator::Step(TimePoint now, Event event) { return Step(now, std::span(&event, 1)); }
 
 Effects Coordinator::Step(TimePoint now, std::span<Event> events) {
-  CoordinatorParts& parts = *parts_;
+  CoreParts& parts = *parts_;
   parts.state.now = now;
   parts.outbox.Reserve(2 * events.size());  // they are large, and most events bring one or two
   for (Event& event : events) std::visit(EventRouter{parts, now}, event);

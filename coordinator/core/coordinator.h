@@ -40,7 +40,7 @@
 
 namespace warpsmith {
 
-struct CoordinatorParts;
+struct CoreParts;
 
 // Thread-compatible.
 class Coordinator {
@@ -80,7 +80,7 @@ class Coordinator {
   int64_t Demand(TimePoint now, DeviceKind kind) const;
 
  private:
-  std::unique_ptr<CoordinatorParts> parts_;
+  std::unique_ptr<CoreParts> parts_;
   const ClusterState& state_;
 };
 

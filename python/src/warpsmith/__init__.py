@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from warpsmith.optimizer import optimize
     from warpsmith.run_data import Record, records, to_jsonl, to_parquet
     from warpsmith.scoring import score
+    from warpsmith.verifiers import KernelTaskset
 
 __all__ = ["AsyncClient", "Client", "Evaluation", "NoGateway", "Record", "Refused", "Unavailable", "WarpsmithError",
            "candidate_of", "export_kernel", "load_kernel", "optimize", "records", "score",

@@ -1,6 +1,6 @@
 // Each part of the core on its own, without the Coordinator's step around it. The other
 // coordinator_*_test.cc files test how the parts work together.
-#include "coordinator/core/coordinator_parts.h"
+#include "coordinator/core/core_parts.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -67,7 +67,7 @@ class PartTest : public testing::Test {
 
   TimePoint now{};
   uint64_t calls = 0;
-  CoordinatorParts parts{{.max_failures = 2}, Snapshot{.epoch = 1, .cluster = "c"}, now};
+  CoreParts parts{{.max_failures = 2}, Snapshot{.epoch = 1, .cluster = "c"}, now};
   ClusterState& state = parts.state;
   Outbox& outbox = parts.outbox;
 };

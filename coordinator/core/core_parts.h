@@ -8,15 +8,15 @@
 
 namespace warpsmith {
 
-struct CoordinatorParts {
-  CoordinatorParts(CoordinatorSettings settings, const Snapshot& snapshot, TimePoint now)
+struct CoreParts {
+  CoreParts(CoordinatorSettings settings, const Snapshot& snapshot, TimePoint now)
       : state(std::move(settings), snapshot, now),
         notifier(state, outbox, snapshot.cluster),
         client_handler(state, outbox, waits, fleet, retention, notifier, lifecycle, dispatcher,
                        learner_handler, reporter, operator_handler, snapshot.highest.run) {}
   // The parts refer to each other, so the whole can be neither copied nor moved.
-  CoordinatorParts(const CoordinatorParts&) = delete;
-  CoordinatorParts& operator=(const CoordinatorParts&) = delete;
+  CoreParts(const CoreParts&) = delete;
+  CoreParts& operator=(const CoreParts&) = delete;
 
   ClusterState state;
   Outbox outbox{state};
