@@ -70,7 +70,11 @@ class Project:
         done = subprocess.run(
             [sys.executable, "tools/lint", *arguments],
             cwd=self.root,
-            env={"WARPSMITH_VENV": sys.prefix, **os.environ},
+            env={
+                "WARPSMITH_VENV": sys.prefix,
+                **os.environ,
+                "XDG_CACHE_HOME": f"{self.root}/build",
+            },
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             text=True,
@@ -127,7 +131,7 @@ def test_a_unit_that_passed_is_checked_again_only_after_a_change(project: Projec
     project.write("a/use.cc", '#include "a/pointer.h"\n')
     project.exempt("a/pointer.h")
     project.lint(status=0)
-    [listing] = (project.root / "build/release/clang_tidy_cache").glob("*.d")
+    [listing] = (project.root / "build/warpsmith/clang_tidy").glob("*.d")
     listing.unlink()
     project.lint(status=0)
     assert not listing.exists()
