@@ -103,8 +103,8 @@ function(warpsmith_test name)
   if(NOT arg_TIMEOUT)
     set(arg_TIMEOUT 120)
   endif()
-  if(WARPSMITH_SANITIZE MATCHES "address")
-    math(EXPR arg_TIMEOUT "5 * ${arg_TIMEOUT}")  # That build is not optimized.
+  if(WARPSMITH_SANITIZE)
+    math(EXPR arg_TIMEOUT "5 * ${arg_TIMEOUT}")  # Those builds are not optimized.
   endif()
   warpsmith_resolve(deps ${arg_DEPS})
   add_executable(${name} ${arg_SRCS})
