@@ -1,5 +1,6 @@
 """Fixtures that the tests of the training engine and the embedded server share."""
 
+import gc
 from pathlib import Path
 
 import pytest
@@ -25,6 +26,11 @@ _CORPUS = [
 def pytest_configure() -> None:
     """Uses one CPU thread. On a busy machine, OpenMP's spinning slows tiny models several times."""
     torch.set_num_threads(1)
+
+
+def pytest_collection_finish() -> None:
+    """Exempts the imported libraries from garbage collection, as the engine's programs do."""
+    gc.freeze()
 
 
 @pytest.fixture(params=["cpu", "cuda"])

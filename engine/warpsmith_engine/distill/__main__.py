@@ -21,6 +21,7 @@ from warpsmith_engine.distill.sample import Estimates, balanced_tasks, choose_ta
 from warpsmith_engine.distill.shapes import UnsupportedError
 from warpsmith_engine.distill.verdicts import CommandError, Judge
 from warpsmith_engine.errors import InputError
+from warpsmith_engine.imports import uncollected
 
 SUMMARY = "summary.json"
 _VERDICTS = "verdicts.jsonl"
@@ -105,9 +106,10 @@ def distill(options: argparse.Namespace) -> None:
     _write_judged_examples(folder, [one for one in examples if one.task in judged])
 
     # PyTorch is imported late, so that bad input is reported at once.
-    import torch
+    with uncollected():
+        import torch
 
-    from warpsmith_engine.distill.training import CHECKPOINT, Settings, train
+        from warpsmith_engine.distill.training import CHECKPOINT, Settings, train
 
     on_gpu = device == "cuda" and torch.cuda.is_available()
     size = options.width, options.layers, options.steps

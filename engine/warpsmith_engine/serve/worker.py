@@ -13,6 +13,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 
 from warpsmith_engine.errors import InputError
+from warpsmith_engine.imports import uncollected
 from warpsmith_engine.serve.protocol import ApiError, ChatRequest, Json, ServerOptions
 
 if TYPE_CHECKING:
@@ -87,13 +88,14 @@ class Worker:
     def _load(self) -> _Loaded:
         """Returns the codec and the scheduler, and loads them unless an earlier call did."""
         if self._loaded is None:
-            import torch
+            with uncollected():
+                import torch
 
-            from warpsmith_engine.device_lock import using
-            from warpsmith_engine.models import load_model, load_tokenizer, pick_device
-            from warpsmith_engine.serve.chat import ChatCodec
-            from warpsmith_engine.serve.scheduler import Scheduler
-            from warpsmith_engine.serve.weights import unmap_weights
+                from warpsmith_engine.device_lock import using
+                from warpsmith_engine.models import load_model, load_tokenizer, pick_device
+                from warpsmith_engine.serve.chat import ChatCodec
+                from warpsmith_engine.serve.scheduler import Scheduler
+                from warpsmith_engine.serve.weights import unmap_weights
 
             options = self._options
             # By default, half of the cores stay free for the evaluator.

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from warpsmith_engine.errors import InputError
+from warpsmith_engine.imports import uncollected
 from warpsmith_engine.train import hosts, launch
 
 if TYPE_CHECKING:
@@ -95,13 +96,14 @@ def _device(options: argparse.Namespace, rank: int) -> "torch.device":
 
 
 def _run_rank(options: argparse.Namespace, distributed: bool, host: str) -> NoReturn:
-    import torch
+    with uncollected():
+        import torch
 
-    from warpsmith_engine.train.delivery import Read
-    from warpsmith_engine.train.engine import Engine
-    from warpsmith_engine.train.group import Group
-    from warpsmith_engine.train.loss import Loss
-    from warpsmith_engine.train.server import serve
+        from warpsmith_engine.train.delivery import Read
+        from warpsmith_engine.train.engine import Engine
+        from warpsmith_engine.train.group import Group
+        from warpsmith_engine.train.loss import Loss
+        from warpsmith_engine.train.server import serve
 
     torch.set_num_threads(options.threads)
     try:

@@ -6,6 +6,8 @@ import socket
 import sys
 import warnings
 
+from warpsmith._collector import collect_rarely
+
 _DESCRIPTOR = 3
 _MISSING = 3  # This is the exit status that `warpsmith --help` lists for a missing program.
 
@@ -14,6 +16,7 @@ def main() -> int:
     if not importlib.util.find_spec("torch"):
         return _MISSING
     warnings.simplefilter("ignore")
+    collect_rarely()
     from warpsmith.graphs import tracer
 
     with socket.socket(fileno=_DESCRIPTOR).makefile("rw", encoding="utf-8") as stream:

@@ -2,7 +2,9 @@
 
 import sys
 
+from warpsmith._collector import collect_rarely
 from warpsmith.importer.main import main
 
 if __name__ == "__main__":
+    collect_rarely()
     sys.exit(main())

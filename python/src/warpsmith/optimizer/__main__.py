@@ -13,6 +13,7 @@ import sys
 import warnings
 from typing import Any
 
+from warpsmith._collector import collect_rarely
 from warpsmith.optimizer import model_server
 from warpsmith.optimizer.options import Options
 from warpsmith.optimizer.progress import Progress
@@ -94,6 +95,7 @@ def _status_of(error: Exception) -> int:
 
 def main() -> int:
     given = _parse()
+    collect_rarely()
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         if number != signal.SIGHUP or signal.getsignal(number) != signal.SIG_IGN:
             signal.signal(number, signal.default_int_handler)

@@ -7,6 +7,8 @@ import warnings
 from pathlib import Path
 from typing import Any
 
+from warpsmith._collector import collect_rarely
+
 _MISSING = 3  # This is the exit status that `warpsmith --help` lists for a missing program.
 
 
@@ -28,6 +30,7 @@ def _import_torch() -> None:
 def main() -> int:
     if not importlib.util.find_spec("torch"):
         return _MISSING
+    collect_rarely()
     warnings.simplefilter("ignore")
     _import_torch()
     from warpsmith.recorder import server
