@@ -17,7 +17,9 @@ const kSaid = {
 const browser = await launch();
 
 async function until(page, pattern) {
-  await page.waitForFunction((source) => new RegExp(source).test(document.body.innerText), pattern.source);
+  await page.waitForFunction((source) => new RegExp(source).test(document.body.innerText), pattern.source).catch(async (cause) => {
+    throw new Error(`the page does not match ${pattern}:\n${await page.innerText("body")}`, { cause });
+  });
 }
 
 async function visit(page, path, name) {

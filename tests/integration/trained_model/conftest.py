@@ -131,6 +131,13 @@ def cluster(tmp_path_factory, sglang):
         yield running
 
 
+@pytest.fixture(scope="session")
+def rl_run(cluster):
+    """Returns the number and the history of a complete RL run of the tiny model."""
+    run = cluster.submit(48, kl=0.01)
+    return run, cluster.finish(run)
+
+
 @contextlib.contextmanager
 def local_cluster(folder, models):
     """Runs `warpsmith up` with these models."""

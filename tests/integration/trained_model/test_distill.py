@@ -129,9 +129,8 @@ def test_full_kernels_of_all_families_are_correct_and_compile_for_a_gpu(cluster)
     assert families >= set(FAMILIES)
 
 
-def test_workers_send_the_prompts_that_the_model_learned(cluster):
-    run = cluster.submit(16, learning_rate=0)
-    cluster.finish(run)
+def test_workers_send_the_prompts_that_the_model_learned(cluster, rl_run):
+    run, _ = rl_run
     tokenizer = AutoTokenizer.from_pretrained(cluster.folder / "tiny")
     records = warpsmith.records(cluster.client, run)
     sent = {tokenizer.decode(record.generation["prompt"]) for record in records}

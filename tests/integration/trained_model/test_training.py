@@ -5,9 +5,8 @@ import json
 import pytest
 
 
-def test_rl_changes_the_weights_that_are_served_and_exported(cluster):
-    run = cluster.submit(48, kl=0.01)
-    history = cluster.finish(run)
+def test_rl_changes_the_weights_that_are_served_and_exported(cluster, rl_run):
+    run, history = rl_run
     assert {point["turn"] for point in history["evaluations"]} == {0, 1}
     assert max(point["step"] for point in history["evaluations"]) > 0
     trained = [step for step in history["steps"] if step["turns"] > 0]
