@@ -94,6 +94,7 @@ std::string FaultText(const Fault& fault, const ResolvedPlan& plan) {
     case FaultKind::kDivergence: return "divergent barrier: " + OwnText(fault);
     case FaultKind::kTrap: return "trap: " + OwnText(fault);
     case FaultKind::kProtocol: return "runtime: " + OwnText(fault);
+    case FaultKind::kSharedRace: return "shared-memory race: " + OwnText(fault);
     case FaultKind::kNone: break;
   }
   return "a fault of an unknown kind";
@@ -112,7 +113,8 @@ std::string PlaceText(const Fault& fault, const ResolvedPlan& plan,
                       const std::vector<KernelInfo>& kernels) {
   std::string place =
       fmt::format(", block ({},{},{})", fault.block[0], fault.block[1], fault.block[2]);
-  if (fault.kind != FaultKind::kDivergence && fault.thread[0] != host::kUnknownThread)
+  if (fault.kind != FaultKind::kDivergence && fault.kind != FaultKind::kSharedRace &&
+      fault.thread[0] != host::kUnknownThread)
     place += fmt::format(" thread ({},{},{})", fault.thread[0], fault.thread[1], fault.thread[2]);
   return place + LaunchText(fault.launch, plan, kernels);
 }

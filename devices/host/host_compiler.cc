@@ -21,6 +21,7 @@
 #include "common/suite/plan_file.h"
 #include "devices/device/compile_failure.h"
 #include "devices/device/parameter_code.h"
+#include "devices/host/host_binary.h"
 #include "devices/host/host_text.h"
 #include "devices/host/object_file.h"
 #include "devices/host/runtime/protocol.h"
@@ -107,11 +108,6 @@ Outcome Missing(std::string detail) {
   return Infrastructure{InfrastructureKind::kDriver, std::move(detail)};
 }
 
-struct Tools {
-  const Toolchain& toolchain;
-  const HostCompilerOptions& options;
-};
-
 // g++ takes the plugin (runtime/gcc_plugin.cc) if it is the g++ that it was built for. Asked once.
 bool TakesPlugin(const std::string& gxx, const std::filesystem::path& plugin, bool own_group) {
   static std::mutex mutex;
@@ -129,6 +125,15 @@ bool TakesPlugin(const std::string& gxx, const std::filesystem::path& plugin, bo
   const auto exit = started ? started->Wait(std::chrono::seconds(10)) : std::nullopt;
   return found->second = exit && exit->signal == 0 && exit->status == 0;
 }
+
+struct Tools {
+  const Toolchain& toolchain;
+  const HostCompilerOptions& options;
+
+  ToolLimits limits() const { return {options.limit, options.own_group}; }
+  std::filesystem::path plugin() const { return options.share / "runtime/gcc_plugin.so"; }
+  bool HasPlugin() const { return TakesPlugin(toolchain.gxx, plugin(), options.own_group); }
+};
 
 // The author's text is a file of its own, so that messages and quoted lines are the author's. It
 // stands in an unnamed namespace, where its names hide the shim's and reach no linker. Only what
@@ -325,11 +330,89 @@ std::optional<Rejected> Lacking(std::string_view log) {
   return std::nullopt;
 }
 
+// Compiles the unit in `folder` to unit.o. A later flag overrides an earlier one.
+ToolResult CompileObject(const Tools& tools, const std::filesystem::path& folder,
+                         std::initializer_list<const char*> more_flags) {
+  std::vector<std::string> compile = {tools.toolchain.gxx};
+  compile.insert(compile.end(), kCompilerFlags.begin(), kCompilerFlags.end());
+  for (std::string& flag : HostVectorFlags()) compile.push_back(std::move(flag));
+  if (tools.HasPlugin()) compile.push_back("-fplugin=" + tools.plugin().string());
+  for (const char* include : {"shim", "include"})
+    compile.push_back("-I" + (tools.options.share / include).string());
+  compile.insert(compile.end(), {"-c", std::string(kUnit), "-o", "unit.o"});
+  compile.insert(compile.end(), more_flags.begin(), more_flags.end());
+  return RunTool(std::move(compile), folder, tools.limits());
+}
+
+// Links unit.o, which `object` describes, and returns the executable.
+std::variant<std::string, Outcome> LinkExecutable(const Tools& tools,
+                                                  const std::filesystem::path& folder,
+                                                  const ObjectFile& object, uint64_t traits) {
+  std::vector<std::string> dynamic;
+  for (const ObjectSymbol& symbol : object.symbols)
+    if (symbol.type == STT_TLS && !symbol.defined()) dynamic.push_back(symbol.name);
+  const auto runtime = tools.options.share / "runtime";
+  std::vector<std::string> link = {tools.toolchain.linker,
+                                   "-static",
+                                   "-z",
+                                   "norelro",
+                                   "-z",
+                                   "noexecstack",
+                                   "-o",
+                                   "executable",
+                                   (runtime / "shared_begin.o").string(),
+                                   "unit.o"};
+  if (!dynamic.empty()) {
+    if (auto status = WriteText(folder / "shared.o",
+                                MakeSharedMemoryObject(dynamic, host::kReservedSharedBytes));
+        !status)
+      return Outcome(Infrastructure{InfrastructureKind::kDisk, status.error().message});
+    link.push_back("shared.o");
+  }
+  link.push_back((runtime / "shared_end.o").string());
+  link.push_back((runtime / "runtime.o").string());
+  link.push_back(fmt::format("--defsym=warpsmith_traits={:#x}", traits));
+  const ToolResult linked = RunTool(std::move(link), folder, tools.limits());
+  if (linked.failure) return *linked.failure;
+  if (!linked.ok) return Outcome(CompileError{PublicCompilerLog(linked.log, tools.options.share)});
+  auto executable = ReadFile(folder / "executable", kMaxExecutableBytes);
+  if (!executable) return Outcome(ResourceError{"the compiled candidate is too large"});
+
+  return std::move(*executable);
+}
+
+bool UsesSharedMemory(const ObjectFile& object) {
+  return std::ranges::any_of(object.symbols, [](const ObjectSymbol& symbol) {
+    return symbol.type == STT_TLS && !IsOurThreadLocal(symbol.name);
+  });
+}
+
+// Builds the instrumented executable of runtime/racecheck.h. It runs only a few blocks, so a short
+// compilation matters more than its speed.
+std::variant<std::string, Outcome> BuildRacecheck(const Tools& tools,
+                                                  const std::filesystem::path& folder,
+                                                  uint64_t traits) {
+  const ToolResult compiled = CompileObject(
+      tools, folder,
+      {"-O1", "-finline-functions", "-w", "-fplugin-arg-gcc_plugin-racecheck",
+       "-Dwarpsmith_barrier=warpsmith_checked_barrier", "-Dwarpsmith_warp=warpsmith_checked_warp"});
+  if (compiled.failure) return *compiled.failure;
+  if (!compiled.ok)
+    return Outcome(CompileError{PublicCompilerLog(compiled.log, tools.options.share)});
+  const auto bytes = ReadFile(folder / "unit.o", kMaxExecutableBytes);
+  if (!bytes) return Outcome(ResourceError{"the compiled candidate is too large"});
+  const auto object = ReadObject(*bytes);
+  if (!object) return Outcome(Rejected{object.error().message});
+  // The source can tell the two compilations apart, so this object needs the same checks.
+  if (auto refused = CheckObject(*object)) return *refused;
+  return LinkExecutable(tools, folder, *object,
+                        (traits & ~uint64_t{host::kUpdates}) | host::kChecksRaces);
+}
+
 CompileResult CompileInFolder(const Tools& tools, const std::filesystem::path& folder,
                               const DeviceUnit& unit) {
   const std::string& text = unit.text;
   const std::vector<std::string>& names = unit.kernels;
-  const ToolLimits limits{tools.options.limit, tools.options.own_group};
   const auto parts = ShimParts::Read(tools.options.share / "shim");
   if (!parts) return Missing(parts.error().message);
   // A template argument may be the only use of a type, such as __nv_fp8_e4m3.
@@ -340,16 +423,7 @@ CompileResult CompileInFolder(const Tools& tools, const std::filesystem::path& f
     if (auto status = WriteText(folder / name, content); !status)
       return Infrastructure{InfrastructureKind::kDisk, status.error().message};
 
-  std::vector<std::string> compile = {tools.toolchain.gxx};
-  compile.insert(compile.end(), kCompilerFlags.begin(), kCompilerFlags.end());
-  for (std::string& flag : HostVectorFlags()) compile.push_back(std::move(flag));
-  const auto plugin = tools.options.share / "runtime/gcc_plugin.so";
-  if (TakesPlugin(tools.toolchain.gxx, plugin, tools.options.own_group))
-    compile.push_back("-fplugin=" + plugin.string());
-  for (const char* include : {"shim", "include"})
-    compile.push_back("-I" + (tools.options.share / include).string());
-  compile.insert(compile.end(), {"-c", std::string(kUnit), "-o", "unit.o"});
-  const ToolResult compiled = RunTool(std::move(compile), folder, limits);
+  const ToolResult compiled = CompileObject(tools, folder, {});
   if (compiled.failure) return *compiled.failure;
   const std::string log = PublicCompilerLog(compiled.log, tools.options.share);
   if (!compiled.ok) {
@@ -377,42 +451,21 @@ CompileResult CompileInFolder(const Tools& tools, const std::filesystem::path& f
   auto variables = ReadVariables(*object, unit.variables);
   if (!variables) return Rejected{variables.error().message};
 
-  std::vector<std::string> dynamic;
-  for (const ObjectSymbol& symbol : object->symbols)
-    if (symbol.type == STT_TLS && !symbol.defined()) dynamic.push_back(symbol.name);
-  const auto runtime = tools.options.share / "runtime";
-  std::vector<std::string> link = {tools.toolchain.linker,
-                                   "-static",
-                                   "-z",
-                                   "norelro",
-                                   "-z",
-                                   "noexecstack",
-                                   "-o",
-                                   "executable",
-                                   (runtime / "shared_begin.o").string(),
-                                   "unit.o"};
-  if (!dynamic.empty()) {
-    if (auto status = WriteText(folder / "shared.o",
-                                MakeSharedMemoryObject(dynamic, host::kReservedSharedBytes));
-        !status)
-      return Infrastructure{InfrastructureKind::kDisk, status.error().message};
-    link.push_back("shared.o");
+  auto executable = LinkExecutable(tools, folder, *object, TraitsOf(*object));
+  if (auto* failure = std::get_if<Outcome>(&executable)) return std::move(*failure);
+  std::string& binary = std::get<std::string>(executable);
+  if (UsesSharedMemory(*object) && tools.HasPlugin()) {
+    auto racecheck = BuildRacecheck(tools, folder, TraitsOf(*object));
+    if (auto* failure = std::get_if<Outcome>(&racecheck)) return std::move(*failure);
+    AppendRacecheckExecutable(binary, std::get<std::string>(racecheck));
   }
-  link.push_back((runtime / "shared_end.o").string());
-  link.push_back((runtime / "runtime.o").string());
-  link.push_back(fmt::format("--defsym=warpsmith_traits={:#x}", TraitsOf(*object)));
-  const ToolResult linked = RunTool(std::move(link), folder, limits);
-  if (linked.failure) return *linked.failure;
-  if (!linked.ok) return CompileError{PublicCompilerLog(linked.log, tools.options.share)};
-  auto executable = ReadFile(folder / "executable", kMaxExecutableBytes);
-  if (!executable) return ResourceError{"the compiled candidate is too large"};
 
   CompiledCandidate candidate;
   candidate.device_kind = DeviceKind::kHost;
   candidate.architecture = "x86_64";
   candidate.variables = std::move(*variables);
   candidate.kernels = std::move(*kernels);
-  candidate.binary = std::move(*executable);
+  candidate.binary = std::move(binary);
   candidate.log = log;
   return candidate;
 }

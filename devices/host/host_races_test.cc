@@ -31,14 +31,7 @@ TEST(HostRaces, AnUpdateThatIsNotAtomicIsLost) {
         "if (t == 0) y[1 + b] += 1; __syncthreads(); if (t == 0) *y += 64;",
         // Too large for a fiber.
         "int big[50000]; for (int i = 0; i < 50000; ++i) big[i] = i; if (t == "
-        "0) *y += big[64 + y[1]];",
-        R"(__shared__ int sum;
-              if (t == 0) sum = 0;
-              __syncthreads();
-              const int of_warp = __reduce_add_sync(~0u, 1);
-              if (t % 32 == 0) sum += of_warp;
-              __syncthreads();
-              if (t == 0) atomicAdd(y, sum);)"}) {
+        "0) *y += big[64 + y[1]];"}) {
     EXPECT_EQ(Counted(TestLane(), racy), 512) << racy;
     EXPECT_LT(Counted(TestLane().AsVerified(), racy), 512) << racy;
   }

@@ -10,6 +10,7 @@
 #include "devices/device/buffer_content.h"
 #include "devices/host/cpu_facts.h"
 #include "devices/host/fault_text.h"
+#include "devices/host/host_binary.h"
 #include "devices/host/host_program.h"
 
 namespace warpsmith {
@@ -53,6 +54,7 @@ std::optional<Failed> HostRunnerDevice::Command(const host::Command& command,
 
 RunnerDevice::Reply HostRunnerDevice::Load(const LoadModule& module) {
   process_.reset();
+  race_checker_.reset();
   clock_.reset();
   work_.reset();
   untimed_runs_ = 0;
@@ -72,7 +74,13 @@ RunnerDevice::Reply HostRunnerDevice::Load(const LoadModule& module) {
   auto made = MakeHostProgram(module, options_.workers);
   if (auto* outcome = std::get_if<Outcome>(&made)) return Failed{std::move(*outcome), ""};
   const HostProgram& program = std::get<HostProgram>(made);
-  auto process = CandidateProcess::Start(module.binary, program.header, program.image);
+  const HostExecutables executables = ExecutablesOf(module.binary);
+  if (!executables.racecheck.empty()) {
+    auto checker = RaceChecker::Start(executables.racecheck, program);
+    if (!checker) return Internal(checker.error().message);
+    race_checker_ = std::move(*checker);
+  }
+  auto process = CandidateProcess::Start(executables.timed, program.header, program.image);
   if (!process) return Internal(process.error().message);
   process_ = std::move(*process);
   clock_.emplace(options_.workers, process_->pid());
@@ -125,6 +133,7 @@ RunnerDevice::Reply HostRunnerDevice::Bind(const BindBuffers& buffers, std::span
     if (wanted != fds.size())
       failed = Internal("host device: another number of descriptors than buffers");
   }
+  if (!failed && race_checker_) race_checker_->Bind(command, fds);
   if (!failed) failed = Command(command, fds);
   Result<LibraryView> view;
   if (!failed && (LibrarySteps(plan_) > 0 || !triton_.empty()))
@@ -157,6 +166,17 @@ std::optional<Failed> HostRunnerDevice::RunOwnStep(size_t index, const host::Com
   return Failed{DescribeTritonFault(*fault, index, plan_, kernels_), process_->TakeOutput()};
 }
 
+std::optional<Failed> HostRunnerDevice::RunChecked(host::Command command) {
+  for (const uint32_t end = command.end_launch; command.first_launch < end;
+       ++command.first_launch) {
+    command.end_launch = command.first_launch + 1;
+    if (const auto race = race_checker_->Check(command, plan_.launches[command.first_launch]))
+      return Failed{DescribeDeath(*race, plan_, kernels_), ""};
+    if (auto failed = Command(command, {})) return failed;
+  }
+  return std::nullopt;
+}
+
 std::string HostRunnerDevice::TakeTritonOutput() {
   return triton_output_.substr(std::exchange(triton_output_taken_, triton_output_.size()));
 }
@@ -174,7 +194,8 @@ std::variant<double, Failed> HostRunnerDevice::RunOnce(host::Command command) {
       command.first_launch = static_cast<uint32_t>(first);
       command.end_launch = static_cast<uint32_t>(end);
       const double start = RunStart();
-      if (auto failed = Command(command, {})) return std::move(*failed);
+      if (auto failed = race_checker_ && end > first ? RunChecked(command) : Command(command, {}))
+        return std::move(*failed);
       us += charged_us_ - start - hand_over_us_;
     }
     if (op != steps.end()) {
@@ -207,7 +228,9 @@ RunnerDevice::Reply HostRunnerDevice::Run(const RunPlan& run) {
     // Verification is scalar, because it must find races and name the thread of a fault.
     command.vectorized = !run.dirty_shared;
     has_run_ = true;
+    if (run.timed || !run.dirty_shared) race_checker_.reset();
     auto ran = RunOnce(command);
+    race_checker_.reset();
     if (auto* failed = std::get_if<Failed>(&ran)) {
       failed->output = done.output + failed->output + TakeTritonOutput();
       return *failed;

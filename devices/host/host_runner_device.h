@@ -13,6 +13,7 @@
 #include "devices/host/candidate_process.h"
 #include "devices/host/lane_clock.h"
 #include "devices/host/library_view.h"
+#include "devices/host/race_checker.h"
 #include "devices/host/triton_launches.h"
 
 namespace warpsmith {
@@ -41,6 +42,8 @@ class HostRunnerDevice : public RunnerDevice {
   // Runs the plan once on a set and returns microseconds. The candidate's process does all steps
   // but the library's and Triton's, which the runner does in between.
   std::variant<double, Failed> RunOnce(host::Command command);
+  // Runs the command's steps one by one, each after its race check.
+  std::optional<Failed> RunChecked(host::Command command);
   std::optional<Failed> RunOwnStep(size_t index, const host::Command& command);
   std::string TakeTritonOutput();
   void MeasureHandOver();
@@ -50,10 +53,11 @@ class HostRunnerDevice : public RunnerDevice {
   HostRunnerOptions options_;
   CacheFlusher flusher_;
   std::unique_ptr<CandidateProcess> process_;
-  std::optional<LaneClock> clock_;  // of process_
-  std::optional<LaneClock> work_;   // the CPU time of all its threads
-  double charged_us_ = 0;           // on `clock_`, when the last command was done
-  double worked_us_ = 0;            // on `work_`, then
+  std::optional<RaceChecker> race_checker_;  // It lives until a module's first run has ended.
+  std::optional<LaneClock> clock_;           // of process_
+  std::optional<LaneClock> work_;            // the CPU time of all its threads
+  double charged_us_ = 0;                    // on `clock_`, when the last command was done
+  double worked_us_ = 0;                     // on `work_`, then
   ResolvedPlan plan_;
   std::vector<KernelInfo> kernels_;
   double hand_over_us_ = 0;

@@ -13,7 +13,7 @@ set(flags -std=c++20 -O2 -g0 -fno-pie -fno-exceptions -fno-rtti -fno-stack-prote
           -Wextra -Werror -I${PROJECT_SOURCE_DIR})
 file(GLOB headers CONFIGURE_DEPENDS ${source}/*.h)
 set(objects)
-foreach(unit main.cc fault.cc fibers.cc preemption.cc point.S)
+foreach(unit main.cc fault.cc fibers.cc preemption.cc racecheck.cc point.S)
   add_custom_command(
     OUTPUT ${work}/${unit}.o
     COMMAND ${CMAKE_CXX_COMPILER} ${flags} -c ${source}/${unit} -o ${work}/${unit}.o
@@ -72,8 +72,8 @@ add_custom_command(
           -o ${share}/runtime/in_process.o
   DEPENDS ${source}/in_process.cc ${source}/fibers.cc ${headers} ${share}/runtime/shared_end.o
   VERBATIM)
-# This target is never built. It puts the source into compile_commands.json for clang-tidy.
-add_library(warpsmith_in_process_source OBJECT EXCLUDE_FROM_ALL in_process.cc)
+# This target is never built. It puts the sources into compile_commands.json for clang-tidy.
+add_library(warpsmith_in_process_source OBJECT EXCLUDE_FROM_ALL in_process.cc racecheck.cc)
 target_include_directories(warpsmith_in_process_source PRIVATE ${PROJECT_SOURCE_DIR})
 set_target_properties(warpsmith_in_process_source PROPERTIES UNITY_BUILD OFF)
 
@@ -84,7 +84,7 @@ execute_process(COMMAND ${CMAKE_CXX_COMPILER} -print-file-name=plugin
 set(plugin_output)
 if(EXISTS ${plugin}/include/gcc-plugin.h)
   set(plugin_output ${share}/runtime/gcc_plugin.so)
-  set(plugin_sources gcc_memory_checks.cc gcc_plugin.cc gcc_pointer_origin.cc gcc_points.cc
+  set(plugin_sources gcc_accesses.cc gcc_memory_checks.cc gcc_plugin.cc gcc_pointer_origin.cc gcc_points.cc gcc_racecheck.cc
                      gcc_simd_analysis.cc gcc_simd_builder.cc gcc_simd_control.cc gcc_simd_lowering.cc
                      gcc_simd_statements.cc gcc_vectorizer.cc)
   set(plugin_objects)

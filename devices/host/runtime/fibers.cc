@@ -536,3 +536,7 @@ unsigned long warpsmith_warp(unsigned int kind, unsigned int mask, unsigned long
   return block->WarpOperation(static_cast<WarpKind>(kind), mask, value, a, b,
                               __builtin_return_address(0));
 }
+
+unsigned long warpsmith_active_mask(const void* site) {
+  return block->WarpOperation(WarpKind::kActiveMask, ~0U, 0, 0, 0, site);
+}

@@ -6,7 +6,8 @@
 //   each function warpsmith_bound_<i> (shim/entry.h) the object gets an absolute symbol
 //   warpsmith_threads_<i> of value n.
 // gcc_points.cc adds race detection, gcc_memory_checks.cc checks memory accesses, and
-// gcc_vectorizer.cc vectorizes kernels across their threads.
+// gcc_vectorizer.cc vectorizes kernels across their threads. With the argument `racecheck`,
+// gcc_racecheck.cc replaces the first and the last of these.
 
 // g++'s headers need this order.
 // clang-format off
@@ -30,6 +31,7 @@
 #include "devices/host/runtime/gcc_memory_checks.h"
 #include "devices/host/runtime/gcc_pointer_origin.h"
 #include "devices/host/runtime/gcc_points.h"
+#include "devices/host/runtime/gcc_racecheck.h"
 #include "devices/host/runtime/gcc_vectorizer.h"
 
 int plugin_is_GPL_compatible;
@@ -156,8 +158,12 @@ int plugin_init(plugin_name_args* plugin, plugin_gcc_version* version) {
       },
       nullptr);
   RegisterMemoryChecks(plugin->base_name);
+  if (plugin->argc == 1 && strcmp(plugin->argv[0].key, "racecheck") == 0) {
+    RegisterRacecheck(plugin->base_name);
+    return 0;
+  }
   RegisterVectorizer(plugin->base_name);
-  // The only argument is `in_process`, which the Python package passes for a verified kernel.
+  // The only other argument is `in_process`, which the Python package passes for a verified kernel.
   if (plugin->argc == 0) RegisterPreemptionPoints(plugin->base_name);
   return 0;
 }

@@ -100,6 +100,7 @@ class OriginTracer {
       origin_.dynamic_shared = base;
     } else if (DECL_P(base)) {
       (is_global_var(base) ? origin_.other : origin_.local) = true;
+      origin_.static_shared |= IsSharedVariable(base);
       AddOffset(size_int(DECL_ALIGN_UNIT(base)));
     } else {
       SetUnknown();
@@ -123,12 +124,22 @@ class OriginTracer {
 
 PointerOrigin OriginOf(tree pointer) { return OriginTracer().Trace(pointer); }
 
+// The built-in variables, such as threadIdx, are thread-local too.
+bool IsSharedVariable(tree variable) {
+  return VAR_P(variable) && DECL_THREAD_LOCAL_P(variable) &&
+         !IsInFile(DECL_SOURCE_LOCATION(variable), "/types.h");
+}
+
 bool IsDynamicShared(tree variable) {
   return VAR_P(variable) && DECL_EXTERNAL(variable) && DECL_THREAD_LOCAL_P(variable);
 }
 
 bool IsInEntryCode(location_t location) { return IsInFile(location, "/entry.h"); }
 
-bool IsInCandidateSource(tree function) { return IsInFile(DECL_SOURCE_LOCATION(function), ".cu"); }
+bool IsInCandidateSource(location_t location) { return IsInFile(location, ".cu"); }
+
+bool IsInCandidateSource(tree function) {
+  return IsInCandidateSource(DECL_SOURCE_LOCATION(function));
+}
 
 }  // namespace warpsmith::host

@@ -22,6 +22,8 @@ struct PointerOrigin {
   bool local = false;
   // The pointer may refer to a buffer, or to a `__device__` or static `__shared__` variable.
   bool other = false;
+  // The pointer may refer to a static `__shared__` variable.
+  bool static_shared = false;
   // The pointer may come from memory, a caller or an integer, so it may refer to anything.
   bool unknown = false;
   // The proven alignment in bytes, at most kWidestAccess.
@@ -30,10 +32,14 @@ struct PointerOrigin {
 
 [[nodiscard]] PointerOrigin OriginOf(tree pointer);
 
+// Returns whether the variable is `__shared__`, static or dynamic.
+[[nodiscard]] bool IsSharedVariable(tree variable);
 [[nodiscard]] bool IsDynamicShared(tree variable);
 
 // Returns whether the location is in shim/entry.h, which only passes arguments to kernels.
 [[nodiscard]] bool IsInEntryCode(location_t location);
+
+[[nodiscard]] bool IsInCandidateSource(location_t location);
 
 // Returns whether the function is defined in the candidate's source.
 [[nodiscard]] bool IsInCandidateSource(tree function);

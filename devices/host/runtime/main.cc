@@ -16,6 +16,7 @@
 #include "devices/host/runtime/preemption.h"
 #include "devices/host/runtime/primitives.h"
 #include "devices/host/runtime/protocol.h"
+#include "devices/host/runtime/racecheck.h"
 #include "devices/host/runtime/threads.h"
 #include "devices/host/runtime/vector_loop.h"
 
@@ -58,6 +59,13 @@ void DirtyShared(uint32_t word) {
     memcpy(p, &word, sizeof(word));
 }
 
+// Most races occur in every block, so the check runs the first ones and the last, which has the
+// partial tile. The last block runs only if it cannot wait for those that were left out.
+bool IsCheckedBlock(uint64_t block) {
+  constexpr uint64_t kFirstBlocks = 3;
+  return block < kFirstBlocks || (block == work.blocks - 1 && Has(kNeverWaits));
+}
+
 void WorkOnLaunch() {
   if (work.dirty_shared != 0) DirtyShared(work.dirty_shared);
   const Step& launch = *work.launch;
@@ -70,6 +78,10 @@ void WorkOnLaunch() {
     if (begin >= work.blocks) return;
     const uint64_t end = begin + work.chunk < work.blocks ? begin + work.chunk : work.blocks;
     for (uint64_t turn = begin; turn < end; ++turn) {
+      if (Has(kChecksRaces)) {
+        if (!IsCheckedBlock(turn)) continue;
+        BeginCheckedBlock(launch.block);
+      }
       SetBlock(backwards ? work.blocks - 1 - turn : turn, launch.grid);
       if (vector_loop.TryBlock()) continue;
       if (work.fibers)
@@ -168,9 +180,20 @@ void RunLaunch(const Step& launch, const Set& set, const Command& command) {
   if (preempted) EndPreemption();
 }
 
+// The race check must not change the buffers. It maps each writable one at the start of its
+// reservation, and works on a private copy.
+void RefreshCopies(const Set& set) {
+  for (uint32_t i = 0; i < program.buffer_count; ++i) {
+    const Region& region = set.regions[i];
+    if (set.writable[i])
+      memcpy(const_cast<char*>(region.data), region.data - kGuardBytes, set.sizes[i]);
+  }
+}
+
 const char* Run(const Command& command) {
   const Set& set = sets[command.set];
   if (!set.bound) return "the set of buffers is not bound";
+  if (Has(kChecksRaces)) RefreshCopies(set);
   for (uint32_t i = 0; command.first_launch == 0 && i < program.buffer_count; ++i)
     if (program.zero[i] != 0 && set.sizes[i] > 0)
       memset(const_cast<char*>(set.regions[i].data), 0, set.sizes[i]);
@@ -207,9 +230,15 @@ const char* Bind(const Command& command, const int* fds, uint32_t fd_count) {
     set.regions[i] = Region{static_cast<char*>(reserved), bytes + 2 * kGuardBytes,
                             begin + (bytes > 0 ? mapping.offset : 0)};
     set.sizes[i] = mapping.size;
+    set.writable[i] = mapping.writable != 0;
     if (bytes == 0) continue;
     if (used == fd_count) return "a buffer came without its descriptor";
-    const int protection = mapping.writable != 0 ? PROT_READ | PROT_WRITE : PROT_READ;
+    int protection = set.writable[i] ? PROT_READ | PROT_WRITE : PROT_READ;
+    if (Has(kChecksRaces) && set.writable[i]) {
+      if (mprotect(begin, bytes, protection) != 0) return "no memory for a copy of a buffer";
+      begin = static_cast<char*>(reserved);
+      protection = PROT_READ;
+    }
     if (mmap(begin, bytes, protection, MAP_SHARED | MAP_FIXED | MAP_POPULATE, fds[used++], 0) ==
         MAP_FAILED)
       return "a buffer does not map";

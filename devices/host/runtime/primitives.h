@@ -70,6 +70,8 @@ unsigned int warpsmith_barrier(unsigned int kind, unsigned int predicate);
 // width.
 unsigned long warpsmith_warp(unsigned int kind, unsigned int mask, unsigned long value,
                              unsigned int a, unsigned int b);
+// Does __activemask for a caller that stands between the kernel's code at `site` and the runtime.
+unsigned long warpsmith_active_mask(const void* site);
 [[noreturn]] void warpsmith_trap(const char* why);
 // The memory checks (gcc_memory_checks.h) read this size and report here. `kind` is an AccessKind.
 extern uint64_t warpsmith_dynamic_shared_bytes;

@@ -34,10 +34,11 @@ constexpr uint64_t kGuardBytes = uint64_t{32} << 30;  // address space before an
 // What a candidate's code does, as bits of the absolute symbol warpsmith_traits, which is defined
 // when it is linked. All but the first are found by gcc_points.cc.
 enum Trait : uint32_t {
-  kMeets = 1,        // at barriers, or in operations of a warp
-  kUpdates = 2,      // stores where it has loaded from, in memory that others can reach
-  kNeverWaits = 4,   // has no means to wait for another thread's store
-  kSmallFrames = 8,  // fits a fiber's stack
+  kMeets = 1,         // at barriers, or in operations of a warp
+  kUpdates = 2,       // stores where it has loaded from, in memory that others can reach
+  kNeverWaits = 4,    // has no means to wait for another thread's store
+  kSmallFrames = 8,   // fits a fiber's stack
+  kChecksRaces = 16,  // The linker sets this bit in the executable of racecheck.h.
 };
 
 // Places in a candidate's code at which it can be preempted (preemption.h). Each has a gate; the
@@ -107,6 +108,7 @@ enum class FaultKind : uint32_t {
   kDivergence,  // `text` says who waits where
   kTrap,        // `text`: the trap or the assertion
   kProtocol,    // the runtime refused: `text`
+  kSharedRace,  // `text` names the two accesses.
 };
 
 // In step with warpsmith_access_kind in devices/host/shim/types.h.

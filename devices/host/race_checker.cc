@@ -1,0 +1,40 @@
+#include "devices/host/race_checker.h"
+
+#include <chrono>
+#include <utility>
+
+#include "common/model/plan.h"
+
+namespace warpsmith {
+namespace {
+
+constexpr Duration kRacecheckLimit = std::chrono::seconds(2);
+constexpr int kChecksPerKernel = 4;
+
+}  // namespace
+
+Result<RaceChecker> RaceChecker::Start(std::string_view executable, const HostProgram& program) {
+  host::Program header = program.header;
+  header.workers = 1;
+  ASSIGN_OR_RETURN(auto process, CandidateProcess::Start(executable, header, program.image));
+  return RaceChecker(std::move(process));
+}
+
+void RaceChecker::Bind(const host::Command& command, std::span<const int> fds) {
+  if (process_ == nullptr) return;
+  const auto answer = process_->Obey(command, fds, kRacecheckLimit);
+  if (!answer || answer->ok == 0) process_.reset();
+}
+
+std::optional<CandidateDeath> RaceChecker::Check(const host::Command& command,
+                                                 const ResolvedLaunch& step) {
+  if (process_ == nullptr) return std::nullopt;
+  // Other steps run too, because they may fill device variables.
+  if (IsKernelLaunch(step) && ++checks_by_kernel_[step.kernel] > kChecksPerKernel)
+    return std::nullopt;
+  if (process_->Obey(command, {}, kRacecheckLimit)) return std::nullopt;
+  const CandidateDeath death = std::exchange(process_, nullptr)->Death();
+  return death.fault.kind == host::FaultKind::kSharedRace ? std::optional(death) : std::nullopt;
+}
+
+}  // namespace warpsmith
