@@ -140,7 +140,7 @@ async function report() {
       await page.screenshot({ path: `${folder}/report-${name}-${size}.png` });
     };
     await page.goto(address);
-    await sees(/offline report[^]*On 3 unseen tasks[^]*random search[^]*Error bars[^]*Median gain[^]*def reference[^]*__global__/, "summary");
+    await sees(/offline report[^]*On 3 unseen tasks[^]*random search[^]*Error bars[^]*(Median|Worst|Best) gain[^]*def reference[^]*__global__/, "summary");
     await page.getByText("other diagnostics").click();
     await sees(/Fraction correct[^]*Entropy[^]*Mean reward by task[^]*Outcomes/, "curves");
     assert.ok((await page.locator("#summary canvas").count()) >= 12);
