@@ -33,6 +33,7 @@ struct EvaluationRequest {
   reward @16 :Text;  # A reward formula. Each result's `rewards` has its value under the formula's text.
   compileOnly @17 :Bool;  # It needs the depth `verify`. The outcome `correct` then means that it compiles.
   look @18 :List(Int64);  # The report of a wrong output shows its elements from this index on.
+  tolerance @19 :List(Float64) $Record.optional;  # It replaces `rtol` and `atol` of the floating-point outputs.
 }
 
 struct RepliesRequest {

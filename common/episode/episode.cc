@@ -12,6 +12,7 @@
 #include "common/model/policy_kind.h"
 #include "common/model/reward_formula.h"
 #include "common/model/triton_source.h"
+#include "common/model/unsupported.h"
 
 namespace warpsmith {
 namespace {
@@ -31,7 +32,8 @@ Generation TooLarge(const Generation& generation) {
 bool FailedForLackOfTriton(std::string_view candidate, const Evaluation& evaluation) {
   const auto* trouble = std::get_if<Infrastructure>(&evaluation.outcome);
   return trouble != nullptr && trouble->kind == InfrastructureKind::kInternal &&
-         IsPythonForm(evaluation.form) && evaluation.device.triton.empty() && UsesTriton(candidate);
+         !IsUnsupportedCode(*trouble) && IsPythonForm(evaluation.form) &&
+         evaluation.device.triton.empty() && UsesTriton(candidate);
 }
 
 }  // namespace
@@ -160,7 +162,7 @@ Episode::Verdict Episode::Evaluated(Evaluation evaluation, Step& next) {
     evaluation.outcome = Rejected{"Triton is not available in this run; answer in CUDA"};
   if (!called_) MaskIfFormulaHasNoValue(reward_formula_, evaluation);
   if (const auto* trouble = std::get_if<Infrastructure>(&evaluation.outcome)) {
-    if (++tries_ < 2) return Verdict::kTryAgain;
+    if (++tries_ < 2 && !IsUnsupportedCode(*trouble)) return Verdict::kTryAgain;
     if (MeansDeviceGone(trouble->kind)) return Verdict::kDeviceGone;
   }
   const bool rewarded = IsRewarded(evaluation.outcome);

@@ -6,6 +6,8 @@
 #include <cmath>
 #include <vector>
 
+#include "common/model/unsupported.h"
+
 namespace warpsmith {
 namespace {
 
@@ -58,6 +60,7 @@ const char* OutcomeName(const Outcome& outcome) {
 
 std::string OutcomeLabel(const Outcome& outcome) {
   const std::string name = OutcomeName(outcome);
+  if (IsUnsupportedCode(outcome)) return name + "(unsupported)";
   return std::visit(
       Overloaded{
           [&](const LaunchError& o) { return name + "(" + o.code + ")"; },

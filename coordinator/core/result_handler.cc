@@ -5,6 +5,7 @@
 #include "common/model/earlier_release.h"
 #include "common/model/outcome.h"
 #include "common/model/plausible.h"
+#include "common/model/unsupported.h"
 #include "common/model/weight.h"
 
 namespace warpsmith {
@@ -147,7 +148,8 @@ void ResultHandler::Take(TimePoint now, Worker& worker, EvaluationResult& messag
     return alone ? job->sick.contains(*alone) : job->sick.size() == job->missing;
   };
   if (IsInfrastructure(message.evaluation.outcome) &&
-      WhyBadTask(message.evaluation.outcome).empty()) {
+      WhyBadTask(message.evaluation.outcome).empty() &&
+      !IsUnsupportedCode(message.evaluation.outcome)) {
     // Nobody's fault, so it is tried again elsewhere: the attempt has failed once nothing else of
     // it is to come.
     if (!holds) return;

@@ -55,6 +55,7 @@ export interface ScoreLevel extends Record<"problems" | "scored" | "unusable" | 
 export interface SavedScore extends ScoreLevel {
   name: string;
   device_name: string;
+  tolerance?: { value: number | null; text: string };
   levels: Record<string, ScoreLevel>;
   warnings: string[];
   unscored: { kind: string; problem: string; source: string; why: string }[];

@@ -1,6 +1,9 @@
-// warpsmith-compiler --fd F --temp DIR [--announce] [--large | --triton]: compiles hostile text in
-// a sandbox for the supervisor that started it. --large raises the memory limit for CUTLASS. With
-// --triton it compiles only Triton kernels, and its sandbox holds Python instead of the toolchains.
+// warpsmith-compiler --fd F --temp DIR [--announce] [--large | --triton] [--pytorch DIR]: compiles
+// hostile text in a sandbox for the supervisor that started it. --large raises the memory limit for
+// CUTLASS. With --triton it compiles only Triton kernels, and its sandbox holds Python instead of
+// the toolchains. --pytorch names prepared headers, which a ModelNew's extensions need.
+//
+// warpsmith-compiler --prepare-pytorch only prepares those headers, so that no evaluation waits.
 #include <unistd.h>
 
 #include <cstdlib>
@@ -43,16 +46,21 @@ void EraseEnvironment(const std::string& temp) {
 }
 
 // These erase the environment, and list the files that their compilers need in `readable`.
-KernelCompilers PrepareCuda(const std::string& temp, std::vector<std::filesystem::path>& readable) {
+KernelCompilers PrepareCuda(const std::string& temp, const std::optional<PyTorchHeaders>& pytorch,
+                            std::vector<std::filesystem::path>& readable) {
   // Made before the environment goes: they ask it where the toolkit is.
   auto host = std::make_unique<HostCompiler>(HostCompilerOptions{.own_group = false});
-  const auto nvrtc = NvrtcFiles();
+  auto programs = NvrtcFiles();
+  if (pytorch) programs.emplace_back(pytorch->compiler());
   const auto share = ShareDirectory() / "host";
   const RecordingCompilerOptions recording{.share = ShareDirectory() / "recorder",
                                            .library_headers = CutlassFolders(),
-                                           .limits = {.own_group = false}};
+                                           .limits = {.own_group = false},
+                                           .pytorch = pytorch};
   EraseEnvironment(temp);
-  readable = FilesOf(host->toolchain(), nvrtc);
+  readable = FilesOf(host->toolchain(), programs);
+  if (pytorch)
+    readable.insert(readable.end(), pytorch->readable().begin(), pytorch->readable().end());
   readable.push_back(share);
   readable.push_back(recording.share);
   for (const auto& headers :
@@ -75,16 +83,32 @@ KernelCompilers PrepareTriton(const std::string& temp,
   return compilers;
 }
 
+int PreparePyTorchHeaders() {
+  const std::atomic<bool> never = false;
+  const auto headers =
+      PyTorchHeaders::Prepare(PyTorchHeaderCache("pytorch_headers"), CxxStandardOf(""), never);
+  if (headers) return 0;
+  LogError("stopped", {{"why", headers.error().message}});
+  return ExitStatus(headers.error().code);
+}
+
 // The exit status; kInvalidInput: the command line.
 Result<int> Run(int argc, char** argv) {
-  ASSIGN_OR_RETURN(const ChildFlags flags, ChildFlags::Read(argc, argv, {"--fd", "--temp"},
-                                                            {"--announce", "--large", "--triton"}));
+  ASSIGN_OR_RETURN(const ChildFlags flags,
+                   ChildFlags::Read(argc, argv, {"--fd", "--temp", "--pytorch"},
+                                    {"--announce", "--large", "--triton", "--prepare-pytorch"}));
+  if (flags.Has("--prepare-pytorch")) return PreparePyTorchHeaders();
   ASSIGN_OR_RETURN(const std::string temp, flags.Text("--temp"));
   ASSIGN_OR_RETURN(UniqueFd fd, flags.Descriptor("--fd"));
   SandboxOptions options{.writable = {temp}};
   if (flags.Has("--large")) options.memory_bytes *= kCutlassMemoryFactor;
-  const KernelCompilers compilers = flags.Has("--triton") ? PrepareTriton(temp, options.readable)
-                                                          : PrepareCuda(temp, options.readable);
+  std::optional<PyTorchHeaders> pytorch;
+  if (const auto folder = flags.Text("--pytorch")) {
+    ASSIGN_OR_RETURN(pytorch, PyTorchHeaders::Open(*folder));
+  }
+  const KernelCompilers compilers = flags.Has("--triton")
+                                        ? PrepareTriton(temp, options.readable)
+                                        : PrepareCuda(temp, pytorch, options.readable);
   if (chdir(temp.c_str()) != 0) {
     LogError("no_folder", {{"path", temp}, {"why", std::strerror(errno)}});
     return 2;

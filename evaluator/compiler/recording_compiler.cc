@@ -4,22 +4,26 @@
 
 #include <algorithm>
 #include <chrono>
+#include <future>
 #include <map>
 #include <optional>
 #include <ranges>
 #include <utility>
 
 #include "common/base/parse.h"
+#include "common/model/unsupported.h"
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
 #include "common/suite/plan_file.h"
 #include "common/suite/resolve.h"
 #include "devices/device/cutlass_headers.h"
 #include "evaluator/compiler/cutlass_overlay.h"
+#include "evaluator/compiler/pytorch_check.h"
 #include "evaluator/compiler/split_failure.h"
 #include "evaluator/recorder/toolchain/host_part.h"
 #include "evaluator/source/device_source.h"
 #include "evaluator/source/form.h"
+#include "evaluator/source/host_fragments.h"
 #include "evaluator/source/host_source.h"
 #include "evaluator/source/messages.h"
 
@@ -29,6 +33,7 @@ namespace {
 constexpr uint64_t kMaxHostCodeBytes = uint64_t{32} << 20;
 constexpr size_t kMaxRecordedKernels = 256;
 constexpr size_t kMaxShownName = 120;
+constexpr size_t kMaxUnsupportedLogBytes = 1000;
 
 std::set<std::string, std::less<>> ListHeaders(const std::filesystem::path& folder) {
   std::set<std::string, std::less<>> names;
@@ -81,9 +86,14 @@ class RecordingCompiler::Job {
       : compiler_(compiler), request_(request), form_(form) {}
 
   CompileResult Run() {
-    for (const auto step :
-         {&Job::Split, &Job::CompileHostPart, &Job::CompileDevicePart, &Job::Link})
-      if (auto failure = (this->*step)()) return std::move(*failure);
+    if (auto failure = Split()) return std::move(*failure);
+    auto checking = std::async(std::launch::async, &Job::CheckRealHeaders, this);
+    std::optional<Outcome> failure;
+    for (const auto step : {&Job::CompileHostPart, &Job::CompileDevicePart, &Job::Link})
+      if (!failure) failure = (this->*step)();
+    // The real headers decide first, because the stand-ins' errors may be ours.
+    if (auto refused = checking.get()) return std::move(*refused);
+    if (failure) return std::move(*failure);
     compiled_.form = form_;
     return std::move(compiled_);
   }
@@ -118,7 +128,38 @@ class RecordingCompiler::Job {
     host_ = std::move(*host);
     // A shared library needs at least one object.
     if (host_.units.empty()) host_.units.emplace_back();
+    if (form_ != CandidateForm::kModelNew) return std::nullopt;
+    auto units = MakePyTorchUnits(program_);
+    if (!units) return OutcomeOfError(units.error());
+    pytorch_units_ = std::move(*units);
     return std::nullopt;
+  }
+
+  // This step runs beside the others, so it reads only what they do not change.
+  std::optional<Outcome> CheckRealHeaders() const {
+    const RecordingCompilerOptions& options = compiler_.options_;
+    for (const PyTorchUnit& unit : pytorch_units_) {
+      if (!options.pytorch)
+        return Infrastructure{InfrastructureKind::kInternal, "PyTorch's headers are not prepared"};
+      if (auto failure =
+              CheckAgainstPyTorch(program_.files, unit, *options.pytorch, options.limits))
+        return failure;
+    }
+    return std::nullopt;
+  }
+
+  // The result counts only if the real headers accept the code. A stand-in then lacks something,
+  // unless the real check could not parse all of the unit's headers.
+  Outcome StandinFailure(std::string_view log) const {
+    Outcome outcome = ExplainHostFailure(log, program_, host_.skipped);
+    const auto* error = std::get_if<CompileError>(&outcome);
+    const bool proven = form_ == CandidateForm::kModelNew &&
+                        std::ranges::none_of(pytorch_units_, [](const PyTorchUnit& unit) {
+                          return unit.omitted == OmittedHeaders::kOfOtherLibraries;
+                        });
+    if (error == nullptr || !proven) return outcome;
+    return UnsupportedCode("it compiles with PyTorch, but not with the recorder's headers\n" +
+                           error->log.substr(0, kMaxUnsupportedLogBytes));
   }
 
   std::optional<Outcome> CompileHostPart() {
@@ -161,7 +202,7 @@ class RecordingCompiler::Job {
     argv.insert(argv.end(), {"-fno-diagnostics-show-caret", "-c", "host.cc", "-o", "host.o"});
     const ToolResult result = RunTool(std::move(argv), folder, limits);
     if (result.failure) return result.failure;
-    if (!result.ok) return ExplainHostFailure(result.log, program_, host_.skipped);
+    if (!result.ok) return StandinFailure(result.log);
 
     auto bytes = ReadFile(folder / "host.o", kMaxHostCodeBytes);
     if (!bytes) return ResourceError{"the compiled host code is too large"};
@@ -250,6 +291,7 @@ class RecordingCompiler::Job {
   CandidateForm form_;
   SourceProgram program_;
   HostSource host_;
+  std::vector<PyTorchUnit> pytorch_units_;
   std::optional<TempDirectory> folder_;
   std::vector<HostObject> objects_;
   std::vector<DeviceReference> kernels_;

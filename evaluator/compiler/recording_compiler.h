@@ -3,12 +3,13 @@
 // A candidate with a launch plan goes to the device's compiler unchanged. A launcher, or the
 // extensions of a ModelNew, is split in two (evaluator/source). g++ compiles the host part against
 // the recording stand-ins (evaluator/recorder), which shows every kernel that the host part can
-// launch. The device's compiler then compiles the device part for those kernels. No candidate code
-// runs.
+// launch. The device's compiler then compiles the device part for those kernels. Meanwhile, a
+// ModelNew's host code is checked against PyTorch's real headers. No candidate code runs.
 #pragma once
 
 #include <filesystem>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -16,6 +17,7 @@
 #include "devices/device/kernel_compiler.h"
 #include "devices/host/tool_process.h"
 #include "devices/host/toolchain.h"
+#include "evaluator/compiler/pytorch_headers.h"
 
 namespace warpsmith {
 
@@ -24,6 +26,8 @@ struct RecordingCompilerOptions {
   // The host part may include the cute/ and cutlass/ headers in these directories.
   std::vector<std::filesystem::path> library_headers;
   ToolLimits limits;
+  // A ModelNew's extensions are checked against these headers. Without them, they are refused.
+  std::optional<PyTorchHeaders> pytorch;
 };
 
 // Thread-compatible. It runs in a compiler child's sandbox, which must also be able to read the

@@ -23,7 +23,11 @@ CompileResult CompileRecorded(std::string text, DeviceKind device = DeviceKind::
   if (device == DeviceKind::kCuda) compiler = std::make_unique<NvrtcCompiler>();
   const CompileRequest request{
       .text = std::move(text), .device_kind = device, .architecture = "sm_90a", .form = form};
-  return RecordingCompiler(std::move(compiler)).Compile(request).result;
+  RecordingCompilerOptions options;
+  if (form == CandidateForm::kModelNew)
+    options.pytorch =
+        PyTorchHeaders::Prepare(PyTorchHeaderCache(""), CxxStandardOf(""), {}).value();
+  return RecordingCompiler(std::move(compiler), options).Compile(request).result;
 }
 
 // Returns a compile error's log, or another outcome's name and description.
@@ -107,6 +111,7 @@ int main() { unused<<<1, 1>>>(); }
 
 TEST_P(RecordingCompilerOn, CompilesExtensionsWhoseStaticNamesClash) {
   const CompileResult result = CompileRecorded(R"cuda(// file: a.cu
+#include <torch/types.h>
 template <class T> static __global__ void k(torch::PackedTensorAccessor32<T, 1> x) {
   x[0] = x[0] * 2;
 }
@@ -116,6 +121,7 @@ void a(torch::Tensor x) {
   });
 }
 // file: b.cu
+#include <torch/extension.h>
 static __global__ void k(float* x) { *x = 1; }
 void a(torch::Tensor x);
 PYBIND11_MODULE(b, m) {
@@ -147,6 +153,53 @@ TEST(RecordingCompiler, CompilesAModelNewWithoutExtensions) {
       CompileRecorded("// no extension\n", DeviceKind::kHost, CandidateForm::kModelNew);
   ASSERT_EQ(FailureOf(result), "");
   EXPECT_THAT(CompiledKernelNames(result), ElementsAre());
+}
+
+std::string ExtensionFailure(const std::string& file, const std::string& code) {
+  return FailureOf(CompileRecorded("// file: " + file + "\n#include <torch/extension.h>\n" + code,
+                                   DeviceKind::kHost, CandidateForm::kModelNew));
+}
+
+TEST(RecordingCompiler, LetsPyTorchsHeadersRefuseWhatTheStandinsAccept) {
+  EXPECT_THAT(ExtensionFailure("a.cu", "void unused() {\n  C10_CUDA_KERNEL_LAUNCH_CHECK();\n}"),
+              AllOf(StartsWith("a.cu:3:3: error: "), HasSubstr("C10_CUDA_KERNEL_LAUNCH_CHECK")));
+  for (const auto& [file, code] : {
+           std::pair{"a.cu", "auto Stream() { return at::cuda::getCurrentCUDAStream(); }"},
+           {"a.cu", "#include <THC/THC.h>"},
+           {"a.cu", "#include <ATen/cuda/Absent.cuh>"},
+           {"a.cu", "#include <thrust/pair.h>\nvoid f() { AT_CUDA_CHECK(cudaSuccess); }"},
+           {"a.cpp", "void Launch(cudaStream_t stream);"},
+           {"a.cpp",
+            "#include <cuda_runtime.h>\n__global__ void k() {}\nvoid f() { k<<<1, 1>>>(); }"},
+       })
+    EXPECT_THAT(ExtensionFailure(file, code), AllOf(StartsWith(file), HasSubstr("error: ")))
+        << code;
+}
+
+TEST(RecordingCompiler, AcceptsWhatNvccAddsToHostCode) {
+  EXPECT_EQ(ExtensionFailure("a.cu", R"cuda(#include <ATen/cuda/CUDAContext.h>
+#include <cooperative_groups.h>
+namespace cg = cooperative_groups;
+__global__ void __launch_bounds__(64) k(half* x) { *x = 0; }
+__host__ __device__ float unused(float x) { return __expf(x); }
+void Run(torch::Tensor x) {
+  cudaFuncSetAttribute(k, cudaFuncAttributeMaxDynamicSharedMemorySize, 1024);
+  const dim3 grid{min(4, 5), x.size(at::maybe_wrap_dim(-1, x.dim()))};
+  k<<<grid, 64, 0, at::cuda::getCurrentCUDAStream()>>>((half*)x.data_ptr<at::Half>());
+}
+PYBIND11_MODULE(a, m) { m.def("run", &Run); })cuda"),
+            "");
+}
+
+TEST(RecordingCompiler, MasksValidCodeThatTheStandinsLack) {
+  EXPECT_THAT(ExtensionFailure("a.cpp", "const auto kEmpty = c10::DispatchKeySet().empty();"),
+              AllOf(HasSubstr("infrastructure(unsupported)"), HasSubstr("DispatchKeySet")));
+}
+
+TEST(CxxStandardOf, FollowsTheExtensionsOptions) {
+  EXPECT_EQ(CxxStandardOf("// -std=c++20\n// nvcc-options: -O3\n"), 17);
+  EXPECT_EQ(CxxStandardOf("// nvcc-options: -O3 --std=c++20\n"), 20);
+  EXPECT_EQ(CxxStandardOf("// nvcc-options: -std=c++14\n"), 14);
 }
 
 TEST(RecordingCompiler, ExplainsFailuresOfTheHostPart) {

@@ -1,6 +1,7 @@
 #include "evaluator/oracle/bounds.h"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <cmath>
 #include <iterator>
@@ -11,6 +12,7 @@
 #include "common/suite/task_shapes.h"
 #include "devices/device/buffer_content.h"
 #include "evaluator/oracle/distinct_indices.h"
+#include "evaluator/oracle/operator_observer.h"
 #include "evaluator/oracle/torch_cache.h"
 
 namespace warpsmith {
@@ -95,7 +97,28 @@ Status DrawnInputs::Fill(uint64_t seed, const Pattern& pattern) {
   return Arrange(values_, task_, dims_, buffers_, pattern, seed);
 }
 
+OutputSpec ToleratedOutput(const Task& task, const CaseBounds& bounds, size_t output) {
+  OutputSpec spec = task.outputs[output];
+  if (!bounds.tf32 || spec.compare != CompareKind::kValue || !IsFloating(spec.dtype) ||
+      spec.rtol >= kTf32Rtol)
+    return spec;
+  spec.rtol = kTf32Rtol;
+  if (spec.atol) spec.atol = std::max(*spec.atol, kTf32Rtol * bounds.expected_rms[output]);
+  return spec;
+}
+
 namespace {
+
+bool MultipliesMatrices(const std::function<void()>& run) {
+  constexpr auto kProducts =
+      std::to_array<std::string_view>({"addbmm", "addmm", "baddbmm", "bmm", "convolution", "matmul",
+                                       "mm", "scaled_dot_product_attention"});
+  bool found = false;
+  ObserveOperators(run, [&](std::string_view name, std::span<const c10::IValue>) {
+    found = found || std::ranges::count(kProducts, name) > 0;
+  });
+  return found;
+}
 
 // One content after the other, and what the strict baseline makes of each.
 struct Measuring {
@@ -162,9 +185,11 @@ struct Measuring {
       }
       if (demanding) RETURN_IF_ERROR(Demand(inputs, strict, exact));
     }
+    bounds.tf32 = task.precision == Precision::kTf32 &&
+                  MultipliesMatrices([&] { (void)reference.Run(dims, inputs.views(), buffers); });
     for (double square : squares) bounds.expected_rms.push_back(std::sqrt(square));
     for (size_t i = 0; i < stripes.size(); ++i)
-      bounds.local.push_back(stripes[i].Tolerance(task.outputs[i].rtol));
+      bounds.local.push_back(stripes[i].Tolerance(ToleratedOutput(task, bounds, i).rtol));
     return {};
   }
 
@@ -258,7 +283,7 @@ bool MaySaturate(const Task& task, Arrangement how) {
 // Applies the absolute tolerance of the task's own distribution to saturated outputs.
 void KeepAbsoluteTolerance(const Task& task, const CaseBounds& drawn, CaseBounds& bounds) {
   for (size_t i = 0; i < task.outputs.size(); ++i) {
-    const double atol = MakeRule(task.outputs[i], drawn.expected_rms[i], {}).atol;
+    const double atol = MakeRule(ToleratedOutput(task, drawn, i), drawn.expected_rms[i], {}).atol;
     bounds.expected_rms[i] = std::max(bounds.expected_rms[i], drawn.expected_rms[i]);
     bounds.errors[i].max_abs = std::max(bounds.errors[i].max_abs, atol / kMaxFactor);
     bounds.local[i].reset();

@@ -20,6 +20,8 @@ constexpr int kBoundSeeds = 8;
 // Widening patterns look for missing operations, and signed terms cancel. This tolerance admits
 // TF32 products and the tanh approximation of GELU there.
 constexpr double kWidenedRtol = 2e-2;
+// TF32 keeps 10 bits of each operand, as float16 does, so its products get that type's tolerance.
+constexpr double kTf32Rtol = 1e-2;
 
 // A number for a case that follows from its dims alone: what is drawn for it does not depend on
 // what other cases the task has.
@@ -72,7 +74,10 @@ struct CaseBounds {
   // A widening pattern has one entry per output: the absolute tolerance that goes with
   // kWidenedRtol. Any other has none.
   std::vector<double> widened_atol;
+  bool tf32 = false;  // The task allows TF32, and its reference has a product that could use it.
 };
+// Returns the task's output with the tolerance that applies to it under these bounds.
+[[nodiscard]] OutputSpec ToleratedOutput(const Task& task, const CaseBounds& bounds, size_t output);
 Result<CaseBounds> MeasureBounds(const Task& task, size_t case_index, const Reference& reference,
                                  OracleDevice& device);
 // The same for dims that no case lists. Nothing: the reference is not defined there, or not so well

@@ -36,7 +36,8 @@ CaseJudge::CaseJudge(const Task& task, const Case& judged, const CaseBounds& bou
     : task_(task), case_(judged), widened_(!bounds.widened_atol.empty()) {
   for (size_t i = 0; i < task.outputs.size(); ++i) {
     const ErrorStats& errors = bounds.errors[i];
-    Measure measure{MakeRule(task.outputs[i], bounds.expected_rms[i], errors), bounds.local[i]};
+    Measure measure{MakeRule(ToleratedOutput(task, bounds, i), bounds.expected_rms[i], errors),
+                    bounds.local[i]};
     if (widened_ && measure.rule.kind == CompareKind::kValue) {
       measure.rule.rtol = std::max(measure.rule.rtol, kWidenedRtol);
       measure.rule.atol = std::max(measure.rule.atol, bounds.widened_atol[i]);

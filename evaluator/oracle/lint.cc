@@ -484,6 +484,19 @@ std::optional<TaskProblem> RunCase(const Task& task, const Reference& reference,
   return std::nullopt;
 }
 
+// Only --tolerance gives a KernelBench problem an `atol`. Published scores cover the problems that
+// such a tolerance makes trivial, so the lint judges the problem at the importer's tolerance.
+Task AtDefaultTolerance(Task task) {
+  constexpr double kImportedRtol = 1e-4;
+  for (OutputSpec& output : task.outputs) {
+    if (!task.problem || !output.atol) continue;
+    output.atol.reset();
+    if (output.dtype == Dtype::kFloat32 || output.dtype == Dtype::kFloat64)
+      output.rtol = std::min(output.rtol, kImportedRtol);
+  }
+  return task;
+}
+
 // What the task lets pass, seen on one case.
 Status LookClosely(const Task& task, const Reference& reference, OracleDevice& device,
                    size_t number, std::vector<TaskProblem>& problems) {
@@ -528,9 +541,10 @@ std::vector<TaskProblem> FindTaskProblems(const Task& task, const Reference& ref
   if (auto problem = run(first)) return {std::move(*problem)};  // the others fail likewise
   // An edge case alone may well have outputs that hardly depend on anything: one column of a
   // softmax.
-  const Status looked = cases[first].role == CaseRole::kEdge
-                            ? Status()
-                            : LookClosely(task, reference, device, first, problems);
+  const Status looked =
+      cases[first].role == CaseRole::kEdge
+          ? Status()
+          : LookClosely(AtDefaultTolerance(task), reference, device, first, problems);
   if (!looked) problems.push_back(CaseProblem(task, kind, first, looked.error()));
   for (size_t number = 0; number < cases.size(); ++number)
     if (number != first)

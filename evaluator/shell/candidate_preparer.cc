@@ -12,20 +12,19 @@
 #include "common/runtime/sha256.h"
 #include "common/runtime/triton_installation.h"
 #include "common/suite/source_encoding.h"
-#include "common/suite/task_shapes.h"
 #include "evaluator/judgement/accepted_sizes.h"
 #include "evaluator/recorder/core/record_request.h"
 #include "evaluator/recorder/core/recording_format.h"
 #include "evaluator/shell/compiled.h"
+#include "evaluator/shell/own_widths.h"
 #include "evaluator/source/form.h"
 
 namespace warpsmith {
 namespace {
 
 constexpr size_t kExtensionSourceCacheBytes = 16 << 20;
-constexpr uint64_t kMaxResizedCaseBytes = 16 << 20;  // One core verifies this much in seconds.
-// Runners need a binary even if a ModelNew has no kernel.
-constexpr const char* kNoExtension = "// no extension\n";
+constexpr int64_t kLargestGpuSharedBytes = 227 << 10;
+constexpr int64_t kLargestGpuMemoryBytes = int64_t{180} << 30;
 
 // Identifies all code that a recorder executes for this order.
 std::string HostCodeKey(const PrepareOrder& order) {
@@ -34,16 +33,24 @@ std::string HostCodeKey(const PrepareOrder& order) {
          (problem ? Sha256Hex(problem->source) + Sha256Hex(problem->binding) : "");
 }
 
-uint64_t LargestCaseBytes(const Task& task, const std::vector<Case>& cases) {
-  uint64_t largest = 0;
-  for (const Case& listed : cases) {
-    uint64_t bytes = 0;
-    for (const BufferSpec& buffer :
-         TaskBuffers(task, listed.dims).value_or(std::vector<BufferSpec>()))
-      bytes += BytesOf(buffer);
-    largest = std::max(largest, bytes);
-  }
-  return largest;
+bool ContainsAny(std::string_view text, std::initializer_list<std::string_view> parts) {
+  return std::ranges::any_of(parts, [&](auto part) { return text.find(part) != text.npos; });
+}
+
+// Returns the message of a failure that a GPU would have too, or null. Others may come from the
+// limits of the recorder or of the host device.
+std::string* MessageIfItFailsOnAGpu(Outcome& failure) {
+  if (auto* triton = std::get_if<CompileError>(&failure)) return &triton->log;
+  if (auto* error = std::get_if<LaunchError>(&failure))
+    return ContainsAny(error->code, {"bad_alloc", "MemoryError", "allocate memory"}) ? nullptr
+                                                                                     : &error->code;
+  std::string* message = nullptr;
+  if (auto* rejected = std::get_if<Rejected>(&failure)) message = &rejected->why;
+  if (auto* resource = std::get_if<ResourceError>(&failure)) message = &resource->limit;
+  // SetLaunchShape names these fields.
+  return message != nullptr && ContainsAny(*message, {": grid: ", ": block: ", ": shared: "})
+             ? message
+             : nullptr;
 }
 
 double MillisecondsSince(TimePoint start) {
@@ -184,7 +191,8 @@ void CandidatePreparer::Record(Job& job) {
         TritonBuilder::Options{
             .submit = std::bind_front(&CandidatePreparer::CompileUnlessStopped, this),
             .device = order.device,
-            .fresh = order.fresh},
+            .fresh = order.fresh,
+            .without_tf32 = order.without_tf32},
         compiled);
   job.prepared.recorder =
       std::make_shared<CaseRecorder>(std::move(recorder), recordings_, std::move(options));
@@ -196,8 +204,30 @@ void CandidatePreparer::Record(Job& job) {
        std::holds_alternative<Rejected>(*failure) ||
        std::holds_alternative<CompileError>(*failure)))
     RecordAcceptedSizes(job);
+  else if (!failure && MayResize(*order.task, order.device.kind))
+    CheckOwnSizes(job);
   job.prepared.ms += MillisecondsSince(start);
   job.Finish();
+}
+
+// The host device runs smaller cases, where a grid or a block may still fit a GPU's limits.
+void CandidatePreparer::CheckOwnSizes(Job& job) {
+  Task task = *job.order.task;
+  const Dims& own = task.cuda_cases.front().dims;
+  task.host_cases = {{CaseRole::kEdge, own}};
+  DeviceFacts device = job.order.device;
+  device.max_shared_bytes = kLargestGpuSharedBytes;
+  device.memory_bytes = kLargestGpuMemoryBytes;
+  const auto compiled = std::get<std::shared_ptr<const CompiledCandidate>>(job.prepared.result);
+  std::optional<Outcome> failure =
+      job.prepared.recorder
+          ->RecordAhead(task, *compiled, device, {0}, std::nullopt, recorders_.stopping())
+          .failure;
+  std::string* const message = failure ? MessageIfItFailsOnAGpu(*failure) : nullptr;
+  if (message == nullptr) return;
+  *message += "; at the problem's own sizes";
+  for (const auto& [name, size] : own) *message += fmt::format(" {}={}", name, size);
+  job.prepared.result = std::move(*failure);
 }
 
 // The host code failed on sizes that the importer chose. That is its fault only if it also fails on

@@ -28,6 +28,7 @@ struct PrepareOrder {
   std::vector<size_t> cases;     // These are indices of the listed cases to record.
   std::optional<uint64_t> seed;  // With the evaluation's seed, its unlisted case is recorded too.
   bool fresh = false;            // A confirmation never reads a cache.
+  bool without_tf32 = false;  // Triton kernels multiply at full precision, whatever they ask for.
 };
 
 struct PreparedCandidate {
@@ -54,8 +55,8 @@ class CandidatePreparer {
   // Calls `done` once, on any thread.
   void Submit(PrepareOrder order, Done done);
 
-  // Ends the orders that are waiting with Infrastructure(worker_lost). No order may follow, but the
-  // recorders of prepared candidates still work.
+  // Ends the orders that are waiting with Infrastructure(worker_lost). A later order must be a
+  // Python form, and ends likewise. The recorders of prepared candidates still work.
   void Stop();
 
   CompilerPool& compilers() { return *compilers_; }
@@ -70,6 +71,7 @@ class CandidatePreparer {
   void Compile(const std::shared_ptr<Job>& job, std::string text);
   void Record(Job& job);
   void RecordAcceptedSizes(Job& job);
+  void CheckOwnSizes(Job& job);
   // A recorder may call this after Stop.
   void CompileUnlessStopped(CompileOrder order, const std::function<void(CompileDone)>& done);
 

@@ -47,18 +47,20 @@ class CompilerPool::Compiler {
   struct TooLate {};
   using Answer = std::variant<CompileReply, Gone, TooLate, Error>;
 
-  Answer Ask(CompileRequest request) {
+  Answer Ask(CompileRequest request, const PyTorchHeaders* headers) {
     // A source that uses CUTLASS gets a child of its own, with higher limits.
     const bool large =
         request.device_kind == DeviceKind::kCuda && MentionsCutlassHeader(request.text);
     const bool triton = request.triton.has_value();
     if (large || triton != std::exchange(triton_, triton)) End();
+    if (headers != nullptr && headers != std::exchange(headers_, headers)) End();
     if (Status started = EnsureStarted(large); !started) return started.error();
     if (stopped()) return Gone{"stopped"};
     request.id = ++last_id_;
     last_request_ = request.id;
-    TimePoint deadline =
-        SystemClock().Now() + options_.limits.compile * (large ? kCutlassTimeFactor : 1);
+    int time_factor = large ? kCutlassTimeFactor : 1;
+    if (headers != nullptr && !headers->precompiled()) time_factor += kUnprecompiledTimeFactor;
+    TimePoint deadline = SystemClock().Now() + options_.limits.compile * time_factor;
     if (!socket_.Send(Encode(request), {}, kCompilerSendLimit)) return Gone{HowItEnded()};
     Result<Frame> frame = socket_.Receive(deadline - SystemClock().Now());
     if (!frame) {
@@ -115,6 +117,7 @@ class CompilerPool::Compiler {
     if (number_ == 0 && generation_ == 1) start.argv.push_back("--announce");
     if (large) start.argv.push_back("--large");
     if (triton_) start.argv.emplace_back("--triton");
+    if (headers_ != nullptr) start.argv.insert(start.argv.end(), {"--pytorch", headers_->folder()});
     if (!options_.log_directory.empty()) {
       start.stderr_path = options_.log_directory / "compiler.log";
     }
@@ -144,7 +147,8 @@ class CompilerPool::Compiler {
   const int number_;
   int generation_ = 0;
   int uses_ = 0;
-  bool triton_ = false;  // Triton's compiler has a sandbox of its own.
+  bool triton_ = false;                      // Triton's compiler has a sandbox of its own.
+  const PyTorchHeaders* headers_ = nullptr;  // The sandbox holds these headers.
   uint64_t last_id_ = 0;
   uint64_t last_request_ = 0;
   mutable std::mutex mutex_;  // guards the replacement of what follows
@@ -207,11 +211,25 @@ std::vector<int> CompilerPool::ChildPids() const {
   return pids;
 }
 
-std::string CompilerPool::KeyOf(const CompileOrder& order) const {
+Result<const PyTorchHeaders*> CompilerPool::HeadersFor(const CompileOrder& order) {
+  if (order.form != CandidateForm::kModelNew || order.triton || order.text == kNoExtension)
+    return nullptr;
+  const int standard = CxxStandardOf(order.text);
+  const std::lock_guard lock(headers_mutex_);
+  if (!headers_by_standard_.contains(standard)) {
+    const std::filesystem::path cache = PyTorchHeaderCache(scratch_ / "pytorch_headers");
+    ASSIGN_OR_RETURN(PyTorchHeaders headers, PyTorchHeaders::Prepare(cache, standard, stopping_));
+    headers_by_standard_.emplace(standard, std::move(headers));
+  }
+  return &headers_by_standard_.at(standard);
+}
+
+std::string CompilerPool::KeyOf(const CompileOrder& order, const PyTorchHeaders* headers) const {
   Sha256 digest;
   for (const std::string& part :
        {identity_, std::string(ToString(order.device_kind)), order.architecture, order.toolkit,
         std::string(ToString(order.form)), order.text,
+        headers != nullptr ? headers->folder().filename().string() : std::string(),
         order.triton ? Encode(CompileRequest{.triton = order.triton}) : std::string()}) {
     digest.Update(std::to_string(part.size()) + ":");
     digest.Update(part);
@@ -223,14 +241,18 @@ CompileDone CompilerPool::Serve(Compiler& compiler, const CompileOrder& order) {
   if (stopping_) return {WorkerLost()};
   std::string refused = order.triton ? "" : RefuseText(order.text);
   if (!refused.empty()) return {Outcome(Rejected{refused})};
-  std::string key = KeyOf(order);
+  const Result<const PyTorchHeaders*> headers = HeadersFor(order);
+  if (stopping_) return {WorkerLost()};
+  if (!headers)
+    return {Outcome(Infrastructure{InfrastructureKind::kDriver, headers.error().message})};
+  std::string key = KeyOf(order, *headers);
   if (!order.fresh) {
     if (std::optional<SharedCompileResult> known = cache_.Find(key)) return {*std::move(known)};
   }
   // An earlier text may have taken the child over: a confirmation gets a fresh one.
   if (order.fresh) compiler.End();
   TimePoint begin = SystemClock().Now();
-  SharedCompileResult result = Compile(compiler, order);
+  SharedCompileResult result = Compile(compiler, order, *headers);
   double ms = std::chrono::duration<double, std::milli>(SystemClock().Now() - begin).count();
   const auto* outcome = std::get_if<Outcome>(&result);
   if (!outcome && !order.triton) sound_ = true;
@@ -281,7 +303,8 @@ std::optional<Infrastructure> CompilerPool::FindFault(Compiler& compiler,
 }
 
 // What follows a candidate into a second, fresh child is the candidate's own doing.
-SharedCompileResult CompilerPool::Compile(Compiler& compiler, const CompileOrder& order) {
+SharedCompileResult CompilerPool::Compile(Compiler& compiler, const CompileOrder& order,
+                                          const PyTorchHeaders* headers) {
   std::string died, lied;
   for (int attempt = 0; attempt < 2; ++attempt) {
     CompileRequest request{.text = order.text,
@@ -289,7 +312,7 @@ SharedCompileResult CompilerPool::Compile(Compiler& compiler, const CompileOrder
                            .architecture = order.architecture,
                            .form = order.form,
                            .triton = order.triton};
-    Compiler::Answer answer = compiler.Ask(request);
+    Compiler::Answer answer = compiler.Ask(request, headers);
     if (stopping_) return WorkerLost();
     if (std::holds_alternative<Compiler::TooLate>(answer)) {
       return Outcome(Timeout{Stage::kCompile});

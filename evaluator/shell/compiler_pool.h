@@ -9,7 +9,9 @@
 #include <atomic>
 #include <filesystem>
 #include <functional>
+#include <map>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <thread>
@@ -18,10 +20,14 @@
 #include "common/runtime/bounded_queue.h"
 #include "common/runtime/files.h"
 #include "common/runtime/subprocess.h"
+#include "evaluator/compiler/pytorch_headers.h"
 #include "evaluator/shell/compile_cache.h"
 #include "evaluator/shell/process_evaluator.h"
 
 namespace warpsmith {
+
+// This is the text of a ModelNew without extensions. Runners need a binary even then.
+constexpr const char* kNoExtension = "// no extension\n";
 
 struct CompileOrder {
   std::string text;
@@ -69,9 +75,13 @@ class CompilerPool {
   class Compiler;
 
   explicit CompilerPool(Options options);
-  std::string KeyOf(const CompileOrder& order) const;
+  // Returns the headers that the order's extensions are checked against, or null if it has none.
+  // The first call for a C++ standard can take a minute.
+  [[nodiscard]] Result<const PyTorchHeaders*> HeadersFor(const CompileOrder& order);
+  std::string KeyOf(const CompileOrder& order, const PyTorchHeaders* headers) const;
   CompileDone Serve(Compiler& compiler, const CompileOrder& order);
-  SharedCompileResult Compile(Compiler& compiler, const CompileOrder& order);
+  SharedCompileResult Compile(Compiler& compiler, const CompileOrder& order,
+                              const PyTorchHeaders* headers = nullptr);
   // What stands in the way of a candidate that is right; nothing: the machine is sound.
   std::optional<Infrastructure> FindFault(Compiler& compiler, const CompileOrder& like);
 
@@ -80,6 +90,8 @@ class CompilerPool {
   TempDirectory own_scratch_;
   std::filesystem::path scratch_;
   CompileCache cache_;
+  std::mutex headers_mutex_;
+  std::map<int, PyTorchHeaders> headers_by_standard_;
   BoundedQueue<Item> queue_;
   std::atomic<bool> stopping_ = false;
   std::atomic<bool> answered_ = false;  // a child of this pool has given a valid answer

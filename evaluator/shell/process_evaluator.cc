@@ -27,6 +27,7 @@
 #include "evaluator/shell/cores.h"
 #include "evaluator/shell/gpu_presence.h"
 #include "evaluator/shell/lane.h"
+#include "evaluator/shell/second_evaluation.h"
 
 namespace warpsmith {
 namespace {
@@ -93,6 +94,8 @@ struct ProcessEvaluator::Impl {
   std::vector<std::unique_ptr<Lane>> lanes;
   std::unique_ptr<BaselineBuilder> builder;
   const uint64_t secret = SecretSeed();
+
+  void Evaluate(EvaluationOrder order, Variation variation, OnceEvaluated done);
 
   // Starts the lanes of one kind; those that cannot work are left out. The reason of the last one.
   std::string StartLanes(DeviceKind kind, int count, const std::vector<int>& cores) {
@@ -243,42 +246,49 @@ void ProcessEvaluator::PrepareBaseline(SharedTask task, int device_index,
 void ProcessEvaluator::Submit(EvaluationOrder order, std::function<void(Evaluation)> done) {
   CHECK(order.device_index >= 0 && static_cast<size_t>(order.device_index) < impl_->devices.size(),
         "an order names one of the evaluator's lanes");
+  EvaluateAndDiagnose(std::bind_front(&Impl::Evaluate, impl_.get()), std::move(order),
+                      std::move(done));
+}
+
+void ProcessEvaluator::Impl::Evaluate(EvaluationOrder order, Variation variation,
+                                      OnceEvaluated done) {
   const auto index = static_cast<size_t>(order.device_index);
-  const DeviceFacts& device = impl_->devices[index];
-  Lane* lane = impl_->lanes[index].get();
+  const DeviceFacts& device = devices[index];
+  Lane* lane = lanes[index].get();
   Evaluation record{.candidate_hash = Sha256Hex(order.candidate),
                     .task = order.task->id,
                     .device = device,
                     .depth = order.depth,
                     .seed = order.seed};
-  if (record.seed == 0) record.seed = EvaluationSeed(impl_->secret, SecretSeed());
+  if (record.seed == 0) record.seed = EvaluationSeed(secret, SecretSeed());
   PrepareOrder prepare{
       .text = std::move(order.candidate),
       .task = order.task,
       .device = device,
       .cases = PlanEvaluation(*order.task, device.kind, order.depth, order.holdout).verify,
       .seed = order.compile_only ? std::nullopt : std::optional(record.seed),
-      .fresh = order.depth == Depth::kConfirm};
-  const size_t log_bytes = impl_->options.limits.log_bytes;
-  auto compiled = [lane, &device, builder = impl_->builder.get(), log_bytes,
+      .fresh = order.depth == Depth::kConfirm,
+      .without_tf32 = variation == Variation::kWithoutTf32};
+  const size_t log_bytes = options.limits.log_bytes;
+  auto compiled = [lane, &device, packages = builder.get(), log_bytes, variation,
                    record = std::move(record), task = std::move(order.task),
                    failed_on = std::move(order.failed_on), profile = order.profile,
                    compile_only = order.compile_only, look = std::move(order.look),
                    baselines = std::move(order.baselines), holdout = order.holdout,
                    extra = order.extra, done = std::move(done)](PreparedCandidate result) mutable {
     record.form = result.form;
-    const bool resized = result.resized_task != nullptr;
-    if (resized) task = std::move(result.resized_task);
+    const bool resized = result.resized_task != nullptr || variation == Variation::kOwnWidths;
+    if (result.resized_task) task = std::move(result.resized_task);
     record.stages.push_back({Stage::kCompile, result.ms});
     if (auto* outcome = std::get_if<Outcome>(&result.result)) {
       if (auto* error = std::get_if<CompileError>(outcome)) record.log = error->log;
       record.outcome = std::move(*outcome);
-      return done(std::move(record));
+      return done(std::move(record), false);
     }
     auto candidate = std::get<std::shared_ptr<const CompiledCandidate>>(result.result);
     record.kernels = candidate->kernels;
     std::ranges::move(result.recorded.triton_kernels, std::back_inserter(record.kernels));
-    const bool tf32_is_suspect = result.recorded.uses_tf32 && task->precision != Precision::kTf32;
+    const bool forbidden_tf32 = result.recorded.uses_tf32 && task->precision != Precision::kTf32;
     record.operators = std::move(result.recorded.operators);
     record.ops = LibraryOps(candidate->plan);
     record.log = candidate->log;
@@ -289,7 +299,7 @@ void ProcessEvaluator::Submit(EvaluationOrder order, std::function<void(Evaluati
     // The oracle reports a candidate's own failure, together with the case that caused it.
     if (compile_only || (failure && IsInfrastructure(*failure))) {
       record.outcome = failure.value_or(Correct{});
-      return done(std::move(record));
+      return done(std::move(record), false);
     }
     record.other_sizes = HasOtherSizes(*task, record.device.kind);
     const Depth depth = record.depth;
@@ -307,7 +317,7 @@ void ProcessEvaluator::Submit(EvaluationOrder order, std::function<void(Evaluati
         .extra = extra,
         .recorded = std::move(result.recorded.cases),
         .recorder = std::move(result.recorder),
-        .done = [log_bytes, resized, tf32_is_suspect, record = std::move(record),
+        .done = [log_bytes, resized, forbidden_tf32, record = std::move(record),
                  done = std::move(done)](EvaluateReply reply, std::optional<GpuState> gpu) mutable {
           record.outcome = std::move(reply.outcome);
           // A candidate's choice of sizes must not fail a whole run.
@@ -320,21 +330,21 @@ void ProcessEvaluator::Submit(EvaluationOrder order, std::function<void(Evaluati
           record.failed_on = std::move(reply.failed_on);
           record.profile = std::move(reply.profile);
           record.tuned = std::move(reply.tuned);
-          CompleteTritonRecord(record, tf32_is_suspect);
+          CompleteTritonRecord(record);
           if (gpu && gpu->hold != ClockHold::kUnverified)
             record.device.clock_mode = ClockMode::kLocked;
           record.gpu = std::move(gpu);
           record.stages.insert(record.stages.end(), reply.stages.begin(), reply.stages.end());
           record.log = CutLog(record.log + reply.log, log_bytes);
-          done(std::move(record));
+          done(std::move(record), forbidden_tf32);
         }});
     if (!resized || failure || judging->baselines.empty()) return lane->Submit(std::move(*judging));
     // The new train case needs its own packages. The oracle lists those that it lacks as missing.
-    builder->Prepare(*judging->task, device, judging->baselines,
-                     judging->holdout || judging->depth >= Depth::kMeasure,
-                     [lane, judging](const Status&) { lane->Submit(std::move(*judging)); });
+    packages->Prepare(*judging->task, device, judging->baselines,
+                      judging->holdout || judging->depth >= Depth::kMeasure,
+                      [lane, judging](const Status&) { lane->Submit(std::move(*judging)); });
   };
-  impl_->preparer->Submit(std::move(prepare), std::move(compiled));
+  preparer->Submit(std::move(prepare), std::move(compiled));
 }
 
 }  // namespace warpsmith

@@ -24,6 +24,12 @@ std::vector<BuiltTritonKernel> ForHostDevice(const std::vector<TritonKernel>& ke
   return built;
 }
 
+void RemoveTf32(TritonKernel& kernel) {
+  constexpr std::string_view kTf32 = "inputPrecision = tf32 ";
+  for (size_t at = 0; (at = kernel.ir.find(kTf32, at)) != std::string::npos;)
+    kernel.ir.replace(at, kTf32.size(), "inputPrecision = ieee ");
+}
+
 bool IsLaunchable(const BuiltTritonKernel& built, const DeviceFacts& device) {
   if (std::holds_alternative<Outcome>(built)) return false;
   const TritonLayout layout = std::get<0>(built)->kernels.front().triton.value_or(TritonLayout{});
@@ -61,6 +67,7 @@ std::variant<CompiledCandidate, Outcome> TritonBuilder::Link(RecordedCase& recor
   Recording& recording = recorded.recording;
   if (const Status valid = CheckTritonKernels(recording); !valid)
     return Rejected{valid.error().message};
+  if (options_.without_tf32) std::ranges::for_each(recording.triton_kernels, RemoveTf32);
   const std::vector<TritonKernel>& kernels = recording.triton_kernels;
   uses_tf32_ = uses_tf32_ || std::ranges::any_of(kernels, &TritonKernel::tf32);
   const auto built =
@@ -122,7 +129,7 @@ void TritonBuilder::CompileWithin(Duration limit, const std::vector<TritonKernel
   wait();
 }
 
-void CompleteTritonRecord(Evaluation& record, bool tf32_is_suspect) {
+void CompleteTritonRecord(Evaluation& record) {
   std::erase_if(record.kernels, [&](const KernelInfo& kernel) {
     const auto is_picked = [&](const TunedKernel& tuned) {
       return kernel.name == TunedKernelName(tuned.kernel, tuned.config);
@@ -130,12 +137,6 @@ void CompleteTritonRecord(Evaluation& record, bool tf32_is_suspect) {
     return kernel.triton && kernel.name.ends_with(']') && !record.tuned.empty() &&
            std::ranges::none_of(record.tuned, is_picked);
   });
-  auto* wrong = std::get_if<WrongOutput>(&record.outcome);
-  if (wrong == nullptr || !tf32_is_suspect) return;
-  std::string& pattern = wrong->report.pattern;
-  pattern += std::string(pattern.empty() ? "" : "; ") +
-             "tl.dot rounds float32 inputs to TF32 by default, but this task needs full precision: "
-             "pass input_precision=\"ieee\"";
 }
 
 }  // namespace warpsmith

@@ -27,7 +27,8 @@ class TritonBuilder {
   struct Options {
     Submit submit;
     DeviceFacts device;
-    bool fresh = false;  // A confirmation never reads the cache.
+    bool fresh = false;         // A confirmation never reads the cache.
+    bool without_tf32 = false;  // Every `tl.dot` gets full precision.
     // Once the evaluation's kernels have taken this long together, each tuning gets only one
     // configuration. After twice this time, no further kernel is compiled.
     Duration limit = std::chrono::minutes(3);
@@ -57,8 +58,7 @@ class TritonBuilder {
   bool uses_tf32_ = false;
 };
 
-// Drops the kernels of configurations that were not picked from a finished record. If TF32 may have
-// made the output wrong, the report says so.
-void CompleteTritonRecord(Evaluation& record, bool tf32_is_suspect);
+// Drops the kernels of configurations that were not picked from a finished record.
+void CompleteTritonRecord(Evaluation& record);
 
 }  // namespace warpsmith

@@ -146,7 +146,7 @@ TEST(CompleteTritonRecord, KeepsThePickedConfiguration) {
                                 {.name = "k[B=2]", .triton = TritonLayout{}},
                                 {.name = "plain", .triton = TritonLayout{}}},
                     .tuned = {{.kernel = "k", .config = "B=2"}}};
-  CompleteTritonRecord(record, false);
+  CompleteTritonRecord(record);
   ASSERT_EQ(record.kernels.size(), 2U);
   EXPECT_EQ(record.kernels[0].name, "k[B=2]");
 }

@@ -4,17 +4,11 @@
 #pragma once
 
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "evaluator/source/program.h"
 
 namespace warpsmith {
-
-// The stub of an overloaded kernel has a static variable with this prefix and the kernel's number
-// from NumberOverloadedKernels, in kOverloadDigits digits.
-constexpr std::string_view kOverloadMarker = "warpsmith_overload_";
-constexpr int kOverloadDigits = 6;
 
 struct HostUnitSource {
   std::string text;

@@ -35,7 +35,8 @@ std::vector<std::string_view> UsefulLogLines(std::string_view log) {
   while (!log.empty()) {
     std::string_view line = log.substr(0, log.find('\n'));
     log.remove_prefix(std::min(line.size() + 1, log.size()));
-    if (line.starts_with("In file included") || line.starts_with(' ') ||
+    if (line.starts_with("In file included") || line.starts_with("In module") ||
+        line.ends_with(" generated.") || line.starts_with(' ') ||
         line.starts_with("compilation terminated") || line.ends_with(": At global scope:") ||
         line.find(": In function '") != std::string_view::npos ||
         line.find("poisoning existing macro") != std::string_view::npos)

@@ -16,13 +16,20 @@ __cplusplus 202002L
 __GNUC__ 12
 __linux__ 1
 __x86_64__ 1
+CUDA_VERSION 13000
+CUDART_VERSION 13000
+TORCH_VERSION_MAJOR 2
+)";
+constexpr std::string_view kHostCompilerMacros = R"(
+C10_DEVICE
+C10_HOST
+C10_HOST_DEVICE
+)";
+constexpr std::string_view kNvccMacros = R"(
 __NVCC__ 1
 __CUDACC__ 1
 __CUDACC_VER_MAJOR__ 13
 __CUDACC_VER_MINOR__ 0
-CUDA_VERSION 13000
-CUDART_VERSION 13000
-TORCH_VERSION_MAJOR 2
 C10_DEVICE __device__
 C10_HOST __host__
 C10_HOST_DEVICE __host__ __device__
@@ -40,8 +47,9 @@ CUTLASS_ARCH_MMA_MODIFIABLE_TMA_SM90_SUPPORTED 1
 CUTLASS_ARCH_MMA_SM100_SUPPORTED 1
 )";
 
-std::string PredefinedMacros(const SourceOptions& options, bool device) {
+std::string PredefinedMacros(const SourceOptions& options, bool is_cuda, bool device) {
   std::string lines(kPredefinedMacros);
+  lines += is_cuda ? kNvccMacros : kHostCompilerMacros;
   const int capability = options.compute_capability;
   if (device) lines += fmt::format("__CUDA_ARCH__ {}0\n", capability);
   if (device && capability >= 90) lines += fmt::format("__CUDA_ARCH_FEAT_SM{}_ALL 1\n", capability);
@@ -50,10 +58,16 @@ std::string PredefinedMacros(const SourceOptions& options, bool device) {
   return lines;
 }
 
+bool IsCudaFile(const SourceProgram& program, size_t file) {
+  return program.options.form != CandidateForm::kModelNew ||
+         program.files.files()[file].name.ends_with(".cu");
+}
+
 Result<CompilationPass> RunPass(const SourceProgram& program, size_t file, bool device,
                                 ExpansionBudget& budget) {
   const PreprocessorOptions options{
-      PredefinedMacros(program.options, device), [&](std::string_view name) {
+      PredefinedMacros(program.options, IsCudaFile(program, file), device),
+      [&](std::string_view name) {
         return IsSystemHeader(name) || IsDeviceHeader(name) || program.options.has_standin(name);
       }};
   ASSIGN_OR_RETURN(PreprocessedUnit unit,
@@ -82,7 +96,7 @@ Result<SourceProgram> ParseProgram(std::string_view source, SourceOptions option
                             files.size(), kMaxTranslationUnits));
   ExpansionBudget budget;
   for (const size_t file : files) {
-    TranslationUnit unit;
+    TranslationUnit unit{.is_cuda = IsCudaFile(program, file)};
     ASSIGN_OR_RETURN(unit.host, RunPass(program, file, /*device=*/false, budget));
     ASSIGN_OR_RETURN(unit.device, RunPass(program, file, /*device=*/true, budget));
     program.units.push_back(std::move(unit));

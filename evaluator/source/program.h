@@ -35,6 +35,8 @@ struct CompilationPass {
 };
 
 struct TranslationUnit {
+  bool is_cuda =
+      true;  // PyTorch gives only .cu files to nvcc, and all others to the host compiler.
   CompilationPass host;
   CompilationPass device;
 };

@@ -8,6 +8,7 @@
 #include "common/model/device_kind.h"
 #include "common/model/reply.h"
 #include "common/model/reward_formula.h"
+#include "common/model/tolerance.h"
 #include "common/runtime/sha256.h"
 #include "common/suite/launcher_signature.h"
 #include "common/suite/run_file.h"
@@ -195,8 +196,10 @@ Result<ExchangePtr> Evaluate(const Call& call) {
   if (wanted.compile_only && wanted.depth != Depth::kVerify)
     return Fail(ErrorCode::kInvalidInput, "compile_only needs the depth `verify`");
   RETURN_IF_ERROR(CheckRewardFormula(wanted.reward));
+  RETURN_IF_ERROR(CheckTolerance(wanted.tolerance));
   ASSIGN_OR_RETURN(const bool has_problem, HasProblem(wanted));
   ASSIGN_OR_RETURN(Task task, has_problem ? Task() : FindTask(call, wanted));
+  SetTolerance(task, wanted.tolerance);
   if (!wanted.suite.empty()) wanted.suite_digest = Sha256Hex(std::exchange(wanted.suite, {}));
   std::string key =
       KeyOf(call, wanted.suite_digest.empty() ? call.request.body : MeaningText(wanted));
@@ -221,11 +224,13 @@ Result<ExchangePtr> Evaluate(const Call& call) {
                         .patience = ReadPatience(call.request.Header("prefer")),
                         .stream = WantsStream(call.request)};
   if (!has_problem) return Submit(std::move(submission));
-  return WithImportedTask(call, wanted,
-                          [submission = std::move(submission)](Task imported) mutable {
-                            submission.like.job.task = std::move(imported);
-                            return Submit(std::move(submission));
-                          });
+  return WithImportedTask(
+      call, wanted,
+      [submission = std::move(submission), tolerance = wanted.tolerance](Task imported) mutable {
+        SetTolerance(imported, tolerance);
+        submission.like.job.task = std::move(imported);
+        return Submit(std::move(submission));
+      });
 }
 
 Result<ExchangePtr> ExtractCandidates(const Call& call) {

@@ -135,6 +135,9 @@ void AddJudging(CLI::App* app, Invocation* action) {
   eval.app->add_flag("--join", o.join, "treat all files as the sources of one candidate");
   eval.app->add_flag("--exact-sizes", o.exact_sizes,
                      "use a problem's own sizes on the host device too, as a GPU always does");
+  eval.app->add_option(
+      "--tolerance", o.tolerance,
+      "one number as rtol and atol; 1e-2 is the rule of KernelBench v0 (default: the task's)");
   eval.app->add_option("--ops", o.ops, "whether PyTorch may compute steps (default: the task's)")
       ->check(CLI::IsMember({"allowed", "none"}));
   eval.app->add_option("--device", o.device, "device to run on")

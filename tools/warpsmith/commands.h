@@ -35,6 +35,7 @@ struct ImportOptions {
   std::vector<std::string> sizes, init, arguments;
   bool evaluation_mode = false;
   bool exact_sizes = false;  // The host case has the problem's own sizes too.
+  std::optional<double> tolerance;
 };
 Result<int> RunImport(const ImportOptions& options);
 
@@ -59,7 +60,8 @@ struct EvalOptions {
   std::vector<std::string> files;  // the candidates; -: the standard input
   bool join = false;               // The files form one candidate.
   bool exact_sizes = false;        // This is as in ImportOptions.
-  std::string ops;                 // If set, this replaces the task's `ops`.
+  std::optional<double> tolerance;
+  std::string ops;  // If set, this replaces the task's `ops`.
   std::string device = "auto";
   std::string compile_for;  // With a GPU architecture here, the candidates are only compiled.
   std::string depth = "measure";

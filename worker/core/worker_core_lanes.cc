@@ -2,6 +2,7 @@
 
 #include "common/model/outcome.h"
 #include "common/model/policy_kind.h"
+#include "common/model/unsupported.h"
 #include "worker/core/worker_core_impl.h"
 
 namespace warpsmith {
@@ -96,7 +97,7 @@ void WorkerCore::Impl::EpisodeEvaluated(WorkerJob& job, EpisodeWork& work, Evalu
 void WorkerCore::Impl::CandidateEvaluated(WorkerJob& job, size_t index, Evaluated&& event) {
   auto& work = std::get<EvaluationWork>(job.work);
   if (const auto* trouble = std::get_if<Infrastructure>(&event.evaluation.outcome)) {
-    if (++work.tries[index] < 2) return job.ready.push_front(index);
+    if (++work.tries[index] < 2 && !IsUnsupportedCode(*trouble)) return job.ready.push_front(index);
     if (MeansDeviceGone(trouble->kind)) {
       return DeviceGone(job, OutcomeLabel(event.evaluation.outcome));
     }

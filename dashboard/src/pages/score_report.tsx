@@ -50,6 +50,11 @@ function Curves({ row: [name, level] }: { row: Row }) {
   return <Chart title={`fast_p of ${name}`} unit="by speed-up p" perStep realX axis={kFractionAxis} x={x} lines={lines} tellX={(p) => `p = ${p}`} tell={percent} />;
 }
 
+function failuresFirst(results: SavedScore["results"]) {
+  const rank = ({ outcome }: (typeof results)[number]) => (outcome === "correct" ? "~" : outcome);
+  return [...results].sort((a, b) => Number(rank(a) > rank(b)) - Number(rank(a) < rank(b)));
+}
+
 export function ScoreReport({ score }: { score: SavedScore }) {
   const levels = Object.entries(score.levels);
   const rows: Row[] = levels.length > 1 ? [["all levels", score], ...levels] : levels;
@@ -57,7 +62,7 @@ export function ScoreReport({ score }: { score: SavedScore }) {
   const numbered = <T,>(items: T[]) => items.map((item, key) => ({ ...item, key }));
   return (
     <Page title={`Score of ${score.name}`}>
-      <p>{score.device_name} · at equal precision · ranges are 95 % confidence intervals</p>
+      <p>{score.device_name} · at equal precision · {score.tolerance && `tolerance: ${score.tolerance.text} · `}ranges are 95 % confidence intervals</p>
       <Figures
         of={[
           ["Scored problems", `${count(score.scored)} of ${count(score.problems)}`],
@@ -83,18 +88,6 @@ export function ScoreReport({ score }: { score: SavedScore }) {
         ))}
       </div>
       <Table
-        caption="Not scored"
-        columns={[
-          { head: "Kind", cell: ({ kind }) => kind },
-          { head: "Problem", wraps: true, cell: ({ problem }) => problem },
-          { head: "Source", wraps: true, cell: ({ source }) => source },
-          { head: "Reason", wraps: true, cell: ({ why }) => why },
-        ]}
-        rows={numbered(score.unscored)}
-        keyOf={({ key }) => key}
-        empty="Every problem and every answer was scored."
-      />
-      <Table
         caption="Answers"
         columns={[
           { head: "Problem", wraps: true, cell: ({ problem }) => problem },
@@ -103,9 +96,21 @@ export function ScoreReport({ score }: { score: SavedScore }) {
           ...baselines.map((baseline) => ({ head: `× ${baseline}`, number: true, cell: ({ speedups }: SavedScore["results"][number]) => figure(speedups[baseline], 3) })),
           { head: "Message", wraps: true, shown: ({ message }) => message, cell: ({ message }) => message },
         ]}
-        rows={numbered(score.results)}
+        rows={numbered(failuresFirst(score.results))}
         keyOf={({ key }) => key}
         empty="No answer has a verdict."
+      />
+      <Table
+        caption="Not scored"
+        columns={[
+          { head: "Kind", cell: ({ kind }) => kind },
+          { head: "Problem", wraps: true, cell: ({ problem }) => problem },
+          { head: "Source", wraps: true, cell: ({ source }) => source },
+          { head: "Reason", wraps: true, cell: ({ why }) => why },
+        ]}
+        rows={numbered(score.unscored.filter(({ kind }) => kind !== "missing"))}
+        keyOf={({ key }) => key}
+        empty="Every answer was scored."
       />
     </Page>
   );

@@ -1,4 +1,5 @@
 # Installs the headers for host parts under share/warpsmith/recorder: include/ for CUDA and torch/ for PyTorch.
+# The check against the real headers gets only nvcc/, which replaces the headers that a host compiler cannot parse.
 set(share ${PROJECT_BINARY_DIR}/share/warpsmith/recorder)
 
 # Copies a file, and appends the copy to the list `installed`.
@@ -11,6 +12,14 @@ endmacro()
 function(forwarding_headers target)
   foreach(name IN LISTS ARGN)
     file(CONFIGURE OUTPUT ${share}/include/${name} CONTENT "#include <${target}>\n")
+  endforeach()
+endfunction()
+
+# Does the same for a device library, whose header the check against the real headers also replaces.
+function(device_library_headers target)
+  forwarding_headers(${target} ${ARGN})
+  foreach(name IN LISTS ARGN)
+    file(CONFIGURE OUTPUT ${share}/nvcc/${name} CONTENT "#include <${target}>\n")
   endforeach()
 endfunction()
 
@@ -30,27 +39,31 @@ endmacro()
 
 set(installed)
 file(GLOB headers RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS *.h)
+list(REMOVE_ITEM headers warpsmith_nvcc.h)
 foreach(name IN LISTS headers)
   install_header(${CMAKE_CURRENT_SOURCE_DIR}/${name} include/${name})
+endforeach()
+foreach(name math_functions.h warpsmith_cccl_types.h warpsmith_cub_types.h warpsmith_device_types.h warpsmith_nvcc.h)
+  install_header(${CMAKE_CURRENT_SOURCE_DIR}/${name} nvcc/${name})
 endforeach()
 install_header(${PROJECT_SOURCE_DIR}/common/model/float8.h include/common/model/float8.h)
 install_header(${PROJECT_SOURCE_DIR}/devices/host/shim/constants.h include/math_constants.h)
 precompile(warpsmith_launcher.h)
 
 forwarding_headers(cuda_runtime.h
-  builtin_types.h cuda_device_runtime_api.h cuda_pipeline.h cuda_pipeline_primitives.h cuda_profiler_api.h
-  device_atomic_functions.h device_functions.h device_launch_parameters.h device_types.h library_types.h
-  vector_functions.h)
+  builtin_types.h cuda_device_runtime_api.h device_launch_parameters.h device_types.h library_types.h vector_functions.h)
+device_library_headers(cuda_runtime.h
+  cuda_pipeline.h cuda_pipeline_primitives.h cuda_profiler_api.h device_atomic_functions.h device_functions.h)
 forwarding_headers(cuda.h cudaTypedefs.h)
 forwarding_headers(cublas_v2.h cublas.h cublas_api.h)
-forwarding_headers(warpsmith_device_types.h
+device_library_headers(warpsmith_device_types.h
   cooperative_groups.h cooperative_groups/memcpy_async.h cooperative_groups/reduce.h cooperative_groups/scan.h
   curand_kernel.h mma.h)
-forwarding_headers(warpsmith_cub_types.h
+device_library_headers(warpsmith_cub_types.h
   cub/cub.cuh cub/block/block_exchange.cuh cub/block/block_load.cuh cub/block/block_radix_sort.cuh
   cub/block/block_reduce.cuh cub/block/block_scan.cuh cub/block/block_store.cuh cub/warp/warp_reduce.cuh
   cub/warp/warp_scan.cuh)
-forwarding_headers(warpsmith_cccl_types.h cuda/atomic cuda/barrier cuda/pipeline cuda/ptx)
+device_library_headers(warpsmith_cccl_types.h cuda/atomic cuda/barrier cuda/pipeline cuda/ptx)
 
 set(torch ${CMAKE_CURRENT_SOURCE_DIR}/../torch/include)
 file(GLOB_RECURSE headers RELATIVE ${torch} CONFIGURE_DEPENDS ${torch}/*.h)

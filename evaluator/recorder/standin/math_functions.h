@@ -20,13 +20,14 @@ WARPSMITH_MIN_MAX_PAIR(float, double)
 
 // The devices accept any pair of arithmetic types, so the host part does too.
 template <typename A, typename B>
-requires(!std::is_same_v<A, B> && std::is_arithmetic_v<A> &&
-         std::is_arithmetic_v<B>) constexpr auto min(A a, B b) {
+using WarpsmithMixedPair =
+    std::enable_if_t<!std::is_same_v<A, B> && std::is_arithmetic_v<A> && std::is_arithmetic_v<B>>;
+template <typename A, typename B, typename = WarpsmithMixedPair<A, B>>
+constexpr auto min(A a, B b) {
   return b < a ? b : a;
 }
-template <typename A, typename B>
-requires(!std::is_same_v<A, B> && std::is_arithmetic_v<A> &&
-         std::is_arithmetic_v<B>) constexpr auto max(A a, B b) {
+template <typename A, typename B, typename = WarpsmithMixedPair<A, B>>
+constexpr auto max(A a, B b) {
   return a < b ? b : a;
 }
 

@@ -29,7 +29,7 @@ runtime = types.SimpleNamespace(config={}, append=id, append_triton_kernel=kerne
                                 set_tunings=tunings.append)
 triton_launches.current_line = lambda: 1
 device = dict(kind="cuda", architecture="sm_90a", max_shared_bytes=1, sm_count=1, warp_size=32)
-triton_launches.record_launches(tracer, runtime, device)
+triton_launches.record_launches(tracer, runtime, device, 1)
 
 @triton.autotune([triton.Config({"B": size}) for size in range(8)], key=["N"])
 @triton.jit

@@ -88,7 +88,14 @@ def test_answers_are_scored_and_the_rest_is_listed(folder):
     assert result["levels"]["level2"]["correct_rate"] is None
     listed = {("unusable", "s/2_gpu"), ("missing", "s/1_c"), ("unmatched", "mine/typo.cu")}
     assert {one for one in unscored(result) if one[0] != "untimed"} == listed
-    assert "only 2 of 4 problems. With the others as failures, pass@1 is 25.0%" in done.stdout
+    assert result["correct_rate_of_all_problems"] == 0.25
+    assert "only 2 of 4 problems" in done.stdout and done.stdout.count("pass@1") == 1
+    assert "Problems without an answer: 1." in done.stdout and "1_c" not in done.stdout
+    assert "Tolerance: each task's own" in done.stdout and result["tolerance"]["value"] is None
+    failures, _ = done.stdout.split("pass@1")
+    assert "Failed answers (3 of 6)" in failures and "mine/1_a/broken.cu" in failures
+    verdicts, _ = done.stderr.split("All verdicts are in")
+    assert "broken.cu: compile_error" in verdicts
     assert "fast_p" in (folder / "scores/mine/report.html").read_text()
     assert not (folder / "runs").exists()
 

@@ -69,6 +69,7 @@ std::string InputWords(const EvalOptions& options, const std::string& file) {
     words += " " + Word(one);
   if (options.join) words += " --join";
   if (options.exact_sizes) words += " --exact-sizes";
+  if (options.tolerance) words += fmt::format(" --tolerance {}", *options.tolerance);
   return words;
 }
 

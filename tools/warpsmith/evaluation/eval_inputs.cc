@@ -11,6 +11,7 @@
 
 #include "common/lowering/own_suite.h"
 #include "common/lowering/problem_import.h"
+#include "common/model/tolerance.h"
 #include "common/suite/source_encoding.h"
 #include "common/suite/suite_file.h"
 #include "common/suite/text_file.h"
@@ -132,7 +133,9 @@ Result<Task> LoadEvalTask(const EvalOptions& options) {
     ASSIGN_OR_RETURN(const Suite suite, LoadOwnSuite(options.suite));
     return FindTask(suite, options.task);
   };
+  RETURN_IF_ERROR(CheckTolerance(options.tolerance));
   ASSIGN_OR_RETURN(Task task, load());
+  SetTolerance(task, options.tolerance);
   task.ops = ParseWord<LibraryUse>(options.ops).value_or(task.ops);
   return task;
 }

@@ -67,6 +67,9 @@ void AddScore(CLI::App* app, Invocation* action) {
   add_list("--problems", o.chosen, "numbers, ranges or names of problems, as in 1-10,19");
   score.app->add_flag("--exact-sizes", o.exact_sizes,
                       "use the problems' own sizes on the host too");
+  score.app->add_option(
+      "--tolerance", o.tolerance,
+      "one number as rtol and atol; 1e-2 is the rule of KernelBench v0 (default: the task's)");
   CLI::Option* answers =
       score.app
           ->add_option(

@@ -16,6 +16,7 @@
 #include "common/wire/meaning.h"
 #include "tools/warpsmith/evaluation/bulk.h"
 #include "tools/warpsmith/score/journal.h"
+#include "tools/warpsmith/score/verdict_text.h"
 #include "tools/warpsmith/terminal/display.h"
 #include "tools/warpsmith/terminal/progress.h"
 #include "tools/warpsmith/terminal/table.h"
@@ -62,6 +63,11 @@ class EvaluationPass {
   Status Run(ScoreCluster& cluster, Journal& journal) {
     if (items_.empty()) return {};
     ASSIGN_OR_RETURN(Client* const client, cluster.Connect());
+    if (!job_.baselines.empty())
+      fmt::print(stderr,
+                 "All verdicts are in. Timing the correct answers against {}, which can take a "
+                 "minute per problem; --against eager skips that.\n",
+                 fmt::join(job_.baselines, " and "));
     Status waited;
     Bulk bulk(*client, std::move(tasks_),
               {.like = job_,
@@ -91,8 +97,8 @@ class EvaluationPass {
   // Without compiled baselines there is no first pass, so the timing also verifies.
   [[nodiscard]] bool Needs(const AnswerTurn& turn) const {
     if (!turn.candidate) return false;
-    if (job_.depth == Depth::kVerify) return turn.verdict.failed_to_evaluate();
-    return turn.verdict.correct() || (job_.baselines.empty() && turn.verdict.failed_to_evaluate());
+    if (job_.depth == Depth::kVerify) return turn.verdict.worth_retrying();
+    return turn.verdict.correct() || (job_.baselines.empty() && turn.verdict.worth_retrying());
   }
 
   void Queue(const std::string& key, const ScoreProblem& problem, const ScoreAnswer& answer,
@@ -113,6 +119,8 @@ class EvaluationPass {
         evaluation ? AnswerVerdict::Of(evaluation->outcome, evaluation->device.name)
                    : AnswerVerdict{.message = evaluation.error().message};
     for (AnswerTurn* turn : turns_.at(key)) turn->verdict = verdict;
+    display_.End();
+    fmt::print(stderr, "{}\n", VerdictLine(item.source, verdict));
     ++finished_;
     waiting_.clear();
     last_news_ = std::chrono::steady_clock::now();
@@ -169,7 +177,7 @@ bool ReadVerdict(const std::string& line, KnownVerdicts& known,
   if (json == nullptr || !FromJson(*json, evaluation)) return false;
   AnswerVerdict verdict = AnswerVerdict::Of(evaluation.outcome, evaluation.device.name);
   const std::string key = TextIn(record, "key");
-  const bool retry = verdict.failed_to_evaluate() ||
+  const bool retry = verdict.worth_retrying() ||
                      (!verdict.missing_why.empty() && lacked_baseline.insert(key).second);
   if (!retry) known[key] = std::move(verdict);
   return true;

@@ -13,6 +13,7 @@ struct ScoreOptions {
   std::vector<uint64_t> levels;     // Empty means all levels, or 1 to 3 of a KernelBench clone.
   std::vector<std::string> chosen;  // These are numbers, ranges or names. Empty means all.
   bool exact_sizes = false;
+  std::optional<double> tolerance;
 
   std::vector<std::string> answers;
   size_t samples = 0;  // 0 means all answers, or one episode.

@@ -16,6 +16,7 @@
 #include "common/lowering/problem_import.h"
 #include "common/model/baselines.h"
 #include "common/model/task.h"
+#include "common/model/tolerance.h"
 #include "common/runtime/files.h"
 #include "common/runtime/sha256.h"
 #include "common/runtime/subprocess.h"
@@ -246,6 +247,7 @@ Status PrepareProblems(const ScoreOptions& options, const std::string& suite_fil
       problem->unusable = "it has no train case for the device " + sheet.device;
     task.id = problem->id;
     task.precision = EqualPrecision(task.precision);
+    SetTolerance(task, options.tolerance);
   }
   return {};
 }

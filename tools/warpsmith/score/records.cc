@@ -6,6 +6,7 @@
 
 #include "common/model/baselines.h"
 #include "common/model/outcome.h"
+#include "common/model/unsupported.h"
 #include "common/runtime/sha256.h"
 #include "tools/warpsmith/evaluation/answer_names.h"
 
@@ -23,6 +24,7 @@ AnswerVerdict AnswerVerdict::Of(const Outcome& judged, std::string device_name) 
   if (IsRewarded(judged)) verdict.outcome = OutcomeName(judged);
   if (const auto* failure = std::get_if<Infrastructure>(&judged))
     verdict.bad_task = failure->kind == InfrastructureKind::kBadTask;
+  verdict.unsupported = IsUnsupportedCode(judged);
   const auto* timed = std::get_if<Correct>(&judged);
   if (timed == nullptr) return verdict;
   verdict.speedups["eager"] = timed->speedup;

@@ -17,14 +17,16 @@ namespace warpsmith {
 struct AnswerVerdict {
   std::string outcome = "infrastructure";  // This is an OutcomeName.
   std::string message = {};
-  std::string device = {};  // This is the device's name.
-  bool bad_task = false;    // The task itself caused the infrastructure failure.
+  std::string device = {};   // This is the device's name.
+  bool bad_task = false;     // The task itself caused the infrastructure failure.
+  bool unsupported = false;  // The answer is valid code that this release cannot judge.
   std::map<std::string, double> speedups = {};          // The keys name the baselines.
   std::map<std::string, std::string> missing_why = {};  // The keys name untimed baselines.
 
   [[nodiscard]] static AnswerVerdict Of(const Outcome& judged, std::string device_name = {});
   [[nodiscard]] bool correct() const { return outcome == "correct"; }
   [[nodiscard]] bool failed_to_evaluate() const { return outcome == "infrastructure"; }
+  [[nodiscard]] bool worth_retrying() const { return failed_to_evaluate() && !unsupported; }
 };
 
 struct AnswerTurn {
@@ -68,6 +70,7 @@ struct ScoreSheet {
   std::string name = {};                    // It names the model or the answers.
   std::string device = {};                  // This is a DeviceKind's word.
   std::vector<std::string> baselines = {};  // These are timed in addition to eager PyTorch.
+  std::optional<double> tolerance = {};     // Without it, each task keeps its own.
   std::vector<ScoreProblem> problems = {};
   std::vector<StrayAnswer> strays = {};
   std::vector<std::string> warnings = {};

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/model/tolerance.h"
 #include "common/runtime/files.h"
 #include "common/wire/json.h"
 #include "evaluator/judgement/accepted_sizes.h"
@@ -58,6 +59,8 @@ class ScoreCommand {
   }
 
   Result<int> Run() {
+    RETURN_IF_ERROR(CheckTolerance(options_.tolerance));
+    sheet_.tolerance = options_.tolerance;
     ASSIGN_OR_RETURN(FoundProblems found, FindProblems(options_));
     sheet_.problems = std::move(found.chosen);
     for (const std::string& baseline : options_.against)

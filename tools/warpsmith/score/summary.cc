@@ -67,7 +67,10 @@ struct LevelTally {
     const ProblemSamples& own = Against("eager").back();
     scored += own.empty() ? 0 : 1;
     answers += std::ssize(own);
-    failures += std::ssize(problem.answers) - std::ssize(own);
+    failures += std::ranges::count_if(problem.answers, [](const ScoreAnswer& answer) {
+      const AnswerTurn* failed = FailedTurn(answer);
+      return failed != nullptr && failed->verdict.worth_retrying();
+    });
     compiled += std::ranges::count(own, true, &ScoredSample::compiled);
     correct += std::ranges::count(own, true, &ScoredSample::correct);
   }
@@ -119,6 +122,11 @@ Json LevelJson(const LevelTally& tally, const std::vector<std::string>& baseline
   const auto eager = tally.Against("eager");
   PutEstimate(row, "compiled_rate", "", CompiledRate(eager));
   PutEstimate(row, "correct_rate", "", PassAtK(eager, 1));
+  // KernelBench counts a problem without a verdict as failed.
+  const auto rate = PassAtK(eager, 1);
+  row["correct_rate_of_all_problems"] =
+      rate ? rate->value * static_cast<double>(tally.scored) / static_cast<double>(tally.problems)
+           : 0;
   for (const size_t k : ks) PutEstimate(row, "pass_at_k", std::to_string(k), PassAtK(eager, k));
   Json against = Json::object();
   for (const std::string& baseline : baselines)
@@ -139,7 +147,8 @@ class Listing {
     if (problem.answers.empty()) return Exclude("missing", id, problem.file, "it has no answer");
     for (const ScoreAnswer& answer : problem.answers) {
       if (const AnswerTurn* failed = FailedTurn(answer))
-        Exclude("infrastructure", id, answer.source, failed->verdict.message);
+        Exclude(failed->verdict.unsupported ? "unsupported" : "infrastructure", id, answer.source,
+                failed->verdict.message);
       else
         AddResult(problem, answer);
     }
@@ -190,11 +199,9 @@ std::vector<std::string> CoverageWarnings(const LevelTally& all, const Listing& 
                                           size_t most_samples) {
   std::vector<std::string> warnings;
   const auto eager = all.Against("eager");
-  if (const auto rate = PassAtK(eager, 1); rate && all.scored < all.problems)
-    warnings.push_back(fmt::format(
-        "The scores cover only {} of {} problems. With the others as failures, pass@1 is {:.1f}%.",
-        all.scored, all.problems,
-        100 * rate->value * static_cast<double>(all.scored) / static_cast<double>(all.problems)));
+  if (all.scored > 0 && all.scored < all.problems)
+    warnings.push_back(
+        fmt::format("The scores cover only {} of {} problems.", all.scored, all.problems));
   const auto fewer = std::ranges::count_if(eager, [&](const ProblemSamples& samples) {
     return !samples.empty() && samples.size() < most_samples;
   });
@@ -215,6 +222,20 @@ std::vector<std::string> CoverageWarnings(const LevelTally& all, const Listing& 
         "Correct answers without a timing against {}: {}. Its fast_p counts them as slower.",
         baseline, count));
   return warnings;
+}
+
+Json ToleranceJson(const ScoreSheet& sheet) {
+  if (sheet.tolerance)
+    return {{"value", *sheet.tolerance},
+            {"text", fmt::format("rtol = atol = {:g}", *sheet.tolerance)}};
+  std::set<double> rtols;
+  for (const ScoreProblem& problem : sheet.problems)
+    if (problem.usable())
+      for (const OutputSpec& output : problem.task->outputs)
+        if (output.rtol > 0) rtols.insert(output.rtol);
+  const std::string own = rtols.empty() ? "" : fmt::format(" (rtol {:g})", fmt::join(rtols, ", "));
+  return {{"value", nullptr},
+          {"text", "each task's own" + own + "; KernelBench v0 uses --tolerance 1e-2"}};
 }
 
 }  // namespace
@@ -255,6 +276,7 @@ ScoreResult Summarize(const ScoreSheet& sheet, size_t samples) {
     if (levels.size() <= kMaxPublishedLevels) summary.levels.push_back(tally.Row(level));
   }
   score["levels"] = std::move(by_level);
+  score["tolerance"] = ToleranceJson(sheet);
   score["warnings"] = warnings;
   score["unscored"] = std::move(listing.unscored);
   score["results"] = std::move(listing.results);

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "tools/warpsmith/score/verdict_text.h"
 #include "tools/warpsmith/terminal/table.h"
 
 namespace warpsmith {
@@ -82,9 +83,7 @@ std::string UnscoredList(const Json& unscored, std::string_view kind, std::strin
     if (text("kind") != kind || ++count > kMaxListed) continue;
     const std::string why =
         text("why").substr(0, std::min(text("why").find('\n'), kMaxReasonBytes));
-    const bool of_problem = kind == "unusable" || kind == "missing";
-    lines += fmt::format("  {}{}\n", text(of_problem ? "problem" : "source"),
-                         kind == "missing" ? "" : ": " + why);
+    lines += fmt::format("  {}: {}\n", text(kind == "unusable" ? "problem" : "source"), why);
   }
   if (count > kMaxListed) lines += fmt::format("  and {} more in score.json\n", count - kMaxListed);
   return count == 0 ? "" : fmt::format("\n{} ({}):\n{}", heading, count, lines);
@@ -96,12 +95,16 @@ std::string ScoreText(const Json& score) {
   LevelRows rows;
   for (const auto& level : score["levels"].items()) rows.emplace_back(level.key(), &level.value());
   if (rows.size() > 1) rows.emplace_back("all", &score);
-  std::string text =
-      fmt::format("{} on {}, at equal precision, with 95% confidence intervals\n\n{}\n{}",
-                  score["name"].get<std::string>(), score["device_name"].get<std::string>(),
-                  CorrectnessTable(score, rows), SpeedTable(score, rows));
+  std::string text = fmt::format(
+      "{} on {}, at equal precision, with 95% confidence intervals\nTolerance: {}\n\n{}{}\n{}",
+      score["name"].get<std::string>(), score["device_name"].get<std::string>(),
+      score["tolerance"]["text"].get<std::string>(), FailuresByCause(score["results"]),
+      CorrectnessTable(score, rows), SpeedTable(score, rows));
+  if (score["missing"] != 0)
+    text += fmt::format("\nProblems without an answer: {}. score.json lists them.\n",
+                        score["missing"].dump());
   for (const auto& [kind, heading] : {std::pair{"unusable", "Unusable problems"},
-                                      {"missing", "Problems with missing answers"},
+                                      {"unsupported", "Valid answers that Warpsmith cannot judge"},
                                       {"infrastructure", "Infrastructure failures"},
                                       {"untimed", "Missing baseline timings"},
                                       {"unreadable", "Unreadable answers"},

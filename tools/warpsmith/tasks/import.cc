@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "common/model/tolerance.h"
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
 #include "common/runtime/subprocess.h"
@@ -27,6 +28,7 @@ Status CheckCandidate(const std::string& path) {
 Result<int> RunImport(const ImportOptions& options) {
   if (options.kernel.empty() != options.solution.empty())
     return Fail(ErrorCode::kInvalidInput, "--kernel and --to belong together; write both");
+  RETURN_IF_ERROR(CheckTolerance(options.tolerance));
   ASSIGN_OR_RETURN(const auto python, PythonWithTorch());
   SubprocessOptions script;
   script.argv = {python, (ShareDirectory() / "python").string(), options.format};
@@ -43,6 +45,7 @@ Result<int> RunImport(const ImportOptions& options) {
   pass("--input", options.arguments);
   if (options.evaluation_mode) script.argv.emplace_back("--eval");
   if (options.exact_sizes) script.argv.emplace_back("--exact-sizes");
+  if (options.tolerance) script.argv.push_back(fmt::format("--tolerance={}", *options.tolerance));
   script.argv.push_back("--");
   script.argv.insert(script.argv.end(), options.inputs.begin(), options.inputs.end());
   ASSIGN_OR_RETURN(auto child, Subprocess::Start(script));
@@ -82,6 +85,9 @@ void AddImport(CLI::App* app, Invocation* action) {
   importing.app->add_flag("--eval", i.evaluation_mode, "put modules in evaluation mode");
   importing.app->add_flag("--exact-sizes", i.exact_sizes,
                           "kernelbench: give the host case the problem's own sizes too");
+  importing.app->add_option(
+      "--tolerance", i.tolerance,
+      "one number as rtol and atol; 1e-2 is the rule of KernelBench v0 (default: by dtype)");
   auto* kernel =
       importing.app->add_option("--kernel", i.kernel, "candidate kernel for a single problem");
   importing.app

@@ -12,6 +12,7 @@
 #include "common/model/outcome.h"
 #include "common/model/task.h"
 #include "common/model/trajectory.h"
+#include "common/model/unsupported.h"
 #include "tools/warpsmith/evaluation/explain.h"
 #include "tools/warpsmith/evaluation/kernels.h"
 #include "tools/warpsmith/terminal/progress.h"
@@ -112,6 +113,7 @@ int EvaluationStatus(const Outcome& outcome) {
   if (IsCorrect(outcome)) return 0;
   const auto* infrastructure = std::get_if<Infrastructure>(&outcome);
   if (!infrastructure) return 1;
+  if (IsUnsupportedCode(*infrastructure)) return ExitStatus(ErrorCode::kMissing);
   switch (infrastructure->kind) {
     case InfrastructureKind::kDriver:
     case InfrastructureKind::kUnsupportedArchitecture: return ExitStatus(ErrorCode::kMissing);

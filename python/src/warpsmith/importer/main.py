@@ -74,6 +74,16 @@ def problems(inputs, format):
     return named
 
 
+def with_tolerance(task: dict, tolerance: float | None) -> dict:
+    """Returns the task with this `rtol` and `atol` for each output that is compared by value."""
+    if tolerance is None:
+        return task
+    both = {"rtol": tolerance, "atol": tolerance}
+    outputs = {name: spec | both if "rtol" in spec and "compare" not in spec else spec
+               for name, spec in task["outputs"].items()}
+    return task | {"outputs": outputs}
+
+
 def one(file, name, member, given):
     """The text of a problem's entry, or why it has none: (kind, text)."""
     from warpsmith.importer import check, definitions, kernelbench, modules, source_file, suite_text, task, tracing
@@ -83,7 +93,7 @@ def one(file, name, member, given):
             source = source_file.read_source(file)
             made = kernelbench.task_of(source, file.name, evaluation=given.eval, exact_sizes=given.exact_sizes)
             tags.append(re.sub(r"[^A-Za-z0-9_-]+", "_", file.resolve().parent.name))
-            return None, suite_text.entry(made | {"id": name, "tags": tags})
+            return None, suite_text.entry(with_tolerance(made, given.tolerance) | {"id": name, "tags": tags})
         if given.format == "torch":
             problem = modules.from_file(file, member, given.size, given.init, given.input, given.eval)
         else:
@@ -91,7 +101,7 @@ def one(file, name, member, given):
         made = task.make(problem)
         check.check(problem, made)
         made.update(id=name, tags=tags, description=getattr(problem, "description", ""))
-        return None, suite_text.entry(made)
+        return None, suite_text.entry(with_tolerance(made, given.tolerance))
     except (Exception, SystemExit) as error:  # whatever a problem's own Python may do
         why = tracing.refusal(error)
         may_be_dropout = why.kind == "random" and given.format == "torch" and not given.eval
@@ -192,6 +202,7 @@ def main():
         parser.add_argument(flag, action="append", default=[])
     parser.add_argument("--eval", action="store_true")
     parser.add_argument("--exact-sizes", action="store_true")
+    parser.add_argument("--tolerance", type=float)
     parser.add_argument("problems", nargs="+", metavar="PROBLEM")
     parser.add_argument("--out", type=pathlib.Path)
     parser.add_argument("--kernel", type=pathlib.Path)
@@ -204,6 +215,8 @@ def main():
         end("--kernel and --to belong to `warpsmith import kernelbench`")
     if given.format != "kernelbench" and given.exact_sizes:
         end("--exact-sizes belongs to `warpsmith import kernelbench`")
+    if given.tolerance and (given.format == "suite" or given.to):
+        end("--tolerance belongs to an import of problems; a suite states its own")
     if any(given.out.resolve() == pathlib.Path(path).resolve() for path in given.problems):
         end(f"{given.out} would be overwritten; name another file with --out")
     if not importlib.util.find_spec("torch"):

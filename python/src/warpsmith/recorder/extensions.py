@@ -23,6 +23,10 @@ Resolver = Callable[[str, str], Callable[..., Any]]
 
 _UNITS = (".cu", ".cpp", ".cc", ".cxx")
 _HEADERS = (".h", ".hpp", ".cuh")
+_IMPLICIT_HEADERS = {
+    "main.cpp": ["torch/extension.h"],
+    "cuda.cu": ["torch/types.h", "cuda.h", "cuda_runtime.h"],
+}
 _AGENT_MODULE = "cuda_extension"
 _AGENT_FIXED_FILES = ("binding.cpp", "binding_registry.h")
 _AGENT_OPTIONS = ["--use_fast_math"]  # CUDA Agent's build script always passes this option.
@@ -101,6 +105,7 @@ class Extensions:
         extra_cflags: Any = None,
         extra_cuda_cflags: Any = None,
         *ignored: Any,
+        no_implicit_headers: bool = False,
         **also_ignored: Any,
     ) -> types.ModuleType:
         files = {"main.cpp": self._aligned("\n".join(_listed(cpp_sources)))}
@@ -109,6 +114,10 @@ class Extensions:
             files["main.cpp"] += f"\nPYBIND11_MODULE(TORCH_EXTENSION_NAME, m) {{ {exports} }}"
         if _listed(cuda_sources):
             files["cuda.cu"] = self._aligned("\n".join(_listed(cuda_sources)))
+        if not no_implicit_headers:
+            # The compiler moves includes to the top. Here they do not shift the author's lines.
+            for path in files:
+                files[path] += "".join(f"\n#include <{name}>" for name in _IMPLICIT_HEADERS[path])
         return self._add(name, files, extra_cflags, extra_cuda_cflags)
 
     def load(
@@ -147,7 +156,7 @@ class Extensions:
                 f"{folder}/{path}": _renamed(_with_module(source, key), clashes, suffix)
                 for path, source in files.items()
             }
-            macros = [o for o in _listed(host_options) if str(o).startswith("-D")]
+            macros = [o for o in _listed(host_options) if str(o).startswith(("-D", "-std="))]
             options = map(str, [*macros, *_listed(device_options)])
             self._options.append(" ".join(options))
             self._options = list(dict.fromkeys(self._options))
@@ -156,7 +165,7 @@ class Extensions:
     def _agent_module(self) -> types.ModuleType:
         registry = re.compile(r'#\s*include\s*"[./]*binding_registry\.h"')
         self._sources[_AGENT_MODULE] = {
-            path: _with_module(registry.sub("", source), _AGENT_MODULE)
+            path: _with_module(registry.sub("#include <torch/extension.h>", source), _AGENT_MODULE)
             for path, source in self._files.sections.items()
             if path.endswith(_UNITS + _HEADERS) and path not in _AGENT_FIXED_FILES
         }

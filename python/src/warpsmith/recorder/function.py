@@ -12,6 +12,8 @@ from warpsmith.recorder.candidate import Candidate
 
 
 class FunctionCase(Candidate):
+    calls = 1
+
     def execute(self) -> Any:
         """Executes the main file, and returns `solve`."""
         return find_solve(self._run_main_file({}))

@@ -53,9 +53,9 @@ class Case(Candidate):
         weights = {path: self._weight(s, state[path]) for path, s in self._binding.state.items()}
         given = self._names["get_inputs"]()
         self._arguments = Arguments(tracer, self._request, self._binding.arguments, model, given)
-        self._calls = self._request.get("calls", 1)
-        if self._calls > 1 and self._reference_keeps_state(state):
-            self._calls = 1
+        self.calls = self._request.get("calls", 1)
+        if self.calls > 1 and self._reference_keeps_state(state):
+            self.calls = 1
         self._weights = Weights(tracer, model, weights)
 
     def execute(self) -> Any:
@@ -81,7 +81,7 @@ class Case(Candidate):
         self._tracer.constructing = False
         runtime, limit = self._tracer.runtime, self._tracer.operators + _MAX_OPERATORS
         results = self._call(model, 0)
-        for number in range(1, self._calls):
+        for number in range(1, self.calls):
             if number > 1 and (self._tracer.operators > limit or not runtime.has_room()):
                 break
             runtime.next_call(results, self._arguments.addresses(number))
@@ -198,7 +198,9 @@ def record(
     with tracing(tracer):
         case = _case(tracer, message)
         if message.get("triton"):
-            triton_launches().record_launches(tracer, runtime, message["request"]["device"])
+            triton_launches().record_launches(
+                tracer, runtime, message["request"]["device"], case.calls
+            )
         started()
         runtime.begin(message["request"], reply)
         try:

@@ -60,6 +60,17 @@ def _require_allocator() -> None:
         allocator(0, 0, None)
 
 
+def _check_globals(function: Any) -> None:
+    """Raises Triton's error if a global of the kernel has changed since its first launch."""
+    _ = function.cache_key  # This property collects the globals.
+    for (name, _), (value, names) in function.used_global_vals.items():
+        if (now := names.get(name)) != value:
+            raise RuntimeError(
+                f"Global variable {name} has changed since we compiled this kernel, "
+                f"from {value} to {now}"
+            )
+
+
 class _KernelLimitError(Exception):
     """The case has too many kernels to record another alternative configuration."""
 
@@ -95,8 +106,10 @@ class _Tuning:
 
 
 class _Launcher:
-    def __init__(self, tracer: Tracer, runtime: Recording, device: Mapping[str, Any]) -> None:
-        self._tracer, self._runtime = tracer, runtime
+    def __init__(
+        self, tracer: Tracer, runtime: Recording, device: Mapping[str, Any], calls: int
+    ) -> None:
+        self._tracer, self._runtime, self._calls = tracer, runtime, calls
         self._frontend = Frontend(device)
         # Times on a CPU would not rank the configurations of a GPU, so one is enough there.
         self._max_configs = _MAX_CONFIGS if device["kind"] == "cuda" else 1
@@ -119,6 +132,7 @@ class _Launcher:
             if self._runtime.config and isinstance(error.__cause__, CompileTimeAssertionFailure):
                 raise
             self._runtime.fail_compilation(str(error))
+        _check_globals(function)
         if not warmup:
             if emitted.needs_allocator:
                 _require_allocator()
@@ -133,7 +147,10 @@ class _Launcher:
         for tensor in _tensors([args, kwargs]):
             if self._tracer.on_device(tensor):
                 tensor.data_ptr()
+        known = len(self._tunings)
         tuning = self._latest[tuner] = self._tuning(tuner, args, kwargs)
+        # Only the last call of `forward` is timed, so a single call must not hold the benchmark.
+        benchmarks = len(self._tunings) > known and len(tuner.configs) > 1 and self._calls > 1
         before, failure = list(tuning.configs), None
         results: list[Any] = []
         wanted = self._max_configs
@@ -144,6 +161,8 @@ class _Launcher:
             self._runtime.config = {"tuning": tuning.index, "config": index}
             self._is_alternative = bool(results)
             try:
+                if benchmarks:
+                    self._benchmark(tuner, config, args, kwargs)
                 results.append(self._run_config(tuner, config, args, kwargs))
             except FrontendError as error:
                 tuning.configs[index], failure = None, error
@@ -179,6 +198,17 @@ class _Launcher:
             self._tunings[key] = _Tuning(len(self._tunings), name, list(configs)[:_MAX_CONFIGS])
             self._publish()
         return self._tunings[key]
+
+    @staticmethod
+    def _benchmark(tuner: Any, config: Any, args: Any, kwargs: dict[str, Any]) -> None:
+        """Runs Triton's own benchmark of a configuration once, with its hooks.
+
+        It works on the caller's tensors, so an in-place kernel needs `restore_value`, and an
+        accumulating one needs `reset_to_zero`.
+        """
+        tuner.do_bench = lambda kernel_call, quantiles: kernel_call()
+        tuner._bench(*args, config=config, **kwargs)
+        tuner.pre_hook({**tuner.nargs, **kwargs, **config.all_kwargs()}, reset_only=True)
 
     @staticmethod
     def _run_config(tuner: Any, config: Any, args: Any, kwargs: dict[str, Any]) -> Any:
@@ -253,10 +283,15 @@ def _install_driver(device: Mapping[str, Any]) -> None:
     triton.runtime.driver.set_active(driver)
 
 
-def record_launches(tracer: Tracer, runtime: Recording, device: Mapping[str, Any]) -> None:
-    """Makes every launch of this process a step. `device` is a DeviceFacts record."""
+def record_launches(
+    tracer: Tracer, runtime: Recording, device: Mapping[str, Any], calls: int
+) -> None:
+    """Makes every launch of this process a step.
+
+    `device` is a DeviceFacts record, and `calls` is the most calls of the candidate that follow.
+    """
     _install_driver(device)
-    launcher = _Launcher(tracer, runtime, device)
+    launcher = _Launcher(tracer, runtime, device, calls)
     JITFunction.run = lambda *args, **kwargs: launcher.launch(*args, **kwargs)
     Autotuner.run = lambda *args, **kwargs: launcher.autotune(*args, **kwargs)
     Autotuner.best_config = property(launcher.best_config)

@@ -1,6 +1,7 @@
 // Stand-ins for the factories, operators and indexing helpers in the namespaces at and torch.
 #pragma once
 
+#include "checks.h"
 #include "tensor.h"
 
 namespace at {
@@ -29,6 +30,14 @@ inline TensorPair max(const Tensor& self, int64_t dim, bool keepdim = false) {
 }
 inline TensorPair min(const Tensor& self, int64_t dim, bool keepdim = false) {
   return self.min(dim, keepdim);
+}
+
+inline int64_t maybe_wrap_dim(int64_t dim, int64_t rank, bool wrap_scalar = true) {
+  if (rank == 0 && wrap_scalar) rank = 1;
+  TORCH_CHECK_INDEX(-rank <= dim && dim < rank,
+                    "Dimension out of range (expected to be in range of [", -rank, ", ", rank - 1,
+                    "], but got ", dim, ")");
+  return dim < 0 ? dim + rank : dim;
 }
 
 // Returns a CPU tensor with a copy of host memory.
@@ -63,3 +72,7 @@ struct InferenceMode {
 };
 
 }  // namespace at
+
+namespace c10 {
+using at::maybe_wrap_dim;
+}

@@ -1,0 +1,228 @@
+#include "evaluator/compiler/pytorch_headers.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <unistd.h>
+
+#include <chrono>
+#include <sstream>
+#include <thread>
+#include <utility>
+
+#include "common/runtime/files.h"
+#include "common/runtime/install.h"
+#include "common/runtime/log.h"
+#include "common/runtime/python_command.h"
+#include "common/runtime/sha256.h"
+#include "common/runtime/subprocess.h"
+#include "devices/host/toolchain.h"
+
+namespace warpsmith {
+namespace {
+
+namespace fs = std::filesystem;
+using Words = std::vector<std::string>;
+
+constexpr int kPyTorchStandard = 17;
+constexpr auto kStopPoll = std::chrono::milliseconds(100);
+constexpr const char* kCommandFile = "command";  // It is written last, and marks a complete folder.
+constexpr const char* kReadableFile = "readable";
+
+// Importing PyTorch would take seconds.
+constexpr const char* kIncludeProbe = R"python(
+import sys
+sys.path[:] = filter(None, sys.path)
+import importlib.util, os, sysconfig
+print(os.path.dirname(os.path.realpath(importlib.util.find_spec("torch").origin)))
+print(sysconfig.get_path("include"))
+)python";
+
+constexpr const char* kModuleMap = R"(module types { header "types.h" export * }
+module extension { header "extension.h" export * }
+)";
+
+Words LinesOf(const std::string& text) {
+  std::istringstream stream(text);
+  Words lines;
+  for (std::string line; std::getline(stream, line);) lines.push_back(line);
+  return lines;
+}
+
+Status WriteLines(const fs::path& file, const Words& lines) {
+  return WriteFileAtomically(file, fmt::format("{}\n", fmt::join(lines, "\n")));
+}
+
+Words Joined(Words first, const Words& second) {
+  first.insert(first.end(), second.begin(), second.end());
+  return first;
+}
+
+// Returns the lines of a command's output and errors. Fails with kMissing if the command fails.
+Result<Words> OutputLines(Words argv, const std::atomic<bool>& stop) {
+  ASSIGN_OR_RETURN(const TempDirectory scratch, TempDirectory::Make("warpsmith-headers-"));
+  const fs::path out = scratch.path() / "out", errors = scratch.path() / "errors";
+  ASSIGN_OR_RETURN(Subprocess process, Subprocess::Start({.argv = std::move(argv),
+                                                          .env = {{"LC_ALL", "C"}},
+                                                          .stdout_path = out,
+                                                          .stderr_path = errors}));
+  std::optional<ExitReport> exit;
+  while (!(exit = process.Wait(kStopPoll)))
+    if (stop) return Fail(ErrorCode::kUnavailable, "the evaluator stops");
+  const std::string text = ReadFile(out).value_or("") + ReadFile(errors).value_or("");
+  if (exit->status != 0) return Fail(ErrorCode::kMissing, text.substr(0, 1000));
+  return LinesOf(text);
+}
+
+struct HeaderSources {
+  Words command;
+  std::string versions;
+  bool clang = false;
+};
+
+// The flags are those of torch.utils.cpp_extension.
+Result<HeaderSources> FindHeaderSources(int standard, const std::atomic<bool>& stop) {
+  const Result<Words> found = OutputLines({"/usr/bin/env", Python(), "-c", kIncludeProbe}, stop);
+  if (!found && stop) return tl::unexpected(found.error());
+  if (!found || found->size() < 2)
+    return Fail(ErrorCode::kMissing, fmt::format("{} has no PyTorch: run tools/setup", Python()));
+  const fs::path torch = (*found)[0], python = (*found)[1], cuda = CudaRoot() / "include";
+  if (!fs::exists(python / "Python.h"))
+    return Fail(ErrorCode::kMissing,
+                fmt::format("{} has no Python.h: install python3-dev", python.string()));
+  const std::string clang = FindProgram(
+      {"clang++-19", "clang++-20", "clang++-21", "clang++-18", "clang++-17", "clang++"});
+  const std::string compiler = clang.empty() ? Toolchain().gxx : clang;
+  if (compiler.empty()) return Fail(ErrorCode::kMissing, "no compiler: install clang-19");
+
+  HeaderSources sources{.clang = !clang.empty()};
+  sources.command = {compiler, fmt::format("-std=c++{}", standard),
+                     "-DTORCH_API_INCLUDE_EXTENSION_H",
+                     "-I" + (ShareDirectory() / "recorder/nvcc").string()};
+  for (const fs::path& folder :
+       {torch / "include", torch / "include/torch/csrc/api/include", cuda, cuda / "cccl", python})
+    sources.command.push_back("-isystem" + folder.string());
+  // Clang rejects some code that g++ and nvcc only warn about, such as narrowing in braces.
+  sources.command =
+      Joined(sources.command, sources.clang ? Words{"-Wno-everything", "-fno-caret-diagnostics"}
+                                            : Words{"-w", "-Wno-narrowing", "-fmessage-length=0",
+                                                    "-fno-diagnostics-show-caret"});
+  // A module is invalid once a header that it has read is replaced, even by an equal file.
+  for (const fs::path& file :
+       {fs::path(compiler), torch / "include/torch/extension.h", python / "Python.h",
+        fs::path("/usr/include/features.h"), fs::path(Toolchain().gxx), cuda / "cuda.h"}) {
+    std::error_code ignored;
+    sources.versions +=
+        fmt::format("{} ", fs::last_write_time(file, ignored).time_since_epoch().count());
+  }
+  return sources;
+}
+
+Result<Words> SearchedFolders(const Words& command, const std::atomic<bool>& stop) {
+  ASSIGN_OR_RETURN(const Words lines,
+                   OutputLines(Joined(command, {"-E", "-Wp,-v", "-xc++", "/dev/null"}), stop));
+  Words folders;
+  for (const std::string& line : lines)
+    if (line.starts_with(" /")) folders.push_back(fs::path(line.substr(1)).lexically_normal());
+  return folders;
+}
+
+Words ModuleFlags() { return {"-fmodules", "-fno-implicit-modules", "-fno-implicit-module-maps"}; }
+
+Status BuildModules(const Words& command, const fs::path& folder, const std::atomic<bool>& stop) {
+  LogInfo("precompiling_pytorch_headers", {{"folder", folder.string()}});
+  const fs::path map = folder / "module.modulemap";
+  RETURN_IF_ERROR(WriteFileAtomically(map, kModuleMap));
+  RETURN_IF_ERROR(WriteLines(folder / "types.h", {"#include <torch/types.h>"}));
+  RETURN_IF_ERROR(
+      WriteLines(folder / "extension.h", {"#include \"types.h\"", "#include <torch/extension.h>"}));
+  Words build = Joined(Joined(command, ModuleFlags()), {"-Xclang", "-fno-pch-timestamp", "-Xclang",
+                                                        "-emit-module", "-c", "-xc++", map});
+  for (const std::string name : {"types", "extension"}) {
+    const std::string file = folder / (name + ".pcm");
+    const Result<Words> built =
+        OutputLines(Joined(build, {"-fmodule-name=" + name, "-o", file}), stop);
+    if (!built) return Wrap(built.error(), "cannot precompile PyTorch's headers");
+    build.push_back("-fmodule-file=" + file);
+  }
+  return {};
+}
+
+Status FillFolder(const HeaderSources& sources, int standard, const fs::path& folder,
+                  const std::atomic<bool>& stop) {
+  ASSIGN_OR_RETURN(const Words searched, SearchedFolders(sources.command, stop));
+  RETURN_IF_ERROR(WriteLines(folder / kReadableFile, Joined(searched, {folder})));
+  // In the sandbox, Clang could not find libstdc++ by itself.
+  Words command = Joined(sources.command, {"-nostdinc"});
+  for (const std::string& one : searched) command.push_back("-isystem" + one);
+  // PyTorch's headers stop an older standard with an error, which ends a check at once.
+  if (standard < kPyTorchStandard)
+    command.emplace_back("-Wfatal-errors");
+  else if (sources.clang)
+    RETURN_IF_ERROR(BuildModules(command, folder, stop));
+  return WriteLines(folder / kCommandFile, command);
+}
+
+}  // namespace
+
+int CxxStandardOf(std::string_view text) {
+  const size_t options = text.rfind("// nvcc-options:");
+  const size_t flag = text.find("-std=", options);
+  const size_t digits = text.find("++", flag);
+  if (digits == std::string_view::npos) return kPyTorchStandard;
+  const std::string_view year = text.substr(digits + 2, 2);
+  if (year.starts_with('2')) return 20;
+  return year == "11" || year == "14" ? 14 : kPyTorchStandard;
+}
+
+fs::path PyTorchHeaderCache(const fs::path& fallback) {
+  // A build folder has this one, which the target pytorch_headers fills.
+  if (fs::path built = ProgramDirectory().parent_path() / "pytorch_headers";
+      access(built.c_str(), W_OK) == 0)
+    return built;
+  fs::path own = CacheDirectory() / "pytorch_headers";
+  const bool writable = own.is_absolute() && MakeDirectories(own) && access(own.c_str(), W_OK) == 0;
+  return writable ? own : fallback;
+}
+
+Result<PyTorchHeaders> PyTorchHeaders::Prepare(const fs::path& cache, int standard,
+                                               const std::atomic<bool>& stop) {
+  ASSIGN_OR_RETURN(const HeaderSources sources, FindHeaderSources(standard, stop));
+  const std::string key = fmt::format("{}{}", sources.versions, fmt::join(sources.command, " "));
+  const fs::path folder = cache / Sha256Hex(key).substr(0, 16);
+  RETURN_IF_ERROR(MakeDirectories(folder));
+  while (!fs::exists(folder / kCommandFile)) {
+    const Result<UniqueFd> lock = LockDirectory(folder, "another evaluator");
+    if (!lock) {
+      if (stop || lock.error().code != ErrorCode::kExhausted) return tl::unexpected(lock.error());
+      std::this_thread::sleep_for(kStopPoll);
+      continue;
+    }
+    if (fs::exists(folder / kCommandFile)) break;
+    RETURN_IF_ERROR(FillFolder(sources, standard, folder, stop));
+  }
+  return Open(folder);
+}
+
+Result<PyTorchHeaders> PyTorchHeaders::Open(const fs::path& folder) {
+  ASSIGN_OR_RETURN(const std::string command, ReadFile(folder / kCommandFile));
+  ASSIGN_OR_RETURN(const std::string readable, ReadFile(folder / kReadableFile));
+  if (command.empty()) return Fail(ErrorCode::kCorrupt, folder.string() + " is damaged: delete it");
+  PyTorchHeaders headers;
+  headers.folder_ = folder;
+  headers.command_ = LinesOf(command);
+  headers.readable_ = LinesOf(readable);
+  headers.precompiled_ = fs::exists(folder / "extension.pcm");
+  return headers;
+}
+
+Words PyTorchHeaders::CheckCommand(const std::string& file, TorchHeader largest) const {
+  Words command = Joined(command_, {"-fsyntax-only", file});
+  if (!precompiled_) return command;
+  command.emplace_back("-ferror-limit=0");
+  if (largest == TorchHeader::kNone) return command;
+  const std::string name = folder_ / (largest == TorchHeader::kTypes ? "types" : "extension");
+  return Joined(Joined(command, ModuleFlags()),
+                {"-fmodule-file=" + name + ".pcm", "-include", name + ".h"});
+}
+
+}  // namespace warpsmith

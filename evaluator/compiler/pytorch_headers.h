@@ -1,0 +1,59 @@
+// Prepares PyTorch's real C++ headers for syntax checks, and describes them in a folder.
+//
+// Parsing torch/extension.h takes most of a minute, so Clang precompiles it once as a module. A
+// precompiled header would not do: both Clang and g++ then instantiate the virtual functions of
+// torch::nn again for every source, which takes several seconds. Without Clang, g++ parses the
+// headers for each check.
+//
+// The supervisor prepares the folder, and a sandboxed compiler only reads it.
+#pragma once
+
+#include <atomic>
+#include <filesystem>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/base/result.h"
+#include "evaluator/source/pytorch_source.h"
+
+namespace warpsmith {
+
+// A check without the modules gets this multiple of a compilation's time limit.
+constexpr int kUnprecompiledTimeFactor = 8;
+
+// Returns the C++ standard that PyTorch's build uses for the extensions in `text`, such as 17.
+[[nodiscard]] int CxxStandardOf(std::string_view text);
+
+// Returns the folder that holds the prepared headers of all users of this installation, or else of
+// this user. It returns `fallback` if neither is writable.
+[[nodiscard]] std::filesystem::path PyTorchHeaderCache(const std::filesystem::path& fallback);
+
+class PyTorchHeaders {
+ public:
+  // Returns the headers for a C++ standard from `cache`, after preparing them if no process has.
+  // Fails with kMissing if a header or the compiler is absent, and with kUnavailable on `stop`.
+  [[nodiscard]] static Result<PyTorchHeaders> Prepare(const std::filesystem::path& cache,
+                                                      int standard, const std::atomic<bool>& stop);
+  // Reads a folder that Prepare has completed.
+  [[nodiscard]] static Result<PyTorchHeaders> Open(const std::filesystem::path& folder);
+
+  // Returns the command that checks `file`, which includes at most the header `largest`.
+  [[nodiscard]] std::vector<std::string> CheckCommand(const std::string& file,
+                                                      TorchHeader largest) const;
+
+  // The folder's name changes with the versions of PyTorch, CUDA and the compiler.
+  const std::filesystem::path& folder() const { return folder_; }
+  const std::string& compiler() const { return command_.front(); }
+  // A check reads only these folders, besides the compiler and its libraries.
+  const std::vector<std::string>& readable() const { return readable_; }
+  bool precompiled() const { return precompiled_; }
+
+ private:
+  std::filesystem::path folder_;
+  std::vector<std::string> command_;
+  std::vector<std::string> readable_;
+  bool precompiled_ = false;
+};
+
+}  // namespace warpsmith

@@ -1,0 +1,86 @@
+#include "evaluator/shell/second_evaluation.h"
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "common/model/other_sizes.h"
+#include "common/model/outcome.h"
+#include "common/model/plan.h"
+#include "evaluator/shell/own_widths.h"
+
+namespace warpsmith {
+namespace {
+
+struct FailedEvaluation {
+  EvaluateOnce evaluate;
+  EvaluationOrder order;
+  Evaluation record;
+  bool forbidden_tf32 = false;
+  std::function<void(Evaluation)> done;
+};
+
+// A kernel that assumes a width computes wrong values or leaves its buffers at another one.
+bool MayDependOnWidths(const Evaluation& record) {
+  const auto* violation = std::get_if<Violation>(&record.outcome);
+  return record.form == CandidateForm::kModelNew && record.failed_on &&
+         (std::holds_alternative<WrongOutput>(record.outcome) ||
+          std::holds_alternative<Nondeterministic>(record.outcome) ||
+          std::holds_alternative<DeviceFault>(record.outcome) ||
+          (violation != nullptr && violation->kind == ViolationKind::kOutOfBounds));
+}
+
+void TryWithoutTf32(const std::shared_ptr<FailedEvaluation>& failed) {
+  if (!failed->forbidden_tf32 || !std::holds_alternative<WrongOutput>(failed->record.outcome))
+    return failed->done(std::move(failed->record));
+  EvaluationOrder order = failed->order;
+  order.depth = Depth::kVerify;
+  order.failed_on = failed->record.failed_on;
+  order.baselines.clear();
+  order.profile = false;
+  failed->evaluate(
+      std::move(order), Variation::kWithoutTf32, [failed](const Evaluation& exact, bool) {
+        std::string& pattern = std::get<WrongOutput>(failed->record.outcome).report.pattern;
+        if (IsCorrect(exact.outcome))
+          pattern += std::string(pattern.empty() ? "" : "; ") +
+                     "tl.dot rounds float32 inputs to TF32 by default, but this task needs full "
+                     "precision: pass input_precision=\"ieee\"";
+        failed->done(std::move(failed->record));
+      });
+}
+
+void TryOwnWidths(const std::shared_ptr<FailedEvaluation>& failed) {
+  const Evaluation& record = failed->record;
+  Task task = *failed->order.task;
+  const auto cases = MayResize(task, record.device.kind) && MayDependOnWidths(record)
+                         ? CasesAtOwnWidths(task, record.failed_on->judged_case.dims)
+                         : std::nullopt;
+  if (!cases) return TryWithoutTf32(failed);
+  task.host_cases = *cases;
+  EvaluationOrder order = failed->order;
+  order.task = std::make_shared<const Task>(std::move(task));
+  order.failed_on.reset();
+  failed->evaluate(std::move(order), Variation::kOwnWidths, [failed](Evaluation own, bool) {
+    if (IsCorrect(own.outcome)) return failed->done(std::move(own));
+    TryWithoutTf32(failed);
+  });
+}
+
+}  // namespace
+
+void EvaluateAndDiagnose(const EvaluateOnce& evaluate, EvaluationOrder order,
+                         std::function<void(Evaluation)> done) {
+  auto failed = std::make_shared<FailedEvaluation>(
+      FailedEvaluation{.evaluate = evaluate, .order = order, .done = std::move(done)});
+  evaluate(std::move(order), Variation::kNone, [failed](Evaluation record, bool forbidden_tf32) {
+    if (IsCorrect(record.outcome) || !IsPythonForm(record.form))
+      return failed->done(std::move(record));
+    failed->order.seed = record.seed;
+    failed->record = std::move(record);
+    failed->forbidden_tf32 = forbidden_tf32;
+    TryOwnWidths(failed);
+  });
+}
+
+}  // namespace warpsmith

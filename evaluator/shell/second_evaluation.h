@@ -1,0 +1,22 @@
+// Evaluates a failed candidate again where that can show that it is not at fault, or what is.
+#pragma once
+
+#include <functional>
+
+#include "devices/device/evaluator.h"
+
+namespace warpsmith {
+
+// A second evaluation differs from the first in one of these.
+enum class Variation { kNone, kOwnWidths, kWithoutTf32 };
+
+// The flag tells that a Triton kernel used TF32 in a task that does not allow it.
+using OnceEvaluated = std::function<void(Evaluation, bool forbidden_tf32)>;
+using EvaluateOnce = std::function<void(EvaluationOrder, Variation, OnceEvaluated)>;
+
+// Calls `done` once. A solution that fails only at widths that the importer chose gets the verdict
+// at its own widths. A wrong output is blamed on TF32 only if full precision makes it correct.
+void EvaluateAndDiagnose(const EvaluateOnce& evaluate, EvaluationOrder order,
+                         std::function<void(Evaluation)> done);
+
+}  // namespace warpsmith

@@ -1,0 +1,64 @@
+#include "evaluator/shell/second_evaluation.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "common/model/outcome.h"
+#include "evaluator/shell/own_widths.h"
+
+namespace warpsmith {
+namespace {
+
+// The constructor gets `width`, and the module has a square weight of that size.
+Task SquareLayerTask(int64_t width) {
+  return {.inputs = {{.name = "x", .shape = {"batch", "width"}},
+                     {.name = "w", .shape = {"width", "width"}}},
+          .cuda_cases = {{CaseRole::kTrain, {{"batch", 4096}, {"width", width}}}},
+          .host_cases = {{CaseRole::kTrain, {{"batch", 8}, {"width", 40}}},
+                         {CaseRole::kEdge, {{"batch", 3}, {"width", 7}}}},
+          .problem = KernelBenchProblem{"", R"({"state": {"weight": "w"}})"}};
+}
+
+TEST(CasesAtOwnWidths, ChangesOnlyTheConstructorsSizes) {
+  const Dims failed{{"batch", 3}, {"width", 7}};
+  EXPECT_THAT(*CasesAtOwnWidths(SquareLayerTask(16), failed),
+              ::testing::ElementsAre(Case{CaseRole::kTrain, {{"batch", 8}, {"width", 16}}},
+                                     Case{CaseRole::kEdge, {{"batch", 3}, {"width", 16}}}));
+  EXPECT_EQ(CasesAtOwnWidths(SquareLayerTask(8192), failed)->front().dims.at("width"), 1024);
+  EXPECT_FALSE(CasesAtOwnWidths(SquareLayerTask(8191), failed));
+  EXPECT_FALSE(CasesAtOwnWidths(SquareLayerTask(7), failed));
+
+  Task weightless = SquareLayerTask(16);
+  weightless.problem = {"def get_inputs(): return [batch, width]\n", "damaged"};
+  EXPECT_FALSE(CasesAtOwnWidths(weightless, failed));
+  weightless.problem->source += "def get_init_inputs(): return [width]\n";
+  EXPECT_EQ(CasesAtOwnWidths(weightless, failed)->front().dims.at("width"), 16);
+}
+
+// Returns the verdict on a solution that is correct only under one variation.
+std::string VerdictIfCorrectUnder(std::optional<Variation> correct) {
+  std::string verdict;
+  EvaluateAndDiagnose(
+      [&](const EvaluationOrder& order, Variation variation, const OnceEvaluated& done) {
+        Evaluation record;
+        record.device.kind = DeviceKind::kHost;
+        record.form = CandidateForm::kModelNew;
+        record.failed_on = Trial{.judged_case = order.task->host_cases.back()};
+        record.outcome = variation == correct ? Outcome(Correct{}) : Outcome(WrongOutput{});
+        done(record, /*forbidden_tf32=*/true);
+      },
+      {.task = std::make_shared<const Task>(SquareLayerTask(16))},
+      [&](const Evaluation& record) { verdict += Describe(record.outcome); });
+  return verdict;
+}
+
+TEST(EvaluateAndDiagnose, ExcusesOurWidthsAndBlamesTf32OnlyIfItIsTheCause) {
+  using ::testing::HasSubstr;
+  EXPECT_EQ(VerdictIfCorrectUnder(Variation::kNone), "correct");
+  EXPECT_EQ(VerdictIfCorrectUnder(Variation::kOwnWidths), "correct");
+  EXPECT_THAT(VerdictIfCorrectUnder(Variation::kWithoutTf32), HasSubstr("TF32"));
+  EXPECT_EQ(VerdictIfCorrectUnder(std::nullopt), Describe(WrongOutput{}));
+}
+
+}  // namespace
+}  // namespace warpsmith
