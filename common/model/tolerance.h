@@ -1,5 +1,5 @@
 // The comparison rule of KernelBench v0 and KernelGYM: torch.allclose with one number as both
-// `rtol` and `atol`. Pure.
+// `rtol` and `atol`. Two runs need not agree bitwise, so floating-point atomics pass. Pure.
 #pragma once
 
 #include <optional>
@@ -21,6 +21,7 @@ inline void SetTolerance(Task& task, std::optional<double> tolerance) {
     if (!tolerance || output.compare != CompareKind::kValue || !IsFloating(output.dtype)) continue;
     output.rtol = *tolerance;
     output.atol = *tolerance;
+    output.order_free = true;
   }
 }
 

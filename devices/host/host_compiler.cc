@@ -388,14 +388,15 @@ bool UsesSharedMemory(const ObjectFile& object) {
 }
 
 // Builds the instrumented executable of runtime/racecheck.h. It runs only a few blocks, so a short
-// compilation matters more than its speed.
+// compilation matters more than its speed. No pass may move an access out of its condition.
 std::variant<std::string, Outcome> BuildRacecheck(const Tools& tools,
                                                   const std::filesystem::path& folder,
                                                   uint64_t traits) {
   const ToolResult compiled = CompileObject(
       tools, folder,
-      {"-O1", "-finline-functions", "-w", "-fplugin-arg-gcc_plugin-racecheck",
-       "-Dwarpsmith_barrier=warpsmith_checked_barrier", "-Dwarpsmith_warp=warpsmith_checked_warp"});
+      {"-O1", "-finline-functions", "-fno-tree-loop-im", "-fno-tree-cselim", "-w",
+       "-fplugin-arg-gcc_plugin-racecheck", "-Dwarpsmith_barrier=warpsmith_checked_barrier",
+       "-Dwarpsmith_warp=warpsmith_checked_warp"});
   if (compiled.failure) return *compiled.failure;
   if (!compiled.ok)
     return Outcome(CompileError{PublicCompilerLog(compiled.log, tools.options.share)});

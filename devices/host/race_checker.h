@@ -26,7 +26,7 @@ class RaceChecker {
 
   // Checks a step before the candidate's own process runs it, and returns the report of a race.
   // `command` covers only that step.
-  [[nodiscard]] std::optional<CandidateDeath> Check(const host::Command& command,
+  [[nodiscard]] std::optional<CandidateDeath> Check(host::Command command,
                                                     const ResolvedLaunch& step);
 
  private:

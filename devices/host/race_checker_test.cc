@@ -56,6 +56,11 @@ TEST(RaceChecker, AcceptsEveryOrderThatCudaGuarantees) {
            "s[t] = t; if (t >= 32) return; __syncthreads(); y[t] = s[t + 32];",
            "atomicAdd(&flag, t); atomicMax(&flag, 3); __syncthreads(); y[t] = flag;",
            "reinterpret_cast<char*>(s)[t] = t; __syncthreads(); y[t] = s[t / 4];",
+           // Only thread 0 uses the value, so the others do not load it.
+           "s[t] = t; __syncthreads(); const int v = s[0]; if (t == 0) s[0] = v + 9;"
+           "__syncthreads(); y[t] = s[0];",
+           "s[t] = t; __syncthreads(); for (int i = 0; i < y[0]; ++i) if (t == 63) y[1] += s[0];"
+           "if (t == 63) s[0] = 1; __syncthreads(); y[t] = s[0];",
            // All threads store the same value.
            "s[0] = 5; __syncwarp(); y[t] = s[0];",
            "while (atomicCAS(&flag, 0, 1) != 0) {} __threadfence_block(); y[0] = s[0]; s[0] = t;"

@@ -89,8 +89,7 @@ Result<HeaderSources> FindHeaderSources(int standard, const std::atomic<bool>& s
   if (!fs::exists(python / "Python.h"))
     return Fail(ErrorCode::kMissing,
                 fmt::format("{} has no Python.h: install python3-dev", python.string()));
-  const std::string clang = FindProgram(
-      {"clang++-19", "clang++-20", "clang++-21", "clang++-18", "clang++-17", "clang++"});
+  const std::string clang = FindClang();
   const std::string compiler = clang.empty() ? Toolchain().gxx : clang;
   if (compiler.empty()) return Fail(ErrorCode::kMissing, "no compiler: install clang-19");
 
@@ -163,6 +162,11 @@ Status FillFolder(const HeaderSources& sources, int standard, const fs::path& fo
 }
 
 }  // namespace
+
+std::string FindClang() {
+  return FindProgram(
+      {"clang++-19", "clang++-20", "clang++-21", "clang++-18", "clang++-17", "clang++"});
+}
 
 int CxxStandardOf(std::string_view text) {
   const size_t options = text.rfind("// nvcc-options:");

@@ -22,6 +22,9 @@ namespace warpsmith {
 // A check without the modules gets this multiple of a compilation's time limit.
 constexpr int kUnprecompiledTimeFactor = 8;
 
+// Returns the path of a Clang that can precompile the headers, or an empty string.
+[[nodiscard]] std::string FindClang();
+
 // Returns the C++ standard that PyTorch's build uses for the extensions in `text`, such as 17.
 [[nodiscard]] int CxxStandardOf(std::string_view text);
 

@@ -110,8 +110,9 @@ int main() { unused<<<1, 1>>>(); }
 }
 
 TEST_P(RecordingCompilerOn, CompilesExtensionsWhoseStaticNamesClash) {
-  const CompileResult result = CompileRecorded(R"cuda(// file: a.cu
-#include <torch/types.h>
+  const CompileResult result = CompileRecorded(
+      "// file: a.cu\n#include <torch/types.h>"
+      R"cuda(
 template <class T> static __global__ void k(torch::PackedTensorAccessor32<T, 1> x) {
   x[0] = x[0] * 2;
 }
@@ -121,7 +122,9 @@ void a(torch::Tensor x) {
   });
 }
 // file: b.cu
-#include <torch/extension.h>
+)cuda"
+      "#include <torch/extension.h>"
+      R"cuda(
 static __global__ void k(float* x) { *x = 1; }
 void a(torch::Tensor x);
 PYBIND11_MODULE(b, m) {
@@ -129,7 +132,7 @@ PYBIND11_MODULE(b, m) {
   m.def("b", [](torch::Tensor x) { k<<<1, 1>>>(x.data_ptr<float>()); });
 }
 )cuda",
-                                               GetParam(), CandidateForm::kModelNew);
+      GetParam(), CandidateForm::kModelNew);
   ASSERT_EQ(FailureOf(result), "");
   EXPECT_THAT(CompiledKernelNames(result),
               UnorderedElementsAre("k<float>", "k<double>", "k<c10::Half>", "k"));

@@ -24,7 +24,9 @@ bool IsPyTorchHeader(std::string_view name) {
 }
 
 TorchHeader TorchHeaderWithin(std::string_view name) {
-  if (name == "torch/extension.h" || name == "torch/torch.h") return TorchHeader::kExtension;
+  if (name == "torch/extension.h" || name == "torch/torch.h" ||
+      name == "warpsmith_agent_registry.h")
+    return TorchHeader::kExtension;
   const bool types = name == "torch/types.h" || name == "torch/all.h" || name == "torch/python.h" ||
                      name == "torch/script.h";
   return types ? TorchHeader::kTypes : TorchHeader::kNone;
@@ -42,9 +44,8 @@ void WritePyTorchIncludes(const SourceProgram& program, const TranslationUnit& u
   const std::vector<HeaderUse>& headers = unit.host.headers;
   if (unit.is_cuda) {
     writer.WriteLine("#include <warpsmith_nvcc.h>", 0);
-    // Under nvcc, PyTorch's headers include these two.
     if (std::ranges::any_of(headers, IsPyTorchHeader, &HeaderUse::name))
-      writer.WriteLine("#include <cuda_bf16.h>\n#include <cuda_fp16.h>", 0);
+      writer.WriteLine("#include <warpsmith_nvcc_torch.h>", 0);
   }
   for (const HeaderUse& header : headers) {
     if (IsOmittedLibraryHeader(header.name, program.options)) {

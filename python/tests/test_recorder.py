@@ -330,7 +330,8 @@ def test_collects_the_layout_of_cuda_agent(server):
         f"# file: model_new.py\n{solution(before='import cuda_extension' + chr(10))}"
     )
     expected = (
-        "// file: kernels/k_binding.cpp\n\nint binding;\n\n// nvcc-options: --use_fast_math\n"
+        "// file: kernels/k_binding.cpp\n#include <warpsmith_agent_registry.h>\nint binding;\n"
+        "\n// nvcc-options: --use_fast_math\n"
     )
     assert sources(server, text) == expected
 

@@ -46,6 +46,19 @@ tasks:
       gpu: {train: [{m: 512, n: 768, k: 256}], edge: [{m: 5, n: 7, k: 33}]}
       host: {train: [{m: 32, n: 48, k: 64}], edge: [{m: 5, n: 7, k: 33}]}
 
+  - id: matmul_tf32
+    precision: tf32
+    inputs:
+      a: {dtype: float32, shape: [m, k], init: normal}
+      b: {dtype: float32, shape: [k, n], init: normal}
+    outputs: {c: {dtype: float32, shape: [m, n], rtol: 1e-4}}
+    reference: |
+      def reference(a: Tensor, b: Tensor) -> Tensor:
+          return torch.matmul(a, b)
+    cases:
+      gpu: {train: [{m: 512, n: 768, k: 256}], edge: [{m: 5, n: 7, k: 33}]}
+      host: {train: [{m: 32, n: 48, k: 64}], edge: [{m: 5, n: 7, k: 33}]}
+
   - id: transpose
     inputs: {x: {dtype: float32, shape: [rows, cols], init: normal}}
     outputs: {y: {dtype: float32, shape: [cols, rows], compare: exact}}

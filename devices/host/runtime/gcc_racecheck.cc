@@ -113,7 +113,8 @@ void RegisterRacecheck(const char* plugin) {
   register_callback(plugin, PLUGIN_REGISTER_GGC_ROOTS, nullptr,
                     const_cast<ggc_root_tab*>(kRacecheckRoots));
   register_callback(plugin, PLUGIN_ALL_IPA_PASSES_START, DeclareReportAccess, nullptr);
-  // Functions are inlined at this point, and no pass has yet moved a load out of its condition.
-  register_pass_info pass = {new RacecheckPass(), "cunrolli", 1, PASS_POS_INSERT_BEFORE};
+  // Functions are inlined at this point, and a load whose value only some threads use has moved
+  // into their branch, as nvcc moves it.
+  register_pass_info pass = {new RacecheckPass(), "sink", 1, PASS_POS_INSERT_AFTER};
   register_callback(plugin, PLUGIN_PASS_MANAGER_SETUP, nullptr, &pass);
 }

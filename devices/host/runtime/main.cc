@@ -59,11 +59,11 @@ void DirtyShared(uint32_t word) {
     memcpy(p, &word, sizeof(word));
 }
 
-// Most races occur in every block, so the check runs the first ones and the last, which has the
-// partial tile. The last block runs only if it cannot wait for those that were left out.
-bool IsCheckedBlock(uint64_t block) {
-  constexpr uint64_t kFirstBlocks = 3;
-  return block < kFirstBlocks || (block == work.blocks - 1 && Has(kNeverWaits));
+// Most races occur in every block, so the check runs only those at both ends of the grid. The last
+// in its order runs only if it cannot wait for those that were left out.
+bool IsCheckedTurn(uint64_t turn) {
+  constexpr uint64_t kFirstTurns = 3;
+  return turn < kFirstTurns || (turn == work.blocks - 1 && Has(kNeverWaits));
 }
 
 void WorkOnLaunch() {
@@ -79,7 +79,7 @@ void WorkOnLaunch() {
     const uint64_t end = begin + work.chunk < work.blocks ? begin + work.chunk : work.blocks;
     for (uint64_t turn = begin; turn < end; ++turn) {
       if (Has(kChecksRaces)) {
-        if (!IsCheckedBlock(turn)) continue;
+        if (!IsCheckedTurn(turn)) continue;
         BeginCheckedBlock(launch.block);
       }
       SetBlock(backwards ? work.blocks - 1 - turn : turn, launch.grid);

@@ -23,6 +23,10 @@ function(device_library_headers target)
   endforeach()
 endfunction()
 
+# This stands for binding_registry.h of CUDA Agent's harness.
+file(CONFIGURE OUTPUT ${share}/nvcc/warpsmith_agent_registry.h CONTENT
+  "#include <torch/extension.h>\n#define REGISTER_BINDING(name, define) static void (*name##_registered)(pybind11::module&) = define;\n")
+
 # Another g++ than this one ignores the precompiled header and parses the text.
 set(flag_list ${CMAKE_CURRENT_SOURCE_DIR}/../toolchain/host_flags.inc)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${flag_list})
@@ -39,11 +43,12 @@ endmacro()
 
 set(installed)
 file(GLOB headers RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS *.h)
-list(REMOVE_ITEM headers warpsmith_nvcc.h)
+list(FILTER headers EXCLUDE REGEX warpsmith_nvcc)
 foreach(name IN LISTS headers)
   install_header(${CMAKE_CURRENT_SOURCE_DIR}/${name} include/${name})
 endforeach()
-foreach(name math_functions.h warpsmith_cccl_types.h warpsmith_cub_types.h warpsmith_device_types.h warpsmith_nvcc.h)
+foreach(name math_functions.h warpsmith_cccl_types.h warpsmith_cub_types.h warpsmith_device_types.h warpsmith_nvcc.h
+    warpsmith_nvcc_torch.h)
   install_header(${CMAKE_CURRENT_SOURCE_DIR}/${name} nvcc/${name})
 endforeach()
 install_header(${PROJECT_SOURCE_DIR}/common/model/float8.h include/common/model/float8.h)

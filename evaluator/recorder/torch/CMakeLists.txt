@@ -16,7 +16,7 @@ foreach(header IN ITEMS
     c10/cuda/CUDAStream.h c10/macros/Macros.h c10/util/BFloat16.h c10/util/Exception.h
     c10/util/Half.h c10/util/Optional.h pybind11/pybind11.h pybind11/stl.h torch/all.h
     torch/csrc/utils/pybind.h torch/extension.h torch/library.h torch/python.h torch/script.h
-    torch/torch.h torch/types.h)
+    torch/torch.h torch/types.h warpsmith_agent_registry.h)
   file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/share/warpsmith/recorder/torch/${header}
     CONTENT "// warpsmith_torch.h declares what this header would.\n")
 endforeach()

@@ -1,4 +1,4 @@
-"""The variance includes the masked elements."""
+"""The variance includes the masked elements, but the problem's own width leaves none."""
 
 import torch
 import triton

@@ -12,6 +12,7 @@
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
 #include "common/runtime/subprocess.h"
+#include "evaluator/compiler/pytorch_headers.h"
 #include "evaluator/sandbox/sandbox.h"
 #include "evaluator/shell/process_evaluator.h"
 #include "tools/warpsmith/cluster/findings.h"
@@ -81,6 +82,11 @@ void Programs(Findings* findings) {
     findings->Good("linker", FirstLineOf(*mold, "--version"));
   else
     findings->Lacks("linker", "no mold: candidates of the host device link more slowly", false);
+  if (const std::string clang = FindClang(); !clang.empty())
+    findings->Good("clang", FirstLineOf(clang, "--version"));
+  else
+    findings->Lacks("clang", "install clang-19, or checking a solution's extension takes minutes",
+                    false);
   const auto python = PythonWithNumpy();
   if (python)
     findings->Good("report", *python + " with NumPy");

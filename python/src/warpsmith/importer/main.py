@@ -78,8 +78,8 @@ def with_tolerance(task: dict, tolerance: float | None) -> dict:
     """Returns the task with this `rtol` and `atol` for each output that is compared by value."""
     if tolerance is None:
         return task
-    both = {"rtol": tolerance, "atol": tolerance}
-    outputs = {name: spec | both if "rtol" in spec and "compare" not in spec else spec
+    rule = {"rtol": tolerance, "atol": tolerance, "order_free": True}
+    outputs = {name: spec | rule if "rtol" in spec and "compare" not in spec else spec
                for name, spec in task["outputs"].items()}
     return task | {"outputs": outputs}
 

@@ -16,6 +16,7 @@ import os
 import pathlib
 import sys
 
+from warpsmith._collector import collect_rarely
 from warpsmith.importer import main as command
 from warpsmith.importer.problem import Unusable
 from warpsmith.importer.source_file import decode_source
@@ -83,6 +84,7 @@ def main() -> None:
     parser.add_argument("problem", type=pathlib.Path)
     parser.add_argument("--exact-sizes", action="store_true")
     parser.add_argument("--sandbox", metavar="LIBRARY", help="path of warpsmith-sandbox.so")
+    collect_rarely()
     status, text = _answer(parser.parse_args())
     with contextlib.suppress(OSError), open(_ANSWER_DESCRIPTOR, "wb") as answer:
         answer.write(text.encode(errors="replace"))

@@ -29,6 +29,7 @@ _IMPLICIT_HEADERS = {
 }
 _AGENT_MODULE = "cuda_extension"
 _AGENT_FIXED_FILES = ("binding.cpp", "binding_registry.h")
+_AGENT_REGISTRY = "#include <warpsmith_agent_registry.h>"
 _AGENT_OPTIONS = ["--use_fast_math"]  # CUDA Agent's build script always passes this option.
 
 _COMMENT_OR_STRING = r"//[^\n]*|/\*.*?\*/|\"(?:\\.|[^\"\\\n])*\""
@@ -165,7 +166,7 @@ class Extensions:
     def _agent_module(self) -> types.ModuleType:
         registry = re.compile(r'#\s*include\s*"[./]*binding_registry\.h"')
         self._sources[_AGENT_MODULE] = {
-            path: _with_module(registry.sub("#include <torch/extension.h>", source), _AGENT_MODULE)
+            path: _with_module(registry.sub(_AGENT_REGISTRY, source), _AGENT_MODULE)
             for path, source in self._files.sections.items()
             if path.endswith(_UNITS + _HEADERS) and path not in _AGENT_FIXED_FILES
         }
