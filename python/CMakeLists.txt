@@ -12,7 +12,7 @@ add_test(NAME Python.Importers
           ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_tensor_types.py)
 add_test(NAME Python.ImportsAModuleAndADefinition
   COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_importers.py
-          -k "task_from_names_dims or workloads_become or a_refusal_names")
+          -k "task_from_names_dims or workloads_become or a_refusal_names or a_tolerance_keeps")
 set_tests_properties(Python.ClientAndAdapters Python.ImportsAModuleAndADefinition Python.OptimizeInItsDefaultMode
   PROPERTIES LABELS integration)
 set_tests_properties(Python.Importers PROPERTIES LABELS full)

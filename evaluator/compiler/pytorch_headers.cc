@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 #include <unistd.h>
 
+#include <array>
 #include <chrono>
 #include <sstream>
 #include <thread>
@@ -37,9 +38,24 @@ print(os.path.dirname(os.path.realpath(importlib.util.find_spec("torch").origin)
 print(sysconfig.get_path("include"))
 )python";
 
-constexpr const char* kModuleMap = R"(module types { header "types.h" export * }
-module extension { header "extension.h" export * }
-)";
+struct HeaderModule {
+  const char* name;
+  const char* text;
+};
+
+// The example binding instantiates most of the pybind11 templates that every extension needs.
+constexpr std::array<HeaderModule, 3> kHeaderModules = {{
+    {"types", "#include <torch/types.h>\n"},
+    {"nvcc",
+     "#include \"types.h\"\n#include <warpsmith_nvcc.h>\n#include <warpsmith_nvcc_torch.h>\n"
+     "#include <cuda.h>\n"},
+    {"extension",
+     "#include \"types.h\"\n#include <torch/extension.h>\n"
+     "inline void WarpsmithExampleBinding(pybind11::module& m) {\n"
+     "  m.def(\"f\", static_cast<at::Tensor (*)(at::Tensor, int, int64_t, float, double, "
+     "bool)>(0));\n"
+     "}\n"},
+}};
 
 Words LinesOf(const std::string& text) {
   std::istringstream stream(text);
@@ -113,6 +129,9 @@ Result<HeaderSources> FindHeaderSources(int standard, const std::atomic<bool>& s
     sources.versions +=
         fmt::format("{} ", fs::last_write_time(file, ignored).time_since_epoch().count());
   }
+  for (const char* own : {"math_functions.h", "warpsmith_nvcc.h", "warpsmith_nvcc_torch.h"})
+    sources.versions += ReadFile(ShareDirectory() / "recorder/nvcc" / own).value_or("");
+  for (const HeaderModule& module : kHeaderModules) sources.versions += module.text;
   return sources;
 }
 
@@ -130,13 +149,16 @@ Words ModuleFlags() { return {"-fmodules", "-fno-implicit-modules", "-fno-implic
 Status BuildModules(const Words& command, const fs::path& folder, const std::atomic<bool>& stop) {
   LogInfo("precompiling_pytorch_headers", {{"folder", folder.string()}});
   const fs::path map = folder / "module.modulemap";
-  RETURN_IF_ERROR(WriteFileAtomically(map, kModuleMap));
-  RETURN_IF_ERROR(WriteLines(folder / "types.h", {"#include <torch/types.h>"}));
-  RETURN_IF_ERROR(
-      WriteLines(folder / "extension.h", {"#include \"types.h\"", "#include <torch/extension.h>"}));
+  Words modules;
+  for (const auto& [name, text] : kHeaderModules) {
+    modules.push_back(fmt::format(R"(module {0} {{ header "{0}.h" export * }})", name));
+    RETURN_IF_ERROR(WriteFileAtomically(folder / fmt::format("{}.h", name), text));
+  }
+  RETURN_IF_ERROR(WriteLines(map, modules));
   Words build = Joined(Joined(command, ModuleFlags()), {"-Xclang", "-fno-pch-timestamp", "-Xclang",
                                                         "-emit-module", "-c", "-xc++", map});
-  for (const std::string name : {"types", "extension"}) {
+  for (const HeaderModule& module : kHeaderModules) {
+    const std::string name = module.name;
     const std::string file = folder / (name + ".pcm");
     const Result<Words> built =
         OutputLines(Joined(build, {"-fmodule-name=" + name, "-o", file}), stop);
@@ -219,14 +241,18 @@ Result<PyTorchHeaders> PyTorchHeaders::Open(const fs::path& folder) {
   return headers;
 }
 
-Words PyTorchHeaders::CheckCommand(const std::string& file, TorchHeader largest) const {
+Words PyTorchHeaders::CheckCommand(const std::string& file, const PyTorchUnit& unit) const {
   Words command = Joined(command_, {"-fsyntax-only", file});
   if (!precompiled_) return command;
   command.emplace_back("-ferror-limit=0");
-  if (largest == TorchHeader::kNone) return command;
-  const std::string name = folder_ / (largest == TorchHeader::kTypes ? "types" : "extension");
-  return Joined(Joined(command, ModuleFlags()),
-                {"-fmodule-file=" + name + ".pcm", "-include", name + ".h"});
+  if (unit.largest_header == TorchHeader::kNone) return command;
+  Words modules = {unit.largest_header == TorchHeader::kTypes ? "types" : "extension"};
+  if (unit.is_cuda) modules.emplace_back("nvcc");
+  for (const std::string& name : modules) {
+    const std::string path = folder_ / name;
+    command = Joined(command, {"-fmodule-file=" + path + ".pcm", "-include", path + ".h"});
+  }
+  return Joined(command, ModuleFlags());
 }
 
 }  // namespace warpsmith

@@ -19,7 +19,8 @@
 
 namespace warpsmith {
 
-// A check without the modules gets this multiple of a compilation's time limit.
+// A check that may have to parse PyTorch's headers gets this multiple of a compilation's time
+// limit.
 constexpr int kUnprecompiledTimeFactor = 8;
 
 // Returns the path of a Clang that can precompile the headers, or an empty string.
@@ -41,9 +42,9 @@ class PyTorchHeaders {
   // Reads a folder that Prepare has completed.
   [[nodiscard]] static Result<PyTorchHeaders> Open(const std::filesystem::path& folder);
 
-  // Returns the command that checks `file`, which includes at most the header `largest`.
+  // Returns the command that checks `file`, which holds the unit's text.
   [[nodiscard]] std::vector<std::string> CheckCommand(const std::string& file,
-                                                      TorchHeader largest) const;
+                                                      const PyTorchUnit& unit) const;
 
   // The folder's name changes with the versions of PyTorch, CUDA and the compiler.
   const std::filesystem::path& folder() const { return folder_; }

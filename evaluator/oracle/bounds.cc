@@ -99,6 +99,7 @@ Status DrawnInputs::Fill(uint64_t seed, const Pattern& pattern) {
 
 OutputSpec ToleratedOutput(const Task& task, const CaseBounds& bounds, size_t output) {
   OutputSpec spec = task.outputs[output];
+  if (spec.atol && !bounds.atol_factor.empty()) *spec.atol *= bounds.atol_factor[output];
   if (!bounds.tf32 || spec.compare != CompareKind::kValue || !IsFloating(spec.dtype) ||
       spec.rtol >= kTf32Rtol)
     return spec;
@@ -379,6 +380,11 @@ std::vector<PatternCheck> MeasurePatterns(const Task& task, const Dims& dims,
     for (const double offset : OffsetsOf(task, *buffers, how)) {
       Measuring measuring{task, dims, {how, offset}, reference, device};
       if (!measuring.Measure(kUnlistedRounds, true)) continue;
+      for (size_t output = 0; output < task.outputs.size(); ++output) {
+        const double before = drawn.expected_rms[output];
+        measuring.bounds.atol_factor.push_back(
+            before > 0 ? std::max(1.0, measuring.bounds.expected_rms[output] / before) : 1);
+      }
       if (MaySaturate(task, how)) KeepAbsoluteTolerance(task, drawn, measuring.bounds);
       checks.push_back({measuring.pattern, runs, std::move(measuring.bounds)});
       break;

@@ -74,6 +74,8 @@ struct CaseBounds {
   // A widening pattern has one entry per output: the absolute tolerance that goes with
   // kWidenedRtol. Any other has none.
   std::vector<double> widened_atol;
+  // A pattern that enlarges an output enlarges its explicit `atol` by this factor. It may be empty.
+  std::vector<double> atol_factor;
   bool tf32 = false;  // The task allows TF32, and its reference has a product that could use it.
 };
 // Returns the task's output with the tolerance that applies to it under these bounds.

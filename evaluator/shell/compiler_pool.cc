@@ -59,7 +59,7 @@ class CompilerPool::Compiler {
     request.id = ++last_id_;
     last_request_ = request.id;
     int time_factor = large ? kCutlassTimeFactor : 1;
-    if (headers != nullptr && !headers->precompiled()) time_factor += kUnprecompiledTimeFactor;
+    if (headers != nullptr) time_factor += kUnprecompiledTimeFactor;
     TimePoint deadline = SystemClock().Now() + options_.limits.compile * time_factor;
     if (!socket_.Send(Encode(request), {}, kCompilerSendLimit)) return Gone{HowItEnded()};
     Result<Frame> frame = socket_.Receive(deadline - SystemClock().Now());

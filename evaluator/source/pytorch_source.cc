@@ -94,6 +94,7 @@ Result<std::vector<PyTorchUnit>> MakePyTorchUnits(const SourceProgram& program) 
       tokens = unit.host.parsed.tokens;
     }
     PyTorchUnit& written = units.emplace_back();
+    written.is_cuda = unit.is_cuda;
     TokenWriter writer(program.files, TokenWriter::Lines::kDirectives);
     WritePyTorchIncludes(program, unit, writer, written);
     writer.Write(tokens);

@@ -23,6 +23,7 @@ enum class OmittedHeaders : uint8_t {
 
 struct PyTorchUnit {
   std::string text;
+  bool is_cuda = false;
   TorchHeader largest_header = TorchHeader::kNone;
   OmittedHeaders omitted = OmittedHeaders::kNone;
 };

@@ -131,6 +131,19 @@ TEST_F(Gateway, WaitsForTheImportOfAProblemAndSubmitsItsTask) {
               HasSubstr("exact_sizes"));
 }
 
+TEST_F(Gateway, AppliesARequestsToleranceToItsTask) {
+  Json body = {
+      {"task", "twice"}, {"suite", kSuite}, {"candidates", Json::array({"x"})}, {"tolerance", 2}};
+  EXPECT_THAT(Detail(Ask("POST", "/v1/evaluations", body)), HasSubstr("between 0 and 1"));
+  body["tolerance"] = 0.02;
+  Ask("POST", "/v1/evaluations", body);
+  ASSERT_FALSE(talk.asked.empty());
+  const OutputSpec& output = std::get<SubmitEvaluation>(talk.asked[0]).job.task.outputs.at(0);
+  EXPECT_EQ(output.rtol, 0.02);
+  EXPECT_EQ(output.atol, 0.02);
+  EXPECT_TRUE(output.order_free);
+}
+
 TEST_F(Gateway, ATaskOfOnesOwnIsJudgedWithoutItsStarter) {
   Ask("POST", "/v1/evaluations",
       {{"task", "twice"}, {"suite", kSuite}, {"candidates", Json::array({"x"})}});

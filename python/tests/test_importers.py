@@ -180,6 +180,16 @@ def test_a_refusal_names_its_cause(forward, inputs, message):
         converted(problem(forward, inputs=inputs))
 
 
+def test_a_tolerance_keeps_a_problem_usable_whose_outputs_it_hides(tmp_path):
+    source = PROBLEM.format(init="", forward="x.softmax(0) / 100", inputs="torch.randn(200, n)")
+    (tmp_path / "small.py").write_text(source)
+    command = [f"{os.environ['WARPSMITH_BIN']}/warpsmith", "import", "kernelbench", "small.py"]
+    subprocess.run([*command, "--tolerance=1e-2", "--out=s.yaml"], cwd=tmp_path, check=True)
+    text = (tmp_path / "s.yaml").read_text()
+    assert "rtol: 0.01, atol: 0.01, order_free: true" in text
+    assert_lint_passes(text, tmp_path)
+
+
 def test_a_class_is_imported_with_sizes_and_arguments_from_flags(tmp_path):
     (tmp_path / "model.py").write_text("from torch.nn import LayerNorm as Norm\n")
     flags = (["rows=64", "cols=512"], ["cols"], ["torch.randn(rows, cols, device='cuda')"])
