@@ -39,8 +39,8 @@ TEST(RaceChecker, ReportsConflictsThatNothingOrders) {
            "if (t % 32 == 0) flag += 1; __syncthreads(); y[t] = flag;",
            "if (blockIdx.x == 4) { s[t] = t; y[t] = s[t ^ 32]; }",
            "s[t] = t; y[t] = reinterpret_cast<int4*>(s)[t / 4].x;",
-           "struct S { __noinline__ static void Put(int* p, int v) { *p = v; } };"
-           "S::Put(s + t, t); y[t] = s[63 - t];",
+           ("struct S { __noinline__ static void Put(int* p, int v) { *p = v; } };"
+            "S::Put(s + t, t); y[t] = s[63 - t];"),
        })
     EXPECT_THAT(RaceVerdict(racy), ::testing::HasSubstr("shared-memory race")) << racy;
 }
