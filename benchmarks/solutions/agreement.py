@@ -97,9 +97,9 @@ def report(comparisons: list[Comparison]) -> int:
 
 
 def run(options: argparse.Namespace) -> int:
-    folder = options.clone / RUN
+    folder = options.results / RUN
     if not (folder / "eval_results.json").is_file():
-        sys.exit(f"{options.clone} has no {RUN}; pass a clone of technoabsurdist/KernelBench.")
+        sys.exit(f"{options.results} has no {RUN}; pass a clone of technoabsurdist/KernelBench.")
     if options.jobs < 1:
         sys.exit("--jobs must be at least 1.")
     published = json.loads((folder / "eval_results.json").read_text())
@@ -112,5 +112,5 @@ def run(options: argparse.Namespace) -> int:
         )
 
     with ThreadPoolExecutor(options.jobs) as pool:
-        comparisons = pool.map(compare, read_run(folder, options.clone))
+        comparisons = pool.map(compare, read_run(folder, options.results))
     return report(sorted(comparisons, key=lambda one: one.number))

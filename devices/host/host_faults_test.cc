@@ -171,12 +171,15 @@ TEST(HostFaults, AnEndlessLoopIsKilledAtTheLimit) {
 }
 
 TEST(HostFaults, AMissingBarrierIsFoundByTheOtherOrderOfThreads) {
-  // Right when thread 0 runs before the others, wrong in reverse.
+  // The race is in global memory, which the race detector does not check. The result is right
+  // only if thread 0 runs before the others.
   const std::string racy = CandidateText("k", "1", "64", "x, y", R"(
 __global__ void k(const float* x, float* y) {
-  __shared__ float first;
-  if (threadIdx.x == 0) first = x[0];
-  y[threadIdx.x] = first;
+  volatile float* first = y + 99;
+  if (threadIdx.x == 0) *first = x[0];
+  y[threadIdx.x] = *first;
+  __syncthreads();
+  if (threadIdx.x == 0) *first = 0;
 })");
   auto lane = Hundred();
   ASSERT_TRUE(IsCorrect(lane.Run(racy, 1)));

@@ -22,16 +22,16 @@ ARROWS: dict[str, Arrows] = {
     "warpsmith": {
         # On the PyTorch side, only the optimizer imports the client. The rest runs in a Python that
         # has only PyTorch.
-        "importer": ["installation", "plans"],
-        "graphs": ["importer", "plans"],
-        "recorder": ["importer", "plans.solve"],
+        "importer": ["_collector", "installation", "plans"],
+        "graphs": ["_collector", "importer", "plans"],
+        "recorder": ["_collector", "importer", "plans.solve"],
         "execution": ["importer.check", "installation", "plans"],
         "backend": ["execution", "graphs", "importer", "installation"],
         "dropin": ["backend", "execution"],
         "compile_backend": ["backend", "optimizer"],
         "optimizer": [
             *("backend", "dropin", "execution", "importer", "installation", "plans"),
-            *("client", "errors"),
+            *("_collector", "client", "errors"),
         ],
         "kernels": ["execution", "installation", "plans"],
         "compiler_options": ["execution.compiler_options"],
@@ -78,14 +78,14 @@ ARROWS: dict[str, Arrows] = {
         "messages": ["errors"],
         "chat_format": ["errors", "messages"],
         "models": ["errors"],
-        "distill": ["errors", "models"],
+        "distill": ["errors", "imports", "models"],
         "serve": [
             *("architecture", "attention_kernels", "device_lock", "errors", "expert_lora"),
-            *("chat_format", "fused_norm", "messages", "models"),
+            *("chat_format", "fused_norm", "imports", "messages", "models"),
         ],
         "train": [
             *("architecture", "attention_kernels", "device_lock", "errors", "expert_lora"),
-            *("chat_format", "messages", "models"),
+            *("chat_format", "imports", "messages", "models"),
         ],
         "export": ["models", "train"],
     },
