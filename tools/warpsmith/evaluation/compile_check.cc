@@ -253,7 +253,8 @@ Result<int> CheckCompilation(const EvalOptions& options, const SharedTask& task,
   for (size_t i = 0; i < candidates.size(); ++i) {
     const PrepareOrder order{.text = candidates[i], .task = task, .device = device, .cases = cases};
     ASSIGN_OR_RETURN(const PreparedCandidate prepared, PrepareAndWait(*preparer, order, signals));
-    const CompileReport report = ReportOf(prepared, *task, record);
+    const Task& accepted = prepared.resized_task ? *prepared.resized_task : *task;
+    const CompileReport report = ReportOf(prepared, accepted, record);
     if (report.failure) status = std::max(status, EvaluationStatus(*report.failure));
     const std::string& file = options.files[i];
     const std::string heading = candidates.size() == 1 ? "" : (i == 0 ? "" : "\n") + file + ": ";
