@@ -4,6 +4,7 @@ add_test(NAME Python.ClientAndAdapters
           --ignore ${CMAKE_CURRENT_SOURCE_DIR}/tests/full
           --ignore ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_importers.py
           --ignore ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_optimize.py
+          --ignore ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_random_modules.py
           --ignore ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_tensor_types.py)
 add_test(NAME Python.OptimizeInItsDefaultMode
   COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_optimize.py)
@@ -28,6 +29,14 @@ add_test(NAME Python.Backend
           -k "test_backend_ or test_newest_pytorch")
 set_tests_properties(Python.Optimize Python.Backend PROPERTIES
   LABELS full TIMEOUT 2400
+  ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}/src;PYTHONDONTWRITEBYTECODE=1")
+add_test(NAME Python.RandomModules.Few
+  COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_random_modules.py -k few)
+add_test(NAME Python.RandomModules.ThreeHundred
+  COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_random_modules.py -k many)
+set_tests_properties(Python.RandomModules.Few PROPERTIES LABELS integration TIMEOUT 900)
+set_tests_properties(Python.RandomModules.ThreeHundred PROPERTIES LABELS full TIMEOUT 18000)
+set_tests_properties(Python.RandomModules.Few Python.RandomModules.ThreeHundred PROPERTIES
   ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}/src;PYTHONDONTWRITEBYTECODE=1")
 add_test(NAME Python.Types
   COMMAND ${WARPSMITH_VENV}/bin/python3 -m mypy

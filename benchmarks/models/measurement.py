@@ -1,6 +1,7 @@
 """Optimizes one model, and compares the back end with eager PyTorch and Inductor in every mode."""
 
 import copy
+import functools
 import math
 import random
 import statistics
@@ -123,14 +124,14 @@ def measure(name: str, store: Path, settings: Settings) -> Figures:
     if not modes:
         return {"model": name, "skipped": "it has none of the chosen modes"}
     start = time.monotonic()
-    report = warpsmith.optimize(
-        model.module,
-        *(next(iter(mode.calls.values())) for mode in modes.values()),
-        store=store,
-        evaluations=settings.evaluations,
-        progress=settings.progress,
-    ).warpsmith_report
+    examples = [next(iter(mode.calls.values())) for mode in modes.values()]
+    optimize = functools.partial(
+        warpsmith.optimize, model.module, *examples, store=store, progress=settings.progress
+    )
+    replaced = optimize(evaluations=settings.evaluations).warpsmith_report["replaced"]
     optimize_seconds = time.monotonic() - start
+    # The forced runs also need kernels for the regions that the default skips.
+    report = optimize(evaluations=1, keep_slower=True).warpsmith_report
     model.module.eval()
     rows = [
         {"mode": key, **row}
@@ -139,7 +140,8 @@ def measure(name: str, store: Path, settings: Settings) -> Figures:
     ]
     return {
         "model": name,
-        **{key: report[key] for key in ("regions", "verified", "replaced")},
+        **{key: report[key] for key in ("regions", "verified")},
+        "replaced": replaced,
         "correct": all(row["correct"] for row in rows),
         "speedup_compile": statistics.geometric_mean(row["speedup_compile"] for row in rows),
         "optimize_seconds": optimize_seconds,

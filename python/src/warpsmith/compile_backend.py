@@ -108,5 +108,6 @@ def backend(
                 store=store,
                 evaluations=own["evaluations"],
                 compile=compile,
+                skips_nothing=own["keep_slower"],
             )
     return Compiler(usable_entries(), compile, settings)(module, inputs)

@@ -11,7 +11,7 @@ from torch.testing import assert_close
 
 import warpsmith
 from warpsmith import dropin, installation
-from warpsmith.backend import kernel_calls
+from warpsmith.backend import dispatch, kernel_calls
 from warpsmith.backend.store import Entry, Store
 from warpsmith.optimizer.report import table
 from warpsmith.optimizer.whole_calls import WholeCalls
@@ -203,6 +203,18 @@ def test_a_kernel_that_is_wrong_on_the_real_values_is_rejected(tmp_path, monkeyp
     )
     [row] = fast.warpsmith_report["region_table"]
     assert "differ from the module's" in row["reason"] and not Store(tmp_path).entries()
+
+
+def test_a_kernel_that_is_wrong_only_in_a_whole_call_is_not_kept(tmp_path, monkeypatch):
+    run = dispatch._run_kernel
+    monkeypatch.setattr(dispatch, "_run_kernel", lambda *given: [2 * out for out in run(*given)])
+    monkeypatch.setattr(dispatch, "_site", dispatch._Site)
+    x = torch.randn(8, 64)
+    fast = warpsmith.optimize(torch.tanh, x, evaluations=1, store=tmp_path, **FORCED)
+    report = fast.warpsmith_report
+    assert report["correct"] and report["result"] == "eager" and fast(x).equal(x.tanh())
+    assert "changes the whole call's outputs" in report["region_table"][0]["reason"]
+    assert "output 1 has a relative error of 1 in example 1" in report["notes"][0]
 
 
 def test_the_back_end_keeps_using_a_kernel_that_beat_inductor(tmp_path, monkeypatch):

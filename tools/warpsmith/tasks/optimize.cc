@@ -53,7 +53,8 @@ void AddOptimize(CLI::App* app, std::function<Result<int>()>* action) {
       "Example:\n  warpsmith optimize problem.py --minutes 5\n  warpsmith optimize model.py:Block "
       "--init 1024 --input 'torch.randn(4096, 1024)'\n\nThe command executes the file's Python "
       "code. See docs/optimize.md.\n\nExit status: 0 a correct kernel was found, even a slower "
-      "one; 1 none was found; 2 bad input;\n3 missing dependency; 4 the cluster or the "
+      "one, or a region was skipped;\n1 none was found; 2 bad input; 3 missing dependency;\n4 the "
+      "cluster or the "
       "model's server is down;\n5 "
       "out of disk or memory; 70 internal error; 130 interrupted.");
   command->add_option("file")

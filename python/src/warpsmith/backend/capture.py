@@ -81,13 +81,13 @@ class Capture:
     guards: dict[str, list[str]]
 
 
-def _tensors_in(value: Any, depth: int = _MAX_NESTING) -> Iterator[Any]:
+def tensors_in(value: Any, depth: int = _MAX_NESTING) -> Iterator[Any]:
     """Yields the tensors in containers and in plain objects, such as a key-value cache."""
     for leaf in pytree.tree_leaves(value):
         if isinstance(leaf, torch.Tensor):
             yield leaf
         elif depth and hasattr(leaf, "__dict__") and not callable(leaf):
-            yield from _tensors_in(list(vars(leaf).values()), depth - 1)
+            yield from tensors_in(list(vars(leaf).values()), depth - 1)
 
 
 def call_with(args: Sequence[Any], kwargs: Mapping[str, Any]) -> Call:
@@ -95,7 +95,7 @@ def call_with(args: Sequence[Any], kwargs: Mapping[str, Any]) -> Call:
 
     def call(module: Any) -> Any:
         copies = {id(leaf): leaf for leaf in pytree.tree_leaves((args, kwargs)) if callable(leaf)}
-        for tensor in _tensors_in((args, kwargs)):
+        for tensor in tensors_in((args, kwargs)):
             copied = tensor.detach().clone().requires_grad_(tensor.requires_grad)
             if isinstance(tensor, torch.nn.Parameter):
                 copied = torch.nn.Parameter(copied, tensor.requires_grad)
@@ -303,7 +303,7 @@ def _dynamic_axes(tensor: Any) -> range:
 
 @contextlib.contextmanager
 def _marked_dynamic(arguments: Any) -> Iterator[None]:
-    attributes = [(tensor, vars(tensor)) for tensor in _tensors_in(arguments)]
+    attributes = [(tensor, vars(tensor)) for tensor in tensors_in(arguments)]
     for tensor, before in attributes:
         tensor.__dict__ = {k: set(v) if isinstance(v, set) else v for k, v in before.items()}
         for axis in _dynamic_axes(tensor):
@@ -390,14 +390,18 @@ def capture(
     """Passes a copy of a module or function to each of `calls`, and returns the regions that ran.
 
     `compile` selects Inductor's graphs rather than the eager mode's, and generates no code. The
-    first pass traces as `torch.compile` does by default. With `dynamic`, a second pass has symbolic
-    batch and sequence axes, so that a region from one example also describes other sizes.
+    calls are traced as `torch.compile` does by default. `dynamic` adds the pass `generalized`.
     """
     facts: dict[str, list[str]] = {}
     first = _record(target, calls, compile, False, facts)
+    found = Capture(_merge(list(first.regions.values()), []), first.seconds, facts)
+    return generalized(found, target, calls, compile) if dynamic else found
+
+
+def generalized(first: Capture, target: Any, calls: Sequence[Call], compile: bool) -> Capture:
+    """Traces again with symbolic batch and sequence axes, so that regions describe other sizes."""
     symbolic: list[CapturedRegion] = []
-    if dynamic:
-        # A module that cannot be traced symbolically still gets kernels for the example's sizes.
-        with contextlib.suppress(internals.CompilerError):
-            symbolic += _record(target, calls, compile, True, facts).regions.values()
-    return Capture(_merge(list(first.regions.values()), symbolic), first.seconds, facts)
+    # A module that cannot be traced symbolically still gets kernels for the example's sizes.
+    with contextlib.suppress(internals.CompilerError):
+        symbolic += _record(target, calls, compile, True, first.guards).regions.values()
+    return Capture(_merge(first.regions, symbolic), first.seconds, first.guards)

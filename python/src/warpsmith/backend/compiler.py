@@ -18,6 +18,8 @@ from warpsmith.backend.region import digest
 from warpsmith.backend.store import Entry, device_name
 
 aten = torch.ops.aten
+# Raise this number when the rules of replacement change, so that no cached graph follows old ones.
+_RULES_VERSION = 2
 
 
 def _distance(entry: Entry, slots: Sequence[Any]) -> Any:
@@ -169,7 +171,7 @@ class Compiler:
         internals.note_frame()
         if self._compile:
             transform = self._replace if self._entries else None
-            tag = digest(sorted(self._groups.values()))
+            tag = digest([_RULES_VERSION, *sorted(self._groups.values())])
             try:
                 return internals.run_inductor(module, inputs, self._settings, transform, tag)
             except internals.InductorError as error:

@@ -15,7 +15,7 @@ from typing import Any
 
 import torch
 
-from warpsmith.backend import internals, operations, partition, sizes
+from warpsmith.backend import compared_values, internals, operations, partition, sizes
 from warpsmith.backend.operations import Role, memory_order, name_of, value_of
 from warpsmith.backend.region import Region
 from warpsmith.importer.problem import DTYPES
@@ -286,7 +286,9 @@ def _is_one_elementwise_step(region: Region) -> bool:
 
 
 def extract(group: Sequence[Any], roles: partition.Roles, is_whole: bool) -> Occurrence | None:
-    """Returns None if the group cannot be a task, or if no kernel could make it faster."""
+    """Returns None if the group cannot be a task, or if no kernel could safely make it faster."""
+    if any(map(compared_values.is_pinned, group)):
+        return None
     terms, writer = _Terms(group, roles, is_whole), _Writer()
     nodes = (partition.results_of if is_whole else partition.outputs_of)(group, roles)
     outputs = [Port(node, memory_order(value_of(node))) for node in nodes]

@@ -11,6 +11,7 @@ import functools
 import weakref
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
+from unittest import mock
 
 import torch
 import torch._dynamo
@@ -19,12 +20,15 @@ import torch._inductor.exc
 from torch._dynamo import pgo
 from torch._dynamo.backends.common import aot_autograd
 from torch._dynamo.symbolic_convert import InstructionTranslator, TensorifyState
+from torch._functorch.partitioners import default_partition
 from torch._guards import CompileContext, TracingContext
 from torch._subclasses.fake_tensor import FakeTensorMode
 from torch.autograd import forward_ad
 from torch.fx.experimental import symbolic_shapes
 from torch.fx.experimental.proxy_tensor import make_fx
 from torch.utils._python_dispatch import TorchDispatchMode
+
+from warpsmith.backend import compared_values
 
 # A transformation receives an ATen GraphModule, and whether it is a backward graph.
 Transformation = Callable[[Any, bool], Any]
@@ -129,11 +133,37 @@ def _boxed(function: Callable[[list[Any]], Any]) -> Any:
     return call
 
 
+def _built(build: Transformation, module: Any, is_backward: bool) -> Any:
+    """Replaces `view` first, which fails where an operator's real strides are not its fake ones."""
+    for node in module.graph.find_nodes(op="call_function", target=torch.ops.aten.view.default):
+        node.target = torch.ops.aten.reshape.default
+    return _boxed(build(module, is_backward))
+
+
 def eager_function(module: Any) -> Callable[[list[Any]], Any]:
     """Returns a function of a graph's argument list that frees each value after its last use."""
     module.graph.set_codegen(torch.fx.graph._BoxedCodeGen())
     module.recompile()
     return module.forward  # type: ignore[no-any-return]
+
+
+def _pinning(partition: Callable[..., Any]) -> Callable[..., Any]:
+    """Extends a partitioner, which is the only step that sees both passes' graphs."""
+
+    def pinned(*args: Any, **kwargs: Any) -> Any:
+        forward, backward = partition(*args, **kwargs)
+        compared_values.pin(forward.graph, backward.graph)
+        return forward, backward
+
+    return pinned
+
+
+def _compile_pinned(*args: Any, **kwargs: Any) -> Any:
+    """Calls `compile_fx`. The setting `custom_partitioner_fn` would change the cache key."""
+    from torch._inductor import compile_fx
+
+    with mock.patch.object(compile_fx, "partition_fn", _pinning(compile_fx.partition_fn)):
+        return compile_fx.compile_fx(*args, **kwargs)
 
 
 def run_eagerly(module: Any, inputs: Sequence[Any], build: Transformation) -> Any:
@@ -142,22 +172,22 @@ def run_eagerly(module: Any, inputs: Sequence[Any], build: Transformation) -> An
     `build` returns the function that runs an ATen graph on a list of arguments.
     """
     return aot_autograd(
-        fw_compiler=lambda graph, _: _boxed(build(graph, False)),
-        bw_compiler=lambda graph, _: _boxed(build(graph, True)),
+        fw_compiler=lambda graph, _: _built(build, graph, False),
+        bw_compiler=lambda graph, _: _built(build, graph, True),
+        partition_fn=_pinning(default_partition),
         keep_inference_input_mutations=True,
     )(module, inputs)
 
 
 def run_inductors_graphs(module: Any, inputs: Sequence[Any], build: Transformation) -> Any:
     """Is like `run_eagerly`, but `build` receives the graphs that `run_inductor` transforms."""
-    from torch._inductor.compile_fx import compile_fx
 
     def inner(graph: Any, _: Any, is_backward: bool = False, **settings: Any) -> Any:
-        return _boxed(build(graph, is_backward))
+        return _built(build, graph, is_backward)
 
     caches = {"enable_autograd_cache": False, "enable_remote_autograd_cache": False}
     with torch._functorch.config.patch(caches):
-        return compile_fx(module, inputs, inner_compile=inner)
+        return _compile_pinned(module, inputs, inner_compile=inner)
 
 
 def run_inductor(
@@ -186,7 +216,7 @@ def run_inductor(
             return compile_fx_inner(graph, *args, **kwargs)
 
     with config.patch(cache_key_tag=f"{own_tag}warpsmith-{tag}"):
-        return compile_fx(module, inputs, inner_compile=inner, config_patches=dict(settings))
+        return _compile_pinned(module, inputs, inner_compile=inner, config_patches=dict(settings))
 
 
 def call_without_dispatcher(operator: Any, implementation: Callable[..., Any]) -> None:
@@ -357,6 +387,16 @@ def compile_function(
             revert()
 
     return call
+
+
+def torch_compile(function: Callable[..., Any]) -> Callable[..., Any]:
+    """Returns plain `torch.compile(function)`, whose compilations `isolated` can undo."""
+
+    def inductor(module: Any, inputs: Sequence[Any]) -> Any:
+        note_frame()
+        return run_inductor(module, inputs, {}, None, "")
+
+    return torch.compile(function, backend=inductor)  # type: ignore[no-any-return]
 
 
 def keeping_saved_tensors() -> Any:

@@ -41,7 +41,7 @@ def _is_random(node: Any) -> bool:
     given = {**dict(zip(names, node.args, strict=False)), **node.kwargs}
     if given.get("train") is False or given.get("training") is False:
         return False
-    if "dropout" in name:
+    if "dropout" in name and "p" in names:  # A dropout's backward pass only applies its mask.
         return bool(given["p"] != 0)
     if "dropout" in names or "dropout_p" in names:
         return bool(given.get("dropout") or given.get("dropout_p"))

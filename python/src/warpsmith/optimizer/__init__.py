@@ -6,9 +6,11 @@
 |---|---|
 | `examples`, `problem_file` | Turn the user's examples into calls of the module. |
 | `ranges`, `region_task`, `input_values` | Write each region as a task per range of sizes. |
+| `prospects` | Bound the gain, and skip the regions for which no kernel could be kept. |
 | `search`, `budget`, `cluster` | Find verified kernels. |
 | `screening` | Check each kernel on real values, and time it alone. |
-| `selection`, `whole_calls`, `timing` | Keep the kernels that make whole calls faster. |
+| `selection`, `whole_calls` | Keep the kernels that make whole calls faster and leave them right. |
+| `observation`, `timing` | Compare the results and the times of two calls. |
 | `report`, `output` | Describe and write the result. |
 """
 
@@ -69,7 +71,8 @@ def optimize(
     )
     model_server.require(options.local_model)
     shown = Progress(enabled=progress)
-    optimized = pipeline.optimize(module, [example_inputs, *more_examples], options, shown)
+    with shown.heartbeat():
+        optimized = pipeline.optimize(module, [example_inputs, *more_examples], options, shown)
     shown.say(report.table(optimized.warpsmith_report))
     return optimized
 
@@ -81,9 +84,13 @@ def fill_store(
     store: Any,
     evaluations: int,
     compile: bool,
+    skips_nothing: bool = False,
 ) -> None:
-    """Optimizes the regions of `calls` that `store` lacks, without printing anything."""
+    """Optimizes the regions of `calls` that `store` lacks, without printing anything.
+
+    With `skips_nothing`, it also finds kernels for the regions that cannot beat Inductor.
+    """
     from warpsmith.optimizer import pipeline
 
     options = Options(evaluations=evaluations, compile_baseline=compile)
-    pipeline.fill_store(target, calls, options, store)
+    pipeline.fill_store(target, calls, options, store, skips_nothing)

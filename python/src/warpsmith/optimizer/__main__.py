@@ -48,7 +48,7 @@ def _parse() -> argparse.Namespace:
     return parser.parse_args()
 
 
-def _optimize(given: argparse.Namespace) -> dict[str, Any]:
+def _optimize(given: argparse.Namespace, progress: Progress) -> dict[str, Any]:
     options = Options(
         device=given.device,
         evaluations=given.evaluations,
@@ -66,6 +66,7 @@ def _optimize(given: argparse.Namespace) -> dict[str, Any]:
     if options.needs_problem and (given.train or given.also):
         raise ValueError(f"the form {options.form} excludes --train and --also")
     model_server.require(options.local_model)
+    progress.say(f"loading {given.file}")
 
     import torch
 
@@ -79,7 +80,7 @@ def _optimize(given: argparse.Namespace) -> dict[str, Any]:
         given.file, device, given.size, given.init, given.input, given.eval, given.also
     )
     calls = list(map(examples.TrainingStep, file.inputs)) if given.train else file.inputs
-    optimized = pipeline.optimize(file.target, calls, options, Progress(), file.source, file.notes)
+    optimized = pipeline.optimize(file.target, calls, options, progress, file.source, file.notes)
     return dict(optimized.warpsmith_report)
 
 
@@ -100,20 +101,21 @@ def main() -> int:
         if number != signal.SIGHUP or signal.getsignal(number) != signal.SIG_IGN:
             signal.signal(number, signal.default_int_handler)
     warnings.filterwarnings("ignore", module="torch")
+    progress = Progress()
     try:
         # The file's own prints must not mix with the result.
-        with contextlib.redirect_stdout(sys.stderr):
-            report = _optimize(given)
+        with contextlib.redirect_stdout(sys.stderr), progress.heartbeat():
+            report = _optimize(given, progress)
     except KeyboardInterrupt:
-        Progress().say("warpsmith: interrupted")
+        progress.say("warpsmith: interrupted")
         return _INTERRUPTED
     except (ValueError, TypeError, OSError, ImportError, ProgramFailed) as error:
-        Progress().say(f"warpsmith: {error}")
+        progress.say(f"warpsmith: {error}")
         return _status_of(error)
     from warpsmith.optimizer.report import table
 
     print(json.dumps(report) if given.json else table(report))
-    return 0 if report["correct"] else _NO_KERNEL
+    return 0 if report["correct"] or report["skipped"] else _NO_KERNEL
 
 
 if __name__ == "__main__":

@@ -124,6 +124,7 @@ class Cluster:
         """Takes pairs of a one-task suite and a source. Returns each record, or why it is wrong."""
         results: list[Record | str] = [""] * len(kernels)
         tasks: dict[int, Record] = {}
+        self._progress.say(f"verifying {len(kernels)} kernels")
         with self._cancelling() as pending:
             for index, (suite, source) in enumerate(kernels):
                 try:
@@ -138,7 +139,8 @@ class Cluster:
                 tasks[index] = task
             for index, task in tasks.items():
                 while not (page := self._get(pending[0]))["ended"]:
-                    self._progress.update(f"verifying: {index} of {len(kernels)} kernels")
+                    line = f"verifying: {index} of {len(kernels)} kernels"
+                    self._progress.update(line, index, len(kernels))
                     self._wait()
                 pending.pop(0)
                 [result] = page["results"]
@@ -207,25 +209,21 @@ class Cluster:
                 failed_checks = failed_checks + 1 if why else 0
                 if failed_checks == _MAX_FAILED_CHECKS:
                     return {path: why if path in running else "" for path in statuses}
-            self._show(title, list(statuses.values()), elapsed, seconds)
+            self._show(title, list(statuses.values()), seconds)
             self._wait()
 
-    def _show(
-        self, title: str, statuses: Sequence[Any], elapsed: float, seconds: float | None
-    ) -> None:
+    def _show(self, title: str, statuses: Sequence[Any], seconds: float | None) -> None:
         finished, budget, correct = (
             sum(status[f"{member}_evaluations"] for status in statuses)
             for member in ("finished", "budget", "correct")
         )
-        if seconds:
-            line = f"{title}: {finished} evaluations in {elapsed:.0f} of {seconds:.0f} s"
-        else:
-            line = f"{title}: {finished} of {budget} evaluations"
-        line += f", {correct} correct"
+        count = finished if seconds else f"{finished} of {budget}"
+        line = f"{title}: {count} evaluations, {correct} correct"
         if tokens := sum(status["spent"]["tokens"] for status in statuses):
             line += f", {tokens} tokens"
         problems = [one["problem"] for one in statuses if one["state"] == "running"]
-        self._progress.update(line + (f" ({problems[0]})" if problems and all(problems) else ""))
+        line += f" ({problems[0]})" if problems and all(problems) else ""
+        self._progress.update(line, finished, 0 if seconds else budget)
 
     def _result(self, path: str, problem: str) -> RunResult:
         history = self._get(f"{path}/history")

@@ -7,22 +7,23 @@ import dataclasses
 import os
 import tempfile
 import warnings
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 import torch
 
 from warpsmith import dropin
 from warpsmith.backend import internals
-from warpsmith.backend.capture import Capture, capture, preserved
+from warpsmith.backend.capture import Capture, capture, generalized, preserved
 from warpsmith.backend.modules import name_of, plain_copy
 from warpsmith.backend.store import Store
 from warpsmith.importer import suite_text, tracing
 from warpsmith.importer.instance import state_of
-from warpsmith.optimizer import examples, output, report, screening, selection
+from warpsmith.optimizer import examples, output, prospects, report, screening, selection
 from warpsmith.optimizer.cluster import RunResult
 from warpsmith.optimizer.options import Options
 from warpsmith.optimizer.progress import Progress
+from warpsmith.optimizer.ranges import ranges_of
 from warpsmith.optimizer.region_task import RegionTask
 from warpsmith.optimizer.search import Search, device_kind
 from warpsmith.optimizer.target import Target
@@ -43,26 +44,21 @@ class _Optimization:
         options: Options,
         progress: Progress,
         source: output.SourceFile | None = None,
+        skips_nothing: bool = False,
     ) -> None:
         """Captures the examples. Raises ValueError if one of them fails."""
         self._options, self._progress, self._source = options, progress, source
         self._module, given = examples.on_device(plain_copy(target), given, options.device)
         self.name = str(suite_text.slug(name_of(self._module)))
         self._examples = examples.examples_of(self._module, given, not options.needs_problem)
+        self._may_skip = options.compile_baseline and not (options.keep_slower or skips_nothing)
         progress.say(f"tracing {self.name}")
-        self.captured = self._capture()
-        devices = [found.samples[0].inputs[0].device for found in self.captured.regions]
-        self.device = next((one for one in devices if one.type == "cuda"), torch.device("cpu"))
-        self.regions = [
-            found
-            for found, device in zip(self.captured.regions, devices, strict=True)
-            if device == self.device and (found.is_generated or options.model)
-        ]
-        graphs = [one for one in self.regions if one.labels and all(one.labels)]
-        graphs = [one for one in graphs if not one.backward]
-        # A graph that autograd records also returns the values that it saves.
-        self._forward = min(graphs, key=lambda one: len(one.region.outputs), default=None)
-        self.targets: list[Target] = []
+        self._take(self._capture())
+        if prospects.remaining(self.targets):
+            progress.say(f"tracing {self.name} with symbolic sizes")
+            calls = [example.call for example in self._examples]
+            self._take(generalized(self.captured, self._module, calls, options.compile_baseline))
+        progress.say(prospects.describe_bound(self.targets))
         self.notes: list[str] = []
         self.model_runs: list[RunResult] = []
         self._calls = WholeCalls(
@@ -74,10 +70,32 @@ class _Optimization:
             progress,
         )
 
+    def _take(self, captured: Capture) -> None:
+        """Makes a target of each region and range of sizes, and skips those that are too small."""
+        self.captured = captured
+        devices = [found.samples[0].inputs[0].device for found in captured.regions]
+        self.device = next((one for one in devices if one.type == "cuda"), torch.device("cpu"))
+        regions = [
+            found
+            for found, device in zip(captured.regions, devices, strict=True)
+            if device == self.device and (found.is_generated or self._options.model)
+        ]
+        graphs = [one for one in regions if one.labels and all(one.labels) and not one.backward]
+        # A graph that autograd records also returns the values that it saves.
+        forward = min(graphs, key=lambda one: len(one.region.outputs), default=None)
+        self.targets = [
+            Target(found, found.region, sizes, captured.seconds, is_forward=found is forward)
+            for found in regions
+            for sizes in ranges_of(found.region, found.samples, device_kind(self.device))
+        ]
+        if self._may_skip:
+            prospects.skip_small(self.targets)
+
     def _capture(self) -> Capture:
         calls = [example.call for example in self._examples]
         try:
-            return capture(self._module, calls, compile=self._options.compile_baseline)
+            compile = self._options.compile_baseline
+            return capture(self._module, calls, compile=compile, dynamic=False)
         except Exception as error:  # The module's own code may raise anything.
             failure = error
         # A failure in eager mode names the user's line, where Dynamo's names its own.
@@ -93,26 +111,27 @@ class _Optimization:
     def _prepare_for_model(self, target: Target, task: RegionTask) -> bool:
         """Attaches the KernelBench problem to the region that computes just its `forward`."""
         source = self._source
-        if not (source and source.problem and target.captured is self._forward):
+        if not (source and source.problem and target.is_forward):
             return not self._options.needs_problem
         is_eval = not self._module.training or any(one.sets_eval_mode for one in self._examples)
         task.accept_solutions(source.problem, source.sizes, list(state_of(self._module)), is_eval)
         return True
 
-    def share(self, target: Target) -> float:
-        return min(1.0, target.seconds / self.captured.seconds) if target.seconds else 0.0
-
     def find_kernels(self, store: Store) -> None:
-        """Searches and screens. The cluster has stopped before anything is timed here."""
+        """Searches and screens. No cluster runs while anything is timed here."""
         options, prepare = self._options, self._prepare_for_model
+        if self._may_skip:
+            prospects.skip_memory_bound(self.targets, self.device, self._progress)
         with Search(self.name, self.device, options, store, self._progress, prepare) as search:
-            self.targets = search.run(self.regions)
+            self.targets = search.run(self.targets)
         self.notes += search.notes
         self.model_runs = search.model_runs
-        for done, target in enumerate(self.targets):
-            target.is_forward = target.captured is self._forward
-            self._progress.update(f"timing regions: {done} of {len(self.targets)}")
-            self.notes += screening.screen(target, self.device, options, self.share(target))
+        verified = [target for target in self.targets if target.kernels]
+        if verified:
+            self._progress.say(f"timing the kernels of {len(verified)} regions")
+        for done, target in enumerate(verified):
+            self._progress.update(f"timing regions: {done} of {len(verified)}", done, len(verified))
+            self.notes += screening.screen(target, self.device, options)
             # An interruption of the trials must not lose what the search has found.
             for kernel in target.kernels:
                 store.add(kernel.entry)
@@ -127,36 +146,50 @@ class _Optimization:
     def select(self, calls: WholeCalls, store: Store) -> list[Target]:
         """Returns the targets to replace, and records in the store which kernels were faster."""
         promising = [target for target in self.targets if target.kernels and not target.reason]
-        if self._options.keep_slower:
-            for target in promising:
-                target.replaced = True
-            return promising
-        baseline = self._options.baseline
         promising.sort(key=_expected_gain, reverse=True)
         parts = [target for target in promising if not target.is_whole_graph]
         wholes = [target for target in promising if target.is_whole_graph]
-        verdicts = selection.select(parts, wholes, calls.trial)
+
+        def check(kept: list[Target], added: list[Target]) -> str:
+            return "faster" if calls.is_right(kept + added) else "wrong"
+
+        if not self._options.keep_slower:
+            verdicts = selection.select(parts, wholes, calls.trial)
+            self._record(verdicts, calls, store)
+        elif not promising or calls.is_right(promising):
+            verdicts = dict.fromkeys(promising, "faster")
+        else:
+            verdicts = selection.select(parts, wholes, check)
         for target, verdict in verdicts.items():
             target.replaced, target.reason = verdict == "faster", selection.REASONS.get(verdict, "")
-        # Another module may use a stored kernel, so only a clear verdict changes its record.
-        for target in (one for one in verdicts if verdicts[one] in ("faster", "slower")):
+        return [target for target in promising if target.replaced]
+
+    def _record(self, verdicts: Mapping[Target, str], calls: WholeCalls, store: Store) -> None:
+        """Stores only clear verdicts, because another module may use a stored kernel."""
+        baseline = self._options.baseline
+        for target, verdict in verdicts.items():
+            is_unmeasured = baseline == "compile" and calls.torch_compile is None
+            if verdict in ("tie", "untried") or is_unmeasured and verdict != "wrong":
+                continue
             for rank, kernel in enumerate(target.kernels):
-                is_faster = target.replaced and rank == 0
+                is_faster = verdict == "faster" and rank == 0
                 if is_faster != (baseline in kernel.entry.faster_than):
                     beaten = sorted({*kernel.entry.faster_than} ^ {baseline})
                     kernel.entry = dataclasses.replace(kernel.entry, faster_than=beaten)
                     store.add(kernel.entry)
-        return [target for target in promising if target.replaced]
 
 
-def fill_store(target: Any, calls: Sequence[Any], options: Options, store: Store) -> None:
+def fill_store(
+    target: Any, calls: Sequence[Any], options: Options, store: Store, skips_nothing: bool
+) -> None:
     """Optimizes only the regions for which the store has no kernel."""
-    optimization = _Optimization(target, calls, options, Progress(enabled=False))
+    silent = Progress(enabled=False)
+    optimization = _Optimization(target, calls, options, silent, skips_nothing=skips_nothing)
     device = optimization.device
-    optimization.regions = [
-        found
-        for found in optimization.regions
-        if not all(store.find(found.region, sample.dims, device) for sample in found.samples)
+    optimization.targets = [
+        one
+        for one in optimization.targets
+        if not all(store.find(one.region, sample.dims, device) for sample in one.sizes.samples)
     ]
     optimization.find_kernels(store)
     with optimization.running_examples() as whole_calls:
@@ -195,20 +228,26 @@ def optimize(
     targets = optimization.targets
     with optimization.running_examples() as calls:
         kept = optimization.select(calls, store)
-        timings = calls.measure(kept) if any(one.kernels for one in targets) else {}
+        is_eager = not (kept and options.keep_slower or calls.beats_eager(kept))
+        while is_eager and kept:
+            dropped = kept.pop()
+            dropped.replaced, dropped.reason = False, "the whole call is not faster than eager's"
+        has_choice = options.compile_baseline or any(one.kernels for one in targets)
+        timings = calls.measure(kept, is_eager) if has_choice else {}
     summary = report.summary(
-        {one: optimization.share(one) for one in targets},
+        targets,
         timings,
         optimization.model_runs,
         name=optimization.name,
         device=device_kind(optimization.device),
         baseline=options.baseline,
+        result="kernels" if kept else "eager" if is_eager else "compile",
         model=options.model,
-        notes=[*notes, *store_notes, *optimization.notes],
+        notes=[*notes, *store_notes, *optimization.notes, *dict.fromkeys(calls.notes)],
         store=str(store.path),
         out=None,
     )
-    description = calls.description(kept)
+    description = calls.description(kept, is_eager)
     if options.out:
         output.write(options.out, summary, targets, description, source)
     optimized = dropin.apply(target, description)

@@ -2,31 +2,80 @@
 
 from __future__ import annotations
 
+import contextlib
 import math
 import shutil
 import sys
+import threading
 import time
+from collections.abc import Iterator
 
-_LOG_INTERVAL_S = 10
+_LOG_INTERVAL_S, _HEARTBEAT_S = 10.0, 1.0
+
+
+def _duration(seconds: float) -> str:
+    return f"{seconds:.0f} s" if seconds < 120 else f"{seconds / 60:.0f} min"
 
 
 class Progress:
+    """A step begins with `say`. `update` and the heartbeat describe the current step."""
+
     def __init__(self, enabled: bool = True) -> None:
         self._enabled = enabled
         self._terminal = enabled and sys.stderr.isatty()
+        self._lock = threading.Lock()
+        self._text = ""
+        self._began = self._printed = time.monotonic()
         self._updated = -math.inf
+        self._deadline: float | None = None
 
-    def say(self, text: str) -> None:
-        """Prints a line that stays."""
-        self._updated = -math.inf
+    def _print(self, text: str, stays: bool) -> None:
+        self._printed = time.monotonic()
+        if self._terminal and not stays:
+            text = text[: shutil.get_terminal_size().columns - 1]
         if self._enabled:
-            print("\r\x1b[K" * self._terminal + text, file=sys.stderr, flush=True)
+            end = "\n" if stays or not self._terminal else ""
+            print("\r\x1b[K" * self._terminal + text, end=end, file=sys.stderr, flush=True)
 
-    def update(self, text: str) -> None:
-        """Redraws the last line of a terminal. A log gets at most one line per interval."""
-        if self._terminal:
-            line = text[: shutil.get_terminal_size().columns - 1]
-            print(f"\r\x1b[K{line}", end="", file=sys.stderr, flush=True)
-        elif time.monotonic() >= self._updated + _LOG_INTERVAL_S:
-            self.say(text)
-            self._updated = time.monotonic()
+    def say(self, text: str, seconds: float | None = None) -> None:
+        """Prints a line that stays. `seconds` is the duration of the new step, if it is known."""
+        with self._lock:
+            self._text, self._began, self._updated = text, time.monotonic(), -math.inf
+            self._deadline = self._began + seconds if seconds else None
+            self._print(text, stays=True)
+
+    def update(self, text: str, done: int = 0, total: int = 0) -> None:
+        """Redraws the last line of a terminal. A log gets at most one line per interval.
+
+        The time left follows from the step's duration, or else from `done` of `total` items.
+        """
+        with self._lock:
+            now, self._text = time.monotonic(), text
+            if self._deadline is not None:
+                text += f", {_duration(max(0, self._deadline - now))} left"
+            elif 0 < done < total:
+                text += f", about {_duration((now - self._began) * (total - done) / done)} left"
+            if self._terminal or now >= self._updated + _LOG_INTERVAL_S:
+                self._updated = now
+                self._print(text, stays=False)
+
+    @contextlib.contextmanager
+    def heartbeat(self) -> Iterator[None]:
+        """Repeats the current step while a long call, such as a compilation, prints nothing."""
+        stopped = threading.Event()
+        interval = _HEARTBEAT_S if self._terminal else _LOG_INTERVAL_S
+
+        def beat() -> None:
+            while not stopped.wait(_HEARTBEAT_S):
+                with self._lock:
+                    now = time.monotonic()
+                    if self._text and now > self._printed + interval + _HEARTBEAT_S:
+                        self._print(f"{self._text} ({_duration(now - self._began)} so far)", False)
+
+        thread = threading.Thread(target=beat, name="warpsmith-progress", daemon=True)
+        thread.start()
+        try:
+            yield
+        finally:
+            stopped.set()
+            thread.join()

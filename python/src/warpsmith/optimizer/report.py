@@ -62,7 +62,7 @@ def _kernel(target: Target, kernel: Kernel) -> dict[str, Any]:
     }
 
 
-def _row(target: Target, share: float) -> dict[str, Any]:
+def _row(target: Target) -> dict[str, Any]:
     best = target.kernels[0] if target.kernels else None
     timings = best.timings if best else {}
     baseline = "compile" if "compile" in timings else "eager"
@@ -73,7 +73,7 @@ def _row(target: Target, share: float) -> dict[str, Any]:
         "shapes": [list(tensor.shape) for tensor in sample.inputs],
         "sizes": {name: list(ends) for name, ends in best.entry.ranges.items()} if best else {},
         "calls": target.uses,
-        "share": share,
+        "share": target.share,
         "baseline": baseline,
         "before_us": timings[baseline].baseline_us if best else 1e6 * sample.seconds / sample.uses,
         "after_us": timings[baseline].candidate_us if best else None,
@@ -85,33 +85,34 @@ def _row(target: Target, share: float) -> dict[str, Any]:
 
 
 def summary(
-    shares: Mapping[Target, float],
+    targets: Sequence[Target],
     calls: Mapping[str, Timings],
     model_runs: Sequence[RunResult],
     **members: Any,
 ) -> dict[str, Any]:
     """Returns the report. `calls` has the whole calls' timings by example."""
     regions = collections.defaultdict(list)
-    for target in shares:
+    for target in targets:
         regions[target.captured.region].append(target)
     speedups = _speedups(list(calls.values()))
-    uses_kernel = any(target.replaced for target in shares)
+    uses_kernel = any(target.replaced for target in targets)
     return {
-        "correct": any(target.kernels for target in shares),
+        "correct": any(target.kernels for target in targets),
         "uses_kernel": uses_kernel,
         **speedups,
         "speedup_call": speedups["speedup_eager"] if uses_kernel else None,
         "regions": len(regions),
         "verified": sum(all(one.kernels for one in ranges) for ranges in regions.values()),
+        "skipped": sum(all(one.is_skipped for one in ranges) for ranges in regions.values()),
         "replaced": sum(any(one.replaced for one in ranges) for ranges in regions.values()),
-        "evaluations": sum(target.evaluations for target in shares),
+        "evaluations": sum(target.evaluations for target in targets),
         "tokens": sum(run.tokens for run in model_runs),
         "cost": sum((run.cost for run in model_runs), 0.0),
         "outcomes": dict(sum((run.outcomes for run in model_runs), collections.Counter[str]())),
         **members,
         "calls": [{"name": name, "timings": _to_json(one)} for name, one in calls.items()],
-        "region_table": [_row(target, share) for target, share in shares.items()],
-        "kernels": [_kernel(*pair) for pair in ranked_kernels(shares)],
+        "region_table": list(map(_row, targets)),
+        "kernels": [_kernel(*pair) for pair in ranked_kernels(targets)],
     }
 
 
@@ -160,12 +161,18 @@ def _call_lines(calls: Sequence[Mapping[str, Any]]) -> list[str]:
 
 def _verdict(report: Mapping[str, Any]) -> str:
     kept = "so the module keeps PyTorch's code."
+    if report["result"] == "compile":
+        kept += " It runs under Inductor, which is faster than eager PyTorch."
+    elif report["baseline"] == "compile":
+        kept += " It runs eagerly, because Inductor brings no gain."
     if not report["regions"]:
         return f"The examples run no operation that a kernel could replace, {kept}"
+    if report["skipped"] == report["regions"]:
+        return f"No region leaves a kernel enough to gain, {kept}"
     if not report["correct"]:
         return f"No correct kernel was found, {kept}"
     if not report["uses_kernel"]:
-        return f"No kernel makes whole calls faster than {_BASELINES[report['baseline']]}, {kept}"
+        return f"No kernel makes whole calls faster than PyTorch does, {kept}"
     return f"The module uses kernels for {report['replaced']} of {report['regions']} regions."
 
 

@@ -9,12 +9,11 @@ from typing import Any
 
 import torch
 
-from warpsmith.backend import internals
 from warpsmith.execution.plan import float32_precision
 from warpsmith.importer.weights import close
-from warpsmith.optimizer import timing
+from warpsmith.optimizer import prospects, timing
+from warpsmith.optimizer.observation import distance
 from warpsmith.optimizer.options import Options
-from warpsmith.optimizer.ranges import elements
 from warpsmith.optimizer.target import Kernel, Target
 
 # The evaluator has applied the task's tolerance against fp64. Here both sides have rounding errors.
@@ -24,17 +23,6 @@ _ERROR_FACTOR = 8
 # An index or a quantized value may differ where two floats tie.
 _MAX_INEXACT_SHARE = 0.02
 _TIMING_LIMIT_S = 0.5
-# Inductor needs a few microseconds for fewer elements, which is less than the call of a kernel.
-_MIN_ELEMENTS = 1 << 15
-# Inductor is not asked for the time of a region that has less of the eager time.
-_MIN_SHARE = 0.002
-
-
-def _error(got: Any, exact: Any) -> float:
-    """Returns the norm of the differences. Only equal infinities and NaNs count as equal."""
-    got, exact = got.double(), exact.double()
-    is_same = (got == exact) | got.isnan() & exact.isnan()
-    return float((got - exact).masked_fill(is_same, 0).nan_to_num(torch.inf).norm())
 
 
 def _agrees(want: Any, got: Any, rule: Mapping[str, Any]) -> bool:
@@ -42,12 +30,12 @@ def _agrees(want: Any, got: Any, rule: Mapping[str, Any]) -> bool:
         different = ~torch.isclose(want.double(), got.double(), 0, 0, equal_nan=True)
         return bool(different.sum() <= _MAX_INEXACT_SHARE * want.numel())
     size = float(want.double()[want.isfinite()].norm())
-    is_near = _error(got, want) <= _RMS_TOLERANCES * rule["rtol"] * size
+    is_near = distance(got, want) <= _RMS_TOLERANCES * rule["rtol"] * size
     return is_near and close(want, got, _ELEMENT_TOLERANCES * rule["rtol"])
 
 
 def _is_as_accurate(want: Any, got: Any, exact: Any) -> bool:
-    return _error(got, exact) <= _ERROR_FACTOR * _error(want, exact) < torch.inf
+    return distance(got, exact) <= _ERROR_FACTOR * distance(want, exact) < torch.inf
 
 
 def _runner(target: Target, kernel: Kernel, sample: Any) -> Callable[[], Sequence[Any]] | None:
@@ -78,41 +66,41 @@ def _rejection(target: Target, kernel: Kernel, device: Any) -> str:
 
 def _time_against_inductor(target: Target, device: Any) -> None:
     """Adds the timing "compile" to the kernels, unless Inductor fails on the region."""
-    sample = target.sizes.samples[0]
     if "compile" in target.kernels[0].timings:
         return
-    try:
-        compiled = internals.compile_module(
-            target.region.module(sample.dims, device), sample.inputs
-        )
-    except Exception:  # Inductor's failures have no common type. The trial decides without it.
-        return
-    baseline = functools.partial(compiled, *sample.inputs)
+    baseline = prospects.inductor_call(target, device)
     for kernel in target.kernels:
-        if run := _runner(target, kernel, sample):
+        if baseline and (run := _runner(target, kernel, target.sizes.samples[0])):
             kernel.timings["compile"] = timing.compare(baseline, run, device, _TIMING_LIMIT_S)
 
 
-def _slower_reason(target: Target, device: Any, options: Options, share: float) -> str:
+def _time_as_cuda_graphs(
+    kernel: Kernel, eager: timing.Function, run: timing.Function, device: Any
+) -> None:
+    """Adds the timing "graph", which has no launch overhead, if both sides can be captured."""
+    baseline = timing.as_cuda_graph(eager, device)
+    if baseline and (replay := timing.as_cuda_graph(run, device)):
+        kernel.timings["graph"] = timing.compare(baseline, replay, device, _TIMING_LIMIT_S)
+
+
+def _slower_reason(target: Target, device: Any, options: Options) -> str:
     """Returns why the best kernel cannot make whole calls faster, or an empty string."""
-    best, sample = target.kernels[0], target.sizes.samples[0]
+    best = target.kernels[0]
     if options.baseline == "eager":
         return (
             "" if best.timings["eager"].speedup > 1 else "the kernel is slower than eager PyTorch"
         )
     if best.timings["eager"].verdict == "slower":
         return "the kernel is slower than eager PyTorch"
-    if not target.is_whole_graph and elements(target.region, sample.dims) < _MIN_ELEMENTS:
-        return "it is too small to repay a separate call"
-    if share < _MIN_SHARE:
-        return "its share is too small to measure"
+    if reason := prospects.size_reason(target):
+        return reason
     _time_against_inductor(target, device)
     found = best.timings.get("compile")
     return "the kernel is slower than Inductor's" if found and found.speedup <= 1 else ""
 
 
 @torch.no_grad()  # type: ignore[untyped-decorator]
-def screen(target: Target, device: Any, options: Options, share: float) -> list[str]:
+def screen(target: Target, device: Any, options: Options) -> list[str]:
     """Keeps a target's correct kernels, the fastest first, and returns notes on the others.
 
     The target's `reason` stays empty only if its best kernel deserves a trial in whole calls.
@@ -125,12 +113,12 @@ def screen(target: Target, device: Any, options: Options, share: float) -> list[
             notes.append(f"A kernel for {target.title} was rejected: {why}")
         elif run := _runner(target, kernel, sample):
             kernel.timings["eager"] = timing.compare(eager, run, device, _TIMING_LIMIT_S)
+            if device.type == "cuda":
+                _time_as_cuda_graphs(kernel, eager, run, device)
             kernels.append(kernel)
     target.kernels = sorted(kernels, key=lambda kernel: -kernel.timings["eager"].speedup)
     if kernels and target.is_forward and options.compile_baseline:
         _time_against_inductor(target, device)
     if kernels:
-        target.reason = (
-            "" if options.keep_slower else _slower_reason(target, device, options, share)
-        )
+        target.reason = "" if options.keep_slower else _slower_reason(target, device, options)
     return notes if kernels else []

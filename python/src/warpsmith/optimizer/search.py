@@ -21,7 +21,7 @@ from warpsmith.optimizer import budget, model_server
 from warpsmith.optimizer.cluster import Cluster, Record, Run, RunResult, local_cluster, own_cluster
 from warpsmith.optimizer.options import DEFAULT_EVALUATIONS, MAX_EVALUATIONS, Options
 from warpsmith.optimizer.progress import Progress
-from warpsmith.optimizer.ranges import SizeRange, ranges_of
+from warpsmith.optimizer.ranges import SizeRange
 from warpsmith.optimizer.region_task import SUITE, RegionTask, suite_of
 from warpsmith.optimizer.target import Kernel, Target
 from warpsmith.optimizer.workspace import BAD_INPUT, ProgramFailed, Workspace
@@ -93,15 +93,12 @@ class Search:
         self._progress.say(f"starting a local cluster on the {self._kind} device")
         return self._stack.enter_context(local_cluster(self._workspace, self._kind, self._progress))
 
-    def run(self, regions: Sequence[Any]) -> list[Target]:
-        """Returns the targets of captured regions, the one with most time first."""
-        targets = [
-            self._target(captured, captured.region, sizes)
-            for captured in regions
-            for sizes in ranges_of(captured.region, captured.samples, self._kind)
-        ]
+    def run(self, given: Sequence[Target]) -> list[Target]:
+        """Returns the targets by falling time. Static ones replace a symbolic one that fails."""
+        targets = list(map(self._with_task, given))
         self._verify_defaults(targets)
         failed = [t for t in targets if t.region.dims and t.captured.is_generated and not t.kernels]
+        failed = [target for target in failed if not target.is_skipped]
         static = [one for target in failed for one in self._static_targets(target)]
         self._verify_defaults(static)
         targets = [one for one in targets if one not in failed] + static
@@ -120,15 +117,17 @@ class Search:
         name, found = f"{self._name[:50]}_{self._tasks}", target.captured
         return RegionTask(name, target.region, sizes, self._kind, found.labels, found.order)
 
-    def _target(self, captured: Any, region: Any, sizes: SizeRange) -> Target:
-        """Returns a target with its task, and with the kernels that the store has for it."""
-        target = Target(captured, region, sizes)
+    def _with_task(self, target: Target) -> Target:
+        """Gives a target its task, and the kernels that the store has for it."""
+        region, sizes = target.region, target.sizes
         try:
             target.task = self._task(target, sizes)
         except (Unusable, RuntimeError) as why:  # An operation may lack a meta implementation.
             target.reason = f"it cannot be verified: {_plain(str(why))}"
             return target
-        if not captured.is_generated:
+        if target.is_skipped:
+            return target
+        if not target.captured.is_generated:
             target.reason = "the generator cannot write it, because it lacks one of its operations"
         found = [self._store.find(region, one.dims, self._device) for one in sizes.outer_samples]
         if all(found):
@@ -138,10 +137,13 @@ class Search:
 
     def _static_targets(self, target: Target) -> list[Target]:
         """Returns a target for each of the main sizes at which a symbolic region ran."""
-        return [
-            self._target(target.captured, target.region.at(sample.dims), SizeRange.static(sample))
-            for sample in target.sizes.samples[:_MAX_STATIC_SIZES]
-        ]
+        targets = []
+        for sample in target.sizes.samples[:_MAX_STATIC_SIZES]:
+            region, sizes = target.region.at(sample.dims), SizeRange.static(sample)
+            static = Target(target.captured, region, sizes, target.total_seconds)
+            static.is_forward = target.is_forward
+            targets.append(self._with_task(static))
+        return targets
 
     def _add(self, target: Target, task: RegionTask, record: Record, policy: str) -> None:
         source = record["judged"]["candidate"].strip()
@@ -215,9 +217,8 @@ class Search:
     ) -> dict[int, RunResult]:
         """Spends `counts` evaluations, or else `seconds` by weight. Returns results by index."""
         if seconds and weights or any(counts):
-            self._progress.say(
-                "searching" if title == "search" else f"asking {self._options.model}"
-            )
+            step = "searching" if title == "search" else f"asking {self._options.model}"
+            self._progress.say(step, seconds)
         model = self._options.local_model if title == "model" else None
         outage = functools.partial(model_server.outage, self._workspace, model) if model else None
         if not seconds:
@@ -271,11 +272,11 @@ class Search:
         """Lets the model write for the examples' own sizes, starting from the best kernel."""
         chosen = []
         for target in targets:
-            if target.task:
+            if target.task and not target.is_skipped:
                 task = self._task(target, SizeRange.around(target.sizes.samples))
                 if self._prepare(target, task):
                     chosen.append((target, task))
-        if not chosen:
+        if not chosen and not any(target.is_skipped for target in targets):
             self.notes.append(f"No region can be written in the form {self._options.form}.")
         weights = [target.seconds for target, _ in chosen]
         counts = budget.apportion(evaluations, weights, unit=_MODEL_TURNS * _GROUP)

@@ -11,6 +11,7 @@ _GROWTH = 3
 _MAX_TRIALS, _MAX_WHOLE_GRAPH_TRIALS = 7, 3
 REASONS = {
     "slower": "the whole call gets slower",
+    "wrong": "it changes the whole call's outputs or gradients",
     "tie": "the whole call does not get measurably faster",
     "untried": "other regions used up the trials",
 }
@@ -29,8 +30,8 @@ def select(
     Both lists have the highest expected gain first. `trial(kept, added)` returns the verdict on
     adding candidates to those kept so far. Parts are added in growing groups, so that the number
     of trials is logarithmic. A group that ties joins the next one, because gains that are too
-    small to measure add up. A slower group is split while trials are left. A whole graph takes the
-    place of its parts, so it is tried alone, after them.
+    small to measure add up. A slower or wrong group is split while trials are left. A whole graph
+    takes the place of its parts, so it is tried alone, after them.
     """
     verdicts = dict.fromkeys([*parts, *wholes], "untried")
     groups, size, start = [], 1, 0
@@ -44,7 +45,7 @@ def select(
             break
         group = groups.pop(0)
         verdict = trial(kept, carried + group)
-        if verdict == "slower":
+        if verdict in ("slower", "wrong"):
             verdicts |= dict.fromkeys(group, verdict)
             if half := len(group) // 2:
                 groups += [group[:half], group[half:]]

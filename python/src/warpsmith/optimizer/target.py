@@ -29,23 +29,30 @@ class Target:
     """`region` is that of `captured`, or its static form if the symbolic one has no kernel.
 
     `kernels` has the fastest first once they are timed, and `reason` says why none is used. A
-    target `is_forward` if it computes the module's results from its arguments and weights.
+    target `is_forward` if it computes the module's results from its arguments and weights. It
+    `is_skipped` if no kernel could be kept. `total_seconds` is the eager time of the examples.
     """
 
     captured: Any
     region: Region
     sizes: SizeRange
+    total_seconds: float
     task: RegionTask | None = None
     kernels: list[Kernel] = field(default_factory=list)
     evaluations: int = 0
     reason: str = ""
     replaced: bool = False
     is_forward: bool = False
+    is_skipped: bool = False
 
     @property
     def seconds(self) -> float:
         """Returns the eager time of all uses in the example calls."""
         return float(sum(sample.seconds for sample in self.sizes.samples))
+
+    @property
+    def share(self) -> float:
+        return min(1.0, self.seconds / self.total_seconds) if self.seconds else 0.0
 
     @property
     def uses(self) -> int:

@@ -79,6 +79,19 @@ def _sampler(function: Function, device: Any) -> Callable[[], float]:
     return lambda: sample(calls)
 
 
+def as_cuda_graph(function: Function, device: Any) -> Function | None:
+    """Returns the replay of a function's launches, or None if a CUDA graph cannot capture it."""
+    graph = torch.cuda.CUDAGraph()
+    with torch.cuda.device(device):
+        function()  # The first call may load a module or a library, which a capture forbids.
+        try:
+            with torch.cuda.graph(graph):
+                function()
+        except RuntimeError:
+            return None
+    return graph.replay  # type: ignore[no-any-return]
+
+
 def unchanged(function: Function, device: Any) -> Comparison:
     """Returns the comparison of a function with itself, whose speed-up is 1 by definition."""
     sample = _sampler(function, device)

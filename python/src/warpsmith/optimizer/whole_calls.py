@@ -1,22 +1,27 @@
-"""Builds the module with chosen kernels, and times the examples on it."""
+"""Builds the module with chosen kernels, and checks and times the examples on it."""
 
 from __future__ import annotations
 
 import functools
+import math
 from collections.abc import Sequence
 from typing import Any
 
 from warpsmith import dropin
-from warpsmith.backend import kernel_calls
+from warpsmith.backend import internals, kernel_calls
 from warpsmith.backend.capture import Capture
 from warpsmith.backend.modules import plain_copy
-from warpsmith.optimizer import selection, timing
+from warpsmith.optimizer import observation, selection, timing
 from warpsmith.optimizer.examples import Example
 from warpsmith.optimizer.progress import Progress
 from warpsmith.optimizer.target import Target
 
 # A trial decides what is kept, so it may take longer than a measurement for the report.
 _TRIAL_LIMIT_S, _REPORT_LIMIT_S = 10, 1
+# Each region has met its own tolerance. In a whole call, a rounding error can also flip a ReLU.
+_TOLERANCE, _TOLERANCE_OF_16_BITS = 0.01, 0.1
+# A module may amplify rounding errors. The result may then have this multiple of Inductor's error.
+_ERROR_FACTOR = 3
 
 
 class WholeCalls:
@@ -35,16 +40,45 @@ class WholeCalls:
         self._device, self._compile, self._progress = device, compile, progress
         self._eager = plain_copy(module)
         self._built: dict[frozenset[Target], Any] = {}
+        self._expected: dict[str, observation.Observation] = {}
+        specs = [s for one in captured.regions for s in one.region.inputs + one.region.outputs]
+        has_16_bits = any(spec.dtype.endswith("float16") for spec in specs)
+        self._tolerance = _TOLERANCE_OF_16_BITS if has_16_bits else _TOLERANCE
+        self._has_trials = False
+        self.notes: list[str] = []
 
     @functools.cached_property
     def _calls(self) -> list[Any]:
         return [example.prepare(self._eager) for example in self._examples]
 
-    def description(self, targets: Sequence[Target]) -> Any:
+    @functools.cached_property
+    def _listed(self) -> dict[str, Any]:
+        pairs = zip(self._examples, self._calls, strict=True)
+        return {example.name: call for example, call in pairs if not example.is_implied}
+
+    @functools.cached_property
+    def torch_compile(self) -> Any:
+        """Returns the module under plain `torch.compile`, or None if that is off or fails."""
+        if not self._compile:
+            return None
+        self._progress.say("compiling with torch.compile")
+        module = plain_copy(self._module)
+        module.forward = internals.torch_compile(module.forward)
+        try:
+            # Only a trial of kernels runs the implied examples.
+            for call in self._calls if self._has_trials else self._listed.values():
+                call(module)
+        except Exception as error:  # The compiler's failures have no common type.
+            cause = str(error).strip().partition("\n")[0]
+            self.notes.append(f"torch.compile fails on the examples, so it is not timed: {cause}")
+            return None
+        return module
+
+    def description(self, targets: Sequence[Target], is_eager: bool = False) -> Any:
         """Returns what `dropin.apply` needs to use the best kernel of each target."""
         return dropin.describe(
             [target.kernels[0].entry for target in targets],
-            compile=self._compile,
+            compile=self._compile and not is_eager,
             guards=self._captured.guards,
             trains=any(found.backward for found in self._captured.regions),
         )
@@ -55,10 +89,51 @@ class WholeCalls:
             self._built[key] = dropin.apply(self._module, self.description(targets))
         return self._built[key]
 
+    def _errors(self, targets: Sequence[Target], example: Example) -> dict[str, float]:
+        if example.name not in self._expected:
+            expected = observation.observe(self._eager, example.call)
+            if expected.is_random and self._compile:
+                # Inductor draws other random numbers than eager PyTorch, with or without kernels.
+                expected = observation.observe(self._with([]), example.call)
+            self._expected[example.name] = expected
+        found = observation.observe(self._with(targets), example.call)
+        return observation.errors(found, self._expected[example.name], self._tolerance)
+
+    def _difference(self, targets: Sequence[Target], example: Example) -> str:
+        errors = self._errors(targets, example)
+        wrong = [name for name, error in errors.items() if not error <= self._tolerance]
+        if wrong and self._compile:
+            usual = self._errors([], example)
+            wrong = [
+                n for n in wrong if not errors[n] <= _ERROR_FACTOR * usual.get(n, 0) < math.inf
+            ]
+        return next((f"{name} has a relative error of {errors[name]:.2g}" for name in wrong), "")
+
+    def is_right(self, targets: Sequence[Target]) -> bool:
+        """Returns whether the examples keep their outputs and gradients. A failure adds a note."""
+        what = f"{len(targets)} of the kernels" if targets else "Inductor"
+        self._progress.say(f"checking whole calls with {what}")
+        for example in (one for one in self._examples if targets or not one.is_implied):
+            if difference := self._difference(targets, example):
+                self.notes.append(f"With {what}, {difference} in {example.name}.")
+                return False
+        return True
+
     def trial(self, kept: Sequence[Target], added: Sequence[Target]) -> str:
-        """Returns whether adding kernels makes the examples "faster", "slower" or a "tie"."""
+        """Returns whether adding kernels makes the examples "faster", "slower" or "wrong".
+
+        Otherwise it returns "tie". The first kernels are compared with plain `torch.compile`.
+        """
+        self._has_trials = True
+        is_first = not kept and self.torch_compile is not None
+        modules = (
+            self.torch_compile if is_first else self._with(kept),
+            self._with([*kept, *added]),
+        )
+        if not self.is_right([*kept, *added]):
+            return "wrong"
         self._progress.say(f"timing whole calls with {len(kept) + len(added)} of the kernels")
-        modules, verdicts = (self._with(kept), self._with([*kept, *added])), []
+        verdicts = []
         for call in self._calls:
             runs, counts = [functools.partial(call, module) for module in modules], []
             for run in runs:
@@ -76,21 +151,37 @@ class WholeCalls:
                     break
         return selection.overall(verdicts)
 
-    def measure(self, kept: Sequence[Target]) -> dict[str, dict[str, timing.Comparison]]:
+    def _compare(self, baseline: Any, module: Any, call: Any, limit_s: float) -> timing.Comparison:
+        run = functools.partial(call, module)
+        if baseline is module:
+            return timing.unchanged(run, self._device)
+        return timing.compare(functools.partial(call, baseline), run, self._device, limit_s)
+
+    def beats_eager(self, kept: Sequence[Target]) -> bool:
+        """Returns whether the module with these kernels, or with Inductor alone, is the result."""
+        if not self._compile:
+            return bool(kept)  # The trials were against eager PyTorch.
+        if not kept and (self.torch_compile is None or not self.is_right([])):
+            return False
+        self._progress.say("timing whole calls against eager PyTorch")
+        found = [
+            self._compare(self._eager, self._with(kept), call, _TRIAL_LIMIT_S)
+            for call in self._listed.values()
+        ]
+        return selection.overall([one.verdict for one in found]) == "faster"
+
+    def measure(
+        self, kept: Sequence[Target], is_eager: bool
+    ) -> dict[str, dict[str, timing.Comparison]]:
         """Returns the timings of each listed example by baseline. They are not the trials' ones."""
-        baselines = {"eager": self._eager} | ({"compile": self._with([])} if self._compile else {})
-        module = self._with(kept) if kept or self._compile else self._eager
-        measured: dict[str, dict[str, timing.Comparison]] = {}
-        for example, call in zip(self._examples, self._calls, strict=True):
-            if example.is_implied:
-                continue
-            self._progress.say(f"timing {example.name}")
-            run, measured[example.name] = functools.partial(call, module), {}
-            for name, baseline in baselines.items():
-                if baseline is module:
-                    found = timing.unchanged(run, self._device)
-                else:
-                    other = functools.partial(call, baseline)
-                    found = timing.compare(other, run, self._device, _REPORT_LIMIT_S)
-                measured[example.name][name] = found
+        baselines = {"eager": self._eager, "compile": self.torch_compile}
+        module = self._eager if is_eager else self._with(kept)
+        measured = {}
+        for example, call in self._listed.items():
+            self._progress.say(f"timing {example}")
+            measured[example] = {
+                name: self._compare(baseline, module, call, _REPORT_LIMIT_S)
+                for name, baseline in baselines.items()
+                if baseline is not None
+            }
         return measured

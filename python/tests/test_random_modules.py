@@ -1,0 +1,108 @@
+"""Random modules keep eager's outputs and gradients under the back end, with all kernels on.
+
+The kernels skip the optimizer's own checks, so only the evaluator and the back end protect them.
+"""
+
+import copy
+import functools
+
+import pytest
+import torch
+from random_modules import RandomModule
+from torch.utils._pytree import tree_leaves
+
+from warpsmith.backend import internals, kernel_calls
+from warpsmith.backend.capture import capture
+from warpsmith.backend.store import Store
+from warpsmith.optimizer.options import Options
+from warpsmith.optimizer.progress import Progress
+from warpsmith.optimizer.ranges import ranges_of
+from warpsmith.optimizer.search import Search
+from warpsmith.optimizer.target import Target
+
+GROUP = 10
+
+
+@pytest.fixture(autouse=True)
+def eager_random_numbers():
+    with torch._inductor.config.patch(fallback_random=True):
+        yield
+
+
+def uses_inductor(seed):
+    return seed % 2 == 1
+
+
+def infer(x, module):
+    torch.manual_seed(0)
+    with torch.no_grad():
+        return dict(enumerate(tree_leaves(module(x))))
+
+
+def train(x, module):
+    torch.manual_seed(0)
+    leaves = {"x": x.clone().requires_grad_(), **dict(module.named_parameters())}
+    outputs = tree_leaves(module(leaves["x"]))
+    weights = [torch.arange(y.numel()).view(y.shape).cos() for y in outputs]
+    gradients = torch.autograd.grad(outputs, list(leaves.values()), weights, materialize_grads=True)
+    found = dict(zip(leaves, gradients, strict=True))
+    return {f"output {n}": y for n, y in enumerate(outputs)} | found | dict(module.named_buffers())
+
+
+def fill_store(store, seeds):
+    targets = []
+    for seed in seeds:
+        module = RandomModule(seed)
+        calls = [functools.partial(mode, module.example()) for mode in (infer, train)]
+        found = capture(module, calls, compile=uses_inductor(seed), dynamic=False)
+        targets += [
+            Target(one, one.region, sizes, found.seconds)
+            for one in found.regions
+            if one.is_generated
+            for sizes in ranges_of(one.region, one.samples, "host")
+        ]
+    options, silent = Options(evaluations=1), Progress(enabled=False)
+    with Search("random", torch.device("cpu"), options, store, silent, lambda *_: True) as search:
+        for target in search.run(targets):
+            if not target.kernels:
+                print(f"{target.title} has no kernel: {target.reason}")
+            for kernel in target.kernels:
+                store.add(kernel.entry)
+
+
+def differences(seed, store):
+    plain = RandomModule(seed)
+    fast, x = copy.deepcopy(plain), plain.example()
+    options = {"store": store.path, "keep_slower": True, "compile": uses_inductor(seed)}
+    fast.forward = torch.compile(fast.forward, backend="warpsmith", options=options)
+    for mode in (infer, train):
+        expected, found = mode(x, plain), mode(x, fast)
+        for name, want in expected.items():
+            # A gradient that is zero in theory is rounding noise.
+            atol = 1e-4 * max(1.0, float(want.detach().double().abs().max()))
+            try:
+                torch.testing.assert_close(found[name], want, rtol=1e-3, atol=atol)
+            except AssertionError as error:
+                yield f"seed {seed}, {plain.names}, {mode.__name__}, {name}: {error}"
+                break
+
+
+def check(seeds, folder):
+    store, wrong, with_kernels = Store(folder), [], 0
+    fill_store(store, seeds)
+    for seed in seeds:
+        before = kernel_calls()
+        with internals.isolated():
+            wrong += differences(seed, store)
+        with_kernels += kernel_calls() > before
+    assert not wrong, "\n".join(wrong)
+    assert with_kernels >= 0.8 * len(seeds)
+
+
+def test_a_few_modules(tmp_path):
+    check([0, 1], tmp_path)
+
+
+@pytest.mark.parametrize("first", range(0, 300, GROUP))
+def test_many_modules(first, tmp_path):
+    check(range(first, first + GROUP), tmp_path)
