@@ -402,6 +402,6 @@ def generalized(first: Capture, target: Any, calls: Sequence[Call], compile: boo
     """Traces again with symbolic batch and sequence axes, so that regions describe other sizes."""
     symbolic: list[CapturedRegion] = []
     # A module that cannot be traced symbolically still gets kernels for the example's sizes.
-    with contextlib.suppress(internals.CompilerError):
+    with contextlib.suppress(Exception):
         symbolic += _record(target, calls, compile, True, first.guards).regions.values()
     return Capture(_merge(first.regions, symbolic), first.seconds, first.guards)

@@ -33,7 +33,6 @@ from warpsmith.backend import compared_values
 # A transformation receives an ATen GraphModule, and whether it is a backward graph.
 Transformation = Callable[[Any, bool], Any]
 
-CompilerError = torch._dynamo.exc.TorchDynamoException
 InductorError = torch._inductor.exc.InductorError
 
 _RECOMPILE_LIMIT = 64
