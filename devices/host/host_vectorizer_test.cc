@@ -95,6 +95,7 @@ TEST_F(HostVectorizer, CommonIdiomsBecomeVectorInstructions) {
          for (int k = 0; k < 4; ++k) v[k] = softplus(v[k]);
          store_vec(y + 4 * THREAD, v);)",
       "const auto v = load_vec<4>(x + 4 * THREAD); y[THREAD] = v[0] * v[1] + v[2] * v[3];",
+      "int i = THREAD; if (i < n) y[i] = x[2 * i] * x[3 * i + 1];",
       "int i = THREAD; if (i < n) ((half*)y)[i] = float(((const half*)x)[i]) * 3;"};
   EXPECT_EQ(CountVectorized(CompileBodies(idioms), "vmulps.*%[xyz]mm"), idioms.size());
 }
@@ -134,6 +135,7 @@ TEST_F(HostVectorizer, OnlyActiveLanesFaultAndNoThreadIsNamed) {
   };
   for (const Example& example : std::vector<Example>{
            {"if (i < n) y[i] = x[i + cols];", 0, 1, "read past the end of a buffer"},
+           {"if (i < 34) y[i] = x[3 * i + cols];", 0, 1, "read past the end of a buffer"},
            {"if (i < cols) y[i] = 1;", 100, 101, "write past the end of a buffer"},
            {"if (i >= cols && i < n) const_cast<float*>(x)[i] = 1;", 100, 99,
             "write to a read-only buffer"},

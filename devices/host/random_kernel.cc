@@ -46,6 +46,7 @@ const Choices kFloats = {"($F + $F)",
                          "-($F)",
                          "tanhf($F)",
                          "(i > 0 ? x[i - 1] : $F)",
+                         "(x[2 * i + 1] - x[3 * i] * x[4 * i])",
                          "(i + 1 < n ? x[3 * n + i + 1] : $F)"};
 const Choices kLeafInts = {"j", "j", "u", "r", "int(i)", "int($A)", "k[$A]", "h[$A]", "cols", "5"};
 const Choices kInts = {"($I + $I)",

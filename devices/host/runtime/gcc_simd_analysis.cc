@@ -15,6 +15,8 @@ constexpr Shape kVarying = {true};
 // With a larger stride or a smaller constant divisor, a speculation would often fail.
 constexpr int64_t kMaxExtendedStride = 1 << 16;
 constexpr int kMinConstantDivisor = 8;
+// A strided load takes this many masked loads at most.
+constexpr int64_t kMaxLoadStride = 4;
 
 bool IsIndexType(tree type) {
   return (INTEGRAL_TYPE_P(type) || POINTER_TYPE_P(type)) &&
@@ -162,6 +164,15 @@ ThreadAnalysis::ThreadAnalysis(function* of) {
     for (gimple_stmt_iterator at = gsi_start_bb(block); !gsi_end_p(at); gsi_next(&at))
       if (AccessOf(gsi_stmt(at)) != NULL_TREE && MethodOf(gsi_stmt(at)) == Method::kPerLane)
         FindGroup(gsi_stmt(at));
+  for (auto& [statement, method] : methods_) {
+    const tree access = AccessOf(statement);
+    if (method != Method::kPerLane || access == NULL_TREE || gimple_store_p(statement)) continue;
+    const Shape pointer = ShapeOf(TREE_OPERAND(access, 0));
+    const int64_t bytes = int_size_in_bytes(TREE_TYPE(access));
+    if (LaneType(TREE_TYPE(access)) != NULL_TREE && pointer.stride > bytes &&
+        pointer.stride % bytes == 0 && pointer.stride <= kMaxLoadStride * bytes)
+      method = Method::kStrided;
+  }
 }
 
 // ---- Values

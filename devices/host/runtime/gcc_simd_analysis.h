@@ -25,6 +25,7 @@ enum class Method {
   kVector,
   kContiguous,  // The lanes access adjacent elements, in ascending or descending order.
   kGrouped,     // The lanes access adjacent structs, of which this statement moves one field.
+  kStrided,     // The lanes load every second, third or fourth element.
   kPerLane,     // A scalar loop runs the statement for each active lane.
 };
 

@@ -60,6 +60,7 @@ void StatementEmitter::Emit(gimple* statement, tree mask) {
   switch (analysis_.MethodOf(statement)) {
     case Method::kVector: return Define(gimple_get_lhs(statement), Vector(statement));
     case Method::kContiguous: return Contiguous(statement, mask);
+    case Method::kStrided: return Strided(statement, mask);
     case Method::kGrouped:
       if (analysis_.GroupOf(statement).leader == statement)
         Group(analysis_.GroupOf(statement), mask);
@@ -235,6 +236,29 @@ void StatementEmitter::Contiguous(gimple* statement, tree mask) {
     Move(access, offset, mask, by_address(Lanes(gimple_assign_rhs1(statement))));
   else
     Define(gimple_assign_lhs(statement), by_address(Move(access, offset, mask, NULL_TREE)));
+}
+
+// The masks leave out the elements between the lanes' own, which may lie beyond a buffer.
+void StatementEmitter::Strided(gimple* load, tree mask) {
+  const tree access = AccessOf(load);
+  const int64_t bytes = int_size_in_bytes(TREE_TYPE(access));
+  const unsigned step = analysis_.ShapeOf(TREE_OPERAND(access, 0)).stride / bytes;
+  const unsigned lanes = b_.lanes();
+  const tree ints = b_.MaskToInts(mask);
+  tree result = NULL_TREE;
+  for (unsigned part = 0; part < step; ++part) {
+    const tree spread = b_.Permute(ints, build_zero_cst(TREE_TYPE(ints)), [&](unsigned i) {
+      const unsigned element = part * lanes + i;
+      return element % step == 0 ? element / step : lanes;
+    });
+    const tree loaded = Move(access, part * lanes * bytes, b_.NonZero(spread), NULL_TREE);
+    // The first permutation takes the lanes of two parts, and each later one adds a part.
+    result = part == 0 ? loaded : b_.Permute(result, loaded, [&](unsigned lane) {
+      if (lane * step / lanes == part) return lanes + lane * step % lanes;
+      return part == 1 ? lane * step % lanes : lane;
+    });
+  }
+  Define(gimple_assign_lhs(load), result);
 }
 
 // Each round of two-vector permutations moves one bit between the field's and the lane's number.

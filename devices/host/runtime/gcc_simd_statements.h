@@ -31,6 +31,7 @@ class StatementEmitter {
   void PerLane(gimple* statement, tree mask);
 
   void Contiguous(gimple* statement, tree mask);
+  void Strided(gimple* load, tree mask);
   void Group(const AccessGroup& group, tree mask);
   // Loads a vector if `value` is null, and otherwise stores it. Inactive lanes touch no memory.
   tree Move(tree access, int64_t offset, tree mask, tree value);

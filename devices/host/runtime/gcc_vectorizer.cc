@@ -148,7 +148,7 @@ std::vector<tree> VectorValues(const ThreadAnalysis& analysis, basic_block block
     if (!is_gimple_assign(statement) && !is_gimple_call(statement)) continue;
     add_if_varying(gimple_get_lhs(statement));
     const Method method = analysis.MethodOf(statement);
-    if (method == Method::kContiguous || method == Method::kGrouped)
+    if (method == Method::kContiguous || method == Method::kGrouped || method == Method::kStrided)
       values.push_back(AccessOf(statement));
     const bool compares = is_gimple_assign(statement) &&
                           TREE_CODE_CLASS(gimple_assign_rhs_code(statement)) == tcc_comparison;
