@@ -6,8 +6,9 @@
 
 namespace warpsmith::fusion {
 
-Accumulators::Accumulators(KernelText& text, const RowPass& pass, Layout layout, int64_t chain)
-    : text_(&text), pass_(&pass), layout_(layout) {
+Accumulators::Accumulators(KernelText& text, const RowPass& pass, Layout layout, int64_t chain,
+                           int64_t width)
+    : text_(&text), pass_(&pass), layout_(layout), width_(width) {
   // A longer sequence of float32 additions loses more precision than PyTorch's sums do.
   constexpr int64_t kLongestChain = 2048;
   for (const ValueId id : pass.reductions) {
@@ -50,13 +51,16 @@ std::string Accumulators::Exp(Dtype dtype, const std::string& argument) const {
   return fmt::format("{}({})", dtype == Dtype::kFloat32 ? single : "exp", argument);
 }
 
-void Accumulators::Update(const std::string& position) {
+void Accumulators::Update(const std::string& position, const std::string& is_new) {
   for (const Accumulator& accumulator : accumulators_) {
     const Value& reduction = text_->values()[accumulator.id];
     const std::string suffix = accumulator.array ? "[e]" : "";
     const std::string total = accumulator.total + suffix;
     if (accumulator.extra.empty()) {
-      text_->Accumulate(reduction.name, total, reduction.operands[0]);
+      if (accumulator.wide || !is_new.empty())
+        text_->Accumulate(reduction.name, total, reduction.operands[0], is_new);
+      else
+        text_->AddTerm(reduction.name, total, reduction.operands[0]);
       continue;
     }
     const std::string extra = accumulator.extra + suffix;
@@ -86,9 +90,12 @@ void Accumulators::Finish(int64_t threads) {
     std::string total = accumulator.total + suffix;
     const std::string extra = accumulator.extra + suffix;
     if (accumulator.array && layout_ == Layout::kPerElement) {
+      // Halving the vector keeps the steps independent, so that they use SIMD too.
+      for (int64_t half = width_ / 2; half > 0; half /= 2)
+        text_->Line(fmt::format(
+            "for (int e = 0; e < {}; ++e) {}[e] = {};", half, total,
+            CombineText(operation, dtype, fmt::format("{}[e + {}]", total, half), total + "[e]")));
       total += "[0]";
-      text_->Line(fmt::format("for (int e = 1; e < kVec; ++e) {} = {};", total,
-                              CombineText(operation, dtype, accumulator.total + "[e]", total)));
     }
     if (threads > 1 && accumulator.extra.empty()) {
       text_->Line(fmt::format("{} = {};", total, AllReduceText(operation, dtype, total, threads)));

@@ -19,12 +19,14 @@ class Accumulators {
     kPerRow,      // One per element of a vector, each for a row of its own.
   };
 
-  // Emits the declarations. `chain` is the number of elements that one accumulator takes. The
-  // arguments outlive this.
-  Accumulators(KernelText& text, const RowPass& pass, Layout layout, int64_t chain);
+  // Emits the declarations. `chain` is the number of elements that one accumulator takes. Only
+  // kPerElement needs the vector's `width`. The arguments outlive this.
+  Accumulators(KernelText& text, const RowPass& pass, Layout layout, int64_t chain,
+               int64_t width = 1);
 
-  // Emits one iteration's updates. `position` is its index in the row.
-  void Update(const std::string& position);
+  // Emits one iteration's updates. `position` is its index in the row. Unless `is_new` is empty or
+  // holds, an earlier iteration has already taken the element.
+  void Update(const std::string& position, const std::string& is_new = "");
   // Combines the accumulators of the threads that share the row, and defines the results.
   void Finish(int64_t threads);
 
@@ -45,6 +47,7 @@ class Accumulators {
   KernelText* text_;
   const RowPass* pass_;
   Layout layout_;
+  int64_t width_;
   std::vector<Accumulator> accumulators_;
 };
 

@@ -6,12 +6,14 @@
 
 #include "generator/fusion/accumulators.h"
 #include "generator/fusion/kernels.h"
+#include "generator/fusion/row_threads.h"
 #include "generator/fusion/vector_text.h"
 
 namespace warpsmith::fusion {
 namespace {
 
 struct ElementSchedule {
+  std::string scope;
   std::optional<Index> row_length;  // Set if a vector stays within rows of this length.
   int64_t width = 1;
   int64_t threads = 1;
@@ -28,7 +30,7 @@ ElementSchedule PickElementSchedule(const Program& program, const Group& group, 
   const std::string scope = choices.NextScope(group.reduces_rows ? "columns" : "elements");
   const Index& rows = group.extents.at("row");
   const int64_t count = target.Typical(rows);
-  ElementSchedule schedule;
+  ElementSchedule schedule{.scope = scope};
   int64_t natural = NaturalWidth(program, group);
   // Wide vectors must not leave the device short of threads.
   while (natural > 1 && count * group.extents.at("part").constant().value_or(1) / natural <
@@ -89,6 +91,7 @@ void WriteElements(KernelText& text, VectorText& vector, const Group& group,
   vector.Begin("row", "row", !schedule.row_length);
   for (const RowPass& pass : RowPasses(group, schedule.online_softmax)) {
     const std::vector<ValueId> roots = pass.Roots(group.values);
+    text.traffic().BeginPass();
     vector.Prepare(roots);
     Accumulators accumulators(
         text, pass,
@@ -141,11 +144,12 @@ void WriteElementKernel(Program& program, const Group& original, Choices& choice
     const std::string slow = text.EndFunction(
         "single", index + " row", "Computes one result of a tail or of a misaligned tensor.");
     const std::string aligned = vector.Condition();
+    const bool specialize = PickConstantSizes(text, schedule.scope, choices);
     text.Line(fmt::format("const {} count = {};", index, text.IndexText(rows)));
     text.Open(fmt::format("for ({} first = ({}) * kVec; first < count; first += {} * kVec)", index,
                           thread, stride));
     text.Open(fmt::format("if ({}first + kVec <= count)", aligned.empty() ? "" : aligned + " && "));
-    text.Line(fast + "first);");
+    text.Call(fast + "first);", specialize);
     text.Else();
     text.Line("#pragma unroll 1");
     text.Open(fmt::format("for ({} row = first; row < first + kVec && row < count; ++row)", index));

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "common/model/dtype.h"
+#include "generator/fusion/column_sums.h"
 #include "generator/fusion/groups.h"
 #include "generator/fusion/kernels.h"
 #include "generator/fusion/operations.h"
@@ -12,6 +13,7 @@
 #include "generator/fusion/program.h"
 #include "generator/fusion/rewrites.h"
 #include "generator/fusion/row_passes.h"
+#include "generator/fusion/variances.h"
 #include "generator/fusion/vector_text.h"
 
 namespace warpsmith::fusion {
@@ -49,6 +51,23 @@ bool PickFastMath(const Graph& graph, const Target& target, Choices& choices) {
   return false;
 }
 
+bool PickFma(const Graph& graph, const Target& target, Choices& choices) {
+  const auto is_rounded = [](const OutputSpec& output) {
+    return IsFloating(output.dtype) && output.compare == CompareKind::kValue;
+  };
+  if (!target.is_host() || !std::ranges::all_of(target.task().outputs, is_rounded)) return false;
+  for (NodeId id = 0; id < graph.size(); ++id) {
+    const auto is_product = [&](NodeId operand) {
+      while (graph[operand].kind == Node::Kind::kView) operand = graph[operand].operands[0];
+      return graph[operand].name == "mul";
+    };
+    if ((graph[id].name == "add" || graph[id].name == "sum") &&
+        std::ranges::any_of(graph[id].operands, is_product))
+      return choices.PickFlag("math.fma", true);
+  }
+  return false;
+}
+
 // Returns whether more of a group's loads are adjacent along its rows than across them.
 bool RowsAreContiguous(const Program& program, const Group& original) {
   int64_t balance = 0;
@@ -68,6 +87,14 @@ bool RowsAreContiguous(const Program& program, const Group& original) {
 }
 
 void WriteLoopKernel(Program& program, const Group& group, Choices& choices) {
+  if (WriteCoalescedKernel(program, group, choices)) {
+    // The other kinds of scope count this kernel too, so that it does not rename later ones.
+    for (const char* kind :
+         group.reduces_rows ? std::vector{"reduction", "rows", "columns"} : std::vector{"elements"})
+      choices.NextScope(kind);
+    return;
+  }
+  if (!ColumnSums(group).empty()) return WriteRowKernel(program, group, choices);
   if (!group.reduces_rows) {
     if (!WriteTransposeKernel(program, group, choices)) WriteElementKernel(program, group, choices);
     return;
@@ -90,10 +117,13 @@ Result<Generated> Generate(const Graph& graph, const Task& task, const DeviceFac
   RETURN_IF_ERROR(CheckGraph(graph, task, device.kind));
   const Target target(task, device);
   const Graph rewritten = ApplyRewrites(ChooseAttentionMethods(graph, target, choices), choices);
+  const Graph direct = ChooseProductMethods(rewritten, target, choices);
   const Graph lowered =
-      SplitReductions(ChooseProductMethods(rewritten, target, choices), target, choices);
+      SplitReductions(ChooseVarianceMethods(direct, target, choices), target, choices);
   const Fused fused = Fuse(lowered, target, choices);
-  Program program(fused, target, PickFastMath(lowered, target, choices));
+  Program program(
+      fused, target,
+      {.fast = PickFastMath(lowered, target, choices), .fma = PickFma(lowered, target, choices)});
   Generated generated;
   for (const Group& group : fused.groups) {
     switch (group.kind) {
@@ -106,6 +136,7 @@ Result<Generated> Generate(const Graph& graph, const Task& task, const DeviceFac
     ++(group.kind == Group::Kind::kLibrary ? generated.library_steps : generated.kernels);
   }
   ASSIGN_OR_RETURN(generated.source, program.Finish());
+  generated.traffic = program.traffic();
   return generated;
 }
 

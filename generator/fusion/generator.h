@@ -3,11 +3,13 @@
 
 #include <cstddef>
 #include <string>
+#include <vector>
 
 #include "common/base/result.h"
 #include "common/model/task.h"
 #include "generator/fusion/choices.h"
 #include "generator/fusion/graph.h"
+#include "generator/fusion/traffic.h"
 #include "schema/device.h"
 
 namespace warpsmith::fusion {
@@ -16,6 +18,7 @@ struct Generated {
   std::string source;  // It includes the launch plan. Equal decisions give equal text.
   size_t kernels = 0;
   size_t library_steps = 0;
+  std::vector<Traffic> traffic;  // Of each launch and library step, in their order.
 };
 
 // The source is correct for the sizes that the graph holds for, and tuned for the train and holdout

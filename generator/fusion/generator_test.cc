@@ -260,6 +260,88 @@ TEST_F(GeneratorTest, EachDeviceGetsOnlyTheFastFormsThatHelpIt) {
   EXPECT_THAT(Write().value().source, HasSubstr("__logf(x_value) / x_value"));
 }
 
+double BytesRead(const Generated& generated) {
+  double bytes = 0;
+  for (const Traffic& launch : generated.traffic) bytes += launch.read_bytes;
+  return bytes;
+}
+
+TEST_F(GeneratorTest, TrafficCountsEachPassThatLoadsARow) {
+  constexpr double kMatrixBytes = 256 * 1024 * 4;
+  graph_.AddOutput("y", Softmax(Input("x", {a_, c_})));
+  EXPECT_EQ(BytesRead(Write().value()), kMatrixBytes);
+  EXPECT_EQ(Write().value().traffic.at(0).written_bytes, kMatrixBytes);
+  EXPECT_EQ(BytesRead(Write({{"rows0.cache", "none"}}).value()), 2 * kMatrixBytes);
+  EXPECT_EQ(BytesRead(Write({{"rows0.cache", "none"}, {"rows0.online_softmax", "no"}}).value()),
+            3 * kMatrixBytes);
+}
+
+TEST_F(GeneratorTest, TrafficCountsAProductsOperandsAndArithmetic) {
+  graph_.AddOutput("y", graph_.Matmul(Input("x", {a_, b_}), Input("w", {b_, c_})));
+  for (const char* method : {"library", "tiles"}) {
+    const Traffic product = Write({{"matmul0.method", method}}).value().traffic.at(0);
+    EXPECT_EQ(product.read_bytes, (256 * 64 + 64 * 1024) * 4) << method;
+    EXPECT_EQ(product.flops + product.product_flops, 2 * 256 * 64 * 1024) << method;
+  }
+}
+
+TEST_F(GeneratorTest, TrafficIncludesEveryInputUnderAnySchedule) {
+  for (uint64_t seed = 0; seed < 100; ++seed) {
+    const TestProblem problem = ProblemOf(RandomProblem(seed).graph, train_);
+    Random random(seed);
+    Choices drawn([&](const Decision& decision) { return random.Below(decision.values.size()); });
+    double input_bytes = 0;
+    for (NodeId id = 0; id < problem.graph.size(); ++id)
+      if (problem.graph[id].kind == Node::Kind::kInput)
+        input_bytes += 4 * static_cast<double>(Product(problem.graph[id].shape).Evaluate(train_));
+    EXPECT_GE(BytesRead(Generate(problem.graph, problem.task, gpu_, drawn).value()), input_bytes)
+        << "seed " << seed;
+  }
+}
+
+TEST_F(GeneratorTest, RowAndColumnSumsReadTheirMatrixOnce) {
+  train_["a"] = 16384;
+  constexpr double kMatrixBytes = 16384.0 * 1024 * 4;
+  const NodeId x = Input("x", {a_, c_});
+  const NodeId gradient = graph_.Pointwise("tanh", {x});
+  const Graph start = graph_;
+  // The other output is element-wise, needs a row's sum, or is itself what the columns add up.
+  for (int form = 0; form < 3; ++form) {
+    graph_ = start;
+    const NodeId other =
+        form == 0 ? gradient : graph_.Pointwise("sub", {gradient, OfRow("sum", x)});
+    graph_.AddOutput("dbias", graph_.Reduce("sum", form == 2 ? other : x, {0}));
+    graph_.AddOutput("dx", other);
+    EXPECT_LT(BytesRead(Write().value()), 1.05 * kMatrixBytes) << form;
+    EXPECT_GT(BytesRead(Write({{"column_sums0.with_rows", "no"}}).value()), 2 * kMatrixBytes);
+  }
+}
+
+TEST_F(GeneratorTest, TheMeanAndVarianceOfALongRowTakeOnePass) {
+  const NodeId x = Input("x", {a_, c_});
+  const NodeId centered = graph_.Pointwise("sub", {x, OfRow("sum", x)});
+  const NodeId variance = OfRow("sum", graph_.Pointwise("mul", {centered, centered}));
+  graph_.AddOutput("y", graph_.Pointwise("div", {centered, variance}));
+  train_["c"] = 1 << 20;
+  // The reductions of a few rows are split.
+  for (const int64_t rows : {256, 4}) {
+    train_["a"] = rows;
+    const double bytes = static_cast<double>(rows) * (4 << 20);
+    EXPECT_NEAR(BytesRead(Write().value()) / bytes, 2, 0.01);
+    EXPECT_NEAR(BytesRead(Write({{"variance0.one_pass", "no"}}).value()) / bytes, 3, 0.01);
+  }
+}
+
+TEST_F(GeneratorTest, OnlyWidthsThatAllTimedCasesShareBecomeConstants) {
+  graph_.AddOutput("y", Softmax(Input("x", {a_, c_})));
+  EXPECT_THAT(Write().value().source, HasSubstr("vectorized(x, y, 1024, row, lane);"));
+  TestProblem problem = ProblemOf(graph_, train_);
+  problem.task.cuda_cases.push_back({CaseRole::kHoldout, {{"a", 256}, {"b", 1}, {"c", 512}}});
+  Choices heuristic;
+  EXPECT_THAT(Generate(problem.graph, problem.task, gpu_, heuristic).value().source,
+              Not(HasSubstr("(c == ")));
+}
+
 TEST_F(GeneratorTest, RefusesALargeTopK) {
   graph_.AddOutput("y", graph_.TopK(Input("x", {a_, c_}), 1, 100, true));
   EXPECT_THAT(Write().error().message, HasSubstr("topk"));

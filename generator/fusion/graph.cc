@@ -22,9 +22,9 @@ std::string JoinIndices(const std::vector<Index>& indices, IndexPrinter print) {
 }
 
 std::string DescribeNode(const Node& node, IndexPrinter print) {
-  static constexpr std::array kKinds = {"input",  "scalar",      "constant", "index", "pointwise",
-                                        "view",   "branch",      "reduce",   "scan",  "topk",
-                                        "matmul", "convolution", "attention"};
+  static constexpr std::array kKinds = {
+      "input",  "scalar", "constant", "index",  "pointwise",   "view",      "branch",
+      "reduce", "scan",   "topk",     "matmul", "convolution", "attention", "column_sums"};
   std::string text = fmt::format("{}{} {}", ToString(node.dtype), JoinIndices(node.shape, print),
                                  kKinds.at(static_cast<size_t>(node.kind)));
   if (!node.name.empty()) text += " " + node.name;

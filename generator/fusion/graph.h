@@ -49,6 +49,9 @@ struct Node {
     // ChooseAttentionMethods removes it, a last operand computes the same result from products and
     // a softmax.
     kAttention,
+    // Partial sums over the rows of a matrix, with the shape [parts, columns]. The kernel decides
+    // how it divides the rows among the parts. axes[0] is 1, the axis along a row.
+    kColumnSums,
   };
 
   Kind kind = Kind::kInput;

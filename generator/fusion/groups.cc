@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <functional>
+#include <iterator>
+#include <ranges>
 #include <set>
 #include <utility>
 
@@ -41,7 +43,7 @@ class Fuser {
   std::vector<Group> Run() {
     std::vector<Group> groups;
     while (!pending_.empty()) {
-      const NodeId root = *pending_.rbegin();
+      const NodeId root = NextRoot();
       groups.push_back(IsLibraryStep(At(root))
                            ? Group{.kind = Group::Kind::kLibrary, .anchor = root}
                            : Form(root));
@@ -56,12 +58,38 @@ class Fuser {
  private:
   [[nodiscard]] const Node& At(NodeId id) const { return (*graph_)[id]; }
 
+  // Returns the pending node whose group runs last. Partial results can share a kernel only when
+  // the readers of all of them have groups. Other nodes can join column sums only if those go
+  // first.
+  [[nodiscard]] NodeId NextRoot() const {
+    const auto is_sums = [&](NodeId id) { return At(id).kind == Node::Kind::kColumnSums; };
+    std::vector<NodeId> sums;
+    std::ranges::copy_if(pending_, std::back_inserter(sums), is_sums);
+    if (sums.empty() && At(*pending_.rbegin()).parts == 1) return *pending_.rbegin();
+    std::vector<bool> needed(graph_->size());
+    for (NodeId id = graph_->size(); id-- > 0;)
+      if (needed[id] || pending_.contains(id))
+        for (const NodeId operand : At(id).operands) needed[operand] = true;
+    const auto can_wait = [&](NodeId id) {
+      const Index elements = Product(At(id).shape);
+      return CanJoin(id) && std::ranges::any_of(sums, [&](NodeId other) {
+               const Shape& matrix = At(At(other).operands[0]).shape;
+               return (elements == Product(matrix) || elements == matrix[0]) &&
+                      !DependsOn(*graph_, id, other);
+             });
+    };
+    for (const NodeId id : pending_ | std::views::reverse)
+      if (!needed[id] && !is_sums(id) && At(id).parts == 1 && !can_wait(id)) return id;
+    return sums.empty() || needed[sums.back()] ? *pending_.rbegin() : sums.back();
+  }
+
   Group Form(NodeId root) {
     for (const NodeId anchor : NearestAnchors(root)) {
       Group empty = EmptyGroup(anchor);
       for (const Store& store : Placements(empty, anchor, root)) {
         auto draft = Complete(empty, store, anchor);
-        if (draft && draft->fused.contains(anchor) && !IsSharedAnchor(*draft, anchor))
+        if (draft && (store.sums_rows || draft->fused.contains(anchor)) &&
+            !IsSharedAnchor(*draft, anchor))
           return std::move(draft->group);
       }
     }
@@ -73,6 +101,7 @@ class Fuser {
 
   // Returns the reductions and other anchors that the root could fuse, nearest first.
   [[nodiscard]] std::vector<NodeId> NearestAnchors(NodeId root) const {
+    if (At(root).kind == Node::Kind::kColumnSums) return {root};
     constexpr size_t kMostTried = 4;
     const int64_t elements = target_->Typical(Product(At(root).shape));
     std::vector<NodeId> anchors;
@@ -80,7 +109,8 @@ class Fuser {
     while (!open.empty() && anchors.size() < kMostTried) {
       const NodeId id = open.extract(open.begin()).value();
       const Node& node = At(id);
-      if (id != root && ((buffers_.contains(id) && !CanJoin(id)) || node.parts > 1)) continue;
+      const bool partial = node.parts > 1 || node.kind == Node::Kind::kColumnSums;
+      if (id != root && ((buffers_.contains(id) && !CanJoin(id)) || partial)) continue;
       const bool inlined = node.kind == Node::Kind::kReduce && IsWindow(*graph_, node) &&
                            elements <= target_->Typical(Product(node.shape));
       if (IsAnchor(node) && !inlined)
@@ -111,7 +141,8 @@ class Fuser {
     for (size_t i = 0; i < operand.size(); ++i)
       if (!std::ranges::binary_search(anchor.axes, i)) rows = rows * operand[i];
     group.extents.insert({{"row", rows}, {"col", Product(ReducedShape(*graph_, anchor))}});
-    group.reduces_rows = anchor.kind == Node::Kind::kReduce;
+    group.reduces_rows =
+        anchor.kind == Node::Kind::kReduce || anchor.kind == Node::Kind::kColumnSums;
     if (anchor.kind == Node::Kind::kScan) group.kind = Group::Kind::kScan;
     if (anchor.kind == Node::Kind::kTopK) {
       group.kind = Group::Kind::kTopK;
@@ -125,6 +156,12 @@ class Fuser {
     const Node& anchor = At(anchor_id);
     const Index elements = Product(At(id).shape);
     std::vector<Store> stores;
+    if (At(id).kind == Node::Kind::kColumnSums) {
+      if (anchor.kind == At(id).kind && anchor.shape == At(id).shape &&
+          At(anchor.operands[0]).shape == At(At(id).operands[0]).shape)
+        stores.push_back({.node = id, .loop = group.Variable("col"), .sums_rows = true});
+      return stores;
+    }
     if (group.kind != Group::Kind::kLoops) {
       if (elements != Product(anchor.shape)) return stores;
       std::vector<Index> coordinates = AnchorCoordinates(*graph_, group);
@@ -199,7 +236,10 @@ class Fuser {
                                                   group.Variable("row"), group.Variable("col")))};
     }
     for (Store store : stores) {
-      store.value = inliner.At(store.node, Delinearize(store.offset, At(store.node).shape));
+      store.value =
+          store.sums_rows
+              ? inliner.At(At(store.node).operands[0], {group.Variable("row"), store.loop})
+              : inliner.At(store.node, Delinearize(store.offset, At(store.node).shape));
       // The store itself rounds to the buffer's dtype.
       const Value& value = group.values[store.value];
       if (value.kind == Value::Kind::kOperation &&
@@ -332,7 +372,10 @@ std::set<NodeId> RequiredBuffers(const Graph& graph, const Target& target, Choic
       }
     }
     if (node.kind == Node::Kind::kPointwise) cost[id] += FindOperation(node.name)->cost;
-    if (node.kind == Node::Kind::kInput || IsLibraryStep(node) ||
+    if (node.kind == Node::Kind::kPointwise && node.name == "copy")
+      buffers.insert(*alone.insert(id).first);
+    if (node.kind == Node::Kind::kInput || node.kind == Node::Kind::kColumnSums ||
+        IsLibraryStep(node) ||
         (node.kind == Node::Kind::kPointwise &&
          reads[id].size() > (users[id].size() > 1 ? kMostSharedReads : kMostReads)))
       buffers.insert(id);

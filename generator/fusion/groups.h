@@ -27,6 +27,8 @@ struct Store {
   Index offset;
   ValueId value = 0;
   Index loop;  // The variable of the loop within a row, or 0 for one element per row.
+  // The node is a kColumnSums, and the value is a term of the sum for its column.
+  bool sums_rows = false;
 };
 
 // A group's variables:

@@ -91,7 +91,8 @@ ValueId Inliner::Compute(NodeId id, const std::vector<Index>& coordinates) {
     case Node::Kind::kPointwise:
       value.kind = Value::Kind::kOperation;
       for (const NodeId operand : node.operands) value.operands.push_back(At(operand, coordinates));
-      if (node.name == "cast" && values[value.operands[0]].dtype == value.dtype)
+      if ((node.name == "cast" || node.name == "copy") &&
+          values[value.operands[0]].dtype == value.dtype)
         return value.operands[0];
       break;
     case Node::Kind::kView: return View(node, coordinates);

@@ -234,8 +234,9 @@ class NodeInterpreter {
       case Node::Kind::kMatmul: return Matmul(at);
       case Node::Kind::kConvolution: return Convolve(at);
       case Node::Kind::kAttention: return Operand(node_.operands.size() - 1).elements[offset];
+      case Node::Kind::kColumnSums: break;
     }
-    CHECK(false, "the interpreter has every kind of node");
+    CHECK(false, "the interpreter runs before reductions are split");
   }
 
   [[nodiscard]] Element Pointwise(size_t offset) const {

@@ -22,6 +22,7 @@ constexpr size_t kLongestNested = 44;
 // The parameters are known only when all functions are written, so these stand in for them.
 constexpr std::string_view kParameters = "@parameters@";
 constexpr std::string_view kArguments = "@arguments@";
+constexpr std::string_view kFixedArguments = "@fixed@";
 
 // Returns whether an expression has no operator outside of brackets.
 bool IsPrimary(std::string_view text) {
@@ -117,7 +118,10 @@ std::span<const Index> UnrolledLoops(const Value& window) {
 }
 
 KernelText::KernelText(Program& program, const Group& group, const std::vector<std::string>& locals)
-    : program_(&program), group_(&group), uses_(group.values.size()) {
+    : program_(&program),
+      group_(&group),
+      traffic_(program.graph(), group, program.target()),
+      uses_(group.values.size()) {
   for (const std::string& name : locals) names_.Reserve(name);
   for (const auto& [name, extent] : group.extents) names_.Reserve(name);
   for (const char* name : {"e", "kThreads", "kThreadsPerRow", "kVec"}) names_.Reserve(name);
@@ -189,6 +193,17 @@ void KernelText::Stage(ValueId load, const std::string& vectors, const Index& po
   scopes_.back().staged[load] = {vectors, position};
 }
 
+void KernelText::Rebase(ValueId load, const std::string& pointer, const Index& offset) {
+  scopes_.back().rebased[load] = {pointer, offset};
+}
+
+std::pair<std::string, Index> KernelText::AddressOf(ValueId load) {
+  for (const Scope& scope : scopes_ | std::views::reverse)
+    if (const auto found = scope.rebased.find(load); found != scope.rebased.end())
+      return found->second;
+  return {Buffer(values()[load].node), values()[load].indices[0]};
+}
+
 bool KernelText::IsStaged(ValueId load) const {
   return std::ranges::any_of(scopes_,
                              [&](const Scope& scope) { return scope.staged.contains(load); });
@@ -227,7 +242,12 @@ std::string KernelText::Buffer(NodeId node) {
 }
 
 std::string KernelText::AtomText(const Atom& atom) {
-  if (atom.variables.empty()) return AddParameter(3, index_type(), program_->SizeName(atom));
+  if (atom.variables.empty()) {
+    const std::string name = AddParameter(3, index_type(), program_->SizeName(atom));
+    const auto fixed = program_->target().FixedValue(Index(std::make_shared<const Atom>(atom)));
+    if (fixed && functions_.empty()) fixed_sizes_[name] = *fixed;
+    return name;
+  }
   const bool variable = atom.kind == Atom::Kind::kVariable;
   for (const Scope& scope : scopes_ | std::views::reverse)
     if (const auto found = scope.atoms.find(variable ? atom.name : atom.key);
@@ -294,8 +314,12 @@ std::string KernelText::Expression(ValueId id) {
       if (value.indices[0] == INT64_MIN) return "INT64_MIN";  // It has no literal.
       text = fmt::format("int64_t({})", IndexText(value.indices[0]));
       break;
-    case Value::Kind::kLoad: text = Loaded(value.node, LoadText(id)); break;
-    case Value::Kind::kOperation: text = OperationText(value); break;
+    case Value::Kind::kLoad:
+    case Value::Kind::kOperation:
+      traffic_.Count(id);
+      text = value.kind == Value::Kind::kLoad ? Loaded(value.node, LoadText(id))
+                                              : OperationText(value);
+      break;
     case Value::Kind::kBranch:
     case Value::Kind::kWindow:
       text = value.kind == Value::Kind::kBranch ? EmitBranch(value) : EmitWindow(value);
@@ -315,8 +339,8 @@ std::string KernelText::LoadText(ValueId load) {
     if (const auto found = scope.staged.find(load); found != scope.staged.end())
       return fmt::format("{0}[({1} + e) / kVec][({1} + e) % kVec]", found->second.first,
                          IndexText(found->second.second));
-  const Value& value = values()[load];
-  return fmt::format("{}[{}]", Buffer(value.node), IndexText(value.indices[0]));
+  const auto [pointer, offset] = AddressOf(load);
+  return fmt::format("{}[{}]", pointer, IndexText(offset));
 }
 
 std::string KernelText::Assign(ValueId id, const std::string& text) {
@@ -335,7 +359,23 @@ std::string KernelText::Name(ValueId id) {
              : Assign(id, text);
 }
 
+bool KernelText::IsContractible(ValueId product) const {
+  const Value& value = values()[product];
+  return program_->writes_fma() && value.kind == Value::Kind::kOperation && value.name == "mul" &&
+         value.dtype == Dtype::kFloat32 && !IsDefined(product);
+}
+
+std::string KernelText::FmaText(ValueId product, const std::string& addend) {
+  traffic_.Count(product);
+  std::vector<std::string> factors;
+  for (const ValueId factor : values()[product].operands) factors.push_back(Expression(factor));
+  return fmt::format("fmaf({}, {})", fmt::join(factors, ", "), addend);
+}
+
 std::string KernelText::OperationText(const Value& value) {
+  for (size_t i = 0; value.name == "add" && i < 2; ++i)
+    if (uses_[value.operands[i]] == 1 && IsContractible(value.operands[i]))
+      return FmaText(value.operands[i], Expression(value.operands[1 - i]));
   if (value.name == "cast")
     return fmt::format("{}({})", TypeName(value.dtype), Expression(value.operands[0]));
   const Operation& operation = *FindOperation(value.name);
@@ -418,19 +458,29 @@ std::string KernelText::EmitWindow(const Value& window) {
                      IsBetterText(window.name == "argmax", dtype, value, total), total, value,
                      position, IndexText(Linearize(window.loops, extents))));
   } else {
-    Accumulate(window.name, total, element);
+    AddTerm(window.name, total, element);
   }
   while (opened-- > 0) Close();
   return positions ? position : total;
 }
 
-void KernelText::Accumulate(const std::string& reduction, const std::string& total,
-                            ValueId element) {
-  if (reduction == "sum" || reduction == "prod")
-    Line(fmt::format("{} {}= {};", total, reduction == "sum" ? '+' : '*', Expression(element)));
+void KernelText::Accumulate(const std::string& reduction, const std::string& total, ValueId element,
+                            const std::string& condition) {
+  const Dtype dtype = values()[element].dtype;
+  if (reduction != "sum" && reduction != "prod")
+    return Line(
+        fmt::format("{} = {};", total, CombineText(reduction, dtype, Name(element), total)));
+  const std::string term = condition.empty() ? Expression(element)
+                                             : fmt::format("{} ? {} : {}", condition, Name(element),
+                                                           IdentityText(reduction, dtype));
+  Line(fmt::format("{} {}= {};", total, reduction == "sum" ? '+' : '*', term));
+}
+
+void KernelText::AddTerm(const std::string& reduction, const std::string& total, ValueId element) {
+  if (reduction == "sum" && IsContractible(element))
+    Line(fmt::format("{} = {};", total, FmaText(element, total)));
   else
-    Line(fmt::format("{} = {};", total,
-                     CombineText(reduction, values()[element].dtype, Name(element), total)));
+    Accumulate(reduction, total, element);
 }
 
 std::vector<ValueId> KernelText::Unconditional(std::span<const ValueId> roots) const {
@@ -478,19 +528,37 @@ std::string KernelText::EndFunction(const std::string& name, const std::string& 
   const std::string unique = shared_names_.Fresh(name);
   functions_ += fmt::format("// {}\n__device__ __forceinline__ void {}({}, {}) {{\n{}}}\n\n",
                             comment, unique, kParameters, parameters, std::exchange(body_, ""));
+  traffic_.Stop();
   scopes_ = {{}};
   temporaries_ = 0;
   names_ = shared_names_;
   return fmt::format("{}({}, ", unique, kArguments);
 }
 
+void KernelText::Call(const std::string& call, bool specialize) {
+  if (!specialize || fixed_sizes_.empty()) return Line(call);
+  std::vector<std::string> tests;
+  for (const auto& [name, size] : fixed_sizes_)
+    tests.push_back(fmt::format("{} == {}", name, size));
+  std::string fixed = call;
+  ReplaceAll(fixed, kArguments, kFixedArguments);
+  Open(fmt::format("if ({})", fmt::join(tests, " && ")));
+  Line(fixed);
+  Else();
+  Line(call);
+  Close();
+}
+
 void KernelText::EndKernel(const std::string& name, const std::string& comment, LaunchSpec launch) {
   std::ranges::stable_sort(parameters_, {}, &Parameter::order);
   std::vector<std::string> declarations;
   std::vector<std::string> arguments;
+  std::vector<std::string> fixed;
   for (const Parameter& parameter : parameters_) {
     declarations.push_back(parameter.type + " " + parameter.name);
     arguments.push_back(parameter.name);
+    const auto size = fixed_sizes_.find(parameter.name);
+    fixed.push_back(size == fixed_sizes_.end() ? parameter.name : std::to_string(size->second));
     launch.args.push_back(parameter.argument);
   }
   const std::string space = program_->KernelName(name);
@@ -500,9 +568,10 @@ void KernelText::EndKernel(const std::string& name, const std::string& comment, 
       space, constants_, functions_, comment, kParameters, body_, launch_bounds_);
   ReplaceAll(text, kParameters, fmt::format("{}", fmt::join(declarations, ", ")));
   ReplaceAll(text, kArguments, fmt::format("{}", fmt::join(arguments, ", ")));
+  ReplaceAll(text, kFixedArguments, fmt::format("{}", fmt::join(fixed, ", ")));
   ReplaceAll(text, index_type_, wide_indices_ ? "int64_t" : "int");
   launch.kernel = space + "::kernel";
-  program_->AddKernel(std::move(launch), Wrapped(text));
+  program_->AddKernel(std::move(launch), Wrapped(text), traffic_.Total(space));
 }
 
 }  // namespace warpsmith::fusion

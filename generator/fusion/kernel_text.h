@@ -40,6 +40,8 @@ class KernelText {
 
   [[nodiscard]] Program& program() const { return *program_; }
   [[nodiscard]] const Values& values() const { return group_->values; }
+  // Counts the statements of the first function, which is the path that the timed cases take.
+  [[nodiscard]] TrafficCounter& traffic() { return traffic_; }
   // Returns a placeholder for the type of the kernel's indices. EndKernel replaces it with `int` if
   // every covered expression fits that type at all sizes in range, and otherwise with `int64_t`.
   [[nodiscard]] const std::string& index_type() const { return index_type_; }
@@ -69,6 +71,10 @@ class KernelText {
   // Makes a load read an array of vectors instead of memory. Within a loop over `e`, its element
   // is the one at `position + e`.
   void Stage(ValueId load, const std::string& vectors, const Index& position);
+  // Makes a load read `pointer[offset]`, where the pointer holds the rest of its address.
+  void Rebase(ValueId load, const std::string& pointer, const Index& offset);
+  // Returns the pointer and the offset of a load in this scope.
+  std::pair<std::string, Index> AddressOf(ValueId load);
   [[nodiscard]] bool IsStaged(ValueId load) const;
   [[nodiscard]] bool IsBound(const std::string& variable) const;
   [[nodiscard]] bool IsDefined(ValueId id) const;
@@ -90,7 +96,11 @@ class KernelText {
   [[nodiscard]] std::string Stored(NodeId node, const std::string& value) const;
   void EmitStore(const Store& store);
   // Emits the statement that adds an element to the total of a sum, prod, max or min.
-  void Accumulate(const std::string& reduction, const std::string& total, ValueId element);
+  // A sum or product skips the element unless `condition` holds. An empty condition holds.
+  void Accumulate(const std::string& reduction, const std::string& total, ValueId element,
+                  const std::string& condition = "");
+  // Does the same for a total of the element's own type, with an FMA where that is allowed.
+  void AddTerm(const std::string& reduction, const std::string& total, ValueId element);
 
   // Returns the values that the roots need whatever their branches select, in ascending order.
   [[nodiscard]] std::vector<ValueId> Unconditional(std::span<const ValueId> roots) const;
@@ -104,6 +114,11 @@ class KernelText {
   // given ones. Returns the start of a call, to which the caller appends its arguments and ");".
   std::string EndFunction(const std::string& name, const std::string& parameters,
                           const std::string& comment);
+  // Returns whether the first function uses a size that is the same in all timed cases.
+  [[nodiscard]] bool HasFixedSizes() const { return !fixed_sizes_.empty(); }
+  // Emits a call of the first function. If `specialize` is set and the sizes are those of the timed
+  // cases, it passes them as constants.
+  void Call(const std::string& call, bool specialize);
   // Makes the remaining statements the kernel, and adds it and its launch to the program.
   void EndKernel(const std::string& name, const std::string& comment, LaunchSpec launch);
   // Sets the occupancy that ptxas aims at. Without it, ptxas may spill in order to fit more blocks.
@@ -115,7 +130,7 @@ class KernelText {
   struct Scope {
     std::map<std::string, std::string> atoms;  // Variables by name, and divisions by key.
     std::map<ValueId, std::string> values;
-    std::map<ValueId, std::pair<std::string, Index>> staged;
+    std::map<ValueId, std::pair<std::string, Index>> staged, rebased;
   };
   struct Parameter {
     int order = 0;
@@ -126,12 +141,15 @@ class KernelText {
   std::string AtomText(const Atom& atom);
   std::string LoadText(ValueId load);
   std::string OperationText(const Value& value);
+  [[nodiscard]] bool IsContractible(ValueId product) const;
+  std::string FmaText(ValueId product, const std::string& addend);
   std::string EmitBranch(const Value& branch);
   std::string EmitWindow(const Value& window);
   std::string Assign(ValueId id, const std::string& text);
 
   Program* program_;
   const Group* group_;
+  TrafficCounter traffic_;
   Identifiers names_;
   Identifiers shared_names_;  // The names that every function of the kernel starts with.
   std::set<std::string> locals_;
@@ -139,6 +157,7 @@ class KernelText {
   std::vector<size_t> uses_;
   std::vector<Scope> scopes_ = {{}};
   std::vector<Parameter> parameters_;
+  std::map<std::string, int64_t> fixed_sizes_;  // The key is a parameter's name.
   std::string index_type_ = "@i@";
   bool wide_indices_ = false;
   std::string launch_bounds_ = "kThreads";

@@ -255,6 +255,7 @@ void WriteMatmulKernel(Program& program, const Group& group, Choices& choices) {
   text.Line("// The padding avoids bank conflicts.");
   if (schedule.tensor_cores) {
     program.Include("warpsmith/mma.cuh");
+    text.traffic().UseTensorCores();
     text.Line(fmt::format(
         "__shared__ __align__(16) {} a_tile[kTileM][kTileK + 8], b_tile[kTileN][kTileK + 8];",
         TypeName(dtype)));

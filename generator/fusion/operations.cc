@@ -26,6 +26,7 @@ constexpr Operation Function(std::string_view name, int arity, std::string_view 
 // Maximum and minimum propagate NaN, as PyTorch's do.
 constexpr std::array kOperations = {
     Arithmetic("cast", 1, "{0}"),
+    Arithmetic("copy", 1, "{0}"),  // Its result always gets a buffer and a kernel of its own.
     Arithmetic("add", 2, "{0} + {1}"),
     Arithmetic("sub", 2, "{0} - {1}"),
     Arithmetic("mul", 2, "{0} * {1}"),

@@ -1,11 +1,12 @@
 #include "generator/fusion/passes.h"
 
 #include <algorithm>
-#include <numeric>
 #include <string>
 #include <utility>
 
 #include "common/model/plan.h"
+#include "generator/fusion/column_sums.h"
+#include "generator/fusion/direct_products.h"
 #include "generator/fusion/operations.h"
 
 namespace warpsmith::fusion {
@@ -14,20 +15,8 @@ namespace {
 // A thread reduces at most about this many elements, whatever the number of results.
 constexpr int64_t kLongestChain = 8192;
 constexpr int64_t kMaxParts = 1024;
-
-std::vector<size_t> TrailingAxes(size_t rank, size_t count) {
-  std::vector<size_t> axes(count);
-  std::iota(axes.begin(), axes.end(), rank - count);
-  return axes;
-}
-
-NodeId SumOfProducts(Graph& graph, NodeId a, NodeId b, size_t reduced) {
-  const Dtype dtype = graph[a].dtype;
-  const NodeId product = graph.Pointwise(
-      "mul", {graph.Cast(a, ComputeType(dtype)), graph.Cast(b, ComputeType(dtype))});
-  return graph.Cast(graph.Reduce("sum", product, TrailingAxes(graph[a].shape.size(), reduced)),
-                    dtype);
-}
+// Up to this many multiplications, a call of a CPU's library costs more than its kernels save.
+constexpr int64_t kSmallHostProduct = int64_t{1} << 22;
 
 NodeId AddBias(Graph& graph, NodeId result, const Node& original) {
   if (original.operands.size() < 3) return result;
@@ -78,19 +67,6 @@ NodeId LibraryMatmul(Graph& graph, const Node& original, bool with_bias) {
   return with_bias ? result : AddBias(graph, result, original);
 }
 
-NodeId MatmulAsReduction(Graph& graph, const Node& product) {
-  Shape shape = product.shape;
-  shape.push_back(graph[product.operands[0]].shape.back());
-  const std::vector<Index> axes = Axes(shape);
-  const size_t m = shape.size() - 3;
-  std::vector<Index> in_a(axes.begin(), axes.begin() + static_cast<std::ptrdiff_t>(m));
-  std::vector<Index> in_b = in_a;
-  in_a.insert(in_a.end(), {axes[m], axes[m + 2]});
-  in_b.insert(in_b.end(), {axes[m + 2], axes[m + 1]});
-  const NodeId a = graph.View(product.operands[0], shape, in_a);
-  return SumOfProducts(graph, a, graph.View(product.operands[1], shape, in_b), 1);
-}
-
 // Returns the number of parts of a reduction of `length` elements that `threads` would share.
 int64_t PickParts(const std::string& scope, int64_t length, int64_t threads, int64_t chain,
                   const Target& target, Choices& choices) {
@@ -129,10 +105,22 @@ NodeId ChooseMatmul(Graph& graph, const Node& product, bool has_epilogue, const 
   if (floating) methods.emplace_back("tiles");
   // Without tiles, a GPU reads both operands once per result.
   if (!floating || std::min(m, n) <= 16 || target.is_host()) methods.emplace_back("reduction");
-  const std::string method = choices.Pick(scope + ".method", methods,
-                                          vector ? "reduction" : (library ? "library" : "tiles"));
+  std::string heuristic = vector ? "reduction" : (library ? "library" : "tiles");
+  if (target.is_host()) {
+    const bool is_view = graph[product.operands[1]].kind == Node::Kind::kView;
+    if (is_view) methods.emplace_back("packed");
+    // A copy of the right operand pays if it serves many rows, or avoids many short dot products.
+    constexpr int64_t kManyRows = 32;
+    if (!vector && (!library || target.Typical(Product(product.shape)) * k <= kSmallHostProduct))
+      heuristic = is_view && (m >= kManyRows || k < kManyRows) ? "packed" : "reduction";
+  }
+  const std::string method = choices.Pick(scope + ".method", methods, heuristic);
   if (method == "library") return LibraryMatmul(graph, product, !has_epilogue);
-  if (method == "reduction") return AddBias(graph, MatmulAsReduction(graph, product), product);
+  if (method != "tiles") {
+    Node direct = product;
+    if (method == "packed") direct.operands[1] = graph.Pointwise("copy", {product.operands[1]});
+    return AddBias(graph, MatmulAsReduction(graph, direct), product);
+  }
   Node tiled = product;
   tiled.operands.resize(2);
   constexpr int64_t kResultsPerThread = 16;
@@ -142,50 +130,9 @@ NodeId ChooseMatmul(Graph& graph, const Node& product, bool has_epilogue, const 
                  product);
 }
 
-// Sums over a group's input channels and the taps, for every output element.
-NodeId ConvolutionAsReduction(Graph& graph, const Node& convolution) {
-  const Shape input = graph[convolution.operands[0]].shape;
-  const Shape weight = graph[convolution.operands[1]].shape;
-  const Convolution& by = convolution.convolution;
-  const bool transposed = IsTransposed(convolution.op);
-  const size_t rank = input.size();
-  const Index groups = convolution.indices.empty() ? by.groups : convolution.indices[0];
-  const Index inputs_per_group = transposed ? input[1] / groups : weight[1];
-  const Index outputs_per_group = transposed ? weight[1] : weight[0] / groups;
-  Shape shape = convolution.shape;
-  shape.push_back(AsSize(inputs_per_group));
-  shape.insert(shape.end(), weight.begin() + 2, weight.end());
-  const std::vector<Index> axes = Axes(shape);
-  // A depthwise convolution's `groups` may be a dimension, so its shapes tell it apart.
-  const bool depthwise = !transposed && weight[1] == 1 && weight[0] == input[1];
-  const Index group = depthwise ? axes[1] : (by.groups == 1 ? 0 : axes[1] / outputs_per_group);
-  const Index channel = group * inputs_per_group + axes[rank];
-  std::vector<Index> in_input = {axes[0], channel};
-  std::vector<Index> in_weight = {axes[1], axes[rank]};
-  if (transposed) in_weight = {channel, by.groups == 1 ? axes[1] : axes[1] % outputs_per_group};
-  std::vector<Index> inside;
-  for (size_t i = 0; i + 2 < rank; ++i) {
-    const Index& tap = axes[rank + 1 + i];
-    in_weight.push_back(tap);
-    Index at = axes[2 + i] * by.stride[i] + tap * by.dilation[i] - by.padding[i];
-    if (transposed) {
-      const Index spread = axes[2 + i] + by.padding[i] - tap * by.dilation[i];
-      at = spread / by.stride[i];
-      inside.insert(inside.end(), {spread, 0 - spread % by.stride[i], input[2 + i] - 1 - at});
-    } else if (by.padding[i] > 0) {
-      inside.insert(inside.end(), {at, input[2 + i] - 1 - at});
-    }
-    in_input.push_back(at);
-  }
-  const NodeId window = graph.View(convolution.operands[0], shape, in_input);
-  const NodeId padded = graph.Branch(inside, window, graph.Constant(0, convolution.dtype, shape));
-  return SumOfProducts(graph, padded, graph.View(convolution.operands[1], shape, in_weight),
-                       rank - 1);
-}
-
 NodeId ChooseConvolution(Graph& graph, const Node& convolution, bool has_epilogue,
                          const Target& target, Choices& choices) {
-  constexpr int64_t kMostDirectTaps = 256;
+  const int64_t most_direct_taps = target.is_host() ? 2048 : 256;
   const Shape& weight = graph[convolution.operands[1]].shape;
   const int64_t taps =
       target.Typical(Product(weight)) / std::max<int64_t>(1, target.Typical(convolution.shape[1]));
@@ -193,15 +140,41 @@ NodeId ChooseConvolution(Graph& graph, const Node& convolution, bool has_epilogu
   std::vector<std::string> methods;
   if (target.task().ops == LibraryUse::kAllowed && IsFloating(convolution.dtype))
     methods.emplace_back("library");
-  if (methods.empty() || taps <= kMostDirectTaps) methods.emplace_back("reduction");
-  const std::string method = choices.Pick(choices.NextScope("convolution") + ".method", methods,
-                                          depthwise && !target.is_host() ? "reduction" : "library");
-  if (method == "reduction")
-    return AddBias(graph, ConvolutionAsReduction(graph, convolution), convolution);
+  if (methods.empty() || taps <= most_direct_taps) methods.emplace_back("reduction");
+  const Shape& multiplied =
+      IsTransposed(convolution.op) ? graph[convolution.operands[0]].shape : convolution.shape;
+  const bool small = target.Typical(Product(multiplied) * Product(std::span(weight).subspan(1))) <=
+                     kSmallHostProduct;
+  const bool direct = target.is_host() ? small : depthwise;
+  if (choices.Pick(choices.NextScope("convolution") + ".method", methods,
+                   direct ? "reduction" : "library") == "reduction")
+    return AddBias(graph, ConvolutionAsReduction(graph, convolution, target.is_host()),
+                   convolution);
   if (!has_epilogue) return graph.Add(convolution);
   Node step = convolution;
   step.operands.resize(2);
   return AddBias(graph, graph.Add(std::move(step)), convolution);
+}
+
+std::optional<NodeId> SplitReduction(Graph& graph, const Node& node, const Target& target,
+                                     Choices& choices) {
+  constexpr int64_t kThreadsPerRow = 512;
+  constexpr int64_t kShortestRow = 256;
+  if (node.name.starts_with("arg") || graph[node.operands[0]].parts > 1) return std::nullopt;
+  const int64_t length = target.Typical(Product(ReducedShape(graph, node)));
+  if (length < kShortestRow) return std::nullopt;
+  // Threads share a row only where its elements are adjacent.
+  const bool shared =
+      !target.is_host() && node.axes.back() + 1 == graph[node.operands[0]].shape.size();
+  // A row per multiprocessor keeps the device busy, and a whole row can be fused with its users.
+  if (shared && target.Typical(Product(node.shape)) >= target.device().sm_count)
+    return std::nullopt;
+  const int64_t threads = shared ? kThreadsPerRow : 1;
+  const int64_t parts =
+      PickParts(choices.NextScope("reduce"), length / threads,
+                target.Typical(Product(node.shape)) * threads, length / threads, target, choices);
+  if (parts == 1) return std::nullopt;
+  return FinishParts(graph, node, parts, node.name);
 }
 
 // Returns whether a kernel reads the node anyway, and can add its bias for free.
@@ -256,26 +229,13 @@ Graph ChooseProductMethods(const Graph& graph, const Target& target, Choices& ch
 }
 
 Graph SplitReductions(const Graph& graph, const Target& target, Choices& choices) {
-  constexpr int64_t kThreadsPerRow = 512;
-  constexpr int64_t kShortestRow = 256;
-  return Transform(graph, [&](Graph& into, const Node& node, NodeId) -> std::optional<NodeId> {
-    if (node.kind != Node::Kind::kReduce || node.name.starts_with("arg") ||
-        into[node.operands[0]].parts > 1)
-      return std::nullopt;
-    const int64_t length = target.Typical(Product(ReducedShape(into, node)));
-    if (length < kShortestRow) return std::nullopt;
-    // Threads share a row only where its elements are adjacent.
-    const bool shared =
-        !target.is_host() && node.axes.back() + 1 == into[node.operands[0]].shape.size();
-    // A row per multiprocessor keeps the device busy, and a whole row can be fused with its users.
-    if (shared && target.Typical(Product(node.shape)) >= target.device().sm_count)
-      return std::nullopt;
-    const int64_t threads = shared ? kThreadsPerRow : 1;
-    const int64_t parts =
-        PickParts(choices.NextScope("reduce"), length / threads,
-                  target.Typical(Product(node.shape)) * threads, length / threads, target, choices);
-    if (parts == 1) return std::nullopt;
-    return FinishParts(into, node, parts, node.name);
+  return Transform(graph, [&](Graph& into, const Node& node, NodeId id) -> std::optional<NodeId> {
+    if (node.kind != Node::Kind::kReduce) return std::nullopt;
+    const auto sums = ChooseColumnSums(graph, id, into, node.operands[0], target, choices);
+    if (!sums) return SplitReduction(into, node, target, choices);
+    const NodeId whole = into.Reduce("sum", *sums, {0});
+    const NodeId total = SplitReduction(into, Node(into[whole]), target, choices).value_or(whole);
+    return into.Cast(into.Reshape(total, node.shape), node.dtype);
   });
 }
 

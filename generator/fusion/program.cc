@@ -28,7 +28,8 @@ constexpr std::string_view kReservedWords =
     " blockDim blockIdx gridDim threadIdx warpSize vec min max ceil_div fabs fmod floor ceil trunc "
     "rint"
     " sqrt rsqrt exp expm1 log log1p pow tanh erf sin cos std linux unix NAN INFINITY NULL"
-    " fmin fminf to_float from_float fast_erf fast_exp fast_expm1 fast_log1p fast_tanh"
+    " fma fmaf memcpy fmin fminf to_float from_float fast_erf fast_exp fast_expm1 fast_log1p "
+    "fast_tanh"
     " sm_count warp_size max_shared ";
 
 std::string Quoted(const std::vector<std::string>& texts) {
@@ -70,8 +71,8 @@ std::string Identifiers::Fresh(const std::string& wanted) {
   }
 }
 
-Program::Program(const Fused& fused, const Target& target, bool fast_math)
-    : fused_(&fused), target_(&target), fast_math_(fast_math) {
+Program::Program(const Fused& fused, const Target& target, MathOptions math)
+    : fused_(&fused), target_(&target), math_(math) {
   const Task& task = target.task();
   for (const InputSpec& input : task.inputs) names_.Reserve(input.name);
   for (const OutputSpec& output : task.outputs) names_.Reserve(output.name);
@@ -136,13 +137,15 @@ std::string Program::SizeName(const Atom& size) {
   return sizes_[size.key] = plan_.let.back().name;
 }
 
-void Program::AddKernel(LaunchSpec launch, const std::string& text) {
+void Program::AddKernel(LaunchSpec launch, const std::string& text, Traffic traffic) {
+  traffic_.push_back(std::move(traffic));
   plan_.launches.push_back(std::move(launch));
   kernels_ += (kernels_.empty() ? "" : "\n") + text;
 }
 
 void Program::AddLibraryStep(NodeId id) {
   const Node& node = graph()[id];
+  traffic_.push_back(LibraryTraffic(graph(), id, target()));
   LaunchSpec step{.op = node.op, .out = BufferName(id)};
   for (const NodeId operand : node.operands) step.args.push_back(BufferName(operand));
   for (const auto& [name, text] : node.settings) step.settings[name] = {text};

@@ -10,6 +10,7 @@
 #include "common/base/result.h"
 #include "generator/fusion/groups.h"
 #include "generator/fusion/target.h"
+#include "generator/fusion/traffic.h"
 #include "schema/plan.h"
 
 namespace warpsmith::fusion {
@@ -25,15 +26,22 @@ class Identifiers {
   std::set<std::string> taken_;
 };
 
+// The ways in which a candidate may round differently than PyTorch does.
+struct MathOptions {
+  bool fast = false;  // It uses the approximate functions.
+  bool fma = false;   // It contracts products and sums itself, which NVRTC does anyway.
+};
+
 class Program {
  public:
   // Gives each stored node an output or a temp. A temp is reused after its last reader. Both
   // arguments outlive the program.
-  Program(const Fused& fused, const Target& target, bool fast_math);
+  Program(const Fused& fused, const Target& target, MathOptions math);
 
   [[nodiscard]] const Graph& graph() const { return fused_->graph; }
   [[nodiscard]] const Target& target() const { return *target_; }
-  [[nodiscard]] bool fast_math() const { return fast_math_; }
+  [[nodiscard]] bool fast_math() const { return math_.fast; }
+  [[nodiscard]] bool writes_fma() const { return math_.fma; }
   [[nodiscard]] const std::string& BufferName(NodeId id) const { return buffers_.at(id); }
 
   // Returns a size as an expression of the plan. Derived sizes become `let` names.
@@ -43,8 +51,9 @@ class Program {
   std::string KernelName(const std::string& wanted) { return kernel_names_.Fresh(wanted); }
 
   void Include(const std::string& header) { headers_.insert(header); }
-  void AddKernel(LaunchSpec launch, const std::string& text);
+  void AddKernel(LaunchSpec launch, const std::string& text, Traffic traffic);
   void AddLibraryStep(NodeId id);
+  [[nodiscard]] const std::vector<Traffic>& traffic() const { return traffic_; }
 
   // Returns the candidate. kInvalidInput names the limit of the launch plan that it exceeds.
   [[nodiscard]] Result<std::string> Finish() const;
@@ -55,7 +64,7 @@ class Program {
 
   const Fused* fused_;
   const Target* target_;
-  bool fast_math_;
+  MathOptions math_;
   Identifiers names_;
   Identifiers kernel_names_;
   std::map<NodeId, std::string> buffers_;
@@ -64,6 +73,7 @@ class Program {
   std::set<std::string> headers_;
   Plan plan_;
   std::string kernels_;
+  std::vector<Traffic> traffic_;
 };
 
 }  // namespace warpsmith::fusion

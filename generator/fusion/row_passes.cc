@@ -41,6 +41,7 @@ std::vector<ValueId> RowPass::Roots(const Values& values) const {
   roots.reserve(reductions.size() + stores.size());
   for (const ValueId id : reductions) roots.push_back(values[id].operands[0]);
   for (const Store& store : stores) roots.push_back(store.value);
+  for (const Store& sum : column_sums) roots.push_back(sum.value);
   return roots;
 }
 
@@ -67,8 +68,11 @@ std::vector<RowPass> RowPasses(const Group& group, bool online_softmax) {
     else
       pass.reductions.push_back(id);
   }
-  for (const Store& store : group.stores)
-    if (store.loop != 0) passes[{deepest + 1, LoopName(store.loop), false}].stores.push_back(store);
+  for (const Store& store : group.stores) {
+    if (store.loop == 0) continue;
+    RowPass& pass = passes[{deepest + 1, LoopName(store.loop), false}];
+    (store.sums_rows ? pass.column_sums : pass.stores).push_back(store);
+  }
   std::vector<RowPass> ordered;
   for (auto& [key, pass] : passes) {
     std::tie(std::ignore, pass.variable, pass.partial) = key;

@@ -18,6 +18,7 @@ struct RowPass {
   // growing, by the id of that maximum, which is among `reductions`.
   std::map<ValueId, ValueId> rescaled_sums;
   std::vector<Store> stores;
+  std::vector<Store> column_sums;
 
   // Returns the most iterations that a block has in a timed case.
   [[nodiscard]] int64_t Length(const Group& group, const Target& target) const;

@@ -6,13 +6,13 @@
 
 namespace warpsmith::fusion {
 
-void RowThreads::Declare(KernelText& text, const Index& count) const {
+void RowThreads::Declare(KernelText& text, const Index& count, const std::string& name) const {
   text.Constant("kThreads", per_row * rows);
   text.Constant("kThreadsPerRow", per_row);
   const std::string& index = text.index_type();
   text.Cover(count + rows);
   if (rows == 1) {
-    text.Line(fmt::format("const {} row = blockIdx.x;", index));
+    text.Line(fmt::format("const {} {} = blockIdx.x;", index, name));
     text.Line("const int lane = threadIdx.x;");
     return;
   }
@@ -20,14 +20,14 @@ void RowThreads::Declare(KernelText& text, const Index& count) const {
       "{}(blockIdx.x) * (kThreads / kThreadsPerRow) + threadIdx.x / kThreadsPerRow", index);
   text.Line("const int lane = threadIdx.x % kThreadsPerRow;");
   if (!masked()) {
-    text.Line(fmt::format("const {} row = {};", index, row));
-    text.Line(fmt::format("if (row >= {}) return;", text.IndexText(count)));
+    text.Line(fmt::format("const {} {} = {};", index, name, row));
+    text.Line(fmt::format("if ({} >= {}) return;", name, text.IndexText(count)));
     return;
   }
   text.Line("// Threads beyond the last row stay for their warp's shuffles.");
-  text.Line(fmt::format("{} row = {};", index, row));
-  text.Line(fmt::format("const bool active = row < {};", text.IndexText(count)));
-  text.Line("if (!active) row = 0;");
+  text.Line(fmt::format("{} {} = {};", index, name, row));
+  text.Line(fmt::format("const bool active = {} < {};", name, text.IndexText(count)));
+  text.Line(fmt::format("if (!active) {} = 0;", name));
 }
 
 LaunchSpec RowThreads::Launch(Program& program, const Index& count) const {
@@ -53,11 +53,16 @@ RowThreads PickRowThreads(const Target& target, const std::string& scope,
   return threads;
 }
 
+bool PickConstantSizes(const KernelText& text, const std::string& scope, Choices& choices) {
+  return text.HasFixedSizes() && !text.program().target().is_host() &&
+         choices.PickFlag(scope + ".constant_sizes", true);
+}
+
 void CallEither(KernelText& text, const std::string& condition, const std::string& first,
-                const std::string& second) {
-  if (condition.empty()) return text.Line(first);
+                const std::string& second, bool specialize) {
+  if (condition.empty()) return text.Call(first, specialize);
   text.Open(fmt::format("if ({})", condition));
-  text.Line(first);
+  text.Call(first, specialize);
   text.Else();
   text.Line(second);
   text.Close();

@@ -20,8 +20,9 @@ struct RowThreads {
   // Returns whether a warp holds several rows. The kernel then has the flag `active`, which is
   // false in the threads beyond the last row.
   [[nodiscard]] bool masked() const { return per_row > 1 && per_row < kWarpSize; }
-  // Emits the constants kThreads and kThreadsPerRow, and the variables `row` and `lane`.
-  void Declare(KernelText& text, const Index& count) const;
+  // Emits the constants kThreads and kThreadsPerRow, and the variables `lane` and `name`, which is
+  // the thread's row.
+  void Declare(KernelText& text, const Index& count, const std::string& name = "row") const;
   [[nodiscard]] LaunchSpec Launch(Program& program, const Index& count) const;
 };
 
@@ -29,8 +30,14 @@ struct RowThreads {
 RowThreads PickRowThreads(const Target& target, const std::string& scope,
                           std::vector<int64_t> per_row, int64_t heuristic, Choices& choices);
 
+// Picks whether the kernel's first function gets the sizes that the task fixes as constants. That
+// turns divisions into multiplications and removes the bounds checks between a row's loads.
+[[nodiscard]] bool PickConstantSizes(const KernelText& text, const std::string& scope,
+                                     Choices& choices);
+
 // Emits the first statement under the condition and the second otherwise. An empty condition holds.
+// `specialize` is that of KernelText::Call.
 void CallEither(KernelText& text, const std::string& condition, const std::string& first,
-                const std::string& second);
+                const std::string& second, bool specialize = false);
 
 }  // namespace warpsmith::fusion

@@ -86,6 +86,7 @@ void WriteParallelScan(KernelText& text, const Group& group, const Scan& scan, V
   });
   text.Close();
   WriteThreadScan(text, scan, threads);
+  text.traffic().BeginPass();
   text.Open(fmt::format("if (col < {})", length));
   vector.Begin("col", "col");
   vector.ForEach({}, group.stores,

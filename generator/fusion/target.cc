@@ -34,6 +34,17 @@ int64_t Target::LargestTimed(const Index& size) const {
   return largest;
 }
 
+int64_t Target::SmallestTimed(const Index& size) const {
+  int64_t smallest = Typical(size);
+  for (const Dims& values : timed_) smallest = std::min(smallest, size.Evaluate(values));
+  return smallest;
+}
+
+std::optional<int64_t> Target::FixedValue(const Index& size) const {
+  if (SmallestTimed(size) != LargestTimed(size)) return std::nullopt;
+  return Typical(size);
+}
+
 bool Target::IsMultiple(const Index& size, int64_t factor) const {
   return std::ranges::all_of(
       timed_, [&](const Dims& values) { return size.Evaluate(values) % factor == 0; });

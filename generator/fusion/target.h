@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "common/model/task.h"
@@ -32,6 +33,9 @@ class Target {
   [[nodiscard]] int64_t Typical(const Index& size) const;
   // Returns the largest value of a size in the train and holdout cases.
   [[nodiscard]] int64_t LargestTimed(const Index& size) const;
+  [[nodiscard]] int64_t SmallestTimed(const Index& size) const;
+  // Returns the value of a size if it is the same in all train and holdout cases.
+  [[nodiscard]] std::optional<int64_t> FixedValue(const Index& size) const;
   // Returns whether a size is a multiple of `factor` in every train and holdout case.
   [[nodiscard]] bool IsMultiple(const Index& size, int64_t factor) const;
   // Returns the number of threads that keep the device busy.

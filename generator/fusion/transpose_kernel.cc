@@ -94,6 +94,52 @@ std::optional<int64_t> PickTileWidth(const Program& program, const Transposition
   return width > 1 ? std::optional(width) : std::nullopt;
 }
 
+// A single thread needs no staging, because a CPU's cache holds the tile.
+void WriteDirectTile(KernelText& text, const Group& group) {
+  for (const char* side : {"across", "along"}) {
+    text.Open(
+        fmt::format("for ({0} {1} = first_{1}; {1} < std::min<{0}>(first_{1} + kTile, {2}); ++{1})",
+                    text.index_type(), side, text.IndexText(group.extents.at(side))));
+    text.Bind(side, side);
+  }
+  VectorText(text, group, std::nullopt).ForEach({}, group.stores, nullptr);
+  text.Close();
+  text.Close();
+}
+
+void WriteStagedTile(KernelText& text, const Transposition& found, std::optional<int64_t> width) {
+  const Group& group = found.group;
+  std::vector<std::string> tiles;
+  text.Line("// The padding spreads a tile's column over all banks.");
+  for (const ValueId load : found.loads) {
+    const NodeId node = group.values[load].node;
+    const Dtype dtype = text.program().graph()[node].dtype;
+    tiles.push_back(text.Fresh(text.Buffer(node) + "_tile"));
+    text.Line(fmt::format("__shared__ {} {}[kTile][kTile + {}];", TypeName(dtype), tiles.back(),
+                          std::max<size_t>(1, 4 / SizeOf(dtype))));
+  }
+  const std::string column = width ? "tile_col + e" : "tile_col";
+  std::string inside = OpenTile(text, group, "along", "across", width.has_value());
+  VectorText(text, group, width).ForEachInTile("across", inside, found.loads, {}, [&] {
+    for (size_t i = 0; i < tiles.size(); ++i) {
+      const Value& load = group.values[found.loads[i]];
+      text.traffic().Count(found.loads[i]);
+      const std::string element =
+          width ? text.Stored(load.node, text.Expression(found.loads[i]))
+                : fmt::format("{}[{}]", text.Buffer(load.node), text.IndexText(load.indices[0]));
+      text.Line(fmt::format("{}[tile_row][{}] = {};", tiles[i], column, element));
+    }
+  });
+  text.Close();
+  text.Line("__syncthreads();");
+  inside = OpenTile(text, group, "across", "along", width.has_value());
+  for (size_t i = 0; i < tiles.size(); ++i)
+    text.Define(found.loads[i], text.Loaded(group.values[found.loads[i]].node,
+                                            fmt::format("{}[{}][tile_row]", tiles[i], column)));
+  VectorText(text, group, width).ForEachInTile("along", inside, {}, group.stores, nullptr);
+  text.Close();
+}
+
 }  // namespace
 
 bool WriteTransposeKernel(Program& program, const Group& original, Choices& choices) {
@@ -133,34 +179,10 @@ bool WriteTransposeKernel(Program& program, const Group& original, Choices& choi
                         index));
   if (group.extents.at("batch") != 1)
     text.Declare("batch", "blockIdx.x / tiles_along / tiles_across");
-  std::vector<std::string> tiles;
-  text.Line("// The padding spreads a tile's column over all banks.");
-  for (const ValueId load : found->loads) {
-    const NodeId node = group.values[load].node;
-    const Dtype dtype = program.graph()[node].dtype;
-    tiles.push_back(text.Fresh(text.Buffer(node) + "_tile"));
-    text.Line(fmt::format("__shared__ {} {}[kTile][kTile + {}];", TypeName(dtype), tiles.back(),
-                          std::max<size_t>(1, 4 / SizeOf(dtype))));
-  }
-  const std::string column = width ? "tile_col + e" : "tile_col";
-  std::string inside = OpenTile(text, group, "along", "across", width.has_value());
-  VectorText(text, group, width).ForEachInTile("across", inside, found->loads, {}, [&] {
-    for (size_t i = 0; i < tiles.size(); ++i) {
-      const Value& load = group.values[found->loads[i]];
-      const std::string element =
-          width ? text.Stored(load.node, text.Expression(found->loads[i]))
-                : fmt::format("{}[{}]", text.Buffer(load.node), text.IndexText(load.indices[0]));
-      text.Line(fmt::format("{}[tile_row][{}] = {};", tiles[i], column, element));
-    }
-  });
-  text.Close();
-  if (threads > 1) text.Line("__syncthreads();");
-  inside = OpenTile(text, group, "across", "along", width.has_value());
-  for (size_t i = 0; i < tiles.size(); ++i)
-    text.Define(found->loads[i], text.Loaded(group.values[found->loads[i]].node,
-                                             fmt::format("{}[{}][tile_row]", tiles[i], column)));
-  VectorText(text, group, width).ForEachInTile("along", inside, {}, group.stores, nullptr);
-  text.Close();
+  if (threads == 1)
+    WriteDirectTile(text, group);
+  else
+    WriteStagedTile(text, *found, width);
   const std::string across = program.SizeText(group.extents.at("across"));
   const std::string along = program.SizeText(group.extents.at("along"));
   text.EndKernel(

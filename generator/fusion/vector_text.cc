@@ -164,13 +164,23 @@ void VectorText::Begin(const std::string& variable, const std::string& first, bo
   }
   if (!width_)
     text_->Bind(variable_, first_);
-  else if (!tails)
+  else if (!tails && cover_ == RowCover::kExact)
     multiples_.emplace(extent.key(), extent);
+}
+
+void VectorText::BeginAt(const std::string& variable, const std::string& first) {
+  variable_ = variable;
+  first_ = first;
 }
 
 std::optional<std::vector<Index>> VectorText::Alignment(const Index& offset) const {
   if (!width_ || !IsContiguous(text_->values(), offset, variable_)) return std::nullopt;
   std::vector<Index> strides;
+  if (cover_ == RowCover::kMasked &&
+      offset !=
+          group_->Variable("row") * group_->extents.at(variable_) + group_->Variable(variable_))
+    return std::nullopt;
+  if (cover_ != RowCover::kExact) return strides;
   for (Index::Term term : offset.terms()) {
     if (Index::FromTerms({term}).Uses(variable_)) continue;
     std::erase_if(term.factors, [](const AtomPtr& factor) { return !factor->variables.empty(); });
@@ -225,13 +235,20 @@ std::vector<ValueId> VectorText::VectorLoads(std::span<const ValueId> roots) {
 
 void VectorText::EmitLoad(ValueId load, const std::string& target) {
   const Value& value = text_->values()[load];
+  text_->traffic().Count(load);
   const bool once =
       value.variables.size() >= text_->values()[group_->Roots().front()].variables.size();
-  const std::string call = fmt::format("{}<kVec>({})", streaming_ && once ? "load_cs" : "load_vec",
-                                       Address(value.node, value.indices[0]));
+  const std::string address = Address(value.node, value.indices[0]);
   const std::string name =
       target.empty() ? text_->Fresh(text_->Buffer(value.node) + "_vec") : target;
-  text_->Line(fmt::format("{}{} = {};", target.empty() ? "const auto " : "", name, call));
+  if (cover_ == RowCover::kOverlapping) {
+    const Dtype dtype = text_->program().graph()[value.node].dtype;
+    if (target.empty()) text_->Line(fmt::format("vec<{}, kVec> {};", TypeName(dtype), name));
+    text_->Line(fmt::format("memcpy(&{0}, {1}, sizeof({0}));", name, address));
+  } else {
+    text_->Line(fmt::format("{}{} = {}<kVec>({});", target.empty() ? "const auto " : "", name,
+                            streaming_ && once ? "load_cs" : "load_vec", address));
+  }
   Reuse(load, name);
 }
 
@@ -284,6 +301,7 @@ void VectorText::EmitUniformBranch(ValueId id) {
   std::vector<Index> boundaries;
   for (const Index& condition : branch.indices) {
     if (!condition.Uses(variable_)) continue;
+    if (cover_ != RowCover::kExact) return;
     // The condition changes between two vectors if its boundary is a multiple of the width.
     auto sizes = Alignment(condition);
     if (!sizes) sizes = Alignment(0 - condition - 1);
@@ -312,7 +330,9 @@ void VectorText::EmitUniformBranch(ValueId id) {
 void VectorText::Prepare(std::span<const ValueId> roots) {
   text_->Hoist(roots);
   for (const ValueId load : VectorLoads(roots)) EmitLoad(load);
-  if (width_.value_or(1) == 1 || !text_->program().target().unrolls_on_request()) return;
+  if (width_.value_or(1) == 1 || cover_ != RowCover::kExact ||
+      !text_->program().target().unrolls_on_request())
+    return;
   const Values& values = text_->values();
   for (const ValueId id : text_->Unconditional(roots)) {
     if (values[id].kind != Value::Kind::kWindow) continue;
@@ -341,6 +361,8 @@ void VectorText::ForEach(std::span<const ValueId> roots, std::span<const Store> 
     }
     text_->Line("#pragma unroll");
     text_->Open("for (int e = 0; e < kVec; ++e)");
+    if (cover_ == RowCover::kMasked)
+      text_->Line(fmt::format("if (!({})) continue;", IsInsideText()));
     text_->Bind(variable_, first_ + " + e");
   }
   if (body) body();
@@ -357,9 +379,30 @@ void VectorText::ForEach(std::span<const ValueId> roots, std::span<const Store> 
   if (!width_) return;
   text_->Close();
   for (size_t i = 0; i < stores.size(); ++i)
-    if (!vectors[i].empty())
-      text_->Line(fmt::format("{}({}, {});", streaming_ ? "store_cs" : "store_vec",
-                              Address(stores[i].node, stores[i].offset), vectors[i]));
+    if (!vectors[i].empty()) EmitStore(stores[i], vectors[i]);
+}
+
+std::string VectorText::IsInsideText() {
+  return fmt::format("{0} + e >= 0 && {0} + e < {1}", first_,
+                     text_->IndexText(group_->extents.at(variable_)));
+}
+
+void VectorText::EmitStore(const Store& store, const std::string& source) {
+  const std::string address = Address(store.node, store.offset);
+  if (cover_ == RowCover::kOverlapping)
+    return text_->Line(fmt::format("memcpy({0}, &{1}, sizeof({1}));", address, source));
+  const std::string whole =
+      fmt::format("{}({}, {});", streaming_ ? "store_cs" : "store_vec", address, source);
+  if (cover_ == RowCover::kExact) return text_->Line(whole);
+  text_->Open(fmt::format("if ({0} >= 0 && {0} + kVec <= {1})", first_,
+                          text_->IndexText(group_->extents.at(variable_))));
+  text_->Line(whole);
+  text_->Else();
+  text_->Line("#pragma unroll");
+  text_->Open("for (int e = 0; e < kVec; ++e)");
+  text_->Line(fmt::format("if ({}) ({})[e] = {}[e];", IsInsideText(), address, source));
+  text_->Close();
+  text_->Close();
 }
 
 void VectorText::ForEachInTile(const std::string& variable, const std::string& inside,

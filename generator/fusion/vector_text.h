@@ -33,18 +33,32 @@ std::vector<int64_t> VectorWidths(const Target& target, const Index& extent, boo
 // Returns the width that moves at least 16 bytes of each of the group's largest tensors at once.
 int64_t NaturalWidth(const Program& program, const Group& group);
 
+// The ways in which vectors cover a row.
+enum class RowCover : uint8_t {
+  kExact,  // The row starts at an aligned address, and its length is a multiple of the width.
+  // The vectors need no alignment, which suits a CPU. The last one overlaps the one before it.
+  kOverlapping,
+  // The vectors are aligned, and the first and the last one reach into the neighboring rows. Only
+  // accesses at row * length + col move as vectors.
+  kMasked,
+};
+
 class VectorText {
  public:
   // Without a width, the statements handle one position and have no loop over elements. The
   // arguments outlive this.
-  VectorText(KernelText& text, const Group& group, std::optional<int64_t> width)
-      : text_(&text), group_(&group), width_(width) {}
+  VectorText(KernelText& text, const Group& group, std::optional<int64_t> width,
+             RowCover cover = RowCover::kExact)
+      : text_(&text), group_(&group), width_(width), cover_(cover) {}
 
   [[nodiscard]] bool vectorized() const { return width_.has_value(); }
+  [[nodiscard]] RowCover cover() const { return cover_; }
 
   // Starts a vector at `first`, which is a variable that holds a multiple of the width. Unless
   // `tails` is set, the loop's extent must be a multiple too, which Condition() then checks.
   void Begin(const std::string& variable, const std::string& first, bool tails = false);
+  // Starts a vector at the local variable `first`, along a variable that needs no splitting.
+  void BeginAt(const std::string& variable, const std::string& first);
 
   // Returns the loads among the roots' inputs that can move as vectors.
   std::vector<ValueId> VectorLoads(std::span<const ValueId> roots);
@@ -82,6 +96,9 @@ class VectorText {
   // Returns the offset of the vector's lowest element, and adds its alignment to the condition.
   std::string VectorOffset(const Index& offset);
   std::string Address(NodeId node, const Index& offset);
+  // Returns the condition that element `e` of a masked vector belongs to the row.
+  std::string IsInsideText();
+  void EmitStore(const Store& store, const std::string& source);
   // Loads the aligned vectors that cover a sliding window, whose taps then read registers.
   void StageWindowLoad(const Value& window, ValueId load);
   // Emits a branch once for the whole vector if all its elements take the same side, so that each
@@ -91,6 +108,7 @@ class VectorText {
   KernelText* text_;
   const Group* group_;
   std::optional<int64_t> width_;
+  RowCover cover_;
   bool streaming_ = false;
   std::string variable_;  // The inner variable of the current vector.
   std::string first_;

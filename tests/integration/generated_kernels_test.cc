@@ -79,6 +79,8 @@ void ExpectCorrect(const TestProblem& problem, const std::string& source, double
   for (const Case& listed : problem.task.host_cases) {
     Tensors inputs = RandomInputs(problem.graph, listed.dims, 1);
     TestLane lane;
+    // A coalesced kernel is written for the vector loop, which measurements use.
+    if (source.find("namespace coalesced") != std::string::npos) lane.Vectorized();
     for (const auto& [name, size] : listed.dims) lane.Dim(name, size);
     for (const InputSpec& input : problem.task.inputs) AddInput(lane, input, inputs.at(input.name));
     const auto expected = Interpret(problem.graph, listed.dims, inputs);
@@ -129,6 +131,131 @@ TEST(GeneratedKernels, RandomGraphsWithRandomSchedulesAreCorrect) {
     const TestProblem problem = RandomProblem(seed);
     ExpectCorrect(problem, SourceWith(problem, seed % 3 == 0 ? HostFacts() : SmallGpu(),
                                       RandomChoices(seed)));
+  }
+}
+
+TEST(GeneratedKernels, RandomGraphsWithOddWidthsAreCorrect) {
+  const uint64_t first = Setting("WARPSMITH_GENERATOR_FIRST_SEED", 0);
+  for (uint64_t seed = first; seed < first + Setting("WARPSMITH_GENERATOR_SEEDS", 24) / 3; ++seed) {
+    SCOPED_TRACE(fmt::format("seed {}", seed));
+    const bool host = seed % 4 != 3;
+    const TestProblem problem = ProblemOf(RandomProblem(seed + 2000).graph,
+                                          {{"a", 3}, {"b", host ? 7 : 3}, {"c", host ? 21 : 259}});
+    ExpectCorrect(problem, SourceWith(problem, host ? HostFacts() : SmallGpu(),
+                                      seed % 2 == 0 ? Choices() : RandomChoices(seed)));
+  }
+}
+
+// Returns a convolution with random settings, whose last axis has the length `c`.
+NodeId RandomConvolution(Graph& graph, uint64_t seed) {
+  Random random(seed, 2);
+  const auto draw = [&](int64_t least, int64_t most) {
+    return least + static_cast<int64_t>(random.Below(static_cast<uint64_t>(most - least + 1)));
+  };
+  const bool transposed = seed % 2 == 1;
+  const int64_t spatial = draw(1, 2);
+  Convolution by{.groups = draw(1, 2)};
+  const int64_t inputs = draw(1, 3);
+  const int64_t outputs = draw(1, 5);
+  Shape input = {Index::Dimension("a"), inputs * by.groups};
+  Shape weight = transposed ? Shape{input[1], outputs} : Shape{outputs * by.groups, inputs};
+  Shape result = {input[0], outputs * by.groups};
+  for (int64_t axis = 0; axis < spatial; ++axis) {
+    const int64_t taps = draw(1, 4);
+    by.stride.push_back(draw(1, 3));
+    by.dilation.push_back(random.Chance(0.2) ? 2 : 1);
+    by.padding.push_back(draw(0, taps / 2));
+    by.output_padding.push_back(transposed ? draw(0, by.stride.back() - 1) : 0);
+    input.push_back(axis + 1 == spatial ? Index::Dimension("c") : Index(7));
+    weight.emplace_back(taps);
+    const int64_t span = by.dilation.back() * (taps - 1) + 1 - 2 * by.padding.back();
+    result.push_back(
+        AsSize(transposed ? (input.back() - 1) * by.stride.back() + span + by.output_padding.back()
+                          : (input.back() - span) / by.stride.back() + 1));
+  }
+  const auto first = transposed ? LibraryOp::kConvTranspose1d : LibraryOp::kConv1d;
+  const NodeId x = graph.Input("x", Dtype::kFloat32, input);
+  return graph.Add({.kind = Node::Kind::kConvolution,
+                    .shape = result,
+                    .operands = {x, graph.Input("w", Dtype::kFloat32, weight)},
+                    .op = static_cast<LibraryOp>(static_cast<int64_t>(first) + spatial - 1),
+                    .convolution = by});
+}
+
+TEST(GeneratedKernels, RandomDirectConvolutionsAreCorrect) {
+  const uint64_t first = Setting("WARPSMITH_GENERATOR_FIRST_SEED", 0);
+  for (uint64_t seed = first; seed < first + Setting("WARPSMITH_GENERATOR_SEEDS", 24) / 3; ++seed) {
+    SCOPED_TRACE(fmt::format("seed {}", seed));
+    Graph graph;
+    graph.AddOutput("y", graph.Pointwise("tanh", {RandomConvolution(graph, seed)}));
+    const TestProblem problem = ProblemOf(graph, {{"a", 2}, {"b", 1}, {"c", 22}});
+    ExpectCorrect(problem,
+                  SourceWith(problem, seed % 8 == 7 ? SmallGpu() : HostFacts(), Choices()));
+  }
+}
+
+// Returns x minus its row's sum of x * g, which resembles the gradient of a norm's input.
+NodeId LessRowProduct(Graph& graph, NodeId x, NodeId g) {
+  const Shape shape = graph[x].shape;
+  const NodeId sums = graph.Reduce("sum", graph.Pointwise("mul", {x, g}), {1});
+  return graph.Pointwise("sub", {x, graph.View(sums, shape, {Axis(shape, 0)})});
+}
+
+TEST(GeneratedKernels, ColumnSumsAreCorrectInTheKernelOfTheRows) {
+  Graph graph;
+  const Shape shape = {Index::Dimension("b"), Index::Dimension("c")};
+  const NodeId x = graph.Input("x", Dtype::kFloat32, shape);
+  const NodeId g = graph.Input("g", Dtype::kFloat32, shape);
+  graph.AddOutput("dx", LessRowProduct(graph, x, g));
+  graph.AddOutput("dweight", graph.Reduce("sum", graph.Pointwise("mul", {x, g}), {0}));
+  graph.AddOutput("dbias", graph.Reduce("sum", g, {0}));
+  const TestProblem problem = ProblemOf(graph, {{"a", 1}, {"b", 67}, {"c", 264}});
+  for (std::map<std::string, std::string> preferred :
+       std::vector<std::map<std::string, std::string>>{
+           {{"rows0.threads_per_row", "32"}},
+           {{"rows0.cache", "shared"}},
+           {{"rows0.cache", "none"}, {"rows0.vector", "1"}}}) {
+    preferred.insert({{"column_sums0.with_rows", "yes"}, {"column_sums1.with_rows", "yes"}});
+    const std::string source = SourceWith(problem, SmallGpu(), Choices(preferred));
+    EXPECT_THAT(source, HasSubstr("x, g, temp0, temp1, dx"));
+    ExpectCorrect(problem, source);
+    ExpectLaunchableOnAGpu(problem, source, "sm_90a");
+  }
+}
+
+TEST(GeneratedKernels, AOnePassVarianceSurvivesALargeMean) {
+  Graph graph;
+  const Shape shape = {Index::Dimension("b"), Index::Dimension("c")};
+  const NodeId x = graph.Pointwise("add", {graph.Input("x", Dtype::kFloat32, shape),
+                                           graph.Constant(300, Dtype::kFloat32, shape)});
+  const NodeId count = graph.Cast(graph.IndexValue(shape[1], {shape[0]}), Dtype::kFloat32);
+  const NodeId mean = graph.Pointwise("div", {graph.Reduce("sum", x, {1}), count});
+  const NodeId centered = graph.Pointwise("sub", {x, graph.View(mean, shape, {Axis(shape, 0)})});
+  graph.AddOutput("y", graph.Reduce("sum", graph.Pointwise("mul", {centered, centered}), {1}));
+  const TestProblem problem = ProblemOf(graph, {{"a", 1}, {"b", 2}, {"c", 32768}});
+  const std::string source = SourceWith(problem, SmallGpu(), Choices());
+  EXPECT_THAT(source, HasSubstr("double row_sum"));
+  ExpectCorrect(problem, source);
+}
+
+TEST(GeneratedKernels, RowsOfAnOddWidthMoveInVectors) {
+  Graph graph;
+  const Shape shape = {Index::Dimension("b"), Index::Dimension("c")};
+  const NodeId x = graph.Input("x", Dtype::kBFloat16, shape);
+  const NodeId weight = graph.Broadcast(graph.Input("w", Dtype::kFloat32, {shape[1]}), shape);
+  const NodeId wide = graph.Cast(x, Dtype::kFloat32);
+  graph.AddOutput("y", LessRowProduct(graph, graph.Pointwise("erf", {wide}), weight));
+  graph.AddOutput("z", graph.Cast(graph.Reduce("argmax", wide, {1}), Dtype::kFloat32));
+  const TestProblem problem = ProblemOf(graph, {{"a", 1}, {"b", 9}, {"c", 1021}});
+  for (const std::string cache : {"registers", "shared", "none", "local"}) {
+    const std::map<std::string, std::string> preferred = {{"rows0.cache", cache},
+                                                          {"rows0.threads_per_row", "64"}};
+    const bool host = cache == "local";
+    const std::string source =
+        SourceWith(problem, host ? HostFacts() : SmallGpu(), Choices(preferred));
+    EXPECT_THAT(source, HasSubstr(host ? "memcpy(" : "load_vec<kVec>(x + "));
+    ExpectCorrect(problem, source);
+    if (cache == "registers") ExpectLaunchableOnAGpu(problem, source, "sm_90a");
   }
 }
 
@@ -247,6 +374,29 @@ TEST(GeneratedKernels, DefaultReductionsOfFastFunctionsAreVectorizedOnTheHost) {
   for (const char* function : {"exp", "expm1", "log", "log1p", "tanh", "erf", "sigmoid"})
     EXPECT_TRUE(HasVectorSquareRoot(source_of(function, count++ % 2, Choices()))) << function;
   EXPECT_FALSE(HasVectorSquareRoot(source_of("lgamma", 0, Choices())));  // This is a libm call.
+}
+
+TEST(GeneratedKernels, DefaultProductsAndPoolingOfOddWidthsAreVectorizedOnTheHost) {
+  if (!MachineHasAvx2()) GTEST_SKIP() << "this CPU lacks AVX2";
+  const Index b = Index::Dimension("b");
+  const Index c = Index::Dimension("c");
+  for (const bool pools : {false, true}) {
+    Graph graph;
+    const Shape windows = {b, c, 2};
+    const NodeId x = graph.Input("x", Dtype::kFloat32, {b, c * 2});
+    const NodeId result =
+        pools ? graph.Reduce(
+                    "max",
+                    graph.View(x, windows,
+                               {Axis(windows, 0) / 2, Axis(windows, 1) * 2 + Axis(windows, 2)}),
+                    {2})
+              : graph.Matmul(graph.Input("w", Dtype::kFloat32, {b, b}), x);
+    graph.AddOutput("y", graph.Pointwise("sqrt", {graph.Pointwise("abs", {result})}));
+    const TestProblem problem = ProblemOf(graph, {{"a", 1}, {"b", 10}, {"c", 21}});
+    const std::string source = SourceWith(problem, HostFacts(), Choices());
+    EXPECT_TRUE(HasVectorSquareRoot(source)) << source;
+    ExpectCorrect(problem, source);
+  }
 }
 
 // The host device has no tensor cores. This function computes the same product from the fragments

@@ -1,0 +1,252 @@
+#include "generator/fusion/row_schedule.h"
+
+#include <algorithm>
+#include <bit>
+#include <vector>
+
+#include "common/model/dtype.h"
+#include "common/suite/task_shapes.h"
+#include "generator/fusion/column_sums.h"
+#include "generator/fusion/operations.h"
+#include "generator/fusion/row_passes.h"
+
+namespace warpsmith::fusion {
+namespace {
+
+// Returns the cost of the operations along `col` that a value needs beyond the defined values.
+int64_t CostPerColumn(const KernelText& text, ValueId id, const std::string& col) {
+  int64_t cost = 0;
+  for (const ValueId part : text.Unconditional(std::span(&id, 1))) {
+    const bool branch = text.values()[part].kind == Value::Kind::kBranch;
+    for (const ValueId inner :
+         branch ? text.values().Reachable(std::span(&part, 1), false) : std::vector{part}) {
+      const Value& value = text.values()[inner];
+      if (!std::ranges::binary_search(value.variables, col)) continue;
+      if (value.kind == Value::Kind::kOperation) cost += FindOperation(value.name)->cost;
+      if (value.kind == Value::Kind::kWindow) cost += kExpensiveCost;
+    }
+  }
+  return cost;
+}
+
+// Returns the values along `col` that several passes need: the outermost expensive ones, and the
+// remaining loads that differ between rows.
+std::set<ValueId> RepeatedValues(Program& program, const Group& group,
+                                 const RowSchedule& schedule) {
+  KernelText scratch(program, group, {});
+  VectorText vector(scratch, group, schedule.width, schedule.cover);
+  scratch.Bind("row", "row");
+  vector.Begin("col", "col");
+  // A CPU has no instruction for `exp`, so a softmax's numerator is expensive there.
+  const int64_t least_cost =
+      program.target().is_host() ? FindOperation("exp")->cost : kExpensiveCost;
+  std::set<ValueId> seen;
+  const auto is_worth_keeping = [&](ValueId id) {
+    return seen.contains(id) &&
+           std::ranges::none_of(group.values[id].variables,
+                                [](const std::string& name) { return name.starts_with("tap"); }) &&
+           CostPerColumn(scratch, id, InnerVariable(group, "col")) >= least_cost;
+  };
+  std::set<ValueId> repeated;
+  for (const RowPass& pass : RowPasses(group, false)) {
+    if (pass.variable != "col" || pass.partial) continue;
+    const std::vector<ValueId> roots = pass.Roots(group.values);
+    std::vector<ValueId> needed = scratch.Unconditional(roots);
+    for (const ValueId id : std::vector(needed.rbegin(), needed.rend())) {
+      if (!std::ranges::binary_search(needed, id) || !is_worth_keeping(id)) continue;
+      repeated.insert(id);
+      scratch.Define(id, "kept");
+      needed = scratch.Unconditional(roots);
+    }
+    for (const ValueId load : vector.VectorLoads(roots))
+      if (std::ranges::binary_search(group.values[load].variables, "row") && seen.contains(load))
+        repeated.insert(load);
+    seen.insert(needed.begin(), needed.end());
+  }
+  return repeated;
+}
+
+// A thread of the host device has half of its stack for this cache.
+constexpr int64_t kLocalCacheBytes = kLongestCachedRow * 4;
+
+// Returns the computed values that fit the local cache. The CPU's own caches hold the loads.
+std::set<ValueId> LocalValues(const Program& program, const Group& group,
+                              const RowSchedule& schedule, std::set<ValueId> values) {
+  std::erase_if(values, [&](ValueId id) { return group.values[id].kind == Value::Kind::kLoad; });
+  const int64_t length = program.target().LargestTimed(schedule.Span(group));
+  while (length * BytesPerColumn(program, group, values) > kLocalCacheBytes)
+    values.erase(std::prev(values.end()));
+  return values;
+}
+
+void PickCache(Program& program, const Group& group, RowSchedule& schedule, Choices& choices) {
+  const Target& target = program.target();
+  const std::set<ValueId> repeated = RepeatedValues(program, group, schedule);
+  const std::vector<Store> sums = ColumnSums(group);
+  if (repeated.empty() && sums.empty()) return;
+  int64_t sum_bytes = 0;
+  for (const Store& sum : sums)
+    sum_bytes += static_cast<int64_t>(SizeOf(program.graph()[sum.node].dtype));
+  const int64_t per_pass = schedule.threads.per_row * schedule.width;
+  const int64_t items = (target.LargestTimed(schedule.Span(group)) + per_pass - 1) / per_pass;
+  const int64_t bytes_per_thread =
+      items * schedule.width * (BytesPerColumn(program, group, repeated) + sum_bytes);
+  // A multiprocessor has 256 KiB of registers, and the cache may take half of a block's share.
+  const int64_t register_bytes =
+      std::min<int64_t>(256, (128 << 10) / (schedule.threads.per_row * schedule.threads.rows));
+  constexpr int64_t kMostUnrolled = 128;
+  constexpr int64_t kStaticSharedBytes = 4096;
+  std::vector<std::string> places = {"none"};
+  if (items <= 16 && items * schedule.width <= kMostUnrolled &&
+      bytes_per_thread <= register_bytes && schedule.cover != RowCover::kOverlapping)
+    places.emplace_back("registers");
+  if (schedule.threads.per_row > kWarpSize && !repeated.empty() &&
+      bytes_per_thread * schedule.threads.per_row <=
+          target.device().max_shared_bytes - kStaticSharedBytes)
+    places.emplace_back("shared");
+  // The compiler keeps the elements of narrow types as floats between the passes.
+  const int64_t widened_bytes = items * schedule.width * std::ssize(repeated) * 4;
+  const bool may_spill = std::max(bytes_per_thread, widened_bytes) > register_bytes * 3 / 2;
+  std::string heuristic = places.at(std::min<size_t>(1, places.size() - 1));
+  if (may_spill && sums.empty()) heuristic = places.back() == "shared" ? "shared" : "none";
+  const std::set<ValueId> local = LocalValues(program, group, schedule, repeated);
+  if (target.is_host()) {
+    heuristic = schedule.threads.per_row == 1 && !local.empty() ? "local" : "none";
+    if (heuristic == "local") places.push_back(heuristic);
+  }
+  schedule.cache = choices.Pick(schedule.scope + ".cache", places, heuristic);
+  if (schedule.cache == "local") {
+    schedule.items = kLocalCacheBytes / (schedule.width * BytesPerColumn(program, group, local));
+    schedule.cached = local;
+  } else if (schedule.cache != "none") {
+    schedule.items = items;
+    schedule.cached = repeated;
+  }
+}
+
+// Returns the cover for rows of any length, or kExact if none helps. `narrow` is set if exact
+// vectors are narrower than they could be.
+RowCover InexactCover(const Program& program, const Group& group, bool narrow) {
+  constexpr int64_t kShortestMaskedRow = 256;
+  const Target& target = program.target();
+  const std::vector<RowPass> passes = RowPasses(group, false);
+  const bool split = std::ranges::any_of(passes, [&](const RowPass& pass) {
+    return InnerVariable(group, pass.variable) != pass.variable;
+  });
+  if (!ColumnSums(group).empty() || std::ranges::any_of(passes, [](const RowPass& pass) {
+        return pass.partial || pass.variable.empty();
+      }))
+    return RowCover::kExact;
+  // An overlap would update an in-place tensor twice. Its nested loops also avoid divisions.
+  if (target.is_host())
+    return (narrow || split) && !UpdatesInPlace(target.task()) ? RowCover::kOverlapping
+                                                               : RowCover::kExact;
+  return narrow && !split && PassVariables(group) == std::set<std::string>{"col"} &&
+                 target.SmallestTimed(group.extents.at("col")) >= kShortestMaskedRow &&
+                 group.extents.at("row") != 1
+             ? RowCover::kMasked
+             : RowCover::kExact;
+}
+
+void PickVectors(const Program& program, const Group& group, RowSchedule& schedule,
+                 Choices& choices) {
+  const Target& target = program.target();
+  int64_t exact = target.is_host() ? 64 : 16;
+  int64_t widest = exact;
+  for (const std::string& variable : PassVariables(group)) {
+    const Index& extent = group.extents.at(InnerVariable(group, variable));
+    exact = std::min(exact, VectorWidths(target, extent, false).back());
+    widest = std::min(widest, target.SmallestTimed(extent));
+  }
+  for (const RowPass& pass : RowPasses(group, false))
+    if (pass.variable.empty()) exact = 1;
+  const RowCover inexact =
+      InexactCover(program, group, 2 * exact <= std::min(widest, NaturalWidth(program, group)));
+  constexpr int64_t kNarrowest = 4;
+  if (inexact != RowCover::kExact && widest >= kNarrowest &&
+      choices.PickFlag(schedule.scope + ".any_length", true))
+    schedule.cover = inexact;
+  schedule.width = choices.PickNumber(
+      schedule.scope + ".vector",
+      schedule.cover == RowCover::kExact ? PowersOfTwo(1, exact) : PowersOfTwo(2, widest),
+      NaturalWidth(program, group));
+}
+
+RowThreads PickThreads(const Target& target, const Group& group, const RowSchedule& schedule,
+                       Choices& choices) {
+  if (schedule.cover == RowCover::kOverlapping)
+    return PickRowThreads(target, schedule.scope, {1}, 1, choices);
+  int64_t length = 1;
+  for (const std::string& variable : PassVariables(group))
+    length = std::max(length, target.LargestTimed(group.extents.at(variable)));
+  length /= group.extents.at("part").constant().value_or(1);
+  constexpr int64_t kVectorsPerThread = 4;
+  const auto vectors =
+      static_cast<int64_t>(std::bit_ceil(static_cast<uint64_t>(length / schedule.width)));
+  int64_t threads = std::max(std::min(kWarpSize, vectors), vectors / kVectorsPerThread);
+  // Two blocks of this size can keep a short row of single elements in registers without spills.
+  if (schedule.width == 1 && length <= 16 * kLargeBlock) threads = std::min(threads, kLargeBlock);
+  // Column sums have few blocks, which need many threads to keep the device busy.
+  const bool sums_columns = !ColumnSums(group).empty();
+  if (sums_columns) threads = std::min(vectors, kLargeBlock);
+  // The rows of one warp must take the same path, because they share its shuffles.
+  const int64_t least = sums_columns || schedule.cover == RowCover::kMasked ? kWarpSize : 1;
+  return PickRowThreads(target, schedule.scope, PowersOfTwo(least, vectors), threads, choices);
+}
+
+}  // namespace
+
+Index RowSchedule::Span(const Group& group) const {
+  const Index& length = group.extents.at("col");
+  if (cover == RowCover::kExact) return length;
+  if (cover == RowCover::kMasked) return length + (width - 1);
+  const Index& inner = group.extents.at(InnerVariable(group, "col"));
+  return length / inner * CeilDiv(inner, width) * width;
+}
+
+std::set<std::string> PassVariables(const Group& group) {
+  std::set<std::string> variables;
+  for (const RowPass& pass : RowPasses(group, false))
+    if (!pass.variable.empty()) variables.insert(pass.variable);
+  return variables;
+}
+
+Dtype CachedType(const Program& program, const Value& value) {
+  return value.kind == Value::Kind::kLoad ? program.graph()[value.node].dtype : value.dtype;
+}
+
+int64_t BytesPerColumn(const Program& program, const Group& group,
+                       const std::set<ValueId>& values) {
+  int64_t bytes = 0;
+  for (const ValueId id : values)
+    bytes += static_cast<int64_t>(SizeOf(CachedType(program, group.values[id])));
+  return bytes;
+}
+
+RowSchedule PickRowSchedule(Program& program, const Group& group, Choices& choices) {
+  const Target& target = program.target();
+  const bool host = target.is_host();
+  const std::string scope = choices.NextScope("rows");
+  RowSchedule schedule{.scope = scope};
+  PickVectors(program, group, schedule, choices);
+  schedule.threads = PickThreads(target, group, schedule, choices);
+  PickCache(program, group, schedule, choices);
+  // The largest block leaves a thread 64 registers, which four wide vectors of results overflow.
+  const bool crowded = schedule.threads.per_row > kLargeBlock && schedule.width > 4 &&
+                       std::ranges::any_of(RowPasses(group, false), [](const RowPass& pass) {
+                         return !pass.stores.empty();
+                       });
+  if (schedule.cache != "registers" && target.unrolls_on_request())
+    schedule.unroll = choices.PickNumber(scope + ".unroll",
+                                         PowersOfTwo(1, std::min<int64_t>(8, 32 / schedule.width)),
+                                         crowded ? 2 : 4);
+  // An online softmax would add the elements of an overlap twice.
+  if (HasSoftmax(group) && schedule.cover != RowCover::kOverlapping)
+    schedule.online_softmax =
+        choices.PickFlag(scope + ".online_softmax", !host && schedule.cache == "none");
+  if (!host && schedule.width > 1)
+    schedule.streaming = choices.PickFlag(scope + ".streaming", false);
+  return schedule;
+}
+
+}  // namespace warpsmith::fusion
