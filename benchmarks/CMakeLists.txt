@@ -53,9 +53,13 @@ endif()
 
 warpsmith_program(compile_for_gpus
   SRCS optimize/compile_for_gpus.cc DEPS cuda_compiler graph_tracer lowering generator_fusion suite wire fmt::fmt)
+warpsmith_program(count_traffic SRCS optimize/count_traffic.cc DEPS graph_tracer lowering generator_fusion wire fmt::fmt)
 if(WARPSMITH_TORCH)
   add_test(NAME benchmark.optimize
            COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/optimize/run --quick
+                   --bin $<TARGET_FILE_DIR:warpsmith>)
+  add_test(NAME benchmark.traffic
+           COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/optimize/traffic --sets operators
                    --bin $<TARGET_FILE_DIR:warpsmith>)
   add_test(NAME benchmark.search
            COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/search/run --set operators --tasks 2
@@ -63,7 +67,8 @@ if(WARPSMITH_TORCH)
   add_test(NAME benchmark.models
            COMMAND ${WARPSMITH_VENV}/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/models/run --quick --device cpu
                    --bin $<TARGET_FILE_DIR:warpsmith>)
-  set_tests_properties(benchmark.optimize benchmark.search benchmark.models PROPERTIES LABELS full TIMEOUT 3600 RUN_SERIAL TRUE)
+  set_tests_properties(benchmark.optimize benchmark.traffic benchmark.search benchmark.models
+                       PROPERTIES LABELS full TIMEOUT 3600 RUN_SERIAL TRUE)
 endif()
 
 warpsmith_library(benchmark_long_episode

@@ -9,10 +9,12 @@ from unittest import mock
 import torch
 import triton  # type: ignore[import-untyped]
 from torch._dynamo.device_interface import CudaInterface
+from torch._inductor.fx_passes.joint_graph import UniformValueConstantFolder
 from torch._inductor.runtime import triton_helpers
 from torch._inductor.runtime.triton_heuristics import CachingAutotuner
 from torch._inductor.select_algorithm import AlgorithmSelectorCache
 from torch._subclasses.fake_tensor import FakeTensorMode
+from torch.overrides import TorchFunctionMode
 from triton.backends.compiler import GPUTarget  # type: ignore[import-untyped]
 
 _PROPERTIES = types.SimpleNamespace(
@@ -37,6 +39,16 @@ def _save_first_configuration(kernel: Any, *arguments: Any, stream: int) -> None
     kernel.save_gpu_kernel(stream, kernel.launchers[0])
 
 
+class _OnTheCpu(TorchFunctionMode):
+    def __torch_function__(
+        self, func: Any, types: Any, args: Any = (), kwargs: dict[str, Any] | None = None
+    ) -> Any:
+        options = dict(kwargs or {})
+        if "device" in options:
+            options["device"] = torch.device("cpu")
+        return func(*args, **options)
+
+
 @contextlib.contextmanager
 def like_an_h200() -> Iterator[None]:
     """Tensors that `torch.empty` creates on the GPU are fake within this context."""
@@ -47,12 +59,20 @@ def like_an_h200() -> Iterator[None]:
         with fake_mode if is_ours else contextlib.nullcontext():
             return empty(*arguments, **options)
 
+    deduce_value = UniformValueConstantFolder._deduce_value
+
+    def deduce_on_the_cpu(folder: Any, node: Any) -> Any:
+        """Inductor folds uniform constants by computing one real element."""
+        with _OnTheCpu():
+            return deduce_value(folder, node)
+
     driver = mock.Mock(get_current_target=lambda: GPUTarget("cuda", 90, 32))
     driver.utils.get_device_properties.return_value = {"max_shared_mem": 227 << 10}
     driver.utils.load_binary.return_value = ("module", "function", 32, 0, 1024)
     driver.launcher_cls.return_value.global_scratch_size = 0
     replacements = [
         (torch, "empty", fake_empty),
+        (UniformValueConstantFolder, "_deduce_value", deduce_on_the_cpu),
         (torch.cuda, "get_device_properties", lambda *_: _PROPERTIES),
         (torch.cuda, "current_device", lambda: 0),
         (torch.cuda, "_DeviceGuard", contextlib.nullcontext),

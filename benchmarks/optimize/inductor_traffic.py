@@ -1,0 +1,191 @@
+"""Counts the bytes and the arithmetic of Inductor's code for an H200, without a GPU.
+
+The counter follows Inductor's code generator, by the rules of generator/fusion/traffic.h. Each
+loop of a reduction kernel is a pass. A persistent reduction has one pass.
+"""
+
+import collections
+import contextlib
+import math
+import os
+import sys
+import tempfile
+import warnings
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Any
+from unittest import mock
+
+from roofline import Launch
+from torch._inductor import config, ir
+from torch._inductor.codegen.triton import TritonKernel
+from torch._inductor.virtualized import V
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "tests" / "gpu"))
+import mock_gpu
+import same_kernels
+
+_NO_ARITHMETIC = {
+    *("load", "store", "store_reduction", "constant", "index_expr", "indirect_indexing"),
+    *("masked", "output", "check_bounds", "to_dtype"),
+}
+
+
+def _bytes(tensor: Any) -> int:
+    """Returns the size of a buffer or view. An expanded axis counts once."""
+    sizes = zip(tensor.get_size(), tensor.get_stride(), strict=True)
+    return int(math.prod(size for size, stride in sizes if stride) * tensor.get_dtype().itemsize)
+
+
+class _KernelAccesses:
+    """The distinct loads and stores of one Triton kernel, with their numbers of elements."""
+
+    def __init__(self) -> None:
+        self.passes = 0
+        self.loads: dict[tuple[int, str], dict[Any, int]] = collections.defaultdict(dict)
+        self.stores: dict[tuple[int, str], dict[Any, int]] = collections.defaultdict(dict)
+
+
+def _elements(kernel: Any, index: Any) -> int:
+    """Returns the number of iterations among which an index can differ."""
+    lengths: dict[str, int] = collections.defaultdict(lambda: 1)
+    for symbol in index.free_symbols:
+        if entry := kernel.range_tree_nodes.get(symbol):
+            lengths[entry.prefix] *= int(entry.length)
+        elif loaded := kernel.cse.varname_map.get(symbol.name):
+            for prefix, count in kernel.numels.items():
+                if f"{prefix.upper()}BLOCK" in map(str, loaded.shape):
+                    lengths[prefix] *= int(count)
+    return math.prod(min(length, int(kernel.numels[prefix])) for prefix, length in lengths.items())
+
+
+def _moved_bytes(accesses: dict[tuple[int, str], dict[Any, int]], removed: set[str]) -> int:
+    total = 0
+    for (_, name), counts in accesses.items():
+        if name not in removed:
+            buffer = V.graph.get_buffer(V.graph.scheduler.mutation_real_name.get(name, name))
+            total += min(_bytes(buffer), sum(counts.values()) * buffer.get_dtype().itemsize)
+    return total
+
+
+def _arithmetic(kernel: Any) -> int:
+    return sum(
+        count * int(math.prod(math.prod(sizes) for sizes in node.get_ranges()))
+        for node in kernel.features.scheduler_nodes()
+        for operation, count in node._body.op_counts.items()
+        if operation not in _NO_ARITHMETIC
+    )
+
+
+def _kernel_launches(kernel: Any, name: str, accesses: _KernelAccesses) -> list[Launch]:
+    removed = {*V.graph.removed_buffers, *kernel.removed_buffers}
+    read, written = (_moved_bytes(own, removed) for own in (accesses.loads, accesses.stores))
+    workspace = sum(int(one.count) * one.dtype.itemsize for one in kernel.args.workspace_args)
+    launches = [Launch(name, read, written + workspace, _arithmetic(kernel))]
+    # A mix-order reduction leaves partial results in its workspace, and ATen adds them up.
+    results = getattr(kernel, "saved_partial_accumulate", [])
+    for result in results:
+        partial = workspace / len(results)
+        total = _bytes(V.graph.get_buffer(result.buffer_name))
+        launches.append(Launch("aten.sum", partial, total, partial / 4))
+    return launches
+
+
+def _product_flops(node: Any) -> int:
+    """Inductor's own estimate misses the calls that its passes have rewritten."""
+    call, name = node.node, str(node.node.op_overload)
+    if "convolution" in name:
+        given, weight = (one.get_size() for one in call.inputs[:2])
+        multiplied = given if call.kwargs.get("transposed") else call.get_size()
+        return int(2 * math.prod(multiplied) * math.prod(weight[1:]))
+    if name.split(".")[1:2] in (["mm"], ["bmm"], ["addmm"], ["baddbmm"]):
+        return int(2 * math.prod(call.get_size()) * call.inputs[-2].get_size()[-1])
+    return int(node.estimate_flops() or 0)
+
+
+def _library_launch(node: Any) -> Launch:
+    call = node.node
+    operands = {(one.get_name(), _bytes(one)) for one in call.inputs if isinstance(one, ir.IRNode)}
+    results = call.outputs if isinstance(call.layout, ir.MultiOutputLayout) else [call]
+    if isinstance(call.layout, ir.NoneLayout):
+        results = call.inputs[:1]  # The call updates its first operand.
+    written = sum(_bytes(one) for one in results if isinstance(one, ir.IRNode))
+    return Launch(
+        str(call.op_overload or call.python_kernel_name),
+        sum(size for _, size in operands),
+        written,
+        product_flops=_product_flops(node),
+        product_dtype=str(call.inputs[0].get_dtype()).removeprefix("torch.") if operands else "",
+    )
+
+
+@contextlib.contextmanager
+def _recording(launches: list[Launch]) -> Iterator[None]:
+    kernels: dict[Any, _KernelAccesses] = collections.defaultdict(_KernelAccesses)
+
+    def on_access(kind: str) -> Callable[..., None]:
+        def record(kernel: Any, name: str, index: Any, *_: Any, **__: Any) -> None:
+            own = kernels[kernel]
+            # A value that is invariant in the loop stays in a register between passes.
+            repeats = kernel.inside_reduction and any(
+                symbol.name.startswith(("r", "tmp")) for symbol in index.free_symbols
+            )
+            key = (own.passes if repeats else 0, name)
+            getattr(own, kind)[key][index] = _elements(kernel, index)
+
+        return record
+
+    def on_flush(kernel: Any) -> None:
+        kernels[kernel].passes += any(tree.is_loop for tree in kernel.range_trees)
+
+    def on_call(kernel: Any, name: str, *_: Any, **__: Any) -> None:
+        launches.extend(_kernel_launches(kernel, name, kernels[kernel]))
+
+    def on_graph(graph: Any) -> list[str]:
+        launches.extend(
+            _library_launch(node)
+            for node in graph.scheduler.nodes
+            if node.is_extern() and not isinstance(node.node, ir.MultiOutput)
+        )
+        return []
+
+    def before(method: str, hook: Callable[..., None]) -> Any:
+        original = getattr(TritonKernel, method)
+
+        def hooked(*arguments: Any, **options: Any) -> Any:
+            hook(*arguments, **options)
+            return original(*arguments, **options)
+
+        return mock.patch.object(TritonKernel, method, hooked)
+
+    with (
+        before("load", on_access("loads")),
+        before("store", on_access("stores")),
+        before("store_reduction", on_access("stores")),
+        before("codegen_body", on_flush),
+        before("call_kernel", on_call),
+        mock.patch.object(same_kernels, "_describe", on_graph),
+    ):
+        yield
+
+
+@contextlib.contextmanager
+def counter() -> Iterator[Callable[[dict[str, Any]], list[Launch]]]:
+    """Yields a function that counts the launches of a baseline. It takes the package's order."""
+    compiler = same_kernels.load_compiler()
+
+    def count(order: dict[str, Any]) -> list[Launch]:
+        launches: list[Launch] = []
+        with _recording(launches), warnings.catch_warnings():
+            warnings.simplefilter("ignore", FutureWarning)  # torch.export warns in every call.
+            same_kernels.baseline_kernels(compiler, order)
+        return launches
+
+    with (
+        tempfile.TemporaryDirectory() as cache,
+        mock.patch.dict(os.environ, TORCHINDUCTOR_CACHE_DIR=cache, TRITON_CACHE_DIR=cache),
+        # Inductor pads a product only if that was faster on the GPU.
+        config.patch(compile_threads=1, shape_padding=False),
+        mock_gpu.like_an_h200(),
+    ):
+        yield count

@@ -1,0 +1,81 @@
+"""Loads the sets of tasks on which the generator is measured."""
+
+import json
+import random
+import sys
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any, TypeVar
+
+import yaml
+
+from warpsmith.optimizer.workspace import BAD_INPUT, ProgramFailed, Workspace
+
+OPERATORS = Path(__file__).resolve().parents[2] / "suites" / "operators.yaml"
+PUBLIC_SETS = ("level1", "level2", "operators")
+
+T = TypeVar("T")
+Task = dict[str, Any]
+
+
+def evenly_spaced(items: Sequence[T], count: int | None) -> list[T]:
+    if count is None or count >= len(items):
+        return list(items)
+    return [items[(2 * i + 1) * len(items) // (2 * count)] for i in range(count)]
+
+
+def run_program(workspace: Workspace, *command: Any, allowed: Sequence[int] = ()) -> str:
+    """Returns the output of a program, which is one of ours unless it has an absolute path."""
+    print(*command[:2], file=sys.stderr, flush=True)
+    done = workspace.run([workspace.programs / command[0], *command[1:]])
+    if done.returncode not in (0, *allowed):
+        raise ProgramFailed(done.stderr or done.stdout, done.returncode)
+    return str(done.stdout)
+
+
+def _tasks_in(file: Path) -> list[Task]:
+    return list(yaml.safe_load(file.read_text(encoding="utf-8"))["tasks"])
+
+
+def available_sets(wanted: Sequence[str], kernelbench: Path | None) -> list[str]:
+    """Leaves out KernelBench's levels if there is no clone."""
+    names = [name for name in wanted if kernelbench or not name.startswith("level")]
+    if len(names) < len(wanted):
+        print("Levels 1 and 2 are skipped without --kernelbench.", file=sys.stderr)
+    return names
+
+
+def members(name: str, kernelbench: Path | None) -> list[Any]:
+    """Returns the operator suite's tasks, or the files of a level's problems."""
+    if name == "operators" or kernelbench is None:
+        return _tasks_in(OPERATORS)
+    folder = kernelbench.resolve() / "KernelBench" / name
+    if problems := sorted(folder.glob("*.py")):
+        return problems
+    raise ProgramFailed(f"{folder} has no problems", BAD_INPUT)
+
+
+def draw(sets: dict[str, list[Any]], count: int, seed: int) -> dict[str, list[Any]]:
+    """Draws members from all sets together. A larger count extends a smaller one's sample."""
+    pool = [(name, member) for name, own in sets.items() for member in own]
+    random.Random(seed).shuffle(pool)
+    drawn = {name: [member for owner, member in pool[:count] if owner == name] for name in sets}
+    return {name: own for name, own in drawn.items() if own}
+
+
+def synthesize(workspace: Workspace, count: int, device: str) -> list[Task]:
+    words = ["synthesize", f"--count={count}", "--out=drawn", f"--device={device}", "--json"]
+    files = json.loads(run_program(workspace, "warpsmith", *words))["files"]
+    return [task for file in files for task in _tasks_in(workspace.path / file)]
+
+
+def write_suite(workspace: Workspace, name: str, chosen: Sequence[Any]) -> list[str]:
+    """Writes NAME.yaml with the members, and returns their ids. Problems are imported first."""
+    suite = workspace.path / f"{name}.yaml"
+    if isinstance(chosen[0], Path):
+        words = ["import", "kernelbench", *chosen, f"--out={suite}"]
+        run_program(workspace, "warpsmith", *words, allowed=[BAD_INPUT])
+        chosen = _tasks_in(suite) if suite.exists() else []
+    tasks = [{key: value for key, value in task.items() if key != "starter"} for task in chosen]
+    suite.write_text(yaml.safe_dump({"suite": name, "tasks": tasks}, sort_keys=False))
+    return [str(task["id"]) for task in tasks]
