@@ -65,20 +65,48 @@ void Die(FaultKind /*kind*/, const char* text) {
 }  // namespace warpsmith::host
 
 // Runs one launch. `fibers` must be set if the kernel has barriers or warp operations. Returns
-// null, or the description of a fault.
-extern "C" [[gnu::visibility("default")]] const char* warpsmith_launch(unsigned int kernel,
-                                                                       const unsigned int* grid,
-                                                                       const unsigned int* block,
-                                                                       void* const* arguments,
-                                                                       int threads, bool fibers) {
+// false after a fault.
+extern "C" [[gnu::visibility("default")]] bool warpsmith_launch(unsigned int kernel,
+                                                                const unsigned int* grid,
+                                                                const unsigned int* block,
+                                                                void* const* arguments, int threads,
+                                                                bool fibers) {
   using namespace warpsmith::host;
   const uint64_t count = uint64_t{grid[0]} * grid[1] * grid[2];
   const uint64_t chunk = count / (static_cast<uint64_t>(threads) * kChunksPerThread);
   BlockQueue queue{&warpsmith_kernels[kernel], arguments, grid, block, fibers, count,
                    chunk > 0 ? chunk : 1};
-#pragma omp parallel num_threads(threads) if (count > 1)
-  RunBlocksUntilFault(queue);
-  return faulted ? fault_text : nullptr;
+  // Entering a parallel region takes longer than a small kernel, even with one thread.
+  if (count == 1 || threads == 1) {
+    RunBlocksUntilFault(queue);
+  } else {
+#pragma omp parallel num_threads(threads)
+    RunBlocksUntilFault(queue);
+  }
+  return !faulted;
+}
+
+// Runs several launches, and returns how many of them ended without a fault. `plan` has the number
+// of launches and the flag `fibers`. Each launch follows as its kernel, its grid, its block and the
+// number of its arguments. An argument is 0 and its bits, or 1 and an index into `buffers`.
+extern "C" [[gnu::visibility("default")]] int warpsmith_run(const uint64_t* plan, uint64_t* buffers,
+                                                            int threads) {
+  const int launches = static_cast<int>(*plan++);
+  const bool fibers = *plan++ != 0;
+  for (int done = 0; done < launches; ++done) {
+    unsigned int header[8];
+    for (unsigned int& word : header) word = static_cast<unsigned int>(*plan++);
+    void* arguments[warpsmith::host::kMaxHostArguments];
+    for (unsigned int i = 0; i < header[7]; ++i, plan += 2)
+      arguments[i] = plan[0] != 0 ? &buffers[plan[1]] : const_cast<uint64_t*>(&plan[1]);
+    if (!warpsmith_launch(header[0], header + 1, header + 4, arguments, threads, fibers))
+      return done;
+  }
+  return launches;
+}
+
+extern "C" [[gnu::visibility("default")]] const char* warpsmith_fault() {
+  return warpsmith::host::fault_text;
 }
 
 void warpsmith_trap(const char* why) {

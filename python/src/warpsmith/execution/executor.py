@@ -10,19 +10,20 @@ import torch
 
 from warpsmith.execution import compiler_options
 from warpsmith.execution.host import HostKernels
-from warpsmith.execution.plan import CompiledKernels, ResolvedPlan
+from warpsmith.execution.host_plan import direct_call
+from warpsmith.execution.plan import ALIGNMENT, CompiledKernels, ResolvedPlan
 from warpsmith.execution.recorded_plan import RecordedPlan, triton_modules
 from warpsmith.execution.triton_file import uses_triton
 from warpsmith.plans.arithmetic import values
 from warpsmith.plans.comment import plan_of
 from warpsmith.plans.inputs import bind_inputs, dims_of
 
-_MAX_CACHED_PLANS, _ALIGNMENT = 256, 16
+_MAX_CACHED_PLANS = 256
 
 
 def _aligned(tensor: Any) -> Any:
     """Returns a contiguous tensor whose address allows vector loads."""
-    if tensor.data_ptr() % _ALIGNMENT:
+    if tensor.data_ptr() % ALIGNMENT:
         return tensor.clone(memory_format=torch.contiguous_format)
     return tensor.contiguous()
 
@@ -126,7 +127,7 @@ class Executor:
             bound = dict(zip(names, tensors, strict=True), **omitted)
             for tensor in tensors:
                 has_layout = is_bound if has_strides else tensor.is_contiguous()
-                if not has_layout or tensor.data_ptr() % _ALIGNMENT:
+                if not has_layout or tensor.data_ptr() % ALIGNMENT:
                     bound = bind_layout(bound)
                     break
             if gpu is None or gpu == torch.cuda.current_device():
@@ -142,6 +143,9 @@ class Executor:
                 for name, tensor in inputs.items()
             }
 
+        is_plain = not (omitted or has_strides)
+        if is_plain and isinstance(plan, ResolvedPlan) and isinstance(kernels, HostKernels):
+            return direct_call(plan, kernels, names, run)
         return run
 
     def run(self, tensors: Sequence[Any], settings: str) -> list[Any]:

@@ -142,22 +142,31 @@ class HostKernels:
         if not names:
             return
         with tempfile.TemporaryDirectory(prefix="warpsmith-kernel-") as folder:
-            library, self._needs_fibers = _load(candidate, names, pathlib.Path(folder))
+            library, self.needs_fibers = _load(candidate, names, pathlib.Path(folder))
         self._launch = library.warpsmith_launch
-        self._launch.restype = ctypes.c_char_p
+        self._launch.restype = ctypes.c_bool
+        self._fault = library.warpsmith_fault
+        self._fault.restype = ctypes.c_char_p
+        self.run = library.warpsmith_run  # host_plan.py encodes its arguments.
+
+    def index(self, launch: Launch) -> int:
+        return self._indices[launch.kernel]
+
+    def fault_of(self, launch: Launch) -> RuntimeError:
+        return RuntimeError(f"{launch.kernel} faulted: {self._fault().decode(errors='replace')}")
 
     def facts(self) -> dict[str, int]:
         threads = torch.get_num_threads()
         return {"sm_count": threads, "warp_size": 32, "max_shared": _MAX_SHARED_BYTES}
 
     def launch(self, launch: Launch, arguments: Any) -> None:
-        fault = self._launch(
-            self._indices[launch.kernel],
+        succeeded = self._launch(
+            self.index(launch),
             _c_array(launch.grid),
             _c_array(launch.block),
             arguments,
             torch.get_num_threads(),
-            self._needs_fibers,
+            self.needs_fibers,
         )
-        if fault is not None:
-            raise RuntimeError(f"{launch.kernel} faulted: {fault.decode(errors='replace')}")
+        if not succeeded:
+            raise self.fault_of(launch)

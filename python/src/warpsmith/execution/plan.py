@@ -15,6 +15,7 @@ import torch
 from warpsmith.execution.attention import attention
 from warpsmith.plans.arithmetic import values
 
+ALIGNMENT = 16  # A kernel may load this many bytes of a tensor at once.
 _WORD_BYTES = 8
 
 
@@ -156,14 +157,15 @@ class ResolvedPlan:
             [scope[name]] = values(text, scope)
         zero = re.findall(r"\w+", str(plan.get("zero", "")))
         outputs = {spec["name"]: spec for spec in task["outputs"]}
-        self._outputs = list(outputs)
-        self._buffers = {
+        self.outputs = list(outputs)
+        # The outputs come first, and the temps follow.
+        self.buffers = {
             name: Buffer(
                 tuple(values(spec["shape"], scope)), getattr(torch, spec["dtype"]), name in zero
             )
             for name, spec in (outputs | plan.get("temps", {})).items()
         }
-        scope |= {name: name for name in [*self._buffers, *(i["name"] for i in task["inputs"])]}
+        scope |= {name: name for name in [*self.buffers, *(i["name"] for i in task["inputs"])]}
         steps = [
             _library_step(step, scope)
             if "op" in step
@@ -177,8 +179,13 @@ class ResolvedPlan:
         ]
         self._updated = [spec["name"] for spec in task["inputs"] if spec["name"] in outputs]
 
+    def only_launches(self) -> list[Launch]:
+        """Returns the launches, or none if the plan has a library step or updates an input."""
+        launches = [step for step, _ in self._steps if isinstance(step, Launch)]
+        return launches if len(launches) == len(self._steps) and not self._updated else []
+
     def _allocate(self, name: str, tensors: dict[str, Any], device: Any) -> Any:
-        buffer = self._buffers[name]
+        buffer = self.buffers[name]
         make = torch.zeros if buffer.zero else torch.empty
         tensor = tensors[name] = make(buffer.shape, dtype=buffer.dtype, device=device)
         return tensor
@@ -201,11 +208,11 @@ class ResolvedPlan:
                 tensor = tensors[name] if name in tensors else self._allocate(name, tensors, device)
                 words[index] = 0 if tensor is None else tensor.data_ptr()
             kernels.launch(step, pointers)
-        return self._tensors(self._outputs, tensors, device)
+        return self._tensors(self.outputs, tensors, device)
 
     def _call(self, step: LibraryStep, operands: Sequence[Any], device: Any) -> Any:
         """Returns the routine's result, which replaces the step's buffer and so needs no copy."""
         with plain_mode(device):
             result = step.routine(*operands, **step.settings)
         # Autograd forbids in-place updates of an operator's output that is a view.
-        return result.contiguous().view(self._buffers[step.out].shape).data
+        return result.contiguous().view(self.buffers[step.out].shape).data
