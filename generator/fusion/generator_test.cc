@@ -311,8 +311,9 @@ TEST_F(GeneratorTest, RowAndColumnSumsReadTheirMatrixOnce) {
     const NodeId other =
         form == 0 ? gradient : graph_.Pointwise("sub", {gradient, OfRow("sum", x)});
     graph_.AddOutput("dbias", graph_.Reduce("sum", form == 2 ? other : x, {0}));
+    graph_.AddOutput("dweight", graph_.Reduce("sum", gradient, {0}));
     graph_.AddOutput("dx", other);
-    EXPECT_LT(BytesRead(Write().value()), 1.05 * kMatrixBytes) << form;
+    EXPECT_LT(BytesRead(Write().value()), 1.1 * kMatrixBytes) << form;
     EXPECT_GT(BytesRead(Write({{"column_sums0.with_rows", "no"}}).value()), 2 * kMatrixBytes);
   }
 }

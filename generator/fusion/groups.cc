@@ -80,7 +80,9 @@ class Fuser {
     };
     for (const NodeId id : pending_ | std::views::reverse)
       if (!needed[id] && !is_sums(id) && At(id).parts == 1 && !can_wait(id)) return id;
-    return sums.empty() || needed[sums.back()] ? *pending_.rbegin() : sums.back();
+    for (const NodeId id : pending_ | std::views::reverse)
+      if (!needed[id] && At(id).parts > 1) return id;
+    return needed[sums.back()] ? *pending_.rbegin() : sums.back();
   }
 
   Group Form(NodeId root) {
@@ -272,6 +274,11 @@ class Fuser {
     const bool needs_buffer = std::ranges::any_of(after.group.Reads(*graph_), [&](NodeId id) {
       return !buffers_.contains(id) && !was_read(id) && At(id).parts == 1;
     });
+    // Column sums that fit a block's registers always join, so that their operands can follow.
+    if (added.sums_rows)
+      return !needs_buffer && std::ranges::count(after.group.stores, true, &Store::sums_rows) *
+                                      target_->LargestTimed(empty.extents.at("col")) <=
+                                  2 * kLongestCachedRow;
     return !needs_buffer &&
            (was_read(added.node) || std::ranges::any_of(separate->group.Reads(*graph_), was_read));
   }
