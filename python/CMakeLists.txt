@@ -33,7 +33,7 @@ set_tests_properties(Python.Optimize Python.Backend PROPERTIES
 add_test(NAME Python.RandomModules.Few
   COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_random_modules.py -k few)
 add_test(NAME Python.RandomModules.ThreeHundred
-  COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_random_modules.py -k many)
+  COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_random_modules.py -k "not few")
 set_tests_properties(Python.RandomModules.Few PROPERTIES LABELS integration TIMEOUT 900)
 set_tests_properties(Python.RandomModules.ThreeHundred PROPERTIES LABELS full TIMEOUT 18000)
 set_tests_properties(Python.RandomModules.Few Python.RandomModules.ThreeHundred PROPERTIES

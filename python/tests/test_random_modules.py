@@ -103,6 +103,12 @@ def test_a_few_modules(tmp_path):
     check([0, 1], tmp_path)
 
 
+def test_the_copies_before_a_group_norm_stay(tmp_path, capsys):
+    assert "group_norm" in RandomModule(68).names
+    check([68], tmp_path)
+    assert "has no kernel" not in capsys.readouterr().out
+
+
 @pytest.mark.parametrize("first", range(0, 300, GROUP))
 def test_many_modules(first, tmp_path):
     check(range(first, first + GROUP), tmp_path)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import itertools
 import json
+import math
 import operator
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -87,6 +88,12 @@ def _reshape(term: _Term, shape: Sequence[Any]) -> _Term:
     return _Term(aten.reshape.default, (term, list(shape)), shape=shape)
 
 
+def _contiguous(term: _Term) -> _Term:
+    """Flattens a term and restores its shape, which copies it unless it is contiguous."""
+    flat = _Term(aten.reshape.default, (term, [math.prod(term.shape)]))
+    return _Term(aten.reshape.default, (flat, list(term.shape)), shape=term.shape)
+
+
 def _permute(term: _Term, order: Sequence[int]) -> _Term:
     if term.operator is aten.permute.default:
         term, order = term.args[0], [term.args[1][axis] for axis in order]
@@ -154,6 +161,11 @@ def _is_copy(node: Any) -> bool:
     return name in operations.COPIES or name == "slice_backward" and _is_whole_slice(node)
 
 
+def _reorders(node: Any) -> bool:
+    """Returns whether a node copies a tensor into another memory order."""
+    return _is_copy(node) and memory_order(value_of(node)) != memory_order(value_of(node.args[0]))
+
+
 class _Terms:
     """Builds the terms of one group."""
 
@@ -196,6 +208,12 @@ class _Terms:
         if name in operations.SPLITS:
             return self._piece(node)
         args, kwargs = torch.fx.map_arg((node.args, node.kwargs), self.of)
+        if name.startswith("native_group_norm"):
+            # These operators reject or misread other layouts, so the copies before them must stay.
+            args = tuple(
+                _contiguous(term) if isinstance(term, _Term) and _reorders(given) else term
+                for given, term in zip(node.args, args, strict=True)
+            )
         if name in operations.RESHAPES:
             return _reshape(args[0], shape)
         if name in operations.PERMUTATIONS:
