@@ -109,6 +109,11 @@ def test_the_copies_before_a_group_norm_stay(tmp_path, capsys):
     assert "has no kernel" not in capsys.readouterr().out
 
 
+def test_a_checkpoints_result_still_equals_its_maximum(tmp_path):
+    assert RandomModule(259).names[2:4] == ["checkpoint", "infinity_norm"]
+    check([259], tmp_path)
+
+
 @pytest.mark.parametrize("first", range(0, 300, GROUP))
 def test_many_modules(first, tmp_path):
     check(range(first, first + GROUP), tmp_path)

@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterable
 from typing import Any
 
 import torch
+from torch.utils.checkpoint import CheckpointPolicy
 
 _COMPARISONS = {getattr(torch.ops.aten, name) for name in ("eq", "ne", "lt", "le", "gt", "ge")}
 _KEY = "warpsmith_pinned"
@@ -50,6 +51,27 @@ def _compared(node: Any) -> set[Any]:
     left, right = (_closure([operand], _tensor_operands) for operand in node.args)
     is_variable = all(any(one.op == "placeholder" for one in side) for side in (left, right))
     return left | right if is_variable else set()
+
+
+def _is_checkpointed(node: Any) -> bool:
+    policies = (CheckpointPolicy.PREFER_RECOMPUTE, CheckpointPolicy.MUST_RECOMPUTE)
+    return node.meta.get("recompute") in policies
+
+
+def save_checkpoint_results(joint: Any) -> None:
+    """Keeps the partitioner from recomputing a checkpoint's result that a later step compares.
+
+    Inductor may round the recomputed result differently, so that it misses its saved maximum.
+    """
+    operands = [
+        operand
+        for node in joint.nodes
+        if _compared(node) and not all(map(_is_checkpointed, node.args))
+        for operand in node.args
+    ]
+    sources = _closure(operands, lambda one: () if _is_checkpointed(one) else _tensor_operands(one))
+    for result in filter(_is_checkpointed, sources):
+        result.meta["recompute"] = CheckpointPolicy.MUST_SAVE
 
 
 def pin(forward: Any, backward: Any) -> None:

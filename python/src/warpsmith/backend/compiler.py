@@ -19,7 +19,7 @@ from warpsmith.backend.store import Entry, device_name
 
 aten = torch.ops.aten
 # Raise this number when the rules of replacement change, so that no cached graph follows old ones.
-_RULES_VERSION = 2
+_RULES_VERSION = 3
 
 
 def _distance(entry: Entry, slots: Sequence[Any]) -> Any:

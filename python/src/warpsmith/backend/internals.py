@@ -149,8 +149,9 @@ def eager_function(module: Any) -> Callable[[list[Any]], Any]:
 def _pinning(partition: Callable[..., Any]) -> Callable[..., Any]:
     """Extends a partitioner, which is the only step that sees both passes' graphs."""
 
-    def pinned(*args: Any, **kwargs: Any) -> Any:
-        forward, backward = partition(*args, **kwargs)
+    def pinned(joint: Any, *args: Any, **kwargs: Any) -> Any:
+        compared_values.save_checkpoint_results(joint.graph)
+        forward, backward = partition(joint, *args, **kwargs)
         compared_values.pin(forward.graph, backward.graph)
         return forward, backward
 
