@@ -149,9 +149,8 @@ def eager_function(module: Any) -> Callable[[list[Any]], Any]:
 def _pinning(partition: Callable[..., Any]) -> Callable[..., Any]:
     """Extends a partitioner, which is the only step that sees both passes' graphs."""
 
-    def pinned(joint: Any, *args: Any, **kwargs: Any) -> Any:
-        compared_values.save_checkpoint_results(joint.graph)
-        forward, backward = partition(joint, *args, **kwargs)
+    def pinned(*args: Any, **kwargs: Any) -> Any:
+        forward, backward = partition(*args, **kwargs)
         compared_values.pin(forward.graph, backward.graph)
         return forward, backward
 
@@ -162,7 +161,14 @@ def _compile_pinned(*args: Any, **kwargs: Any) -> Any:
     """Calls `compile_fx`. The setting `custom_partitioner_fn` would change the cache key."""
     from torch._inductor import compile_fx
 
-    with mock.patch.object(compile_fx, "partition_fn", _pinning(compile_fx.partition_fn)):
+    partition = compile_fx.partition_fn
+
+    def saving(joint: Any, *others: Any, **options: Any) -> Any:
+        # Only Inductor needs this, because eager PyTorch recomputes the same bits.
+        compared_values.save_checkpoint_results(joint.graph)
+        return partition(joint, *others, **options)
+
+    with mock.patch.object(compile_fx, "partition_fn", _pinning(saving)):
         return compile_fx.compile_fx(*args, **kwargs)
 
 
