@@ -31,16 +31,6 @@ std::string Limit(const char* name, int resource, uint64_t value) {
   return "";
 }
 
-bool DropCapabilities() {
-  for (int capability = 0; capability <= 63; ++capability) {
-    if (prctl(PR_CAPBSET_READ, capability, 0, 0, 0) < 0) break;  // beyond the last one
-    prctl(PR_CAPBSET_DROP, capability, 0, 0, 0);
-  }
-  __user_cap_header_struct header{.version = _LINUX_CAPABILITY_VERSION_3, .pid = 0};
-  __user_cap_data_struct none[2] = {};
-  return syscall(SYS_capset, &header, none) == 0;
-}
-
 // Both layers: what is not in the root cannot even be asked for, and Landlock holds where a kernel
 // gives no namespaces.
 void CloseFiles(const SandboxOptions& options, SandboxReport* report) {
@@ -54,6 +44,16 @@ void CloseFiles(const SandboxOptions& options, SandboxReport* report) {
 }
 
 }  // namespace
+
+bool DropCapabilities() {
+  for (int capability = 0; capability <= 63; ++capability) {
+    if (prctl(PR_CAPBSET_READ, capability, 0, 0, 0) < 0) break;  // beyond the last one
+    prctl(PR_CAPBSET_DROP, capability, 0, 0, 0);
+  }
+  __user_cap_header_struct header{.version = _LINUX_CAPABILITY_VERSION_3, .pid = 0};
+  __user_cap_data_struct none[2] = {};
+  return syscall(SYS_capset, &header, none) == 0;
+}
 
 std::string SandboxReport::Describe() const {
   std::string text =

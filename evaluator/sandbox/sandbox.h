@@ -77,6 +77,9 @@ SandboxReport Confine(const Confinement& confinement);
 // are loaded, what the kernel tells of the machine, and the nodes, sockets and caches of devices.
 Confinement LibrariesAndDevices();
 
+// Returns whether the process has given up all capabilities, also for the programs that it starts.
+[[nodiscard]] bool DropCapabilities();
+
 // The parts, for tests. Each tells what stood in its way, or nothing.
 std::string ApplyPrivateRoot(const SandboxOptions& options);
 std::string ApplyLandlock(const SandboxOptions& options, int* version);

@@ -3,6 +3,7 @@
 #include <sched.h>
 #include <seccomp.h>
 #include <sys/ioctl.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 
@@ -10,33 +11,40 @@
 #include <cstring>
 #include <string>
 
+#include "evaluator/sandbox/agent_sandbox.h"
 #include "evaluator/sandbox/sandbox.h"
 
 namespace warpsmith {
 namespace {
 
-constexpr const char* kDenied[] = {
+// An agent may use these, because its namespaces hold only its own processes and sockets.
+constexpr const char* kDeniedToCompilers[] = {
     // Network: what is open already (the socketpair to the parent) works on.
     "socket", "socketpair", "connect", "bind", "listen", "accept", "accept4",
     // Other processes.
-    "ptrace", "process_vm_readv", "process_vm_writev", "process_madvise", "pidfd_getfd",
-    "pidfd_send_signal", "kcmp", "kill", "tkill", "tgkill", "rt_sigqueueinfo", "rt_tgsigqueueinfo",
-    "setpriority", "sched_setscheduler", "sched_setparam", "sched_setattr",
+    "pidfd_send_signal", "kill", "tkill", "tgkill", "rt_sigqueueinfo", "rt_tgsigqueueinfo",
+    "setpriority",
     // Leaving the parent's group, which it kills as one.
     "setsid", "setpgid",
+    // An agent has no capabilities, but programs such as make set the ids that they already have.
+    "mknod", "mknodat", "setuid", "setgid", "setreuid", "setregid", "setresuid", "setresgid"};
+
+constexpr const char* kDenied[] = {
+    // Other processes.
+    "ptrace", "process_vm_readv", "process_vm_writev", "process_madvise", "pidfd_getfd", "kcmp",
+    "sched_setscheduler", "sched_setparam", "sched_setattr",
     // Mounts, roots, namespaces.
     "mount", "umount2", "pivot_root", "chroot", "unshare", "setns", "fsopen", "fsconfig", "fsmount",
     "fspick", "move_mount", "open_tree", "mount_setattr",
     // Doors around the file rules, and wide parts of the kernel.
     "open_by_handle_at", "name_to_handle_at", "io_uring_setup", "io_uring_enter",
     "io_uring_register", "bpf", "perf_event_open", "userfaultfd", "keyctl", "add_key",
-    "request_key", "memfd_secret", "fanotify_init", "inotify_init", "inotify_init1", "mknod",
-    "mknodat", "quotactl", "acct", "swapon", "swapoff", "reboot", "kexec_load", "kexec_file_load",
-    "init_module", "finit_module", "delete_module", "iopl", "ioperm", "settimeofday",
-    "clock_settime", "clock_adjtime", "adjtimex", "syslog", "lookup_dcookie", "vhangup", "uselib",
-    "personality", "modify_ldt", "shmget", "shmat", "msgget", "semget", "mq_open", "setuid",
-    "setgid", "setreuid", "setregid", "setresuid", "setresgid", "setgroups", "setfsuid", "setfsgid",
-    "capset", "seccomp"};
+    "request_key", "memfd_secret", "fanotify_init", "inotify_init", "inotify_init1", "quotactl",
+    "acct", "swapon", "swapoff", "reboot", "kexec_load", "kexec_file_load", "init_module",
+    "finit_module", "delete_module", "iopl", "ioperm", "settimeofday", "clock_settime",
+    "clock_adjtime", "adjtimex", "syslog", "lookup_dcookie", "vhangup", "uselib", "personality",
+    "modify_ldt", "shmget", "shmat", "msgget", "semget", "mq_open", "setgroups", "setfsuid",
+    "setfsgid", "capset", "seccomp"};
 
 constexpr uint64_t kNewNamespaces = CLONE_NEWNS | CLONE_NEWCGROUP | CLONE_NEWUTS | CLONE_NEWIPC |
                                     CLONE_NEWUSER | CLONE_NEWPID | CLONE_NEWNET;
@@ -68,10 +76,7 @@ class Filter {
   int problem_ = 0;
 };
 
-}  // namespace
-
-std::string ApplySyscallFilter() {
-  Filter filter;
+void DenyToAll(Filter& filter) {
   for (const char* name : kDenied) filter.Deny(seccomp_syscall_resolve_name(name), EPERM);
   // clone3 hides its flags from a filter: the C library falls back to clone when it is not there.
   filter.Deny(seccomp_syscall_resolve_name("clone3"), ENOSYS);
@@ -83,6 +88,33 @@ std::string ApplySyscallFilter() {
   // Limits of others; and typing into a terminal.
   filter.Deny(SCMP_SYS(prlimit64), EPERM, SCMP_A0(SCMP_CMP_NE, 0));
   filter.Deny(SCMP_SYS(ioctl), EPERM, SCMP_A1(SCMP_CMP_MASKED_EQ, 0xffffffffull, TIOCSTI));
+}
+
+}  // namespace
+
+std::string ApplySyscallFilter() {
+  Filter filter;
+  DenyToAll(filter);
+  for (const char* name : kDeniedToCompilers)
+    filter.Deny(seccomp_syscall_resolve_name(name), EPERM);
+  return filter.Load();
+}
+
+std::string ApplyAgentFilter() {
+  Filter filter;
+  DenyToAll(filter);
+  // A network namespace does not confine every family: AF_VSOCK reaches a virtual machine's host.
+  for (uint64_t family = 0; family < AF_NETLINK; ++family)
+    if (family != AF_UNIX && family != AF_INET && family != AF_INET6)
+      filter.Deny(SCMP_SYS(socket), EAFNOSUPPORT, SCMP_A0(SCMP_CMP_EQ, family));
+  filter.Deny(SCMP_SYS(socket), EAFNOSUPPORT, SCMP_A0(SCMP_CMP_GT, AF_NETLINK));
+  // These two would hold memory that belongs to no process and to no file system's limit.
+  filter.Deny(SCMP_SYS(memfd_create), ENOSYS);
+  constexpr uint64_t kSharedAnonymous = MAP_SHARED | MAP_ANONYMOUS;
+  filter.Deny(SCMP_SYS(mmap), EPERM,
+              SCMP_A3(SCMP_CMP_MASKED_EQ, kSharedAnonymous, kSharedAnonymous));
+  // An agent on the core that times kernels could slow down the baseline.
+  filter.Deny(SCMP_SYS(sched_setaffinity), EPERM);
   return filter.Load();
 }
 
