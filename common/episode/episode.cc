@@ -7,6 +7,7 @@
 
 #include "common/base/check.h"
 #include "common/base/random.h"
+#include "common/model/agent_steps.h"
 #include "common/model/outcome.h"
 #include "common/model/plan.h"
 #include "common/model/policy_kind.h"
@@ -46,6 +47,7 @@ Episode::Episode(const EpisodeJob& job, std::string_view prelude)
       reward_formula_(job.reward_formula),
       tools_(ToolsOf(job.policy)),
       calls_(tools_.empty() ? 0 : static_cast<uint32_t>(NumberOf(job.policy, "tool_calls"))),
+      has_agent_(!AgentOf(job.policy).empty()),
       prelude_(prelude),
       done_(job.done),
       state_(job.done.steps > 0 ? State::kResuming : State::kPolicysTurn) {}
@@ -128,6 +130,7 @@ std::optional<ToolCall> Episode::Call(const ToolRequest& request, bool cut_off) 
     call.result = std::move(why);
     return call;
   };
+  if (has_agent_ && request.name == kShellTool) return call;
   if (request.name == kBudgetTool) {
     call.result = fmt::format("{} of {} submissions and {} steps are left", turns_left(), turns_,
                               kMaxSteps - done_.steps);
@@ -136,13 +139,13 @@ std::optional<ToolCall> Episode::Call(const ToolRequest& request, bool cut_off) 
   if (cut_off && request.name != "prelude" && !ReadCall(request))
     return refused(
         "your reply was cut off at its token limit, inside this call: write a shorter one");
-  if (std::ranges::find(tools_, request.name, &Tool::name) == tools_.end()) {
+  if (!has_agent_ && std::ranges::find(tools_, request.name, &Tool::name) == tools_.end()) {
     std::string names(kBudgetTool);
     for (const Tool* tool : tools_) names += ", " + std::string(tool->name);
     return refused("unknown tool; the tools are: " + names);
   }
   // What was generated and not judged was a call.
-  if (done_.generations - done_.evaluations > calls_)
+  if (!has_agent_ && done_.generations - done_.evaluations > calls_)
     return refused("no tool calls are left: submit the final candidate");
   if (request.name == "prelude") {
     call.result = prelude_;
@@ -167,12 +170,7 @@ Episode::Verdict Episode::Evaluated(Evaluation evaluation, Step& next) {
   }
   const bool rewarded = IsRewarded(evaluation.outcome);
   if (called_) {
-    next = ToolCall{.name = called_->name,
-                    .arguments = called_->arguments,
-                    .result = ToldOf(wanted_, evaluation),
-                    .failed = !rewarded,
-                    .correct = !wanted_.compile_only && IsCorrect(evaluation.outcome),
-                    .speedup = wanted_.depth == Depth::kVerify ? 0 : SpeedupOf(evaluation.outcome)};
+    next = AnswerOfCall(*called_, wanted_, evaluation);
   } else {
     const double reward = rewarded ? *RewardOf(reward_, reward_formula_, evaluation) : 0;
     next = Judged{std::move(evaluation), reward, kRewardVersion};

@@ -74,6 +74,7 @@ class Episode {
   std::string reward_formula_;
   std::vector<const Tool*> tools_;  // that the policy may call,
   uint32_t calls_;                  // and how often
+  bool has_agent_;                  // The agent's policy enforces its limits itself.
   std::string_view prelude_;
   EpisodeSummary done_;
   State state_;

@@ -26,6 +26,9 @@ std::string Timings(const Correct& correct) {
       dims.push_back(fmt::format("{}={}", name, size));
     text += fmt::format("\n{}: {:.1f} us, PyTorch {:.1f} us", fmt::join(dims, ", "), m.candidate_us,
                         m.baseline_us);
+    for (const Measurement& compiled : MeasurementsAgainst(correct, "compile"))
+      if (compiled.timed_case == m.timed_case)
+        text += fmt::format(", torch.compile {:.1f} us", compiled.baseline_us);
     if (m.floor_us > 0) text += fmt::format(", roofline bound {:.1f} us", m.floor_us);
   }
   return text;
@@ -87,6 +90,16 @@ std::string ToldOf(const WantedEvaluation& wanted, const Evaluation& evaluation)
   if (const std::string advice = SpeedAdvice(evaluation); !advice.empty()) text += "\n" + advice;
   if (evaluation.profile) text += "\ncounters: " + ToJson(*evaluation.profile).dump();
   return text;
+}
+
+ToolCall AnswerOfCall(const ToolRequest& request, const WantedEvaluation& wanted,
+                      const Evaluation& evaluation) {
+  return {.name = request.name,
+          .arguments = request.arguments,
+          .result = ToldOf(wanted, evaluation),
+          .failed = !IsRewarded(evaluation.outcome),
+          .correct = !wanted.compile_only && IsCorrect(evaluation.outcome),
+          .speedup = wanted.depth == Depth::kVerify ? 0 : SpeedupOf(evaluation.outcome)};
 }
 
 }  // namespace warpsmith

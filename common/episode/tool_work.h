@@ -27,4 +27,8 @@ Result<WantedEvaluation> ReadCall(const ToolRequest& request);
 // What came of it, in words.
 std::string ToldOf(const WantedEvaluation& wanted, const Evaluation& evaluation);
 
+// Returns the step that answers the call.
+[[nodiscard]] ToolCall AnswerOfCall(const ToolRequest& request, const WantedEvaluation& wanted,
+                                    const Evaluation& evaluation);
+
 }  // namespace warpsmith

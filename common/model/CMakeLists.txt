@@ -1,5 +1,5 @@
 warpsmith_library(model
-  SRCS advice.cc baselines.cc claim.cc device_filter.cc device_kind.cc dtype.cc earlier_release.cc outcome.cc plan.cc plausible.cc
+  SRCS advice.cc agent_steps.cc baselines.cc claim.cc device_filter.cc device_kind.cc dtype.cc earlier_release.cc outcome.cc plan.cc plausible.cc
        policy_kind.cc reply.cc reply_time.cc reward.cc reward_formula.cc run.cc run_check.cc token_context.cc trajectory.cc triton_source.cc validation.cc
   DEPS base records fmt::fmt)
 warpsmith_test(model_test PARSES SRCS advice_test.cc device_kind_test.cc plausible_test.cc reply_test.cc reward_formula_test.cc reward_test.cc

@@ -31,6 +31,9 @@ constexpr std::array kModelNumbers = {
     PolicyNumber{"context_tokens", 32768, 1024, 10'000'000},  // of prompt and reply together
     PolicyNumber{"tool_calls", 30, 0, 150},                   // an episode
     PolicyNumber{"archive", 0, 0, 8},                         // kernels that a prompt shows
+    // An agent's model calls and evaluations take two steps each, and must fit kMaxSteps.
+    PolicyNumber{"model_calls", 100, 1, 340},
+    PolicyNumber{"time_limit_s", 1800, 1, 86400},
 };
 constexpr std::array kModelReals = {
     PolicyReal{"temperature", 1, 0, 2},
@@ -43,12 +46,15 @@ constexpr std::array kModelWords = {
     PolicyWord{"model", ""},  // by its name in the workers' lists; empty: the only one there
     PolicyWord{"starter", kStarterUses[0], kStarterUses},
     PolicyWord{"form", kPromptForms[0], kPromptForms},
+    PolicyWord{"agent", ""},
 };
 constexpr std::array kTrainedNumbers = {
     kModelNumbers[0],
     kModelNumbers[1],
     kModelNumbers[2],
     kModelNumbers[3],
+    kModelNumbers[4],
+    kModelNumbers[5],
     PolicyNumber{"lora_rank", 16, 1, 512},
     PolicyNumber{"lora_alpha", 32, 1, 1024},
     PolicyNumber{"start_run", 0, 0, INT32_MAX},  // whose final weights it starts from; 0: the base
@@ -59,7 +65,11 @@ constexpr std::array kTrainedReals = {
 };
 constexpr std::array<std::string_view, 2> kStartCheckpoints = {"final", "best"};
 constexpr std::array kTrainedWords = {
-    kModelWords[0], kModelWords[1], kModelWords[2], PolicyWord{"tuning", "lora"},
+    kModelWords[0],
+    kModelWords[1],
+    kModelWords[2],
+    kModelWords[3],
+    PolicyWord{"tuning", "lora"},
     PolicyWord{"start_checkpoint", kStartCheckpoints[0], kStartCheckpoints}};
 constexpr int32_t kTokens = 4'000'000;  // more than any vocabulary has
 

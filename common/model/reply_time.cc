@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/model/agent_steps.h"
 #include "common/model/policy_kind.h"
 
 namespace warpsmith {
@@ -17,6 +18,8 @@ Duration ExtraReplyTime(const PolicySpec& policy, Duration listed) {
   const PolicyKind* kind = FindPolicyKind(policy.kind);
   if (kind == nullptr || std::ranges::count(kind->numbers, "max_tokens", &PolicyNumber::name) == 0)
     return {};
+  // An agent may work for its whole time limit between two steps.
+  if (!AgentOf(policy).empty()) return std::chrono::seconds(NumberOf(policy, "time_limit_s"));
   return std::max(listed, ReplyTimeoutFor(NumberOf(policy, "max_tokens"))) - kBaseReplyTimeout;
 }
 

@@ -21,10 +21,14 @@ Algorithm DefaultAlgorithm(const RunSpec& spec) {
   // One long episode per task lets a search see each result before its next proposal.
   if (const PolicyKind* kind = FindPolicyKind(spec.policy); kind != nullptr && kind->by_fusion)
     return {.turns = 64, .group = 1};
-  if (!TrainsLanguageModel(spec)) return {};
+  const bool has_agent = spec.policy_settings.contains("agent");
+  const int32_t turns = has_agent ? 1 : Algorithm().turns;
+  if (!TrainsLanguageModel(spec)) return {.turns = turns};
   return {.advantage = "trloo_discounted",
+          .turns = turns,
           .group = 8,
-          .staleness = 1,
+          // An agent could otherwise stall until the learner discards its bad trajectory.
+          .staleness = has_agent ? 0 : 1,
           .learning_rate = 1e-5,
           .epochs = 1,
           .entropy = 0};

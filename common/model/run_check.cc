@@ -135,6 +135,27 @@ Status CheckPromptForm(const RunSpec& spec) {
   return {};
 }
 
+Status CheckAgent(const RunSpec& spec) {
+  const auto refuse = [](const std::string& why) { return Fail(ErrorCode::kInvalidInput, why); };
+  if (!spec.policy_settings.contains("agent")) {
+    for (const std::string setting : {"model_calls", "time_limit_s"})
+      if (spec.policy_settings.contains(setting))
+        return refuse("policy." + setting + ": only a policy with an `agent` has this setting");
+    return {};
+  }
+  if (spec.algorithm.turns != 1)
+    return refuse(
+        "algorithm.turns: an agent gives one answer per episode; write 1, and limit its "
+        "evaluations with policy.tool_calls");
+  if (NumberOf(PolicyOf(spec), "tool_calls") == 0)
+    return refuse("policy.tool_calls: an agent needs at least one evaluation");
+  if (!ToolsOf(PolicyOf(spec)).empty())
+    return refuse("policy.tools: an agent brings its own tools; remove the setting");
+  if (spec.algorithm.objective == Objective::kSupervised)
+    return refuse("policy.agent: supervised training runs no agent; name it in the later stages");
+  return {};
+}
+
 // Returns the first setting that only a trained language model may have, or null.
 const char* LanguageModelSetting(const RunSpec& spec) {
   if (spec.algorithm.kl != 0) return "algorithm.kl";
@@ -199,6 +220,7 @@ Status CheckPolicyAndAlgorithm(const RunSpec& spec) {
                 fmt::format("{}: only a {} policy has this setting", setting, kTrainedLlm));
   RETURN_IF_ERROR(CheckDemonstrations(spec));
   RETURN_IF_ERROR(CheckPromptForm(spec));
+  RETURN_IF_ERROR(CheckAgent(spec));
   RETURN_IF_ERROR(CheckNoTrivialTasks(spec));
   if (!TrainsLanguageModel(spec)) return {};
   RETURN_IF_ERROR(CheckWord("policy.tuning", WordOf(PolicyOf(spec), "tuning"), kTunings));

@@ -9,6 +9,7 @@
 #include <optional>
 
 #include "common/base/random.h"
+#include "common/model/agent_steps.h"
 #include "common/model/outcome.h"
 
 namespace warpsmith {
@@ -109,7 +110,7 @@ bool IsTrainable(const TurnView& turn) {
 
 bool IsTrainable(const Trajectory& trajectory) {
   if (trajectory.left_out) return trajectory.left_out->rewarded;
-  const Turns turns = TurnsOf(trajectory.steps);
+  const Turns turns = SampledTurnsOf(trajectory.steps);
   return std::any_of(turns.begin(), turns.end(),
                      [](const TurnView& turn) { return IsTrainable(turn); });
 }
@@ -132,7 +133,7 @@ Result<std::vector<std::vector<TurnCredit>>> EstimateAdvantages(const Algorithm&
   std::vector<Rewards> rewards(batch.size());
   std::map<std::pair<GroupId, size_t>, std::vector<Peer>> peers;  // by group and candidate
   for (size_t i = 0; i < batch.size(); ++i) {
-    turns.push_back(TurnsOf(batch[i].steps));
+    turns.push_back(SampledTurnsOf(batch[i].steps));
     credit.emplace_back(turns[i].size());
     // A masked turn ends its episode, so it can only be the last one.
     const bool cut = found->skips_cut_returns && algorithm.discount > 0 && !turns[i].empty() &&

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "common/model/agent_steps.h"
 #include "common/model/outcome.h"
 
 namespace warpsmith {
@@ -17,6 +18,10 @@ std::vector<TurnCredit> ChooseInEpisode(const Algorithm& algorithm, const Steps&
   std::optional<double> best;
   for (const Step& step : steps) {
     if (const auto* generation = std::get_if<Generation>(&step)) {
+      // The credit has one entry for each of SampledTurnsOf(steps).
+      if (IsAgentAction(*generation) &&
+          (last != nullptr || !std::holds_alternative<Candidate>(generation->next)))
+        continue;
       last = generation;
       credit.emplace_back();
     } else if (last == nullptr) {

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "common/model/agent_steps.h"
 #include "common/model/run.h"
 #include "common/model/token_context.h"
 #include "learner/core/advantages.h"
@@ -63,7 +64,7 @@ class EpisodeMerger {
 
 void AddEpisodeForCritic(size_t episode, const Trajectory& trajectory, double discount,
                          std::vector<TokenSequence>& sequences) {
-  std::vector<TurnView> turns = TurnsOf(trajectory.steps);
+  std::vector<TurnView> turns = SampledTurnsOf(trajectory.steps);
   while (!turns.empty() && turns.back().judged == nullptr) turns.pop_back();
   EpisodeMerger merger(episode);
   for (const TurnView& turn : turns) {
@@ -113,7 +114,7 @@ Result<std::vector<TokenSequence>> TokenSequences(const Algorithm& algorithm,
                                             ? ChooseImitated(algorithm, batch)
                                             : EstimateAdvantages(algorithm, batch));
     for (size_t i = 0; i < batch.size(); ++i) {
-      const std::vector<TurnView> turns = TurnsOf(batch[i].steps);
+      const std::vector<TurnView> turns = SampledTurnsOf(batch[i].steps);
       EpisodeMerger merger(i);
       for (size_t t = 0; t < turns.size(); ++t)
         if (merger.Read(*turns[t].generation) && credit[i][t].trainable)
@@ -130,7 +131,7 @@ std::vector<DemonstratedTurn> DemonstratedTurns(const Algorithm& algorithm,
   const auto credit = ChooseImitated(algorithm, batch);
   std::vector<DemonstratedTurn> demonstrated;
   for (size_t i = 0; i < batch.size(); ++i) {
-    const std::vector<TurnView> turns = TurnsOf(batch[i].steps);
+    const std::vector<TurnView> turns = SampledTurnsOf(batch[i].steps);
     PromptTexts texts;
     for (size_t t = 0; t < turns.size(); ++t) {
       const Generation& generation = *turns[t].generation;
@@ -199,7 +200,7 @@ double MeanReplyTokens(std::span<const Trajectory> batch) {
   size_t replies = 0;
   size_t tokens = 0;
   for (const Trajectory& trajectory : batch)
-    for (const TurnView& turn : TurnsOf(trajectory.steps)) {
+    for (const TurnView& turn : SampledTurnsOf(trajectory.steps)) {
       replies += turn.generation->ids.empty() ? 0 : 1;
       tokens += turn.generation->ids.size();
     }

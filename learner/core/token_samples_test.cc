@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 
 #include "common/base/random.h"
+#include "common/model/agent_steps.h"
 #include "common/model/token_context.h"
 
 namespace warpsmith {
@@ -92,6 +93,38 @@ TEST(TokenSamples, MergesAcrossAnUntrainedTurnThatALaterPromptDrops) {
   ASSERT_EQ(sequences->at(1).samples.size(), 2U);
   EXPECT_EQ(sequences->at(1).samples[0].advantage, -2);
   EXPECT_EQ(sequences->at(1).samples[1].advantage, -4);
+}
+
+TEST(TokenSamples, AnAgentsCallsShareItsRewardAndMergeUntilItRewritesItsHistory) {
+  const auto episode = [](double reward) {
+    const auto call = [](uint32_t shared, int32_t prompt, int32_t id) {
+      Generation sampled = Sampled(shared, {prompt}, id, 0);
+      sampled.next = ToolRequest{std::string(kShellTool), "{}"};
+      return sampled;
+    };
+    const auto action = [](uint32_t shared, NextMove next) {
+      Generation made = AgentAction(std::move(next));
+      made.prompt_shared = shared;
+      return made;
+    };
+    return Trajectory{.steps = {call(0, 1, 2), ToolCall{}, action(2, ToolRequest{"measure", "{}"}),
+                                ToolCall{}, call(2, 3, 4), ToolCall{}, call(1, 5, 6), ToolCall{},
+                                action(3, Candidate{"kernel"}), Scored(reward)}};
+  };
+  const std::vector<Trajectory> batch = {episode(3), episode(1)};
+  for (const Objective objective : {Algorithm().objective, Objective::kPpo}) {
+    const auto sequences =
+        TokenSequences({.advantage = "trloo_discounted", .objective = objective}, batch);
+    ASSERT_TRUE(sequences);
+    ASSERT_EQ(sequences->size(), 4U);
+    EXPECT_THAT(sequences->at(0).Ids(), ElementsAre(1, 2, 3, 4));
+    EXPECT_THAT(sequences->at(1).Ids(), ElementsAre(1, 5, 6));
+    EXPECT_EQ(SampleCount(*sequences), 6U);
+    if (objective == Objective::kPpo) continue;
+    for (const TokenSequence& sequence : *sequences)
+      for (const TokenSample& sample : sequence.samples)
+        EXPECT_EQ(sample.advantage, sequence.episode == 0 ? 2 : -2);
+  }
 }
 
 TEST(TokenSamples, RestoresPromptsAlsoAfterATurnWithoutCredit) {
