@@ -7,7 +7,7 @@
 # These form the component `programs`. pip installs them into a Python environment. For `cmake --install`, the
 # component `python` makes one in lib/warpsmith/venv. The target `installed` builds what the rules need, and no test.
 set(targets
-  warpsmith warpsmith-clockd warpsmith-compiler warpsmith-coordinator warpsmith-gateway warpsmith-puller
+  warpsmith warpsmith-agent warpsmith-clockd warpsmith-compiler warpsmith-coordinator warpsmith-gateway warpsmith-puller
   warpsmith-recorder warpsmith-runner warpsmith-worker warpsmith-loss warpsmith_extensions warpsmith_python_sandbox)
 set(torch_targets)
 if(WARPSMITH_TORCH)

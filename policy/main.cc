@@ -2,9 +2,11 @@
 // started it.
 #include <utility>
 
+#include "common/model/agent_steps.h"
 #include "common/model/policy_kind.h"
 #include "common/runtime/child_flags.h"
 #include "common/runtime/log.h"
+#include "policy/agent/agent_policy.h"
 #include "policy/grammar/families.h"
 #include "policy/grammar/random_policy.h"
 #include "policy/llm/llm_policy.h"
@@ -23,6 +25,8 @@ std::unique_ptr<Policy> Make(const PolicySpec& spec, Policy::Answer answer, Mode
     return std::make_unique<RandomPolicy>(spec, std::move(answer), Families());
   if (spec.kind == "search")
     return std::make_unique<SearchPolicy>(spec, std::move(answer), OpenFusionSpaces);
+  if (!AgentOf(spec).empty())
+    return std::make_unique<AgentPolicy>(spec, std::move(answer), models, OpenDefaultKernels);
   if (spec.kind == "llm" || spec.kind == kTrainedLlm)
     return std::make_unique<LlmPolicy>(spec, std::move(answer), models, OpenDefaultKernels);
   return nullptr;

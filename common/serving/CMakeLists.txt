@@ -5,12 +5,13 @@ warpsmith_library(serving_core
     core/tries.cc core/weight_routes.cc core/weights_name.cc
   DEPS wire suite model base fmt::fmt nlohmann_json::nlohmann_json)
 warpsmith_library(model_list
-  SRCS http_call.cc model_list.cc weight_reloader.cc
+  SRCS agent_list.cc http_call.cc model_list.cc weight_reloader.cc
   DEPS serving_core runtime CURL::libcurl)
 add_dependencies(warpsmith_model_list engine_files)
+configure_file(agents.toml ${CMAKE_BINARY_DIR}/share/warpsmith/agents.toml COPYONLY)
 
 warpsmith_test(serving_test
   SRCS core/attempts_test.cc core/dialect_test.cc core/hosted_models_test.cc core/tries_test.cc core/weight_routes_test.cc
-    core/weights_name_test.cc model_list_test.cc
+    core/weights_name_test.cc agent_list_test.cc model_list_test.cc
   DEPS model_list)
 target_compile_definitions(serving_test PRIVATE WARPSMITH_REPLIES="${CMAKE_CURRENT_SOURCE_DIR}/replies")

@@ -94,6 +94,11 @@ HttpTransfer::HttpTransfer(const HttpEndpoint& endpoint, const std::string& url,
   curl_easy_setopt(easy(), CURLOPT_TCP_KEEPALIVE, 1L);
 }
 
+// The list is never empty, so appending keeps the head that libcurl already has.
+void HttpTransfer::AddHeader(const std::string& line) {
+  curl_slist_append(headers_.get(), line.c_str());
+}
+
 Status ConnectTo(const HttpEndpoint& endpoint, Duration timeout) {
   std::string unused;
   const HttpTransfer transfer(endpoint, endpoint.url, unused, timeout, AppendReply, &unused);

@@ -26,6 +26,8 @@ class HttpTransfer {
                Duration timeout, curl_write_callback write, void* to,
                const std::string& content_type = "application/json");
 
+  // `line` is a whole header, as in "Name: value".
+  void AddHeader(const std::string& line);
   [[nodiscard]] CURL* easy() const { return easy_.get(); }
 
  private:

@@ -9,18 +9,15 @@
 #include <cstdlib>
 #include <set>
 #include <sstream>
-#define TOML_EXCEPTIONS 0
-#include <toml++/toml.h>
 
 #include "common/base/parse.h"
 #include "common/model/policy_kind.h"
 #include "common/runtime/files.h"
 #include "common/runtime/sha256.h"
+#include "common/serving/list_file.h"
 
 namespace warpsmith {
 namespace {
-
-constexpr size_t kMostListBytes = 1 << 20;
 
 class Reader {
  public:
@@ -297,21 +294,15 @@ class Reader {
 }  // namespace
 
 Result<ModelList> LoadModels(const std::filesystem::path& path, const ModelListUse& use) {
-  ASSIGN_OR_RETURN(const std::string text, ReadFile(path, kMostListBytes));
-  const toml::parse_result parsed = toml::parse(text, path.string());
-  if (!parsed) {
-    const auto& at = parsed.error().source().begin;
-    return Fail(ErrorCode::kInvalidInput, fmt::format("{}:{}:{}: {}", path.string(), at.line,
-                                                      at.column, parsed.error().description()));
-  }
+  ASSIGN_OR_RETURN(const toml::table list, ParseListFile(path));
   Reader reader(path.string(), path.parent_path(), use);
   ModelList models;
-  for (const auto& [key, value] : parsed.table()) {
+  for (const auto& [key, value] : list) {
     const std::string name(key.str());
-    if (const toml::table* table = value.as_table())
-      models[name] = reader.Read(name, *table);
-    else
+    if (!value.is_table())
       reader.Problem(fmt::format("`{}` is outside of a table [name]", name));
+    else if (!IsAgentTable(*value.as_table()))
+      models[name] = reader.Read(name, *value.as_table());
   }
   if (!reader.problems().empty()) return Fail(ErrorCode::kInvalidInput, reader.problems());
   return models;

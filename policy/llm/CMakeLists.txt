@@ -2,12 +2,13 @@ set(WARPSMITH_COLD_CODE ON)
 
 warpsmith_library(policy_llm
   SRCS checkpoints.cc core/prompt_data.cc core/replica_choice.cc generated_starters.cc llm_policy.cc model_client.cc model_room.cc
-    prompt_renderer.cc pushed_weights.cc weight_updates.cc
+    model_sampler.cc prompt_renderer.cc pushed_weights.cc weight_updates.cc
   DEPS model_list policy_core runtime model base fmt::fmt nlohmann_json::nlohmann_json)
 
 # Templates, their renderer and the page of helpers lie in the installation's share folder.
 set(prompts)
 foreach(file prompts/render.py prompts/guide.jinja prompts/system.jinja prompts/triton.jinja prompts/user.jinja
+             prompts/agent.jinja prompts/outline.jinja prompts/skill.jinja prompts/workspace.jinja
              ../../devices/device/prelude.md)
   get_filename_component(name ${file} NAME)
   set(installed ${CMAKE_BINARY_DIR}/share/warpsmith/prompts/${name})

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <functional>
 #include <utility>
 
 #include "common/model/policy_kind.h"
@@ -11,9 +10,6 @@
 #include "common/model/triton_source.h"
 #include "common/runtime/log.h"
 #include "common/serving/core/tool_messages.h"
-#include "common/serving/core/weights_name.h"
-#include "common/serving/http_call.h"
-#include "common/wire/json.h"
 #include "policy/llm/core/prompt_data.h"
 #include "policy/llm/core/replica_choice.h"
 
@@ -23,66 +19,6 @@ namespace {
 constexpr int64_t kToolTokens = 120;    // that its description takes
 constexpr int64_t kLeastCall = 300;     // tokens of a call and an answer that say something
 constexpr int kMostFailuresInARow = 3;  // of a server, before the run fails
-constexpr int kMostResends = 5;         // of one question, to servers that lack the weights
-
-Result<const ModelServer*> ServerFor(const PolicySpec& spec, const ModelRoom& room) {
-  ASSIGN_OR_RETURN(const ModelServer* server, room.Find(WordOf(spec, "model")));
-  if (spec.kind == kTrainedLlm) RETURN_IF_ERROR(CheckTrainable(*server));
-  if (server->replicas.front().server.url.empty())
-    return Fail(ErrorCode::kInvalidInput,
-                fmt::format("model {} has no `url`, and no embedded server runs for it: start "
-                            "`warpsmith up --models FILE`, or give the model a `url`",
-                            server->name));
-  if (spec.kind == kTrainedLlm && server->replicas.front().puller.url.empty())
-    return Fail(
-        ErrorCode::kInvalidInput,
-        fmt::format("model {} has no `puller`: start warpsmith-puller beside its server, and "
-                    "name it in the list of models (docs/training-at-scale.md)",
-                    server->name));
-  return server;
-}
-
-bool IsUnset(const PolicySpec& spec, std::string_view field) {
-  return std::ranges::find(spec.unset_sampling, field) != spec.unset_sampling.end();
-}
-
-// A model with `checkpoints` has an external trainer, which assumes the run's values and not the
-// defaults of a server.
-std::optional<double> SamplingField(const PolicySpec& spec, std::string_view field,
-                                    const Result<const ModelServer*>& server) {
-  if (IsUnset(spec, field) && server && (*server)->checkpoints.empty()) return std::nullopt;
-  return RealOf(spec, field);
-}
-
-// A seed makes a retry repeatable and does not change the distribution. Only the hosted APIs behind
-// the dialect openai may reject one.
-bool SendsSeed(const PolicySpec& spec, const Result<const ModelServer*>& server) {
-  return !IsUnset(spec, "seed") || (server && (*server)->dialect->name != "openai");
-}
-
-Status PushTo(const ModelServer& server, size_t replica, const WeightsAnnouncement& weights,
-              const std::stop_token& stop) {
-  const HttpEndpoint& puller = server.replicas[replica].puller;
-  const auto reply = CallServer(puller, "/v1/weights", JsonLine(ToJson(weights)), stop);
-  if (reply) return {};
-  return Wrap(reply.error(), fmt::format("the puller of model {}, replica {}, for weights {}",
-                                         server.name, replica, ToString(weights.version)));
-}
-
-// Returns the version that wrote the reply, or nothing if no server had the weights that were
-// asked for.
-std::optional<PolicyVersion> SampledVersion(const ModelAnswer& answer,
-                                            const WeightsAnnouncement& asked) {
-  if (const auto* none = std::get_if<NoModel>(&answer);
-      none && (none->unknown_model || none->unavailable))
-    return std::nullopt;
-  const auto* reply = std::get_if<ModelReply>(&answer);
-  if (reply == nullptr || asked.kind == WeightsKind::kAdapter) return asked.version;
-  // Another worker may have moved the server on to a newer version.
-  const auto named = ParseWeightsName(reply->weights);
-  if (!named || named->run != asked.run || named->version < asked.version) return std::nullopt;
-  return named->version;
-}
 
 Generation DemonstrationOf(std::string kernel) {
   if (!kernel.ends_with('\n')) kernel += '\n';
@@ -90,34 +26,16 @@ Generation DemonstrationOf(std::string kernel) {
   return {.next = Candidate{kernel}, .text = fence + kernel + "```", .demonstration = true};
 }
 
-void Charge(int64_t prompt_tokens, int64_t reply_tokens, const ModelServer& server,
-            Spending& spent) {
-  spent.tokens += prompt_tokens + reply_tokens;
-  spent.cost += (static_cast<double>(prompt_tokens) * server.prompt_price +
-                 static_cast<double>(reply_tokens) * server.reply_price) /
-                1e6;
-}
-
-// `asked`: the most tokens that the request has, for servers that count none.
-Generation MoveOf(ModelReply reply, const ModelServer& server, bool may_call, int64_t asked) {
-  if (reply.prompt_tokens == 0) reply.prompt_tokens = asked;
-  if (reply.tokens == 0) reply.tokens = MostTokens(reply.reasoning + reply.text);
-  Generation move{.prompt = std::move(reply.prompt_ids),
-                  .ids = std::move(reply.ids),
-                  .log_probs = std::move(reply.log_probs),
-                  .versions = std::move(reply.versions),
-                  .stop = reply.stop,
-                  .text = std::move(reply.reasoning)};
+Generation MoveOf(ModelReply reply, bool may_call) {
+  NextMove next = Candidate{CandidateIn(reply.text)};
+  std::string message;
   if (reply.call && may_call) {
-    move.next = *std::move(reply.call);
-    move.message = std::move(reply.message);
-  } else {
-    move.next = Candidate{CandidateIn(reply.text)};
+    next = *std::move(reply.call);
+    message = std::move(reply.message);
   }
-  if (!move.text.empty()) move.text += "\n</think>\n";
-  move.text += reply.text;
-  move.mask.assign(move.ids.size(), 1);
-  Charge(reply.prompt_tokens, reply.tokens, server, move.spent);
+  Generation move = SampledGeneration(std::move(reply));
+  move.next = std::move(next);
+  move.message = std::move(message);
   return move;
 }
 
@@ -152,9 +70,6 @@ LlmPolicy::LlmPolicy(const PolicySpec& spec, Answer answer, ModelRoom& room,
       server_(ServerFor(spec, room)),
       max_tokens_(NumberOf(spec, "max_tokens")),
       context_tokens_(NumberOf(spec, "context_tokens")),
-      temperature_(SamplingField(spec, "temperature", server_)),
-      top_p_(SamplingField(spec, "top_p", server_)),
-      sends_seed_(SendsSeed(spec, server_)),
       tools_(ToolsOf(spec)),
       tool_calls_(tools_.empty() ? 0 : NumberOf(spec, "tool_calls")),
       shows_starter_(WordOf(spec, "starter") == "shown"),
@@ -163,29 +78,15 @@ LlmPolicy::LlmPolicy(const PolicySpec& spec, Answer answer, ModelRoom& room,
       renderer_(server_ ? (*server_)->prompts : ""),
       desk_(std::make_shared<Desk>()) {
   desk_->answer = std::move(answer);
-  desk_->client = &room.client();
   if (WordOf(spec, "starter") == "generated") starters_.emplace(std::move(open_generator));
   if (!server_) return;
   desk_->server = *server_;
-  if (spec.kind != kTrainedLlm) return;
-  desk_->weights = &weights_.emplace((*server_)->replicas.size(),
-                                     std::bind_front(PushTo, std::cref(**server_)), [desk = desk_] {
-                                       const std::lock_guard lock(desk->mutex);
-                                       if (desk->closed) return;
-                                       for (Request& request : std::exchange(desk->waiting, {}))
-                                         Dispatch(desk, std::move(request));
-                                     });
+  desk_->is_trained = sampler_.emplace(spec, **server_, room.client()).is_trained();
 }
 
 LlmPolicy::~LlmPolicy() {
-  std::vector<uint64_t> open;
-  {
-    const std::lock_guard lock(desk_->mutex);
-    desk_->closed = true;
-    for (const auto& [id, episode] : desk_->episodes)
-      if (episode.asked != 0) open.push_back(episode.asked);
-  }
-  for (const uint64_t id : open) room_.client().Drop(id);
+  const std::lock_guard lock(desk_->mutex);
+  desk_->closed = true;
 }
 
 void LlmPolicy::Open(uint64_t episode, const Task& task, const DeviceFacts& device) {
@@ -219,7 +120,7 @@ void LlmPolicy::Tell(uint64_t episode, std::span<const Step> steps) {
   }
 }
 
-Result<ModelRequest> LlmPolicy::Prompt(const Episode& episode, uint32_t turns_left) {
+Result<ModelRequest> LlmPolicy::Prompt(const Episode& episode, const AskMove& question) {
   if (!prelude_page_) return tl::unexpected(prelude_page_.error());
   StartingKernels start{.archive = episode.archive};
   if (episode.generated.valid()) {
@@ -232,22 +133,15 @@ Result<ModelRequest> LlmPolicy::Prompt(const Episode& episode, uint32_t turns_le
       context_tokens_ - max_tokens_ - kToolTokens * static_cast<int64_t>(tools_.size());
   const int64_t last_call = calls.empty() ? 0 : TokensOf(calls.back());
   int64_t needed = 0;
-  ModelRequest request;
+  ModelRequest request = sampler_->Settings(question.seed);
+  request.tools = tools_;
+  request.may_call = episode.attempts.called() < tool_calls_;
   for (const Detail detail :
        {Detail::kAll, Detail::kShortLogs, Detail::kFastestOfArchive, Detail::kNoGuide,
         Detail::kNoHelpers, Detail::kNoBestText, Detail::kNoTexts}) {
-    const std::string data =
-        PromptData(*episode.task, episode.device, episode.attempts, *prelude_page_,
-                   {tool_calls_, turns_left, max_tokens_}, detail, shows_starter_, form_, start);
-    request = {.model = (*server_)->model,
-               .max_tokens = max_tokens_,
-               .temperature = temperature_,
-               .top_p = top_p_,
-               .tools = tools_,
-               .may_call = episode.attempts.called() < tool_calls_,
-               .single_call = (*server_)->checkpoints.empty(),  // else a trainer uses the sample
-               .field_names = (*server_)->field_names,
-               .extra = (*server_)->extra};
+    const std::string data = PromptData(
+        *episode.task, episode.device, episode.attempts, *prelude_page_,
+        {tool_calls_, question.turns_left, max_tokens_}, detail, shows_starter_, form_, start);
     ASSIGN_OR_RETURN(request.system, renderer_.Render("system.jinja", data));
     ASSIGN_OR_RETURN(request.user, renderer_.Render("user.jinja", data));
     needed = MostTokens(request.system) + MostTokens(request.user) + last_call;
@@ -285,75 +179,41 @@ void LlmPolicy::Ask(const AskMove& question) {
     return refuse({ErrorCode::kInvalidInput, "policy.tools: tools need a chat dialect"});
   if (const std::string why = room_.UpdateFailure(**server_); !why.empty())
     return desk_->answer(question.id, Fail(ErrorCode::kUnavailable, why));
-  Result<ModelRequest> prompt = Prompt(episode, question.turns_left);
+  Result<ModelRequest> prompt = Prompt(episode, question);
   if (!prompt) return refuse(prompt.error());
-  if (sends_seed_) prompt->seed = question.seed;
-  const std::lock_guard lock(desk_->mutex);
-  desk_->episodes.at(question.episode).asked = question.id;
-  Dispatch(desk_,
-           {.question = question, .prompt = *std::move(prompt), .replicas = episode.replicas});
-}
-
-void LlmPolicy::Dispatch(const std::shared_ptr<Desk>& desk, Request request) {
-  std::vector<size_t> replicas = request.replicas;
-  if (desk->weights != nullptr) {
-    const bool samples = request.question.demonstration.empty();
-    if (samples) desk->weights->KeepAlive();
-    auto route = desk->weights->RouteFor(replicas, request.question.oldest_version);
-    // A move of version 0.0 makes the worker load the run's weights and ask again.
-    if (!route) return Finish(*desk, request, Generation{});
-    if (!samples) {
-      Generation move = DemonstrationOf(request.question.demonstration);
-      move.versions = {{0, route->weights.version}};
-      return Finish(*desk, request, std::move(move));
+  Request request{.question = question, .prompt = *std::move(prompt)};
+  {
+    const std::lock_guard lock(desk_->mutex);
+    desk_->episodes.at(question.episode).asked = question.id;
+    request.failures_before = desk_->failures;
+    if (sampler_->is_trained() && !question.demonstration.empty()) {
+      Generation move;
+      if (const auto version = sampler_->VersionFor(episode.replicas, question.oldest_version)) {
+        move = DemonstrationOf(question.demonstration);
+        move.versions = {{0, *version}};
+      }
+      return Finish(*desk_, request, std::move(move));
     }
-    if (!route->problem.empty())
-      return Finish(*desk, request, Fail(ErrorCode::kUnavailable, route->problem));
-    if (route->replicas.empty()) return desk->waiting.push_back(std::move(request));
-    replicas = std::move(route->replicas);
-    request.prompt.exact_sampling = true;
-    if (route->weights.kind == WeightsKind::kAdapter)
-      request.prompt.adapter = WeightsName(route->weights);
-    else
-      request.prompt.names_weights = true;
-    request.weights = std::move(route->weights);
-    request.pin = std::move(route->pin);
   }
-  std::string body = WriteRequest(*desk->server->dialect, request.prompt);
-  request.prompt_tokens = MostTokens(body);
-  request.failures_before = desk->failures;
-  desk->client->Ask(request.question.id, *desk->server, std::move(replicas),
-                    desk->weights == nullptr, std::move(body), request.prompt.max_tokens,
-                    [desk, request](ModelAnswer answer, int timeouts) {
-                      const std::lock_guard lock(desk->mutex);
-                      Answered(desk, request, std::move(answer), timeouts);
-                    });
+  sampler_->Send({question.id, question.oldest_version, episode.replicas, request.prompt},
+                 [desk = desk_, request](Result<ModelSampler::Sample> sample) {
+                   const std::lock_guard lock(desk->mutex);
+                   Answered(*desk, request, std::move(sample));
+                 });
 }
 
-void LlmPolicy::Answered(const std::shared_ptr<Desk>& desk, Request request, ModelAnswer answer,
-                         int timeouts) {
-  const auto found = desk->episodes.find(request.question.episode);
-  if (desk->closed || found == desk->episodes.end() || found->second.asked != request.question.id)
+void LlmPolicy::Answered(Desk& desk, const Request& request, Result<ModelSampler::Sample> sample) {
+  const auto found = desk.episodes.find(request.question.episode);
+  if (desk.closed || found == desk.episodes.end() || found->second.asked != request.question.id)
     return;
-  const auto version = request.weights ? SampledVersion(answer, *request.weights) : PolicyVersion{};
-  if (!version) {
-    if (++request.resends > kMostResends)
-      return Finish(*desk, request,
-                    Fail(ErrorCode::kUnavailable,
-                         fmt::format("the server of model {} does not serve weights {}, although "
-                                     "its puller has loaded them: "
-                                     "check that `url` and `puller` name the same server",
-                                     desk->server->name, ToString(request.weights->version))));
-    desk->weights->Recheck();
-    return Dispatch(desk, std::move(request));
-  }
-  Result<Generation> move = MoveFor(*desk, request, std::move(answer));
-  if (move) {
-    Charge(timeouts * request.prompt_tokens, timeouts * request.prompt.max_tokens, *desk->server,
-           move->spent);
-    if (request.weights) move->versions = {{0, *version}};
-  }
-  Finish(*desk, request, std::move(move));
+  // A move of version 0.0 makes the worker load the run's weights and ask again.
+  if (!sample && sample.error().code == ErrorCode::kNotFound)
+    return Finish(desk, request, Generation{});
+  if (!sample) return Finish(desk, request, tl::unexpected(sample.error()));
+  Result<Generation> move = MoveFor(desk, request, std::move(sample->answer));
+  if (move) move->spent = sample->spent;
+  if (move && sample->version) move->versions = {{0, *sample->version}};
+  Finish(desk, request, std::move(move));
 }
 
 void LlmPolicy::Finish(Desk& desk, const Request& request, Result<Generation> move) {
@@ -365,7 +225,7 @@ void LlmPolicy::Finish(Desk& desk, const Request& request, Result<Generation> mo
     move->user = request.prompt.user;
     episode.texts.Compress(*move);
     // A coordinator of release 0.2, which has no trained models, would drop the shared prefix.
-    if (desk.weights != nullptr) episode.tokens.Compress(*move);
+    if (desk.is_trained) episode.tokens.Compress(*move);
     episode.attempts.Add(*move);
   }
   desk.answer(request.question.id, std::move(move));
@@ -387,7 +247,7 @@ Result<Generation> LlmPolicy::MoveFor(Desk& desk, const Request& request, ModelA
     }
     LogDebug("model_replied", {{"model", model}, {"tokens", reply->tokens}});
     const bool may_call = !request.prompt.tools.empty() && request.prompt.may_call;
-    move = MoveOf(std::move(*reply), *desk.server, may_call, request.prompt_tokens);
+    move = MoveOf(std::move(*reply), may_call);
     if (move.stop == GenerationStop::kInterrupted) {
       move.next = Candidate{};
       move.message.clear();
@@ -405,19 +265,14 @@ Result<Generation> LlmPolicy::MoveFor(Desk& desk, const Request& request, ModelA
   }
   desk.has_replied = true;
   desk.failures_in_a_row = 0;
-  if (!request.weights) return move;
-  if (move.prompt.empty() || move.ids.empty())
+  if (desk.is_trained && (move.prompt.empty() || move.ids.empty()))
     return fail("returns no usable token ids and log-probabilities, which training needs");
-  // Rounding can lift a certain token's above 0, which the learner would reject.
-  for (float& log_prob : move.log_probs) log_prob = std::min(log_prob, 0.0F);
   return move;
 }
 
 void LlmPolicy::Work() {
   for (const AskMove& question : std::exchange(awaiting_starter_, {})) Ask(question);
-  const std::lock_guard lock(desk_->mutex);
-  const auto samples = [](const auto& episode) { return episode.second.asked != 0; };
-  if (weights_ && std::ranges::any_of(desk_->episodes, samples)) weights_->KeepAlive();
+  if (sampler_) sampler_->KeepAlive();
 }
 
 void LlmPolicy::Close(uint64_t episode) {
@@ -427,10 +282,8 @@ void LlmPolicy::Close(uint64_t episode) {
     const std::lock_guard lock(desk_->mutex);
     const auto found = desk_->episodes.extract(episode);
     if (!found.empty()) asked = found.mapped().asked;
-    std::erase_if(desk_->waiting,
-                  [&](const Request& request) { return request.question.episode == episode; });
   }
-  if (asked != 0) room_.client().Drop(asked);
+  if (asked != 0) sampler_->Drop(asked);
 }
 
 Status LlmPolicy::Load(const std::string&, PolicyVersion) {
@@ -439,7 +292,7 @@ Status LlmPolicy::Load(const std::string&, PolicyVersion) {
 
 // A model that cannot be used is reported with the first question.
 Status LlmPolicy::Follow(const WeightsAnnouncement& weights) {
-  if (weights_) weights_->Follow(weights);
+  if (sampler_) sampler_->Follow(weights);
   return {};
 }
 

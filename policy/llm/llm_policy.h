@@ -19,8 +19,8 @@
 #include "policy/core/policy.h"
 #include "policy/llm/generated_starters.h"
 #include "policy/llm/model_room.h"
+#include "policy/llm/model_sampler.h"
 #include "policy/llm/prompt_renderer.h"
-#include "policy/llm/pushed_weights.h"
 #include "schema/run.h"
 
 namespace warpsmith {
@@ -57,12 +57,7 @@ class LlmPolicy : public Policy {
   struct Request {
     AskMove question;
     ModelRequest prompt;
-    std::vector<size_t> replicas;
-    int64_t prompt_tokens = 0;                   // an upper bound
-    std::optional<WeightsAnnouncement> weights;  // that it was sent for; nothing: it is not trained
-    PushedWeights::Pin pin;                      // keeps those weights loaded
-    int resends = 0;                             // because a server lacked those weights
-    uint64_t failures_before = 0;                // Desk::failures when it was sent
+    uint64_t failures_before = 0;  // Desk::failures when it was sent
   };
   // What the client's thread needs of this object, which may be gone when an answer comes.
   struct Desk {
@@ -70,31 +65,25 @@ class LlmPolicy : public Policy {
     bool closed = false;
     Answer answer;
     const ModelServer* server = nullptr;
-    ModelClient* client = nullptr;
-    PushedWeights* weights = nullptr;  // null: the model is not trained
+    bool is_trained = false;
     std::map<uint64_t, Episode> episodes;
     std::string served;  // as the server last named it
     bool has_replied = false;
     uint64_t failures = 0;  // of the server; those of concurrent requests count once
     int failures_in_a_row = 0;
-    std::vector<Request> waiting;  // for a replica to load the weights
   };
 
   // The two texts of a request, as short as they must be.
-  Result<ModelRequest> Prompt(const Episode& episode, uint32_t turns_left);
-  // The next three need the desk's mutex. This one sends the request, lets it wait, or answers it.
-  static void Dispatch(const std::shared_ptr<Desk>& desk, Request request);
+  Result<ModelRequest> Prompt(const Episode& episode, const AskMove& question);
+  // The next three need the desk's mutex.
   static void Finish(Desk& desk, const Request& request, Result<Generation> move);
-  static void Answered(const std::shared_ptr<Desk>& desk, Request request, ModelAnswer answer,
-                       int timeouts);
+  static void Answered(Desk& desk, const Request& request, Result<ModelSampler::Sample> sample);
   // kInvalidInput: the run cannot go on with this server.
   static Result<Generation> MoveFor(Desk& desk, const Request& request, ModelAnswer answer);
 
   ModelRoom& room_;
   const Result<const ModelServer*> server_;
   const int64_t max_tokens_, context_tokens_;
-  const std::optional<double> temperature_, top_p_;
-  const bool sends_seed_;
   const std::vector<const Tool*> tools_;
   const int64_t tool_calls_;  // an episode
   const bool shows_starter_;
@@ -102,7 +91,7 @@ class LlmPolicy : public Policy {
   const Result<std::string> prelude_page_;
   PromptRenderer renderer_;
   const std::shared_ptr<Desk> desk_;
-  std::optional<PushedWeights> weights_;  // of a model that is trained
+  std::optional<ModelSampler> sampler_;  // It exists if `server_` does.
   std::optional<GeneratedStarters> starters_;
   std::vector<AskMove> awaiting_starter_;
 };

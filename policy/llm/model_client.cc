@@ -31,7 +31,7 @@ struct ModelClient::Question {
   const ModelServer* server = nullptr;
   std::vector<size_t> replicas;
   bool waits_if_down = true;
-  std::string body;
+  ModelCall call;
   Duration timeout{};
   Done done;
   std::optional<Tries> tries;
@@ -84,8 +84,8 @@ void ModelClient::Loop::Begin(const std::shared_ptr<Question>& question, const R
   question->received.clear();
   question->too_large = false;
   question->transfer.emplace(
-      replica->server, replica->server.url + std::string(server.dialect->path), question->body,
-      question->timeout,
+      replica->server, replica->server.url + std::string(question->call.dialect->path),
+      question->call.body, question->timeout,
       [](char* bytes, size_t one, size_t count, void* to) -> size_t {
         auto* asked = static_cast<Question*>(to);
         asked->too_large = asked->received.size() + one * count > kMostReplyBytes;
@@ -94,6 +94,9 @@ void ModelClient::Loop::Begin(const std::shared_ptr<Question>& question, const R
         return one * count;
       },
       question.get());
+  for (const std::string& header : question->call.headers) question->transfer->AddHeader(header);
+  if (question->call.dialect->api == ModelApi::kMessages && !replica->server.key.empty())
+    question->transfer->AddHeader("x-api-key: " + replica->server.key);
   CURL* easy = question->transfer->easy();
   curl_multi_add_handle(multi, easy);
   open[easy] = question;
@@ -117,14 +120,14 @@ ModelClient::~ModelClient() {
 }
 
 void ModelClient::Ask(uint64_t id, const ModelServer& server, std::vector<size_t> replicas,
-                      bool waits_if_down, std::string body, int64_t max_tokens, Done done) {
+                      bool waits_if_down, ModelCall call, Done done) {
   auto question = std::make_shared<Question>();
   question->id = id;
   question->server = &server;
   question->replicas = std::move(replicas);
   question->waits_if_down = waits_if_down;
-  question->body = std::move(body);
-  question->timeout = server.ReplyTimeout(max_tokens);
+  question->timeout = server.ReplyTimeout(call.max_tokens);
+  question->call = std::move(call);
   question->done = std::move(done);
   {
     const std::lock_guard lock(mutex_);
@@ -188,6 +191,7 @@ Ended Judge(CURL* easy, CURLcode code, bool too_large, const std::string& receiv
   Result<ModelReply> reply = ReadReply(received, dialect.api);
   if (reply) {
     ended.reply = std::move(*reply);
+    ended.reply->body = received;
   } else {
     ended.end.kind = TryEnd::Kind::kBroken;
     ended.why = reply.error().message;
@@ -227,7 +231,7 @@ void ModelClient::Run() {
       CURL* easy = message->easy_handle;
       const std::shared_ptr<Question> question = loop.open.at(easy);
       Ended ended = Judge(easy, message->data.result, question->too_large, question->received,
-                          *question->server->dialect, question->replica->server.key);
+                          *question->call.dialect, question->replica->server.key);
       if (message->data.result == CURLE_OPERATION_TIMEDOUT &&
           ended.end.kind == TryEnd::Kind::kBroken)
         ++question->timeouts;
@@ -258,9 +262,11 @@ void ModelClient::Run() {
                                                  : after == AfterTry::kLost ? "the turn is lost"
                                                                             : "given up"}});
       if (after == AfterTry::kDone) question->done(std::move(*ended.reply), question->timeouts);
-      if (after == AfterTry::kLost) question->done(LostReply{ended.why}, question->timeouts);
+      if (after == AfterTry::kLost)
+        question->done(LostReply{ended.why, ended.end.status}, question->timeouts);
       if (after == AfterTry::kRefused)
-        question->done(NoModel{ended.why, ended.end.status == 404, away && !ended.end.out_of_quota},
+        question->done(NoModel{ended.why, ended.end.status == 404, away && !ended.end.out_of_quota,
+                               ended.end.out_of_quota, ended.end.status},
                        question->timeouts);
     }
     if (ended_any) continue;

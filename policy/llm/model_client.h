@@ -20,13 +20,23 @@ namespace warpsmith {
 
 struct LostReply {  // nothing came that could be used: this turn is lost, the next may be better
   std::string why;
+  int status = 0;  // of the last HTTP response, if there was one
 };
 struct NoModel {  // nothing will come
   std::string why;
   bool unknown_model = false;  // The server does not know the model or adapter of the request.
   bool unavailable = false;    // It was down or overloaded, which may pass.
+  bool out_of_quota = false;
+  int status = 0;
 };
 using ModelAnswer = std::variant<ModelReply, LostReply, NoModel>;
+
+struct ModelCall {
+  const Dialect* dialect = nullptr;
+  std::string body;
+  int64_t max_tokens = 0;
+  std::vector<std::string> headers = {};  // Each is a whole line.
+};
 
 class ModelClient {
  public:
@@ -43,7 +53,7 @@ class ModelClient {
   // order of preference. Unless `waits_if_down`, the answer is NoModel as soon as none of them
   // accepts a connection. Thread-safe, as Drop.
   void Ask(uint64_t id, const ModelServer& server, std::vector<size_t> replicas, bool waits_if_down,
-           std::string body, int64_t max_tokens, Done done);
+           ModelCall call, Done done);
   // Its answer is not called once this has returned, unless it is being called just now.
   void Drop(uint64_t id);
 

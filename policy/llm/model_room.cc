@@ -26,7 +26,8 @@ void FollowCheckpoints(const std::vector<WeightUpdates*>& replicas, const std::s
 
 ModelRoom::ModelRoom(const std::string& models_file, int devices)
     : models_(models_file.empty() ? Result<ModelList>(ModelList())
-                                  : LoadModels(models_file, {.devices = devices})) {
+                                  : LoadModels(models_file, {.devices = devices})),
+      agents_(models_file.empty() ? Result<AgentList>(AgentList()) : LoadAgents(models_file)) {
   if (!models_) {
     LogError("models_unusable", {{"why", models_.error().message}});
     return;
@@ -55,6 +56,11 @@ ModelRoom::ModelRoom(const std::string& models_file, int devices)
 Result<const ModelServer*> ModelRoom::Find(const std::string& name) const {
   if (!models_) return tl::unexpected(models_.error());
   return FindModel(*models_, name);
+}
+
+Result<const AgentEntry*> ModelRoom::Agent(const std::string& name) const {
+  if (!agents_) return tl::unexpected(agents_.error());
+  return FindAgent(*agents_, name);
 }
 
 std::string ModelRoom::UpdateFailure(const ModelServer& server) const {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "common/base/result.h"
+#include "common/serving/agent_list.h"
 #include "common/serving/model_list.h"
 #include "policy/llm/model_client.h"
 #include "policy/llm/weight_updates.h"
@@ -21,12 +22,14 @@ class ModelRoom {
   explicit ModelRoom(const std::string& models_file, int devices = 1);
 
   [[nodiscard]] Result<const ModelServer*> Find(const std::string& name) const;
+  [[nodiscard]] Result<const AgentEntry*> Agent(const std::string& name) const;
   ModelClient& client() { return client_; }
   // Returns why a replica of the model lacks its trainer's newest checkpoint, or "".
   [[nodiscard]] std::string UpdateFailure(const ModelServer& server) const;
 
  private:
   Result<ModelList> models_;
+  Result<AgentList> agents_;
   ModelClient client_;
   std::multimap<const ModelServer*, std::unique_ptr<WeightUpdates>> updates_;  // one per replica
   std::vector<std::jthread> threads_;  // one per model with checkpoints

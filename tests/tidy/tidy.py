@@ -47,6 +47,8 @@ ARROWS = {
     "policy/search/shell": ["policy/search", "policy/core", "generator/fusion", "generator/aten/shell"] + COMMON,
     "policy/llm/core": PURE + ["common/serving/core", "common/suite", "common/wire"],
     "policy/llm": ["policy/core"] + COMMON,
+    "policy/agent/core": PURE + ["common/episode", "common/serving/core", "common/wire"],
+    "policy/agent": ["policy/core", "policy/llm", "evaluator/sandbox/agent_sandbox.h"] + COMMON,
     "policy/torch": ["policy/core", "policy/grammar"] + COMMON,  # its network is the grammar's
     "policy/shell": ["policy"] + COMMON,
     "coordinator/core": PURE,

@@ -152,6 +152,21 @@ void ReadVersions(const Json& json, const Json& choice, ModelReply& reply) {
 
 tl::unexpected<Error> NoReply(const std::string& why) { return Fail(ErrorCode::kCorrupt, why); }
 
+Result<ModelReply> ReadMessagesOutput(const Json& message) {
+  const Json* blocks = Member(message, "content", Json::value_t::array);
+  if (blocks == nullptr) return NoReply("the reply has no `content`");
+  ModelReply reply{.text = ContentIn(message, "content"), .served = TextIn(message, "model")};
+  for (const Json& block : *blocks) reply.reasoning += TextIn(block, "thinking");
+  if (TextIn(message, "stop_reason") == "max_tokens") reply.stop = GenerationStop::kLength;
+  if (const Json* usage = Member(message, "usage", Json::value_t::object)) {
+    reply.prompt_tokens = CountIn(*usage, "input_tokens") +
+                          CountIn(*usage, "cache_creation_input_tokens") +
+                          CountIn(*usage, "cache_read_input_tokens");
+    reply.tokens = CountIn(*usage, "output_tokens");
+  }
+  return reply;
+}
+
 }  // namespace
 
 const Dialect* FindDialect(std::string_view name) {
@@ -191,18 +206,25 @@ std::optional<uint64_t> NumberIn(std::string_view name) {
 std::string WriteRequest(const Dialect& dialect, const ModelRequest& request) {
   Json json = Json::parse("{" + std::string(dialect.wants) + "}");
   if (!request.model.empty()) json["model"] = request.model;
-  switch (dialect.api) {
-    case ModelApi::kChat: WriteChatInput(request, json); break;
-    case ModelApi::kResponses: WriteResponsesInput(request, json); break;
-    case ModelApi::kCompletions: json["prompt"] = request.system + "\n\n" + request.user + "\n";
-  }
+  if (!request.agent_fields.empty())
+    json.update(Json::parse(request.agent_fields));
+  else if (dialect.api == ModelApi::kChat)
+    WriteChatInput(request, json);
+  else if (dialect.api == ModelApi::kResponses)
+    WriteResponsesInput(request, json);
+  else
+    json["prompt"] = request.system + "\n\n" + request.user + "\n";
   if (!request.tools.empty()) {
     json["tool_choice"] = request.may_call ? "auto" : "none";
     if (request.single_call) json["parallel_tool_calls"] = false;
   }
-  if (dialect.api != ModelApi::kResponses) {
+  if (dialect.api == ModelApi::kResponses) {
+    json["store"] = false;
+    json["max_output_tokens"] = request.max_tokens;
+  } else {
     json["max_tokens"] = request.max_tokens;
-    if (request.seed) json["seed"] = *request.seed & 0x7fffffff;  // some servers keep 32 bits
+    if (request.seed && dialect.api != ModelApi::kMessages)
+      json["seed"] = *request.seed & 0x7fffffff;  // some servers keep 32 bits
   }
   if (request.temperature) json["temperature"] = *request.temperature;
   if (request.top_p) json["top_p"] = *request.top_p;
@@ -235,6 +257,7 @@ Result<ModelReply> ReadReply(std::string_view body, ModelApi api) {
   const Json json = ParseServerJson(body);
   if (json.is_discarded()) return NoReply("the reply is not JSON");
   if (api == ModelApi::kResponses) return ReadResponsesOutput(json);
+  if (api == ModelApi::kMessages) return ReadMessagesOutput(json);
   const Json* choices = Member(json, "choices", Json::value_t::array);
   if (choices == nullptr || choices->empty() || !choices->front().is_object()) {
     const std::string message = RefusalText(body);

@@ -22,7 +22,8 @@
 
 namespace warpsmith {
 
-enum class ModelApi { kChat, kResponses, kCompletions };  // Completions have no tools.
+// Completions have no tools. Only agents use kMessages, which is Anthropic's Messages API.
+enum class ModelApi { kChat, kResponses, kCompletions, kMessages };
 
 struct Dialect {
   std::string_view name;
@@ -66,6 +67,8 @@ struct ModelRequest {
   // The operator's names for optional fields. An empty name omits the field.
   std::map<std::string, std::string> field_names;
   std::string extra;  // a JSON object whose fields are added, and count more; empty: none
+  // An agent's own fields, as a JSON object. They replace `system`, `user`, `tools` and `calls`.
+  std::string agent_fields;
 };
 
 // The body. Texts that are not UTF-8 are mended.
@@ -87,6 +90,7 @@ struct ModelReply {
   std::string disbelieved;  // what was left out since it cannot be; empty: nothing
   // As the server counts; 0: it does not say.
   int64_t prompt_tokens = 0, tokens = 0;
+  std::string body;  // as the server sent it
 };
 
 // kCorrupt: it is no such reply; the message says why. Servers are not trusted: figures that cannot

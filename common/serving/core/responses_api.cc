@@ -28,8 +28,6 @@ void WriteResponsesInput(const ModelRequest& request, Json& body) {
   Json input = Json::array({{{"role", "user"}, {"content", request.user}}});
   for (const ToolExchange& exchange : request.calls) AppendResponsesItems(exchange, input);
   body["input"] = std::move(input);
-  body["store"] = false;
-  body["max_output_tokens"] = request.max_tokens;
   for (const Tool* tool : request.tools) {
     Json function = {{"type", "function"}, {"strict", false}};
     function.update(FunctionDeclaration(*tool));

@@ -1,0 +1,31 @@
+// What the readers of models and of agents share.
+#pragma once
+
+#include <fmt/format.h>
+
+#include <filesystem>
+#include <string>
+#include <utility>
+#define TOML_EXCEPTIONS 0
+#include <toml++/toml.h>
+
+#include "common/base/result.h"
+#include "common/runtime/files.h"
+
+namespace warpsmith {
+
+[[nodiscard]] inline Result<toml::table> ParseListFile(const std::filesystem::path& path) {
+  constexpr size_t kMaxListBytes = 1 << 20;
+  ASSIGN_OR_RETURN(const std::string text, ReadFile(path, kMaxListBytes));
+  toml::parse_result parsed = toml::parse(text, path.string());
+  if (parsed) return std::move(parsed).table();
+  const auto& at = parsed.error().source().begin;
+  return Fail(ErrorCode::kInvalidInput, fmt::format("{}:{}:{}: {}", path.string(), at.line,
+                                                    at.column, parsed.error().description()));
+}
+
+[[nodiscard]] inline bool IsAgentTable(const toml::table& table) {
+  return table.contains("agent") || table.contains("command");
+}
+
+}  // namespace warpsmith

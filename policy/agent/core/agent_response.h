@@ -1,0 +1,30 @@
+// Writes what an agent gets from its endpoint. Pure.
+//
+// The model's server always sends a whole reply, because the trajectory stores a reply before the
+// agent acts on it. An agent that asks for a stream gets that reply as server-sent events.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "common/serving/core/dialect.h"
+
+namespace warpsmith {
+
+struct AgentResponse {
+  int status = 200;
+  std::string body;
+  bool is_stream = false;
+};
+
+// `reply` is a body that ReadReply has accepted. The agent gets no token ids or log-probabilities.
+[[nodiscard]] AgentResponse ResponseForAgent(ModelApi api, std::string_view reply, bool streams);
+
+// Returns an error that the clients of all three APIs can read.
+[[nodiscard]] AgentResponse AgentError(int status, const std::string& message,
+                                       const std::string& code = "");
+
+// Returns a JSON object whose list `commands` has the reply's tool calls as a person reads them.
+[[nodiscard]] std::string CommandsIn(ModelApi api, std::string_view reply);
+
+}  // namespace warpsmith

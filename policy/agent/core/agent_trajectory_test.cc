@@ -1,0 +1,69 @@
+#include "policy/agent/core/agent_trajectory.h"
+
+#include <gmock/gmock.h>
+
+#include "common/model/agent_steps.h"
+
+namespace warpsmith {
+namespace {
+
+using ::testing::ElementsAre;
+
+ToolCall Evaluated(const std::string& kernel, bool correct, double speedup, bool failed = false) {
+  return {"measure", EvaluationRequest("measure", kernel).arguments, "verdict", failed, correct,
+          speedup};
+}
+
+Generation SampledCall(std::vector<int32_t> prompt, std::vector<int32_t> ids) {
+  return {.prompt = std::move(prompt),
+          .ids = std::move(ids),
+          .versions = {{0, {1, 5}}},
+          .next = ToolRequest{std::string(kShellTool), "{}"}};
+}
+
+TEST(AttemptLog, TheAnswerIsTheFastestCorrectKernelAndNeverAMaskedOne) {
+  AttemptLog log;
+  log.Add(Evaluated("unsupported", false, 0, true));
+  EXPECT_EQ(log.Answer(), "");
+  log.Add(Evaluated("wrong", false, 0));
+  log.Add(Evaluated("unsupported", false, 0, true));
+  EXPECT_EQ(log.Answer(), "wrong");
+  log.Add(Evaluated("verified", true, 0));
+  EXPECT_EQ(log.Answer(), "verified");
+  for (const auto& [kernel, speedup] : {std::pair{"fast", 2.0}, {"slow", 0.5}, {"verified", 0.0}})
+    log.Add(Evaluated(kernel, true, speedup));
+  log.Add(Evaluated("wrong", false, 0));
+  EXPECT_EQ(log.Answer(), "fast");
+  EXPECT_EQ(log.Standing(), "The best kernel is that of attempt 5, with a speed-up of 2.00.");
+}
+
+TEST(AgentTrajectory, PromptsSurviveActionsAndAResume) {
+  AgentTrajectory first;
+  Steps steps{first.ModelCall(SampledCall({1, 2}, {3})), ToolCall{.name = std::string(kShellTool)},
+              first.Action(EvaluationRequest("measure", "k"), {1, 4}), Evaluated("k", true, 2)};
+  EXPECT_EQ(OldestVersion(std::get<Generation>(steps[2])), (PolicyVersion{1, 5}));
+
+  AgentTrajectory resumed;
+  for (const Step& step : steps) resumed.Add(step);
+  EXPECT_EQ(resumed.model_calls(), 1);
+  EXPECT_EQ(resumed.attempts().Answer(), "k");
+  steps.emplace_back(resumed.ModelCall(SampledCall({1, 2, 3, 4}, {5})));
+  EXPECT_THAT(std::get<Generation>(steps.back()).prompt, ElementsAre(4));
+  steps.emplace_back(resumed.Action(Candidate{"k"}, {1, 5}));
+  steps.emplace_back(Judged{.reward = 2});
+
+  // A reader that knows nothing of actions expands the same prompts.
+  TokenContext context;
+  std::vector<size_t> lengths;
+  for (const TurnView& turn : TurnsOf(steps))
+    lengths.push_back(context.Expand(*turn.generation).value().size());
+  EXPECT_THAT(lengths, ElementsAre(2, 3, 4, 5));
+
+  const std::vector<TurnView> sampled = SampledTurnsOf(steps);
+  ASSERT_EQ(sampled.size(), 2U);
+  EXPECT_EQ(sampled[0].judged, nullptr);
+  EXPECT_EQ(sampled[1].judged, &std::get<Judged>(steps.back()));
+}
+
+}  // namespace
+}  // namespace warpsmith

@@ -1,0 +1,83 @@
+// warpsmith-agent has two uses, neither of which is for people.
+//
+//   warpsmith-agent                              runs one agent in its sandbox (agent_launch.h)
+//   warpsmith-agent attempt COMMAND FOLDER FILE  is a workspace's command inside that sandbox
+#include <fmt/format.h>
+
+#include <array>
+#include <string>
+#include <vector>
+
+#include "common/net/frame_socket.h"
+#include "common/runtime/files.h"
+#include "common/serving/core/reply_json.h"
+#include "common/serving/http_call.h"
+#include "common/suite/candidate_files.h"
+#include "evaluator/sandbox/agent_sandbox.h"
+#include "policy/agent/agent_launch.h"
+#include "policy/agent/workspace_folder.h"
+
+namespace warpsmith {
+namespace {
+
+constexpr int kPolicyFd = 3;
+constexpr Duration kFrameLimit = std::chrono::seconds(30);
+
+Result<int> Launch() {
+  FrameSocket policy{UniqueFd(kPolicyFd)};
+  ASSIGN_OR_RETURN(const Frame frame, policy.Receive(kFrameLimit));
+  ASSIGN_OR_RETURN(const AgentLaunch launch, DecodeLaunch(frame.bytes));
+  AgentSandboxOptions options{.command = launch.command,
+                              .readable = {launch.readable.begin(), launch.readable.end()},
+                              .home = kAgentHome,
+                              .directory = kAgentWorkspace,
+                              .memory_bytes = static_cast<uint64_t>(launch.memory_mb) << 20,
+                              .disk_bytes = static_cast<uint64_t>(launch.disk_mb) << 20,
+                              .processes = static_cast<uint64_t>(launch.processes),
+                              .port = kAgentPort};
+  for (const auto& [name, value] : launch.environment)
+    options.environment.push_back(fmt::format("{}={}", name, value));
+  const auto ready = [&](int listener) -> Status {
+    RETURN_IF_ERROR(WriteWorkspaceFiles(kAgentHome, launch.home_files));
+    RETURN_IF_ERROR(WriteWorkspaceFiles(kAgentWorkspace, launch.workspace_files));
+    return policy.Send(std::string_view("ready"), std::array{listener}, kFrameLimit);
+  };
+  const auto ended = [&](const Result<std::string>& ending) {
+    (void)policy.Send(ending ? *ending : std::string(kNotStarted) + ending.error().message, {},
+                      kFrameLimit);
+  };
+  if (const Status ran = RunAgentSandbox(options, {ready, ended, kPolicyFd}); !ran)
+    ended(tl::unexpected(ran.error()));
+  return 0;
+}
+
+Result<int> Attempt(const std::string& command, const std::string& folder,
+                    const std::string& file) {
+  ASSIGN_OR_RETURN(const std::string candidate, ReadWorkspaceCandidate(folder, file));
+  ASSIGN_OR_RETURN(const HttpResponse response,
+                   CallHttp({.url = std::string(kAgentUrl)}, std::string(kAttemptRoute) + command,
+                            JsonLine(Json{{"candidate", candidate}}), std::chrono::hours(24)));
+  if (response.status != 200) return Fail(ErrorCode::kInvalidInput, RefusalText(response.body));
+  const Json result = ParseServerJson(response.body);
+  RETURN_IF_ERROR(WriteStdout(TextIn(result, "text")));
+  // The attempt counts even if the agent's disk has no room for these copies.
+  (void)WriteWorkspaceFiles(folder,
+                            RecordCopies(file, TextIn(result, "log"), TextIn(result, "best")));
+  return static_cast<int>(CountIn(result, "status"));
+}
+
+Result<int> RunAgentProgram(const std::vector<std::string>& words) {
+  if (words.empty()) return Launch();
+  if (words.size() == 4 && words[0] == "attempt") return Attempt(words[1], words[2], words[3]);
+  return Fail(ErrorCode::kInvalidInput, "only a worker starts this program (docs/agents.md)");
+}
+
+}  // namespace
+}  // namespace warpsmith
+
+int main(int argc, char** argv) {
+  const auto status = warpsmith::RunAgentProgram({argv + 1, argv + argc});
+  if (status) return *status;
+  fmt::print(stderr, "warpsmith-agent: {}\n", status.error().message);
+  return warpsmith::ExitStatus(status.error().code);
+}

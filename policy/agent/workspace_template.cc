@@ -1,0 +1,66 @@
+#include "policy/agent/workspace_template.h"
+
+#include <fmt/format.h>
+
+#include "common/model/agent_steps.h"
+#include "common/suite/launcher_signature.h"
+#include "common/wire/json.h"
+
+namespace warpsmith {
+namespace {
+
+std::string Script(const std::string& program, std::string_view command, const std::string& file) {
+  std::string quoted;
+  for (const char c : program) quoted += c == '\'' ? R"('\'')" : std::string(1, c);
+  return fmt::format("#!/bin/sh\nexec '{}' attempt {} \"$(dirname \"$0\")\" {}\n", quoted, command,
+                     file);
+}
+
+}  // namespace
+
+std::string MainFileOf(std::string_view form) {
+  if (form.ends_with("model_new")) return "model_new.py";
+  return form == "triton" ? "kernel.py" : "kernel.cu";
+}
+
+Result<Workspace> RenderWorkspace(PromptRenderer& renderer, const Task& task,
+                                  const DeviceFacts& device, const WorkspaceSettings& settings) {
+  const bool replaces_module = settings.form.ends_with("model_new");
+  if (replaces_module && !task.problem)
+    return Fail(ErrorCode::kInvalidInput,
+                fmt::format("the form {} needs a KernelBench problem, and task {} is not one",
+                            settings.form, task.id.value()));
+  ASSIGN_OR_RETURN(const std::string prelude, PromptRenderer::PreludePage());
+  Json json = Json::parse(PromptData(task, device, {}, prelude, {}, Detail::kAll, false,
+                                     settings.form, settings.shown));
+  const std::string main_file = MainFileOf(settings.form);
+  const std::string problem = replaces_module ? "model.py" : "reference.py";
+  json["task"]["dimensions"] = DimensionOrder(task);
+  json["workspace"] = {{"file", main_file},
+                       {"problem", problem},
+                       {"evaluations", settings.evaluations},
+                       {"time_limit_s", settings.time_limit_s}};
+  const std::string data = JsonLine(json);
+
+  Workspace workspace{.files = {{main_file, settings.start}, {"CLAUDE.md", "@AGENTS.md\n"}}};
+  WorkspaceFiles& files = workspace.files;
+  const auto render = [&](const char* name, std::string& text) -> Status {
+    ASSIGN_OR_RETURN(text, renderer.Render(name, data));
+    return {};
+  };
+  RETURN_IF_ERROR(render("agent.jinja", workspace.prompt));
+  RETURN_IF_ERROR(render("workspace.jinja", files["AGENTS.md"]));
+  if (settings.start.empty()) RETURN_IF_ERROR(render("outline.jinja", files[main_file]));
+  std::string skill;
+  RETURN_IF_ERROR(render("skill.jinja", skill));
+  for (const std::string folder : {".agents", ".claude"})
+    files[folder + "/skills/optimize-kernel/SKILL.md"] = skill;
+  const std::string& reference =
+      task.reference_source.empty() ? task.reference : task.reference_source;
+  files[problem] = replaces_module ? task.problem->source : reference;
+  for (const std::string_view command : kAgentEvaluations)
+    files[std::string(command)] = Script(settings.program, command, main_file);
+  return workspace;
+}
+
+}  // namespace warpsmith

@@ -1,0 +1,253 @@
+#include "policy/llm/model_sampler.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <mutex>
+#include <set>
+#include <utility>
+
+#include "common/model/policy_kind.h"
+#include "common/serving/core/weights_name.h"
+#include "common/serving/http_call.h"
+#include "common/wire/json.h"
+#include "policy/llm/core/prompt_data.h"
+
+namespace warpsmith {
+namespace {
+
+constexpr int kMostResends = 5;  // of one question, to servers that lack the weights
+
+bool IsUnset(const PolicySpec& spec, std::string_view field) {
+  return std::ranges::find(spec.unset_sampling, field) != spec.unset_sampling.end();
+}
+
+// A model with `checkpoints` has an external trainer, which assumes the run's values and not the
+// defaults of a server.
+std::optional<double> SamplingField(const PolicySpec& spec, std::string_view field,
+                                    const ModelServer& server) {
+  if (IsUnset(spec, field) && server.checkpoints.empty()) return std::nullopt;
+  return RealOf(spec, field);
+}
+
+// A seed makes a retry repeatable and does not change the distribution. Only the hosted APIs behind
+// the dialect openai may reject one.
+bool SendsSeed(const PolicySpec& spec, const ModelServer& server) {
+  return !IsUnset(spec, "seed") || server.dialect->name != "openai";
+}
+
+Status PushTo(const ModelServer& server, size_t replica, const WeightsAnnouncement& weights,
+              const std::stop_token& stop) {
+  const HttpEndpoint& puller = server.replicas[replica].puller;
+  const auto reply = CallServer(puller, "/v1/weights", JsonLine(ToJson(weights)), stop);
+  if (reply) return {};
+  return Wrap(reply.error(), fmt::format("the puller of model {}, replica {}, for weights {}",
+                                         server.name, replica, ToString(weights.version)));
+}
+
+// Returns the version that wrote the reply, or nothing if no server had the weights that were
+// asked for.
+std::optional<PolicyVersion> SampledVersion(const ModelAnswer& answer,
+                                            const WeightsAnnouncement& asked) {
+  if (const auto* none = std::get_if<NoModel>(&answer);
+      none && (none->unknown_model || none->unavailable))
+    return std::nullopt;
+  const auto* reply = std::get_if<ModelReply>(&answer);
+  if (reply == nullptr || asked.kind == WeightsKind::kAdapter) return asked.version;
+  // Another worker may have moved the server on to a newer version.
+  const auto named = ParseWeightsName(reply->weights);
+  if (!named || named->run != asked.run || named->version < asked.version) return std::nullopt;
+  return named->version;
+}
+
+void Charge(int64_t prompt_tokens, int64_t reply_tokens, const ModelServer& server,
+            Spending& spent) {
+  spent.tokens += prompt_tokens + reply_tokens;
+  spent.cost += (static_cast<double>(prompt_tokens) * server.prompt_price +
+                 static_cast<double>(reply_tokens) * server.reply_price) /
+                1e6;
+}
+
+}  // namespace
+
+Result<const ModelServer*> ServerFor(const PolicySpec& spec, const ModelRoom& room) {
+  ASSIGN_OR_RETURN(const ModelServer* server, room.Find(WordOf(spec, "model")));
+  if (spec.kind == kTrainedLlm) RETURN_IF_ERROR(CheckTrainable(*server));
+  if (server->replicas.front().server.url.empty())
+    return Fail(ErrorCode::kInvalidInput,
+                fmt::format("model {} has no `url`, and no embedded server runs for it: start "
+                            "`warpsmith up --models FILE`, or give the model a `url`",
+                            server->name));
+  if (spec.kind == kTrainedLlm && server->replicas.front().puller.url.empty())
+    return Fail(
+        ErrorCode::kInvalidInput,
+        fmt::format("model {} has no `puller`: start warpsmith-puller beside its server, and "
+                    "name it in the list of models (docs/training-at-scale.md)",
+                    server->name));
+  return server;
+}
+
+Generation SampledGeneration(ModelReply reply) {
+  Generation move{.prompt = std::move(reply.prompt_ids),
+                  .ids = std::move(reply.ids),
+                  .log_probs = std::move(reply.log_probs),
+                  .versions = std::move(reply.versions),
+                  .stop = reply.stop,
+                  .text = std::move(reply.reasoning)};
+  if (!move.text.empty()) move.text += "\n</think>\n";
+  move.text += reply.text;
+  move.mask.assign(move.ids.size(), 1);
+  // Rounding can lift a certain token's above 0, which the learner would reject.
+  for (float& log_prob : move.log_probs) log_prob = std::min(log_prob, 0.0F);
+  return move;
+}
+
+struct ModelSampler::Pending {
+  Request request;
+  Done done;
+  int64_t prompt_tokens = 0;                        // an upper bound
+  std::optional<WeightsAnnouncement> weights = {};  // that it was sent for
+  PushedWeights::Pin pin = {};                      // keeps those weights loaded
+  int resends = 0;                                  // because a server lacked those weights
+};
+
+struct ModelSampler::Requests : std::enable_shared_from_this<Requests> {
+  Requests(const ModelServer& model, ModelClient& http) : server(model), client(http) {}
+
+  // Sends the request, lets it wait for weights, or ends it with an error.
+  void Dispatch(Pending pending, bool recheck) {
+    std::unique_lock lock(mutex);
+    Request& request = pending.request;
+    if (!open.contains(request.id)) return;
+    std::vector<size_t> replicas = request.replicas;
+    if (weights != nullptr) {
+      if (recheck) weights->Recheck();
+      weights->KeepAlive();
+      auto route = weights->RouteFor(replicas, request.oldest);
+      if (!route || !route->problem.empty()) {
+        lock.unlock();
+        return Finish(pending, route ? Fail(ErrorCode::kUnavailable, route->problem)
+                                     : Fail(ErrorCode::kNotFound, "the run has no weights yet"));
+      }
+      if (route->replicas.empty()) return waiting.push_back(std::move(pending));
+      replicas = std::move(route->replicas);
+      request.prompt.exact_sampling = true;
+      if (route->weights.kind == WeightsKind::kAdapter)
+        request.prompt.adapter = WeightsName(route->weights);
+      else
+        request.prompt.names_weights = true;
+      pending.weights = std::move(route->weights);
+      pending.pin = std::move(route->pin);
+    }
+    const Dialect* dialect = request.dialect != nullptr ? request.dialect : server.dialect;
+    ModelCall call{dialect, WriteRequest(*dialect, request.prompt), request.prompt.max_tokens,
+                   request.headers};
+    pending.prompt_tokens = MostTokens(call.body);
+    client.Ask(request.id, server, std::move(replicas), weights == nullptr, std::move(call),
+               [self = shared_from_this(), pending](ModelAnswer answer, int timeouts) {
+                 self->Answered(pending, std::move(answer), timeouts);
+               });
+  }
+
+  void DispatchWaiting() {
+    std::unique_lock lock(mutex);
+    std::vector<Pending> all = std::exchange(waiting, {});
+    lock.unlock();
+    for (Pending& pending : all) Dispatch(std::move(pending), false);
+  }
+
+  void Answered(Pending pending, ModelAnswer answer, int timeouts) {
+    Sample sample{.answer = std::move(answer)};
+    if (pending.weights) sample.version = SampledVersion(sample.answer, *pending.weights);
+    if (pending.weights && !sample.version) {
+      if (++pending.resends <= kMostResends) return Dispatch(std::move(pending), true);
+      return Finish(pending,
+                    Fail(ErrorCode::kUnavailable,
+                         fmt::format("the server of model {} does not serve weights {}, although "
+                                     "its puller has loaded them: "
+                                     "check that `url` and `puller` name the same server",
+                                     server.name, ToString(pending.weights->version))));
+    }
+    Charge(timeouts * pending.prompt_tokens, timeouts * pending.request.prompt.max_tokens, server,
+           sample.spent);
+    if (const auto* reply = std::get_if<ModelReply>(&sample.answer))
+      Charge(reply->prompt_tokens > 0 ? reply->prompt_tokens : pending.prompt_tokens,
+             reply->tokens > 0 ? reply->tokens : MostTokens(reply->reasoning + reply->text), server,
+             sample.spent);
+    Finish(pending, std::move(sample));
+  }
+
+  void Finish(const Pending& pending, Result<Sample> sample) {
+    std::unique_lock lock(mutex);
+    if (open.erase(pending.request.id) == 0) return;
+    lock.unlock();
+    pending.done(std::move(sample));
+  }
+
+  const ModelServer& server;
+  ModelClient& client;
+  std::mutex mutex;                  // guards what follows
+  PushedWeights* weights = nullptr;  // It is valid while any request is open.
+  std::set<uint64_t> open;
+  std::vector<Pending> waiting;  // for a replica to load the weights
+};
+
+ModelSampler::ModelSampler(const PolicySpec& spec, const ModelServer& server, ModelClient& client)
+    : settings_{.model = server.model,
+                .max_tokens = NumberOf(spec, "max_tokens"),
+                .temperature = SamplingField(spec, "temperature", server),
+                .top_p = SamplingField(spec, "top_p", server),
+                .single_call = server.checkpoints.empty(),  // else a trainer uses the sample
+                .field_names = server.field_names,
+                .extra = server.extra},
+      sends_seed_(SendsSeed(spec, server)),
+      requests_(std::make_shared<Requests>(server, client)) {
+  if (spec.kind != kTrainedLlm) return;
+  requests_->weights =
+      &weights_.emplace(server.replicas.size(), std::bind_front(PushTo, std::cref(server)),
+                        [requests = requests_] { requests->DispatchWaiting(); });
+}
+
+ModelSampler::~ModelSampler() {
+  const std::lock_guard lock(requests_->mutex);
+  for (const uint64_t id : std::exchange(requests_->open, {})) requests_->client.Drop(id);
+  requests_->waiting.clear();
+}
+
+ModelRequest ModelSampler::Settings(uint64_t seed) const {
+  ModelRequest request = settings_;
+  if (sends_seed_) request.seed = seed;
+  return request;
+}
+
+void ModelSampler::Send(Request request, Done done) {
+  {
+    const std::lock_guard lock(requests_->mutex);
+    requests_->open.insert(request.id);
+  }
+  requests_->Dispatch({std::move(request), std::move(done)}, false);
+}
+
+void ModelSampler::Drop(uint64_t id) {
+  const std::lock_guard lock(requests_->mutex);
+  requests_->open.erase(id);
+  std::erase_if(requests_->waiting, [&](const Pending& one) { return one.request.id == id; });
+  requests_->client.Drop(id);
+}
+
+void ModelSampler::Follow(const WeightsAnnouncement& weights) {
+  if (weights_) weights_->Follow(weights);
+}
+
+void ModelSampler::KeepAlive() {
+  const std::lock_guard lock(requests_->mutex);
+  if (weights_ && !requests_->open.empty()) weights_->KeepAlive();
+}
+
+std::optional<PolicyVersion> ModelSampler::VersionFor(const std::vector<size_t>& replicas,
+                                                      PolicyVersion oldest) const {
+  const auto route = weights_ ? weights_->RouteFor(replicas, oldest) : std::nullopt;
+  return route ? std::optional(route->weights.version) : std::nullopt;
+}
+
+}  // namespace warpsmith

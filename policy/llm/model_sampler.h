@@ -1,0 +1,74 @@
+// Samples one run's model. For a model that the learner trains, each request waits until a replica
+// has recent enough weights, and is sent again if that replica turns out to lack them.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "common/base/result.h"
+#include "policy/llm/model_room.h"
+#include "policy/llm/pushed_weights.h"
+#include "schema/run.h"
+
+namespace warpsmith {
+
+// Returns the model that the policy names. kInvalidInput: this worker cannot sample or train it.
+[[nodiscard]] Result<const ModelServer*> ServerFor(const PolicySpec& spec, const ModelRoom& room);
+
+// Returns the reply's ids, log-probabilities and text, with the reasoning before the text.
+[[nodiscard]] Generation SampledGeneration(ModelReply reply);
+
+// Thread-safe.
+class ModelSampler {
+ public:
+  struct Request {
+    uint64_t id = 0;       // No other open request of the process has it.
+    PolicyVersion oldest;  // The reply must not come from older weights.
+    std::vector<size_t> replicas;
+    ModelRequest prompt;
+    const Dialect* dialect = nullptr;  // The default is the model's.
+    std::vector<std::string> headers = {};
+  };
+  struct Sample {
+    ModelAnswer answer;
+    std::optional<PolicyVersion> version;  // Only a trained model has one.
+    Spending spent;                        // This includes the attempts that timed out.
+  };
+  // kNotFound: Follow has not been called. kUnavailable: the servers cannot load the weights.
+  // It is called once, on any thread and with no lock held, and must not block. A request that is
+  // dropped or outlives the sampler may still get its call.
+  using Done = std::function<void(Result<Sample>)>;
+
+  ModelSampler(const PolicySpec& spec, const ModelServer& server, ModelClient& client);
+  ~ModelSampler();
+  ModelSampler(const ModelSampler&) = delete;
+  ModelSampler& operator=(const ModelSampler&) = delete;
+
+  // Returns a request with the run's sampling settings and no prompt.
+  [[nodiscard]] ModelRequest Settings(uint64_t seed) const;
+  void Send(Request request, Done done);
+  void Drop(uint64_t id);
+
+  [[nodiscard]] bool is_trained() const { return weights_.has_value(); }
+  void Follow(const WeightsAnnouncement& weights);
+  // Keeps the weights loaded for a few seconds, if any request is open.
+  void KeepAlive();
+  // Returns the version that a request would use now, or nothing before the first Follow.
+  [[nodiscard]] std::optional<PolicyVersion> VersionFor(const std::vector<size_t>& replicas,
+                                                        PolicyVersion oldest) const;
+
+ private:
+  struct Pending;
+  struct Requests;
+
+  ModelRequest settings_;
+  const bool sends_seed_;
+  const std::shared_ptr<Requests> requests_;  // The client's thread may use it after this is gone.
+  std::optional<PushedWeights> weights_;
+};
+
+}  // namespace warpsmith
