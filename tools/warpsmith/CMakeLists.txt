@@ -23,7 +23,7 @@ warpsmith_test(cli_test THREADED
 
 warpsmith_library(score_command
   SRCS score/answers.cc score/cluster.cc score/evaluation.cc score/journal.cc score/problems.cc score/records.cc
-       score/sampling.cc score/score.cc score/served_model.cc score/summary.cc score/tables.cc score/verdict_text.cc
+       score/sampling.cc score/score.cc score/episode_line.cc score/served_model.cc score/summary.cc score/tables.cc score/verdict_text.cc
   DEPS cli model_list process_evaluator scores)
 
 warpsmith_program(warpsmith
@@ -37,7 +37,8 @@ warpsmith_program(warpsmith
        tasks/synthesize.cc
        training/best.cc training/jobs.cc training/language_models.cc training/report.cc training/run.cc
        training/distill.cc training/engine_module.cc
-  DEPS checkpoints cli engine_process graph_tracer lowering model_list packs policy_grammar policy_search puller score_command suite synthesis clockd_client coordinator_store process_evaluator sandbox)
+       workspace/attempt.cc workspace/workspace.cc workspace/workspace_record.cc
+  DEPS agent_core agent_workspace checkpoints cli engine_process graph_tracer lowering model_list packs policy_grammar policy_search puller score_command suite synthesis clockd_client coordinator_store process_evaluator sandbox)
 set_source_files_properties(arguments.cc training/submission.cc PROPERTIES
   COMPILE_DEFINITIONS WARPSMITH_VERSION="${PROJECT_VERSION}")
 

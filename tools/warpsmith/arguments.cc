@@ -23,6 +23,7 @@
 #include "tools/warpsmith/tasks/optimize.h"
 #include "tools/warpsmith/tasks/synthesize.h"
 #include "tools/warpsmith/training/distill.h"
+#include "tools/warpsmith/workspace/workspace.h"
 
 namespace warpsmith {
 namespace {
@@ -628,6 +629,8 @@ std::variant<Invocation, int> ParseArguments(int argc, const char* const* argv) 
   AddJudging(&app, &action);
   AddOptimize(&app, &action);
   AddScore(&app, &action);
+  AddWorkspace(&app, &action);
+  AddAttempt(&app, &action);
   AddSynthesize(&app, &action);
   AddGenerate(&app, &action);
   AddDistill(&app, &action);

@@ -25,7 +25,7 @@ struct CommandGroup {
 std::vector<CommandGroup> CommandGroups() {
   return {{"Kernels and tasks",
            {"score", "optimize", "generate", "eval", "batch", "profile", "explain", "replay",
-            "lint", "import", "synthesize"}},
+            "lint", "import", "synthesize", "workspace", "attempt"}},
           {"Training runs",
            {"run", "status", "pause", "resume", "cancel", "restart", "delete", "tiny-model",
             "distill"}},

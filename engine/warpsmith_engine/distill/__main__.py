@@ -16,7 +16,13 @@ from pathlib import Path
 
 from warpsmith_engine.distill import tasks as suites
 from warpsmith_engine.distill.drafts import TaskDrafts
-from warpsmith_engine.distill.examples import PROMPTS, Example, examples_of, first_answers
+from warpsmith_engine.distill.examples import (
+    PROMPTS,
+    Example,
+    as_shell_commands,
+    examples_of,
+    first_answers,
+)
 from warpsmith_engine.distill.sample import Estimates, balanced_tasks, choose_tasks, judge_sample
 from warpsmith_engine.distill.shapes import UnsupportedError
 from warpsmith_engine.distill.verdicts import CommandError, Judge
@@ -115,6 +121,8 @@ def distill(options: argparse.Namespace) -> None:
     size = options.width, options.layers, options.steps
     settings = Settings(*size, options.seed, "cuda" if on_gpu else "cpu")
     held_out = [one for task in validation for one in first_answers(task)]
+    if options.shell:
+        examples, held_out = as_shell_commands(examples), as_shell_commands(held_out)
     figures = train(examples, held_out, folder, settings)
     shutil.copytree(PROMPTS, folder / "prompts", dirs_exist_ok=True)
     if validation:
@@ -144,6 +152,7 @@ def main() -> int:
     parser.add_argument("suites", type=Path, nargs="+")
     parser.add_argument("--out", type=Path, required=True)
     parser.add_argument("--fastest", action="store_true")
+    parser.add_argument("--shell", action="store_true")
     for name in ("program", "families", "device", "coordinator"):
         parser.add_argument(f"--{name}", required=True)
     for name in ("seed", "width", "layers", "steps", "sample"):

@@ -10,8 +10,8 @@ The reply to a later turn depends on the feedback:
 
 import functools
 import random
-from collections.abc import Iterator
-from dataclasses import dataclass
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 import jinja2
@@ -23,6 +23,7 @@ from warpsmith_engine.distill.verdicts import Outcome
 
 PROMPTS = Path(__file__).parent / "prompts"
 _LEAST_IMPROVEMENT = 1.3
+_SHELL_FRAME = ("```bash\ncat > kernel.cu <<'END'\n", "END\n./measure\n```")
 _MEMORY_ERRORS = ("device_fault", "violation")
 
 
@@ -34,11 +35,14 @@ class Example:
     answer: Draft
     last: Draft | None = None
     """The prompt shows this earlier candidate."""
+    shell: bool = False
+    """The reply is a command in a workspace."""
 
     @property
     def reply_pieces(self) -> list[str]:
         first, *middle, last = self.answer.pieces
-        return [f"```cuda\n{first}", *middle, f"{last}```"]
+        opening, closing = _SHELL_FRAME if self.shell else ("```cuda\n", "```")
+        return [opening + first, *middle, last + closing]
 
     @property
     def reply(self) -> str:
@@ -69,6 +73,11 @@ def prompt_of(task: TaskDrafts, last: Draft | None = None, outcome: Outcome | No
 def first_answers(task: TaskDrafts) -> list[Example]:
     prompt = prompt_of(task)
     return [Example(task.name, "first answer", prompt, one) for one in task.by_schedule.values()]
+
+
+def as_shell_commands(examples: Iterable[Example]) -> list[Example]:
+    """Keeps only the first answers, because an agent builds the prompts of later turns itself."""
+    return [replace(one, shell=True) for one in examples if not one.last]
 
 
 def examples_of(

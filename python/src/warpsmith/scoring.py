@@ -33,7 +33,7 @@ def score(
     progress: bool = True,
     **flags: Any,
 ) -> dict[str, Any]:
-    """Scores answers or a model, and returns the command's JSON. The same call resumes.
+    """Scores answers, a model or an `agent`, and returns the command's JSON. The same call resumes.
 
     `only` is the flag `--problems`. Other keywords are flags too, as in `level=[1, 2]`,
     `max_tokens=4096` or `archive=True`. The result may list answers without a verdict under

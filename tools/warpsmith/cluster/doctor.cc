@@ -56,9 +56,9 @@ void Machine(Findings* findings) {
 }
 
 void Programs(Findings* findings) {
-  for (const char* name :
-       {"warpsmith-coordinator", "warpsmith-worker", "warpsmith-compiler", "warpsmith-runner",
-        "warpsmith-recorder", "warpsmith-oracle", "warpsmith-policy", "warpsmith-learner"}) {
+  for (const char* name : {"warpsmith-coordinator", "warpsmith-worker", "warpsmith-compiler",
+                           "warpsmith-runner", "warpsmith-recorder", "warpsmith-oracle",
+                           "warpsmith-policy", "warpsmith-learner", "warpsmith-agent"}) {
     const auto program = OwnProgram(name);
     const bool needs_torch =
         std::string(name) != "warpsmith-coordinator" && std::string(name) != "warpsmith-worker" &&

@@ -11,6 +11,7 @@
 #include "common/serving/core/weight_routes.h"
 #include "common/serving/core/weights_name.h"
 #include "common/serving/http_call.h"
+#include "policy/agent/agent_command.h"
 #include "puller/update_check.h"
 #include "tools/warpsmith/cluster/embedded_server.h"
 #include "tools/warpsmith/cluster/reference_engine.h"
@@ -323,7 +324,15 @@ Status CheckModelServers(const std::filesystem::path& list, int lora_rank, Findi
   ASSIGN_OR_RETURN(const TempDirectory sockets, TempDirectory::Make("warpsmith-doctor"));
   ::setenv(kModelSocketsVariable, sockets.path().c_str(), 1);
   ASSIGN_OR_RETURN(const ModelList models, LoadModels(list, {.samples = false}));
-  if (models.empty()) return Fail(ErrorCode::kInvalidInput, list.string() + " lists no model");
+  ASSIGN_OR_RETURN(const AgentList agents, LoadAgents(list));
+  if (models.empty() && agents.empty())
+    return Fail(ErrorCode::kInvalidInput, list.string() + " lists no model");
+  for (const auto& [name, agent] : agents) {
+    if (const Result<AgentLaunch> launch = LaunchOf(agent))
+      findings.Good(name + " agent", launch->command.front());
+    else
+      findings.Lacks(name + " agent", launch.error().message, true);
+  }
   for (const auto& [name, without_keys] : models) {
     const auto with_keys = LoadModels(list, KeysToCheck(without_keys));
     if (!with_keys) {

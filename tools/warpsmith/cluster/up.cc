@@ -18,6 +18,7 @@
 #include "common/runtime/device_lock.h"
 #include "common/runtime/files.h"
 #include "common/runtime/signals.h"
+#include "common/serving/agent_list.h"
 #include "common/serving/model_list.h"
 #include "evaluator/shell/process_evaluator.h"
 #include "tools/warpsmith/cluster/embedded_server.h"
@@ -111,6 +112,8 @@ class House {
     const auto models = LoadModels(options_.models, {.samples = false});
     if (!models) Notice("runs with language models will not work: " + models.error().message);
     models_ = models.value_or(ModelList());
+    if (const auto agents = LoadAgents(options_.models); models && !agents)
+      Notice("runs with agents will not work: " + agents.error().message);
     return {};
   }
 

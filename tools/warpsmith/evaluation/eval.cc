@@ -10,6 +10,7 @@
 #include "common/model/baselines.h"
 #include "common/model/outcome.h"
 #include "common/runtime/files.h"
+#include "common/suite/candidate_files.h"
 #include "common/wire/json.h"
 #include "tools/warpsmith/commands.h"
 #include "tools/warpsmith/evaluation/compile_check.h"

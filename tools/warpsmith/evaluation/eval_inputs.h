@@ -1,9 +1,5 @@
-// Reads what `warpsmith eval` is given: a suite and a task or a KernelBench problem, and candidates
-// that are files, folders or several joined files.
+// Reads what `warpsmith eval` is given: a suite and a task or a KernelBench problem.
 #pragma once
-
-#include <string>
-#include <vector>
 
 #include "common/base/result.h"
 #include "schema/task.h"
@@ -17,8 +13,5 @@ namespace warpsmith {
 
 // Imports the problem, or loads the suite. `options` is a result of WithCandidatesInFiles.
 [[nodiscard]] Result<Task> LoadEvalTask(const EvalOptions& options);
-
-// Returns the source of one candidate. Several paths, or a folder, become `// file: NAME` sections.
-[[nodiscard]] Result<std::string> ReadCandidate(const std::vector<std::string>& paths);
 
 }  // namespace warpsmith

@@ -44,11 +44,30 @@ void AddSamplingFlags(CLI::App* app, ScoreOptions& o, CLI::Option* answers) {
     option->excludes(answers);
 }
 
+void AddAgentFlags(CLI::App* app, ScoreOptions& o) {
+  CLI::Option* agent =
+      app->add_option("--agent", o.agent,
+                      "coding agent in the model list, or with --url a shipped one: "
+                      "mini-swe-agent, codex or claude-code")
+          ->excludes("--answers", "--turns", "--tools");
+  app->add_option("--evaluations", o.evaluations,
+                  "an agent's evaluations per episode (default: 30)")
+      ->check(CLI::Range(1, 150))
+      ->needs(agent);
+  app->add_option("--model-calls", o.model_calls,
+                  "an agent's model calls per episode (default: 100)")
+      ->check(CLI::Range(1, 340))
+      ->needs(agent);
+  app->add_option("--minutes", o.minutes, "an agent's time per episode (default: 30)")
+      ->check(CLI::Range(0.01, 1440.0))
+      ->needs(agent);
+}
+
 }  // namespace
 
 void AddScore(CLI::App* app, Invocation* action) {
   auto score = Add<ScoreOptions>(
-      app, action, "score", "score a model or a folder of answers: pass@k, fast_p and speed-ups",
+      app, action, "score", "score a model, an agent or answers: pass@k, fast_p and speed-ups",
       "warpsmith score KernelBench --level 1 --url http://localhost:8000 --samples 4\n  warpsmith "
       "score KernelBench --answers KernelBench/runs/mine\n\nThe command executes the problems' "
       "Python code. Repeat it to resume. See docs/scoring.md.",
@@ -96,6 +115,7 @@ void AddScore(CLI::App* app, Invocation* action) {
                         "folder for the report, the results and the state (default: scores/NAME)");
   score.app->add_flag("--json", o.json, "print JSON, and the tables to standard error");
   AddSamplingFlags(score.app, o, answers);
+  AddAgentFlags(score.app, o);
 }
 
 }  // namespace warpsmith

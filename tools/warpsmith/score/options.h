@@ -32,6 +32,12 @@ struct ScoreOptions {
   bool archive = false;
   bool seed_kernel = false;
 
+  std::string agent;
+  // These limit one episode of an agent.
+  std::optional<int64_t> evaluations;
+  std::optional<int64_t> model_calls;
+  std::optional<double> minutes;
+
   std::vector<std::string> against = {"compile"};
   std::string device = "auto";
   std::string coordinator;

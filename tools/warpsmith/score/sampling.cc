@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <cmath>
 #include <fstream>
 #include <map>
 #include <set>
@@ -18,6 +19,7 @@
 #include "common/serving/core/reply_json.h"
 #include "common/wire/from_json.h"
 #include "common/wire/meaning.h"
+#include "tools/warpsmith/score/episode_line.h"
 #include "tools/warpsmith/score/journal.h"
 #include "tools/warpsmith/terminal/display.h"
 #include "tools/warpsmith/terminal/progress.h"
@@ -39,7 +41,12 @@ constexpr Duration kEpisodeFetchLimit = std::chrono::seconds(60);
 RunSpec SamplingSpec(const ScoreOptions& options, const ScoredModel& model) {
   RunSpec spec{.policy = "llm", .algorithm = {.turns = options.turns, .group = 1}};
   auto& settings = spec.policy_settings;
-  settings["model"] = model.entry;
+  if (!model.entry.empty()) settings["model"] = model.entry;
+  if (!options.agent.empty()) settings["agent"] = options.agent;
+  if (options.evaluations) settings["tool_calls"] = std::to_string(*options.evaluations);
+  if (options.model_calls) settings["model_calls"] = std::to_string(*options.model_calls);
+  if (options.minutes)
+    settings["time_limit_s"] = std::to_string(std::lround(*options.minutes * 60));
   if (const int64_t context = options.context_tokens.value_or(model.context_tokens); context > 0) {
     const int64_t most = std::min(NumberOf(PolicyOf(spec), "max_tokens"), context / 2);
     settings["context_tokens"] = std::to_string(context);
@@ -116,34 +123,6 @@ struct SamplingState {
   }
 };
 
-// Returns the episode's turns and what it spent, as members of its line in the journal.
-Result<Json> FetchEpisode(Client& client, const TrajectoryId& id) {
-  Json turns = Json::array(), turn = Json::object();
-  Spending spent;
-  for (uint32_t first = 0;;) {
-    ASSIGN_OR_RETURN(const auto page,
-                     client.Ask<StepsPage>(AskSteps{id, first}, kEpisodeFetchLimit));
-    if (page.steps.empty()) break;
-    first += static_cast<uint32_t>(page.steps.size());
-    for (const Step& step : page.steps) {
-      if (const auto* generation = std::get_if<Generation>(&step)) {
-        spent.tokens += generation->spent.tokens;
-        spent.cost += generation->spent.cost;
-        const auto* candidate = std::get_if<Candidate>(&generation->next);
-        if (candidate == nullptr || generation->stop == GenerationStop::kInterrupted) continue;
-        turn = {{"reply", generation->text},
-                {"candidate", candidate->text},
-                {"cut_off", generation->stop == GenerationStop::kLength}};
-      } else if (const auto* judged = std::get_if<Judged>(&step)) {
-        turn["outcome"] = ToJson(judged->evaluation.outcome);
-        turns.push_back(std::exchange(turn, Json::object()));
-      }
-    }
-  }
-  if (!turn.empty()) turns.push_back(std::move(turn));
-  return Json{{"spent", ToJson(spent)}, {"turns", std::move(turns)}};
-}
-
 class Sampler {
  public:
   Sampler(const ScoreOptions& options, const ScoredModel& model, fs::path out,
@@ -189,6 +168,11 @@ class Sampler {
 
  private:
   void AddWarnings() {
+    if (!empty_handed_.empty())
+      sheet_.warnings.push_back(
+          fmt::format("Episodes in which the agent got no verdict on any kernel: {}. {} {} has the "
+                      "transcripts.",
+                      empty_handed_.size(), empty_handed_.front(), (out_ / kRepliesFile).string()));
     if (cut_off_ > 0)
       sheet_.warnings.push_back(fmt::format(
           "Replies that reached the token limit were scored as they are: {}. See --max-tokens.",
@@ -243,6 +227,10 @@ class Sampler {
     answer.ended_early =
         std::ssize(answer.turns) < options_.turns || !answer.turns.back().candidate;
     cut_off_ += cut_off;
+    if (!options_.agent.empty() && answer.turns[0].candidate->empty()) {
+      const std::string ending = TextIn(turns->front(), "reply");
+      empty_handed_.push_back(ending.substr(0, ending.find('.') + 1));
+    }
     runs_of_[found->first].insert(TextIn(episode, "run"));
     problem.answers.push_back(std::move(answer));
     return true;
@@ -327,7 +315,7 @@ class Sampler {
                 {"context", state_.contexts[task]},
                 {"episode", name},
                 {"run", fmt::format("{} ({})", run.value(), state_.started_at_ms)}};
-      ASSIGN_OR_RETURN(const Json episode, FetchEpisode(client, id));
+      ASSIGN_OR_RETURN(const Json episode, FetchEpisode(client, id, !options_.agent.empty()));
       line.update(episode);
       RETURN_IF_ERROR(journal_->Append(JsonLine(line)));
       Admit(line);
@@ -382,6 +370,7 @@ class Sampler {
   std::set<std::string> completed_;  // This call has completed a run with these problems.
   std::map<std::string, std::vector<ScoreAnswer>> lost_;  // These episodes got no reply.
   std::map<std::string, std::set<std::string>> runs_of_;  // The keys are problem ids.
+  std::vector<std::string> empty_handed_;  // Each says how an agent without an answer ended.
   bool submitted_ = false;
   size_t cut_off_ = 0, from_other_context_ = 0;
 };

@@ -93,6 +93,11 @@ class ScoreCommand {
  private:
   [[nodiscard]] bool has_model() const { return options_.answers.empty(); }
 
+  [[nodiscard]] std::string Author() const {
+    const bool has_both = !options_.agent.empty() && !model_.name.empty();
+    return options_.agent + (has_both ? " with " : "") + model_.name;
+  }
+
   void SetName(const std::string& name) {
     sheet_.name = ScoreName(name);
     out_ = options_.out.empty() ? "scores/" + sheet_.name : options_.out;
@@ -107,12 +112,13 @@ class ScoreCommand {
   Status FindModel() {
     if (!options_.url.empty()) {
       ASSIGN_OR_RETURN(model_, DiscoverModel(options_));
-    } else if (!options_.model.empty()) {
+    } else if (!options_.model.empty() || !options_.agent.empty()) {
       model_ = {.name = options_.model, .entry = options_.model};
     } else {
-      return Fail(ErrorCode::kInvalidInput, "name what to score: --answers, --model or --url");
+      return Fail(ErrorCode::kInvalidInput,
+                  "name what to score: --answers, --model, --url or --agent");
     }
-    SetName(model_.name);
+    SetName(Author());
     RETURN_IF_ERROR(cluster_.Choose(options_, HasPrivateRun(out_)));
     // The workers of a running cluster have their own model list.
     if (options_.url.empty() && cluster_.is_private()) {
@@ -123,7 +129,9 @@ class ScoreCommand {
 
   Result<int> Report() {
     ScoreResult result = Summarize(sheet_, options_.samples);
-    result.summary.source = has_model() ? "model " + model_.name : "answers " + options_.answers[0];
+    result.summary.source = !has_model()
+                                ? "answers " + options_.answers[0]
+                                : (options_.agent.empty() ? "model " : "agent ") + Author();
     const std::string page = out_ / "report.html";
     RETURN_IF_ERROR(WriteFileAtomically(out_ / "score.json", result.json + "\n"));
     // A cluster of an earlier release rejects the summary, which only its dashboard would show.

@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <vector>
 
+#include "common/serving/agent_list.h"
 #include "common/serving/core/reply_json.h"
 #include "common/serving/http_call.h"
 #include "common/serving/model_list.h"
@@ -85,6 +86,14 @@ Result<ScoredModel> DiscoverModel(const ScoreOptions& options) {
                                  JsonLine(url), DialectOf(url, card));
   if (!card.id.empty()) list += fmt::format("model = {}\n", JsonLine(card.id));
   if (!server.key.empty()) list += fmt::format("key_env = {}\n", JsonLine(options.key_env));
+  if (!options.agent.empty()) {
+    ASSIGN_OR_RETURN(const AgentList shipped, ShippedAgents());
+    if (!shipped.contains(options.agent))
+      return Fail(ErrorCode::kInvalidInput,
+                  "with --url, --agent is mini-swe-agent, codex or claude-code; any other agent "
+                  "needs a model list and --models");
+    list += fmt::format("[{0}]\nagent = \"{0}\"\n", options.agent);
+  }
   return ScoredModel{.name = card.id.empty() ? url.substr(url.find("//") + 2) : card.id,
                      .entry = "served",
                      .list_text = list,
@@ -96,12 +105,20 @@ Result<ScoredModel> ListedModel(const ScoreOptions& options) {
   if (const char* named = std::getenv("WARPSMITH_MODELS"); named && model.list_file.empty())
     model.list_file = named;
   if (model.list_file.empty())
-    return Fail(ErrorCode::kInvalidInput,
-                "--model needs a model list: name one with --models or WARPSMITH_MODELS, or give "
-                "the server's --url");
+    return Fail(
+        ErrorCode::kInvalidInput,
+        fmt::format("{} needs a model list: name one with --models or WARPSMITH_MODELS, or give "
+                    "the server's --url",
+                    options.agent.empty() ? "--model" : "--agent"));
+  if (!options.agent.empty()) {
+    ASSIGN_OR_RETURN(const AgentList agents, LoadAgents(model.list_file));
+    ASSIGN_OR_RETURN(const AgentEntry* agent, FindAgent(agents, options.agent));
+    if (!agent->api) return model;
+    if (model.entry.empty()) model.entry = agent->model;
+  }
   ASSIGN_OR_RETURN(const ModelList list,
-                   LoadModels(model.list_file, {.samples = false, .samples_from = options.model}));
-  ASSIGN_OR_RETURN(const ModelServer* server, FindModel(list, options.model));
+                   LoadModels(model.list_file, {.samples = false, .samples_from = model.entry}));
+  ASSIGN_OR_RETURN(const ModelServer* server, FindModel(list, model.entry));
   if (server->embedded) return model;
   // One reachable replica is enough. A hosted API may take its key differently on this route.
   Result<std::vector<ModelCard>> cards;

@@ -21,7 +21,8 @@ struct ScoredModel {
 // kUnavailable: it does not answer. kInvalidInput: it rejects the key, or the model is unclear.
 [[nodiscard]] Result<ScoredModel> DiscoverModel(const ScoreOptions& options);
 
-// Looks `options.model` up in the model list, and checks that its server answers.
+// Looks `options.model` and `options.agent` up in the model list, and checks that the model's
+// server answers.
 [[nodiscard]] Result<ScoredModel> ListedModel(const ScoreOptions& options);
 
 }  // namespace warpsmith

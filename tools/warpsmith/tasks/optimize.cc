@@ -74,6 +74,10 @@ void AddOptimize(CLI::App* app, std::function<Result<int>()>* action) {
   command->add_option("--model")
       ->description("language model in WARPSMITH_MODELS that improves the best kernels")
       ->type_name("NAME");
+  command->add_option("--agent")
+      ->description(
+          "coding agent in WARPSMITH_MODELS that improves the best kernels with the model")
+      ->type_name("NAME");
   command->add_flag("--archive")
       ->description("start the model's episodes from its fastest and most different kernels");
   command->add_flag("--no-seed-kernel")->description("hide the generator's kernel from the model");

@@ -26,6 +26,7 @@ struct DistillOptions {
   int steps = 2500;
   int sample = 48;
   bool fastest = false;
+  bool shell = false;
 };
 
 constexpr int kTinyWidth = 96, kTinyLayers = 3, kTinySteps = 1500;
@@ -48,6 +49,7 @@ Result<int> RunDistill(const DistillOptions& options) {
                                      fmt::format("--steps={}", options.steps),
                                      fmt::format("--sample={}", options.sample)};
   if (options.fastest) arguments.emplace_back("--fastest");
+  if (options.shell) arguments.emplace_back("--shell");
   arguments.emplace_back("--");
   for (const std::string& name : options.suites) {
     ASSIGN_OR_RETURN(const std::string suite, FindSuiteFile(name));
@@ -70,6 +72,9 @@ void AddPipelineFlags(CLI::App* command, DistillOptions* options,
       ->capture_default_str();
   command->add_flag("--fastest", options->fastest,
                     "imitate only each task's fastest schedule, which leaves RL little to explore");
+  command->add_flag(
+      "--shell", options->shell,
+      "reply with commands that save and measure the kernel, for training through an agent");
   command->add_option("--seed", options->seed, "seed of the weights and the data order")
       ->capture_default_str();
   command->add_option("--device", options->device, "device that the kernels are written for")

@@ -41,6 +41,7 @@ def optimize(
     form: str = "plan",
     store: str | os.PathLike[str] | None = None,
     cluster: str | None = None,
+    agent: str | None = None,
 ) -> Any:
     """Returns a copy of a module or function that runs the kernels that make its examples faster.
 
@@ -68,6 +69,7 @@ def optimize(
         form=form,
         store=None if store is None else pathlib.Path(store),
         cluster=cluster,
+        agent=agent,
     )
     model_server.require(options.local_model)
     shown = Progress(enabled=progress)

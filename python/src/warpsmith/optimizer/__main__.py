@@ -29,6 +29,7 @@ def _parse() -> argparse.Namespace:
     parser.add_argument("--evaluations", type=int)
     parser.add_argument("--minutes", type=float)
     parser.add_argument("--model")
+    parser.add_argument("--agent")
     parser.add_argument("--form", default="plan")
     parser.add_argument("--out", type=pathlib.Path, default=pathlib.Path("optimized"))
     parser.add_argument("--store", type=pathlib.Path)
@@ -62,6 +63,7 @@ def _optimize(given: argparse.Namespace, progress: Progress) -> dict[str, Any]:
         form=given.form,
         store=given.store,
         cluster=given.cluster,
+        agent=given.agent,
     )
     if options.needs_problem and (given.train or given.also):
         raise ValueError(f"the form {options.form} excludes --train and --also")

@@ -29,6 +29,7 @@ class Options:
     form: str = "plan"
     store: pathlib.Path | None = None
     cluster: str | None = None
+    agent: str | None = None
 
     def __post_init__(self) -> None:
         if self.device not in ("auto", "cuda", "host"):
@@ -49,9 +50,18 @@ class Options:
                 f"the cluster is `{self.cluster}`; write its gateway as http://HOST:PORT"
             )
         if self.local_model is not None:
-            _check_model(self.local_model)
-        if self.model is None and (self.archive or not self.seed_kernel or self.form != "plan"):
+            _check_entry("model", self.local_model)
+        if self.agent is not None and self.cluster is None:
+            _check_entry("agent", self.agent)
+        if self.agent is not None and self.archive:
+            raise ValueError("an agent has one episode per region, so it takes no archive")
+        if self.author is None and (self.archive or not self.seed_kernel or self.form != "plan"):
             raise ValueError("the archive, the seed kernel and the form need a model")
+
+    @property
+    def author(self) -> str | None:
+        """Returns the name of the agent or the model that improves the search's kernels."""
+        return self.agent or self.model
 
     @property
     def local_model(self) -> str | None:
@@ -67,11 +77,11 @@ class Options:
         return "compile" if self.compile_baseline else "eager"
 
 
-def _check_model(name: str) -> None:
+def _check_entry(kind: str, name: str) -> None:
     path = os.environ.get("WARPSMITH_MODELS")
     if not path:
         raise ValueError(
-            f"model `{name}` needs a model list: set WARPSMITH_MODELS (docs/models.md)"
+            f"{kind} `{name}` needs a model list: set WARPSMITH_MODELS (docs/models.md)"
         )
     try:
         text = pathlib.Path(path).read_text(encoding="utf-8", errors="replace")
@@ -79,4 +89,4 @@ def _check_model(name: str) -> None:
         raise ValueError(f"WARPSMITH_MODELS: {path} cannot be read: {error.strerror}") from None
     # The worker validates the list. This only catches a mistyped name before the search.
     if not re.search(rf"""^[\s\ufeff\["']*{re.escape(name)}["'\s]*[\].=]""", text, re.MULTILINE):
-        raise ValueError(f"the model list {path} has no model `{name}`")
+        raise ValueError(f"the model list {path} has no {kind} `{name}`")

@@ -78,7 +78,7 @@ class _Optimization:
         regions = [
             found
             for found, device in zip(captured.regions, devices, strict=True)
-            if device == self.device and (found.is_generated or self._options.model)
+            if device == self.device and (found.is_generated or self._options.author)
         ]
         graphs = [one for one in regions if one.labels and all(one.labels) and not one.backward]
         # A graph that autograd records also returns the values that it saves.
@@ -243,6 +243,7 @@ def optimize(
         baseline=options.baseline,
         result="kernels" if kept else "eager" if is_eager else "compile",
         model=options.model,
+        agent=options.agent,
         notes=[*notes, *store_notes, *optimization.notes, *dict.fromkeys(calls.notes)],
         store=str(store.path),
         out=None,

@@ -179,10 +179,11 @@ def _verdict(report: Mapping[str, Any]) -> str:
 def table(report: Mapping[str, Any]) -> str:
     counts = ", ".join(f"{report[name]} {name}" for name in ("regions", "verified", "evaluations"))
     lines = [f"{report['name']} on {report['device']}: {counts}"]
-    if report["model"]:
+    authors = [f"{kind} {report[kind]}" for kind in ("agent", "model") if report.get(kind)]
+    if authors:
         outcomes = outcome_counts(report["outcomes"]) or "no kernel"
         spent = f"{report['tokens']} tokens, cost {report['cost']:.4f}"
-        lines.append(f"model {report['model']}: {spent}; {outcomes}")
+        lines.append(f"{' with '.join(authors)}: {spent}; {outcomes}")
     if report["region_table"]:
         lines += _region_lines(report["region_table"])
     lines += [*_call_lines(report["calls"]), *report["notes"], _verdict(report)]

@@ -6,6 +6,7 @@ import contextlib
 import functools
 import itertools
 import json
+import math
 import re
 import time
 from collections.abc import Callable, Sequence
@@ -29,6 +30,7 @@ from warpsmith.optimizer.workspace import BAD_INPUT, ProgramFailed, Workspace
 _MODEL_TURNS, _GROUP = 4, 2
 # Short episodes give the archive more rounds of improvement within one budget.
 _ARCHIVE_TURNS, _ARCHIVE_KERNELS = 2, 3
+_MAX_AGENT_EVALUATIONS, _DAY_S = 150, 86400
 _KERNELS_PER_RUN = 2
 _MAX_STATIC_SIZES = 3
 _SEARCH_TURNS = 64
@@ -103,10 +105,10 @@ class Search:
         self._verify_defaults(static)
         targets = [one for one in targets if one not in failed] + static
         targets.sort(key=lambda target: -target.seconds)
-        start, parts = time.monotonic(), 2 if self._options.model else 1
+        start, parts = time.monotonic(), 2 if self._options.author else 1
         seconds = self._options.minutes and 60 * self._options.minutes
         self._search(targets, self._budget // parts, seconds and seconds / parts)
-        if self._options.model:
+        if self._options.author:
             spent = min(sum(target.evaluations for target in targets), self._budget // parts)
             seconds = seconds and max(seconds - (time.monotonic() - start), seconds / parts)
             self._ask_model(targets, self._budget - spent, seconds)
@@ -217,7 +219,7 @@ class Search:
     ) -> dict[int, RunResult]:
         """Spends `counts` evaluations, or else `seconds` by weight. Returns results by index."""
         if seconds and weights or any(counts):
-            step = "searching" if title == "search" else f"asking {self._options.model}"
+            step = "searching" if title == "search" else f"asking {self._options.author}"
             self._progress.say(step, seconds)
         model = self._options.local_model if title == "model" else None
         outage = functools.partial(model_server.outage, self._workspace, model) if model else None
@@ -280,9 +282,15 @@ class Search:
             self.notes.append(f"No region can be written in the form {self._options.form}.")
         weights = [target.seconds for target, _ in chosen]
         counts = budget.apportion(evaluations, weights, unit=_MODEL_TURNS * _GROUP)
-        runs = self._run_policy(
-            "model", weights, counts, seconds, lambda i, count: self._model_run(*chosen[i], count)
-        )
+        # Agents run side by side and end by themselves, because a cancelled one gives no answer.
+        agent_seconds, seconds = (seconds, None) if self._options.agent else (None, seconds)
+        if agent_seconds:
+            counts = [_MAX_AGENT_EVALUATIONS] * len(chosen)
+
+        def run_of(index: int, count: int) -> Run:
+            return self._model_run(*chosen[index], count, agent_seconds)
+
+        runs = self._run_policy("model", weights, counts, seconds, run_of)
         for index, result in runs.items():
             target, task = chosen[index]
             target.evaluations += result.outcomes.total()
@@ -293,24 +301,33 @@ class Search:
             if result.problem:
                 self.notes.append(f"The model failed on {target.title}: {_plain(result.problem)}")
 
-    def _model_run(self, target: Target, task: RegionTask, evaluations: int) -> Run:
+    def _model_run(
+        self, target: Target, task: RegionTask, evaluations: int, agent_seconds: float | None
+    ) -> Run:
         options = self._options
         turns = min(_MODEL_TURNS, evaluations // _GROUP)
         if options.archive:
             turns = min(_ARCHIVE_TURNS, evaluations // (2 * _GROUP))
         # A prompt shows a task's starter only if it asks for a plan.
         starter = "shown" if options.form == "plan" else "generated"
+        policy = {
+            "kind": "llm",
+            "model": options.model,
+            "agent": options.agent,
+            "form": options.form,
+            "starter": starter if options.seed_kernel else "hidden",
+            "archive": _ARCHIVE_KERNELS if options.archive else 0,
+        }
+        algorithm = {"turns": max(1, turns), "group": _GROUP, "batch_episodes": _GROUP}
+        if options.agent:
+            policy["tool_calls"] = min(evaluations, _MAX_AGENT_EVALUATIONS)
+            policy["time_limit_s"] = agent_seconds and min(math.ceil(agent_seconds), _DAY_S)
+            algorithm, evaluations = {"turns": 1, "group": 1}, 1
         spec = {
             "run": f"optimize {task.name}",
             "suites": [_SUITE_FILE],
-            "policy": {
-                "kind": "llm",
-                "model": options.model,
-                "form": options.form,
-                "starter": starter if options.seed_kernel else "hidden",
-                "archive": _ARCHIVE_KERNELS if options.archive else 0,
-            },
-            "algorithm": {"turns": max(1, turns), "group": _GROUP, "batch_episodes": _GROUP},
+            "policy": {name: value for name, value in policy.items() if value is not None},
+            "algorithm": algorithm,
             "budget": {"evaluations": evaluations},
         }
         records = [kernel.entry.record for kernel in target.kernels]

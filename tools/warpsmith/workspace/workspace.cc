@@ -1,0 +1,187 @@
+#include "tools/warpsmith/workspace/workspace.h"
+
+#include <fmt/format.h>
+
+#include <filesystem>
+#include <utility>
+
+#include "common/client/client.h"
+#include "common/model/baselines.h"
+#include "common/model/device_kind.h"
+#include "common/model/run.h"
+#include "common/model/triton_source.h"
+#include "common/runtime/files.h"
+#include "policy/agent/workspace_template.h"
+#include "tools/warpsmith/evaluation/eval_inputs.h"
+#include "tools/warpsmith/evaluation/judging.h"
+#include "tools/warpsmith/evaluation/record.h"
+#include "tools/warpsmith/process/programs.h"
+#include "tools/warpsmith/workspace/workspace_record.h"
+
+namespace warpsmith {
+namespace {
+
+struct WorkspaceOptions {
+  EvalOptions eval;  // `suite` is the problem.
+  std::vector<std::string> words;
+  std::string form;
+};
+
+struct WorkspaceProblem {
+  Task task;
+  std::string form;           // It is the default, and the form of `start`.
+  WorkspaceFiles start = {};  // It may be empty.
+};
+
+// Takes the record of a kernel that `optimize` has written, or of any other evaluation.
+Result<WorkspaceProblem> ProblemOfRecord(const std::string& file) {
+  ASSIGN_OR_RETURN(JudgedCandidate judged, FindEvaluation({.record = file}));
+  if (judged.task.id.value().empty())
+    return Fail(ErrorCode::kInvalidInput,
+                file + " is the record of an evaluation without its task");
+  const CandidateForm written = judged.evaluation.form;
+  std::string form = written == CandidateForm::kLauncher ? "launcher" : "plan";
+  if (written == CandidateForm::kPythonFunction) form = "triton";
+  if (written == CandidateForm::kModelNew)
+    form = UsesTriton(judged.candidate) ? "triton_model_new" : "model_new";
+  return WorkspaceProblem{std::move(judged.task), form, {{MainFileOf(form), judged.candidate}}};
+}
+
+// Returns the solution in a folder with CUDA Agent's layout.
+Result<WorkspaceFiles> SolutionIn(const std::filesystem::path& folder) {
+  WorkspaceFiles files;
+  std::error_code error;
+  if (!std::filesystem::exists(folder / "model_new.py", error)) return files;
+  ASSIGN_OR_RETURN(files["model_new.py"], ReadFile(folder / "model_new.py"));
+  for (std::filesystem::recursive_directory_iterator at(folder / "kernels", error), end;
+       !error && at != end; at.increment(error)) {
+    if (!at->is_regular_file(error)) continue;
+    ASSIGN_OR_RETURN(files[at->path().lexically_relative(folder)], ReadFile(at->path()));
+  }
+  return files;
+}
+
+Result<WorkspaceProblem> LoadWorkspaceProblem(const WorkspaceOptions& options) {
+  const std::filesystem::path given = options.eval.suite;
+  std::error_code error;
+  const bool is_folder = std::filesystem::is_directory(given, error);
+  const bool is_optimized = is_folder && std::filesystem::exists(given / "kernel.json", error);
+  const bool is_record = is_optimized || given.extension() == ".json";
+  const bool is_suite = !is_folder && !is_record && given.extension() != ".py";
+  if (options.words.size() != (is_suite ? 2 : 1))
+    return Fail(ErrorCode::kInvalidInput, "write SUITE TASK DIR, or PROBLEM DIR");
+  if (is_record &&
+      (options.eval.exact_sizes || options.eval.tolerance || !options.eval.ops.empty()))
+    return Fail(ErrorCode::kInvalidInput, "a record fixes the sizes, the tolerance and --ops");
+  if (is_record) return ProblemOfRecord(is_optimized ? given / "kernel.json" : given);
+
+  EvalOptions eval = options.eval;
+  eval.files = {options.words.back()};  // LoadEvalTask reads no candidate.
+  if (is_suite) eval.task = options.words.front();
+  ASSIGN_OR_RETURN(Task task, WithCandidatesInFiles(eval).and_then(LoadEvalTask));
+  WorkspaceProblem problem{.form = task.problem ? "model_new" : "plan"};
+  if (is_folder) {
+    ASSIGN_OR_RETURN(problem.start, SolutionIn(given));
+  } else if (!task.problem && !task.starter.empty()) {
+    problem.start[MainFileOf(problem.form)] = task.starter;
+  }
+  problem.task = std::move(task);
+  return problem;
+}
+
+// Returns the device that the instructions describe. A GPU comes before any other.
+Result<DeviceFacts> WorkspaceDevice(const EvalOptions& options) {
+  std::vector<DeviceFacts> devices;
+  if (options.coordinator.empty()) {
+    ASSIGN_OR_RETURN(const auto judge, StartJudge(options.device, {}));
+    devices = judge->Devices();
+  } else {
+    ASSIGN_OR_RETURN(auto client, Client::Connect(options.coordinator));
+    ASSIGN_OR_RETURN(const auto cluster, client.Ask<ClusterStatus>(GetCluster{}));
+    for (const WorkerStatus& worker : cluster.workers)
+      devices.insert(devices.end(), worker.devices.begin(), worker.devices.end());
+  }
+  for (const DeviceTraits& traits : AllDeviceTraits())
+    if (const auto found = std::ranges::find(devices, traits.kind, &DeviceFacts::kind);
+        found != devices.end() &&
+        (options.device == "auto" || options.device == ToString(traits.kind)))
+      return *found;
+  return Fail(ErrorCode::kUnavailable, options.device == "auto"
+                                           ? "the cluster has no worker"
+                                           : "no worker has the device " + options.device);
+}
+
+Result<int> RunWorkspace(const WorkspaceOptions& options) {
+  const std::filesystem::path folder = options.words.back();
+  std::error_code error;
+  if (std::filesystem::exists(folder, error) &&
+      !(std::filesystem::is_directory(folder, error) && std::filesystem::is_empty(folder, error)))
+    return Fail(ErrorCode::kInvalidInput, folder.string() + " exists already; name a new folder");
+  RETURN_IF_ERROR(CheckBaselines(options.eval.against));
+  ASSIGN_OR_RETURN(WorkspaceProblem problem, LoadWorkspaceProblem(options));
+  ASSIGN_OR_RETURN(const DeviceFacts device, WorkspaceDevice(options.eval));
+  if (CasesOf(problem.task, device.kind).empty())
+    return Fail(ErrorCode::kInvalidInput,
+                fmt::format("task {} has no case for device {}; choose another --device",
+                            problem.task.id.value(), ToString(device.kind)));
+  WorkspaceSettings settings{.form = options.form.empty() ? problem.form : options.form};
+  ASSIGN_OR_RETURN(settings.program, OwnProgram("warpsmith"));
+  PromptRenderer renderer("");
+  ASSIGN_OR_RETURN(const Workspace workspace,
+                   RenderWorkspace(renderer, problem.task, device, settings));
+  WorkspaceFiles files = settings.form == problem.form ? problem.start : WorkspaceFiles();
+  files.insert(workspace.files.begin(), workspace.files.end());
+
+  const std::string main_file = MainFileOf(settings.form);
+  RETURN_IF_ERROR(MakeDirectories(folder));
+  RETURN_IF_ERROR(CreateWorkspaceRecord(folder, {problem.task, main_file, ToString(device.kind),
+                                                 options.eval.coordinator, options.eval.against}));
+  RETURN_IF_ERROR(WriteWorkspaceFiles(folder, files));
+  RETURN_IF_ERROR(WriteStdout(fmt::format(
+      "wrote the workspace {0} for task {1}\nStart an agent there with this prompt:\n\n{2}\n\n"
+      "Afterwards, `warpsmith attempt best {0}` prints its best kernel.\n",
+      folder.string(), problem.task.id.value(), workspace.prompt)));
+  return 0;
+}
+
+}  // namespace
+
+void AddWorkspace(CLI::App* app, Invocation* action) {
+  auto [command, options] = Add<WorkspaceOptions>(
+      app, action, "workspace", "make a folder in which a coding agent writes a kernel",
+      "warpsmith workspace problem.py work\n  warpsmith workspace suites/starter.yaml softmax_rows "
+      "work --coordinator HOST:7400\n  warpsmith workspace optimized/kernel_2.json work\n\nThe "
+      "command executes the problem's Python code. See docs/agents.md.",
+      "0 success; 2 bad input; 3 missing dependency; 4 the cluster or its device is "
+      "unavailable;\n5 "
+      "out of disk; 70 internal error.",
+      RunWorkspace);
+  EvalOptions& eval = options->eval;
+  command
+      ->add_option("PROBLEM", eval.suite,
+                   "a suite, a KernelBench problem, a folder with a model.py, or a folder or "
+                   "kernel record of optimize")
+      ->required();
+  command->add_option("DIR", options->words, "the new folder; after a suite, its task comes first")
+      ->required()
+      ->expected(1, 2);
+  command
+      ->add_option("--form", options->form,
+                   "form of the kernel (default: model_new for a KernelBench problem, else plan)")
+      ->check(CLI::IsMember({"plan", "launcher", "model_new", "triton", "triton_model_new"}));
+  command->add_flag("--exact-sizes", eval.exact_sizes, "use a problem's own sizes on the host too");
+  command->add_option("--tolerance", eval.tolerance,
+                      "one number as rtol and atol (default: the task's)");
+  command->add_option("--ops", eval.ops, "whether PyTorch may compute steps (default: the task's)")
+      ->check(CLI::IsMember({"allowed", "none"}));
+  command->add_option("--against", eval.against, "also time these baselines: compile,max-autotune")
+      ->delimiter(',')
+      ->allow_extra_args(false);
+  command->add_option("--device", eval.device, "device to evaluate on")
+      ->check(CLI::IsMember(Texts(RealDeviceWords())))
+      ->capture_default_str();
+  command->add_option("--coordinator", eval.coordinator,
+                      "evaluate on this coordinator's workers instead of this machine");
+}
+
+}  // namespace warpsmith
