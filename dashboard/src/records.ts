@@ -289,6 +289,7 @@ export interface Generation {
   system?: string;
   user?: string;
   demonstration?: boolean;
+  message?: string;
 }
 
 export interface ToolCall {
@@ -296,6 +297,8 @@ export interface ToolCall {
   arguments: string;
   result: string;
   failed: boolean;
+  correct?: boolean;
+  speedup?: number;
 }
 
 export interface Judged {

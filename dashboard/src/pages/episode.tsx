@@ -1,5 +1,6 @@
 // An episode, turn by turn: what its policy wrote, what it asked, what it was told.
 import { useEffect, useMemo, useState } from "preact/hooks";
+import { type Entry, isOfAgent, transcriptOf } from "../agent";
 import { List, useGrowing, usePolled } from "../api";
 import { isCall, type Turn, turnsOf } from "../episode";
 import { Evidence, verdictOf } from "../evidence";
@@ -52,6 +53,30 @@ function Written({ of }: { of: Generation | ToolCall }) {
   );
 }
 
+const kTitles = { output: "Output", reply: "Reply", command: "Command", ending: "End" };
+const kLongText = 2000; // A text with more characters starts collapsed.
+
+function AgentEntry({ entry }: { entry: Entry }) {
+  if (entry.kind === "prompt") return <Prompt of={entry.of} />;
+  if (entry.kind === "evaluation")
+    return (
+      <details>
+        <summary>
+          Evaluation {entry.number}, <code>{entry.call.name}</code>:{" "}
+          <span class={entry.call.correct ? undefined : "bad"}>{entry.call.result.split("\n")[0]}</span>
+        </summary>
+        <pre tabIndex={0}>{entry.call.result}</pre>
+        <Source text={entry.candidate} />
+      </details>
+    );
+  return (
+    <details open={entry.text.length < kLongText}>
+      <summary>{kTitles[entry.kind]}</summary>
+      <pre tabIndex={0}>{entry.text}</pre>
+    </details>
+  );
+}
+
 const labelOf = (turn: Turn) => {
   if (!turn.judged) return turn.candidate === undefined ? "in progress" : "being evaluated";
   return verdictOf(turn.judged.evaluation);
@@ -75,9 +100,9 @@ function TurnPart({ turn, place, before }: { turn: Turn; place: number; before?:
         {version && version.spent.tokens > 0 && `, ${count(version.spent.tokens)} tokens with the prompt`}
       </p>
       {judged?.evaluation.describe && !judged.evaluation.outcome.correct && <p class="note">{judged.evaluation.describe}</p>}
-      {turn.written.map((one, i) => (
-        <Written key={i} of={one} />
-      ))}
+      {isOfAgent(turn.written)
+        ? transcriptOf(turn.written).map((entry, i) => <AgentEntry key={i} entry={entry} />)
+        : turn.written.map((one, i) => <Written key={i} of={one} />)}
       {turn.candidate !== undefined && <Source text={turn.candidate} before={before} />}
       {judged && <Evidence of={judged.evaluation} />}
     </section>
