@@ -22,7 +22,9 @@ from warpsmith.judging import text_of
 from warpsmith.mcp_evaluation import PendingEvaluations
 
 server = MCPServer("warpsmith", log_level="WARNING", instructions="""\
-Warpsmith evaluates CUDA kernels: it compiles a candidate, checks it against a reference, and times it against PyTorch.
+Warpsmith evaluates GPU kernels: it compiles a candidate, checks it against a reference, and times it against PyTorch.
+A candidate is CUDA device code with a launch plan, CUDA with a host function that launches it, Python with Triton kernels
+and a function `solve`, or, for an imported KernelBench problem, Python with a class `ModelNew`.
 Read `how_to_write` before the first kernel, and list the tasks with `tasks`. Then call `evaluate`, fix the problems
 that it reports, and call it again. `profile` shows the bottleneck of a correct kernel.""")
 program = "warpsmith"
@@ -51,7 +53,8 @@ def in_words(evaluation: Mapping[str, Any], **judged: Any) -> str:
 @server.tool()
 @server.resource("warpsmith://how_to_write", mime_type="text/markdown")
 def how_to_write() -> str:
-    """Returns the guide to writing a candidate: the launch plan, examples, and the available helper functions."""
+    """Returns the guide to writing a candidate: launch plans, launchers, KernelBench solutions and Triton,
+    with examples and the available helper functions."""
     return "\n".join((TEXTS / name).read_text(encoding="utf-8") for name in ("kernels.md", "prelude.md"))
 
 
@@ -80,7 +83,13 @@ def tasks(task: str = "") -> str:
 def evaluate(task: str, candidate: str, suite: str | None = None, device: str = "auto", profile: bool = False) -> str:
     """Compiles, checks and benchmarks a candidate. Returns its errors or its speed-up, and optimization advice.
 
-    candidate: path of a .cu file, or its source. suite: path or contents of a suite file, for a custom task.
+    candidate: a file's path, or its source, in one of these forms:
+    - CUDA device code whose first comment is a launch plan;
+    - CUDA with a host function `solve` that launches its kernels;
+    - Python with Triton kernels and a function `solve`;
+    - Python with a class `ModelNew` and CUDA or Triton kernels, for a task that is a KernelBench problem.
+    Several files are one source in which each starts with the comment `file: NAME`.
+    suite: path or contents of a suite file, for a custom task.
     device: auto, cuda or host. profile: also collect GPU performance counters."""
     with gateway() as client:
         [text] = client.candidates([text_of(candidate)])
@@ -140,7 +149,7 @@ def best_kernel(task: str, dims: dict[str, int] | None = None) -> str:
 @server.prompt()
 def write_kernel(task: str) -> str:
     """Write a fast kernel for a task, and evaluate and optimize it until it stops improving."""
-    return (f"Write the fastest correct CUDA kernel that you can for the task {task}:\n\n{tasks(task)}\n\n{how_to_write()}\n"
+    return (f"Write the fastest correct CUDA or Triton kernel that you can for the task {task}:\n\n{tasks(task)}\n\n{how_to_write()}\n"
             "Check each version with the tool `evaluate`, and continue from the fastest correct one.")
 
 
