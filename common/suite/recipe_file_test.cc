@@ -181,6 +181,8 @@ TEST(RecipeFile, DrKernelHasItsColdStartAndItsReward) {
 TEST(RecipeFile, CudaAgentHasItsFourStagesAndItsMilestones) {
   const auto stages = ShippedRecipe("cuda_agent.yaml");
   ASSERT_EQ(stages.size(), 4U);
+  for (size_t i = 0; i < stages.size(); ++i)
+    EXPECT_EQ(stages[i].spec.policy_settings.contains("agent"), i > 0);
   const RunSpec& last = stages[3].spec;
   EXPECT_EQ(last.budget_evaluations, 150 * last.algorithm.batch_episodes);
   EXPECT_THAT(NeedsOfFormula(last.reward_formula).baselines, ElementsAre("compile"));

@@ -7,13 +7,15 @@
 # - cuda_agent_ops.yaml. Save the problems of the data set BytedTsinghua-SIA/CUDA-Agent-Ops-6K as
 #   files, and pass them to `warpsmith import kernelbench`.
 # - A model `agent` whose server parses tool calls. The paper's, Seed 1.6, has no public weights.
+# - An entry `mini-swe-agent` (docs/agents.md). Any other agent with the api `chat` works too.
 #
 # Not published: the training code, and every value below that is marked "ours".
 # Not checked: the paper's text. The repository has the environment but no training settings, so the
 # other values come from a third party's summary of the paper.
 #
 # Warpsmith differs:
-# - The agent calls Warpsmith's tools and submits one ModelNew. It has no shell, files or SKILL.md.
+# - The agent's only tool is a shell. Its workspace has Warpsmith's commands and SKILL.md, and its
+#   answer is its fastest correct kernel, not its last one.
 # - A ModelNew may keep PyTorch operators unless its task has `ops: none`. The paper forbids them.
 # - The critic is a LoRA adapter on the base model that values whole replies, and not a whole model
 #   that values each token.
@@ -27,8 +29,6 @@ policy:
   model: agent
   tuning: full
   form: model_new
-  tools: [compile, verify, measure, profile]
-  tool_calls: 150
   max_tokens: 16384  # ours
   context_tokens: 131072
 # A milestone needs 5 % less time than the baseline.
@@ -53,12 +53,19 @@ algorithm:
 budget: {evaluations: 20480}  # ours: 20 steps for each warm-up stage
 stages:
   - stage: single_turn
-    policy: {tools: [], context_tokens: 32768}
+    policy: {context_tokens: 32768}
     algorithm: {objective: ppo}
   - stage: rejection
+    policy: &workspace
+      agent: mini-swe-agent
+      model_calls: 150
+      tool_calls: 150  # ours
+      time_limit_s: 14400  # ours
     algorithm: {objective: rejection, min_reward: 1}
   - stage: value
+    policy: *workspace
     algorithm: {objective: value}
   - stage: agentic
+    policy: *workspace
     algorithm: {objective: ppo}
     budget: {evaluations: 153600}  # 150 steps
