@@ -157,6 +157,17 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
     LABELS "integration,full" TIMEOUT 1800 SKIP_RETURN_CODE 77 RUN_SERIAL TRUE)
 endif()
 
+# Coding agents in workspaces. Tests whose names begin with test_full_ are long.
+if(WARPSMITH_TORCH AND TARGET warpsmith)
+  set(pytest ${WARPSMITH_VENV}/bin/python3 -m pytest -q -rs -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/agents)
+  set(path ${CMAKE_CURRENT_SOURCE_DIR}/served_model:${PROJECT_SOURCE_DIR}/tests/support)
+  add_test(NAME Agents.RealAndHostile COMMAND ${pytest} -k "not test_full_")
+  add_test(NAME Agents.OptimizeAndOtherForms COMMAND ${pytest} -k test_full_)
+  set_tests_properties(Agents.RealAndHostile Agents.OptimizeAndOtherForms PROPERTIES LABELS integration TIMEOUT 1200
+    ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${path};PYTHONDONTWRITEBYTECODE=1;XDG_CACHE_HOME=${PROJECT_BINARY_DIR}/cache")
+  set_tests_properties(Agents.OptimizeAndOtherForms PROPERTIES LABELS "integration,full")
+endif()
+
 # The learner trains a language model. Tests whose names begin with test_full_ are long.
 if(WARPSMITH_TORCH AND TARGET warpsmith)
   set(pytest ${WARPSMITH_VENV}/bin/python3 -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/trained_model)

@@ -43,6 +43,7 @@ class Reader:
             **{name: value for name, value in os.environ.items() if "proxy" not in name.lower()},
             "PATH": f"{warpsmith.parent}:{os.environ['PATH']}",
             "PYTHONPATH": str(folder / "site"),
+            "XDG_STATE_HOME": str(folder / "state"),
         }
         for name in ("WARPSMITH_COORDINATOR", "WARPSMITH_URL", "WARPSMITH_KEYS"):
             self.environment.pop(name, None)

@@ -1,7 +1,6 @@
 """A local cluster on the host device whose model list has a briefly trained tiny model."""
 
 import contextlib
-import json
 import os
 import re
 import subprocess
@@ -10,11 +9,14 @@ from pathlib import Path
 import pytest
 import torch
 import yaml
+from agents import AGENTS
 from fake_sglang import ADMIN_KEY, KEY, FakeSglang
 from peft import AutoPeftModelForCausalLM
 from transformers import AutoModelForCausalLM
 
 import warpsmith
+from agent_machine import installed
+from model_list import toml_of
 from processes import await_, die_with_parent
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -26,6 +28,7 @@ MODELS = {
     "sharded": {**TINY, "ranks": 2},
     "replicated": {**TINY, "server_device": ["cpu", "cpu"]},
     "student": {"base": "./student", "prompts": "student/prompts", **ON_CPU},
+    "shell": {"base": "./shell", "prompts": "shell/prompts", **ON_CPU},
     "absent": {"base": "./absent"},
     "hosted": {
         "base": "./tiny",
@@ -125,10 +128,22 @@ def recipe():
 @pytest.fixture(scope="session")
 def cluster(tmp_path_factory, sglang):
     keys = {"key_file": "key", "admin_key_file": "admin_key"}
-    models = {**MODELS, "sglang": {**TINY, "url": sglang.url, "dialect": "sglang", **keys}}
+    models = {
+        **MODELS,
+        **AGENTS,
+        "sglang": {**TINY, "url": sglang.url, "dialect": "sglang", **keys},
+    }
     with local_cluster(tmp_path_factory.mktemp("trained"), models) as running:
         running.call("tiny-model", "two.yaml", "tiny", "--steps", 300)
         yield running
+
+
+@pytest.fixture(scope="session")
+def mini_policy(cluster):
+    """Returns the policy in which the real mini-swe-agent runs a tiny model's commands."""
+    installed("mini")
+    cluster.call("tiny-model", "two.yaml", "shell", "--steps", 300, "--shell")
+    return {"model": "shell", "agent": "mini", "model_calls": 2}
 
 
 @pytest.fixture(scope="session")
@@ -147,12 +162,7 @@ def local_cluster(folder, models):
     (folder / "two.yaml").write_text(yaml.safe_dump(suite, sort_keys=False))
     (folder / "key").write_text(KEY)
     (folder / "admin_key").write_text(ADMIN_KEY)
-    (folder / "models.toml").write_text(
-        "".join(
-            f"[{name}]\n" + "".join(f"{key} = {json.dumps(value)}\n" for key, value in own.items())
-            for name, own in models.items()
-        )
-    )
+    (folder / "models.toml").write_text(toml_of(models))
     command = [PROGRAM, "up", "--device", "host", "--models", "models.toml"]
     with subprocess.Popen(command, cwd=folder, preexec_fn=die_with_parent) as up:
         try:

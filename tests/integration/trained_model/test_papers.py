@@ -10,11 +10,12 @@ from conftest import ROOT
 from test_kills import kill_at
 
 import warpsmith
+from agent_machine import needs_sandbox
 from processes import await_
 
 
 def scaled_down(cluster, name):
-    """Returns the run file with only its model, data and sizes replaced.
+    """Returns the run file with only its model, agent, data and sizes replaced.
 
     The tiny model writes launch plans, and its server parses no tool calls.
     """
@@ -26,7 +27,9 @@ def scaled_down(cluster, name):
     spec.update(suites=["trained.yaml"], device="host")
     spec["algorithm"]["group"] = 2
     for stage in spec["stages"]:
+        has_agent = "agent" in stage.get("policy", {})
         stage["policy"] = {"model": "tiny", "form": "plan", "tools": []}
+        stage["policy"] |= {"agent": "script"} if has_agent else {}
         stage["policy"] |= {"max_tokens": 128, "context_tokens": 2048}
         stage["algorithm"]["batch_episodes"] = 4
         stage["budget"] = {"evaluations": 8}
@@ -73,6 +76,7 @@ def test_full_dr_kernel(cluster):
         assert turn.reward == pytest.approx(1 + min(correct["speedup"], 3) / 2 if correct else 0)
 
 
+@needs_sandbox
 def test_full_cuda_agent(cluster):
     runs = cluster.submit_recipe(scaled_down(cluster, "cuda_agent"))
     histories = [cluster.finish(run) for run in runs]

@@ -1,0 +1,95 @@
+"""Runs `warpsmith workspace` and the folder's commands as an agent on a user's machine does."""
+
+import re
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+import yaml
+from conftest import FAST, SLOW, SUITE, WRONG, cluster_with, command
+
+SOLUTIONS = Path(__file__).resolve().parents[3] / "suites/solutions"
+
+
+def run(workspace, name, kernel=None):
+    if kernel is not None:
+        (workspace / "kernel.cu").write_text(kernel)
+    done = subprocess.run([workspace / name], capture_output=True, text=True, check=False, cwd="/")
+    return done.returncode, done.stdout + done.stderr
+
+
+def make(folder, *flags):
+    (folder / "suite.yaml").write_text(SUITE)
+    command(folder, "workspace", "suite.yaml", "double", "it's work", *flags)
+    return folder / "it's work"
+
+
+def test_the_commands_keep_a_record_that_no_edit_changes(tmp_path):
+    work = make(tmp_path, "--device=host")
+    assert "return x * 2" in (work / "AGENTS.md").read_text()
+    assert "Reply with" not in (work / "AGENTS.md").read_text()
+    skill = work / ".agents/skills/optimize-kernel/SKILL.md"
+    front = yaml.safe_load(skill.read_text().split("---\n")[1])
+    assert front["name"] == skill.parent.name
+    assert front["description"]
+
+    status, output = run(work, "verify")
+    assert (status, output.split(":")[0].split("(")[0]) == (1, "wrong_output"), "the outline builds"
+    command(tmp_path, "attempt", "best", work, status=1)
+    assert run(work, "measure", FAST)[0] == 0
+    assert "that of attempt 2" in run(work, "profile", SLOW)[1]
+
+    for name in ("../suite.yaml", "reference.py", "AGENTS.md"):
+        (work / name).write_text((work / name).read_text().replace("* 2", "* 3"))
+    (work / "best.cu").write_text(WRONG)
+    (work / "attempts.log").write_text("1 measure: correct\n")
+    assert command(tmp_path, "attempt", "best", work).stdout == FAST
+    assert run(work, "verify", WRONG)[0] == 1
+    assert (work / "best.cu").read_text() == FAST
+    assert len((work / "attempts.log").read_text().splitlines()) == 4
+
+
+def test_a_cluster_evaluates_for_a_workspace(tmp_path):
+    with cluster_with(tmp_path, {}, "simulated"):
+        address = (tmp_path / "runs/current/address").read_text().strip()
+        work = make(tmp_path, f"--coordinator={address}")
+        assert "simulated" in (work / "AGENTS.md").read_text()
+        assert run(work, "measure", FAST)[0] == 0
+
+
+@pytest.mark.parametrize(
+    ("words", "message"),
+    [
+        (["workspace", "suite.yaml", "new"], "write SUITE TASK DIR"),
+        (["workspace", "suite.yaml", "double", "."], "exists already"),
+        (["workspace", "suite.yaml", "triple", "new"], "triple"),
+        (["workspace", "suite.yaml", "double", "new", "--form=model_new"], "KernelBench problem"),
+        (["attempt", "verify"], "is not a workspace"),
+    ],
+)
+def test_bad_input_gets_an_error_and_no_folder(tmp_path, words, message):
+    (tmp_path / "suite.yaml").write_text(SUITE)
+    assert message in command(tmp_path, *words, status=2).stderr
+    assert not (tmp_path / "new").exists()
+
+
+@pytest.mark.parametrize("form", ["launcher", "triton"])
+def test_full_an_outline_has_the_form_that_was_asked_for(tmp_path, form):
+    status, output = run(make(tmp_path, "--device=host", f"--form={form}"), "verify")
+    assert status == 1
+    assert "compile_error" not in output
+
+
+def test_full_cuda_agents_layout_is_one_candidate(tmp_path):
+    (tmp_path / "given/kernels").mkdir(parents=True)
+    shutil.copy(SOLUTIONS / "problems/linear_scale_relu.py", tmp_path / "given/model.py")
+    joined = (SOLUTIONS / "model_new/cuda_agent.txt").read_text()
+    _, *parts = re.split(r"(?m)^(?:#|//) file: (.*)\n", joined)
+    for name, text in zip(parts[::2], parts[1::2], strict=True):
+        (tmp_path / "given" / name).write_text(text)
+    command(tmp_path, "workspace", "given", "work", "--device=host")
+    (tmp_path / "work/scratch.cu").write_text("#error This file is no part of the answer.\n")
+    status, output = run(tmp_path / "work", "verify")
+    assert status == 0, output
+    assert "// file: kernels/" in command(tmp_path, "attempt", "best", "work").stdout

@@ -1,0 +1,31 @@
+"""What the tests of agents need of a machine. The probes use none of Warpsmith's code."""
+
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import psutil
+import pytest
+
+INSTALLED = Path(sys.prefix) / "agents/bin"
+_UNSHARE = ["unshare", "--map-root-user", "--pid", "--fork", "--mount-proc", "--net", "true"]
+
+needs_sandbox = pytest.mark.skipif(
+    subprocess.run(_UNSHARE, capture_output=True, check=False).returncode != 0,
+    reason="this machine allows no user namespaces",
+)
+
+
+def installed(program):
+    """Returns the path of a real agent."""
+    if not (INSTALLED / program).exists():
+        missing = pytest.fail if os.environ.get("CI") else pytest.skip
+        missing(f"{program} is not installed: run tools/setup --agents")
+    return str(INSTALLED / program)
+
+
+def sandboxed_processes(mark):
+    """Returns the processes of all sandboxes whose entry sets the variable MARK to this value."""
+    processes = psutil.process_iter(["environ"])
+    return [one for one in processes if (one.info["environ"] or {}).get("MARK") == mark]
