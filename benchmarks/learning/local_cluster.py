@@ -68,6 +68,16 @@ class Cluster:
             pass
         return list(self.history(run)["evaluations"])
 
+    def validation(self, run: int, number: int) -> Points:
+        """Returns the samples of a complete validation round."""
+        points: Points = []
+        while True:
+            path = f"/v1/runs/{run}/validations/{number}?first={len(points)}"
+            page = self._client.request("GET", path)
+            points += page["samples"]
+            if not page["more"]:
+                return points
+
     def kernel(self, run: int, number: int) -> str:
         return str(self._client.request("GET", f"/v1/runs/{run}/evaluations/{number}")["candidate"])
 
