@@ -11,6 +11,7 @@ SERVICES = ("coordinator", "worker", "learner", "gateway", "puller", "clockd")
 ENVIRONMENT = f"{DESCRIPTIONS}/environment.toml"
 MODEL_LIST = f"{DESCRIPTIONS}/model_list.toml"
 MODEL_LIST_READER = "common/serving/model_list.cc"
+AGENT_LIST_READER = "common/serving/agent_list.cc"
 SETTING = re.compile(r"(.*?)(?:; default (.*?))?(?:; environment (\w+))?")
 INTRODUCTION = """
 Each service reads its defaults, the TOML file that `--config` names, environment variables and
@@ -86,5 +87,6 @@ def _add_model_list(page: Page) -> None:
         page.add_table(["Key", "Default", "Description"], rows)
         page.add(group.get("note", ""))
     known = read(MODEL_LIST_READER).partition("kKnown = {")[2].partition("}")[0]
-    described = [key for group in data["group"] for key in group["keys"]]
-    page.compare("model list key", re.findall(r'"(\w+)"', known), described, MODEL_LIST)
+    known += read(AGENT_LIST_READER).partition("kAgentKeys = {")[2].partition("}")[0]
+    described = {key for group in data["group"] for key in group["keys"]}
+    page.compare("model list key", set(re.findall(r'"(\w+)"', known)), described, MODEL_LIST)
