@@ -75,6 +75,7 @@ bool IsIgnoredFlag(std::string_view name) {
                         "lm",
                         "lcublas",
                         "lcublasLt",
+                        "lcudnn",
                         "allow-unsupported-compiler",
                         "forward-unknown-to-host-compiler"}) ||
          HasPrefixOf(name, {"Wall", "Wextra", "Wno-", "U__CUDA_NO_", "D__CUDA_NO_",

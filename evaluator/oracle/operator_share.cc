@@ -68,7 +68,8 @@ Ending RequireOwnKernel(Bench& bench, const EvaluationSteps& steps) {
     if (std::ranges::none_of(std::get<ResolvedPlan>(resolved).launches, IsKernelLaunch))
       return Rejected{
           "the solution launches no kernel of its own, so it falls back to PyTorch; call the "
-          "extension or launch the Triton kernel from ModelNew.forward or `solve`"};
+          "extension or launch the Triton kernel from ModelNew.forward or `solve`. Calls of cuBLAS "
+          "and cuDNN count as PyTorch's operators"};
   }
   return std::nullopt;
 }

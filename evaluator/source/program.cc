@@ -26,6 +26,7 @@ C10_HOST
 C10_HOST_DEVICE
 )";
 constexpr std::string_view kNvccMacros = R"(
+WARPSMITH_HAS_PRELUDE 1
 __NVCC__ 1
 __CUDACC__ 1
 __CUDACC_VER_MAJOR__ 13

@@ -34,7 +34,7 @@ TorchHeader TorchHeaderWithin(std::string_view name) {
 
 // A toolkit has many headers that a worker lacks, so their absence is not the author's error.
 bool IsOmittedLibraryHeader(std::string_view name, const SourceOptions& options) {
-  if (HasAnyPrefix(name, {"cute/", "cutlass/", "warpsmith/"})) return true;
+  if (HasAnyPrefix(name, {"cudnn", "cute/", "cutlass/", "warpsmith/"})) return true;
   return (IsDeviceHeader(name) || HasAnyPrefix(name, {"cu", "nccl", "nv", "omp.h", "sm_"})) &&
          !options.has_standin(name);
 }

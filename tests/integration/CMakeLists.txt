@@ -157,6 +157,15 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
     LABELS "integration,full" TIMEOUT 1800 SKIP_RETURN_CODE 77 RUN_SERIAL TRUE)
 endif()
 
+if(WARPSMITH_TORCH AND TARGET warpsmith)
+  set(pytest ${WARPSMITH_VENV}/bin/python3 -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/test_cudnn.py)
+  add_test(NAME Cudnn.ConvolutionsAreLibrarySteps COMMAND ${pytest} -k "not full_")
+  add_test(NAME Cudnn.InEveryLayoutAndMode COMMAND ${pytest} -k full_)
+  set_tests_properties(Cudnn.ConvolutionsAreLibrarySteps Cudnn.InEveryLayoutAndMode PROPERTIES LABELS integration TIMEOUT 600
+    ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONDONTWRITEBYTECODE=1;XDG_CACHE_HOME=${PROJECT_BINARY_DIR}/cache")
+  set_tests_properties(Cudnn.InEveryLayoutAndMode PROPERTIES LABELS "integration,full")
+endif()
+
 # Coding agents in workspaces. Tests whose names begin with test_full_ are long.
 if(WARPSMITH_TORCH AND TARGET warpsmith)
   set(pytest ${WARPSMITH_VENV}/bin/python3 -m pytest -q -rs -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/agents)

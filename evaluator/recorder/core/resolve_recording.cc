@@ -23,8 +23,10 @@ namespace warpsmith {
 namespace {
 
 constexpr size_t kMaxQuotedBytes = 4096;
-// A launcher's cuBLAS calls are recorded as these operators.
-constexpr std::array<std::string_view, 4> kCublasOperators = {"mm", "addmm", "bmm", "baddbmm"};
+// A launcher's calls of cuBLAS and cuDNN are recorded as these operators.
+constexpr std::array<std::string_view, 11> kLibraryOperators = {
+    "mm",         "addmm",      "bmm",  "baddbmm",  "convolution", "flip",
+    "mul.Scalar", "add.Tensor", "relu", "_softmax", "_log_softmax"};
 
 // Cuts untrusted text at a character boundary.
 std::string Quoted(std::string_view text) {
@@ -297,7 +299,7 @@ class RecordingResolver {
   }
 
   Status AddOperator(const RecordedStep& step) {
-    if (!IsModel() && std::ranges::count(kCublasOperators, step.operator_name) == 0)
+    if (!IsModel() && std::ranges::count(kLibraryOperators, step.operator_name) == 0)
       return InvalidStep("only a ModelNew may call PyTorch operators");
     ASSIGN_OR_RETURN(OperatorCall call, ResolveOperator(step, addresses_, plan_.buffers));
     if (!IsModel()) RETURN_IF_ERROR(CheckOperatorViews(call, plan_.buffers));

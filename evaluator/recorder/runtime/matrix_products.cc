@@ -1,10 +1,10 @@
 // Records cuBLAS's matrix products as ATen operator steps. cuBLAS stores matrices by columns, so a
 // step computes the transposed product: C^T = alpha * op(B)^T * op(A)^T + beta * C^T.
-#include <cstdio>
 #include <string>
 #include <utility>
 
 #include "evaluator/recorder/runtime/launches.h"
+#include "evaluator/recorder/runtime/operands.h"
 #include "evaluator/recorder/runtime/recorded_case.h"
 #include "evaluator/recorder/standin/cublas_v2.h"
 
@@ -52,16 +52,6 @@ double ReadFactor(const void* factor, cublasComputeType_t compute) {
   if (compute == CUBLAS_COMPUTE_64F) return *static_cast<const double*>(factor);
   if (compute == CUBLAS_COMPUTE_16F) return static_cast<float>(*static_cast<const __half*>(factor));
   return *static_cast<const float*>(factor);
-}
-
-RecordedOperand TensorOperand(RecordedTensor tensor) {
-  return {.kind = OperatorArgumentKind::kTensor, .tensors = {std::move(tensor)}};
-}
-
-RecordedOperand RealOperand(double value) {
-  char text[32];
-  std::snprintf(text, sizeof text, "%.17g", value);
-  return {.kind = OperatorArgumentKind::kReal, .reals = {text}};
 }
 
 }  // namespace

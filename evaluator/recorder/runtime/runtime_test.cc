@@ -314,7 +314,7 @@ TEST(ExtensionRuntime, OrdersOperatorsWithLaunchesAndFindsLines) {
 }
 
 TEST(UnsupportedLibrary, NamesTheLibraryOfAFunctionOrHeader) {
-  EXPECT_EQ(UnsupportedLibrary("cudnnCreate"), "cuDNN");
+  EXPECT_EQ(UnsupportedLibrary("cufftPlan1d"), "cuFFT");
   EXPECT_EQ(UnsupportedLibrary("thrust/sort.h"), "Thrust");
   EXPECT_EQ(UnsupportedLibrary("cublasLtMatmul"), "cuBLASLt");
   EXPECT_EQ(UnsupportedLibrary("cudaStreamBeginCapture"), "CUDA graphs");

@@ -48,7 +48,7 @@ foreach(name IN LISTS headers)
   install_header(${CMAKE_CURRENT_SOURCE_DIR}/${name} include/${name})
 endforeach()
 foreach(name math_functions.h warpsmith_cccl_types.h warpsmith_cub_types.h warpsmith_device_types.h warpsmith_nvcc.h
-    warpsmith_nvcc_torch.h)
+    warpsmith_nvcc_torch.h warpsmith_tvm_ffi.h)
   install_header(${CMAKE_CURRENT_SOURCE_DIR}/${name} nvcc/${name})
 endforeach()
 install_header(${PROJECT_SOURCE_DIR}/common/model/float8.h include/common/model/float8.h)
@@ -69,6 +69,11 @@ device_library_headers(warpsmith_cub_types.h
   cub/block/block_reduce.cuh cub/block/block_scan.cuh cub/block/block_store.cuh cub/warp/warp_reduce.cuh
   cub/warp/warp_scan.cuh)
 device_library_headers(warpsmith_cccl_types.h cuda/atomic cuda/barrier cuda/pipeline cuda/ptx)
+
+foreach(name container/tensor.h dtype.h error.h extra/c_env_api.h function.h tvm_ffi.h)
+  forwarding_headers(warpsmith_tvm_ffi.h tvm/ffi/${name})
+  file(CONFIGURE OUTPUT ${share}/nvcc/tvm/ffi/${name} CONTENT "#include <torch/extension.h>\n#include <warpsmith_tvm_ffi.h>\n")
+endforeach()
 
 set(torch ${CMAKE_CURRENT_SOURCE_DIR}/../torch/include)
 file(GLOB_RECURSE headers RELATIVE ${torch} CONFIGURE_DEPENDS ${torch}/*.h)

@@ -178,7 +178,8 @@ std::string_view UnsupportedLibrary(std::string_view name) {
   constexpr std::pair<std::string_view, std::string_view> kPrefixes[] = {
       {"cublasLt", "cuBLASLt"},
       {"cublas", "cuBLAS, other than its GEMM functions"},
-      {"cudnn", "cuDNN"},
+      {"cudnn", "cuDNN, other than its forward convolutions"},
+      {"CUDNN_", "cuDNN, other than its forward convolutions"},
       {"cufft", "cuFFT"},
       {"cusparse", "cuSPARSE"},
       {"cusolver", "cuSOLVER"},

@@ -45,7 +45,7 @@ struct HostKernel {
                                                      const std::string& output);
 
 // Returns the library that a name or header belongs to if recording cannot support it, such as
-// "cuDNN" for "cudnnCreate". Returns an empty string otherwise.
+// "cuFFT" for "cufftPlan1d". Returns an empty string otherwise.
 [[nodiscard]] std::string_view UnsupportedLibrary(std::string_view name);
 
 }  // namespace warpsmith

@@ -1,0 +1,320 @@
+// Records cuDNN's calls as ATen operator steps. Each call computes alpha * f(x) + beta * y.
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "evaluator/recorder/runtime/launches.h"
+#include "evaluator/recorder/runtime/operands.h"
+#include "evaluator/recorder/runtime/recorded_case.h"
+#include "evaluator/recorder/standin/cudnn.h"
+
+namespace warpsmith::recorder {
+namespace {
+
+using Integers = std::vector<int64_t>;
+
+cudnnStatus_t BadParameter(const std::string& why) {
+  NoteError("cuDNN: " + why);
+  return CUDNN_STATUS_BAD_PARAM;
+}
+
+RecordedTensor Described(const cudnnTensorStruct& layout, const void* data) {
+  RecordedTensor tensor{AddressOf(data), Dtype::kFloat32,
+                        Integers(layout.sizes, layout.sizes + layout.rank),
+                        Integers(layout.strides, layout.strides + layout.rank)};
+  if (layout.type == CUDNN_DATA_DOUBLE) tensor.dtype = Dtype::kFloat64;
+  if (layout.type == CUDNN_DATA_HALF) tensor.dtype = Dtype::kFloat16;
+  if (layout.type == CUDNN_DATA_BFLOAT16) tensor.dtype = Dtype::kBFloat16;
+  return tensor;
+}
+
+RecordedTensor ScratchLike(RecordedTensor tensor) {
+  int64_t elements = 1;
+  for (size_t i = tensor.shape.size(); i-- > 0; elements *= tensor.shape[i])
+    tensor.strides[i] = elements;
+  const int64_t size = tensor.dtype == Dtype::kFloat64   ? 8
+                       : tensor.dtype == Dtype::kFloat32 ? 4
+                                                         : 2;
+  tensor.address =
+      warpsmith_allocate(static_cast<uint64_t>(elements * size), ToString(tensor.dtype), 0);
+  return tensor;
+}
+
+RecordedOperand IntegerOperand(OperatorArgumentKind kind, Integers values) {
+  return {.kind = kind, .integers = std::move(values)};
+}
+
+RecordedOperand ListOperand(Integers values) {
+  return IntegerOperand(OperatorArgumentKind::kIntegers, std::move(values));
+}
+
+// Appends the steps of one call, which all write `result`.
+class CudnnCall {
+ public:
+  CudnnCall(cudnnHandle_t handle, RecordedTensor result)
+      : stream_(handle->stream), result_(std::move(result)) {}
+
+  [[nodiscard]] double Factor(const void* factor) const {
+    return result_.dtype == Dtype::kFloat64 ? *static_cast<const double*>(factor)
+                                            : *static_cast<const float*>(factor);
+  }
+
+  void Step(const char* name, std::vector<RecordedOperand> operands,
+            const RecordedTensor& to) const {
+    RecordedStep step;
+    step.kind = StepKind::kOperatorCall;
+    step.stream = StreamNumber(stream_);
+    step.operator_name = name;
+    step.operands = std::move(operands);
+    step.results = {to};
+    AppendStep(std::move(step));
+  }
+
+  // With a beta of 0, cuDNN does not read the result, which may hold NaN.
+  void Blend(RecordedTensor term, double alpha, double beta) const {
+    for (size_t i = 0; i < term.shape.size(); ++i)
+      if (std::exchange(term.shape[i], result_.shape[i]) == 1) term.strides[i] = 0;
+    if (beta == 0) return Step("mul.Scalar", {TensorOperand(term), RealOperand(alpha)}, result_);
+    if (beta != 1) Step("mul.Scalar", {TensorOperand(result_), RealOperand(beta)}, result_);
+    Step("add.Tensor", {TensorOperand(result_), TensorOperand(term), RealOperand(alpha)}, result_);
+  }
+
+  void Compute(const char* name, std::vector<RecordedOperand> operands, double alpha,
+               double beta) const {
+    const bool is_direct = alpha == 1 && beta == 0;
+    const RecordedTensor value = is_direct ? result_ : ScratchLike(result_);
+    Step(name, std::move(operands), value);
+    if (!is_direct) Blend(value, alpha, beta);
+  }
+
+  [[nodiscard]] const RecordedTensor& result() const { return result_; }
+
+ private:
+  cudaStream_t stream_;
+  RecordedTensor result_;
+};
+
+// Returns the shape of the convolution of `x`, or nothing if the descriptors do not fit each other.
+Integers ConvolvedShape(const cudnnConvolutionStruct& by, const cudnnTensorStruct& x,
+                        const cudnnTensorStruct& w) {
+  if (by.rank < 2 || x.rank != by.rank + 2 || w.rank != x.rank || x.type != w.type ||
+      x.sizes[1] != w.sizes[1] * by.groups || w.sizes[0] % by.groups != 0)
+    return {};
+  Integers shape{x.sizes[0], w.sizes[0]};
+  for (int i = 0; i < by.rank; ++i) {
+    const int64_t room =
+        x.sizes[i + 2] + 2LL * by.padding[i] - (w.sizes[i + 2] - 1) * by.dilation[i] - 1;
+    if (room < 0) return {};
+    shape.push_back(room / by.stride[i] + 1);
+  }
+  return shape;
+}
+
+struct ConvolutionOperands {
+  const cudnnTensorStruct* image;  // This is the input of the forward pass.
+  const cudnnFilterStruct* filter;
+  const cudnnTensorStruct* features;
+  const cudnnConvolutionStruct* by;
+
+  [[nodiscard]] cudnnStatus_t Check(cudnnHandle_t handle) const {
+    if (handle == nullptr || image == nullptr || filter == nullptr || features == nullptr ||
+        by == nullptr)
+      return BadParameter("the handle or a descriptor is null");
+    const Integers shape = ConvolvedShape(*by, *image, filter->tensor);
+    if (shape.empty() || shape != Described(*features, nullptr).shape ||
+        image->type != features->type)
+      return BadParameter(
+          "the sizes or types of the input, the filter and the output do not match");
+    return CUDNN_STATUS_SUCCESS;
+  }
+
+  void Record(const CudnnCall& call, bool transposed, const void* input, const void* w,
+              double alpha, double beta) const {
+    RecordedTensor weight = Described(filter->tensor, w);
+    Integers axes, output_padding;
+    for (int i = 0; i < by->rank; ++i) {
+      axes.push_back(i + 2);
+      const int64_t covered = (features->sizes[i + 2] - 1) * by->stride[i] - 2LL * by->padding[i] +
+                              (weight.shape[axes.size() + 1] - 1) * by->dilation[i] + 1;
+      output_padding.push_back(transposed ? image->sizes[i + 2] - covered : 0);
+    }
+    if (by->mode == CUDNN_CONVOLUTION) {
+      const RecordedTensor flipped = ScratchLike(weight);
+      call.Step("flip", {TensorOperand(std::exchange(weight, flipped)), ListOperand(axes)},
+                flipped);
+    }
+    const auto list = [&](const int* values) { return ListOperand({values, values + by->rank}); };
+    call.Compute(
+        "convolution",
+        {TensorOperand(Described(transposed ? *features : *image, input)), TensorOperand(weight),
+         RecordedOperand{}, list(by->stride), list(by->padding), list(by->dilation),
+         IntegerOperand(OperatorArgumentKind::kBoolean, {transposed ? 1 : 0}),
+         ListOperand(output_padding), IntegerOperand(OperatorArgumentKind::kInteger, {by->groups})},
+        alpha, beta);
+  }
+};
+
+cudnnStatus_t CheckBroadcast(const cudnnTensorStruct* term, const cudnnTensorStruct* sum) {
+  const bool fits = term != nullptr && sum != nullptr && term->rank == sum->rank &&
+                    term->type == sum->type &&
+                    std::equal(term->sizes, term->sizes + term->rank, sum->sizes,
+                               [](int64_t own, int64_t size) { return own == 1 || own == size; });
+  return fits ? CUDNN_STATUS_SUCCESS
+              : BadParameter("a term must have the result's type and rank, and its sizes or 1");
+}
+
+}  // namespace
+
+extern "C" {
+
+const char* cudnnGetErrorString(cudnnStatus_t status) {
+  return status == CUDNN_STATUS_SUCCESS         ? "CUDNN_STATUS_SUCCESS"
+         : status == CUDNN_STATUS_NOT_SUPPORTED ? "CUDNN_STATUS_NOT_SUPPORTED"
+                                                : "CUDNN_STATUS_BAD_PARAM";
+}
+
+cudnnStatus_t cudnnSetTensorNdDescriptor(cudnnTensorDescriptor_t tensor, cudnnDataType_t type,
+                                         int rank, const int sizes[], const int strides[]) {
+  if (tensor == nullptr || rank < 1 || rank > CUDNN_DIM_MAX)
+    return BadParameter("a descriptor is null, or has no valid rank");
+  if (*std::min_element(sizes, sizes + rank) < 1 || *std::min_element(strides, strides + rank) < 1)
+    return BadParameter("sizes and strides must be positive");
+  *tensor = {type, rank, {}, {}};
+  std::copy_n(sizes, rank, tensor->sizes);
+  std::copy_n(strides, rank, tensor->strides);
+  return CUDNN_STATUS_SUCCESS;
+}
+
+cudnnStatus_t cudnnSetTensorNdDescriptorEx(cudnnTensorDescriptor_t tensor,
+                                           cudnnTensorFormat_t format, cudnnDataType_t type,
+                                           int rank, const int sizes[]) {
+  const cudnnStatus_t status = cudnnSetTensorNdDescriptor(tensor, type, rank, sizes, sizes);
+  if (status != CUDNN_STATUS_SUCCESS) return status;
+  const bool channels_last = format == CUDNN_TENSOR_NHWC && rank > 1;
+  int64_t stride = 1;
+  const auto place = [&](int axis) {
+    tensor->strides[axis] = std::exchange(stride, stride * sizes[axis]);
+  };
+  if (channels_last) place(1);
+  for (int axis = rank - 1; axis >= 0; --axis)
+    if (!channels_last || axis != 1) place(axis);
+  return CUDNN_STATUS_SUCCESS;
+}
+
+cudnnStatus_t cudnnSetConvolutionNdDescriptor(cudnnConvolutionDescriptor_t convolution, int rank,
+                                              const int padding[], const int stride[],
+                                              const int dilation[], cudnnConvolutionMode_t mode,
+                                              cudnnDataType_t) {
+  if (convolution == nullptr || rank < 1 || rank > CUDNN_DIM_MAX - 2)
+    return BadParameter("a descriptor is null, or has no valid rank");
+  for (int i = 0; i < rank; ++i)
+    if (padding[i] < 0 || stride[i] < 1 || dilation[i] < 1)
+      return BadParameter("a padding is negative, or a stride or dilation is not positive");
+  convolution->rank = rank;
+  convolution->mode = mode;
+  std::copy_n(padding, rank, convolution->padding);
+  std::copy_n(stride, rank, convolution->stride);
+  std::copy_n(dilation, rank, convolution->dilation);
+  return CUDNN_STATUS_SUCCESS;
+}
+
+cudnnStatus_t cudnnGetConvolutionNdForwardOutputDim(cudnnConvolutionDescriptor_t convolution,
+                                                    cudnnTensorDescriptor_t x,
+                                                    cudnnFilterDescriptor_t w, int rank,
+                                                    int sizes[]) {
+  const Integers shape = ConvolvedShape(*convolution, *x, w->tensor);
+  if (std::ssize(shape) != rank) return BadParameter("the input and the filter do not match");
+  std::ranges::transform(shape, sizes, [](int64_t size) { return static_cast<int>(size); });
+  return CUDNN_STATUS_SUCCESS;
+}
+
+cudnnStatus_t cudnnConvolutionForward(cudnnHandle_t handle, const void* alpha,
+                                      cudnnTensorDescriptor_t x_layout, const void* x,
+                                      cudnnFilterDescriptor_t w_layout, const void* w,
+                                      cudnnConvolutionDescriptor_t convolution,
+                                      cudnnConvolutionFwdAlgo_t, void*, size_t, const void* beta,
+                                      cudnnTensorDescriptor_t y_layout, void* y) {
+  const ConvolutionOperands operands{x_layout, w_layout, y_layout, convolution};
+  if (const cudnnStatus_t status = operands.Check(handle)) return status;
+  const CudnnCall call(handle, Described(*y_layout, y));
+  operands.Record(call, false, x, w, call.Factor(alpha), call.Factor(beta));
+  return CUDNN_STATUS_SUCCESS;
+}
+
+cudnnStatus_t cudnnConvolutionBackwardData(cudnnHandle_t handle, const void* alpha,
+                                           cudnnFilterDescriptor_t w_layout, const void* w,
+                                           cudnnTensorDescriptor_t dy_layout, const void* dy,
+                                           cudnnConvolutionDescriptor_t convolution,
+                                           cudnnConvolutionBwdDataAlgo_t, void*, size_t,
+                                           const void* beta, cudnnTensorDescriptor_t dx_layout,
+                                           void* dx) {
+  const ConvolutionOperands operands{dx_layout, w_layout, dy_layout, convolution};
+  if (const cudnnStatus_t status = operands.Check(handle)) return status;
+  const CudnnCall call(handle, Described(*dx_layout, dx));
+  operands.Record(call, true, dy, w, call.Factor(alpha), call.Factor(beta));
+  return CUDNN_STATUS_SUCCESS;
+}
+
+cudnnStatus_t cudnnConvolutionBiasActivationForward(
+    cudnnHandle_t handle, const void* alpha, cudnnTensorDescriptor_t x_layout, const void* x,
+    cudnnFilterDescriptor_t w_layout, const void* w, cudnnConvolutionDescriptor_t convolution,
+    cudnnConvolutionFwdAlgo_t, void*, size_t, const void* z_factor,
+    cudnnTensorDescriptor_t z_layout, const void* z, cudnnTensorDescriptor_t bias_layout,
+    const void* bias, cudnnActivationDescriptor_t activation, cudnnTensorDescriptor_t y_layout,
+    void* y) {
+  const ConvolutionOperands operands{x_layout, w_layout, y_layout, convolution};
+  if (const cudnnStatus_t status = operands.Check(handle)) return status;
+  for (const cudnnTensorStruct* term : {z_layout, bias_layout})
+    if (const cudnnStatus_t status = CheckBroadcast(term, y_layout)) return status;
+  const CudnnCall call(handle, Described(*y_layout, y));
+  const double residual = call.Factor(z_factor);
+  operands.Record(call, false, x, w, call.Factor(alpha), z == y ? residual : 0);
+  if (z != y && residual != 0) call.Blend(Described(*z_layout, z), residual, 1);
+  call.Blend(Described(*bias_layout, bias), 1, 1);
+  if (activation->mode == CUDNN_ACTIVATION_RELU)
+    call.Step("relu", {TensorOperand(call.result())}, call.result());
+  return CUDNN_STATUS_SUCCESS;
+}
+
+cudnnStatus_t cudnnAddTensor(cudnnHandle_t handle, const void* alpha,
+                             cudnnTensorDescriptor_t a_layout, const void* a, const void* beta,
+                             cudnnTensorDescriptor_t c_layout, void* c) {
+  if (handle == nullptr) return BadParameter("the handle is null");
+  if (const cudnnStatus_t status = CheckBroadcast(a_layout, c_layout)) return status;
+  const CudnnCall call(handle, Described(*c_layout, c));
+  call.Blend(Described(*a_layout, a), call.Factor(alpha), call.Factor(beta));
+  return CUDNN_STATUS_SUCCESS;
+}
+
+cudnnStatus_t cudnnSoftmaxForward(cudnnHandle_t handle, cudnnSoftmaxAlgorithm_t algorithm,
+                                  cudnnSoftmaxMode_t mode, const void* alpha,
+                                  cudnnTensorDescriptor_t x_layout, const void* x, const void* beta,
+                                  cudnnTensorDescriptor_t y_layout, void* y) {
+  if (handle == nullptr || x_layout == nullptr || y_layout == nullptr || x_layout->rank < 2)
+    return BadParameter("the handle or a descriptor is null");
+  RecordedTensor input = Described(*x_layout, x), output = Described(*y_layout, y);
+  if (input.shape != output.shape || input.dtype != output.dtype)
+    return BadParameter("the input and the output of a softmax differ in size or type");
+  // A softmax over each instance is one over the channels, once they include the later axes.
+  for (RecordedTensor* tensor : {&input, &output})
+    for (size_t last = tensor->shape.size() - 1; mode == CUDNN_SOFTMAX_MODE_INSTANCE && last > 1;
+         --last) {
+      if (tensor->strides[last - 1] != tensor->strides[last] * tensor->shape[last])
+        Reject("cuDNN's softmax over an instance is supported only for packed NCHW tensors");
+      tensor->shape[last - 1] *= tensor->shape[last];
+      tensor->strides[last - 1] = tensor->strides[last];
+      tensor->shape.pop_back();
+      tensor->strides.pop_back();
+    }
+  const CudnnCall call(handle, output);
+  call.Compute(algorithm == CUDNN_SOFTMAX_LOG ? "_log_softmax" : "_softmax",
+               {TensorOperand(input), IntegerOperand(OperatorArgumentKind::kInteger, {1}),
+                IntegerOperand(OperatorArgumentKind::kBoolean, {0})},
+               call.Factor(alpha), call.Factor(beta));
+  return CUDNN_STATUS_SUCCESS;
+}
+
+}  // extern "C"
+
+}  // namespace warpsmith::recorder
