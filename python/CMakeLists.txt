@@ -3,7 +3,9 @@ add_test(NAME Python.ClientAndAdapters
   COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest ${CMAKE_CURRENT_SOURCE_DIR}/tests
           --ignore ${CMAKE_CURRENT_SOURCE_DIR}/tests/full
           --ignore ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_importers.py
+          --ignore ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_definition_solutions.py
           --ignore ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_optimize.py
+          --ignore ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_problem_sets.py
           --ignore ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_random_modules.py
           --ignore ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_tensor_types.py)
 add_test(NAME Python.OptimizeInItsDefaultMode
@@ -21,6 +23,14 @@ set_tests_properties(Python.ClientAndAdapters Python.ImportsAModuleAndADefinitio
   Python.OptimizeInItsDefaultMode PROPERTIES
   TIMEOUT 900
   ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith-gateway>;PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}/src;PYTHONDONTWRITEBYTECODE=1")
+set(data_sets ${WARPSMITH_VENV}/bin/python3 -m pytest ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_definition_solutions.py
+  ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_problem_sets.py)
+add_test(NAME Python.DataSetsAndTheirSolutions COMMAND ${data_sets} -k "not test_full_")
+add_test(NAME Python.DataSetsInEveryCommandAndBinding COMMAND ${data_sets} -k test_full_)
+set_tests_properties(Python.DataSetsAndTheirSolutions Python.DataSetsInEveryCommandAndBinding PROPERTIES
+  LABELS integration TIMEOUT 1800
+  ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith-gateway>;PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}/src;PYTHONDONTWRITEBYTECODE=1;XDG_CACHE_HOME=${PROJECT_BINARY_DIR}/cache")
+set_tests_properties(Python.DataSetsInEveryCommandAndBinding PROPERTIES LABELS full)
 add_test(NAME Python.Optimize
   COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest ${CMAKE_CURRENT_SOURCE_DIR}/tests/full
           -k "not test_backend_ and not test_newest_pytorch")

@@ -7,7 +7,7 @@ target_include_directories(warpsmith_aten_operators PRIVATE ${CMAKE_CURRENT_BINA
 
 warpsmith_library(suite
   SRCS candidate_files.cc compiler_options.cc demonstrations.cc expression.cc input_layout.cc kernel_name.cc launcher_signature.cc launch_shape.cc library_step.cc plan_check.cc plan_comment.cc plan_file.cc reference_text.cc resolve.cc
-       recipe_file.cc run_file.cc scalar_bits.cc source_encoding.cc suite_cases.cc suite_file.cc suite_lines.cc suite_tensors.cc
+       recipe_file.cc run_file.cc scalar_bits.cc solution_json.cc source_encoding.cc suite_cases.cc suite_file.cc suite_lines.cc suite_tensors.cc
        task_names.cc task_shapes.cc
        text_file.cc yaml_anchors.cc yaml_fields.cc yaml_text.cc yaml_tree.cc
   DEPS aten_operators model fmt::fmt)

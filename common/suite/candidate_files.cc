@@ -6,6 +6,8 @@
 #include <array>
 #include <string_view>
 
+#include "common/model/unsupported.h"
+#include "common/suite/solution_json.h"
 #include "common/suite/source_encoding.h"
 #include "common/suite/text_file.h"
 
@@ -68,6 +70,14 @@ std::string SectionName(const fs::path& file, const fs::path& first) {
 }  // namespace
 
 Result<std::string> ReadCandidate(const std::vector<std::string>& paths) {
+  if (const auto solution = paths.size() == 1 ? ReadJsonSolution(paths[0]) : std::nullopt) {
+    const Result<std::string>& candidate = solution->candidate;
+    if (candidate) return candidate;
+    const bool is_our_limit = candidate.error().code == ErrorCode::kMissing;
+    return Fail(candidate.error().code,
+                fmt::format("{}: {}{}", paths[0], is_our_limit ? kUnsupportedPrefix : "",
+                            candidate.error().message));
+  }
   if (paths.size() == 1 && !IsFolder(paths[0])) return ReadTextFile(paths[0], kMaxSourceFileBytes);
   std::vector<NamedSource> sources;
   for (const std::string& path : paths) {

@@ -1,4 +1,4 @@
-// Reads a candidate that is a file, a folder or several joined files.
+// Reads a candidate that is a file, a folder, several joined files or a solution in JSON.
 #pragma once
 
 #include <filesystem>

@@ -4,8 +4,9 @@
 # It has run only as a scaled-down copy on CPUs, so it is not known to reach the paper's results.
 #
 # It needs, in the working directory and the model list:
-# - cuda_agent_ops.yaml. Save the problems of the data set BytedTsinghua-SIA/CUDA-Agent-Ops-6K as
-#   files, and pass them to `warpsmith import kernelbench`.
+# - cuda_agent_ops.yaml, which this command writes:
+#     warpsmith import kernelbench BytedTsinghua-SIA/CUDA-Agent-Ops-6K --ops none --lint \
+#       --out cuda_agent_ops.yaml
 # - A model `agent` whose server parses tool calls. The paper's, Seed 1.6, has no public weights.
 # - An entry `mini-swe-agent` (docs/agents.md). Any other agent with the api `chat` works too.
 #
@@ -16,7 +17,8 @@
 # Warpsmith differs:
 # - The agent's only tool is a shell. Its workspace has Warpsmith's commands and SKILL.md, and its
 #   answer is its fastest correct kernel, not its last one.
-# - A ModelNew may keep PyTorch operators unless its task has `ops: none`. The paper forbids them.
+# - `--ops none` forbids PyTorch operators, as the paper does, but also cuBLAS and cuDNN, which the
+#   paper allows. Without that flag, all three are allowed.
 # - The critic is a LoRA adapter on the base model that values whole replies, and not a whole model
 #   that values each token.
 # - Rejection fine-tuning and value pretraining each sample their own episodes, and not one fixed set.

@@ -6,9 +6,11 @@
 #
 # It needs, in the working directory and the model list:
 # - drkernel-coldstart-8k.parquet, from the data set hkust-nlp/drkernel-coldstart-8k.
-# - drkernel_train.yaml and drkernel_validation.yaml. Save the problems of hkust-nlp/drkernel-rl-data
-#   and hkust-nlp/drkernel-validation-data as files, and pass them to `warpsmith import kernelbench`.
-# - A model `qwen3-14b-base`. The authors replace its chat template by that in kernel/constant.py.
+# - drkernel_train.yaml and drkernel_validation.yaml, which these commands write:
+#     warpsmith import kernelbench hkust-nlp/drkernel-rl-data --lint --out drkernel_train.yaml
+#     warpsmith import kernelbench hkust-nlp/drkernel-validation-data --lint \
+#       --out drkernel_validation.yaml
+# - A model `qwen3-14b-base`. Its `chat_template` names the authors' own, from kernel/constant.py.
 #
 # Not in the scripts: the length of RL, which they leave open.
 # Not checked: the paper's text and the data sets. The 300 RL steps and the cold start's 8,920 rows

@@ -7,7 +7,7 @@ warpsmith_library(cli
        evaluation/answer_names.cc evaluation/bulk.cc evaluation/bulk_input.cc evaluation/explain.cc evaluation/kernels.cc evaluation/one_case.cc
        evaluation/record.cc evaluation/replay.cc evaluation/versus.cc evaluation/watched_file.cc
        process/html_page.cc process/programs.cc process/waiting.cc
-       tasks/references.cc tasks/shipped_files.cc
+       tasks/data_sets.cc tasks/references.cc tasks/shipped_files.cc
        terminal/display.cc terminal/headline.cc terminal/progress.cc terminal/sharing.cc terminal/show.cc terminal/table.cc
        terminal/validation_text.cc
        training/submission.cc training/validation_examples.cc

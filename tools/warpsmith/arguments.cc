@@ -126,13 +126,14 @@ void AddJudging(CLI::App* app, Invocation* action) {
   auto& o = *eval.options;
   eval.app
       ->add_option("suite", o.suite,
-                   "suite file, KernelBench problem (.py), or folder with a model.py")
+                   "suite file, KernelBench problem (.py), folder with a model.py, or definition "
+                   "(.json) of flashinfer-bench or SOL-ExecBench")
       ->required();
   eval.app->add_option("task", o.task, "id of a task in the suite; omit it after a problem");
-  eval.app->add_option(
-      "file", o.files,
-      "candidates: CUDA with a launch plan or a launcher, a ModelNew, a folder of "
-      "sources, or - for standard input. Each later one is compared with the first");
+  eval.app->add_option("file", o.files,
+                       "candidates: CUDA with a launch plan or a launcher, a ModelNew, a folder of "
+                       "sources, a solution (.json), or - for standard input. Each later one is "
+                       "compared with the first");
   eval.app->add_flag("--join", o.join, "treat all files as the sources of one candidate");
   eval.app->add_flag("--exact-sizes", o.exact_sizes,
                      "use a problem's own sizes on the host device too, as a GPU always does");
@@ -602,7 +603,8 @@ void AddSynthesize(CLI::App* app, Invocation* action) {
       ->add_option("--families", o->families,
                    "use only operators of these families, as in elementwise,reduction")
       ->delimiter(',');
-  command->add_option("--exclude", o->excluded, "more suites to decontaminate against");
+  command->add_option("--exclude", o->excluded,
+                      "more suites, problems or data sets to decontaminate against");
   command->add_option("--graphs", o->graphs, "only list the graphs of these suites")->excludes(out);
   command->add_option("--device", o->device, "device to lint the suites for (default: auto, both)")
       ->check(CLI::IsMember(Texts(RealDeviceWords())));

@@ -36,6 +36,9 @@ struct ImportOptions {
   bool evaluation_mode = false;
   bool exact_sizes = false;  // The host case has the problem's own sizes too.
   std::optional<double> tolerance;
+  std::string ops;
+  bool lint = false;
+  bool quiet = false;  // It omits the summary on standard output.
 };
 Result<int> RunImport(const ImportOptions& options);
 

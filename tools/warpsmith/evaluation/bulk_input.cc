@@ -7,8 +7,10 @@
 #include <utility>
 
 #include "common/model/reply.h"
+#include "common/model/unsupported.h"
 #include "common/runtime/files.h"
 #include "common/serving/core/reply_json.h"
+#include "common/suite/solution_json.h"
 #include "common/wire/json.h"
 #include "tools/warpsmith/evaluation/answer_names.h"
 
@@ -57,7 +59,8 @@ std::optional<BulkItem> BulkInput::Next() {
     if (fs::is_directory(path, error)) {
       std::vector<std::string> inside;
       for (const auto& entry : fs::directory_iterator(path, error))
-        if (entry.is_directory(error) || IsCandidateFile(entry.path()))
+        if (entry.is_directory(error) || IsCandidateFile(entry.path()) ||
+            ReadJsonSolution(entry.path()))
           inside.push_back(entry.path());
       std::ranges::sort(inside, [&](const std::string& a, const std::string& b) {
         return order_ == BulkOrder::kText ? a > b : ::strverscmp(a.c_str(), b.c_str()) > 0;
@@ -65,6 +68,16 @@ std::optional<BulkItem> BulkInput::Next() {
       for (std::string& name : inside) paths_.push_back({std::move(name), true});
     } else if (IsCandidateFile(path)) {
       return ReadKernel(path, in_folder);
+    } else if (const auto solution = ReadJsonSolution(path)) {
+      BulkItem item{.index = next_++,
+                    .source = path,
+                    .tasks = {solution->definition},
+                    .candidate = solution->candidate.value_or("")};
+      if (solution->candidate) return item;
+      item.is_unsupported = solution->candidate.error().code == ErrorCode::kMissing;
+      item.problem = std::string(item.is_unsupported ? kUnsupportedPrefix : "") +
+                     solution->candidate.error().message;
+      return item;
     } else if (!Open(path)) {
       return BulkItem{.index = next_++, .source = path, .problem = "cannot be read"};
     }

@@ -27,12 +27,13 @@ struct BulkItem {
   std::string problem = {};  // why it cannot be read; empty: it was
   // A Python file in a folder may be a user's script, so it is skipped unless it names a task.
   bool may_be_script = false;
+  bool is_unsupported = false;  // `problem` names a language that Warpsmith lacks.
 };
 
 // Describes the inputs, for the error message when there is no candidate.
 constexpr std::string_view kBulkInputForms =
     "name each file TASK.cu, TASK.py, TASK/ANYTHING.cu, TASK/ANYTHING.py or "
-    "level_L_problem_P_sample_S_kernel.py, or pass a file of JSON lines";
+    "level_L_problem_P_sample_S_kernel.py, or pass solutions in JSON or a file of JSON lines";
 
 // The order of a folder's entries. `batch` needs kText, on which its indexes and the keys of a
 // named batch depend. kNumbersByValue puts `sample_2` before `sample_10`.

@@ -11,8 +11,10 @@
 #include "common/lowering/own_suite.h"
 #include "common/lowering/problem_import.h"
 #include "common/model/tolerance.h"
+#include "common/serving/core/reply_json.h"
 #include "common/suite/suite_file.h"
 #include "common/suite/text_file.h"
+#include "tools/warpsmith/tasks/data_sets.h"
 #include "tools/warpsmith/tasks/find_task.h"
 #include "tools/warpsmith/tasks/shipped_files.h"
 
@@ -48,12 +50,25 @@ Result<Task> ImportedTask(const std::string& path, bool exact_sizes) {
   return task;
 }
 
+Result<Task> TaskOfDefinition(const std::string& path, bool exact_sizes) {
+  ASSIGN_OR_RETURN(const TempDirectory folder, UnpackDataSet(path));
+  std::error_code error;
+  const fs::directory_iterator problem(folder.path() / "definitions", error);
+  if (error) return Fail(ErrorCode::kInternal, path + ": " + error.message());
+  return ImportedTask(problem->path(), exact_sizes);
+}
+
 }  // namespace
+
+// A suite may be JSON too, but has no `axes`.
+bool IsDefinition(const std::string& path) {
+  return path.ends_with(".json") && ParseServerJson(ReadFile(path).value_or("")).contains("axes");
+}
 
 Result<EvalOptions> WithCandidatesInFiles(EvalOptions options) {
   std::error_code error;
   const bool folder = fs::is_directory(options.suite, error);
-  if (!folder && !options.suite.ends_with(".py")) {
+  if (!folder && !options.suite.ends_with(".py") && !IsDefinition(options.suite)) {
     if (options.task.empty() || options.files.empty())
       return Fail(ErrorCode::kInvalidInput,
                   fmt::format("{} is required; write SUITE TASK FILE, or PROBLEM.py SOLUTION.py",
@@ -78,7 +93,9 @@ Result<EvalOptions> WithCandidatesInFiles(EvalOptions options) {
 
 Result<Task> LoadEvalTask(const EvalOptions& options) {
   const auto load = [&]() -> Result<Task> {
-    if (options.task.empty()) return ImportedTask(options.suite, options.exact_sizes);
+    if (options.task.empty())
+      return IsDefinition(options.suite) ? TaskOfDefinition(options.suite, options.exact_sizes)
+                                         : ImportedTask(options.suite, options.exact_sizes);
     ASSIGN_OR_RETURN(const Suite suite, LoadOwnSuite(options.suite));
     return FindTask(suite, options.task);
   };

@@ -7,6 +7,9 @@
 
 namespace warpsmith {
 
+// Returns whether the file is a definition of flashinfer-bench or SOL-ExecBench.
+[[nodiscard]] bool IsDefinition(const std::string& path);
+
 // Returns options in which `files` holds all candidates, and `task` is empty if `suite` is a
 // problem. A folder in place of the suite stands for its model.py and for itself as a candidate.
 [[nodiscard]] Result<EvalOptions> WithCandidatesInFiles(EvalOptions options);

@@ -29,7 +29,7 @@ Status ReadAnswers(const ScoreOptions& options, const std::vector<ScoreProblem>&
     const bool known = found != by_name.end();
     if (!known && item->may_be_script) continue;
     if (!item->problem.empty()) {
-      sheet.strays.push_back({item->source, item->problem, /*unreadable=*/true});
+      sheet.strays.push_back({item->source, item->problem, /*unreadable=*/!item->is_unsupported});
     } else if (!known) {
       sheet.strays.push_back(
           {item->source, fmt::format("there is no problem {}", fmt::join(item->tasks, " or "))});

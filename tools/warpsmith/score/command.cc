@@ -80,7 +80,9 @@ void AddScore(CLI::App* app, Invocation* action) {
     return score.app->add_option(flag, values, meaning)->delimiter(',')->allow_extra_args(false);
   };
   score.app
-      ->add_option("PROBLEMS", o.problems, "a KernelBench clone, a folder of problems, or a suite")
+      ->add_option("PROBLEMS", o.problems,
+                   "a KernelBench clone, a folder of problems, a data set of rows or definitions, "
+                   "or a suite")
       ->required();
   add_list("--level", o.levels, "levels to score, as in 1,2 (default: 1,2,3 of a clone)");
   add_list("--problems", o.chosen, "numbers, ranges or names of problems, as in 1-10,19");

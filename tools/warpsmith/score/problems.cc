@@ -25,6 +25,7 @@
 #include "common/wire/meaning.h"
 #include "tools/warpsmith/evaluation/answer_names.h"
 #include "tools/warpsmith/process/programs.h"
+#include "tools/warpsmith/tasks/data_sets.h"
 #include "tools/warpsmith/tasks/references.h"
 #include "tools/warpsmith/tasks/shipped_files.h"
 #include "tools/warpsmith/terminal/display.h"
@@ -201,7 +202,14 @@ Result<FoundProblems> FindProblems(const ScoreOptions& options) {
   FoundProblems found;
   std::vector<ScoreProblem> all;
   std::error_code error;
-  const fs::path given = options.problems;
+  fs::path given = options.problems;
+  // A suite may be JSON too.
+  if (!fs::is_directory(given / "KernelBench" / "level1", error) && IsDataSet(given) &&
+      (given.extension() != ".json" ||
+       ParseServerJson(ReadFile(given).value_or("")).contains("axes"))) {
+    ASSIGN_OR_RETURN(found.unpacked, UnpackDataSet(given));
+    given = found.unpacked.path();
+  }
   const bool is_root = fs::is_directory(given / "KernelBench" / "level1", error);
   const bool is_clone = is_root || fs::is_directory(given / "level4", error);
   if (fs::is_directory(given, error)) {

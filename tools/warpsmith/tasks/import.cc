@@ -32,7 +32,8 @@ Result<int> RunImport(const ImportOptions& options) {
   ASSIGN_OR_RETURN(const auto python, PythonWithTorch());
   SubprocessOptions script;
   script.argv = {python, (ShareDirectory() / "python").string(), options.format};
-  if (!options.kernel.empty()) RETURN_IF_ERROR(CheckCandidate(options.kernel));
+  const bool is_python = options.format != "kernelbench" && options.kernel.ends_with(".py");
+  if (!options.kernel.empty() && !is_python) RETURN_IF_ERROR(CheckCandidate(options.kernel));
   const auto pass = [&](const std::string& flag, const std::vector<std::string>& values) {
     for (const std::string& value : values)
       if (!value.empty()) script.argv.push_back(flag + "=" + value);
@@ -40,6 +41,12 @@ Result<int> RunImport(const ImportOptions& options) {
   pass("--out", {options.output});
   pass("--kernel", {options.kernel});
   pass("--to", {options.solution});
+  pass("--ops", {options.ops});
+  if (options.lint) {
+    ASSIGN_OR_RETURN(const std::string oracle, OwnProgram("warpsmith-oracle"));
+    pass("--lint", {oracle});
+  }
+  if (options.quiet) script.stdout_path = "/dev/null";
   pass("--size", options.sizes);
   pass("--init", options.init);
   pass("--input", options.arguments);
@@ -72,7 +79,10 @@ void AddImport(CLI::App* app, Invocation* action) {
   importing.app->add_option("format", i.format, "format of the problems")
       ->check(CLI::IsMember({"kernelbench", "torch", "flashinfer-bench", "sol-execbench", "suite"}))
       ->required();
-  importing.app->add_option("problem", i.inputs, "files or folders; FILE:CLASS for torch")
+  importing.app
+      ->add_option("problem", i.inputs,
+                   "files or folders; FILE:CLASS for torch; for kernelbench also Parquet, JSON "
+                   "Lines or a data set on the Hugging Face hub")
       ->required();
   auto* output =
       importing.app->add_option("-o,--out", i.output, "the suite to write (FORMAT.yaml)");
@@ -88,11 +98,17 @@ void AddImport(CLI::App* app, Invocation* action) {
   importing.app->add_option(
       "--tolerance", i.tolerance,
       "one number as rtol and atol; 1e-2 is the rule of KernelBench v0 (default: by dtype)");
+  importing.app
+      ->add_option("--ops", i.ops,
+                   "whether PyTorch may compute steps of a solution (default: allowed)")
+      ->check(CLI::IsMember({"allowed", "none"}));
+  importing.app->add_flag("--lint", i.lint,
+                          "also leave out the tasks that fail the lint on the host");
   auto* kernel =
       importing.app->add_option("--kernel", i.kernel, "candidate kernel for a single problem");
   importing.app
       ->add_option("--to", i.solution,
-                   "write that candidate as a solution (`ModelNew`) to this file")
+                   "write that candidate as a solution in the problem's format to this file")
       ->needs(kernel)
       ->excludes(output);
 }

@@ -9,6 +9,8 @@
 #include "common/runtime/sha256.h"
 #include "common/wire/json.h"
 #include "tools/synthesis/synthesize.h"
+#include "tools/warpsmith/commands.h"
+#include "tools/warpsmith/tasks/data_sets.h"
 #include "tools/warpsmith/tasks/executed_filters.h"
 #include "tools/warpsmith/tasks/references.h"
 #include "tools/warpsmith/tasks/shipped_files.h"
@@ -22,10 +24,24 @@ struct TaskGraph {
   synthesis::CanonicalGraph graph;
 };
 
+// Problems that cannot be imported are listed, and have no graph to compare with.
+Result<Suite> LoadSuiteOrProblems(const std::string& given) {
+  std::error_code error;
+  if (!given.ends_with(".py") && !std::filesystem::is_directory(given, error) &&
+      (given.ends_with(".json") || !IsDataSet(given)))
+    return LoadNamedSuite(given);
+  ASSIGN_OR_RETURN(const TempDirectory scratch, TempDirectory::Make("warpsmith-synthesize"));
+  const std::filesystem::path file = scratch.path() / "problems.yaml";
+  RETURN_IF_ERROR(
+      RunImport({.format = "kernelbench", .inputs = {given}, .output = file, .quiet = true}));
+  if (std::filesystem::exists(file, error)) return LoadNamedSuite(file);
+  return Fail(ErrorCode::kInvalidInput, given + " holds no problem that can be imported");
+}
+
 Result<std::vector<TaskGraph>> LoadTaskGraphs(const std::vector<std::string>& suites) {
   std::vector<TaskGraph> graphs;
   for (const std::string& path : suites) {
-    ASSIGN_OR_RETURN(const Suite suite, LoadNamedSuite(path));
+    ASSIGN_OR_RETURN(const Suite suite, LoadSuiteOrProblems(path));
     for (const Task& task : suite.tasks) {
       auto graph = synthesis::CanonicalGraphOf(task.reference);
       if (!graph) return Wrap(graph.error(), path + ": task " + task.id.value());

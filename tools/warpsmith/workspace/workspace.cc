@@ -66,8 +66,9 @@ Result<WorkspaceProblem> LoadWorkspaceProblem(const WorkspaceOptions& options) {
   std::error_code error;
   const bool is_folder = std::filesystem::is_directory(given, error);
   const bool is_optimized = is_folder && std::filesystem::exists(given / "kernel.json", error);
-  const bool is_record = is_optimized || given.extension() == ".json";
-  const bool is_suite = !is_folder && !is_record && given.extension() != ".py";
+  const bool is_record = is_optimized || (given.extension() == ".json" && !IsDefinition(given));
+  const bool is_suite =
+      !is_folder && !is_record && given.extension() != ".py" && given.extension() != ".json";
   if (options.words.size() != (is_suite ? 2 : 1))
     return Fail(ErrorCode::kInvalidInput, "write SUITE TASK DIR, or PROBLEM DIR");
   if (is_record &&

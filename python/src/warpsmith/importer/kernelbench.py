@@ -9,6 +9,16 @@ from warpsmith.importer.binding import Binding
 from warpsmith.importer.problem import Problem
 
 
+def with_tolerance(made: dict[str, Any], rtol: float, atol: float) -> dict[str, Any]:
+    """Returns the task with these tolerances for each output that is compared by value."""
+    rule = {"rtol": rtol, "atol": atol, "order_free": True}
+    outputs = {
+        name: spec | rule if "rtol" in spec and "compare" not in spec else spec
+        for name, spec in made["outputs"].items()
+    }
+    return made | {"outputs": outputs}
+
+
 def task_of(
     source: str, file_name: str, *, evaluation: bool = False, exact_sizes: bool = False
 ) -> dict[str, Any]:
@@ -18,7 +28,14 @@ def task_of(
     Raises Unusable, or whatever the problem's code raises.
     """
     problem = Problem(source, file_name, evaluation=evaluation)
+    definition = problem.definition()
+    if definition:
+        problem.output_names = definition["outputs"]
+        problem.gpu_cases = {"train": definition["workloads"]}
+        exact_sizes = exact_sizes or not problem.sizes
     made: dict[str, Any] = task.make_exact(problem) if exact_sizes else task.make(problem)
     check.check(problem, made)
+    if definition:
+        made = with_tolerance(made, **definition["tolerance"])
     made["problem"] = {"source": source, "binding": Binding.of(problem, made).to_json()}
     return made

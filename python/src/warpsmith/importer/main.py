@@ -2,24 +2,25 @@
 
     main.py FORMAT [--out SUITE.yaml] FILE|FOLDER...
     main.py kernelbench --kernel CANDIDATE.cu --to SOLUTION.py PROBLEM.py
+    main.py unpack --out FOLDER DATA_SET                  for the commands that take problems as files
     main.py references --out ANSWERS.json TASKS.json      for the command's suite loader
 
 Exit status: 0 success; 2 a problem is invalid or cannot be converted, and the suite holds the others.
 """
 import argparse
-import concurrent.futures
 import errno
 import importlib.util
 import json
-import os
 import pathlib
 import re
+import subprocess
 import sys
+import tempfile
 import time
 import warnings
 
 BAD_INPUT, MISSING, USED_UP = 2, 3, 5  # as `warpsmith --help` has them
-FORMATS = ("kernelbench", "torch", "flashinfer-bench", "sol-execbench", "suite", "references")
+FORMATS = ("kernelbench", "torch", "flashinfer-bench", "sol-execbench", "suite", "references", "unpack")
 PROGRESS_INTERVAL_S = 10  # between lines, where standard error is not a terminal
 
 
@@ -41,12 +42,19 @@ def natural(path):
 
 
 def files_of(path, format):
-    """Returns the problem files in a folder, which holds other JSON files beside the definitions."""
-    if format == "kernelbench":
-        return path.rglob("*.py")
-    if format == "sol-execbench":
-        return path.rglob("definition.json")
-    return (path / "definitions" if (path / "definitions").is_dir() else path).rglob("*.json")
+    from warpsmith.importer.definition_files import definitions_in
+    return path.rglob("*.py") if format == "kernelbench" else definitions_in(path, format == "sol-execbench")
+
+
+def unpacked(text, out):
+    """Returns the entry of each file that it has written for a data set."""
+    from warpsmith.importer import problem_sets
+    try:
+        return dict(problem_sets.unpack(text, out))
+    except ImportError as why:
+        end(f"{text} needs the Python package {why.name}: install warpsmith[parquet]", MISSING)
+    except (OSError, ValueError) as why:
+        end(f"{text}: {why}")
 
 
 def problems(inputs, format):
@@ -74,14 +82,10 @@ def problems(inputs, format):
     return named
 
 
-def with_tolerance(task: dict, tolerance: float | None) -> dict:
-    """Returns the task with this `rtol` and `atol` for each output that is compared by value."""
-    if tolerance is None:
-        return task
-    rule = {"rtol": tolerance, "atol": tolerance, "order_free": True}
-    outputs = {name: spec | rule if "rtol" in spec and "compare" not in spec else spec
-               for name, spec in task["outputs"].items()}
-    return task | {"outputs": outputs}
+def with_settings(task: dict, given) -> dict:
+    from warpsmith.importer.kernelbench import with_tolerance
+    task = task if given.tolerance is None else with_tolerance(task, given.tolerance, given.tolerance)
+    return task | ({"ops": given.ops} if given.ops else {})
 
 
 def one(file, name, member, given):
@@ -93,7 +97,7 @@ def one(file, name, member, given):
             source = source_file.read_source(file)
             made = kernelbench.task_of(source, file.name, evaluation=given.eval, exact_sizes=given.exact_sizes)
             tags.append(re.sub(r"[^A-Za-z0-9_-]+", "_", file.resolve().parent.name))
-            return None, suite_text.entry(with_tolerance(made, given.tolerance) | {"id": name, "tags": tags})
+            return None, suite_text.entry(with_settings(made, given) | {"id": name, "tags": tags})
         if given.format == "torch":
             problem = modules.from_file(file, member, given.size, given.init, given.input, given.eval)
         else:
@@ -101,7 +105,7 @@ def one(file, name, member, given):
         made = task.make(problem)
         check.check(problem, made)
         made.update(id=name, tags=tags, description=getattr(problem, "description", ""))
-        return None, suite_text.entry(with_tolerance(made, given.tolerance))
+        return None, suite_text.entry(with_settings(made, given))
     except (Exception, SystemExit) as error:  # whatever a problem's own Python may do
         why = tracing.refusal(error)
         may_be_dropout = why.kind == "random" and given.format == "torch" and not given.eval
@@ -110,22 +114,22 @@ def one(file, name, member, given):
 
 def results(named, given):
     """Yields each problem's file, kind and text in order, and shows the progress on standard error."""
-    terminal, shown = sys.stderr.isatty(), time.monotonic()
-    workers = min(len(named), len(os.sched_getaffinity(0)))
-    with concurrent.futures.ProcessPoolExecutor(workers, initializer=begin) as pool:
-        begun = [pool.submit(one, *problem, given) for problem in named]
-        for number, ((file, name, _), done) in enumerate(zip(named, begun), 1):
-            while concurrent.futures.wait([done], timeout=1).not_done or time.monotonic() > shown + PROGRESS_INTERVAL_S:
-                if terminal or time.monotonic() > shown + PROGRESS_INTERVAL_S:
-                    line = f"converting {name} ({number} of {len(named)})"
-                    print(f"\r{line}\x1b[K" if terminal else line, end="" if terminal else "\n", file=sys.stderr, flush=True)
-                    shown = time.monotonic()
-            if terminal:
-                print("\r\x1b[K", end="", file=sys.stderr, flush=True)
-            try:
-                yield file, *done.result()
-            except concurrent.futures.BrokenExecutor:
-                yield file, "process ended", "a process of the import was killed, possibly for lack of memory"
+    from warpsmith.importer.processes import in_processes
+    terminal, shown, done = sys.stderr.isatty(), time.monotonic(), 0
+
+    def show():
+        nonlocal shown
+        if terminal or time.monotonic() > shown + PROGRESS_INTERVAL_S:
+            line = f"converting {named[done][1]} ({done + 1} of {len(named)})"
+            print(f"\r{line}\x1b[K" if terminal else line, end="" if terminal else "\n", file=sys.stderr, flush=True)
+            shown = time.monotonic()
+
+    ended = "process ended", "it crashed, ran out of memory or took more than 30 minutes"
+    for result in in_processes(one, [(*problem, given) for problem in named], begin, show):
+        if terminal:
+            print("\r\x1b[K", end="", file=sys.stderr, flush=True)
+        yield named[done][0], *(result or ended)
+        done += 1
 
 
 def begin():
@@ -134,26 +138,59 @@ def begin():
     warnings.simplefilter("ignore")  # Most come from the sizes that are only tried.
 
 
-def write_suite(given):
-    from warpsmith.importer import suite_text
-    named, output = problems(given.problems, given.format), given.out
+def lint_errors(oracle, suite):
+    """Returns the first error of each task that fails the lint on the host device, by the task's name."""
+    done = subprocess.run([oracle, "--lint-json", "host", suite], stdout=subprocess.PIPE, text=True)
+    errors = [one for one in map(json.loads, done.stdout.splitlines()) if one.get("warning") is False]
+    if done.returncode and not errors:
+        end(f"{suite} is written, but its lint ended with status {done.returncode}", MISSING)
+    return {one["task"].partition("/")[2]: one["text"] for one in reversed(errors)}
+
+
+def write_suite(given, scratch):
+    from warpsmith.importer import problem_sets, suite_text
+    inputs, rows, output = [], {}, given.out
+    for number, text in enumerate(given.problems):
+        if given.format == "kernelbench" and problem_sets.is_data_set(text):
+            rows |= unpacked(text, scratch / str(number))
+            text = str(scratch / str(number))
+            pathlib.Path(text).mkdir(exist_ok=True)
+        inputs.append(text)
+    named = problems(inputs, given.format)
     if not named:
         end("no problem was named: write files, or folders that hold them")
-    entries, refused = [], {}
-    for file, kind, text in results(named, given):
-        if kind is None:
-            entries.append(text)
-        else:
-            refused.setdefault(kind, []).append(file)
-            print(f"{file}: {kind}: {text}", file=sys.stderr, flush=True)
-    if entries:
+    entries, refused = {}, {}
+
+    def refuse(file, kind, text):
+        refused.setdefault(kind, []).append(file)
+        print(f"{rows[file].place if file in rows else file}: {kind}: {text}", file=sys.stderr, flush=True)
+
+    def save():
         name = re.sub(r"[^A-Za-z0-9_-]+", "_", output.stem)[:64] or given.format
-        write(output, suite_text.suite(name, entries, f"warpsmith import {given.format}"))
+        write(output, suite_text.suite(name, entries.values(), f"warpsmith import {given.format}"))
+
+    for file, row in rows.items():
+        if row.why:
+            refuse(file, row.why.kind, row.why)
+    named = [one for one in named if one[0] not in rows or not rows[one[0]].why]
+    for (_, name, _), (file, kind, text) in zip(named, results(named, given)):
+        if kind is None:
+            entries[name] = text
+        else:
+            refuse(file, kind, text)
+    if entries:
+        save()
+    if entries and given.lint and (errors := lint_errors(given.lint, output)):
+        for file, name, _ in named:
+            if name in errors:
+                del entries[name]
+                refuse(file, "fails the lint", errors[name])
+        save() if entries else output.unlink()
     print(f"{'became a task':24}{len(entries):5}")
     for kind, files in sorted(refused.items(), key=lambda item: -len(item[1])):
         print(f"{kind:24}{len(files):5}")
     if entries:
-        print(f"suite: {output}; check its tasks for reward hacking: warpsmith lint {output}")
+        print(f"suite: {output}" + ("" if given.lint else f"; check its tasks for reward hacking: warpsmith lint {output}"))
     return BAD_INPUT if refused else 0
 
 
@@ -179,20 +216,27 @@ def write_lowered(given):
 def work(given):
     """In a process that can load PyTorch."""
     if given.to:
-        from warpsmith.importer import solution
+        from warpsmith.importer import definition_solution, solution
         from warpsmith.importer.problem import Unusable
         from warpsmith.importer.source_file import read_source
         if len(given.problems) != 1:
             end("--to takes one problem")
         try:
-            text = solution.write(read_source(pathlib.Path(given.problems[0])), read_source(given.kernel))
+            problem, kernel = pathlib.Path(given.problems[0]), read_source(given.kernel)
+            if given.format == "kernelbench":
+                text = solution.write(read_source(problem), kernel)
+            else:
+                text = definition_solution.write(problem, kernel, given.format == "sol-execbench")
         except (OSError, Unusable) as why:
             print(why, file=sys.stderr)
             return BAD_INPUT
         write(given.to, text)
         print(f"solution: {given.to}")
         return 0
-    return write_lowered(given) if given.format in ("suite", "references") else write_suite(given)
+    if given.format in ("suite", "references"):
+        return write_lowered(given)
+    with tempfile.TemporaryDirectory(prefix="warpsmith-problems-") as scratch:
+        return write_suite(given, pathlib.Path(scratch))
 
 
 def main():
@@ -203,6 +247,8 @@ def main():
     parser.add_argument("--eval", action="store_true")
     parser.add_argument("--exact-sizes", action="store_true")
     parser.add_argument("--tolerance", type=float)
+    parser.add_argument("--ops")
+    parser.add_argument("--lint", metavar="ORACLE")
     parser.add_argument("problems", nargs="+", metavar="PROBLEM")
     parser.add_argument("--out", type=pathlib.Path)
     parser.add_argument("--kernel", type=pathlib.Path)
@@ -211,8 +257,15 @@ def main():
     given.out = given.out or pathlib.Path(f"{given.format}.yaml")
     if given.format != "torch" and (given.size or given.init or given.input):
         end("--size, --init and --input belong to `warpsmith import torch`")
-    if given.format != "kernelbench" and given.to:
-        end("--kernel and --to belong to `warpsmith import kernelbench`")
+    if given.format == "unpack":
+        rows = unpacked(given.problems[0], given.out).values()
+        for row in filter(lambda row: row.why, rows):
+            print(f"{row.place}: {row.why.kind}: {row.why}", file=sys.stderr)
+        return 0 if any(not row.why for row in rows) else end(f"{given.problems[0]} holds no usable problem")
+    if given.format in ("torch", "suite") and given.to:
+        end("--kernel and --to belong to `warpsmith import kernelbench`, flashinfer-bench and sol-execbench")
+    if (given.ops or given.lint) and (given.format == "suite" or given.to):
+        end("--ops and --lint belong to an import of problems")
     if given.format != "kernelbench" and given.exact_sizes:
         end("--exact-sizes belongs to `warpsmith import kernelbench`")
     if given.tolerance and (given.format == "suite" or given.to):

@@ -5,6 +5,7 @@ Problems in this form say their sizes as numbers at the top level (`batch_size =
 computed from others follows them. Building a problem runs its Python: only import what you trust.
 """
 import ast
+import contextlib
 import sys
 import types
 
@@ -68,6 +69,15 @@ class Problem(Importable):
         missing = ({"Model", "get_inputs", "get_init_inputs"} if model == "Model" else {"get_inputs"}) - defined
         if missing:
             raise Unusable("no problem", f"it defines no {' and no '.join(sorted(missing))}")
+
+    def definition(self):
+        """Returns the dict `DEFINITION` of a problem from definition_problem.py, or None."""
+        for statement in self._tree.body:
+            if isinstance(statement, ast.Assign) and ast.unparse(statement.targets[0]) == "DEFINITION":
+                with contextlib.suppress(ValueError, TypeError, KeyError):
+                    facts = ast.literal_eval(statement.value)
+                    return {name: facts[name] for name in ("outputs", "workloads", "tolerance")}
+        return None
 
     def name_literal_sizes(self):
         """Makes sizes of the integers in `get_inputs` and `get_init_inputs`. Returns whether there were any."""

@@ -14,6 +14,8 @@ from warpsmith.installation import TEXTS
 from warpsmith.plans import arithmetic
 from warpsmith.plans.comment import plan_of
 
+NVCC_FLAGS = ["-O3", "-std=c++20", "--expt-relaxed-constexpr", "-U__CUDA_NO_HALF_OPERATORS__",
+              "-U__CUDA_NO_HALF_CONVERSIONS__", "-U__CUDA_NO_HALF2_OPERATORS__", "-U__CUDA_NO_BFLOAT16_CONVERSIONS__"]
 HEADERS = """
 #include <c10/cuda/CUDAException.h>
 #include <c10/cuda/CUDAStream.h>
@@ -74,9 +76,7 @@ def _kernels():
         from torch.utils.cpp_extension import load_inline
         _extension = load_inline(
             name="%(name)s", cpp_sources=_DECLARATION, cuda_sources=_SOURCE, functions=["launch"],
-            extra_cuda_cflags=["-O3", "-std=c++20", "--expt-relaxed-constexpr",
-                               "-U__CUDA_NO_HALF_OPERATORS__", "-U__CUDA_NO_HALF_CONVERSIONS__",
-                               "-U__CUDA_NO_HALF2_OPERATORS__", "-U__CUDA_NO_BFLOAT16_CONVERSIONS__"])
+            extra_cuda_cflags=%(flags)s)
     return _extension
 
 
@@ -153,7 +153,7 @@ def _texts(field: object) -> list[str]:
         raise Unusable("name", f"`{field}` is not valid in Python; rename the keyword in the plan") from None
 
 
-def _plan(text: str) -> dict:
+def full_plan(text: str) -> dict:
     """Returns a candidate's plan with every default filled in and every field split into expressions."""
     plan = plan_of(text)
     launches = []
@@ -211,31 +211,9 @@ def _library_step(step, buffers, temps, first):
     return f"  {out} = {made};\n" if step["out"] in temps else f"  {out}.copy_({made});\n", numbers
 
 
-def _body(task, plan):
-    """The lines of `forward`, and those of the C++ function `launch`."""
-    lines, launches = [], []
-    forward = set(task["parameters"])
-    places = {name: label if label.partition("[")[0] in forward else _member(label) for name, label in task["labels"].items()}
-    for dim in task["dims"]:
-        found = [f"{places[name]}.shape[{axis}]" for name, spec in task["inputs"].items()
-                 for axis, size in enumerate(spec["shape"]) if str(size) == dim]
-        lines.append(f"{dim} = {found[0] if found else task['cases']['gpu']['train'][0][dim]}")
-    device = places[next(iter(task["inputs"]))] + ".device"
-    text = json.dumps(plan)
-    if "sm_count" in text or "max_shared" in text:
-        lines.append(f"properties = torch.cuda.get_device_properties({device})")
-        lines.append("sm_count, max_shared = properties.multi_processor_count, "
-                     "properties.shared_memory_per_block_optin")
-    if "warp_size" in text:
-        lines.append("warp_size = 32")
-    lines += [f"{let['name']} = {_python(let['text'])}" for let in plan["let"]]
-    buffers = list(task["inputs"])
-    for name, spec in [*task["outputs"].items(), *((temp["name"], temp) for temp in plan["temps"])]:
-        if name in buffers:  # an input that is updated in place
-            continue
-        make = "zeros" if name in plan["zero"] else "empty"
-        lines.append(f"{name} = torch.{make}({_tuple(spec['shape'])}, dtype=torch.{spec['dtype']}, device={device})")
-        buffers.append(name)
+def launch_calls(task, plan, buffers, places):
+    """Returns the Python of the arguments `whole` and `real` of the C++ function `launch`, and its lines."""
+    launches = []
     whole, real = [], []
     temps = {temp["name"] for temp in plan["temps"]}
     if any(launch["op"] != "none" for launch in plan["launches"]):
@@ -262,6 +240,35 @@ def _body(task, plan):
                 numbers.append(_python(argument))
         whole.append(numbers)
         launches.append(f"  start({', '.join(arguments)});\n")
+    return whole, real, launches
+
+
+def _body(task, plan):
+    """The lines of `forward`, and those of the C++ function `launch`."""
+    lines = []
+    forward = set(task["parameters"])
+    places = {name: label if label.partition("[")[0] in forward else _member(label) for name, label in task["labels"].items()}
+    for dim in task["dims"]:
+        found = [f"{places[name]}.shape[{axis}]" for name, spec in task["inputs"].items()
+                 for axis, size in enumerate(spec["shape"]) if str(size) == dim]
+        lines.append(f"{dim} = {found[0] if found else task['cases']['gpu']['train'][0][dim]}")
+    device = places[next(iter(task["inputs"]))] + ".device"
+    text = json.dumps(plan)
+    if "sm_count" in text or "max_shared" in text:
+        lines.append(f"properties = torch.cuda.get_device_properties({device})")
+        lines.append("sm_count, max_shared = properties.multi_processor_count, "
+                     "properties.shared_memory_per_block_optin")
+    if "warp_size" in text:
+        lines.append("warp_size = 32")
+    lines += [f"{let['name']} = {_python(let['text'])}" for let in plan["let"]]
+    buffers = list(task["inputs"])
+    for name, spec in [*task["outputs"].items(), *((temp["name"], temp) for temp in plan["temps"])]:
+        if name in buffers:  # an input that is updated in place
+            continue
+        make = "zeros" if name in plan["zero"] else "empty"
+        lines.append(f"{name} = torch.{make}({_tuple(spec['shape'])}, dtype=torch.{spec['dtype']}, device={device})")
+        buffers.append(name)
+    whole, real, launches = launch_calls(task, plan, buffers, places)
     given = [f"{places[name]}.contiguous()" if name in places else name for name in buffers]
     lines.append("_kernels().launch(")
     lines.append(f"    [{', '.join(given)}],")
@@ -274,34 +281,45 @@ def _body(task, plan):
 def _device_code(text):
     """A candidate's text after what it finds without an include, and the parts that it includes by name."""
     def part(name):
-        return (TEXTS / f"{name}.cuh").read_text().replace("#pragma once\n", "")
+        # Warpsmith itself has these parts, and rejects a second copy.
+        own = "" if name == "prelude" else f"#include <warpsmith/{name}.cuh>\n"
+        copy = (TEXTS / f"{name}.cuh").read_text().replace("#pragma once\n", "")
+        return f"#ifdef WARPSMITH_HAS_PRELUDE\n{own}#else\n{copy}#endif\n"
 
     text = re.sub(r"^\s*#\s*include\s*<warpsmith/(bulk|mma)\.cuh>.*$", lambda m: part(m[1]), text, flags=re.M)
     return part("prelude") + "\n// ---- the kernel\n\n" + text.rstrip() + "\n"
 
 
-def write(source, kernel):
-    """The solution's text. `kernel`: a candidate's source. Unusable: why there is none."""
-    candidate = {"text": kernel, "plan": _plan(kernel)}
-    problem = Problem(source)
-    task = tasks.make(problem)
-    if len(task["inputs"]) > MAX_INPUTS:
-        raise Unusable("packed", "this problem's weights are packed into flat inputs, which a solution cannot pass")
+def check_names(task, plan):
     names = {*task["inputs"], *task["outputs"], *task["scalars"], *task["dims"]}
-    for launch in candidate["plan"]["launches"]:
-        known = names | {t["name"] for t in candidate["plan"]["temps"]} | {n["name"] for n in candidate["plan"]["let"]}
+    for launch in plan["launches"]:
+        known = names | {t["name"] for t in plan["temps"]} | {n["name"] for n in plan["let"]}
         known |= {"if", "else", "ceil_div", "min", "max", "sm_count", "warp_size", "max_shared"}
         texts = [*launch["args"], launch["out"], *launch["grid"], *launch["block"], *sum(launch["settings"].values(), [])]
         used = set(re.findall(r"(?<![\w.])[A-Za-z_]\w*", " ".join(texts)))
         if used - known:
             raise Unusable("another task", f"the kernel uses {', '.join(sorted(used - known))}, and this problem's task "
                            f"has {', '.join(sorted(names))}")
+
+
+def cuda_source(kernel, launches):
+    return HEADERS + _device_code(kernel) + HOST_CODE.replace("%LAUNCHES%", "".join(launches))
+
+
+def write(source, kernel):
+    """The solution's text. `kernel`: a candidate's source. Unusable: why there is none."""
+    candidate = {"plan": full_plan(kernel)}
+    problem = Problem(source)
+    task = tasks.make(problem)
+    if len(task["inputs"]) > MAX_INPUTS:
+        raise Unusable("packed", "this problem's weights are packed into flat inputs, which a solution cannot pass")
+    check_names(task, candidate["plan"])
     lines, launches = _body(task, candidate["plan"])
-    cuda = HEADERS + _device_code(candidate["text"]) + HOST_CODE.replace("%LAUNCHES%", "".join(launches))
+    cuda = cuda_source(kernel, launches)
     quoted = json.dumps(cuda) if "'''" in cuda or cuda.endswith("\\") else f"r'''{cuda}'''"
     first = candidate["plan"]["launches"][0]
     name = re.sub(r"\W", "_", first["kernel"].split("<")[0] or first["op"])
     body = "\n".join(f"        {line}" for line in lines)
     return source.rstrip() + "\n\n\n_SOURCE = " + quoted + PYTHON_CODE % {
-        "name": f"warpsmith_{name}", "parameters": ", ".join(task["parameters"]), "body": body,
+        "name": f"warpsmith_{name}", "flags": json.dumps(NVCC_FLAGS), "parameters": ", ".join(task["parameters"]), "body": body,
         "updates_in_place": any(output in task["inputs"] for output in task["outputs"])}

@@ -310,7 +310,7 @@ class Search:
             turns = min(_ARCHIVE_TURNS, evaluations // (2 * _GROUP))
         # A prompt shows a task's starter only if it asks for a plan.
         starter = "shown" if options.form == "plan" else "generated"
-        policy = {
+        policy: dict[str, object] = {
             "kind": "llm",
             "model": options.model,
             "agent": options.agent,

@@ -31,21 +31,30 @@ class _Output(io.TextIOBase):
 
 
 class _SectionImporter(importlib.abc.MetaPathFinder, importlib.abc.Loader):
-    """Imports the other Python files of a solution."""
+    """Imports the other Python files of a solution, by their paths or relative to its main file."""
 
     def __init__(self, sections: Mapping[str, str]) -> None:
         self._sections = sections
 
     def find_spec(self, name: str, path: Any = None, target: Any = None) -> Any:
-        is_section = f"{name}.py" in self._sections
-        return importlib.util.spec_from_loader(name, self) if is_section else None
+        stem = self._stem(name)
+        is_package = any(
+            one.startswith(f"{stem}/") and one.endswith(".py") for one in self._sections
+        )
+        if not is_package and f"{stem}.py" not in self._sections:
+            return None
+        return importlib.util.spec_from_loader(name, self, is_package=is_package)
 
     def exec_module(self, module: types.ModuleType) -> None:
-        name = f"{module.__name__}.py"
-        exec(
-            compile(self._sections[name], SOLUTION_DIRECTORY + name, "exec", dont_inherit=True),
-            vars(module),
+        name = self._stem(module.__name__) + (
+            "/__init__.py" if hasattr(module, "__path__") else ".py"
         )
+        source = self._sections.get(name, "")
+        exec(compile(source, SOLUTION_DIRECTORY + name, "exec", dont_inherit=True), vars(module))
+
+    @staticmethod
+    def _stem(name: str) -> str:
+        return name.removeprefix("solution.").replace(".", "/")
 
 
 class Candidate:

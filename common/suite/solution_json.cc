@@ -1,0 +1,133 @@
+#include "common/suite/solution_json.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <array>
+#include <nlohmann/json.hpp>
+#include <vector>
+
+#include "common/suite/text_file.h"
+
+namespace warpsmith {
+namespace {
+
+constexpr size_t kMaxSolutionBytes = size_t{16} << 20;
+constexpr std::array kKnownLanguages = {"triton",   "python", "pytorch", "cuda",   "cpp",
+                                        "cuda_cpp", "cublas", "cudnn",   "cutlass"};
+
+// The arguments are the statement that defines `_entry`, and the body of `forward`.
+constexpr std::string_view kSolutionModule = R"(# file: warpsmith_entry.py
+import importlib
+import torch
+from torch.utils.cpp_extension import load
+
+__path__ = []
+{}
+
+
+class ModelNew(torch.nn.Module):
+    def forward(self, *inputs):
+        {}
+)";
+constexpr std::string_view kPassingOutputs =
+    "outputs = allocate_outputs(*inputs)\n        _entry(*inputs, *outputs)\n        return "
+    "outputs";
+constexpr std::string_view kReturningOutputs =
+    "result = _entry(*inputs)\n        return [result[name] for name in DEFINITION[\"outputs\"]] "
+    "if type(result) is dict else result";
+
+bool IsPlainSourcePath(const std::string& path) {
+  return !path.empty() && !path.starts_with('/') && path.find("..") == std::string::npos &&
+         std::ranges::none_of(path, [](unsigned char c) { return c <= ' '; });
+}
+
+std::vector<std::string> NvccOptionsOf(const nlohmann::json& spec) {
+  if (!spec.contains("languages")) return {};  // flashinfer-bench passes none.
+  const std::vector<std::string> usual{"-O3", "--use_fast_math"};
+  const nlohmann::json options = spec.value("compile_options", nlohmann::json());
+  return options.is_object() ? options.value("cuda_cflags", usual) : usual;
+}
+
+// Throws nlohmann::json::exception for a member that is missing or has another type.
+Result<std::string> CandidateOfSolution(const nlohmann::json& solution,
+                                        const std::filesystem::path& folder) {
+  const nlohmann::json& spec = solution.at("spec");
+  for (const std::string& language : spec.contains("languages")
+                                         ? spec.at("languages").get<std::vector<std::string>>()
+                                         : std::vector{spec.at("language").get<std::string>()})
+    if (std::ranges::find(kKnownLanguages, language) == kKnownLanguages.end())
+      return Fail(ErrorCode::kMissing,
+                  fmt::format("the language {}; it evaluates CUDA C++ and Triton", language));
+  const auto entry = spec.at("entry_point").get<std::string>();
+  const size_t colons = std::min(entry.find("::"), entry.size());
+  const std::string file = entry.substr(0, colons);
+  const std::string function = entry.substr(std::min(colons + 2, entry.size()));
+  const nlohmann::json binding = spec.value("binding", nlohmann::json());
+  const bool uses_tvm_ffi =
+      !file.ends_with(".py") && spec.contains("language") && binding != "torch";
+
+  std::string text;
+  std::vector<std::string> units;
+  bool has_entry = false;
+  for (const nlohmann::json& source : solution.at("sources")) {
+    const auto path = source.at("path").get<std::string>();
+    if (!IsPlainSourcePath(path))
+      return Fail(ErrorCode::kInvalidInput, "a source's path must be relative and without spaces");
+    ASSIGN_OR_RETURN(std::string content, source.contains("content")
+                                              ? source.at("content").get<std::string>()
+                                              : ReadTextFile(folder / path, kMaxSolutionBytes));
+    const bool is_unit = std::ranges::any_of(std::array{".cu", ".cpp", ".cc", ".cxx"},
+                                             [&](const char* end) { return path.ends_with(end); });
+    if (is_unit) units.push_back(path);
+    // The compiler moves includes to the top, so the author's lines keep their numbers.
+    if (is_unit && uses_tvm_ffi) content += "\n#include <torch/extension.h>";
+    if (path == file && uses_tvm_ffi)
+      content += fmt::format(
+          "\nPYBIND11_MODULE(TORCH_EXTENSION_NAME, m) {{ m.def(\"{0}\", warpsmith_exported_{0}); "
+          "}}",
+          function);
+    has_entry = has_entry || path == file;
+    text += fmt::format("{} file: {}\n{}\n", path.ends_with(".py") ? "#" : "//", path, content);
+  }
+  if (!has_entry || function.empty())
+    return Fail(ErrorCode::kInvalidInput,
+                "entry_point must be FILE::FUNCTION, with one of the sources");
+
+  // A JSON string or list of strings is also Python.
+  const auto python = [](const auto& value) { return nlohmann::json(value).dump(); };
+  std::string module = "." + file.substr(0, file.rfind('.'));
+  std::ranges::replace(module, '/', '.');
+  const std::string owner =
+      file.ends_with(".py") ? fmt::format("importlib.import_module({}, __name__)", python(module))
+                            : fmt::format("load(\"solution\", {}, extra_cuda_cflags={})",
+                                          python(units), python(NvccOptionsOf(spec)));
+  const std::string body(spec.value("destination_passing_style", true) ? kPassingOutputs
+                                                                       : kReturningOutputs);
+  return text + fmt::format(kSolutionModule,
+                            fmt::format("_entry = getattr({}, {})", owner, python(function)), body);
+}
+
+}  // namespace
+
+std::optional<JsonSolution> ReadJsonSolution(const std::filesystem::path& file) {
+  std::error_code error;
+  if (file.extension() != ".json" || !std::filesystem::is_regular_file(file, error))
+    return std::nullopt;
+  // The callback drops deep nesting, whose copies could overflow the stack.
+  const auto json = nlohmann::json::parse(
+      ReadTextFile(file, kMaxSolutionBytes).value_or(""),
+      [](int depth, auto, const auto&) { return depth < 8; }, false);
+  if (!json.contains("spec") || !json.contains("sources")) return std::nullopt;
+  JsonSolution solution;
+  try {
+    solution.definition = json.at("definition").get<std::string>();
+    solution.candidate = CandidateOfSolution(json, file.parent_path());
+  } catch (const nlohmann::json::exception& why) {
+    solution.candidate =
+        Fail(ErrorCode::kInvalidInput, std::string("it is no valid solution: ") + why.what());
+  }
+  return solution;
+}
+
+}  // namespace warpsmith

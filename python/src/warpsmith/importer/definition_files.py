@@ -1,0 +1,163 @@
+"""Reads the operator definitions of flashinfer-bench and SOL-ExecBench, which share one schema.
+
+A definition is a JSON file with `axes`, `inputs`, `outputs` and a Python `reference` that defines
+`run`. A JSON Lines file of workloads gives the sizes of its variable axes. This module does not
+import PyTorch.
+"""
+
+from __future__ import annotations
+
+import json
+import math
+import pathlib
+import re
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from warpsmith.importer.problem import DTYPES, Unusable
+
+_POSITIVE = re.compile(r"(^|_)(rstd|std|var|variance)\d*$")
+_MATRIX = re.compile(r"(^|_)(weights?|projs?)\d*$")
+
+
+def definitions_in(folder: pathlib.Path, is_sol_execbench: bool) -> Iterator[pathlib.Path]:
+    """Yields the definitions of a data set, which holds other JSON files beside them."""
+    if is_sol_execbench:
+        return folder.rglob("definition.json")
+    return (folder / "definitions" if (folder / "definitions").is_dir() else folder).rglob("*.json")
+
+
+def _workload_file(definition: pathlib.Path) -> pathlib.Path:
+    """Returns the workloads beside a definition, or those in the dataset's `workloads` folder."""
+    definition = definition.resolve()
+    candidates = [definition.with_name("workload.jsonl"), definition.with_suffix(".jsonl")]
+    for folder in definition.parents:
+        if folder.name == "definitions":
+            candidates += sorted((folder.parent / "workloads").rglob(f"{definition.stem}.jsonl"))
+    for candidate in candidates:
+        if candidate.is_file():
+            return candidate
+    raise Unusable(
+        "no workload",
+        f"it has no workloads; put workload.jsonl beside it, or {definition.stem}.jsonl under "
+        "the dataset's `workloads` folder",
+    )
+
+
+def _members(record: Any, what: str, **types: type) -> None:
+    for name, kind in types.items():
+        if not isinstance(record, dict) or not isinstance(record.get(name), kind):
+            raise Unusable("no definition", f"{what} lacks `{name}`")
+
+
+def _parsed(text: str, what: str) -> Any:
+    try:
+        return json.loads(text)
+    except ValueError as error:
+        raise Unusable("no definition", f"{what} is not JSON: {error}") from None
+
+
+def _workloads(file: pathlib.Path) -> list[dict[str, Any]]:
+    workloads = []
+    for number, line in enumerate(file.read_text(encoding="utf-8-sig").splitlines(), 1):
+        if line.strip():
+            record = _parsed(line, f"{file.name}, line {number},")
+            # flashinfer-bench wraps each workload in a trace.
+            record = record.get("workload", record) if isinstance(record, dict) else record
+            _members(record, f"{file.name}, line {number},", axes=dict, inputs=dict)
+            workloads.append(record)
+    if not workloads:
+        raise Unusable("no workload", f"{file.name} is empty")
+    return sorted(workloads, key=lambda workload: math.prod(workload["axes"].values()))
+
+
+def random_input(name: str, spec: Mapping[str, Any], shape: str) -> str:
+    """Returns the Python that draws an input. `shape` is the Python of its list of sizes."""
+    dtype = f"torch.{spec['dtype']}"
+    if spec["dtype"] == "bool":
+        return f"torch.rand({shape}) < 0.5"
+    if "int" in spec["dtype"]:
+        low = {"int8": -128}.get(spec["dtype"], 0 if spec["dtype"].startswith("u") else -1024)
+        high = {"int8": 128, "uint8": 256}.get(spec["dtype"], 1024)
+        return f"torch.randint({low}, {high}, {shape}).to({dtype})"
+    if spec["dtype"].startswith("float8"):  # The scales of an fp8 weight are separate inputs.
+        return f"torch.randn({shape}).to({dtype})"
+    if _POSITIVE.search(name):
+        return f"torch.empty({shape}, dtype={dtype}).uniform_(0.5, 1.5)"
+    is_matrix = len(spec["shape"]) > 1
+    if name in ("attention_mask", "causal_mask") and is_matrix:
+        return f"torch.full({shape}, torch.finfo({dtype}).min, dtype={dtype}).triu(1)"
+    scale = f" / math.sqrt({shape}[-1])" if _MATRIX.search(name) and is_matrix else ""
+    return f"torch.randn({shape}, dtype={dtype}){scale}"
+
+
+def _scalars(workload: Mapping[str, Any]) -> dict[str, Any]:
+    inputs = workload["inputs"].items()
+    return {name: given["value"] for name, given in inputs if given.get("type") == "scalar"}
+
+
+class DefinitionFiles:
+    """A definition and its workloads. Raises Unusable if either is invalid.
+
+    All cases of a task share their scalars and their omitted inputs, so `workloads` has only those
+    that agree with the largest one. They are in ascending order of size.
+    """
+
+    def __init__(self, file: pathlib.Path) -> None:
+        self.record = record = _parsed(file.read_text(encoding="utf-8-sig"), "it")
+        _members(record, "it", axes=dict, inputs=dict, outputs=dict, reference=str)
+        for name, spec in (record["inputs"] | record["outputs"]).items():
+            _members(spec, f"`{name}`", dtype=str)
+            if spec["dtype"] not in DTYPES:
+                text = f"{name} has dtype {spec['dtype']}, which tasks do not support"
+                raise Unusable("dtype", text)
+        *_, largest = workloads = _workloads(_workload_file(file))
+        self.scalars, self._omitted = _scalars(largest), self._omitted_in(largest)
+        self.workloads = [
+            one
+            for one in workloads
+            if (_scalars(one), self._omitted_in(one)) == (self.scalars, self._omitted)
+        ]
+
+    def cases(self, count: int) -> list[dict[str, int]]:
+        """Returns the sizes of at most `count` workloads, spread by size and the largest first."""
+        cases = list(map(self._sizes, self.workloads))
+        cases = [case for i, case in enumerate(cases) if case not in cases[:i]][::-1]
+        return cases[:: math.ceil(len(cases) / count)]
+
+    def input_code(self, name: str, axes: str) -> str:
+        """Returns the Python of an input that is not custom. `axes` names the dict of all axes."""
+        spec = self.record["inputs"][name]
+        is_real = "float" in spec["dtype"]
+        if name in self.scalars:
+            value = float(self.scalars[name]) if is_real else self.scalars[name]
+            return repr(value) if math.isfinite(value) else f'float("{value}")'
+        if name in self._omitted:
+            return "None"
+        if spec.get("shape") is None:
+            raise Unusable("content", f"the workload gives no value for the scalar {name}")
+        if self.workloads[-1]["inputs"].get(name, {}).get("type") == "safetensors" and not is_real:
+            text = f"{name} holds integers from a safetensors file, which cannot be drawn anew"
+            raise Unusable("content", text)
+        return random_input(name, spec, shape_code(spec, axes))
+
+    def _omitted_in(self, workload: Mapping[str, Any]) -> set[str]:
+        optional = {name for name, spec in self.record["inputs"].items() if spec.get("optional")}
+        return optional - set(workload["inputs"])
+
+    def _sizes(self, workload: Mapping[str, Any]) -> dict[str, int]:
+        sizes = {}
+        for name, axis in self.record["axes"].items():
+            _members(axis, f"axis `{name}`", type=str)
+            if axis["type"] == "const":
+                _members(axis, f"axis `{name}`", value=int)
+                sizes[name] = axis["value"]
+            elif axis["type"] == "var":
+                _members(workload["axes"], "a workload", **{name: int})
+                sizes[name] = workload["axes"][name]
+        return sizes
+
+
+def shape_code(spec: Mapping[str, Any], axes: str) -> str:
+    sizes = (str(one) if str(one).isdigit() else f'{axes}["{one}"]' for one in spec["shape"] or [])
+    return f"[{', '.join(sizes)}]"

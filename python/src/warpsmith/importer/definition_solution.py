@@ -1,0 +1,188 @@
+"""Writes a candidate as a solution of flashinfer-bench or SOL-ExecBench, which stands alone.
+
+A launch plan becomes CUDA with PyTorch's binding, and a function `solve` becomes Triton. Both are
+in destination-passing style. A ModelNew returns its outputs.
+"""
+
+from __future__ import annotations
+
+import ast
+import json
+import pathlib
+import re
+from collections.abc import Mapping
+from typing import Any
+
+from warpsmith.importer import solution
+from warpsmith.importer import task as tasks
+from warpsmith.importer.definition_files import DefinitionFiles
+from warpsmith.importer.definition_problem import axis_sources, problem_source
+from warpsmith.importer.definitions import Definition
+from warpsmith.importer.problem import Unusable
+from warpsmith.plans import solve
+
+_OPERATORS: dict[type, str] = {ast.Add: "+", ast.Sub: "-", ast.Mult: "*", ast.Not: "!"}
+_OPERATORS |= {ast.USub: "-", ast.UAdd: "+", ast.And: "&&", ast.Or: "||", ast.NotEq: "!="}
+_OPERATORS |= {ast.Lt: "<", ast.LtE: "<=", ast.Gt: ">", ast.GtE: ">=", ast.Eq: "=="}
+_TORCH_TYPES = {"bfloat16": "kBFloat16", "bool": "kBool", "uint8": "kUInt8"}
+# Plans divide as Python does, toward negative infinity.
+_RUN = """
+#include <torch/extension.h>
+
+namespace plan {{
+inline int64_t floor_div(int64_t a, int64_t b) {{ return a / b - (a % b && (a < 0) != (b < 0)); }}
+inline int64_t mod(int64_t a, int64_t b) {{ return a - b * floor_div(a, b); }}
+inline int64_t ceil_div(int64_t a, int64_t b) {{ return -floor_div(-a, b); }}
+inline int64_t min(int64_t a, int64_t b) {{ return a < b ? a : b; }}
+inline int64_t max(int64_t a, int64_t b) {{ return a < b ? b : a; }}
+}}  // namespace plan
+
+void run({parameters}) {{
+{body}}}
+
+PYBIND11_MODULE(TORCH_EXTENSION_NAME, m) {{ m.def("run", &run); }}
+"""
+_DEVICE_SIZES = {
+    "sm_count": "cudaDevAttrMultiProcessorCount",
+    "max_shared": "cudaDevAttrMaxSharedMemoryPerBlockOptin",
+    "warp_size": "cudaDevAttrWarpSize",
+}
+
+
+def _cpp(node: ast.expr | str) -> str:
+    """Translates an integer expression of a plan from Python."""
+    match node:
+        case str():
+            return _cpp(ast.parse(node, mode="eval").body)
+        case ast.BinOp(left, ast.Div() | ast.FloorDiv() | ast.Mod() as op, right):
+            name = "mod" if isinstance(op, ast.Mod) else "floor_div"
+            return f"plan::{name}({_cpp(left)}, {_cpp(right)})"
+        case ast.BinOp(left, op, right) | ast.Compare(left, [op], [right]):
+            return f"({_cpp(left)} {_OPERATORS[type(op)]} {_cpp(right)})"
+        case ast.BoolOp(op, values):
+            return "(" + f" {_OPERATORS[type(op)]} ".join(map(_cpp, values)) + ")"
+        case ast.UnaryOp(op, operand):
+            return f"{_OPERATORS[type(op)]}({_cpp(operand)})"
+        case ast.IfExp(test, body, orelse):
+            return f"({_cpp(test)} ? {_cpp(body)} : {_cpp(orelse)})"
+        case ast.Call(ast.Name(name), [first, *others]):
+            text = _cpp(first)
+            for other in others:
+                text = f"plan::{name}({text}, {_cpp(other)})"
+            return text
+        case ast.Constant(value):
+            return f"int64_t{{{int(value)}}}"  # type: ignore[arg-type]
+    return ast.unparse(node)
+
+
+def _dimensions(task: Mapping[str, Any], problem: Definition, size: str) -> dict[str, str]:
+    """Returns the code of each dimension. `size` formats an input's name and an axis."""
+    sources = axis_sources(problem.files)
+    return {
+        name: size.format(*sources[name]) if name in sources else str(problem.sizes[name])
+        for name in task["dims"]
+    }
+
+
+def _cuda_sources(task: Mapping[str, Any], problem: Definition, kernel: str) -> dict[str, str]:
+    plan, record = solution.full_plan(kernel), problem.files.record
+    solution.check_names(task, plan)
+    places = {name: f"in_{label}" for name, label in task["labels"].items()}
+    places |= {name: f"out_{name}" for name in task["outputs"]}
+    lines = [
+        f"const int64_t {name} = {code};"
+        for name, code in _dimensions(task, problem, "in_{}.size({})").items()
+    ]
+    for name, attribute in _DEVICE_SIZES.items():
+        if name in json.dumps(plan):
+            device = "c10::cuda::current_device()"
+            lines += [f"int {name};", f"cudaDeviceGetAttribute(&{name}, {attribute}, {device});"]
+    lines += [f"const int64_t {let['name']} = {_cpp(let['text'])};" for let in plan["let"]]
+    for temp in plan["temps"]:
+        dtype = _TORCH_TYPES.get(temp["dtype"], "k" + temp["dtype"].capitalize())
+        options = f"{places[next(iter(task['inputs']))]}.options().dtype(torch::{dtype})"
+        places[temp["name"]] = place = f"temp_{temp['name']}"
+        sizes = ", ".join(map(_cpp, temp["shape"]))
+        lines.append(f"auto {place} = torch::empty({{{sizes}}}, {options});")
+    lines += [f"{places[name]}.zero_();" for name in plan["zero"]]
+    buffers = [*task["inputs"], *task["outputs"], *(temp["name"] for temp in plan["temps"])]
+    whole, real, launches = solution.launch_calls(task, plan, buffers, places)
+    tensors = (places[name] + ".contiguous()" * (name in task["inputs"]) for name in buffers)
+    numbers = (_cpp(number) for own in whole for number in own)
+    lists = (f"{{{', '.join(items)}}}" for items in (tensors, numbers, real))
+    lines.append(f"launch({', '.join(lists)});")
+
+    def parameter(name: str, spec: Mapping[str, Any]) -> str:
+        if spec.get("shape") is None:
+            return f"{'double' if 'float' in spec['dtype'] else 'int64_t'} in_{name}"
+        is_omitted = name not in task["labels"].values()
+        return f"{'std::optional<torch::Tensor>' if is_omitted else 'torch::Tensor'} in_{name}"
+
+    parameters = [parameter(*item) for item in record["inputs"].items()]
+    parameters += [f"torch::Tensor out_{name}" for name in task["outputs"]]
+    body = "".join(f"  {line}\n" for line in lines)
+    run = _RUN.format(parameters=", ".join(parameters), body=body)
+    # With its marker, the plan's comment would make the solution a launch plan again.
+    kernel = re.sub(r"/\*\s*warpsmith\b", "/* The launch plan that `run` follows:", kernel)
+    return {"main.cu": solution.cuda_source(kernel, launches) + run}
+
+
+def _triton_sources(task: Mapping[str, Any], problem: Definition, kernel: str) -> dict[str, str]:
+    values = {name: task["labels"][name] for name in task["inputs"]}
+    values |= {name: name for name in task["outputs"]}
+    values |= _dimensions(task, problem, "{}.shape[{}]")
+    values |= {name: task["labels"][name] for name in task["scalars"]}
+    parameters = ", ".join([*problem.files.record["inputs"], *task["outputs"]])
+    entries = ", ".join(f'"{name}": {code}' for name, code in values.items())
+    outputs = list(task["outputs"])
+    run = f"""
+
+def run({parameters}):
+    values = {{{entries}}}
+    results = call_solve(find_solve(globals()), values, {outputs!r})
+    for name, result in zip({outputs!r}, [results] if hasattr(results, "shape") else results):
+        if result is not values[name]:
+            values[name].copy_(result)
+"""
+    helpers = pathlib.Path(solve.__file__).read_text(encoding="utf-8").partition("annotations\n")[2]
+    return {"main.py": kernel + helpers + run}
+
+
+def _module_sources(files: DefinitionFiles, kernel: str) -> dict[str, str]:
+    """A ModelNew sees its problem's names."""
+    if re.search(r"^(//|#) file: ", kernel, re.MULTILINE):
+        raise Unusable("form", "a candidate of several files cannot be exported")
+    names = ", ".join(files.record["inputs"])
+    run = f"\n\n_model = ModelNew()\n\n\ndef run({names}):\n    return _model({names})\n"
+    future = "".join(re.findall(r"(?m)^from __future__ .*\n", kernel))
+    text = future + problem_source(files) + kernel.replace(future, "", 1) + run
+    return {"main.py": text}
+
+
+def write(definition: pathlib.Path, kernel: str, for_sol_execbench: bool) -> str:
+    """Returns the solution's JSON. Raises Unusable if the candidate has none."""
+    problem = Definition(definition)
+    is_module = re.search(r"^class ModelNew\b", kernel, re.MULTILINE)
+    if is_module:
+        sources = _module_sources(problem.files, kernel)
+        language = "triton" if "triton" in kernel else "python"
+    elif re.search(r"^def (solve|solution)\b", kernel, re.MULTILINE):
+        sources, language = _triton_sources(tasks.make(problem), problem, kernel), "triton"
+    else:
+        sources, language = _cuda_sources(tasks.make(problem), problem, kernel), "cuda"
+    spec: dict[str, Any] = {
+        "target_hardware": ["LOCAL" if for_sol_execbench else "cuda"],
+        "entry_point": f"{next(iter(sources))}::run",
+        "destination_passing_style": not is_module,
+        "binding": "torch" if language == "cuda" else None,
+    }
+    if for_sol_execbench:
+        spec["languages"] = [{"cuda": "cuda_cpp", "python": "pytorch"}.get(language, language)]
+    else:
+        spec["language"] = language
+    if for_sol_execbench and language == "cuda":
+        spec["compile_options"] = {"cuda_cflags": solution.NVCC_FLAGS}
+    name = problem.files.record.get("name") or definition.stem
+    files = [{"path": path, "content": text} for path, text in sources.items()]
+    record = {"name": f"{name}_warpsmith", "definition": name, "author": "warpsmith"}
+    return json.dumps(record | {"spec": spec, "sources": files}, indent=1) + "\n"

@@ -1,0 +1,50 @@
+#include "tools/warpsmith/tasks/data_sets.h"
+
+#include <fnmatch.h>
+
+#include <filesystem>
+#include <optional>
+
+#include "common/runtime/install.h"
+#include "common/runtime/subprocess.h"
+#include "tools/warpsmith/process/programs.h"
+
+namespace warpsmith {
+
+bool IsDataSet(const std::string& given) {
+  const auto matches = [](const char* pattern, const std::string& text) {
+    return fnmatch(pattern, text.c_str(), FNM_EXTMATCH) == 0;
+  };
+  const std::filesystem::path path = given;
+  std::error_code error;
+  if (!std::filesystem::exists(path, error))
+    return matches("[[:alnum:]_]*([[:alnum:]_.-])/[[:alnum:]_]*([[:alnum:]_.-])", given) &&
+           !matches("*.@(py|yaml|yml|json|jsonl|parquet)", given) &&
+           !std::filesystem::exists(path.parent_path(), error);
+  if (!std::filesystem::is_directory(path, error)) return matches("*.@(json|jsonl|parquet)", given);
+  bool has_rows = false, has_python = false;
+  for (std::filesystem::recursive_directory_iterator at(path, error), end; !error && at != end;
+       at.increment(error)) {
+    const std::string name = at->path().lexically_relative(path);
+    if (matches("?(*/)definition.json", name) || matches("definitions/*.json", name)) return true;
+    has_rows = has_rows || matches("*.@(jsonl|parquet)", name);
+    has_python = has_python || name.ends_with(".py");
+  }
+  return has_rows && !has_python;
+}
+
+Result<TempDirectory> UnpackDataSet(const std::string& given) {
+  ASSIGN_OR_RETURN(const std::string python, PythonWithTorch());
+  ASSIGN_OR_RETURN(TempDirectory folder, TempDirectory::Make("warpsmith-problems"));
+  ASSIGN_OR_RETURN(auto child,
+                   Subprocess::Start({.argv = {python, ShareDirectory() / "python", "unpack",
+                                               "--out", folder.path(), "--", given}}));
+  std::optional<ExitReport> exit;
+  while (!exit) exit = child.Wait(std::chrono::hours(1));
+  if (exit->status == 0) return folder;
+  return Fail(exit->status == ExitStatus(ErrorCode::kMissing) ? ErrorCode::kMissing
+                                                              : ErrorCode::kInvalidInput,
+              given + " cannot be read as problems");
+}
+
+}  // namespace warpsmith
