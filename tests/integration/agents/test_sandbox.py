@@ -66,7 +66,8 @@ def post(path, body):
     except OSError:
         return "closed"
 def chat(content, **more):
-    return post("/v1/chat/completions", {"messages": [{"role": "user", "content": content}], **more})
+    messages = [{"role": "user", "content": content}]
+    return post("/v1/chat/completions", {"messages": messages, **more})
 silent = socket.create_connection(("127.0.0.1", int("{url}".split(":")[2])))
 silent.send(b"POST /v1/chat")
 print(chat("hello", model="dearer", max_tokens=10**6), chat("refuse"), chat("break"),
