@@ -24,6 +24,7 @@ using import "run.capnp".RunSpec;
 using import "run.capnp".RunState;
 using import "run.capnp".TaskPack;
 using import "learner.capnp".StepReport;
+using import "learner.capnp".SupervisedProgress;
 $Cxx.namespace("warpsmith::wire");
 
 struct SubmitRun {
@@ -412,6 +413,7 @@ struct RunStatus {
   validation @28 :ValidationStatus $Record.optional;  # null if the run has no validation
   conversationsTrained @29 :List(Int64) $Record.optional;
   # It counts toward the budget of a run that trains on chat demonstrations. Other runs have null.
+  supervised @30 :SupervisedProgress $Record.optional;  # null before a supervised run's first step
 }
 
 struct CordonStatus {

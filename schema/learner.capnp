@@ -3,6 +3,7 @@
 
 using Cxx = import "/capnp/c++.capnp";
 using Record = import "record.capnp";
+using import "task.capnp".NamedSize;
 using import "trajectory.capnp".AskSteps;
 using import "trajectory.capnp".PolicyVersion;
 using import "trajectory.capnp".StepsPage;
@@ -77,6 +78,14 @@ struct StepReport {
   skippedSamples @20 :Int32;  # These generations exceeded the context or did not fit in memory.
   rejectedSamples @21 :Int32;  # These generations were rejected for their episode's sampler mismatch.
   learningRate @22 :Float64;  # The policy was trained at this rate, after warm-up and decay.
+  skippedRows @23 :List(NamedSize) $Record.map;  # Rows of conversations with no trained reply, by reason.
+}
+
+struct SupervisedProgress {
+  # What the steps of a supervised run have reported. A repeated step counts once.
+  step @0 :UInt64;  # the last one
+  loss @1 :Float64;  # of that step, in nats per token
+  skippedRows @2 :List(NamedSize) $Record.map;  # of all steps; a row counts in each epoch
 }
 
 struct CheckpointDurable $Record.message(20) {

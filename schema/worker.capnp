@@ -248,6 +248,8 @@ struct WeightsAnnouncement {
   # the weights are one file.
   kind @9 :WeightsKind;
   staleness @10 :UInt32;  # of the run: a server keeps so many older adapters
+  stopIds @11 :List(Int32);  # These tokens end a reply, beside the tokenizer's end of sequence.
+  contextTokens @12 :Int64;  # This applies to a run that sets none. 0 leaves the default.
 }
 
 struct HeartbeatReply {

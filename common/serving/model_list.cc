@@ -55,7 +55,9 @@ class Reader {
                                    "puller",
                                    "train_hosts",
                                    "remote_shell",
-                                   "train_address"};
+                                   "train_address",
+                                   "chat_template",
+                                   "stop_tokens"};
     what_ = name;
     if (!IsPolicyWord(name)) Problem("write a name: letters, digits and ._:/-, 128 at most");
     for (const auto& [key, value] : table)
@@ -95,6 +97,12 @@ class Reader {
       if (dialect == "vllm") request.insert("return_weight_versions", true);  // else it names none
       if (server.dialect && server.dialect->weights.empty())
         Problem(fmt::format("checkpoints: a server of the dialect {} cannot load them", dialect));
+    }
+    // vLLM and SGLang take a template only when they start.
+    if (use_.samples && kind == "embedded" && !server.training.chat_template.empty()) {
+      const Result<std::string> text = ChatTemplateOf(server.training);
+      if (!text) Problem(text.error().message);
+      request.insert("chat_template", text.value_or(""));
     }
     if (!request.empty()) {
       std::ostringstream json;
@@ -210,6 +218,14 @@ class Reader {
     if (table.contains("adapt_experts") && !table["adapt_experts"].is_boolean())
       Problem("adapt_experts: write true or false");
     training.adapt_experts = table["adapt_experts"].value_or(true);
+    if (const std::string file = Text(table, "chat_template"); !file.empty())
+      training.chat_template = std::filesystem::absolute(folder_ / file, ignored);
+    if (table.contains("stop_tokens")) training.stop_tokens = Texts(table, "stop_tokens", "");
+    if (std::ranges::count(training.stop_tokens, "") > 0)
+      Problem(R"(stop_tokens: write a list of tokens, as ["<|im_end|>"])");
+    if (training.base.empty() && (table.contains("chat_template") || table.contains("stop_tokens")))
+      Problem(
+          "chat_template and stop_tokens need a `base`; give them to the model's server instead");
     training.step_timeout = Seconds(Number(table, "step_timeout_s", 3600, 1, 86400));
     return training;
   }
@@ -320,6 +336,15 @@ std::vector<int> AssignedGpus(const ModelList& models) {
     for (const Replica& replica : model.replicas) add(replica.device);
   }
   return {gpus.begin(), gpus.end()};
+}
+
+Result<std::string> ChatTemplateOf(const ModelTraining& training) {
+  if (training.chat_template.empty()) return "";
+  Result<std::string> text = ReadFile(training.chat_template, 1 << 20);
+  if (text && !text->empty()) return text;
+  return Fail(
+      ErrorCode::kInvalidInput,
+      "chat_template: " + (text ? training.chat_template + " is empty" : text.error().message));
 }
 
 Status CheckTrainable(const ModelServer& server) {

@@ -54,6 +54,8 @@ struct ModelTraining {
   bool adapt_experts = true;
   std::string server;  // This is "embedded" or the dialect. It decides the layout of adapters.
   Duration step_timeout = std::chrono::hours(1);
+  std::string chat_template;  // This file replaces the base's template, unless it is empty.
+  std::vector<std::string> stop_tokens;
 };
 
 struct HttpEndpoint {
@@ -105,6 +107,9 @@ Result<ModelList> LoadModels(const std::filesystem::path& path, const ModelListU
 
 // Returns the indices of the GPUs that the list assigns to training or to embedded servers.
 std::vector<int> AssignedGpus(const ModelList& models);
+
+// Returns the text of `training.chat_template`, or "" if the model has none of its own.
+[[nodiscard]] Result<std::string> ChatTemplateOf(const ModelTraining& training);
 
 // kInvalidInput says why the learner cannot train this model.
 [[nodiscard]] Status CheckTrainable(const ModelServer& server);

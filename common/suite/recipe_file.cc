@@ -81,15 +81,21 @@ std::vector<StageTree> SplitStages(const YamlNode& root, YamlProblems* problems)
 Result<RecipeStage> ReadStage(const StageTree& stage, std::string_view file,
                               const RecipeLoaders& loaders, YamlProblems& problems) {
   std::string suite_problems;
-  RunSpec spec = ReadRun(stage.run, loaders.suite, &problems, &suite_problems);
-  spec.seed += stage.seed_offset;
   const YamlNode* demonstrations = ValueOf(stage.run, "demonstrations");
   const auto path =
       demonstrations ? ReadText(*demonstrations, "demonstrations", &problems) : std::nullopt;
+  const std::string conversations =
+      path && loaders.conversations ? loaders.conversations(*path) : "";
+  // A file that is missing gets its own error, and not one about the suites.
+  const bool is_unreadable = path && conversations.empty() && !ValueOf(stage.run, "suites") &&
+                             !loaders.demonstrations(*path);
+  RunSpec spec = ReadRun(stage.run, loaders.suite, &problems, &suite_problems,
+                         !conversations.empty() || is_unreadable);
+  spec.seed += stage.seed_offset;
   if (!problems.empty())
     return Fail(ErrorCode::kInvalidInput, problems.ToString(file) + suite_problems);
   std::vector<std::string> warnings;
-  if (path && loaders.conversations) spec.conversations = loaders.conversations(*path);
+  spec.conversations = conversations;
   if (path && spec.conversations.empty()) {
     const auto text = loaders.demonstrations(*path);
     if (!text)

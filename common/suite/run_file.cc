@@ -294,7 +294,7 @@ void ReadClaim(const Fields& run, Claim* claim, YamlProblems* problems) {
 }  // namespace
 
 RunSpec ReadRun(const YamlNode& root, const SuiteLoader& loader, YamlProblems* problems,
-                std::string* suite_problems) {
+                std::string* suite_problems, bool has_conversations) {
   RunSpec spec;
   const Fields fields(root, "the run",
                       {"run", "suites", "policy", "algorithm", "reward", "budget", "device", "seed",
@@ -309,7 +309,9 @@ RunSpec ReadRun(const YamlNode& root, const SuiteLoader& loader, YamlProblems* p
     if (spec.name.empty() || spec.name.size() > 128 || !plain)
       problems->Add(*name, "run: write a name of 1 to 128 characters without control characters");
   }
-  const YamlNode* suites = fields.Require("suites", "suites: [suites/starter.yaml]");
+  const YamlNode* suites = has_conversations
+                               ? fields.Find("suites")
+                               : fields.Require("suites", "suites: [suites/starter.yaml]");
   if (suites != nullptr) spec.suites = ReadSuites(*suites, loader, problems, suite_problems);
   if (const auto* policy = fields.Require("policy", "policy: {kind: grammar}")) {
     ReadPolicy(*policy, &spec, problems);
@@ -322,7 +324,7 @@ RunSpec ReadRun(const YamlNode& root, const SuiteLoader& loader, YamlProblems* p
     problems->Add(suites != nullptr ? *suites : root, checked.error().message);
   spec.algorithm = DefaultAlgorithm(spec);
   if (const auto* algorithm = fields.Find("algorithm"))
-    ReadAlgorithm(*algorithm, Learns(spec), &spec.algorithm, problems);
+    ReadAlgorithm(*algorithm, Learns(spec) && !has_conversations, &spec.algorithm, problems);
   if (const auto* reward = fields.Find("reward")) ReadReward(*reward, &spec, problems);
   if (const auto* order = fields.Find("task_order")) {
     const auto word = ReadWord(*order, "task_order", {"shuffled", "learning_progress"}, problems);

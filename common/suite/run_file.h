@@ -39,6 +39,6 @@ Result<RunSpec> ParseRun(std::string_view text, std::string_view file, const Sui
 // Reads a run from its tree and adds to `problems`. The messages of suites that cannot be used are
 // appended to `suite_problems`.
 RunSpec ReadRun(const YamlNode& root, const SuiteLoader& loader, YamlProblems* problems,
-                std::string* suite_problems);
+                std::string* suite_problems, bool has_conversations = false);
 
 }  // namespace warpsmith

@@ -256,6 +256,7 @@ void LearnerHandler::OnLearner(TimePoint now, CheckpointDurable& message) {
   const RunId id = message.run;
   state_.jobs.Touch(id);
   const uint64_t below = std::min(message.watermark.below, run->ledger.base());
+  if (run->CountStep(message.report)) outbox_.Put(run->Change());
   outbox_.Put(CheckpointRecorded{std::move(message)});
   for (const auto& mark : marks) outbox_.Put(mark);
   outbox_.Durably(TrimStream{id, below});

@@ -83,6 +83,7 @@ struct RunChanged {
   bool paused = false;
   Spending spent = {};
   int64_t cut_off_replies = 0;
+  SupervisedProgress supervised = {};
   bool live() const { return state == RunState::kRunning || state == RunState::kFinishing; }
   bool operator==(const RunChanged&) const = default;
 };

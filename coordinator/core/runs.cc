@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cmath>
 #include <limits>
 
 #include "common/base/check.h"
@@ -90,6 +91,20 @@ bool TrainingRun::Spend(const std::vector<Step>& steps) {
   if (const std::string limit = LimitReached(); !reached && !limit.empty())
     Note("ended by its budget: " + limit);
   return changed_.spent != before || cut_off > 0;
+}
+
+bool TrainingRun::CountStep(const StepReport& report) {
+  constexpr size_t kMaxReasons = 16;
+  SupervisedProgress& progress = changed_.supervised;
+  if (spec().algorithm.objective != Objective::kSupervised || report.step <= progress.step)
+    return false;
+  progress.step = report.step;
+  if (report.tokens > 0 && std::isfinite(report.loss)) progress.loss = report.loss;
+  for (const auto& [reason, rows] : report.skipped_rows)
+    if (progress.skipped_rows.size() < kMaxReasons || progress.skipped_rows.contains(reason))
+      progress.skipped_rows[reason] +=
+          std::clamp<int64_t>(rows, 0, spec().algorithm.batch_episodes);
+  return true;
 }
 
 int64_t TrainingRun::Capacity() const {
@@ -261,6 +276,7 @@ RunStatus TrainingRun::Status() const {
   status.limits = spec().limits;
   status.cut_off_replies = changed_.cut_off_replies;
   status.validation = validation.Status();
+  if (changed_.supervised.step > 0) status.supervised = changed_.supervised;
   return status;
 }
 

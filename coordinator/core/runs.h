@@ -106,6 +106,8 @@ class TrainingRun {
   // Counts the cost of the steps and their cut-off replies, and notes a limit that they reach.
   // Returns whether a count changed.
   bool Spend(const std::vector<Step>& steps);
+  // Adds a supervised step that has not been reported before, and returns whether it did.
+  bool CountStep(const StepReport& report);
   // May be negative. Without bound for runs that do not learn.
   int64_t Capacity() const;
   // Returns by how many steps a model server may lag behind the newest weights for an episode of

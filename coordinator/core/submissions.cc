@@ -71,8 +71,10 @@ Status CheckTasks(const RunSpec& spec, const RunPacks& packs) {
   const TaskIndex tasks(spec, packs);
   if (const TaskId* id = tasks.FindDuplicate())
     return Fail(ErrorCode::kInvalidInput, "suites: task " + id->value() + " appears twice");
+  if (!spec.conversations.empty() && tasks.size() == 0) return {};
   // A run without a device of its own gets one that it has train cases for.
-  if (!HoldsFor(spec.device, [&](DeviceKind kind) { return !tasks.TrainTasks(kind).empty(); }))
+  if (spec.conversations.empty() &&
+      !HoldsFor(spec.device, [&](DeviceKind kind) { return !tasks.TrainTasks(kind).empty(); }))
     return Fail(ErrorCode::kInvalidInput,
                 "suites: no task has a train case for device " + spec.device);
   if (!HoldsFor(spec.device, [&](DeviceKind kind) { return tasks.RunsOn(kind); }))
@@ -101,7 +103,7 @@ Status CheckSubmission(const SubmitRun& submission, const RunPacks& packs) {
   RETURN_IF_ERROR(CheckRange("budget.evaluations", spec.budget_evaluations, 1, 1'000'000'000));
   RETURN_IF_ERROR(CheckPolicyAndAlgorithm(spec));
   RETURN_IF_ERROR(CheckValidation(spec));
-  if (Learns(spec))
+  if (Learns(spec) && spec.conversations.empty())
     RETURN_IF_ERROR(CheckRange("algorithm.group (at most (staleness + 1) * batch_episodes)",
                                algorithm.group, 1,
                                (int64_t{algorithm.staleness} + 1) * algorithm.batch_episodes));

@@ -106,7 +106,8 @@ std::span<const uint32_t> TaskIndex::ValidationTasks(DeviceKind kind) const {
 }
 
 bool TaskIndex::RunsOn(DeviceKind kind) const {
-  return train_.contains(kind) && (!validates_ || validation_.contains(kind));
+  return (train_.contains(kind) || training_size() == 0) &&
+         (!validates_ || validation_.contains(kind));
 }
 
 std::optional<Task> TaskIndex::Read(const TaskId& id, const RunSpec& spec,

@@ -6,6 +6,7 @@
 #include "common/model/outcome.h"
 #include "common/model/validation.h"
 #include "common/wire/codec.h"
+#include "common/wire/json.h"
 #include "coordinator/shell/sqlite_blobs.h"
 #include "coordinator/shell/sqlite_deletion.h"
 #include "coordinator/shell/sqlite_leaderboard.h"
@@ -25,19 +26,20 @@ Status Write(Database& db, const RunAdded& record) {
   RETURN_IF_ERROR(db.Run("INSERT INTO specs VALUES (?, ?, ?)", record.run.value(),
                          PayloadChecksum(spec), Blob{spec}));
   RETURN_IF_ERROR(WriteTaskPacks(db, record.run, record.packs));
-  return db.Run("INSERT INTO runs VALUES (?, ?, ?, ?, 0, 'auto', 0, 0, 0, '', 0, 0, 0, 0, 0, 0)",
-                record.run.value(), record.key, record.spec.name, record.started_at_ms);
+  return db.Run(
+      "INSERT INTO runs VALUES (?, ?, ?, ?, 0, 'auto', 0, 0, 0, '', 0, 0, 0, 0, 0, 0, '')",
+      record.run.value(), record.key, record.spec.name, record.started_at_ms);
 }
 
 Status Write(Database& db, const RunChanged& record) {
   RETURN_IF_ERROR(db.Run(
       "UPDATE runs SET state = ?, device = ?, admitted_evaluations = ?, next_group = ?, "
       "ended_at_ms = ?, problem = ?, priority = ?, paused = ?, tokens = ?, cost = ?, calls = ?, "
-      "cut_off_replies = ? WHERE run = ?",
+      "cut_off_replies = ?, supervised = ? WHERE run = ?",
       Number(record.state), record.device, record.admitted_evaluations, record.next_group,
       record.ended_at_ms, record.problem, Number(record.priority), record.paused,
       record.spent.tokens, record.spent.cost, record.spent.calls, record.cut_off_replies,
-      record.run.value()));
+      record.supervised.step == 0 ? "" : JsonLine(ToJson(record.supervised)), record.run.value()));
   return record.live() ? Status() : UnlessBroken(SumUpRun(db, record.run));
 }
 

@@ -2,6 +2,7 @@
 
 #include "common/model/outcome.h"
 #include "common/model/validation.h"
+#include "common/wire/from_json.h"
 #include "coordinator/core/ledger.h"
 #include "coordinator/core/validation_samples.h"
 #include "coordinator/shell/sqlite_payloads.h"
@@ -190,28 +191,30 @@ Result<RunSpec> ReadSpec(Database& db, RunId run) {
 }
 
 Status ReadRuns(Database& db, Snapshot& snapshot) {
-  RETURN_IF_ERROR(
-      db.Each("SELECT run, key, started_at_ms, state, device, admitted_evaluations, next_group, "
-              "ended_at_ms, problem, priority, paused, tokens, cost, calls, cut_off_replies "
-              "FROM runs ORDER BY run",
-              [&](const Row& row) -> Status {
-                RunSnapshot run;
-                const RunId id(row.Id(0));
-                run.added = {id, row.Text(1), {}, row.Int(2)};
-                run.changed = {id,
-                               static_cast<RunState>(row.Int(3)),
-                               row.Text(4),
-                               row.Int(5),
-                               row.Id(6),
-                               row.Int(7),
-                               row.Text(8),
-                               static_cast<Priority>(row.Int(9)),
-                               row.Int(10) != 0,
-                               {row.Int(11), row.Real(12), row.Int(13)},
-                               row.Int(14)};
-                snapshot.runs.push_back(std::move(run));
-                return {};
-              }));
+  RETURN_IF_ERROR(db.Each(
+      "SELECT run, key, started_at_ms, state, device, admitted_evaluations, next_group, "
+      "ended_at_ms, problem, priority, paused, tokens, cost, calls, cut_off_replies, supervised "
+      "FROM runs ORDER BY run",
+      [&](const Row& row) -> Status {
+        RunSnapshot run;
+        const RunId id(row.Id(0));
+        run.added = {id, row.Text(1), {}, row.Int(2)};
+        run.changed = {id,
+                       static_cast<RunState>(row.Int(3)),
+                       row.Text(4),
+                       row.Int(5),
+                       row.Id(6),
+                       row.Int(7),
+                       row.Text(8),
+                       static_cast<Priority>(row.Int(9)),
+                       row.Int(10) != 0,
+                       {row.Int(11), row.Real(12), row.Int(13)},
+                       row.Int(14)};
+        // These counts are only shown, so a run opens without them if they are damaged.
+        (void)FromJson(Json::parse(row.Text(15), nullptr, false), run.changed.supervised);
+        snapshot.runs.push_back(std::move(run));
+        return {};
+      }));
   for (RunSnapshot& run : snapshot.runs) {
     RETURN_IF_ERROR(run.changed.live() ? ReadLiveRun(db, run, snapshot.counts)
                                        : ReadEndedRun(db, run, snapshot.counts));

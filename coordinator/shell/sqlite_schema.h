@@ -21,7 +21,8 @@ CREATE TABLE runs (
   admitted_evaluations INTEGER NOT NULL, next_group INTEGER NOT NULL, ended_at_ms INTEGER NOT NULL,
   problem TEXT NOT NULL, priority INTEGER NOT NULL DEFAULT 0, paused INTEGER NOT NULL DEFAULT 0,
   tokens INTEGER NOT NULL DEFAULT 0, cost REAL NOT NULL DEFAULT 0,
-  calls INTEGER NOT NULL DEFAULT 0, cut_off_replies INTEGER NOT NULL DEFAULT 0);
+  calls INTEGER NOT NULL DEFAULT 0, cut_off_replies INTEGER NOT NULL DEFAULT 0,
+  supervised TEXT NOT NULL DEFAULT '');
 
 -- An episode's job has run, grp, episode, task, turns and what is known of its steps so far; a list
 -- of candidates has key, device, and its body among the records; a run's finalist is a list without
@@ -310,7 +311,7 @@ constexpr std::initializer_list<const char*> kMigrations[] = {
      kModelPinTable},
     {kValidationTable},
     {"ALTER TABLE evaluations ADD COLUMN speedup_compile REAL NOT NULL DEFAULT 0",
-     kValidationSampleTables},
+     "ALTER TABLE runs ADD COLUMN supervised TEXT NOT NULL DEFAULT ''", kValidationSampleTables},
 };
 static_assert(std::size(kMigrations) == kSchemaVersion - 1);
 

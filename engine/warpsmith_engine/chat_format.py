@@ -6,6 +6,7 @@ The trainer teaches these tokens, and the embedded server and exports stop at th
 import contextlib
 import itertools
 import re
+from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import Any
@@ -49,6 +50,7 @@ class ChatFormat:
 
     def __init__(self, tokenizer: PreTrainedTokenizerBase) -> None:
         self._tokenizer = tokenizer
+        self.eos_id = tokenizer.eos_token_id
         self.control_tokens = {
             token: bool(added.special)
             for token, added in tokenizer.added_tokens_decoder.items()
@@ -56,9 +58,16 @@ class ChatFormat:
         }
         """The value is true for a special token, and false for a marker such as `</tool_call>`."""
 
-    def stop_ids(self) -> set[int]:
-        """Returns the tokens that end a trained answer or tool call. It raises nothing."""
+    def stop_ids(self, stop_tokens: Iterable[str] = ()) -> set[int]:
+        """Returns the tokens that end a trained answer or tool call, and `stop_tokens`.
+
+        Raises InputError only if one of `stop_tokens` is not a single token.
+        """
         found = set()
+        for token in stop_tokens:
+            if len(ids := self.encode(token)) != 1:
+                raise InputError(f"stop_tokens: {token!r} is not one token of the model")
+            found.add(ids[0])
         call = {"role": "assistant", "content": "", "tool_calls": [_CALL]}
         for message, reasoning in itertools.product((_ANSWER, call), ("", "reasoning")):
             with contextlib.suppress(InputError):

@@ -35,7 +35,7 @@ def export(path: Path, out: Path, merge: bool, base: str | None) -> None:
     if Path(base).is_dir():
         base = str(Path(base).absolute())
     with new_folder(out) as folder:
-        layout = Layout.read(base)
+        layout = Layout.read(base, checkpoint.metadata.chat_template)
         checkpoint.check_fits(layout)
         metadata = replace(checkpoint.metadata, base=base)
         saved = partial(checkpoint.tensor, "policy", WEIGHTS)
@@ -51,7 +51,7 @@ def export(path: Path, out: Path, merge: bool, base: str | None) -> None:
             for adapter_file in list(folder.iterdir()):
                 adapter_file.unlink()
             _write_model(folder, base, layout, lambda name: merged.get_parameter(name).detach())
-        copy_tokenizer(base, folder)
+        copy_tokenizer(base, folder, metadata.chat_template, metadata.stop_tokens)
 
 
 def _write_model(

@@ -67,8 +67,13 @@ def attention_for_varying_lengths() -> AbstractContextManager[None]:
     return context
 
 
-def load_tokenizer(base: str) -> PreTrainedTokenizerBase:
-    """Returns the tokenizer of `base`. Raises InputError unless it has a chat template."""
+def load_tokenizer(
+    base: str, chat_template: str = "", *, needs_template: bool = True
+) -> PreTrainedTokenizerBase:
+    """Returns the tokenizer of `base`, with `chat_template` in place of its own if that is given.
+
+    Raises InputError if it needs a chat template and has none.
+    """
     config = load_config(base)
     remedy = "save the tokenizer beside the model with `tokenizer.save_pretrained`"
     try:
@@ -82,10 +87,11 @@ def load_tokenizer(base: str) -> PreTrainedTokenizerBase:
     # For some architectures, transformers builds an empty tokenizer when the files are missing.
     if len(tokenizer) <= len(tokenizer.all_special_tokens) + 1:
         raise InputError(f"model '{base}' has no tokenizer; {remedy}")
-    if not tokenizer.chat_template:
+    tokenizer.chat_template = chat_template or tokenizer.chat_template
+    if needs_template and not tokenizer.chat_template:
         raise InputError(
             f"the tokenizer of '{base}' has no chat template; use the model's instruction-tuned "
-            "variant, or add chat_template.jinja to its folder"
+            "variant, or name a chat_template.jinja as `chat_template` in the model list"
         )
     return tokenizer
 

@@ -20,8 +20,10 @@ nlohmann::json ConversationsRequest(const RunSpec& spec, uint64_t step,
 }
 
 ConversationBatch ReadConversationBatch(const nlohmann::json& reply) {
-  ConversationBatch batch{.replies_too_long = reply.value("replies_too_long", size_t{0}),
-                          .skipped = reply.value("skipped", std::vector<std::string>())};
+  ConversationBatch batch{
+      .replies_too_long = reply.value("replies_too_long", size_t{0}),
+      .skipped = reply.value("skipped", std::vector<std::string>()),
+      .skipped_rows = reply.value("skipped_rows", std::map<std::string, int64_t>())};
   for (const nlohmann::json& conversation : reply.at("conversations")) {
     for (const nlohmann::json& sequence : conversation) {
       std::vector<TokenSample> samples;

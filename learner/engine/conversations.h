@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -17,7 +18,8 @@ struct ConversationBatch {
   int32_t conversations = 0;  // that have a trained reply
   std::vector<TokenSequence> sequences;
   size_t replies_too_long = 0;
-  std::vector<std::string> skipped;  // the place and the problem of each bad row
+  std::vector<std::string> skipped;             // the place and the problem of each bad row
+  std::map<std::string, int64_t> skipped_rows;  // by reason, with those that are too long
 };
 
 // Returns the body of /conversations for the step after `step` finished ones. `request_fields` is

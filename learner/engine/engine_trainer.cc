@@ -101,7 +101,14 @@ class EngineTrainer {
   // Always starts a fresh group: one that lost a rank may hang in a collective operation.
   Status Load(const std::filesystem::path& checkpoint, bool weights_only) {
     engine_.reset();
+    ASSIGN_OR_RETURN(const std::string chat_template, ChatTemplateOf(training_));
     ASSIGN_OR_RETURN(engine_, EngineProcess::Start(training_));
+    // Without a setting, conversations get the model's whole context. Sampling gets at most the
+    // default, because its server may have been started with a shorter context than the model's.
+    const bool sets_context = policy_.settings.contains("context_tokens");
+    const int64_t context = sets_context || settings_.conversations.empty() || keeps_best_
+                                ? NumberOf(policy_, "context_tokens")
+                                : 0;
     ASSIGN_OR_RETURN(
         const json loaded,
         Call("/load", {{"base", training_.base},
@@ -115,13 +122,18 @@ class EngineTrainer {
                        {"sampled", algorithm_.objective != Objective::kSupervised || keeps_best_},
                        {"critic", HasCritic(algorithm_.objective)},
                        {"seed", seed_},
-                       {"context_tokens", NumberOf(policy_, "context_tokens")},
+                       {"context_tokens", context},
+                       {"fit_context", !sets_context},
+                       {"chat_template", chat_template},
+                       {"stop_tokens", training_.stop_tokens},
                        {"checkpoint", checkpoint.string()},
                        {"weights_only", weights_only},
                        {"disk_folder", options_.directory.string()},
                        {"checkpoints_kept", options_.checkpoints_kept + (keeps_best_ ? 1 : 0)}}));
     step_ = static_cast<uint64_t>(FigureIn(loaded, "step"));
     updated_ = FigureIn(loaded, "updates") > 0;
+    facts_ = {loaded.value("stop_ids", std::vector<int32_t>()),
+              loaded.value("context_tokens", context)};
     max_gap_ = policy_.settings.contains("max_sampler_gap") ? RealOf(policy_, "max_sampler_gap")
                                                             : DefaultMaxSamplerGap(loaded);
     return {};
@@ -136,7 +148,7 @@ class EngineTrainer {
       ASSIGN_OR_RETURN(sequences, SequencesOf(batch));
     }
     // Workers only estimate a prompt's length, so a server may have sampled a longer one.
-    const auto context = static_cast<size_t>(NumberOf(policy_, "context_tokens"));
+    const auto context = static_cast<size_t>(facts_.context_tokens);
     const size_t overlong =
         chats.replies_too_long + DropOverlong(sequences, context, HasCritic(algorithm_.objective));
     if (overlong > 0)
@@ -172,6 +184,7 @@ class EngineTrainer {
     StepReport report = ReportOfBatch(batch, step_);
     report.step = ++step_;
     report.episodes += chats.conversations;
+    report.skipped_rows = chats.skipped_rows;
     report.turns = static_cast<int32_t>(offered - too_large - rejected);
     report.skipped_samples = static_cast<int32_t>(overlong + too_large);
     report.rejected_samples = static_cast<int32_t>(rejected);
@@ -207,6 +220,8 @@ class EngineTrainer {
     ASSIGN_OR_RETURN(const json reply, Call("/saved", {{"wait", wait}}));
     return reply.value("done", false);
   }
+
+  [[nodiscard]] const SamplerFacts& facts() const { return facts_; }
 
   [[nodiscard]] std::string WhyUntrained() const {
     return updated_ || Frozen() ? "" : std::string("it got no usable data: ") + no_data_reason_;
@@ -349,6 +364,7 @@ class EngineTrainer {
   ModelTraining training_;
   const EngineTrainerOptions options_;
   std::optional<EngineProcess> engine_;
+  SamplerFacts facts_;
   uint64_t step_ = 0;
   double max_gap_ = 0;    // for samples of the current weights
   bool updated_ = false;  // Some step of this run has changed the policy or the critic.
@@ -375,7 +391,8 @@ Result<TrainerPort> MakeEngineTrainer(const RunSpec& spec, const EngineTrainerOp
       .publish = [trainer](const std::string& path) { return trainer->Write("/export", path); },
       .init = [trainer] { return trainer->Init(); },
       .why_untrained = [trainer] { return trainer->WhyUntrained(); },
-      .saved = [trainer](bool wait) { return trainer->Saved(wait); }};
+      .saved = [trainer](bool wait) { return trainer->Saved(wait); },
+      .facts = [trainer] { return trainer->facts(); }};
 }
 
 }  // namespace warpsmith

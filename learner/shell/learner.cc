@@ -409,6 +409,7 @@ void Learner::OnOpened(Run& run, Result<OpenedRun> opened) {
     run.reports[report.version] = {std::move(report)};
   run.why_untrained = opened->why_untrained;
   run.best_round = opened->best_round;
+  run.facts = opened->facts;
   Offer(run, checkpoint.version, opened->published);
 }
 
@@ -418,6 +419,8 @@ void Learner::Offer(Run& run, const PolicyVersion& version,
   if (const RunSpec& spec = run.order.spec; TrainsLanguageModel(spec)) {
     run.announcement->kind = TrainsAllWeights(spec) ? WeightsKind::kModel : WeightsKind::kAdapter;
     run.announcement->staleness = static_cast<uint32_t>(spec.algorithm.staleness);
+    run.announcement->stop_ids = run.facts.stop_ids;
+    run.announcement->context_tokens = run.facts.context_tokens;
   }
   weights_.Put(run.order.run, version, std::move(published));
   run.next_announcement = {};

@@ -44,6 +44,7 @@ struct Learner::Run {
   TimePoint next_taken{};
   TimePoint next_trained{};
   std::string why_untrained;
+  SamplerFacts facts;
   std::string waits;  // why the last attempt failed, until one succeeds
   TimePoint next_waits{};
   std::string refusal;  // of a run that has failed

@@ -142,9 +142,11 @@ Result<OpenedRun> RunTrainer::TakeOver() {
   RETURN_IF_ERROR(Recover());
   auto published = WriteForWorkers(*trainer_, *folder_);
   if (!published) return NotSaved(published.error());
-  return OpenedRun{*folder_->newest(), folder_->Unacknowledged(), std::move(*published),
+  OpenedRun opened{*folder_->newest(), folder_->Unacknowledged(), std::move(*published),
                    WhyUntrained(),
                    best_ && best_->newest() ? best_->newest()->validation_round : 0};
+  if (trainer_->facts) opened.facts = trainer_->facts();
+  return opened;
 }
 
 Status RunTrainer::KeepAsBest(uint32_t round) {

@@ -19,6 +19,12 @@
 
 namespace warpsmith {
 
+// These are the members of a WeightsAnnouncement that depend on the model.
+struct SamplerFacts {
+  std::vector<int32_t> stop_ids;
+  int64_t context_tokens = 0;
+};
+
 // What is needed of a trainer (learner/torch/trainer.h): its own contract says what each call does.
 // After any error of `step`, and after kUnavailable from `save`, `saved` or `publish`, the
 // trainer's weights count as lost, and only `saved` may be called before `load`.
@@ -35,6 +41,8 @@ struct TrainerPort {
   // If this is set, `save` only starts a write in the background. Returns whether that write has
   // ended, after waiting for it if `wait` is true, or its error.
   std::function<Result<bool>(bool wait)> saved;
+  // If this is set, it returns what samplers need to know of the loaded model.
+  std::function<SamplerFacts()> facts;
 };
 using MakeTrainer = std::function<Result<TrainerPort>(const RunSpec&)>;
 
@@ -45,6 +53,7 @@ struct OpenedRun {
   std::string why_untrained;                          // as TrainerPort's
   uint32_t best_round = 0;                 // the validation round of the best checkpoint; 0: none
   std::vector<CheckpointDurable> repeats;  // the journal's steps after the checkpoint
+  SamplerFacts facts = {};
 };
 
 struct StepJob {

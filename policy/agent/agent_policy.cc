@@ -20,7 +20,6 @@ AgentPolicy::AgentPolicy(const PolicySpec& spec, Answer answer, ModelRoom& room,
            .agent = AgentOf(spec),
            .evaluations = NumberOf(spec, "tool_calls"),
            .model_calls = NumberOf(spec, "model_calls"),
-           .context_tokens = NumberOf(spec, "context_tokens"),
            .time_limit = std::chrono::seconds(NumberOf(spec, "time_limit_s"))},
       prepared_(Prepare(spec)) {
   renderer_.emplace(server_ != nullptr ? server_->prompts : "");
@@ -86,14 +85,14 @@ Result<AgentLaunch> AgentPolicy::LaunchFor(const Episode& episode) {
                                      attempts.best() ? attempts.best()->source : ""));
   AgentLaunch launch = launch_;
   launch.workspace_files = std::move(workspace.files);
-  std::string model;
-  if (server_ != nullptr) model = server_->model.empty() ? server_->name : server_->model;
-  FillPlaceholders({{"prompt", workspace.prompt},
-                    {"url", std::string(kAgentUrl)},
-                    {"model", model},
-                    {"max_tokens", std::to_string(NumberOf(spec_, "max_tokens"))},
-                    {"context_tokens", std::to_string(run_.context_tokens)}},
-                   launch);
+  std::map<std::string, std::string> values{{"prompt", workspace.prompt},
+                                            {"url", std::string(kAgentUrl)}};
+  if (sampler_) {
+    values["model"] = server_->model.empty() ? server_->name : server_->model;
+    values["max_tokens"] = std::to_string(sampler_->Settings(0).max_tokens);
+    values["context_tokens"] = std::to_string(sampler_->context_tokens());
+  }
+  FillPlaceholders(values, launch);
   return launch;
 }
 

@@ -208,11 +208,11 @@ void AgentSession::OnReply(const OpenCall& call, ModelReply reply,
   move.user = call.request.news;
   // The worker would drop an oversized step and mask the episode.
   if (BytesOf(move) > kMaxStepBytes ||
-      (version && std::ssize(move.prompt) + std::ssize(move.ids) > run_.context_tokens))
+      (version && std::ssize(move.prompt) + std::ssize(move.ids) > run_.sampler->context_tokens()))
     return endpoint_->Respond(
         call.connection, AgentError(400,
                                     fmt::format("This model's maximum context length is {} tokens.",
-                                                run_.context_tokens),
+                                                run_.sampler->context_tokens()),
                                     "context_length_exceeded"));
   Move(trajectory_.ModelCall(std::move(move)));
   endpoint_->Respond(call.connection,

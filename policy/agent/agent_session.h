@@ -33,7 +33,6 @@ struct AgentRun {
   std::string agent;
   int64_t evaluations = 0;
   int64_t model_calls = 0;
-  int64_t context_tokens = 0;
   Duration time_limit{};
   // These are null for an agent that calls no model.
   ModelSampler* sampler = nullptr;

@@ -68,8 +68,6 @@ LlmPolicy::LlmPolicy(const PolicySpec& spec, Answer answer, ModelRoom& room,
                      GeneratedStarters::OpenGenerator open_generator)
     : room_(room),
       server_(ServerFor(spec, room)),
-      max_tokens_(NumberOf(spec, "max_tokens")),
-      context_tokens_(NumberOf(spec, "context_tokens")),
       tools_(ToolsOf(spec)),
       tool_calls_(tools_.empty() ? 0 : NumberOf(spec, "tool_calls")),
       shows_starter_(WordOf(spec, "starter") == "shown"),
@@ -129,19 +127,21 @@ Result<ModelRequest> LlmPolicy::Prompt(const Episode& episode, const AskMove& qu
     start.generated = *generated;
   }
   const std::vector<ToolExchange>& calls = episode.attempts.calls();
+  ModelRequest request = sampler_->Settings(question.seed);
+  const int64_t context = sampler_->context_tokens();
   const int64_t room =
-      context_tokens_ - max_tokens_ - kToolTokens * static_cast<int64_t>(tools_.size());
+      context - request.max_tokens - kToolTokens * static_cast<int64_t>(tools_.size());
   const int64_t last_call = calls.empty() ? 0 : TokensOf(calls.back());
   int64_t needed = 0;
-  ModelRequest request = sampler_->Settings(question.seed);
   request.tools = tools_;
   request.may_call = episode.attempts.called() < tool_calls_;
   for (const Detail detail :
        {Detail::kAll, Detail::kShortLogs, Detail::kFastestOfArchive, Detail::kNoGuide,
         Detail::kNoHelpers, Detail::kNoBestText, Detail::kNoTexts}) {
-    const std::string data = PromptData(
-        *episode.task, episode.device, episode.attempts, *prelude_page_,
-        {tool_calls_, question.turns_left, max_tokens_}, detail, shows_starter_, form_, start);
+    const std::string data =
+        PromptData(*episode.task, episode.device, episode.attempts, *prelude_page_,
+                   {tool_calls_, question.turns_left, request.max_tokens}, detail, shows_starter_,
+                   form_, start);
     ASSIGN_OR_RETURN(request.system, renderer_.Render("system.jinja", data));
     ASSIGN_OR_RETURN(request.user, renderer_.Render("user.jinja", data));
     needed = MostTokens(request.system) + MostTokens(request.user) + last_call;
@@ -157,7 +157,7 @@ Result<ModelRequest> LlmPolicy::Prompt(const Episode& episode, const AskMove& qu
   return Fail(ErrorCode::kInvalidInput,
               fmt::format("the prompt may take {} tokens, and policy.context_tokens {} less "
                           "policy.max_tokens {} leaves {}: give it more of the model's context",
-                          needed, context_tokens_, max_tokens_, room));
+                          needed, context, request.max_tokens, room));
 }
 
 void LlmPolicy::Ask(const AskMove& question) {

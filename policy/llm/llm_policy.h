@@ -83,7 +83,6 @@ class LlmPolicy : public Policy {
 
   ModelRoom& room_;
   const Result<const ModelServer*> server_;
-  const int64_t max_tokens_, context_tokens_;
   const std::vector<const Tool*> tools_;
   const int64_t tool_calls_;  // an episode
   const bool shows_starter_;

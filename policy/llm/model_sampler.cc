@@ -132,6 +132,7 @@ struct ModelSampler::Requests : std::enable_shared_from_this<Requests> {
       if (route->replicas.empty()) return waiting.push_back(std::move(pending));
       replicas = std::move(route->replicas);
       request.prompt.exact_sampling = true;
+      request.prompt.stop_ids = route->weights.stop_ids;
       if (route->weights.kind == WeightsKind::kAdapter)
         request.prompt.adapter = WeightsName(route->weights);
       else
@@ -201,6 +202,9 @@ ModelSampler::ModelSampler(const PolicySpec& spec, const ModelServer& server, Mo
                 .field_names = server.field_names,
                 .extra = server.extra},
       sends_seed_(SendsSeed(spec, server)),
+      sets_context_(spec.settings.contains("context_tokens")),
+      sets_max_tokens_(spec.settings.contains("max_tokens")),
+      context_tokens_(NumberOf(spec, "context_tokens")),
       requests_(std::make_shared<Requests>(server, client)) {
   if (spec.kind != kTrainedLlm) return;
   requests_->weights =
@@ -217,6 +221,8 @@ ModelSampler::~ModelSampler() {
 ModelRequest ModelSampler::Settings(uint64_t seed) const {
   ModelRequest request = settings_;
   if (sends_seed_) request.seed = seed;
+  if (!sets_context_ && !sets_max_tokens_)
+    request.max_tokens = std::min(request.max_tokens, context_tokens_ / 2);
   return request;
 }
 
@@ -236,6 +242,7 @@ void ModelSampler::Drop(uint64_t id) {
 }
 
 void ModelSampler::Follow(const WeightsAnnouncement& weights) {
+  if (!sets_context_ && weights.context_tokens > 0) context_tokens_ = weights.context_tokens;
   if (weights_) weights_->Follow(weights);
 }
 

@@ -2,6 +2,7 @@
 // has recent enough weights, and is sent again if that replica turns out to lack them.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -50,6 +51,8 @@ class ModelSampler {
 
   // Returns a request with the run's sampling settings and no prompt.
   [[nodiscard]] ModelRequest Settings(uint64_t seed) const;
+  // Returns the run's setting, or else the context that the learner has announced.
+  [[nodiscard]] int64_t context_tokens() const { return context_tokens_; }
   void Send(Request request, Done done);
   void Drop(uint64_t id);
 
@@ -67,6 +70,8 @@ class ModelSampler {
 
   ModelRequest settings_;
   const bool sends_seed_;
+  const bool sets_context_, sets_max_tokens_;
+  std::atomic<int64_t> context_tokens_;
   const std::shared_ptr<Requests> requests_;  // The client's thread may use it after this is gone.
   std::optional<PushedWeights> weights_;
 };

@@ -22,10 +22,12 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
   set_tests_properties(ServedModel.ASmallOneThatIsReal PROPERTIES
     LABELS full TIMEOUT 3600 SKIP_RETURN_CODE 77 RUN_SERIAL TRUE)
   # The libraries that python/ has adapters for.
-  foreach(library trl verl areal openenv verifiers verl_episodes chat_templates slime wandb)
+  foreach(library trl verl areal openenv verifiers verl_episodes chat_templates slime wandb
+                  transformers_4 flashinfer_bench)
     add_test(NAME Trainers.${library}
       COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/trainers.py
               $<TARGET_FILE:warpsmith> ${PROJECT_BINARY_DIR}/trainers ${library})
-    set_tests_properties(Trainers.${library} PROPERTIES LABELS full TIMEOUT 3600 SKIP_RETURN_CODE 77 RUN_SERIAL TRUE)
+    set_tests_properties(Trainers.${library} PROPERTIES LABELS full TIMEOUT 3600 SKIP_RETURN_CODE 77 RUN_SERIAL TRUE
+      ENVIRONMENT WARPSMITH_LOSS_LIBRARY=$<TARGET_FILE:warpsmith-loss>)
   endforeach()
 endif()

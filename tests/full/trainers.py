@@ -28,6 +28,8 @@ CHECKS = {  # the environment, what to install in it, and the script in adapters
     "verl_episodes": ("verl", VERL, "verl_episodes.py"),
     "chat_templates": ("verl", VERL, "chat_templates.py"),
     "slime": ("slime", ["ray==2.61.0", "pylatexenc==2.11", "trl==1.20.0"], "slime_episodes.py"),
+    "transformers_4": ("transformers_4", ["transformers==4.57.6"], "transformers_4.py"),
+    "flashinfer_bench": ("flashinfer_bench", ["flashinfer-bench==0.1.2"], "flashinfer_solutions.py"),
     "wandb": ("wandb", ["wandb==0.32.0"], "wandb_offline.py"),
 }
 LIBRARIES = {  # what to install, the example, and what it must say
@@ -72,6 +74,8 @@ def main():
     warpsmith, folder, names = pathlib.Path(sys.argv[1]).resolve(), pathlib.Path(sys.argv[2]).resolve(), sys.argv[3:]
     folder.mkdir(parents=True, exist_ok=True)
     variables = {"slime": {"PYTHONPATH": slime_path()}} if "slime" in names else {}
+    ours = {"WARPSMITH_PYTHON": sys.executable, "WARPSMITH_BIN": str(warpsmith.parent)}
+    variables |= {"transformers_4": ours, "flashinfer_bench": ours}
     with tempfile.TemporaryDirectory() as scratch, open(folder / "up.log", "w", encoding="utf-8") as log:
         house = pathlib.Path(scratch)
         up = subprocess.Popen([warpsmith, "up", "--device", "host"], cwd=house, stdout=log, stderr=log,

@@ -239,6 +239,7 @@ std::string WriteRequest(const Dialect& dialect, const ModelRequest& request) {
     }
   }
   if (!request.adapter.empty()) json[std::string(dialect.adapter_field)] = request.adapter;
+  if (!request.stop_ids.empty()) json["stop_token_ids"] = request.stop_ids;
   if (request.names_weights && dialect.name == "vllm") json["return_weight_versions"] = true;
   if (request.exact_sampling) {
     json.erase("parallel_tool_calls");

@@ -69,6 +69,7 @@ struct ModelRequest {
   std::string extra;  // a JSON object whose fields are added, and count more; empty: none
   // An agent's own fields, as a JSON object. They replace `system`, `user`, `tools` and `calls`.
   std::string agent_fields;
+  std::vector<int32_t> stop_ids;  // Only the dialects that can be trained take these.
 };
 
 // The body. Texts that are not UTF-8 are mended.

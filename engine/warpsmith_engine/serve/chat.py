@@ -20,8 +20,9 @@ class ChatCodec:
     def __init__(self, tokenizer: PreTrainedTokenizerBase, limits: ModelLimits) -> None:
         self._tokenizer = tokenizer
         self._limits = limits
-        eos_ids = limits.eos_ids | ({tokenizer.eos_token_id} - {None})
-        self._stop_ids = eos_ids | ChatFormat(tokenizer).stop_ids()
+        self._own_template = tokenizer.chat_template
+        self._eos_ids = limits.eos_ids | ({tokenizer.eos_token_id} - {None})
+        self._stop_ids = self._eos_ids | ChatFormat(tokenizer).stop_ids()
         self._token_entries: dict[int, Json] = {}
 
     def encode(self, request: ChatRequest, adapter: Adapter | None) -> Sequence:
@@ -32,6 +33,11 @@ class ChatCodec:
                 "parse tool calls; omit `tools`, or serve the model with vLLM or SGLang.",
                 "tools",
             )
+        if (
+            template := request.chat_template or self._own_template
+        ) != self._tokenizer.chat_template:
+            self._tokenizer.chat_template = template
+            self._stop_ids = self._eos_ids | ChatFormat(self._tokenizer).stop_ids()
         prompt = self._tokenize(request)
         context = self._limits.context
         max_tokens = request.max_tokens or max(context - len(prompt), 1)
@@ -43,6 +49,7 @@ class ChatCodec:
                 "input_tokens",
             )
         stop_ids = frozenset() if request.ignore_eos else self._stop_ids
+        stop_ids |= request.stop_token_ids
         return Sequence(prompt, max_tokens, request.sampling, stop_ids, adapter)
 
     def decode(self, request: ChatRequest, sequence: Sequence) -> Json:

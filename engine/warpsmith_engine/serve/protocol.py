@@ -29,7 +29,6 @@ _NEUTRAL_VALUES: Json = {
     "repetition_penalty": 1,
     "logit_bias": {},
     "stop": [],
-    "stop_token_ids": [],
     "bad_words": [],
     "allowed_token_ids": None,
     "min_tokens": 0,
@@ -39,7 +38,6 @@ _NEUTRAL_VALUES: Json = {
     "structured_outputs": None,
     "use_beam_search": False,
     "echo": False,
-    "chat_template": None,
     "add_generation_prompt": True,
     "continue_final_message": False,
     "truncate_prompt_tokens": None,
@@ -102,6 +100,8 @@ class ChatRequest:
     template_kwargs: Json
     tools: list[Json]
     may_call_tools: bool
+    stop_token_ids: frozenset[int] = frozenset()
+    chat_template: str = ""
 
 
 def parse_body(data: bytes) -> Json:
@@ -143,6 +143,8 @@ def parse_chat_request(body: Json, default_model: str) -> ChatRequest:
     _require(all(isinstance(tool, dict) for tool in tools), "tools", "an array of objects")
     tool_choice = body.get("tool_choice")
     _require(tool_choice in (None, "auto", "none"), "tool_choice", '"auto" or "none"')
+    stop_ids = field(body, "stop_token_ids", list) or []
+    _require(all(type(one) is int for one in stop_ids), "stop_token_ids", "an array of integers")
     return ChatRequest(
         model=field(body, "model", str) or default_model,
         messages=[_parse_message(message) for message in messages],
@@ -155,6 +157,8 @@ def parse_chat_request(body: Json, default_model: str) -> ChatRequest:
         template_kwargs=field(body, "chat_template_kwargs", dict) or {},
         tools=tools,
         may_call_tools=bool(tools) and tool_choice != "none",
+        stop_token_ids=frozenset(stop_ids),
+        chat_template=field(body, "chat_template", str) or "",
     )
 
 

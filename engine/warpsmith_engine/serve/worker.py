@@ -103,7 +103,7 @@ class Worker:
             device = pick_device(options.device)
             self._using_device = partial(using, device)
             self._gather_s = options.cpu_gather_ms / 1000 if device.type == "cpu" else 0
-            tokenizer = load_tokenizer(options.base)
+            tokenizer = load_tokenizer(options.base, needs_template=False)
 
             def start() -> Scheduler:
                 model = load_model(options.base, options.dtype, device)

@@ -56,16 +56,24 @@ def copy_config(base: str, folder: Path, dtype: torch.dtype, architecture: str) 
     _copy(base, folder, _MODEL_FILES)
 
 
-def copy_tokenizer(base: str, folder: Path) -> None:
+def copy_tokenizer(
+    base: str, folder: Path, chat_template: str = "", stop_tokens: Iterable[str] = ()
+) -> None:
     """Also makes generation stop at the tokens that end a trained reply.
 
     A model that was never tuned for chat often has another end-of-sequence token than its template.
     """
-    tokenizer = load_tokenizer(base)
+    tokenizer = load_tokenizer(base, chat_template)
     names = {*_TOKENIZER_FILES, *tokenizer.vocab_files_names.values()}
     if isinstance(tokenizer.chat_template, dict):
         names |= {f"additional_chat_templates/{name}.jinja" for name in tokenizer.chat_template}
     _copy(base, folder, names)
+    if chat_template:
+        # Versions of transformers differ in which of these places they read first.
+        (folder / "chat_template.json").unlink(missing_ok=True)
+        (folder / "chat_template.jinja").write_text(chat_template, encoding="utf-8")
+        settings = _read_json(base, "tokenizer_config.json") | {"chat_template": chat_template}
+        _write_json(folder / "tokenizer_config.json", settings)
     generation = (
         _read_json(base, _GENERATION_CONFIG)
         or GenerationConfig.from_model_config(load_config(base)).to_diff_dict()
@@ -74,7 +82,7 @@ def copy_tokenizer(base: str, folder: Path) -> None:
     generation.pop("_from_model_config", None)
     eos = generation.get("eos_token_id")
     known = [] if eos is None else [eos] if isinstance(eos, int) else eos
-    if missing := sorted(ChatFormat(tokenizer).stop_ids() - set(known)):
+    if missing := sorted(ChatFormat(tokenizer).stop_ids(stop_tokens) - set(known)):
         _write_json(folder / _GENERATION_CONFIG, generation | {"eos_token_id": known + missing})
 
 

@@ -22,8 +22,12 @@ class EncodedConversation:
 class ChatEncoder:
     """Methods raise InputError for messages that the template cannot represent."""
 
-    def __init__(self, base: str) -> None:
-        self._format = ChatFormat(load_tokenizer(base))
+    def __init__(self, base: str, chat_template: str = "") -> None:
+        self._format = ChatFormat(load_tokenizer(base, chat_template))
+
+    def further_stop_ids(self, stop_tokens: list[str]) -> list[int]:
+        """Returns the ids at which a server must stop, without the one at which all do."""
+        return sorted(self._format.stop_ids(stop_tokens) - {self._format.eos_id})
 
     def prompt(self, system: str, user: str) -> list[int]:
         """Returns the ids that the embedded server and vLLM give to the two messages."""

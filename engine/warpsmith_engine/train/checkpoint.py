@@ -8,7 +8,7 @@ metadata entry `warpsmith`.
 """
 
 import json
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
 import torch
@@ -36,9 +36,14 @@ class Metadata:
     lora_rank: int
     lora_alpha: float
     target_modules: list[str]
+    chat_template: str = ""
+    stop_tokens: list[str] = field(default_factory=list)
 
     def to_json(self) -> str:
-        return json.dumps({"format": FORMAT, **asdict(self)})
+        """Omits the model list's settings if they are unused, so earlier releases read the rest."""
+        unused = [name for name in ("chat_template", "stop_tokens") if not getattr(self, name)]
+        members = {name: value for name, value in asdict(self).items() if name not in unused}
+        return json.dumps({"format": FORMAT, **members})
 
 
 def tensor_key(role: Role, part: str, name: str) -> str:

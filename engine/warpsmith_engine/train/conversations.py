@@ -1,5 +1,6 @@
 """The route /conversations, which turns rows of chat demonstrations into token sequences."""
 
+from collections import Counter
 from collections.abc import Callable
 from pathlib import Path
 
@@ -35,15 +36,27 @@ class ConversationReader:
         if first == 0:
             _check_sample(self._files, encode, context_tokens)
         conversations, skipped, too_long = [], [], 0
+        reasons = Counter[str]()
         for row in self._files.read(first, fields.integer("count", 1)):
+            reason = "malformed"
             try:
-                encoded = encode(row)
+                parsed = parse_conversation(row.parse(), kwargs)
+                reason = "not fitting the chat template"
+                encoded = chat.conversation(parsed, context_tokens)
             except InputError as error:
                 skipped.append(f"{row.place}: {error}")
+                reasons[reason] += 1
                 continue
             conversations.append([vars(sequence) for sequence in encoded.sequences])
             too_long += encoded.replies_too_long
-        return {"conversations": conversations, "skipped": skipped, "replies_too_long": too_long}
+            if not encoded.sequences:
+                reasons["too long"] += 1
+        return {
+            "conversations": conversations,
+            "skipped": skipped,
+            "skipped_rows": dict(reasons),
+            "replies_too_long": too_long,
+        }
 
 
 def _check_sample(

@@ -99,6 +99,8 @@ class Engine:
             "parameters": sum(sizes.values()) + (0 if request.full else state.layout.parameters),
             "trainable_parameters": sum(sizes.values()),
             "float32": state.all_float32,
+            "context_tokens": state.request.context_tokens,
+            "stop_ids": state.stop_ids,
         }
 
     def _update(self, fields: Fields) -> Reply:

@@ -51,12 +51,12 @@ class Layout:
     experts: dict[str, tuple[int, int, int]]
 
     @staticmethod
-    def read(base: str) -> "Layout":
+    def read(base: str, chat_template: str = "") -> "Layout":
         """Returns a layout that adapts every layer.
 
         Raises InputError or BadRequestError if `base` cannot be trained and served.
         """
-        load_tokenizer(base)
+        load_tokenizer(base, chat_template)
         config, model = load_config(base), load_structure(base)
         head, layers = model.get_output_embeddings(), decoder_layers(model)
         linears, experts = {}, {}

@@ -45,6 +45,10 @@ class Fields:
             raise self.invalid(key, "a string of valid Unicode")
         return value
 
+    def texts(self, key: str) -> list[str]:
+        elements = self.elements(key)
+        return [elements.text(name) for name in elements.names()]
+
     def flag(self, key: str) -> bool:
         value = self._get(key)
         if not isinstance(value, bool):
@@ -147,12 +151,17 @@ class Load:
     adapt_experts: bool
     server: str
     sampled: bool
+    fit_context: bool = False
+    """`context_tokens` is only an upper bound, and 0 is none."""
+    chat_template: str = ""
+    stop_tokens: tuple[str, ...] = ()
 
     @staticmethod
     def parse(fields: Fields) -> "Load":
         if fields.number("lora_alpha") == 0:
             raise fields.invalid("lora_alpha", "positive")
         given = fields.names()
+        fit_context = "fit_context" in given and fields.flag("fit_context")
         return Load(
             base=fields.text("base"),
             dtype=fields.text("dtype"),
@@ -161,7 +170,7 @@ class Load:
             lora_rank=fields.integer("lora_rank", 1),
             lora_alpha=fields.number("lora_alpha"),
             seed=fields.integer("seed", -(2**63)),
-            context_tokens=fields.integer("context_tokens", 2),
+            context_tokens=fields.integer("context_tokens", 0 if fit_context else 2),
             checkpoint=fields.text("checkpoint", may_be_empty=True),
             weights_only=fields.flag("weights_only"),
             disk_folder=Path(fields.text("disk_folder")),
@@ -172,6 +181,9 @@ class Load:
             adapt_experts="adapt_experts" not in given or fields.flag("adapt_experts"),
             server=fields.text("server", may_be_empty=True) if "server" in given else "",
             sampled="sampled" in given and fields.flag("sampled"),
+            fit_context=fit_context,
+            chat_template=fields.text("chat_template", True) if "chat_template" in given else "",
+            stop_tokens=tuple(fields.texts("stop_tokens")) if "stop_tokens" in given else (),
         )
 
 

@@ -1,5 +1,6 @@
 """What a loaded engine holds: the networks, their optimizers and the counters."""
 
+from dataclasses import replace
 from functools import cached_property, partial
 from pathlib import Path
 
@@ -24,20 +25,24 @@ from warpsmith_engine.train.protocol import Load
 from warpsmith_engine.train.staging import new_folder, new_group_folder
 from warpsmith_engine.train.weight_export import write_model
 
+_CONTEXT_OF_UNBOUNDED_MODELS = 32768
+
 
 class State:
     """Only rank 0 needs access to checkpoints, exports and `disk_folder`."""
 
     def __init__(self, request: Load, group: Group) -> None:
         """Checks the request and reads the base model, and only then takes the device's lock."""
-        self.request, self._group = request, group
+        self._group = group
         self.step = self.updates = 0
         saved = None
         self._dtype = dtype = _dtype(request.dtype, group.device)
         if group.device.type == "cpu":
             hide_gpu_kernel_packages()
-        layout = Layout.read(request.base)
-        _check_context(request, layout)
+        layout = Layout.read(request.base, request.chat_template)
+        self.request = request = _with_context(request, layout)
+        self.chat = ChatEncoder(request.base, request.chat_template)
+        self.stop_ids = self.chat.further_stop_ids(list(request.stop_tokens))
         if group.rank == 0 and request.checkpoint:
             saved = _open_checkpoint(request, layout)
         saved = group.gather(saved)[0]
@@ -76,10 +81,6 @@ class State:
     def all_float32(self) -> bool:
         """Returns whether the engine computes in float32, and the base model is stored in it."""
         return self._dtype == torch.float32 and self.layout.stored_in_float32
-
-    @cached_property
-    def chat(self) -> ChatEncoder:
-        return ChatEncoder(self.request.base)
 
     def save(self, path: Path, writer: CheckpointWriter, background: bool) -> None:
         rows = {
@@ -130,6 +131,8 @@ class State:
             lora_rank=request.lora_rank,
             lora_alpha=request.lora_alpha,
             target_modules=self.layout.target_modules,
+            chat_template=request.chat_template,
+            stop_tokens=list(request.stop_tokens),
         )
 
 
@@ -140,12 +143,16 @@ def _dtype(name: str, device: torch.device) -> torch.dtype:
     return torch.bfloat16 if half else torch.float32
 
 
-def _check_context(request: Load, layout: Layout) -> None:
+def _with_context(request: Load, layout: Layout) -> Load:
+    if request.fit_context:
+        limits = filter(None, (request.context_tokens, layout.context_tokens))
+        return replace(request, context_tokens=min(limits, default=_CONTEXT_OF_UNBOUNDED_MODELS))
     if layout.context_tokens is not None and request.context_tokens > layout.context_tokens:
         raise BadRequestError(
             f"context_tokens is {request.context_tokens}, but {request.base} has a context of "
             f"{layout.context_tokens} tokens; lower context_tokens or choose another model"
         )
+    return request
 
 
 def _open_checkpoint(request: Load, layout: Layout) -> Checkpoint:

@@ -23,12 +23,18 @@ ROOT = Path(__file__).resolve().parents[3]
 PROGRAM = Path(os.environ["WARPSMITH_BIN"]) / "warpsmith"
 ON_CPU = {"train_device": "cpu", "server_device": "cpu", "backoff_s": 0.1}
 TINY = {"base": "./tiny", "prompts": "tiny/prompts", **ON_CPU}
+# Its replies end with another token than the tokenizer's end of sequence.
+OTHER_TEMPLATE = (
+    "{% for message in messages %}{{ message.role }}: {{ message.content }}<|user|>{% endfor %}"
+    "{% if add_generation_prompt %}assistant: {% endif %}"
+)
 MODELS = {
     "tiny": TINY,
     "sharded": {**TINY, "ranks": 2},
     "replicated": {**TINY, "server_device": ["cpu", "cpu"]},
     "student": {"base": "./student", "prompts": "student/prompts", **ON_CPU},
     "shell": {"base": "./shell", "prompts": "shell/prompts", **ON_CPU},
+    "retemplated": {**TINY, "chat_template": "other.jinja", "stop_tokens": ["<|system|>"]},
     "absent": {"base": "./absent"},
     "hosted": {
         "base": "./tiny",
@@ -133,6 +139,7 @@ def cluster(tmp_path_factory, sglang):
         **AGENTS,
         "sglang": {**TINY, "url": sglang.url, "dialect": "sglang", **keys},
     }
+    models["sglang"]["stop_tokens"] = ["<|user|>"]
     with local_cluster(tmp_path_factory.mktemp("trained"), models) as running:
         running.call("tiny-model", "two.yaml", "tiny", "--steps", 300)
         yield running
@@ -160,6 +167,7 @@ def local_cluster(folder, models):
     suite = yaml.safe_load((ROOT / "suites/tiny/train.yaml").read_text())
     suite["tasks"] = [task for task in suite["tasks"] if task["id"] in ("scale", "relu")]
     (folder / "two.yaml").write_text(yaml.safe_dump(suite, sort_keys=False))
+    (folder / "other.jinja").write_text(OTHER_TEMPLATE)
     (folder / "key").write_text(KEY)
     (folder / "admin_key").write_text(ADMIN_KEY)
     (folder / "models.toml").write_text(toml_of(models))

@@ -37,6 +37,7 @@ class FakeSglang(http.server.ThreadingHTTPServer):
         self.adapters = set()
         self.admin_key = ADMIN_KEY  # None stands for a server without --admin-api-key.
         self.weight_version = "default"
+        self.stop_ids = None
         self.sampled_with = []
         self.most_loads = None
         self.rewards_differ = True
@@ -92,6 +93,7 @@ class FakeSglang(http.server.ThreadingHTTPServer):
             message = f"Got LoRA adapter that has never been loaded: {adapter}"
             return 400, {"object": "error", "message": message, "code": 400}
         self.sampled_with.append(adapter)
+        self.stop_ids = body.get("stop_token_ids")
         writes_kernel = self.rewards_differ and body.get("seed", 0) % 2
         choice = {
             "message": {"role": "assistant", "content": KERNEL if writes_kernel else "No."},

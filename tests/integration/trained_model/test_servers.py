@@ -5,6 +5,7 @@ import subprocess
 
 from conftest import PROGRAM
 from fake_sglang import ADMIN_KEY, NO_ADMIN_KEY
+from transformers import AutoTokenizer
 
 from processes import await_
 
@@ -26,6 +27,8 @@ def test_a_refused_adapter_holds_the_run_until_sglang_takes_it(cluster, sglang):
     assert [point["step"] for point in history["evaluations"]] == sorted([*range(6)] * 4)
     assert None not in sglang.sampled_with
     assert len(set(sglang.sampled_with)) == 6
+    tokenizer = AutoTokenizer.from_pretrained(cluster.folder / "tiny")
+    assert tokenizer.convert_ids_to_tokens(sglang.stop_ids) == ["<|user|>"]
     await_("older adapters to be unloaded", lambda: len(sglang.adapters) == 1)
 
 

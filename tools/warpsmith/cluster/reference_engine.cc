@@ -16,6 +16,7 @@ Result<ReferenceEngine> ReferenceEngine::Start(ModelTraining training, int lora_
   training.hosts.clear();
   ASSIGN_OR_RETURN(EngineProcess process, EngineProcess::Start(training));
   ReferenceEngine engine(std::move(process));
+  ASSIGN_OR_RETURN(const std::string chat_template, ChatTemplateOf(training));
   const auto load = [&](bool full) {
     return engine.Call("/load", {{"base", training.base},
                                  {"dtype", training.dtype},
@@ -25,6 +26,7 @@ Result<ReferenceEngine> ReferenceEngine::Start(ModelTraining training, int lora_
                                  {"adapt_experts", training.adapt_experts},
                                  {"server", training.server},
                                  {"sampled", true},
+                                 {"chat_template", chat_template},
                                  {"critic", false},
                                  {"seed", 0},
                                  {"context_tokens", kReferenceContextTokens},

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "common/model/policy_kind.h"
 #include "common/model/trajectory.h"
 #include "tools/warpsmith/terminal/sharing.h"
 #include "tools/warpsmith/terminal/table.h"
@@ -42,6 +43,8 @@ std::string ProgressLine::Text(const RunStatus& status, TimePoint now, size_t wi
                                  status.conversations_trained ? "conversations" : "evaluations");
   const int64_t judged = status.finished_evaluations - status.infrastructure_evaluations;
   if (judged > 0) line += fmt::format("  pass {}%", status.correct_evaluations * 100 / judged);
+  if (status.supervised) line += fmt::format("  loss {:.3f}", status.supervised->loss);
+  if (const std::string skipped = SkippedRowsText(status); !skipped.empty()) line += "  " + skipped;
   if (status.best_speedup > 0)
     line +=
         fmt::format("  best {:.2f}x screened {}", status.best_speedup, status.best_task.value());
@@ -60,6 +63,14 @@ std::string ProgressLine::Text(const RunStatus& status, TimePoint now, size_t wi
   if (status.device != "auto") line += "  on " + status.device;
   if (!status.problem.empty()) line += "  (" + status.problem + ")";
   return Printable(line.substr(0, width));
+}
+
+std::string SkippedRowsText(const RunStatus& status) {
+  if (!status.supervised) return "";
+  std::string text;
+  for (const auto& [reason, rows] : status.supervised->skipped_rows)
+    text += fmt::format("{} {} {}", text.empty() ? "skipped rows:" : ",", rows, reason);
+  return text;
 }
 
 std::string SpentText(const RunStatus& status) {
@@ -95,6 +106,9 @@ std::string Summary(const RunStatus& status, const std::optional<Headline>& head
         status.finished_evaluations, status.budget_evaluations, status.correct_evaluations,
         judged > 0 ? 100.0 * status.correct_evaluations / judged : 0.0,
         status.infrastructure_evaluations);
+  if (const std::string skipped = SkippedRowsText(status); !skipped.empty())
+    text += "  " + skipped + "; the learner's log names them\n";
+  if (status.supervised) text += fmt::format("  loss {:.3f}\n", status.supervised->loss);
   if (const std::string spent = SpentText(status); !spent.empty()) text += "  " + spent + "\n";
   if (status.cut_off_replies > 0)
     text += fmt::format("  replies cut off at the token limit: {}; raise policy.max_tokens\n",
@@ -113,9 +127,11 @@ std::string Summary(const RunStatus& status, const std::optional<Headline>& head
   else if (status.best_speedup > 0)
     text += fmt::format("  best: {:.3f}x screened on {} (not confirmed)\n", status.best_speedup,
                         status.best_task.value());
-  if (status.state == RunState::kComplete)
+  if (status.state == RunState::kComplete && !status.conversations_trained)
     text += fmt::format("  kernels: warpsmith best {0}; charts: warpsmith report {0}\n",
                         status.run.value());
+  if (status.state == RunState::kComplete && status.policy == kTrainedLlm)
+    text += fmt::format("  weights: warpsmith export {}\n", status.run.value());
   if (status.ended_at_ms > status.started_at_ms)
     text += fmt::format("  took {}\n", ForPeople(std::chrono::milliseconds(status.ended_at_ms -
                                                                            status.started_at_ms)));

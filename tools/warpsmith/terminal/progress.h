@@ -32,4 +32,7 @@ std::string ForPeople(Duration duration);
 
 bool HasEnded(RunState state);
 
+// Returns a text such as "skipped rows: 3 malformed, 1 too long", or "".
+[[nodiscard]] std::string SkippedRowsText(const RunStatus& status);
+
 }  // namespace warpsmith

@@ -223,8 +223,8 @@ std::string ShowCluster(const ClusterStatus& cluster, const std::map<RunId, Head
     std::string note = r.problem;
     if (r.cut_off_replies > 0)
       note += fmt::format("{}replies cut off: {}", note.empty() ? "" : "; ", r.cut_off_replies);
-    if (const std::string validation = ValidationNote(r); !validation.empty())
-      note += (note.empty() ? "" : "; ") + validation;
+    for (const std::string& more : {SkippedRowsText(r), ValidationNote(r)})
+      if (!more.empty()) note += (note.empty() ? "" : "; ") + more;
     runs.Add({std::to_string(r.run.value()), r.name, r.policy, r.device,
               r.paused ? "paused" : ToString(r.state),
               fmt::format("{}/{}", r.conversations_trained.value_or(r.finished_evaluations),
