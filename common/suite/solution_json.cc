@@ -1,6 +1,7 @@
 #include "common/suite/solution_json.h"
 
 #include <fmt/ranges.h>
+#include <strings.h>
 
 #include <algorithm>
 #include <array>
@@ -112,15 +113,17 @@ Result<std::string> CandidateOfSolution(const nlohmann::json& solution,
 
 std::optional<JsonSolution> ReadJsonSolution(const std::filesystem::path& file) {
   std::error_code error;
-  if (file.extension() != ".json" || !std::filesystem::is_regular_file(file, error))
+  if (strcasecmp(file.extension().c_str(), ".json") != 0 ||
+      !std::filesystem::is_regular_file(file, error))
     return std::nullopt;
+  const std::string text = ReadTextFile(file, kMaxSolutionBytes).value_or("");
+  if (text.find("\"sources\"") == std::string::npos) return std::nullopt;
   // The callback drops deep nesting, whose copies could overflow the stack.
-  const auto json = nlohmann::json::parse(
-      ReadTextFile(file, kMaxSolutionBytes).value_or(""),
-      [](int depth, auto, const auto&) { return depth < 8; }, false);
-  if (!json.contains("spec") || !json.contains("sources")) return std::nullopt;
+  const auto is_shallow = [](int depth, auto, const auto&) { return depth < 8; };
   JsonSolution solution;
   try {
+    const auto json = nlohmann::json::parse(text, is_shallow);
+    if (!json.contains("spec") || !json.contains("sources")) return std::nullopt;
     solution.definition = json.at("definition").get<std::string>();
     solution.candidate = CandidateOfSolution(json, file.parent_path());
   } catch (const nlohmann::json::exception& why) {

@@ -16,8 +16,8 @@ struct JsonSolution {
   Result<std::string> candidate;
 };
 
-// Returns nothing unless the file is a JSON object with `spec` and `sources`. A source without
-// `content` is read from the file's folder.
+// Returns nothing unless the file is a JSON object with `spec` and `sources`, or a malformed one. A
+// source without `content` is read from the file's folder.
 [[nodiscard]] std::optional<JsonSolution> ReadJsonSolution(const std::filesystem::path& file);
 
 }  // namespace warpsmith

@@ -47,6 +47,23 @@ TEST(Run, ReportsABudgetThatSamplesAModelOnOnlySomeTasks) {
   EXPECT_EQ(problem_after(3), "");
 }
 
+TEST(Run, CountsTheSkippedRowsOfARepeatedStepOnce) {
+  RunSpec spec = RandomSpec();
+  spec.algorithm.objective = Objective::kSupervised;
+  TrainingRun run = RunOf(spec);
+  StepReport report;
+  report.tokens = 1;
+  report.skipped_rows = {{"malformed", 1}};
+  for (const int step : {1, 2, 1, 2, 3}) {  // The learner restarts after step 2.
+    report.step = step;
+    report.loss = 1.0 / step;
+    run.CountStep(report);
+  }
+  const SupervisedProgress progress = run.Status().supervised.value();
+  EXPECT_EQ(progress.skipped_rows.at("malformed"), 3);
+  EXPECT_DOUBLE_EQ(progress.loss, 1.0 / 3);
+}
+
 TEST(Run, EachCycleDrawsEveryTrainTaskOnceAndTheSeedDecidesTheOrder) {
   RunSpec spec = RandomSpec();
   spec.budget_evaluations = 10000;

@@ -102,7 +102,7 @@ SOLUTIONS = {
 
 def write_data_set(folder, **workload):
     inputs = {"X": {"type": "random"}, "factor": {"type": "scalar", "value": 100}}
-    lines = [{"axes": {"rows": rows}, "inputs": inputs, **workload} for rows in (7, 512, 33)]
+    lines = [{"axes": {"rows": rows}, "inputs": inputs, **workload} for rows in (7, 512, 33.0)]
     (folder / "definition.json").write_text(json.dumps(DEFINITION))
     (folder / "workload.jsonl").write_text("".join(json.dumps(one) + "\n" for one in lines))
 
@@ -140,8 +140,9 @@ def test_a_solution_is_judged_on_the_workloads_with_its_constant_axes(folder):
         (solution({"language": "triton"}, "b.py::run", {"a.py": ""}, True), 2, "entry_point"),
         (solution({"language": "triton"}, "/a.py::run", {"/a.py": ""}, True), 2, "relative"),
         (solution({}, "a.py::run", {"a.py": ""}, True), 2, "language"),
+        (SOLUTIONS["torch"][:-1] + ",}", 2, "no valid solution"),
     ],
-    ids=["language", "entry", "path", "spec"],
+    ids=["language", "entry", "path", "spec", "syntax"],
 )
 def test_a_solution_that_cannot_be_judged_says_why(folder, text, status, message):
     assert message in judged(folder, text, status).stderr

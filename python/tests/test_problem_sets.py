@@ -59,6 +59,7 @@ def unpacked(given, out):
     ("row", "name"),
     [
         (KERNELBENCH[0], "level1/19_ReLU.py"),
+        ({"code": RELU, "level": 1.0, "problem_id": 19.0, "name": "ReLU "}, "level1/19_ReLU.py"),
         ({"ops": "['torch.relu']", "data_source": "torch#1", "code": RELU}, "data/1_row.py"),
         ({"level": 0, "reward_model": {"ground_truth": RELU}}, "data/1_row.py"),
         ({"code": RELU, "name": "../../up"}, "data/1_..-..-up.py"),

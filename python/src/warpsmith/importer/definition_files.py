@@ -44,15 +44,20 @@ def _workload_file(definition: pathlib.Path) -> pathlib.Path:
     )
 
 
-def _members(record: Any, what: str, **types: type) -> None:
+def _members(record: Any, what: str, /, **types: type) -> None:
     for name, kind in types.items():
         if not isinstance(record, dict) or not isinstance(record.get(name), kind):
-            raise Unusable("no definition", f"{what} lacks `{name}`")
+            raise Unusable("no definition", f"{what} lacks `{name}` of type {kind.__name__}")
+
+
+def _number(text: str) -> float:
+    number = float(text)
+    return int(number) if number.is_integer() and abs(number) < 2**53 and number else number
 
 
 def _parsed(text: str, what: str) -> Any:
     try:
-        return json.loads(text)
+        return json.loads(text, parse_float=_number)
     except ValueError as error:
         raise Unusable("no definition", f"{what} is not JSON: {error}") from None
 
@@ -65,6 +70,8 @@ def _workloads(file: pathlib.Path) -> list[dict[str, Any]]:
             # flashinfer-bench wraps each workload in a trace.
             record = record.get("workload", record) if isinstance(record, dict) else record
             _members(record, f"{file.name}, line {number},", axes=dict, inputs=dict)
+            sizes = dict.fromkeys(record["axes"], int)
+            _members(record["axes"], f"{file.name}, line {number},", **sizes)
             workloads.append(record)
     if not workloads:
         raise Unusable("no workload", f"{file.name} is empty")

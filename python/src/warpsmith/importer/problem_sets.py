@@ -150,11 +150,11 @@ def _problem(place: str, row: Any, split: str, number: int) -> Entry:
     """Takes KernelBench's columns, CUDA-Agent-Ops-6K's, or those of a data set for verl."""
     if not isinstance(row, dict):
         return Entry(place, split, f"{number}_row", why=Unusable("no problem", "it is not JSON"))
-    level = str(row.get("level"))
+    # pandas stores whole numbers as floats if their column has a gap.
+    level, known = (str(row.get(key)).strip().removesuffix(".0") for key in ("level", "problem_id"))
     folder = f"level{level}" if re.fullmatch(r"[1-9]\d{0,3}", level) else split
-    stem = str(row.get("name") or "").removesuffix(".py")
+    stem = str(row.get("name") or "").strip().removesuffix(".py")
     if not re.match(r"\d+_", stem):
-        known = str(row.get("problem_id"))
         stem = f"{known if known.isdigit() else number}_{stem or 'row'}"
     reward = _decoded(row.get("reward_model"))
     source = row.get("code") or (reward if isinstance(reward, dict) else row).get("ground_truth")
