@@ -173,6 +173,7 @@ TEST_F(StoredValidationTest, ARoundOfFormat12KeepsItsScoresAndHasNoEstimatesOrSa
       "DROP TRIGGER validation_figures_gone; DROP TABLE validation_figures; "
       "DROP TABLE validation_samples; ALTER TABLE evaluations DROP COLUMN speedup_compile; "
       "ALTER TABLE validations DROP COLUMN compile_timed_evaluations; "
+      "ALTER TABLE runs DROP COLUMN supervised; "
       "ALTER TABLE validations DROP COLUMN gain_tasks; PRAGMA user_version = 12"));
   EXPECT_EQ(Restart().at(0).validations, std::vector{round});
   EXPECT_EQ(AskBoth<ValidationSamples>(GetValidationSamples{.run = run_, .round = 1}),

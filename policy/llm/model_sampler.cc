@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "common/model/policy_kind.h"
+#include "common/model/trajectory.h"
 #include "common/serving/core/weights_name.h"
 #include "common/serving/http_call.h"
 #include "common/wire/json.h"

@@ -387,7 +387,7 @@ TEST_F(RecordedPlan, LauncherMayMultiplyMatricesButNotIntoAnInput) {
 
 TEST_F(RecordedPlan, AllowsOnlyListedOperatorsOfAModel) {
   const uint64_t result = Allocate(kCaseBytes);
-  Operator("relu", Matrix(x), Matrix(result));
+  Operator("tanh", Matrix(x), Matrix(result));
   EXPECT_THAT(Failure(), HasSubstr("only a ModelNew"));
   Returns(Matrix(result));
   EXPECT_EQ(Failure(), "accepted");

@@ -1,5 +1,5 @@
 // The part of TVM FFI with which FlashInfer-Bench's CUDA solutions take tensors. It wraps PyTorch's
-// tensors, so it works with the stand-in and with the real headers, one of which must come first.
+// tensors, so it works with the stand-in and with the real headers.
 #pragma once
 
 #include <cstdint>
@@ -7,6 +7,13 @@
 #include <stdexcept>
 #include <type_traits>
 #include <utility>
+
+#if __has_include(<warpsmith_torch.h>)
+#include <warpsmith_torch.h>
+#else
+#include <ATen/core/Tensor.h>
+#include <ATen/ops/empty.h>
+#endif
 
 enum DLDeviceType : int32_t { kDLCPU = 1, kDLCUDA = 2 };
 enum DLDataTypeCode : uint8_t {
