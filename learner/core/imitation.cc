@@ -16,24 +16,27 @@ std::vector<TurnCredit> ChooseInEpisode(const Algorithm& algorithm, const Steps&
   std::vector<size_t> pending;  // the usable generations since the last evaluation
   const Generation* last = nullptr;
   std::optional<double> best;
+  bool is_agent = false;
+  // A reply that was cut off would teach the model never to end one.
+  const auto is_complete = [&] { return last->stop == GenerationStop::kDone; };
   for (const Step& step : steps) {
     if (const auto* generation = std::get_if<Generation>(&step)) {
+      is_agent = IsAgentAction(*generation);
       // The credit has one entry for each of SampledTurnsOf(steps).
-      if (IsAgentAction(*generation) &&
-          (last != nullptr || !std::holds_alternative<Candidate>(generation->next)))
+      if (is_agent && (last != nullptr || !std::holds_alternative<Candidate>(generation->next)))
         continue;
       last = generation;
       credit.emplace_back();
     } else if (last == nullptr) {
       continue;
     } else if (const auto* call = std::get_if<ToolCall>(&step)) {
-      if (!call->failed && HasChoices(*last)) pending.push_back(credit.size() - 1);
+      if (!call->failed && HasChoices(*last) && is_complete()) pending.push_back(credit.size() - 1);
     } else if (const auto* judged = std::get_if<Judged>(&step)) {
-      pending.push_back(credit.size() - 1);
+      if (is_complete()) pending.push_back(credit.size() - 1);
       const double speedup = SpeedupOf(judged->evaluation.outcome);
       if (IsCorrect(judged->evaluation.outcome)) {
-        // A reply that was cut off would teach the model never to end one.
-        if (IsTrainable(TurnView{last, judged}) && last->stop == GenerationStop::kDone &&
+        // An agent's answer need not come from its last reply.
+        if (IsTrainable(TurnView{last, judged}) && (is_agent || is_complete()) &&
             judged->reward >= algorithm.min_reward &&
             (!best || speedup > kLeastImprovement * *best))
           for (const size_t kept : pending) credit[kept] = {.trainable = true, .advantage = 1};

@@ -2,6 +2,8 @@
 
 #include <gmock/gmock.h>
 
+#include "common/model/agent_steps.h"
+
 namespace warpsmith {
 namespace {
 
@@ -38,6 +40,13 @@ TEST(ChooseImitated, TakesADemonstrationButNoReplyThatWasCutOff) {
   EXPECT_THAT(Kept({Generation{.demonstration = true}, CorrectAt(1), Reply(GenerationStop::kLength),
                     CorrectAt(2)}),
               testing::ElementsAre(0));
+}
+
+TEST(ChooseImitated, KeepsAnAgentsCompleteRepliesEvenIfItsLastOneWasCutOff) {
+  EXPECT_THAT(Kept({Reply(GenerationStop::kLength), ToolCall{}, Reply(), ToolCall{},
+                    Reply(GenerationStop::kLength), ToolCall{}, AgentAction(Candidate{"kernel"}),
+                    CorrectAt(1)}),
+              testing::ElementsAre(1));
 }
 
 }  // namespace
