@@ -83,10 +83,10 @@ def attention(bench: Bench) -> _Result:
 
 
 def solutions(bench: Bench) -> _Result:
-    """The corpus's `ModelNew` solutions that keep modules, weights or PyTorch operators."""
+    """The corpus's solutions that keep modules, weights, PyTorch operators or cuDNN's calls."""
     names = ("layer_norm", "linear", "conv", "mlp", "cuda_agent") if _on_gpu(bench) else ("mlp",)
     command = (sys.executable, ROOT / "tests/solutions/run", f"--warpsmith={WARPSMITH}")
-    only = (f"model_new/{name}" for name in names)
+    only = [*(f"model_new/{name}" for name in names), "launcher/conv1d_cudnn"]
     return last_line(*bench.run(*command, f"--device={bench.args.device}", "--only", *only))
 
 
