@@ -48,7 +48,7 @@ foreach(name IN LISTS headers)
   install_header(${CMAKE_CURRENT_SOURCE_DIR}/${name} include/${name})
 endforeach()
 foreach(name math_functions.h warpsmith_cccl_types.h warpsmith_cub_types.h warpsmith_device_types.h warpsmith_nvcc.h
-    warpsmith_nvcc_torch.h warpsmith_tvm_ffi.h)
+    warpsmith_nvcc_torch.h)
   install_header(${CMAKE_CURRENT_SOURCE_DIR}/${name} nvcc/${name})
 endforeach()
 install_header(${PROJECT_SOURCE_DIR}/common/model/float8.h include/common/model/float8.h)
@@ -76,6 +76,7 @@ foreach(name container/tensor.h dtype.h error.h extra/c_env_api.h function.h tvm
 endforeach()
 
 set(torch ${CMAKE_CURRENT_SOURCE_DIR}/../torch/include)
+install_header(${torch}/warpsmith_tvm_ffi.h nvcc/warpsmith_tvm_ffi.h)
 file(GLOB_RECURSE headers RELATIVE ${torch} CONFIGURE_DEPENDS ${torch}/*.h)
 foreach(name IN LISTS headers)
   install_header(${torch}/${name} torch/${name})

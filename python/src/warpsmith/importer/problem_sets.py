@@ -150,7 +150,7 @@ def _problem(place: str, row: Any, split: str, number: int) -> Entry:
     """Takes KernelBench's columns, CUDA-Agent-Ops-6K's, or those of a data set for verl."""
     if not isinstance(row, dict):
         return Entry(place, split, f"{number}_row", why=Unusable("no problem", "it is not JSON"))
-    # pandas stores whole numbers as floats if their column has a gap.
+    # pandas stores integers as floats if their column has a gap.
     level, known = (str(row.get(key)).strip().removesuffix(".0") for key in ("level", "problem_id"))
     folder = f"level{level}" if re.fullmatch(r"[1-9]\d{0,3}", level) else split
     stem = str(row.get("name") or "").strip().removesuffix(".py")

@@ -8,11 +8,8 @@
 #include <type_traits>
 #include <utility>
 
-#if __has_include(<warpsmith_torch.h>)
-#include <warpsmith_torch.h>
-#else
-#include <ATen/core/Tensor.h>
-#include <ATen/ops/empty.h>
+#ifndef TORCH_CHECK  // The check against the real headers includes those first.
+#include "warpsmith_torch.h"
 #endif
 
 enum DLDeviceType : int32_t { kDLCPU = 1, kDLCUDA = 2 };
