@@ -31,7 +31,7 @@ struct ModelClient::Question {
   const ModelServer* server = nullptr;
   std::vector<size_t> replicas;
   bool waits_if_down = true;
-  ServerCall call;
+  ReplicaCall call;
   Duration timeout{};
   Done done;
   std::optional<Tries> tries;
@@ -120,7 +120,7 @@ ModelClient::~ModelClient() {
 }
 
 void ModelClient::Ask(uint64_t id, const ModelServer& server, std::vector<size_t> replicas,
-                      bool waits_if_down, ServerCall call, Done done) {
+                      bool waits_if_down, ReplicaCall call, Done done) {
   auto question = std::make_shared<Question>();
   question->id = id;
   question->server = &server;

@@ -31,7 +31,7 @@ struct NoModel {  // nothing will come
 };
 using ModelAnswer = std::variant<ModelReply, LostReply, NoModel>;
 
-struct ServerCall {
+struct ReplicaCall {
   const Dialect* dialect = nullptr;
   std::string body;
   int64_t max_tokens = 0;
@@ -53,7 +53,7 @@ class ModelClient {
   // order of preference. Unless `waits_if_down`, the answer is NoModel as soon as none of them
   // accepts a connection. Thread-safe, as Drop.
   void Ask(uint64_t id, const ModelServer& server, std::vector<size_t> replicas, bool waits_if_down,
-           ServerCall call, Done done);
+           ReplicaCall call, Done done);
   // Its answer is not called once this has returned, unless it is being called just now.
   void Drop(uint64_t id);
 

@@ -142,8 +142,8 @@ struct ModelSampler::Requests : std::enable_shared_from_this<Requests> {
       pending.pin = std::move(route->pin);
     }
     const Dialect* dialect = request.dialect != nullptr ? request.dialect : server.dialect;
-    ServerCall call{dialect, WriteRequest(*dialect, request.prompt), request.prompt.max_tokens,
-                    request.headers};
+    ReplicaCall call{dialect, WriteRequest(*dialect, request.prompt), request.prompt.max_tokens,
+                     request.headers};
     pending.prompt_tokens = MostTokens(call.body);
     client.Ask(request.id, server, std::move(replicas), weights == nullptr, std::move(call),
                [self = shared_from_this(), pending](ModelAnswer answer, int timeouts) {
