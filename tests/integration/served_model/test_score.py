@@ -173,7 +173,7 @@ def test_kept_replies_are_evaluated_again_and_flagged(folder):
 @pytest.mark.parametrize(
     ("words", "status", "message"),
     [
-        ([], 2, "--answers, --model or --url"),
+        ([], 2, "--answers, --model, --url or --agent"),
         (["--answers=empty"], 2, "holds no answer"),
         (["--answers=gone"], 2, "gone: cannot be read"),
         (["--answers=mine", "--level=2"], 2, "for other levels or problems"),
