@@ -1,7 +1,9 @@
 """Loads the sets of tasks on which the generator is measured."""
 
+import argparse
 import json
 import random
+import re
 import sys
 from collections.abc import Sequence
 from pathlib import Path
@@ -22,6 +24,19 @@ def evenly_spaced(items: Sequence[T], count: int | None) -> list[T]:
     if count is None or count >= len(items):
         return list(items)
     return [items[(2 * i + 1) * len(items) // (2 * count)] for i in range(count)]
+
+
+def shard(text: str) -> slice:
+    """Parses the flag --shard: I/N selects every Nth task, from the Ith on."""
+    found = re.fullmatch(r"([0-9]+)/([0-9]+)", text)
+    if not found or not 1 <= int(found[1]) <= int(found[2]):
+        raise argparse.ArgumentTypeError(f"{text} is not I/N with I between 1 and N")
+    return slice(int(found[1]) - 1, None, int(found[2]))
+
+
+def add_shard_flag(parser: argparse.ArgumentParser) -> None:
+    purpose = "take every Nth task of each set, from the Ith on"
+    parser.add_argument("--shard", type=shard, default="1/1", metavar="I/N", help=purpose)
 
 
 def run_program(workspace: Workspace, *command: Any, allowed: Sequence[int] = ()) -> str:
@@ -72,7 +87,7 @@ def synthesize(workspace: Workspace, count: int, device: str) -> list[Task]:
 def write_suite(workspace: Workspace, name: str, chosen: Sequence[Any]) -> list[str]:
     """Writes NAME.yaml with the members, and returns their ids. Problems are imported first."""
     suite = workspace.path / f"{name}.yaml"
-    if isinstance(chosen[0], Path):
+    if chosen and isinstance(chosen[0], Path):
         words = ["import", "kernelbench", *chosen, f"--out={suite}"]
         run_program(workspace, "warpsmith", *words, allowed=[BAD_INPUT])
         chosen = _tasks_in(suite) if suite.exists() else []
