@@ -7,14 +7,18 @@ no race.
 import argparse
 import json
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
 import tomllib
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from pathlib import Path
+from typing import Any
+
+import racecheck
 
 SUITES = Path(__file__).resolve().parents[2] / "suites"
 REDUNDANT = Path(__file__).with_name("redundant_barriers.toml")
@@ -44,8 +48,15 @@ def kernels() -> Iterator[Kernel]:
         yield Kernel(file, (SUITES / "operators.yaml", file.stem))
 
 
-def reported_races(options: argparse.Namespace, kernel: Kernel) -> dict[int, bool]:
-    """Returns whether a race is reported, by the line of the removed barrier. 0 is the original."""
+@dataclass(frozen=True)
+class Finding:
+    kernel: str
+    line: int  # The barrier in this line is removed. 0 stands for the original.
+    detector: bool
+    racecheck: bool | None = None  # It is None without a verdict of compute-sanitizer.
+
+
+def write_variants(kernel: Kernel, folder: Path) -> dict[int, Path]:
     source = kernel.file.read_text()
     variants = {0: source} | {
         source.count("\n", 0, found.start()) + 1: (
@@ -53,40 +64,81 @@ def reported_races(options: argparse.Namespace, kernel: Kernel) -> dict[int, boo
         )
         for found in BARRIER.finditer(source)
     }
-    with tempfile.TemporaryDirectory() as scratch:
-        files = [Path(scratch, f"{line}.cu") for line in variants]
-        for file, text in zip(files, variants.values(), strict=True):
-            file.write_text(text)
-        command = [options.warpsmith, "eval", *kernel.task, *files, "--device=host", "--json"]
-        done = subprocess.run([*command, "--depth=verify"], capture_output=True, check=False)
-    messages = [json.loads(line)["describe"] for line in done.stdout.splitlines()]
-    if len(messages) != len(variants):
-        sys.exit(f"{kernel.name} got no verdict: {done.stderr.decode()[-1000:]}")
-    return {
-        line: "shared-memory race" in text for line, text in zip(variants, messages, strict=True)
-    }
+    for line, text in variants.items():
+        (folder / f"{line}.cu").write_text(text)
+    return {line: folder / f"{line}.cu" for line in variants}
+
+
+def find_races(options: argparse.Namespace, kernel: Kernel) -> list[Finding]:
+    evaluate = [options.warpsmith, "eval", *kernel.task]
+
+    def verify(device: str, *files: Path) -> list[Any]:
+        command = [*evaluate, *files, f"--device={device}", "--depth=verify", "--json"]
+        done = subprocess.run(command, capture_output=True, check=False)
+        records = [json.loads(line) for line in done.stdout.splitlines()]
+        if len(records) != len(files):
+            sys.exit(f"{kernel.name} got no verdict: {done.stderr.decode()[-1000:]}")
+        return records
+
+    with tempfile.TemporaryDirectory(prefix=f"{kernel.file.stem}-") as scratch:
+        files, device_record = write_variants(kernel, Path(scratch)), Path(scratch, "device.json")
+        if options.racecheck:
+            device_record.write_text(json.dumps(verify(options.device, files[0])[0]))
+        return [
+            Finding(
+                kernel.name,
+                line,
+                "shared-memory race" in record["describe"],
+                racecheck.reports_race(evaluate, file, device_record, record["judged"]["task"])
+                if options.racecheck
+                else None,
+            )
+            for (line, file), record in zip(
+                files.items(), verify("host", *files.values()), strict=True
+            )
+        ]
+
+
+def compare_with_racecheck(findings: Sequence[Finding], report: Path) -> bool:
+    """Prints the differences, and returns whether there is none."""
+    report.write_text(json.dumps([asdict(one) for one in findings], indent=1) + "\n")
+    different = [one for one in findings if one.detector != one.racecheck]
+    for one in different:
+        print(f"{one.kernel}:{one.line}: detector {one.detector}, racecheck {one.racecheck}")
+    print(f"Racecheck agrees on {len(findings) - len(different)} of {len(findings)} sources.")
+    return not different
 
 
 def run(options: argparse.Namespace) -> int:
-    chosen = [kernel for kernel in kernels() if BARRIER.search(kernel.file.read_text())]
+    if options.racecheck and not shutil.which(racecheck.PROGRAM):
+        sys.exit(f"--racecheck needs {racecheck.PROGRAM}, from CUDA's toolkit, on the PATH")
+    chosen = [
+        kernel
+        for kernel in kernels()
+        if options.only in kernel.name and BARRIER.search(kernel.file.read_text())
+    ]
+    if not chosen:
+        sys.exit(f"no kernel with a barrier has {options.only} in its path")
     with ThreadPoolExecutor(max(options.jobs, 1)) as pool:
-        results = list(pool.map(lambda kernel: reported_races(options, kernel), chosen))
+        results = pool.map(lambda kernel: find_races(options, kernel), chosen)
+        findings = [finding for own in results for finding in own]
     redundant = tomllib.loads(REDUNDANT.read_text())
     false_alarms = found = missed = without_race = 0
-    for kernel, reported in zip(chosen, results, strict=True):
-        if reported.pop(0):
-            false_alarms += 1
-            print(f"{kernel.name}: the original is reported")
-        for line, is_reported in reported.items():
-            if is_reported:
-                found += 1
-            elif f"{kernel.name}:{line}" in redundant:
-                without_race += 1
-            else:
-                missed += 1
-                print(f"{kernel.name}:{line}: the mutant is not reported")
+    for one in findings:
+        if one.line == 0:
+            false_alarms += one.detector
+            if one.detector:
+                print(f"{one.kernel}: the original is reported")
+        elif one.detector:
+            found += 1
+        elif f"{one.kernel}:{one.line}" in redundant:
+            without_race += 1
+        else:
+            missed += 1
+            print(f"{one.kernel}:{one.line}: the mutant is not reported")
     print(
         f"The detector reports {false_alarms} of {len(chosen)} original kernels, and {found} of "
         f"{found + missed} mutants with a race. Another {without_race} mutants have none."
     )
-    return 0 if false_alarms == 0 and found >= LEAST_SHARE * (found + missed) else 1
+    agrees = not options.racecheck or compare_with_racecheck(findings, options.racecheck)
+    return 0 if agrees and false_alarms == 0 and found >= LEAST_SHARE * (found + missed) else 1
