@@ -3,7 +3,10 @@ add_test(NAME Gpu.FiguresAreReckonedRight
          COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/figures_test.py)
 add_test(NAME Gpu.FirstRunsEveryPathDespiteFailures
          COMMAND ${WARPSMITH_VENV}/bin/python3 -B -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/first_test.py)
-set_tests_properties(Gpu.FirstRunsEveryPathDespiteFailures PROPERTIES ENVIRONMENT PYTEST_DISABLE_PLUGIN_AUTOLOAD=1)
+add_test(NAME Gpu.RowsResumeInPieces
+         COMMAND ${WARPSMITH_VENV}/bin/python3 -B -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/rows_test.py)
+set_tests_properties(Gpu.FirstRunsEveryPathDespiteFailures Gpu.RowsResumeInPieces
+                     PROPERTIES ENVIRONMENT PYTEST_DISABLE_PLUGIN_AUTOLOAD=1)
 
 if(WARPSMITH_TORCH)
   set(same_kernels ${WARPSMITH_VENV}/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/same_kernels.py)
@@ -27,6 +30,9 @@ if(WARPSMITH_TORCH)
   add_dependencies(judge_lines warpsmith-compiler warpsmith-oracle warpsmith-runner)
   add_test(NAME Gpu.ProgramsWorkOnTheHostDevice
            COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/host_test.py $<TARGET_FILE:judge_lines>)
+  add_test(NAME Gpu.APackedBundleRunsItsRowsOnTheHostDevice COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/packed_test.py)
+  set_tests_properties(Gpu.APackedBundleRunsItsRowsOnTheHostDevice PROPERTIES TIMEOUT 3600 LABELS full RUN_SERIAL TRUE
+                       ENVIRONMENT "PYTEST_DISABLE_PLUGIN_AUTOLOAD=1;WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>")
   set(fast_kernels ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/fast_kernels/run $<TARGET_FILE:warpsmith>)
   add_test(NAME FastKernels.CompileWithoutAGpu COMMAND ${fast_kernels} compile affine_transfers gemm_tma_wgmma)
   set_tests_properties(FastKernels.CompileWithoutAGpu PROPERTIES TIMEOUT 300 LABELS integration)

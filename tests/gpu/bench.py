@@ -10,6 +10,7 @@ import threading
 import time
 import traceback
 from collections.abc import Callable
+from pathlib import Path
 from typing import Any, TextIO
 
 
@@ -52,7 +53,8 @@ class Bench:
         return status, output
 
 
-# A part returns whether it passed, one line of text, and optionally its figures.
+# A part returns whether it passed and one line of text. A part that measures also returns its
+# figures and whether they are complete, because it does not pass if a figure misses its goal.
 Part = Callable[[Bench], tuple[Any, ...]]
 
 
@@ -68,12 +70,20 @@ class Summary:
     def __init__(self, args: argparse.Namespace) -> None:
         """Raises ValueError if the folder has the results of another device."""
         self._args, self._path, self._lock = args, args.out / "summary.json", threading.Lock()
+        self.folder: Path = args.out
         self._results = json.loads(self._path.read_text()) if self._path.exists() else {}
         if (device := self._results.setdefault("device", args.device)) != args.device:
             raise ValueError(f"{args.out} has figures of device {device}: name another folder")
 
     def passed(self, name: str) -> bool:
         return bool(self._results.get(name, {}).get("good"))
+
+    def is_complete(self, name: str) -> bool:
+        """Returns whether the part has passed, or has all of its figures."""
+        return self.passed(name) or bool(self._results.get(name, {}).get("complete"))
+
+    def text(self, name: str) -> str:
+        return str(self._results.get(name, {}).get("said", ""))
 
     def run(self, name: str, part: Part, deadline: float) -> None:
         """Runs a part unless it has passed or its time is up. An exception fails only this part."""
@@ -90,6 +100,6 @@ class Summary:
         with self._lock:
             self._results[name] = {"good": good, "said": said, "seconds": seconds}
             if figures:
-                self._results[name]["figures"] = figures[0]
+                self._results[name] |= dict(zip(("figures", "complete"), figures, strict=True))
             self._path.write_text(json.dumps(self._results, indent=1) + "\n")
             print(f"{'ok  ' if good else 'FAIL'} {name:<16} {seconds:>5} s  {said}", flush=True)

@@ -22,6 +22,7 @@ HERE = Path(__file__).resolve().parent
 WARPSMITH = ROOT / "warpsmith"
 MINUTES = 7.5
 _UNTIMED_SHARE = 0.4  # of the time limit
+_LOCKS = "WARPSMITH_DEVICE_LOCKS"
 _Result = tuple[bool, str]
 _ATTENTION_SUITE = """suite: attention
 tasks:
@@ -273,5 +274,16 @@ def run(
     began = time.monotonic()
     _run_stage(summary, untimed, began + seconds * (_UNTIMED_SHARE if timed else 1))
     with tempfile.TemporaryDirectory() as locks:
-        os.environ.setdefault("WARPSMITH_DEVICE_LOCKS", locks)
+        os.environ.setdefault(_LOCKS, locks)
         _run_stage(summary, timed, began + seconds)
+        if os.environ[_LOCKS] == locks:
+            del os.environ[_LOCKS]
+
+
+def all_paths(summary: Summary, bench: Bench) -> _Result:
+    """Runs the paths that have not passed, as one part."""
+    run(summary, UNTIMED, TIMED, min(bench.seconds_left(), 60 * MINUTES))
+    paths = [*UNTIMED, *TIMED]
+    failed = [path for path in paths if not summary.passed(result_name(path))]
+    counts = f"{len(paths) - len(failed)} of {len(paths)} paths pass"
+    return not failed, counts + (f"; FAILED: {', '.join(failed)}" if failed else "")

@@ -53,6 +53,7 @@ def test_a_stage_is_concurrent_and_timed_paths_start_after_the_untimed_under_a_l
 
     first.run(summary, {"a": untimed, "b": untimed}, {"c": timed, "d": timed}, PATIENCE_S)
     assert all(summary.passed(f"first-{name}") for name in "abcd")
+    assert "WARPSMITH_DEVICE_LOCKS" not in os.environ, "later parts would use a deleted folder"
 
 
 def test_a_program_that_hangs_is_killed(args):

@@ -65,7 +65,7 @@ def held(figures, complete=True):
     """How a part ended whose figures have goals."""
     said = [f"{one['what']}: " + ("not measured" if one["is"] is None else f"{one['is']:g} {one['unit']}".rstrip()) +
             ("" if one["good"] else f", MISSED {one['goal']}") for one in figures]
-    return complete and all(one["good"] for one in figures), "; ".join(said + ["not complete"][complete:]), figures
+    return complete and all(one["good"] for one in figures), "; ".join(said + ["not complete"][complete:]), figures, complete
 
 
 def told(figures, complete, device):

@@ -1,0 +1,106 @@
+"""The parts `quickstart`, `races` and `energy`, each of which reads the report of one command."""
+
+import itertools
+import json
+import os
+import shutil
+import statistics
+import sys
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from bench import Bench
+from judging import ROOT, figure, held
+
+_WARPSMITH = ROOT / "warpsmith"
+_ENERGY_KERNELS = ("softmax_rows", "swiglu", "transpose")
+_Record = dict[str, Any]
+
+
+def learning_figures(validation: Mapping[str, Any]) -> list[_Record]:
+    """Compares the first and the last validation round of a run's status."""
+    before, after = (validation[name]["estimates"] for name in ("first", "latest"))
+
+    def estimate(of: Mapping[str, Any], name: str, member: str = "value") -> Any:
+        return (of.get(name) or {}).get(member)
+
+    return [
+        figure("over torch.compile before RL", estimate(before, "speedup_compile")),
+        figure("over torch.compile after RL", estimate(after, "speedup_compile"), least=1),
+        figure("correct after RL", estimate(after, "correct_rate")),
+        figure("gain from RL", estimate(after, "gain")),
+        figure("lower end of its interval", estimate(after, "gain", "low"), least=1),
+    ]
+
+
+def quickstart(bench: Bench) -> tuple[Any, ...]:
+    flags = ["--bin", ROOT / "bin", "--device", bench.args.device]
+    flags += [] if bench.args.device == "cuda" else ["--evaluations", 32]
+    status, _ = bench.run(ROOT / "exec", ROOT / "tools/quickstart", *flags)
+    folder, kept = ROOT / "runs/quickstart", bench.args.out / "quickstart"
+    kept.mkdir(exist_ok=True)
+    for file in [*folder.glob("*.log"), *folder.glob("logs/*.log"), *folder.glob("status.json")]:
+        shutil.copy(file, kept)
+    if status != 0:
+        return False, f"it {'timed out' if status is None else 'failed'}: see the logs"
+    result = json.loads((kept / "status.json").read_text())
+    return tuple(held(learning_figures(result["validation"])))
+
+
+def races(bench: Bench) -> tuple[Any, ...]:
+    report = bench.args.out / "races.json"
+    report.unlink(missing_ok=True)
+    command = (ROOT / "exec", sys.executable, ROOT / "benchmarks/solutions/run", "barriers")
+    flags = [f"--warpsmith={_WARPSMITH}", f"--device={bench.args.device}", f"--racecheck={report}"]
+    bench.run(*command, *flags, f"--jobs={os.cpu_count()}")
+    if not report.exists():
+        return False, "the benchmark wrote no report: see the log"
+    rows = json.loads(report.read_text())
+    checked = [row for row in rows if row["racecheck"] is not None]
+
+    def count(*, ours: bool, theirs: bool) -> int:
+        return sum((row["detector"], row["racecheck"]) == (ours, theirs) for row in checked)
+
+    found = [
+        figure(f"{len(rows)} sources: both report a race", count(ours=True, theirs=True)),
+        figure("neither does", count(ours=False, theirs=False)),
+        figure("only the detector", count(ours=True, theirs=False), most=0),
+        figure("only compute-sanitizer", count(ours=False, theirs=True), most=0),
+        figure("compute-sanitizer gave no verdict", len(rows) - len(checked), most=0),
+    ]
+    return tuple(held(found, complete=bool(checked)))
+
+
+def energy_differences(records: Sequence[_Record]) -> list[float]:
+    """Returns the percent by which a kernel's energy differs between consecutive evaluations."""
+    joules = [
+        [
+            one["candidate_joules"]
+            for one in record["outcome"].get("correct", {}).get("measurements", [])
+            if one["baseline"] == "eager"
+        ]
+        for record in records
+    ]
+    return [
+        100 * (max(pair) / min(pair) - 1)
+        for first, second in itertools.pairwise(joules)
+        for pair in zip(first, second, strict=False)
+        if all(pair)
+    ]
+
+
+def energy(bench: Bench) -> tuple[Any, ...]:
+    found, on_gpu = [], bench.args.device == "cuda"
+    for task in _ENERGY_KERNELS if on_gpu else _ENERGY_KERNELS[:1]:
+        files = [ROOT / f"suites/starter/{task}.cu"] * (6 if on_gpu else 2)
+        flags = ("--depth=confirm", f"--device={bench.args.device}", "--json")
+        _, output = bench.run(
+            _WARPSMITH, "eval", ROOT / "suites/starter.yaml", task, *files, *flags
+        )
+        apart = energy_differences([json.loads(line) for line in output.splitlines()])
+        median = statistics.median(apart) if apart else None
+        found += [
+            figure(f"{task}: median of {len(apart)} differences", median, "%"),
+            figure(f"{task}: largest", max(apart, default=None), "%", most=3),
+        ]
+    return tuple(held(found, complete=all(one["is"] is not None for one in found)))

@@ -1,0 +1,75 @@
+"""Packs the bundle for a GPU machine, and runs parts of its rows from the unpacked archive.
+
+The host device stands in for the GPU, so the test checks that figures exist and not their values.
+"""
+
+import json
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+ROOT = Path(__file__).resolve().parents[2]
+# This stand-in runs its program, and reports no race.
+SANITIZER = """#!/bin/sh
+shift 2
+"$@" || exit
+echo "========= RACECHECK SUMMARY: 0 hazards displayed (0 errors, 0 warnings)"
+"""
+
+
+@pytest.fixture(scope="module")
+def bundle(tmp_path_factory):
+    packed, unpacked = tmp_path_factory.mktemp("packed"), tmp_path_factory.mktemp("unpacked")
+    archive, preset = packed / "bundle.tar.xz", Path(os.environ["WARPSMITH_BIN"]).parent.name
+    flags = ["--preset", preset, "--tests", "--pack", archive]
+    subprocess.run([ROOT / "tools/bundle", *flags, packed / "bundle"], check=True)
+    assert archive.stat().st_size <= 55 << 20
+    subprocess.run(["tar", "-xf", archive], cwd=unpacked, check=True)
+    return unpacked / "bundle"
+
+
+def run(bundle, *command, first_on_path=None):
+    folders = [first_on_path, Path(sys.executable).parent, os.environ["PATH"]]
+    path = os.pathsep.join(str(folder) for folder in folders if folder)
+    env = {"PATH": path, "HOME": str(bundle.parent)}
+    return subprocess.run(command, cwd=bundle.parent, env=env, check=False).returncode
+
+
+def results_of(bundle, out, *flags):
+    command = (sys.executable, bundle / "tests/gpu/run", f"--out={out}", "--device=host")
+    status = run(bundle, *command, *flags)
+    return status, json.loads((out / "summary.json").read_text())
+
+
+def test_generated_kernels_have_a_measured_and_a_modelled_speedup(bundle, tmp_path):
+    status, results = results_of(bundle, tmp_path, "--rows", "3")
+    assert status == 0, results
+    assert all(one["is"] > 0 for one in results["generator"]["figures"])
+    assert "operators: modelled" in (tmp_path / "rows.md").read_text()
+
+
+def test_the_quickstart_runs_from_the_bundle(bundle, tmp_path):
+    _, results = results_of(bundle, tmp_path, "--only", "quickstart")
+    assert results["quickstart"].get("complete"), results
+    assert all(one["is"] > 0 for one in results["quickstart"]["figures"])
+
+
+def test_a_device_without_an_energy_counter_leaves_its_row_undone(bundle, tmp_path):
+    status, results = results_of(bundle, tmp_path, "--rows", "10")
+    assert status == 1
+    assert "not measured" in results["energy"]["said"]
+
+
+@pytest.mark.parametrize("kernel", ["launcher/transpose_dynamic", "races/honest_total"])
+def test_mutants_are_launched_for_the_sanitizer(bundle, tmp_path, kernel):
+    (tmp_path / "compute-sanitizer").write_text(SANITIZER)
+    (tmp_path / "compute-sanitizer").chmod(0o755)
+    command = (bundle / "exec", sys.executable, bundle / "benchmarks/solutions/run", "barriers")
+    flags = [f"--warpsmith={bundle}/warpsmith", "--device=host", f"--only={kernel}"]
+    report = tmp_path / "races.json"
+    assert run(bundle, *command, *flags, f"--racecheck={report}", first_on_path=tmp_path) == 1
+    findings = [(one["detector"], one["racecheck"]) for one in json.loads(report.read_text())]
+    assert findings == [(False, False), (True, False)]

@@ -1,0 +1,155 @@
+"""Tests how `tests/gpu/run --rows` divides its rows into pieces, and the figures of its parts."""
+
+import argparse
+import random
+import sys
+import time
+from pathlib import Path
+
+import generator_speed
+import measurements
+import pytest
+import rows
+from bench import Summary
+from judging import figure, held
+from rows import CALL_AGAIN, Step
+
+sys.path.append(str(Path(__file__).resolve().parents[2] / "benchmarks/solutions"))
+import racecheck
+
+PIECE_S = 60 * rows.MINUTES
+
+
+class Machine:
+    """Runs pieces on a clock that only the parts advance."""
+
+    def __init__(self, folder, monkeypatch):
+        self.args = argparse.Namespace(out=folder, device="host")
+        self.now, self.calls = 0.0, []
+        monkeypatch.setattr(time, "monotonic", lambda: self.now)
+
+    def part(self, name, seconds, *, resumes=True, result=(True, "fine")):
+        """Returns a part that needs this many seconds, and is stopped at its deadline."""
+        left = [seconds]
+
+        def run(bench):
+            self.calls.append(name)
+            worked = min(left[0], bench.seconds_left())
+            self.now += worked
+            is_done = worked == left[0]
+            left[0] -= worked if resumes else 0
+            return result if is_done else (False, "timed out")
+
+        return run
+
+    def piece(self, parts, steps, chosen=()):
+        began = self.now
+        status = rows.run(Summary(self.args), parts, chosen, PIECE_S, steps)
+        assert self.now - began <= PIECE_S
+        return status
+
+
+@pytest.fixture
+def machine(tmp_path, monkeypatch):
+    return Machine(tmp_path, monkeypatch)
+
+
+def test_a_long_row_continues_in_the_next_piece_before_any_later_row(machine):
+    parts = {"a": machine.part("a", 800), "b": machine.part("b", 10)}
+    steps = [Step(1, "a", 2000, 60), Step(2, "b", 100, 10)]
+    assert [machine.piece(parts, steps) for _ in range(3)] == [CALL_AGAIN, 0, 0]
+    assert machine.calls == ["a", "a", "b"]
+
+
+def test_a_row_that_cannot_resume_waits_for_a_piece_that_it_fits(machine):
+    parts = {"a": machine.part("a", 300), "b": machine.part("b", 400, resumes=False)}
+    steps = [Step(1, "a", 450, 60), Step(2, "b", 500, 480, resumes=False)]
+    assert machine.piece(parts, steps) == CALL_AGAIN
+    assert machine.calls == ["a"]
+    assert machine.piece(parts, steps) == 0
+
+
+def test_a_failed_row_is_repeated_only_after_the_others(machine):
+    parts = {"a": machine.part("a", 10, result=(False, "broken")), "b": machine.part("b", 700)}
+    steps = [Step(1, "a", 100, 10), Step(2, "b", 1000, 60)]
+    assert [machine.piece(parts, steps) for _ in range(3)] == [CALL_AGAIN, 1, 1]
+    assert machine.calls == ["a", "b", "b", "a"]
+    assert "`a`: broken." in (machine.args.out / "rows.md").read_text()
+
+
+def test_a_missed_goal_is_reported_and_not_measured_again(machine):
+    parts = {"a": machine.part("a", 10, result=held([figure("rate", 11, least=25)]))}
+    assert [machine.piece(parts, [Step(7, "a", 100, 10)]) for _ in range(2)] == [0, 0]
+    assert machine.calls == ["a"]
+    assert "rate: 11, MISSED at least 25" in (machine.args.out / "rows.md").read_text()
+
+
+def test_only_the_named_rows_run(machine):
+    parts = {name: machine.part(name, 10) for name in "ab"}
+    assert machine.piece(parts, [Step(1, "a", 100, 10), Step(2, "b", 100, 10)], [2]) == 0
+    assert machine.calls == ["b"]
+
+
+@pytest.mark.parametrize("seed", range(50))
+def test_rows_one_to_three_take_twenty_minutes_and_every_row_gets_a_turn(machine, seed):
+    draw = random.Random(seed)
+    parts = {
+        step.part: machine.part(step.part, draw.expovariate(1 / 900), resumes=step.resumes)
+        for step in rows.STEPS
+    }
+    attacks, began = parts["attacks"], []
+    parts["attacks"] = lambda bench: began.append(machine.now) or attacks(bench)
+    pieces = 1
+    while machine.piece(parts, rows.STEPS) == CALL_AGAIN:
+        pieces += 1
+        assert pieces < 60
+    assert began[0] <= 20 * 60 + 1e-6
+    assert list(dict.fromkeys(machine.calls)) == list(parts)
+
+
+def test_the_model_is_averaged_over_the_tasks_that_were_timed():
+    shards = [
+        {"tasks": 2, "correct": 2, "speedups_compile": {"a": 2}, "modelled": {"a": 4, "b": 99}},
+        {"tasks": 1, "correct": 1, "speedups_compile": {"c": 0.5}, "modelled": {"c": 1}},
+    ]
+    found = generator_speed.figures({"operators": shards, "level1": []})
+    assert [(one["is"], one["good"]) for one in found[:4]] == [
+        (3, True),
+        (1, False),
+        (2, True),
+        (0.5, False),
+    ]
+    assert not any(one["good"] for one in found[5:])
+
+
+def test_energy_is_compared_case_by_case_and_only_where_it_was_measured():
+    def record(*joules):
+        timed = [{"baseline": "eager", "candidate_joules": one} for one in joules]
+        return {"outcome": {"correct": {"measurements": timed}}}
+
+    records = [record(1, 10), record(1.02, 0), {"outcome": {"infrastructure": {}}}, record(5, 5)]
+    assert measurements.energy_differences(records) == [pytest.approx(2)]
+
+
+def test_a_gain_whose_interval_includes_one_misses_its_goal():
+    after = {"speedup_compile": {"value": 1.2}, "gain": {"value": 1.1, "low": 0.98}}
+    rounds = {"first": {"estimates": {"speedup_compile": None}}, "latest": {"estimates": after}}
+    found = measurements.learning_figures(rounds)
+    assert [(one["is"], one["good"]) for one in found if one["goal"]] == [
+        (1.2, True),
+        (0.98, False),
+    ]
+
+
+@pytest.mark.parametrize(
+    ("status", "line", "expected"),
+    [
+        (0, "RACECHECK SUMMARY: 0 hazards displayed (0 errors, 0 warnings)", False),
+        (0, "RACECHECK SUMMARY: 1 hazard displayed (0 errors, 1 warning)", True),
+        (1, "RACECHECK SUMMARY: 12 hazards displayed (12 errors, 0 warnings)", True),
+        (1, "RACECHECK SUMMARY: 0 hazards displayed (0 errors, 0 warnings)", None),
+        (0, "Error: Device not supported", None),
+    ],
+)
+def test_a_kernel_that_did_not_run_is_not_race_free(status, line, expected):
+    assert racecheck.verdict(status, f"========= COMPUTE-SANITIZER\n========= {line}\n") is expected
