@@ -19,7 +19,7 @@ from torch import nn
 from torch.testing import assert_close
 
 from warpsmith import dropin
-from warpsmith.backend import internals, kernel_calls
+from warpsmith.backend import internals, kernel_calls, modules
 from warpsmith.backend.capture import call_with, capture
 from warpsmith.backend.store import Entry, Store
 from warpsmith.execution.plan import float32_precision
@@ -206,6 +206,24 @@ def test_the_first_call_without_a_kernel_names_its_cause(
     # Other code may warn during the call too.
     assert [one.filename for one in caught if "Warpsmith" in str(one.message)] == [__file__]
     assert kernels_run(fast, module, x, **arguments) == 0
+
+
+@pytest.mark.parametrize("kind", ["module", "function"])
+def test_different_optimized_targets_share_no_recompilation_limit(kind):
+    def target(factor):
+        if kind == "module":
+            return type("Scale", (nn.Module,), {"forward": lambda _, x: x * factor})()
+
+        def scale(x):
+            return x * factor
+
+        scale.__name__ = f"scale_{factor}"
+        return scale
+
+    with torch._dynamo.config.patch(recompile_limit=2):
+        for rank in range(1, 5):
+            routed, x = modules.routed_copy(target(rank), None), torch.ones([2] * rank)
+            assert_close(torch.compile(routed, backend="eager", fullgraph=True)(x), x * rank)
 
 
 def test_transforms_run_the_original(description):

@@ -127,13 +127,21 @@ def copy_of_graph(module: Any) -> Any:
     return torch.fx.GraphModule(module, copy.deepcopy(module.graph))
 
 
-def new_instance(base: type) -> Any:
-    return object.__new__(routed_class(base))
+def _new_code(function: Callable[..., Any]) -> types.CodeType:
+    """Dynamo counts recompilations and remembers sizes per code object and its name."""
+    return function.__code__.replace(co_name=f"forward_{next(_numbers)}")
+
+
+def new_instance(base: type, *function_name: str) -> Any:
+    return object.__new__(routed_class(base, *function_name))
 
 
 @functools.cache
-def routed_class(base: Any) -> Any:
-    """Returns a subclass with the same name, whose `forward` calls the instance's runner."""
+def routed_class(base: Any, *function_name: str) -> Any:
+    """Returns a subclass with the same name, whose `forward` calls the instance's runner.
+
+    Each subclass has its own code. A FunctionModule gets one subclass per name of a function.
+    """
 
     def forward(self: Any, /, *args: Any, **kwargs: Any) -> Any:
         runner = self._warpsmith_replacement
@@ -145,8 +153,9 @@ def routed_class(base: Any) -> Any:
         return base.forward(self, *args, **kwargs)
 
     def reduce(self: Any, protocol: int) -> Any:
-        return new_instance, (base,), self.__getstate__()
+        return new_instance, (base, *function_name), self.__getstate__()
 
+    forward.__code__ = _new_code(forward)
     forward.__doc__ = base.forward.__doc__
     vars(forward)["__signature__"] = inspect.signature(base.forward)
     members = {
@@ -165,7 +174,8 @@ def routed_class(base: Any) -> Any:
 def routed_copy(target: Any, runner: Runner | None) -> Any:
     """Returns a copy of a module or function that shares its tensors and calls `runner`."""
     module = plain_copy(target)
-    module.__class__ = routed_class(module.__class__)
+    function_name = [name_of(module)] if isinstance(module, FunctionModule) else []
+    module.__class__ = routed_class(module.__class__, *function_name)
     module._warpsmith_replacement = runner
     return module
 
@@ -176,6 +186,4 @@ def original_forward(self: Any, /, *args: Any, **kwargs: Any) -> Any:
 
 
 def new_original_forward() -> Callable[..., Any]:
-    """Returns `original_forward` with new code, because Dynamo keeps its state per code object."""
-    code = original_forward.__code__.replace(co_name=f"forward_{next(_numbers)}")
-    return types.FunctionType(code, globals())
+    return types.FunctionType(_new_code(original_forward), globals())
