@@ -62,6 +62,7 @@ constexpr std::array kCompilerFlags = {"-std=c++20",
                                        "-finline-limit=1000",  // A call keeps its loop scalar.
                                        "-pipe",
                                        "-fno-pie",
+                                       "-ftls-model=local-exec",  // as in runtime/CMakeLists.txt
                                        "-fno-strict-aliasing",
                                        "-fwrapv",
                                        "-fno-exceptions",

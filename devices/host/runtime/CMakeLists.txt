@@ -11,12 +11,14 @@ set(work ${CMAKE_CURRENT_BINARY_DIR})
 # As a plain static executable needs it, whatever the build around it does.
 set(flags -std=c++20 -O2 -g0 -fno-pie -fno-exceptions -fno-rtti -fno-stack-protector -fcf-protection=none -Wall
           -Wextra -Werror -I${PROJECT_SOURCE_DIR})
+# In the model initial-exec, g++ may subtract a thread-local offset with an instruction that GNU ld cannot relocate.
+set(static_flags ${flags} -ftls-model=local-exec)
 file(GLOB headers CONFIGURE_DEPENDS ${source}/*.h)
 set(objects)
 foreach(unit main.cc fault.cc fibers.cc preemption.cc racecheck.cc point.S)
   add_custom_command(
     OUTPUT ${work}/${unit}.o
-    COMMAND ${CMAKE_CXX_COMPILER} ${flags} -c ${source}/${unit} -o ${work}/${unit}.o
+    COMMAND ${CMAKE_CXX_COMPILER} ${static_flags} -c ${source}/${unit} -o ${work}/${unit}.o
     DEPENDS ${source}/${unit} ${headers}
     VERBATIM)
   list(APPEND objects ${work}/${unit}.o)

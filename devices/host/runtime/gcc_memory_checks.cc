@@ -105,7 +105,7 @@ tree DynamicSharedStart() {
         DeclareVariable("warpsmith_dynamic_shared", build_array_type(char_type_node, NULL_TREE));
     // A shared library (in_process.cc) is too large for the loader's static thread-local storage.
     set_decl_tls_model(symbols[kSharedStart],
-                       flag_pic ? TLS_MODEL_GLOBAL_DYNAMIC : TLS_MODEL_INITIAL_EXEC);
+                       flag_pic ? TLS_MODEL_GLOBAL_DYNAMIC : TLS_MODEL_LOCAL_EXEC);
   }
   return symbols[kSharedStart];
 }
