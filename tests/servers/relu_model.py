@@ -34,7 +34,8 @@ _CHAT_TEMPLATE = (
     "{% if tools %}<|start|>tools<|end|>{% endif %}"
     "{% for message in messages if message.role != 'system' %}"
     "<|start|>{{ message.role }}\n"
-    "{% if message.role == 'user' %}{{ message.content }}{% endif %}<|end|>"
+    "{% if message.role != 'tool' and not message.tool_calls %}{{ message.content }}{% endif %}"
+    "<|end|>"
     "{% endfor %}"
     "{% if add_generation_prompt %}<|start|>assistant\n{% endif %}"
 )
