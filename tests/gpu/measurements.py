@@ -34,16 +34,19 @@ def learning_figures(validation: Mapping[str, Any]) -> list[_Record]:
 
 
 def quickstart(bench: Bench) -> tuple[Any, ...]:
-    flags = ["--bin", ROOT / "bin", "--device", bench.args.device]
+    """A later call continues a quickstart that timed out, and starts anew after one that failed."""
+    folder, failed = bench.args.out / "quickstart", bench.args.out / "quickstart-failed"
+    flags = ["--bin", ROOT / "bin", "--device", bench.args.device, "--resume", folder]
     flags += [] if bench.args.device == "cuda" else ["--evaluations", 32]
-    status, _ = bench.run(ROOT / "exec", ROOT / "tools/quickstart", *flags)
-    folder, kept = ROOT / "runs/quickstart", bench.args.out / "quickstart"
-    kept.mkdir(exist_ok=True)
-    for file in [*folder.glob("*.log"), *folder.glob("logs/*.log"), *folder.glob("status.json")]:
-        shutil.copy(file, kept)
+    command = (ROOT / "exec", ROOT / "tools/quickstart", *flags)
+    status, _ = bench.run(*command, at_most=bench.seconds_left())
+    if status is None:
+        return False, "it timed out, and another call continues it"
     if status != 0:
-        return False, f"it {'timed out' if status is None else 'failed'}: see the logs"
-    result = json.loads((kept / "status.json").read_text())
+        shutil.rmtree(failed, ignore_errors=True)
+        folder.rename(failed)
+        return False, f"it failed: see the log and {failed.name}"
+    result = json.loads((folder / "status.json").read_text())
     return tuple(held(learning_figures(result["validation"])))
 
 

@@ -51,9 +51,13 @@ def test_generated_kernels_have_a_measured_and_a_modelled_speedup(bundle, tmp_pa
     assert "operators: modelled" in (tmp_path / "rows.md").read_text()
 
 
-def test_the_quickstart_runs_from_the_bundle(bundle, tmp_path):
-    _, results = results_of(bundle, tmp_path, "--only", "quickstart")
+def test_the_quickstart_continues_after_each_time_limit(bundle, tmp_path):
+    for _ in range(20):
+        _, results = results_of(bundle, tmp_path, "--only", "quickstart", "--minutes=2.5")
+        if "timed out" not in results["quickstart"]["said"]:
+            break
     assert results["quickstart"].get("complete"), results
+    assert "killed at its time limit" in (tmp_path / "quickstart.log").read_text()
     assert all(one["is"] > 0 for one in results["quickstart"]["figures"])
 
 

@@ -39,12 +39,12 @@ TITLES = {
     9: "A LoRA step beside the plain loop",
     10: "The energy of a kernel against itself",
 }
-# The shares of rows 1 to 3 add up to 20 minutes. Row 3 measures a sample in its share, and its
-# other tasks come last.
+# The shares of rows 1 to 3 add up to 20 minutes. Row 3 measures a sample in what rows 1 and 2
+# leave, and its other tasks come last.
 STEPS = (
     Step(1, "first", 450, 450, resumes=False),
-    Step(2, "quickstart", 510, 480, resumes=False),
-    Step(3, "generator", 240, 120),
+    Step(2, "quickstart", 600, 120),
+    Step(3, "generator", 150, 120),
     Step(4, "attacks", 1200, 60),
     Step(4, "launchers", 1500, 60),
     Step(5, "races", 500, 300, resumes=False),
