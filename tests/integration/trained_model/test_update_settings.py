@@ -9,7 +9,8 @@ import warpsmith
 from processes import await_
 
 # The engine's Python imports this as `sitecustomize`. Memory runs out in every pass with a sequence
-# that is longer than the number in the file `limit`.
+# that is longer than the number in the file `limit`. The factor separates the engine's
+# probabilities from the server's, whose rounding errors may otherwise cancel within an episode.
 _MEMORY_LIMIT = """
 import sys
 
@@ -23,7 +24,8 @@ if "warpsmith_engine.train" in sys.orig_argv:
     def limited(self, role, micro_batch):
         if max(micro_batch.lengths, default=0) > int(limit.read_text()):
             raise MemoryError
-        return hidden_states(self, role, micro_batch)
+        states, indexes = hidden_states(self, role, micro_batch)
+        return states * 1.0001, indexes
 
     Network.hidden_states = limited
 """
@@ -35,7 +37,8 @@ def limited(tmp_path_factory):
     (folder / "sitecustomize.py").write_text(_MEMORY_LIMIT)
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("PYTHONPATH", str(folder), prepend=os.pathsep)
-        with local_cluster(folder, {"tiny": MODELS["tiny"]}, steps=300) as running:
+        with local_cluster(folder, {"tiny": MODELS["tiny"]}) as running:
+            running.call("tiny-model", "two.yaml", "tiny", "--steps", 300)
             yield running
 
 
@@ -47,7 +50,7 @@ def test_full_schedule_and_rejection_show_in_the_steps(limited):
     run = limited.submit(16, objective="ppo", turns=1, learning_rate=1e-4, **schedule, **bounds)
     steps = limited.finish(run)["steps"]
     assert [step["learning_rate"] for step in steps] == pytest.approx([5e-5, 1e-4, 1e-4, 5e-5])
-    assert all(step["rejected_samples"] == 4 and step["tokens"] == 0 for step in steps)
+    assert all(step["rejected_samples"] == 4 and step["tokens"] == 0 for step in steps), steps
     assert all(step["value_loss"] > 0 == step["skipped_samples"] for step in steps)
 
 
