@@ -2,19 +2,19 @@
 
 import argparse
 import random
+import subprocess
 import sys
 import time
-from pathlib import Path
 
 import generator_speed
 import measurements
 import pytest
 import rows
 from bench import Summary
-from judging import figure, held
+from judging import ROOT, figure, held
 from rows import CALL_AGAIN, Step
 
-sys.path.append(str(Path(__file__).resolve().parents[2] / "benchmarks/solutions"))
+sys.path.append(str(ROOT / "benchmarks/solutions"))
 import racecheck
 
 PIECE_S = 60 * rows.MINUTES
@@ -105,6 +105,15 @@ def test_rows_one_to_three_take_twenty_minutes_and_every_row_gets_a_turn(machine
         assert pieces < 60
     assert began[0] <= 20 * 60 + 1e-6
     assert list(dict.fromkeys(machine.calls)) == list(parts)
+
+
+def test_the_quickstart_does_not_resume_in_a_foreign_folder(tmp_path):
+    (tmp_path / "tasks").mkdir()
+    command = [ROOT / "tools/quickstart", "--bin", tmp_path, "--resume", tmp_path]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert done.returncode == 2
+    assert "is not a folder of an earlier call" in done.stderr
+    assert [path.name for path in tmp_path.iterdir()] == ["tasks"]
 
 
 def test_the_model_is_averaged_over_the_tasks_that_were_timed():
