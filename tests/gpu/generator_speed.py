@@ -66,12 +66,14 @@ def figures(reports: Mapping[str, Sequence[_Record]]) -> list[_Record]:
         tasks, correct = (sum(report[key] for report in own) for key in ("tasks", "correct"))
         speedup = _geometric_mean(list(measured.values()))
         predicted = _geometric_mean([modelled[task] for task in measured if task in modelled])
+        eager = [report["speedup_eager"] for report in own for _ in range(report["tasks"])]
         least = _LEAST_OPERATOR_SPEEDUP if name == "operators" else None
         found += [
             figure(f"{name}: correct of {tasks}", correct, least=round(0.9 * tasks)),
             figure(f"{name}: speed-up on {len(measured)} tasks", speedup, least=_GOALS[name]),
             figure(f"{name}: modelled", predicted),
             figure(f"{name}: lowest", min(measured.values(), default=None), least=least),
+            figure(f"{name}: over eager", _geometric_mean(eager)),
         ]
     return found
 

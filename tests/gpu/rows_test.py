@@ -121,6 +121,7 @@ def test_the_model_is_averaged_over_the_tasks_that_were_timed():
         {"tasks": 2, "correct": 2, "speedups_compile": {"a": 2}, "modelled": {"a": 4, "b": 99}},
         {"tasks": 1, "correct": 1, "speedups_compile": {"c": 0.5}, "modelled": {"c": 1}},
     ]
+    shards[0]["speedup_eager"], shards[1]["speedup_eager"] = 1, 8
     found = generator_speed.figures({"operators": shards, "level1": []})
     assert [(one["is"], one["good"]) for one in found[:4]] == [
         (3, True),
@@ -128,7 +129,8 @@ def test_the_model_is_averaged_over_the_tasks_that_were_timed():
         (2, True),
         (0.5, False),
     ]
-    assert not any(one["good"] for one in found[5:])
+    assert found[4]["is"] == pytest.approx(2)
+    assert not any(one["good"] for one in found[6:])
 
 
 def test_energy_is_compared_case_by_case_and_only_where_it_was_measured():
