@@ -41,13 +41,12 @@ class Cluster(Hosts):
     def install(self, binaries):
         subprocess.run([ROOT / "tools/bundle", "--preset", binaries.parent.name, self.folder / "bundle"], check=True,
                        stdout=subprocess.DEVNULL)
-        torch = next((ROOT / ".venv").resolve().glob("lib/python3*/site-packages/torch/lib"))
         for number, host in enumerate(self.names):
             # All have one network here, so that each worker needs a port of its own.
             self.run(f"""
                 echo 127.0.0.1 {" ".join(self.names)} >>/etc/hosts
                 mkdir /etc/warpsmith
-                echo WARPSMITH_TORCH_LIB={torch} | tee /etc/warpsmith/learner.env >/etc/warpsmith/worker.env
+                echo WARPSMITH_TORCH_LIB=/opt/site-packages/torch/lib | tee /etc/warpsmith/learner.env >/etc/warpsmith/worker.env
                 echo WARPSMITH_METRICS=127.0.0.1:{9470 + number} >>/etc/warpsmith/worker.env""", host)
         self.run(f"ln -s {self.folder}/bundle bundle")
         for block in commands("docs/deploy.md", "systemd", "systemd"):

@@ -4,6 +4,7 @@ import contextlib
 import os
 import pathlib
 import subprocess
+import sysconfig
 
 from processes import await_, die_with_parent
 
@@ -14,11 +15,16 @@ BOOT = """
 set -e
 mount --make-rprivate /
 mount -t tmpfs tmpfs "$HOUSE"
+mkdir "$HOUSE/site"
+mount --bind "$SITE" "$HOUSE/site"
 for folder in $OWN; do
   mkdir -p "$HOUSE/$folder/upper" "$HOUSE/$folder/work"
   mount -t overlay overlay -o "lowerdir=/$folder,upperdir=$HOUSE/$folder/upper,workdir=$HOUSE/$folder/work" "/$folder"
 done
 rm -rf /etc/systemd/system/* /etc/warpsmith /opt/warpsmith* /usr/local/bin/warpsmith /var/lib/warpsmith
+# The units hide /home, /root, /tmp and /var/tmp, where the checkout and its Python packages may be.
+mkdir -p /opt/site-packages
+mount --bind "$HOUSE/site" /opt/site-packages
 echo "$NAME" >/etc/hostname
 mount -t tmpfs tmpfs /run
 mount -t tmpfs -o mode=1777 tmpfs /var/tmp
@@ -108,7 +114,8 @@ class Hosts:
 
         started = subprocess.Popen(
             [*within, *own, *([] if within else ["--net"]), "sh", "-c", BOOT], preexec_fn=join, stderr=subprocess.DEVNULL,
-            env={"PATH": os.environ["PATH"], "NAME": name, "HOUSE": str(house), "OWN": " ".join(OWN), "UNITS": str(units)})
+            env={"PATH": os.environ["PATH"], "NAME": name, "HOUSE": str(house), "OWN": " ".join(OWN), "UNITS": str(units),
+                 "SITE": sysconfig.get_path("platlib")})
         self.pids[name] = await_(f"{name} to boot", lambda: self.first_process(started, group))
         await_(f"{name} to be up", lambda: self.run("systemctl is-system-running || true", name) == "running\n")
 
