@@ -47,6 +47,7 @@ class Cluster(Hosts):
                 echo 127.0.0.1 {" ".join(self.names)} >>/etc/hosts
                 mkdir /etc/warpsmith
                 echo WARPSMITH_TORCH_LIB=/opt/site-packages/torch/lib | tee /etc/warpsmith/learner.env >/etc/warpsmith/worker.env
+                sed 's/^/export /' /etc/warpsmith/learner.env >/etc/profile.d/torch.sh
                 echo WARPSMITH_METRICS=127.0.0.1:{9470 + number} >>/etc/warpsmith/worker.env""", host)
         self.run(f"ln -s {self.folder}/bundle bundle")
         for block in commands("docs/deploy.md", "systemd", "systemd"):
