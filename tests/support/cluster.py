@@ -16,9 +16,9 @@ class Cluster:
     folder of binaries that is named, so that releases can be mixed. As a context: nothing outlives it, and an
     error shows the logs."""
 
-    def __init__(self, house, settings):
-        """`settings`: a program's name -> the text of its configuration file."""
-        self.house, self.address = house, "tcp://127.0.0.1:*"
+    def __init__(self, house, settings, device="simulated"):
+        """`settings`: a program's name -> the text of its configuration file. The workers use `device`."""
+        self.house, self.address, self.device = house, "tcp://127.0.0.1:*", device
         self.processes = {}
         for folder in ("logs", "redis"):
             (house / folder).mkdir()
@@ -50,7 +50,7 @@ class Cluster:
             str(binaries / f"warpsmith-{program}"), "--directory", str(self.house / name),
             "--config", str(self.house / f"{program}.toml"),
             *{"coordinator": ["--listen", self.address, "--redis", self.redis_address],
-              "worker": ["--coordinator", address, "--device", "simulated"],
+              "worker": ["--coordinator", address, "--device", self.device],
               "learner": ["--coordinator", address]}[program]], environment)
         if name == "coordinator" and self.address.endswith("*"):
             file = self.house / "coordinator" / "address"

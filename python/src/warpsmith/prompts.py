@@ -12,6 +12,10 @@ from warpsmith.installation import TEXTS
 
 Message = dict[str, str]
 FORMS = ("plan", "launcher", "model_new", "triton", "triton_model_new")
+# A worker's prompts have the same limits.
+_LOG_BYTES = 4096
+_SUMMARY_BYTES = 200
+_LISTED_TURNS = 20
 
 
 class Limits(NamedTuple):
@@ -53,6 +57,21 @@ def told(evaluation: Mapping[str, Any]) -> str:
     return f"{name}: {said[0].splitlines()[0]}" if said else name
 
 
+def _truncated(text: str, limit_bytes: int) -> str:
+    encoded = text.encode(errors="replace")
+    return text if len(encoded) <= limit_bytes else encoded[:limit_bytes].decode(errors="replace") + "\n..."
+
+
+def _attempt(turn: int, candidate: str, evaluation: Mapping[str, Any], cut_off: bool = False) -> dict[str, Any]:
+    """Returns a turn as the templates read it."""
+    if error := evaluation["outcome"].get("compile_error"):
+        shortened = {**error, "log": _truncated(error["log"], _LOG_BYTES)}
+        evaluation = {**evaluation, "outcome": {"compile_error": shortened}}
+    return {"turn": turn, "candidate": candidate, "lost": "", "note": "", "cut_off": cut_off, "evaluation": evaluation,
+            "told": _truncated(evaluation.get("describe") or told(evaluation), _LOG_BYTES),
+            "advice": evaluation.get("advice", "")}
+
+
 def prompt_of(task: Mapping[str, Any], device: Mapping[str, Any],
               attempts: Sequence[tuple[str, Mapping[str, Any]]] = (), *, form: str = "plan",
               limits: Limits = Limits()) -> list[Message]:
@@ -65,14 +84,13 @@ def prompt_of(task: Mapping[str, Any], device: Mapping[str, Any],
     if form == "launcher" and "launcher_signature" not in task:
         raise ValueError("the gateway is too old to take launchers; upgrade it, or ask for a plan")
     cuda = device["kind"] == "cuda"
-    tries = [{"turn": turn, "candidate": candidate, "lost": "", "note": "", "cut_off": False,
-              "evaluation": evaluation, "told": evaluation.get("describe") or told(evaluation),
-              "advice": evaluation.get("advice", "")} for turn, (candidate, evaluation) in enumerate(attempts, 1)]
+    tries = [_attempt(turn, candidate, evaluation) for turn, (candidate, evaluation) in enumerate(attempts, 1)]
+    lines = [{**one, "told": _truncated(one["told"], _SUMMARY_BYTES)} for one in tries[-_LISTED_TURNS:]]
     right = [one for one in tries if "correct" in one["evaluation"]["outcome"]]
     data = {"task": {**task, "cases": task["cuda_cases" if cuda else "host_cases"]}, "device": device, "form": form,
             "helpers": _helpers(cuda), "turn": len(tries) + 1, "tools": limits.tool_calls,
             "turns_left": limits.turns_left, "max_tokens": limits.max_tokens, "guide": True,
-            "brief": False, "lines": tries, "last": tries[-1] if tries else None,
+            "brief": False, "lines": lines, "last": tries[-1] if tries else None,
             "best": max(right, key=lambda one: one["evaluation"]["outcome"]["correct"]["speedup"], default=None)}
     return [{"role": role, "content": _templates().get_template(f"{role}.jinja").render(data)}
             for role in ("system", "user")]
@@ -82,8 +100,7 @@ def feedback_of(evaluation: Mapping[str, Any], *, turn: int, candidate: str, cut
                 limits: Limits) -> Message:
     """Returns the end of the next turn's prompt, which continues a conversation. `evaluation` is a gateway's result.
     An empty `candidate` is not shown."""
-    last = {"turn": turn, "candidate": candidate, "lost": "", "cut_off": cut_off, "evaluation": evaluation,
-            "told": evaluation["describe"], "advice": evaluation.get("advice", "")}
+    last = _attempt(turn, candidate, evaluation, cut_off)
     data = {"feedback_only": True, "form": form, "last": last, "turns_left": limits.turns_left,
             "max_tokens": limits.max_tokens}
     return {"role": "user", "content": _templates().get_template("user.jinja").render(data)}
