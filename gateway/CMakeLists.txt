@@ -1,2 +1,3 @@
+set(WARPSMITH_COLD_CODE ON)
 add_subdirectory(core)
 add_subdirectory(shell)
