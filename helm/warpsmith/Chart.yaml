@@ -2,6 +2,6 @@ apiVersion: v2
 name: warpsmith
 description: Evaluates untrusted CUDA kernels, and trains models that write them.
 type: application
-version: 0.4.0
-appVersion: 0.4.0
+version: 0.6.0
+appVersion: 0.6.0
 kubeVersion: ">=1.27.0-0"
