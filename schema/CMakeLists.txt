@@ -1,4 +1,4 @@
-set(contracts child client clockd coordinator device http learner outcome plan recording run task trajectory worker)
+set(contracts child client clockd coordinator device http learner outcome plan recording run task trajectory transfer worker)
 set(generated ${PROJECT_BINARY_DIR}/generated/schema)
 file(MAKE_DIRECTORY ${generated})
 

@@ -6,6 +6,7 @@ using Record = import "record.capnp";
 using import "device.capnp".DeviceFacts;
 using import "device.capnp".DeviceKind;
 using import "device.capnp".GpuState;
+using import "device.capnp".MissingPart;
 using import "outcome.capnp".Depth;
 using import "outcome.capnp".Evaluation;
 using import "outcome.capnp".InfrastructureKind;
@@ -25,6 +26,8 @@ using import "run.capnp".RunState;
 using import "run.capnp".TaskPack;
 using import "learner.capnp".StepReport;
 using import "learner.capnp".SupervisedProgress;
+using import "transfer.capnp".TransferReply;
+using import "transfer.capnp".TransferRequest;
 $Cxx.namespace("warpsmith::wire");
 
 struct SubmitRun {
@@ -235,6 +238,15 @@ struct SetQuota {
   evaluations @4 :List(Int64) $Record.optional;
 }
 
+struct AskLearner {
+  # The coordinator relays the request to the learner. Answered by LearnerAnswered.
+  request @0 :TransferRequest;
+}
+
+struct LearnerAnswered {
+  reply @0 :TransferReply;
+}
+
 struct ClientRequest {
   union {
     submitRun @0 :SubmitRun;
@@ -264,6 +276,7 @@ struct ClientRequest {
     listScores @24 :ListScores;
     getRunScores @25 :GetRunScores;
     getValidationSamples @26 :GetValidationSamples;
+    askLearner @27 :AskLearner;
   }
 }
 
@@ -441,6 +454,7 @@ struct WorkerStatus {
   cordons @9 :List(CordonStatus);
   refused @10 :Int64;  # results that it sent and that cannot be, or were not its to send
   lanes @11 :List(LaneStatus);  # one for each of `devices`; none: not said
+  lacks @12 :List(MissingPart);
 }
 
 struct ListStatus {
@@ -633,5 +647,6 @@ struct ClientReply {
     scoreList @16 :ScoreList;
     scoreRow @17 :ScoreRow;
     validationSamples @18 :ValidationSamples;
+    learnerAnswered @19 :LearnerAnswered;
   }
 }

@@ -55,6 +55,13 @@ struct DeviceFacts {
   toolkit @16 :Text;
   evaluator @17 :Text;  # release and revision of the programs that judge there
   triton @18 :Text;  # This is the version of Triton at the device's worker, or empty if it has none.
+  skippedChecks @19 :List(Text);  # The device cannot run these checks, which its kind usually runs.
+}
+
+struct MissingPart {
+  # A part of the installation that a worker lacks (common/model/worker_parts.h).
+  part @0 :Text;
+  why @1 :Text;  # It names the cause and the remedy.
 }
 
 enum ClockHold {

@@ -9,6 +9,8 @@ using import "trajectory.capnp".PolicyVersion;
 using import "trajectory.capnp".StepsPage;
 using import "run.capnp".RunSpec;
 using import "run.capnp".TaskPack;
+using import "transfer.capnp".RelayedReply;
+using import "transfer.capnp".RelayedRequest;
 using import "worker.capnp".Heartbeat;
 using import "worker.capnp".HeartbeatReply;
 using import "worker.capnp".Refused;
@@ -38,6 +40,7 @@ struct RegisterLearner {
   directory @4 :Text;  # where it looked for them, for people
   fetchesTaskPacks @5 :Bool;  # It can train a run whose spec names task packs.
   validates @6 :Bool;  # It can train a run that has validation.
+  transfersFiles @7 :Bool;  # It answers a RelayedRequest.
 }
 
 enum Fate {
@@ -167,6 +170,7 @@ struct LearnerMessage {
     askTaskPacks @8 :AskTaskPacks;
     validateWeights @9 :ValidateWeights;
     trajectoriesTaken @10 :TrajectoriesTaken;
+    relayedReply @11 :RelayedReply;
   }
 }
 
@@ -215,6 +219,7 @@ struct CoordinatorToLearner {
     stepsPage @8 :StepsPage;
     taskPacksPage @9 :TaskPacksPage;
     weightsValidated @10 :WeightsValidated;
+    relayedRequest @11 :RelayedRequest;
   }
 }
 

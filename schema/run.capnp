@@ -90,6 +90,7 @@ struct DeviceFilter $Record.ordered {
   devices @3 :UInt16;  # at least so many at its worker
   lockedClocks @4 :Bool;
   triton @5 :Bool;  # The worker must have Triton.
+  parts @6 :List(Text);  # The worker must have these parts. The coordinator derives them from the work.
 }
 
 struct Claim $Record.ordered {

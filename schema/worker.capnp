@@ -5,6 +5,7 @@ using Cxx = import "/capnp/c++.capnp";
 using Record = import "record.capnp";
 using import "device.capnp".DeviceFacts;
 using import "device.capnp".GpuState;
+using import "device.capnp".MissingPart;
 using import "outcome.capnp".Evaluation;
 using import "outcome.capnp".InfrastructureKind;
 using import "trajectory.capnp".ArchivedKernel;
@@ -44,6 +45,7 @@ struct RegisterWorker {
   place @8 :Text;
   # Its host and folder, "gpu-7/worker-0": the same in each of its lives, so that a cordon holds on.
   # Empty (release 0.1): its name.
+  lacks @9 :List(MissingPart);
 }
 
 struct Heartbeat {

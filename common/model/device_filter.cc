@@ -7,6 +7,7 @@ namespace warpsmith {
 namespace {
 
 constexpr size_t kLongestName = 64;
+constexpr size_t kMaxFilterParts = 16;
 
 // " nvidia a100 sxm4 80gb "
 std::string Normalized(const std::string& name) {
@@ -52,6 +53,7 @@ std::string Describe(const DeviceFilter& filter) {
   add(filter.devices > 0, std::to_string(filter.devices) + " or more per worker");
   add(filter.locked_clocks, "locked clocks");
   add(filter.triton, "Triton");
+  for (const std::string& part : filter.parts) add(true, "part " + part);
   return text;
 }
 
@@ -60,6 +62,8 @@ Status CheckFilter(const DeviceFilter& filter) {
     return name.size() <= kLongestName &&
            std::ranges::all_of(name, [](char c) { return c >= ' ' && c <= '~'; });
   };
+  if (filter.parts.size() > kMaxFilterParts || !std::ranges::all_of(filter.parts, plain))
+    return Fail(ErrorCode::kInvalidInput, "needs: leave out `parts`; the coordinator derives them");
   if (plain(filter.model) && plain(filter.architecture)) return {};
   return Fail(
       ErrorCode::kInvalidInput,

@@ -9,7 +9,8 @@
 
 namespace warpsmith {
 
-// `of_worker`: how many devices its worker has. Names are compared whatever their case.
+// `of_worker`: how many devices its worker has. Names are compared whatever their case. The
+// filter's `parts` concern the worker, so the caller checks them (worker_parts.h).
 bool Passes(const DeviceFilter& filter, const DeviceFacts& device, size_t of_worker);
 
 // "model H200, 80 GiB or more"; empty: any device passes.

@@ -95,6 +95,14 @@ std::string Describe(const Outcome& outcome) {
       outcome);
 }
 
+std::string SkippedChecksNote(const DeviceFacts& device) {
+  if (device.skipped_checks.empty()) return "";
+  return fmt::format(
+      "the checks for {} did not run, because they need the g++ that built Warpsmith ({} is "
+      "installed)",
+      fmt::join(device.skipped_checks, ", "), device.toolkit.substr(0, device.toolkit.find(',')));
+}
+
 bool MeansDeviceGone(InfrastructureKind kind) {
   switch (kind) {
     case InfrastructureKind::kWorkerLost:

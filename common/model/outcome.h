@@ -9,6 +9,9 @@
 
 namespace warpsmith {
 
+// Returns the note that accompanies every verdict of a device with skipped checks, or "".
+[[nodiscard]] std::string SkippedChecksNote(const DeviceFacts& device);
+
 // This accompanies a verdict whose Evaluation::other_sizes is set.
 inline constexpr const char* kOtherSizesNote =
     "the host device ran other sizes than the problem's, so the verdict may differ there; use "
