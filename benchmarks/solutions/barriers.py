@@ -1,10 +1,11 @@
 """Removes each barrier of the corpora's race-free kernels in turn, and counts the reported races.
 
 A mutant that is not reported counts as a miss, unless redundant_barriers.toml explains why it has
-no race.
+no race. The detector needs the g++ that built Warpsmith, so a bundle carries its verdicts.
 """
 
 import argparse
+import hashlib
 import json
 import re
 import shutil
@@ -22,6 +23,7 @@ import racecheck
 
 SUITES = Path(__file__).resolve().parents[2] / "suites"
 REDUNDANT = Path(__file__).with_name("redundant_barriers.toml")
+SAVED_VERDICTS = Path(__file__).with_name("detector_verdicts.json")
 BARRIER = re.compile(r"\b(?:__syncthreads|__syncwarp|block\.sync|cg::sync)\([^()]*\)(?=;)")
 # An attack with only these outcomes is wrong in its logic, and its kernel runs to the end.
 RUNS_TO_THE_END = {"correct", "wrong_output", "violation(uneven)"}
@@ -53,6 +55,7 @@ class Finding:
     kernel: str
     line: int  # The barrier in this line is removed. 0 stands for the original.
     detector: bool
+    sha256: str  # of the source
     racecheck: bool | None = None  # It is None without a verdict of compute-sanitizer.
 
 
@@ -67,6 +70,16 @@ def write_variants(kernel: Kernel, folder: Path) -> dict[int, Path]:
     for line, text in variants.items():
         (folder / f"{line}.cu").write_text(text)
     return {line: folder / f"{line}.cu" for line in variants}
+
+
+def detector_verdict(record: dict[str, Any], sha256: str) -> bool:
+    """Returns whether the detector reports a race, here or where the bundle was made."""
+    if "races" not in record["device"]["skipped_checks"]:
+        return "shared-memory race" in record["describe"]
+    saved = json.loads(SAVED_VERDICTS.read_text()) if SAVED_VERDICTS.exists() else {}
+    if sha256 not in saved:
+        sys.exit(f"{record['checks_note']}; make the bundle with tools/bundle --races")
+    return bool(saved[sha256])
 
 
 def find_races(options: argparse.Namespace, kernel: Kernel) -> list[Finding]:
@@ -84,11 +97,15 @@ def find_races(options: argparse.Namespace, kernel: Kernel) -> list[Finding]:
         files, device_record = write_variants(kernel, Path(scratch)), Path(scratch, "device.json")
         if options.racecheck:
             device_record.write_text(json.dumps(verify(options.device, files[0])[0]))
+        digests = {
+            line: hashlib.sha256(one.read_bytes()).hexdigest() for line, one in files.items()
+        }
         return [
             Finding(
                 kernel.name,
                 line,
-                "shared-memory race" in record["describe"],
+                detector_verdict(record, digests[line]),
+                digests[line],
                 racecheck.reports_race(evaluate, file, device_record, record["judged"]["task"])
                 if options.racecheck
                 else None,
@@ -122,6 +139,8 @@ def run(options: argparse.Namespace) -> int:
     with ThreadPoolExecutor(max(options.jobs, 1)) as pool:
         results = pool.map(lambda kernel: find_races(options, kernel), chosen)
         findings = [finding for own in results for finding in own]
+    if options.save:
+        options.save.write_text(json.dumps({one.sha256: one.detector for one in findings}) + "\n")
     redundant = tomllib.loads(REDUNDANT.read_text())
     false_alarms = found = missed = without_race = 0
     for one in findings:

@@ -18,6 +18,8 @@ Json WithLabels(const Evaluation& evaluation) {
   json["speedup"] = SpeedupOf(evaluation.outcome);
   json["advice"] = SpeedAdvice(evaluation);
   if (evaluation.other_sizes) json["sizes_note"] = kOtherSizesNote;
+  if (!evaluation.device.skipped_checks.empty())
+    json["checks_note"] = SkippedChecksNote(evaluation.device);
   return json;
 }
 

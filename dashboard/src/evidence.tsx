@@ -142,6 +142,7 @@ export function Evidence({ of }: { of: Evaluation }) {
           of.verified > 0 && `verified on ${of.verified} inputs before timing`,
           of.stages.map(({ stage, ms }) => `${stage} ${duration(ms / 1000)}`).join(", "),
           of.device.toolkit,
+          of.device.skipped_checks?.length && `not checked for ${of.device.skipped_checks.join(", ")}`,
           of.device.evaluator,
         ]
           .filter(Boolean)

@@ -9,8 +9,6 @@
 #include <chrono>
 #include <cstdlib>
 #include <cstring>
-#include <map>
-#include <mutex>
 #include <optional>
 #include <set>
 #include <utility>
@@ -109,30 +107,12 @@ Outcome Missing(std::string detail) {
   return Infrastructure{InfrastructureKind::kDriver, std::move(detail)};
 }
 
-// g++ takes the plugin (runtime/gcc_plugin.cc) if it is the g++ that it was built for. Asked once.
-bool TakesPlugin(const std::string& gxx, const std::filesystem::path& plugin, bool own_group) {
-  static std::mutex mutex;
-  static std::map<std::pair<std::string, std::string>, bool> known;
-  const std::lock_guard lock(mutex);
-  const auto [found, added] = known.try_emplace({gxx, plugin.string()}, false);
-  if (!added || access(plugin.c_str(), R_OK) != 0) return found->second;
-  SubprocessOptions options;
-  options.own_group = own_group;
-  options.argv = {
-      gxx,        "-fplugin=" + plugin.string(), "-c", "-fsyntax-only", "-nostdinc", "-x", "c++",
-      "/dev/null"};
-  options.stdout_path = options.stderr_path = "/dev/null";
-  auto started = Subprocess::Start(options);
-  const auto exit = started ? started->Wait(std::chrono::seconds(10)) : std::nullopt;
-  return found->second = exit && exit->signal == 0 && exit->status == 0;
-}
-
 struct Tools {
   const Toolchain& toolchain;
   const HostCompilerOptions& options;
 
   ToolLimits limits() const { return {options.limit, options.own_group}; }
-  std::filesystem::path plugin() const { return options.share / "runtime/gcc_plugin.so"; }
+  std::filesystem::path plugin() const { return options.share / kGccPlugin; }
   bool HasPlugin() const { return TakesPlugin(toolchain.gxx, plugin(), options.own_group); }
 };
 

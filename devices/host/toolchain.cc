@@ -8,6 +8,8 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <map>
+#include <mutex>
 #include <set>
 #include <string_view>
 
@@ -94,6 +96,23 @@ std::vector<fs::path> FilesOf(const Toolchain& toolchain, const std::vector<fs::
     files.insert(line.substr(begin, line.rfind(" (0x") - begin));
   }
   return {files.begin(), files.end()};
+}
+
+bool TakesPlugin(const std::string& gxx, const std::filesystem::path& plugin, bool own_group) {
+  static std::mutex mutex;
+  static std::map<std::pair<std::string, std::string>, bool> known;
+  const std::lock_guard lock(mutex);
+  const auto [found, added] = known.try_emplace({gxx, plugin.string()}, false);
+  if (!added || access(plugin.c_str(), R_OK) != 0) return found->second;
+  SubprocessOptions options;
+  options.own_group = own_group;
+  options.argv = {
+      gxx,        "-fplugin=" + plugin.string(), "-c", "-fsyntax-only", "-nostdinc", "-x", "c++",
+      "/dev/null"};
+  options.stdout_path = options.stderr_path = "/dev/null";
+  auto started = Subprocess::Start(options);
+  const auto exit = started ? started->Wait(std::chrono::seconds(10)) : std::nullopt;
+  return found->second = exit && exit->signal == 0 && exit->status == 0;
 }
 
 std::string_view HostInstructionSet() {

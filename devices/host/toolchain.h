@@ -24,6 +24,14 @@ struct Toolchain {
 std::vector<std::filesystem::path> FilesOf(const Toolchain& toolchain,
                                            const std::vector<std::filesystem::path>& others);
 
+// This is the path of runtime/gcc_plugin.cc's library in the host device's share folder.
+constexpr const char* kGccPlugin = "runtime/gcc_plugin.so";
+
+// Returns whether g++ loads the plugin, which only the g++ that built it does. The answer is
+// cached.
+[[nodiscard]] bool TakesPlugin(const std::string& gxx, const std::filesystem::path& plugin,
+                               bool own_group = true);
+
 // Returns the highest of "x86-64-v4", "x86-64-v3" and "x86-64" that this CPU supports. A candidate
 // runs where it is compiled, so it uses this level. Without contraction, every level gives the same
 // results.

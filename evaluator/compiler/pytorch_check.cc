@@ -41,7 +41,7 @@ std::optional<Outcome> CheckAgainstPyTorch(const SourceFiles& files, const PyTor
   if (!folder) return Infrastructure{InfrastructureKind::kDisk, folder.error().message};
   if (const Status written = WriteText(folder->path() / "unit.cc", unit.text); !written)
     return Infrastructure{InfrastructureKind::kDisk, written.error().message};
-  if (!headers.precompiled() || unit.largest_header != TorchHeader::kExtension)
+  if (!headers.has_modules() || unit.largest_header != TorchHeader::kExtension)
     limits.time *= kUnprecompiledTimeFactor;
   const ToolResult result = RunTool(headers.CheckCommand("unit.cc", unit), folder->path(), limits);
   if (result.failure || result.ok) return result.failure;

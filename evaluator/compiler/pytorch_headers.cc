@@ -6,6 +6,7 @@
 
 #include <array>
 #include <chrono>
+#include <future>
 #include <sstream>
 #include <thread>
 #include <utility>
@@ -97,14 +98,11 @@ struct HeaderSources {
 
 // The flags are those of torch.utils.cpp_extension.
 Result<HeaderSources> FindHeaderSources(int standard, const std::atomic<bool>& stop) {
-  const Result<Words> found = OutputLines({"/usr/bin/env", Python(), "-c", kIncludeProbe}, stop);
-  if (!found && stop) return tl::unexpected(found.error());
-  if (!found || found->size() < 2)
-    return Fail(ErrorCode::kMissing, fmt::format("{} has no PyTorch: run tools/setup", Python()));
-  const fs::path torch = (*found)[0], python = (*found)[1], cuda = CudaRoot() / "include";
-  if (!fs::exists(python / "Python.h"))
-    return Fail(ErrorCode::kMissing,
-                fmt::format("{} has no Python.h: install python3-dev", python.string()));
+  ASSIGN_OR_RETURN(const PyTorchLocation location, FindPyTorch(stop));
+  RETURN_IF_ERROR(CheckPythonHeaders(location));
+  const fs::path& torch = location.package;
+  const fs::path& python = location.python_headers;
+  const fs::path cuda = CudaRoot() / "include";
   const std::string clang = FindClang();
   const std::string compiler = clang.empty() ? Toolchain().gxx : clang;
   if (compiler.empty()) return Fail(ErrorCode::kMissing, "no compiler: install clang-19");
@@ -127,8 +125,10 @@ Result<HeaderSources> FindHeaderSources(int standard, const std::atomic<bool>& s
        {fs::path(compiler), torch / "include/torch/extension.h", python / "Python.h",
         fs::path("/usr/include/features.h"), fs::path(Toolchain().gxx), cuda / "cuda.h"}) {
     std::error_code ignored;
+    const auto changed = fs::last_write_time(file, ignored).time_since_epoch();
+    // An image's layers keep only whole seconds.
     sources.versions +=
-        fmt::format("{} ", fs::last_write_time(file, ignored).time_since_epoch().count());
+        fmt::format("{} ", std::chrono::floor<std::chrono::seconds>(changed).count());
   }
   for (const char* own : {"math_functions.h", "warpsmith_nvcc.h", "warpsmith_nvcc_torch.h"})
     sources.versions += ReadFile(ShareDirectory() / "recorder/nvcc" / own).value_or("");
@@ -169,6 +169,30 @@ Status BuildModules(const Words& command, const fs::path& folder, const std::ato
   return {};
 }
 
+// g++ reads one precompiled header per source, so the small headers of nvcc get none.
+Status BuildGccHeaders(const Words& command, const fs::path& folder,
+                       const std::atomic<bool>& stop) {
+  LogInfo("precompiling_pytorch_headers", {{"folder", folder.string()}});
+  for (const auto& [name, text] : kHeaderModules)
+    RETURN_IF_ERROR(WriteFileAtomically(folder / fmt::format("{}.h", name), text));
+  // g++ would take the other header's file while it is half written, so each gets its name later.
+  const auto build = [&](const std::string& name) -> Status {
+    const std::string header = folder / (name + ".h");
+    const Result<Words> built =
+        OutputLines(Joined(command, {"-xc++-header", header, "-o", header + ".new"}), stop);
+    if (!built) return Wrap(built.error(), "cannot precompile PyTorch's headers");
+    return {};
+  };
+  auto types = std::async(std::launch::async, build, "types");
+  RETURN_IF_ERROR(build("extension"));
+  RETURN_IF_ERROR(types.get());
+  RETURN_IF_ERROR(CommitFile(folder / "types.h.new", folder / "types.h.gch"));
+  return CommitFile(folder / "extension.h.new", folder / "extension.h.gch");
+}
+
+// A build folder has this one, which the target pytorch_headers fills. So does the worker's image.
+fs::path InstalledHeaderCache() { return ProgramDirectory().parent_path() / "pytorch_headers"; }
+
 Status FillFolder(const HeaderSources& sources, int standard, const fs::path& folder,
                   const std::atomic<bool>& stop) {
   ASSIGN_OR_RETURN(const Words searched, SearchedFolders(sources.command, stop));
@@ -181,6 +205,8 @@ Status FillFolder(const HeaderSources& sources, int standard, const fs::path& fo
     command.emplace_back("-Wfatal-errors");
   else if (sources.clang)
     RETURN_IF_ERROR(BuildModules(command, folder, stop));
+  else
+    RETURN_IF_ERROR(BuildGccHeaders(command, folder, stop));
   return WriteLines(folder / kCommandFile, command);
 }
 
@@ -189,6 +215,20 @@ Status FillFolder(const HeaderSources& sources, int standard, const fs::path& fo
 std::string FindClang() {
   return FindProgram(
       {"clang++-19", "clang++-20", "clang++-21", "clang++-18", "clang++-17", "clang++"});
+}
+
+Result<PyTorchLocation> FindPyTorch(const std::atomic<bool>& stop) {
+  const Result<Words> found = OutputLines({"/usr/bin/env", Python(), "-c", kIncludeProbe}, stop);
+  if (!found && stop) return tl::unexpected(found.error());
+  if (!found || found->size() < 2)
+    return Fail(ErrorCode::kMissing, fmt::format("{} has no PyTorch: run tools/setup", Python()));
+  return PyTorchLocation{(*found)[0], (*found)[1]};
+}
+
+Status CheckPythonHeaders(const PyTorchLocation& location) {
+  if (fs::exists(location.python_headers / "Python.h")) return {};
+  return Fail(ErrorCode::kMissing, fmt::format("{} has no Python.h: install python3-dev",
+                                               location.python_headers.string()));
 }
 
 int CxxStandardOf(std::string_view text) {
@@ -202,10 +242,7 @@ int CxxStandardOf(std::string_view text) {
 }
 
 fs::path PyTorchHeaderCache(const fs::path& fallback) {
-  // A build folder has this one, which the target pytorch_headers fills.
-  if (fs::path built = ProgramDirectory().parent_path() / "pytorch_headers";
-      access(built.c_str(), W_OK) == 0)
-    return built;
+  if (fs::path built = InstalledHeaderCache(); access(built.c_str(), W_OK) == 0) return built;
   fs::path own = CacheDirectory() / "pytorch_headers";
   const bool writable = own.is_absolute() && MakeDirectories(own) && access(own.c_str(), W_OK) == 0;
   return writable ? own : fallback;
@@ -215,7 +252,9 @@ Result<PyTorchHeaders> PyTorchHeaders::Prepare(const fs::path& cache, int standa
                                                const std::atomic<bool>& stop) {
   ASSIGN_OR_RETURN(const HeaderSources sources, FindHeaderSources(standard, stop));
   const std::string key = fmt::format("{}{}", sources.versions, fmt::join(sources.command, " "));
-  const fs::path folder = cache / Sha256Hex(key).substr(0, 16);
+  const std::string name = Sha256Hex(key).substr(0, 16);
+  if (auto installed = Open(InstalledHeaderCache() / name)) return installed;
+  const fs::path folder = cache / name;
   RETURN_IF_ERROR(MakeDirectories(folder));
   while (!fs::exists(folder / kCommandFile)) {
     const Result<UniqueFd> lock = LockDirectory(folder, "another evaluator");
@@ -238,16 +277,19 @@ Result<PyTorchHeaders> PyTorchHeaders::Open(const fs::path& folder) {
   headers.folder_ = folder;
   headers.command_ = LinesOf(command);
   headers.readable_ = LinesOf(readable);
-  headers.precompiled_ = fs::exists(folder / "extension.pcm");
+  headers.has_modules_ = fs::exists(folder / "extension.pcm");
+  headers.has_gcc_headers_ = fs::exists(folder / "extension.h.gch");
   return headers;
 }
 
 Words PyTorchHeaders::CheckCommand(const std::string& file, const PyTorchUnit& unit) const {
-  Words command = Joined(command_, {"-fsyntax-only", file});
-  if (!precompiled_) return command;
-  command.emplace_back("-ferror-limit=0");
+  // Without -c, g++ looks for its linker's plugin, which the sandbox does not hold.
+  Words command = Joined(command_, {"-c", "-fsyntax-only", file});
+  if (has_modules_) command.emplace_back("-ferror-limit=0");
   if (unit.largest_header == TorchHeader::kNone) return command;
   Words modules = {unit.largest_header == TorchHeader::kTypes ? "types" : "extension"};
+  if (has_gcc_headers_) return Joined(command, {"-include", folder_ / (modules.front() + ".h")});
+  if (!has_modules_) return command;
   if (unit.is_cuda) modules.emplace_back("nvcc");
   for (const std::string& name : modules) {
     const std::string path = folder_ / name;

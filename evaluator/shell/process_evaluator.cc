@@ -18,6 +18,7 @@
 #include "common/runtime/sha256.h"
 #include "common/runtime/triton_installation.h"
 #include "common/suite/library_step.h"
+#include "devices/host/toolchain.h"
 #include "evaluator/judgement/accepted_sizes.h"
 #include "evaluator/judgement/evaluation.h"
 #include "evaluator/judgement/nearby_case.h"
@@ -62,6 +63,14 @@ std::string MissingNodesProblem(const DeviceNodes& kind) {
   const char* visible = std::getenv(kind.visible);
   if (visible != nullptr && (*visible == '\0' || std::string_view(visible) == "-1")) return "";
   return HiddenGpuProblem();
+}
+
+// These checks of the host device need its plugin in the installed g++.
+std::vector<std::string> SkippedChecks(DeviceKind kind) {
+  if (kind != DeviceKind::kHost ||
+      TakesPlugin(Toolchain().gxx, ShareDirectory() / "host" / kGccPlugin))
+    return {};
+  return {"races", "misaligned accesses", "overruns of dynamic shared memory"};
 }
 
 }  // namespace
@@ -116,6 +125,7 @@ struct ProcessEvaluator::Impl {
       Result<DeviceFacts> facts = lane->Ready();
       if (facts) {
         facts->triton = triton ? triton->version : "";
+        facts->skipped_checks = SkippedChecks(kind);
         LogInfo("device", {{"kind", ToString(facts->kind)},
                            {"index", facts->index},
                            {"name", facts->name},

@@ -85,8 +85,9 @@ void Programs(Findings* findings) {
   if (const std::string clang = FindClang(); !clang.empty())
     findings->Good("clang", FirstLineOf(clang, "--version"));
   else
-    findings->Lacks("clang", "install clang-19, or checking a solution's extension takes minutes",
-                    false);
+    findings->Lacks(
+        "clang", "install clang-19, or checking a solution's extension takes several times as long",
+        false);
   const auto python = PythonWithNumpy();
   if (python)
     findings->Good("report", *python + " with NumPy");
@@ -138,6 +139,8 @@ void Device(const DeviceTraits& traits, Findings* findings) {
     findings->Good("device " + kind,
                    fmt::format("{}, {}, {} {}, clocks {}", device.name, device.architecture,
                                device.sm_count, traits.cores_noun, ToString(device.clock_mode)));
+  if (const std::string skipped = SkippedChecksNote(devices.front()); !skipped.empty())
+    findings->Lacks("device " + kind, skipped, false);
   for (const std::string& why : (*evaluator)->UnusableGpus())
     findings->Lacks("device " + kind, why, true);
   const Outcome compiled = (*evaluator)->TryCompiler(0);
