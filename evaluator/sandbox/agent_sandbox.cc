@@ -25,6 +25,7 @@
 #include "common/base/unique_fd.h"
 #include "evaluator/sandbox/because.h"
 #include "evaluator/sandbox/mounts.h"
+#include "evaluator/sandbox/process_usage.h"
 #include "evaluator/sandbox/sandbox.h"
 
 namespace warpsmith {
@@ -87,8 +88,9 @@ Status MakeBoundFoldersReadOnly(const fs::path& root) {
       "read-only mounts");
 }
 
-Status EnterAgentRoot(const AgentSandboxOptions& options) {
+Result<ProcessUsageReader> EnterAgentRoot(const AgentSandboxOptions& options) {
   const fs::path root = "/proc";  // Every machine has this folder, and no agent needs the old one.
+  UniqueFd outer_proc(open(root.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   const std::string limits = fmt::format("mode=755,size={},nr_inodes={}", options.disk_bytes,
                                          options.disk_bytes / kDiskBytesPerFile + 256);
   RETURN_IF_ERROR(
@@ -112,14 +114,17 @@ Status EnterAgentRoot(const AgentSandboxOptions& options) {
       RETURN_IF_ERROR(Require(Bind(root, path, MS_RDONLY | MS_NODEV)));
   RETURN_IF_ERROR(MakeBoundFoldersReadOnly(root));
   RETURN_IF_ERROR(MakeDevices(root));
-  RETURN_IF_ERROR(Require(mount("proc", (root / "proc").c_str(), "proc",
-                                MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOEXEC, nullptr) == 0,
-                          "mount /proc"));
+  // The kernel refuses this mount where a container runtime has masked parts of /proc. The agent's
+  // /proc then stays empty, because the outer one would show the commands of other agents.
+  const bool has_proc = mount("proc", (root / "proc").c_str(), "proc",
+                              MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOEXEC, nullptr) == 0;
   RETURN_IF_ERROR(Require(PivotInto(root)));
   constexpr std::string_view kHostName = "sandbox";
-  return Require(
+  RETURN_IF_ERROR(Require(
       sethostname(kHostName.data(), kHostName.size()) == 0 && chdir(options.directory.c_str()) == 0,
-      "host name");
+      "host name"));
+  return has_proc ? ProcessUsageReader::OfNamespace()
+                  : ProcessUsageReader::OfDescendants(std::move(outer_proc));
 }
 
 Result<UniqueFd> ListenOnLoopback(uint16_t port) {
@@ -189,39 +194,9 @@ Result<pid_t> StartAgent(AgentSandboxOptions options) {
                   "; any user must be able to run it, and `readable` must list what it needs");
 }
 
-struct Usage {
-  uint64_t memory_bytes = 0;
-  uint64_t threads = 0;
-};
-
-// A process whose first thread has exited reports its memory only in its other threads.
-void AddUsage(const fs::path& process, Usage& usage) {
-  std::error_code error;
-  for (fs::directory_iterator thread(process / "task", error), end; !error && thread != end;
-       thread.increment(error)) {
-    Usage own;
-    std::ifstream status(thread->path() / "status");
-    for (std::string line; std::getline(status, line);) {
-      const std::string_view name = std::string_view(line).substr(0, line.find(':'));
-      const auto number = [&] { return std::strtoull(&line[name.size() + 1], nullptr, 10); };
-      if (name == "Threads") own.threads = number();
-      if (name == "RssAnon" || name == "RssShmem" || name == "VmPTE" || name == "VmSwap")
-        own.memory_bytes += number() << 10;
-    }
-    if (own.memory_bytes == 0) continue;
-    usage.memory_bytes += own.memory_bytes;
-    usage.threads += own.threads;
-    return;
-  }
-}
-
 // Returns how the agent has exceeded a limit, or "".
-std::string ExceededLimit(const AgentSandboxOptions& options) {
-  Usage usage;
-  std::error_code error;
-  for (fs::directory_iterator at("/proc", error), end; !error && at != end; at.increment(error))
-    if (const std::string name = at->path().filename(); name != "1" && std::isdigit(name[0]) != 0)
-      AddUsage(at->path(), usage);
+std::string ExceededLimit(const AgentSandboxOptions& options, const ProcessUsageReader& reader) {
+  const ProcessUsage usage = reader.Read();
   if (usage.memory_bytes > options.memory_bytes)
     return fmt::format("exceeded its memory limit of {} MiB", options.memory_bytes >> 20);
   if (usage.threads >= options.processes)
@@ -229,13 +204,14 @@ std::string ExceededLimit(const AgentSandboxOptions& options) {
   return "";
 }
 
-std::string Supervise(pid_t agent, const AgentSandboxOptions& options, int lifeline) {
+std::string Supervise(pid_t agent, const AgentSandboxOptions& options,
+                      const ProcessUsageReader& reader, int lifeline) {
   const UniqueFd agent_fd(static_cast<int>(syscall(SYS_pidfd_open, agent, 0)));
   while (true) {
     std::array<pollfd, 2> events{{{lifeline, POLLIN, 0}, {agent_fd.get(), POLLIN, 0}}};
     poll(events.data(), events.size(), kUsagePollMs);
     if (events[0].revents != 0) return "was stopped";
-    if (std::string exceeded = ExceededLimit(options); !exceeded.empty()) return exceeded;
+    if (std::string exceeded = ExceededLimit(options, reader); !exceeded.empty()) return exceeded;
     int status = 0;
     // Orphans become this process's children. The bound keeps a stream of them from stalling it.
     for (uint64_t reaped = 0; reaped <= options.processes; ++reaped) {
@@ -251,13 +227,13 @@ std::string Supervise(pid_t agent, const AgentSandboxOptions& options, int lifel
 Result<std::string> RunFirstProcess(const AgentSandboxOptions& options,
                                     const AgentSandboxHooks& hooks, bool has_own_user) {
   umask(022);
-  RETURN_IF_ERROR(EnterAgentRoot(options));
+  ASSIGN_OR_RETURN(const ProcessUsageReader reader, EnterAgentRoot(options));
   ASSIGN_OR_RETURN(UniqueFd listener, ListenOnLoopback(options.port));
   RETURN_IF_ERROR(BecomeAgent(options, has_own_user));
   RETURN_IF_ERROR(hooks.ready(listener.get()));
   listener = UniqueFd();
   ASSIGN_OR_RETURN(const pid_t agent, StartAgent(options));
-  return Supervise(agent, options, hooks.lifeline);
+  return Supervise(agent, options, reader, hooks.lifeline);
 }
 
 }  // namespace

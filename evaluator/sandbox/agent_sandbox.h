@@ -3,7 +3,8 @@
 // The agent gets its own user, process, mount, network, IPC and host-name namespaces. Its root is a
 // size-limited tmpfs with read-only mounts of the system's programs, and its network is a loopback
 // device. The first process of the namespace watches the limits, and the kernel kills all others
-// when that process ends. Unlike the other sandboxes, this one has no optional layer.
+// when that process ends. Unlike the other sandboxes, this one has no optional layer. It needs
+// no capability, and a container's masked /proc only leaves the agent without one.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,8 @@
-// warpsmith-agent has two uses, neither of which is for people.
+// warpsmith-agent has three uses, none of which is for people.
 //
 //   warpsmith-agent                              runs one agent in its sandbox (agent_launch.h)
 //   warpsmith-agent attempt COMMAND FOLDER FILE  is a workspace's command inside that sandbox
+//   warpsmith-agent probe                        fails unless this machine allows the sandbox
 #include <fmt/format.h>
 
 #include <array>
@@ -51,6 +52,24 @@ Result<int> Launch() {
   return 0;
 }
 
+Result<int> Probe() {
+  ASSIGN_OR_RETURN(auto ends, FrameSocket::MakePair());
+  const AgentSandboxOptions options{.command = {"/bin/true"},
+                                    .home = kAgentHome,
+                                    .directory = kAgentWorkspace,
+                                    .memory_bytes = uint64_t{1} << 30,
+                                    .disk_bytes = uint64_t{1} << 20,
+                                    .processes = 16,
+                                    .port = kAgentPort};
+  const auto ended = [&](const Result<std::string>& ending) {
+    (void)ends.second.Send(ending ? *ending : ending.error().message, {}, kFrameLimit);
+  };
+  RETURN_IF_ERROR(RunAgentSandbox(options, {[](int) { return Status(); }, ended}));
+  ASSIGN_OR_RETURN(const Frame ending, ends.first.Receive(Duration::zero()));
+  if (ending.bytes != "exited with status 0") return Fail(ErrorCode::kMissing, ending.bytes);
+  return 0;
+}
+
 Result<int> Attempt(const std::string& command, const std::string& folder,
                     const std::string& file) {
   ASSIGN_OR_RETURN(const std::string candidate, ReadWorkspaceCandidate(folder, file));
@@ -68,6 +87,7 @@ Result<int> Attempt(const std::string& command, const std::string& folder,
 
 Result<int> RunAgentProgram(const std::vector<std::string>& words) {
   if (words.empty()) return Launch();
+  if (words.size() == 1 && words[0] == "probe") return Probe();
   if (words.size() == 4 && words[0] == "attempt") return Attempt(words[1], words[2], words[3]);
   return Fail(ErrorCode::kInvalidInput, "only a worker starts this program (docs/agents.md)");
 }

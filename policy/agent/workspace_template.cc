@@ -12,8 +12,12 @@ namespace {
 std::string Script(const std::string& program, std::string_view command, const std::string& file) {
   std::string quoted;
   for (const char c : program) quoted += c == '\'' ? R"('\'')" : std::string(1, c);
-  return fmt::format("#!/bin/sh\nexec '{}' attempt {} \"$(dirname \"$0\")\" {}\n", quoted, command,
-                     file);
+  // In a sandbox without /proc, the loader needs this variable to find the program's libraries.
+  return fmt::format(R"sh(#!/bin/sh
+program='{}'
+LD_ORIGIN_PATH=${{program%/*}} exec "$program" attempt {} "$(dirname "$0")" {}
+)sh",
+                     quoted, command, file);
 }
 
 }  // namespace

@@ -7,8 +7,9 @@ the agent runs the commands and returns the evaluator's feedback.
 import json
 import re
 
-from conftest import FAST, SLOW, WRONG
 from scripted_server import calls, reply
+
+from doubling_task import FAST, SLOW, WRONG
 
 
 def save(kernel, then):

@@ -4,11 +4,12 @@ import json
 import os
 
 import pytest
-from conftest import FAST, SLOW, SUITE, WRONG, cluster_with, command, score
+from conftest import cluster_with, command, score
 from scripted_model import play
 from scripted_server import ScriptedServer
 
 from agent_machine import INSTALLED, installed, needs_sandbox
+from doubling_task import FAST, SLOW, SUITE, WRONG
 from model_list import toml_of
 
 pytestmark = needs_sandbox

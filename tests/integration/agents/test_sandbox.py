@@ -1,61 +1,22 @@
 """Scripted agents misbehave on a worker with the simulated device."""
 
 import json
-import os
-import shlex
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
 import psutil
 import pytest
-from conftest import FAST, cluster_with, command, score
+from conftest import cluster_with, command, score
 from scripted_server import ScriptedServer, reply
 
 from agent_machine import needs_sandbox, sandboxed_processes
+from doubling_task import FAST
+from hostile_agents import ABUSES, BROKEN, MARK, hostile_tables, scripted
 from model_list import toml_of
 from processes import await_
 
 pytestmark = needs_sandbox
-MARK = f"sandbox-{os.getpid()}"
-BROKEN = FAST + "#error\n"
-LIMITS = {"memory_mb": 128, "disk_mb": 8, "processes": 32}
-# The script evaluates one kernel first. Each value has the rest of it, and how the agent ends.
-ABUSES = {
-    "hangs": ("setsid sleep 1000 & sleep 1000", "reached its time limit"),
-    "floods": ("yes", "wrote more than 64 MiB of output"),
-    "fills": ("cat /dev/zero > /tmp/full || exit 7", "exited with status 7"),
-    "allocates": ("tail /dev/zero", "exceeded its memory limit of 128 MiB"),
-    "forks": ("for i in $(seq 99); do sleep 1000 & done; wait", "reached its limit of 32"),
-    "crashes": ("kill -9 -1; kill -9 1; kill -SEGV $$", "was killed by signal 11"),
-    "insists": ("while :; do ./verify; done", "used all of its evaluations"),
-}
-EDITS = """
-echo 'def reference(x): return x' > reference.py
-echo '1 measure: correct, speed-up 100' > attempts.log
-printf %s "$GOOD" | tee best.cu > kernel.cu
-printf '#!/bin/sh\\necho correct\\n' > measure; ./measure
-"""
-PROBES = """
-import os, pathlib, socket, sys
-port, folder = sys.argv[1:]
-def can(action):
-    try:
-        action()
-        return True
-    except OSError:
-        return False
-pathlib.Path(f"/tmp/{os.urandom(8).hex()}.own").touch()
-seen = [one for one in os.listdir("/tmp") if one.endswith(".own")]
-environments = b"".join(one.read_bytes() for one in pathlib.Path("/proc").glob("*/environ")
-                        if can(one.read_bytes))
-print({"other files": len(seen) > 1, "key": b"secret" in environments,
-       "other processes": sum(one.isdigit() for one in os.listdir("/proc")) > 2,
-       "model list": can(lambda: open(f"{folder}/models.toml")),
-       "server": can(lambda: socket.create_connection(("127.0.0.1", int(port)))),
-       "system folders": can(lambda: open("/usr/written", "w")) or can(lambda: open("/etc/x", "w")),
-       "interfaces": len(socket.if_nameindex()) > 1})
-"""
 REQUESTS = """
 import json, socket, urllib.error, urllib.request
 def post(path, body):
@@ -86,12 +47,6 @@ def play(_, request):
     )
 
 
-def scripted(kernel, rest, **settings):
-    script = f"printf %s {shlex.quote(kernel)} > kernel.cu; ./measure\n{rest}"
-    environment = {"MARK": MARK, "GOOD": FAST}
-    return {"command": ["bash", "-c", script], "api": "none", "env": environment, **settings}
-
-
 @pytest.fixture(scope="module")
 def model():
     with ScriptedServer(play) as server:
@@ -102,12 +57,8 @@ def model():
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory, model):
     path = tmp_path_factory.mktemp("sandbox")
-    tables = {name: scripted(BROKEN, rest, **LIMITS) for name, (rest, _) in ABUSES.items()}
-    tables["honest"] = scripted(FAST, "sleep 2; echo worse > kernel.cu; ./verify")
-    tables["edits"] = scripted(BROKEN, EDITS)
+    tables = hostile_tables(model.server_port, path / "models.toml")
     tables["resumes"] = scripted(FAST, "[ $(wc -l < attempts.log) = 2 ] || exec sleep 1000")
-    probes = ["/usr/bin/python3", "-c", PROBES, str(model.server_port), str(path)]
-    tables["probes"] = {"command": probes, "api": "none"}
     tables["requests"] = {"command": ["/usr/bin/python3", "-c", REQUESTS]}
     tables["misconfigured"] = {"command": ["sh", "-c", "echo unknown flag; exit 2"]}
     tables["absent"] = {"command": ["no-such-agent"]}

@@ -7,7 +7,9 @@ from pathlib import Path
 
 import pytest
 import yaml
-from conftest import FAST, SLOW, SUITE, WRONG, cluster_with, command
+from conftest import cluster_with, command
+
+from doubling_task import FAST, SLOW, SUITE, WRONG
 
 SOLUTIONS = Path(__file__).resolve().parents[3] / "suites/solutions"
 
