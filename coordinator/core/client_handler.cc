@@ -3,10 +3,9 @@
 
 #include <algorithm>
 
-#include "common/model/device_filter.h"
-#include "common/model/triton_source.h"
 #include "common/model/weight.h"
 #include "coordinator/core/request_failures.h"
+#include "coordinator/core/required_parts.h"
 #include "coordinator/core/waits.h"
 
 namespace warpsmith {
@@ -18,21 +17,6 @@ constexpr bool kIsOneOf = (std::is_same_v<Request, Kinds> || ...);
 bool PromisesNothing(const ClientRequest& request, const ClientReply& reply) {
   return std::holds_alternative<GetCluster>(request) || std::holds_alternative<GetRun>(request) ||
          std::holds_alternative<GetJob>(request) || std::holds_alternative<RequestFailed>(reply);
-}
-
-// A job with a Triton kernel goes only to workers that have Triton. If no suitable worker has it,
-// the job runs anyway, so that its other candidates get verdicts and the records name the remedy.
-bool ShouldNeedTriton(const SubmitEvaluation& submission, const WorkerTable& workers) {
-  if (!std::ranges::any_of(submission.job.candidates, UsesTriton)) return false;
-  bool lacking = false;
-  for (const auto& [id, worker] : workers.all())
-    for (const DeviceFacts& device : worker.offer.devices) {
-      if (submission.device != "auto" && submission.device != ToString(device.kind)) continue;
-      if (!Passes(submission.job.claim.needs, device, worker.offer.devices.size())) continue;
-      if (!device.triton.empty()) return true;
-      lacking = true;
-    }
-  return !lacking;
 }
 
 }  // namespace
@@ -57,6 +41,8 @@ void ClientHandler::On(TimePoint now, ClientAsked& event) {
       request.score.published_at_ms = state_.WallMs(now);
       outbox_.Put(ScorePublished{std::move(request.score)});
       return ScoreList{};
+    } else if constexpr (std::is_same_v<Request, AskLearner>) {
+      return learner_handler_.Relay(now, event, std::move(request.request));
     } else if constexpr (requires { fleet_.AnswerTo(now, event, request); }) {
       return fleet_.AnswerTo(now, event, request);
     } else if constexpr (requires { operator_handler_.AnswerTo(now, event, request); }) {
@@ -101,9 +87,7 @@ std::optional<ClientReply> ClientHandler::AnswerTo(TimePoint now, const ClientAs
   const RunId id(++last_run_);
   state_.room.Hold(id, asked.client, bytes, submission.spec.claim.needs);
   RunAdded added{id, submission.key, submission.spec, state_.WallMs(now), *packs};
-  const auto form = added.spec.policy_settings.find("form");
-  if (form != added.spec.policy_settings.end() && form->second.starts_with("triton"))
-    added.spec.claim.needs.triton = true;
+  RequireParts(state_, added.spec);
   task_packs_.Keep(*packs, submission.lint);
   state_.submissions.Remember(submission.key, id);
   TrainingRun& run = state_.runs.emplace(id, TrainingRun(added)).first->second;
@@ -126,7 +110,7 @@ std::optional<ClientReply> ClientHandler::AnswerTo(TimePoint now, const ClientAs
   if (const Status checked = CheckSubmission(submission); !checked)
     return FailureReply(checked.error());
   if (outbox_.StoreStands()) return FailureReply({ErrorCode::kExhausted, outbox_.WhyNoAdmission()});
-  if (ShouldNeedTriton(submission, state_.workers)) submission.job.claim.needs.triton = true;
+  RequireParts(state_, submission);
   const size_t bytes = WeightOf(submission.job);
   if (const Status room = state_.room.Check(asked.client, bytes, submission.job.claim.needs); !room)
     return FailureReply(room.error());

@@ -23,7 +23,8 @@ void Cordons::Restore(const CordonChanged& cordon, TimePoint now) {
 }
 
 std::optional<CordonChanged> Cordons::Lost(const std::string& what, const std::string& why,
-                                           TimePoint now, int64_t wall_ms) {
+                                           TimePoint now, int64_t wall_ms,
+                                           std::optional<JobId> job) {
   if (const auto closed = closed_.find(what); closed != closed_.end()) {
     Closed& one = closed->second;
     if (one.cordon.by_hand || now < one.until) return std::nullopt;  // of before it was closed
@@ -38,7 +39,8 @@ std::optional<CordonChanged> Cordons::Lost(const std::string& what, const std::s
     });
   std::deque<Moment>& window = Window(what, now);
   if (!window.empty() && window.back().when == now && window.back().lost > 0) return std::nullopt;
-  window.push_back({now, 1, 0});
+  if (job && std::ranges::find(window, job, &Moment::job) != window.end()) return std::nullopt;
+  window.push_back({now, 1, 0, job});
   int lost = 0, judged = 0;
   for (const Moment& moment : window) {
     lost += moment.lost;

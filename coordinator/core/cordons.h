@@ -3,7 +3,8 @@
 // brings a verdict; until then each loss doubles the wait.
 //
 // The rule for devices looks at a sliding window. What happens at one moment counts once, however
-// many jobs it hits: a worker that dies with all that it held has failed once.
+// many jobs it hits: a worker that dies with all that it held has failed once. A job also counts
+// once, so that no single submission can cordon a device.
 #pragma once
 
 #include <chrono>
@@ -36,7 +37,7 @@ class Cordons {
 
   // An attempt was lost there / a candidate got its verdict there.
   std::optional<CordonChanged> Lost(const std::string& what, const std::string& why, TimePoint now,
-                                    int64_t wall_ms);
+                                    int64_t wall_ms, std::optional<JobId> job = std::nullopt);
   std::optional<CordonChanged> Judged(const std::string& what, TimePoint now);
 
   // By hand. Nothing: it is so already.
@@ -65,6 +66,7 @@ class Cordons {
     TimePoint when;
     int lost = 0;
     int judged = 0;
+    std::optional<JobId> job = std::nullopt;  // It was lost.
   };
   std::deque<Moment>& Window(const std::string& what, TimePoint now);
 

@@ -74,18 +74,18 @@ void FleetControl::Cordoned(std::optional<CordonChanged> change) {
   outbox_.Put(*std::move(change));
 }
 
-void FleetControl::DeviceLost(TimePoint now, const Worker& worker, int32_t device,
+void FleetControl::DeviceLost(TimePoint now, const Worker& worker, int32_t device, JobId job,
                               const std::string& why) {
-  Cordoned(cordons_.Lost(worker.DeviceKey(device), why, now, state_.WallMs(now)));
+  Cordoned(cordons_.Lost(worker.DeviceKey(device), why, now, state_.WallMs(now), job));
 }
 
-void FleetControl::DeviceJudged(TimePoint now, const Worker& worker, int32_t device,
+void FleetControl::DeviceJudged(TimePoint now, const Worker& worker, int32_t device, JobId job,
                                 const Outcome& outcome) {
   const auto* trouble = std::get_if<Infrastructure>(&outcome);
   if (trouble == nullptr)
     Cordoned(cordons_.Judged(worker.DeviceKey(device), now));
   else if (MeansDeviceGone(trouble->kind))
-    DeviceLost(now, worker, device, Describe(outcome));
+    DeviceLost(now, worker, device, job, Describe(outcome));
 }
 
 void FleetControl::CloseDevices(TimePoint now) {
@@ -125,7 +125,8 @@ WorkerStatus FleetControl::StatusOf(TimePoint now, const Worker& worker) const {
                    .silent_s = std::chrono::duration<double>(now - worker.heard).count(),
                    .place = worker.place(),
                    .failures = worker.failures,
-                   .refused = worker.disbelieved};
+                   .refused = worker.disbelieved,
+                   .lacks = worker.offer.lacks};
   const auto add = [&](int32_t device, const std::string& what) {
     if (const CordonChanged* cordon = cordons_.Find(what))
       row.cordons.push_back({device, cordon->why, cordon->since_ms, cordon->by_hand});

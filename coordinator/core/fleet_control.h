@@ -29,8 +29,10 @@ class FleetControl {
   void SettleDrain(const WorkerId& worker);
 
   // These two count the outcome of an attempt or a candidate towards the device's cordon rule.
-  void DeviceLost(TimePoint now, const Worker& worker, int32_t device, const std::string& why);
-  void DeviceJudged(TimePoint now, const Worker& worker, int32_t device, const Outcome& outcome);
+  void DeviceLost(TimePoint now, const Worker& worker, int32_t device, JobId job,
+                  const std::string& why);
+  void DeviceJudged(TimePoint now, const Worker& worker, int32_t device, JobId job,
+                    const Outcome& outcome);
   void CloseDevices(TimePoint now);
   // Returns false if neither the worker nor any of its devices is cordoned.
   bool CloseDevices(TimePoint now, Worker& worker);

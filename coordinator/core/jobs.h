@@ -61,6 +61,7 @@ struct Job {
   uint32_t missing = 0;               // results: of a list, or an episode's one
   bool progressed = false;            // this attempt brought a step or a result
   std::set<uint32_t> sick;            // leased: candidates whose result was infrastructure
+  Infrastructure last_failure;        // the newest of these results
   std::set<WorkerId> avoid;           // workers that failed it
   WorkerId holder;                    // who has the newest attempt, or had it
   TimePoint ready_at{};               // queued: not before

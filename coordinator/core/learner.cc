@@ -68,6 +68,7 @@ void LearnerSession::Readmit(TimePoint now, const RegisterLearner& registration)
                        kNewestProtocol);
   fetches_task_packs_ = registration.fetches_task_packs;
   validates_ = registration.validates;
+  transfers_files_ = registration.transfers_files;
   directory_ = registration.directory;
   // It may have missed what it was told; what it said stays true.
   for (auto& [run, talk] : talks_) {

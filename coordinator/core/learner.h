@@ -65,6 +65,7 @@ class LearnerSession {
   uint32_t protocol() const { return protocol_; }                  // that both speak
   bool fetches_task_packs() const { return fetches_task_packs_; }
   bool validates() const { return validates_; }
+  bool transfers_files() const { return transfers_files_; }
   // Where it keeps checkpoints; empty: not said.
   const std::string& directory() const { return directory_; }
 
@@ -98,6 +99,7 @@ class LearnerSession {
   uint32_t protocol_ = kNewestProtocol;
   bool fetches_task_packs_ = false;
   bool validates_ = false;
+  bool transfers_files_ = false;
   std::string directory_;
   TimePoint heard_{};
   std::map<RunId, RunTalk> talks_;

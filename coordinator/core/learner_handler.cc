@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "coordinator/core/request_failures.h"
 #include "coordinator/core/task_pack_cache.h"
 
 namespace warpsmith {
@@ -85,6 +86,27 @@ void LearnerHandler::On(TimePoint now, LearnerSaid& event) {
     }
   };
   std::visit(handle, event.message);
+}
+
+std::optional<ClientReply> LearnerHandler::Relay(TimePoint now, const ClientAsked& asked,
+                                                 TransferRequest request) {
+  if (!state_.learner.alive(now))
+    return FailureReply(
+        {ErrorCode::kUnavailable, "no learner is running; check `warpsmith status`"});
+  if (!state_.learner.transfers_files())
+    return FailureReply({ErrorCode::kInvalidInput,
+                         "the learner does not transfer files: upgrade it to the coordinator's "
+                         "release"});
+  outbox_.Emit(
+      SendLearner{state_.learner.peer(),
+                  RelayedRequest{asked.client.value(), asked.call.id, std::move(request)}});
+  return std::nullopt;
+}
+
+void LearnerHandler::OnLearner(TimePoint /*now*/, RelayedReply& message) {
+  ClientAnswer answer{message.call, LearnerAnswered{std::move(message.reply)}};
+  if (!message.error_code.empty()) answer.reply = RequestFailed{message.error_code, message.error};
+  outbox_.Emit(AnswerClient{ClientId(message.client), std::move(answer)});
 }
 
 void LearnerHandler::OnLearner(TimePoint, Unrecognized& message) {

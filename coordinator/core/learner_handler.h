@@ -1,6 +1,7 @@
 // Handles the learners' registrations, takeovers, weights and checkpoints.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "coordinator/core/cluster_state.h"
@@ -23,6 +24,10 @@ class LearnerHandler {
 
   void On(TimePoint now, LearnerSaid& event);
   void On(TimePoint now, LearnerGone& event);
+  // Sends a client's request to the learner, whose reply goes back to the client. Returns a reply
+  // only if no learner can answer.
+  [[nodiscard]] std::optional<ClientReply> Relay(TimePoint now, const ClientAsked& asked,
+                                                 TransferRequest request);
   // Continues the run from a checkpoint, and undoes the consumption of later trajectories.
   void ResumeRun(TrainingRun& run, const LearnerRunState& state);
   void ForkLine(TrainingRun& run, const PolicyVersion& from);
@@ -44,6 +49,7 @@ class LearnerHandler {
   void OnLearner(TimePoint now, RunRefused& message);
   void OnLearner(TimePoint now, RunWaits& message);
   void OnLearner(TimePoint now, AskSteps& message);
+  void OnLearner(TimePoint now, RelayedReply& message);
   void OnLearner(TimePoint now, Unrecognized& message);
 
   ClusterState& state_;

@@ -44,7 +44,7 @@ void Lifecycle::FailAttempt(TimePoint now, Job& job, const std::string& why,
     ++worker->failures;
     how.worker = worker->place();
     how.device = worker->DeviceName(lease->device_index);
-    if (MeansDeviceGone(kind)) fleet_.DeviceLost(now, *worker, lease->device_index, why);
+    if (MeansDeviceGone(kind)) fleet_.DeviceLost(now, *worker, lease->device_index, job.id, why);
   }
   outbox_.Put(AttemptFailed{job.id, std::move(how)});
   job.avoid.insert(lease->worker);

@@ -7,6 +7,7 @@
 #include "common/model/plausible.h"
 #include "common/model/unsupported.h"
 #include "common/model/weight.h"
+#include "common/model/worker_parts.h"
 
 namespace warpsmith {
 namespace {
@@ -91,7 +92,7 @@ std::optional<AckSteps> ResultHandler::Take(TimePoint now, Worker& worker, Steps
     const bool validates = IsValidationGroup(plan.id.group);
     for (const auto& step : steps)
       if (const auto* judged = std::get_if<Judged>(&step)) {
-        fleet_.DeviceJudged(now, worker, device, judged->evaluation.outcome);
+        fleet_.DeviceJudged(now, worker, device, job->id, judged->evaluation.outcome);
         if (!validates) state_.runs.at(plan.id.run).Evaluated(plan.task, *judged);
         if (const std::string why = WhyBadTask(judged->evaluation.outcome); !why.empty())
           bad_task = why.find(plan.task.value()) == std::string::npos
@@ -142,21 +143,24 @@ void ResultHandler::Take(TimePoint now, Worker& worker, EvaluationResult& messag
   const Lease* lease = state_.leases.Find(job->id);
   const bool holds =
       lease != nullptr && lease->worker == worker.id && lease->fence == message.fence;
-  if (holds) fleet_.DeviceJudged(now, worker, lease->device_index, message.evaluation.outcome);
+  if (holds)
+    fleet_.DeviceJudged(now, worker, lease->device_index, job->id, message.evaluation.outcome);
   const std::optional<uint32_t> alone = job->alone();
   const auto all_sick = [&] {
     return alone ? job->sick.contains(*alone) : job->sick.size() == job->missing;
   };
-  if (IsInfrastructure(message.evaluation.outcome) &&
-      WhyBadTask(message.evaluation.outcome).empty() &&
-      !IsUnsupportedCode(message.evaluation.outcome)) {
+  const auto fail_attempt = [&] {
+    lifecycle_.FailAttempt(now, *job, Describe(Outcome(job->last_failure)), job->last_failure.kind);
+  };
+  if (const auto* trouble = std::get_if<Infrastructure>(&message.evaluation.outcome);
+      trouble != nullptr && WhyBadTask(message.evaluation.outcome).empty() &&
+      !IsUnsupportedCode(*trouble) && !IsMissingPart(*trouble)) {
     // Nobody's fault, so it is tried again elsewhere: the attempt has failed once nothing else of
     // it is to come.
     if (!holds) return;
     job->sick.insert(message.index);
-    if (all_sick())
-      lifecycle_.FailAttempt(now, *job, Describe(message.evaluation.outcome),
-                             std::get<Infrastructure>(message.evaluation.outcome).kind);
+    job->last_failure = *trouble;
+    if (all_sick()) fail_attempt();
     return;
   }
   // A late result does not count if the job has moved to another device model.
@@ -182,7 +186,7 @@ void ResultHandler::Take(TimePoint now, Worker& worker, EvaluationResult& messag
     state_.jobs.Queue(*job, now);
     outbox_.Put(job->Change());
   } else if (all_sick()) {
-    lifecycle_.FailAttempt(now, *job, "every missing result ended in an infrastructure failure");
+    fail_attempt();
   }
 }
 

@@ -7,7 +7,8 @@
 namespace warpsmith {
 
 void Vacancies::Sort(Worker& worker) {
-  Equipment equipment{worker.offer.policies, worker.offer.devices, worker.closed};
+  Equipment equipment{worker.offer.policies, worker.offer.devices, worker.closed,
+                      worker.offer.lacks};
   for (DeviceFacts& device : equipment.devices) {
     device.uuid.clear();
     device.index = 0;

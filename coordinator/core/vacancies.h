@@ -55,6 +55,7 @@ class Vacancies {
     std::vector<std::string> policies;
     std::vector<DeviceFacts> devices;  // without what tells two of a make apart
     std::set<int32_t> closed;
+    std::vector<MissingPart> lacks;
     bool operator==(const Equipment&) const = default;
   };
   struct Row {

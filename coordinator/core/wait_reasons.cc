@@ -6,6 +6,7 @@
 
 #include "common/model/device_filter.h"
 #include "common/model/device_kind.h"
+#include "common/model/worker_parts.h"
 #include "coordinator/core/waits.h"
 
 namespace warpsmith {
@@ -19,8 +20,14 @@ const Wait kCordoned{WaitReason::kDevice, "waits: all eligible devices are cordo
                      "`warpsmith status` shows why"};
 
 // `kind`: in words.
-Wait ForDevice(const std::string& kind, const DeviceFilter& filter, const char* remedy) {
+Wait ForDevice(const std::string& kind, DeviceFilter filter, const char* remedy,
+               const WorkerTable& workers) {
   const std::string why = "waits for a worker with a device " + kind;
+  for (const auto& [id, worker] : workers.all())
+    if (const MissingPart* missing = FirstMissing(filter.parts, worker.offer.lacks))
+      return {WaitReason::kDevice, why + " (" + Describe(filter) + ")",
+              worker.place() + " lacks the part `" + missing->part + "`: " + missing->why};
+  filter.parts.clear();  // No worker lacks them, so they do not explain the wait.
   if (filter == DeviceFilter{}) return {WaitReason::kDevice, why, remedy};
   return {WaitReason::kDevice, why + " (" + Describe(filter) + ")",
           "start one, or submit it again with fewer needs; `warpsmith status --json` lists the "
@@ -134,7 +141,8 @@ void WaitReasons::AddFleet(const TrainingRun& run, std::vector<Wait>& waits) con
     waits.push_back(ForDevice(run.device() ? "of kind " + std::string(ToString(*run.device()))
                                            : "that its tasks have train cases for",
                               run.spec().claim.needs,
-                              "start one, or name another `device` in the run file"));
+                              "start one, or name another `device` in the run file",
+                              state_.workers));
     return;
   }
   for (const auto& [id, worker] : state_.workers.all()) {
@@ -291,10 +299,10 @@ std::vector<Wait> WaitReasons::WaitsOf(TimePoint now, const Job& job) const {
       return std::ranges::any_of(
           needs.kinds, [&](DeviceKind kind) { return entry.second.Owns(needs.Wish(kind)); });
     });
-    waits.push_back(
-        owned ? kCordoned
-              : UnlessWorkersStart(ForDevice("of kind " + DeviceOf(job), needs.filter, "start one"),
-                                   state_.settings, state_.workers));
+    waits.push_back(owned ? kCordoned
+                          : UnlessWorkersStart(ForDevice("of kind " + DeviceOf(job), needs.filter,
+                                                         "start one", state_.workers),
+                                               state_.settings, state_.workers));
   }
   if (job.ready_at > now)
     waits.push_back(

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/model/device_filter.h"
+#include "common/model/worker_parts.h"
 
 namespace warpsmith {
 namespace {
@@ -14,7 +15,8 @@ constexpr size_t kWarmTasks = 4;  // what a device keeps, more or less
 bool DeviceWish::Suits(const DeviceFacts& device, const RegisterWorker& of) const {
   return device.kind == kind && (model.empty() || device.name == model) &&
          (other_than.empty() || device.uuid != other_than) &&
-         Passes(filter, device, of.devices.size());
+         Passes(filter, device, of.devices.size()) &&
+         FirstMissing(filter.parts, of.lacks) == nullptr;
 }
 
 bool Worker::IsWarm(uint64_t task) const {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/model/client_requests.h"
 #include "common/runtime/log.h"
 #include "common/wire/codec.h"
 
@@ -22,17 +23,6 @@ bool MaySay(const std::optional<PeerIdentity>& sender, const ToCoordinator& mess
   if (std::holds_alternative<LearnerMessage>(message)) return sender->role == Role::kLearner;
   if (std::holds_alternative<ClientCall>(message)) return MayActAs(sender->role, Role::kClient);
   return true;  // what nobody knows is dropped anyway
-}
-
-// What changes the work of others.
-bool IsForOperators(const ClientRequest& request) {
-  return std::holds_alternative<PauseRun>(request) ||
-         std::holds_alternative<SetPriority>(request) ||
-         std::holds_alternative<SetQuota>(request) || std::holds_alternative<DeleteRun>(request) ||
-         std::holds_alternative<CancelSuite>(request) ||
-         std::holds_alternative<RestartRun>(request) ||
-         std::holds_alternative<DrainWorker>(request) ||
-         std::holds_alternative<CordonWorker>(request);
 }
 
 // Null: it is no message.

@@ -81,6 +81,7 @@ struct WorkerCoreOptions {
   size_t runs_remembered = 64;  // whose weights are known
   Duration drain_grace = std::chrono::seconds(30);  // where the coordinator asks it to leave
   std::string prelude;  // devices/device/prelude.md, for policies that ask
+  std::vector<MissingPart> lacks;
 };
 
 // ---- events

@@ -157,7 +157,7 @@ struct WorkerCore::Impl {
   void EpisodeEvaluated(WorkerJob& job, EpisodeWork& work, Evaluated&& event);
   void CandidateEvaluated(WorkerJob& job, size_t index, Evaluated&& event);
   // The job is lost to its device. A worker that loses job after job must not go on drawing them.
-  void DeviceGone(WorkerJob& job, const std::string& label);
+  void DeviceGone(WorkerJob& job, const std::string& cause);
   void Start(WorkerJob& job, size_t index);
   void PollLanes();
 

@@ -3,6 +3,7 @@
 #include "common/model/outcome.h"
 #include "common/model/policy_kind.h"
 #include "common/model/unsupported.h"
+#include "common/model/worker_parts.h"
 #include "worker/core/worker_core_impl.h"
 
 namespace warpsmith {
@@ -83,11 +84,12 @@ void WorkerCore::Impl::On(const BaselinePrepared& event) {
 }
 
 void WorkerCore::Impl::EpisodeEvaluated(WorkerJob& job, EpisodeWork& work, Evaluated&& event) {
-  const std::string label = OutcomeLabel(event.evaluation.outcome);
+  const std::string cause =
+      IsInfrastructure(event.evaluation.outcome) ? Describe(event.evaluation.outcome) : "";
   warpsmith::Step next;
   switch (work.episode.Evaluated(std::move(event.evaluation), next)) {
     case Episode::Verdict::kTryAgain: return job.ready.push_front(0);
-    case Episode::Verdict::kDeviceGone: return DeviceGone(job, label);
+    case Episode::Verdict::kDeviceGone: return DeviceGone(job, cause);
     case Episode::Verdict::kJudged: break;
   }
   wall_clock_ms = event.wall_clock_ms;
@@ -97,9 +99,10 @@ void WorkerCore::Impl::EpisodeEvaluated(WorkerJob& job, EpisodeWork& work, Evalu
 void WorkerCore::Impl::CandidateEvaluated(WorkerJob& job, size_t index, Evaluated&& event) {
   auto& work = std::get<EvaluationWork>(job.work);
   if (const auto* trouble = std::get_if<Infrastructure>(&event.evaluation.outcome)) {
-    if (++work.tries[index] < 2 && !IsUnsupportedCode(*trouble)) return job.ready.push_front(index);
+    if (++work.tries[index] < 2 && !IsUnsupportedCode(*trouble) && !IsMissingPart(*trouble))
+      return job.ready.push_front(index);
     if (MeansDeviceGone(trouble->kind)) {
-      return DeviceGone(job, OutcomeLabel(event.evaluation.outcome));
+      return DeviceGone(job, Describe(event.evaluation.outcome));
     }
   }
   if (const std::string& formula = work.job.reward_formula;
@@ -113,11 +116,11 @@ void WorkerCore::Impl::CandidateEvaluated(WorkerJob& job, size_t index, Evaluate
   spool.Add({job.id, job.fence, number, std::move(event.evaluation)});
 }
 
-void WorkerCore::Impl::DeviceGone(WorkerJob& job, const std::string& label) {
-  FailJob(job.id, InfrastructureKind::kDeviceSick, "the device cannot evaluate: " + label);
+void WorkerCore::Impl::DeviceGone(WorkerJob& job, const std::string& cause) {
+  FailJob(job.id, InfrastructureKind::kDeviceSick, "the device cannot evaluate: " + cause);
   if (++sick_in_a_row < options.sick_jobs || drain_deadline) return;
   exit_after_drain =
-      Exit{3, "its device failed " + std::to_string(sick_in_a_row) + " jobs in a row: " + label};
+      Exit{3, "its device failed " + std::to_string(sick_in_a_row) + " jobs in a row: " + cause};
   BeginDrain(Duration::zero());
 }
 

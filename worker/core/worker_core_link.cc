@@ -17,7 +17,8 @@ void WorkerCore::Impl::Register() {
                          .policies = options.policies,
                          .capacity = std::max(options.capacity / kEpisodesOfAGroup, 1u),
                          .credits = options.capacity,
-                         .place = options.place};
+                         .place = options.place,
+                         .lacks = options.lacks};
   offered.clear();
   for (const auto& [id, job] : jobs) {
     // One that still waits for its task knows it by a number that may be of an earlier life.

@@ -19,12 +19,14 @@
 #include "common/serving/model_list.h"
 #include "common/weights/weights_puller.h"
 #include "evaluator/shell/cores.h"
+#include "evaluator/shell/failure_attribution.h"
 #include "evaluator/shell/process_evaluator.h"
 #include "evaluator/simulated/simulated_evaluator.h"
 #include "worker/clockd/clockd_lock.h"
 #include "worker/shell/clockd_watch.h"
 #include "worker/shell/gpu_watch.h"
 #include "worker/shell/loop.h"
+#include "worker/shell/missing_parts.h"
 #include "worker/shell/policy_child.h"
 
 namespace warpsmith {
@@ -148,6 +150,9 @@ Result<Exit> RunWorkerProcess(const WorkerConfig& config, StopSignals& signals) 
   }
   size_t unusable_gpus = 0;
   ASSIGN_OR_RETURN(auto evaluator, MakeEvaluator(config, logs, &unusable_gpus));
+  const std::vector<MissingPart> lacks =
+      FindMissingParts(config, evaluator->Devices().front().kind);
+  evaluator = std::make_unique<AttributingEvaluator>(std::move(evaluator), lacks);
   // `warpsmith up` waits for this file before it reports that its GPUs are ready.
   RETURN_IF_ERROR(WriteFileAtomically(logs / kDevicesReadyFile, ""));
   // Now that this thread keeps off the measured cores, so do those that it starts.
@@ -199,7 +204,8 @@ Result<Exit> RunWorkerProcess(const WorkerConfig& config, StopSignals& signals) 
                      config.models.empty() ? WorkerCoreOptions().longest_answer : kLongestThought,
                  .listed_reply_timeout = listed_reply_timeout,
                  .drain_grace = config.drain_grace,
-                 .prelude = ReadFile(ShareDirectory() / "prompts/prelude.md").value_or("")},
+                 .prelude = ReadFile(ShareDirectory() / "prompts/prelude.md").value_or(""),
+                 .lacks = lacks},
                 {.transport = *transport,
                  .inbox = inbox,
                  .evaluator = *evaluator,

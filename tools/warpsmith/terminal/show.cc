@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <set>
 
 #include "common/base/result.h"
@@ -13,6 +14,7 @@
 #include "common/model/task.h"
 #include "common/model/trajectory.h"
 #include "common/model/unsupported.h"
+#include "common/model/worker_parts.h"
 #include "tools/warpsmith/evaluation/explain.h"
 #include "tools/warpsmith/evaluation/kernels.h"
 #include "tools/warpsmith/terminal/progress.h"
@@ -55,6 +57,18 @@ std::string OfACpu(const Evaluation& evaluation) {
   if (!slower || !TraitsOf(evaluation.device.kind).shares_host_cores) return "";
   return "A CPU runs the threads of a block sequentially, so a kernel with barriers, such as a "
          "shared-memory\nreduction, is far slower here than on a GPU.\n";
+}
+
+// Returns a line for each part and cause, because the workers of a pool lack the same parts.
+std::string ShowMissingParts(const std::vector<WorkerStatus>& workers) {
+  std::map<std::pair<std::string, std::string>, size_t> counts;
+  for (const WorkerStatus& worker : workers)
+    for (const MissingPart& missing : worker.lacks) ++counts[{missing.part, missing.why}];
+  std::string text;
+  for (const auto& [missing, count] : counts)
+    text += fmt::format("{} of {} workers lack the part `{}`: {}\n", count, workers.size(),
+                        missing.first, missing.second);
+  return text;
 }
 
 // "grammar, run 3 (first), tenant vision".
@@ -113,7 +127,8 @@ int EvaluationStatus(const Outcome& outcome) {
   if (IsCorrect(outcome)) return 0;
   const auto* infrastructure = std::get_if<Infrastructure>(&outcome);
   if (!infrastructure) return 1;
-  if (IsUnsupportedCode(*infrastructure)) return ExitStatus(ErrorCode::kMissing);
+  if (IsUnsupportedCode(*infrastructure) || IsMissingPart(*infrastructure))
+    return ExitStatus(ErrorCode::kMissing);
   switch (infrastructure->kind) {
     case InfrastructureKind::kDriver:
     case InfrastructureKind::kUnsupportedArchitecture: return ExitStatus(ErrorCode::kMissing);
@@ -156,6 +171,8 @@ std::string ShowEvaluation(const JudgedCandidate& judged) {
                                  ToString(evaluation.depth));
   if (evaluation.failed_on) text += "failed on: " + TrialText(*evaluation.failed_on) + "\n";
   if (evaluation.other_sizes) text += fmt::format("note: {}\n", kOtherSizesNote);
+  if (const std::string skipped = SkippedChecksNote(evaluation.device); !skipped.empty())
+    text += fmt::format("note: {}\n", skipped);
   if (const auto* correct = std::get_if<Correct>(&evaluation.outcome);
       correct && !correct->measurements.empty())
     text += "\n" + ShowMeasurements(*correct) + OfACpu(evaluation);
@@ -256,6 +273,7 @@ std::string ShowCluster(const ClusterStatus& cluster, const std::map<RunId, Head
       (!cluster.tenants.empty() && cluster.tenants.front().quota != Quota{}))
     text += "\n" + ShowTenants(cluster.tenants);
   for (const auto& w : cluster.workers) text += ShowCordons(w);
+  text += ShowMissingParts(cluster.workers);
   return Printable(std::move(text));
 }
 

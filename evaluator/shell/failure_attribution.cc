@@ -1,0 +1,91 @@
+#include "evaluator/shell/failure_attribution.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+#include <variant>
+
+#include "common/base/random.h"
+#include "common/model/unsupported.h"
+#include "common/model/worker_parts.h"
+#include "evaluator/shell/task_quarantine.h"
+
+namespace warpsmith {
+namespace {
+
+// This kernel solves ControlTask.
+constexpr const char* kControlKernel = R"cuda(/* warpsmith
+launches:
+  - {kernel: twice, grid: "ceil_div(n, 256)", block: 256, args: "x, y, n"}
+*/
+__global__ void twice(const float* x, float* y, int n) {
+  const int i = blockIdx.x * blockDim.x + threadIdx.x;
+  if (i < n) y[i] = 2 * x[i];
+}
+)cuda";
+
+// The other kinds that count against a device come from the hardware, or from the evaluator's end.
+bool CandidateCanProvoke(InfrastructureKind kind) {
+  return kind == InfrastructureKind::kDriver || kind == InfrastructureKind::kDisk ||
+         kind == InfrastructureKind::kUnsupportedArchitecture;
+}
+
+}  // namespace
+
+AttributingEvaluator::AttributingEvaluator(std::unique_ptr<Evaluator> inner,
+                                           std::vector<MissingPart> lacks)
+    : inner_(std::move(inner)), lacks_(std::move(lacks)), control_task_(ControlTask()) {}
+
+AttributingEvaluator::~AttributingEvaluator() {
+  {
+    const std::scoped_lock lock(mutex_);
+    stopping_ = true;
+  }
+  inner_.reset();
+}
+
+void AttributingEvaluator::PrepareBaseline(SharedTask task, int device_index,
+                                           const std::vector<std::string>& baselines, bool holdout,
+                                           const std::function<void(Status)>& done) {
+  inner_->PrepareBaseline(std::move(task), device_index, baselines, holdout, done);
+}
+
+void AttributingEvaluator::Submit(EvaluationOrder order, std::function<void(Evaluation)> done) {
+  const MissingPart* missing = FirstMissing(PartsOfCandidate(order.candidate), lacks_);
+  const int device_index = order.device_index;
+  inner_->Submit(
+      std::move(order), [this, missing, device_index, done = std::move(done)](Evaluation record) {
+        auto* failure = std::get_if<Infrastructure>(&record.outcome);
+        if (failure == nullptr || IsUnsupportedCode(*failure)) return done(std::move(record));
+        const bool provoked = CandidateCanProvoke(failure->kind);
+        if (missing != nullptr && (provoked || failure->kind == InfrastructureKind::kInternal))
+          *failure = MissingPartFailure(*missing);
+        else if (provoked)
+          return ConfirmWithControl(device_index, std::move(record), done);
+        done(std::move(record));
+      });
+}
+
+void AttributingEvaluator::ConfirmWithControl(int device_index, Evaluation failed,
+                                              const std::function<void(Evaluation)>& done) {
+  std::unique_lock lock(mutex_);
+  if (stopping_) {
+    lock.unlock();
+    return done(std::move(failed));
+  }
+  // The comment makes the source new, so the compile cache cannot hide a broken compiler.
+  inner_->Submit({.task = control_task_,
+                  .candidate = fmt::format("{}// {}\n", kControlKernel, SecretSeed()),
+                  .depth = Depth::kVerify,
+                  .device_index = device_index},
+                 [failed = std::move(failed), done](const Evaluation& control) mutable {
+                   if (IsCorrect(control.outcome)) {
+                     auto& failure = std::get<Infrastructure>(failed.outcome);
+                     failure.kind = InfrastructureKind::kInternal;
+                     failure.detail += "; a control kernel passes, so the device is healthy";
+                   }
+                   done(std::move(failed));
+                 });
+}
+
+}  // namespace warpsmith

@@ -1,0 +1,84 @@
+#include "evaluator/shell/failure_attribution.h"
+
+#include <gmock/gmock.h>
+
+#include <future>
+#include <set>
+#include <thread>
+
+#include "common/model/unsupported.h"
+#include "common/model/worker_parts.h"
+
+namespace warpsmith {
+namespace {
+
+// Gives the candidate one outcome and each control another, on a thread as a real evaluator does.
+class TwoOutcomes : public Evaluator {
+ public:
+  TwoOutcomes(Outcome candidate, Outcome control, std::set<std::string>& controls)
+      : candidate_(std::move(candidate)), control_(std::move(control)), controls_(controls) {}
+  ~TwoOutcomes() override {
+    const std::scoped_lock lock(mutex_);
+    threads_.clear();
+  }
+
+  [[nodiscard]] std::vector<DeviceFacts> Devices() const override { return {}; }
+  void Submit(EvaluationOrder order, std::function<void(Evaluation)> done) override {
+    const bool is_control = order.task != nullptr;
+    const std::scoped_lock lock(mutex_);
+    if (is_control) controls_.insert(order.candidate);
+    threads_.emplace_back(std::move(done),
+                          Evaluation{.outcome = is_control ? control_ : candidate_});
+  }
+
+ private:
+  const Outcome candidate_, control_;
+  std::set<std::string>& controls_;
+  std::mutex mutex_;
+  std::vector<std::jthread> threads_;
+};
+
+struct FailureAttribution : testing::Test {
+  Infrastructure Attribute(const Outcome& candidate, const Outcome& control,
+                           const std::string& source = "a plan") {
+    std::promise<Evaluation> ended;
+    AttributingEvaluator evaluator(std::make_unique<TwoOutcomes>(candidate, control, controls),
+                                   {{kLaunchersPart, "no recorder"}});
+    evaluator.Submit({.candidate = source},
+                     [&](Evaluation record) { ended.set_value(std::move(record)); });
+    return std::get<Infrastructure>(ended.get_future().get().outcome);
+  }
+
+  std::set<std::string> controls;
+  const Infrastructure driver{InfrastructureKind::kDriver, "no such library"};
+};
+
+TEST_F(FailureAttribution, AFailureThatTheControlLacksDoesNotCountAgainstTheDevice) {
+  for (const auto kind : {InfrastructureKind::kDriver, InfrastructureKind::kDisk,
+                          InfrastructureKind::kUnsupportedArchitecture}) {
+    const Infrastructure reported = Attribute(Infrastructure{kind, "the cause"}, Correct{});
+    EXPECT_FALSE(MeansDeviceGone(reported.kind));
+    EXPECT_THAT(reported.detail, testing::StartsWith("the cause"));
+  }
+  EXPECT_EQ(controls.size(), 3U) << "no control may come from the compile cache";
+}
+
+TEST_F(FailureAttribution, AFailureThatTheControlSharesKeepsItsKindAndItsCause) {
+  EXPECT_EQ(Attribute(driver, Infrastructure{InfrastructureKind::kDriver, "another"}), driver);
+}
+
+TEST_F(FailureAttribution, AHardwareFailureNeedsNoControl) {
+  const Infrastructure sick{InfrastructureKind::kDeviceSick, "an ECC error"};
+  EXPECT_EQ(Attribute(sick, Correct{}, "f<<<1, 1>>>();"), sick);
+  EXPECT_THAT(controls, testing::IsEmpty());
+}
+
+TEST_F(FailureAttribution, ACandidateThatNeedsAMissingPartNamesIt) {
+  const Infrastructure reported = Attribute(driver, Correct{}, "f<<<1, 1>>>();");
+  EXPECT_TRUE(IsMissingPart(reported));
+  EXPECT_THAT(reported.detail, testing::HasSubstr("`launchers`: no recorder"));
+  EXPECT_TRUE(IsUnsupportedCode(Attribute(UnsupportedCode("graphs"), Correct{}, "f<<<1, 1>>>();")));
+}
+
+}  // namespace
+}  // namespace warpsmith
