@@ -36,6 +36,10 @@ Error StillStarting() {
 Result<std::string> CoordinatorAddress(const std::string& flag) {
   if (!flag.empty()) return flag;
   if (const char* set = std::getenv("WARPSMITH_COORDINATOR"); set && *set) return std::string(set);
+  if (const char* url = std::getenv("WARPSMITH_URL"); url && *url && !UpIsRunning(kLocalCluster)) {
+    if (IsGatewayAddress(url)) return std::string(url);
+    return Fail(ErrorCode::kInvalidInput, "WARPSMITH_URL must start with https:// or http://");
+  }
   if (auto text = ReadFile(kAddressFile, 4096)) {
     const auto end = text->find_last_not_of(" \r\n");
     text->resize(end == std::string::npos ? 0 : end + 1);
@@ -44,7 +48,8 @@ Result<std::string> CoordinatorAddress(const std::string& flag) {
   if (UpIsRunning(kLocalCluster)) return tl::unexpected(StillStarting());
   return Fail(ErrorCode::kNotFound,
               fmt::format("no coordinator is known: start one with `warpsmith up`, or name it with "
-                          "--coordinator ADDRESS or WARPSMITH_COORDINATOR (there is no {} here)",
+                          "--coordinator ADDRESS or WARPSMITH_COORDINATOR, or its gateway with "
+                          "WARPSMITH_URL (there is no {} here)",
                           kAddressFile));
 }
 
@@ -70,12 +75,24 @@ Result<std::unique_ptr<Transport>> DialCoordinator(const std::string& address,
 
 Result<Client> Client::Connect(const std::string& flag) {
   ASSIGN_OR_RETURN(std::string address, CoordinatorAddress(flag));
+  if (IsGatewayAddress(address)) {
+    const char* token = std::getenv("WARPSMITH_TOKEN");
+    Client client(nullptr, address);
+    ASSIGN_OR_RETURN(client.gateway_, GatewayConnection::Open(address, token ? token : ""));
+    return client;
+  }
   const char* key_file = std::getenv("WARPSMITH_KEYS");
   ASSIGN_OR_RETURN(auto transport, DialCoordinator(address, key_file ? key_file : ""));
   return Client(std::move(transport), std::move(address));
 }
 
 Result<ClientReply> Client::Call(const ClientRequest& request, Duration timeout) {
+  if (gateway_) {
+    ASSIGN_OR_RETURN(ClientReply reply, gateway_->Call(request, timeout));
+    if (const auto* failed = std::get_if<RequestFailed>(&reply))
+      return tl::unexpected(ErrorOf(*failed));
+    return reply;
+  }
   using Steady = std::chrono::steady_clock;
   const uint64_t id = next_id_++;
   const std::string bytes = Encode(ToCoordinator{ClientCall{id, request}});

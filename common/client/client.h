@@ -8,6 +8,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/result.h"
+#include "common/client/gateway_connection.h"
 #include "common/net/transport.h"
 #include "schema/client.h"
 
@@ -15,7 +16,8 @@ namespace warpsmith {
 
 class Client {
  public:
-  // `address` as on the command line; empty: WARPSMITH_COORDINATOR, then runs/current/address.
+  // `address` as on the command line; empty: see CoordinatorAddress. An HTTP(S) address names a
+  // gateway, which gets the token in WARPSMITH_TOKEN.
   // kNotFound where none of them says anything; kUnavailable while `warpsmith up` is starting.
   static Result<Client> Connect(const std::string& address);
   // `nobody`: how long the first connection may take.
@@ -38,8 +40,10 @@ class Client {
   }
 
   const std::string& address() const { return address_; }
+  bool through_gateway() const { return gateway_ != nullptr; }
 
  private:
+  std::unique_ptr<GatewayConnection> gateway_;  // If it is set, there is no transport.
   std::unique_ptr<Transport> transport_;
   std::string address_;
   Duration nobody_;
@@ -47,7 +51,8 @@ class Client {
   bool connected_ = false;  // something was sent once
 };
 
-// Where the coordinator is, by flag, environment or the address file of `warpsmith up`.
+// Returns the first of these: the flag, WARPSMITH_COORDINATOR, WARPSMITH_URL unless `warpsmith up`
+// is running in the working directory, and that command's address file.
 Result<std::string> CoordinatorAddress(const std::string& flag);
 
 // A connection to it, with the key in that file (of a client or an operator); empty: without one.

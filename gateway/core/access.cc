@@ -100,4 +100,19 @@ std::variant<Visitor, HttpReply> Recognize(const HttpRequest& request, const Tok
   return reply;
 }
 
+HttpReply Forbidden(AccessLevel access, const Visitor& visitor) {
+  const std::string needed = ToString(access);
+  if (visitor.access != AccessLevel::kOpen)
+    return Problem(403, "This token may not do that",
+                   visitor.name + " is a " + ToString(visitor.access) +
+                       ", and this needs a token of "
+                       "the role " +
+                       needed);
+  HttpReply reply =
+      Problem(401, "This needs a token",
+              "send `Authorization: Bearer TOKEN` with a token of the role " + needed);
+  reply.headers.emplace_back("WWW-Authenticate", "Bearer");
+  return reply;
+}
+
 }  // namespace warpsmith

@@ -52,6 +52,9 @@ class RateLimit {
   std::map<std::string, Bucket> buckets_;  // as many as there are tokens
 };
 
+// Returns the reply to a visitor who lacks this access.
+[[nodiscard]] HttpReply Forbidden(AccessLevel access, const Visitor& visitor);
+
 // Returns the authenticated client, or an error reply. `tokens` is null if none are configured. If
 // the gateway `holds_key`, a local client without a token gets only the submitter role.
 std::variant<Visitor, HttpReply> Recognize(const HttpRequest& request, const Tokens* tokens,

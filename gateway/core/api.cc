@@ -34,21 +34,6 @@ std::optional<Words> Match(std::string_view pattern, std::string_view path) {
   return pattern.empty() && path.empty() ? std::optional(std::move(words)) : std::nullopt;
 }
 
-HttpReply Forbidden(const Route& route, const Visitor& visitor) {
-  const std::string needed = ToString(route.access);
-  if (visitor.access != AccessLevel::kOpen)
-    return Problem(403, "This token may not do that",
-                   visitor.name + " is a " + ToString(visitor.access) +
-                       ", and this needs a token of "
-                       "the role " +
-                       needed);
-  HttpReply reply =
-      Problem(401, "This needs a token",
-              "send `Authorization: Bearer TOKEN` with a token of the role " + needed);
-  reply.headers.emplace_back("WWW-Authenticate", "Bearer");
-  return reply;
-}
-
 constexpr const char* kNoPage =
     "<!doctype html><html lang=\"en\"><title>Warpsmith</title>\n<p>This gateway was built without "
     "its web page: run tools/setup, which installs npm, then build again.</p>\n<p>The <a "
@@ -82,11 +67,13 @@ ExchangePtr Api::Begin(const HttpRequest& request, const Visitor& visitor,
       allowed += (allowed.empty() ? "" : ", ") + route.method;
       continue;
     }
-    if (visitor.access < route.access) return Answered(Forbidden(route, visitor));
+    if (visitor.access < route.access) return Answered(Forbidden(route.access, visitor));
     // Also what keeps a page in somebody's browser from sending it: a browser asks first.
-    if (route.body && !request.Header("content-type").starts_with("application/json"))
-      return Answered(
-          Problem(415, "The body is not JSON", "send it with `Content-Type: application/json`"));
+    if (route.body && !request.Header("content-type").starts_with(route.body_type))
+      return Answered(Problem(
+          415,
+          route.body_type.ends_with("json") ? "The body is not JSON" : "The body has another type",
+          "send it with `Content-Type: " + route.body_type + "`"));
     Call call{request,      visitor, suites_,           sent_, imports_, fresh_key,
               description_, page_,   std::move(*words), {}};
     if (end != std::string::npos) call.query = ReadQuery(request.target.substr(end + 1));

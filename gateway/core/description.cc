@@ -35,7 +35,7 @@ Json Operation(const Route& route, JsonSchemas& schemas) {
                                        {"description", parameter.about},
                                        {"schema", parameter.schema}});
   if (route.body) {
-    operation["requestBody"] = Content("application/json", route.body(schemas));
+    operation["requestBody"] = Content(route.body_type, route.body(schemas));
     operation["requestBody"]["required"] = true;
   }
   Json answer = Content(route.type, route.answer(schemas));

@@ -14,6 +14,7 @@
 #include "common/suite/run_file.h"
 #include "common/wire/meaning.h"
 #include "gateway/core/asking.h"
+#include "gateway/core/calls.h"
 #include "gateway/core/episodes.h"
 #include "gateway/core/judging.h"
 #include "gateway/core/reading.h"
@@ -646,8 +647,9 @@ std::vector<Route> RoutesOfTheGateway() {
 
 std::vector<Route> AllRoutes() {
   std::vector<Route> all;
-  for (auto part : {RoutesOfEvaluations(), RoutesOfEpisodes(), RoutesOfRuns(),
-                    RoutesOfJobsAndScores(), RoutesOfOperators(), RoutesOfTheGateway()})
+  for (auto part :
+       {RoutesOfEvaluations(), RoutesOfEpisodes(), RoutesOfRuns(), RoutesOfJobsAndScores(),
+        RoutesOfOperators(), RoutesOfCalls(), RoutesOfTheGateway()})
     std::ranges::move(part, std::back_inserter(all));
   return all;
 }

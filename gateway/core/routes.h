@@ -51,6 +51,7 @@ struct Route {
   std::vector<Parameter> parameters = {};
   std::string type = "application/json";  // of the answer
   bool streams = false;                   // whoever wants to hears of each change (AskAgain)
+  std::string body_type = "application/json";
 };
 
 std::vector<Route> AllRoutes();

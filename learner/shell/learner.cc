@@ -70,6 +70,8 @@ Status Learner::Turn(Duration wait) {
     visiting_ = false;
     for (QueueVisit& visit : *visits) Take(std::move(visit));
   }
+  if (options_.transfers != nullptr)
+    while (auto reply = options_.transfers->NextReply()) Say(*std::move(reply));
   weights_.Sweep();
   for (auto& [id, run] : runs_) Advance(*run);
   SayWhatIsDue();
@@ -121,6 +123,11 @@ Status Learner::On(const Unknown&) {
 // Of a later release; what a learner must know, its coordinator says in words of this one.
 Status Learner::On(const Unrecognized& message) {
   LogWarn("message_unrecognized", {{"number", message.number}});
+  return {};
+}
+
+Status Learner::On(RelayedRequest message) {
+  if (options_.transfers != nullptr) options_.transfers->Submit(std::move(message));
   return {};
 }
 
@@ -285,7 +292,8 @@ void Learner::Register() {
       .runs = found_,
       .directory = std::filesystem::absolute(options_.directory, ignored).string(),
       .fetches_task_packs = true,
-      .validates = true};
+      .validates = true,
+      .transfers_files = options_.transfers != nullptr};
   for (const auto& [id, run] : runs_) {
     if (!run->intake) continue;
     std::erase_if(registration.runs, [own = id](const auto& state) { return state.run == own; });

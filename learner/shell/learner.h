@@ -27,6 +27,7 @@
 #include "learner/shell/metrics.h"
 #include "learner/shell/run_intake.h"
 #include "learner/shell/run_trainer.h"
+#include "learner/shell/transfer_service.h"
 #include "learner/shell/weights_table.h"
 #include "schema/coordinator.h"
 
@@ -40,6 +41,7 @@ struct LearnerOptions {
   size_t read_limit = 256;                    // trajectories at once
   Duration repeat = std::chrono::seconds(2);  // of what was not answered
   LearnerMetrics* metrics = nullptr;          // null: nobody asks for any
+  TransferService* transfers = nullptr;       // Without it, clients can neither upload nor export.
 };
 
 using MakeQueue =
@@ -77,6 +79,7 @@ class Learner {
   Status On(StepsPage message);
   Status On(TaskPacksPage message);
   Status On(const WeightsValidated& message);
+  Status On(RelayedRequest message);
   Status On(const Unrecognized& message);
 
   // kCorrupt: what was found of this run, and told, cannot be of this coordinator, and is set

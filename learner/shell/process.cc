@@ -137,13 +137,15 @@ Status RunLearnerProcess(const LearnerConfig& config, StopSignals& signals,
                              .ca = config.redis_ca});
   };
   WorkThread training("trainer"), asking("queue");
+  TransferService transfers(config.directory, WriteModelWithEngine);
   Learner learner(
       {.name = id,
        .directory = config.directory,
        .weights_endpoint = address,
        .keep = static_cast<size_t>(config.keep),
        .repeat = config.repeat,
-       .metrics = metrics ? &*metrics : nullptr},
+       .metrics = metrics ? &*metrics : nullptr,
+       .transfers = &transfers},
       *transport, clock, weights, make_queue, std::move(make_trainer),
       [&](std::function<void()> work) { training.Run(std::move(work)); },
       [&](std::function<void()> work) { asking.Run(std::move(work)); });

@@ -25,10 +25,12 @@ Result<std::shared_ptr<const PublishedWeights>> WriteForWorkers(const TrainerPor
   return PublishedWeights::Open(folder.PublishedPath());
 }
 
-// The digest leaves out `checkpoint_steps` and `validation.baselines`, which a learner of an
-// earlier release does not see. The meaning of an optional record lists even its unused members.
+// The digest leaves out `checkpoint_steps`, `needs.parts` and `validation.baselines`, which a
+// learner of an earlier release does not see. The meaning of an optional record lists even its
+// unused members.
 std::string SpecDigest(RunSpec spec) {
   spec.algorithm.checkpoint_steps = Algorithm().checkpoint_steps;
+  spec.claim.needs.parts.clear();
   Json meaning = MeaningOf(spec);
   if (spec.validation) meaning["validation"].erase("baselines");
   return Sha256Hex(JsonLine(meaning));

@@ -50,6 +50,18 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
     ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/support")
 endif()
 
+if(WARPSMITH_TORCH AND TARGET warpsmith)
+  set(pytest ${WARPSMITH_VENV}/bin/python3 -B -m pytest -q -p no:cacheprovider)
+  set(parts ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_missing_parts.py)
+  add_test(NAME Workers.NameWhatTheyLack COMMAND ${parts} -k "not test_full_")
+  add_test(NAME Workers.NeedNoClang COMMAND ${parts} -k test_full_)
+  add_test(NAME Gateway.ServesTheCommand COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_through_gateway.py)
+  set_tests_properties(Workers.NameWhatTheyLack Workers.NeedNoClang Gateway.ServesTheCommand PROPERTIES
+    LABELS integration TIMEOUT 900
+    ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${PROJECT_SOURCE_DIR}/python/src:${PROJECT_SOURCE_DIR}/tests/support;XDG_CACHE_HOME=${PROJECT_BINARY_DIR}/cache")
+  set_tests_properties(Workers.NeedNoClang PROPERTIES LABELS "integration,full")
+endif()
+
 # A served language model as policy, played by a script.
 if(WARPSMITH_TORCH AND TARGET warpsmith)
   add_test(NAME ServedModel.GoodBadSlowDyingAndLying

@@ -35,7 +35,7 @@ def build(programs: Programs) -> Page:
                     name = code(parameter["name"])
                     text = page.described(f"{name} of {route}", parameter["description"], ROUTES)
                     parameters.append([route, name, parameter["in"], escape(text)])
-            if "requestBody" in operation:
+            if "application/json" in operation.get("requestBody", {}).get("content", {}):
                 bodies.append([route, *_body_members(document, operation)])
     page.add(INTRODUCTION, "## Routes")
     page.add_table(["Route", "Role", "Description"], routes)

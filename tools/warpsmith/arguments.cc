@@ -347,6 +347,11 @@ void AddLanguageModels(CLI::App* app, Invocation* action) {
       ->add_option("--learner-directory", model.options->learner_directory,
                    "folder of the learner's checkpoints")
       ->capture_default_str();
+  model.app
+      ->add_option("--coordinator", model.options->coordinator,
+                   "download the model from this cluster, or through this gateway (default: "
+                   "WARPSMITH_URL)")
+      ->excludes("--learner-directory");
 }
 
 void AddOperating(CLI::App* app, Invocation* action) {

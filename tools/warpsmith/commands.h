@@ -270,6 +270,7 @@ struct ExportModelOptions {
   std::string learner_directory = "runs/current/learner";
   bool merge = false;
   bool best = false;
+  std::string coordinator;
 };
 Result<int> RunExportModel(const ExportModelOptions& options);
 

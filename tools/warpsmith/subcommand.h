@@ -34,9 +34,10 @@ Subcommand<Options> Add(CLI::App* app, Invocation* action, const char* name, con
 }
 
 inline void AddCoordinator(CLI::App* app, std::string* address) {
-  app->add_option("--coordinator", *address,
-                  "address of the coordinator (default: WARPSMITH_COORDINATOR, then "
-                  "runs/current/address)");
+  app->add_option(
+      "--coordinator", *address,
+      "address of the coordinator, or URL of a gateway (default: WARPSMITH_COORDINATOR, "
+      "WARPSMITH_URL, or runs/current/address)");
 }
 
 inline std::vector<std::string> Texts(const std::vector<std::string_view>& words) {

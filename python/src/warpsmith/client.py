@@ -61,6 +61,8 @@ def _settings(url: str | None, token: str | None) -> dict[str, Any]:
     local = urlsplit(address).hostname in ("127.0.0.1", "localhost", "::1")
     # As many at once as a trainer may have under way: each waits for its own verdict.
     return {"base_url": address, "timeout": TIMEOUT, "trust_env": not local,
+            # Without `trust_env`, httpx would also ignore SSL_CERT_FILE and SSL_CERT_DIR.
+            "verify": httpx.create_ssl_context() if local and address.startswith("https:") else True,
             "limits": httpx.Limits(max_connections=None),
             "headers": {"Authorization": f"Bearer {token}"} if token else {}}
 

@@ -1,9 +1,11 @@
-// warpsmith export, which runs a module of the package in engine/.
+// warpsmith export, which runs a module of the package in engine/, here or at the learner.
 #include <fmt/format.h>
 
 #include "common/client/client.h"
+#include "common/client/transfers.h"
 #include "common/runtime/files.h"
-#include "learner/shell/checkpoints.h"
+#include "common/runtime/signals.h"
+#include "learner/shell/model_export.h"
 #include "tools/warpsmith/commands.h"
 #include "tools/warpsmith/terminal/table.h"
 #include "tools/warpsmith/training/engine_module.h"
@@ -12,52 +14,76 @@ namespace warpsmith {
 namespace {
 
 // Returns why the run has failed, or "" if it has not or if its cluster does not answer.
-std::string FailureOf(const ExportModelOptions& options) {
+std::string FailureOf(const Result<RunStatus>& status) {
+  if (!status || status->state != RunState::kFailed) return "";
+  return fmt::format("run {} failed after {} steps: {}", status->run.value(), status->version.step,
+                     Printable(status->problem));
+}
+
+tl::unexpected<Error> NothingTrained(const std::string& failure) {
+  return Fail(ErrorCode::kInvalidInput, failure + "\nIt has no trained weights to export.");
+}
+
+void WarnOfFailure(const std::string& failure, const std::string& version) {
+  if (!failure.empty())
+    fmt::print(stderr, "warning: {}\nThe export has the weights of version {}.\n", failure,
+               version);
+}
+
+Result<int> ExportHere(const ExportModelOptions& options, const std::string& output) {
+  const auto weights = WeightsToExport(options.learner_directory, RunId(options.run), options.best);
   // `warpsmith up` keeps the coordinator's address beside the learner's folder.
   const std::string address =
       ReadFile(std::filesystem::path(options.learner_directory) / "../address").value_or("");
-  const auto status =
-      Client::Connect(address.substr(0, address.find('\n'))).and_then([&](Client client) {
+  const std::string failure =
+      FailureOf(Client::Connect(address.substr(0, address.find('\n'))).and_then([&](Client client) {
         return client.Ask<RunStatus>(GetRun{RunId(options.run)}, std::chrono::seconds(2));
-      });
-  if (!status || status->state != RunState::kFailed) return "";
-  return fmt::format("run {} failed after {} steps: {}", options.run, status->version.step,
-                     Printable(status->problem));
+      }));
+  if (!failure.empty() && (!weights || weights->stem().string().ends_with(".0")))
+    return NothingTrained(failure);
+  if (!weights && weights.error().code == ErrorCode::kNotFound)
+    return Fail(ErrorCode::kInvalidInput,
+                fmt::format("{}: name the run's cluster with --coordinator, or run this on the "
+                            "learner's machine and name its folder with --learner-directory",
+                            weights.error().message));
+  if (!weights) return tl::unexpected(weights.error());
+  WarnOfFailure(failure, weights->stem());
+  if (options.best)
+    RETURN_IF_ERROR(
+        WriteStdout(fmt::format("best checkpoint: version {}\n", weights->stem().string())));
+  std::vector<std::string> arguments{*weights, output};
+  if (options.merge) arguments.emplace_back("--merge");
+  return RunEngineModule("export", arguments);
+}
+
+Result<int> ExportAtLearner(const ExportModelOptions& options, const std::string& output) {
+  const StopSignals signals;
+  ASSIGN_OR_RETURN(auto client, Client::Connect(options.coordinator));
+  const RunId run(options.run);
+  const auto status = client.Ask<RunStatus>(GetRun{run});
+  // A deleted run keeps its weights.
+  if (!status && status.error().code != ErrorCode::kNotFound) return tl::unexpected(status.error());
+  const std::string failure = FailureOf(status);
+  if (!failure.empty() && status->version.step == 0) return NothingTrained(failure);
+  ASSIGN_OR_RETURN(
+      const std::string version,
+      DownloadExport(client, {.run = run, .best = options.best, .merge = options.merge}, output,
+                     [&] { return signals.requested(); }));
+  WarnOfFailure(failure, version);
+  RETURN_IF_ERROR(WriteStdout(fmt::format("downloaded version {} of run {} to {}\n",
+                                          Printable(version), options.run, output)));
+  return 0;
 }
 
 }  // namespace
 
 Result<int> RunExportModel(const ExportModelOptions& options) {
-  const auto folder = CheckpointFolder::PathOf(options.learner_directory, RunId(options.run));
-  const auto weights =
-      CheckpointFolder::NewestWeights(options.best ? CheckpointFolder::BestOf(folder) : folder);
-  if (const std::string failure = FailureOf(options); !failure.empty()) {
-    if (!weights || weights->stem().string().ends_with(".0"))
-      return Fail(ErrorCode::kInvalidInput, failure + "\nIt has no trained weights to export.");
-    fmt::print(stderr, "warning: {}\nThe export has the weights of version {}.\n", failure,
-               weights->stem().string());
-  }
-  std::error_code ignored;
-  if (options.best && !weights && weights.error().code == ErrorCode::kNotFound &&
-      std::filesystem::exists(folder, ignored))
-    return Fail(
-        ErrorCode::kInvalidInput,
-        fmt::format("run {} has no best checkpoint, which needs `validation` in its run file "
-                    "and a complete round; leave out --best to export the newest one",
-                    options.run));
-  if (!weights && weights.error().code == ErrorCode::kNotFound)
-    return Fail(ErrorCode::kInvalidInput,
-                fmt::format("{}: run this on the learner's machine, and name its folder with "
-                            "--learner-directory",
-                            weights.error().message));
-  if (!weights) return tl::unexpected(weights.error());
-  if (options.best)
-    RETURN_IF_ERROR(
-        WriteStdout(fmt::format("best checkpoint: version {}\n", weights->stem().string())));
-  std::vector<std::string> arguments{
-      *weights, options.output.empty() ? fmt::format("run-{}-model", options.run) : options.output};
-  if (options.merge) arguments.emplace_back("--merge");
-  return RunEngineModule("export", arguments);
+  const std::string output =
+      options.output.empty() ? fmt::format("run-{}-model", options.run) : options.output;
+  const bool names_folder = options.learner_directory != ExportModelOptions().learner_directory;
+  const bool is_remote = !options.coordinator.empty() ||
+                         (!names_folder && IsGatewayAddress(CoordinatorAddress("").value_or("")));
+  return is_remote ? ExportAtLearner(options, output) : ExportHere(options, output);
 }
 
 }  // namespace warpsmith

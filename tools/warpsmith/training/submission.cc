@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/client/transfers.h"
 #include "common/model/device_kind.h"
 #include "common/model/policy_kind.h"
 #include "common/model/run.h"
@@ -33,6 +34,18 @@ Result<bool> HasPassedLint(Client& client, RunUpload& upload, const std::string&
   return PassedLintEarlier(AllTasks(spec), device);
 }
 
+// A client behind a gateway shares no disk with the learner. A path that does not exist here may
+// still exist there.
+Status UploadConversations(Client& client, RunSpec& spec) {
+  std::error_code ignored;
+  if (!client.through_gateway() || !std::filesystem::exists(spec.conversations, ignored)) return {};
+  fmt::print(stderr, "uploading {} to the learner\n", spec.conversations);
+  const Result<std::string> uploaded = UploadToLearner(client, spec.conversations);
+  if (!uploaded) return Wrap(uploaded.error(), "demonstrations");
+  spec.conversations = *uploaded;
+  return {};
+}
+
 }  // namespace
 
 Result<RunId> UploadAndSubmit(Client& client, RunUpload& upload) {
@@ -51,6 +64,7 @@ Result<SubmittedRuns> SubmitStages(Client& client, std::vector<RecipeStage> stag
   bool passed = true;
   std::vector<RunUpload> uploads;
   for (RecipeStage& stage : stages) {
+    RETURN_IF_ERROR(UploadConversations(client, stage.spec));
     ASSIGN_OR_RETURN(RunUpload upload, RunUpload::Make(std::move(stage.spec)));
     if (lints && passed) {
       ASSIGN_OR_RETURN(passed, HasPassedLint(client, upload, device));

@@ -1,0 +1,141 @@
+#include "common/client/gateway_connection.h"
+
+#include <curl/curl.h>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <cstdlib>
+#include <thread>
+#include <utility>
+
+#include "common/net/zmq_transport.h"
+#include "common/wire/codec.h"
+#include "common/wire/json.h"
+#include "schema/coordinator.h"
+
+namespace warpsmith {
+namespace {
+
+constexpr Duration kGatewayRetryPause = std::chrono::milliseconds(500);
+constexpr long kGatewayConnectSeconds = 10;
+// The gateway waits 10 s for the coordinator. A transfer that moves has no time limit.
+constexpr long kGatewayStallSeconds = 30;
+constexpr size_t kMaxProblemBytes = 1000;
+
+size_t AppendResponse(char* bytes, size_t size, size_t count, void* to) {
+  auto& body = *static_cast<std::string*>(to);
+  if (std::cmp_greater(body.size(), kMaxMessageBytes)) return 0;  // This ends the transfer.
+  body.append(bytes, size * count);
+  return size * count;
+}
+
+std::string DetailOfProblem(long status, const std::string& body) {
+  const Json problem = Json::parse(body, nullptr, false);
+  const bool has_detail =
+      problem.is_object() && problem.contains("detail") && problem["detail"].is_string();
+  return has_detail ? problem["detail"].get<std::string>().substr(0, kMaxProblemBytes)
+                    : fmt::format("HTTP {}", status);
+}
+
+Error ErrorOfStatus(long status, const std::string& body) {
+  const std::string detail = DetailOfProblem(status, body);
+  if (status == 401)
+    return {ErrorCode::kInvalidInput,
+            "it rejects the token: set WARPSMITH_TOKEN to one of its own"};
+  if (status == 404 || status == 405 || (status >= 300 && status < 400))
+    return {ErrorCode::kInvalidInput,
+            fmt::format("it answers HTTP {}: check the address, and that it is a gateway of "
+                        "release 0.6 or later",
+                        status)};
+  return {status == 429 || status >= 500 ? ErrorCode::kUnavailable : ErrorCode::kInvalidInput,
+          detail};
+}
+
+}  // namespace
+
+struct GatewayConnection::Session {
+  std::string url;
+  std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)> headers{nullptr, curl_slist_free_all};
+  std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> easy{nullptr, curl_easy_cleanup};
+  std::array<char, CURL_ERROR_SIZE> error{};
+  bool has_responded = false;
+
+  [[nodiscard]] Result<ClientReply> Post(const std::string& body) {
+    std::string response;
+    curl_easy_setopt(easy.get(), CURLOPT_POSTFIELDS, body.data());
+    curl_easy_setopt(easy.get(), CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(body.size()));
+    curl_easy_setopt(easy.get(), CURLOPT_WRITEDATA, &response);
+    const CURLcode code = curl_easy_perform(easy.get());
+    if (code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE)
+      return Fail(ErrorCode::kInvalidInput,
+                  fmt::format("{}; name its certificate in SSL_CERT_FILE", error.data()));
+    if (code != CURLE_OK)
+      return Fail(ErrorCode::kUnavailable, error[0] != 0 ? error.data() : curl_easy_strerror(code));
+    has_responded = true;
+    long status = 0;
+    curl_easy_getinfo(easy.get(), CURLINFO_RESPONSE_CODE, &status);
+    if (status != 200) return tl::unexpected(ErrorOfStatus(status, response));
+    auto message = Decode<FromCoordinator>(response);
+    auto* answer = message ? std::get_if<ClientAnswer>(&*message) : nullptr;
+    if (answer == nullptr)
+      return Fail(ErrorCode::kCorrupt, "its response is no coordinator's: check the address");
+    return std::move(answer->reply);
+  }
+};
+
+GatewayConnection::GatewayConnection(std::unique_ptr<Session> session)
+    : session_(std::move(session)) {}
+
+GatewayConnection::~GatewayConnection() = default;
+
+Result<std::unique_ptr<GatewayConnection>> GatewayConnection::Open(const std::string& url,
+                                                                   std::string token) {
+  token.erase(token.find_last_not_of(" \t\r\n") + 1);
+  if (!std::ranges::all_of(token, [](char c) { return c > ' ' && c <= '~'; }))
+    return Fail(ErrorCode::kInvalidInput,
+                "WARPSMITH_TOKEN must hold only the secret, the last word of a token's line");
+  auto session = std::make_unique<Session>();
+  session->url = url.substr(0, url.find_last_not_of('/') + 1);
+  session->easy.reset(curl_easy_init());
+  CURL* easy = session->easy.get();
+  if (easy == nullptr) return Fail(ErrorCode::kInternal, "libcurl does not start");
+  curl_slist* headers = curl_slist_append(nullptr, "Expect:");
+  session->headers.reset(headers);
+  curl_slist_append(headers, fmt::format("Content-Type: {}", kEncodedMessageType).c_str());
+  if (!token.empty()) curl_slist_append(headers, ("Authorization: Bearer " + token).c_str());
+  curl_easy_setopt(easy, CURLOPT_URL, (session->url + kGatewayCallPath).c_str());
+  curl_easy_setopt(easy, CURLOPT_HTTPHEADER, headers);
+  curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, AppendResponse);
+  curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, session->error.data());
+  curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
+  curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT, kGatewayConnectSeconds);
+  curl_easy_setopt(easy, CURLOPT_LOW_SPEED_LIMIT, 1L);
+  curl_easy_setopt(easy, CURLOPT_LOW_SPEED_TIME, kGatewayStallSeconds);
+  // libcurl reads neither variable by itself.
+  for (const auto& [name, option] :
+       {std::pair{"SSL_CERT_FILE", CURLOPT_CAINFO}, {"SSL_CERT_DIR", CURLOPT_CAPATH}})
+    if (const char* path = std::getenv(name); path != nullptr && *path != '\0')
+      curl_easy_setopt(easy, option, path);
+  // A proxy cannot reach this machine's own address.
+  const std::string_view host = std::string_view(url).substr(url.find("//") + 2);
+  for (const std::string_view own : {"localhost", "127.0.0.1", "[::1]"})
+    if (host.starts_with(own) && host.substr(own.size(), 1).find_first_not_of(":/") == own.npos)
+      curl_easy_setopt(easy, CURLOPT_PROXY, "");
+  return std::unique_ptr<GatewayConnection>(new GatewayConnection(std::move(session)));
+}
+
+Result<ClientReply> GatewayConnection::Call(const ClientRequest& request, Duration timeout) {
+  const std::string body = Encode(ToCoordinator{ClientCall{0, request}});
+  const TimePoint deadline = SystemClock().Now() + timeout;
+  for (;; std::this_thread::sleep_for(kGatewayRetryPause)) {
+    Result<ClientReply> reply = session_->Post(body);
+    if (reply) return reply;
+    if (reply.error().code != ErrorCode::kUnavailable || !session_->has_responded ||
+        SystemClock().Now() >= deadline)
+      return Wrap(reply.error(), "the gateway at " + session_->url);
+  }
+}
+
+}  // namespace warpsmith

@@ -1,0 +1,48 @@
+#include "learner/shell/transfer_service.h"
+
+#include <pthread.h>
+
+#include <chrono>
+#include <variant>
+
+#include "learner/shell/upload_store.h"
+
+namespace warpsmith {
+
+TransferService::TransferService(const std::filesystem::path& directory, WriteModel write)
+    : directory_(directory), exports_(directory, std::move(write)), thread_([this] { Serve(); }) {}
+
+void TransferService::Serve() {
+  pthread_setname_np(pthread_self(), "transfers");
+  while (!requests_.closed()) {
+    exports_.Expire(SystemClock().Now());
+    const std::optional<RelayedRequest> relayed = requests_.PopFor(std::chrono::seconds(10));
+    if (!relayed) continue;
+    RelayedReply reply{.client = relayed->client, .call = relayed->call};
+    if (Result<TransferReply> answer = Answer(relayed->request)) {
+      reply.reply = *std::move(answer);
+    } else {
+      reply.error_code = ToString(answer.error().code);
+      reply.error = answer.error().message;
+    }
+    replies_.TryPush(std::move(reply));
+  }
+}
+
+Result<TransferReply> TransferService::Answer(const TransferRequest& request) {
+  const TimePoint now = SystemClock().Now();
+  if (const auto* prepare = std::get_if<PrepareExport>(&request))
+    return exports_.Prepare(now, *prepare);
+  if (const auto* read = std::get_if<ReadExport>(&request)) return exports_.Read(now, *read);
+  if (const auto* upload = std::get_if<UploadFiles>(&request))
+    return StoreUpload(directory_, *upload);
+  if (const auto* discard = std::get_if<DiscardExport>(&request)) {
+    exports_.Discard(discard->key);
+    return ExportState();
+  }
+  return Fail(
+      ErrorCode::kInvalidInput,
+      "the learner does not support the request: upgrade it to the release of this command");
+}
+
+}  // namespace warpsmith
