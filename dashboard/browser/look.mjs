@@ -8,7 +8,7 @@ import { inspect, launch, open } from "./chromium.mjs";
 
 const [address, state, folder, reader, operator] = process.argv.slice(2);
 const kSaid = {
-  empty: { "": /Start one with/, runs: /No runs yet/, scores: /No scores yet/, jobs: /No evaluation job has finished/, leaderboards: /No kernel is confirmed/, workers: /No worker is connected/ },
+  empty: { "": /Start one with/, runs: /No runs yet/, scores: /No scores yet/, jobs: /No evaluation job has finished/, leaderboards: /No kernel is confirmed/, workers: /No worker is connected/, submit: /Run file[^]*Suite/ },
   busy: { "": /Recent runs[^]*grammar[^]*complete/, runs: /× screened[^]*complete[^]*× confirmed/, leaderboards: /starter\//, workers: /alive/, "runs/2": /pass@1[^]*fast_1.2[^]*Error bars[^]*Entropy[^]*Mean reward/,
     scores: /pass@1[^]*8 of 8/, jobs: /newest first[^]*starter\/swiglu\s+finished/ },
   broken: { "": /Needs attention[^]*Redis/, workers: /unresponsive/, "runs/4": /cuda/ },
@@ -127,6 +127,33 @@ async function tokens() {
   await page.goto(`${address}/#/runs/2`);
   await press("Cancel run");
   await until(page, /cancelled/);
+  await submits(page);
+}
+
+// A suite's error appears at its line, and the repaired suite starts a run.
+async function submits(page) {
+  const suite = `suite: mine
+tasks:
+  - id: twice
+    inputs: {x: {dtype: float33, shape: [n], init: normal}}
+    outputs: {y: {dtype: float32, shape: [n], rtol: 1e-4}}
+    reference: "def reference(x: Tensor) -> Tensor:\\n    return x * 2"
+    cases: {train: [{n: 512}]}
+`;
+  const run = "run: from-the-page\nsuites: [tasks/mine.yaml]\npolicy: random\nbudget: {evaluations: 64}\n";
+  const file = (name, text) => ({ name, mimeType: "text/plain", buffer: Buffer.from(text) });
+  await page.goto(`${address}/#/submit`);
+  await page.getByLabel("Load a run file").setInputFiles([file("mine.yaml", suite), file("run.yaml", run)]);
+  const editor = page.getByLabel("Suite, as mine.yaml");
+  await editor.waitFor();
+  await page.getByRole("button", { name: "Submit" }).click();
+  await page.getByRole("button", { name: "Line 4" }).click();
+  assert.match(await editor.evaluate((field) => field.value.slice(field.selectionStart, field.selectionEnd)), /^ {4}inputs: .*normal}}$/);
+  await inspect(page, "submit-errors");
+  await page.screenshot({ path: `${folder}/submit-errors.png`, fullPage: true });
+  await editor.fill(suite.replace("float33", "float32"));
+  await page.getByRole("button", { name: "Submit" }).click();
+  await page.getByRole("heading", { name: /from-the-page/ }).waitFor();
 }
 
 // The same pages out of one file, which asks nobody and offers nothing that would change a run.

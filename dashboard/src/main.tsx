@@ -14,6 +14,7 @@ import { Run } from "./pages/run";
 import { Runs } from "./pages/runs";
 import { ScoreReport } from "./pages/score_report";
 import { Score, Scores } from "./pages/scores";
+import { Submit } from "./pages/submit";
 import { Workers } from "./pages/workers";
 import { Page, ProblemNote, TokenForm } from "./parts";
 import type { ClusterStatus, RunStatus } from "./records";
@@ -131,6 +132,7 @@ function App() {
   else if (name === "jobs" && rest.length === 1) page = <Job key={rest[0]} id={rest[0]!} />;
   else if (name === "leaderboards" && rest.length === 0) page = <Leaderboards />;
   else if (name === "leaderboards") page = <TaskBoard key={rest.join("/")} task={rest.join("/")} />;
+  else if (name === "submit") page = <Submit />;
   else if (name === "workers") page = <Workers workers={inOrder(look.value.workers)} />;
   else
     page = (
@@ -143,7 +145,7 @@ function App() {
   return (
     <>
       <Header
-        pages={{ "": "Overview", runs: "Runs", scores: "Scores", jobs: "Jobs", leaderboards: "Leaderboards", workers: "Workers" }}
+        pages={{ "": "Overview", runs: "Runs", scores: "Scores", jobs: "Jobs", leaderboards: "Leaderboards", workers: "Workers", submit: "Submit" }}
         at={name}
         links={<a href="api">API</a>}
         state={look.problem ? `${look.problem.message}${look.at ? `; as of ${clock(look.at)}` : ""}` : look.at ? "live" : ""}

@@ -92,6 +92,7 @@ export interface Device {
   driver: string;
   toolkit: string;
   evaluator: string;
+  skipped_checks?: string[]; // An earlier release's records omit it.
 }
 
 export interface Cordon {
@@ -120,6 +121,7 @@ export interface WorkerStatus {
   refused: number;
   silent_s: number;
   cordons: Cordon[];
+  lacks?: { part: string; why: string }[]; // An earlier release's gateway omits it.
 }
 
 export interface ListStatus {

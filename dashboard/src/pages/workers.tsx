@@ -36,6 +36,8 @@ function cordonText(worker: WorkerStatus, device: number) {
   return cordon && <span class="bad">{`cordoned since ${moment(cordon.since_ms)}: ${cordon.why || "manually"}`}</span>;
 }
 
+const missingParts = ({ lacks = [] }: WorkerStatus) => <span title={lacks.map(({ part, why }) => `${part}: ${why}`).join("\n")}>{lacks.map(({ part }) => part).join(", ")}</span>;
+
 export const Workers = ({ workers }: { workers: WorkerStatus[] }) => (
   <Page title="Workers">
     <Table
@@ -49,6 +51,7 @@ export const Workers = ({ workers }: { workers: WorkerStatus[] }) => (
         { head: "Failed attempts", number: true, cell: (worker) => count(worker.failures) },
         { head: "Rejected results", number: true, cell: (worker) => count(worker.refused) },
         { head: "Last heartbeat", number: true, cell: (worker) => `${duration(worker.silent_s)} ago` },
+        { head: "Missing parts", wraps: true, cell: (worker) => missingParts(worker), shown: (worker) => worker.lacks?.length },
         { head: "Cordon", wraps: true, cell: (worker) => cordonText(worker, -1), shown: (worker) => cordonOf(worker, -1) },
         {
           head: "Actions",

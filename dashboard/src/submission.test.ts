@@ -1,0 +1,34 @@
+import assert from "node:assert/strict";
+import test from "node:test";
+import { type Draft, placeErrors, rangeOfLine, requestOf, withFiles } from "./submission";
+
+const empty: Draft = { run: "", suite: { name: "suite.yaml", text: "" }, others: [] };
+
+test("chosen files go to the run, the suite and the other files", () => {
+  const kernel = { name: "a.cu", text: "__global__" };
+  const suite = { name: "mine.yaml", text: "suite: mine" };
+  const draft = withFiles(empty, [kernel, suite, { name: "rl.yml", text: "# RL\nrun: rl" }]);
+  assert.deepEqual(draft, { run: "# RL\nrun: rl", suite, others: [kernel] });
+  assert.deepEqual(withFiles(draft, [{ ...kernel, text: "new" }]), { ...draft, others: [{ ...kernel, text: "new" }] });
+});
+
+test("a file is sent under each path that names it, and an empty suite is left out", () => {
+  const suite = { name: "mine.yaml", text: "starter: kernels/a.cu" };
+  const { files } = requestOf({ run: "suites: [tasks/mine.yaml]", suite, others: [{ name: "a.cu", text: "k" }] });
+  assert.deepEqual(files, { "a.cu": "k", "kernels/a.cu": "k", "mine.yaml": suite.text, "tasks/mine.yaml": suite.text });
+  assert.deepEqual(requestOf({ ...empty, run: "suites: [starter]" }).files, {});
+});
+
+test("errors are placed at their lines", () => {
+  const detail = "run:2:10: suites: see below\ntasks/mine.yaml:4:7: unknown key\n  did you mean shape?\nother.yaml:1:1: empty\nand 3 more";
+  assert.deepEqual(placeErrors(detail, "mine.yaml"), {
+    run: [{ line: 2, column: 10, message: "suites: see below" }],
+    suite: [{ line: 4, column: 7, message: "unknown key\n  did you mean shape?" }],
+    elsewhere: ["other.yaml:1:1: empty", "and 3 more"],
+  });
+});
+
+test("a line's range excludes its line break", () => {
+  assert.deepEqual(rangeOfLine("ab\ncde\n", 2), [3, 6]);
+  assert.deepEqual(rangeOfLine("ab", 1), [0, 2]);
+});

@@ -1,0 +1,72 @@
+// Builds the request that submits a run, and places the gateway's errors in their files.
+
+export interface TextFile {
+  name: string;
+  text: string;
+}
+
+export interface Draft {
+  run: string;
+  suite: TextFile;
+  others: TextFile[]; // Further suites, and the kernels that suites name as starters.
+}
+
+export interface LineError {
+  line: number;
+  column: number;
+  message: string;
+}
+
+export interface PlacedErrors {
+  run: LineError[];
+  suite: LineError[];
+  elsewhere: string[];
+}
+
+// The gateway gives the run file this name in its errors.
+const kRunFile = "run";
+
+// A run file and a suite replace the draft's. A second suite joins the other files.
+export function withFiles(draft: Draft, files: TextFile[]): Draft {
+  const isYaml = (file: TextFile) => /\.ya?ml$/.test(file.name);
+  const run = files.find((file) => isYaml(file) && /^\uFEFF?run\s*:/m.test(file.text));
+  const suite = files.find((file) => isYaml(file) && file !== run);
+  const added = files.filter((file) => file !== run && file !== suite);
+  const kept = draft.others.filter((file) => !files.some(({ name }) => name === file.name));
+  return { run: run?.text ?? draft.run, suite: suite ?? draft.suite, others: [...kept, ...added] };
+}
+
+// A browser reports no folders, so each file also goes by every path to it that the texts contain.
+export function requestOf(draft: Draft): { file: string; files: Record<string, string> } {
+  const files = [...draft.others, ...(draft.suite.text.trim() ? [draft.suite] : [])];
+  const paths = [draft.run, ...files.map(({ text }) => text)].join("\n").match(/[\w./-]+/g) ?? [];
+  const entries = files.flatMap(({ name, text }) => [name, ...paths.filter((path) => path.endsWith(`/${name}`))].map((path) => [path, text] as const));
+  return { file: draft.run, files: Object.fromEntries(entries) };
+}
+
+// Each error starts with FILE:LINE:COLUMN. A line without a place continues the previous error.
+export function placeErrors(detail: string, suiteName: string): PlacedErrors {
+  const placed: PlacedErrors = { run: [], suite: [], elsewhere: [] };
+  let last: LineError | undefined;
+  for (const text of detail.split("\n").filter(Boolean)) {
+    const [, file, line, column, message = ""] = /^(\S+?):(\d+):(\d+): (.*)$/.exec(text) ?? [];
+    const errors = file === kRunFile ? placed.run : file === suiteName || file?.endsWith(`/${suiteName}`) ? placed.suite : undefined;
+    if (errors) {
+      last = { line: Number(line), column: Number(column), message };
+      errors.push(last);
+    } else if (last && !file) {
+      last.message += `\n${text}`;
+    } else {
+      last = undefined;
+      placed.elsewhere.push(text);
+    }
+  }
+  return placed;
+}
+
+// Returns the offsets of a line's start and end. Lines count from 1.
+export function rangeOfLine(text: string, line: number): [number, number] {
+  const lines = text.split("\n");
+  const start = lines.slice(0, line - 1).reduce((offset, earlier) => offset + earlier.length + 1, 0);
+  return [start, start + (lines[line - 1]?.length ?? 0)];
+}
