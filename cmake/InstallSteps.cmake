@@ -37,7 +37,7 @@ function(warpsmith_install_python python source venv site_packages)
   warpsmith_destination(site_packages "${site_packages}")
   message(STATUS "Installing: ${venv}")
   execute_process(COMMAND "${python}" -m venv --clear --without-pip "${venv}" COMMAND_ERROR_IS_FATAL ANY)
-  execute_process(COMMAND "${python}" "${source}/tools/copy-packages" "${site_packages}" mcp nvidia-cutlass pip
+  execute_process(COMMAND "${python}" "${source}/tools/copy-packages" "${site_packages}" mcp nvidia-cutlass pip pyarrow
     COMMAND_ERROR_IS_FATAL ANY)
   # The package's texts are links into the source tree, and COPY_FILE follows them.
   file(GLOB_RECURSE files RELATIVE "${source}/python/src" "${source}/python/src/warpsmith/*"

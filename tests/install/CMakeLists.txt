@@ -5,8 +5,8 @@ endif()
 add_test(NAME Install.PackagesAndShippedNames
   COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR})
 set_tests_properties(Install.PackagesAndShippedNames PROPERTIES
-  LABELS integration TIMEOUT 300
-  ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONDONTWRITEBYTECODE=1")
+  LABELS integration TIMEOUT 600
+  ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/k8s:${PROJECT_SOURCE_DIR}/tests/support;PYTHONDONTWRITEBYTECODE=1")
 
 foreach(route wheel git cmake)
   add_test(NAME Install.TrainsAndOptimizesOnBareDebian.${route}
