@@ -16,9 +16,11 @@ log:
   level: info
 
 # Settings for every pod. Each component's `pod` takes the same fields and adds to these:
-#   placement: nodeSelector, tolerations, affinity, topologySpreadConstraints, priorityClassName, runtimeClassName
-#   metadata:  labels, annotations
-#   contents:  env, volumes, volumeMounts
+#   - any field of a pod's spec, such as tolerations, resourceClaims, serviceAccountName, schedulerName or securityContext
+#   - the pod's labels and annotations
+#   - env and volumeMounts of its main container
+# Maps are merged into the chart's, and null removes a field. An entry of `containers` or `initContainers` is merged
+# into the chart's container of that name, or else added. Lists of volumes, variables, tolerations and claims are joined.
 podDefaults: {}
 
 keys:
@@ -103,7 +105,7 @@ gateway:
     tlsSecret: ""
   resources:
     requests: {cpu: 100m, memory: 128Mi}
-    limits: {memory: 1Gi}
+    limits: {memory: 4Gi}  # Each import of a KernelBench problem loads PyTorch.
   # See `podDefaults`.
   pod: {}
 
@@ -122,8 +124,15 @@ workerDefaults:
   queue: ""
   # cuda, host (kernels run on the CPU) or auto.
   device: host
-  # Appended to the image tag. Set -cuda for the image of `images/build --gpu`.
+  # The pool's own image, with its tag. Empty means the chart's worker image.
+  image: ""
+  # Appended to the tag of the chart's image. Empty means -cuda, the tag of `images/build --gpu`, for a pool with GPUs.
   tagSuffix: ""
+  # Lets the workers sandbox coding agents; see `agentSandbox`. Without a `modelsSecret`, their model list has the
+  # entries mini-swe-agent and codex.
+  agents: false
+  # The torch.compile baselines that a worker builds at once. These builds run submitted references without a sandbox.
+  baselineBuilders: 1
   # Extra flags; see `warpsmith-worker --help`.
   args: []
   # How long a terminating worker may finish its work before other workers take over. The pod's grace period is 15 s longer,
@@ -147,6 +156,21 @@ workerDefaults:
   # See `podDefaults`. A GPU pool without a runtimeClassName gets clockd's; "" prevents that.
   pod: {}
 
+# These apply to the pools with `agents: true`, whose workers create user namespaces. They get no capability.
+agentSandbox:
+  # Runs a DaemonSet that copies files/agents-seccomp.json to each node. It mounts a host directory as root, so its
+  # namespace must allow privileged pods.
+  installProfile: true
+  # The kubelet's --root-dir.
+  kubeletRoot: /var/lib/kubelet
+  # If you install that file yourself, name it as {type: Localhost, localhostProfile: PATH}. Empty means the DaemonSet's.
+  seccompProfile: {}
+  # A runtime's default AppArmor profile denies the sandbox's mounts. On nodes without AppArmor, set null. Before
+  # Kubernetes 1.30, annotate the pool's pods instead.
+  appArmorProfile: {type: Unconfined}
+  # The DaemonSet's pods; see `podDefaults`. They also get the tolerations of these pools.
+  pod: {}
+
 # Language-model training; see docs/deploy.md.
 training:
   # Runs the learner from the image warpsmith-engine, starts model servers, and gives the model to all worker pools.
@@ -165,6 +189,12 @@ training:
   nodes: 1
   # Ranks per pod. Give `learner.resources` as many GPUs.
   ranks: 1
+  # Gang scheduling starts all of these pods or none, so that a partial job holds no GPUs.
+  gang:
+    # kueue, volcano, or empty for none. Kueue needs its integration `pod`.
+    scheduler: ""
+    # Kueue's LocalQueue, or Volcano's queue.
+    queue: ""
   # The ranks' device: cuda, cpu or auto.
   device: auto
   # A Secret with the `token` for a gated model.

@@ -9,7 +9,8 @@ set(chart_environment
 add_test(NAME Chart.ValuesAreChecked COMMAND ${chart_test} values)
 add_test(NAME Chart.RendersEveryKindOfValues COMMAND ${chart_test} render)
 add_test(NAME Chart.PlainManifestsAreFresh COMMAND ${PROJECT_SOURCE_DIR}/k8s/render --check)
-add_test(NAME Chart.RendersPodSettings COMMAND ${chart_pytest} ${tests}/k8s/test_pods.py ${tests}/k8s/test_training.py)
+add_test(NAME Chart.RendersPodSettings COMMAND ${chart_pytest} ${tests}/k8s/test_pods.py ${tests}/k8s/test_open_pods.py
+  ${tests}/k8s/test_training.py)
 add_test(NAME Chart.TrainsAsLocalProcesses COMMAND ${chart_pytest} ${tests}/k8s/test_training_pods.py)
 add_test(NAME Chart.TrainsOnACluster COMMAND ${chart_pytest} -rs ${tests}/k8s/test_training_cluster.py)
 add_test(NAME Chart.WorksOnAControlPlane COMMAND ${chart_pytest} ${tests}/k8s/test_control_plane.py)
@@ -23,3 +24,7 @@ set_tests_properties(Chart.TrainsAsLocalProcesses Chart.TrainsOnACluster PROPERT
 set_tests_properties(Chart.TrainsOnACluster PROPERTIES SKIP_REGULAR_EXPRESSION "1 skipped")
 set_tests_properties(Chart.LosesNothingOnACluster PROPERTIES LABELS full TIMEOUT 3600 SKIP_RETURN_CODE 77 RUN_SERIAL TRUE
   ENVIRONMENT_MODIFICATION "PATH=path_list_append:${WARPSMITH_VENV}/bin;PATH=path_list_prepend:${PROJECT_BINARY_DIR}/bin")
+
+add_test(NAME Chart.RunsTheMainJob COMMAND ${tests}/kubernetes/main_job --bin ${PROJECT_BINARY_DIR}/bin)
+set_tests_properties(Chart.RunsTheMainJob PROPERTIES LABELS full TIMEOUT 7200 SKIP_RETURN_CODE 77 RUN_SERIAL TRUE
+  ENVIRONMENT_MODIFICATION "${chart_environment}")

@@ -86,7 +86,7 @@ class LocalPods:
             "PYTHONPATH": str(BIN.parent / "share/warpsmith/engine"),
             "WARPSMITH_PYTHON": str(python),
         }
-        for each in container["env"]:
+        for each in container.get("env", []):
             if secret := each.get("valueFrom", {}).get("secretKeyRef"):
                 env[each["name"]] = (self.secrets / secret["name"] / secret["key"]).read_text()
             elif each.get("valueFrom") == {"fieldRef": {"fieldPath": "metadata.name"}}:

@@ -15,54 +15,16 @@ from pathlib import Path
 
 import pytest
 from exactly_once import check_consumed_once
+from helm_release import LEARNER, MODELS_CLAIM, SMALL_VALUES, Release
 from local_pods import BIN
-from rendering import CHART, Object, example, helm_path, merged
+from rendering import Object, example, merged
 from tiny_training import EVALUATIONS, PRETRAINING, RUN, SUITE, TIMEOUT_S, write_run
 
 from processes import await_, die_with_parent
 
-NAMESPACE = "warpsmith-training-test"
+RELEASE = Release("warpsmith-training-test")
 GATEWAY, WORKER = "deploy/warpsmith-gateway", "deploy/warpsmith-worker-host"
-COORDINATOR, LEARNER = "warpsmith-coordinator-0", "warpsmith-learner-0"
-SMALL = {"resources": {"requests": {"cpu": "20m", "memory": "64Mi"}}}  # All pods fit one node.
-STORAGE = {"storage": {"size": "1Gi", "whenDeleted": "Delete"}}
-VALUES = {
-    "training": {"settings": {"backoff_s": 0.1}, "servers": SMALL | {"replicas": 2}},
-    "redis": SMALL,
-    "coordinator": SMALL | STORAGE,
-    "learner": SMALL | STORAGE,
-    "gateway": SMALL,
-    "workerDefaults": SMALL | {"drainSeconds": 5},
-}
-CLAIM = {
-    "apiVersion": "v1",
-    "kind": "PersistentVolumeClaim",
-    "metadata": {"name": "models"},
-    "spec": {"accessModes": ["ReadWriteMany"], "resources": {"requests": {"storage": "1Gi"}}},
-}
-
-
-def kubectl(*words: str, stdin: bytes = b"") -> bytes:
-    command = ["kubectl", "--namespace", NAMESPACE, *words]
-    return subprocess.check_output(command, input=stdin, timeout=TIMEOUT_S)
-
-
-def helm(verb: str, *words: str, values: Object) -> None:
-    command = [helm_path(), verb, "warpsmith", str(CHART), "--namespace", NAMESPACE, *words]
-    subprocess.run([*command, "--values=-"], input=json.dumps(values), text=True, check=True)
-
-
-def shell(pod: str, script: str) -> bytes:
-    return kubectl("exec", "--quiet", pod, "--", "bash", "-ec", script)
-
-
-def pods() -> list[Object]:
-    listed = json.loads(kubectl("get", "pods", "--output=json"))["items"]
-    return [pod for pod in listed if pod["status"]["phase"] != "Succeeded"]
-
-
-def await_pods() -> None:
-    kubectl("rollout", "status", "statefulset,deployment", f"--timeout={TIMEOUT_S}s")
+kubectl, shell, await_pods = RELEASE.kubectl, RELEASE.shell, RELEASE.await_pods
 
 
 def await_run(what: str, condition: Callable[[Object], object]) -> Object:
@@ -86,12 +48,12 @@ def registry() -> Iterator[str]:
     name = os.environ.get("WARPSMITH_TEST_REGISTRY")
     if not name or not shutil.which("kubectl"):
         pytest.skip("needs kubectl, a cluster, and the images in WARPSMITH_TEST_REGISTRY")
-    kubectl("create", "namespace", NAMESPACE)
+    kubectl("create", "namespace", RELEASE.namespace)
     try:
         yield name
         print(kubectl("get", "pods,events").decode())  # pytest shows this after a failure.
     finally:
-        kubectl("delete", "namespace", NAMESPACE)
+        kubectl("delete", "namespace", RELEASE.namespace)
 
 
 def pretrain(folder: Path) -> None:
@@ -107,16 +69,20 @@ def pretrain(folder: Path) -> None:
 
 
 def install(registry: str, model: Path) -> None:
-    kubectl("apply", "--filename=-", stdin=json.dumps(CLAIM).encode())
-    values = merged(example("local-models"), VALUES)
+    RELEASE.apply(MODELS_CLAIM)
+    values = merged(
+        example("local-models"), SMALL_VALUES, {"training": {"servers": {"replicas": 2}}}
+    )
     # The first revision takes ownership of the volumes, in case the storage ignores fsGroup.
-    helm("install", values=values | {"image": {"registry": registry}, "chownVolumes": True})
-    kubectl("rollout", "status", "statefulset/warpsmith-learner", f"--timeout={TIMEOUT_S}s")
+    RELEASE.helm("install", values=values | {"image": {"registry": registry}, "chownVolumes": True})
+    await_pods("statefulset/warpsmith-learner")
     kubectl("cp", str(model), f"{LEARNER}:/cache/tiny")
     await_pods()
-    helm("upgrade", "--reuse-values", values={"chownVolumes": False})
+    RELEASE.helm("upgrade", "--reuse-values", values={"chownVolumes": False})
     await_pods()
-    kubectl("label", "namespace", NAMESPACE, "pod-security.kubernetes.io/enforce=restricted")
+    kubectl(
+        "label", "namespace", RELEASE.namespace, "pod-security.kubernetes.io/enforce=restricted"
+    )
 
 
 def check_network_policies() -> None:
@@ -132,16 +98,6 @@ def check_network_policies() -> None:
         await_(f"{denied} not to reach {target}", lambda d=denied, t=target: not reaches(d, *t))
 
 
-def copy_results(folder: Path) -> None:
-    """Copies the store and the checkpoints' manifests into the layout of a local cluster."""
-    for name in ("coordinator", "learner"):
-        (folder / name).mkdir(parents=True)
-    store = shell(COORDINATOR, "warpsmith backup /tmp/copy --directory /data >&2; cat /tmp/copy")
-    (folder / "coordinator/store.sqlite").write_bytes(store)
-    manifests = shell(LEARNER, "cd /data; tar -c run-1/*.json")
-    subprocess.run(["tar", "-xC", folder / "learner"], input=manifests, check=True)
-
-
 def test_training_loses_nothing_when_each_pod_is_deleted_once(registry: str, tmp_path: Path):
     write_run(tmp_path)
     pretrain(tmp_path)
@@ -154,7 +110,7 @@ def test_training_loses_nothing_when_each_pod_is_deleted_once(registry: str, tmp
     run = await_run("the first step", lambda run: run["version"]["step"])
     assert b"received a command" in kubectl("logs", "warpsmith-trainer-0"), "no second rank ran"
 
-    victims = pods()
+    victims = RELEASE.pods()
     components = {pod["metadata"]["labels"]["app.kubernetes.io/component"] for pod in victims}
     assert components == set("coordinator gateway learner redis server trainer worker".split())
     for name in (pod["metadata"]["name"] for pod in victims):
@@ -168,5 +124,5 @@ def test_training_loses_nothing_when_each_pod_is_deleted_once(registry: str, tmp
     assert (run["state"], run["finished_evaluations"]) == ("complete", EVALUATIONS)
     assert run["trajectories_consumed"] == run["trajectories_accepted"]
     assert b"received a command" in kubectl("logs", "warpsmith-trainer-0"), "no second rank ran"
-    copy_results(tmp_path / "results")
+    RELEASE.copy_results(tmp_path / "results")
     assert len(check_consumed_once(tmp_path / "results", 1)) == run["version"]["step"]

@@ -18,38 +18,11 @@ app.kubernetes.io/managed-by: {{ $root.Release.Service }}
 helm.sh/chart: {{ $root.Chart.Name }}-{{ $root.Chart.Version }}
 {{- end }}
 
-{{/* Fields of a pod's spec, of (list $ podSettings labels): by these it is told from others where it is to be spread. */}}
-{{- define "warpsmith.pod" -}}
-{{- $root := index . 0 -}}
-automountServiceAccountToken: false
-enableServiceLinks: false  # WARPSMITH_... are settings
-securityContext:
-  runAsNonRoot: true
-  runAsUser: 10001
-  runAsGroup: 10001
-  fsGroup: 10001
-  fsGroupChangePolicy: OnRootMismatch
-  seccompProfile: {type: RuntimeDefault}
-{{- with $root.Values.image.pullSecrets }}
-imagePullSecrets:
-  {{- range . }}
-  - name: {{ . }}
-  {{- end }}
-{{- end }}
-{{- $labels := last . }}
-{{- with deepCopy (omit (index . 1) "labels" "annotations" "env" "volumes" "volumeMounts") }}
-{{- range .topologySpreadConstraints }}
-{{- $_ := set . "labelSelector" (.labelSelector | default (dict "matchLabels" $labels)) }}
-{{- end }}
-{{ toYaml . }}
-{{- end }}
-{{- end }}
-
-{{/* Fields of a container, of (list $ image) or (list $ image tagSuffix). */}}
+{{/* Fields of a container, of (list $ image). */}}
 {{- define "warpsmith.image" -}}
 {{- $root := index . 0 -}}
 {{- $image := $root.Values.image -}}
-image: {{ with $image.registry }}{{ . }}/{{ end }}warpsmith-{{ index . 1 }}:{{ $image.tag | default $root.Chart.AppVersion }}{{ slice . 2 | compact | join "" }}
+image: {{ with $image.registry }}{{ . }}/{{ end }}warpsmith-{{ index . 1 }}:{{ $image.tag | default $root.Chart.AppVersion }}
 imagePullPolicy: {{ $image.pullPolicy }}
 {{- end }}
 
@@ -146,21 +119,21 @@ readinessProbe:
 {{/* Renders an init container that takes ownership of volumes, given (list $ image resources volumes...). */}}
 {{- define "warpsmith.chown" -}}
 {{- if (first .).Values.chownVolumes }}
-      initContainers:
-        - name: chown
-          {{- include "warpsmith.image" (slice . 0 2) | nindent 10 }}
-          args: [chown, "10001:10001", /{{ slice . 3 | join ", /" }}]
-          securityContext:
-            runAsNonRoot: false
-            runAsUser: 0
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL], add: [CHOWN]}
-          resources: {{- toYaml (index . 2) | nindent 12 }}
-          volumeMounts:
-            {{- range slice . 3 }}
-            - {name: {{ . }}, mountPath: /{{ . }}}
-            {{- end }}
+initContainers:
+  - name: chown
+    {{- include "warpsmith.image" (slice . 0 2) | nindent 4 }}
+    args: [chown, "10001:10001", /{{ slice . 3 | join ", /" }}]
+    securityContext:
+      runAsNonRoot: false
+      runAsUser: 0
+      allowPrivilegeEscalation: false
+      readOnlyRootFilesystem: true
+      capabilities: {drop: [ALL], add: [CHOWN]}
+    resources: {{- toYaml (index . 2) | nindent 6 }}
+    volumeMounts:
+      {{- range slice . 3 }}
+      - {name: {{ . }}, mountPath: /{{ . }}}
+      {{- end }}
 {{- end }}
 {{- end }}
 

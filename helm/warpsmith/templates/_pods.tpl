@@ -4,35 +4,86 @@ therefore accept that a value is missing if release 0.2.0 did not have it.
 */}}
 
 {{/*
-Returns `podDefaults` combined with further settings of the same form as JSON, given (list $ settings...). Lists are
-joined and maps are merged. Later settings win for a scalar, and for list entries with the same name or mount path.
+Merges two sets of a pod's or a container's fields, given (list earlier later), and returns them as JSON. Maps are merged,
+and the later value of a scalar wins. The lists named here are joined, and a later entry replaces one with the same key.
+Containers with the same name are merged instead. Any other list is replaced.
 */}}
+{{- define "warpsmith.merge" -}}
+{{- $earlier := first . }}
+{{- $later := last . }}
+{{- $merged := mergeOverwrite (deepCopy $earlier) (deepCopy $later) }}
+{{- $keys := dict "env" "name" "volumes" "name" "volumeMounts" "mountPath" "tolerations" "" "topologySpreadConstraints" "topologyKey"
+  "imagePullSecrets" "name" "resourceClaims" "name" "containers" "name" "initContainers" "name" }}
+{{- range $list, $key := $keys }}
+{{- if get $earlier $list }}
+{{- $added := get $later $list | default list }}
+{{- $joined := list }}
+{{- range $entry := get $earlier $list }}
+{{- range $other := $added }}
+{{- if or (eq (toJson $other) (toJson $entry)) (and $key (eq (get $other $key) (get $entry $key))) }}
+{{- $entry = hasSuffix "ontainers" $list | ternary (include "warpsmith.merge" (list $entry $other) | fromJson) $other }}
+{{- $added = without $added $other }}
+{{- end }}
+{{- end }}
+{{- $joined = append $joined $entry }}
+{{- end }}
+{{- $_ := set $merged $list (concat $joined $added) }}
+{{- end }}
+{{- end }}
+{{- toJson $merged }}
+{{- end }}
+
+{{/* Returns `podDefaults` merged with further settings of the same form as JSON, given (list $ settings...). */}}
 {{- define "warpsmith.podSettings" -}}
-{{- $pod := deepCopy ((first .).Values.podDefaults | default dict) }}
+{{- $pod := (first .).Values.podDefaults | default dict }}
 {{- range $later := rest . | compact }}
-{{- $earlier := $pod }}
-{{- $pod = mergeOverwrite (deepCopy $earlier) (deepCopy $later) }}
-{{- range $list, $key := dict "env" "name" "volumes" "name" "volumeMounts" "mountPath" "tolerations" "" "topologySpreadConstraints" "topologyKey" }}
-{{- $entries := get $later $list | default list }}
-{{- $inherited := list }}
-{{- range $entry := get $earlier $list | default list }}
-{{- $replaced := has $entry $entries }}
-{{- range $entries }}
-{{- $replaced = or $replaced (and $key (eq (get . $key) (get $entry $key))) }}
-{{- end }}
-{{- if not $replaced }}
-{{- $inherited = append $inherited $entry }}
-{{- end }}
-{{- end }}
-{{- $_ := set $pod $list (concat $inherited $entries) }}
-{{- end }}
-{{- end }}
-{{- range $field, $value := $pod }}
-{{- if not $value }}
-{{- $_ := unset $pod $field }}
-{{- end }}
+{{- $pod = include "warpsmith.merge" (list $pod $later) | fromJson }}
 {{- end }}
 {{- toJson $pod }}
+{{- end }}
+
+{{/*
+Renders a pod's spec, given (list $ podSettings selector specAsYaml). The settings win over the spec. Their `env` and
+`volumeMounts` go to the first container, and a spread constraint without a selector gets the pod's.
+*/}}
+{{- define "warpsmith.podSpec" -}}
+{{- $root := first . }}
+{{- $pod := index . 1 }}
+{{- $selector := index . 2 }}
+{{- $own := last . | fromYaml }}
+{{- with $own.Error }}{{ fail . }}{{ end }}
+{{- $spec := include "warpsmith.merge" (list (include "warpsmith.commonSpec" $root | fromYaml) $own) | fromJson }}
+{{- $main := set (pick $pod "env" "volumeMounts") "name" (first $spec.containers).name }}
+{{- $spec = include "warpsmith.merge" (list $spec (dict "containers" (list $main))) | fromJson }}
+{{- $spec = include "warpsmith.merge" (list $spec (omit $pod "labels" "annotations" "env" "volumeMounts")) | fromJson }}
+{{- range $spec.topologySpreadConstraints }}
+{{- $_ := set . "labelSelector" (.labelSelector | default (dict "matchLabels" $selector)) }}
+{{- end }}
+{{- /* An empty value removes a field. False and 0 are values. */}}
+{{- range $fields := list $spec ($spec.securityContext | default dict) }}
+{{- range $field, $value := $fields }}
+{{- if not (or $value (kindIs "bool" $value) (kindIs "float64" $value)) }}
+{{- $_ := unset $fields $field }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- toYaml $spec }}
+{{- end }}
+
+{{- define "warpsmith.commonSpec" }}
+automountServiceAccountToken: false
+enableServiceLinks: false  # WARPSMITH_... are settings
+securityContext:
+  runAsNonRoot: true
+  runAsUser: 10001
+  runAsGroup: 10001
+  fsGroup: 10001
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+imagePullSecrets:
+  {{- range .Values.image.pullSecrets }}
+  - name: {{ . }}
+  {{- end }}
 {{- end }}
 
 {{/* Renders a pod's labels and annotations, given (list $ component podSettings). The chart's labels win. */}}

@@ -21,35 +21,34 @@ spec:
     matchLabels: {{- include "warpsmith.selector" $who | nindent 6 }}
   template:
     metadata: {{- include "warpsmith.podMetadata" (append $who $pod) | nindent 6 }}
-    spec:
-      {{- include "warpsmith.pod" (list . $pod (include "warpsmith.selector" $who | fromYaml)) | nindent 6 }}
-      containers:
-        - name: clockd
-          {{- include "warpsmith.image" (list . "clockd") | nindent 10 }}
-          securityContext:  # the driver lets only SYS_ADMIN lock clocks
-            runAsNonRoot: false
-            runAsUser: 0
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL], add: [SYS_ADMIN, CHOWN]}
-          args: [warpsmith-clockd, --directory=/clockd, --group=warpsmith]
-          env:
-            {{- include "warpsmith.log" $ | nindent 12 }}
-            - {name: WARPSMITH_METRICS, value: "0.0.0.0:9464"}
-            - {name: NVIDIA_VISIBLE_DEVICES, value: all}
-            - {name: NVIDIA_DRIVER_CAPABILITIES, value: utility}
-            {{- include "warpsmith.append" (list $pod.env 12) }}
-          ports:
-            - {name: metrics, containerPort: 9464}
-          {{- include "warpsmith.probes" . | nindent 10 }}
-          resources:
-            requests: {cpu: 10m, memory: 32Mi}
-            limits: {memory: 128Mi}
-          volumeMounts:
-            - {name: clockd, mountPath: /clockd}
-            - {name: tmp, mountPath: /tmp}
-            {{- include "warpsmith.append" (list $pod.volumeMounts 12) }}
-      volumes:
-        - {name: clockd, hostPath: {path: /var/lib/warpsmith-clockd, type: DirectoryOrCreate}}
-        - {name: tmp, emptyDir: {}}
-        {{- include "warpsmith.append" (list $pod.volumes 8) }}
+    spec: {{- include "warpsmith.podSpec" (list . $pod (include "warpsmith.selector" $who | fromYaml) (include "warpsmith.clockdSpec" .)) | nindent 6 }}
+{{- end }}
+
+{{- define "warpsmith.clockdSpec" }}
+containers:
+  - name: clockd
+    {{- include "warpsmith.image" (list . "clockd") | nindent 4 }}
+    securityContext:  # the driver lets only SYS_ADMIN lock clocks
+      runAsNonRoot: false
+      runAsUser: 0
+      readOnlyRootFilesystem: true
+      capabilities: {drop: [ALL], add: [SYS_ADMIN, CHOWN]}
+    args: [warpsmith-clockd, --directory=/clockd, --group=warpsmith]
+    env:
+      {{- include "warpsmith.log" $ | nindent 6 }}
+      - {name: WARPSMITH_METRICS, value: "0.0.0.0:9464"}
+      - {name: NVIDIA_VISIBLE_DEVICES, value: all}
+      - {name: NVIDIA_DRIVER_CAPABILITIES, value: utility}
+    ports:
+      - {name: metrics, containerPort: 9464}
+    {{- include "warpsmith.probes" . | nindent 4 }}
+    resources:
+      requests: {cpu: 10m, memory: 32Mi}
+      limits: {memory: 128Mi}
+    volumeMounts:
+      - {name: clockd, mountPath: /clockd}
+      - {name: tmp, mountPath: /tmp}
+volumes:
+  - {name: clockd, hostPath: {path: /var/lib/warpsmith-clockd, type: DirectoryOrCreate}}
+  - {name: tmp, emptyDir: {}}
 {{- end }}

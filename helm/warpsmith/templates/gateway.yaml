@@ -22,45 +22,7 @@ spec:
     matchLabels: {{- include "warpsmith.selector" $who | nindent 6 }}
   template:
     metadata: {{- include "warpsmith.podMetadata" (append $who $pod) | nindent 6 }}
-    spec:
-      {{- include "warpsmith.pod" (list . $pod (include "warpsmith.selector" $who | fromYaml)) | nindent 6 }}
-      containers:
-        - name: gateway
-          {{- include "warpsmith.container" (list . "gateway") | nindent 10 }}
-          args:
-            - warpsmith-gateway
-            - --listen=0.0.0.0:7480
-            - --tokens=/keys/tokens
-            - --certificate=/keys/tls.crt
-            - --certificate-key=/keys/tls.key
-            {{- with .Values.gateway.args }}
-            {{- toYaml . | nindent 12 }}
-            {{- end }}
-          env:  # for `kubectl exec ... -- warpsmith`, too
-            {{- include "warpsmith.log" $ | nindent 12 }}
-            - {name: WARPSMITH_COORDINATOR, value: "tcp://{{ $name }}-coordinator:7411"}
-            - {name: WARPSMITH_KEYS, value: /keys/operator.key}
-            {{- include "warpsmith.append" (list $pod.env 12) }}
-          ports:
-            - {name: https, containerPort: 7480}
-          livenessProbe:
-            httpGet: {path: /healthz, port: https, scheme: HTTPS}
-            periodSeconds: 15
-            timeoutSeconds: 10
-            failureThreshold: 20
-          readinessProbe:
-            httpGet: {path: /readyz, port: https, scheme: HTTPS}
-            periodSeconds: 5
-            timeoutSeconds: 5
-          resources: {{- toYaml .Values.gateway.resources | nindent 12 }}
-          volumeMounts:
-            - {name: tmp, mountPath: /tmp}
-            - {name: keys, mountPath: /keys, readOnly: true}
-            {{- include "warpsmith.append" (list $pod.volumeMounts 12) }}
-      volumes:
-        - {name: tmp, emptyDir: {}}
-        {{- include "warpsmith.keys" (list . "operator.key" "tokens" "tls.crt" "tls.key") | nindent 8 }}
-        {{- include "warpsmith.append" (list $pod.volumes 8) }}
+    spec: {{- include "warpsmith.podSpec" (list . $pod (include "warpsmith.selector" $who | fromYaml) (include "warpsmith.gatewaySpec" .)) | nindent 6 }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -99,4 +61,42 @@ spec:
     - {hosts: [{{ $.Values.gateway.ingress.host }}], secretName: {{ . }}}
   {{- end }}
 {{- end }}
+{{- end }}
+
+{{- define "warpsmith.gatewaySpec" }}
+{{- $name := include "warpsmith.name" . }}
+containers:
+  - name: gateway
+    {{- include "warpsmith.container" (list . "gateway") | nindent 4 }}
+    args:
+      - warpsmith-gateway
+      - --listen=0.0.0.0:7480
+      - --tokens=/keys/tokens
+      - --certificate=/keys/tls.crt
+      - --certificate-key=/keys/tls.key
+      {{- with .Values.gateway.args }}
+      {{- toYaml . | nindent 6 }}
+      {{- end }}
+    env:  # for `kubectl exec ... -- warpsmith`, too
+      {{- include "warpsmith.log" $ | nindent 6 }}
+      - {name: WARPSMITH_COORDINATOR, value: "tcp://{{ $name }}-coordinator:7411"}
+      - {name: WARPSMITH_KEYS, value: /keys/operator.key}
+    ports:
+      - {name: https, containerPort: 7480}
+    livenessProbe:
+      httpGet: {path: /healthz, port: https, scheme: HTTPS}
+      periodSeconds: 15
+      timeoutSeconds: 10
+      failureThreshold: 20
+    readinessProbe:
+      httpGet: {path: /readyz, port: https, scheme: HTTPS}
+      periodSeconds: 5
+      timeoutSeconds: 5
+    resources: {{- toYaml .Values.gateway.resources | nindent 6 }}
+    volumeMounts:
+      - {name: tmp, mountPath: /tmp}
+      - {name: keys, mountPath: /keys, readOnly: true}
+volumes:
+  - {name: tmp, emptyDir: {}}
+  {{- include "warpsmith.keys" (list . "operator.key" "tokens" "tls.crt" "tls.key") | nindent 2 }}
 {{- end }}

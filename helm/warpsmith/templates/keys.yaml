@@ -43,40 +43,40 @@ spec:
 {{- end }}
 
 {{- define "warpsmith.keysPod" }}
-{{- $name := include "warpsmith.secret" . }}
 {{- $who := list . "keys" }}
-{{- $pod := include "warpsmith.podSettings" (list . .Values.keys.pod) | fromJson }}
+{{- /* The Job needs its own account, also if `podDefaults` names another. */}}
+{{- $account := dict "serviceAccountName" (include "warpsmith.secret" .) }}
+{{- $pod := include "warpsmith.podSettings" (list . $account .Values.keys.pod) | fromJson }}
     metadata: {{- include "warpsmith.podMetadata" (append $who $pod) | nindent 6 }}
-    spec:
-      {{- include "warpsmith.pod" (list . $pod (include "warpsmith.selector" $who | fromYaml)) | nindent 6 }}
-      serviceAccountName: {{ $name }}
-      restartPolicy: OnFailure
-      containers:
-        - name: keys
-          {{- include "warpsmith.container" (list . "tools") | nindent 10 }}
-          args:
-            - sh
-            - -euc
-            - | {{- .Files.Get "files/make-keys.sh" | nindent 14 }}
-          env:
-            - {name: SECRET, value: "https://kubernetes.default.svc/api/v1/namespaces/{{ .Release.Namespace }}/secrets/{{ $name }}"}
-            - {name: GATEWAY, value: {{ include "warpsmith.name" . }}-gateway}
-            - {name: REDIS, value: {{ include "warpsmith.name" . }}-redis}
-            - {name: NAMESPACE, value: {{ .Release.Namespace }}}
-            {{- include "warpsmith.append" (list $pod.env 12) }}
-          resources:
-            requests: {cpu: 10m, memory: 32Mi}
-            limits: {memory: 128Mi}
-          volumeMounts:
-            - {name: account, mountPath: /account, readOnly: true}
-            - {name: work, mountPath: /work}
-            {{- include "warpsmith.append" (list $pod.volumeMounts 12) }}
-      volumes:
-        - {name: work, emptyDir: {medium: Memory}}
-        - name: account
-          projected:
-            sources:
-              - serviceAccountToken: {path: token, expirationSeconds: 3600}
-              - configMap: {name: kube-root-ca.crt, items: [{key: ca.crt, path: ca.crt}]}
-        {{- include "warpsmith.append" (list $pod.volumes 8) }}
+    spec: {{- include "warpsmith.podSpec" (list . $pod (include "warpsmith.selector" $who | fromYaml) (include "warpsmith.keysSpec" .)) | nindent 6 }}
+{{- end }}
+
+{{- define "warpsmith.keysSpec" }}
+{{- $name := include "warpsmith.secret" . }}
+restartPolicy: OnFailure
+containers:
+  - name: keys
+    {{- include "warpsmith.container" (list . "tools") | nindent 4 }}
+    args:
+      - sh
+      - -euc
+      - | {{- .Files.Get "files/make-keys.sh" | nindent 8 }}
+    env:
+      - {name: SECRET, value: "https://kubernetes.default.svc/api/v1/namespaces/{{ .Release.Namespace }}/secrets/{{ $name }}"}
+      - {name: GATEWAY, value: {{ include "warpsmith.name" . }}-gateway}
+      - {name: REDIS, value: {{ include "warpsmith.name" . }}-redis}
+      - {name: NAMESPACE, value: {{ .Release.Namespace }}}
+    resources:
+      requests: {cpu: 10m, memory: 32Mi}
+      limits: {memory: 128Mi}
+    volumeMounts:
+      - {name: account, mountPath: /account, readOnly: true}
+      - {name: work, mountPath: /work}
+volumes:
+  - {name: work, emptyDir: {medium: Memory}}
+  - name: account
+    projected:
+      sources:
+        - serviceAccountToken: {path: token, expirationSeconds: 3600}
+        - configMap: {name: kube-root-ca.crt, items: [{key: ca.crt, path: ca.crt}]}
 {{- end }}

@@ -1,13 +1,8 @@
 {{- $name := include "warpsmith.name" . }}
 {{- $who := list . "learner" }}
-{{- $image := "learner" }}
-{{- $volumes := list "data" }}
-{{- $keys := list . "learner.key" }}
 {{- $settings := list . }}
 {{- if include "warpsmith.trains" . }}
-{{- $image = "engine" }}
-{{- $volumes = append $volumes "cache" }}
-{{- $keys = append $keys "trainer-token" }}
+{{- $settings = append $settings (include "warpsmith.withGang" . | fromJson) }}
 {{- $settings = append $settings (include "warpsmith.withCache" (list . (printf "cache-%s-learner-0" $name)) | fromJson) }}
 {{- $settings = append $settings (include "warpsmith.withModels" (list . "/training/models.toml") | fromJson) }}
 {{- end }}
@@ -35,45 +30,53 @@ spec:
     matchLabels: {{- include "warpsmith.selector" $who | nindent 6 }}
   template:
     metadata: {{- include "warpsmith.podMetadata" (append $who $pod) | nindent 6 }}
-    spec:
-      {{- include "warpsmith.pod" (list . $pod (include "warpsmith.selector" $who | fromYaml)) | nindent 6 }}
-      {{- include "warpsmith.chown" (concat (list . $image .Values.learner.resources) $volumes) }}
-      containers:
-        - name: learner
-          {{- include "warpsmith.container" (list . $image) | nindent 10 }}
-          args:
-            - warpsmith-learner
-            - --coordinator=tcp://{{ $name }}-coordinator:7411
-            - --directory=/data
-            - --keys=/keys/learner.key
-            - --weights-endpoint=tcp://0.0.0.0:7412
-            - --weights-address=tcp://{{ $name }}-learner:7412
-            {{- with .Values.learner.args }}
-            {{- toYaml . | nindent 12 }}
-            {{- end }}
-          env:
-            {{- include "warpsmith.log" $ | nindent 12 }}
-            - {name: WARPSMITH_METRICS, value: "0.0.0.0:9464"}
-            {{- include "warpsmith.redis" . | nindent 12 }}
-            {{- include "warpsmith.append" (list $pod.env 12) }}
-          ports:
-            - {name: weights, containerPort: 7412}
-            - {name: metrics, containerPort: 9464}
-          {{- include "warpsmith.probes" . | nindent 10 }}
-          resources: {{- toYaml .Values.learner.resources | nindent 12 }}
-          volumeMounts:
-            - {name: data, mountPath: /data}
-            - {name: tmp, mountPath: /tmp}
-            - {name: keys, mountPath: /keys, readOnly: true}
-            {{- if include "warpsmith.redisCa" . }}
-            - {name: redis, mountPath: /redis, readOnly: true}
-            {{- end }}
-            {{- include "warpsmith.append" (list $pod.volumeMounts 12) }}
-      volumes:
-        - {name: tmp, emptyDir: {}}
-        {{- with include "warpsmith.redisCa" . }}
-        - {name: redis, secret: {{ . }}}
-        {{- end }}
-        {{- include "warpsmith.keys" $keys | nindent 8 }}
-        {{- include "warpsmith.append" (list $pod.volumes 8) }}
+    spec: {{- include "warpsmith.podSpec" (list . $pod (include "warpsmith.selector" $who | fromYaml) (include "warpsmith.learnerSpec" .)) | nindent 6 }}
   {{- include "warpsmith.storage" $who | nindent 2 }}
+
+{{- define "warpsmith.learnerSpec" }}
+{{- $name := include "warpsmith.name" . }}
+{{- $image := "learner" }}
+{{- $volumes := list "data" }}
+{{- $keys := list . "learner.key" }}
+{{- if include "warpsmith.trains" . }}
+{{- $image = "engine" }}
+{{- $volumes = append $volumes "cache" }}
+{{- $keys = append $keys "trainer-token" }}
+{{- end }}
+{{- include "warpsmith.chown" (concat (list . $image .Values.learner.resources) $volumes) }}
+containers:
+  - name: learner
+    {{- include "warpsmith.container" (list . $image) | nindent 4 }}
+    args:
+      - warpsmith-learner
+      - --coordinator=tcp://{{ $name }}-coordinator:7411
+      - --directory=/data
+      - --keys=/keys/learner.key
+      - --weights-endpoint=tcp://0.0.0.0:7412
+      - --weights-address=tcp://{{ $name }}-learner:7412
+      {{- with .Values.learner.args }}
+      {{- toYaml . | nindent 6 }}
+      {{- end }}
+    env:
+      {{- include "warpsmith.log" $ | nindent 6 }}
+      - {name: WARPSMITH_METRICS, value: "0.0.0.0:9464"}
+      {{- include "warpsmith.redis" . | nindent 6 }}
+    ports:
+      - {name: weights, containerPort: 7412}
+      - {name: metrics, containerPort: 9464}
+    {{- include "warpsmith.probes" . | nindent 4 }}
+    resources: {{- toYaml .Values.learner.resources | nindent 6 }}
+    volumeMounts:
+      - {name: data, mountPath: /data}
+      - {name: tmp, mountPath: /tmp}
+      - {name: keys, mountPath: /keys, readOnly: true}
+      {{- if include "warpsmith.redisCa" . }}
+      - {name: redis, mountPath: /redis, readOnly: true}
+      {{- end }}
+volumes:
+  - {name: tmp, emptyDir: {}}
+  {{- with include "warpsmith.redisCa" . }}
+  - {name: redis, secret: {{ . }}}
+  {{- end }}
+  {{- include "warpsmith.keys" $keys | nindent 2 }}
+{{- end }}

@@ -2,11 +2,6 @@
 {{- $name := include "warpsmith.name" . }}
 {{- $who := list . "redis" }}
 {{- $pod := include "warpsmith.podSettings" (list . .Values.redis.pod) | fromJson }}
-{{- $tls := include "warpsmith.redisTls" . }}
-{{- if $tls }}
-{{- $_ := set $pod "volumes" (concat (include "warpsmith.keys" (list . "redis.crt" "redis.key") | fromYamlArray) ($pod.volumes | default list)) }}
-{{- $_ := set $pod "volumeMounts" (prepend ($pod.volumeMounts | default list) (dict "name" "keys" "mountPath" "/keys" "readOnly" true)) }}
-{{- end }}
 apiVersion: v1
 kind: Service
 metadata:
@@ -29,34 +24,35 @@ spec:
   strategy: {type: Recreate}
   template:
     metadata: {{- include "warpsmith.podMetadata" (append $who $pod) | nindent 6 }}
-    spec:
-      {{- include "warpsmith.pod" (list . $pod (include "warpsmith.selector" $who | fromYaml)) | nindent 6 }}
-      containers:
-        - name: redis
-          {{- include "warpsmith.container" (list . "redis") | nindent 10 }}
-          args: [redis-server, --bind, 0.0.0.0, --save, "", --appendonly, "no", --maxmemory, {{ .Values.redis.maxmemory }}, --requirepass, $(REDISCLI_AUTH)
-            {{- if $tls }},
-            --port, "0", --tls-port, "6379", --tls-cert-file, /keys/redis.crt, --tls-key-file, /keys/redis.key, --tls-auth-clients, "no"
-            {{- end }}]
-          env:
-            - name: REDISCLI_AUTH
-              valueFrom: {secretKeyRef: {name: {{ include "warpsmith.secret" . }}, key: redis-password}}
-            {{- include "warpsmith.append" (list $pod.env 12) }}
-          ports:
-            - {name: redis, containerPort: 6379}
-          readinessProbe:
-            exec: {command: [redis-cli, {{ if $tls }}--tls, --cacert, /keys/redis.crt, {{ end }}ping]}
-            periodSeconds: 5
-          livenessProbe:
-            tcpSocket: {port: redis}
-            periodSeconds: 15
-            timeoutSeconds: 10
-            failureThreshold: 20
-          resources: {{- toYaml .Values.redis.resources | nindent 12 }}
-          {{- with $pod.volumeMounts }}
-          volumeMounts: {{- toYaml . | nindent 12 }}
-          {{- end }}
-      {{- with $pod.volumes }}
-      volumes: {{- toYaml . | nindent 8 }}
-      {{- end }}
+    spec: {{- include "warpsmith.podSpec" (list . $pod (include "warpsmith.selector" $who | fromYaml) (include "warpsmith.redisSpec" .)) | nindent 6 }}
+{{- end }}
+
+{{- define "warpsmith.redisSpec" }}
+{{- $tls := include "warpsmith.redisTls" . }}
+containers:
+  - name: redis
+    {{- include "warpsmith.container" (list . "redis") | nindent 4 }}
+    args: [redis-server, --bind, 0.0.0.0, --save, "", --appendonly, "no", --maxmemory, {{ .Values.redis.maxmemory }}, --requirepass, $(REDISCLI_AUTH)
+      {{- if $tls }},
+      --port, "0", --tls-port, "6379", --tls-cert-file, /keys/redis.crt, --tls-key-file, /keys/redis.key, --tls-auth-clients, "no"
+      {{- end }}]
+    env:
+      - name: REDISCLI_AUTH
+        valueFrom: {secretKeyRef: {name: {{ include "warpsmith.secret" . }}, key: redis-password}}
+    ports:
+      - {name: redis, containerPort: 6379}
+    readinessProbe:
+      exec: {command: [redis-cli, {{ if $tls }}--tls, --cacert, /keys/redis.crt, {{ end }}ping]}
+      periodSeconds: 5
+    livenessProbe:
+      tcpSocket: {port: redis}
+      periodSeconds: 15
+      timeoutSeconds: 10
+      failureThreshold: 20
+    resources: {{- toYaml .Values.redis.resources | nindent 6 }}
+    {{- if $tls }}
+    volumeMounts:
+      - {name: keys, mountPath: /keys, readOnly: true}
+volumes: {{- include "warpsmith.keys" (list . "redis.crt" "redis.key") | nindent 2 }}
+    {{- end }}
 {{- end }}

@@ -8,11 +8,9 @@
 {{- if and $.Values.clockd.enabled $runtimeClass (or $worker.lockClocks (eq $worker.device "cuda")) (not (hasKey $own "runtimeClassName")) }}
 {{- $_ := set $own "runtimeClassName" $runtimeClass }}
 {{- end }}
-{{- $keys := list $ "worker.key" }}
 {{- $settings := list $ }}
 {{- if $trains }}
-{{- $keys = append $keys "model-key" }}
-{{- $settings = append $settings (include "warpsmith.withModels" (list $ (empty $worker.modelsSecret | ternary "/training/models.toml" "/tmp/models.toml")) | fromJson) }}
+{{- $settings = append $settings (include "warpsmith.withModels" (list $ (or $worker.modelsSecret $worker.agents | empty | ternary "/training/models.toml" "/tmp/models.toml")) | fromJson) }}
 {{- /* Custom prompts may lie beside the model in a shared cache. */}}
 {{- $claim := $.Values.training.cache.existingClaim }}
 {{- if and $claim (hasPrefix "/cache/" (($.Values.training.settings).prompts | default "")) }}
@@ -49,70 +47,7 @@ spec:
     rollingUpdate: {maxSurge: 0, maxUnavailable: 25%}  # a new pod would wait for the GPU of an old one
   template:
     metadata: {{- include "warpsmith.podMetadata" (append $who $pod) | nindent 6 }}
-    spec:
-      {{- include "warpsmith.pod" (list $ $pod (include "warpsmith.selector" $who | fromYaml | merge (dict "pool" $pool))) | nindent 6 }}
-      # SIGTERM drains: what is under way ends, the rest is handed back.
-      terminationGracePeriodSeconds: {{ add $worker.drainSeconds 15 }}
-      {{- if and $trains $worker.modelsSecret }}
-      initContainers:
-        - name: join-model-lists
-          {{- include "warpsmith.container" (list $ "worker" $worker.tagSuffix) | nindent 10 }}
-          args: [sh, -ec, cat /training/models.toml /models/models.toml >/tmp/models.toml]
-          resources: {{- toYaml $worker.resources | nindent 12 }}
-          volumeMounts:
-            - {name: tmp, mountPath: /tmp}
-            - {name: training, mountPath: /training, readOnly: true}
-            - {name: models, mountPath: /models, readOnly: true}
-      {{- end }}
-      containers:
-        - name: worker
-          {{- include "warpsmith.container" (list $ "worker" $worker.tagSuffix) | nindent 10 }}
-          args:
-            - warpsmith-worker
-            - --coordinator=tcp://{{ $name }}-coordinator:7411
-            - --directory=/work
-            - --keys=/keys/worker.key
-            - --device={{ $worker.device }}
-            - --drain-grace-s={{ $worker.drainSeconds }}
-            {{- if $worker.lockClocks }}
-            - --clockd=/clockd
-            {{- end }}
-            {{- with $worker.args }}
-            {{- toYaml . | nindent 12 }}
-            {{- end }}
-          env:
-            {{- include "warpsmith.log" $ | nindent 12 }}
-            - {name: WARPSMITH_METRICS, value: "0.0.0.0:9464"}
-            {{- if and $worker.modelsSecret (not $trains) }}
-            - {name: WARPSMITH_MODELS, value: /models/models.toml}
-            {{- end }}
-            {{- include "warpsmith.append" (list $pod.env 12) }}
-          ports:
-            - {name: metrics, containerPort: 9464}
-          {{- include "warpsmith.probes" . | nindent 10 }}
-          resources: {{- toYaml $worker.resources | nindent 12 }}
-          volumeMounts:
-            - {name: work, mountPath: /work}
-            - {name: tmp, mountPath: /tmp}
-            - {name: keys, mountPath: /keys, readOnly: true}
-            {{- if $worker.modelsSecret }}
-            - {name: models, mountPath: /models, readOnly: true}
-            {{- end }}
-            {{- if $worker.lockClocks }}
-            - {name: clockd, mountPath: /clockd, readOnly: true}
-            {{- end }}
-            {{- include "warpsmith.append" (list $pod.volumeMounts 12) }}
-      volumes:
-        - {name: work, emptyDir: {sizeLimit: {{ $worker.scratchSize }}}}
-        - {name: tmp, emptyDir: {}}
-        {{- include "warpsmith.keys" $keys | nindent 8 }}
-        {{- with $worker.modelsSecret }}
-        - {name: models, secret: {secretName: {{ . }}, defaultMode: 0440}}
-        {{- end }}
-        {{- if $worker.lockClocks }}
-        - {name: clockd, hostPath: {path: /var/lib/warpsmith-clockd, type: DirectoryOrCreate}}
-        {{- end }}
-        {{- include "warpsmith.append" (list $pod.volumes 8) }}
+    spec: {{- include "warpsmith.podSpec" (list $ $pod (include "warpsmith.selector" $who | fromYaml | merge (dict "pool" $pool)) (include "warpsmith.workerSpec" (list $ $worker))) | nindent 6 }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -144,4 +79,94 @@ spec:
         valueLocation: warpsmith_demand_jobs{device="{{ $worker.device }}"}
         targetValue: {{ .jobs | quote }}
 {{- end }}
+{{- end }}
+
+{{/* Renders the image of a pool, given (list $ pool). */}}
+{{- define "warpsmith.workerImage" -}}
+{{- $worker := last . }}
+{{- $resources := $worker.resources | default dict }}
+{{- $asksForGpu := or $resources.claims (regexMatch "\"nvidia\\.com/" (toJson $resources)) }}
+{{- $usesGpu := or (eq $worker.device "cuda") (and (eq $worker.device "auto") $asksForGpu) }}
+{{- $fields := include "warpsmith.image" (list (first .) "worker") | fromYaml }}
+{{- $suffix := $worker.tagSuffix | default (empty $usesGpu | ternary "" "-cuda") }}
+{{- set $fields "image" ($worker.image | default (print $fields.image $suffix)) | toYaml }}
+{{- end }}
+
+{{- define "warpsmith.workerSpec" }}
+{{- $root := first . }}
+{{- $worker := last . }}
+{{- $name := include "warpsmith.name" $root }}
+{{- $trains := include "warpsmith.trains" $root }}
+{{- $keys := list $root "worker.key" }}
+{{- if $trains }}
+{{- $keys = append $keys "model-key" }}
+{{- end }}
+{{- $hasList := or $worker.modelsSecret $worker.agents }}
+# SIGTERM drains: what is under way ends, the rest is handed back.
+terminationGracePeriodSeconds: {{ add $worker.drainSeconds 15 }}
+{{- if and $trains $hasList }}
+initContainers:
+  - name: join-model-lists
+    {{- include "warpsmith.workerImage" . | nindent 4 }}
+    {{- include "warpsmith.unprivileged" . | nindent 4 }}
+    args: [sh, -ec, cat /training/models.toml /models/models.toml >/tmp/models.toml]
+    resources: {{- toYaml $worker.resources | nindent 6 }}
+    volumeMounts:
+      - {name: tmp, mountPath: /tmp}
+      - {name: training, mountPath: /training, readOnly: true}
+      - {name: models, mountPath: /models, readOnly: true}
+{{- end }}
+containers:
+  - name: worker
+    {{- include "warpsmith.workerImage" . | nindent 4 }}
+    {{- include "warpsmith.unprivileged" . | nindent 4 }}
+      {{- if $worker.agents }}
+      {{- include "warpsmith.agentProfiles" $root | nindent 6 }}
+      {{- end }}
+    args:
+      - warpsmith-worker
+      - --coordinator=tcp://{{ $name }}-coordinator:7411
+      - --directory=/work
+      - --keys=/keys/worker.key
+      - --device={{ $worker.device }}
+      - --drain-grace-s={{ $worker.drainSeconds }}
+      {{- if and $worker.baselineBuilders (not (regexMatch "--baseline[-_]builders" (toJson $worker.args))) }}
+      - --baseline-builders={{ $worker.baselineBuilders }}
+      {{- end }}
+      {{- if $worker.lockClocks }}
+      - --clockd=/clockd
+      {{- end }}
+      {{- include "warpsmith.append" (list $worker.args 6) }}
+    env:
+      {{- include "warpsmith.log" $root | nindent 6 }}
+      - {name: WARPSMITH_METRICS, value: "0.0.0.0:9464"}
+      {{- if and $hasList (not $trains) }}
+      - {name: WARPSMITH_MODELS, value: /models/models.toml}
+      {{- end }}
+    ports:
+      - {name: metrics, containerPort: 9464}
+    {{- include "warpsmith.probes" . | nindent 4 }}
+    resources: {{- toYaml $worker.resources | nindent 6 }}
+    volumeMounts:
+      - {name: work, mountPath: /work}
+      - {name: tmp, mountPath: /tmp}
+      - {name: keys, mountPath: /keys, readOnly: true}
+      {{- if $hasList }}
+      - {name: models, mountPath: /models, readOnly: true}
+      {{- end }}
+      {{- if $worker.lockClocks }}
+      - {name: clockd, mountPath: /clockd, readOnly: true}
+      {{- end }}
+volumes:
+  - {name: work, emptyDir: {sizeLimit: {{ $worker.scratchSize }}}}
+  - {name: tmp, emptyDir: {}}
+  {{- include "warpsmith.keys" $keys | nindent 2 }}
+  {{- if $worker.modelsSecret }}
+  - {name: models, secret: {secretName: {{ $worker.modelsSecret }}, defaultMode: 0440}}
+  {{- else if $worker.agents }}
+  - {name: models, configMap: {name: {{ $name }}-agents, items: [{key: models.toml, path: models.toml}]}}
+  {{- end }}
+  {{- if $worker.lockClocks }}
+  - {name: clockd, hostPath: {path: /var/lib/warpsmith-clockd, type: DirectoryOrCreate}}
+  {{- end }}
 {{- end }}

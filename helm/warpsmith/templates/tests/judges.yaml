@@ -9,27 +9,27 @@ kind: Pod
 metadata:
   name: {{ $name }}-test
   {{- include "warpsmith.podMetadata" (append $who $pod) | nindent 2 }}
-spec:
-  {{- include "warpsmith.pod" (list . $pod (include "warpsmith.selector" $who | fromYaml)) | nindent 2 }}
-  restartPolicy: Never
-  containers:
-    - name: test
-      {{- include "warpsmith.container" (list . "tools") | nindent 6 }}
-      args:
-        - sh
-        - -exc
-        - |
-          warpsmith status
-          cd /opt/warpsmith/share/warpsmith/suites
-          warpsmith eval starter.yaml softmax_rows starter/softmax_rows.cu --coordinator "$WARPSMITH_COORDINATOR" --depth verify --deadline 5m
-          curl --fail-with-body -sS --cacert /keys/tls.crt https://{{ $name }}-gateway/readyz
-      env:
-        - {name: WARPSMITH_COORDINATOR, value: "tcp://{{ $name }}-coordinator:7411"}
-        - {name: WARPSMITH_KEYS, value: /keys/client.key}
-        {{- include "warpsmith.append" (list $pod.env 8) }}
-      volumeMounts:
-        - {name: keys, mountPath: /keys, readOnly: true}
-        {{- include "warpsmith.append" (list $pod.volumeMounts 8) }}
-  volumes:
-    {{- include "warpsmith.keys" (list . "client.key" "tls.crt") | nindent 4 }}
-    {{- include "warpsmith.append" (list $pod.volumes 4) }}
+spec: {{- include "warpsmith.podSpec" (list . $pod (include "warpsmith.selector" $who | fromYaml) (include "warpsmith.testSpec" .)) | nindent 2 }}
+
+{{- define "warpsmith.testSpec" }}
+{{- $name := include "warpsmith.name" . }}
+restartPolicy: Never
+containers:
+  - name: test
+    {{- include "warpsmith.container" (list . "tools") | nindent 4 }}
+    args:
+      - sh
+      - -exc
+      - |
+        warpsmith status
+        cd /opt/warpsmith/share/warpsmith/suites
+        warpsmith eval starter.yaml softmax_rows starter/softmax_rows.cu --coordinator "$WARPSMITH_COORDINATOR" --depth verify --deadline 5m
+        curl --fail-with-body -sS --cacert /keys/tls.crt https://{{ $name }}-gateway/readyz
+    env:
+      - {name: WARPSMITH_COORDINATOR, value: "tcp://{{ $name }}-coordinator:7411"}
+      - {name: WARPSMITH_KEYS, value: /keys/client.key}
+    volumeMounts:
+      - {name: keys, mountPath: /keys, readOnly: true}
+volumes:
+  {{- include "warpsmith.keys" (list . "client.key" "tls.crt") | nindent 2 }}
+{{- end }}

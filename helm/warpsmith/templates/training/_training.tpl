@@ -105,3 +105,19 @@ cache, given (list $ claim). An empty claim means that a StatefulSet's claim tem
       spec: {{- include "warpsmith.claimSpec" $cache | nindent 8 }}
 {{- end }}
 {{- end }}
+
+{{/* Adds the ranks' gang, given $. The learner's pod and the trainers' then start together or not at all. */}}
+{{- define "warpsmith.withGang" -}}
+{{- $gang := .Values.training.gang | default dict }}
+{{- $group := printf "%s-ranks" (include "warpsmith.name" .) }}
+{{- if eq ($gang.scheduler | default "") "kueue" }}
+{{- $queue := required "training.gang.queue must name a LocalQueue of Kueue" $gang.queue }}
+{{- dict
+  "labels" (dict "kueue.x-k8s.io/queue-name" $queue "kueue.x-k8s.io/pod-group-name" $group)
+  "annotations" (dict "kueue.x-k8s.io/pod-group-total-count" (.Values.training.nodes | int | toString) "kueue.x-k8s.io/pod-group-serving" "true") | toJson }}
+{{- else if $gang.scheduler }}
+{{- dict "schedulerName" "volcano" "annotations" (dict "scheduling.k8s.io/group-name" $group) | toJson }}
+{{- else -}}
+{}
+{{- end }}
+{{- end }}

@@ -5,7 +5,6 @@
 {{- $servers := $training.servers }}
 {{- $checksum := dict "annotations" (dict "checksum/models" (include "warpsmith.pullerModels" . | sha256sum)) }}
 {{- $pod := include "warpsmith.podSettings" (list . (include "warpsmith.withCache" (list . "") | fromJson) $checksum $servers.pod) | fromJson }}
-{{- $puller := include "warpsmith.podSettings" (list . $servers.pod) | fromJson }}
 # Workers choose a replica themselves, so each pod has its own name.
 apiVersion: v1
 kind: Service
@@ -34,124 +33,127 @@ spec:
     matchLabels: {{- include "warpsmith.selector" $who | nindent 6 }}
   template:
     metadata: {{- include "warpsmith.podMetadata" (append $who $pod) | nindent 6 }}
-    spec:
-      {{- include "warpsmith.pod" (list . $pod (include "warpsmith.selector" $who | fromYaml)) | nindent 6 }}
-      {{- include "warpsmith.chown" (list . "puller" $servers.resources "cache") }}
-      containers:
-        - name: warpsmith-server  # Alerts and dashboards select this name.
-          {{- if $servers.image }}
-          image: {{ $servers.image | quote }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
-          {{- include "warpsmith.unprivileged" . | nindent 10 }}
-          {{- else }}
-          {{- include "warpsmith.container" (list . "engine") | nindent 10 }}
-          {{- end }}
-          {{- if eq $servers.kind "embedded" }}
-          args:
-            - python3
-            - -m
-            - warpsmith_engine.serve
-            - --model={{ $training.base }}
-            - --name={{ $training.model }}
-            - --listen=0.0.0.0:8000
-            - --dtype={{ ($training.settings).dtype | default "auto" }}
-          {{- else if eq $servers.kind "vllm" }}
-          command: [vllm, serve]
-          args:
-            - {{ $training.base | quote }}
-            - --served-model-name={{ $training.model }}
-            - --host=0.0.0.0
-            - --port=8000
-            {{- if not $servers.fullWeights }}
-            - --enable-lora
-            - --max-lora-rank={{ include "warpsmith.vllmLoraRank" $servers.maxLoraRank }}
-            - --max-loras=4  # Several versions of the adapter are sampled at once.
-            {{- end }}
-          {{- else }}
-          command: [python3, -m, sglang.launch_server]
-          args:
-            - --model-path={{ $training.base }}
-            - --served-model-name={{ $training.model }}
-            - --host=0.0.0.0
-            - --port=8000
-            - --api-key=$(MODEL_KEY)
-            - --admin-api-key=$(MODEL_ADMIN_KEY)
-            - --enable-metrics
-            {{- if not $servers.fullWeights }}
-            - --enable-lora
-            - --max-lora-rank={{ $servers.maxLoraRank }}
-            - --lora-target-modules=all
-            - --disable-shared-experts-fusion  # A fused shared expert takes no adapter.
-            {{- end }}
-          {{- end }}
-            {{- include "warpsmith.append" (list $servers.args 12) }}
-          env:
-            # Another project's image has no account for this user, and its root is read-only.
-            - {name: HOME, value: /tmp}
-            - {name: USER, value: warpsmith}
-            {{- $keys := dict "vllm" (dict "VLLM_API_KEY" "model-key") "sglang" (dict "MODEL_KEY" "model-key" "MODEL_ADMIN_KEY" "model-admin-key") }}
-            {{- range $variable, $key := get $keys $servers.kind | default dict }}
-            - name: {{ $variable }}
-              valueFrom: {secretKeyRef: {name: {{ include "warpsmith.secret" $ }}, key: {{ $key }}}}
-            {{- end }}
-            {{- if eq $servers.kind "vllm" }}
-            - {name: {{ $servers.fullWeights | default false | ternary "VLLM_SERVER_DEV_MODE" "VLLM_ALLOW_RUNTIME_LORA_UPDATING" }}, value: "1"}
-            {{- if not $servers.fullWeights }}
-            - {name: VLLM_RUNTIME_LORA_ALLOWED_PATH_PREFIXES, value: /weights}  # Only the Rust front end reads it.
-            {{- end }}
-            {{- end }}
-            {{- include "warpsmith.append" (list $pod.env 12) }}
-          ports:
-            - {name: model, containerPort: 8000}
-          startupProbe:  # The first start downloads the model, for up to an hour.
-            httpGet: {path: /health, port: model}
-            periodSeconds: 5
-            timeoutSeconds: 10
-            failureThreshold: 720
-          livenessProbe:
-            httpGet: {path: /health, port: model}
-            periodSeconds: 30
-            timeoutSeconds: 20
-            failureThreshold: 20
-          resources: {{- toYaml $servers.resources | nindent 12 }}
-          volumeMounts:
-            - {name: tmp, mountPath: /tmp}
-            - {name: weights, mountPath: /weights, readOnly: true}
-            {{- include "warpsmith.append" (list $pod.volumeMounts 12) }}
-        - name: puller
-          {{- include "warpsmith.container" (list . "puller") | nindent 10 }}
-          args:
-            - warpsmith-puller
-            - --models=/training/puller.toml
-            - --model={{ $training.model }}
-            - --listen=0.0.0.0:7412
-            - --relay=tcp://$(POD_NAME).{{ $name }}-server:7414
-            - --directory=/weights
-            - --keys=/keys/worker.key
-          env:
-            {{- include "warpsmith.log" . | nindent 12 }}
-            - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
-            {{- include "warpsmith.append" (list $puller.env 12) }}
-          ports:
-            - {name: puller, containerPort: 7412}
-            - {name: relay, containerPort: 7414}
-          readinessProbe:
-            httpGet: {path: /healthz, port: puller}
-            periodSeconds: 5
-            timeoutSeconds: 5
-          resources:
-            requests: {cpu: 100m, memory: 128Mi}
-            limits: {memory: 2Gi}
-          volumeMounts:
-            - {name: weights, mountPath: /weights}
-            - {name: training, mountPath: /training, readOnly: true}
-            - {name: keys, mountPath: /keys, readOnly: true}
-            {{- include "warpsmith.append" (list $puller.volumeMounts 12) }}
-      volumes:
-        - {name: tmp, emptyDir: {}}
-        - {name: weights, emptyDir: {sizeLimit: {{ $servers.scratchSize }}}}
-        - {name: training, configMap: {name: {{ $name }}-models}}
-        {{- include "warpsmith.keys" (list . "worker.key" "model-key" "model-admin-key") | nindent 8 }}
-        {{- include "warpsmith.append" (list $pod.volumes 8) }}
+    spec: {{- include "warpsmith.podSpec" (list . $pod (include "warpsmith.selector" $who | fromYaml) (include "warpsmith.serverSpec" .)) | nindent 6 }}
   {{- include "warpsmith.cacheTemplate" $who }}
+{{- end }}
+
+{{- define "warpsmith.serverSpec" }}
+{{- $name := include "warpsmith.name" . }}
+{{- $training := .Values.training }}
+{{- $servers := $training.servers }}
+{{- $puller := include "warpsmith.podSettings" (list . $servers.pod) | fromJson }}
+{{- include "warpsmith.chown" (list . "puller" $servers.resources "cache") }}
+containers:
+  - name: warpsmith-server  # Alerts and dashboards select this name.
+    {{- if $servers.image }}
+    image: {{ $servers.image | quote }}
+    imagePullPolicy: {{ .Values.image.pullPolicy }}
+    {{- include "warpsmith.unprivileged" . | nindent 4 }}
+    {{- else }}
+    {{- include "warpsmith.container" (list . "engine") | nindent 4 }}
+    {{- end }}
+    {{- if eq $servers.kind "embedded" }}
+    args:
+      - python3
+      - -m
+      - warpsmith_engine.serve
+      - --model={{ $training.base }}
+      - --name={{ $training.model }}
+      - --listen=0.0.0.0:8000
+      - --dtype={{ ($training.settings).dtype | default "auto" }}
+    {{- else if eq $servers.kind "vllm" }}
+    command: [vllm, serve]
+    args:
+      - {{ $training.base | quote }}
+      - --served-model-name={{ $training.model }}
+      - --host=0.0.0.0
+      - --port=8000
+      {{- if not $servers.fullWeights }}
+      - --enable-lora
+      - --max-lora-rank={{ include "warpsmith.vllmLoraRank" $servers.maxLoraRank }}
+      - --max-loras=4  # Several versions of the adapter are sampled at once.
+      {{- end }}
+    {{- else }}
+    command: [python3, -m, sglang.launch_server]
+    args:
+      - --model-path={{ $training.base }}
+      - --served-model-name={{ $training.model }}
+      - --host=0.0.0.0
+      - --port=8000
+      - --api-key=$(MODEL_KEY)
+      - --admin-api-key=$(MODEL_ADMIN_KEY)
+      - --enable-metrics
+      {{- if not $servers.fullWeights }}
+      - --enable-lora
+      - --max-lora-rank={{ $servers.maxLoraRank }}
+      - --lora-target-modules=all
+      - --disable-shared-experts-fusion  # A fused shared expert takes no adapter.
+      {{- end }}
+    {{- end }}
+      {{- include "warpsmith.append" (list $servers.args 6) }}
+    env:
+      # Another project's image has no account for this user, and its root is read-only.
+      - {name: HOME, value: /tmp}
+      - {name: USER, value: warpsmith}
+      {{- $keys := dict "vllm" (dict "VLLM_API_KEY" "model-key") "sglang" (dict "MODEL_KEY" "model-key" "MODEL_ADMIN_KEY" "model-admin-key") }}
+      {{- range $variable, $key := get $keys $servers.kind | default dict }}
+      - name: {{ $variable }}
+        valueFrom: {secretKeyRef: {name: {{ include "warpsmith.secret" $ }}, key: {{ $key }}}}
+      {{- end }}
+      {{- if eq $servers.kind "vllm" }}
+      - {name: {{ $servers.fullWeights | default false | ternary "VLLM_SERVER_DEV_MODE" "VLLM_ALLOW_RUNTIME_LORA_UPDATING" }}, value: "1"}
+      {{- if not $servers.fullWeights }}
+      - {name: VLLM_RUNTIME_LORA_ALLOWED_PATH_PREFIXES, value: /weights}  # Only the Rust front end reads it.
+      {{- end }}
+      {{- end }}
+    ports:
+      - {name: model, containerPort: 8000}
+    startupProbe:  # The first start downloads the model, for up to an hour.
+      httpGet: {path: /health, port: model}
+      periodSeconds: 5
+      timeoutSeconds: 10
+      failureThreshold: 720
+    livenessProbe:
+      httpGet: {path: /health, port: model}
+      periodSeconds: 30
+      timeoutSeconds: 20
+      failureThreshold: 20
+    resources: {{- toYaml $servers.resources | nindent 6 }}
+    volumeMounts:
+      - {name: tmp, mountPath: /tmp}
+      - {name: weights, mountPath: /weights, readOnly: true}
+  - name: puller
+    {{- include "warpsmith.container" (list . "puller") | nindent 4 }}
+    args:
+      - warpsmith-puller
+      - --models=/training/puller.toml
+      - --model={{ $training.model }}
+      - --listen=0.0.0.0:7412
+      - --relay=tcp://$(POD_NAME).{{ $name }}-server:7414
+      - --directory=/weights
+      - --keys=/keys/worker.key
+    env:
+      {{- include "warpsmith.log" . | nindent 6 }}
+      - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+      {{- include "warpsmith.append" (list $puller.env 6) }}
+    ports:
+      - {name: puller, containerPort: 7412}
+      - {name: relay, containerPort: 7414}
+    readinessProbe:
+      httpGet: {path: /healthz, port: puller}
+      periodSeconds: 5
+      timeoutSeconds: 5
+    resources:
+      requests: {cpu: 100m, memory: 128Mi}
+      limits: {memory: 2Gi}
+    volumeMounts:
+      - {name: weights, mountPath: /weights}
+      - {name: training, mountPath: /training, readOnly: true}
+      - {name: keys, mountPath: /keys, readOnly: true}
+      {{- include "warpsmith.append" (list $puller.volumeMounts 6) }}
+volumes:
+  - {name: tmp, emptyDir: {}}
+  - {name: weights, emptyDir: {sizeLimit: {{ $servers.scratchSize }}}}
+  - {name: training, configMap: {name: {{ $name }}-models}}
+  {{- include "warpsmith.keys" (list . "worker.key" "model-key" "model-admin-key") | nindent 2 }}
 {{- end }}

@@ -1,7 +1,7 @@
 {{- if and (include "warpsmith.trains" .) (gt (int .Values.training.nodes) 1) }}
 {{- $name := include "warpsmith.name" . }}
 {{- $who := list . "trainer" }}
-{{- $pod := include "warpsmith.podSettings" (list . (include "warpsmith.withCache" (list . "") | fromJson) .Values.learner.pod) | fromJson }}
+{{- $pod := include "warpsmith.podSettings" (list . (include "warpsmith.withCache" (list . "") | fromJson) (include "warpsmith.withGang" . | fromJson) .Values.learner.pod) | fromJson }}
 # The learner binds the ranks' rendezvous to this name, so it must resolve to the pod's own IPv4 address.
 apiVersion: v1
 kind: Service
@@ -43,28 +43,26 @@ spec:
     matchLabels: {{- include "warpsmith.selector" $who | nindent 6 }}
   template:
     metadata: {{- include "warpsmith.podMetadata" (append $who $pod) | nindent 6 }}
-    spec:
-      {{- include "warpsmith.pod" (list . $pod (include "warpsmith.selector" $who | fromYaml)) | nindent 6 }}
-      {{- include "warpsmith.chown" (list . "engine" .Values.learner.resources "cache") }}
-      containers:
-        - name: trainer
-          {{- include "warpsmith.container" (list . "engine") | nindent 10 }}
-          args: [python3, -m, warpsmith_engine.train.agent, --token-file, /keys/trainer-token, listen, 0.0.0.0]
-          env:
-            {{- include "warpsmith.append" (list $pod.env 12) }}
-          ports:
-            - {name: agent, containerPort: 7413}
-          readinessProbe:
-            tcpSocket: {port: agent}
-            periodSeconds: 5
-          resources: {{- toYaml .Values.learner.resources | nindent 12 }}
-          volumeMounts:
-            - {name: tmp, mountPath: /tmp}
-            - {name: keys, mountPath: /keys, readOnly: true}
-            {{- include "warpsmith.append" (list $pod.volumeMounts 12) }}
-      volumes:
-        - {name: tmp, emptyDir: {}}
-        {{- include "warpsmith.keys" (list . "trainer-token") | nindent 8 }}
-        {{- include "warpsmith.append" (list $pod.volumes 8) }}
+    spec: {{- include "warpsmith.podSpec" (list . $pod (include "warpsmith.selector" $who | fromYaml) (include "warpsmith.trainerSpec" .)) | nindent 6 }}
   {{- include "warpsmith.cacheTemplate" $who }}
+{{- end }}
+
+{{- define "warpsmith.trainerSpec" }}
+{{- include "warpsmith.chown" (list . "engine" .Values.learner.resources "cache") }}
+containers:
+  - name: trainer
+    {{- include "warpsmith.container" (list . "engine") | nindent 4 }}
+    args: [python3, -m, warpsmith_engine.train.agent, --token-file, /keys/trainer-token, listen, 0.0.0.0]
+    ports:
+      - {name: agent, containerPort: 7413}
+    readinessProbe:
+      tcpSocket: {port: agent}
+      periodSeconds: 5
+    resources: {{- toYaml .Values.learner.resources | nindent 6 }}
+    volumeMounts:
+      - {name: tmp, mountPath: /tmp}
+      - {name: keys, mountPath: /keys, readOnly: true}
+volumes:
+  - {name: tmp, emptyDir: {}}
+  {{- include "warpsmith.keys" (list . "trainer-token") | nindent 2 }}
 {{- end }}
