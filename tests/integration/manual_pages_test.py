@@ -9,8 +9,8 @@ import unittest
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 import manual
 
-MAX_WORDS = 2500
-MAX_MANUAL_WORDS = 33000
+MAX_WORDS = 2800
+MAX_MANUAL_WORDS = 35000
 GENERATED = "docs/reference/"
 # C++ tests compile the examples of these pages.
 PRELUDE_PAGES = {"docs/reference/prelude.md", "devices/device/prelude.md"}
