@@ -36,9 +36,11 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
   add_test(NAME Compatibility.StoredKernelsRunUnderInductor COMMAND ${models} -k inductor)
   add_test(NAME Compatibility.ScoresResume
     COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_score_folders.py)
+  add_test(NAME Compatibility.AgentRunsAndWorkspacesResume
+    COMMAND ${pytest} -rs ${CMAKE_CURRENT_SOURCE_DIR}/test_agent_folders.py)
   set(path ${PROJECT_SOURCE_DIR}/python/src:${PROJECT_SOURCE_DIR}/engine)
   set_tests_properties(Compatibility.ModelsAndOptimizedModulesStillWork
-    Compatibility.StoredKernelsRunUnderInductor Compatibility.ScoresResume PROPERTIES
+    Compatibility.StoredKernelsRunUnderInductor Compatibility.ScoresResume Compatibility.AgentRunsAndWorkspacesResume PROPERTIES
     LABELS "integration,compatibility" TIMEOUT 600
     ENVIRONMENT "WARPSMITH_BINARIES=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${path};PYTEST_DISABLE_PLUGIN_AUTOLOAD=1")
   set_tests_properties(Compatibility.StoredKernelsRunUnderInductor PROPERTIES
