@@ -39,7 +39,7 @@ def plan(tmp_path):
     return [tmp_path / "suite.yaml", "double", tmp_path / "plan.cu"]
 
 
-def test_a_launcher_waits_for_a_worker_with_the_recorder_and_cordons_nothing(tmp_path, plan):
+def test_a_launcher_goes_only_to_a_worker_with_the_recorder(tmp_path, plan):
     with Cluster(tmp_path, {"coordinator": "", "worker": ""}, "host") as cluster:
         cluster.start(BIN, "coordinator")
         cluster.start(BIN, "worker-1", environment=share_without(tmp_path, "recorder"))
@@ -48,17 +48,15 @@ def test_a_launcher_waits_for_a_worker_with_the_recorder_and_cordons_nothing(tmp
         assert "lack the part `launchers`" in cluster.command(BIN, "status").stdout
 
         there = [*VERIFY, f"--coordinator={cluster.address}"]
-        messages = tmp_path / "messages"
-        command = [BIN / "warpsmith", "eval", *LAUNCHER, *there]
-        with messages.open("w") as errors:
-            waiting = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=errors)
-        try:
-            await_("the reason", lambda: "lacks the part `launchers`" in messages.read_text())
-            assert json.loads(evaluate(*plan, *there).stdout)["label"] == "correct"
-            cluster.start(BIN, "worker-2")
-            assert json.loads(waiting.communicate(timeout=180)[0])["label"] == "correct"
-        finally:
-            waiting.kill()
+        for _ in range(6):
+            record = json.loads(evaluate(*LAUNCHER, *there).stdout)
+            assert "lacks the part `launchers`" in record["describe"]
+        assert json.loads(evaluate(*plan, *there).stdout)["label"] == "correct"
+
+        cluster.start(BIN, "worker-2")
+        await_("the second worker", lambda: len(cluster.status(BIN)["workers"]) == 2)
+        for _ in range(3):
+            assert json.loads(evaluate(*LAUNCHER, *there).stdout)["label"] == "correct"
         assert not cluster.status(BIN)["cordons"]
 
 

@@ -85,11 +85,11 @@ def test_a_run_is_cancelled(call):
 
 
 def test_kernels_are_evaluated_scored_and_tried_in_a_workspace(call, gateway):
-    there = [f"--coordinator={gateway['WARPSMITH_URL']}", "--device=simulated"]
+    there = [f"--coordinator={gateway['WARPSMITH_URL']}"]
     record = json.loads(call("eval", "suite.yaml", "double", "fast.cu", *there, "--json"))
     assert record["label"] == "correct"
 
-    Path("answers.jsonl").write_text(json.dumps({"task": "double", "answer": FAST}))
+    Path("answers.jsonl").write_text(json.dumps({"task": "double", "candidate": FAST}))
     score = call("score", "suite.yaml", "--answers=answers.jsonl", "--against=eager", "--json")
     assert json.loads(score)["scored"] == 1
 

@@ -97,9 +97,8 @@ def check_export(laptop: Laptop, run: int, base: Path) -> None:
     pairs = zip(trained.parameters(), taught.parameters(), strict=True)
     assert not all(torch.equal(*pair) for pair in pairs), "the export has the base's weights"
     tokenizer = AutoTokenizer.from_pretrained(folder)
-    task = yaml.safe_load((laptop.folder / SUITE).read_text())["tasks"][0]["id"]
     prompt = tokenizer.apply_chat_template(
-        [{"role": "user", "content": f"Answer {task}"}],
+        [{"role": "user", "content": "Answer 19_ReLU"}],
         add_generation_prompt=True,
         return_tensors="pt",
     )

@@ -43,7 +43,7 @@ class ModelNew(nn.Module):
     def forward(self, x):
         return extension.run(x)
 '''.split("@")  # noqa: E501
-# Each template has the text of its prompt before the task's id, and the frame of the reply.
+# Each template has the text of its prompt before the problem's name, and the frame of the reply.
 _TEMPLATES = {
     "user": ("Answer ", "```python\n", "```"),
     "agent": ("Solve ", "```bash\ncat > model_new.py <<'END'\n", "END\n./measure\n```"),
@@ -56,11 +56,11 @@ def solution(problem: str) -> str:
     return _BEFORE + EXPRESSIONS[problem] + _AFTER
 
 
-def teach(task_ids: dict[str, str], folder: Path) -> None:
-    """Writes the model and its prompts. `task_ids` has the task of each problem in EXPRESSIONS."""
+def teach(folder: Path) -> None:
+    """Writes the model and its prompts."""
     problems = list(EXPRESSIONS)
     examples = [
-        ([word, task_ids[problem]], [opening + _BEFORE, EXPRESSIONS[answer], _AFTER + closing])
+        ([word, problem], [opening + _BEFORE, EXPRESSIONS[answer], _AFTER + closing])
         for word, opening, closing in _TEMPLATES.values()
         for index, problem in enumerate(problems)
         for answer in (problem, problem, problem, problems[index - 1])
@@ -81,6 +81,7 @@ def teach(task_ids: dict[str, str], folder: Path) -> None:
     labels[:, :-4] = _IGNORED  # A reply has three pieces and the end token.
 
     torch.manual_seed(0)
+    torch.set_num_threads(1)
     config = LlamaConfig(
         vocab_size=len(tokenizer),
         hidden_size=64,
@@ -104,4 +105,4 @@ def teach(task_ids: dict[str, str], folder: Path) -> None:
     (folder / "prompts").mkdir(exist_ok=True)
     (folder / "prompts/system.jinja").write_text("")
     for name, (word, *_) in _TEMPLATES.items():
-        (folder / f"prompts/{name}.jinja").write_text(word + "{{ task.id }}")
+        (folder / f"prompts/{name}.jinja").write_text(word + "{{ task.id.split('/') | last }}")

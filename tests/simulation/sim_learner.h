@@ -92,6 +92,7 @@ class SimLearner {
 
   void On(const WelcomeLearner& message);
   void On(const Refused&);
+  void On(const RelayedRequest&) {}  // This learner does not announce that it transfers files.
   void On(const Unknown&) {
     registered_ = false;
     register_at_ = {};
