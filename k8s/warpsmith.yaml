@@ -9,9 +9,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: coordinator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.4.0
+    helm.sh/chart: warpsmith-0.6.0
 spec:
   podSelector: {matchLabels: {"app.kubernetes.io/component":"coordinator","app.kubernetes.io/instance":"warpsmith","app.kubernetes.io/name":"warpsmith"}}
   policyTypes: [Ingress, Egress]
@@ -58,9 +58,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: learner
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.4.0
+    helm.sh/chart: warpsmith-0.6.0
 spec:
   podSelector: {matchLabels: {"app.kubernetes.io/component":"learner","app.kubernetes.io/instance":"warpsmith","app.kubernetes.io/name":"warpsmith"}}
   policyTypes: [Ingress, Egress]
@@ -107,9 +107,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: worker
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.4.0
+    helm.sh/chart: warpsmith-0.6.0
 spec:
   podSelector: {matchLabels: {"app.kubernetes.io/component":"worker","app.kubernetes.io/instance":"warpsmith","app.kubernetes.io/name":"warpsmith"}}
   policyTypes: [Ingress, Egress]
@@ -152,9 +152,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.4.0
+    helm.sh/chart: warpsmith-0.6.0
 spec:
   podSelector: {matchLabels: {"app.kubernetes.io/component":"gateway","app.kubernetes.io/instance":"warpsmith","app.kubernetes.io/name":"warpsmith"}}
   policyTypes: [Ingress, Egress]
@@ -184,9 +184,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: redis
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.4.0
+    helm.sh/chart: warpsmith-0.6.0
 spec:
   podSelector: {matchLabels: {"app.kubernetes.io/component":"redis","app.kubernetes.io/instance":"warpsmith","app.kubernetes.io/name":"warpsmith"}}
   policyTypes: [Ingress, Egress]
@@ -205,9 +205,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: test
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.4.0
+    helm.sh/chart: warpsmith-0.6.0
 spec:
   podSelector: {matchLabels: {"app.kubernetes.io/component":"test","app.kubernetes.io/instance":"warpsmith","app.kubernetes.io/name":"warpsmith"}}
   policyTypes: [Ingress, Egress]
@@ -236,9 +236,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: keys
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.4.0
+    helm.sh/chart: warpsmith-0.6.0
 spec:
   podSelector: {matchLabels: {"app.kubernetes.io/component":"keys","app.kubernetes.io/instance":"warpsmith","app.kubernetes.io/name":"warpsmith"}}
   policyTypes: [Ingress, Egress]
@@ -265,9 +265,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.4.0
+    helm.sh/chart: warpsmith-0.6.0
 spec:
   maxUnavailable: 1
   unhealthyPodEvictionPolicy: AlwaysAllow  # A gateway is not ready while the coordinator moves to another node.
@@ -287,9 +287,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: worker
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.4.0
+    helm.sh/chart: warpsmith-0.6.0
 spec:
   maxUnavailable: 100%
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -299,6 +299,8 @@ spec:
       app.kubernetes.io/instance: warpsmith
       app.kubernetes.io/component: worker
       pool: host
+
+
 
 ---
 # Source: warpsmith/templates/keys.yaml
@@ -310,9 +312,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: keys
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.4.0
+    helm.sh/chart: warpsmith-0.6.0
 automountServiceAccountToken: false
 ---
 # Source: warpsmith/templates/keys.yaml
@@ -325,9 +327,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: keys
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.4.0
+    helm.sh/chart: warpsmith-0.6.0
 ---
 # Source: warpsmith/templates/keys.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -338,9 +340,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: keys
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.4.0
+    helm.sh/chart: warpsmith-0.6.0
 rules:
   - {apiGroups: [""], resources: [secrets], resourceNames: [warpsmith-keys], verbs: [get, patch]}
 ---
@@ -353,9 +355,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: keys
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.4.0
+    helm.sh/chart: warpsmith-0.6.0
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: warpsmith-keys}
 subjects:
   - {kind: ServiceAccount, name: warpsmith-keys, namespace: warpsmith}
@@ -369,9 +371,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: coordinator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.4.0
+    helm.sh/chart: warpsmith-0.6.0
 spec:
   selector:
     app.kubernetes.io/name: warpsmith
@@ -391,9 +393,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.4.0
+    helm.sh/chart: warpsmith-0.6.0
 spec:
   selector:
     app.kubernetes.io/name: warpsmith
@@ -411,9 +413,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: learner
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.4.0
+    helm.sh/chart: warpsmith-0.6.0
 spec:
   selector:
     app.kubernetes.io/name: warpsmith
@@ -432,9 +434,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: redis
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.4.0
+    helm.sh/chart: warpsmith-0.6.0
 spec:
   selector:
     app.kubernetes.io/name: warpsmith
@@ -452,9 +454,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.4.0
+    helm.sh/chart: warpsmith-0.6.0
 spec:
   replicas: 1
   selector:
@@ -469,69 +471,92 @@ spec:
         app.kubernetes.io/instance: warpsmith
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: warpsmith
-        app.kubernetes.io/version: 0.4.0
-        helm.sh/chart: warpsmith-0.4.0
+        app.kubernetes.io/version: 0.6.0
+        helm.sh/chart: warpsmith-0.6.0
     spec:
       automountServiceAccountToken: false
-      enableServiceLinks: false  # WARPSMITH_... are settings
+      containers:
+      - args:
+        - warpsmith-gateway
+        - --listen=0.0.0.0:7480
+        - --tokens=/keys/tokens
+        - --certificate=/keys/tls.crt
+        - --certificate-key=/keys/tls.key
+        env:
+        - name: WARPSMITH_LOG
+          value: info
+        - name: WARPSMITH_LOG_FORMAT
+          value: text
+        - name: WARPSMITH_COORDINATOR
+          value: tcp://warpsmith-coordinator:7411
+        - name: WARPSMITH_KEYS
+          value: /keys/operator.key
+        image: registry.example.com/team/warpsmith-gateway:0.6.0
+        imagePullPolicy: IfNotPresent
+        livenessProbe:
+          failureThreshold: 20
+          httpGet:
+            path: /healthz
+            port: https
+            scheme: HTTPS
+          periodSeconds: 15
+          timeoutSeconds: 10
+        name: gateway
+        ports:
+        - containerPort: 7480
+          name: https
+        readinessProbe:
+          httpGet:
+            path: /readyz
+            port: https
+            scheme: HTTPS
+          periodSeconds: 5
+          timeoutSeconds: 5
+        resources:
+          limits:
+            memory: 4Gi
+          requests:
+            cpu: 100m
+            memory: 128Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+        volumeMounts:
+        - mountPath: /tmp
+          name: tmp
+        - mountPath: /keys
+          name: keys
+          readOnly: true
+      enableServiceLinks: false
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 10001
-        runAsGroup: 10001
         fsGroup: 10001
         fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
-      containers:
-        - name: gateway
-          image: registry.example.com/team/warpsmith-gateway:0.4.0
-          imagePullPolicy: IfNotPresent
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
-          args:
-            - warpsmith-gateway
-            - --listen=0.0.0.0:7480
-            - --tokens=/keys/tokens
-            - --certificate=/keys/tls.crt
-            - --certificate-key=/keys/tls.key
-          env:  # for `kubectl exec ... -- warpsmith`, too
-            - {name: WARPSMITH_LOG, value: info}
-            - {name: WARPSMITH_LOG_FORMAT, value: text}
-            - {name: WARPSMITH_COORDINATOR, value: "tcp://warpsmith-coordinator:7411"}
-            - {name: WARPSMITH_KEYS, value: /keys/operator.key}
-          ports:
-            - {name: https, containerPort: 7480}
-          livenessProbe:
-            httpGet: {path: /healthz, port: https, scheme: HTTPS}
-            periodSeconds: 15
-            timeoutSeconds: 10
-            failureThreshold: 20
-          readinessProbe:
-            httpGet: {path: /readyz, port: https, scheme: HTTPS}
-            periodSeconds: 5
-            timeoutSeconds: 5
-          resources:
-            limits:
-              memory: 1Gi
-            requests:
-              cpu: 100m
-              memory: 128Mi
-          volumeMounts:
-            - {name: tmp, mountPath: /tmp}
-            - {name: keys, mountPath: /keys, readOnly: true}
+        runAsGroup: 10001
+        runAsNonRoot: true
+        runAsUser: 10001
+        seccompProfile:
+          type: RuntimeDefault
       volumes:
-        - {name: tmp, emptyDir: {}}
-        - name: keys
-          secret:
-            secretName: warpsmith-keys
-            defaultMode: 0440
-            items:
-              - {key: operator.key, path: operator.key}
-              - {key: tokens, path: tokens}
-              - {key: tls.crt, path: tls.crt}
-              - {key: tls.key, path: tls.key}
-              - {key: peers.toml, path: peers.toml}
+      - emptyDir: {}
+        name: tmp
+      - name: keys
+        secret:
+          defaultMode: 288
+          items:
+          - key: operator.key
+            path: operator.key
+          - key: tokens
+            path: tokens
+          - key: tls.crt
+            path: tls.crt
+          - key: tls.key
+            path: tls.key
+          - key: peers.toml
+            path: peers.toml
+          secretName: warpsmith-keys
 ---
 # Source: warpsmith/templates/redis.yaml
 apiVersion: apps/v1
@@ -542,9 +567,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: redis
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.4.0
+    helm.sh/chart: warpsmith-0.6.0
 spec:
   replicas: 1
   selector:
@@ -560,63 +585,97 @@ spec:
         app.kubernetes.io/instance: warpsmith
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: warpsmith
-        app.kubernetes.io/version: 0.4.0
-        helm.sh/chart: warpsmith-0.4.0
+        app.kubernetes.io/version: 0.6.0
+        helm.sh/chart: warpsmith-0.6.0
     spec:
       automountServiceAccountToken: false
-      enableServiceLinks: false  # WARPSMITH_... are settings
+      containers:
+      - args:
+        - redis-server
+        - --bind
+        - 0.0.0.0
+        - --save
+        - ""
+        - --appendonly
+        - "no"
+        - --maxmemory
+        - 1536mb
+        - --requirepass
+        - $(REDISCLI_AUTH)
+        - --port
+        - "0"
+        - --tls-port
+        - "6379"
+        - --tls-cert-file
+        - /keys/redis.crt
+        - --tls-key-file
+        - /keys/redis.key
+        - --tls-auth-clients
+        - "no"
+        env:
+        - name: REDISCLI_AUTH
+          valueFrom:
+            secretKeyRef:
+              key: redis-password
+              name: warpsmith-keys
+        image: registry.example.com/team/warpsmith-redis:0.6.0
+        imagePullPolicy: IfNotPresent
+        livenessProbe:
+          failureThreshold: 20
+          periodSeconds: 15
+          tcpSocket:
+            port: redis
+          timeoutSeconds: 10
+        name: redis
+        ports:
+        - containerPort: 6379
+          name: redis
+        readinessProbe:
+          exec:
+            command:
+            - redis-cli
+            - --tls
+            - --cacert
+            - /keys/redis.crt
+            - ping
+          periodSeconds: 5
+        resources:
+          limits:
+            memory: 2Gi
+          requests:
+            cpu: 100m
+            memory: 256Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+        volumeMounts:
+        - mountPath: /keys
+          name: keys
+          readOnly: true
+      enableServiceLinks: false
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 10001
-        runAsGroup: 10001
         fsGroup: 10001
         fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
-      containers:
-        - name: redis
-          image: registry.example.com/team/warpsmith-redis:0.4.0
-          imagePullPolicy: IfNotPresent
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
-          args: [redis-server, --bind, 0.0.0.0, --save, "", --appendonly, "no", --maxmemory, 1536mb, --requirepass, $(REDISCLI_AUTH),
-            --port, "0", --tls-port, "6379", --tls-cert-file, /keys/redis.crt, --tls-key-file, /keys/redis.key, --tls-auth-clients, "no"]
-          env:
-            - name: REDISCLI_AUTH
-              valueFrom: {secretKeyRef: {name: warpsmith-keys, key: redis-password}}
-          ports:
-            - {name: redis, containerPort: 6379}
-          readinessProbe:
-            exec: {command: [redis-cli, --tls, --cacert, /keys/redis.crt, ping]}
-            periodSeconds: 5
-          livenessProbe:
-            tcpSocket: {port: redis}
-            periodSeconds: 15
-            timeoutSeconds: 10
-            failureThreshold: 20
-          resources:
-            limits:
-              memory: 2Gi
-            requests:
-              cpu: 100m
-              memory: 256Mi
-          volumeMounts:
-            - mountPath: /keys
-              name: keys
-              readOnly: true
+        runAsGroup: 10001
+        runAsNonRoot: true
+        runAsUser: 10001
+        seccompProfile:
+          type: RuntimeDefault
       volumes:
-        - name: keys
-          secret:
-            defaultMode: 288
-            items:
-            - key: redis.crt
-              path: redis.crt
-            - key: redis.key
-              path: redis.key
-            - key: peers.toml
-              path: peers.toml
-            secretName: warpsmith-keys
+      - name: keys
+        secret:
+          defaultMode: 288
+          items:
+          - key: redis.crt
+            path: redis.crt
+          - key: redis.key
+            path: redis.key
+          - key: peers.toml
+            path: peers.toml
+          secretName: warpsmith-keys
 
 ---
 # Source: warpsmith/templates/workers.yaml
@@ -628,9 +687,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: worker
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.4.0
+    helm.sh/chart: warpsmith-0.6.0
     pool: host
 spec:
   replicas: 1
@@ -649,76 +708,98 @@ spec:
         app.kubernetes.io/instance: warpsmith
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: warpsmith
-        app.kubernetes.io/version: 0.4.0
-        helm.sh/chart: warpsmith-0.4.0
+        app.kubernetes.io/version: 0.6.0
+        helm.sh/chart: warpsmith-0.6.0
         pool: host
     spec:
       automountServiceAccountToken: false
-      enableServiceLinks: false  # WARPSMITH_... are settings
+      containers:
+      - args:
+        - warpsmith-worker
+        - --coordinator=tcp://warpsmith-coordinator:7411
+        - --directory=/work
+        - --keys=/keys/worker.key
+        - --device=host
+        - --drain-grace-s=120
+        - --baseline-builders=1
+        env:
+        - name: WARPSMITH_LOG
+          value: info
+        - name: WARPSMITH_LOG_FORMAT
+          value: text
+        - name: WARPSMITH_METRICS
+          value: 0.0.0.0:9464
+        image: registry.example.com/team/warpsmith-worker:0.6.0
+        imagePullPolicy: IfNotPresent
+        livenessProbe:
+          failureThreshold: 20
+          httpGet:
+            path: /healthz
+            port: metrics
+          periodSeconds: 15
+          terminationGracePeriodSeconds: 10
+          timeoutSeconds: 10
+        name: worker
+        ports:
+        - containerPort: 9464
+          name: metrics
+        readinessProbe:
+          httpGet:
+            path: /readyz
+            port: metrics
+          periodSeconds: 5
+          timeoutSeconds: 5
+        resources:
+          limits:
+            memory: 8Gi
+          requests:
+            cpu: "2"
+            memory: 2Gi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+        startupProbe:
+          failureThreshold: 300
+          httpGet:
+            path: /healthz
+            port: metrics
+          periodSeconds: 2
+        volumeMounts:
+        - mountPath: /work
+          name: work
+        - mountPath: /tmp
+          name: tmp
+        - mountPath: /keys
+          name: keys
+          readOnly: true
+      enableServiceLinks: false
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 10001
-        runAsGroup: 10001
         fsGroup: 10001
         fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
-      # SIGTERM drains: what is under way ends, the rest is handed back.
+        runAsGroup: 10001
+        runAsNonRoot: true
+        runAsUser: 10001
+        seccompProfile:
+          type: RuntimeDefault
       terminationGracePeriodSeconds: 135
-      containers:
-        - name: worker
-          image: registry.example.com/team/warpsmith-worker:0.4.0
-          imagePullPolicy: IfNotPresent
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
-          args:
-            - warpsmith-worker
-            - --coordinator=tcp://warpsmith-coordinator:7411
-            - --directory=/work
-            - --keys=/keys/worker.key
-            - --device=host
-            - --drain-grace-s=120
-          env:
-            - {name: WARPSMITH_LOG, value: info}
-            - {name: WARPSMITH_LOG_FORMAT, value: text}
-            - {name: WARPSMITH_METRICS, value: "0.0.0.0:9464"}
-          ports:
-            - {name: metrics, containerPort: 9464}
-          startupProbe:
-            httpGet: {path: /healthz, port: metrics}
-            periodSeconds: 2
-            failureThreshold: 300
-          livenessProbe:
-            httpGet: {path: /healthz, port: metrics}
-            periodSeconds: 15
-            timeoutSeconds: 10
-            failureThreshold: 20
-            terminationGracePeriodSeconds: 10
-          readinessProbe:
-            httpGet: {path: /readyz, port: metrics}
-            periodSeconds: 5
-            timeoutSeconds: 5
-          resources:
-            limits:
-              memory: 8Gi
-            requests:
-              cpu: "2"
-              memory: 2Gi
-          volumeMounts:
-            - {name: work, mountPath: /work}
-            - {name: tmp, mountPath: /tmp}
-            - {name: keys, mountPath: /keys, readOnly: true}
       volumes:
-        - {name: work, emptyDir: {sizeLimit: 10Gi}}
-        - {name: tmp, emptyDir: {}}
-        - name: keys
-          secret:
-            secretName: warpsmith-keys
-            defaultMode: 0440
-            items:
-              - {key: worker.key, path: worker.key}
-              - {key: peers.toml, path: peers.toml}
+      - emptyDir:
+          sizeLimit: 10Gi
+        name: work
+      - emptyDir: {}
+        name: tmp
+      - name: keys
+        secret:
+          defaultMode: 288
+          items:
+          - key: worker.key
+            path: worker.key
+          - key: peers.toml
+            path: peers.toml
+          secretName: warpsmith-keys
 ---
 # Source: warpsmith/templates/coordinator.yaml
 apiVersion: apps/v1
@@ -729,9 +810,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: coordinator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.4.0
+    helm.sh/chart: warpsmith-0.6.0
 spec:
   serviceName: warpsmith-coordinator
   replicas: 1
@@ -747,82 +828,111 @@ spec:
         app.kubernetes.io/instance: warpsmith
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: warpsmith
-        app.kubernetes.io/version: 0.4.0
-        helm.sh/chart: warpsmith-0.4.0
+        app.kubernetes.io/version: 0.6.0
+        helm.sh/chart: warpsmith-0.6.0
     spec:
       automountServiceAccountToken: false
-      enableServiceLinks: false  # WARPSMITH_... are settings
+      containers:
+      - args:
+        - warpsmith-coordinator
+        - --listen=tcp://0.0.0.0:7411
+        - --directory=/data
+        - --keys=/keys/coordinator.key
+        - --redis=tls:warpsmith-redis:6379
+        env:
+        - name: WARPSMITH_LOG
+          value: info
+        - name: WARPSMITH_LOG_FORMAT
+          value: text
+        - name: WARPSMITH_METRICS
+          value: 0.0.0.0:9464
+        - name: WARPSMITH_KEEP_STORE_PERCENT
+          value: "70"
+        - name: WARPSMITH_REDIS_CA
+          value: /redis/redis.crt
+        - name: WARPSMITH_REDIS_PASSWORD
+          valueFrom:
+            secretKeyRef:
+              key: redis-password
+              name: warpsmith-keys
+        image: registry.example.com/team/warpsmith-coordinator:0.6.0
+        imagePullPolicy: IfNotPresent
+        livenessProbe:
+          failureThreshold: 20
+          httpGet:
+            path: /healthz
+            port: metrics
+          periodSeconds: 15
+          terminationGracePeriodSeconds: 10
+          timeoutSeconds: 10
+        name: coordinator
+        ports:
+        - containerPort: 7411
+          name: zeromq
+        - containerPort: 9464
+          name: metrics
+        readinessProbe:
+          httpGet:
+            path: /readyz
+            port: metrics
+          periodSeconds: 5
+          timeoutSeconds: 5
+        resources:
+          limits:
+            memory: 4Gi
+          requests:
+            cpu: 500m
+            memory: 512Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+        startupProbe:
+          failureThreshold: 300
+          httpGet:
+            path: /healthz
+            port: metrics
+          periodSeconds: 2
+        volumeMounts:
+        - mountPath: /data
+          name: data
+        - mountPath: /tmp
+          name: tmp
+        - mountPath: /keys
+          name: keys
+          readOnly: true
+        - mountPath: /redis
+          name: redis
+          readOnly: true
+      enableServiceLinks: false
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 10001
-        runAsGroup: 10001
         fsGroup: 10001
         fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
-      containers:
-        - name: coordinator
-          image: registry.example.com/team/warpsmith-coordinator:0.4.0
-          imagePullPolicy: IfNotPresent
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
-          args:
-            - warpsmith-coordinator
-            - --listen=tcp://0.0.0.0:7411
-            - --directory=/data
-            - --keys=/keys/coordinator.key
-            - --redis=tls:warpsmith-redis:6379
-          env:
-            - {name: WARPSMITH_LOG, value: info}
-            - {name: WARPSMITH_LOG_FORMAT, value: text}
-            - {name: WARPSMITH_METRICS, value: "0.0.0.0:9464"}
-            - {name: WARPSMITH_KEEP_STORE_PERCENT, value: "70"}
-            
-            - {name: WARPSMITH_REDIS_CA, value: /redis/redis.crt}
-            - name: WARPSMITH_REDIS_PASSWORD
-              valueFrom:
-                secretKeyRef:
-                  name: warpsmith-keys
-                  key: redis-password
-          ports:
-            - {name: zeromq, containerPort: 7411}
-            - {name: metrics, containerPort: 9464}
-          startupProbe:
-            httpGet: {path: /healthz, port: metrics}
-            periodSeconds: 2
-            failureThreshold: 300
-          livenessProbe:
-            httpGet: {path: /healthz, port: metrics}
-            periodSeconds: 15
-            timeoutSeconds: 10
-            failureThreshold: 20
-            terminationGracePeriodSeconds: 10
-          readinessProbe:
-            httpGet: {path: /readyz, port: metrics}
-            periodSeconds: 5
-            timeoutSeconds: 5
-          resources:
-            limits:
-              memory: 4Gi
-            requests:
-              cpu: 500m
-              memory: 512Mi
-          volumeMounts:
-            - {name: data, mountPath: /data}
-            - {name: tmp, mountPath: /tmp}
-            - {name: keys, mountPath: /keys, readOnly: true}
-            - {name: redis, mountPath: /redis, readOnly: true}
+        runAsGroup: 10001
+        runAsNonRoot: true
+        runAsUser: 10001
+        seccompProfile:
+          type: RuntimeDefault
       volumes:
-        - {name: tmp, emptyDir: {}}
-        - {name: redis, secret: {secretName: warpsmith-keys, items: [{key: redis.crt, path: redis.crt}]}}
-        - name: keys
-          secret:
-            secretName: warpsmith-keys
-            defaultMode: 0440
-            items:
-              - {key: coordinator.key, path: coordinator.key}
-              - {key: peers.toml, path: peers.toml}
+      - emptyDir: {}
+        name: tmp
+      - name: redis
+        secret:
+          items:
+          - key: redis.crt
+            path: redis.crt
+          secretName: warpsmith-keys
+      - name: keys
+        secret:
+          defaultMode: 288
+          items:
+          - key: coordinator.key
+            path: coordinator.key
+          - key: peers.toml
+            path: peers.toml
+          secretName: warpsmith-keys
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   volumeClaimTemplates:
     - metadata:
@@ -845,9 +955,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: learner
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.4.0
+    helm.sh/chart: warpsmith-0.6.0
 spec:
   serviceName: warpsmith-learner
   replicas: 1
@@ -863,82 +973,110 @@ spec:
         app.kubernetes.io/instance: warpsmith
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: warpsmith
-        app.kubernetes.io/version: 0.4.0
-        helm.sh/chart: warpsmith-0.4.0
+        app.kubernetes.io/version: 0.6.0
+        helm.sh/chart: warpsmith-0.6.0
     spec:
       automountServiceAccountToken: false
-      enableServiceLinks: false  # WARPSMITH_... are settings
+      containers:
+      - args:
+        - warpsmith-learner
+        - --coordinator=tcp://warpsmith-coordinator:7411
+        - --directory=/data
+        - --keys=/keys/learner.key
+        - --weights-endpoint=tcp://0.0.0.0:7412
+        - --weights-address=tcp://warpsmith-learner:7412
+        env:
+        - name: WARPSMITH_LOG
+          value: info
+        - name: WARPSMITH_LOG_FORMAT
+          value: text
+        - name: WARPSMITH_METRICS
+          value: 0.0.0.0:9464
+        - name: WARPSMITH_REDIS_CA
+          value: /redis/redis.crt
+        - name: WARPSMITH_REDIS_PASSWORD
+          valueFrom:
+            secretKeyRef:
+              key: redis-password
+              name: warpsmith-keys
+        image: registry.example.com/team/warpsmith-learner:0.6.0
+        imagePullPolicy: IfNotPresent
+        livenessProbe:
+          failureThreshold: 20
+          httpGet:
+            path: /healthz
+            port: metrics
+          periodSeconds: 15
+          terminationGracePeriodSeconds: 10
+          timeoutSeconds: 10
+        name: learner
+        ports:
+        - containerPort: 7412
+          name: weights
+        - containerPort: 9464
+          name: metrics
+        readinessProbe:
+          httpGet:
+            path: /readyz
+            port: metrics
+          periodSeconds: 5
+          timeoutSeconds: 5
+        resources:
+          limits:
+            memory: 8Gi
+          requests:
+            cpu: "1"
+            memory: 1Gi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+        startupProbe:
+          failureThreshold: 300
+          httpGet:
+            path: /healthz
+            port: metrics
+          periodSeconds: 2
+        volumeMounts:
+        - mountPath: /data
+          name: data
+        - mountPath: /tmp
+          name: tmp
+        - mountPath: /keys
+          name: keys
+          readOnly: true
+        - mountPath: /redis
+          name: redis
+          readOnly: true
+      enableServiceLinks: false
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 10001
-        runAsGroup: 10001
         fsGroup: 10001
         fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
-      containers:
-        - name: learner
-          image: registry.example.com/team/warpsmith-learner:0.4.0
-          imagePullPolicy: IfNotPresent
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
-          args:
-            - warpsmith-learner
-            - --coordinator=tcp://warpsmith-coordinator:7411
-            - --directory=/data
-            - --keys=/keys/learner.key
-            - --weights-endpoint=tcp://0.0.0.0:7412
-            - --weights-address=tcp://warpsmith-learner:7412
-          env:
-            - {name: WARPSMITH_LOG, value: info}
-            - {name: WARPSMITH_LOG_FORMAT, value: text}
-            - {name: WARPSMITH_METRICS, value: "0.0.0.0:9464"}
-            
-            - {name: WARPSMITH_REDIS_CA, value: /redis/redis.crt}
-            - name: WARPSMITH_REDIS_PASSWORD
-              valueFrom:
-                secretKeyRef:
-                  name: warpsmith-keys
-                  key: redis-password
-          ports:
-            - {name: weights, containerPort: 7412}
-            - {name: metrics, containerPort: 9464}
-          startupProbe:
-            httpGet: {path: /healthz, port: metrics}
-            periodSeconds: 2
-            failureThreshold: 300
-          livenessProbe:
-            httpGet: {path: /healthz, port: metrics}
-            periodSeconds: 15
-            timeoutSeconds: 10
-            failureThreshold: 20
-            terminationGracePeriodSeconds: 10
-          readinessProbe:
-            httpGet: {path: /readyz, port: metrics}
-            periodSeconds: 5
-            timeoutSeconds: 5
-          resources:
-            limits:
-              memory: 8Gi
-            requests:
-              cpu: "1"
-              memory: 1Gi
-          volumeMounts:
-            - {name: data, mountPath: /data}
-            - {name: tmp, mountPath: /tmp}
-            - {name: keys, mountPath: /keys, readOnly: true}
-            - {name: redis, mountPath: /redis, readOnly: true}
+        runAsGroup: 10001
+        runAsNonRoot: true
+        runAsUser: 10001
+        seccompProfile:
+          type: RuntimeDefault
       volumes:
-        - {name: tmp, emptyDir: {}}
-        - {name: redis, secret: {secretName: warpsmith-keys, items: [{key: redis.crt, path: redis.crt}]}}
-        - name: keys
-          secret:
-            secretName: warpsmith-keys
-            defaultMode: 0440
-            items:
-              - {key: learner.key, path: learner.key}
-              - {key: peers.toml, path: peers.toml}
+      - emptyDir: {}
+        name: tmp
+      - name: redis
+        secret:
+          items:
+          - key: redis.crt
+            path: redis.crt
+          secretName: warpsmith-keys
+      - name: keys
+        secret:
+          defaultMode: 288
+          items:
+          - key: learner.key
+            path: learner.key
+          - key: peers.toml
+            path: peers.toml
+          secretName: warpsmith-keys
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   volumeClaimTemplates:
     - metadata:
@@ -956,14 +1094,14 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: warpsmith-keys-32b03e  # A Job's pod is immutable, so a changed pod needs a new Job.
+  name: warpsmith-keys-59d78b  # A Job's pod is immutable, so a changed pod needs a new Job.
   labels:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
     app.kubernetes.io/component: keys
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.6.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.4.0
+    helm.sh/chart: warpsmith-0.6.0
 spec:
   template:
     metadata:
@@ -972,72 +1110,92 @@ spec:
         app.kubernetes.io/instance: warpsmith
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: warpsmith
-        app.kubernetes.io/version: 0.4.0
-        helm.sh/chart: warpsmith-0.4.0
+        app.kubernetes.io/version: 0.6.0
+        helm.sh/chart: warpsmith-0.6.0
     spec:
       automountServiceAccountToken: false
-      enableServiceLinks: false  # WARPSMITH_... are settings
+      containers:
+      - args:
+        - sh
+        - -euc
+        - |
+          # Adds the keys that the cluster's Secret lacks. It never replaces one.
+          ask() { curl --fail-with-body -sS --cacert /account/ca.crt -H "Authorization: Bearer $(cat /account/token)" "$@" "$SECRET"; }
+          present=$(ask)
+          has() { printf %s "$present" | grep -q "\"$1\":"; }
+          rm -rf /work/keys
+          if has peers.toml; then
+            mkdir /work/keys
+            cd /work/keys
+          else
+            warpsmith keys create /work/keys
+            cd /work/keys
+            for role in reader submitter operator; do echo "$role $role $(openssl rand -hex 24)"; done >tokens
+            awk '$1 == "reader" {printf $3}' tokens >metrics-token  # for Prometheus, which takes nothing but the token
+            openssl rand -hex 24 | tr -d '\n' >redis-password
+            openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 3650 -keyout tls.key -out tls.crt \
+              -subj "/CN=$GATEWAY" -addext "subjectAltName=DNS:$GATEWAY,DNS:$GATEWAY.$NAMESPACE.svc,DNS:localhost" 2>/dev/null
+          fi
+          has redis.crt || openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 3650 -keyout redis.key -out redis.crt \
+            -subj /CN=redis -addext "subjectAltName=DNS:$REDIS" 2>/dev/null
+          for file in model-key model-admin-key trainer-token; do has $file || openssl rand -hex 24 | tr -d '\n' >$file; done
+          if [ -z "$(ls)" ]; then echo "$SECRET has keys: nothing to do"; exit; fi
+          for file in *; do printf ',"%s":"%s"' "$file" "$(base64 -w0 "$file")"; done | sed 's/^,\(.*\)/{"data":{\1}}/' >/work/patch
+          ask -X PATCH -H 'Content-Type: application/merge-patch+json' -d @/work/patch -o /dev/null
+          echo "$SECRET: made"
+        env:
+        - name: SECRET
+          value: https://kubernetes.default.svc/api/v1/namespaces/warpsmith/secrets/warpsmith-keys
+        - name: GATEWAY
+          value: warpsmith-gateway
+        - name: REDIS
+          value: warpsmith-redis
+        - name: NAMESPACE
+          value: warpsmith
+        image: registry.example.com/team/warpsmith-tools:0.6.0
+        imagePullPolicy: IfNotPresent
+        name: keys
+        resources:
+          limits:
+            memory: 128Mi
+          requests:
+            cpu: 10m
+            memory: 32Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+        volumeMounts:
+        - mountPath: /account
+          name: account
+          readOnly: true
+        - mountPath: /work
+          name: work
+      enableServiceLinks: false
+      restartPolicy: OnFailure
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 10001
-        runAsGroup: 10001
         fsGroup: 10001
         fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
+        runAsGroup: 10001
+        runAsNonRoot: true
+        runAsUser: 10001
+        seccompProfile:
+          type: RuntimeDefault
       serviceAccountName: warpsmith-keys
-      restartPolicy: OnFailure
-      containers:
-        - name: keys
-          image: registry.example.com/team/warpsmith-tools:0.4.0
-          imagePullPolicy: IfNotPresent
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
-          args:
-            - sh
-            - -euc
-            - |
-              # Adds the keys that the cluster's Secret lacks. It never replaces one.
-              ask() { curl --fail-with-body -sS --cacert /account/ca.crt -H "Authorization: Bearer $(cat /account/token)" "$@" "$SECRET"; }
-              present=$(ask)
-              has() { printf %s "$present" | grep -q "\"$1\":"; }
-              rm -rf /work/keys
-              if has peers.toml; then
-                mkdir /work/keys
-                cd /work/keys
-              else
-                warpsmith keys create /work/keys
-                cd /work/keys
-                for role in reader submitter operator; do echo "$role $role $(openssl rand -hex 24)"; done >tokens
-                awk '$1 == "reader" {printf $3}' tokens >metrics-token  # for Prometheus, which takes nothing but the token
-                openssl rand -hex 24 | tr -d '\n' >redis-password
-                openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 3650 -keyout tls.key -out tls.crt \
-                  -subj "/CN=$GATEWAY" -addext "subjectAltName=DNS:$GATEWAY,DNS:$GATEWAY.$NAMESPACE.svc,DNS:localhost" 2>/dev/null
-              fi
-              has redis.crt || openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 3650 -keyout redis.key -out redis.crt \
-                -subj /CN=redis -addext "subjectAltName=DNS:$REDIS" 2>/dev/null
-              for file in model-key model-admin-key trainer-token; do has $file || openssl rand -hex 24 | tr -d '\n' >$file; done
-              if [ -z "$(ls)" ]; then echo "$SECRET has keys: nothing to do"; exit; fi
-              for file in *; do printf ',"%s":"%s"' "$file" "$(base64 -w0 "$file")"; done | sed 's/^,\(.*\)/{"data":{\1}}/' >/work/patch
-              ask -X PATCH -H 'Content-Type: application/merge-patch+json' -d @/work/patch -o /dev/null
-              echo "$SECRET: made"
-              
-          env:
-            - {name: SECRET, value: "https://kubernetes.default.svc/api/v1/namespaces/warpsmith/secrets/warpsmith-keys"}
-            - {name: GATEWAY, value: warpsmith-gateway}
-            - {name: REDIS, value: warpsmith-redis}
-            - {name: NAMESPACE, value: warpsmith}
-          resources:
-            requests: {cpu: 10m, memory: 32Mi}
-            limits: {memory: 128Mi}
-          volumeMounts:
-            - {name: account, mountPath: /account, readOnly: true}
-            - {name: work, mountPath: /work}
       volumes:
-        - {name: work, emptyDir: {medium: Memory}}
-        - name: account
-          projected:
-            sources:
-              - serviceAccountToken: {path: token, expirationSeconds: 3600}
-              - configMap: {name: kube-root-ca.crt, items: [{key: ca.crt, path: ca.crt}]}
+      - emptyDir:
+          medium: Memory
+        name: work
+      - name: account
+        projected:
+          sources:
+          - serviceAccountToken:
+              expirationSeconds: 3600
+              path: token
+          - configMap:
+              items:
+              - key: ca.crt
+                path: ca.crt
+              name: kube-root-ca.crt
