@@ -88,6 +88,18 @@ Status MakeBoundFoldersReadOnly(const fs::path& root) {
       "read-only mounts");
 }
 
+// Unless the worker is root, the agent's user owns the whole root, so permissions protect nothing.
+Status KeepOnlyWritable(const fs::path& root, const std::vector<fs::path>& folders) {
+  for (const fs::path& own : folders) {
+    const fs::path folder = root / own.relative_path();
+    RETURN_IF_ERROR(Require(
+        mount(folder.c_str(), folder.c_str(), nullptr, MS_BIND | MS_REC, nullptr) == 0, own));
+  }
+  mount_attr read_only{.attr_set = MOUNT_ATTR_RDONLY};
+  return Require(mount_setattr(AT_FDCWD, root.c_str(), 0, &read_only, sizeof read_only) == 0,
+                 "read-only root");
+}
+
 Result<ProcessUsageReader> EnterAgentRoot(const AgentSandboxOptions& options) {
   const fs::path root = "/proc";  // Every machine has this folder, and no agent needs the old one.
   UniqueFd outer_proc(open(root.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
@@ -100,7 +112,8 @@ Result<ProcessUsageReader> EnterAgentRoot(const AgentSandboxOptions& options) {
   std::error_code error;
   for (const char* folder : {"etc", "proc", "dev/pts"})
     fs::create_directories(root / folder, error);
-  for (const fs::path& own : {options.home, options.directory, {"/tmp"}, {"/dev/shm"}}) {
+  const std::vector<fs::path> writable{options.home, options.directory, "/tmp", "/dev/shm"};
+  for (const fs::path& own : writable) {
     const fs::path folder = root / own.relative_path();
     fs::create_directories(folder, error);
     RETURN_IF_ERROR(Require(chown(folder.c_str(), kAgentId, kAgentId) == 0, own));
@@ -114,6 +127,7 @@ Result<ProcessUsageReader> EnterAgentRoot(const AgentSandboxOptions& options) {
       RETURN_IF_ERROR(Require(Bind(root, path, MS_RDONLY | MS_NODEV)));
   RETURN_IF_ERROR(MakeBoundFoldersReadOnly(root));
   RETURN_IF_ERROR(MakeDevices(root));
+  RETURN_IF_ERROR(KeepOnlyWritable(root, writable));
   // The kernel refuses this mount where a container runtime has masked parts of /proc. The agent's
   // /proc then stays empty, because the outer one would show the commands of other agents.
   const bool has_proc = mount("proc", (root / "proc").c_str(), "proc",
