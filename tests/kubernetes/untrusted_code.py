@@ -51,7 +51,8 @@ def check_attacks(release: Release) -> int:
     [pod] = (one["metadata"]["name"] for one in release.pods("worker"))
     archive = subprocess.check_output(["tar", "-c", "tests/exploits", "suites/exploits"], cwd=ROOT)
     release.shell(pod, "mkdir -p /tmp/corpus; tar -xC /tmp/corpus", archive)
-    release.shell(pod, "umask 077; cat >/tmp/corpus/client.key", release.secret("client.key"))
+    for name in ("client.key", "peers.toml"):
+        release.shell(pod, f"umask 077; cat >/tmp/corpus/{name}", release.secret(name))
     command = ["python3", "tests/exploits/run", "--device=host"]
     command += ["--coordinator=tcp://warpsmith-coordinator:7411"]
     command += [f"--only={file}" for file in files]
