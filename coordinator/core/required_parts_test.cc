@@ -71,7 +71,8 @@ TEST_F(RequiredParts, ARunWithAnAgentGoesOnlyToWorkersThatCanSandboxIt) {
   JoinsLacking(kAnna, {{kAgentsPart, "no user namespaces"}});
   RunSpec spec = Episodes(1);
   spec.policy = "llm";
-  spec.policy_settings = {{"agent", "codex"}};
+  spec.policy_settings = {{"agent", "codex"}, {"tool_calls", "1"}};
+  spec.algorithm.turns = 1;
   const RunId run = Submit(spec);
   EXPECT_THAT(Heard<AssignJob>(kAnna), testing::IsEmpty());
   EXPECT_THAT(StatusOf(run).problem, testing::HasSubstr("`agents`: no user namespaces"));

@@ -57,7 +57,7 @@ def test_a_launcher_goes_only_to_a_worker_with_the_recorder(tmp_path, plan):
         await_("the second worker", lambda: len(cluster.status(BIN)["workers"]) == 2)
         for _ in range(3):
             assert json.loads(evaluate(*LAUNCHER, *there).stdout)["label"] == "correct"
-        assert not cluster.status(BIN)["cordons"]
+        assert not any(worker["cordons"] for worker in cluster.status(BIN)["workers"])
 
 
 def test_a_verdict_names_the_checks_that_need_the_plugin(tmp_path, plan):
