@@ -12,6 +12,7 @@
 
 #include "common/net/zmq_transport.h"
 #include "common/wire/codec.h"
+#include "common/wire/gateway_route.h"
 #include "common/wire/json.h"
 #include "schema/coordinator.h"
 

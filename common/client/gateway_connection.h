@@ -11,10 +11,6 @@
 
 namespace warpsmith {
 
-// The route's request is an encoded ToCoordinator, and its response an encoded FromCoordinator.
-constexpr const char* kGatewayCallPath = "/v1/calls";
-constexpr const char* kEncodedMessageType = "application/vnd.warpsmith.message";
-
 [[nodiscard]] inline bool IsGatewayAddress(std::string_view address) {
   return address.starts_with("https://") || address.starts_with("http://");
 }

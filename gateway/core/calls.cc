@@ -3,10 +3,10 @@
 #include <utility>
 #include <variant>
 
-#include "common/client/gateway_connection.h"
 #include "common/model/client_requests.h"
 #include "common/model/transferred_files.h"
 #include "common/wire/codec.h"
+#include "common/wire/gateway_route.h"
 #include "gateway/core/asking.h"
 #include "schema/coordinator.h"
 

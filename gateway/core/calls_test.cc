@@ -1,7 +1,7 @@
 #include <gmock/gmock.h>
 
-#include "common/client/gateway_connection.h"
 #include "common/wire/codec.h"
+#include "common/wire/gateway_route.h"
 #include "gateway/core/api.h"
 #include "gateway/core/testing.h"
 #include "schema/coordinator.h"

@@ -121,6 +121,7 @@ TEST(KilledStores, TellTheHistoryAndTheBestKernelsOfRunsThatHadEnded) {
       expected.erase("status");    // the coordinator's; the store is asked for the rest
       expected.erase("spec");      // The coordinator adds it too.
       expected.erase("episodes");  // They need other queries; resume_test.py checks them.
+      expected.erase("validation_examples");  // They need other queries too.
       ExpectSays(Json::parse(RunJson(std::get<History>(history), std::get<BestTable>(best))),
                  expected, "run");
     }

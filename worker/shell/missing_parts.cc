@@ -47,7 +47,7 @@ Status ProbeBaselines(const WorkerConfig& config, const Status& pytorch) {
   if (config.baseline_builders == 0)
     return Fail(ErrorCode::kMissing,
                 "start the worker with --baseline-builders 1, or name a folder of --baselines");
-  RETURN_IF_ERROR(pytorch);
+  if (!pytorch) return pytorch;
   return RequireInstalled({ShareDirectory() / "inductor/build_server.py"});
 }
 
