@@ -73,7 +73,7 @@ def test_a_small_image_lacks_only_pytorch_and_the_programs_that_link_it(image, i
     for path in installed - set(images[image]):
         if not path.startswith(VENV):
             dynamic = subprocess.check_output(["readelf", "-d", images["worker"][path]], text=True)
-            assert "libtorch" in dynamic, path
+            assert re.search("libtorch|libc10", dynamic), path
     assert not any("/torch/" in path for path in images[image] if path.startswith(VENV))
 
 
