@@ -1,5 +1,6 @@
 #include "evaluator/sandbox/agent_sandbox.h"
 
+#include <elf.h>
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <grp.h>
@@ -19,6 +20,7 @@
 
 #include <array>
 #include <csignal>
+#include <cstring>
 #include <fstream>
 #include <utility>
 
@@ -100,6 +102,30 @@ Status KeepOnlyWritable(const fs::path& root, const std::vector<fs::path>& folde
                  "read-only root");
 }
 
+bool IsStaticProgram(const fs::path& program) {
+  const UniqueFd file(open(program.c_str(), O_RDONLY | O_CLOEXEC));
+  const auto read_at = [&](auto& into, size_t offset) {
+    return std::cmp_equal(pread(file.get(), &into, sizeof into, static_cast<off_t>(offset)),
+                          sizeof into);
+  };
+  Elf64_Ehdr header{};
+  if (!read_at(header, 0) || std::memcmp(header.e_ident, ELFMAG, SELFMAG) != 0) return false;
+  for (size_t index = 0; index < header.e_phnum; ++index)
+    if (Elf64_Phdr segment{};
+        !read_at(segment, header.e_phoff + (index * sizeof segment)) || segment.p_type == PT_INTERP)
+      return false;
+  return true;
+}
+
+// Codex does not start without /proc/self/exe. A fixed link is wrong for the agent's children, so
+// an interpreter or a shell, which may start itself again, does not get one.
+void LinkStaticProgram(const fs::path& root, const fs::path& program) {
+  if (!IsStaticProgram(program)) return;
+  std::error_code ignored;
+  fs::create_directory(root / "proc/self", ignored);
+  fs::create_symlink(fs::canonical(program, ignored), root / "proc/self/exe", ignored);
+}
+
 Result<ProcessUsageReader> EnterAgentRoot(const AgentSandboxOptions& options) {
   const fs::path root = "/proc";  // Every machine has this folder, and no agent needs the old one.
   UniqueFd outer_proc(open(root.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
@@ -127,11 +153,12 @@ Result<ProcessUsageReader> EnterAgentRoot(const AgentSandboxOptions& options) {
       RETURN_IF_ERROR(Require(Bind(root, path, MS_RDONLY | MS_NODEV)));
   RETURN_IF_ERROR(MakeBoundFoldersReadOnly(root));
   RETURN_IF_ERROR(MakeDevices(root));
-  RETURN_IF_ERROR(KeepOnlyWritable(root, writable));
   // The kernel refuses this mount where a container runtime has masked parts of /proc. The agent's
   // /proc then stays empty, because the outer one would show the commands of other agents.
   const bool has_proc = mount("proc", (root / "proc").c_str(), "proc",
                               MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOEXEC, nullptr) == 0;
+  if (!has_proc) LinkStaticProgram(root, options.command[0]);
+  RETURN_IF_ERROR(KeepOnlyWritable(root, writable));
   RETURN_IF_ERROR(Require(PivotInto(root)));
   constexpr std::string_view kHostName = "sandbox";
   RETURN_IF_ERROR(Require(

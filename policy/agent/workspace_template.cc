@@ -12,10 +12,11 @@ namespace {
 std::string Script(const std::string& program, std::string_view command, const std::string& file) {
   std::string quoted;
   for (const char c : program) quoted += c == '\'' ? R"('\'')" : std::string(1, c);
-  // In a sandbox without /proc, the loader needs this variable to find the program's libraries.
+  // In a sandbox without /proc, the loader cannot resolve the program's relative library path.
   return fmt::format(R"sh(#!/bin/sh
 program='{}'
-LD_ORIGIN_PATH=${{program%/*}} exec "$program" attempt {} "$(dirname "$0")" {}
+[ -e /proc/self/maps ] || export LD_LIBRARY_PATH="${{program%/*}}/../lib/warpsmith"
+exec "$program" attempt {} "$(dirname "$0")" {}
 )sh",
                      quoted, command, file);
 }

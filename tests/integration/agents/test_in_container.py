@@ -8,7 +8,7 @@ from scripted_model import play
 from scripted_server import ScriptedServer
 from test_real_agents import check_repaired_and_improved
 
-from agent_machine import installed, needs_sandbox
+from agent_machine import INSTALLED, installed, needs_sandbox
 from hostile_agents import ABUSES, hostile_tables
 
 _MASK = 'mount --bind /dev/null /proc/cmdline && exec setpriv --ambient-caps=-all "$@"'
@@ -25,7 +25,9 @@ def folder(tmp_path_factory):
     with ScriptedServer(play) as model:
         tables = hostile_tables(model.server_port, path / "models.toml")
         tables["lists"] = {"command": ["sh", "-c", "echo [$(ls /proc)]"], "api": "none"}
-        tables["codex"] = {"agent": "codex", "program": installed("codex")}
+        installed("codex")  # The image has its native program, without the launcher.
+        [codex] = INSTALLED.parent.glob("node_modules/@openai/codex-linux-x64/vendor/*/bin/codex")
+        tables["codex"] = {"agent": "codex", "program": str(codex)}
         tables["mini"] = {"agent": "mini-swe-agent", "program": installed("mini")}
         tables["scripted"] = {"url": model.url}
         with cluster_with(path, tables, "host", CONTAINER):
