@@ -168,9 +168,11 @@ std::string AuthorsName(const std::string& symbol) {
 
 // The object as evidence of what the text is. An outcome: refused.
 std::optional<Outcome> CheckObject(const ObjectFile& object) {
-  constexpr std::array<std::string_view, 14> kSections = {
-      ".text",   ".rodata", ".data",     ".bss",     ".tbss",           ".tdata", ".rela",
-      ".symtab", ".strtab", ".shstrtab", ".comment", ".note.GNU-stack", ".group", ".eh_frame"};
+  // Some assemblers, such as conda-forge's, always add the note of used instruction sets.
+  constexpr std::array<std::string_view, 15> kSections = {
+      ".text",    ".rodata",         ".data",   ".bss",      ".tbss",
+      ".tdata",   ".rela",           ".symtab", ".strtab",   ".shstrtab",
+      ".comment", ".note.GNU-stack", ".group",  ".eh_frame", ".note.gnu.property"};
   uint64_t globals = 0;
   for (const ObjectSection& section : object.sections) {
     if (section.type == SHT_NULL || section.size == 0) continue;

@@ -94,7 +94,7 @@ def solutions(bench: Bench) -> _Result:
 def replay(bench: Bench) -> _Result:
     """PyTorch replays recorded launchers and `ModelNew`s, as an optimized module does."""
     names = ["sum_two_passes", *(["struct_argument", "conv_keeps"] if _on_gpu(bench) else [])]
-    python = (ROOT / "exec", "env", f"WARPSMITH_BIN={ROOT}/bin", sys.executable)
+    python = (ROOT / "exec", "/usr/bin/env", f"WARPSMITH_BIN={ROOT}/bin", sys.executable)
     script = ROOT / "tests/solutions/replay.py"
     return last_line(*bench.run(*python, script, WARPSMITH, bench.args.device, *names))
 
