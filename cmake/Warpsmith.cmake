@@ -36,26 +36,36 @@ function(warpsmith_resolve out)
   set(${out} ${resolved} PARENT_SCOPE)
 endfunction()
 
-# Optimizing a test takes longer than running it.
-function(warpsmith_compile_as_test target)
+function(warpsmith_compile_unoptimized target)
   target_compile_options(${target} PRIVATE -O0)
   set_target_properties(${target} PROPERTIES CXX_COMPILER_LAUNCHER "${WARPSMITH_TEST_LAUNCHER}")
+endfunction()
+
+# Optimizing a test takes longer than running it.
+function(warpsmith_compile_as_test target)
+  warpsmith_compile_unoptimized(${target})
   warpsmith_precompile(${target} test)
 endfunction()
 
-# A folder that sets WARPSMITH_ONLY_TESTED has libraries and programs that are compiled like tests. A folder that sets
-# WARPSMITH_COLD_CODE has code that mostly waits for other programs, and -O1 compiles it a third faster than -O2.
+# A folder chooses how its libraries and programs are compiled. The default is -O2, for code that is timed or hot.
+#   WARPSMITH_COLD_CODE    The code mostly waits for other programs or libraries. -O1 compiles it a third faster.
+#   WARPSMITH_UNOPTIMIZED  The code only tests, or only parses arguments and prints. It is compiled like a test.
+# KIND is library, program or torch. A target that includes libtorch gets no precompiled header.
 function(warpsmith_compile_as target kind)
-  if(WARPSMITH_ONLY_TESTED)
+  if(WARPSMITH_UNOPTIMIZED AND NOT kind STREQUAL torch)
     warpsmith_compile_as_test(${target})
     if(kind STREQUAL library)
       target_compile_options(${target} PRIVATE -fPIE)  # The tests' precompiled headers have this flag.
     endif()
-  else()
+    return()
+  endif()
+  if(NOT kind STREQUAL torch)
     warpsmith_precompile(${target} ${kind})
-    if(WARPSMITH_COLD_CODE AND CMAKE_BUILD_TYPE STREQUAL Release)
-      target_compile_options(${target} PRIVATE -O1)
-    endif()
+  endif()
+  if(WARPSMITH_UNOPTIMIZED)
+    warpsmith_compile_unoptimized(${target})
+  elseif(WARPSMITH_COLD_CODE AND CMAKE_BUILD_TYPE STREQUAL Release)
+    target_compile_options(${target} PRIVATE -O1)
   endif()
 endfunction()
 
@@ -70,6 +80,7 @@ function(warpsmith_library name)
     target_link_libraries(warpsmith_${name} PUBLIC ${deps})
     if(arg_TORCH)
       target_link_libraries(warpsmith_${name} PRIVATE warpsmith::torch)
+      warpsmith_compile_as(warpsmith_${name} torch)
     else()
       warpsmith_compile_as(warpsmith_${name} library)
     endif()
@@ -89,6 +100,7 @@ function(warpsmith_program name)
   target_link_libraries(${name} PRIVATE ${deps})
   if(arg_TORCH)
     target_link_libraries(${name} PRIVATE warpsmith::torch)
+    warpsmith_compile_as(${name} torch)
   else()
     warpsmith_compile_as(${name} program)
   endif()
@@ -110,8 +122,7 @@ function(warpsmith_test name)
   add_executable(${name} ${arg_SRCS})
   target_link_libraries(${name} PRIVATE ${deps} GTest::gmock GTest::gtest_main)
   if(arg_TORCH)
-    # Clang and g++ mangle the names of some of libtorch's templates differently.
-    target_compile_options(${name} PRIVATE -O0)
+    warpsmith_compile_unoptimized(${name})
     target_link_libraries(${name} PRIVATE warpsmith::torch)
   else()
     warpsmith_compile_as_test(${name})

@@ -1,3 +1,5 @@
+set(WARPSMITH_COLD_CODE ON)
+
 add_subdirectory(core)
 add_subdirectory(grammar)
 add_subdirectory(search)

@@ -1,4 +1,4 @@
-set(WARPSMITH_ONLY_TESTED ON)
+set(WARPSMITH_UNOPTIMIZED ON)
 
 add_subdirectory(support)
 add_subdirectory(tidy)

@@ -1,3 +1,5 @@
+set(WARPSMITH_COLD_CODE ON)
+
 warpsmith_library(packs
   SRCS packing.cc run_upload.cc
   DEPS model runtime wire fmt::fmt)

@@ -1,3 +1,5 @@
+set(WARPSMITH_COLD_CODE ON)
+
 # The runner's PyTorch module links this library without the rest of the folder.
 warpsmith_library(aten_operators SRCS aten_operators.cc DEPS model fmt::fmt)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS aten_operators.txt)

@@ -1,3 +1,5 @@
+set(WARPSMITH_COLD_CODE ON)
+
 warpsmith_library(weights_puller
   SRCS weights_assembly.cc weights_download.cc weights_puller.cc weights_relay.cc
   DEPS net wire runtime model base)

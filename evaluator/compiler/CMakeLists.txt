@@ -1,3 +1,5 @@
+set(WARPSMITH_COLD_CODE ON)
+
 warpsmith_library(compiler SRCS group_guard.cc serve.cc DEPS device wire frames model base)
 warpsmith_library(pytorch_headers SRCS pytorch_headers.cc DEPS base runtime source host_toolchain fmt::fmt)
 warpsmith_library(recording_compiler

@@ -1,3 +1,5 @@
+set(WARPSMITH_COLD_CODE ON)
+
 # The oracle: owns inputs and expected values, judges what a runner did with them. Public headers
 # do not include libtorch's, except torch_values.h.
 warpsmith_library(oracle TORCH

@@ -1,3 +1,5 @@
+set(WARPSMITH_COLD_CODE ON)
+
 # Compilers and lanes: what `warpsmith eval` and the worker judge candidates with.
 warpsmith_library(process_evaluator
   SRCS baseline_builder.cc candidate_preparer.cc case_recorder.cc launcher_recorder.cc recorder_output.cc recorder_pool.cc

@@ -1,3 +1,5 @@
+set(WARPSMITH_COLD_CODE ON)
+
 warpsmith_library(source
   SRCS condition.cc declarations.cc device_source.cc entry.cc form.cc headers.cc host_fragments.cc host_source.cc
        kernel_name.cc launches.cc lexer.cc macros.cc messages.cc preprocessor.cc program.cc

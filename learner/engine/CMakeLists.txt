@@ -1,3 +1,5 @@
+set(WARPSMITH_COLD_CODE ON)
+
 warpsmith_library(sample_encoding
   SRCS sample_encoding.cc
   DEPS learner_core model_list wire nlohmann_json::nlohmann_json)

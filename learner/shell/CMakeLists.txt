@@ -1,3 +1,5 @@
+set(WARPSMITH_COLD_CODE ON)
+
 warpsmith_library(checkpoints SRCS checkpoints.cc model_export.cc DEPS learner_core model runtime wire nlohmann_json::nlohmann_json)
 warpsmith_library(learner_shell
   SRCS export_store.cc learner.cc metrics.cc process.cc publisher.cc redis_address.cc run_intake.cc run_trainer.cc

@@ -1,3 +1,5 @@
+set(WARPSMITH_COLD_CODE ON)
+
 warpsmith_library(learner_torch TORCH
   SRCS trainer.cc
   DEPS learner_core policy_torch safetensors policy_grammar policy_core runtime model base)

@@ -1,5 +1,3 @@
-set(WARPSMITH_COLD_CODE ON)
-
 warpsmith_library(agent_core
   SRCS core/agent_request.cc core/agent_response.cc core/agent_trajectory.cc core/attempt_log.cc
   DEPS episode serving_core)

@@ -1,5 +1,3 @@
-set(WARPSMITH_COLD_CODE ON)
-
 warpsmith_library(policy_llm
   SRCS checkpoints.cc core/prompt_data.cc core/replica_choice.cc generated_starters.cc llm_policy.cc model_client.cc model_room.cc
     model_sampler.cc prompt_renderer.cc pushed_weights.cc weight_updates.cc

@@ -1,4 +1,6 @@
-set(WARPSMITH_ONLY_TESTED OFF)  # The simulation runs for longer than it takes to optimize.
+# The simulation runs for longer than it takes to optimize.
+set(WARPSMITH_UNOPTIMIZED OFF)
+set(WARPSMITH_COLD_CODE ON)
 
 # A whole cluster in one thread, with faults from a seed.
 warpsmith_library(simulation

@@ -1,3 +1,5 @@
+set(WARPSMITH_COLD_CODE ON)
+
 warpsmith_library(synthesis
   SRCS binary_operators.cc canonical_graph.cc cases.cc decontamination.cc draw_graph.cc elementwise_operators.cc
        graph_builder.cc layout_operators.cc norm_operators.cc product_operators.cc reduction_operators.cc

@@ -1,4 +1,4 @@
-set(WARPSMITH_COLD_CODE ON)
+set(WARPSMITH_UNOPTIMIZED ON)
 
 # What can be tested without a terminal, and without what judges candidates.
 warpsmith_library(cli

@@ -1,3 +1,5 @@
+set(WARPSMITH_COLD_CODE ON)
+
 warpsmith_library(worker_shell
   SRCS clockd_watch.cc config.cc gpu_watch.cc loop.cc metrics.cc missing_parts.cc policy_child.cc worker.cc
   DEPS weights_puller process_evaluator clockd_client gpus simulated worker_jobs metrics model_list net wire runtime model base)

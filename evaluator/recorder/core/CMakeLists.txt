@@ -1,3 +1,5 @@
+set(WARPSMITH_COLD_CODE ON)
+
 warpsmith_library(recording
   SRCS address_map.cc call_plans.cc model_calls.cc model_outputs.cc record_request.cc recorded_operator.cc recording_format.cc
        resolve_recording.cc temp_layout.cc triton_launches.cc tunings.cc
