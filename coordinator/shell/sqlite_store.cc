@@ -276,10 +276,14 @@ void SqliteStore::QueryLoop() {
     }
     if (!opened) {
       LogWarn("query_failed", {{"why", opened.error().message}});
+      // A client would take "not found" as the answer about its run or job, and would not retry.
+      const auto& [code, why] = opened.error();
       if (const auto* asked = std::get_if<QueryStore>(&*query))
         listener_.answered(
             asked->client,
-            {asked->call.id, RequestFailed{ToString(opened.error().code), opened.error().message}});
+            {asked->call.id,
+             RequestFailed{ToString(code == ErrorCode::kNotFound ? ErrorCode::kUnavailable : code),
+                           why}});
       continue;
     }
     std::visit([&](const auto& what) { Answer(*database, what); }, *query);
