@@ -8,6 +8,7 @@ import os
 import re
 import subprocess
 import sys
+import tempfile
 from pathlib import Path
 
 import pytest
@@ -29,10 +30,13 @@ def files_below(folder, place):
 
 @pytest.fixture(scope="module")
 def scratch(tmp_path_factory):
+    """Lies on the environment's file system. Without hard links, the installation copies 5 GB."""
     folder = tmp_path_factory.mktemp("images")
-    if folder.stat().st_dev != Path(sys.prefix).stat().st_dev:
-        pytest.skip("without hard links, the installation would copy 5 GB")
-    return folder
+    if folder.stat().st_dev == Path(sys.prefix).stat().st_dev:
+        yield folder
+        return
+    with tempfile.TemporaryDirectory(prefix=".images-", dir=Path(sys.prefix).parent) as beside:
+        yield Path(beside)
 
 
 @pytest.fixture(scope="module")
