@@ -7,6 +7,7 @@ add_test(NAME Python.ClientAndAdapters
           --ignore ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_optimize.py
           --ignore ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_problem_sets.py
           --ignore ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_random_modules.py
+          --ignore ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_searched_modules.py
           --ignore ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_tensor_types.py)
 add_test(NAME Python.OptimizeInItsDefaultMode
   COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_optimize.py)
@@ -44,9 +45,13 @@ add_test(NAME Python.RandomModules.Few
   COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_random_modules.py -k few)
 add_test(NAME Python.RandomModules.ThreeHundred
   COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_random_modules.py -k "not few")
+add_test(NAME Python.RandomModules.AHundredWithSearching
+  COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_searched_modules.py)
 set_tests_properties(Python.RandomModules.Few PROPERTIES LABELS integration TIMEOUT 900)
-set_tests_properties(Python.RandomModules.ThreeHundred PROPERTIES LABELS full TIMEOUT 18000)
-set_tests_properties(Python.RandomModules.Few Python.RandomModules.ThreeHundred PROPERTIES
+set_tests_properties(Python.RandomModules.ThreeHundred Python.RandomModules.AHundredWithSearching PROPERTIES
+  LABELS full TIMEOUT 18000)
+set_tests_properties(Python.RandomModules.Few Python.RandomModules.ThreeHundred
+  Python.RandomModules.AHundredWithSearching PROPERTIES
   ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}/src;PYTHONDONTWRITEBYTECODE=1")
 add_test(NAME Python.Types
   COMMAND ${WARPSMITH_VENV}/bin/python3 -m mypy

@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-import itertools
 import os
-from collections.abc import Callable, Mapping, Sequence
+import warnings
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 import torch
 from torch.utils import _pytree as pytree
 
 import warpsmith.optimizer
-from warpsmith.backend import capture, internals, modules
+from warpsmith.backend import capture, graph_copy, internals
 from warpsmith.backend.compiler import Compiler
 from warpsmith.backend.store import Entry, Store
 
@@ -29,42 +29,6 @@ def _own_options(options: Mapping[str, Any]) -> dict[str, Any]:
         if not isinstance(value, _OPTIONS[name][0]) or isinstance(value, int) and value < 0:
             raise ValueError(f"the option `{name}` of the back end warpsmith cannot be {value!r}")
     return own
-
-
-def _function_of_tensors(module: Any, inputs: Sequence[Any]) -> Callable[..., Any]:
-    """Returns a graph as a function that reads its symbolic sizes from its tensor inputs.
-
-    Those sizes then stay symbolic when Dynamo traces the function again.
-    """
-    forward = modules.copy_of_graph(module).forward
-    nodes = module.graph.find_nodes(op="placeholder")
-    fakes = [
-        n.meta["example_value"] for n, v in zip(nodes, inputs, strict=True) if torch.is_tensor(v)
-    ]
-    axes = {
-        internals.expression(size): (index, axis)
-        for index, fake in enumerate(fakes)
-        for axis, size in enumerate(fake.shape)
-    }
-    positions = itertools.count()
-    # A source is a tensor's index and perhaps an axis, or else a constant.
-    sources: list[tuple[int | None, Any]] = []
-    for value in inputs:
-        if isinstance(value, torch.SymInt):
-            sources.append(axes.get(internals.expression(value), (None, internals.hint(value))))
-        else:
-            sources.append((next(positions), None) if torch.is_tensor(value) else (None, value))
-
-    def graph(*tensors: Any) -> Any:
-        arguments = []
-        for index, detail in sources:
-            if index is None:
-                arguments.append(detail)
-            else:
-                arguments.append(tensors[index] if detail is None else tensors[index].shape[detail])
-        return forward(*arguments)
-
-    return graph
 
 
 def _training_step(inputs: Sequence[Any]) -> capture.Call:
@@ -99,12 +63,14 @@ def backend(
 
     if own["evaluations"] or usable_entries():
         internals.fix_steady_floats(module)
-    if own["evaluations"]:
-        step = _training_step(list(filter(torch.is_tensor, inputs)))
+    if own["evaluations"] and (why := graph_copy.uncopyable_state(module, inputs)):
+        warnings.warn(f"Warpsmith searches no kernels for a graph, because {why}", stacklevel=1)
+    elif own["evaluations"]:
+        function, tensors = graph_copy.function_of_tensors(module, inputs)
         with internals.isolated():
             warpsmith.optimizer.fill_store(
-                _function_of_tensors(module, inputs),
-                [step],
+                function,
+                [_training_step(tensors)],
                 store=store,
                 evaluations=own["evaluations"],
                 compile=compile,

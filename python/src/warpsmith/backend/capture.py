@@ -8,7 +8,6 @@ import copy
 import dataclasses
 import functools
 import operator
-import random
 import re
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -16,16 +15,12 @@ from dataclasses import dataclass, field
 from typing import Any
 
 import torch
-from torch.optim.optimizer import (
-    register_optimizer_step_post_hook,
-    register_optimizer_step_pre_hook,
-)
 from torch.utils import _pytree as pytree
-from torch.utils.weak import WeakIdKeyDictionary
 
 from warpsmith.backend import extraction, guards, internals, modules, operations
 from warpsmith.backend.extraction import Occurrence
 from warpsmith.backend.region import Region
+from warpsmith.backend.user_state import preserved
 from warpsmith.importer.instance import state_of
 
 Call = Callable[[Any], Any]
@@ -104,67 +99,6 @@ def call_with(args: Sequence[Any], kwargs: Mapping[str, Any]) -> Call:
         return module(*copied_args, **copied_kwargs)
 
     return call
-
-
-class _SavedTensors:
-    """Restores the values and gradients of tensors, for as long as something else holds them."""
-
-    def __init__(self) -> None:
-        self._saved = WeakIdKeyDictionary()
-
-    def watch(self, tensor: Any) -> None:
-        if isinstance(tensor, torch.Tensor) and tensor.is_leaf and tensor not in self._saved:
-            gradient = tensor.grad
-            self._saved[tensor] = tensor.detach().to("cpu", copy=True), gradient
-            if gradient is not None:
-                tensor.grad = gradient.clone()
-
-    def restore(self) -> None:
-        for tensor, (values, gradient) in list(self._saved.items()):
-            if tensor.layout == torch.strided and not tensor.cpu().equal(values):
-                with torch.inference_mode(tensor.is_inference()):
-                    # A write through `data` does not invalidate the caller's autograd graphs.
-                    tensor.data.copy_(values)
-            tensor.grad = gradient
-
-
-@contextlib.contextmanager
-def _without_optimizer_steps() -> Iterator[None]:
-    """Hides the gradients from every optimizer, which then changes neither weights nor state."""
-    hidden: list[tuple[Any, Any]] = []
-
-    def hide(optimizer: Any, *_: Any) -> None:
-        for group in optimizer.param_groups:
-            for parameter in group["params"]:
-                hidden.append((parameter, parameter.grad))
-                parameter.grad = None
-
-    def show(*_: Any) -> None:
-        while hidden:
-            parameter, gradient = hidden.pop()
-            parameter.grad = gradient
-
-    with register_optimizer_step_pre_hook(hide), register_optimizer_step_post_hook(show):
-        yield
-
-
-@contextlib.contextmanager
-def preserved(module: Any) -> Iterator[Callable[[Any], None]]:
-    """Restores a module's tensors and gradients, and the RNG state, at the end of the context.
-
-    It yields a function that adds a tensor to those that are restored.
-    """
-    saved, state = _SavedTensors(), state_of(modules.as_module(module)).values()
-    for tensor in state:
-        saved.watch(tensor)
-    gpus = range(torch.cuda.device_count()) if torch.cuda.is_initialized() else []
-    python_state = random.getstate()
-    try:
-        with torch.random.fork_rng(devices=gpus), _without_optimizer_steps():
-            yield saved.watch
-    finally:
-        random.setstate(python_state)
-        saved.restore()
 
 
 def _origin(occurrence: Occurrence) -> str:

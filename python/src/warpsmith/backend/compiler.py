@@ -19,7 +19,7 @@ from warpsmith.backend.store import Entry, device_name
 
 aten = torch.ops.aten
 # Raise this number when the rules of replacement change, so that no cached graph follows old ones.
-_RULES_VERSION = 3
+_RULES_VERSION = 4
 
 
 def _distance(entry: Entry, slots: Sequence[Any]) -> Any:
@@ -66,6 +66,7 @@ class _Rewriter:
 
     def __init__(self, graph: Any, is_eager: bool) -> None:
         self._graph, self._is_eager = graph, is_eager
+        self._has_cpp_wrapper = not is_eager and internals.writes_cpp_wrapper()
         self._replaced: dict[Any, Any] = {}
 
     def _add(self, like: Any, target: Any, *args: Any) -> Any:
@@ -91,11 +92,13 @@ class _Rewriter:
                     size if source.factor == 1 else add(operator.floordiv, size, source.factor)
                 )
             tensors = [permuted(current(port.node), port.order) for port in place.inputs]
-            call = add(dispatch.run_region, tensors, dims, site)
+            is_single = len(place.outputs) == 1 and self._has_cpp_wrapper
+            target = dispatch.run_single_output_region if is_single else dispatch.run_region
+            call = add(target, tensors, dims, site)
             if self._is_eager:
                 call.target = dispatch.run_directly
             for index, port in enumerate(place.outputs):
-                item = add(operator.getitem, call, index)
+                item = call if is_single else add(operator.getitem, call, index)
                 output = permuted(item, extraction.inverse(port.order))
                 if self._is_eager and output is not item:
                     output.target = _permute_output

@@ -135,5 +135,14 @@ _library.impl("region", run_directly, "CompositeExplicitAutograd")
 _library.impl("region", torch.library.fallthrough_kernel, "Autograd")
 torch.library.register_fake("warpsmith::region", _empty_outputs, lib=_library)
 
+# Inductor's C++ wrapper fails on an operator that returns a list of one tensor.
+_library.define("single_output_region(Tensor[] tensors, SymInt[] dims, str site) -> Tensor")
+_library.impl("single_output_region", lambda *a: run_directly(*a)[0], "CompositeExplicitAutograd")
+_library.impl("single_output_region", torch.library.fallthrough_kernel, "Autograd")
+torch.library.register_fake(
+    "warpsmith::single_output_region", lambda *a: _empty_outputs(*a)[0], lib=_library
+)
+
+run_single_output_region = torch.ops.warpsmith.single_output_region.default
 run_region = torch.ops.warpsmith.region.default
 internals.call_without_dispatcher(run_region, run_directly)

@@ -26,6 +26,7 @@ from torch._subclasses.fake_tensor import FakeTensorMode
 from torch.autograd import forward_ad
 from torch.fx.experimental import symbolic_shapes
 from torch.fx.experimental.proxy_tensor import make_fx
+from torch.utils import _pytree as pytree
 from torch.utils._python_dispatch import TorchDispatchMode
 
 from warpsmith.backend import compared_values
@@ -217,12 +218,21 @@ def run_inductor(
     own_tag = config.cache_key_tag
 
     def inner(graph: Any, *args: Any, **kwargs: Any) -> Any:
-        transform(graph, kwargs.get("is_backward", False))
+        # `compile_fx` has moved this setting into the arguments, and `writes_cpp_wrapper` reads it.
+        with torch._inductor.config.patch(cpp_wrapper=bool(kwargs.get("cpp_wrapper"))):
+            transform(graph, kwargs.get("is_backward", False))
         with config.patch(cache_key_tag=own_tag):
             return compile_fx_inner(graph, *args, **kwargs)
 
     with config.patch(cache_key_tag=f"{own_tag}warpsmith-{tag}"):
         return _compile_pinned(module, inputs, inner_compile=inner, config_patches=dict(settings))
+
+
+def writes_cpp_wrapper() -> bool:
+    """Returns whether the graph that Inductor is compiling will be called from C++."""
+    from torch._inductor import config
+
+    return bool(config.cpp_wrapper)
 
 
 def call_without_dispatcher(operator: Any, implementation: Callable[..., Any]) -> None:
@@ -297,6 +307,41 @@ class _RandomnessDetector(TorchDispatchMode):  # type: ignore[misc]
         return target(*args, **(kwargs or {}))
 
 
+class _StateObserver(TorchDispatchMode):  # type: ignore[misc]
+    supports_higher_order_operators = True
+
+    def __init__(self, watch: Callable[[Any], None]) -> None:
+        super().__init__()
+        self._watch = watch
+
+    def __torch_dispatch__(self, target: Any, types: Any, args: Any, kwargs: Any = None) -> Any:
+        if is_operator(target):
+            given = arguments_by_name(target, args, kwargs or {})
+            for parameter in target._schema.arguments:
+                # A batch norm's schema does not declare that it updates its statistics.
+                is_written = parameter.is_write or parameter.name.startswith("running_")
+                for value in pytree.tree_leaves(given[parameter.name]):
+                    self._observe(value, is_written)
+        return target(*args, **(kwargs or {}))
+
+    def _observe(self, value: Any, is_written: bool) -> None:
+        if isinstance(value, torch.Generator):
+            self._watch(value)
+        elif type(value) in (torch.Tensor, torch.nn.Parameter) and not value.is_meta:
+            if value.requires_grad:
+                self._watch(value)
+            if is_written and value.layout == torch.strided:
+                self._watch(value.untyped_storage())
+
+
+def observing_state(watch: Callable[[Any], None]) -> Any:
+    """Returns a context that passes state to `watch` before an eager operator can change it.
+
+    The state is a storage, a generator, or a tensor that may get a gradient.
+    """
+    return _StateObserver(watch)
+
+
 def side_effects(module: Any, inputs: Sequence[Any]) -> tuple[bool, list[Any]]:
     """Returns whether a Dynamo graph draws random numbers, and the inputs that it overwrites.
 
@@ -347,6 +392,19 @@ def note_frame() -> None:
 
 
 @contextlib.contextmanager
+def _outside_of_compilation() -> Iterator[None]:
+    """Hides the running compilation's metrics, in which a nested one may not set a value again."""
+    utils = torch._dynamo.utils
+    owners = [getattr(utils, "_metrics_context_tls", None), utils.get_chromium_event_logger().tls]
+    with contextlib.ExitStack() as stack:
+        for owner in filter(None, owners):
+            stack.enter_context(mock.patch.dict(vars(owner), clear=True))
+        stack.enter_context(torch._guards.tracing(None))
+        stack.enter_context(torch._guards.compile_context(None))
+        yield
+
+
+@contextlib.contextmanager
 def isolated() -> Iterator[None]:
     """Keeps the compilations within the context from affecting earlier and later ones.
 
@@ -355,7 +413,7 @@ def isolated() -> Iterator[None]:
     sizes_seen, pgo._CODE_STATE = pgo._CODE_STATE, pgo.defaultdict(pgo.CodeState)
     _compiled_frames.append(set())
     try:
-        with torch._guards.tracing(None), torch._guards.compile_context(None):
+        with _outside_of_compilation():
             yield
     finally:
         pgo._CODE_STATE = sizes_seen

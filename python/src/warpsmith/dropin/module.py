@@ -14,7 +14,7 @@ import pathlib
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from warpsmith.backend import capture, guards, modules
+from warpsmith.backend import capture, guards, modules, user_state
 from warpsmith.backend.modules import new_instance as _new
 from warpsmith.backend.modules import plain_copy
 from warpsmith.backend.store import Entry
@@ -111,7 +111,7 @@ def fallback_reason(module: Any, /, *args: Any, **kwargs: Any) -> str | None:
     def attempt(*args: Any, **kwargs: Any) -> str | None:
         return runner.attempt(trial, args, kwargs)[1]
 
-    with capture.preserved(trial):
+    with user_state.preserved(trial):
         try:
             reason: str | None = capture.call_with(args, kwargs)(attempt)
         except Exception as error:  # The module's own code may raise anything.

@@ -13,8 +13,9 @@ from typing import Any
 import torch
 from torch.utils import _pytree as pytree
 
-from warpsmith.backend.capture import Call, call_with, preserved
+from warpsmith.backend.capture import Call, call_with
 from warpsmith.backend.modules import plain_copy
+from warpsmith.backend.user_state import preserved
 from warpsmith.optimizer.workspace import MISSING, ProgramFailed
 
 Arguments = tuple[Sequence[Any], Mapping[str, Any]]

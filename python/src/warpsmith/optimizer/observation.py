@@ -15,7 +15,8 @@ from typing import Any
 import torch
 
 from warpsmith.backend import modules
-from warpsmith.backend.capture import Call, preserved, tensors_in
+from warpsmith.backend.capture import Call, tensors_in
+from warpsmith.backend.user_state import preserved
 
 Tensors = dict[str, Any]
 
