@@ -7,13 +7,14 @@ import types
 
 import pytest
 import torch
+from handwritten_entries import entry_for
 from torch import nn
 from torch.nn import functional
 from torch.utils.checkpoint import checkpoint
 
 import warpsmith
 from warpsmith.backend.capture import capture
-from warpsmith.optimizer import observation, progress, selection
+from warpsmith.optimizer import observation, progress, screening, selection
 from warpsmith.optimizer.ranges import ranges_of
 from warpsmith.optimizer.region_task import RegionTask
 
@@ -51,6 +52,17 @@ def test_no_region_computes_a_value_that_the_backward_pass_compares(function, co
 def test_inference_and_comparisons_with_constants_keep_their_regions():
     assert {"tanh", "amax"} <= operations_of(pooled, trains=False)
     assert {"tanh", "relu"} <= operations_of(lambda x, weight: (x @ weight).tanh().relu())
+
+
+@pytest.mark.parametrize(
+    ("relu", "drops"), [("fmaxf(x0[i], 0)", True), ("x0[i] < 0 ? 0 : x0[i]", False)]
+)
+def test_a_stored_kernel_that_drops_nan_is_found(relu, drops):
+    [found] = regions_of(lambda x, _: x.relu() * 2, trains=False, compile=False)
+    [sizes] = ranges_of(found.region, found.samples, "host")
+    target = types.SimpleNamespace(region=found.region, sizes=sizes)
+    kernel = types.SimpleNamespace(entry=entry_for(found.region, f"({relu}) * 2"))
+    assert screening._drops_nan(target, kernel, torch.device("cpu")) == drops
 
 
 def test_the_backward_pass_of_a_dropout_becomes_a_task():

@@ -8,7 +8,7 @@ import torch
 
 from warpsmith.backend.capture import Sample
 from warpsmith.backend.region import TensorSpec
-from warpsmith.optimizer import budget, examples, selection, timing
+from warpsmith.optimizer import budget, examples, report, selection, timing
 from warpsmith.optimizer.ranges import ranges_of
 
 
@@ -63,6 +63,22 @@ def test_noise_and_drift_do_not_change_a_verdict(monkeypatch, speedup, verdict):
         calls = (lambda s=spend: s(1e-3), lambda s=spend: s(1e-3 / speedup))
         verdicts.append(timing.compare(*calls, torch.device("cpu"), 10).verdict)
     assert verdicts.count(verdict) >= 39
+
+
+def test_a_wide_interval_is_not_reported_as_no_gain():
+    noisy, tie = (
+        timing.Comparison(115, 100, 1.15, 0.93, 1.3),
+        timing.Comparison(9, 9, 1, 0.99, 1.01),
+    )
+    assert (noisy.verdict, noisy.decision, tie.decision) == ("tie", "noisy", "tie")
+    assert selection.overall(["tie", "noisy"]) == "noisy"
+    assert selection.select(["a"], [], lambda *_: "noisy") == {"a": "noisy"}
+    members = {"name": "m", "device": "host", "baseline": "compile", "result": "eager"}
+    members |= {"notes": [], "out": None, "noisy": True, "inductor_fails": False}
+    summary = report.summary([], {"example": {"eager": tie, "compile": noisy}}, [], **members)
+    assert summary["speedup_faster"] == 1
+    assert "too noisy to decide" in report.table(summary)
+    assert "no gain" not in report.table(summary)
 
 
 def select(parts, wholes=None):

@@ -78,7 +78,7 @@ def entry(task):
         lines.append(f"    description: {json.dumps(task['description'], ensure_ascii=False)}")
     if task.get("tags"):
         lines.append(f"    tags: {flow(task['tags'])}")
-    lines += [f"    {field}: {flow(task[field])}" for field in ("precision", "allow_trivial", "ops") if field in task]
+    lines += [f"    {field}: {flow(task[field])}" for field in ("precision", "allow_trivial", "propagate_nan", "ops") if field in task]
     lines.append("    inputs:")
     for name, spec in task["inputs"].items():
         lines.append(f"      {name}: {flow({**spec, 'init': _init(spec['init'])})}")

@@ -14,9 +14,10 @@ import torch
 
 from warpsmith import dropin
 from warpsmith.backend import internals
-from warpsmith.backend.capture import Capture, capture, generalized, preserved
+from warpsmith.backend.capture import Capture, capture, generalized
 from warpsmith.backend.modules import name_of, plain_copy
 from warpsmith.backend.store import Store
+from warpsmith.backend.user_state import find_outside_state, preserved
 from warpsmith.importer import suite_text, tracing
 from warpsmith.importer.instance import state_of
 from warpsmith.optimizer import examples, output, prospects, report, screening, selection
@@ -50,6 +51,8 @@ class _Optimization:
         self._options, self._progress, self._source = options, progress, source
         self._module, given = examples.on_device(plain_copy(target), given, options.device)
         self.name = str(suite_text.slug(name_of(self._module)))
+        listed = examples.examples_of(self._module, given, implies=False)
+        find_outside_state(self._module, [example.call for example in listed])
         self._examples = examples.examples_of(self._module, given, not options.needs_problem)
         self._may_skip = options.compile_baseline and not (options.keep_slower or skips_nothing)
         progress.say(f"tracing {self.name}")
@@ -169,7 +172,7 @@ class _Optimization:
         baseline = self._options.baseline
         for target, verdict in verdicts.items():
             is_unmeasured = baseline == "compile" and calls.torch_compile is None
-            if verdict in ("tie", "untried") or is_unmeasured and verdict != "wrong":
+            if verdict in ("tie", "noisy", "untried") or is_unmeasured and verdict != "wrong":
                 continue
             for rank, kernel in enumerate(target.kernels):
                 is_faster = verdict == "faster" and rank == 0
@@ -232,6 +235,8 @@ def optimize(
         while is_eager and kept:
             dropped = kept.pop()
             dropped.replaced, dropped.reason = False, "the whole call is not faster than eager's"
+            if calls.eager_reason == "noisy":
+                dropped.reason = selection.REASONS["noisy"]
         has_choice = options.compile_baseline or any(one.kernels for one in targets)
         timings = calls.measure(kept, is_eager) if has_choice else {}
     summary = report.summary(
@@ -242,6 +247,9 @@ def optimize(
         device=device_kind(optimization.device),
         baseline=options.baseline,
         result="kernels" if kept else "eager" if is_eager else "compile",
+        noisy=calls.eager_reason == "noisy"
+        or any(one.reason == selection.REASONS["noisy"] for one in targets),
+        inductor_fails=calls.eager_reason == "wrong",
         model=options.model,
         agent=options.agent,
         notes=[*notes, *store_notes, *optimization.notes, *dict.fromkeys(calls.notes)],

@@ -145,6 +145,7 @@ class RegionTask:
             "dims": list(region.dims),
             "precision": "tf32" if tf32 else "pytorch",
             "allow_trivial": True,
+            "propagate_nan": True,
         }
         task.inline_index_sources(self._task)
         self._problem_sizes: Mapping[str, int] = {}

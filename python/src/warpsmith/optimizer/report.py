@@ -39,7 +39,8 @@ def _speedups(timings: Sequence[Timings]) -> dict[str, float | None]:
     for name in _BASELINES:
         speedups = [one[name].speedup for one in timings if name in one]
         means[f"speedup_{name}"] = statistics.geometric_mean(speedups) if speedups else None
-    return means
+    faster = [min(one[name].speedup for name in _BASELINES) for one in timings if "compile" in one]
+    return means | {"speedup_faster": statistics.geometric_mean(faster) if faster else None}
 
 
 def _to_json(timings: Timings) -> dict[str, Any]:
@@ -154,7 +155,7 @@ def _call_lines(calls: Sequence[Mapping[str, Any]]) -> list[str]:
                 f"{_BASELINES[name]:16}{found['baseline_us']:10.1f} us"
                 f"{found['candidate_us']:10.1f} us{found['speedup']:9.2f}x  "
                 f"{found['speedup_low']:.2f} to {found['speedup_high']:.2f}, "
-                f"{_VERDICTS[found['comparison']]}"
+                f"{'too noisy to decide' if found['noisy'] else _VERDICTS[found['comparison']]}"
             )
     return lines
 
@@ -163,6 +164,8 @@ def _verdict(report: Mapping[str, Any]) -> str:
     kept = "so the module keeps PyTorch's code."
     if report["result"] == "compile":
         kept += " It runs under Inductor, which is faster than eager PyTorch."
+    elif report["noisy"] or report["inductor_fails"]:
+        kept += " It runs eagerly."
     elif report["baseline"] == "compile":
         kept += " It runs eagerly, because Inductor brings no gain."
     if not report["regions"]:
@@ -171,6 +174,8 @@ def _verdict(report: Mapping[str, Any]) -> str:
         return f"No region leaves a kernel enough to gain, {kept}"
     if not report["correct"]:
         return f"No correct kernel was found, {kept}"
+    if not report["uses_kernel"] and report["noisy"]:
+        return f"No kernel could be shown to make whole calls faster, {kept}"
     if not report["uses_kernel"]:
         return f"No kernel makes whole calls faster than PyTorch does, {kept}"
     return f"The module uses kernels for {report['replaced']} of {report['regions']} regions."
@@ -186,7 +191,12 @@ def table(report: Mapping[str, Any]) -> str:
         lines.append(f"{' with '.join(authors)}: {spent}; {outcomes}")
     if report["region_table"]:
         lines += _region_lines(report["region_table"])
-    lines += [*_call_lines(report["calls"]), *report["notes"], _verdict(report)]
+    lines += _call_lines(report["calls"])
+    if faster := report["speedup_faster"]:
+        lines.append(f"Over the faster of the two, the speed-up is {faster:.2f}x.")
+    lines += [*report["notes"], _verdict(report)]
+    if report["noisy"]:
+        lines.append("The machine was too noisy to decide every comparison. Repeat on idle cores.")
     if report["out"]:
         lines.append(f"The module is {report['out']}/optimized.py.")
     return "\n".join(lines)

@@ -23,6 +23,7 @@ _ERROR_FACTOR = 8
 # An index or a quantized value may differ where two floats tie.
 _MAX_INEXACT_SHARE = 0.02
 _TIMING_LIMIT_S = 0.5
+_NAN_STRIDE = 1009  # A prime moves the NaNs through the columns.
 
 
 def _agrees(want: Any, got: Any, rule: Mapping[str, Any]) -> bool:
@@ -44,6 +45,32 @@ def _runner(target: Target, kernel: Kernel, sample: Any) -> Callable[[], Sequenc
     return None if dims is None else functools.partial(kernel.entry.run, sample.inputs, dims)
 
 
+def _drops_nan(target: Target, kernel: Kernel, device: Any) -> bool:
+    """Repeats the evaluator's check on real inputs, because a stored kernel may predate it."""
+    sample = target.sizes.samples[0]
+    dims = kernel.entry.dims_for(target.region.slots(sample.dims))
+    # A NaN that becomes an index would fail an assertion, which ends a GPU's context.
+    if dims is None or target.region.has_indexing and device.type == "cuda":
+        return False
+    module = target.region.module(sample.dims, device)
+    for index, tensor in enumerate(sample.inputs):
+        if not tensor.is_floating_point() or tensor.element_size() == 1 or not tensor.numel():
+            continue
+        inputs = [*sample.inputs[:index], tensor.clone(), *sample.inputs[index + 1 :]]
+        inputs[index].view(-1)[tensor.numel() // 3 :: _NAN_STRIDE] = torch.nan
+        try:
+            expected = module(*inputs)
+        except (RuntimeError, IndexError):  # PyTorch refuses these values too.
+            continue
+        try:
+            pairs = zip(expected, kernel.entry.run(inputs, dims), strict=True)
+        except RuntimeError:  # The kernel has faulted.
+            return True
+        if any((want.isnan() & ~got.isnan()).any() for want, got in pairs):
+            return True
+    return False
+
+
 def _rejection(target: Target, kernel: Kernel, device: Any) -> str:
     """Returns why a kernel cannot stand in for the region, or an empty string."""
     for sample in target.sizes.outer_samples:
@@ -61,7 +88,7 @@ def _rejection(target: Target, kernel: Kernel, device: Any) -> str:
             accurate = map(_is_as_accurate, expected, outputs, kernel.task.exact_outputs(sample))
             if not all(map(operator.or_, agreeing, accurate)):
                 return "its outputs differ from the module's on your weights and inputs"
-    return ""
+    return "it does not propagate NaN" if _drops_nan(target, kernel, device) else ""
 
 
 def _time_against_inductor(target: Target, device: Any) -> None:

@@ -13,13 +13,14 @@ REASONS = {
     "slower": "the whole call gets slower",
     "wrong": "it changes the whole call's outputs or gradients",
     "tie": "the whole call does not get measurably faster",
+    "noisy": "the machine was too noisy to decide",
     "untried": "other regions used up the trials",
 }
 
 
 def overall(verdicts: Sequence[str]) -> str:
     """Returns the verdict on several examples. A gain in one does not excuse a loss in another."""
-    return next((verdict for verdict in ("slower", "faster") if verdict in verdicts), "tie")
+    return next((one for one in ("slower", "faster", "noisy") if one in verdicts), "tie")
 
 
 def select(

@@ -22,6 +22,8 @@ _MIN_ROUNDS, _MAX_ROUNDS = 8, 1024
 _Z = 2.58
 # Two builds of equal code differ by about this share, so a smaller difference is a tie.
 MIN_GAIN = 0.01
+# A tie whose interval is wider than this share may hide a gain that matters.
+_NOISY_WIDTH = 0.06
 
 
 @dataclass(frozen=True)
@@ -41,13 +43,23 @@ class Comparison:
         return "slower" if self.speedup_high < 1 and self.speedup <= 1 - MIN_GAIN else "tie"
 
     @property
+    def is_noisy(self) -> bool:
+        """Returns whether the verdict is a tie only because the times varied too much."""
+        low, high = self.speedup_low, self.speedup_high
+        return self.verdict == "tie" and high > 1 + MIN_GAIN and high - low > _NOISY_WIDTH
+
+    @property
+    def decision(self) -> str:
+        return "noisy" if self.is_noisy else self.verdict
+
+    @property
     def is_settled(self) -> bool:
         """Returns whether more rounds are unlikely to change the verdict."""
         low, high = self.speedup_low, self.speedup_high
         return low > 1 + MIN_GAIN or high < 1 - MIN_GAIN or high - low < MIN_GAIN
 
     def to_json(self) -> dict[str, Any]:
-        return dataclasses.asdict(self) | {"comparison": self.verdict}
+        return dataclasses.asdict(self) | {"comparison": self.verdict, "noisy": self.is_noisy}
 
 
 def summarize(rounds: Sequence[tuple[float, float]]) -> Comparison:

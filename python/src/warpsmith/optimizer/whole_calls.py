@@ -46,6 +46,7 @@ class WholeCalls:
         self._tolerance = _TOLERANCE_OF_16_BITS if has_16_bits else _TOLERANCE
         self._has_trials = False
         self.notes: list[str] = []
+        self.eager_reason = ""  # This is the verdict of `beats_eager`, once it has one.
 
     @functools.cached_property
     def _calls(self) -> list[Any]:
@@ -122,7 +123,7 @@ class WholeCalls:
     def trial(self, kept: Sequence[Target], added: Sequence[Target]) -> str:
         """Returns whether adding kernels makes the examples "faster", "slower" or "wrong".
 
-        Otherwise it returns "tie". The first kernels are compared with plain `torch.compile`.
+        Otherwise it returns "tie" or "noisy". The first kernels are compared with `torch.compile`.
         """
         self._has_trials = True
         is_first = not kept and self.torch_compile is not None
@@ -146,7 +147,7 @@ class WholeCalls:
             )
             if is_affected:
                 found = timing.compare(runs[0], runs[1], self._device, _TRIAL_LIMIT_S)
-                verdicts.append(found.verdict)
+                verdicts.append(found.decision)
                 if verdicts[-1] == "slower":
                     break
         return selection.overall(verdicts)
@@ -162,13 +163,15 @@ class WholeCalls:
         if not self._compile:
             return bool(kept)  # The trials were against eager PyTorch.
         if not kept and (self.torch_compile is None or not self.is_right([])):
+            self.eager_reason = "wrong"
             return False
         self._progress.say("timing whole calls against eager PyTorch")
         found = [
             self._compare(self._eager, self._with(kept), call, _TRIAL_LIMIT_S)
             for call in self._listed.values()
         ]
-        return selection.overall([one.verdict for one in found]) == "faster"
+        self.eager_reason = selection.overall([one.decision for one in found])
+        return self.eager_reason == "faster"
 
     def measure(
         self, kept: Sequence[Target], is_eager: bool
