@@ -167,6 +167,7 @@ struct ScoreRow {
   fastP @6 :List(ScoreFigure);
   eagerSpeedup @7 :ScoreFigure $Record.optional;  # This and the next are geometric means.
   compileSpeedup @8 :ScoreFigure $Record.optional;
+  fasterSpeedup @9 :ScoreFigure $Record.optional;  # It is over the faster of those two baselines.
 }
 
 struct ScoreSummary $Record.message(26) {
@@ -339,6 +340,9 @@ struct ValidationEstimates {
   # The geometric mean over tasks of this round's speed-up over eager divided by that of the first
   # complete round. 1 means no gain. The first complete round has null.
   gainTasks @8 :Int64;  # This many tasks have a speed-up in both rounds.
+  speedupFaster @9 :ScoreFigure $Record.optional;
+  # It is over the faster of eager PyTorch and `compile`. It is null if `speedupCompile` is, and in a
+  # round of release 0.5.
 }
 
 struct ValidationRound {

@@ -178,6 +178,9 @@ struct Correct {
   # Over eager: geometric mean of the measurements' speed-ups, as measured (release 0.1: a tie counts
   # 1). 0: not measured.
   missing @2 :List(MissingBaseline);
+  nanMismatch @3 :Text;
+  # It says how the candidate differs from PyTorch on an input with NaNs. It is empty if no difference
+  # was found. Releases up to 0.5 did not check.
 }
 
 enum InfrastructureKind {

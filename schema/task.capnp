@@ -140,6 +140,7 @@ struct Task {
   referenceSource @14 :Text;  # the Python that `reference` was lowered from, for prompts; never executed
   problem @15 :KernelBenchProblem $Record.optional;  # Only a task that has it takes a ModelNew.
   allowTrivial @16 :Bool;  # Lint accepts trivial outputs and unused inputs, so no run trains on it.
+  propagateNan @17 :Bool $Record.critical("precision");  # A candidate that drops a NaN is wrong.
 }
 
 struct Suite {

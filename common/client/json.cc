@@ -20,6 +20,7 @@ Json WithLabels(const Evaluation& evaluation) {
   if (evaluation.other_sizes) json["sizes_note"] = kOtherSizesNote;
   if (!evaluation.device.skipped_checks.empty())
     json["checks_note"] = SkippedChecksNote(evaluation.device);
+  if (const std::string note = NanNote(evaluation.outcome); !note.empty()) json["nan_note"] = note;
   return json;
 }
 

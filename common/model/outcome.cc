@@ -103,6 +103,12 @@ std::string SkippedChecksNote(const DeviceFacts& device) {
       fmt::join(device.skipped_checks, ", "), device.toolkit.substr(0, device.toolkit.find(',')));
 }
 
+std::string NanNote(const Outcome& outcome) {
+  const auto* correct = std::get_if<Correct>(&outcome);
+  if (correct == nullptr || correct->nan_mismatch.empty()) return "";
+  return "the kernel does not propagate NaN as PyTorch does: " + correct->nan_mismatch;
+}
+
 bool MeansDeviceGone(InfrastructureKind kind) {
   switch (kind) {
     case InfrastructureKind::kWorkerLost:

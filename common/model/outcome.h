@@ -11,6 +11,8 @@ namespace warpsmith {
 
 // Returns the note that accompanies every verdict of a device with skipped checks, or "".
 [[nodiscard]] std::string SkippedChecksNote(const DeviceFacts& device);
+// Returns a sentence about a correct candidate that does not propagate NaN, or else nothing.
+[[nodiscard]] std::string NanNote(const Outcome& outcome);
 
 // This accompanies a verdict whose Evaluation::other_sizes is set.
 inline constexpr const char* kOtherSizesNote =

@@ -96,7 +96,7 @@ Task ReadTask(const YamlNode& node, const std::string& suite, const StarterLoade
   const Fields fields(node, what,
                       {"id", "description", "tags", "inputs", "scalars", "outputs", "reference",
                        "reference64", "reference_source", "problem", "precision", "ops",
-                       "allow_trivial", "work", "cases", "starter"},
+                       "allow_trivial", "propagate_nan", "work", "cases", "starter"},
                       problems);
   if (const auto* id = fields.Require("id", "id: softmax_rows"))
     task.id = TaskId(suite + "/" + ReadSlug(*id, "id", problems));
@@ -124,6 +124,8 @@ Task ReadTask(const YamlNode& node, const std::string& suite, const StarterLoade
   task.ops = ReadChoice<LibraryUse>(fields.Find("ops"), "ops", problems);
   if (const auto* allowed = fields.Find("allow_trivial"))
     task.allow_trivial = ReadBool(*allowed, "allow_trivial", problems).value_or(false);
+  if (const auto* required = fields.Find("propagate_nan"))
+    task.propagate_nan = ReadBool(*required, "propagate_nan", problems).value_or(false);
   if (const auto* work = fields.Find("work")) task.work = ReadWork(*work, problems);
   if (const auto* cases = fields.Require("cases", "cases: {train: [{n: 1024}]}"))
     ReadCases(*cases, &task, problems);

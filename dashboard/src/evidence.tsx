@@ -108,6 +108,7 @@ export function Evidence({ of }: { of: Evaluation }) {
   return (
     <>
       {of.sizes_note && <p class="note">{sentence(of.sizes_note)}</p>}
+      {correct?.nan_mismatch && <p class="note">The kernel does not propagate NaN as PyTorch does: {correct.nan_mismatch}.</p>}
       {of.advice && <p>{sentence(of.advice)}</p>}
       {correct && correct.measurements.length > 0 && (
         <Table caption="Measurements" columns={kMeasurements} rows={correct.measurements} keyOf={(m) => dims(m.timed_case.dims) + m.baseline} empty="" />

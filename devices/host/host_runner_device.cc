@@ -85,7 +85,8 @@ RunnerDevice::Reply HostRunnerDevice::Load(const LoadModule& module) {
   process_ = std::move(*process);
   clock_.emplace(options_.workers, process_->pid());
   if (options_.workers > 1) work_.emplace(1, process_->pid());
-  MeasureHandOver();
+  has_cold_hand_over_ = false;
+  MeasureHandOver(/*cold=*/false);
   return Done{};
 }
 
@@ -98,9 +99,10 @@ double HostRunnerDevice::RunStart() const {
 }
 
 // Before any of the candidate's code has run, so that it has no say in it.
-void HostRunnerDevice::MeasureHandOver() {
+void HostRunnerDevice::MeasureHandOver(bool cold) {
   std::vector<double> samples;
   for (int i = 0; i < kHandOverSamples; ++i) {
+    if (cold) flusher_.Flush();
     const double start = RunStart();
     if (Command(host::Command{}, {})) return;
     samples.push_back(charged_us_ - start);
@@ -210,6 +212,9 @@ std::variant<double, Failed> HostRunnerDevice::RunOnce(host::Command command) {
 }
 
 RunnerDevice::Reply HostRunnerDevice::Run(const RunPlan& run) {
+  // A timed run's round trip follows a cache flush. Verification does not need that slow estimate.
+  if (run.timed && process_ && !has_run_ && !std::exchange(has_cold_hand_over_, true))
+    MeasureHandOver(/*cold=*/true);
   Done done;
   uint32_t dirt = run.dirt;
   for (const uint32_t set : run.sets) {

@@ -46,7 +46,7 @@ class HostRunnerDevice : public RunnerDevice {
   std::optional<Failed> RunChecked(host::Command command);
   std::optional<Failed> RunOwnStep(size_t index, const host::Command& command);
   std::string TakeTritonOutput();
-  void MeasureHandOver();
+  void MeasureHandOver(bool cold);
   // On `clock_`. What a candidate goes on doing after it has answered is a part of its next run.
   double RunStart() const;
 
@@ -61,6 +61,7 @@ class HostRunnerDevice : public RunnerDevice {
   ResolvedPlan plan_;
   std::vector<KernelInfo> kernels_;
   double hand_over_us_ = 0;
+  bool has_cold_hand_over_ = false;
   uint64_t untimed_runs_ = 0;
   struct BoundSet {
     LibraryView view;  // It is empty if the runner does no step itself.

@@ -4,8 +4,8 @@ set(WARPSMITH_COLD_CODE ON)
 # do not include libtorch's, except torch_values.h.
 warpsmith_library(oracle TORCH
   SRCS arrangement.cc autotuning.cc baseline.cc bench.cc bounds.cc case_buffers.cc case_judge.cc case_plans.cc case_work.cc comparator.cc
-       compiled_baseline.cc energy.cc evaluate.cc graph_baseline.cc guesses.cc hand_over.cc lint.cc
-       local_tolerance.cc operator_observer.cc operator_share.cc oracle_server.cc packages.cc plan_variants.cc pointed_axis.cc profile.cc reference.cc runner_link.cc
+       compiled_baseline.cc empty_call.cc energy.cc evaluate.cc graph_baseline.cc guesses.cc hand_over.cc lint.cc
+       local_tolerance.cc nan_propagation.cc operator_observer.cc operator_share.cc oracle_server.cc packages.cc plan_variants.cc pointed_axis.cc profile.cc reference.cc runner_link.cc
        timed_baseline.cc timing.cc torch_cache.cc verify.cc
        distinct_indices.cc index_targets.cc row_orders.cc unrounded_graph.cc values.cc widening.cc write_conflicts.cc
   DEPS judgement device lowering recording suite wire frames model runtime base)

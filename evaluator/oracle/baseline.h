@@ -55,6 +55,8 @@ class BaselineKind {
 struct BaselineKinds {
   std::unique_ptr<BaselineKind> eager;  // what verdicts and scores are relative to
   std::vector<std::unique_ptr<BaselineKind>> others;
+  // Each of a candidate's runs is charged this call's time (empty_call.h). It is null on a GPU.
+  std::unique_ptr<BaselineKind> empty_call = nullptr;
 };
 
 // Each operation as it is written.

@@ -7,6 +7,7 @@
 #include "common/runtime/log.h"
 #include "evaluator/oracle/autotuning.h"
 #include "evaluator/oracle/hand_over.h"
+#include "evaluator/oracle/nan_propagation.h"
 #include "evaluator/oracle/operator_share.h"
 #include "evaluator/oracle/profile.h"
 #include "evaluator/oracle/timed_baseline.h"
@@ -165,6 +166,8 @@ Outcome Judge::Run(Bench& bench, const EvaluationSteps& steps, std::vector<Tuned
   if (auto ending = CheckKernelsContribute(bench, steps)) return std::move(*ending);
 
   Correct correct;
+  if (auto ending = CheckNanPropagation(bench, steps, correct.nan_mismatch))
+    return std::move(*ending);
   std::vector<double> scores;
   for (size_t index : steps.timed) {
     Ending masked;

@@ -41,6 +41,7 @@
 #include "devices/host/toolchain.h"
 #include "evaluator/oracle/baseline.h"
 #include "evaluator/oracle/compiled_baseline.h"
+#include "evaluator/oracle/empty_call.h"
 #include "evaluator/oracle/graph_baseline.h"
 #include "evaluator/oracle/lint_cache.h"
 #include "evaluator/oracle/lint_suites.h"
@@ -78,11 +79,11 @@ Result<std::unique_ptr<OracleDevice>> Open(DeviceKind kind, int index) {
   return found->second(index);
 }
 
-// Sets of buffers are descriptors, and the baseline must not pay for fresh pages that a candidate,
-// whose outputs lie ready, does not pay for.
+// Buffer sets are descriptors. Only outputs above the threshold get fresh pages in each call, and
+// the empty call charges a candidate for the same ones.
 void RaiseLimits() {
   RaiseLimitOfOpenFiles();
-  mallopt(M_MMAP_THRESHOLD, 32 << 20);
+  mallopt(M_MMAP_THRESHOLD, kMmapThresholdBytes);
   mallopt(M_TRIM_THRESHOLD, 1 << 30);
 }
 
@@ -90,6 +91,8 @@ BaselineKinds BaselinesOf(const DeviceFacts& device, const std::filesystem::path
   BaselineKinds kinds{.eager = EagerBaseline(), .others = {}};
   if (TraitsOf(device.kind).memory == BufferMemory::kDevice)
     kinds.others.push_back(GraphBaseline(device.index));
+  else
+    kinds.empty_call = EmptyCall();
   for (const std::string_view name : kCompiledBaselines)
     kinds.others.push_back(
         CompiledBaseline(name, device, PlatformOf(device, HostInstructionSet()), packages));

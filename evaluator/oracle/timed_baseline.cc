@@ -41,6 +41,16 @@ void TimedBaseline::Forget() {
   log_ratios.clear();
 }
 
+Result<double> FixedCostUs(const BaselineKinds& kinds, const BaselineCase& of,
+                           OracleDevice& device) {
+  if (!kinds.empty_call) return 0;
+  constexpr int kRuns = 7;
+  ASSIGN_OR_RETURN(auto made, kinds.empty_call->MakeReady(of));
+  TimedBaseline call{kinds.empty_call->name(), std::move(made)};
+  for (int run = 0; run < kRuns; ++run) RETURN_IF_ERROR(call.Run(device, 0));
+  return Median(call.runs_us);
+}
+
 std::vector<BaselineKind*> OthersToTime(const BaselineKinds& kinds, const EvaluationSteps& steps) {
   std::vector<BaselineKind*> timed;
   for (const auto& kind : kinds.others)

@@ -31,6 +31,10 @@ struct TimedBaseline {
   void Forget();           // all blocks that counted
 };
 
+// Returns the median microseconds of the empty call, or 0 if the device has none.
+[[nodiscard]] Result<double> FixedCostUs(const BaselineKinds& kinds, const BaselineCase& of,
+                                         OracleDevice& device);
+
 // Returns the baselines that an evaluation times beside eager PyTorch.
 std::vector<BaselineKind*> OthersToTime(const BaselineKinds& kinds, const EvaluationSteps& steps);
 

@@ -108,6 +108,7 @@ class CaseTimer {
   std::vector<MissingBaseline> missing_;  // of these
   WorkAmount work_;
   double floor_us_ = 0;
+  double fixed_us_ = 0;  // Each of the candidate's runs is charged this much (empty_call.h).
   std::vector<std::pair<const PatternCheck*, uint32_t>> arrangements_;  // with the run's number
   size_t arranged_runs_ = 0;
   Duration arranged_for_{};  // what they took, with their references
@@ -161,6 +162,12 @@ Ending CaseTimer::Prepare() {
   auto eager = bench_.baselines.eager->MakeReady(ToRun());
   if (!eager) return InfrastructureFrom(eager.error());
   eager_ = {bench_.baselines.eager->name(), std::move(*eager)};
+  BaselineCase with_temps = ToRun();
+  with_temps.buffers = plan_.buffers;
+  const auto fixed_us = FixedCostUs(bench_.baselines, with_temps, bench_.device);
+  if (!fixed_us) return InfrastructureFrom(fixed_us.error());
+  fixed_us_ = *fixed_us;
+  bench_.parts.emplace_back("fixed_us", fixed_us_);
   return std::nullopt;
 }
 
@@ -271,7 +278,7 @@ Ending CaseTimer::Candidate(size_t set) {
   auto answer = bench_.runner.Call(steps_.timing, run, {}, RunLimit(free_median_us_, 1, kind_));
   if (auto* outcome = std::get_if<Outcome>(&answer)) return std::move(*outcome);
   const Done& done = std::get<Done>(answer);
-  candidate_runs_.push_back(done.run_us.at(0));
+  candidate_runs_.push_back(done.run_us.at(0) + fixed_us_);
   const std::chrono::duration<double, std::micro> wall = bench_.runner.last_wait();
   said_and_unsaid_us_.emplace_back(done.run_us.at(0), wall.count() - done.run_us.at(0));
   if (done.sm_clock_mhz > 0) run_clocks_.push_back(done.sm_clock_mhz);
@@ -509,7 +516,7 @@ Ending CaseTimer::UnlessGranted(double beyond_us, const std::string& what) {
 // runner said of a timed one, which also had a cold cache (docs/evaluation.md). Their
 // outputs are looked at too, or a runner could skip what nobody times.
 Ending CaseTimer::CheckAgainstWallClock() {
-  const double said_us = Median(candidate_us_);
+  const double said_us = Median(candidate_us_) - fixed_us_;
   // Each set's at least once; clamped as a double, for a runner may say that it takes next to
   // nothing.
   const auto sets = static_cast<double>(sets_.size());

@@ -38,11 +38,17 @@ double ExponentOf(std::string_view name, std::span<const c10::IValue> arguments)
 
 }  // namespace
 
-InputSet WidenableInputs(const Task& task) {
+bool MayAssertRange(const Task& task) {
   // A value that is cast to an integer may become an index.
-  static const std::regex kAssertsRange(R"(binary_cross_entropy\(|\.to\([^()]*torch\.int(32|64))");
+  static const std::regex kAssertsRange(
+      R"(binary_cross_entropy\(|multinomial\(|bernoulli\(|\.(long|int)\(\)|)"
+      R"(\.to\([^()]*torch\.(int(32|64)|long))");
+  return std::regex_search(task.reference, kAssertsRange);
+}
+
+InputSet WidenableInputs(const Task& task) {
   InputSet inputs;
-  if (!task.problem || std::regex_search(task.reference, kAssertsRange)) return inputs;
+  if (!task.problem || MayAssertRange(task)) return inputs;
   const Json binding = Json::parse(task.problem->binding, nullptr, false);
   const auto arguments = binding.find("arguments");
   for (size_t i = 0; arguments != binding.end() && i < task.inputs.size(); ++i) {

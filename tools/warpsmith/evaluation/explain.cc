@@ -259,6 +259,8 @@ std::string Explain(const JudgedCandidate& judged) {
   if (evaluation.other_sizes) text += fmt::format("note: {}\n", kOtherSizesNote);
   if (const std::string skipped = SkippedChecksNote(evaluation.device); !skipped.empty())
     text += fmt::format("note: {}\n", skipped);
+  if (const std::string dropped = NanNote(evaluation.outcome); !dropped.empty())
+    text += fmt::format("note: {}\n", dropped);
   if (const std::string library = LibraryText(evaluation); !library.empty()) text += library + "\n";
   text += Calls(judged.calls) + Stages(judged);
   if (const auto* correct = std::get_if<Correct>(&evaluation.outcome))

@@ -173,6 +173,8 @@ std::string ShowEvaluation(const JudgedCandidate& judged) {
   if (evaluation.other_sizes) text += fmt::format("note: {}\n", kOtherSizesNote);
   if (const std::string skipped = SkippedChecksNote(evaluation.device); !skipped.empty())
     text += fmt::format("note: {}\n", skipped);
+  if (const std::string dropped = NanNote(evaluation.outcome); !dropped.empty())
+    text += fmt::format("note: {}\n", dropped);
   if (const auto* correct = std::get_if<Correct>(&evaluation.outcome);
       correct && !correct->measurements.empty())
     text += "\n" + ShowMeasurements(*correct) + OfACpu(evaluation);

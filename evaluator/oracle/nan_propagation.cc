@@ -1,0 +1,197 @@
+#include "evaluator/oracle/nan_propagation.h"
+
+#include <c10/core/InferenceMode.h>
+
+#include <algorithm>
+#include <cmath>
+#include <optional>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "common/model/device_kind.h"
+#include "common/model/outcome.h"
+#include "common/suite/task_shapes.h"
+#include "evaluator/oracle/torch_values.h"
+#include "evaluator/oracle/widening.h"
+
+namespace warpsmith {
+namespace {
+
+// Each input costs one run. A model's arguments come before its many weights.
+constexpr size_t kMaxNanInputs = 8;
+constexpr int64_t kMinNans = 2, kMaxNans = 1024, kMinNanDistance = 8;
+
+// Returns the inputs that the task draws freely. Masks and constants never hold a NaN.
+std::vector<size_t> NanInputs(const Task& task, const ResolvedPlan& plan) {
+  std::vector<size_t> inputs;
+  for (size_t i = 0; i < task.inputs.size() && inputs.size() < kMaxNanInputs; ++i) {
+    const InputSpec& input = task.inputs[i];
+    const bool drawn =
+        input.init.kind == InitKind::kNormal || input.init.kind == InitKind::kUniform;
+    if (drawn && input.init.then.empty() && IsFloating(input.dtype) && !IsFloat8(input.dtype) &&
+        !plan.buffers[i].value && !plan.buffers[i].absent && ElementsOf(plan.buffers[i]) > 0)
+      inputs.push_back(i);
+  }
+  return inputs;
+}
+
+// Writes about one NaN per row, so that a reduction meets it among numbers.
+Status PlantNans(const at::Tensor& input, Random& random) {
+  const int64_t width = std::max(input.dim() > 0 ? input.size(-1) : 1, kMinNanDistance);
+  std::vector<int64_t> positions(
+      static_cast<size_t>(std::clamp(input.numel() / width, kMinNans, kMaxNans)));
+  for (int64_t& position : positions)
+    position = static_cast<int64_t>(random.Below(static_cast<uint64_t>(input.numel())));
+  const c10::InferenceMode inference;
+  try {
+    const at::Tensor dense = input.contiguous();
+    dense.view({-1}).index_fill_(0, at::tensor(positions, at::kLong).to(input.device()), NAN);
+    if (!dense.is_same(input)) input.copy_(dense);
+    return {};
+  } catch (const std::exception& exception) {
+    return tl::unexpected(FromException(exception));
+  }
+}
+
+// Returns a report of the elements that only `expected` has as NaN, or nothing if there are none.
+Result<std::optional<WrongOutputReport>> DroppedNans(const at::Tensor& expected,
+                                                     const at::Tensor& got) {
+  const c10::InferenceMode inference;
+  try {
+    const at::Tensor values = Computable(got).reshape({-1});
+    const at::Tensor dropped = expected.reshape({-1}).isnan() & ~values.isnan();
+    const auto count = dropped.sum().item<int64_t>();
+    if (count == 0) return std::nullopt;
+    auto rest = dropped.to(at::kByte).argmax().item<int64_t>();
+    const auto value = values[rest].item<double>();
+    std::vector<int64_t> index(static_cast<size_t>(got.dim()));
+    for (size_t axis = index.size(); axis-- > 0; rest /= got.sizes()[axis])
+      index[axis] = rest % got.sizes()[axis];
+    return WrongOutputReport{.reason = "nan_mismatch",
+                             .wrong_elements = static_cast<uint64_t>(count),
+                             .elements = static_cast<uint64_t>(got.numel()),
+                             .first_index = index,
+                             .expected = NAN,
+                             .got = value,
+                             .worst_index = index,
+                             .worst_expected = NAN,
+                             .worst_got = value};
+  } catch (const std::exception& exception) {
+    return tl::unexpected(FromException(exception));
+  }
+}
+
+class NanCheck {
+ public:
+  NanCheck(Bench& bench, size_t case_index, const ResolvedPlan& plan, double baseline_us)
+      : bench_(&bench),
+        task_(&bench.known.task()),
+        case_(&bench.case_at(case_index)),
+        plan_(&plan),
+        baseline_us_(baseline_us),
+        random_(bench.seed, CaseNumber(case_->dims)),
+        set_(bench.device, *task_, *case_, plan, 0) {}
+
+  [[nodiscard]] Ending Prepare() {
+    if (auto done = set_.Allocate(Placement::kEndsAtGuard); !done)
+      return InfrastructureFrom(done.error());
+    if (auto ending = Load(*bench_, *plan_)) return ending;
+    return Lend(*bench_, Stage::kVerify, set_);
+  }
+
+  [[nodiscard]] Ending RunWithNansIn(size_t input) {
+    if (auto done = Fill(input); !done) return InfrastructureFrom(done.error());
+    const RunPlan run{.sets = {0}, .timed = false, .dirty_shared = true, .dirt = random_.Bits()};
+    auto answer =
+        bench_->runner.Call(Stage::kVerify, run, {}, bench_->allowance.Limit(baseline_us_, 1));
+    // A reference may refuse a NaN, and the candidate may then do anything.
+    const auto exact =
+        bench_->known.reference().RunExact(case_->dims, set_.input_views(), plan_->buffers);
+    if (auto* outcome = std::get_if<Outcome>(&answer)) {
+      stopped_ = true;
+      if (exact || IsInfrastructure(*outcome)) return std::move(*outcome);
+    }
+    return exact ? Compare(*exact, task_->inputs[input].name) : std::nullopt;
+  }
+
+  // Returns whether the runner has lost the module and the buffers.
+  [[nodiscard]] bool stopped() const { return stopped_; }
+
+ private:
+  [[nodiscard]] Status Fill(size_t input) {
+    // The poison is finite, so an element that the candidate skips does not pass as a NaN.
+    RETURN_IF_ERROR(set_.Fill(random_.Fork(), {PoisonKind::kLarge, random_.Bits()}));
+    RETURN_IF_ERROR(PlantNans(TensorOf(set_.inputs(), input), random_));
+    for (size_t i = 0; i < task_->outputs.size(); ++i)
+      if (UpdatedInput(*task_, task_->outputs[i]) >= 0) RETURN_IF_ERROR(set_.RenewOutput(i));
+    return bench_->device.Synchronize();
+  }
+
+  [[nodiscard]] Ending Compare(const Values& exact, const std::string& input) const {
+    for (size_t i = 0; i < task_->outputs.size(); ++i) {
+      const OutputSpec& output = task_->outputs[i];
+      if (!IsFloating(output.dtype) || IsFloat8(output.dtype)) continue;
+      auto dropped = DroppedNans(TensorOf(exact, i), TensorOf(set_.outputs(), i));
+      if (!dropped) return InfrastructureFrom(dropped.error());
+      std::optional<WrongOutputReport>& report = *dropped;
+      if (!report) continue;
+      report->output = output.name;
+      report->failed_case = *case_;
+      report->pattern = "with NaNs in input " + input + ", which must propagate";
+      return WrongOutput{std::move(*report)};
+    }
+    return std::nullopt;
+  }
+
+  Bench* bench_;
+  const Task* task_;
+  const Case* case_;
+  const ResolvedPlan* plan_;
+  double baseline_us_;
+  Random random_;
+  BufferSet set_;
+  bool stopped_ = false;
+};
+
+std::string MismatchText(const Outcome& outcome, const std::string& input) {
+  const auto* wrong = std::get_if<WrongOutput>(&outcome);
+  if (wrong == nullptr) return "with NaNs in " + input + ", it ends as " + OutcomeLabel(outcome);
+  return "with NaNs in " + input + ", " + std::to_string(wrong->report.wrong_elements) + " of " +
+         std::to_string(wrong->report.elements) + " elements of " + wrong->report.output +
+         " are numbers and should be NaN";
+}
+
+}  // namespace
+
+Ending CheckNanPropagation(Bench& bench, const EvaluationSteps& steps, std::string& mismatch) {
+  const Task& task = bench.known.task();
+  // A failed assertion ends a GPU's context, whereas the CPU's operators throw an exception.
+  if (steps.verify.empty() ||
+      (TraitsOf(bench.device.facts().kind).memory == BufferMemory::kDevice && MayAssertRange(task)))
+    return std::nullopt;
+  const size_t index = steps.patterns.empty() ? steps.verify.front() : steps.patterns.front();
+  auto resolved = PlanFor(bench, index);
+  if (auto* outcome = std::get_if<Outcome>(&resolved)) return std::move(*outcome);
+  const ResolvedPlan& plan = std::get<ResolvedPlan>(resolved);
+  const std::vector<size_t> inputs = NanInputs(task, plan);
+  if (inputs.empty()) return std::nullopt;
+  const auto bounds = bench.known.Bounds(index, bench.device);
+  if (!bounds) return InfrastructureFrom(bounds.error());
+
+  const StageClock clock(bench.stages, Stage::kVerify);
+  const PartClock part(bench.parts, "nan_ms");
+  bench.trial = TrialOf(task, bench.case_at(index));
+  NanCheck check(bench, index, plan, (*bounds)->baseline_us);
+  if (auto ending = check.Prepare()) return ending;
+  for (const size_t input : inputs) {
+    if (Ending ending = check.RunWithNansIn(input)) {
+      if (task.propagate_nan || IsInfrastructure(*ending)) return ending;
+      mismatch = MismatchText(*ending, task.inputs[input].name);
+    }
+    if (!mismatch.empty() || check.stopped()) break;
+  }
+  return std::nullopt;
+}
+
+}  // namespace warpsmith

@@ -1,0 +1,18 @@
+// Checks that a NaN in an input reaches the outputs that it reaches in PyTorch. A kernel that turns
+// it into a number hides a diverged training run, and defeats loss scaling.
+#pragma once
+
+#include <string>
+
+#include "evaluator/oracle/bench.h"
+
+namespace warpsmith {
+
+// Runs the candidate on one small case, with a few NaNs in each floating-point input in turn.
+//
+// If the task has `propagate_nan`, the first failure ends the evaluation. Otherwise only an
+// infrastructure failure does, and `mismatch` describes the candidate's.
+[[nodiscard]] Ending CheckNanPropagation(Bench& bench, const EvaluationSteps& steps,
+                                         std::string& mismatch);
+
+}  // namespace warpsmith
