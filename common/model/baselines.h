@@ -24,6 +24,11 @@ inline constexpr std::array<std::string_view, 2> kCompiledBaselines = {kCompileB
 // Returns the speed-up over `compile`, or 0 unless the outcome is correct and was timed against it.
 [[nodiscard]] double SpeedupOverCompile(const Outcome& outcome);
 
+// Returns the speed-up over the faster of eager PyTorch and `compile`, or 0 if either one is 0.
+[[nodiscard]] constexpr double SpeedupOverFaster(double over_eager, double over_compile) {
+  return over_eager < over_compile ? over_eager : over_compile;
+}
+
 // Returns the precision under which baselines may use TF32 only where candidates may. PyTorch's
 // default allows it in the baselines' convolutions, but not in a candidate's library steps.
 constexpr Precision EqualPrecision(Precision precision) {

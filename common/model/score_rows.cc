@@ -16,7 +16,8 @@ std::optional<ScoreFigure> FigureOf(const std::optional<ScoreEstimate>& estimate
 }  // namespace
 
 ScoreRow ScoreRowOf(std::string level, std::span<const ProblemSamples> eager,
-                    std::span<const ProblemSamples> compile) {
+                    std::span<const ProblemSamples> compile,
+                    std::span<const ProblemSamples> faster) {
   ScoreRow row{.level = std::move(level)};
   for (const ProblemSamples& samples : eager) {
     if (samples.empty()) continue;
@@ -33,6 +34,7 @@ ScoreRow ScoreRowOf(std::string level, std::span<const ProblemSamples> eager,
     if (const auto figure = FigureOf(FastP(eager, p), p)) row.fast_p.push_back(*figure);
   row.eager_speedup = FigureOf(GeometricMeanSpeedup(eager));
   row.compile_speedup = FigureOf(GeometricMeanSpeedup(compile));
+  row.faster_speedup = FigureOf(GeometricMeanSpeedup(faster));
   return row;
 }
 

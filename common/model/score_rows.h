@@ -9,9 +9,10 @@
 
 namespace warpsmith {
 
-// The samples of `eager` hold speed-ups over eager PyTorch, and those of `compile` over
-// torch.compile. Without any sample, the row has no figures.
+// The samples of `eager` hold speed-ups over eager PyTorch, those of `compile` over torch.compile,
+// and those of `faster` over the faster of the two. Without any sample, the row has no figures.
 [[nodiscard]] ScoreRow ScoreRowOf(std::string level, std::span<const ProblemSamples> eager,
-                                  std::span<const ProblemSamples> compile = {});
+                                  std::span<const ProblemSamples> compile = {},
+                                  std::span<const ProblemSamples> faster = {});
 
 }  // namespace warpsmith

@@ -4,6 +4,8 @@
 #include <optional>
 #include <vector>
 
+#include "common/model/baselines.h"
+
 namespace warpsmith {
 namespace {
 
@@ -26,6 +28,8 @@ void RoundTotals::Add(const ValidationSample& sample) {
   task.fast_compile.Add(sample.speedup_compile > fast_threshold_ ? 1 : 0);
   if (sample.speedup > 0) task.log_speedup.Add(std::log(sample.speedup));
   if (sample.speedup_compile > 0) task.log_speedup_compile.Add(std::log(sample.speedup_compile));
+  if (const double faster = SpeedupOverFaster(sample.speedup, sample.speedup_compile); faster > 0)
+    task.log_speedup_faster.Add(std::log(faster));
 }
 
 ValidationEstimates RoundTotals::Estimates(const RoundTotals& first) const {
@@ -41,7 +45,9 @@ ValidationEstimates RoundTotals::Estimates(const RoundTotals& first) const {
       .fast_p = RoundFigure(ClusteredRate(by_task(&TaskTotals::fast)), fast_threshold_),
       .speedup = RoundFigure(ClusteredGeometricMean(by_task(&TaskTotals::log_speedup))),
       .speedup_compile =
-          RoundFigure(ClusteredGeometricMean(by_task(&TaskTotals::log_speedup_compile)))};
+          RoundFigure(ClusteredGeometricMean(by_task(&TaskTotals::log_speedup_compile))),
+      .speedup_faster =
+          RoundFigure(ClusteredGeometricMean(by_task(&TaskTotals::log_speedup_faster)))};
   if (estimates.speedup_compile)
     estimates.fast_p_compile =
         RoundFigure(ClusteredRate(by_task(&TaskTotals::fast_compile)), fast_threshold_);

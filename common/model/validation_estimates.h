@@ -26,6 +26,7 @@ class RoundTotals {
  private:
   struct TaskTotals {
     ProblemSum reward, correct, fast, log_speedup, fast_compile, log_speedup_compile;
+    ProblemSum log_speedup_faster;
   };
 
   double fast_threshold_;

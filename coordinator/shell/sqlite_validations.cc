@@ -15,13 +15,14 @@ struct StoredFigure {
   const char* name;
   std::optional<ScoreFigure> ValidationEstimates::*member;
 };
-constexpr std::array<StoredFigure, 7> kStoredFigures = {
+constexpr std::array<StoredFigure, 8> kStoredFigures = {
     {{"mean_reward", &ValidationEstimates::mean_reward},
      {"correct_rate", &ValidationEstimates::correct_rate},
      {"fast_p", &ValidationEstimates::fast_p},
      {"speedup", &ValidationEstimates::speedup},
      {"fast_p_compile", &ValidationEstimates::fast_p_compile},
      {"speedup_compile", &ValidationEstimates::speedup_compile},
+     {"speedup_faster", &ValidationEstimates::speedup_faster},
      {"gain", &ValidationEstimates::gain}}};
 
 Status WriteEstimates(Database& db, RunId run, uint32_t round,

@@ -21,6 +21,7 @@ export interface Spending {
 // A figure is null if no evaluation contributes to it.
 export interface ValidationEstimates
   extends Record<"mean_reward" | "correct_rate" | "fast_p" | "speedup" | "fast_p_compile" | "speedup_compile" | "gain", ScoreFigure | null> {
+  speedup_faster?: ScoreFigure | null; // An earlier release's records omit it.
   gain_tasks: number;
 }
 
@@ -259,7 +260,7 @@ export interface Profile {
 export interface Evaluation {
   task: string;
   outcome: {
-    correct?: { measurements: Measurement[]; speedup: number | null };
+    correct?: { measurements: Measurement[]; speedup: number | null; nan_mismatch?: string };
     wrong_output?: { report: WrongOutputReport };
     compile_error?: { log: string };
   } & Record<string, unknown>;
@@ -363,6 +364,7 @@ export interface ScoreRow {
   fast_p: ScoreFigure[];
   eager_speedup: ScoreFigure | null;
   compile_speedup: ScoreFigure | null;
+  faster_speedup?: ScoreFigure | null; // An earlier release's records omit it.
 }
 
 export interface ScoreSummary {

@@ -19,6 +19,7 @@ export function scoreColumns(rows: ScoreRow[]): ScoreColumn[] {
     ...family("fast_", (row) => row.fast_p),
     { name: "Speed-up over eager", isSpeedup: true, figureOf: (row) => row.eager_speedup },
     { name: "Speed-up over torch.compile", isSpeedup: true, figureOf: (row) => row.compile_speedup },
+    { name: "Speed-up over the faster of both", isSpeedup: true, figureOf: (row) => row.faster_speedup ?? null },
   ];
   return columns.filter(({ figureOf }) => rows.some(figureOf));
 }

@@ -31,6 +31,7 @@ export function validationMetrics(rounds: ValidationRound[]): ValidationMetric[]
   return [
     { member: "speedup", title: "Speed-up over eager", ...asSpeedup },
     { member: "speedup_compile", title: "Speed-up over torch.compile", ...asSpeedup },
+    { member: "speedup_faster", title: "Speed-up over the faster of both", ...asSpeedup },
     { member: "correct_rate", title: "Correct", ...asRate },
     { member: "fast_p", title: `${fastName(rounds)} over eager`, ...asRate },
     { member: "fast_p_compile", title: `${fastName(rounds)} over torch.compile`, ...asRate },

@@ -22,6 +22,7 @@ _ESTIMATED_CURVES = {
     "speedup": "speedup",
     "fast_p_compile": "fast_p_compile",
     "speedup_compile": "speedup_compile",
+    "speedup_faster": "speedup_faster",
     "gain": "gain",
 }
 
@@ -77,6 +78,8 @@ def _evaluation_points(page: Mapping[str, Any]) -> Iterator[Scalar]:
                 yield "evaluations/speedup", count, scores.speedup
             if scores.speedup_compile is not None:
                 yield "evaluations/speedup_compile", count, scores.speedup_compile
+            if scores.speedup_faster is not None:
+                yield "evaluations/speedup_faster", count, scores.speedup_faster
             # The reward comes last, because the next export resumes after it.
             yield EVALUATION_REWARD, count, scores.reward
 

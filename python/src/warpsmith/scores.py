@@ -37,6 +37,8 @@ class Scores:
     """The geometric mean over the kernels that were timed beside `torch.compile`, or None."""
     fast_p_compile: float | None = None
     """Like `fast_p`, but over `torch.compile`. It is None if no kernel was timed beside it."""
+    speedup_faster: float | None = None
+    """Like `speedup_compile`, but over the faster of `torch.compile` and eager PyTorch."""
 
 
 def scores_of(points: Iterable[Mapping[str, Any]], k: int = 1, p: float = 1.0) -> Scores:
@@ -54,6 +56,7 @@ def scores_of(points: Iterable[Mapping[str, Any]], k: int = 1, p: float = 1.0) -
     correct = [point["speedup"] for point in counted if point["outcome"] == "correct"]
     timed = [speedup for speedup in correct if speedup > 0]
     compared = [point["speedup_compile"] for point in counted if point.get("speedup_compile")]
+    faster = [min(point["speedup"], point.get("speedup_compile") or 0) for point in counted]
     return Scores(
         evaluations=len(counted),
         reward=statistics.fmean(point["reward"] for point in counted),
@@ -63,6 +66,7 @@ def scores_of(points: Iterable[Mapping[str, Any]], k: int = 1, p: float = 1.0) -
         pass_at_k=statistics.fmean(chances) if len(chances) == len(counts) else None,
         speedup_compile=statistics.geometric_mean(compared) if compared else None,
         fast_p_compile=sum(one > p for one in compared) / len(counted) if compared else None,
+        speedup_faster=statistics.geometric_mean(filter(None, faster)) if any(faster) else None,
     )
 
 
@@ -82,6 +86,7 @@ def _row(client: Client, run: int, k: int, p: float) -> list[str]:
         "-" if scores.speedup is None else f"{scores.speedup:.2f}x",
         "-" if scores.fast_p_compile is None else f"{scores.fast_p_compile:.0%}",
         "-" if scores.speedup_compile is None else f"{scores.speedup_compile:.2f}x",
+        "-" if scores.speedup_faster is None else f"{scores.speedup_faster:.2f}x",
     ]
 
 
@@ -120,6 +125,7 @@ def _validation_rows(client: Client, run: int) -> list[list[str]]:
             _figure_text(estimates.get("speedup"), 2, "x"),
             _figure_text(estimates.get("fast_p_compile"), 0, "%", 100),
             _figure_text(estimates.get("speedup_compile"), 2, "x"),
+            _figure_text(estimates.get("speedup_faster"), 2, "x"),
             _figure_text(estimates.get("gain"), 2, "x"),
         ]
         for one, estimates in zip(rounds, map(_estimates_of, rounds), strict=True)
@@ -130,12 +136,12 @@ def _table(client: Client, given: argparse.Namespace) -> list[list[str]]:
     """Returns a header and rows. An optional column appears only if some row has a figure in it."""
     if given.validation:
         names = ["run", "step", "evaluations", "reward", "correct", "fast_p", "speed-up"]
-        optional = ["fast_p compile", "over compile", "paired gain"]
+        optional = ["fast_p compile", "over compile", "over faster", "paired gain"]
         rows = [row for run in given.runs for row in _validation_rows(client, run)]
     else:
         fast = f"fast_{given.p:g}"
         names = ["run", "evaluations", "reward", "correct", f"pass@{given.k}", fast, "speed-up"]
-        optional = [f"{fast} compile", "over compile"]
+        optional = [f"{fast} compile", "over compile", "over faster"]
         rows = [_row(client, run, given.k, given.p) for run in given.runs]
     columns = [
         column

@@ -23,6 +23,8 @@ constexpr std::array kFastThresholds = {1.0, 1.2, 2.0};
 constexpr int kCurveSteps = 60;  // The fast_p curve runs from 0 to 3.
 constexpr double kCurveStepsPerUnit = 20;
 constexpr size_t kMaxPublishedLevels = 64;
+// A tally keeps the speed-ups over the faster of eager PyTorch and torch.compile under this name.
+constexpr std::string_view kFaster = "faster";
 
 // Returns the turn whose infrastructure failure leaves the answer without a verdict, or null. An
 // episode that ended early counts with the turns that it has.
@@ -33,13 +35,20 @@ const AnswerTurn* FailedTurn(const ScoreAnswer& answer) {
   return nullptr;
 }
 
+// Returns 0 if the answer was not timed against the baseline.
+double SpeedupAgainst(const AnswerVerdict& verdict, std::string_view baseline) {
+  const auto over = [&](std::string_view name) {
+    const auto timed = verdict.speedups.find(std::string(name));
+    return timed == verdict.speedups.end() ? 0 : timed->second;
+  };
+  return baseline == kFaster ? SpeedupOverFaster(over("eager"), over(kCompileBaseline))
+                             : over(baseline);
+}
+
 ScoredSample SampleOf(const ScoreAnswer& answer, const std::string& baseline) {
   ScoredSample sample;
-  for (const auto& [candidate, verdict] : answer.turns) {
-    const auto timed = verdict.speedups.find(baseline);
-    if (candidate)
-      sample.AddTurn(verdict.outcome, timed == verdict.speedups.end() ? 0 : timed->second);
-  }
+  for (const auto& [candidate, verdict] : answer.turns)
+    if (candidate) sample.AddTurn(verdict.outcome, SpeedupAgainst(verdict, baseline));
   return sample;
 }
 
@@ -50,7 +59,8 @@ struct LevelTally {
   Spending spent;
   std::map<std::string, std::vector<ProblemSamples>> samples;  // The keys name the baselines.
 
-  void Add(const ScoreProblem& problem, const std::vector<std::string>& baselines) {
+  void Add(const ScoreProblem& problem, std::vector<std::string> baselines) {
+    baselines.emplace_back(kFaster);
     ++problems;
     for (const ScoreAnswer& answer : problem.answers) {
       spent.tokens += answer.spent.tokens;
@@ -82,7 +92,7 @@ struct LevelTally {
   }
 
   [[nodiscard]] ScoreRow Row(const std::string& level) const {
-    return ScoreRowOf(level, Against("eager"), Against(kCompileBaseline));
+    return ScoreRowOf(level, Against("eager"), Against(kCompileBaseline), Against(kFaster));
   }
 };
 
@@ -132,6 +142,8 @@ Json LevelJson(const LevelTally& tally, const std::vector<std::string>& baseline
   for (const std::string& baseline : baselines)
     against[baseline] = SpeedJson(tally.Against(baseline), tally.correct > 0);
   row["fast_p"] = against["eager"]["fast_p"];
+  if (against.contains(kCompileBaseline))
+    row["against_faster"] = SpeedJson(tally.Against(kFaster), tally.correct > 0);
   row["against"] = std::move(against);
   return row;
 }

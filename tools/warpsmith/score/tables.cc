@@ -61,15 +61,19 @@ std::string SpeedTable(const Json& score, const LevelRows& rows) {
   for (const auto& p : score["fast_p"].items()) headers.push_back(">fast_" + p.key());
   headers.emplace_back(">geometric mean");
   Table table(std::move(headers));
+  const auto add = [&](const std::string& baseline, const std::string& level, const Json& speed) {
+    std::vector<std::string> cells{baseline, level};
+    for (const auto& p : speed["fast_p"].items())
+      cells.push_back(RateCell(speed, "fast_p", p.key()));
+    cells.push_back(MeanCell(speed));
+    table.Add(std::move(cells));
+  };
   for (const auto& baseline : score["against"].items())
-    for (const auto& [level, row] : rows) {
-      const Json& speed = row->at("against")[baseline.key()];
-      std::vector<std::string> cells{baseline.key(), level};
-      for (const auto& p : speed["fast_p"].items())
-        cells.push_back(RateCell(speed, "fast_p", p.key()));
-      cells.push_back(MeanCell(speed));
-      table.Add(std::move(cells));
-    }
+    for (const auto& [level, row] : rows)
+      add(baseline.key(), level, row->at("against")[baseline.key()]);
+  if (score.contains("against_faster"))
+    for (const auto& [level, row] : rows)
+      add("faster of eager, compile", level, row->at("against_faster"));
   return table.ToString();
 }
 

@@ -85,6 +85,8 @@ std::string RoundText(const ValidationRound& round) {
       round.timed_evaluations > 0 ? fmt::format("{:.2f}x", round.speedup) : "-", round.mean_reward);
   if (round.estimates && round.estimates->speedup_compile)
     text += fmt::format(", over torch.compile {:.2f}x", round.estimates->speedup_compile->value);
+  if (round.estimates && round.estimates->speedup_faster)
+    text += fmt::format(", over the faster {:.2f}x", round.estimates->speedup_faster->value);
   if (round.masked_evaluations > 0) text += fmt::format(", {} masked", round.masked_evaluations);
   return text;
 }
@@ -118,6 +120,8 @@ std::string ValidationTable(const RunStatus& status, const std::optional<RunSpec
        std::ranges::count(BaselinesOfGroup(*spec, ValidationGroup(1, 0)), kCompileBaseline) > 0);
   std::vector<std::string> headers = {"", ">step", "correct", "over eager"};
   if (times_compile) headers.emplace_back("over torch.compile");
+  const bool has_faster = EstimatesToShow(latest).speedup_faster.has_value();
+  if (has_faster) headers.emplace_back("over the faster of both");
   Table table(headers);
   const auto add = [&](const ValidationRound& round) {
     const ValidationEstimates estimates = EstimatesToShow(round);
@@ -126,6 +130,7 @@ std::string ValidationTable(const RunStatus& status, const std::optional<RunSpec
         std::to_string(round.version.step), RateWithInterval(estimates.correct_rate),
         RatioWithInterval(estimates.speedup)};
     if (times_compile) cells.push_back(RatioWithInterval(estimates.speedup_compile));
+    if (has_faster) cells.push_back(RatioWithInterval(estimates.speedup_faster));
     table.Add(cells);
   };
   if (first.number != latest.number) add(first);

@@ -67,10 +67,10 @@ def _speed(scores: Round) -> str:
     if not compiled:
         return f"{text}, and were not timed against <code>torch.compile</code>"
     relation = {1: "beat", 0: "do not clearly differ from", -1: "are slower than"}
-    return (
-        f"{text} and <b>{times(compiled['value'])}</b> that of <code>torch.compile</code>, "
-        f"so they {relation[_direction(compiled)]} the compiler"
-    )
+    text += f" and <b>{times(compiled['value'])}</b> that of <code>torch.compile</code>"
+    if faster := estimate(scores, "speedup_faster"):
+        text += f" ({times(faster['value'])} that of the faster one per task)"
+    return f"{text}, so they {relation[_direction(compiled)]} the compiler"
 
 
 def _before_and_after(first: Round, last: Round) -> str:

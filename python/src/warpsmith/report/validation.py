@@ -84,6 +84,7 @@ def validation_table(rounds: Sequence[Round]) -> str:
     figures: list[tuple[str, str, Callable[[float], str]]] = [
         ("speed-up over eager", "speedup", times),
         ("speed-up over torch.compile", "speedup_compile", times),
+        ("speed-up over the faster of both", "speedup_faster", times),
         ("gain", "gain", times),
         ("correct", "correct_rate", percent),
         (f"fast_{threshold} over eager", "fast_p", percent),
