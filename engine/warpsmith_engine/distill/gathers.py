@@ -5,6 +5,9 @@ from collections.abc import Sequence
 from warpsmith_engine.distill.shapes import Shape, grouped, product, windows
 from warpsmith_engine.distill.steps import Gather
 
+# Unlike `fmaxf`, this keeps a NaN. The element's index and `);` follow.
+_UPDATE_MAXIMUM = "[&](float v) { a = (a > v) | (a != a) ? a : v; }("
+
 
 def _replaced(shape: Shape, axis: int, extent: str) -> Shape:
     return (*shape[:axis], extent, *shape[axis + 1 :])
@@ -82,7 +85,7 @@ def pool(
             " {\n",
         ]
         index, count = f"({index}) * {extent} + c{k}", count * size
-    pieces += ["a += (" if average else "a = fmaxf(a, ", "{0}", f"[{index}]);\n"]
+    pieces += ["a += (" if average else _UPDATE_MAXIMUM, "{0}", f"[{index}]);\n"]
     pieces.append(
         "}\n" * len(window) + (f"return a / {count};\n}}()" if average else "return a;\n}()")
     )

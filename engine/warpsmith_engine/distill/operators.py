@@ -1,6 +1,7 @@
 """The CUDA C++ of each element-wise operator and each reduction.
 
-The functions are accurate on a GPU, and g++ vectorizes them on the host device.
+The functions are accurate on a GPU, and g++ vectorizes them on the host device. They propagate NaN
+as PyTorch does, so they avoid `fmaxf` and `fminf`, which return the other operand.
 """
 
 from dataclasses import dataclass
@@ -12,21 +13,26 @@ def _function(body: str, parameters: str = "a") -> tuple[str, ...]:
     return (f"[]({declared}) {{ {body} }}(", *[", "] * (len(names) - 1), ")")
 
 
-_CLAMP = _function("return fminf(fmaxf(a, low), high);", "a low high")
+def _choice(comparison: str, a: str = "a", b: str = "b") -> str:
+    """Returns the larger or smaller operand, or a NaN among them. `|` avoids a branch."""
+    return f"({a} {comparison} {b}) | ({a} != {a}) ? {a} : {b}"
+
+
+_CLAMP = _function("a = low > a ? low : a; return high < a ? high : a;", "a low high")
 
 ELEMENTWISE: dict[str, tuple[str, ...]] = {
     "add": ("", " + ", ""),
     "sub": ("", " - ", ""),
     "mul": ("", " * ", ""),
     "div": ("", " / ", ""),
-    "maximum": ("fmaxf(", ", ", ")"),
-    "minimum": ("fminf(", ", ", ")"),
+    "maximum": _function(f"return {_choice('>')};", "a b"),
+    "minimum": _function(f"return {_choice('<')};", "a b"),
     "leaky_relu": _function("return a > 0 ? a : a * slope;", "a slope"),
     "clamp": _CLAMP,
     "hardtanh": _CLAMP,
     "neg": ("-(", ")"),
     "abs": ("fabsf(", ")"),
-    "relu": ("fmaxf(", ", 0.0f)"),
+    "relu": _function("return 0.0f > a ? 0.0f : a;"),
     "erf": ("fast_erf(", ")"),
     "exp": ("fast_exp(", ")"),
     "log": ("logf(", ")"),
@@ -36,12 +42,14 @@ ELEMENTWISE: dict[str, tuple[str, ...]] = {
     "square": _function("return a * a;"),
     "sigmoid": _function("return 1 / (1 + fast_exp(-a));"),
     "silu": _function("return a / (1 + fast_exp(-a));"),
-    "tanh": _function("a = fast_expm1(fminf(2 * a, 20.0f)); return a / (a + 2);"),
+    "tanh": _function(
+        "const float e = fast_expm1(fminf(2 * a, 20.0f)); return a != a ? a : e / (e + 2);"
+    ),
     "softplus": _function("return a > 20 ? a : fast_log1p(fast_exp(a));"),
     "gelu": _function("return 0.5f * a * (1 + fast_erf(0.70710678f * a));"),
     "gelu_tanh": _function("return a / (1 + fast_exp(-1.5957691f * a * (1 + 0.044715f * a * a)));"),
     "mish": _function("float e = fast_exp(fminf(a, 20.0f)); e *= e + 2; return a * (e / (e + 2));"),
-    "hardsigmoid": _function("return fminf(fmaxf(a + 3, 0.0f), 6.0f) / 6;"),
+    "hardsigmoid": _function("return a != a ? a : fminf(fmaxf(a + 3, 0.0f), 6.0f) / 6;"),
     "hardswish": _function("return a * fminf(fmaxf(a + 3, 0.0f), 6.0f) / 6;"),
     "elu": _function("return a > 0 ? a : fast_expm1(a);"),
     "selu": _function("return 1.0507010f * (a > 0 ? a : 1.6732632f * fast_expm1(a));"),
@@ -77,13 +85,18 @@ def _sum(name: str, term: str = "v") -> str:
 
 
 def _extreme(name: str, initial: str, comparison: str) -> str:
-    update = _pass(f"{name}[k] = {name}[k] {comparison} v ? {name}[k] : v;")
-    return _filled(name, initial) + update + _merge(name, f"a {comparison} b ? a : b")
+    update = _pass(f"{name}[k] = {_choice(comparison, f'{name}[k]', 'v')};")
+    return _filled(name, initial) + update + _merge(name, _choice(comparison))
 
 
 _SUM = _sum("sum")
-_TOP = _extreme("top", "-INFINITY", ">")
-_EXPONENTIALS = _TOP + _sum("sum", "fast_exp(v - top[k])")
+# This maximum may skip a NaN, which the sum then propagates.
+_EXPONENTIALS = (
+    _filled("top", "-INFINITY")
+    + _pass("top[k] = top[k] > v ? top[k] : v;")
+    + _merge("top", "a > b ? a : b")
+    + _sum("sum", "fast_exp(v - top[k])")
+)
 # This is the online softmax (Milakov and Gimelshein, 2018), with one exponential per element. The
 # maximum starts finite, so that an input of -inf adds zero and no NaN.
 _ONLINE_EXPONENTIALS = (
@@ -103,13 +116,14 @@ _DEVIATIONS = (
     _SUM + _filled("mean", "sum[k] / size") + _sum("squares", "(v - mean[k]) * (v - mean[k])")
 )
 # In float, the difference of these two sums would lose a small variance beside a large mean.
+# Only a rounding error makes it negative.
 _MOMENTS = (
     "vec<double, slots> sum = {}, raw_squares = {};\n"
     + _pass("sum[k] += v; raw_squares[k] += double(v) * v;")
     + _merge("sum")
     + _merge("raw_squares")
     + "const double reciprocal = 1.0 / size;\n"
-    + _filled("squares", "fmax(raw_squares[k] - sum[k] * sum[k] * reciprocal, 0.0)")
+    + _filled("squares", "fabs(raw_squares[k] - sum[k] * sum[k] * reciprocal)")
 )
 # `residue` corrects the rounding error of the mean, which a constant row amplifies 300 times.
 _NORM = Reduction(
@@ -124,7 +138,7 @@ _NORM = Reduction(
 REDUCTIONS = {
     "sum": Reduction(_SUM, "sum[j]"),
     "mean": Reduction(_SUM, "sum[j] / size"),
-    "amax": Reduction(_TOP, "top[j]"),
+    "amax": Reduction(_extreme("top", "-INFINITY", ">"), "top[j]"),
     "amin": Reduction(_extreme("bottom", "INFINITY", "<"), "bottom[j]"),
     "logsumexp": Reduction(_EXPONENTIALS, "top[j] + logf(sum[j])", False, _ONLINE_EXPONENTIALS),
     "var": Reduction(_DEVIATIONS, "squares[j] / (size - 1)", False, _MOMENTS),

@@ -60,6 +60,7 @@ def assert_correct(cluster, suite, candidates):
     assert [
         (one["task"], one["outcome"]) for one in records if "correct" not in one["outcome"]
     ] == []
+    assert [(one["task"], one["nan_note"]) for one in records if "nan_note" in one] == []
 
 
 def test_only_a_sample_is_judged_and_all_supported_tasks_are_trained(student):
@@ -111,6 +112,20 @@ def test_every_schedule_is_correct_along_rows_and_columns(cluster, device):
         if schedule.count > 1 and (schedule.one_pass or schedule.method == "run")
     ]
     assert_correct(cluster, suite, candidates)
+
+
+def test_operators_that_compare_propagate_nan(cluster):
+    chain = ["t1 = torch.relu(x)", "t2 = torch.tanh(t1)", "t3 = torch.hardsigmoid(t2)"]
+    chain += ["t4 = torch.maximum(t3, y)", "t5 = torch.clamp(t4, 0.55, 1.5)"]
+    chain += ["t6 = torch.minimum(t2, t5)", "return t6 + t5"]
+    tasks = [
+        task("chain", "elementwise", "rows cols", *chain),
+        task("least", "reduction", "cols", "t1 = x - y", "return torch.amin(t1, [0], False)"),
+        TASKS[1],
+    ]
+    write_suite(cluster.folder / "comparing.yaml", tasks)
+    last = [(one["id"], [*TaskDrafts(one, "host").by_schedule.values()][-1]) for one in tasks]
+    assert_correct(cluster, cluster.folder / "comparing.yaml", last)
 
 
 def test_full_kernels_of_all_families_are_correct_and_compile_for_a_gpu(cluster):
