@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "common/model/plan.h"
+#include "generator/fusion/layouts.h"
 #include "generator/fusion/operations.h"
 
 namespace warpsmith::fusion {
@@ -72,14 +73,15 @@ NodeId MatmulAsReduction(Graph& graph, const Node& product) {
   return SumOfProducts(graph, a, graph.View(product.operands[1], shape, in_b), 1);
 }
 
-NodeId ConvolutionAsReduction(Graph& graph, const Node& convolution, bool by_phase) {
+NodeId ConvolutionAsReduction(Graph& graph, const Node& convolution, ResultOrder order) {
   const Shape input = graph[convolution.operands[0]].shape;
   const Shape weight = graph[convolution.operands[1]].shape;
   const Convolution& by = convolution.convolution;
   const bool transposed = IsTransposed(convolution.op);
   const size_t spatial = input.size() - 2;
   const int64_t last_stride = by.stride.back();
-  by_phase = by_phase && SkipsTaps(convolution, spatial - 1) && last_stride > 1;
+  const bool by_phase =
+      order == ResultOrder::kByPhase && SkipsTaps(convolution, spatial - 1) && last_stride > 1;
   const Index groups = convolution.indices.empty() ? by.groups : convolution.indices[0];
   const Index inputs_per_group = transposed ? input[1] / groups : weight[1];
   const Index outputs_per_group = transposed ? weight[1] : weight[0] / groups;
@@ -111,6 +113,15 @@ NodeId ConvolutionAsReduction(Graph& graph, const Node& convolution, bool by_pha
   }
   const NodeId window = graph.View(convolution.operands[0], shape, in_input);
   const NodeId padded = graph.Branch(inside, window, graph.Constant(0, convolution.dtype, shape));
+  if (order == ResultOrder::kChannelsLast) {
+    // The weights are packed too, so that adjacent results read adjacent ones.
+    const NodeId packed = StoredWithAxisLast(graph, convolution.operands[1], transposed ? 1 : 0);
+    const std::vector<size_t> moved = MovedAxis(shape.size(), 1, rank - 1);
+    const NodeId inputs = graph.Permute(padded, moved);
+    const NodeId weights = graph.Permute(graph.View(packed, shape, in_weight), moved);
+    return graph.Permute(SumOfProducts(graph, inputs, weights, spatial + 1),
+                         MovedAxis(rank, rank - 1, 1));
+  }
   const NodeId sums = SumOfProducts(
       graph, padded, graph.View(convolution.operands[1], shape, in_weight), spatial + 1);
   if (!by_phase) return sums;

@@ -1,6 +1,8 @@
 // Writes matrix products and convolutions as sums of element-wise products. Pure.
 #pragma once
 
+#include <cstdint>
+
 #include "generator/fusion/graph.h"
 
 namespace warpsmith::fusion {
@@ -8,9 +10,15 @@ namespace warpsmith::fusion {
 // Both functions ignore the node's bias.
 NodeId MatmulAsReduction(Graph& graph, const Node& product);
 
-// A transposed convolution without dilation visits only the taps that reach an output. With
-// `by_phase`, it first computes the outputs of each residue of its last stride together, so that
-// adjacent results read adjacent inputs.
-NodeId ConvolutionAsReduction(Graph& graph, const Node& convolution, bool by_phase);
+// The order in which a convolution's results are computed, so that adjacent results read adjacent
+// inputs.
+enum class ResultOrder : uint8_t {
+  kPlain,
+  kByPhase,  // A transposed convolution computes each residue of its last stride together.
+  kChannelsLast,
+};
+
+// A transposed convolution without dilation visits only the taps that reach an output.
+NodeId ConvolutionAsReduction(Graph& graph, const Node& convolution, ResultOrder order);
 
 }  // namespace warpsmith::fusion

@@ -8,6 +8,7 @@
 #include "generator/fusion/column_sums.h"
 #include "generator/fusion/groups.h"
 #include "generator/fusion/kernels.h"
+#include "generator/fusion/layouts.h"
 #include "generator/fusion/operations.h"
 #include "generator/fusion/passes.h"
 #include "generator/fusion/program.h"
@@ -116,8 +117,10 @@ Result<Generated> Generate(const Graph& graph, const Task& task, const DeviceFac
                            Choices& choices) {
   RETURN_IF_ERROR(CheckGraph(graph, task, device.kind));
   const Target target(task, device);
-  const Graph rewritten = ApplyRewrites(ChooseAttentionMethods(graph, target, choices), choices);
-  const Graph direct = ChooseProductMethods(rewritten, target, choices);
+  const Graph rewritten =
+      ApplyRewrites(ChooseAttentionMethods(graph, target, choices), choices, task.propagate_nan);
+  const Graph direct =
+      ChooseProductMethods(ReduceInMemoryOrder(rewritten, target), target, choices);
   const Graph lowered =
       SplitReductions(ChooseVarianceMethods(direct, target, choices), target, choices);
   const Fused fused = Fuse(lowered, target, choices);

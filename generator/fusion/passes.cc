@@ -7,6 +7,7 @@
 #include "common/model/plan.h"
 #include "generator/fusion/column_sums.h"
 #include "generator/fusion/direct_products.h"
+#include "generator/fusion/layouts.h"
 #include "generator/fusion/operations.h"
 
 namespace warpsmith::fusion {
@@ -130,6 +131,14 @@ NodeId ChooseMatmul(Graph& graph, const Node& product, bool has_epilogue, const 
                  product);
 }
 
+// A kernel that inlines the result visits it in its own order, which need not be channels-last.
+NodeId ChannelsLastConvolution(Graph& graph, const Node& convolution, const std::string& scope,
+                               Choices& choices) {
+  const NodeId result = AddBias(
+      graph, ConvolutionAsReduction(graph, convolution, ResultOrder::kChannelsLast), convolution);
+  return choices.PickFlag(scope + ".stored", true) ? StoredWithAxisLast(graph, result, 1) : result;
+}
+
 NodeId ChooseConvolution(Graph& graph, const Node& convolution, bool has_epilogue,
                          const Target& target, Choices& choices) {
   const int64_t most_direct_taps = target.is_host() ? 2048 : 256;
@@ -145,11 +154,22 @@ NodeId ChooseConvolution(Graph& graph, const Node& convolution, bool has_epilogu
       IsTransposed(convolution.op) ? graph[convolution.operands[0]].shape : convolution.shape;
   const bool small = target.Typical(Product(multiplied) * Product(std::span(weight).subspan(1))) <=
                      kSmallHostProduct;
-  const bool direct = target.is_host() ? small : depthwise;
-  if (choices.Pick(choices.NextScope("convolution") + ".method", methods,
-                   direct ? "reduction" : "library") == "reduction")
-    return AddBias(graph, ConvolutionAsReduction(graph, convolution, target.is_host()),
-                   convolution);
+  // Other groups would have to gather their inputs.
+  const bool per_channel = depthwise && weight[0] == graph[convolution.operands[0]].shape[1];
+  const bool channels_last = (per_channel || convolution.convolution.groups == 1) &&
+                             AdjacentAxis(graph, convolution.operands[0], target) == 1;
+  // A library step transposes a channels-last tensor on its way in and out. That costs a transposed
+  // convolution less than the checks of its taps do.
+  const bool direct_on_host =
+      channels_last ? per_channel || (small && !IsTransposed(convolution.op)) : small;
+  const bool direct = target.is_host() ? direct_on_host : depthwise;
+  const std::string scope = choices.NextScope("convolution");
+  if (choices.Pick(scope + ".method", methods, direct ? "reduction" : "library") == "reduction") {
+    if (channels_last && choices.PickFlag(scope + ".channels_last", true))
+      return ChannelsLastConvolution(graph, convolution, scope, choices);
+    const ResultOrder order = target.is_host() ? ResultOrder::kByPhase : ResultOrder::kPlain;
+    return AddBias(graph, ConvolutionAsReduction(graph, convolution, order), convolution);
+  }
   if (!has_epilogue) return graph.Add(convolution);
   Node step = convolution;
   step.operands.resize(2);

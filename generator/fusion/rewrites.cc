@@ -14,12 +14,15 @@ bool HasProductNode(const Graph& graph) {
 
 }  // namespace
 
-Graph ApplyRewrites(const Graph& graph, Choices& choices) {
+Graph ApplyRewrites(const Graph& graph, Choices& choices, bool propagates_nan) {
   // The passes count the users of a node, so dead nodes go first.
   Graph rewritten = Transform(graph, nullptr);
   for (const auto pass :
-       {ScaleByDiagonals, MoveSumsThroughProducts, SplitTriangularProducts, FoldIntoWeights})
-    if (HasProductNode(rewritten)) rewritten = pass(rewritten, choices);
+       {ScaleByDiagonals, MoveSumsThroughProducts, SplitTriangularProducts, FoldIntoWeights}) {
+    const bool skips_zeros = pass == ScaleByDiagonals || pass == SplitTriangularProducts;
+    if (HasProductNode(rewritten) && !(skips_zeros && propagates_nan))
+      rewritten = pass(rewritten, choices);
+  }
   return FoldConstants(rewritten, choices);
 }
 

@@ -10,7 +10,9 @@
 namespace warpsmith::fusion {
 
 // Returns a graph with the same outputs, shapes and dtypes. Each place where a rewrite applies is a
-// flag in `choices`, such as "sum_through_matmul0.apply".
-[[nodiscard]] Graph ApplyRewrites(const Graph& graph, Choices& choices);
+// flag in `choices`, such as "sum_through_matmul0.apply". With `propagates_nan`, a product keeps
+// its structural zeros, because each of them spreads a NaN in PyTorch.
+[[nodiscard]] Graph ApplyRewrites(const Graph& graph, Choices& choices,
+                                  bool propagates_nan = false);
 
 }  // namespace warpsmith::fusion

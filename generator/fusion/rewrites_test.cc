@@ -242,6 +242,14 @@ TEST_F(RewritesTest, ADiagonalMatrixScalesRowsOrColumns) {
   EXPECT_EQ(CountOf(Node::Kind::kMatmul), 1);
 }
 
+TEST_F(RewritesTest, ADiagonalProductStaysIfNanMustPropagate) {
+  const NodeId diagonal = Masked(g_.Broadcast(In("d", {n_}), {n_, n_}), "eq");
+  g_.AddOutput("y", g_.Matmul(diagonal, In("b", {n_, m_})));
+  Choices choices;
+  rewritten_ = ApplyRewrites(g_, choices, /*propagates_nan=*/true);
+  EXPECT_EQ(CountOf(Node::Kind::kMatmul), 1);
+}
+
 TEST_F(RewritesTest, PanelsSkipTheZeroTriangle) {
   cases_.push_back({{"m", 2}, {"n", 3}, {"k", 2}});
   const NodeId a = In("a", {n_, n_});
