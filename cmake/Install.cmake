@@ -8,7 +8,8 @@
 # component `python` makes one in lib/warpsmith/venv. The target `installed` builds what the rules need, and no test.
 set(targets
   warpsmith warpsmith-agent warpsmith-clockd warpsmith-compiler warpsmith-coordinator warpsmith-gateway warpsmith-puller
-  warpsmith-recorder warpsmith-runner warpsmith-worker warpsmith-loss warpsmith_extensions warpsmith_python_sandbox)
+  warpsmith-recorder warpsmith-runner warpsmith-worker warpsmith-loss warpsmith_extensions warpsmith_launch
+  warpsmith_python_sandbox)
 set(torch_targets)
 if(WARPSMITH_TORCH)
   set(torch_targets warpsmith-learner warpsmith-oracle warpsmith-policy warpsmith_graphs warpsmith_torch_library)

@@ -50,6 +50,11 @@ warpsmith_library(cuda_device
        ${CMAKE_CURRENT_BINARY_DIR}/kFloat8.cc
   DEPS base model device nvml nvrtc)
 
+add_library(warpsmith_launch MODULE launch_plan.cc)
+target_link_libraries(warpsmith_launch PRIVATE warpsmith::cuda_headers)
+set_target_properties(warpsmith_launch PROPERTIES
+  PREFIX "" OUTPUT_NAME warpsmith-launch LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+
 warpsmith_test(cuda_compiler_test
   SRCS candidate_text_test.cc device_unit_test.cc nvrtc_compiler_test.cc prelude_page_test.cc
   DEPS cuda_compiler)

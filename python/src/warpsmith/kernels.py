@@ -27,6 +27,8 @@ from warpsmith.plans.inputs import bind_inputs, dims_of
 __all__ = ["FUNCTIONS", "OPERATORS", "TEXTS", "Kernel", "bind_inputs", "compile_kernels", "cuda_headers", "dims_of",
            "export_kernel", "expressions", "load_kernel", "plan_of", "values"]
 
+_MAX_REPEATED_CALLS = 8
+
 
 class Kernel:
     """Takes the task's inputs in their order, and gives its output, or a tuple of several. Scalars of the task and
@@ -34,7 +36,9 @@ class Kernel:
     optional input may be None."""
 
     def __init__(self, champion: Mapping[str, Any]) -> None:
-        from warpsmith.execution import custom_op, executor
+        import torch
+
+        from warpsmith.execution import custom_op, executor, repeated_call
         self.task, self.candidate = champion["task"], champion["candidate"]
         kind = executor.Executor
         if triton_file.uses_triton(champion["evaluation"]) and not champion["evaluation"].get("program"):
@@ -43,11 +47,19 @@ class Kernel:
         self._executor = kind(champion)
         self.plan = self._executor.plan
         self._operator, self._key = custom_op.run, custom_op.register(self._executor)
+        self._is_traced, self._repeating = torch.compiler.is_dynamo_compiling, repeated_call
+        self._can_repeat = kind is executor.Executor
+        self._repeated: list[repeated_call.RepeatedCall] = []
 
     def __call__(self, *inputs: Any, **named: Any) -> Any:
         specs = self.task["inputs"]
         if len(inputs) != len(specs):
             raise TypeError(f"{self.task['id']} takes {', '.join(spec['name'] for spec in specs)}; {len(inputs)} given")
+        is_traced = self._is_traced()
+        if not is_traced:
+            for call in self._repeated:
+                if (result := call(inputs, named)) is not None:
+                    return result
         tensors = [tensor for tensor in inputs if tensor is not None]
         settings = [f"{name}={value}" for name, value in named.items()]
         for spec, tensor in zip(specs, inputs, strict=True):
@@ -56,6 +68,10 @@ class Kernel:
                     raise TypeError(f"{spec['name']} is None; pass a {spec['dtype']} tensor")
                 settings.append(f"{spec['name']}=None")
         results = self._operator(tensors, self._key, ",".join(settings))
+        if not is_traced and self._can_repeat and self._repeating.can_repeat(inputs):
+            prepared = self._executor.prepared(tensors, ",".join(settings))
+            call = self._repeating.repeated_call(prepared, inputs, named)
+            self._repeated = [call, *self._repeated[:_MAX_REPEATED_CALLS - 1]]
         return results[0] if len(results) == 1 else tuple(results)
 
 
@@ -67,7 +83,7 @@ def _champion(given: Mapping[str, Any] | str | os.PathLike[str]) -> Mapping[str,
 
 
 def load_kernel(champion: Mapping[str, Any] | str | os.PathLike[str]) -> Kernel:
-    """`champion`: of `Client.champion`, or the path of a record that `warpsmith best --export` wrote. Its text is
+    """`champion`: of `Client.champion`, or the path of a record that `warpsmith kernel` wrote. Its text is
     compiled as it stands: load what you would run. A Triton candidate's Python runs in this process."""
     return Kernel(_champion(champion))
 

@@ -5,11 +5,14 @@ the functions of `cuda.bindings.driver` do.
 """
 
 import ctypes
+import struct
 import types
 
+import pytest
 import torch
 from cuda.bindings import driver
 
+from warpsmith.execution import cuda
 from warpsmith.execution.cuda import CudaKernels
 from warpsmith.execution.plan import ResolvedPlan, float32_precision
 from warpsmith.kernels import plan_of
@@ -27,6 +30,38 @@ TASK = {
     "precision": "full",
 }
 STREAM, CONTEXT = 0x1230, 0x4560
+ARGUMENT_TYPES = (ctypes.c_uint64, ctypes.c_float, ctypes.c_int)
+
+
+def check_native_launch(monkeypatch, kernels, plan):
+    """The C++ launcher gets callbacks in place of the driver's functions."""
+    seen, status, pointer = {}, [0], ctypes.c_void_p
+
+    def launch(address, function, parameters, extra):
+        config = driver.CUlaunchConfig(_ptr=address)
+        words = (ctypes.c_uint * 7).from_address(address)[:]
+        # A CUlaunchConfig has its attributes at byte 40, and an attribute its value at byte 8.
+        cluster = (ctypes.c_uint * 3).from_address(pointer.from_address(address + 40).value + 8)[:]
+        places, kinds = (pointer * 3).from_address(parameters), ARGUMENT_TYPES
+        arguments = [kind.from_address(at).value for kind, at in zip(kinds, places, strict=True)]
+        seen["launch"] = (function, words, cluster, int(config.hStream), arguments)
+        return status[0]
+
+    callbacks = [
+        ctypes.CFUNCTYPE(ctypes.c_int, *[pointer] * 4)(launch),
+        ctypes.CFUNCTYPE(ctypes.c_int, pointer)(lambda _: 0),
+        ctypes.CFUNCTYPE(ctypes.c_int, pointer)(lambda given: seen.update(context=given) or 0),
+    ]
+    addresses = [ctypes.cast(callback, pointer).value for callback in callbacks]
+    monkeypatch.setattr(cuda, "_driver_functions", lambda: addresses)
+    monkeypatch.setattr(torch._C, "_cuda_getCurrentRawStream", lambda _: STREAM, raising=False)
+    run = kernels.native(plan.only_launches(), ["other", "y"])
+    run(struct.pack("2Q", 16, 4096))
+    launched = (2, [132, 3, 1, 64, 1, 1, 128], [2, 1, 1], STREAM, [4096, 0.5, -64])
+    assert seen == {"context": CONTEXT, "launch": launched}
+    status[0] = int(driver.CUresult.CUDA_ERROR_LAUNCH_OUT_OF_RESOURCES)
+    with pytest.raises(RuntimeError, match="OUT_OF_RESOURCES"):
+        run(struct.pack("2Q", 16, 4096))
 
 
 def test_launches_in_the_current_stream_and_skips_an_empty_grid(monkeypatch):
@@ -41,7 +76,7 @@ def test_launches_in_the_current_stream_and_skips_an_empty_grid(monkeypatch):
 
     def launch(config, function, parameters, extra):
         pointers = (ctypes.c_void_p * 3).from_address(parameters)
-        kinds = (ctypes.c_uint64, ctypes.c_float, ctypes.c_int)
+        kinds = ARGUMENT_TYPES
         found = [kind.from_address(at).value for kind, at in zip(kinds, pointers, strict=True)]
         calls.setdefault("launch", []).append((config, found))
         return (driver.CUresult.CUDA_SUCCESS,)
@@ -73,6 +108,8 @@ def test_launches_in_the_current_stream_and_skips_an_empty_grid(monkeypatch):
     assert (config.gridDimX, config.gridDimY, config.gridDimZ, config.blockDimX) == (132, 3, 1, 64)
     assert (config.sharedMemBytes, int(config.hStream)) == (128, STREAM)
     assert config.attrs[0].value.clusterDim.x == 2
+
+    check_native_launch(monkeypatch, kernels, plan)
 
 
 def test_a_library_step_restores_the_callers_tf32_settings():

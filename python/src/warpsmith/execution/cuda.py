@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import ctypes
 import functools
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 import torch
 from cuda.bindings import driver
 
+from warpsmith import installation
 from warpsmith.execution.nvrtc import _checked, compile_kernels
 from warpsmith.execution.plan import Launch
 
@@ -28,6 +29,28 @@ def _launch_config(launch: Launch, stream: int) -> Any:
         size.x, size.y, size.z = launch.cluster
         config.attrs, config.numAttrs = [attribute], 1
     return config
+
+
+def _driver_functions() -> list[int]:
+    """Returns the addresses with which an EncodedPlan of devices/cuda/launch_plan.cc begins."""
+    library = ctypes.CDLL("libcuda.so.1")
+    names = ("cuLaunchKernelEx", "cuCtxGetCurrent", "cuCtxSetCurrent")
+    return [ctypes.cast(library[name], ctypes.c_void_p).value or 0 for name in names]
+
+
+@functools.cache
+def _native_launcher() -> Any:
+    """Returns None if only the Python package is installed. Python then starts each launch."""
+    try:
+        launcher = ctypes.CDLL(str(installation.programs() / "warpsmith-launch.so"))
+    except OSError:
+        return None
+    launcher.WarpsmithLaunchPlan.argtypes = [ctypes.c_void_p] * 3
+    return launcher.WarpsmithLaunchPlan
+
+
+def _words(words: Sequence[int]) -> Any:
+    return (ctypes.c_uint64 * len(words))(*words)
 
 
 class CudaKernels:
@@ -86,3 +109,34 @@ class CudaKernels:
         self._bind_context()
         function = self._functions[launch.kernel]
         _checked(driver.cuLaunchKernelEx(config, function, ctypes.addressof(arguments), 0))
+
+    def native(
+        self, launches: Sequence[Launch], buffers: Sequence[str]
+    ) -> Callable[[bytes], None] | None:
+        launcher = _native_launcher()
+        if launcher is None:
+            return None
+        headers: list[int] = []
+        pairs: list[int] = []
+        for launch in launches:
+            headers += [int(self._functions[launch.kernel]), *launch.grid, *launch.block]
+            headers += [*launch.cluster, launch.shared_bytes, len(launch.arguments)]
+            pairs += launch.encoded_arguments(buffers)
+        device, steps, arguments = self._device, _words(headers), _words(pairs)
+        plan = _words(
+            [
+                *_driver_functions(),
+                int(_checked(driver.cuDevicePrimaryCtxRetain(device))),
+                *(ctypes.addressof(steps), len(launches)),
+                *(ctypes.addressof(arguments), len(pairs) // 2),
+                len(buffers),
+            ]
+        )
+        plan.referenced = steps, arguments
+        current_stream = torch._C._cuda_getCurrentRawStream
+
+        def run(addresses: bytes) -> None:
+            if result := launcher(plan, addresses, current_stream(device)):
+                _checked((driver.CUresult(result),))
+
+        return run

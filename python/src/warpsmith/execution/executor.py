@@ -10,9 +10,9 @@ import torch
 
 from warpsmith.execution import compiler_options
 from warpsmith.execution.host import HostKernels
-from warpsmith.execution.host_plan import direct_call
+from warpsmith.execution.native_plan import direct_call
 from warpsmith.execution.plan import ALIGNMENT, CompiledKernels, ResolvedPlan
-from warpsmith.execution.recorded_plan import RecordedPlan, triton_modules
+from warpsmith.execution.recorded_plan import RecordedPlan, triton_modules, unsupported_feature
 from warpsmith.execution.triton_file import uses_triton
 from warpsmith.plans.arithmetic import values
 from warpsmith.plans.comment import plan_of
@@ -43,6 +43,8 @@ class Executor:
 
     def __init__(self, champion: Mapping[str, Any]) -> None:
         self._task, self._program = champion["task"], champion["evaluation"].get("program")
+        if self._program and (feature := unsupported_feature(self._program)):
+            raise ValueError(f"the kernel cannot run from PyTorch, because it uses {feature}")
         self._candidate = self._program["source"] if self._program else champion["candidate"]
         has_host_code = self._program or uses_triton(champion["evaluation"])
         self.plan = {} if has_host_code else plan_of(self._candidate)
@@ -144,11 +146,17 @@ class Executor:
             }
 
         is_plain = not (omitted or has_strides)
-        if is_plain and isinstance(plan, ResolvedPlan) and isinstance(kernels, HostKernels):
-            return direct_call(plan, kernels, names, run)
+        if is_plain and isinstance(plan, ResolvedPlan):
+            return direct_call(plan, kernels, names, device, run)
         return run
 
     def run(self, tensors: Sequence[Any], settings: str) -> list[Any]:
+        return self.prepared(tensors, settings)(tensors)
+
+    def prepared(
+        self, tensors: Sequence[Any], settings: str
+    ) -> Callable[[Sequence[Any]], list[Any]]:
+        """Is `prepare` with a cache."""
         key = (
             settings,
             torch.get_num_threads(),
@@ -159,7 +167,7 @@ class Executor:
             if len(self._prepared) >= _MAX_CACHED_PLANS:
                 self._prepared.clear()
             prepared = self._prepared[key] = self.prepare(tensors, settings)
-        return prepared(tensors)
+        return prepared
 
     def empty_outputs(self, tensors: Sequence[Any], settings: str) -> list[Any]:
         numbers = self._numbers(*self._by_name(tensors, settings))

@@ -9,10 +9,11 @@ import hashlib
 import os
 import pathlib
 import shutil
+import struct
 import subprocess
 import tempfile
 import uuid
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Any
 
 import torch
@@ -147,7 +148,7 @@ class HostKernels:
         self._launch.restype = ctypes.c_bool
         self._fault = library.warpsmith_fault
         self._fault.restype = ctypes.c_char_p
-        self.run = library.warpsmith_run  # host_plan.py encodes its arguments.
+        self._run = library.warpsmith_run
 
     def index(self, launch: Launch) -> int:
         return self._indices[launch.kernel]
@@ -170,3 +171,18 @@ class HostKernels:
         )
         if not succeeded:
             raise self.fault_of(launch)
+
+    def native(self, launches: Sequence[Launch], buffers: Sequence[str]) -> Callable[[bytes], None]:
+        """Encodes the words that `warpsmith_run` of devices/host/runtime/in_process.cc reads."""
+        words = [len(launches), self.needs_fibers]
+        for launch in launches:
+            words += [self.index(launch), *launch.grid, *launch.block, len(launch.arguments)]
+            words += launch.encoded_arguments(buffers)
+        plan, count = struct.pack(f"{len(words)}Q", *words), len(launches)
+        run_plan, threads = self._run, torch.get_num_threads
+
+        def run(addresses: bytes) -> None:
+            if (done := run_plan(plan, addresses, threads())) < count:
+                raise self.fault_of(launches[done])
+
+        return run

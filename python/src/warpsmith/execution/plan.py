@@ -6,7 +6,7 @@ import contextlib
 import ctypes
 import re
 import threading
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Protocol
 
@@ -28,6 +28,11 @@ class Launch:
     shared_bytes: int
     # An argument is the name of a buffer, or the bits of a number.
     arguments: tuple[str | int, ...]
+
+    def encoded_arguments(self, buffers: Sequence[str]) -> list[int]:
+        """Returns two words per argument: 1 and a buffer's index, or 0 and a number's bits."""
+        pairs = ((1, buffers.index(a)) if isinstance(a, str) else (0, a) for a in self.arguments)
+        return [word for pair in pairs for word in pair]
 
 
 @dataclass(frozen=True)
@@ -53,6 +58,14 @@ class CompiledKernels(Protocol):
 
     def launch(self, launch: Launch, arguments: Any) -> None:
         """Starts a kernel. `arguments` is a C array that points to each argument's bytes."""
+
+    def native(
+        self, launches: Sequence[Launch], buffers: Sequence[str]
+    ) -> Callable[[bytes], None] | None:
+        """Returns a function that starts all launches from C++, or None if there is none.
+
+        The function takes the 64-bit addresses of the buffers.
+        """
 
 
 def _bits(value: Any, dtype: str) -> int:
