@@ -56,7 +56,9 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
   add_test(NAME Workers.NameWhatTheyLack COMMAND ${parts} -k "not test_full_")
   add_test(NAME Workers.NeedNoClang COMMAND ${parts} -k test_full_)
   add_test(NAME Gateway.ServesTheCommand COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_through_gateway.py)
-  set_tests_properties(Workers.NameWhatTheyLack Workers.NeedNoClang Gateway.ServesTheCommand PROPERTIES
+  add_test(NAME Kernels.AreCheckedForNanExportedAndCalled COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_kernel_use.py)
+  set_tests_properties(Workers.NameWhatTheyLack Workers.NeedNoClang Gateway.ServesTheCommand
+    Kernels.AreCheckedForNanExportedAndCalled PROPERTIES
     LABELS integration TIMEOUT 900
     ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${PROJECT_SOURCE_DIR}/python/src:${PROJECT_SOURCE_DIR}/tests/support;XDG_CACHE_HOME=${PROJECT_BINARY_DIR}/cache")
   set_tests_properties(Workers.NeedNoClang PROPERTIES LABELS "integration,full")

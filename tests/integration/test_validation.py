@@ -1,5 +1,6 @@
 """Validation of a grammar run on the simulated device, through real programs."""
 
+import hashlib
 import json
 import math
 import os
@@ -109,6 +110,31 @@ def check_estimates(client, run, rounds):
         assert all(kernels)
 
 
+def check_export(cluster, client, run):
+    """Checks that a sample and a training task's best kernel come with their own evaluations."""
+    path, out = f"/v1/runs/{run}/validations/1", cluster.house / "kernel.json"
+
+    def exported(*words):
+        done = cluster.command(BINARIES, "kernel", str(run), *words, "-o", str(out))
+        assert done.returncode == 0, done.stderr
+        record = json.loads(out.read_text())
+        source = record["judged"]["candidate"]
+        assert record["candidate_hash"] == hashlib.sha256(source.encode()).hexdigest()
+        return record
+
+    correct = [one for one in client.request("GET", path)["samples"] if one["outcome"] == "correct"]
+    task = correct[0]["task"]
+    samples = client.request("GET", path, params={"task": task})["samples"]
+    last = max(n for n, one in enumerate(samples) if one["outcome"] == "correct")
+    record = exported(task, "--round=1", f"--sample={last + 1}")
+    assert record["judged"]["candidate"] == samples[last]["candidate"]
+    assert exported(task, "--round=1")["speedup"] == max(one["speedup"] for one in samples)
+    points = client.request("GET", f"/v1/runs/{run}/history")["evaluations"]
+    trained = next(one["task"] for one in points if one["outcome"] == "correct")
+    assert exported(trained.partition("/")[2])["judged"]["task"]["id"] == trained
+    assert trained in cluster.command(BINARIES, "kernel", str(run), "typo").stderr
+
+
 def check_complete_run(cluster, client, run, every_steps):
     """Checks the rounds against their episodes and the learner's folder, and returns them."""
     history = client.request("GET", f"/v1/runs/{run}/history")
@@ -139,6 +165,7 @@ def check_complete_run(cluster, client, run, every_steps):
 
 def check_report(cluster, client, run, rounds):
     """Checks the report's result, and its examples against the episodes that they come from."""
+    check_export(cluster, client, run)
     assert cluster.command(BINARIES, "report", str(run), "-o", "report.html").returncode == 0
     page = (cluster.house / "report.html").read_text()
     assert "<td>best</td>" in page

@@ -31,6 +31,7 @@ warpsmith_program(warpsmith
        cluster/backup.cc cluster/doctor.cc cluster/embedded_server.cc cluster/keys.cc cluster/operate.cc
        cluster/reference_engine.cc cluster/server_check.cc cluster/status.cc cluster/up.cc cluster/workers.cc
        evaluation/again.cc evaluation/batch.cc evaluation/compile_check.cc evaluation/eval.cc evaluation/eval_inputs.cc evaluation/judging.cc
+       evaluation/kernel_export.cc evaluation/kernel_sources.cc
        process/mcp.cc
        score/command.cc
        tasks/executed_filters.cc tasks/find_task.cc tasks/generate.cc tasks/import.cc tasks/lint.cc tasks/optimize.cc

@@ -15,6 +15,7 @@
 #include "common/model/device_kind.h"
 #include "tools/warpsmith/cluster/server_check.h"
 #include "tools/warpsmith/commands.h"
+#include "tools/warpsmith/evaluation/kernel_export.h"
 #include "tools/warpsmith/help.h"
 #include "tools/warpsmith/score/command.h"
 #include "tools/warpsmith/subcommand.h"
@@ -638,6 +639,7 @@ std::variant<Invocation, int> ParseArguments(int argc, const char* const* argv) 
   AddScore(&app, &action);
   AddWorkspace(&app, &action);
   AddAttempt(&app, &action);
+  AddKernelExport(&app, &action);
   AddSynthesize(&app, &action);
   AddGenerate(&app, &action);
   AddDistill(&app, &action);

@@ -29,7 +29,7 @@ std::vector<CommandGroup> CommandGroups() {
           {"Training runs",
            {"run", "status", "pause", "resume", "cancel", "restart", "delete", "tiny-model",
             "distill"}},
-          {"Results", {"best", "leaderboard", "report", "export"}},
+          {"Results", {"best", "kernel", "leaderboard", "report", "export"}},
           {"Setup", {"up", "doctor", "mcp", "keys"}},
           {"Cluster operations",
            {"priority", "quota", "retry", "drain", "cordon", "uncordon", "backup", "restore"}}};

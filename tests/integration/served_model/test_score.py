@@ -98,6 +98,12 @@ def test_answers_are_scored_and_the_rest_is_listed(folder):
     assert "broken.cu: compile_error" in verdicts
     assert "fast_p" in (folder / "scores/mine/report.html").read_text()
     assert not (folder / "runs").exists()
+    assert command("kernel", "scores/mine", "2_b").returncode == 0
+    exported = json.loads((folder / "kernel.json").read_text())["judged"]
+    assert (exported["task"]["id"], exported["candidate"]) == ("s/2_b", KERNEL)
+    assert "s/1_a, s/2_b" in command("kernel", "scores/mine").stderr
+    assert command("kernel", "scores/mine", "1_a", "--answer=broken").returncode == 2
+    assert "faster of eager, compile" in done.stdout and "against_faster" in result
 
     # Only the record that a crash has cut off is evaluated again.
     journal = folder / "scores/mine/evaluations.jsonl"

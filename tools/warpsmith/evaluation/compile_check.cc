@@ -199,6 +199,12 @@ std::string CompileReportJson(const CompileReport& report, const DeviceFacts& de
   return json.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
 }
 
+auto StartPreparer() {
+  const ChildPrograms programs = ChildPrograms::Installed();
+  return CandidatePreparer::Start(
+      {.program = programs.compiler, .cache_directory = CacheDirectory()}, programs.recorder);
+}
+
 Result<PreparedCandidate> PrepareAndWait(CandidatePreparer& preparer, PrepareOrder order,
                                          const StopSignals& signals) {
   // The preparer may still call back after a signal has ended the wait.
@@ -244,11 +250,7 @@ Result<int> CheckCompilation(const EvalOptions& options, const SharedTask& task,
                 fmt::format("task {} has no {} case: add one under `cases`", task->id.value(),
                             device.kind == DeviceKind::kCuda ? "GPU" : "host"));
   const StopSignals signals;
-  const ChildPrograms programs = ChildPrograms::Installed();
-  ASSIGN_OR_RETURN(
-      const auto preparer,
-      CandidatePreparer::Start({.program = programs.compiler, .cache_directory = CacheDirectory()},
-                               programs.recorder));
+  ASSIGN_OR_RETURN(const auto preparer, StartPreparer());
   int status = 0;
   for (size_t i = 0; i < candidates.size(); ++i) {
     const PrepareOrder order{.text = candidates[i], .task = task, .device = device, .cases = cases};
@@ -263,6 +265,23 @@ Result<int> CheckCompilation(const EvalOptions& options, const SharedTask& task,
                      : heading + WithFileName(CompileReportText(report, device), file)));
   }
   return status;
+}
+
+Result<Json> RecordProgram(const std::string& candidate, const Task& task,
+                           const Evaluation& record) {
+  const StopSignals signals;
+  ASSIGN_OR_RETURN(const auto preparer, StartPreparer());
+  const PrepareOrder order{.text = candidate,
+                           .task = std::make_shared<const Task>(task),
+                           .device = record.device,
+                           .cases = {0}};
+  ASSIGN_OR_RETURN(const PreparedCandidate prepared, PrepareAndWait(*preparer, order, signals));
+  const CompileReport report =
+      ReportOf(prepared, prepared.resized_task ? *prepared.resized_task : task, record);
+  if (report.failure)
+    return Fail(ErrorCode::kInvalidInput,
+                "the kernel's host code cannot be recorded: " + Describe(*report.failure));
+  return ProgramJson(report);
 }
 
 std::string CompileCheckHint(const Outcome& outcome) {

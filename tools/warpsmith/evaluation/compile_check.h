@@ -7,6 +7,7 @@
 
 #include "common/base/result.h"
 #include "common/model/task.h"
+#include "common/wire/json.h"
 #include "schema/outcome.h"
 #include "tools/warpsmith/commands.h"
 
@@ -20,6 +21,11 @@ namespace warpsmith {
 // sources of `options.files`.
 [[nodiscard]] Result<int> CheckCompilation(const EvalOptions& options, const SharedTask& task,
                                            const std::vector<std::string>& candidates);
+
+// Records a candidate's host code on the task's first case, for the device of `record`. Returns the
+// `program` that the Python package replays.
+[[nodiscard]] Result<Json> RecordProgram(const std::string& candidate, const Task& task,
+                                         const Evaluation& record);
 
 // Returns a line that suggests --compile-for if the host device lacks a feature, else "".
 [[nodiscard]] std::string CompileCheckHint(const Outcome& outcome);

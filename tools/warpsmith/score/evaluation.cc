@@ -111,6 +111,7 @@ class EvaluationPass {
                       .tasks = {problem.id.value()},
                       .candidate = *turn.candidate});
     keys_.push_back(key);
+    task_of_key_[key] = problem.task ? &*problem.task : nullptr;
   }
 
   Status Take(const BulkItem& item, const Result<Evaluation>& evaluation, Journal& journal) {
@@ -118,6 +119,7 @@ class EvaluationPass {
     const AnswerVerdict verdict =
         evaluation ? AnswerVerdict::Of(evaluation->outcome, evaluation->device.name)
                    : AnswerVerdict{.message = evaluation.error().message};
+    const bool was_correct = turns_.at(key).front()->verdict.correct();
     for (AnswerTurn* turn : turns_.at(key)) turn->verdict = verdict;
     display_.End();
     fmt::print(stderr, "{}\n", VerdictLine(item.source, verdict));
@@ -126,8 +128,13 @@ class EvaluationPass {
     last_news_ = std::chrono::steady_clock::now();
     ShowProgress();
     if (!evaluation) return {};
-    return journal.Append(
-        JsonLine({{"key", key}, {"source", item.source}, {"evaluation", ToJson(*evaluation)}}));
+    Json line{{"key", key}, {"source", item.source}, {"evaluation", ToJson(*evaluation)}};
+    // `warpsmith kernel` exports the correct kernels, unless a later line refutes them.
+    if (verdict.correct() || (was_correct && !verdict.failed_to_evaluate())) {
+      line["candidate"] = *turns_.at(key).front()->candidate;
+      line["task"] = ToJson(*task_of_key_.at(key));
+    }
+    return journal.Append(JsonLine(line));
   }
 
   void PollCluster(Client& client, bool cluster_is_private) {
@@ -161,6 +168,7 @@ class EvaluationPass {
   std::deque<BulkItem> items_;
   std::vector<std::string> keys_;  // An item's index selects its key.
   std::map<std::string, std::vector<AnswerTurn*>> turns_;
+  std::map<std::string, const Task*> task_of_key_;
   size_t finished_ = 0, evaluated_ = 0;
   Display display_{stderr};
   std::string waiting_;

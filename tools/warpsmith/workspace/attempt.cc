@@ -21,25 +21,6 @@ struct AttemptOptions {
   std::string file;
 };
 
-Result<Evaluation> EvaluateInWorkspace(const WorkspaceRecord& record,
-                                       const WantedEvaluation& wanted) {
-  Evaluation result;
-  // No later confirmation corrects the best record here, so a timing is more than a screening.
-  JudgingOrders orders{.task = std::make_shared<const Task>(record.task),
-                       .candidates = {wanted.candidate},
-                       .depth = wanted.depth == Depth::kVerify ? Depth::kVerify : Depth::kMeasure,
-                       .profile = wanted.profile,
-                       .against = record.against,
-                       .show = [&](size_t, const Evaluation& evaluation) {
-                         result = evaluation;
-                         return Status();
-                       }};
-  RETURN_IF_ERROR(record.coordinator.empty()
-                      ? JudgeHere(std::move(orders), record.device)
-                      : JudgeByCoordinator(std::move(orders), record.device, record.coordinator));
-  return result;
-}
-
 Result<int> PrintBestAttempt(const std::string& folder) {
   ASSIGN_OR_RETURN(const AttemptLog log, LoadAttempts(folder));
   fmt::print(stderr, "{}{}\n", log.text(), log.Standing());
@@ -67,6 +48,25 @@ Result<int> RunAttempt(const AttemptOptions& options) {
 }
 
 }  // namespace
+
+Result<Evaluation> EvaluateInWorkspace(const WorkspaceRecord& record,
+                                       const WantedEvaluation& wanted) {
+  Evaluation result;
+  // No later confirmation corrects the best record here, so a timing is more than a screening.
+  JudgingOrders orders{.task = std::make_shared<const Task>(record.task),
+                       .candidates = {wanted.candidate},
+                       .depth = wanted.depth == Depth::kVerify ? Depth::kVerify : Depth::kMeasure,
+                       .profile = wanted.profile,
+                       .against = record.against,
+                       .show = [&](size_t, const Evaluation& evaluation) {
+                         result = evaluation;
+                         return Status();
+                       }};
+  RETURN_IF_ERROR(record.coordinator.empty()
+                      ? JudgeHere(std::move(orders), record.device)
+                      : JudgeByCoordinator(std::move(orders), record.device, record.coordinator));
+  return result;
+}
 
 void AddAttempt(CLI::App* app, Invocation* action) {
   auto [command, options] = Add<AttemptOptions>(

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstdlib>
 #include <set>
+#include <utility>
 
 #include "common/runtime/files.h"
 #include "common/runtime/sha256.h"
@@ -86,21 +87,28 @@ Status SaveAttempt(const fs::path& workspace, const ToolCall& attempt) {
                              JsonLine(ToJson(attempt)) + "\n");
 }
 
-Result<AttemptLog> LoadAttempts(const fs::path& workspace) {
+Result<std::vector<ToolCall>> ReadAttempts(const fs::path& workspace) {
   ASSIGN_OR_RETURN(const fs::path folder, RecordFolderOf(workspace));
   std::set<fs::path> files;
   std::error_code error;
   for (fs::directory_iterator at(folder / "attempts", error), end; !error && at != end;
        at.increment(error))
     if (at->path().extension() == ".json") files.insert(at->path());
-  AttemptLog log;
+  std::vector<ToolCall> attempts;
   for (const fs::path& file : files) {
     ASSIGN_OR_RETURN(const std::string text, ReadFile(file));
     ToolCall attempt;
     if (!FromJson(ParseServerJson(text), attempt) || attempt.name.empty())
       return Fail(ErrorCode::kCorrupt, file.string() + " is damaged; delete it to go on");
-    log.Add(attempt);
+    attempts.push_back(std::move(attempt));
   }
+  return attempts;
+}
+
+Result<AttemptLog> LoadAttempts(const fs::path& workspace) {
+  ASSIGN_OR_RETURN(const std::vector<ToolCall> attempts, ReadAttempts(workspace));
+  AttemptLog log;
+  for (const ToolCall& attempt : attempts) log.Add(attempt);
   return log;
 }
 

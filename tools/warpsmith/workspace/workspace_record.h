@@ -30,6 +30,7 @@ struct WorkspaceRecord {
 [[nodiscard]] Result<WorkspaceRecord> LoadWorkspaceRecord(const std::filesystem::path& workspace);
 
 [[nodiscard]] Status SaveAttempt(const std::filesystem::path& workspace, const ToolCall& attempt);
+[[nodiscard]] Result<std::vector<ToolCall>> ReadAttempts(const std::filesystem::path& workspace);
 [[nodiscard]] Result<AttemptLog> LoadAttempts(const std::filesystem::path& workspace);
 
 }  // namespace warpsmith
