@@ -110,7 +110,7 @@ set_tests_properties(benchmark.learning_statistics PROPERTIES
   ENVIRONMENT "PYTHONPATH=${PROJECT_SOURCE_DIR}/python/src:${PROJECT_SOURCE_DIR}/engine;PYTHONDONTWRITEBYTECODE=1")
 if(WARPSMITH_TORCH)
   # The manual runs these scripts directly, so each must find the project's Python environment itself.
-  foreach(name agents baselines decode http learning models optimize scaling search solutions synthesize tasks training)
+  foreach(name agents baselines decode http learning models optimize outside scaling search solutions synthesize tasks training)
     add_test(NAME benchmark.starts.${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${name}/run --help)
     set_tests_properties(benchmark.starts.${name} PROPERTIES
       LABELS "benchmark,full" ENVIRONMENT "WARPSMITH_VENV=${WARPSMITH_VENV};PYTHONDONTWRITEBYTECODE=1")

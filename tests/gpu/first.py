@@ -75,6 +75,16 @@ def generated(bench: Bench) -> _Result:
     return good and status == 0, said + ("" if status == 0 else "; `generate` failed: see the log")
 
 
+def layouts(bench: Bench) -> _Result:
+    """The default kernels for channels-last and transposed tensors are correct."""
+    suite, folder = ROOT / "benchmarks/optimize/layouts.yaml", bench.args.out / "layouts"
+    tasks = () if _on_gpu(bench) else ("depthwise_norm",)
+    flags = (f"--out={folder}", f"--device={bench.args.device}")
+    status, _ = bench.run(WARPSMITH, "generate", suite, *tasks, *flags)
+    good, said = _verify(bench, str(suite), sorted(folder.glob("*.cu")))
+    return good and status == 0, said
+
+
 def attention(bench: Bench) -> _Result:
     """The generator keeps attention as a library step, which the evaluator runs."""
     suite, folder = bench.args.out / "attention.yaml", bench.args.out / "attention"
@@ -230,6 +240,7 @@ def exploits(bench: Bench) -> _Result:
 UNTIMED: dict[str, Part] = {
     "mappings": mappings,
     "generated": generated,
+    "layouts": layouts,
     "attention": attention,
     "solutions": solutions,
     "replay": replay,

@@ -1,4 +1,4 @@
-"""The parts `quickstart`, `races` and `energy`, each of which reads the report of one command."""
+"""The parts `quickstart`, `races`, `energy` and `outside`, which each read one command's report."""
 
 import itertools
 import json
@@ -27,6 +27,7 @@ def learning_figures(validation: Mapping[str, Any]) -> list[_Record]:
     return [
         figure("over torch.compile before RL", estimate(before, "speedup_compile")),
         figure("over torch.compile after RL", estimate(after, "speedup_compile"), least=1),
+        figure("over the faster of it and eager", estimate(after, "speedup_faster")),
         figure("correct after RL", estimate(after, "correct_rate")),
         figure("gain from RL", estimate(after, "gain")),
         figure("lower end of its interval", estimate(after, "gain", "low"), least=1),
@@ -107,3 +108,24 @@ def energy(bench: Bench) -> tuple[Any, ...]:
             figure(f"{task}: largest", max(apart, default=None), "%", most=3),
         ]
     return tuple(held(found, complete=all(one["is"] is not None for one in found)))
+
+
+def outside(bench: Bench) -> tuple[Any, ...]:
+    report, on_gpu = bench.args.out / "outside.json", bench.args.device == "cuda"
+    report.unlink(missing_ok=True)
+    command = (ROOT / "exec", sys.executable, ROOT / "benchmarks/outside/run")
+    flags = [f"--device={bench.args.device}", f"--count={4 if on_gpu else 1}", "--scale=4"]
+    bench.run(*command, ROOT / "suites/operators.yaml", *flags, f"--out={bench.args.out}")
+    if not report.exists():
+        return False, "the benchmark wrote no report: see the log"
+    result = json.loads(report.read_text())
+    large, call = result["means"][-1], result["call_us"]
+    apart = 100 * abs(large["evaluator"]["compile"] / large["plain"]["compile"] - 1)
+    return tuple(
+        held(
+            [
+                figure(f"{large['tasks']} tasks: evaluator against plain", apart, "%", most=5),
+                figure("a call in times of torch.add", call["kernel"] / call["add"], most=3),
+            ]
+        )
+    )
