@@ -1,5 +1,6 @@
 """A gateway with everything behind it: real programs, the simulated device."""
 import contextlib
+import gc
 import os
 import pathlib
 import signal
@@ -12,6 +13,8 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "support"))
 from cluster import Cluster  # noqa: E402
 from processes import await_, die_with_parent, free_port  # noqa: E402
+
+gc.set_threshold(50_000)  # As in the package's programs, this shortens PyTorch's imports and compilations.
 
 BINARIES = pathlib.Path(os.environ["WARPSMITH_BIN"])
 
