@@ -3,7 +3,7 @@ warpsmith_library(coordinator_store
        sqlite_store.cc step_pruner.cc sqlite_task_packs.cc sqlite_validations.cc store_care.cc store_identity.cc
   DEPS coordinator_core packs runtime wire fmt::fmt PkgConfig::sqlite3)
 warpsmith_test(coordinator_store_test THREADED
-  SRCS file_system_test.cc sqlite_deletion_test.cc sqlite_listings_test.cc sqlite_lists_test.cc sqlite_runs_test.cc sqlite_store_test.cc sqlite_test.cc
+  SRCS file_system_test.cc sqlite_deletion_test.cc sqlite_listings_test.cc sqlite_lists_test.cc sqlite_runs_test.cc sqlite_missing_file_test.cc sqlite_store_test.cc sqlite_test.cc
        step_pruner_test.cc sqlite_task_packs_test.cc sqlite_validations_test.cc store_care_test.cc
   DEPS coordinator_store)
 

@@ -269,18 +269,6 @@ TEST_F(SqliteStoreTest, NothingIsAcknowledgedIntoAFileThatWasRemovedOrReplaced) 
   RestartAgreesWithTheModel();
 }
 
-TEST_F(SqliteStoreTest, AQueryIsRetriedWhileTheFileIsMissing) {
-  PutAnything();
-  AwaitStored();
-  const auto path = directory.path() / "store.sqlite", aside = directory.path() / "aside";
-  std::filesystem::rename(path, aside);
-  store->Query({ClientId("c"), {1, GetBest{RunId(1)}}, {}, "", ""});
-  Await([&] { return answer.has_value(); });
-  EXPECT_EQ(std::get<RequestFailed>(*answer).code, ToString(ErrorCode::kUnavailable));
-  std::filesystem::rename(aside, path);
-  EXPECT_TRUE(std::holds_alternative<BestTable>(Ask(GetBest{RunId(1)})));
-}
-
 TEST_F(SqliteStoreTest, WhatCameAfterACommitIntoALostFileIsWrittenOnceThatIsBack) {
   PutAnything();
   const auto path = directory.path() / "store.sqlite", aside = directory.path() / "aside";

@@ -1,7 +1,5 @@
 #include "evaluator/oracle/guesses.h"
 
-#include <c10/core/InferenceMode.h>
-
 #include <algorithm>
 #include <cmath>
 #include <limits>

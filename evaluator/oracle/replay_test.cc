@@ -61,11 +61,13 @@ TEST(Replay, AFailureSaysWhatItWasFoundOn) {
 // So that one case can be judged again without the others, also one that no suite lists.
 TEST(Replay, ACaseAloneIsJudgedOnWhatItWasAmongOthers) {
   using Shape = std::vector<int64_t>;
-  auto contents = std::make_shared<std::map<Shape, std::vector<std::vector<float>>>>();
+  auto contents = std::make_shared<std::map<Shape, std::vector<std::string>>>();
   const auto note = Honest([contents](const FakeRun& run) {
     Softmax(run);
-    const float* x = run.floats(0);
-    (*contents)[run.plan.buffers[0].shape].emplace_back(x, x + Rows(run) * Cols(run));
+    // The bytes are compared, because some inputs have NaNs.
+    const auto* x = reinterpret_cast<const char*>(run.floats(0));
+    (*contents)[run.plan.buffers[0].shape].emplace_back(x,
+                                                        x + sizeof(float) * Rows(run) * Cols(run));
   });
   OracleUnderTest whole;
   ASSERT_EQ(whole.Label(note), "correct");
