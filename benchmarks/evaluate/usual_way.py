@@ -88,7 +88,7 @@ def judge(torch, candidate, module):
         return draw(shape, dtype=getattr(torch, tensor["dtype"]), device="cuda")
 
     unit = torch.jit.CompilationUnit()
-    unit.define(task["reference"], {"torch": torch.ops.aten, "Tensor": torch.Tensor}.get)  # as the oracle reads it
+    unit.define(task["reference"] + "\n", {"torch": torch.ops.aten, "Tensor": torch.Tensor}.get)  # as the oracle reads it
     wanted = [argument.name for argument in unit.reference.schema.arguments]
     known = dims | {scalar["name"]: scalar["value"] for scalar in task["scalars"]}
     for _ in range(5):

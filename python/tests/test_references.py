@@ -198,3 +198,8 @@ def test_only_a_python_reference_starts_python(tmp_path):
     for file, status in ((ROOT / "suites/starter.yaml", 0), (tmp_path / "mine.yaml", 3)):
         done = subprocess.run([WARPSMITH, "lint", "--static", file], env=environment)
         assert done.returncode == status
+
+
+def test_a_reference_needs_no_final_line_break():
+    function = check.compiled("def reference(x: Tensor) -> Tensor:\n    return x + 1")
+    assert function(torch.zeros(1)).item() == 1

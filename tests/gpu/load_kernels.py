@@ -37,7 +37,7 @@ def check(kernel, case):
     named = dims | {s["name"]: s["value"] for s in task["scalars"]} | {
         i["name"]: tensor for i, tensor in zip(task["inputs"], inputs, strict=True)}
     unit = torch.jit.CompilationUnit()
-    unit.define(task["reference"], {"torch": torch.ops.aten, "Tensor": torch.Tensor}.get)  # as the oracle reads it
+    unit.define(task["reference"] + "\n", {"torch": torch.ops.aten, "Tensor": torch.Tensor}.get)  # as the oracle reads it
     reference = unit.reference
     arguments = [named[argument.name] for argument in reference.schema.arguments]
     [output] = task["outputs"]

@@ -76,7 +76,7 @@ def record(torch, order):
     """The reference as a graph of operations, and tensors like those that it will be called with."""
     unit = torch.jit.CompilationUnit()
     known_names = {"torch": torch.ops.aten, "Tensor": torch.Tensor}  # as in C++: operations, no Python
-    unit.define(order["reference"], known_names.get)
+    unit.define(order["reference"] + "\n", known_names.get)
     function = unit.reference
     present = [t for t in order["inputs"] if not t.get("absent")]
     tensors = [torch.empty(t["shape"], dtype=getattr(torch, t["dtype"]), device=order["device"]) if "strides" not in t

@@ -23,7 +23,7 @@ def compiled(text, sources=()):
     text = re.sub(r"\btorch\.(" + "|".join(NUMBERS) + r")\b(?!\s*[.(])", lambda m: str(NUMBERS[m[1]]), text)
     unit = torch.jit.CompilationUnit()
     try:
-        unit.define(text, {"torch": torch.ops.aten, "Tensor": torch.Tensor}.get)
+        unit.define(text.rstrip("\n") + "\n", {"torch": torch.ops.aten, "Tensor": torch.Tensor}.get)
     except Exception as error:
         lines = [line.strip() for line in str(error).splitlines() if line.strip()] or [""]
         marked = [before for before, line in zip(lines, lines[1:]) if line.endswith("<--- HERE")]
