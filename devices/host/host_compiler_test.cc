@@ -42,6 +42,23 @@ TEST(HostCompiler, MacroOptionsReachOnlyTheAuthorsCode) {
       << Describe(std::get<Outcome>(reply.result));
 }
 
+// conda-forge's assembler adds the section .note.gnu.property by default.
+TEST(HostCompiler, AcceptsTheAssemblersNoteOfInstructionSets) {
+  const TempDirectory folder = *TempDirectory::Make("noting_assembler");
+  const std::filesystem::path wrapper = folder.path() / "g++";
+  ASSERT_TRUE(WriteFileAtomically(
+      wrapper, "#!/bin/sh\nexec " + Toolchain().gxx + " -Wa,-mx86-used-note=yes \"$@\"\n"));
+  std::filesystem::permissions(wrapper, std::filesystem::perms::owner_all);
+  const std::string path = std::getenv("PATH");
+  setenv("PATH", (folder.path().string() + ":" + path).c_str(), 1);
+  HostCompiler compiler;
+  setenv("PATH", path.c_str(), 1);
+  ASSERT_EQ(compiler.toolchain().gxx, wrapper);
+  const CompileReply reply = compiler.Compile({.text = With("")});
+  EXPECT_TRUE(std::holds_alternative<CompiledCandidate>(reply.result))
+      << Describe(std::get<Outcome>(reply.result));
+}
+
 TEST(HostCompiler, SaysWhatACpuCannotDo) {
   EXPECT_THAT(WhyRejected(CompileOutcome(With("", "asm volatile(\"membar.gl;\");"))),
               StartsWith("unsupported on the host device: inline PTX (line 11)"));

@@ -72,16 +72,6 @@ def test_a_verdict_names_the_checks_that_need_the_plugin(tmp_path, plan):
     assert record["checks_note"] in evaluate(*plan, *VERIFY[:-1], **variables).stdout
 
 
-def test_an_assembler_may_note_the_instruction_sets_that_it_used(tmp_path, plan):
-    """conda-forge's assembler adds the section .note.gnu.property by default."""
-    (tmp_path / "bin").mkdir()
-    wrapper = tmp_path / "bin/g++"
-    wrapper.write_text(f'#!/bin/sh\nexec {shutil.which("g++")} -Wa,-mx86-used-note=yes "$@"\n')
-    wrapper.chmod(0o755)
-    variables = {"PATH": f"{wrapper.parent}:{os.environ['PATH']}", "XDG_CACHE_HOME": str(tmp_path)}
-    assert json.loads(evaluate(*plan, *VERIFY, **variables).stdout)["label"] == "correct"
-
-
 def test_full_a_kernelbench_solution_needs_no_clang(tmp_path):
     (tmp_path / "bin").mkdir()
     for program in Path("/usr/bin").iterdir():
