@@ -73,3 +73,11 @@ def test_state_that_only_a_closure_reaches_is_restored(fails):
     with contextlib.suppress(ValueError), preserved(trial):
         call(trial)
     torch.testing.assert_close(state(), before, rtol=0, atol=0)
+
+
+def test_a_function_that_the_user_has_compiled_still_compiles():
+    graphs, x = [], torch.randn(4)
+    compiled = torch.compile(lambda y: y.sin(), backend=lambda graph, _: graphs.append(1) or graph)
+    find_outside_state(modules.plain_copy(lambda y: compiled(y)), [call_with([x], {})])
+    compiled(x)
+    assert graphs == [1]

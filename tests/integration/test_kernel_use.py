@@ -1,5 +1,6 @@
 """What a user gets from a correct kernel: a note about NaN, an export, and a cheap call."""
 
+import copy
 import json
 import os
 import subprocess
@@ -165,5 +166,6 @@ def test_a_repeated_call_skips_the_dispatcher_only_where_it_adds_nothing(folder)
     assert weight.grad.equal((z > 0).float())
 
     kernel._operator = operator
+    assert copy.deepcopy(kernel)(x, z).equal(kernel(x, z))
     traced = torch.compile(lambda a, b: kernel(a, b), backend="eager", fullgraph=True)
     torch.testing.assert_close(traced(x, z), x + z.relu())

@@ -38,7 +38,7 @@ class Kernel:
     def __init__(self, champion: Mapping[str, Any]) -> None:
         import torch
 
-        from warpsmith.execution import custom_op, executor, repeated_call
+        from warpsmith.execution import custom_op, executor
         self.task, self.candidate = champion["task"], champion["candidate"]
         kind = executor.Executor
         if triton_file.uses_triton(champion["evaluation"]) and not champion["evaluation"].get("program"):
@@ -47,9 +47,19 @@ class Kernel:
         self._executor = kind(champion)
         self.plan = self._executor.plan
         self._operator, self._key = custom_op.run, custom_op.register(self._executor)
-        self._is_traced, self._repeating = torch.compiler.is_dynamo_compiling, repeated_call
+        self._is_traced = torch.compiler.is_dynamo_compiling
         self._can_repeat = kind is executor.Executor
-        self._repeated: list[repeated_call.RepeatedCall] = []
+        self._repeated: list[Any] = []
+
+    def __deepcopy__(self, memo: Any) -> Kernel:
+        """A kernel has no state that a call changes, so the copies of a module share it."""
+        return self
+
+    def _prepare_repetition(self, inputs: Any, named: Any, settings: str) -> None:
+        from warpsmith.execution import repeated_call
+        if repeated_call.can_repeat(inputs):
+            call = repeated_call.repeated_call(self._executor.prepared(inputs, settings), inputs, named)
+            self._repeated = [call, *self._repeated[:_MAX_REPEATED_CALLS - 1]]
 
     def __call__(self, *inputs: Any, **named: Any) -> Any:
         specs = self.task["inputs"]
@@ -68,10 +78,8 @@ class Kernel:
                     raise TypeError(f"{spec['name']} is None; pass a {spec['dtype']} tensor")
                 settings.append(f"{spec['name']}=None")
         results = self._operator(tensors, self._key, ",".join(settings))
-        if not is_traced and self._can_repeat and self._repeating.can_repeat(inputs):
-            prepared = self._executor.prepared(tensors, ",".join(settings))
-            call = self._repeating.repeated_call(prepared, inputs, named)
-            self._repeated = [call, *self._repeated[:_MAX_REPEATED_CALLS - 1]]
+        if not is_traced and self._can_repeat:
+            self._prepare_repetition(inputs, named, ",".join(settings))
         return results[0] if len(results) == 1 else tuple(results)
 
 

@@ -334,12 +334,15 @@ class _StateObserver(TorchDispatchMode):  # type: ignore[misc]
                 self._watch(value.untyped_storage())
 
 
-def observing_state(watch: Callable[[Any], None]) -> Any:
-    """Returns a context that passes state to `watch` before an eager operator can change it.
+@contextlib.contextmanager
+def observing_state(watch: Callable[[Any], None]) -> Iterator[None]:
+    """Passes state to `watch` before an eager operator can change it.
 
     The state is a storage, a generator, or a tensor that may get a gradient.
     """
-    return _StateObserver(watch)
+    # Dynamo would skip forever each compiled function that it meets under a dispatch mode.
+    with torch.compiler.set_stance("force_eager"), _StateObserver(watch):
+        yield
 
 
 def side_effects(module: Any, inputs: Sequence[Any]) -> tuple[bool, list[Any]]:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import contextlib
 import random
 import sys
+import weakref
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
@@ -78,10 +79,6 @@ class _Snapshot:
         self._storages = WeakIdKeyDictionary()
         self._generators: dict[Any, Any] = {}
 
-    def __deepcopy__(self, memo: Any) -> _Snapshot:
-        """All copies of a module share its outside state."""
-        return self
-
     def watch(self, state: Any) -> None:
         if isinstance(state, torch.Generator):
             self._generators.setdefault(state, state.get_state())
@@ -99,6 +96,21 @@ class _Snapshot:
         for generator, state in self._generators.items():
             generator.set_state(state)
         self.tensors.restore()
+
+
+class _OutsideState:
+    """Names state without holding its values. All copies of a module share one instance."""
+
+    def __init__(self, found: list[Any]) -> None:
+        self._generators = [state for state in found if isinstance(state, torch.Generator)]
+        self._others = [weakref.ref(one) for one in found if not isinstance(one, torch.Generator)]
+
+    def __deepcopy__(self, memo: Any) -> _OutsideState:
+        return self
+
+    def __iter__(self) -> Iterator[Any]:
+        yield from self._generators
+        yield from (state for find in self._others if (state := find()) is not None)
 
 
 @contextlib.contextmanager
@@ -130,9 +142,8 @@ def preserved(module: Any) -> Iterator[Callable[[Any], None]]:
     It yields a function that adds a tensor to those that are restored.
     """
     snapshot = _Snapshot()
-    if outside := getattr(module, _OUTSIDE, None):
-        for state in outside.watched():
-            snapshot.watch(state)
+    for state in getattr(module, _OUTSIDE, ()):
+        snapshot.watch(state)
     with _restoring(snapshot, module):
         yield snapshot.watch
 
@@ -147,4 +158,4 @@ def find_outside_state(module: Any, calls: Iterable[Callable[[Any], Any]]) -> No
         for call in calls:
             with contextlib.suppress(Exception):  # The capture reports an example's failure.
                 call(modules.plain_copy(module))
-    setattr(module, _OUTSIDE, snapshot)
+    setattr(module, _OUTSIDE, _OutsideState(snapshot.watched()))
