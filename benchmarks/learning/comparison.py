@@ -43,6 +43,11 @@ def _log_speedup_compile(point: Point) -> float | None:
     return math.log(point["speedup_compile"]) if point.get("speedup_compile") else None
 
 
+def _log_speedup_faster(point: Point) -> float | None:
+    faster = min(point["speedup"], point.get("speedup_compile") or 0)
+    return math.log(faster) if faster > 0 else None
+
+
 def _cells(samples: Samples, value: Callable[[Point], float | None]) -> Cells:
     values = defaultdict(list)
     for seed, points in samples.items():
@@ -81,6 +86,7 @@ def summarize(samples: Samples) -> dict[str, Any]:
         **asdict(scores_of(points)),
         **_estimate("reward", _cells(samples, _reward), float),
         **_estimate("speedup_compile", _cells(samples, _log_speedup_compile), math.exp),
+        **_estimate("speedup_faster", _cells(samples, _log_speedup_faster), math.exp),
         "reward_by_seed": [scores_of(own).reward for own in samples.values()],
     }
 

@@ -9,6 +9,7 @@
 
 #include "common/base/result.h"
 #include "common/model/advice.h"
+#include "common/model/baselines.h"
 #include "common/model/device_kind.h"
 #include "common/model/outcome.h"
 #include "common/model/task.h"
@@ -100,6 +101,9 @@ std::string OverBaselines(const Correct& correct) {
     text += fmt::format("{} {} {}", text.empty() ? "speed-up over" : ", over", name,
                         speedup > 0 ? fmt::format("{:.3f}x", speedup) : "not in every case");
   }
+  if (const double compiled = SpeedupOver(correct, kCompileBaseline); compiled > 0)
+    text += fmt::format(", over the faster of eager and compile {:.3f}x",
+                        SpeedupOverFaster(correct.speedup, compiled));
   text = names.size() > 1 ? "\n" + text + "\n" : "";
   for (const MissingBaseline& missing : correct.missing)
     text += fmt::format("no speed-up over {}: {}\n", missing.baseline, missing.why);
