@@ -116,14 +116,14 @@ _DEVIATIONS = (
     _SUM + _filled("mean", "sum[k] / size") + _sum("squares", "(v - mean[k]) * (v - mean[k])")
 )
 # In float, the difference of these two sums would lose a small variance beside a large mean.
-# Only a rounding error makes it negative.
 _MOMENTS = (
     "vec<double, slots> sum = {}, raw_squares = {};\n"
     + _pass("sum[k] += v; raw_squares[k] += double(v) * v;")
     + _merge("sum")
     + _merge("raw_squares")
     + "const double reciprocal = 1.0 / size;\n"
-    + _filled("squares", "fabs(raw_squares[k] - sum[k] * sum[k] * reciprocal)")
+    + "const auto at_least_zero = [](double a) { return a < 0 ? 0 : a; };\n"
+    + _filled("squares", "at_least_zero(raw_squares[k] - sum[k] * sum[k] * reciprocal)")
 )
 # `residue` corrects the rounding error of the mean, which a constant row amplifies 300 times.
 _NORM = Reduction(

@@ -33,7 +33,7 @@ _ELEMENTWISE_LOCALS = {"i", "size", "load", "read", "load4", "store"}
 _REDUCTION_LOCALS = {
     *("j", "t", "outer", "inner", "result", "start", "results", "slots", "lane", "tiles", "column"),
     *("each", "merge", "each_result", "value", "rest", "sum", "top", "bottom", "seen", "mean"),
-    *("squares", "raw_squares", "reciprocal", "residue", "running"),
+    *("squares", "raw_squares", "reciprocal", "residue", "running", "at_least_zero"),
 }
 _GATHER_LOCALS = {"a", "c", "n", "o", "r", "s"}
 
