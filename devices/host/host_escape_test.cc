@@ -32,7 +32,8 @@ __device__ Call find() {
 }
 )cuda";
 
-constexpr int kFirstRun = 17;  // of the commands: the hand-over's samples and a binding come first
+// The warm and the cold samples of the IPC round trip, and a binding, come before this command.
+constexpr int kFirstRun = 32;
 
 TestLane Lane(int workers = 1) {
   TestLane lane(workers);
