@@ -386,6 +386,7 @@ std::vector<PatternCheck> MeasurePatterns(const Task& task, const Dims& dims,
             before > 0 ? std::max(1.0, measuring.bounds.expected_rms[output] / before) : 1);
       }
       if (MaySaturate(task, how)) KeepAbsoluteTolerance(task, drawn, measuring.bounds);
+      measuring.bounds.has_offset = IsOffset(how);
       checks.push_back({measuring.pattern, runs, std::move(measuring.bounds)});
       break;
     }

@@ -77,6 +77,8 @@ struct CaseBounds {
   // A pattern that enlarges an output enlarges its explicit `atol` by this factor. It may be empty.
   std::vector<double> atol_factor;
   bool tf32 = false;  // The task allows TF32, and its reference has a product that could use it.
+  // The inputs have an offset. A product can magnify it, so that rare draws exceed these bounds.
+  bool has_offset = false;
 };
 // Returns the task's output with the tolerance that applies to it under these bounds.
 [[nodiscard]] OutputSpec ToleratedOutput(const Task& task, const CaseBounds& bounds, size_t output);

@@ -33,7 +33,10 @@ Ending OnContent(Ending ending, Arrangement how) {
 }
 
 CaseJudge::CaseJudge(const Task& task, const Case& judged, const CaseBounds& bounds)
-    : task_(task), case_(judged), widened_(!bounds.widened_atol.empty()) {
+    : task_(task),
+      case_(judged),
+      widened_(!bounds.widened_atol.empty()),
+      has_offset_(bounds.has_offset) {
   for (size_t i = 0; i < task.outputs.size(); ++i) {
     const ErrorStats& errors = bounds.errors[i];
     Measure measure{MakeRule(ToleratedOutput(task, bounds, i), bounds.expected_rms[i], errors),
@@ -122,9 +125,9 @@ Ending CaseJudge::AgainstTruth(BufferSet& set, const Truth& truth,
     c.look = look;
     Ending ending = JudgeOutput(set, i, c, truth);
     if (!ending) continue;
-    if (!widened_ || IsInfrastructure(*ending)) return ending;
+    if (!(widened_ || has_offset_) || IsInfrastructure(*ending)) return ending;
     // The bounds come from a few draws, and a rare one may still come near a pole.
-    const auto counts = IsWellBehaved(set, truth);
+    const auto counts = widened_ ? IsWellBehaved(set, truth) : EagerPasses(set, truth, i);
     if (!counts) return InfrastructureFrom(counts.error());
     return *counts ? ending : std::nullopt;
   }
@@ -143,6 +146,15 @@ Result<bool> CaseJudge::IsWellBehaved(const BufferSet& set, const Truth& truth) 
     if (!passes) return false;
   }
   return true;
+}
+
+Result<bool> CaseJudge::EagerPasses(const BufferSet& set, const Truth& truth, size_t output) const {
+  if (ComparesNative(task_.outputs[output])) return true;
+  ASSIGN_OR_RETURN(const Values native, truth.run_native());
+  Comparand c = Compared(set, output, truth.exact, against_exact_[output], truth.intermediates);
+  c.got = &native;
+  c.local = nullptr;  // JudgeOutput has widened the local bounds by PyTorch's errors.
+  return Passes(c);
 }
 
 Result<bool> CaseJudge::NearBaseline(const BufferSet& set, const Values& baseline) const {

@@ -71,10 +71,12 @@ class CaseJudge {
                      const Measure& measure, const Values& intermediates) const;
   // Returns whether eager PyTorch is finite and within the task's tolerance on the set's inputs.
   Result<bool> IsWellBehaved(const BufferSet& set, const Truth& truth) const;
+  // Returns whether eager PyTorch's result for this output would pass as a candidate's.
+  Result<bool> EagerPasses(const BufferSet& set, const Truth& truth, size_t output) const;
 
   const Task& task_;
   const Case& case_;
-  const bool widened_;
+  const bool widened_, has_offset_;
   std::vector<Measure> against_exact_, against_baseline_;
 };
 

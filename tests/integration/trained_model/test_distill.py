@@ -47,7 +47,9 @@ def student(cluster):
 
 def synthesized(cluster, seed, count):
     folder = cluster.folder / f"synthesized{seed}"
-    cluster.call("synthesize", f"--seed={seed}", f"--count={count}", "--device=host", "-o", folder)
+    if not folder.exists():
+        flags = [f"--seed={seed}", f"--count={count}", "--device=host"]
+        cluster.call("synthesize", *flags, "-o", folder)
     return sorted(folder.glob("*.yaml"))
 
 
@@ -92,6 +94,16 @@ def test_kernels_for_random_tasks_are_correct(cluster):
         tasks = [TaskDrafts(one, "host") for one in load_tasks([suite])]
         chosen = [(one.name, rng.choice(list(one.by_schedule.values()))) for one in tasks]
         assert_correct(cluster, suite, chosen)
+
+
+def test_an_offset_that_pytorch_fails_too_does_not_count(cluster):
+    """With this seed, the product's rounding error makes the softmax leave the pattern's bounds."""
+    [suite] = [one for one in synthesized(cluster, seed=7, count=10) if one.stem == "train-01"]
+    [found] = [one for one in load_tasks([suite]) if one["id"].startswith("matmul_add_softmax")]
+    draft = next(iter(TaskDrafts(found, "host").by_schedule.values()))
+    (cluster.folder / "softmax.cu").write_text(draft.source)
+    flags = ["--device=host", "--depth=verify", "--seed=6583265328980144513"]
+    assert cluster.call("eval", suite, found["id"], "softmax.cu", *flags).startswith("correct")
 
 
 @pytest.mark.parametrize("device", ["host", "cuda"])
