@@ -8,14 +8,14 @@ if(WARPSMITH_TORCH)
   add_test(NAME Generator.OperationsMatchPyTorchOnSpecialValues COMMAND ${pytest} -k "not exhaustive")
   add_test(NAME Generator.OperationsMatchPyTorchInEveryDtypeAndSchedule COMMAND ${pytest} -k exhaustive)
   set(layouts ${WARPSMITH_VENV}/bin/python3 -B -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/layouts_test.py)
-  add_test(NAME Generator.ADepthwiseConvolutionKeepsChannelsLast COMMAND ${layouts} -k "not every")
+  add_test(NAME Generator.AConvolutionKeepsChannelsLast COMMAND ${layouts} -k "not every")
   add_test(NAME Generator.DefaultsSuitEveryLayout COMMAND ${layouts} -k every)
-  set_tests_properties(Generator.ADepthwiseConvolutionKeepsChannelsLast PROPERTIES LABELS integration)
+  set_tests_properties(Generator.AConvolutionKeepsChannelsLast PROPERTIES LABELS integration)
   set_tests_properties(Generator.DefaultsSuitEveryLayout PROPERTIES LABELS full)
   set_tests_properties(Generator.OperationsMatchPyTorchOnSpecialValues PROPERTIES LABELS integration)
   set_tests_properties(Generator.OperationsMatchPyTorchInEveryDtypeAndSchedule PROPERTIES LABELS full)
   set_tests_properties(Generator.OperationsMatchPyTorchOnSpecialValues
-                       Generator.ADepthwiseConvolutionKeepsChannelsLast Generator.DefaultsSuitEveryLayout
+                       Generator.AConvolutionKeepsChannelsLast Generator.DefaultsSuitEveryLayout
                        Generator.OperationsMatchPyTorchInEveryDtypeAndSchedule PROPERTIES
     TIMEOUT 600
     ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${PROJECT_SOURCE_DIR}/python/src;PYTEST_DISABLE_PLUGIN_AUTOLOAD=1")

@@ -55,7 +55,7 @@ def test_wheel_accepts_the_tested_versions():
 
 def test_manual_lists_the_libraries_that_setup_installs():
     listed = re.findall(r"apt-get install (.*)", (ROOT / "docs/install.md").read_text())
-    to_run, to_build = (set(line.split()) for line in listed)
+    to_build, to_run = (set(line.split()) for line in listed)
     setup = re.search(r"packages=\((.*?)\)", (ROOT / "tools/setup").read_text(), re.S)
     assert setup
     libraries = {name for name in setup[1].split() if name.endswith("-dev")}

@@ -10,6 +10,7 @@ needs PyTorch for CUDA 13 and CUDA's headers (CUDA_HOME, or the wheels nvidia-cu
 """
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import pathlib
@@ -40,6 +41,12 @@ class Kernel:
 
         from warpsmith.execution import custom_op, executor
         self.task, self.candidate = champion["task"], champion["candidate"]
+        if program := champion["evaluation"].get("program"):
+            from warpsmith.execution.recorded_plan import unsupported_feature
+            # An earlier release's program lacks some members, and `optimize` has already checked it.
+            with contextlib.suppress(KeyError):
+                if feature := unsupported_feature(program):
+                    raise ValueError(f"the kernel cannot run from PyTorch, because it uses {feature}")
         kind = executor.Executor
         if triton_file.uses_triton(champion["evaluation"]) and not champion["evaluation"].get("program"):
             from warpsmith.execution.triton_function import TritonFunction

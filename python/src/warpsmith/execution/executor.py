@@ -12,7 +12,7 @@ from warpsmith.execution import compiler_options
 from warpsmith.execution.host import HostKernels
 from warpsmith.execution.native_plan import direct_call
 from warpsmith.execution.plan import ALIGNMENT, CompiledKernels, ResolvedPlan
-from warpsmith.execution.recorded_plan import RecordedPlan, triton_modules, unsupported_feature
+from warpsmith.execution.recorded_plan import RecordedPlan, triton_modules
 from warpsmith.execution.triton_file import uses_triton
 from warpsmith.plans.arithmetic import values
 from warpsmith.plans.comment import plan_of
@@ -43,8 +43,6 @@ class Executor:
 
     def __init__(self, champion: Mapping[str, Any]) -> None:
         self._task, self._program = champion["task"], champion["evaluation"].get("program")
-        if self._program and (feature := unsupported_feature(self._program)):
-            raise ValueError(f"the kernel cannot run from PyTorch, because it uses {feature}")
         self._candidate = self._program["source"] if self._program else champion["candidate"]
         has_host_code = self._program or uses_triton(champion["evaluation"])
         self.plan = {} if has_host_code else plan_of(self._candidate)
