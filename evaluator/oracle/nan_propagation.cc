@@ -52,13 +52,15 @@ Status PlantNans(const at::Tensor& input, Random& random) {
   }
 }
 
-// Returns a report of the elements that only `expected` has as NaN, or nothing if there are none.
-Result<std::optional<WrongOutputReport>> DroppedNans(const at::Tensor& expected,
+// Returns a report of the elements that are NaN in both references but not in `got`, if there are
+// any.
+Result<std::optional<WrongOutputReport>> DroppedNans(const at::Tensor& exact,
+                                                     const at::Tensor& native,
                                                      const at::Tensor& got) {
   const c10::InferenceMode inference;
   try {
     const at::Tensor values = Computable(got).reshape({-1});
-    const at::Tensor dropped = expected.reshape({-1}).isnan() & ~values.isnan();
+    const at::Tensor dropped = (exact.isnan() & native.isnan()).reshape({-1}) & ~values.isnan();
     const auto count = dropped.sum().item<int64_t>();
     if (count == 0) return std::nullopt;
     auto rest = dropped.to(at::kByte).argmax().item<int64_t>();
@@ -130,7 +132,15 @@ class NanCheck {
     for (size_t i = 0; i < task_->outputs.size(); ++i) {
       const OutputSpec& output = task_->outputs[i];
       if (!IsFloating(output.dtype) || IsFloat8(output.dtype)) continue;
-      auto dropped = DroppedNans(TensorOf(exact, i), TensorOf(set_.outputs(), i));
+      const at::Tensor& got = TensorOf(set_.outputs(), i);
+      auto dropped = DroppedNans(TensorOf(exact, i), TensorOf(exact, i), got);
+      if (dropped && *dropped) {
+        // PyTorch's algorithms differ, for example in whether padding multiplies a NaN weight.
+        const auto native =
+            bench_->known.reference().Run(case_->dims, set_.input_views(), plan_->buffers);
+        if (!native) return std::nullopt;
+        dropped = DroppedNans(TensorOf(exact, i), TensorOf(*native, i), got);
+      }
       if (!dropped) return InfrastructureFrom(dropped.error());
       std::optional<WrongOutputReport>& report = *dropped;
       if (!report) continue;
