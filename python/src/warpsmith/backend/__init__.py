@@ -15,6 +15,8 @@ for everything that is not replaced.
 | `dispatch` | Selects a kernel for the sizes of each call. |
 | `counter` | Counts the calls of kernels. |
 | `capture` | Records the regions of example calls with their values. |
+| `graph_copy` | Turns a graph of Dynamo into a function of copied tensors. |
+| `user_state` | Restores the state that example calls write. |
 | `modules` | Copies a module, and routes its `forward` through Dynamo. |
 | `guards` | Names the arguments and attributes in which two calls differ. |
 | `internals` | Wraps all private interfaces of PyTorch's compiler. |

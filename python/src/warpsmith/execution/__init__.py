@@ -6,6 +6,8 @@
 |---|---|
 | `executor` | Runs one candidate on any inputs that its task accepts. |
 | `plan` | Resolves a launch plan to numbers once per shape, and runs its steps. |
+| `native_plan` | Runs all launches of a plan in one native call. |
+| `repeated_call` | Repeats a call without the dispatcher. |
 | `attention` | Runs the library step of that name. |
 | `recorded_plan` | Replays the recorded steps of a launcher or a ModelNew. |
 | `triton_file`, `triton_function` | Export a Triton candidate, and run its `solve` with Triton. |
