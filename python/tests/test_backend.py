@@ -80,6 +80,26 @@ def test_a_key_holds_operations_dtypes_and_layouts_but_no_size():
     assert symbolic.key == "eaac16bd8ed543bea582"
 
 
+def test_no_region_forces_random_operations_out_of_order():
+    def draw(x):
+        early = (x @ x).tanh()
+        return torch.bernoulli(early.sigmoid()), early.exp() * torch.rand(x.shape)
+
+    regions = regions_of(draw, torch.randn(4, 4), dynamic=False)
+    [first] = [region for region in regions if "sigmoid" in region.operations]
+    assert "mul" not in first.operations
+
+
+def test_sorting_keeps_the_order_of_random_operations():
+    graph = torch.fx.Graph()
+    x = graph.placeholder("x")
+    first, second = (graph.call_function(torch.rand_like, (x,)) for _ in range(2))
+    first.args = (region := graph.call_function(torch.tanh, (x,)),)
+    output = graph.output((first, second))
+    internals.sort_topologically(graph, [first, second])
+    assert list(graph.nodes) == [x, region, first, second, output]
+
+
 class Counting(nn.Module):
     def __init__(self):
         super().__init__()

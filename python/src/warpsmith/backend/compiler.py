@@ -13,13 +13,13 @@ import torch
 
 from warpsmith.backend import dispatch, extraction, internals
 from warpsmith.backend.extraction import Occurrence
-from warpsmith.backend.operations import value_of
+from warpsmith.backend.operations import is_random, value_of
 from warpsmith.backend.region import digest
 from warpsmith.backend.store import Entry, device_name
 
 aten = torch.ops.aten
 # Raise this number when the rules of replacement change, so that no cached graph follows old ones.
-_RULES_VERSION = 4
+_RULES_VERSION = 5
 
 
 def _distance(entry: Entry, slots: Sequence[Any]) -> Any:
@@ -59,6 +59,28 @@ def _is_covered(place: Occurrence, entries: Sequence[Entry], is_backward: bool) 
 def _permute_output(tensor: Any, order: Sequence[int]) -> Any:
     """Returns no view, because autograd forbids in-place updates of a graph's unexpected views."""
     return tensor.permute(order).data
+
+
+def _draws(graph: Any) -> list[Any]:
+    return [node for node in graph.nodes if is_random(node)]
+
+
+def _settings_for_ordered_draws(graph: Any) -> dict[str, Any]:
+    """Returns Inductor's settings that keep eager's order of random operations.
+
+    Without `fallback_random`, Inductor's random numbers differ from eager's in any order.
+    """
+    config = torch._inductor.config
+    if not config.fallback_random or len(_draws(graph)) < 2:
+        return {}
+    users_pass = config.post_grad_custom_post_pass
+
+    def last_pass(final: Any) -> None:
+        if users_pass:
+            users_pass(final)
+        internals.run_in_order(final, _draws(final))
+
+    return {"reorder_for_locality": False, "post_grad_custom_post_pass": last_pass}
 
 
 class _Rewriter:
@@ -162,9 +184,13 @@ class Compiler:
         rewriter = _Rewriter(module.graph, is_eager)
         for place, site in sites:
             rewriter.replace(place, site)
-        internals.sort_topologically(module.graph)
+        internals.sort_topologically(module.graph, _draws(module.graph))
         module.graph.eliminate_dead_code()
         module.recompile()
+
+    def _prepare_for_inductor(self, module: Any, is_backward: bool) -> dict[str, Any]:
+        self._replace(module, is_backward)
+        return _settings_for_ordered_draws(module.graph)
 
     def _eager_function(self, module: Any, is_backward: bool) -> Any:
         self._replace(module, is_backward, is_eager=True)
@@ -173,7 +199,7 @@ class Compiler:
     def __call__(self, module: Any, inputs: Sequence[Any]) -> Any:
         internals.note_frame()
         if self._compile:
-            transform = self._replace if self._entries else None
+            transform = self._prepare_for_inductor if self._entries else None
             tag = digest([_RULES_VERSION, *sorted(self._groups.values())])
             try:
                 return internals.run_inductor(module, inputs, self._settings, transform, tag)

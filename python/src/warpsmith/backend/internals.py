@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import itertools
 import weakref
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
@@ -117,10 +118,24 @@ def evaluate_fake(target: Any, args: Sequence[Any], like: Any) -> Any:
         return target(*args)
 
 
-def sort_topologically(graph: Any) -> None:
+def sort_topologically(graph: Any, ordered: Sequence[Any]) -> None:
+    """Moves each node behind its operands, and keeps the order of the nodes in `ordered`."""
     from torch._dynamo.graph_deduplication import _stable_topological_sort
 
-    _stable_topological_sort(graph, {node: [] for node in graph.nodes})
+    after: dict[Any, Any] = {node: [] for node in graph.nodes}
+    after |= {later: [earlier] for earlier, later in itertools.pairwise(ordered)}
+    _stable_topological_sort(graph, after)
+
+
+def run_in_order(graph: Any, ordered: Sequence[Any]) -> None:
+    """Makes Inductor's scheduler keep the order of these nodes. It must be a graph's last pass."""
+    from torch._inductor.fx_passes.control_dependencies import preserve_node_ordering
+
+    after: dict[Any, Any] = {}
+    for earlier, later in itertools.pairwise(ordered):
+        is_tuple = isinstance(earlier.meta["val"], (tuple, list))
+        after[later] = list(earlier.users) if is_tuple else [earlier]
+    preserve_node_ordering(graph, {node: nodes for node, nodes in after.items() if nodes})
 
 
 def _boxed(function: Callable[[list[Any]], Any]) -> Any:
@@ -206,6 +221,8 @@ def run_inductor(
 ) -> Any:
     """Compiles a Dynamo graph with Inductor, after `transform` has changed each ATen graph.
 
+    `transform` may return further settings for its graph.
+
     `tag` identifies what `transform` does. AOTAutograd's cache needs it, because a hit skips the
     transformation. Inductor's own cache sees the transformed graph, so it does without the tag,
     and an unchanged graph shares its code with plain `torch.compile`.
@@ -220,8 +237,8 @@ def run_inductor(
     def inner(graph: Any, *args: Any, **kwargs: Any) -> Any:
         # `compile_fx` has moved this setting into the arguments, and `writes_cpp_wrapper` reads it.
         with torch._inductor.config.patch(cpp_wrapper=bool(kwargs.get("cpp_wrapper"))):
-            transform(graph, kwargs.get("is_backward", False))
-        with config.patch(cache_key_tag=own_tag):
+            more = transform(graph, kwargs.get("is_backward", False))
+        with config.patch(cache_key_tag=own_tag), torch._inductor.config.patch(more or {}):
             return compile_fx_inner(graph, *args, **kwargs)
 
     with config.patch(cache_key_tag=f"{own_tag}warpsmith-{tag}"):

@@ -78,6 +78,14 @@ def is_indexing(name: str) -> bool:
     return name not in FUSIBLE and any(part in name for part in _INDEXING)
 
 
+def is_random(node: Any) -> bool:
+    """Returns whether a node advances a random generator."""
+    if is_attention(name_of(node)):
+        named = internals.arguments_by_name(node.target, node.args, node.kwargs)
+        return bool(named.get("dropout_p"))
+    return torch.Tag.nondeterministic_seeded in getattr(node.target, "tags", ())
+
+
 def value_of(node: Any) -> Any:
     """Returns the fake tensor, the symbolic number or the tuple that a node computes."""
     return node.meta.get("val")
@@ -149,12 +157,9 @@ def _role_by_name(node: Any) -> Role:
         return Role.OPAQUE
     if name in FUSIBLE or name in _PRIMITIVES:
         return Role.FUSIBLE
-    if is_attention(name):
-        named = internals.arguments_by_name(node.target, node.args, node.kwargs)
-        return Role.OPAQUE if named.get("dropout_p") else Role.LIBRARY
     if not name or name.startswith(_UNDEFINED) or internals.is_mutating(node.target):
         return Role.OPAQUE
-    return Role.OPAQUE if torch.Tag.nondeterministic_seeded in node.target.tags else Role.LIBRARY
+    return Role.OPAQUE if is_random(node) else Role.LIBRARY
 
 
 def roles_of(graph: Any) -> dict[Any, Role]:

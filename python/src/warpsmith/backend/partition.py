@@ -2,7 +2,8 @@
 
 A node's depth is the largest number of library calls and opaque operations on a path to it.
 Connected fusible nodes of one depth form a group, because a path that leaves the group never
-returns to that depth. Views and factories belong to no group.
+returns to that depth. A random operation is at least as deep as the one before it, so that the
+groups allow them to draw in eager's order. Views and factories belong to no group.
 """
 
 from __future__ import annotations
@@ -13,7 +14,7 @@ from typing import Any
 
 import torch
 
-from warpsmith.backend.operations import Role, is_dense, name_of, value_of
+from warpsmith.backend.operations import Role, is_dense, is_random, name_of, value_of
 
 Group = list[Any]
 Roles = Mapping[Any, Role]
@@ -98,10 +99,13 @@ def _connected(roles: Roles) -> dict[Any, Group]:
     """Returns the group of each fusible node."""
     depth: dict[Any, int] = {}
     groups: dict[Any, Group] = {}
+    random_depth = 0
     for node, role in roles.items():
         depth[node] = max((depth[operand] for operand in node.all_input_nodes), default=0)
         if role in (Role.LIBRARY, Role.OPAQUE):
             depth[node] += node.target is not operator.getitem
+            if is_random(node):
+                depth[node] = random_depth = max(depth[node], random_depth)
         elif role is Role.FUSIBLE:
             groups[node] = [node]
             for operand in node.all_input_nodes:
