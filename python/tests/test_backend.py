@@ -100,6 +100,20 @@ def test_sorting_keeps_the_order_of_random_operations():
     assert list(graph.nodes) == [x, region, first, second, output]
 
 
+@torch._inductor.config.patch(fallback_random=True)
+def test_a_backward_pass_repeats_no_dropout(region, tmp_path):
+    def drop(x, scale):
+        return nn.functional.dropout(x * scale, 0.25) * 2
+
+    (store := Store(tmp_path)).add(entry_for(region, GATE))
+    states = []
+    for function in (drop, compiled(drop, store)):
+        torch.manual_seed(0)
+        function(*(torch.ones(8, requires_grad=True) for _ in range(2))).sum().backward()
+        states.append(torch.get_rng_state())
+    assert states[0].equal(states[1])
+
+
 class Counting(nn.Module):
     def __init__(self):
         super().__init__()

@@ -162,11 +162,23 @@ def eager_function(module: Any) -> Callable[[list[Any]], Any]:
     return module.forward  # type: ignore[no-any-return]
 
 
+def _drop_repeated_draws(forward: Any, backward: Any) -> None:
+    """Removes the unused copies of forward random operations, which would advance a generator.
+
+    `default_partition` copies each node that the saved values suffice for into the backward graph.
+    Under `fallback_random`, it then keeps the random ones for their side effect.
+    """
+    names = {node.name for node in forward.graph.nodes}
+    if backward.graph.eliminate_dead_code(lambda n: n.is_impure(impure_random=n.name not in names)):
+        backward.recompile()
+
+
 def _pinning(partition: Callable[..., Any]) -> Callable[..., Any]:
     """Extends a partitioner, which is the only step that sees both passes' graphs."""
 
     def pinned(*args: Any, **kwargs: Any) -> Any:
         forward, backward = partition(*args, **kwargs)
+        _drop_repeated_draws(forward, backward)
         compared_values.pin(forward.graph, backward.graph)
         return forward, backward
 
