@@ -7,8 +7,8 @@
 # These form the component `programs`. pip installs them into a Python environment. For `cmake --install`, the
 # component `python` makes one in lib/warpsmith/venv. The target `installed` builds what the rules need, and no test.
 set(targets
-  warpsmith warpsmith-agent warpsmith-clockd warpsmith-compiler warpsmith-coordinator warpsmith-gateway warpsmith-puller
-  warpsmith-recorder warpsmith-runner warpsmith-worker warpsmith-loss warpsmith_extensions warpsmith_launch
+  warpsmith warpsmith-agent warpsmith-clockd warpsmith-commands warpsmith-compiler warpsmith-coordinator warpsmith-gateway
+  warpsmith-puller warpsmith-recorder warpsmith-runner warpsmith-worker warpsmith-loss warpsmith_extensions warpsmith_launch
   warpsmith_python_sandbox)
 set(torch_targets)
 if(WARPSMITH_TORCH)
@@ -16,9 +16,17 @@ if(WARPSMITH_TORCH)
 endif()
 list(APPEND targets ${torch_targets})
 
+# This target builds only what `warpsmith eval` needs.
+add_custom_target(verdict)
+add_dependencies(verdict
+  warpsmith warpsmith-compiler warpsmith-recorder warpsmith-runner warpsmith_extensions warpsmith_python_sandbox
+  inductor_files python_package warpsmith_host_share warpsmith_recorder_share)
+if(WARPSMITH_TORCH)
+  add_dependencies(verdict warpsmith-oracle warpsmith_torch_library)
+endif()
+
 add_custom_target(installed)
-add_dependencies(installed ${targets}
-  engine_files gateway_suites inductor_files prompt_files python_package warpsmith_host_share warpsmith_recorder_share)
+add_dependencies(installed verdict ${targets} engine_files gateway_suites prompt_files)
 if(TARGET dashboard)
   add_dependencies(installed dashboard)
 endif()

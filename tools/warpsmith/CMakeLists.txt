@@ -26,20 +26,27 @@ warpsmith_library(score_command
        score/sampling.cc score/score.cc score/episode_line.cc score/served_model.cc score/summary.cc score/tables.cc score/verdict_text.cc
   DEPS cli model_list process_evaluator scores)
 
-warpsmith_program(warpsmith
-  SRCS arguments.cc main.cc
-       cluster/backup.cc cluster/doctor.cc cluster/embedded_server.cc cluster/keys.cc cluster/operate.cc
+# The command itself links no service. main.cc hands all subcommands but `eval` to warpsmith-commands.
+warpsmith_library(eval_command
+  SRCS arguments.cc shared_flags.cc
+       evaluation/compile_check.cc evaluation/eval.cc evaluation/eval_flags.cc evaluation/eval_inputs.cc evaluation/judging.cc
+       tasks/find_task.cc
+  DEPS cli clockd_client process_evaluator sandbox suite)
+warpsmith_program(warpsmith SRCS main.cc DEPS eval_command)
+
+warpsmith_program(warpsmith-commands
+  SRCS all_commands.cc
+       cluster/backup.cc cluster/cluster_flags.cc cluster/doctor.cc cluster/embedded_server.cc cluster/keys.cc cluster/operate.cc
        cluster/reference_engine.cc cluster/server_check.cc cluster/status.cc cluster/up.cc cluster/workers.cc
-       evaluation/again.cc evaluation/batch.cc evaluation/compile_check.cc evaluation/eval.cc evaluation/eval_inputs.cc evaluation/judging.cc
-       evaluation/kernel_export.cc evaluation/kernel_sources.cc
+       evaluation/again.cc evaluation/batch.cc evaluation/kernel_export.cc evaluation/kernel_sources.cc evaluation/record_flags.cc
        process/mcp.cc
        score/command.cc
-       tasks/executed_filters.cc tasks/find_task.cc tasks/generate.cc tasks/import.cc tasks/lint.cc tasks/optimize.cc
-       tasks/synthesize.cc
+       tasks/executed_filters.cc tasks/generate.cc tasks/import.cc tasks/lint.cc tasks/optimize.cc
+       tasks/synthesize.cc tasks/task_flags.cc
        training/best.cc training/jobs.cc training/language_models.cc training/report.cc training/run.cc
-       training/distill.cc training/engine_module.cc
+       training/distill.cc training/engine_module.cc training/run_flags.cc
        workspace/attempt.cc workspace/workspace.cc workspace/workspace_record.cc
-  DEPS agent_core agent_workspace checkpoints cli engine_process graph_tracer lowering model_list packs policy_grammar policy_search puller score_command suite synthesis clockd_client coordinator_store process_evaluator sandbox)
+  DEPS agent_core agent_workspace checkpoints coordinator_store engine_process eval_command graph_tracer lowering model_list packs policy_grammar policy_search puller score_command synthesis)
 set_source_files_properties(arguments.cc training/submission.cc PROPERTIES
   COMPILE_DEFINITIONS WARPSMITH_VERSION="${PROJECT_VERSION}")
 

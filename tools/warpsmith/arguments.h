@@ -1,14 +1,15 @@
 // The command line of `warpsmith`.
 #pragma once
 
-#include <functional>
-#include <variant>
+#include <initializer_list>
 
-#include "common/base/result.h"
+#include "tools/warpsmith/subcommand.h"
 
 namespace warpsmith {
 
-// What to do, or the exit status where the command line was answered already (help, a mistake).
-std::variant<std::function<Result<int>()>, int> ParseArguments(int argc, const char* const* argv);
+using AddCommands = void (*)(CLI::App* app, Invocation* action);
+
+// Runs the one of `commands` that the arguments name, and returns the exit status.
+int RunCommand(int argc, const char* const* argv, std::initializer_list<AddCommands> commands);
 
 }  // namespace warpsmith

@@ -1,25 +1,26 @@
-// The `warpsmith` command: see commands.h.
+// The `warpsmith` command: see commands.h. This program has only `eval`, so that a first verdict
+// does not wait for the services to compile. For any other subcommand, it becomes
+// `warpsmith-commands`.
 #include <fmt/format.h>
+#include <unistd.h>
 
-#include <cstdlib>
+#include <cerrno>
 #include <cstring>
+#include <string_view>
 
-#include "common/client/json_format.h"
-#include "common/runtime/files.h"
-#include "common/runtime/log.h"
 #include "tools/warpsmith/arguments.h"
+#include "tools/warpsmith/evaluation/eval_flags.h"
+#include "tools/warpsmith/process/programs.h"
 
 int main(int argc, char** argv) {
   using namespace warpsmith;
-  // What a command has to say it prints itself; the servers that `up` starts log into files.
-  if (argc < 2 || std::strcmp(argv[1], "up") != 0) ::setenv("WARPSMITH_LOG", "warn", 0);
-  InitLog("warpsmith");
-  const auto parsed = ParseArguments(argc, argv);
-  const int* answered = std::get_if<int>(&parsed);
-  Result<int> result = answered ? *answered : RunWithJsonFormat(std::get<0>(parsed));
-  if (const Status written = WriteStdout(""); result && !written)
-    result = tl::unexpected(written.error());
-  if (result) return *result;
-  fmt::print(stderr, "warpsmith: {}\n", result.error().message);
-  return ExitStatus(result.error().code);
+  const std::string_view first = argc > 1 ? argv[1] : "";
+  if (first == "eval" || first == "--version") return RunCommand(argc, argv, {AddEval});
+  const auto program = OwnProgram("warpsmith-commands");
+  if (program) ::execv(program->c_str(), argv);
+  fmt::print(stderr,
+             "warpsmith: only `eval` works without warpsmith-commands, which the build target "
+             "`installed` makes: {}\n",
+             program ? std::strerror(errno) : program.error().message);
+  return ExitStatus(ErrorCode::kMissing);
 }

@@ -1,0 +1,54 @@
+#include "tools/warpsmith/shared_flags.h"
+
+#include "common/base/parse.h"
+
+namespace warpsmith {
+
+CLI::Validator WholeNumber(const std::string& what) {
+  return {[what](std::string& text) -> std::string {
+            const auto number = ParseWhole<uint64_t>(text);
+            if (!number) return "'" + text + "' is not a valid number for " + what;
+            text = std::to_string(*number);
+            return "";
+          },
+          ""};
+}
+
+CLI::Validator RunNumber() { return WholeNumber("a run"); }
+
+CLI::Validator Seconds() {
+  return {[](std::string& text) -> std::string {
+            std::string number = text;
+            uint64_t unit = 1;
+            if (number.ends_with('m')) unit = 60;
+            if (number.ends_with('h')) unit = 3600;
+            if (unit > 1 || number.ends_with('s')) number.pop_back();
+            const auto count = ParseWhole<uint32_t>(number);
+            if (!count || *count == 0)
+              return "'" + text + "' is not a duration: write 90s, 10m or 2h";
+            text = std::to_string(*count * unit);
+            return "";
+          },
+          ""};
+}
+
+std::vector<CLI::Option*> AddClaim(CLI::App* app, ClaimOptions* claim) {
+  return {app->add_option("--priority", claim->priority, "priority class on the cluster")
+              ->check(CLI::IsMember({"low", "normal", "high"}))
+              ->capture_default_str(),
+          app->add_option("--tenant", claim->tenant, "tenant that the work is charged to"),
+          app->add_option("--weight", claim->weight, "fair-share weight within the tenant")
+              ->capture_default_str(),
+          app->add_option("--needs-model", claim->needs.model,
+                          "require these words in the device name, such as H200"),
+          app->add_option("--needs-architecture", claim->needs.architecture,
+                          "require this architecture, such as sm_90"),
+          app->add_option("--needs-memory-gb", claim->needs.memory_gb,
+                          "require at least this much device memory"),
+          app->add_option("--needs-devices", claim->needs.devices,
+                          "require a worker with at least this many devices"),
+          app->add_flag("--needs-locked-clocks", claim->needs.locked_clocks,
+                        "require GPU clocks that clockd locks")};
+}
+
+}  // namespace warpsmith
