@@ -2,6 +2,7 @@
 
 import os
 import re
+import shutil
 import subprocess
 import sys
 import tomllib
@@ -99,3 +100,18 @@ def test_moved_cmake_installation_uses_only_its_own_files(tmp_path: Path):
     assert share.strip() == str(prefix / "share/warpsmith")
     links = [path for path in prefix.rglob("*") if path.is_symlink()]
     assert not [link for link in links if link.resolve().is_relative_to(ROOT)]
+
+
+def test_quickstart_shows_three_verdicts_without_the_services(tmp_path: Path):
+    needed = ["", "-compiler", "-oracle", "-runner"]
+    (tmp_path / "bin").mkdir()
+    (tmp_path / "share").symlink_to(BUILD / "share")
+    for name in (f"warpsmith{suffix}" for suffix in needed):
+        shutil.copy(BUILD / "bin" / name, tmp_path / "bin")
+    flags = ["--verdict", "--device", "host", "--bin", str(tmp_path / "bin")]
+    shown = output(ROOT / "tools/quickstart", *flags)
+    assert re.search(r"three verdicts +about \d+ min", shown)
+    labels = re.findall(r"(?m)^\$ warpsmith eval .*\n(\w+)", shown)
+    assert labels[0] in ("correct", "infrastructure") and labels[1:] == ["wrong_output"] * 2
+    other = subprocess.run([tmp_path / "bin/warpsmith", "status"], capture_output=True, check=False)
+    assert other.returncode == 3 and b"only `eval` works" in other.stderr
