@@ -3,7 +3,7 @@ import test from "node:test";
 import { compareSpecs } from "./configuration";
 import type { RunSpec } from "./records";
 
-const spec: RunSpec = {
+const spec = {
   name: "a",
   suites: [{ name: "starter" }, { name: "tiny" }],
   policy: "grammar",
@@ -13,7 +13,7 @@ const spec: RunSpec = {
   limits: { tokens: 0, cost: 0, calls: 5 },
   claim: { tenant: "", needs: { locked_clocks: false } },
   after_run: 0,
-};
+} as unknown as RunSpec;
 
 test("a configuration lists what is set", () => {
   assert.deepEqual(compareSpecs([spec]).map(({ name, values }) => `${name}: ${values[0]}`), [
@@ -32,7 +32,7 @@ test("validation suites are not listed as training suites", () => {
 });
 
 test("settings that differ are marked and stay in their section", () => {
-  const other = { ...spec, policy_settings: { model: "tiny" }, algorithm: { kl: 0.1 }, after_run: 3 };
+  const other = { ...spec, policy_settings: { model: "tiny" }, algorithm: { ...spec.algorithm, kl: 0.1 }, after_run: 3 };
   assert.deepEqual(compareSpecs([spec, other]).filter(({ differs }) => differs).map(({ name, values }) => [name, ...values]), [
     ["policy.model", undefined, "tiny"],
     ["algorithm.kl", "0", "0.1"],

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { rooflineOf, tilesOf } from "./drawing";
-import type { Device, Measurement } from "./records";
+import type { DeviceFacts, Measurement } from "./records";
 
 test("a tile names the elements that the judge put into it", () => {
   const { tiles } = tilesOf({ rows: 3, columns: 501, bands: [0, 2 ** 31, 0] });
@@ -17,7 +17,7 @@ test("a worker cannot make a picture large", () => {
 });
 
 test("a kernel is held against the roof that is over it", () => {
-  const gpu = { peak_flops_per_s: 1e15, peak_bandwidth_bytes_per_s: 4e12 } as Device;
+  const gpu = { peak_flops_per_s: 1e15, peak_bandwidth_bytes_per_s: 4e12 } as DeviceFacts;
   const copy = { bytes: 4e8, flops: 0, candidate_us: 200, baseline_us: 400 } as Measurement;
   assert.equal(rooflineOf(copy, { ...gpu, peak_flops_per_s: 0 }), undefined);
   assert.deepEqual(rooflineOf(copy, gpu), { peak: 1e15, ridge: 250, intensity: 0, candidate: 0.5, baseline: 0.25 });

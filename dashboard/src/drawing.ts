@@ -1,5 +1,5 @@
 // What the pictures of an evaluation show.
-import type { Device, Measurement, WrongTiles } from "./records";
+import type { DeviceFacts, Measurement, WrongTiles } from "./records";
 
 // First and last of `size` places that lie in one of `parts` (WrongTiles in schema/outcome.capnp).
 const span = (part: number, parts: number, size: number) => [Math.ceil((part * size) / parts), Math.ceil(((part + 1) * size) / parts) - 1];
@@ -23,7 +23,7 @@ export interface Roofline {
 }
 
 // Williams, Waterman and Patterson, "Roofline" (2009). Undefined: peaks, work or times are not known, as on a CPU.
-export function rooflineOf(m: Measurement, device: Device): Roofline | undefined {
+export function rooflineOf(m: Measurement, device: DeviceFacts): Roofline | undefined {
   const { peak_flops_per_s: peak, peak_bandwidth_bytes_per_s: bandwidth } = device;
   if (!peak || !bandwidth || !m.bytes || !m.candidate_us || !m.baseline_us) return undefined;
   const flops = m.flops ?? 0;

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { difference, turnsOf } from "./episode";
-import type { Generation, Step } from "./records";
+import type { Step } from "./record_parts";
+import type { Generation } from "./records";
 
 const writes = (text: string): Step => ({ generation: { next: { candidate: { text } } } }) as Step;
 const asks = { generation: { next: { tool_request: {} } } } as Step;

@@ -1,6 +1,7 @@
 // An episode's steps as turns: what was written, called and told until a candidate was judged.
 import { diffLines } from "diff";
-import type { Generation, Judged, Step, ToolCall } from "./records";
+import type { Step } from "./record_parts";
+import type { Generation, Judged, ToolCall } from "./records";
 
 export interface Turn {
   written: (Generation | ToolCall)[]; // in their order
@@ -13,8 +14,8 @@ export const isCall = (one: Generation | ToolCall): one is ToolCall => "argument
 // Fills in the prompt texts that a step omits because they repeat those of the previous generation.
 const withPrompt = (generation: Generation, previous?: Generation): Generation => ({
   ...generation,
-  system: generation.system || previous?.system,
-  user: generation.user || previous?.user,
+  system: generation.system || (previous?.system ?? ""),
+  user: generation.user || (previous?.user ?? ""),
 });
 
 export function turnsOf(steps: Step[]): Turn[] {

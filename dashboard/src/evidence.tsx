@@ -67,10 +67,10 @@ const kCounters = {
 
 // A plan can launch one kernel several times, so launches are numbered.
 function Launches({ of }: { of: Profile }) {
-  const launches = of.kernels.map((kernel, index) => ({ ...kernel, number: index + 1 }));
+  const launches = of.kernels.map((kernel, index) => ({ ...kernel, us: kernel.us ?? -1, number: index + 1 }));
   const total = launches.reduce((sum, { us }) => sum + Math.max(us, 0), 0);
   const counters = (Object.keys(kCounters) as (keyof typeof kCounters)[]).map(
-    (name): Column<KernelProfile> => ({ head: kCounters[name], number: true, cell: (k) => share(k[name]), shown: (k) => k[name] >= 0 }),
+    (name): Column<KernelProfile> => ({ head: kCounters[name], number: true, cell: (k) => share(k[name] ?? -1), shown: (k) => (k[name] ?? -1) >= 0 }),
   );
   return (
     <>
@@ -141,7 +141,7 @@ export function Evidence({ of }: { of: Evaluation }) {
         {[
           of.device.name,
           of.verified > 0 && `verified on ${of.verified} inputs before timing`,
-          of.stages.map(({ stage, ms }) => `${stage} ${duration(ms / 1000)}`).join(", "),
+          of.stages.map(({ stage, ms }) => `${stage} ${duration((ms ?? 0) / 1000)}`).join(", "),
           of.device.toolkit,
           of.device.skipped_checks?.length && `not checked for ${of.device.skipped_checks.join(", ")}`,
           of.device.evaluator,

@@ -56,7 +56,7 @@ export function troubles(cluster: ClusterStatus): Trouble[] {
     say("Fleet", "no worker is connected", "if none is starting, run `warpsmith-worker --coordinator ADDRESS`", "#/workers");
   for (const worker of cluster.workers) {
     const link = "#/workers";
-    if (worker.state === "torpid") say(worker.place, `unresponsive, no heartbeat for ${Math.round(worker.silent_s)} s`, "", link);
+    if (worker.state === "torpid") say(worker.place, `unresponsive, no heartbeat for ${Math.round(worker.silent_s ?? 0)} s`, "", link);
     worker.lanes.forEach(({ gpu }, place) => {
       const what = `${worker.place}, device ${place}`;
       if (gpu?.ecc_errors) say(what, `${gpu.ecc_errors} uncorrectable ECC errors`, "cordon and replace the GPU", link);

@@ -23,5 +23,6 @@ export function headlineOf(run: Pick<RunStatus, "best_speedup" | "best_task">, r
     const status = speedup <= 0 ? "failed confirmation" : isTie(confirmation) ? "confirmed, tie with eager" : "confirmed";
     best = { speedup, task, status };
   }
-  return best ?? { speedup: run.best_speedup, task: run.best_task, status: run.best_speedup > 0 ? "screened" : "" };
+  const screened = run.best_speedup ?? 0;
+  return best ?? { speedup: screened, task: run.best_task, status: screened > 0 ? "screened" : "" };
 }

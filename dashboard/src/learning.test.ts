@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { History, kOutcomes, summaryOf } from "./learning";
-import type { EvaluationPoint } from "./records";
+import type { Point } from "./record_parts";
 
-const point = (task: string, reward: number | null, outcome = "correct"): EvaluationPoint => ({
+const point = (task: string, reward: number | null, outcome = "correct"): Point => ({
   task, reward, outcome, speedup: 2, step: 0, turn: 0, group: 0, episode: 0,
 });
 
-function historyOf(...points: EvaluationPoint[]) {
+function historyOf(...points: Point[]) {
   const history = new History();
   history.add(points);
   return history;

@@ -1,5 +1,6 @@
 // What a run's evaluations show together.
-import type { BestRow, EvaluationPoint } from "./records";
+import type { Point } from "./record_parts";
+import type { BestRow } from "./records";
 
 // How far a candidate came, the farthest first. `series` selects a colour of the stylesheet's palette.
 export const kOutcomes: { name: string; of: string[]; series: number }[] = [
@@ -86,7 +87,7 @@ export class History {
     return this.columns.task.length;
   }
 
-  add(points: EvaluationPoint[]) {
+  add(points: Point[]) {
     const { columns } = this;
     for (const point of points) {
       const place = this.length;
@@ -111,7 +112,7 @@ export class History {
     }
   }
 
-  at(place: number): EvaluationPoint | undefined {
+  at(place: number): Point | undefined {
     const { columns } = this;
     if (place < 0 || place >= this.length) return undefined;
     return {

@@ -5,7 +5,7 @@ import type { Measurement, WrongTiles } from "./records";
 
 // Every block's time as a dot: the candidate's above, the baseline's below, on one scale that begins at 0.
 export function Blocks({ of }: { of: Measurement }) {
-  const rows = [of.candidate_block_us, of.baseline_block_us];
+  const rows = [of.candidate_block_us, of.baseline_block_us].map((row) => row.filter((us) => us !== null));
   const most = Math.max(...rows.flat(), 0);
   if (most <= 0) return <>–</>;
   const said = `${rows[0]!.length} rounds: candidate between ${figure(Math.min(...rows[0]!))} and ${figure(Math.max(...rows[0]!))} µs, baseline between ${figure(Math.min(...rows[1]!))} and ${figure(Math.max(...rows[1]!))} µs`;

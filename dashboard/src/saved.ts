@@ -1,6 +1,7 @@
 // A report is this page in one file, with the runs that it is about inside (warpsmith.report.one_file). They answer in
 // a gateway's place.
-import type { BestRow, Board, EvaluationPoint, RunStatus, ScoreRow, Step, TrainingHistory, ValidationSample } from "./records";
+import type { Step, TrainingHistory } from "./record_parts";
+import type { BestRow, Board, EvaluationPoint, RunStatus, ScoreRow, ValidationSample } from "./records";
 
 // tools/warpsmith/training/validation_examples.h defines these three records.
 export interface TypicalSample extends ValidationSample {

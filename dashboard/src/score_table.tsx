@@ -52,7 +52,7 @@ export function ScoreTable({ rows, sample }: { rows: [ScoreRow, ...ScoreRow[]]; 
       {samples > 0 && (
         <p class="footnote">
           {sample} {kFigureNote}
-          {passAtK.some(({ at }) => at > fewest) && ` For k above ${count(fewest)}, some problems have fewer than k samples and use all of them.`}
+          {passAtK.some(({ at }) => (at ?? 0) > fewest) && ` For k above ${count(fewest)}, some problems have fewer than k samples and use all of them.`}
         </p>
       )}
     </div>

@@ -10,7 +10,7 @@ export interface ScoreColumn {
 // Returns a column for each figure that some row has. Rows differ in their values of k.
 export function scoreColumns(rows: ScoreRow[]): ScoreColumn[] {
   const family = (prefix: string, figures: (row: ScoreRow) => ScoreFigure[]) =>
-    [...new Set(rows.flatMap(figures).map(({ at }) => at))]
+    [...new Set(rows.flatMap(figures).map(({ at }) => at ?? 0))]
       .sort((a, b) => a - b)
       .map((at): ScoreColumn => ({ name: prefix + at, isSpeedup: false, figureOf: (row) => figures(row).find((figure) => figure.at === at) }));
   const columns: ScoreColumn[] = [

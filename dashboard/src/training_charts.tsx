@@ -6,7 +6,8 @@ import { type ChartOptions, kMaxCompared, kMaxSmoothing, readOptions, writeOptio
 import { compareSpecs, type Setting } from "./configuration";
 import { count, fixed } from "./format";
 import { ProblemNote, Table } from "./parts";
-import type { RunSpec, RunStatus, TrainingHistory } from "./records";
+import type { TrainingHistory } from "./record_parts";
+import type { RunSpec, RunStatus } from "./records";
 import { alignSteps, kMetrics, type Metric, seriesOf, smooth, varies } from "./training";
 import { ValidationCharts, ValidationTable } from "./validation_charts";
 

@@ -5,7 +5,7 @@ import type { ValidationEstimates, ValidationRound } from "./records";
 import { alignSteps, asPercentage, type Values } from "./training";
 
 export interface ValidationMetric {
-  member: Exclude<keyof ValidationEstimates, "gain_tasks">;
+  member: Exclude<keyof ValidationEstimates, "gain_tasks" | "compile_timed_evaluations">;
   title: string;
   unit: string;
   format: (value: number) => string;

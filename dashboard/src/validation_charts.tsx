@@ -2,7 +2,8 @@
 import { Chart, type Line } from "./chart";
 import { count } from "./format";
 import { type Column, Table } from "./parts";
-import type { RunStatus, TrainingHistory, ValidationRound } from "./records";
+import type { TrainingHistory } from "./record_parts";
+import type { RunStatus, ValidationRound } from "./records";
 import { readingOf, type ValidationMetric, validationMetrics, validationSeries } from "./validation";
 
 // Draws nothing if no run has a complete round.

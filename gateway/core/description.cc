@@ -55,6 +55,22 @@ Json Operation(const Route& route, JsonSchemas& schemas) {
   return operation;
 }
 
+// Adds the members that common/client/json.cc derives from a record. Only some routes write them.
+Json WithDerivedMembers(Json schemas) {
+  const Json number{{"type", {"number", "null"}}};
+  if (schemas.contains("Evaluation")) {
+    Json& members = schemas["Evaluation"]["properties"];
+    for (const char* name :
+         {"label", "describe", "advice", "sizes_note", "checks_note", "nan_note"})
+      members[name] = {{"type", "string"}};
+    members["speedup"] = number;
+  }
+  if (schemas.contains("Judged"))
+    schemas["Judged"]["properties"]["rewards"] = {{"type", "object"},
+                                                  {"additionalProperties", number}};
+  return schemas;
+}
+
 std::string Escaped(const std::string& text) {
   std::string escaped;
   for (const char c : text) {
@@ -149,7 +165,7 @@ Json OpenApi(const std::vector<Route>& routes) {
           {"paths", std::move(paths)},
           {"components",
            {{"securitySchemes", {{"token", {{"type", "http"}, {"scheme", "bearer"}}}}},
-            {"schemas", schemas.definitions()}}}};
+            {"schemas", WithDerivedMembers(schemas.definitions())}}}};
 }
 
 std::string OpenApiPage(const Json& open_api) {

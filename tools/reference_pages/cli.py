@@ -1,4 +1,4 @@
-"""Generates docs/reference/ from the built programs, the schemas and the sources.
+"""Generates docs/reference/ and the dashboard's record types from the programs and the sources.
 
 Exit status: 0 success; 1 a page is out of date, or an item lacks a description or has an obsolete
 one; 2 bad input; 3 the programs are missing or fail.
@@ -20,6 +20,7 @@ from . import (
     log_events,
     metrics,
     prelude,
+    record_types,
     settings,
 )
 from .page import FOLDER, Page
@@ -91,18 +92,24 @@ def main() -> int:
         print(f"reference: {message}", file=sys.stderr)
         return MISSING
     try:
-        pages = build_pages(programs)
+        pages, types = build_pages(programs), record_types.text(programs.openapi())
     except (OSError, ProgramError, subprocess.TimeoutExpired) as error:
         print(f"reference: {error}", file=sys.stderr)
         return MISSING
 
     problems = [problem for page in pages for problem in page.problems]
+    types_file = ROOT / record_types.PATH
+    has_types = types_file.exists() and types_file.read_text(encoding="utf-8") == types
     if arguments.check:
+        problems += [] if has_types else [f"{record_types.PATH} is out of date."]
         problems += [f"{FOLDER}/{name} is out of date." for name in outdated(pages, ROOT / FOLDER)]
     else:
         write(pages, ROOT / FOLDER)
+        if not has_types:
+            types_file.write_text(types, encoding="utf-8")
+            print(f"reference: wrote {record_types.PATH}")
     if problems:
         command = f"tools/reference --bin {shlex.quote(str(arguments.bin))}"
-        advice = f"Correct any source named above, then run `{command}` and commit {FOLDER}/."
+        advice = f"Correct any source named above, then run `{command}` and commit its files."
         print(*problems, advice, sep="\n", file=sys.stderr)
     return FINDINGS if problems else 0

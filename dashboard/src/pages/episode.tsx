@@ -6,7 +6,8 @@ import { isCall, type Turn, turnsOf } from "../episode";
 import { Evidence, verdictOf } from "../evidence";
 import { count, fixed } from "../format";
 import { Page, ProblemNote } from "../parts";
-import type { BestRow, Generation, Step, ToolCall } from "../records";
+import type { Step } from "../record_parts";
+import type { BestRow, Generation, ToolCall } from "../records";
 import { saved } from "../saved";
 import { Source } from "../source";
 

@@ -7,7 +7,8 @@ import { isUsual } from "../fleet";
 import { headlineOf } from "../headline";
 import { History, summaryOf, type TaskSummary } from "../learning";
 import { Act, type Column, Figures, Mix, MixLegend, Page, ProblemNote, Progress, Search, Table, Troubles } from "../parts";
-import type { BestRow, EvaluationPoint, RunStatus } from "../records";
+import type { Point } from "../record_parts";
+import type { BestRow, RunStatus } from "../records";
 import { saved } from "../saved";
 import { RunScores } from "../score_table";
 import { matches } from "../search";
@@ -20,7 +21,7 @@ const kAtOnce = 10_000; // that travel together: a browser reads them without a 
 
 const kWaitTitles: Record<string, string> = { cap: "job limit", refused: "rejected by workers", silent: "unresponsive workers" };
 
-const linkOf = (run: string, point: EvaluationPoint) => `#/runs/${run}/${point.group}/${point.episode}/${point.turn + 1}`;
+const linkOf = (run: string, point: Point) => `#/runs/${run}/${point.group}/${point.episode}/${point.turn + 1}`;
 
 function Evaluations({ run, list, task }: { run: string; list: Growing<History>; task: string }) {
   const history = list.kept;
@@ -157,7 +158,7 @@ export function Run({ id, runs }: { id: string; runs: RunStatus[] }) {
   const list = useGrowing(
     `v1/runs/${id}/history`,
     () => new History(),
-    (answer: { evaluations: EvaluationPoint[] }) => answer.evaluations,
+    (answer: { evaluations: Point[] }) => answer.evaluations,
     kAtOnce,
   );
   const best = usePolled<{ rows: BestRow[] }>(`v1/runs/${id}/champions`, 5);

@@ -16,7 +16,7 @@ export const headlineNote = ({ status, task }: Headline) => status && ` ${status
 // Confirmations begin when a run has exhausted its budget, and are final once it has ended.
 function BestSpeedup({ run }: { run: RunStatus }) {
   const path = `v1/runs/${run.run}/champions`;
-  const mayBeConfirmed = run.state !== "running" && run.best_speedup > 0;
+  const mayBeConfirmed = run.state !== "running" && (run.best_speedup ?? 0) > 0;
   const { answers, problem } = useAnswers<{ rows: BestRow[] }>(mayBeConfirmed ? [path] : [], () => !isLive(run));
   const rows = answers.get(path)?.rows;
   if (mayBeConfirmed && !rows && !problem) return <>…</>;

@@ -1,11 +1,11 @@
 // Machines, their devices, and what gets no work.
 import { bytes, count, duration, moment, words } from "../format";
 import { Act, Page, Table } from "../parts";
-import type { Device, WorkerStatus } from "../records";
+import type { DeviceFacts, WorkerStatus } from "../records";
 
 interface Lane {
   worker: WorkerStatus;
-  device: Device;
+  device: DeviceFacts;
   place: number; // among its worker's, by which commands call it
 }
 
