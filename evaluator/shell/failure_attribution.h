@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "devices/device/evaluator.h"
+#include "evaluator/evaluator.h"
 
 namespace warpsmith {
 

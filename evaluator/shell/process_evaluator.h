@@ -15,7 +15,7 @@
 #include "common/base/clock.h"
 #include "common/base/result.h"
 #include "devices/device/clock_lock.h"
-#include "devices/device/evaluator.h"
+#include "evaluator/evaluator.h"
 
 namespace warpsmith {
 

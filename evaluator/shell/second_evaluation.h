@@ -3,7 +3,7 @@
 
 #include <functional>
 
-#include "devices/device/evaluator.h"
+#include "evaluator/evaluator.h"
 
 namespace warpsmith {
 

@@ -8,7 +8,7 @@
 
 #include "common/base/clock.h"
 #include "common/runtime/bounded_queue.h"
-#include "devices/device/evaluator.h"
+#include "evaluator/evaluator.h"
 
 namespace warpsmith {
 

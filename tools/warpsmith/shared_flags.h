@@ -1,11 +1,11 @@
 // The flags and validators that several subcommands share.
 #pragma once
 
-#include <CLI/CLI.hpp>
 #include <string>
 #include <vector>
 
 #include "tools/warpsmith/commands.h"
+#include "tools/warpsmith/subcommand.h"
 
 namespace warpsmith {
 

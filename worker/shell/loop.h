@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "common/net/transport.h"
-#include "devices/device/evaluator.h"
+#include "evaluator/evaluator.h"
 #include "worker/core/worker_core.h"
 #include "worker/shell/metrics.h"
 

@@ -10,7 +10,7 @@
 
 #include "common/base/result.h"
 #include "common/runtime/signals.h"
-#include "devices/device/evaluator.h"
+#include "evaluator/evaluator.h"
 #include "schema/run.h"
 
 namespace warpsmith {
