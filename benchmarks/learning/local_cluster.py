@@ -95,17 +95,22 @@ class Cluster:
         self.call("cancel", str(run), check=False)  # This fails if the run has ended meanwhile.
 
 
-@contextlib.contextmanager
 def local_cluster(
     program: Path, folder: Path, models: Iterable[str], device: str
-) -> Iterator[Cluster]:
+) -> contextlib.AbstractContextManager[Cluster]:
     """Runs `warpsmith up` in `folder` with these model list entries. It resumes earlier runs."""
     on_cpu = 'train_device = "cpu"\nserver_device = "cpu"\n' if device == "host" else ""
     (folder / "models.toml").write_text("".join(one + on_cpu for one in models), encoding="utf-8")
+    return cluster_in(program, folder, device)
+
+
+@contextlib.contextmanager
+def cluster_in(program: Path, folder: Path, device: str, *flags: str) -> Iterator[Cluster]:
+    """Runs `warpsmith up` in `folder`, which has a model list."""
     address = folder / "runs/current/address"
     address.unlink(missing_ok=True)  # A cluster that was killed leaves its address behind.
     command: list[str | Path] = [program, "up", "--device", device, "--models", "models.toml"]
-    with subprocess.Popen(command, cwd=folder, stdout=sys.stderr) as up:
+    with subprocess.Popen([*command, *flags], cwd=folder, stdout=sys.stderr) as up:
         try:
             while not address.exists():
                 if up.poll() is not None:

@@ -35,7 +35,7 @@ def measure_transfer(
     if (earlier := once(folder, "device", lambda: device)) != device:
         raise InputError(f"{folder} holds a benchmark on the device {earlier}")
     tasks = _task_sets(program, folder, device)
-    _build_baselines(folder / "baselines", tasks)
+    build_baselines(folder / "baselines", tasks)
     _supervised_starts(program, folder, seeds, tasks)
     found: Measured = {name: defaultdict(dict) for name in tasks.sampled}
     for seed in seeds:
@@ -49,7 +49,7 @@ def measure_transfer(
     return found
 
 
-def _synthesize(program: Path, folder: Path, device: str, *flags: str) -> list[Path]:
+def synthesize(program: Path, folder: Path, device: str, *flags: str) -> list[Path]:
     """Returns the suite of training tasks, and then those of the held-out splits."""
     if not folder.exists():
         unfinished = folder.with_suffix(".partial")
@@ -61,11 +61,11 @@ def _synthesize(program: Path, folder: Path, device: str, *flags: str) -> list[P
 
 
 def _task_sets(program: Path, folder: Path, device: str) -> TaskSets:
-    training, *validated = _synthesize(program, folder / "tasks", device, *_SYNTHESIS)
+    training, *validated = synthesize(program, folder / "tasks", device, *_SYNTHESIS)
     # Settings are tuned on the quickstart's validation, so the test set excludes those graphs. The
     # held-out splits of any seed are disjoint from the training split.
     excluded = (f"--exclude={suite}" for suite in validated)
-    _, *unseen = _synthesize(program, folder / "test_tasks", device, *_TEST_SYNTHESIS, *excluded)
+    _, *unseen = synthesize(program, folder / "test_tasks", device, *_TEST_SYNTHESIS, *excluded)
     seen = (task for task in load_tasks([training]) if not is_validation(task))
     chosen = {
         "train": list(itertools.islice(seen, _SAMPLED_TRAINING_TASKS)),
@@ -79,7 +79,7 @@ def _task_sets(program: Path, folder: Path, device: str) -> TaskSets:
     return TaskSets(training, sampled, 2, device, ("compile",))
 
 
-def _build_baselines(folder: Path, tasks: TaskSets) -> None:
+def build_baselines(folder: Path, tasks: TaskSets) -> None:
     """Builds the packages that all seeds share, so that no build runs beside a timing."""
     command = [sys.executable, SUITES.parent / "tools/baselines", *tasks.sampled.values()]
     command += ["--no-holdout", f"--device={tasks.device}", f"--output={folder}"]

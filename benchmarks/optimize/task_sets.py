@@ -70,11 +70,14 @@ def members(name: str, kernelbench: Path | None) -> list[Any]:
     raise ProgramFailed(f"{folder} has no problems", BAD_INPUT)
 
 
-def draw(sets: dict[str, list[Any]], count: int, seed: int) -> dict[str, list[Any]]:
-    """Draws members from all sets together. A larger count extends a smaller one's sample."""
+def draw(sets: dict[str, list[Any]], count: int, *seeds: int) -> dict[str, list[Any]]:
+    """Draws `count` members per seed from all sets together, and none of them twice."""
     pool = [(name, member) for name, own in sets.items() for member in own]
-    random.Random(seed).shuffle(pool)
-    drawn = {name: [member for owner, member in pool[:count] if owner == name] for name in sets}
+    chosen: list[tuple[str, Any]] = []
+    for seed in seeds:
+        random.Random(seed).shuffle(pool)
+        chosen, pool = chosen + pool[:count], pool[count:]
+    drawn = {name: [member for owner, member in chosen if owner == name] for name in sets}
     return {name: own for name, own in drawn.items() if own}
 
 
