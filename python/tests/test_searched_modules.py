@@ -68,7 +68,13 @@ def differences(seed, store):
     make_optimizer, x = draw.choice(OPTIMIZERS), start.inner.example()
     options = {"store": store, "evaluations": 1, "keep_slower": True, **draw.choice(OPTIONS)}
     expected = state_after_two_steps(start, x, make_optimizer, lambda same: same)
-    with internals.isolated(), torch._inductor.config.patch(fallback_random=True):
+    # Each seed compiles the optimizer's step again, and Dynamo would give up after eight of them.
+    torch.compiler.reset()
+    with (
+        internals.isolated(),
+        torch._inductor.config.patch(fallback_random=True),
+        torch._dynamo.config.patch(fail_on_recompile_limit_hit=True),
+    ):
         found = state_after_two_steps(
             start,
             x,
