@@ -36,7 +36,7 @@ def _with_faster(speedups: dict[str, float]) -> dict[str, float]:
 
 def _suite(task: Task) -> str:
     own = {name: value for name, value in task.items() if name != "starter"}
-    return yaml.safe_dump({"suite": "outside", "tasks": [own]}, sort_keys=False)
+    return str(yaml.safe_dump({"suite": "outside", "tasks": [own]}, sort_keys=False))
 
 
 @dataclasses.dataclass

@@ -182,8 +182,7 @@ export interface EpisodeEvaluation {
   reward: string;
 }
 
-export interface EpisodeOver {
-}
+export type EpisodeOver = Record<string, never>;
 
 export interface EpisodeProgress {
   evaluate: EpisodeEvaluation | null;

@@ -42,5 +42,6 @@ def text(openapi: Schema) -> str:
     parts = [_HEADER]
     for name, schema in sorted(openapi["components"]["schemas"].items()):
         members = "".join(f"  {member}\n" for member in _members(schema))
-        parts.append(f"export interface {name} {{\n{members}}}\n")
+        empty = f"export type {name} = Record<string, never>;\n"
+        parts.append(f"export interface {name} {{\n{members}}}\n" if members else empty)
     return "\n".join(parts)
