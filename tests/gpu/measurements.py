@@ -115,6 +115,7 @@ def outside(bench: Bench) -> tuple[Any, ...]:
     report.unlink(missing_ok=True)
     command = (ROOT / "exec", sys.executable, ROOT / "benchmarks/outside/run")
     flags = [f"--device={bench.args.device}", f"--count={4 if on_gpu else 1}", "--scale=4"]
+    flags.append(f"--passes={3 if on_gpu else 1}")
     bench.run(*command, ROOT / "suites/operators.yaml", *flags, f"--out={bench.args.out}")
     if not report.exists():
         return False, "the benchmark wrote no report: see the log"
