@@ -417,7 +417,7 @@ export interface Judged {
   evaluation: Evaluation;
   reward: number | null;
   reward_version: number;
-  rewards?: Record<string, number | null>;
+  rewards?: { milestone?: number | null; hybrid?: number | null; speedup?: number | null; };
 }
 
 export interface JudgedCandidate {

@@ -65,9 +65,12 @@ Json WithDerivedMembers(Json schemas) {
       members[name] = {{"type", "string"}};
     members["speedup"] = number;
   }
-  if (schemas.contains("Judged"))
-    schemas["Judged"]["properties"]["rewards"] = {{"type", "object"},
-                                                  {"additionalProperties", number}};
+  if (schemas.contains("Judged")) {
+    Json& rewards = schemas["Judged"]["properties"]["rewards"];
+    rewards["type"] = "object";
+    for (const char* name : {"milestone", "hybrid", "speedup"})
+      rewards["properties"][name] = number;
+  }
   return schemas;
 }
 
