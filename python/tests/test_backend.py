@@ -114,6 +114,14 @@ def test_a_backward_pass_repeats_no_dropout(region, tmp_path):
     assert states[0].equal(states[1])
 
 
+def test_attention_leaves_the_regions_around_it():
+    def attend(x):
+        return nn.functional.scaled_dot_product_attention(x, x, x).tanh() * 2
+
+    regions = regions_of(attend, torch.randn(2, 3, 4, 8), dynamic=False)
+    assert any("tanh" in region.operations for region in regions)
+
+
 class Counting(nn.Module):
     def __init__(self):
         super().__init__()

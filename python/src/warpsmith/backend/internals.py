@@ -233,7 +233,7 @@ def run_inductor(
 ) -> Any:
     """Compiles a Dynamo graph with Inductor, after `transform` has changed each ATen graph.
 
-    `transform` may return further settings for its graph.
+    `transform` returns further settings for its graph.
 
     `tag` identifies what `transform` does. AOTAutograd's cache needs it, because a hit skips the
     transformation. Inductor's own cache sees the transformed graph, so it does without the tag,
@@ -250,7 +250,7 @@ def run_inductor(
         # `compile_fx` has moved this setting into the arguments, and `writes_cpp_wrapper` reads it.
         with torch._inductor.config.patch(cpp_wrapper=bool(kwargs.get("cpp_wrapper"))):
             more = transform(graph, kwargs.get("is_backward", False))
-        with config.patch(cache_key_tag=own_tag), torch._inductor.config.patch(more or {}):
+        with config.patch(cache_key_tag=own_tag), torch._inductor.config.patch(more):
             return compile_fx_inner(graph, *args, **kwargs)
 
     with config.patch(cache_key_tag=f"{own_tag}warpsmith-{tag}"):

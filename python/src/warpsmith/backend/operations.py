@@ -80,10 +80,12 @@ def is_indexing(name: str) -> bool:
 
 def is_random(node: Any) -> bool:
     """Returns whether a node advances a random generator."""
+    if not internals.is_operator(node.target):
+        return False
     if is_attention(name_of(node)):
         named = internals.arguments_by_name(node.target, node.args, node.kwargs)
         return bool(named.get("dropout_p"))
-    return torch.Tag.nondeterministic_seeded in getattr(node.target, "tags", ())
+    return torch.Tag.nondeterministic_seeded in node.target.tags
 
 
 def value_of(node: Any) -> Any:
