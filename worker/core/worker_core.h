@@ -179,6 +179,8 @@ using WorkerEffect =
     std::variant<SendMessage, Evaluate, AskPolicy, PullWeights, LogLine, Exit, PrepareBaseline>;
 using WorkerEffects = std::vector<WorkerEffect>;
 
+struct WorkerCoreParts;
+
 class WorkerCore {
  public:
   explicit WorkerCore(WorkerCoreOptions options);
@@ -199,8 +201,7 @@ class WorkerCore {
   size_t spooled() const;
 
  private:
-  struct Impl;
-  std::unique_ptr<Impl> impl_;
+  std::unique_ptr<WorkerCoreParts> parts_;
 };
 
 }  // namespace warpsmith
