@@ -1,0 +1,220 @@
+#include "gateway/core/run_routes.h"
+
+#include <algorithm>
+#include <limits>
+
+#include "common/suite/run_file.h"
+#include "gateway/core/route_builders.h"
+#include "gateway/core/run_submission.h"
+#include "schema/http.h"
+
+namespace warpsmith {
+namespace {
+
+Result<ExchangePtr> SubmitRunFile(const Call& call) {
+  ASSIGN_OR_RETURN(RunRequest wanted, ReadBody<RunRequest>(call));
+  const bool has_files = !wanted.files.empty() || !wanted.files_digest.empty();
+  ASSIGN_OR_RETURN(const std::string digest, call.sent.KeepFiles(call.visitor.name, wanted));
+  const auto suite = [&](const std::string& name) -> Result<Suite> {
+    ASSIGN_OR_RETURN(const auto sent, call.sent.GetOfRun(call.visitor.name, digest, name));
+    if (sent) return sent->suite();
+    for (const Suite& own : call.suites)  // also as suites/starter.yaml
+      if (name == own.name || name.ends_with("/" + own.name + ".yaml")) return own;
+    return Fail(ErrorCode::kNotFound,
+                name + ": send its contents in `files`, or name a suite of GET /v1/suites");
+  };
+  ASSIGN_OR_RETURN(RunSpec spec, ParseRun(wanted.file, "run", suite));
+  ASSIGN_OR_RETURN(RunUpload upload, RunUpload::Make(std::move(spec)));
+  upload.submission().key = KeyOf(call, has_files ? digest + wanted.file : call.request.body);
+  return SubmitUpload(std::move(upload));
+}
+
+Result<GetBest> ReadBestPage(const Call& call) {
+  ASSIGN_OR_RETURN(GetBest request, AboutRun<GetBest>(call));
+  ASSIGN_OR_RETURN(const uint64_t count, ReadNumber(call.query, "count", 0));
+  request.count =
+      static_cast<uint32_t>(std::min<uint64_t>(count, std::numeric_limits<uint32_t>::max()));
+  if (const auto after = call.query.find("after"); after != call.query.end())
+    request.after = TaskId(after->second);
+  return request;
+}
+
+Result<GetValidationSamples> ReadSamplePage(const Call& call) {
+  constexpr uint64_t kLargest = std::numeric_limits<uint32_t>::max();
+  ASSIGN_OR_RETURN(GetValidationSamples request, AboutRun<GetValidationSamples>(call));
+  ASSIGN_OR_RETURN(const uint64_t round, ReadNumber(call.path, "round", 0));
+  if (round > kLargest) return Fail(ErrorCode::kInvalidInput, "the round number is out of range");
+  request.round = static_cast<uint32_t>(round);
+  ASSIGN_OR_RETURN(request.first, ReadNumber(call.query, "first", 0));
+  ASSIGN_OR_RETURN(const uint64_t count, ReadNumber(call.query, "count", 0));
+  request.count = static_cast<uint32_t>(std::min(count, kLargest));
+  if (const auto task = call.query.find("task"); task != call.query.end())
+    request.task = TaskId(task->second);
+  return request;
+}
+
+// A coordinator of 0.1 answers with all there is.
+History WhatWasAsked(const GetHistory& request, History history) {
+  auto& all = history.evaluations;
+  if (history.first < request.first) {
+    all.erase(all.begin(), all.begin() + std::min<uint64_t>(request.first, all.size()));
+    history.steps.clear();
+    history.first = request.first;
+  }
+  if (request.count > 0 && request.count < all.size()) all.resize(request.count);
+  return history;
+}
+
+Result<ExchangePtr> ShowHistory(const Call& call) {
+  ASSIGN_OR_RETURN(GetHistory request, AboutRun<GetHistory>(call));
+  ASSIGN_OR_RETURN(request.first, ReadNumber(call.query, "first", 0));
+  ASSIGN_OR_RETURN(request.count, ReadNumber(call.query, "count", 0));
+  return AskOnce(request, [request](Result<ClientReply> answer) -> HttpReply {
+    auto history = TakeAs<History>(answer);
+    if (!history) return Problem(history.error());
+    return {.body = JsonLine(ToJson(WhatWasAsked(request, std::move(*history))))};
+  });
+}
+
+Result<AskSteps> ReadEpisode(const Call& call) {
+  ASSIGN_OR_RETURN(const uint64_t run, ReadNumber(call.path, "run", 0));
+  ASSIGN_OR_RETURN(const uint64_t group, ReadNumber(call.path, "group", 0));
+  ASSIGN_OR_RETURN(const uint64_t episode, ReadNumber(call.path, "episode", 0));
+  ASSIGN_OR_RETURN(const uint64_t first, ReadNumber(call.query, "first", 0));
+  if (std::max(episode, first) > std::numeric_limits<uint32_t>::max())
+    return Fail(ErrorCode::kInvalidInput, "the episode or step number is out of range");
+  return AskSteps{{RunId(run), GroupId(group), static_cast<uint32_t>(episode)},
+                  static_cast<uint32_t>(first)};
+}
+
+}  // namespace
+
+std::vector<Route> RoutesOfJobsAndScores() {
+  return {
+      Asks<JobList>(
+          {.method = "GET",
+           .path = "/v1/jobs",
+           .name = "list_jobs",
+           .about = "Lists the evaluation jobs that have ended, newest first, in pages.",
+           .parameters = {{"before", "query", kCount, "the number of the previous page's last job"},
+                          {"score", "query", {{"type", "string"}}, "only the jobs of this score"}}},
+          [](const Call& call) -> Result<ListJobs> {
+            ASSIGN_OR_RETURN(const uint64_t before, ReadNumber(call.query, "before", 0));
+            const auto score = call.query.find("score");
+            return ListJobs{JobId(before), score == call.query.end() ? "" : score->second};
+          }),
+      Asks<JobStatus>(
+          {.method = "GET",
+           .path = "/v1/jobs/{job}",
+           .name = "get_job",
+           .about = "Returns an evaluation job or an episode, with each failed attempt.",
+           .parameters = {{"sources", "query", kCount, "1: with the task and the candidates"}}},
+          [](const Call& call) -> Result<GetJob> {
+            ASSIGN_OR_RETURN(const uint64_t job, ReadNumber(call.path, "job", 0));
+            ASSIGN_OR_RETURN(const uint64_t sources, ReadNumber(call.query, "sources", 0));
+            return GetJob{.job = JobId(job), .with_list = sources > 0};
+          },
+          JobJson),
+      Asks<ScoreList>({.method = "GET",
+                       .path = "/v1/scores",
+                       .name = "list_scores",
+                       .about = "Lists the last 256 results of `warpsmith score`, newest first."},
+                      [](const Call&) -> Result<ListScores> { return ListScores{}; }),
+      Asks<ScoreRow>({.method = "GET",
+                      .path = "/v1/runs/{run}/scores",
+                      .name = "get_run_scores",
+                      .about = "Returns pass@k and fast_p over all episodes of a run."},
+                     AboutRun<GetRunScores>)};
+}
+
+std::vector<Route> RoutesOfRuns() {
+  return {
+      {.method = "POST",
+       .path = "/v1/runs",
+       .name = "submit_run",
+       .access = AccessLevel::kSubmitter,
+       .about = "Submits a training run.",
+       .answer = Writes<RunAccepted>(),
+       .body = [](JsonSchemas& s) { return s.Read<RunRequest>({"file"}); },
+       .begin = SubmitRunFile,
+       .parameters = {kIdempotencyKey}},
+      Asks<ClusterStatus>(
+          {.method = "GET", .path = "/v1/runs", .name = "list_runs", .about = "Lists all runs."},
+          [](const Call&) -> Result<GetCluster> { return GetCluster{}; },
+          [](ClusterStatus status) { return std::move(status.runs); }),
+      Asks<RunStatus>({.method = "GET",
+                       .path = "/v1/runs/{run}",
+                       .name = "get_run",
+                       .about = "Returns a run's progress and the reasons that it waits."},
+                      AboutRun<GetRun>),
+      Asks<RunStatus>({.method = "DELETE",
+                       .path = "/v1/runs/{run}",
+                       .name = "cancel_run",
+                       .access = AccessLevel::kSubmitter,
+                       .about = "Cancels a run. Its results are kept."},
+                      AboutRun<CancelRun>),
+      Asks<BestTable>(
+          {.method = "GET",
+           .path = "/v1/runs/{run}/champions",
+           .name = "get_champions",
+           .about = "Returns the best kernel of each task, with its evaluations. A run with "
+                    "thousands of tasks must be read in pages, until `more` is false.",
+           .parameters = {{"after",
+                           "query",
+                           {{"type", "string"}},
+                           "the task of the previous page's last row"},
+                          {"count", "query", kCount, "the most rows; 0: all"}}},
+          ReadBestPage),
+      Asks<Leaderboard>(
+          {.method = "GET",
+           .path = "/v1/leaderboard",
+           .name = "get_leaderboard",
+           .about =
+               "Returns the fastest confirmed kernels by task, device and toolkit, over all runs "
+               "and evaluation jobs. For a single task, includes sources and every timing round.",
+           .parameters =
+               {{"task", "query", {{"type", "string"}}, "`suite/task`, or the task's name alone"}}},
+          [](const Call& call) -> Result<GetLeaderboard> {
+            const auto task = call.query.find("task");
+            return GetLeaderboard{task == call.query.end() ? "" : task->second};
+          }),
+      {.method = "GET",
+       .path = "/v1/runs/{run}/history",
+       .name = "get_history",
+       .about = "Returns every evaluation, learner step and validation round, in order.",
+       .answer = Writes<History>(),
+       .begin = ShowHistory,
+       .parameters = {{"first", "query", kCount, "index of the first evaluation, from 0"},
+                      {"count", "query", kCount, "number of evaluations; 0: all"}}},
+      Asks<ValidationSamples>(
+          {.method = "GET",
+           .path = "/v1/runs/{run}/validations/{round}",
+           .name = "get_validation_samples",
+           .about = "Returns each evaluation of a complete validation round with its speed-ups and "
+                    "times. A large round must be read in pages, until `more` is false.",
+           .parameters =
+               {{"task", "query", {{"type", "string"}}, "only this task, with its kernels"},
+                {"first", "query", kCount, "index of the first sample, from 0"},
+                {"count", "query", kCount, "the most samples; 0: a full page"}}},
+          ReadSamplePage),
+      Asks<StepsPage>(
+          {.method = "GET",
+           .path = "/v1/runs/{run}/groups/{group}/episodes/{episode}",
+           .name = "get_episode",
+           .about = "Returns an episode's generations, tool calls and feedback, step by step. Long "
+                    "episodes are paginated, and the last page is empty.",
+           .parameters = {{"first", "query", kCount, "index of the first step, from 0"}}},
+          ReadEpisode, StepsJson),
+      Asks<JudgedCandidate>(
+          {.method = "GET",
+           .path = "/v1/runs/{run}/evaluations/{number}",
+           .name = "get_run_evaluation",
+           .about = "Returns one evaluation of a run with its candidate. Numbers start at 1."},
+          [](const Call& call) -> Result<GetEvaluation> {
+            ASSIGN_OR_RETURN(GetEvaluation request, AboutRun<GetEvaluation>(call));
+            ASSIGN_OR_RETURN(request.number, ReadNumber(call.path, "number", 0));
+            return request;
+          })};
+}
+
+}  // namespace warpsmith
