@@ -2,11 +2,10 @@
 
 #include <algorithm>
 
-#include "common/model/earlier_release.h"
 #include "common/model/run.h"
 #include "common/runtime/log.h"
 #include "common/wire/codec.h"
-#include "learner/shell/learner_run.h"
+#include "learner/shell/run_reporter.h"
 
 namespace warpsmith {
 namespace {
@@ -14,8 +13,6 @@ namespace {
 constexpr Duration kRegisterAgain = std::chrono::seconds(1);
 constexpr Duration kTryAgain = std::chrono::seconds(5);          // after a full disk
 constexpr Duration kPollWrite = std::chrono::milliseconds(200);  // of a background checkpoint
-// A queue that is away is asked once in so long, whatever the number of runs.
-constexpr Duration kQueueAgain = std::chrono::seconds(1);
 
 }  // namespace
 
@@ -29,9 +26,8 @@ Learner::Learner(LearnerOptions options, Transport& transport, const Clock& cloc
       make_queue_(std::move(make_queue)),
       make_trainer_(std::move(make_trainer)),
       executor_(std::move(executor)),
-      ask_queue_(std::move(ask_queue)),
-      finished_(std::make_shared<BoundedQueue<Finished>>(1000)),
-      visits_(std::make_shared<BoundedQueue<std::vector<QueueVisit>>>(1)) {
+      queue_(transport, clock, std::move(ask_queue), options_.read_limit),
+      finished_(std::make_shared<BoundedQueue<Finished>>(1000)) {
   for (const auto& path : CheckpointFolder::OpenRuns(options_.directory)) {
     auto folder = CheckpointFolder::Open(path);
     if (!folder) {
@@ -44,10 +40,7 @@ Learner::Learner(LearnerOptions options, Transport& transport, const Clock& cloc
   }
 }
 
-Learner::~Learner() {
-  finished_->Close();
-  visits_->Close();
-}
+Learner::~Learner() { finished_->Close(); }
 
 Status Learner::Turn(Duration wait) {
   if (auto envelope = transport_.Receive(busy_ ? Duration{} : wait)) {
@@ -65,11 +58,7 @@ Status Learner::Turn(Duration wait) {
     const auto run = runs_.find(finished->run);
     if (run != runs_.end() && run->second->number == finished->order) finished->work(*run->second);
   }
-  VisitQueue();
-  while (auto visits = visits_->TryPop()) {
-    visiting_ = false;
-    for (QueueVisit& visit : *visits) Take(std::move(visit));
-  }
+  busy_ |= queue_.Poll(runs_);
   if (options_.transfers != nullptr)
     while (auto reply = options_.transfers->NextReply()) Say(*std::move(reply));
   weights_.Sweep();
@@ -103,7 +92,7 @@ void Learner::TellMetrics() const {
   std::vector<std::pair<RunId, std::string_view>> runs;
   for (const auto& [id, run] : runs_)
     runs.emplace_back(id, run->intake && run->intake->complete() ? "trained" : word(run->state));
-  options_.metrics->Turned(clock_.Now(), registered_, queue_problem_, runs);
+  options_.metrics->Turned(clock_.Now(), registered_, queue_.problem(), runs);
 }
 
 Status Learner::Handle(CoordinatorToLearner message) {
@@ -137,10 +126,10 @@ Status Learner::On(const WelcomeLearner& message) {
   LogInfo("registered", {{"epoch", message.epoch}, {"incarnation", message.incarnation}});
   // A coordinator that lost its store: whatever we hold goes on under the new number.
   if (welcome_ && welcome_->incarnation != message.incarnation) runs_.clear();
-  if (!queue_ || !welcome_ || welcome_->redis != message.redis) {
+  if (!queue_.has_queue() || !welcome_ || welcome_->redis != message.redis) {
     auto queue = make_queue_(message.redis);
     if (!queue) return tl::unexpected(queue.error());
-    queue_ = std::move(*queue);
+    queue_.Use(std::move(*queue));
   }
   welcome_ = message;
   registered_ = true;
@@ -302,22 +291,6 @@ void Learner::Register() {
   Say(registration);
 }
 
-void Learner::Announce(Run& run) {
-  if (Say(*run.announcement)) run.next_announcement = clock_.Now() + options_.repeat;
-}
-
-void Learner::ReportWait(Run& run) {
-  const std::string& why = run.waits.empty() ? queue_problem_ : run.waits;
-  // An empty reason withdraws the last report.
-  if (why.empty() && !run.reported_wait) return;
-  if (clock_.Now() < run.next_waits || IsRelease01(welcome_->protocol)) return;
-  if (!Say(RunWaits{run.order.run, run.intake ? run.intake->line().current() : PolicyVersion{},
-                    why}))
-    return;
-  run.reported_wait = !why.empty();
-  run.next_waits = clock_.Now() + options_.repeat;
-}
-
 void Learner::SayWhatIsDue() {
   const TimePoint now = clock_.Now();
   if (!registered_) {
@@ -330,34 +303,12 @@ void Learner::SayWhatIsDue() {
     Say(Heartbeat{});
     next_heartbeat_ = now + welcome_->heartbeat / 2;
   }
-  for (auto& [id, run] : runs_) {
-    ReportWait(*run);
-    // Weights first: whoever hears of a checkpoint may want them.
-    if (run->announcement && now >= run->next_announcement) Announce(*run);
-    if (run->intake && run->intake->taken() != run->intake->consumed() && welcome_->counts_taken &&
-        now >= run->next_taken && Say(TrajectoriesTaken{id, run->intake->taken()}))
-      run->next_taken = now + options_.repeat;
-    for (auto& [version, report] : run->reports) {
-      if (now < report.next) continue;
-      if (!Say(report.checkpoint)) break;
-      report.next = now + options_.repeat;
-    }
-    // The reports come first, because the coordinator ignores those of a failed run.
-    if (!run->refusal.empty() && now >= run->next_refusal && Say(RunRefused{id, run->refusal}))
-      run->next_refusal = now + options_.repeat;
-    if (run->AwaitsValidation()) {
-      if (now >= run->next_validation_request &&
-          Say(ValidateWeights{id, run->intake->line().current(), run->best_round}))
-        run->next_validation_request = now + options_.repeat;
-      continue;
-    }
-    const bool trained = run->announcement && run->intake->complete();
-    if (trained && !run->why_untrained.empty())
-      run->refusal = run->why_untrained;
-    else if (trained && now >= run->next_trained &&
-             Say(RunTrained{id, run->intake->line().current()}))
-      run->next_trained = now + options_.repeat;
-  }
+  const RunReporter reporter{.send = [this](const LearnerMessage& message) { return Say(message); },
+                             .welcome = *welcome_,
+                             .queue_problem = queue_.problem(),
+                             .now = now,
+                             .repeat = options_.repeat};
+  for (auto& [id, run] : runs_) reporter.SendDue(*run);
 }
 
 // ---- working
@@ -486,71 +437,6 @@ void Learner::FetchSteps(Run& run) {
   if (!run.fetch->complete()) return;
   run.fetch.reset();
   StartStep(run);
-}
-
-void Learner::VisitQueue() {
-  const TimePoint now = clock_.Now();
-  if (visiting_ || (!queue_problem_.empty() && now < next_queue_attempt_)) return;
-  std::vector<QueueVisit> visits;
-  for (const auto& [id, run] : runs_) {
-    if (!run->intake || (!run->stream_ok && now < run->next_read)) continue;
-    visits.push_back(run->intake->NextVisit(options_.read_limit));
-    visits.back().opening = run->number;
-  }
-  if (visits.empty()) {
-    // A visit without a stream is a ping, which keeps /readyz current between runs.
-    if (!queue_ || now < next_queue_attempt_) return;
-    next_queue_attempt_ = now + kQueueAgain;
-    visits.emplace_back();
-  }
-  visiting_ = true;
-  ask_queue_(
-      [all = std::move(visits), queue = queue_, done = visits_, transport = &transport_]() mutable {
-        bool some = false;
-        for (size_t i = 0; i < all.size(); ++i) {
-          if (all[i].stream.empty())
-            all[i].status = queue->Ping();
-          else
-            Visit(*queue, all[i]);
-          some |= !all[i].items.empty();
-          const Status& status = all[i].status;
-          if (!status && status.error().code != ErrorCode::kInternal)
-            all.resize(i + 1);  // it is away
-        }
-        // Else the loop comes round soon enough, and does not ask in a circle.
-        if (done->Push(std::move(all)) && some) transport->Wake();
-      });
-}
-
-void Learner::Take(QueueVisit visit) {
-  if (visit.stream.empty()) return NoteQueue(visit.status);
-  const auto found = runs_.find(visit.run);
-  if (found == runs_.end() || found->second->number != visit.opening) return;
-  Run& run = *found->second;
-  const Status status = visit.status;
-  busy_ |= !visit.items.empty();
-  run.intake->Take(std::move(visit));
-  // A server that is there and refuses this one stream holds no other run up.
-  const bool refused = !status && status.error().code == ErrorCode::kInternal;
-  if (refused && run.stream_ok)
-    LogWarn("stream_refused", {{"run", run.order.run}, {"why", status.error().message}});
-  run.stream_ok = !refused;
-  if (refused) {
-    run.next_read = clock_.Now() + kQueueAgain;
-    return;
-  }
-  NoteQueue(status);
-}
-
-void Learner::NoteQueue(const Status& status) {
-  if (status) {
-    if (!queue_problem_.empty()) LogInfo("queue_back");
-    queue_problem_.clear();
-    return;
-  }
-  if (queue_problem_.empty()) LogWarn("queue_away", {{"why", status.error().message}});
-  queue_problem_ = "the queue is unreachable: " + status.error().message;
-  next_queue_attempt_ = clock_.Now() + kQueueAgain;
 }
 
 void Learner::StartStep(Run& run) {

@@ -25,8 +25,7 @@
 #include "common/queue/trajectory_queue.h"
 #include "common/runtime/bounded_queue.h"
 #include "learner/shell/metrics.h"
-#include "learner/shell/run_intake.h"
-#include "learner/shell/run_trainer.h"
+#include "learner/shell/queue_reader.h"
 #include "learner/shell/transfer_service.h"
 #include "learner/shell/weights_table.h"
 #include "schema/coordinator.h"
@@ -46,8 +45,6 @@ struct LearnerOptions {
 
 using MakeQueue =
     std::function<Result<std::unique_ptr<TrajectoryQueue>>(const std::string& address)>;
-// Runs the work, now or on another thread; one at a time, in order.
-using Executor = std::function<void(std::function<void()> work)>;
 
 class Learner {
  public:
@@ -64,7 +61,7 @@ class Learner {
   void SaveBeforeStopping();
 
  private:
-  struct Run;
+  using Run = LearnerRun;
   using Work = std::function<void(Run&)>;  // what to do, back on the loop's thread
 
   Status Handle(CoordinatorToLearner message);
@@ -88,19 +85,13 @@ class Learner {
 
   void Register();
   void SayWhatIsDue();
-  void ReportWait(Run& run);
   void TellMetrics() const;
-  void Announce(Run& run);
   bool Say(const LearnerMessage& message);
 
   // Asks for the run's task packs, and opens the run once it has all of them.
   void FetchTasks(Run& run);
   void Open(Run& run);
   void Advance(Run& run);
-  // Looks at all runs' streams, unless it is being done.
-  void VisitQueue();
-  void Take(QueueVisit visit);
-  void NoteQueue(const Status& status);
   // Asks for the steps of the batch that are not here, and trains once all are.
   void FetchSteps(Run& run);
   void StartStep(Run& run);
@@ -125,18 +116,14 @@ class Learner {
   MakeQueue make_queue_;
   MakeTrainer make_trainer_;
   Executor executor_;
-  Executor ask_queue_;
+  QueueReader queue_;
 
   std::vector<LearnerRunState> found_;  // in the directory, when this process started
   std::optional<WelcomeLearner> welcome_;
   bool registered_ = false;
   TimePoint next_register_{};
   TimePoint next_heartbeat_{};
-  std::shared_ptr<TrajectoryQueue> queue_;
-  bool visiting_ = false;
-  std::string queue_problem_;       // It is empty while the queue answers.
-  TimePoint next_queue_attempt_{};  // It applies after a failure and between pings.
-  std::map<RunId, std::unique_ptr<Run>> runs_;
+  LearnerRuns runs_;
   std::set<RunId> opened_;  // ever, by this process
   uint64_t next_order_ = 1;
   bool busy_ = false;  // more can be done at once: the next turn does not wait
@@ -149,7 +136,6 @@ class Learner {
   };
   // Shared with work that outlives this object.
   std::shared_ptr<BoundedQueue<Finished>> finished_;
-  std::shared_ptr<BoundedQueue<std::vector<QueueVisit>>> visits_;
 };
 
 }  // namespace warpsmith

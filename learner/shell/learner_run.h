@@ -1,6 +1,7 @@
-// The state that the learner's loop keeps for one run. Only learner.cc includes this file.
+// The state that the learner's loop keeps for one run.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -9,11 +10,16 @@
 #include "learner/core/steps_fetch.h"
 #include "learner/core/task_pack_fetch.h"
 #include "learner/core/validation_gate.h"
-#include "learner/shell/learner.h"
+#include "learner/shell/run_intake.h"
+#include "learner/shell/run_trainer.h"
+#include "schema/coordinator.h"
 
 namespace warpsmith {
 
-struct Learner::Run {
+// Runs the work, now or on another thread; one at a time, in order.
+using Executor = std::function<void(std::function<void()> work)>;
+
+struct LearnerRun {
   // kUnopened and kUnsaved: failed in a way that may pass, tried again at next_attempt.
   // kKeeping writes the best checkpoint. After kUnkept, the next verdict tries that again.
   enum class State {
@@ -67,5 +73,7 @@ struct Learner::Run {
            gate.Holds(intake->line().current(), intake->complete());
   }
 };
+
+using LearnerRuns = std::map<RunId, std::unique_ptr<LearnerRun>>;
 
 }  // namespace warpsmith

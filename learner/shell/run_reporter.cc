@@ -1,0 +1,49 @@
+#include "learner/shell/run_reporter.h"
+
+#include "common/model/earlier_release.h"
+
+namespace warpsmith {
+
+void RunReporter::ReportWait(LearnerRun& run) const {
+  const std::string& why = run.waits.empty() ? queue_problem : run.waits;
+  // An empty reason withdraws the last report.
+  if (why.empty() && !run.reported_wait) return;
+  if (now < run.next_waits || IsRelease01(welcome.protocol)) return;
+  if (!send(RunWaits{run.order.run, run.intake ? run.intake->line().current() : PolicyVersion{},
+                     why}))
+    return;
+  run.reported_wait = !why.empty();
+  run.next_waits = now + repeat;
+}
+
+void RunReporter::SendDue(LearnerRun& run) const {
+  const RunId id = run.order.run;
+  ReportWait(run);
+  // Weights first: whoever hears of a checkpoint may want them.
+  if (run.announcement && now >= run.next_announcement && send(*run.announcement))
+    run.next_announcement = now + repeat;
+  if (run.intake && run.intake->taken() != run.intake->consumed() && welcome.counts_taken &&
+      now >= run.next_taken && send(TrajectoriesTaken{id, run.intake->taken()}))
+    run.next_taken = now + repeat;
+  for (auto& [version, report] : run.reports) {
+    if (now < report.next) continue;
+    if (!send(report.checkpoint)) break;
+    report.next = now + repeat;
+  }
+  // The reports come first, because the coordinator ignores those of a failed run.
+  if (!run.refusal.empty() && now >= run.next_refusal && send(RunRefused{id, run.refusal}))
+    run.next_refusal = now + repeat;
+  if (run.AwaitsValidation()) {
+    if (now >= run.next_validation_request &&
+        send(ValidateWeights{id, run.intake->line().current(), run.best_round}))
+      run.next_validation_request = now + repeat;
+    return;
+  }
+  const bool trained = run.announcement && run.intake->complete();
+  if (trained && !run.why_untrained.empty())
+    run.refusal = run.why_untrained;
+  else if (trained && now >= run.next_trained && send(RunTrained{id, run.intake->line().current()}))
+    run.next_trained = now + repeat;
+}
+
+}  // namespace warpsmith
