@@ -3,7 +3,6 @@ import contextlib
 import gc
 import os
 import pathlib
-import signal
 import subprocess
 import sys
 
@@ -12,7 +11,8 @@ import pytest
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "support"))
 from cluster import Cluster  # noqa: E402
-from processes import await_, die_with_parent, free_port  # noqa: E402
+from cluster_up import cluster_up  # noqa: E402
+from processes import await_, free_port  # noqa: E402
 
 gc.set_threshold(50_000)  # As in the package's programs, this shortens PyTorch's imports and compilations.
 
@@ -50,15 +50,8 @@ def gateway(tmp_path_factory):
 @contextlib.contextmanager
 def up(folder, device):
     """`warpsmith up`, found by who calls from the same folder."""
-    with (folder / "up.log").open("w") as log:
-        process = subprocess.Popen([BINARIES / "warpsmith", "up", "--device", device], cwd=folder, stdout=log, stderr=log,
-                                   preexec_fn=die_with_parent)
-    try:
-        await_("the cluster", (folder / "runs/current/address").exists)
+    with cluster_up(BINARIES / "warpsmith", folder, "--device", device, log=folder / "up.log"):
         yield folder
-    finally:
-        process.send_signal(signal.SIGINT)
-        process.wait(60)
 
 
 @pytest.fixture(scope="session")

@@ -8,6 +8,7 @@ Each release's folder here has the directory (up-directory.tar.xz) and what that
 (expected.json). Of the interrupted run: its whole budget is spent, every trajectory is consumed exactly
 once, and training goes on from the newest checkpoint, whose report nobody had acknowledged.
 """
+import contextlib
 import json
 import os
 import pathlib
@@ -21,6 +22,7 @@ import urllib.request
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "support"))
 from exactly_once import check_consumed_once, rows  # noqa: E402
+from cluster_up import cluster_up  # noqa: E402
 from processes import await_, die_with_parent  # noqa: E402
 
 PATIENCE_S = 120  # only a guard against hanging
@@ -45,14 +47,9 @@ class System:
 
     def __init__(self, program, folder, *options):
         self.program, self.folder, self.house = program, folder, folder / "house"
-        (self.house / "address").unlink(missing_ok=True)  # of the killed one
-        (self.house / "gateway" / "address").unlink(missing_ok=True)
-        self.log = open(folder / "up.log", "w", encoding="utf-8")
-        self.up = subprocess.Popen([program, "up", "--device", "simulated", "--directory", "house", *options],
-                                   cwd=folder, stdout=self.log, stderr=subprocess.STDOUT,
-                                   preexec_fn=die_with_parent)
-        await_("the address", lambda: (self.house / "address").exists() or self.up.poll() is not None)
-        assert self.up.poll() is None, "`up` did not start on the directory"
+        self.stack = contextlib.ExitStack()
+        self.up = self.stack.enter_context(cluster_up(program, folder, "--device=simulated", *options,
+                                                      directory="house", log=folder / "up.log")).process
 
     def command(self, *words, environment=None):
         done = subprocess.run([self.program, *words], cwd=self.folder, capture_output=True, text=True,
@@ -165,9 +162,7 @@ def resume(program, release, folder):
         system.show_logs()
         raise
     finally:
-        if system.up.poll() is None:
-            system.up.kill()
-            system.up.wait()
+        system.stack.close()
 
 
 def main():

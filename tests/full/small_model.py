@@ -22,6 +22,7 @@ import tempfile
 import urllib.request
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from cluster_up import cluster_up  # noqa: E402
 from processes import await_, die_with_parent  # noqa: E402
 
 SKIPPED = 77
@@ -103,13 +104,8 @@ def test(folder, address, evaluations):
         "policy: {kind: llm, model: small, max_tokens: 200, context_tokens: 8192}\n"
         "algorithm: {turns: 2, group: 2, batch_episodes: 2}\n"
         f"budget: {{evaluations: {evaluations}}}\ndevice: host\n")
-    with open(folder / "up.log", "w", encoding="utf-8") as log:
-        house = subprocess.Popen([WARPSMITH, "up", "--device", "host", "--directory", "house"], cwd=folder,
-                                 stdout=log, stderr=log, preexec_fn=die_with_parent,
-                                 env={**os.environ, "WARPSMITH_MODELS": str(folder / "models.toml"),
-                                      "WARPSMITH_LOG": "debug"})
-    try:
-        await_("the address", lambda: (folder / "house/address").exists())
+    variables = {"WARPSMITH_MODELS": str(folder / "models.toml"), "WARPSMITH_LOG": "debug"}
+    with cluster_up(WARPSMITH, folder, "--device=host", directory="house", log=folder / "up.log", variables=variables):
         os.environ["WARPSMITH_COORDINATOR"] = (folder / "house/address").read_text().strip()
         assert "complete" in warpsmith(folder, "run", "run.yaml")
         counted = collections.Counter()
@@ -120,9 +116,6 @@ def test(folder, address, evaluations):
         log = (folder / "house/worker-0/log/policy.log").read_text()
         assert "model_not_believed" not in log and "turn is lost" not in log, log
         print(f"{evaluations} evaluations: {dict(counted)}; {tokens_a_second(log):.1f} tokens a second")
-    finally:
-        house.terminate()
-        house.wait(60)
 
 
 if __name__ == "__main__":

@@ -17,7 +17,7 @@ import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "support"))
-from processes import await_, die_with_parent  # noqa: E402
+from cluster_up import cluster_up  # noqa: E402
 
 DAY = "2026-12-20"
 NOT_HERE = "\n".join(f"{name}; sys_platform == 'never'" for name in ("torch", "torchaudio", "torchvision"))
@@ -76,12 +76,9 @@ def main():
     variables = {"slime": {"PYTHONPATH": slime_path()}} if "slime" in names else {}
     ours = {"WARPSMITH_PYTHON": sys.executable, "WARPSMITH_BIN": str(warpsmith.parent)}
     variables |= {"transformers_4": ours, "flashinfer_bench": ours}
-    with tempfile.TemporaryDirectory() as scratch, open(folder / "up.log", "w", encoding="utf-8") as log:
+    with tempfile.TemporaryDirectory() as scratch:
         house = pathlib.Path(scratch)
-        up = subprocess.Popen([warpsmith, "up", "--device", "host"], cwd=house, stdout=log, stderr=log,
-                              preexec_fn=die_with_parent)
-        try:
-            await_("the cluster", (house / "runs/current/address").exists)
+        with cluster_up(warpsmith, house, "--device=host", log=folder / "up.log"):
             for name in names:
                 if name in CHECKS:
                     shared, packages, check = CHECKS[name]
@@ -96,9 +93,6 @@ def main():
                                            "PATH": f"{python.parent}:{os.environ['PATH']}"})
                 assert done.returncode == 0 and re.search(expected, done.stdout), f"{name}: {done.stdout[-5000:]}"
                 print(f"{name}: {done.stdout.splitlines()[-1]}", flush=True)
-        finally:
-            up.terminate()
-            up.wait(60)
 
 
 if __name__ == "__main__":

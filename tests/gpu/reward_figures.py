@@ -4,12 +4,13 @@ that a screening measures only on request: the kernel share, the energy and the 
 
 import argparse
 import json
-import subprocess
 import sys
 import tempfile
-import time
 import urllib.request
 from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
+from cluster_up import cluster_up
 
 _FORMULA = "kernel_share + 10 * has_energy + 100 * has_graph"
 _SUITE = """\
@@ -64,20 +65,11 @@ def main() -> None:
     parser.add_argument("warpsmith", type=Path)
     parser.add_argument("--device", required=True, choices=["cuda", "host"])
     args = parser.parse_args()
-    command = [args.warpsmith.absolute(), "up", "--device", args.device]
     with (
         tempfile.TemporaryDirectory() as folder,
-        subprocess.Popen(command, cwd=folder, stdout=sys.stderr) as up,
+        cluster_up(args.warpsmith.absolute(), Path(folder), "--device", args.device) as cluster,
     ):
-        try:
-            while not Path(folder, "runs/current/address").exists():
-                if up.poll() is not None:
-                    sys.exit("`warpsmith up` did not start")
-                time.sleep(0.2)
-            url = Path(folder, "runs/current/gateway/address").read_text().strip()
-            summary = screen(url, args.device)
-        finally:
-            up.terminate()
+        summary = screen(cluster.url, args.device)
     print(summary)
 
 

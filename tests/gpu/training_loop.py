@@ -9,9 +9,11 @@ import json
 import shutil
 import subprocess
 import sys
-import time
 from pathlib import Path
 from typing import Any
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
+from cluster_up import cluster_up
 
 _SUITE = """\
 suite: one
@@ -82,17 +84,9 @@ def main() -> None:
         f'train_device = "{device}"\nserver_device = "{device}"\n'
     )
     loop = Loop(program, folder, args.device)
-    command = [program, "up", "--device", args.device, "--models", "models.toml"]
-    with subprocess.Popen(command, cwd=folder, stdout=sys.stderr) as up:
-        try:
-            while not (folder / "runs/current/address").exists():
-                if up.poll() is not None:
-                    sys.exit("`warpsmith up` did not start")
-                time.sleep(0.1)
-            loop.call("tiny-model", "relu.yaml", "tiny", "--steps", 200)
-            results = [loop.train(run, tuning) for run, tuning in enumerate(_EVALUATIONS, 1)]
-        finally:
-            up.terminate()
+    with cluster_up(program, folder, "--device", args.device, "--models", "models.toml"):
+        loop.call("tiny-model", "relu.yaml", "tiny", "--steps", 200)
+        results = [loop.train(run, tuning) for run, tuning in enumerate(_EVALUATIONS, 1)]
     print("; ".join(results))
 
 

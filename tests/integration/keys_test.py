@@ -6,12 +6,12 @@ asks; whoever has none, or one of another role, is nobody.
 """
 import os
 import pathlib
-import signal
 import subprocess
 import sys
 import tempfile
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from cluster_up import cluster_up  # noqa: E402
 from processes import await_  # noqa: E402
 
 WARPSMITH, SUITE = sys.argv[1], sys.argv[2]
@@ -38,12 +38,8 @@ def test(folder):
     assert "has keys already" in warpsmith(folder, "keys", "create", "keys", expect=2)
     assert "copy it" in warpsmith(folder, "keys", "add", "keys", "bob", expect=2)
     (folder / "peers.toml").rename(folder / "keys/peers.toml")
-    house = subprocess.Popen([WARPSMITH, "up", "--listen", "tcp://0.0.0.0:*", "--keys", "keys", "--device",
-                              "simulated", "--directory", "house"], cwd=folder,
-                             stdout=open(folder / "up.log", "w", encoding="utf-8"),
-                             stderr=subprocess.STDOUT)
-    try:
-        await_("the address file", lambda: (folder / "house/address").exists())
+    with cluster_up(WARPSMITH, folder, "--listen", "tcp://0.0.0.0:*", "--keys", "keys", "--device=simulated",
+                    directory="house", log=folder / "up.log"):
         port = (folder / "house/address").read_text().strip().rsplit(":", 1)[1]
         at = ["--coordinator", f"tcp://127.0.0.1:{port}"]
         await_("a worker", lambda: "(simulated)" in warpsmith(folder, "status", *at, key="alice"))
@@ -64,9 +60,6 @@ def test(folder):
         warpsmith(folder, "keys", "remove", "keys", "alice")
         assert "WARPSMITH_KEYS" in warpsmith(folder, "status", *at, key="former", expect=4)
         assert "there is no key named alice" in warpsmith(folder, "keys", "rotate", "keys", "alice", expect=2)
-    finally:
-        house.send_signal(signal.SIGINT)
-        house.wait(DEADLINE)
 
 
 with tempfile.TemporaryDirectory() as name:

@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 import warpsmith
+from cluster_up import cluster_up
 from doubling_task import FAST, SUITE
-from processes import await_, die_with_parent
 
 PROGRAM = Path(os.environ["WARPSMITH_BIN"]) / "warpsmith"
 TOKENS = {role: f"{role}-secret-of-sufficient-length" for role in ("reader", "submitter")}
@@ -33,17 +33,12 @@ def gateway(tmp_path_factory):
     files = {"tokens": "tokens", "certificate": "gateway.pem", "certificate_key": "key.pem"}
     settings = "".join(f"{key} = '{folder / name}'\n" for key, name in files.items())
     (folder / "gateway.toml").write_text(settings)
-    command = [PROGRAM, "up", "--device=simulated", "--directory=."]
-    with subprocess.Popen(command, cwd=folder, preexec_fn=die_with_parent) as up:
-        try:
-            await_("the cluster", (folder / "runs/current/address").exists)
-            yield {
-                "WARPSMITH_URL": (folder / "gateway/address").read_text().strip(),
-                "WARPSMITH_TOKEN": TOKENS["submitter"],
-                "SSL_CERT_FILE": str(folder / "gateway.pem"),
-            }
-        finally:
-            up.terminate()
+    with cluster_up(PROGRAM, folder, "--device=simulated", directory=".") as cluster:
+        yield {
+            "WARPSMITH_URL": cluster.url,
+            "WARPSMITH_TOKEN": TOKENS["submitter"],
+            "SSL_CERT_FILE": str(folder / "gateway.pem"),
+        }
 
 
 @pytest.fixture

@@ -20,7 +20,8 @@ from local_pods import BIN
 from rendering import Object, example, merged
 from tiny_training import EVALUATIONS, PRETRAINING, RUN, SUITE, TIMEOUT_S, write_run
 
-from processes import await_, die_with_parent
+from cluster_up import cluster_up
+from processes import await_
 
 RELEASE = Release("warpsmith-training-test")
 GATEWAY, WORKER = "deploy/warpsmith-gateway", "deploy/warpsmith-worker-host"
@@ -58,14 +59,10 @@ def registry() -> Iterator[str]:
 
 def pretrain(folder: Path) -> None:
     """Writes the tiny model to `folder`/tiny, with a local cluster that evaluates its data."""
-    how = {"cwd": folder, "env": os.environ | {"WARPSMITH_PYTHON": sys.executable}}
-    command = [BIN / "warpsmith", "up", "--device=host"]
-    with subprocess.Popen(command, preexec_fn=die_with_parent, **how) as up:
-        try:
-            await_("the local cluster", (folder / "runs/default/address").exists)
-            subprocess.check_call([command[0], "tiny-model", SUITE, "tiny", PRETRAINING], **how)
-        finally:
-            up.terminate()
+    program, variables = BIN / "warpsmith", {"WARPSMITH_PYTHON": sys.executable}
+    with cluster_up(program, folder, "--device=host", variables=variables):
+        command = [program, "tiny-model", SUITE, "tiny", PRETRAINING]
+        subprocess.check_call(command, cwd=folder, env=os.environ | variables)
 
 
 def install(registry: str, model: Path) -> None:

@@ -12,6 +12,7 @@ from relu_model import SUITE
 from rendered import BIN, MODEL
 
 import warpsmith
+from cluster_up import cluster_up
 from processes import await_, die_with_parent
 
 Object = dict[str, Any]
@@ -87,6 +88,6 @@ class Cluster:
 
 @contextlib.contextmanager
 def local_cluster(folder: Path, models: Path) -> Iterator[Cluster]:
-    with running([BIN / "warpsmith", "up", "--device=host", "--models", models], folder, "up.log"):
-        await_("the cluster", (folder / "runs/default/address").exists)
+    flags = ["--device=host", f"--models={models}"]
+    with cluster_up(BIN / "warpsmith", folder, *flags, log=folder / "up.log"):
         yield Cluster(folder)

@@ -8,9 +8,10 @@ from pathlib import Path
 
 import pytest
 
+from cluster_up import cluster_up
 from doubling_task import SUITE
 from model_list import toml_of
-from processes import await_, die_with_parent
+from processes import await_
 
 PROGRAM = Path(os.environ["WARPSMITH_BIN"]) / "warpsmith"
 
@@ -27,19 +28,15 @@ def command(folder, *words, status=0):
 def cluster_with(folder, tables, device, prefix=()):
     (folder / "suite.yaml").write_text(SUITE)
     (folder / "models.toml").write_text(toml_of(tables))
-    words = [*prefix, PROGRAM, "up", "--device", device, "--models", "models.toml"]
-    environment = {**os.environ, "MODEL_KEY": "secret-of-the-operator"}
+    flags = ["--device", device, "--models", "models.toml"]
+    variables = {"MODEL_KEY": "secret-of-the-operator"}
 
     def status():
         return command(folder, "status", "--json").stdout
 
-    with subprocess.Popen(words, cwd=folder, env=environment, preexec_fn=die_with_parent) as up:
-        try:
-            await_("the cluster", (folder / "runs/current/address").exists)
-            await_("a worker", lambda: json.loads(status())["workers"])
-            yield up
-        finally:
-            up.terminate()
+    with cluster_up(PROGRAM, folder, *flags, variables=variables, prefix=prefix) as cluster:
+        await_("a worker", lambda: json.loads(status())["workers"])
+        yield cluster.process
 
 
 def score(folder, agent, *flags):

@@ -16,7 +16,8 @@ import tempfile
 import urllib.request
 
 sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[2] / "support"), str(pathlib.Path(__file__).parent)]
-from processes import await_, die_with_parent  # noqa: E402
+from cluster_up import cluster_up  # noqa: E402
+from processes import await_  # noqa: E402
 from scripted_server import ScriptedServer, calls, reply  # noqa: E402
 
 WARPSMITH = pathlib.Path(sys.argv[1]).resolve()
@@ -330,38 +331,29 @@ def test(folder):
         + (f"checkpoints = '{name}'\n" if name in with_checkpoints else "") for name, server in servers.items()))
     (folder / "house").mkdir()
     (folder / "house/worker.toml").write_text(f"models = '{folder}/models.toml'\n")
-    with open(folder / "up.log", "w", encoding="utf-8") as log:
-        house = subprocess.Popen([WARPSMITH, "up", "--device", "host", "--directory", "house"], cwd=folder,
-                                 stdout=log, stderr=log, preexec_fn=die_with_parent,
-                                 env={**os.environ, "MODEL_KEY": KEY})
     try:
-        await_("the address", lambda: (folder / "house/address").exists())
-        os.environ["WARPSMITH_COORDINATOR"] = (folder / "house/address").read_text().strip()
-        test_submission(folder)
-        test_mixed(folder, servers["mixed"])
-        test_dying(folder, servers["dying"])
-        test_locked(folder)
-        test_failing(folder)
-        test_one_incident(folder)
-        test_timeouts_are_charged(folder)
-        test_tools(folder, servers["tools"])
-        test_limits(folder)
-        for dialect in ("vllm", "sglang"):
-            test_checkpoints(folder, servers[dialect], dialect)
-        test_a_refused_checkpoint_holds_the_run(folder, servers["refusing"])
-        for path in folder.rglob("*"):
-            if path.is_file():
-                assert KEY.encode() not in path.read_bytes(), f"the key is in {path}"
+        with cluster_up(WARPSMITH, folder, "--device=host", directory="house", log=folder / "up.log",
+                        variables={"MODEL_KEY": KEY}):
+            os.environ["WARPSMITH_COORDINATOR"] = (folder / "house/address").read_text().strip()
+            test_submission(folder)
+            test_mixed(folder, servers["mixed"])
+            test_dying(folder, servers["dying"])
+            test_locked(folder)
+            test_failing(folder)
+            test_one_incident(folder)
+            test_timeouts_are_charged(folder)
+            test_tools(folder, servers["tools"])
+            test_limits(folder)
+            for dialect in ("vllm", "sglang"):
+                test_checkpoints(folder, servers[dialect], dialect)
+            test_a_refused_checkpoint_holds_the_run(folder, servers["refusing"])
+            for path in folder.rglob("*"):
+                if path.is_file():
+                    assert KEY.encode() not in path.read_bytes(), f"the key is in {path}"
     except BaseException:
         for path in [folder / "up.log", *sorted((folder / "house").rglob("*.log"))]:
             print(f"== {path.name}\n{path.read_text(errors='replace')[-3000:]}")
         raise
-    finally:
-        house.terminate()
-        try:
-            house.wait(30)
-        except subprocess.TimeoutExpired:
-            house.kill()
 
 
 if __name__ == "__main__":

@@ -13,6 +13,7 @@ import pytest
 from scripted_server import ScriptedServer
 
 import warpsmith
+from cluster_up import cluster_up
 from processes import await_, die_with_parent, free_port
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
@@ -241,25 +242,19 @@ def test_a_running_cluster_is_used(folder):
     server = ScriptedServer(lambda *_: ("says", REPLY))
     write({"models.toml": f'[m]\nurl = "{server.url}"\nreply_price = 1000\n', "none/a.txt": ""})
     write({"run/level_2_problem_1_sample_0_kernel.py": KERNEL})
-    up = [WARPSMITH, "up", "--device=simulated", "--models=models.toml"]
-    with subprocess.Popen(up, preexec_fn=die_with_parent) as cluster:
-        try:
-            await_("the cluster", (folder / "runs/current/address").exists)
-            await_("its worker", lambda: json.loads(command("status", "--json").stdout)["workers"])
-            result = warpsmith.score(
-                "suite.yaml", model="m", samples=2, archive=True, level=1, device="simulated"
-            )
-            assert result["cost"] == pytest.approx(4 * 5 / 1000)
-            assert not (folder / "scores/m/cluster").exists()
-            gateway = (folder / "runs/current/gateway/address").read_text().strip()
-            [published] = json.load(urllib.request.urlopen(f"{gateway}/v1/scores"))["scores"]
-            assert (published["name"], published["all"]["samples"]) == ("m", 4)
+    with cluster_up(WARPSMITH, folder, "--device=simulated", "--models=models.toml") as cluster:
+        await_("its worker", lambda: json.loads(command("status", "--json").stdout)["workers"])
+        result = warpsmith.score(
+            "suite.yaml", model="m", samples=2, archive=True, level=1, device="simulated"
+        )
+        assert result["cost"] == pytest.approx(4 * 5 / 1000)
+        assert not (folder / "scores/m/cluster").exists()
+        [published] = json.load(urllib.request.urlopen(f"{cluster.url}/v1/scores"))["scores"]
+        assert (published["name"], published["all"]["samples"]) == ("m", 4)
 
-            assert "1 candidates, 1 correct" in command("batch", "run", "--suite=suite.yaml").stderr
-            done = command("batch", "none", "--suite=suite.yaml")
-            assert done.returncode == 2 and "holds no candidate" in done.stderr
-        finally:
-            cluster.send_signal(signal.SIGINT)
+        assert "1 candidates, 1 correct" in command("batch", "run", "--suite=suite.yaml").stderr
+        done = command("batch", "none", "--suite=suite.yaml")
+        assert done.returncode == 2 and "holds no candidate" in done.stderr
 
 
 def test_a_clone_with_unusable_problems_on_the_host(folder):

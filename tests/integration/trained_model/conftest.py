@@ -16,8 +16,9 @@ from transformers import AutoModelForCausalLM
 
 import warpsmith
 from agent_machine import installed
+from cluster_up import cluster_up
 from model_list import toml_of
-from processes import await_, die_with_parent
+from processes import await_
 
 ROOT = Path(__file__).resolve().parents[3]
 PROGRAM = Path(os.environ["WARPSMITH_BIN"]) / "warpsmith"
@@ -171,10 +172,5 @@ def local_cluster(folder, models):
     (folder / "key").write_text(KEY)
     (folder / "admin_key").write_text(ADMIN_KEY)
     (folder / "models.toml").write_text(toml_of(models))
-    command = [PROGRAM, "up", "--device", "host", "--models", "models.toml"]
-    with subprocess.Popen(command, cwd=folder, preexec_fn=die_with_parent) as up:
-        try:
-            await_("the cluster", (folder / "runs/current/address").exists)
-            yield LocalCluster(folder, up.pid)
-        finally:
-            up.terminate()
+    with cluster_up(PROGRAM, folder, "--device=host", "--models=models.toml") as cluster:
+        yield LocalCluster(folder, cluster.process.pid)
