@@ -66,7 +66,7 @@ def images(scratch):
     return stages
 
 
-@pytest.mark.parametrize("image", ["worker", "gateway", "learner", "engine"])
+@pytest.mark.parametrize("image", ["worker", "gateway", "learner", "engine", "all-in-one"])
 def test_an_image_that_runs_pytorch_holds_the_whole_installation(image, images, installed):
     assert f"{PREFIX}/share/warpsmith/python/record_models.py" in installed
     assert not installed - set(images[image])

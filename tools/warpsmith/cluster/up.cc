@@ -402,13 +402,13 @@ Result<int> RunUp(const UpOptions& options) {
   std::error_code error;
   const auto directory = fs::absolute(options.directory, error);
   if (error) return Fail(ErrorCode::kInvalidInput, options.directory + ": " + error.message());
-  if (std::getenv(kMetrics) != nullptr) {
+  if (const char* metrics = std::getenv(kMetrics); metrics != nullptr && *metrics != '\0') {
     fmt::print(stderr,
                "warpsmith up: {} is not used, because each process needs its own port: write "
                "`metrics = \"HOST:PORT\"` into {}/coordinator.toml, worker.toml or learner.toml\n",
                kMetrics, directory.string());
-    ::unsetenv(kMetrics);
   }
+  ::unsetenv(kMetrics);
   return House(options, directory).Run();
 }
 
