@@ -5,3 +5,5 @@ type: application
 version: 0.6.0
 appVersion: 0.6.0
 kubeVersion: ">=1.27.0-0"
+annotations:
+  artifacthub.io/license: Apache-2.0

@@ -32,8 +32,8 @@ MODELS_CLAIM = {
 
 
 class Release:
-    def __init__(self, namespace: str):
-        self.namespace = namespace
+    def __init__(self, namespace: str, chart: Path = CHART):
+        self.namespace, self._chart = namespace, chart
 
     def kubectl(self, *words: str, stdin: bytes = b"") -> bytes:
         command = ["kubectl", "--namespace", self.namespace, *words]
@@ -43,7 +43,7 @@ class Release:
         self.kubectl("apply", "--filename=-", stdin=json.dumps(manifest).encode())
 
     def helm(self, verb: str, *words: str, values: Object) -> None:
-        command = [helm_path(), verb, "warpsmith", str(CHART), "--namespace", self.namespace]
+        command = [helm_path(), verb, "warpsmith", str(self._chart), "--namespace", self.namespace]
         command += [*words, "--values=-"]
         subprocess.run(command, input=json.dumps(values), text=True, check=True)
 

@@ -8,6 +8,7 @@ import contextlib
 import os
 import random
 import re
+import secrets
 import shutil
 import signal
 import subprocess
@@ -78,14 +79,21 @@ class LocalPods:
                 for name, text in files["data"].items():
                     (folder / name).write_text(self._localize(text, pod, reader))
 
-    def _launch(self, pod: str, container: Object) -> subprocess.Popen[bytes]:
-        self._mount(pod, container)
+    def _invocation(
+        self, pod: str, image: str, words: list[str], variables: dict[str, str]
+    ) -> tuple[list[str], dict[str, str]]:
+        """Returns the command and the environment of a container. The build replaces its image."""
         python = Path(os.environ.get("WARPSMITH_PYTHON", sys.executable))
-        env = {
+        return words, {
             "PATH": os.pathsep.join([str(BIN), str(python.parent), os.environ["PATH"]]),
             "PYTHONPATH": str(BIN.parent / "share/warpsmith/engine"),
             "WARPSMITH_PYTHON": str(python),
+            **variables,
         }
+
+    def _launch(self, pod: str, container: Object) -> subprocess.Popen[bytes]:
+        self._mount(pod, container)
+        env = {}
         for each in container.get("env", []):
             if secret := each.get("valueFrom", {}).get("secretKeyRef"):
                 env[each["name"]] = (self.secrets / secret["name"] / secret["key"]).read_text()
@@ -96,9 +104,11 @@ class LocalPods:
         # A program has the same name as its Service, so only the arguments are localized.
         program, *arguments = container["args"]
         arguments = [re.sub(r"\$\((\w+)\)", lambda found: env[found[1]], a) for a in arguments]
+        words = [program, *(self._localize(word, pod, container) for word in arguments)]
+        command, env = self._invocation(pod, container["image"], words, env)
         with (self._folder / f"{pod}.log").open("a") as log:
             return subprocess.Popen(
-                [program, *(self._localize(word, pod, container) for word in arguments)],
+                command,
                 cwd=self._folder,
                 env=env,
                 stdin=subprocess.DEVNULL,
@@ -107,6 +117,20 @@ class LocalPods:
                 start_new_session=True,
                 preexec_fn=die_with_parent,
             )
+
+    def create_keys(self) -> Path:
+        """Creates the Secret that the chart's Job would, and returns its folder."""
+        keys = self.secrets / "warpsmith-keys"
+        subprocess.check_call([BIN / "warpsmith", "keys", "create", keys])
+        for name in ("redis-password", "model-key", "model-admin-key", "trainer-token"):
+            (keys / name).write_text(secrets.token_hex())
+        (keys / "tokens").write_text(f"submitter submitter {secrets.token_hex()}\n")
+        for stem, pod in (("redis", "redis-0"), ("tls", "gateway-0")):
+            if pod in self.address:
+                request = f"req -x509 -newkey ed25519 -nodes -keyout {stem}.key -out {stem}.crt"
+                names = f"-subj /CN={stem} -addext subjectAltName=IP:{self.address[pod]}"
+                subprocess.check_call(["openssl", *request.split(), *names.split()], cwd=keys)
+        return keys
 
     def start(self, pod: str) -> None:
         for container in self._specs[pod].get("initContainers", []):

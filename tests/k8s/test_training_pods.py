@@ -3,7 +3,6 @@
 import contextlib
 import json
 import os
-import secrets
 import subprocess
 import time
 from collections.abc import Callable, Iterator
@@ -31,13 +30,7 @@ class Release:
     def __init__(self, folder: Path) -> None:
         self.folder = folder
         self.pods = LocalPods(render(example("local-models"), VALUES), folder)
-        self._keys = self.pods.secrets / "warpsmith-keys"
-        self.call("keys", "create", str(self._keys))
-        for name in ("redis-password", "model-key", "model-admin-key", "trainer-token"):
-            (self._keys / name).write_text(secrets.token_hex())
-        request = "req -x509 -newkey ed25519 -nodes -keyout redis.key -out redis.crt -subj /CN=r"
-        name = f"subjectAltName=IP:{self.pods.address['redis-0']}"
-        subprocess.check_call(["openssl", *request.split(), "-addext", name], cwd=self._keys)
+        self._keys = self.pods.create_keys()
         hosted = self.pods.secrets / "hosted"
         hosted.mkdir()
         (hosted / "models.toml").write_text('[hosted]\nurl = "http://model.invalid/v1"\n')

@@ -11,12 +11,12 @@ PRETRAINING = "--steps=300"
 TIMEOUT_S = 1800  # This only guards against hangs.
 
 
-def write_run(folder: Path) -> None:
+def write_run(folder: Path, evaluations: int = EVALUATIONS) -> None:
     """Writes SUITE with two tasks of the tiny model, and RUN, which trains on them."""
     suite = yaml.safe_load((ROOT / "suites/tiny/train.yaml").read_text())
     suite["tasks"] = [task for task in suite["tasks"] if task["id"] in ("scale", "relu")]
     (folder / SUITE).write_text(yaml.safe_dump(suite, sort_keys=False))
     spec = yaml.safe_load((ROOT / "suites/runs/tiny.yaml").read_text())
-    spec.update(suites=[SUITE], budget={"evaluations": EVALUATIONS}, device="host")
+    spec.update(suites=[SUITE], budget={"evaluations": evaluations}, device="host")
     spec["algorithm"].update(group=4, batch_episodes=4)
     (folder / RUN).write_text(yaml.safe_dump(spec))
