@@ -27,7 +27,7 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
             ${CMAKE_CURRENT_SOURCE_DIR}/interface)
   set_tests_properties(Compatibility.KeepsTheReleasedInterface PROPERTIES
     LABELS "integration,compatibility" TIMEOUT 300
-    ENVIRONMENT "WARPSMITH_BINARIES=$<TARGET_FILE_DIR:warpsmith>;PYTEST_DISABLE_PLUGIN_AUTOLOAD=1")
+    ENVIRONMENT "WARPSMITH_BINARIES=$<TARGET_FILE_DIR:warpsmith>")
 
   # Language-model runs resume and export, scores resume, and optimized modules and stores load.
   set(pytest ${WARPSMITH_VENV}/bin/python3 -B -m pytest -q -p no:cacheprovider --tb=short)
@@ -42,7 +42,7 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
   set_tests_properties(Compatibility.ModelsAndOptimizedModulesStillWork
     Compatibility.StoredKernelsRunUnderInductor Compatibility.ScoresResume Compatibility.AgentRunsAndWorkspacesResume PROPERTIES
     LABELS "integration,compatibility" TIMEOUT 600
-    ENVIRONMENT "WARPSMITH_BINARIES=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${path};PYTEST_DISABLE_PLUGIN_AUTOLOAD=1")
+    ENVIRONMENT "WARPSMITH_BINARIES=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${path}")
   set_tests_properties(Compatibility.StoredKernelsRunUnderInductor PROPERTIES
     LABELS "integration,compatibility,full")
 endif()

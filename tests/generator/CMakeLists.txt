@@ -18,5 +18,5 @@ if(WARPSMITH_TORCH)
                        Generator.AConvolutionKeepsChannelsLast Generator.DefaultsSuitEveryLayout
                        Generator.OperationsMatchPyTorchInEveryDtypeAndSchedule PROPERTIES
     TIMEOUT 600
-    ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${PROJECT_SOURCE_DIR}/python/src;PYTEST_DISABLE_PLUGIN_AUTOLOAD=1")
+    ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${PROJECT_SOURCE_DIR}/python/src")
 endif()

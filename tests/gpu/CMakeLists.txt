@@ -5,8 +5,6 @@ add_test(NAME Gpu.FirstRunsEveryPathDespiteFailures
          COMMAND ${WARPSMITH_VENV}/bin/python3 -B -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/first_test.py)
 add_test(NAME Gpu.RowsResumeInPieces
          COMMAND ${WARPSMITH_VENV}/bin/python3 -B -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/rows_test.py)
-set_tests_properties(Gpu.FirstRunsEveryPathDespiteFailures Gpu.RowsResumeInPieces
-                     PROPERTIES ENVIRONMENT PYTEST_DISABLE_PLUGIN_AUTOLOAD=1)
 
 if(WARPSMITH_TORCH)
   set(same_kernels ${WARPSMITH_VENV}/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/same_kernels.py)
@@ -16,7 +14,6 @@ if(WARPSMITH_TORCH)
   add_test(NAME Baselines.AllHaveTheKernelsOfTorchCompileOnTheHostDevice COMMAND ${same_kernels} --device host)
   set(pytest ${WARPSMITH_VENV}/bin/python3 -B -m pytest -q -p no:cacheprovider -p no:logging)
   add_test(NAME Python.UploadsSuitCudaGraphs COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/uploads_test.py)
-  set_tests_properties(Python.UploadsSuitCudaGraphs PROPERTIES ENVIRONMENT PYTEST_DISABLE_PLUGIN_AUTOLOAD=1)
   add_test(NAME Baselines.HaveValidGpuWrappers COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/baselines_test.py)
   add_test(NAME Generator.DefaultKernelsHaveNoSpillsAndWideAccesses
            COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/default_kernels_test.py)
@@ -24,7 +21,7 @@ if(WARPSMITH_TORCH)
                        Baselines.AllHaveTheKernelsOfTorchCompileOnTheHostDevice
                        Generator.DefaultKernelsHaveNoSpillsAndWideAccesses
                        PROPERTIES TIMEOUT 900 LABELS full
-                       ENVIRONMENT "PYTEST_DISABLE_PLUGIN_AUTOLOAD=1;WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>")
+                       ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>")
 
   warpsmith_program(judge_lines SRCS judge_lines.cc DEPS process_evaluator cli suite wire)
   add_dependencies(judge_lines warpsmith-compiler warpsmith-oracle warpsmith-runner)
@@ -32,7 +29,7 @@ if(WARPSMITH_TORCH)
            COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/host_test.py $<TARGET_FILE:judge_lines>)
   add_test(NAME Gpu.APackedBundleRunsItsRowsOnTheHostDevice COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/packed_test.py)
   set_tests_properties(Gpu.APackedBundleRunsItsRowsOnTheHostDevice PROPERTIES TIMEOUT 3600 LABELS full RUN_SERIAL TRUE
-                       ENVIRONMENT "PYTEST_DISABLE_PLUGIN_AUTOLOAD=1;WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>")
+                       ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>")
   set(fast_kernels ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/fast_kernels/run $<TARGET_FILE:warpsmith>)
   add_test(NAME FastKernels.CompileWithoutAGpu COMMAND ${fast_kernels} compile affine_transfers gemm_tma_wgmma)
   set_tests_properties(FastKernels.CompileWithoutAGpu PROPERTIES TIMEOUT 300 LABELS integration)

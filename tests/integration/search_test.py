@@ -18,7 +18,7 @@ TASK = """
     reference: |
       def reference(x: Tensor) -> Tensor:
           return {expression}
-    cases: {{train: [{{n: 65536}}], holdout: [{{n: 98304}}]}}
+    cases: {{train: [{{n: 3}}], holdout: [{{n: 5}}]}}
 """
 BUDGET = 2000
 

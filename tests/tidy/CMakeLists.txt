@@ -15,7 +15,7 @@ add_test(NAME tidy.resumable_tests
          COMMAND ${WARPSMITH_VENV}/bin/python3 -B -m pytest -q -p no:cacheprovider
                  ${CMAKE_CURRENT_SOURCE_DIR}/resumable_tests_test.py)
 set_tests_properties(tidy.python_imports tidy.resumable_tests PROPERTIES
-  TIMEOUT 180 ENVIRONMENT PYTEST_DISABLE_PLUGIN_AUTOLOAD=1)
+  TIMEOUT 180)
 
 # tidy.lint.* run the standard linters on the tree, and tidy.lint_test checks tools/lint itself.
 set(lint ${WARPSMITH_VENV}/bin/python3 ${PROJECT_SOURCE_DIR}/tools/lint --build ${PROJECT_BINARY_DIR})
