@@ -7,8 +7,6 @@ they need no container runtime.
 import os
 import re
 import subprocess
-import sys
-import tempfile
 from pathlib import Path
 
 import pytest
@@ -29,21 +27,8 @@ def files_below(folder, place):
 
 
 @pytest.fixture(scope="module")
-def scratch(tmp_path_factory):
-    """Lies on the environment's file system. Without hard links, the installation copies 5 GB."""
-    folder = tmp_path_factory.mktemp("images")
-    if folder.stat().st_dev == Path(sys.prefix).stat().st_dev:
-        yield folder
-        return
-    with tempfile.TemporaryDirectory(prefix=".images-", dir=Path(sys.prefix).parent) as beside:
-        yield Path(beside)
-
-
-@pytest.fixture(scope="module")
-def installed(scratch):
-    install = ["cmake", "--install", BUILD, "--prefix", scratch / "prefix"]
-    subprocess.run(install, check=True, stdout=subprocess.DEVNULL)
-    paths = files_below(scratch / "prefix", PREFIX)
+def installed(prefix):
+    paths = files_below(prefix, PREFIX)
     return {path for path in paths if not re.match(f"{VENV}/bin/[aA]ctivate", path)}
 
 

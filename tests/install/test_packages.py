@@ -9,7 +9,6 @@ import tomllib
 import zipfile
 from pathlib import Path
 
-import pytest
 from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
 
@@ -75,12 +74,7 @@ def test_clients_sdist_builds_a_wheel_with_the_linked_texts(tmp_path: Path):
             assert wheel.read(f"warpsmith/texts/{text.name}") == text.read_bytes()
 
 
-def test_moved_cmake_installation_uses_only_its_own_files(tmp_path: Path):
-    if tmp_path.stat().st_dev != Path(sys.prefix).stat().st_dev:
-        pytest.skip("without hard links, the installation would copy 5 GB")
-    output("cmake", "--install", BUILD, "--prefix", tmp_path / "staged")
-    prefix = (tmp_path / "staged").rename(tmp_path / "moved prefix")
-
+def test_moved_cmake_installation_uses_only_its_own_files(prefix: Path, tmp_path: Path):
     # A program that the build makes but the rules omit would be missing only after a release.
     built = {path.name for path in BUILD.glob("bin/warpsmith*")} - {"warpsmith-simulate"}
     scripts = {path.name for path in ROOT.glob("slurm/warpsmith-*")}
@@ -89,6 +83,8 @@ def test_moved_cmake_installation_uses_only_its_own_files(tmp_path: Path):
     assert "not found" not in loaded and str(ROOT) not in loaded
     for library in ("libtorch_cpu", "libcapnp", "libzmq", "libsodium"):
         assert re.search(rf"{library}\S* => {prefix}/", loaded), library
+    for library in prefix.glob("lib/warpsmith/*.so*"):
+        assert (library.parent / "licenses" / f"{library.name}.txt").exists(), library
 
     doctor = output(prefix / "bin/warpsmith", "doctor", cwd=tmp_path)
     assert str(ROOT) not in doctor
