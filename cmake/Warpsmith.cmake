@@ -48,8 +48,9 @@ function(warpsmith_compile_as_test target)
 endfunction()
 
 # A folder chooses how its libraries and programs are compiled. The default is -O2, for code that is timed or hot.
-#   WARPSMITH_COLD_CODE    The code mostly waits for other programs or libraries. -O1 compiles it a third faster.
-#   WARPSMITH_UNOPTIMIZED  The code only tests, or only parses arguments and prints. It is compiled like a test.
+#   WARPSMITH_OPTIMIZATION -O1  The code computes, but is neither timed nor hot. It compiles a third faster.
+#   WARPSMITH_OPTIMIZATION -Og  The code mostly waits for other programs. It compiles in half the time.
+#   WARPSMITH_UNOPTIMIZED ON    The code only tests, or only parses arguments and prints. It is compiled like a test.
 # KIND is library, program or torch. A target that includes libtorch gets no precompiled header.
 function(warpsmith_compile_as target kind)
   if(WARPSMITH_UNOPTIMIZED AND NOT kind STREQUAL torch)
@@ -64,8 +65,17 @@ function(warpsmith_compile_as target kind)
   endif()
   if(WARPSMITH_UNOPTIMIZED)
     warpsmith_compile_unoptimized(${target})
-  elseif(WARPSMITH_COLD_CODE AND CMAKE_BUILD_TYPE STREQUAL Release)
-    target_compile_options(${target} PRIVATE -O1)
+  elseif(CMAKE_BUILD_TYPE STREQUAL Release)
+    target_compile_options(${target} PRIVATE ${WARPSMITH_OPTIMIZATION} $<$<CXX_COMPILER_ID:GNU>:${WARPSMITH_GC_OPTION}>)
+  endif()
+endfunction()
+
+# Clang optimizes the coordinator's large units in two thirds of g++'s time. It cannot read g++'s precompiled headers.
+function(warpsmith_optimize_with_clang target)
+  if(WARPSMITH_CLANG AND NOT WARPSMITH_SANITIZE)
+    set_target_properties(${target} PROPERTIES
+      CXX_COMPILER_LAUNCHER "${WARPSMITH_TEST_LAUNCHER}" DISABLE_PRECOMPILE_HEADERS ON)
+    target_compile_options(${target} PRIVATE -Wno-error)
   endif()
 endfunction()
 

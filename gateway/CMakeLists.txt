@@ -1,3 +1,3 @@
-set(WARPSMITH_COLD_CODE ON)
+set(WARPSMITH_OPTIMIZATION -O1)
 add_subdirectory(core)
 add_subdirectory(shell)

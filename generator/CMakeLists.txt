@@ -1,4 +1,4 @@
-set(WARPSMITH_COLD_CODE ON)
+set(WARPSMITH_OPTIMIZATION -O1)
 
 add_subdirectory(fusion)
 add_subdirectory(aten)

@@ -1,4 +1,4 @@
-set(WARPSMITH_COLD_CODE ON)
+set(WARPSMITH_OPTIMIZATION -Og)
 
 warpsmith_library(puller SRCS server_weights.cc update_check.cc DEPS model_list runtime wire)
 warpsmith_program(warpsmith-puller SRCS http_listener.cc main.cc DEPS puller weights_puller net)

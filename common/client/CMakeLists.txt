@@ -1,4 +1,4 @@
-set(WARPSMITH_COLD_CODE ON)
+set(WARPSMITH_OPTIMIZATION -Og)
 
 warpsmith_library(client
   SRCS client.cc gateway_connection.cc json.cc json_format.cc paging.cc transfers.cc up_marker.cc

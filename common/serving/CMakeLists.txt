@@ -1,4 +1,4 @@
-set(WARPSMITH_COLD_CODE ON)
+set(WARPSMITH_OPTIMIZATION -Og)
 
 warpsmith_library(serving_core
   SRCS core/attempts.cc core/dialect.cc core/refusal.cc core/reply_json.cc core/responses_api.cc core/tool_messages.cc

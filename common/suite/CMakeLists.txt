@@ -1,4 +1,4 @@
-set(WARPSMITH_COLD_CODE ON)
+set(WARPSMITH_OPTIMIZATION -O1)
 
 # The runner's PyTorch module links this library without the rest of the folder.
 warpsmith_library(aten_operators SRCS aten_operators.cc DEPS model fmt::fmt)

@@ -1,4 +1,4 @@
-set(WARPSMITH_COLD_CODE ON)
+set(WARPSMITH_OPTIMIZATION -Og)
 
 warpsmith_library(weights_puller
   SRCS weights_assembly.cc weights_download.cc weights_puller.cc weights_relay.cc

@@ -7,6 +7,7 @@ warpsmith_library(coordinator_core
        training_notifier.cc vacancies.cc validation_rounds.cc validation_samples.cc version_line.cc wait_reasons.cc
        worker_handler.cc workers.cc
   DEPS base model scores fmt::fmt)
+warpsmith_optimize_with_clang(warpsmith_coordinator_core)
 warpsmith_test(coordinator_core_test
   SRCS archive_test.cc coordinator_disk_test.cc coordinator_finalists_test.cc coordinator_fleet_test.cc coordinator_learning_test.cc
        coordinator_limits_test.cc coordinator_operator_test.cc core_parts_test.cc coordinator_restart_test.cc coordinator_retention_test.cc

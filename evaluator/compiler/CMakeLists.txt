@@ -1,4 +1,4 @@
-set(WARPSMITH_COLD_CODE ON)
+set(WARPSMITH_OPTIMIZATION -Og)
 
 warpsmith_library(compiler SRCS group_guard.cc serve.cc DEPS device wire frames model base)
 warpsmith_library(pytorch_headers SRCS pytorch_headers.cc DEPS base runtime source host_toolchain fmt::fmt)

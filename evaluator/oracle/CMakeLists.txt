@@ -1,4 +1,4 @@
-set(WARPSMITH_COLD_CODE ON)
+set(WARPSMITH_OPTIMIZATION -O1)
 
 # The oracle: owns inputs and expected values, judges what a runner did with them. Public headers
 # do not include libtorch's, except torch_values.h.

@@ -1,4 +1,4 @@
-set(WARPSMITH_COLD_CODE ON)
+set(WARPSMITH_OPTIMIZATION -Og)
 
 warpsmith_library(sandbox
   SRCS agent_sandbox.cc landlock.cc libraries_and_devices.cc mounts.cc namespaces.cc process_usage.cc recorder_sandbox.cc sandbox.cc syscalls.cc

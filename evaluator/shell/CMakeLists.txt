@@ -1,4 +1,4 @@
-set(WARPSMITH_COLD_CODE ON)
+set(WARPSMITH_OPTIMIZATION -Og)
 
 # Compilers and lanes: what `warpsmith eval` and the worker judge candidates with.
 warpsmith_library(process_evaluator

@@ -1,3 +1,5 @@
+set(WARPSMITH_OPTIMIZATION -O1)
+
 warpsmith_library(simulated
   SRCS cost_model.cc simulated_evaluator.cc
   DEPS device source suite runtime model base)

@@ -1,4 +1,4 @@
-set(WARPSMITH_COLD_CODE ON)
+set(WARPSMITH_OPTIMIZATION -O1)
 
 warpsmith_library(source
   SRCS condition.cc declarations.cc device_source.cc entry.cc form.cc headers.cc host_fragments.cc host_source.cc

@@ -1,3 +1,5 @@
+set(WARPSMITH_OPTIMIZATION -Og)
+
 warpsmith_library(gateway_core
   SRCS access.cc api.cc asking.cc calls.cc description.cc episodes.cc evaluation_lists.cc evaluation_routes.cc exchange.cc
        importing.cc judging.cc page_file.cc reading.cc routes.cc run_routes.cc run_submission.cc sent_suites.cc

@@ -1,4 +1,4 @@
-set(WARPSMITH_COLD_CODE ON)
+set(WARPSMITH_OPTIMIZATION -Og)
 
 warpsmith_library(sample_encoding
   SRCS sample_encoding.cc

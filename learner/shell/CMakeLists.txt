@@ -1,4 +1,4 @@
-set(WARPSMITH_COLD_CODE ON)
+set(WARPSMITH_OPTIMIZATION -Og)
 
 warpsmith_library(checkpoints SRCS checkpoints.cc model_export.cc DEPS learner_core model runtime wire nlohmann_json::nlohmann_json)
 warpsmith_library(learner_shell

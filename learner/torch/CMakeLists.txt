@@ -1,4 +1,4 @@
-set(WARPSMITH_COLD_CODE ON)
+set(WARPSMITH_OPTIMIZATION -O1)
 
 warpsmith_library(learner_torch TORCH
   SRCS trainer.cc

@@ -1,3 +1,5 @@
+set(WARPSMITH_OPTIMIZATION -O1)
+
 warpsmith_library(policy_core
   SRCS batch_policy.cc family.cc history.cc observation.cc reference.cc vocabulary.cc
   DEPS model base fmt::fmt)

@@ -1,3 +1,5 @@
+set(WARPSMITH_OPTIMIZATION -O1)
+
 warpsmith_library(policy_grammar
   SRCS cuda_text.cc elementwise_family.cc elementwise_text.cc families.cc random_policy.cc
        row_family.cc row_program.cc transpose_family.cc writable.cc

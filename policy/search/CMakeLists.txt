@@ -1,3 +1,5 @@
+set(WARPSMITH_OPTIMIZATION -O1)
+
 warpsmith_library(search_core
   SRCS core/effect_model.cc core/explored_paths.cc core/neighbors.cc core/run_search.cc core/scores.cc core/shared_effects.cc
        core/task_search.cc

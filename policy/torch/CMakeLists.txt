@@ -1,3 +1,5 @@
+set(WARPSMITH_OPTIMIZATION -O1)
+
 warpsmith_library(safetensors
   SRCS safetensors.cc
   DEPS runtime base fmt::fmt nlohmann_json::nlohmann_json)

@@ -8,9 +8,10 @@ from local_pods import LocalPods
 from rendering import Object
 from tiny_training import TIMEOUT_S
 
-# These flags let podman run inside another container, where it can set no cgroup or higher limit.
+# These flags let podman run inside another container, where it has no systemd and can raise no limit.
 _PODMAN = ["podman", "--runtime=runc", "--cgroup-manager=cgroupfs", "--events-backend=file"]
-_RUN = ["run", "--network=host", "--pull=never", "--ulimit=host"]
+_RUN = ["run", "--network=host", "--pull=never", "--health-interval=disable"]
+_RUN += ["--ulimit=nofile=8192:8192", "--ulimit=nproc=8192:8192"]
 
 
 def podman(verb: str, *words: str, stdin: str = "") -> str:
@@ -32,7 +33,7 @@ class ContainerPods(LocalPods):
     def __init__(self, objects: dict[tuple[str, str], Object], folder: Path) -> None:
         super().__init__(objects, folder)
         self._flags = ["--rm", f"--user={os.getuid()}", f"--volume={folder}:{folder}"]
-        self._flags += [f"--workdir={folder}", "--no-healthcheck"]
+        self._flags.append(f"--workdir={folder}")
 
     def _label(self, pod: str) -> str:
         return f"pod={self._folder}/{pod}"

@@ -1,6 +1,6 @@
 # The simulation runs for longer than it takes to optimize.
 set(WARPSMITH_UNOPTIMIZED OFF)
-set(WARPSMITH_COLD_CODE ON)
+set(WARPSMITH_OPTIMIZATION -O1)
 
 # A whole cluster in one thread, with faults from a seed.
 warpsmith_library(simulation

@@ -1,4 +1,4 @@
-set(WARPSMITH_COLD_CODE ON)
+set(WARPSMITH_OPTIMIZATION -O1)
 
 warpsmith_library(synthesis
   SRCS binary_operators.cc canonical_graph.cc cases.cc decontamination.cc draw_graph.cc elementwise_operators.cc

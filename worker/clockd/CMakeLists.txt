@@ -1,4 +1,4 @@
-set(WARPSMITH_COLD_CODE ON)
+set(WARPSMITH_OPTIMIZATION -Og)
 
 # What decides, what does it, and how others ask for it.
 warpsmith_library(clockd_core SRCS core/lock_keeper.cc DEPS base model)

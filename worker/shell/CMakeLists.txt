@@ -1,4 +1,4 @@
-set(WARPSMITH_COLD_CODE ON)
+set(WARPSMITH_OPTIMIZATION -O1)
 
 warpsmith_library(worker_shell
   SRCS clockd_watch.cc config.cc gpu_watch.cc loop.cc metrics.cc missing_parts.cc policy_child.cc worker.cc

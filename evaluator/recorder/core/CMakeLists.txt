@@ -1,4 +1,4 @@
-set(WARPSMITH_COLD_CODE ON)
+set(WARPSMITH_OPTIMIZATION -O1)
 
 warpsmith_library(recording
   SRCS address_map.cc call_plans.cc model_calls.cc model_outputs.cc record_request.cc recorded_operator.cc recording_format.cc
