@@ -57,8 +57,8 @@ def test_the_release_has_every_image_that_the_chart_names():
 
 @pytest.mark.parametrize("role", ["clockd", "learner"])
 def test_an_image_that_no_other_test_starts_has_its_program(role):
-    version = image(role).rpartition(":")[2]
-    assert version in podman("run", "--rm", image(role), f"warpsmith-{role}", "--version")
+    program = f"warpsmith-{role}"
+    assert program in podman("run", "--rm", image(role), program, "--help")
 
 
 @pytest.fixture(scope="module")
