@@ -8,7 +8,7 @@ from local_pods import LocalPods
 from rendering import Object
 from tiny_training import TIMEOUT_S
 
-# These flags let podman run inside another container, where it has no systemd and can raise no limit.
+# These flags let podman run inside a container, where it has no systemd and can raise no limit.
 _PODMAN = ["podman", "--runtime=runc", "--cgroup-manager=cgroupfs", "--events-backend=file"]
 _RUN = ["run", "--network=host", "--pull=never", "--health-interval=disable"]
 _RUN += ["--ulimit=nofile=8192:8192", "--ulimit=nproc=8192:8192"]
