@@ -49,7 +49,7 @@ endfunction()
 
 # A folder chooses how its libraries and programs are compiled. The default is -O2, for code that is timed or hot.
 #   WARPSMITH_OPTIMIZATION -O1  The code computes, but is neither timed nor hot. It compiles a third faster.
-#   WARPSMITH_OPTIMIZATION -Og  The code mostly waits for other programs. It compiles in half the time.
+#   WARPSMITH_OPTIMIZATION -Og  The code mostly waits for other programs. It compiles a quarter faster again.
 #   WARPSMITH_UNOPTIMIZED ON    The code only tests, or only parses arguments and prints. It is compiled like a test.
 # KIND is library, program or torch. A target that includes libtorch gets no precompiled header.
 function(warpsmith_compile_as target kind)
@@ -70,7 +70,7 @@ function(warpsmith_compile_as target kind)
   endif()
 endfunction()
 
-# Clang optimizes the coordinator's large units in two thirds of g++'s time. It cannot read g++'s precompiled headers.
+# Compiles a large optimized unit with Clang, which can take less time than g++. Clang cannot read g++'s precompiled headers.
 function(warpsmith_optimize_with_clang target)
   if(WARPSMITH_CLANG AND NOT WARPSMITH_SANITIZE)
     set_target_properties(${target} PROPERTIES
