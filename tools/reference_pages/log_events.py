@@ -7,9 +7,9 @@ from .sources import DESCRIPTIONS, product_sources, read_toml
 
 EVENTS = f"{DESCRIPTIONS}/log_events.toml"
 # The event is a string literal in the arguments before the braces of the fields. Pure cores log
-# through Say, Warn and LogLine.
+# through Log, Say, Warn and LogLine.
 CALL = re.compile(
-    r"\b(?:(?:Log(?:Debug|Info|Warn|Error|List)?|Say(?:Job|Weights)?|Warn)\(|LogLine\{)([^;{]*)"
+    r"\b(?:(?:Log(?:Debug|Info|Warn|Error|List|Job|Weights)?|Say|Warn)\(|LogLine\{)([^;{]*)"
 )
 
 
