@@ -1,5 +1,6 @@
 # Clang compiles unoptimized code two to three times as fast as g++. It therefore compiles the tests and the
 # command, and in a sanitizer build all targets. The code that candidates link against always needs g++.
+# warpsmith_optimize_with_clang also gives it single optimized targets.
 find_program(WARPSMITH_CLANG clang++-19)
 if(NOT WARPSMITH_CLANG OR NOT CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   return()

@@ -19,7 +19,7 @@ void RunReporter::ReportWait(LearnerRun& run) const {
 void RunReporter::SendDue(LearnerRun& run) const {
   const RunId id = run.order.run;
   ReportWait(run);
-  // Weights first: whoever hears of a checkpoint may want them.
+  // The announcement goes first, because a peer that receives a checkpoint may need its weights.
   if (run.announcement && now >= run.next_announcement && send(*run.announcement))
     run.next_announcement = now + repeat;
   if (run.intake && run.intake->taken() != run.intake->consumed() && welcome.counts_taken &&
