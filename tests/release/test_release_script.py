@@ -116,7 +116,9 @@ def test_only_a_named_destination_receives_anything(tmp_path, monkeypatch, desti
 def test_actionlint_accepts_the_workflows():
     path = os.pathsep.join([str(Path(sys.executable).parent), os.environ["PATH"]])
     if not (program := shutil.which("actionlint", path=path)):
-        (pytest.fail if os.environ.get("CI") else pytest.skip)("actionlint is not installed")
+        # tools/setup installs actionlint wherever it finds micromamba.
+        required = os.environ.get("CI") or shutil.which("micromamba")
+        (pytest.fail if required else pytest.skip)("actionlint is not installed; run tools/setup")
     workflows = sorted(ROOT.glob(".github/workflows/*.yml"))
     assert len(workflows) == 3
     command = [program, "-config-file", ROOT / ".github/actionlint.yaml", *workflows]
