@@ -1,5 +1,5 @@
 warpsmith_library(gateway_shell
-  SRCS config.cc coordinator_link.cc problem_imports.cc server.cc token_file.cc
+  SRCS config.cc coordinator_link.cc http_connection.cc problem_imports.cc server.cc token_file.cc
   DEPS gateway_core client lowering metrics net runtime wire OpenSSL::SSL Threads::Threads)
 if(WARPSMITH_SANITIZE)  # Asio 1.74 does not detect that Clang has standard coroutines.
   target_compile_definitions(warpsmith_gateway_shell PRIVATE BOOST_ASIO_HAS_CO_AWAIT BOOST_ASIO_HAS_STD_COROUTINE)

@@ -1,7 +1,5 @@
 #include "gateway/shell/server.h"
 
-#include <sys/socket.h>
-
 #include <algorithm>
 #include <boost/asio/awaitable.hpp>
 #include <boost/asio/co_spawn.hpp>
@@ -9,21 +7,16 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/post.hpp>
-#include <boost/asio/redirect_error.hpp>
 #include <boost/asio/ssl/context.hpp>
 #include <boost/asio/steady_timer.hpp>
-#include <boost/asio/use_awaitable.hpp>
-#include <boost/asio/write.hpp>
-#include <boost/beast/core/flat_buffer.hpp>
-#include <boost/beast/core/tcp_stream.hpp>
-#include <boost/beast/http.hpp>
-#include <boost/beast/ssl.hpp>
+#include <boost/beast/http/error.hpp>
 
 #include "common/base/parse.h"
 #include "common/client/client.h"
 #include "common/metrics/sheet.h"
 #include "common/net/zmq_transport.h"
 #include "common/runtime/log.h"
+#include "gateway/shell/http_connection.h"
 #include "gateway/shell/token_file.h"
 
 namespace warpsmith {
@@ -34,16 +27,9 @@ namespace beast = boost::beast;
 namespace http = boost::beast::http;
 using boost::system::error_code;
 using tcp = asio::ip::tcp;
-using TlsStream = beast::ssl_stream<beast::tcp_stream>;
 
 constexpr uint32_t kMostHeaderBytes = 16 << 10;
-constexpr Duration kIdle = std::chrono::seconds(75);    // between requests of a connection
-constexpr size_t kPiece = 64 << 10;                     // of a stream: each may take so long
-constexpr Duration kMoving = std::chrono::seconds(30);  // for a body, or to take an answer
 constexpr Duration kCoordinator = std::chrono::seconds(10);
-constexpr Duration kDrain = std::chrono::seconds(2);  // for what a refused client still sends
-
-auto Into(error_code& error) { return asio::redirect_error(asio::use_awaitable, error); }
 
 struct Place {
   std::string host, port;
@@ -158,60 +144,39 @@ class Server::Parts {
   }
 
   void Welcome(tcp::socket socket) {
-    error_code ignored;
-    socket.set_option(tcp::no_delay(true), ignored);
-    beast::tcp_stream stream(std::move(socket));
     ++connections_;
     const std::shared_ptr<void> counted(nullptr, [this](void*) { --connections_; });
-    if (tls_)
-      asio::co_spawn(io_, ServeTls(TlsStream(std::move(stream), *tls_), counted), asio::detached);
-    else
-      asio::co_spawn(io_, Serve(std::move(stream), counted), asio::detached);
-  }
-
-  asio::awaitable<void> ServeTls(TlsStream stream, std::shared_ptr<void> counted) {
-    error_code error;
-    stream.next_layer().expires_after(kMoving);
-    co_await stream.async_handshake(asio::ssl::stream_base::server, Into(error));
-    if (!error) co_await Serve(std::move(stream), std::move(counted));
+    asio::co_spawn(io_, Serve(std::move(socket), counted), asio::detached);
   }
 
   // One connection, request after request.
-  template <typename Stream>
-  asio::awaitable<void> Serve(Stream stream, [[maybe_unused]] std::shared_ptr<void> counted) {
-    beast::flat_buffer buffer;
-    for (bool more = true; more;) {
-      http::request_parser<http::string_body> parser;
+  asio::awaitable<void> Serve(tcp::socket socket, [[maybe_unused]] std::shared_ptr<void> counted) {
+    HttpConnection stream(std::move(socket), tls_ ? &*tls_ : nullptr);
+    error_code error = co_await stream.Handshake();
+    for (bool more = !error; more;) {
+      HttpConnection::Parser parser;
       parser.header_limit(kMostHeaderBytes);
       parser.body_limit(settings_.most_body_bytes);
-      error_code error;
-      beast::get_lowest_layer(stream).expires_after(kIdle);
-      co_await http::async_read_header(stream, buffer, parser, Into(error));
+      error = co_await stream.ReadHeader(parser);
       // Nobody's body is read, or kept, before his token is known.
       if (!error && !parser.is_done()) {
         if (auto stranger = WhyNoBody(parser.get())) {
           co_await Write(stream, std::move(*stranger), false);
-          co_await LetItEnd(stream);
+          co_await stream.Drain();
           break;
         }
       }
-      if (!error) {
-        beast::get_lowest_layer(stream).expires_after(kMoving);
-        if (beast::iequals(parser.get()[http::field::expect], "100-continue")) {
-          http::response<http::empty_body> go_on(http::status::continue_, 11);
-          co_await http::async_write(stream, go_on, Into(error));
-        }
+      if (!error && beast::iequals(parser.get()[http::field::expect], "100-continue")) {
+        HttpConnection::Header go_on;
+        go_on.result(http::status::continue_);
+        error = co_await stream.WriteMessage(go_on);
       }
-      while (!error && !parser.is_done()) {
-        beast::get_lowest_layer(stream).expires_after(kMoving);
-        co_await http::async_read_some(stream, buffer, parser, Into(error));
-      }
+      if (!error) error = co_await stream.ReadBody(parser);
       if (error) {
-        if (error.category() != http::make_error_code(http::error::body_limit).category() ||
-            error == http::error::end_of_stream || error == http::error::partial_message)
+        if (error.category() != http::make_error_code(http::error::body_limit).category())
           break;  // it has gone, or was silent for too long
         co_await Write(stream, Misread(error, settings_.most_body_bytes), false);
-        co_await LetItEnd(stream);
+        co_await stream.Drain();
         break;
       }
       const bool keep_alive = parser.keep_alive();
@@ -219,25 +184,11 @@ class Server::Parts {
       const bool goes_on = co_await Converse(stream, std::move(request), keep_alive);
       more = goes_on && keep_alive;
     }
-    error_code ignored;
-    beast::get_lowest_layer(stream).socket().shutdown(tcp::socket::shutdown_send, ignored);
-  }
-
-  // A client that still sends its body would not hear why it was refused if the connection just
-  // ended.
-  template <typename Stream>
-  asio::awaitable<void> LetItEnd(Stream& stream) {
-    error_code error;
-    beast::get_lowest_layer(stream).socket().shutdown(tcp::socket::shutdown_send, error);
-    beast::get_lowest_layer(stream).expires_after(kDrain);
-    std::vector<char> nothing(64 << 10);
-    while (!error)
-      co_await beast::get_lowest_layer(stream).async_read_some(asio::buffer(nothing), Into(error));
+    stream.EndOutput();
   }
 
   // Whether the connection can go on.
-  template <typename Stream>
-  asio::awaitable<bool> Converse(Stream& stream, HttpRequest request, bool keep_alive) {
+  asio::awaitable<bool> Converse(HttpConnection& stream, HttpRequest request, bool keep_alive) {
     const ExchangePtr exchange = Begin(request);
     request = {};  // it may be large, and the exchange may take hours
     std::vector<Result<ClientReply>> answers;
@@ -257,9 +208,7 @@ class Server::Parts {
         co_return co_await Write(stream, std::move(*step.reply), keep_alive);
       }
       if (step.ended) {
-        error_code error;
-        const auto last = http::make_chunk_last();
-        co_await asio::async_write(stream, last, Into(error));
+        const error_code error = co_await stream.WriteChunk({});
         co_return !error;
       }
       if (step.wait > Duration{}) {
@@ -267,7 +216,7 @@ class Server::Parts {
         error_code ignored;
         co_await timer.async_wait(Into(ignored));
       }
-      if (HasGone(beast::get_lowest_layer(stream).socket())) co_return false;
+      if (stream.ClientHasClosed()) co_return false;
       answers = co_await Ask(std::move(step.ask));
     }
   }
@@ -328,8 +277,7 @@ class Server::Parts {
     co_return std::move(waiting->answers);
   }
 
-  template <typename Stream>
-  asio::awaitable<bool> Write(Stream& stream, HttpReply reply, bool keep_alive) {
+  asio::awaitable<bool> Write(HttpConnection& stream, HttpReply reply, bool keep_alive) {
     ++answered_[reply.status];
     http::response<http::string_body> response(http::int_to_status(reply.status), 11);
     response.set(http::field::content_type, reply.type);
@@ -338,43 +286,23 @@ class Server::Parts {
     response.keep_alive(keep_alive);
     response.body() = std::move(reply.body);
     response.prepare_payload();
-    http::response_serializer<http::string_body> serializer(response);
-    error_code error;
-    while (!error && !serializer.is_done()) {
-      beast::get_lowest_layer(stream).expires_after(kMoving);
-      co_await http::async_write_some(stream, serializer, Into(error));
-    }
+    const error_code error = co_await stream.WriteMessage(response, response.body());
     co_return !error;
   }
 
   // A part of an event stream, the header before the first one.
-  template <typename Stream>
-  asio::awaitable<bool> Say(Stream& stream, const std::string& text, bool first) {
+  asio::awaitable<bool> Say(HttpConnection& stream, const std::string& text, bool first) {
     error_code error;
-    beast::get_lowest_layer(stream).expires_after(kMoving);
     if (first) {
       ++answered_[200];
-      http::response<http::empty_body> response(http::status::ok, 11);
+      http::response<http::string_body> response(http::status::ok, 11);
       response.set(http::field::content_type, kEventStream);
       response.set(http::field::cache_control, "no-store");
       response.chunked(true);
-      http::response_serializer<http::empty_body> serializer(response);
-      co_await http::async_write_header(stream, serializer, Into(error));
-      if (error) co_return false;
+      error = co_await stream.WriteMessage(response);
     }
-    for (std::string_view rest = text; !error && !rest.empty();) {
-      const std::string_view piece = rest.substr(0, kPiece);
-      rest.remove_prefix(piece.size());
-      beast::get_lowest_layer(stream).expires_after(kMoving);
-      const auto chunk = http::make_chunk(asio::buffer(piece));
-      co_await asio::async_write(stream, chunk, Into(error));
-    }
+    if (!error) error = co_await stream.WriteChunk(text);
     co_return !error;
-  }
-
-  static bool HasGone(tcp::socket& socket) {
-    char byte;
-    return ::recv(socket.native_handle(), &byte, 1, MSG_PEEK | MSG_DONTWAIT) == 0;
   }
 
   const ServerSettings settings_;
