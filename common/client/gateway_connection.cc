@@ -33,7 +33,7 @@ size_t AppendResponse(char* bytes, size_t size, size_t count, void* to) {
 }
 
 std::string DetailOfProblem(long status, const std::string& body) {
-  const Json problem = Json::parse(body, nullptr, false);
+  const Json problem = ParseJson(body);
   const bool has_detail =
       problem.is_object() && problem.contains("detail") && problem["detail"].is_string();
   return has_detail ? problem["detail"].get<std::string>().substr(0, kMaxProblemBytes)

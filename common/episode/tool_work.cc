@@ -37,7 +37,7 @@ std::string Timings(const Correct& correct) {
 }  // namespace
 
 Result<WantedEvaluation> ReadCall(const ToolRequest& request) {
-  const Json arguments = Json::parse(request.arguments, nullptr, false);
+  const Json arguments = ParseJson(request.arguments);
   if (!arguments.is_object()) return Malformed("the arguments are not a JSON object");
   const auto candidate = arguments.find("candidate");
   if (candidate == arguments.end() || !candidate->is_string())
@@ -88,7 +88,7 @@ std::string ToldOf(const WantedEvaluation& wanted, const Evaluation& evaluation)
   }
   if (const auto* correct = std::get_if<Correct>(&outcome)) text += Timings(*correct);
   if (const std::string advice = SpeedAdvice(evaluation); !advice.empty()) text += "\n" + advice;
-  if (evaluation.profile) text += "\ncounters: " + ToJson(*evaluation.profile).dump();
+  if (evaluation.profile) text += "\ncounters: " + JsonLine(ToJson(*evaluation.profile));
   return text;
 }
 

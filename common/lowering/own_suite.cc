@@ -49,7 +49,7 @@ Result<Json> LowerInPython(const Json& requests) {
                 "its Python references need a Python with PyTorch: run tools/setup, or name one "
                 "with WARPSMITH_PYTHON");
   const auto text = ReadFile(answers);
-  Json parsed = Json::parse(text.value_or(""), nullptr, /*allow_exceptions=*/false);
+  Json parsed = ParseJson(text.value_or(""));
   if (!parsed.is_array() || parsed.size() != requests.size())
     return Fail(ErrorCode::kInvalidInput,
                 fmt::format("the process that ran its Python references ended early ({} {})",

@@ -7,7 +7,7 @@ namespace warpsmith {
 namespace {
 
 std::string TextAt(const std::string& body, const char* pointer) {
-  const Json json = Json::parse(body, nullptr, false);
+  const Json json = ParseJson(body);
   const Json::json_pointer at(pointer);
   return json.contains(at) && json.at(at).is_string() ? json.at(at).get<std::string>() : "";
 }
@@ -66,16 +66,16 @@ Status WeightReloader::Reload(const std::string& next, const std::string& served
 Status WeightReloader::Load(const std::string& path, const std::string& name) {
   if (!Pauses()) {
     const Json body = {{"model_path", path}, {"weight_version", name}};
-    RETURN_IF_ERROR(call_("/update_weights_from_disk", body.dump()));
+    RETURN_IF_ERROR(call_("/update_weights_from_disk", JsonLine(body)));
     return {};
   }
   const auto set_name = [&](const std::string& version) {
     const Json body = {{"new_version", version}};
-    return call_("/update_weight_version", body.dump());
+    return call_("/update_weight_version", JsonLine(body));
   };
   const Json load = {{"method", "reload_weights"}, {"kwargs", {{"weights_path", path}}}};
   RETURN_IF_ERROR(set_name(kLoading));
-  RETURN_IF_ERROR(call_("/collective_rpc", load.dump()));
+  RETURN_IF_ERROR(call_("/collective_rpc", JsonLine(load)));
   RETURN_IF_ERROR(set_name(name));
   return {};
 }

@@ -68,33 +68,41 @@ Status FromJson(const Json& json, std::array<T, N>& to);
 template <typename T>
 Status FromJson(const Json& json, std::map<std::string, T>& to);
 
+// Returns null if the object has no such member.
+[[nodiscard]] const Json* FindMember(const Json& object, const char* name);
+// Puts `name` in front of the error, if `read` holds one.
+void NameThePart(std::string_view name, Status& read);
+void DurationFromJson(const Json& object, const char* name, Duration& to, Status& read);
+
 // One element or member, its name in front of what is wrong with it.
 template <typename T>
-Status PartFromJson(const Json& json, const std::string& name, T& to) {
-  const Status read = FromJson(json, to);
-  return read ? read : Misread(name + ": " + read.error().message);
+Status PartFromJson(const Json& json, std::string_view name, T& to) {
+  Status read = FromJson(json, to);
+  NameThePart(name, read);
+  return read;
 }
+
+// All records share this visitor, so that it is compiled once for each type of member.
+struct MemberReader {
+  const Json* object;
+  Status* read;
+
+  template <typename T>
+  [[gnu::noinline]] void operator()(const char* name, T& member) const {
+    if (!*read) return;
+    if constexpr (std::is_same_v<T, Duration>)
+      DurationFromJson(*object, name, member, *read);
+    else if (const Json* found = FindMember(*object, name))
+      *read = PartFromJson(*found, name, member);
+  }
+};
 
 template <typename T>
 requires requires { RecordOf<T>::kName; }
 Status FromJson(const Json& json, T& record) {
   if (!json.is_object()) return Misread(std::string("no ") + RecordOf<T>::kName);
   Status read;
-  RecordOf<T>::ForEach(record, [&]<typename Member>(const char* name, Member& member) {
-    if constexpr (std::is_same_v<Member, Duration>) {
-      const auto found = json.find(std::string(name) + "_s");
-      double seconds = 0;
-      if (!read || found == json.end()) return;
-      read = PartFromJson(*found, name, seconds);
-      if (read && !(std::abs(seconds) <= kMostSeconds))
-        read = Misread(std::string(name) + ": not a valid duration");
-      if (!read) return;
-      member = std::chrono::round<Duration>(std::chrono::duration<double>(seconds));
-    } else {
-      const auto found = json.find(name);
-      if (read && found != json.end()) read = PartFromJson(*found, name, member);
-    }
-  });
+  RecordOf<T>::ForEach(record, MemberReader{&json, &read});
   return read;
 }
 template <typename... Known>

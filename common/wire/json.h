@@ -10,6 +10,7 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <type_traits>
 #include <variant>
 #include <vector>
@@ -48,23 +49,36 @@ Json ToJson(const std::array<T, N>& values);
 template <typename T>
 Json ToJson(const std::map<std::string, T>& values);
 
+void SetMember(Json& object, const char* name, Json&& value);
+void SetMember(Json& object, const char* name, const std::string& value);
+void SetMember(Json& object, const char* name, Duration value);
+[[nodiscard]] Json ObjectOf(const char* name, Json&& value);
+
+// All records share this visitor, so that it is compiled once for each type of member.
+struct MemberWriter {
+  Json* object;
+
+  template <typename T>
+  [[gnu::noinline]] void operator()(const char* name, const T& member) const {
+    if constexpr (std::is_same_v<T, Duration> || std::is_same_v<T, std::string>)
+      SetMember(*object, name, member);
+    else
+      SetMember(*object, name, ToJson(member));
+  }
+};
+
 template <typename T>
 requires requires { RecordOf<T>::kName; }
 Json ToJson(const T& record) {
   Json json = Json::object();
-  RecordOf<T>::ForEach(record, [&](const char* name, const auto& member) {
-    if constexpr (std::is_same_v<std::decay_t<decltype(member)>, Duration>) {
-      json[std::string(name) + "_s"] = std::chrono::duration<double>(member).count();
-    } else {
-      json[name] = ToJson(member);
-    }
-  });
+  RecordOf<T>::ForEach(record, MemberWriter{&json});
   return json;
 }
 template <typename... Alternatives>
 Json ToJson(const std::variant<Alternatives...>& variant) {
   const char* name = UnionOf<std::variant<Alternatives...>>::kNames[variant.index()];
-  return {{name, std::visit([](const auto& alternative) { return ToJson(alternative); }, variant)}};
+  return ObjectOf(name,
+                  std::visit([](const auto& alternative) { return ToJson(alternative); }, variant));
 }
 template <typename T>
 Json ToJson(const std::optional<T>& value) {
@@ -92,8 +106,14 @@ Json ToJson(const std::map<std::string, T>& values) {
 }
 
 // One line. Texts of candidates may hold bytes that are no UTF-8: those become U+FFFD.
-inline std::string JsonLine(const Json& json) {
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
-}
+std::string JsonLine(const Json& json);
+// Returns the same line with escapes for all characters outside ASCII.
+std::string AsciiJsonLine(const Json& json);
+
+// Returns a discarded value if `text` is not JSON. Each direct use of Json::parse or Json::dump
+// compiles the library's parser or serializer again.
+[[nodiscard]] Json ParseJson(std::string_view text);
+// Throws Json::parse_error if `text` is not JSON.
+[[nodiscard]] Json ParseJsonOrThrow(std::string_view text);
 
 }  // namespace warpsmith

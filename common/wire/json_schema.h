@@ -3,6 +3,7 @@
 #pragma once
 
 #include <limits>
+#include <span>
 #include <string>
 
 #include "common/wire/json.h"
@@ -38,25 +39,18 @@ class JsonSchemas {
 
   template <typename T>
   requires std::is_arithmetic_v<T> Json Make(Tag<T>, bool written) {
-    if constexpr (std::is_same_v<T, bool>) {
-      return {{"type", "boolean"}};
-    } else if constexpr (std::is_floating_point_v<T>) {
-      // What is not finite is written as null.
-      return written ? Json{{"type", {"number", "null"}}} : Json{{"type", "number"}};
-    } else {
-      return {{"type", "integer"},
-              {"minimum", std::numeric_limits<T>::min()},
-              {"maximum", std::numeric_limits<T>::max()}};
-    }
+    if constexpr (std::is_same_v<T, bool>)
+      return OfType("boolean");
+    else if constexpr (std::is_floating_point_v<T>)
+      return OfNumber(written);
+    else
+      return OfInteger(std::numeric_limits<T>::min(), std::numeric_limits<T>::max());
   }
-  Json Make(Tag<std::string>, bool) { return {{"type", "string"}}; }
-  Json Make(Tag<Unrecognized>, bool) { return {{"type", "integer"}}; }
+  Json Make(Tag<std::string>, bool) { return OfType("string"); }
+  Json Make(Tag<Unrecognized>, bool) { return OfType("integer"); }
   template <RecordEnum E>
   Json Make(Tag<E>, bool) {
-    Json words = Json::array();
-    for (const char* word : EnumWords<E>::kWords)
-      if (word != nullptr) words.push_back(word);
-    return {{"type", "string"}, {"enum", std::move(words)}};
+    return OfEnum(EnumWords<E>::kWords);
   }
   template <typename IdTag, typename Rep>
   Json Make(Tag<Id<IdTag, Rep>>, bool written) {
@@ -64,56 +58,59 @@ class JsonSchemas {
   }
   template <typename T>
   Json Make(Tag<std::optional<T>>, bool written) {
-    return {{"anyOf", {Of<T>(written), {{"type", "null"}}}}};
+    return OfOptional(Of<T>(written));
   }
   template <typename T>
   Json Make(Tag<std::vector<T>>, bool written) {
-    return {{"type", "array"}, {"items", Of<T>(written)}};
+    return OfArray(Of<T>(written), std::nullopt);
   }
   template <typename T, size_t N>
   Json Make(Tag<std::array<T, N>>, bool written) {
-    return {{"type", "array"}, {"items", Of<T>(written)}, {"minItems", N}, {"maxItems", N}};
+    return OfArray(Of<T>(written), N);
   }
   template <typename T>
   Json Make(Tag<std::map<std::string, T>>, bool written) {
-    return {{"type", "object"}, {"additionalProperties", Of<T>(written)}};
+    return OfMap(Of<T>(written));
   }
   template <typename... Alternatives>
   Json Make(Tag<std::variant<Alternatives...>>, bool written) {
-    Json properties = Json::object();
-    size_t index = 0;
-    ((properties[UnionOf<std::variant<Alternatives...>>::kNames[index++]] =
-          Of<Alternatives>(written)),
-     ...);
-    return {{"type", "object"},
-            {"properties", std::move(properties)},
-            {"minProperties", 1},
-            {"maxProperties", 1}};
+    const auto& names = UnionOf<std::variant<Alternatives...>>::kNames;
+    Members members;
+    (members.Add(names[members.list.size()], &JsonSchemas::Of<Alternatives>), ...);
+    return OfUnion(members, written);
   }
   template <typename T>
   requires requires { RecordOf<T>::kName; }
   Json Make(Tag<T>, bool written) {
-    const std::string name = RecordOf<T>::kName;
-    if (!definitions_.contains(name)) {
-      definitions_[name] = Json::object();  // it may hold one of its own kind
-      Json properties = Json::object(), all = Json::array();
-      T record{};
-      RecordOf<T>::ForEach(record, [&]<typename Member>(const char* member, Member&) {
-        if constexpr (std::is_same_v<Member, Duration>)
-          properties[std::string(member) + "_s"] = Of<double>(written);
-        else
-          properties[member] = Of<Member>(written);
-      });
-      for (const auto& [member, schema] : properties.items()) all.push_back(member);
-      Json schema{{"type", "object"}, {"properties", std::move(properties)}};
-      if (written)
-        schema["required"] = std::move(all);
-      else
-        schema["additionalProperties"] = false;
-      definitions_[name] = std::move(schema);
-    }
-    return {{"$ref", "#/components/schemas/" + name}};
+    Members members;
+    const T record{};
+    RecordOf<T>::ForEach(record, members);
+    return OfRecord(RecordOf<T>::kName, members, written);
   }
+
+  // Collects the members of a record, or the alternatives of a union, with their schemas' makers.
+  struct Members {
+    using Maker = Json (JsonSchemas::*)(bool);
+    std::vector<std::pair<std::string, Maker>> list;
+
+    void Add(const char* name, Maker maker);
+    void operator()(const char* name, const Duration& member);
+    template <typename T>
+    void operator()(const char* name, const T&) {
+      Add(name, &JsonSchemas::Of<T>);
+    }
+  };
+
+  static Json OfType(const char* type);
+  static Json OfNumber(bool written);
+  static Json OfInteger(int64_t minimum, uint64_t maximum);
+  static Json OfEnum(std::span<const char* const> words);
+  static Json OfOptional(const Json& value);
+  static Json OfArray(const Json& element, std::optional<size_t> length);
+  static Json OfMap(const Json& value);
+  Json OfUnion(const Members& alternatives, bool written);
+  Json OfRecord(const std::string& name, const Members& members, bool written);
+  Json Properties(const Members& members, bool written);
 
   Json definitions_ = Json::object();
 };

@@ -211,7 +211,7 @@ Status ReadRuns(Database& db, Snapshot& snapshot) {
                        {row.Int(11), row.Real(12), row.Int(13)},
                        row.Int(14)};
         // These counts are only shown, so a run opens without them if they are damaged.
-        (void)FromJson(Json::parse(row.Text(15), nullptr, false), run.changed.supervised);
+        (void)FromJson(ParseJson(row.Text(15)), run.changed.supervised);
         snapshot.runs.push_back(std::move(run));
         return {};
       }));

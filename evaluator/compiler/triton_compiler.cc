@@ -58,7 +58,7 @@ CompileResult ReadTritonBinary(const TritonKernel& source, const std::filesystem
   const auto cubin = Cubin::Parse(*bytes);
   if (!cubin) return Outcome(Rejected{cubin.error().message});
   KernelInfo kernel = DescribeTritonKernel(source, DeviceKind::kCuda);
-  const Json json = Json::parse(ReadFile(folder / "kernel.json").value_or(""), nullptr, false);
+  const Json json = ParseJson(ReadFile(folder / "kernel.json").value_or(""));
   if (const Status read = FromJson(json, kernel); !read)
     return Outcome(Rejected{"Triton's metadata is invalid: " + read.error().message});
   if (auto failure = ReadKernelResources(*cubin, log, kernel)) return std::move(*failure);

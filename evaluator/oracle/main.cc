@@ -161,8 +161,7 @@ Result<std::vector<PackageOrder>> TaskPackages(const std::string& device,
 Status ListTaskPackages(const std::string& device, const std::string& architecture,
                         const std::string& file) {
   ASSIGN_OR_RETURN(const std::string text, ReadFile(file));
-  ASSIGN_OR_RETURN(const auto orders,
-                   TaskPackages(device, architecture, Json::parse(text, nullptr, false)));
+  ASSIGN_OR_RETURN(const auto orders, TaskPackages(device, architecture, ParseJson(text)));
   for (const PackageOrder& order : orders) std::cout << order.json << "\n";
   return {};
 }
@@ -175,13 +174,13 @@ Result<Json> PackagesReply(Json request) {
   ASSIGN_OR_RETURN(const auto orders, TaskPackages(request.value("device", ""),
                                                    request.value("architecture", ""), task));
   Json reply = {{"orders", Json::array()}};
-  for (const PackageOrder& order : orders) reply["orders"].push_back(Json::parse(order.json));
+  for (const PackageOrder& order : orders) reply["orders"].push_back(ParseJsonOrThrow(order.json));
   return reply;
 }
 
 int ServePackages() {
   for (std::string line; std::getline(std::cin, line);) {
-    const Result<Json> reply = PackagesReply(Json::parse(line, nullptr, false));
+    const Result<Json> reply = PackagesReply(ParseJson(line));
     std::cout << JsonLine(reply ? *reply : Json{{"error", reply.error().message}}) << "\n"
               << std::flush;
   }

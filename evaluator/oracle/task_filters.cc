@@ -58,7 +58,7 @@ Result<std::vector<TaskToFilter>> ReadFilterRequests(const std::filesystem::path
   };
   std::vector<TaskToFilter> tasks;
   try {
-    for (const Json& request : Json::parse(text)) {
+    for (const Json& request : ParseJsonOrThrow(text)) {
       ASSIGN_OR_RETURN(Suite suite, ParseSuite(request.at("suite").get<std::string>(),
                                                "synthesized task", no_starter));
       tasks.push_back({std::move(suite.tasks.at(0)), request.at("rounded_reference"),

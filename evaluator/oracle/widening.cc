@@ -49,7 +49,7 @@ bool MayAssertRange(const Task& task) {
 InputSet WidenableInputs(const Task& task) {
   InputSet inputs;
   if (!task.problem || MayAssertRange(task)) return inputs;
-  const Json binding = Json::parse(task.problem->binding, nullptr, false);
+  const Json binding = ParseJson(task.problem->binding);
   const auto arguments = binding.find("arguments");
   for (size_t i = 0; arguments != binding.end() && i < task.inputs.size(); ++i) {
     const InputSpec& input = task.inputs[i];

@@ -32,7 +32,7 @@ bool PackageExists(const std::filesystem::path& package) {
 Result<Json> AskForJson(LineProcess& child, const Json& request, Duration limit,
                         const std::stop_token& stop) {
   ASSIGN_OR_RETURN(const std::string line, child.Ask(JsonLine(request), limit, stop));
-  Json reply = Json::parse(line, nullptr, false);
+  Json reply = ParseJson(line);
   if (!reply.is_object()) return Fail(ErrorCode::kCorrupt, "its reply is not a JSON object");
   if (reply.contains("error")) return Fail(ErrorCode::kInternal, reply.value("error", ""));
   return reply;

@@ -65,8 +65,7 @@ Outcome ModelProcessDeath(const ForkedProcess& process) {
 std::optional<std::string> OnlyMember(std::string_view line, const std::string& name) {
   const std::string prefix = "{\"" + name + "\": ";
   if (!line.starts_with(prefix + '"') || !line.ends_with('}')) return std::nullopt;
-  const Json text =
-      Json::parse(line.substr(prefix.size(), line.size() - prefix.size() - 1), nullptr, false);
+  const Json text = ParseJson(line.substr(prefix.size(), line.size() - prefix.size() - 1));
   if (!text.is_string()) return std::nullopt;
   return text.get<std::string>();
 }
@@ -138,8 +137,7 @@ std::variant<std::string, Outcome> ModelRecorders::Run(const Task& task,
     message["problem"] = task.problem->source;
     message["binding"] = task.problem->binding;
   }
-  SendModelRequest(process->data.get(),
-                   message.dump(-1, ' ', true, Json::error_handler_t::replace) + "\n");
+  SendModelRequest(process->data.get(), AsciiJsonLine(message) + "\n");
   if (auto failure = AwaitModelStart(*process)) return std::move(*failure);
   auto line = ReadRecorderLine(process->data.get(), limit_);
   if (const auto* text = std::get_if<std::string>(&line); text != nullptr && text->empty())

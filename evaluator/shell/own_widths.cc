@@ -27,7 +27,7 @@ std::string ConstructorText(const Task& task) {
   const std::string_view source = task.problem->source;
   const size_t begin = std::min(source.rfind("def get_init_inputs"), source.size());
   std::string text(source.substr(begin, source.find("\ndef ", begin) - begin));
-  const Json binding = Json::parse(task.problem->binding, nullptr, /*allow_exceptions=*/false);
+  const Json binding = ParseJson(task.problem->binding);
   if (!binding.is_object() || !binding.contains("state")) return text;
   // A weight's entry is its input's name, or that name and an offset.
   for (const Json& entry : binding["state"]) {

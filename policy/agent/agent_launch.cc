@@ -26,7 +26,7 @@ std::string EncodeLaunch(const AgentLaunch& launch) {
 }
 
 Result<AgentLaunch> DecodeLaunch(const std::string& text) try {
-  const Json json = Json::parse(text);
+  const Json json = ParseJsonOrThrow(text);
   AgentLaunch launch;
   VisitLaunch(launch, [&](const char* name, auto& member) { json.at(name).get_to(member); });
   return launch;

@@ -81,6 +81,8 @@ void AgentProcess::Stop(const std::string& why) {
 }
 
 // Records hold UTF-8, and an agent may print anything.
-std::string AgentProcess::output() const { return Json::parse(JsonLine(tail_)).get<std::string>(); }
+std::string AgentProcess::output() const {
+  return ParseJsonOrThrow(JsonLine(tail_)).get<std::string>();
+}
 
 }  // namespace warpsmith

@@ -36,8 +36,8 @@ Result<Workspace> RenderWorkspace(PromptRenderer& renderer, const Task& task,
                 fmt::format("the form {} needs a KernelBench problem, and task {} is not one",
                             settings.form, task.id.value()));
   ASSIGN_OR_RETURN(const std::string prelude, PromptRenderer::PreludePage());
-  Json json = Json::parse(PromptData(task, device, {}, prelude, {}, Detail::kAll, false,
-                                     settings.form, settings.shown));
+  Json json = ParseJsonOrThrow(PromptData(task, device, {}, prelude, {}, Detail::kAll, false,
+                                          settings.form, settings.shown));
   const std::string main_file = MainFileOf(settings.form);
   const std::string problem = replaces_module ? "model.py" : "reference.py";
   json["task"]["dimensions"] = DimensionOrder(task);

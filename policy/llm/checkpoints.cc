@@ -35,7 +35,7 @@ uint64_t FullSize(const fs::path& file) {
   in.read(reinterpret_cast<char*>(&length), sizeof length);
   std::string header(std::min(length, kMostHeaderBytes), '\0');
   in.read(header.data(), static_cast<std::streamsize>(header.size()));
-  const Json tensors = Json::parse(header);
+  const Json tensors = ParseJsonOrThrow(header);
   for (const auto& [name, tensor] : tensors.items())
     if (name != "__metadata__")
       data = std::max(data, tensor.at("data_offsets").at(1).get<uint64_t>());
@@ -68,7 +68,7 @@ std::string WeightsOf(const fs::path& checkpoint) try {
   std::set<std::string> files = {kWeights};
   if (const auto index = ReadFile(checkpoint / kIndex)) {
     files.clear();
-    const Json parts = Json::parse(*index);
+    const Json parts = ParseJsonOrThrow(*index);
     for (const auto& [tensor, file] : parts.at("weight_map").items())
       files.insert(file.get<std::string>());
   }

@@ -68,7 +68,7 @@ Result<std::string> PromptRenderer::Exchange(const std::string& line) {
 
 Result<std::string> PromptRenderer::Render(std::string_view name, std::string_view data) {
   const std::string line =
-      "{\"template\": " + Json(name).dump() + ", \"data\": " + std::string(data) + "}\n";
+      "{\"template\": " + JsonLine(Json(name)) + ", \"data\": " + std::string(data) + "}\n";
   RETURN_IF_ERROR(Start());
   Result<std::string> answer = Exchange(line);
   if (!answer) {  // it may have been killed, or have had no time: once more, with a fresh one
@@ -85,7 +85,7 @@ Result<std::string> PromptRenderer::Render(std::string_view name, std::string_vi
                       "name another Python with WARPSMITH_PYTHON");
     return Wrap(answer.error(), std::string(name));
   }
-  const Json json = Json::parse(*answer, nullptr, false);
+  const Json json = ParseJson(*answer);
   if (json.is_object() && json.contains("text") && json["text"].is_string())
     return json["text"].get<std::string>();
   if (json.is_object() && json.contains("error") && json["error"].is_string())

@@ -204,10 +204,10 @@ std::optional<uint64_t> NumberIn(std::string_view name) {
 }
 
 std::string WriteRequest(const Dialect& dialect, const ModelRequest& request) {
-  Json json = Json::parse("{" + std::string(dialect.wants) + "}");
+  Json json = ParseJsonOrThrow("{" + std::string(dialect.wants) + "}");
   if (!request.model.empty()) json["model"] = request.model;
   if (!request.agent_fields.empty())
-    json.update(Json::parse(request.agent_fields));
+    json.update(ParseJsonOrThrow(request.agent_fields));
   else if (dialect.api == ModelApi::kChat)
     WriteChatInput(request, json);
   else if (dialect.api == ModelApi::kResponses)
@@ -231,7 +231,7 @@ std::string WriteRequest(const Dialect& dialect, const ModelRequest& request) {
   json["stream"] = false;
   if (!request.exact_sampling) RenameFields(request.field_names, json);
   if (!request.extra.empty()) {
-    const Json extra = Json::parse(request.extra, nullptr, false);
+    const Json extra = ParseJson(request.extra);
     if (extra.is_object()) {
       // Newer models of some servers know only the other name.
       if (extra.contains("max_completion_tokens")) json.erase("max_tokens");
@@ -251,7 +251,7 @@ std::string WriteRequest(const Dialect& dialect, const ModelRequest& request) {
                  {"presence_penalty", 0},
                  {"frequency_penalty", 0}});
   }
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+  return JsonLine(json);
 }
 
 Result<ModelReply> ReadReply(std::string_view body, ModelApi api) {

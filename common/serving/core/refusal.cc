@@ -23,7 +23,7 @@ std::string ValidationError(const Json& error) {
   if (const Json* path = Member(error, "loc", Json::value_t::array))
     for (const Json& step : *path)
       location += (location.empty() ? "" : ".") +
-                  (step.is_string() ? step.get<std::string>() : step.dump());
+                  (step.is_string() ? step.get<std::string>() : JsonLine(step));
   return (location.empty() ? "" : location + ": ") + TextIn(error, "msg");
 }
 

@@ -27,7 +27,7 @@ bool NestsTooDeeply(std::string_view text) {
 
 Json ParseServerJson(std::string_view text) {
   if (NestsTooDeeply(text)) return Json::value_t::discarded;
-  return Json::parse(text, nullptr, false);
+  return ParseJson(text);
 }
 
 const Json* Member(const Json& json, const char* name, Json::value_t type) {

@@ -40,7 +40,7 @@ Result<ModelReply> ReadResponsesOutput(const Json& response) {
   const std::string status = TextIn(response, "status");
   const Json* output = Member(response, "output", Json::value_t::array);
   if (output == nullptr || (!status.empty() && status != "completed" && status != "incomplete")) {
-    const std::string message = RefusalText(response.dump());
+    const std::string message = RefusalText(JsonLine(response));
     return Fail(ErrorCode::kCorrupt,
                 (output ? "the response has the status " + status : "the reply has no `output`") +
                     (message.empty() ? "" : ": " + message));

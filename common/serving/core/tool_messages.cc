@@ -115,7 +115,7 @@ std::string AbridgedMessage(const std::string& message) {
   for (const char* name : {"content", "reasoning_content", "reasoning"})
     if (abridged.contains(name) && !abridged[name].is_null()) abridged[name] = "";
   for (Json& call : abridged["tool_calls"]) call["function"]["arguments"] = "{}";
-  return abridged.dump();
+  return JsonLine(abridged);
 }
 
 }  // namespace warpsmith

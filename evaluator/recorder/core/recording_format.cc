@@ -108,7 +108,7 @@ Result<Recording> ParseRecording(std::string_view line) {
     return Fail(ErrorCode::kInvalidInput, "it contains a NUL byte");
   JsonLimits limits;
   if (!Json::sax_parse(line, &limits)) return Fail(ErrorCode::kInvalidInput, limits.problem());
-  const Json json = Json::parse(line, nullptr, false);
+  const Json json = ParseJson(line);
   Recording recording;
   RETURN_IF_ERROR(FromJson(json, recording));
   RETURN_IF_ERROR(CheckMembers(json, recording));

@@ -7,16 +7,16 @@ namespace warpsmith::recorder {
 
 std::optional<RecordRequest> ParseRequest(std::string_view text) {
   RecordRequest request;
-  if (!FromJson(Json::parse(text, nullptr, false), request)) return std::nullopt;
+  if (!FromJson(ParseJson(text), request)) return std::nullopt;
   return request;
 }
 
 bool ParseInto(std::string_view text, TritonKernel& kernel) {
-  return FromJson(Json::parse(text, nullptr, false), kernel).has_value();
+  return FromJson(ParseJson(text), kernel).has_value();
 }
 
 bool ParseInto(std::string_view text, std::vector<Tuning>& tunings) {
-  return FromJson(Json::parse(text, nullptr, false), tunings).has_value();
+  return FromJson(ParseJson(text), tunings).has_value();
 }
 
 std::string StepJson(const RecordedStep& step) {

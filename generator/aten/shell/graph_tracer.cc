@@ -63,7 +63,7 @@ class GraphTracer::Impl {
       // A full or read-only cache only costs time.
       if (cache_) (void)cache_->Add(key, *trace);
     }
-    return LowerAten(task, Json::parse(*trace, nullptr, /*allow_exceptions=*/false));
+    return LowerAten(task, ParseJson(*trace));
   }
 
  private:

@@ -105,7 +105,7 @@ std::string CutInTheMiddle(const std::string& text) {
   if (text.size() <= kMaxTranscriptBytes) return text;
   const size_t half = kMaxTranscriptBytes / 2;
   const std::string cut = text.substr(0, half) + "\n...\n" + text.substr(text.size() - half);
-  return Json::parse(JsonLine(cut)).get<std::string>();  // This repairs the split characters.
+  return ParseJsonOrThrow(JsonLine(cut)).get<std::string>();  // This repairs the split characters.
 }
 
 void ReadTranscript(const Json& fields, const Json& history, AgentRequest& request) {

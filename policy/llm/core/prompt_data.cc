@@ -122,7 +122,7 @@ std::string PromptData(const Task& task, const DeviceFacts& device, const Attemp
                      {"max_tokens", limits.max_tokens},
                      {"guide", detail < Detail::kNoGuide},
                      {"brief", detail >= Detail::kNoBestText}};
-  return data.dump(-1, ' ', false, Json::error_handler_t::replace);
+  return JsonLine(data);
 }
 
 // CUDA code has three to four characters a token; small vocabularies need more tokens.

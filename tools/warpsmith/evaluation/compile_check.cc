@@ -196,7 +196,7 @@ std::string CompileReportJson(const CompileReport& report, const DeviceFacts& de
                      {"log", report.log},
                      {"plan", ToJson(report.plan)},
                      {"program", ProgramJson(report)}};
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
+  return JsonLine(json) + "\n";
 }
 
 auto StartPreparer() {

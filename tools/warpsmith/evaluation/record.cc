@@ -8,7 +8,7 @@
 namespace warpsmith {
 
 Result<JudgedCandidate> ReadEvaluation(const std::string& text) {
-  Json json = Json::parse(text, nullptr, /*allow_exceptions=*/false);
+  Json json = ParseJson(text);
   if (!json.is_object() || !json.contains("outcome"))
     return Fail(ErrorCode::kInvalidInput,
                 "not the record of one evaluation: `warpsmith eval --json` writes a line for each");

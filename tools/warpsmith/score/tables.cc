@@ -47,9 +47,9 @@ std::string CorrectnessTable(const Json& score, const LevelRows& rows) {
   Table table(std::move(headers));
   for (const auto& [level, row] : rows) {
     std::vector<std::string> cells{level};
-    for (const char* count : kCounts) cells.push_back(row->at(count).dump());
+    for (const char* count : kCounts) cells.push_back(JsonLine(row->at(count)));
     for (const std::string& k : ks) cells.push_back(RateCell(*row, "pass_at_k", k));
-    if (has_tokens) cells.push_back(row->at("tokens").dump());
+    if (has_tokens) cells.push_back(JsonLine(row->at("tokens")));
     if (has_cost) cells.push_back(fmt::format("{:.4f}", row->at("cost").get<double>()));
     table.Add(std::move(cells));
   }
@@ -106,7 +106,7 @@ std::string ScoreText(const Json& score) {
       CorrectnessTable(score, rows), SpeedTable(score, rows));
   if (score["missing"] != 0)
     text += fmt::format("\nProblems without an answer: {}. score.json lists them.\n",
-                        score["missing"].dump());
+                        JsonLine(score["missing"]));
   for (const auto& [kind, heading] : {std::pair{"unusable", "Unusable problems"},
                                       {"unsupported", "Valid answers that Warpsmith cannot judge"},
                                       {"infrastructure", "Infrastructure failures"},
