@@ -2,7 +2,7 @@
 set(WARPSMITH_PRECOMPILED_MACROS _FILE_OFFSET_BITS=64 $<TARGET_PROPERTY:fmt::fmt,INTERFACE_COMPILE_DEFINITIONS>)
 
 # warpsmith_precompile(TARGET KIND)
-#   Lets TARGET reuse the precompiled standard headers of its KIND: library, program or test. The kinds differ in
+#   Lets TARGET reuse the precompiled standard headers of its KIND: library or test. The kinds differ in
 #   flags that a precompiled header must match. Only unity builds use them, so the preset `dev` still finds a
 #   missing include. A target that includes libtorch must not call this, because libtorch bundles another fmt.
 function(warpsmith_precompile target kind)
@@ -19,9 +19,8 @@ set(CMAKE_CXX_COMPILE_OPTIONS_INVALID_PCH "")
 
 file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/precompiled.cc CONTENT "int main() {}\n")
 add_library(precompiled_library STATIC EXCLUDE_FROM_ALL ${PROJECT_BINARY_DIR}/precompiled.cc)
-add_executable(precompiled_program EXCLUDE_FROM_ALL ${PROJECT_BINARY_DIR}/precompiled.cc)
 add_executable(precompiled_test EXCLUDE_FROM_ALL ${PROJECT_BINARY_DIR}/precompiled.cc)
-foreach(kind library program test)
+foreach(kind library test)
   set_target_properties(precompiled_${kind} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
   target_link_libraries(precompiled_${kind} PRIVATE fmt::fmt)
   target_compile_definitions(precompiled_${kind} PRIVATE ${WARPSMITH_PRECOMPILED_MACROS})

@@ -1,1 +1,3 @@
+set(WARPSMITH_OPTIMIZATION -O1)
+
 warpsmith_library(episode SRCS episode.cc tool_work.cc DEPS wire model base fmt::fmt nlohmann_json::nlohmann_json)

@@ -1,3 +1,5 @@
+set(WARPSMITH_OPTIMIZATION -Og)
+
 warpsmith_library(runtime
   SRCS checksum.cc child_flags.cc compression.cc config.cc device_lock.cc file_cache.cc
        file_digests.cc files.cc install.cc joined_files.cc keyring.cc log.cc memory_file.cc python_command.cc

@@ -1,8 +1,9 @@
+set(WARPSMITH_OPTIMIZATION -O1)  # SQLite does most of the store's work.
 warpsmith_library(coordinator_store
   SRCS file_system.cc memory_store.cc sqlite.cc sqlite_archive.cc sqlite_blobs.cc sqlite_deletion.cc sqlite_leaderboard.cc sqlite_lists.cc sqlite_queries.cc sqlite_records.cc sqlite_runs.cc sqlite_scores.cc
        sqlite_store.cc step_pruner.cc sqlite_task_packs.cc sqlite_validations.cc store_care.cc store_identity.cc
   DEPS coordinator_core packs runtime wire fmt::fmt PkgConfig::sqlite3)
-warpsmith_optimize_with_clang(warpsmith_coordinator_store)
+unset(WARPSMITH_OPTIMIZATION)
 warpsmith_test(coordinator_store_test THREADED
   SRCS file_system_test.cc sqlite_deletion_test.cc sqlite_listings_test.cc sqlite_lists_test.cc sqlite_runs_test.cc sqlite_missing_file_test.cc sqlite_store_test.cc sqlite_test.cc
        step_pruner_test.cc sqlite_task_packs_test.cc sqlite_validations_test.cc store_care_test.cc

@@ -25,6 +25,7 @@ warpsmith_embed(kTimingKernels ${CMAKE_CURRENT_SOURCE_DIR}/text/timing.cu)
 warpsmith_embed(kOracleKernels ${CMAKE_CURRENT_SOURCE_DIR}/text/oracle.cu)
 warpsmith_embed(kRunnerKernels ${CMAKE_CURRENT_SOURCE_DIR}/text/runner.cu)
 
+set(WARPSMITH_OPTIMIZATION -Og)  # These two libraries wait for NVRTC.
 warpsmith_library(nvrtc SRCS nvrtc.cc DEPS base runtime fmt::fmt warpsmith::cuda_headers)
 target_link_libraries(warpsmith_nvrtc PUBLIC ${CMAKE_DL_LIBS})
 
@@ -36,6 +37,7 @@ warpsmith_library(cuda_compiler
        ${CMAKE_CURRENT_BINARY_DIR}/kStandardNames.cc ${CMAKE_CURRENT_BINARY_DIR}/kParameterTable.cc
        ${CMAKE_CURRENT_BINARY_DIR}/kBulkCopies.cc ${CMAKE_CURRENT_BINARY_DIR}/kMatrixProducts.cc
   DEPS base model device suite nvrtc)
+unset(WARPSMITH_OPTIMIZATION)
 
 warpsmith_library(nvml SRCS nvml.cc DEPS base)
 target_link_libraries(warpsmith_nvml PUBLIC ${CMAKE_DL_LIBS})

@@ -1,9 +1,11 @@
 add_subdirectory(runtime)
 
+set(WARPSMITH_OPTIMIZATION -Og)  # These two libraries wait for g++.
 warpsmith_library(host_toolchain SRCS tool_process.cc toolchain.cc DEPS base model runtime fmt::fmt)
 warpsmith_library(host_compiler
   SRCS host_compiler.cc host_text.cc object_file.cc shim_parts.cc
   DEPS base model device suite runtime host_toolchain fmt::fmt)
+unset(WARPSMITH_OPTIMIZATION)
 warpsmith_library(host
   SRCS cache_flush.cc candidate_process.cc cpu_facts.cc fault_text.cc host_oracle_device.cc
        host_program.cc host_runner_device.cc lane_clock.cc library_view.cc race_checker.cc syscall_filter.cc triton_launches.cc

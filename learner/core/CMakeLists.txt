@@ -1,3 +1,5 @@
+set(WARPSMITH_OPTIMIZATION -O1)
+
 warpsmith_library(learner_core
   SRCS advantages.cc batch_report.cc batches.cc gae.cc imitation.cc learning_rate.cc ppo.cc relay_chain.cc steps_fetch.cc task_pack_fetch.cc token_samples.cc unsaved_steps.cc validation_gate.cc watermark.cc
   DEPS model base fmt::fmt)

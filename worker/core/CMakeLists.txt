@@ -1,3 +1,5 @@
+set(WARPSMITH_OPTIMIZATION -O1)
+
 warpsmith_library(worker_jobs
   SRCS agenda.cc coordinator_link.cc earlier_coordinator.cc lane_board.cc policy_desk.cc steps_log.cc
        assignment_handler.cc episode_driver.cc evaluation_driver.cc job_lifecycle.cc lease_keeper.cc result_sender.cc
