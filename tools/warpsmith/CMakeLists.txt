@@ -47,6 +47,12 @@ warpsmith_program(warpsmith-commands
        training/distill.cc training/engine_module.cc training/run_flags.cc
        workspace/attempt.cc workspace/workspace.cc workspace/workspace_record.cc
   DEPS agent_core agent_workspace checkpoints coordinator_store engine_process eval_command graph_tracer lowering model_list packs policy_grammar policy_search puller score_command synthesis)
+# The linker keeps the first copy of an inline function. With this folder's unoptimized copies of the standard and
+# JSON libraries, `batch` would run at half its speed.
+foreach(library json wire model suite client)
+  target_link_options(warpsmith PRIVATE $<TARGET_OBJECTS:warpsmith_${library}>)
+  target_link_options(warpsmith-commands PRIVATE $<TARGET_OBJECTS:warpsmith_${library}>)
+endforeach()
 set_source_files_properties(arguments.cc training/submission.cc PROPERTIES
   COMPILE_DEFINITIONS WARPSMITH_VERSION="${PROJECT_VERSION}")
 
