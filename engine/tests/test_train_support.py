@@ -20,6 +20,7 @@ from warpsmith_engine.train.group import Group
 from warpsmith_engine.train.loss import Loss, Tokens
 from warpsmith_engine.train.protocol import Settings
 from warpsmith_engine.train.sequences import REPLY, TokenSequence
+from warpsmith_engine.train.shard_folder import Rows
 
 Json = dict[str, Any]
 
@@ -235,16 +236,19 @@ class Client:
 
     def tensors(self, prefix: str = "") -> dict[str, torch.Tensor]:
         """Returns the checkpoint's tensors whose names start with `prefix`, without it."""
-        return {
-            name.removeprefix(prefix): each
-            for name, each in tensors_of(self.save()).items()
-            if name.startswith(prefix)
-        }
+        return tensors_of(self.save(), prefix)
 
 
-def tensors_of(checkpoint: Path) -> dict[str, torch.Tensor]:
+def tensors_of(checkpoint: Path, prefix: str = "") -> dict[str, torch.Tensor]:
     saved = Checkpoint.open(checkpoint).tensors
-    return {name: saved.tensor(name) for name in sorted(saved.shapes)}
+    rows = {
+        name: Rows(torch.empty(shape), 0, shape)
+        for name, shape in sorted(saved.shapes.items())
+        if name.startswith(prefix)
+    }
+    if rows:
+        saved.read(rows)  # One read for all tensors is many times faster than one for each.
+    return {name.removeprefix(prefix): each.tensor for name, each in rows.items()}
 
 
 def content_of(checkpoint: Path) -> tuple[Any, bytes]:

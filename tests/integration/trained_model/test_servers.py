@@ -14,7 +14,7 @@ SGLANG = {"model": "sglang", "max_sampler_gap": 100}  # The fake's log-probabili
 
 def test_a_refused_adapter_holds_the_run_until_sglang_takes_it(cluster, sglang):
     sglang.most_loads = 1
-    run = cluster.submit(24, SGLANG, turns=1, staleness=0)
+    run = cluster.submit(12, SGLANG, turns=1, staleness=0)
     await_("the hold", lambda: "--max-lora-rank" in cluster.call("status", run))
     held = cluster.client.run(run)
     assert (held["state"], held["finished_evaluations"]) == ("running", 4)
@@ -24,9 +24,9 @@ def test_a_refused_adapter_holds_the_run_until_sglang_takes_it(cluster, sglang):
         sglang.adapters.clear()  # The server has restarted.
     history = cluster.finish(run)
     assert history["status"]["infrastructure_evaluations"] == 0
-    assert [point["step"] for point in history["evaluations"]] == sorted([*range(6)] * 4)
+    assert [point["step"] for point in history["evaluations"]] == sorted([*range(3)] * 4)
     assert None not in sglang.sampled_with
-    assert len(set(sglang.sampled_with)) == 6
+    assert len(set(sglang.sampled_with)) == 3
     tokenizer = AutoTokenizer.from_pretrained(cluster.folder / "tiny")
     assert tokenizer.convert_ids_to_tokens(sglang.stop_ids) == ["<|user|>"]
     await_("older adapters to be unloaded", lambda: len(sglang.adapters) == 1)
