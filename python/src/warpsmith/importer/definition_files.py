@@ -14,10 +14,13 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from warpsmith.importer.paths import located
 from warpsmith.importer.problem import DTYPES, Unusable
 
 _POSITIVE = re.compile(r"(^|_)(rstd|std|var|variance)\d*$")
 _MATRIX = re.compile(r"(^|_)(weights?|projs?)\d*$")
+_BINARY_MASK = re.compile(r"(attention|aspect_ratio|drop|text|x)_mask")
+_BINARY_DESCRIPTION = re.compile(r"binary|\{0, 1\}|0 or 1|1\.0 for valid|0\.0 for masked")
 
 
 def definitions_in(folder: pathlib.Path, is_sol_execbench: bool) -> Iterator[pathlib.Path]:
@@ -29,7 +32,7 @@ def definitions_in(folder: pathlib.Path, is_sol_execbench: bool) -> Iterator[pat
 
 def _workload_file(definition: pathlib.Path) -> pathlib.Path:
     """Returns the workloads beside a definition, or those in the dataset's `workloads` folder."""
-    definition = definition.resolve()
+    definition = located(definition)
     candidates = [definition.with_name("workload.jsonl"), definition.with_suffix(".jsonl")]
     for folder in definition.parents:
         if folder.name == "definitions":
@@ -78,8 +81,11 @@ def _workloads(file: pathlib.Path) -> list[dict[str, Any]]:
     return sorted(workloads, key=lambda workload: math.prod(workload["axes"].values()))
 
 
-def random_input(name: str, spec: Mapping[str, Any], shape: str) -> str:
-    """Returns the Python that draws an input. `shape` is the Python of its list of sizes."""
+def random_input(name: str, spec: Mapping[str, Any], shape: str, is_square: bool) -> str:
+    """Returns the Python that draws an input.
+
+    `shape` is the Python of its list of sizes, and `is_square` says that the last two are equal.
+    """
     dtype = f"torch.{spec['dtype']}"
     if spec["dtype"] == "bool":
         return f"torch.rand({shape}) < 0.5"
@@ -92,8 +98,14 @@ def random_input(name: str, spec: Mapping[str, Any], shape: str) -> str:
     if _POSITIVE.search(name):
         return f"torch.empty({shape}, dtype={dtype}).uniform_(0.5, 1.5)"
     is_matrix = len(spec["shape"]) > 1
-    if name in ("attention_mask", "causal_mask") and is_matrix:
+    about = str(spec.get("description") or "").lower()
+    may_be_causal = name == "attention_mask" or ("attention mask" in about and "causal" in about)
+    if (may_be_causal and is_square) or (name == "causal_mask" and is_matrix):
         return f"torch.full({shape}, torch.finfo({dtype}).min, dtype={dtype}).triu(1)"
+    if _BINARY_MASK.fullmatch(name) or (
+        name.endswith("_mask") and _BINARY_DESCRIPTION.search(about)
+    ):
+        return f"torch.randint(0, 2, {shape}).to({dtype})"
     scale = f" / math.sqrt({shape}[-1])" if _MATRIX.search(name) and is_matrix else ""
     return f"torch.randn({shape}, dtype={dtype}){scale}"
 
@@ -146,7 +158,19 @@ class DefinitionFiles:
         if self.workloads[-1]["inputs"].get(name, {}).get("type") == "safetensors" and not is_real:
             text = f"{name} holds integers from a safetensors file, which cannot be drawn anew"
             raise Unusable("content", text)
-        return random_input(name, spec, shape_code(spec, axes))
+        return random_input(name, spec, shape_code(spec, axes), self._is_square(spec["shape"]))
+
+    def _is_square(self, shape: list[Any]) -> bool:
+        """Returns whether the last two sizes are equal in every workload.
+
+        An expression is not evaluated here, so it equals only the same text or the axis it names.
+        """
+        axes = self.record["axes"]
+        last = [str(axes.get(str(one), {}).get("expression", one)) for one in shape[-2:]]
+        return len(last) == 2 and all(
+            len({str(sizes.get(one, one)) for one in last}) == 1
+            for sizes in map(self._sizes, self.workloads)
+        )
 
     def _omitted_in(self, workload: Mapping[str, Any]) -> set[str]:
         optional = {name for name, spec in self.record["inputs"].items() if spec.get("optional")}

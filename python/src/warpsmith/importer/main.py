@@ -19,6 +19,8 @@ import tempfile
 import time
 import warnings
 
+from warpsmith.importer.paths import located
+
 BAD_INPUT, MISSING, USED_UP = 2, 3, 5  # as `warpsmith --help` has them
 FORMATS = ("kernelbench", "torch", "flashinfer-bench", "sol-execbench", "suite", "references", "unpack")
 PROGRESS_INTERVAL_S = 10  # between lines, where standard error is not a terminal
@@ -69,11 +71,11 @@ def problems(inputs, format):
             end(f"{path} does not exist")
         found = sorted(files_of(path, format), key=natural) if path.is_dir() and not member else [path]
         files += [(file, member) for file in found]
-    several = format == "kernelbench" and len({file.resolve().parent for file, _ in files}) > 1
+    several = format == "kernelbench" and len({located(file).parent for file, _ in files}) > 1
     named, taken = [], set()
     for file, member in files:
-        stem = f"{file.resolve().parent.name}-{file.stem}" if several else member or file.stem
-        stem = file.resolve().parent.name if file.name == "definition.json" else stem
+        stem = f"{located(file).parent.name}-{file.stem}" if several else member or file.stem
+        stem = located(file).parent.name if file.name == "definition.json" else stem
         name = re.sub(r"[^A-Za-z0-9_-]+", "_", stem)[:60].strip("_-") or "task"
         while name.lower() in taken:
             name += "_"
@@ -96,7 +98,7 @@ def one(file, name, member, given):
         if given.format == "kernelbench":
             source = source_file.read_source(file)
             made = kernelbench.task_of(source, file.name, evaluation=given.eval, exact_sizes=given.exact_sizes)
-            tags.append(re.sub(r"[^A-Za-z0-9_-]+", "_", file.resolve().parent.name))
+            tags.append(re.sub(r"[^A-Za-z0-9_-]+", "_", located(file).parent.name))
             return None, suite_text.entry(with_settings(made, given) | {"id": name, "tags": tags})
         if given.format == "torch":
             problem = modules.from_file(file, member, given.size, given.init, given.input, given.eval)

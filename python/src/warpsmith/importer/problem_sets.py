@@ -17,6 +17,7 @@ from typing import Any
 
 from warpsmith.importer.definition_files import DefinitionFiles, definitions_in
 from warpsmith.importer.definition_problem import problem_source
+from warpsmith.importer.paths import located
 from warpsmith.importer.problem import Unusable
 
 _ROW_FILES = (".parquet", ".jsonl")
@@ -86,7 +87,7 @@ def _definition_files(folder: pathlib.Path) -> list[pathlib.Path]:
 
 
 def _definition(file: pathlib.Path) -> Entry:
-    stem = file.resolve().parent.name if file.name == "definition.json" else file.stem
+    stem = located(file).parent.name if file.name == "definition.json" else file.stem
     try:
         files = DefinitionFiles(file)
         name = str(files.record.get("name") or stem)
