@@ -56,8 +56,8 @@ def snapshot(cache, files):
 )
 def test_a_cached_definition_has_its_workloads_and_its_name(tmp_path, project, files):
     folder = snapshot(tmp_path, dict(zip(files, (definition(), WORKLOADS), strict=True)))
-    [(_, entry)] = problem_sets.unpack(str(folder), tmp_path / "out")
-    assert (entry.name, entry.why) == ("padded", None)
+    [(file, entry)] = problem_sets.unpack(str(folder), tmp_path / "out")
+    assert (file.stem, entry.why) == ("padded", None)
     assert [name for _, name, _ in main.problems([str(folder)], project)] == ["padded"]
 
 

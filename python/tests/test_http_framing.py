@@ -1,4 +1,5 @@
 """The gateway's HTTP/1.1 framing, with and without TLS."""
+
 import http.client
 import json
 import random
@@ -18,18 +19,45 @@ BODY = b'{"no_such_member": "' + b"x" * 200_000 + b'"}'
 def connect(request, gateway, tmp_path_factory):
     flags, trusted = [], None
     if request.param == "https":
-        key, certificate = (str(tmp_path_factory.mktemp("tls") / name) for name in ("key.pem", "certificate.pem"))
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1",
-                        "-nodes", "-keyout", key, "-out", certificate, "-days", "1", "-subj", "/CN=localhost",
-                        "-addext", "subjectAltName=IP:127.0.0.1"], check=True, capture_output=True)
+        key, certificate = (
+            str(tmp_path_factory.mktemp("tls") / name) for name in ("key.pem", "certificate.pem")
+        )
+        subprocess.run(
+            [
+                "openssl",
+                "req",
+                "-x509",
+                "-newkey",
+                "ec",
+                "-pkeyopt",
+                "ec_paramgen_curve:prime256v1",
+                "-nodes",
+                "-keyout",
+                key,
+                "-out",
+                certificate,
+                "-days",
+                "1",
+                "-subj",
+                "/CN=localhost",
+                "-addext",
+                "subjectAltName=IP:127.0.0.1",
+            ],
+            check=True,
+            capture_output=True,
+        )
         flags = ["--certificate", certificate, "--certificate-key", key]
         trusted = ssl.create_default_context(cafile=certificate)
-    url = urllib.parse.urlsplit(gateway.start("--max-body-mb", "1", *flags, name=f"gateway-{request.param}"))
+    url = urllib.parse.urlsplit(
+        gateway.start("--max-body-mb", "1", *flags, name=f"gateway-{request.param}")
+    )
 
     def opened():
         connection = socket.create_connection((url.hostname, url.port), timeout=60)
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        return trusted.wrap_socket(connection, server_hostname=url.hostname) if trusted else connection
+        return (
+            trusted.wrap_socket(connection, server_hostname=url.hostname) if trusted else connection
+        )
 
     return opened
 
@@ -45,8 +73,12 @@ def sized(body):
 
 
 def chunked(body, size):
-    chunks = [body[start:start + size] for start in range(0, len(body), size)] + [b""]
-    return POST + b"Transfer-Encoding: chunked\r\n\r\n" + b"".join(b"%x\r\n%s\r\n" % (len(c), c) for c in chunks)
+    chunks = [body[start : start + size] for start in range(0, len(body), size)] + [b""]
+    return (
+        POST
+        + b"Transfer-Encoding: chunked\r\n\r\n"
+        + b"".join(b"%x\r\n%s\r\n" % (len(c), c) for c in chunks)
+    )
 
 
 @pytest.mark.parametrize("seed", range(4))
@@ -65,7 +97,9 @@ def test_answers_pipelined_requests_that_arrive_in_any_pieces(connect, seed):
 
 def test_sends_a_large_response_whole_and_closes_on_request(connect):
     with connect() as connection, connection.makefile("rb") as stream:
-        connection.sendall(b"GET /openapi.json HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
+        connection.sendall(
+            b"GET /openapi.json HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"
+        )
         status, body = response(stream)
         assert stream.read() == b""
     assert status == 200 and len(body) > 64 << 10 and "/healthz" in json.loads(body)["paths"]
@@ -81,21 +115,27 @@ def test_asks_for_a_body_that_the_client_holds_back(connect):
 
 def test_streams_events_in_chunks(connect):
     with connect() as connection:
-        connection.sendall(b"GET /v1/cluster HTTP/1.1\r\nHost: localhost\r\nAccept: text/event-stream\r\n\r\n")
+        connection.sendall(
+            b"GET /v1/cluster HTTP/1.1\r\nHost: localhost\r\nAccept: text/event-stream\r\n\r\n"
+        )
         with http.client.HTTPResponse(connection) as events:
             events.begin()
             assert events.getheader("Transfer-Encoding") == "chunked"
             data = next(line for line in events if line.startswith(b"data:"))
-    assert "workers" in json.loads(data[len(b"data:"):])
+    assert "workers" in json.loads(data[len(b"data:") :])
 
 
-@pytest.mark.parametrize(("data", "status"), [
-    (b"GET /healthz HTTP/1.1\r\nX: " + b"x" * 20_000 + b"\r\n\r\n", 431),
-    (sized(b" " * (2 << 20)), 413),
-    (chunked(b" " * (2 << 20), 1000), 413),
-    (POST + b"Transfer-Encoding: chunked\r\n\r\nxyz\r\n\r\n", 400),
-    (b"\x01 nonsense\r\n\r\n", 400),
-], ids=["header", "body", "chunks", "chunk size", "request line"])
+@pytest.mark.parametrize(
+    ("data", "status"),
+    [
+        (b"GET /healthz HTTP/1.1\r\nX: " + b"x" * 20_000 + b"\r\n\r\n", 431),
+        (sized(b" " * (2 << 20)), 413),
+        (chunked(b" " * (2 << 20), 1000), 413),
+        (POST + b"Transfer-Encoding: chunked\r\n\r\nxyz\r\n\r\n", 400),
+        (b"\x01 nonsense\r\n\r\n", 400),
+    ],
+    ids=["header", "body", "chunks", "chunk size", "request line"],
+)
 def test_rejects_a_malformed_or_oversized_request(connect, data, status):
     with connect() as connection, connection.makefile("rb") as stream:
         connection.sendall(data)
