@@ -1,9 +1,8 @@
 warpsmith_library(gateway_shell
   SRCS config.cc coordinator_link.cc http_connection.cc problem_imports.cc server.cc token_file.cc
   DEPS gateway_core client lowering metrics net runtime wire OpenSSL::SSL Threads::Threads)
-if(WARPSMITH_SANITIZE)  # Asio 1.74 does not detect that Clang has standard coroutines.
-  target_compile_definitions(warpsmith_gateway_shell PRIVATE BOOST_ASIO_HAS_CO_AWAIT BOOST_ASIO_HAS_STD_COROUTINE)
-endif()
+# Asio 1.74 does not detect that Clang has standard coroutines. The sanitizer builds and the linter use Clang.
+target_compile_definitions(warpsmith_gateway_shell PRIVATE BOOST_ASIO_HAS_CO_AWAIT BOOST_ASIO_HAS_STD_COROUTINE)
 warpsmith_program(warpsmith-gateway SRCS main.cc DEPS gateway_shell suite)
 add_dependencies(warpsmith-gateway python_package warpsmith_python_sandbox)
 
