@@ -1,7 +1,7 @@
 warpsmith_library(generator_aten
   SRCS call.cc division.cc indexing.cc lower_aten.cc piecewise.cc pointwise.cc pooling.cc products.cc
        reductions.cc sources.cc trace_reader.cc views.cc
-  DEPS generator_fusion suite model base nlohmann_json::nlohmann_json fmt::fmt)
+  DEPS generator_fusion json suite model base fmt::fmt)
 warpsmith_library(graph_tracer
   SRCS shell/graph_tracer.cc shell/tracer_process.cc
   DEPS generator_aten runtime)

@@ -3,6 +3,5 @@ set(WARPSMITH_OPTIMIZATION -O1)
 warpsmith_library(recording
   SRCS address_map.cc call_plans.cc model_calls.cc model_outputs.cc record_request.cc recorded_operator.cc recording_format.cc
        resolve_recording.cc temp_layout.cc triton_launches.cc tunings.cc
-  DEPS suite model base fmt::fmt)
-target_link_libraries(warpsmith_recording PRIVATE nlohmann_json::nlohmann_json)
+  DEPS json suite model base fmt::fmt)
 warpsmith_test(recording_test PARSES SRCS call_plans_test.cc recording_test.cc triton_launches_test.cc DEPS recording)
