@@ -141,3 +141,9 @@ def test_rejects_a_malformed_or_oversized_request(connect, data, status):
         connection.sendall(data)
         assert response(stream)[0] == status
         assert stream.read() == b""
+
+
+def test_rejects_a_chunk_header_that_never_ends(connect):
+    with connect() as connection, connection.makefile("rb") as stream:
+        connection.sendall(POST + b"Transfer-Encoding: chunked\r\n\r\n1;" + b"x" * 300_000)
+        assert response(stream)[0] == 431
