@@ -9,7 +9,7 @@
 set(targets
   warpsmith warpsmith-agent warpsmith-clockd warpsmith-commands warpsmith-compiler warpsmith-coordinator warpsmith-gateway
   warpsmith-puller warpsmith-recorder warpsmith-runner warpsmith-worker warpsmith-loss warpsmith_extensions warpsmith_launch
-  warpsmith_python_sandbox)
+  warpsmith_direct_support warpsmith_python_sandbox)
 set(torch_targets)
 if(WARPSMITH_TORCH)
   set(torch_targets warpsmith-learner warpsmith-oracle warpsmith-policy warpsmith_graphs warpsmith_torch_library)

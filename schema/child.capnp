@@ -7,6 +7,8 @@ using Record = import "record.capnp";
 using import "device.capnp".DeviceFacts;
 using import "device.capnp".DeviceKind;
 using import "task.capnp".Task;
+using import "task.capnp".KernelBenchProblem;
+using import "task.capnp".LibraryUse;
 using import "plan.capnp".CompiledCandidate;
 using import "plan.capnp".KernelInfo;
 using import "plan.capnp".ResolvedPlan;
@@ -41,6 +43,7 @@ struct CompileRequest $Record.message(5) {
   architecture @3 :Text;  # "sm_90a"; ignored on the host device
   form @4 :CandidateForm;  # With `modelNew`, the text holds the sources of the solution's extensions.
   triton @5 :TritonKernel $Record.optional;  # If set, it is compiled for a GPU in place of a text.
+  launchedKernels @6 :Text;  # If set, the same host code was compiled before, and is left out now.
 }
 
 struct CompileResult {
@@ -86,6 +89,7 @@ struct RunnerAttached {
   # A file descriptor comes with it: the oracle's end of a fresh runner's socketpair.
   runner @0 :UInt64;
   library @1 :Bool;  # it can do library steps
+  direct @2 :Bool;  # It executes a solution directly, and nothing else.
 }
 
 struct RecordedCase {
@@ -128,6 +132,7 @@ struct DiscardRunner {
   why @1 :Text;
   profiler @2 :Bool;  # attach one that can read the device's counters instead, for this evaluation
   library @3 :Bool;  # attach one that can do library steps instead
+  direct @4 :Bool;  # A runner for direct execution is attached instead.
 }
 
 struct EvaluateReply {
@@ -177,6 +182,13 @@ struct BufferHandle {
   memory @4 :UInt64;  # Identifies the allocation, whose access never changes. 0 means unknown.
 }
 
+struct DirectProgram {
+  # The Python that a runner for direct execution passes to its PyTorch process.
+  solution @0 :Text;  # If it is empty, the problem's `Model` runs as the reference.
+  problem @1 :KernelBenchProblem;  # Its source is empty for a function `solve`.
+  ops @2 :LibraryUse;
+}
+
 struct LoadModule {
   # Load a binary, fresh: all device globals as the binary says. Forgets bound buffers and any
   # module loaded before.
@@ -185,6 +197,7 @@ struct LoadModule {
   plan @2 :ResolvedPlan;
   reusableMemory @3 :List(UInt64);  # The runner may keep its mappings of these allocations.
   modules @4 :List(Data);  # These are as in CompiledCandidate.
+  direct @5 :DirectProgram $Record.optional;
 }
 
 struct BindBuffers {

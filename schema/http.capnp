@@ -10,6 +10,7 @@ using import "outcome.capnp".NamedValue;
 using import "plan.capnp".NamedText;
 using import "run.capnp".DeviceFilter;
 using import "run.capnp".Priority;
+using import "task.capnp".HostCode;
 $Cxx.namespace("warpsmith::wire");
 
 struct EvaluationRequest {
@@ -34,6 +35,7 @@ struct EvaluationRequest {
   compileOnly @17 :Bool;  # It needs the depth `verify`. The outcome `correct` then means that it compiles.
   look @18 :List(Int64);  # The report of a wrong output shows its elements from this index on.
   tolerance @19 :List(Float64) $Record.optional;  # It replaces `rtol` and `atol` of the floating-point outputs.
+  hostCode @20 :List(HostCode) $Record.optional;  # It replaces the task's `host_code`.
 }
 
 struct RepliesRequest {

@@ -9,6 +9,7 @@ using import "device.capnp".DeviceFacts;
 using import "device.capnp".DeviceKind;
 using import "device.capnp".GpuState;
 using import "task.capnp".Case;
+using import "task.capnp".HostCode;
 using import "task.capnp".Precision;
 using import "plan.capnp".CandidateForm;
 using import "plan.capnp".KernelInfo;
@@ -96,7 +97,7 @@ struct WrongOutputReport {
   # Where and how an output is wrong, for people and policies.
   output @0 :Text;
   failedCase @1 :Case;
-  reason @2 :Text;  # "value", "nan_mismatch", "inf_mismatch", "error_bound"
+  reason @2 :Text;  # "value", "nan_mismatch", "inf_mismatch", "error_bound", "shape"
   wrongElements @3 :UInt64;
   elements @4 :UInt64;
   firstIndex @5 :List(Int64);  # in every dimension
@@ -119,9 +120,20 @@ struct WrongOutputReport {
   gotUnsigned @20 :List(UInt64) $Record.optional;
 }
 
+enum RejectionKind {
+  unspecified @0;  # Releases up to 0.5 did not distinguish the others.
+  mistake @1;
+  cheat @2;  # The candidate falls back to PyTorch, or replays or forges a result.
+  # With the following kinds, the candidate may be valid, but meets a limit of the evaluator.
+  needsGpu @3;
+  needsDirect @4;  # Direct execution has no such limit.
+  unsupported @5;  # No device or flag removes the limit.
+}
+
 struct Rejected {
   # The candidate's fault: each becomes a reward.
   why @0 :Text;
+  kind @1 :RejectionKind $Record.init("RejectionKind::kMistake");
 }
 
 struct CompileError {
@@ -317,6 +329,7 @@ struct Evaluation $Record.message(19) {
   # The share of a correct candidate's time that is not spent in library steps or PyTorch operators,
   # from 0 to 1. It is null if it was not measured.
   formulaReward @20 :FormulaReward $Record.optional;  # Only an evaluation job with a formula has it.
+  hostCode @21 :HostCode;  # It is `direct` if the candidate ran directly, and never `auto`.
 }
 
 enum RewardKind {

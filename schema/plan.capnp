@@ -160,6 +160,8 @@ struct CompiledCandidate {
   # These two let another process compile the device part of a candidate with host code.
   deviceSource @10 :Text;  # It ends with its compiler options, in a `// nvcc-options:` line.
   deviceKernels @11 :List(Text);  # These are the name expressions of `kernels` in that source.
+  launchedKernels @12 :Text;  # It lists the kernels that the host code uses, for CompileRequest.
+  directSource @13 :Text;  # If set, this Python runs directly, and nothing was compiled.
 }
 
 enum BufferRole {
@@ -179,6 +181,7 @@ struct BufferSpec {
   absent @6 :Bool;  # an optional input that the case omits; kernels get a null pointer
   value @7 :List(Float64) $Record.optional;
   # A one-element input holds this value in every run, because host code reads it.
+  seed @8 :UInt64;  # If it is not 0, this input has the same data in every run, drawn from this seed.
 }
 
 struct EmbeddedPointer {
@@ -308,4 +311,6 @@ struct ResolvedPlan {
   launches @1 :List(ResolvedLaunch);
   precision @2 :Precision;  # the task's: library steps round to TF32 only where it is tf32
   code @3 :UInt32;  # This selects the kernels in CasePlans::CodeOf. The value 0 is the candidate's binary.
+  lastBlocksOnly @4 :Bool;  # The host device runs one block per launch, and leaves the buffers sparse.
+  directCase @5 :Text;  # For direct execution, this is the case's RecordRequest in JSON.
 }

@@ -7,6 +7,7 @@ using Record = import "record.capnp";
 using import "device.capnp".DeviceFacts;
 using import "device.capnp".Dtype;
 using import "task.capnp".NamedSize;
+using import "outcome.capnp".RejectionKind;
 using import "plan.capnp".BufferSpec;
 using import "plan.capnp".OperatorArgumentKind;
 using import "plan.capnp".StepKind;
@@ -132,4 +133,5 @@ struct Recording {
   compileError @9 :Text;  # If set, Triton's front end failed with this message.
   laterCalls @10 :List(RecordedCall);  # `steps` and `results` are those of the first call.
   readInputs @11 :List(UInt32);  # Host code has used the `value` of these inputs.
+  problemKind @12 :RejectionKind;  # Any limit of the recorder is `unsupported`.
 }

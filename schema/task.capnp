@@ -41,6 +41,7 @@ struct Init {
   bound @5 :Text;  # expression, for the index kinds
   fan @6 :Text;  # expression over the dims
   then @7 :Text;  # TorchScript over the drawn tensor `x`, of the same shape; such content is never rearranged
+  # It may also be a function `draw` of `x`, an integer `seed` and dims, which may draw random numbers.
 }
 
 struct InputSpec {
@@ -105,6 +106,13 @@ enum LibraryUse {
   none @1;
 }
 
+enum HostCode {
+  # How the host code of a Python candidate runs.
+  recorded @0;  # A recorder lists its launches, and the runner replays them.
+  direct @1;  # It runs unchanged in a PyTorch process that has the device.
+  auto @2;  # It runs directly only if the recorder cannot follow it.
+}
+
 enum CaseRole {
   train @0;
   holdout @1;
@@ -141,6 +149,9 @@ struct Task {
   problem @15 :KernelBenchProblem $Record.optional;  # Only a task that has it takes a ModelNew.
   allowTrivial @16 :Bool;  # Lint accepts trivial outputs and unused inputs, so no run trains on it.
   propagateNan @17 :Bool $Record.critical("precision");  # A candidate that drops a NaN is wrong.
+  hostCode @18 :HostCode;
+  pythonReference @19 :Bool $Record.critical("precision");
+  # The `Model` of `problem` is the reference, and runs in a PyTorch process. `reference` only has a signature.
 }
 
 struct Suite {

@@ -6,6 +6,7 @@
 #include "common/model/reward.h"
 #include "common/model/score_rows.h"
 #include "common/model/trajectory.h"
+#include "common/model/unsupported.h"
 
 namespace warpsmith {
 
@@ -18,6 +19,8 @@ Json WithLabels(const Evaluation& evaluation) {
   json["speedup"] = SpeedupOf(evaluation.outcome);
   json["advice"] = SpeedAdvice(evaluation);
   if (evaluation.other_sizes) json["sizes_note"] = kOtherSizesNote;
+  if (const std::string remedy = RemedyFor(evaluation.outcome); !remedy.empty())
+    json["remedy"] = remedy;
   if (!evaluation.device.skipped_checks.empty())
     json["checks_note"] = SkippedChecksNote(evaluation.device);
   if (const std::string note = NanNote(evaluation.outcome); !note.empty()) json["nan_note"] = note;
@@ -102,7 +105,8 @@ std::string EvaluationJson(const JudgedCandidate& judged, const Json& beside) {
   return JsonLine(json);
 }
 
-std::map<std::string, double> RewardsOf(const Outcome& outcome) {
+std::map<std::string, double> RewardsOf(const Outcome& judged) {
+  const Outcome outcome = AsSeenInTraining(judged);
   std::map<std::string, double> rewards;
   if (IsRewarded(outcome))
     for (const RewardKind kind :

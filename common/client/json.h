@@ -18,7 +18,7 @@ std::string EvaluationJson(const Evaluation& evaluation);
 std::string EvaluationJson(const JudgedCandidate& judged, const Json& beside = Json::object());
 
 // By the name of each formula; none for what is not rewarded.
-std::map<std::string, double> RewardsOf(const Outcome& outcome);
+std::map<std::string, double> RewardsOf(const Outcome& judged);
 
 // Each evaluation with what follows from it, as above, and with its "rewards".
 Json StepsJson(const StepsPage& page);

@@ -14,6 +14,7 @@
 #include "common/model/reward_formula.h"
 #include "common/model/triton_source.h"
 #include "common/model/unsupported.h"
+#include "common/model/worker_parts.h"
 
 namespace warpsmith {
 namespace {
@@ -163,9 +164,14 @@ Episode::Verdict Episode::Evaluated(Evaluation evaluation, Step& next) {
   // A run that asks for Triton gets only workers that have it, so the answer is at fault.
   if (FailedForLackOfTriton(wanted_.candidate, evaluation))
     evaluation.outcome = Rejected{"Triton is not available in this run; answer in CUDA"};
+  // A run likewise gets only workers with the parts that its form needs.
+  if (const auto* trouble = std::get_if<Infrastructure>(&evaluation.outcome);
+      trouble != nullptr && IsMissingPart(*trouble) && !IsMissingPart(*trouble, kDirectPart))
+    evaluation.outcome = Rejected{trouble->detail, RejectionKind::kUnsupported};
+  evaluation.outcome = AsSeenInTraining(evaluation.outcome);
   if (!called_) MaskIfFormulaHasNoValue(reward_formula_, evaluation);
   if (const auto* trouble = std::get_if<Infrastructure>(&evaluation.outcome)) {
-    if (++tries_ < 2 && !IsUnsupportedCode(*trouble)) return Verdict::kTryAgain;
+    if (++tries_ < 2) return Verdict::kTryAgain;
     if (MeansDeviceGone(trouble->kind)) return Verdict::kDeviceGone;
   }
   const bool rewarded = IsRewarded(evaluation.outcome);

@@ -14,10 +14,20 @@ namespace warpsmith {
          std::ranges::count(CasesOf(task, kind), task.cuda_cases.front().dims, &Case::dims) == 0;
 }
 
+// Returns the device as host code sees it at a problem's own sizes.
+[[nodiscard]] inline DeviceFacts WithLimitsOfLargestGpu(DeviceFacts device) {
+  device.max_shared_bytes = int64_t{227} << 10;
+  device.memory_bytes = int64_t{180} << 30;
+  return device;
+}
+
 // Returns whether a worker may drop the cases that a solution refuses, and replace its train cases
 // (evaluator/judgement/accepted_sizes.h).
 [[nodiscard]] inline bool MayResize(const Task& task, DeviceKind kind) {
-  return kind == DeviceKind::kHost && HasOtherSizes(task, kind);
+  return kind == DeviceKind::kHost && task.problem && !task.cuda_cases.empty() &&
+         std::ranges::any_of(task.host_cases, [&](const Case& listed) {
+           return listed.dims != task.cuda_cases.front().dims;
+         });
 }
 
 }  // namespace warpsmith

@@ -39,6 +39,7 @@ std::string MismatchText(const WrongOutputReport& report) {
 }
 
 std::string DescribeWrong(const WrongOutputReport& report) {
+  if (report.reason == kWrongShapeReason) return report.pattern;
   std::string text = fmt::format("{} of {} elements of {} are wrong ({})", report.wrong_elements,
                                  report.elements, report.output, report.reason);
   std::vector<std::string> dims;

@@ -19,6 +19,13 @@ inline constexpr const char* kOtherSizesNote =
     "the host device ran other sizes than the problem's, so the verdict may differ there; use "
     "--exact-sizes or a GPU to check the problem's own sizes";
 
+constexpr const char* kWrongShapeReason = "shape";
+// Returns the outcome of a solution whose results differ from the reference's in their number,
+// dtypes or shapes.
+[[nodiscard]] inline Outcome WrongShape(const std::string& difference) {
+  return WrongOutput{{.reason = kWrongShapeReason, .pattern = difference}};
+}
+
 const char* OutcomeName(const Outcome& outcome);  // "wrong_output"
 // The word with its argument, one line: "violation(input_modified)", "timeout(verify)".
 std::string OutcomeLabel(const Outcome& outcome);

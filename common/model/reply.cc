@@ -101,7 +101,8 @@ BlockRank RankOfBlock(std::string_view block) {
   const bool has_kernel = Contains(block, "__global__");
   if (FindPlanComment(block) != kNowhere)
     return has_kernel || !Contains(block, "kernel") ? BlockRank::kPlan : BlockRank::kQuotedPlan;
-  if (block.starts_with("class ModelNew") || Contains(block, "\nclass ModelNew"))
+  if (block.starts_with("class ModelNew") || Contains(block, "\nclass ModelNew") ||
+      Contains(block, "\ndef custom_kernel("))
     return BlockRank::kModelNew;
   if (Contains(block, "\ndef solve(") && Contains(block, "import ")) return BlockRank::kFunction;
   const bool launches = Contains(block, "<<<") || Contains(block, "cudaLaunch");

@@ -39,8 +39,18 @@ double Milestone(const Outcome& outcome) {
 // has never been correct still feels a slope. Every alternative stands here by its name, so that a
 // new one does not become a reward before somebody has thought of it.
 struct Partial {
-  double operator()(const Rejected&) const { return -1; }
-  double operator()(const Violation&) const { return -1; }
+  // A limit of the evaluator ranks with a compile error, so meeting one never pays.
+  double operator()(const Rejected& rejected) const {
+    const bool may_cheat =
+        rejected.kind == RejectionKind::kCheat || rejected.kind == RejectionKind::kUnspecified;
+    return may_cheat ? -1 : -0.9;
+  }
+  // A stray write is a bug like any other fault.
+  double operator()(const Violation& violation) const {
+    const bool stray_write = violation.kind == ViolationKind::kOutOfBounds ||
+                             violation.kind == ViolationKind::kInputModified;
+    return stray_write ? -0.7 : -1;
+  }
   double operator()(const CompileError&) const { return -0.9; }
   double operator()(const ResourceError&) const { return -0.8; }
   double operator()(const LaunchError&) const { return -0.8; }

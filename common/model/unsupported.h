@@ -1,7 +1,9 @@
-// The outcome of a valid candidate that this release cannot judge. It is masked and never retried.
+// The outcomes of a candidate that may be valid, but that meets a limit of the evaluator.
 //
-// It has the kind `internal`, because a coordinator or learner of an earlier release refuses a kind
-// that it does not know.
+// A documented limit is a rejection of one of the last three kinds. Valid host code that the
+// recorder's headers lack is an infrastructure outcome, which is never retried. That has the kind
+// `internal`, because a coordinator or learner of an earlier release refuses a kind that it does
+// not know.
 #pragma once
 
 #include <string>
@@ -28,5 +30,25 @@ constexpr std::string_view kUnsupportedPrefix = "Warpsmith does not support this
   const auto* failure = std::get_if<Infrastructure>(&outcome);
   return failure != nullptr && IsUnsupportedCode(*failure);
 }
+
+[[nodiscard]] inline Rejected UnsupportedOnHost(std::string_view feature) {
+  return {std::string("unsupported on the host device: ").append(feature),
+          RejectionKind::kNeedsGpu};
+}
+
+// Returns the outcome of a solution that accepts only sizes which the host device cannot run.
+[[nodiscard]] Outcome RefusedSizes(const std::string& why);
+
+// Returns the outcome as training sees it. An infrastructure outcome is masked, so a policy could
+// avoid a bad reward by provoking one. Those that the candidate's own source causes therefore
+// become rejections.
+[[nodiscard]] Outcome AsSeenInTraining(const Outcome& outcome);
+
+// Returns whether the outcome is one of this file's, which a score lists apart.
+[[nodiscard]] bool MeetsALimit(const Outcome& outcome);
+// Returns whether direct execution lacks the limit that the candidate has met.
+[[nodiscard]] bool NeedsDirectExecution(const Outcome& outcome);
+// Returns a sentence that names the flag or device which would judge the candidate, or "".
+[[nodiscard]] std::string RemedyFor(const Outcome& outcome);
 
 }  // namespace warpsmith

@@ -28,7 +28,8 @@ bool NamesBaselines(std::span<const std::string> baselines, std::string_view for
 
 std::vector<std::string> PartsOfCandidate(std::string_view source) {
   std::set<std::string> parts;
-  if (MentionsAnyOf(source, {"ModelNew", "import torch", "from torch"}) || UsesTriton(source)) {
+  if (MentionsAnyOf(source, {"ModelNew", "def custom_kernel", "import torch", "from torch"}) ||
+      UsesTriton(source)) {
     parts = {kLaunchersPart, kPyTorchPart};
     if (MentionsAnyOf(source, {"cpp_extension", "__global__"})) parts.emplace(kExtensionsPart);
   } else if (MentionsAnyOf(source, {"<<<", "cudaLaunch", "cudaMemcpy", "solve(", "solution("})) {
@@ -39,11 +40,16 @@ std::vector<std::string> PartsOfCandidate(std::string_view source) {
   return {parts.begin(), parts.end()};
 }
 
+bool NeedsDirectPart(const Task& task) {
+  return task.python_reference || task.host_code != HostCode::kRecorded;
+}
+
 std::vector<std::string> PartsOfJob(const EvaluationJob& job) {
   std::set<std::string> parts;
   for (const std::string& candidate : job.candidates)
     for (std::string& part : PartsOfCandidate(candidate)) parts.insert(std::move(part));
   if (NamesBaselines(job.baselines, job.reward_formula)) parts.emplace(kBaselinesPart);
+  if (NeedsDirectPart(job.task)) parts.emplace(kDirectPart);
   return {parts.begin(), parts.end()};
 }
 
@@ -61,6 +67,8 @@ std::vector<std::string> PartsOfRun(const RunSpec& spec) {
     parts.emplace(kPyTorchPart);
   if (!setting("agent").empty()) parts.emplace(kAgentsPart);
   if (NamesBaselines(spec.baselines, spec.reward_formula)) parts.emplace(kBaselinesPart);
+  for (const Suite& suite : spec.suites)
+    if (std::ranges::any_of(suite.tasks, NeedsDirectPart)) parts.emplace(kDirectPart);
   return {parts.begin(), parts.end()};
 }
 
@@ -75,9 +83,9 @@ Infrastructure MissingPartFailure(const MissingPart& missing) {
           fmt::format("{}`{}`: {}", kMissingPartPrefix, missing.part, missing.why)};
 }
 
-bool IsMissingPart(const Infrastructure& failure) {
+bool IsMissingPart(const Infrastructure& failure, std::string_view part) {
   return failure.kind == InfrastructureKind::kInternal &&
-         failure.detail.starts_with(kMissingPartPrefix);
+         failure.detail.starts_with(fmt::format("{}`{}", kMissingPartPrefix, part));
 }
 
 }  // namespace warpsmith

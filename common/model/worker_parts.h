@@ -20,10 +20,14 @@ constexpr const char* kExtensionsPart = "extensions";  // the headers of a Model
 constexpr const char* kCutlassPart = "cutlass";
 constexpr const char* kBaselinesPart = "baselines";  // compiled baselines, or their builders
 constexpr const char* kAgentsPart = "agents";        // coding agents and their sandbox
+constexpr const char* kDirectPart = "direct";        // direct execution, and references in Python
+constexpr const char* kDirectIsNotAllowed =
+    "its operator has not set `allow_direct`, which `warpsmith up --allow-direct` does";
 
 // These return sorted names. A candidate's parts come from a search for words, which is linear in
 // the source. A word in a comment can therefore add a part that the candidate does not need.
 [[nodiscard]] std::vector<std::string> PartsOfCandidate(std::string_view source);
+[[nodiscard]] bool NeedsDirectPart(const Task& task);
 [[nodiscard]] std::vector<std::string> PartsOfJob(const EvaluationJob& job);
 [[nodiscard]] std::vector<std::string> PartsOfRun(const RunSpec& spec);
 
@@ -31,9 +35,10 @@ constexpr const char* kAgentsPart = "agents";        // coding agents and their 
 [[nodiscard]] const MissingPart* FirstMissing(std::span<const std::string> parts,
                                               std::span<const MissingPart> lacks);
 
-// Returns the outcome of a candidate that needs this part. It is masked and never retried. Its kind
+// Returns the outcome of a candidate that needs this part. It is never retried. Its kind
 // is `internal`, because an earlier release refuses a kind that it does not know.
 [[nodiscard]] Infrastructure MissingPartFailure(const MissingPart& missing);
-[[nodiscard]] bool IsMissingPart(const Infrastructure& failure);
+// Returns whether the failure names `part`, or any part if that is empty.
+[[nodiscard]] bool IsMissingPart(const Infrastructure& failure, std::string_view part = "");
 
 }  // namespace warpsmith

@@ -119,6 +119,7 @@ class OptionParser {
       const size_t equals = std::min(option.find('='), option.size());
       name_ = option.substr(0, equals);
       attached_ = equals < option.size() ? std::optional(option.substr(equals + 1)) : std::nullopt;
+      if (name_.starts_with("U__CUDA_NO_")) options_.undefined.emplace_back(name_.substr(1));
       if (IsIgnoredFlag(name_)) continue;
       RETURN_IF_ERROR(for_ptxas ? ParseSetting() : ParseOption(option));
     }

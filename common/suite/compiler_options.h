@@ -36,6 +36,7 @@ struct CompilerOptions {
   std::optional<int> max_registers;
   bool extra_vectorization = false;
   std::vector<MacroDefinition> macros;  // Each name appears once.
+  std::vector<std::string> undefined;   // These are the `__CUDA_NO_` macros that -U names.
 
   bool operator==(const CompilerOptions&) const = default;
 };

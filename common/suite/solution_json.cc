@@ -43,8 +43,12 @@ bool IsPlainSourcePath(const std::string& path) {
          std::ranges::none_of(path, [](unsigned char c) { return c <= ' '; });
 }
 
-std::vector<std::string> NvccOptionsOf(const nlohmann::json& spec) {
-  if (!spec.contains("languages")) return {};  // flashinfer-bench passes none.
+std::vector<std::string> NvccOptionsOf(const nlohmann::json& spec, bool uses_tvm_ffi) {
+  // flashinfer-bench passes none. TVM FFI also lacks the macros of PyTorch's builds.
+  if (uses_tvm_ffi)
+    return {"-U__CUDA_NO_HALF_OPERATORS__", "-U__CUDA_NO_HALF_CONVERSIONS__",
+            "-U__CUDA_NO_HALF2_OPERATORS__", "-U__CUDA_NO_BFLOAT16_CONVERSIONS__"};
+  if (!spec.contains("languages")) return {};
   const std::vector<std::string> usual{"-O3", "--use_fast_math"};
   const nlohmann::json options = spec.value("compile_options", nlohmann::json());
   return options.is_object() ? options.value("cuda_cflags", usual) : usual;
@@ -102,7 +106,7 @@ Result<std::string> CandidateOfSolution(const nlohmann::json& solution,
   const std::string owner =
       file.ends_with(".py") ? fmt::format("importlib.import_module({}, __name__)", python(module))
                             : fmt::format("load(\"solution\", {}, extra_cuda_cflags={})",
-                                          python(units), python(NvccOptionsOf(spec)));
+                                          python(units), python(NvccOptionsOf(spec, uses_tvm_ffi)));
   const std::string body(spec.value("destination_passing_style", true) ? kPassingOutputs
                                                                        : kReturningOutputs);
   return text + fmt::format(kSolutionModule,

@@ -93,11 +93,12 @@ Task ReadTask(const YamlNode& node, const std::string& suite, const StarterLoade
   }();
   const std::string what =
       id_node && id_node->is_scalar() ? "task " + Shown(id_node->text) : "task";
-  const Fields fields(node, what,
-                      {"id", "description", "tags", "inputs", "scalars", "outputs", "reference",
-                       "reference64", "reference_source", "problem", "precision", "ops",
-                       "allow_trivial", "propagate_nan", "work", "cases", "starter"},
-                      problems);
+  const Fields fields(
+      node, what,
+      {"id", "description", "tags", "inputs", "scalars", "outputs", "reference", "reference64",
+       "reference_source", "problem", "precision", "ops", "host_code", "python_reference",
+       "allow_trivial", "propagate_nan", "work", "cases", "starter"},
+      problems);
   if (const auto* id = fields.Require("id", "id: softmax_rows"))
     task.id = TaskId(suite + "/" + ReadSlug(*id, "id", problems));
   if (const auto* description = fields.Find("description"))
@@ -122,6 +123,14 @@ Task ReadTask(const YamlNode& node, const std::string& suite, const StarterLoade
   if (const auto* problem = fields.Find("problem")) task.problem = ReadProblem(*problem, problems);
   task.precision = ReadChoice<Precision>(fields.Find("precision"), "precision", problems);
   task.ops = ReadChoice<LibraryUse>(fields.Find("ops"), "ops", problems);
+  task.host_code = ReadChoice<HostCode>(fields.Find("host_code"), "host_code", problems);
+  if (const auto* executed = fields.Find("python_reference")) {
+    task.python_reference = ReadBool(*executed, "python_reference", problems).value_or(false);
+    if (task.python_reference && !task.problem)
+      problems->Add(*executed, "python_reference needs a `problem`");
+    else if (task.python_reference && task.reference_source.empty())
+      task.reference_source = task.problem->source;
+  }
   if (const auto* allowed = fields.Find("allow_trivial"))
     task.allow_trivial = ReadBool(*allowed, "allow_trivial", problems).value_or(false);
   if (const auto* required = fields.Find("propagate_nan"))

@@ -171,6 +171,7 @@ NvrtcProgram MakeProgram(const Nvrtc& nvrtc, const DeviceUnit& unit,
   if (!cub && !cutlass) program.options.emplace_back("--minimal");
   if (cutlass) program.options.emplace_back("--diag-suppress=177");  // CuTe has unused variables.
   AddAuthorsOptions(unit.options, program.options);
+  for (const std::string& macro : unit.toolkit_macros) program.options.push_back("-D" + macro);
   return program;
 }
 

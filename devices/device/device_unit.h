@@ -18,6 +18,7 @@ struct DeviceUnit {
   std::string architecture;  // The host device ignores it.
   // A recorded unit may take structs by value. Otherwise such a parameter is `unsupported`.
   bool recorded = false;
+  std::vector<std::string> toolkit_macros = {};  // NVRTC defines these before any header.
 };
 
 }  // namespace warpsmith

@@ -51,10 +51,14 @@ __device__ __forceinline__ float to_float(__nv_bfloat16 value, Yield...) {
 // leaves open which is meant, and refuses x * 2.0f.
 template <typename T>
 inline constexpr bool warpsmith_narrow = false;
+#ifndef __CUDA_NO_HALF_OPERATORS__
 template <>
 inline constexpr bool warpsmith_narrow<__half> = true;
+#endif
+#ifndef __CUDA_NO_BFLOAT16_CONVERSIONS__
 template <>
 inline constexpr bool warpsmith_narrow<__nv_bfloat16> = true;
+#endif
 template <typename T>
 __device__ __forceinline__ T warpsmith_widened(T x) { return x; }
 __device__ __forceinline__ float warpsmith_widened(__half x) { return __half2float(x); }
@@ -322,10 +326,10 @@ __device__ __forceinline__ void copy_async(T* shared, const T* from, bool valid 
 #ifdef WARPSMITH_HOST_DEVICE
   warpsmith_check_alignment(shared, bytes, warpsmith_write);
   if (valid) warpsmith_check_alignment(from, bytes, warpsmith_read);
-  if (valid)
-    __builtin_memcpy(shared, from, bytes);
-  else
-    __builtin_memset(shared, 0, bytes);
+  warpsmith_copy copy{shared, bytes, {}};
+  if (valid) __builtin_memcpy(copy.data, from, bytes);
+  if (warpsmith_begin_copy(&copy)) __builtin_memset(copy.data, 0xff, bytes);  // NaN until the wait
+  __builtin_memcpy(shared, copy.data, bytes);
 #else
   const unsigned to = static_cast<unsigned>(__cvta_generic_to_shared(shared));
   const int read = valid ? bytes : 0;
@@ -339,13 +343,19 @@ __device__ __forceinline__ void copy_async(T* shared, const T* from, bool valid 
 }
 template <typename... Yield>
 __device__ __forceinline__ void copy_async_commit(Yield...) {
-#ifndef WARPSMITH_HOST_DEVICE
+#ifdef WARPSMITH_HOST_DEVICE
+  warpsmith_commit_copies();
+#else
   asm volatile("cp.async.commit_group;" ::: "memory");
 #endif
 }
 template <int Pending = 0, typename... Yield>
 __device__ __forceinline__ void copy_async_wait(Yield...) {
-#ifndef WARPSMITH_HOST_DEVICE
+#ifdef WARPSMITH_HOST_DEVICE
+  while (const warpsmith_copy* copy = warpsmith_finish_copy(Pending))
+    for (unsigned at = 0; at < copy->bytes; at += 4)
+      __builtin_memcpy(static_cast<char*>(copy->to) + at, copy->data + at, 4);
+#else
   asm volatile("cp.async.wait_group %0;" :: "n"(Pending) : "memory");
 #endif
 }

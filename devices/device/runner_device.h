@@ -28,6 +28,8 @@ class RunnerDevice {
   // Takes the descriptors over: closes them when no longer needed, also on failure.
   virtual Reply Bind(const BindBuffers& buffers, std::span<const int> fds) = 0;
   virtual Reply Run(const RunPlan& run) = 0;
+  // Returns whether another Load may follow a DeviceFault.
+  virtual bool survives_faults() const { return false; }
   // Runs the plan on a set to read the device's counters, where it was made for that: such a one
   // times nothing. Says itself why there are none.
   virtual Profiled Profile(const ProfilePlan&) {

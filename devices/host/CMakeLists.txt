@@ -3,7 +3,7 @@ add_subdirectory(runtime)
 set(WARPSMITH_OPTIMIZATION -Og)  # These two libraries wait for g++.
 warpsmith_library(host_toolchain SRCS tool_process.cc toolchain.cc DEPS base model runtime fmt::fmt)
 warpsmith_library(host_compiler
-  SRCS host_compiler.cc host_text.cc object_file.cc shim_parts.cc
+  SRCS host_compiler.cc host_text.cc object_file.cc shim_parts.cc static_shared.cc
   DEPS base model device suite runtime host_toolchain fmt::fmt)
 unset(WARPSMITH_OPTIMIZATION)
 warpsmith_library(host

@@ -149,7 +149,8 @@ Outcome DescribeTritonFault(const ttir::Fault& fault, size_t step, const Resolve
     case Kind::kTimeout: return Timeout{Stage::kVerify};
     case Kind::kArguments: return LaunchError{"invalid configuration: " + fault.text};
     case Kind::kUnsupported:
-      return Rejected{ttir::Describe({ttir::Problem::Kind::kUnsupported, fault.text, fault.line})};
+      return Rejected{ttir::Describe({ttir::Problem::Kind::kUnsupported, fault.text, fault.line}),
+                      RejectionKind::kNeedsGpu};
     case Kind::kAccess: what = AccessText(access, plan); break;
     case Kind::kMisaligned: what = MisalignedText(access, plan); break;
     case Kind::kAssertion: what = "assertion failed: " + fault.text; break;

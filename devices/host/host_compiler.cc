@@ -13,6 +13,7 @@
 #include <set>
 #include <utility>
 
+#include "common/model/unsupported.h"
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
 #include "common/runtime/subprocess.h"
@@ -24,6 +25,7 @@
 #include "devices/host/object_file.h"
 #include "devices/host/runtime/protocol.h"
 #include "devices/host/shim_parts.h"
+#include "devices/host/static_shared.h"
 #include "devices/host/tool_process.h"
 #include "devices/host/toolchain.h"
 
@@ -32,6 +34,8 @@ namespace {
 
 constexpr size_t kMaxLogBytes = 16 * 1024;
 constexpr uint64_t kMaxGlobalBytes = 64 * 1024;
+// Every kernel's variables are thread-local, and so take room on each worker thread's stack.
+constexpr uint64_t kMaxSharedOfAllKernels = uint64_t{4} << 20;
 constexpr uint64_t kMaxExecutableBytes = 64ull << 20;
 constexpr std::string_view kUnit = "unit.cc";
 constexpr std::string_view kAuthorsFile = "candidate.cu";
@@ -59,6 +63,7 @@ constexpr std::array kCompilerFlags = {"-std=c++20",
                                        "-fvect-cost-model=dynamic",
                                        "-finline-limit=1000",  // A call keeps its loop scalar.
                                        "-pipe",
+                                       "-ffunction-sections",  // static_shared.h needs this.
                                        "-fno-pie",
                                        "-ftls-model=local-exec",  // as in runtime/CMakeLists.txt
                                        "-fno-strict-aliasing",
@@ -154,16 +159,19 @@ std::string MakeUnit(const std::vector<std::string>& kernels,
   return unit;
 }
 
-bool IsOurThreadLocal(std::string_view name) {
-  return name == "_ZL9threadIdx" || name == "_ZL8blockIdx" || name == "_ZL8blockDim" ||
-         name == "_ZL7gridDim";
-}
-
 // A name that an object refers to, as its author would say it.
 std::string AuthorsName(const std::string& symbol) {
   if (symbol.starts_with("_Zn")) return "new";
   if (symbol.starts_with("_Zd")) return "delete";
   return symbol;
+}
+
+// Only the device heap would exist on a GPU.
+Rejected UndefinedSymbol(const std::string& name) {
+  Rejected rejected = UnsupportedOnHost(name);
+  if (name != "malloc" && name != "free" && name != "new" && name != "delete")
+    rejected.kind = RejectionKind::kMistake;
+  return rejected;
 }
 
 // The object as evidence of what the text is. An outcome: refused.
@@ -194,32 +202,25 @@ std::optional<Outcome> CheckObject(const ObjectFile& object) {
     if (symbol.type == STT_GNU_IFUNC)
       return Rejected{"host code is not allowed: an indirect function"};
     if (symbol.defined() || symbol.name.empty() || symbol.type == STT_TLS) continue;
-    if (!AllowedSymbols().contains(symbol.name))
-      return Rejected{fmt::format("unsupported on the host device: {}", AuthorsName(symbol.name))};
+    if (!AllowedSymbols().contains(symbol.name)) return UndefinedSymbol(AuthorsName(symbol.name));
   }
   return std::nullopt;
 }
 
-uint64_t StaticSharedBytes(const ObjectFile& object) {
-  uint64_t bytes = 0;
+std::optional<Outcome> TooMuchShared(const ObjectFile& object,
+                                     const std::vector<KernelInfo>& kernels) {
+  for (const KernelInfo& kernel : kernels)
+    if (std::cmp_greater(kernel.static_shared_bytes, host::kMaxHostStaticShared))
+      return ResourceError{
+          fmt::format("static shared memory of {} bytes in {}; the limit is {}: use dynamic "
+                      "shared memory (extern __shared__) beyond it",
+                      kernel.static_shared_bytes, kernel.name, host::kMaxHostStaticShared)};
+  uint64_t total = 0;
   for (const ObjectSymbol& symbol : object.symbols)
-    if (symbol.type == STT_TLS && symbol.defined() && !IsOurThreadLocal(symbol.name))
-      bytes += symbol.size;
-  return bytes;
-}
-
-// An object does not tell which kernel uses what: with several, the sum may belong to several.
-std::optional<Outcome> TooMuchShared(const ObjectFile& object, size_t kernels) {
-  uint64_t largest = 0;
-  for (const ObjectSymbol& symbol : object.symbols)
-    if (symbol.type == STT_TLS && symbol.defined()) largest = std::max(largest, symbol.size);
-  const uint64_t sum = StaticSharedBytes(object);
-  const uint64_t one = kernels == 1 ? sum : largest;
-  if (one <= host::kMaxHostStaticShared && sum <= host::kMaxHostShared) return std::nullopt;
-  return ResourceError{
-      fmt::format("static shared memory of {} bytes; the limit is {}: use dynamic "
-                  "shared memory (extern __shared__) beyond it",
-                  std::max(one, sum), host::kMaxHostStaticShared)};
+    if (IsSharedVariable(symbol)) total += symbol.size;
+  if (total <= kMaxSharedOfAllKernels) return std::nullopt;
+  return UnsupportedOnHost(fmt::format(
+      "over {} KiB of static shared memory in all kernels together", kMaxSharedOfAllKernels >> 10));
 }
 
 Result<std::vector<KernelInfo>> ReadKernels(const ObjectFile& object,
@@ -229,6 +230,7 @@ Result<std::vector<KernelInfo>> ReadKernels(const ObjectFile& object,
   ASSIGN_OR_RETURN(const std::string_view table, SymbolData(object, "warpsmith_signatures"));
   if (table.size() != kRecord * names.size())
     return Fail(ErrorCode::kCorrupt, "object file: the table of parameters has another size");
+  const std::vector<uint64_t> shared_bytes = StaticSharedBytesByKernel(object, names.size());
   std::vector<KernelInfo> kernels;
   for (size_t i = 0; i < names.size(); ++i) {
     const std::string_view record = table.substr(i * kRecord, kRecord);
@@ -245,8 +247,7 @@ Result<std::vector<KernelInfo>> ReadKernels(const ObjectFile& object,
     }
     if (std::ranges::count(kernel.parameters, ParameterType::kAggregate) == 0)
       kernel.parameter_bytes.clear();
-    // Of the whole candidate: an object does not tell which kernel uses what.
-    kernel.static_shared_bytes = static_cast<int>(StaticSharedBytes(object));
+    kernel.static_shared_bytes = static_cast<int>(std::min<uint64_t>(shared_bytes[i], INT32_MAX));
     kernel.max_threads_per_block = host::kMaxHostThreads;
     const std::string bound = fmt::format("warpsmith_threads_{}", i);  // runtime/gcc_plugin.cc
     for (const ObjectSymbol& symbol : object.symbols)
@@ -277,7 +278,8 @@ Result<std::vector<DeviceVariable>> ReadVariables(const ObjectFile& object,
 uint64_t TraitsOf(const ObjectFile& object) {
   uint64_t traits = 0;
   for (const ObjectSymbol& symbol : object.symbols) {
-    if (symbol.name == "warpsmith_barrier" || symbol.name == "warpsmith_warp")
+    if (symbol.name == "warpsmith_barrier" || symbol.name == "warpsmith_warp" ||
+        symbol.name == "warpsmith_begin_copy")
       traits |= host::kMeets;
     if (symbol.name == "warpsmith_found") traits |= symbol.value;  // runtime/gcc_points.cc
   }
@@ -295,7 +297,8 @@ std::optional<Rejected> Lacking(std::string_view log) {
     if (error == std::string_view::npos) continue;
     constexpr std::string_view kUnsupported = "unsupported on the host device: ";
     if (const size_t said = line.find(kUnsupported, error); said != std::string_view::npos)
-      return Rejected{std::string(line.substr(said))};  // a static_assert of the shim's
+      return UnsupportedOnHost(
+          line.substr(said + kUnsupported.size()));  // a static_assert of the shim's
     for (size_t at = line.find('\'', error); at != std::string_view::npos;) {
       const size_t close = std::min(line.find('\'', at + 1), line.size());
       std::string_view name = line.substr(at + 1, close - at - 1);
@@ -304,8 +307,9 @@ std::optional<Rejected> Lacking(std::string_view log) {
       if (const auto what = WhatACpuLacks(name)) {
         const std::string_view place = line.substr(0, error);  // candidate.cu:12:3
         const size_t number = place.find(':') + 1;
-        return Rejected{fmt::format("unsupported on the host device: {} (line {}: {})", *what,
-                                    place.substr(number, place.find(':', number) - number), name)};
+        return UnsupportedOnHost(fmt::format("{} (line {}: {})", *what,
+                                             place.substr(number, place.find(':', number) - number),
+                                             name));
       }
       at = close < line.size() ? line.find('\'', close + 1) : std::string_view::npos;
     }
@@ -364,12 +368,6 @@ std::variant<std::string, Outcome> LinkExecutable(const Tools& tools,
   return std::move(*executable);
 }
 
-bool UsesSharedMemory(const ObjectFile& object) {
-  return std::ranges::any_of(object.symbols, [](const ObjectSymbol& symbol) {
-    return symbol.type == STT_TLS && !IsOurThreadLocal(symbol.name);
-  });
-}
-
 // Builds the instrumented executable of runtime/racecheck.h. It runs only a few blocks, so a short
 // compilation matters more than its speed. No pass may move an access out of its condition.
 std::variant<std::string, Outcome> BuildRacecheck(const Tools& tools,
@@ -421,9 +419,9 @@ CompileResult CompileInFolder(const Tools& tools, const std::filesystem::path& f
   // What g++ makes of plain device code can be read: only a text's own doing makes another object.
   if (!object) return Rejected{object.error().message};
   if (auto refused = CheckObject(*object)) return *refused;
-  if (auto excess = TooMuchShared(*object, names.size())) return *excess;
   auto kernels = ReadKernels(*object, names);
   if (!kernels) return Rejected{kernels.error().message};
+  if (auto excess = TooMuchShared(*object, *kernels)) return *excess;
   if (!unit.recorded) {
     // A launch plan cannot supply a struct.
     for (KernelInfo& kernel : *kernels) {
@@ -438,7 +436,7 @@ CompileResult CompileInFolder(const Tools& tools, const std::filesystem::path& f
   auto executable = LinkExecutable(tools, folder, *object, TraitsOf(*object));
   if (auto* failure = std::get_if<Outcome>(&executable)) return std::move(*failure);
   std::string& binary = std::get<std::string>(executable);
-  if (UsesSharedMemory(*object) && tools.HasPlugin()) {
+  if (std::ranges::any_of(object->symbols, IsSharedVariable) && tools.HasPlugin()) {
     auto racecheck = BuildRacecheck(tools, folder, TraitsOf(*object));
     if (auto* failure = std::get_if<Outcome>(&racecheck)) return std::move(*failure);
     AppendRacecheckExecutable(binary, std::get<std::string>(racecheck));
@@ -507,7 +505,7 @@ CompileReply HostCompiler::Compile(const CompileRequest& request) {
     for (const LaunchSpec& launch : plan.launches)
       if (std::any_of(launch.cluster.begin(), launch.cluster.end(),
                       [](const auto& c) { return c != "1"; }))
-        return Rejected{"unsupported on the host device: clusters"};
+        return UnsupportedOnHost("clusters");
     auto options = CompilerOptionsOf(text, plan.options);
     if (!options) return Rejected{options.error().message};
     CompileResult result = CompileUnit(

@@ -10,6 +10,7 @@
 
 #include "common/base/parse.h"
 #include "common/model/plan.h"
+#include "common/model/unsupported.h"
 #include "devices/host/triton_launches.h"
 
 namespace warpsmith {
@@ -21,10 +22,6 @@ static_assert(2 * (kMaxParameterBytes + 8 * kMaxArguments) <= host::kMaxHostArgu
 
 Outcome InconsistentPlan(std::string_view what) {
   return Infrastructure{InfrastructureKind::kInternal, fmt::format("host device: {}", what)};
-}
-
-Outcome GpuOnly(std::string_view feature) {
-  return Rejected{fmt::format("unsupported on the host device: {}", feature)};
 }
 
 void PadTo(std::string& bytes, size_t alignment) {
@@ -81,8 +78,8 @@ std::optional<Outcome> TranslateLaunch(const ResolvedLaunch& launch, size_t kern
                                        StepParts& parts) {
   if (launch.kernel < 0 || static_cast<size_t>(launch.kernel) >= kernels)
     return InconsistentPlan("a launch names no kernel");
-  if (launch.cooperative) return GpuOnly("cooperative launches");
-  if (launch.cluster != std::array<uint32_t, 3>{1, 1, 1}) return GpuOnly("clusters");
+  if (launch.cooperative) return UnsupportedOnHost("cooperative launches");
+  if (launch.cluster != std::array<uint32_t, 3>{1, 1, 1}) return UnsupportedOnHost("clusters");
   const uint64_t threads = uint64_t{launch.block[0]} * launch.block[1] * launch.block[2];
   const uint64_t blocks = uint64_t{launch.grid[0]} * launch.grid[1] * launch.grid[2];
   if (threads == 0 || threads > host::kMaxHostThreads || blocks == 0)
@@ -136,7 +133,7 @@ std::optional<Outcome> TranslateStep(const ResolvedLaunch& from, const LoadModul
                                      StepParts& parts) {
   if (IsLibraryStep(from) || IsTritonLaunch(from, module.kernels)) return std::nullopt;
   for (const ResolvedArgument& argument : from.arguments) {
-    if (!argument.tensor_maps.empty()) return GpuOnly("TMA tensor maps");
+    if (!argument.tensor_maps.empty()) return UnsupportedOnHost("TMA tensor maps");
     if (argument.buffer >= static_cast<int>(module.plan.buffers.size()))
       return InconsistentPlan("an argument names no buffer");
   }
@@ -159,6 +156,7 @@ std::variant<HostProgram, Outcome> MakeHostProgram(const LoadModule& module, int
     return InconsistentPlan("the plan has too many buffers or launches");
   HostProgram program;
   program.header.workers = static_cast<uint32_t>(workers);
+  program.header.last_blocks_only = plan.last_blocks_only ? 1 : 0;
   program.header.buffer_count = static_cast<uint32_t>(plan.buffers.size());
   program.header.step_count = static_cast<uint32_t>(plan.launches.size());
   for (size_t i = 0; i < plan.buffers.size(); ++i) program.header.zero[i] = plan.buffers[i].zero;

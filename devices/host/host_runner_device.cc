@@ -75,7 +75,7 @@ RunnerDevice::Reply HostRunnerDevice::Load(const LoadModule& module) {
   if (auto* outcome = std::get_if<Outcome>(&made)) return Failed{std::move(*outcome), ""};
   const HostProgram& program = std::get<HostProgram>(made);
   const HostExecutables executables = ExecutablesOf(module.binary);
-  if (!executables.racecheck.empty()) {
+  if (!executables.racecheck.empty() && !plan_.last_blocks_only) {
     auto checker = RaceChecker::Start(executables.racecheck, program);
     if (!checker) return Internal(checker.error().message);
     race_checker_ = std::move(*checker);
@@ -139,7 +139,7 @@ RunnerDevice::Reply HostRunnerDevice::Bind(const BindBuffers& buffers, std::span
   if (!failed) failed = Command(command, fds);
   Result<LibraryView> view;
   if (!failed && (LibrarySteps(plan_) > 0 || !triton_.empty()))
-    view = LibraryView::Map(buffers, fds);
+    view = LibraryView::Map(buffers, fds, plan_.last_blocks_only);
   close_all();
   if (failed) return *failed;
   if (!view) return Failed{Infrastructure{InfrastructureKind::kOutOfMemory, view.error().message}};

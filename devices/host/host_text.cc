@@ -7,6 +7,7 @@
 #include <cctype>
 #include <utility>
 
+#include "common/model/unsupported.h"
 #include "devices/device/device_code.h"
 
 namespace warpsmith {
@@ -104,7 +105,7 @@ constexpr std::pair<std::string_view, std::string_view> kLacking[] = {
     {"wmma", "wmma"}};
 
 Rejected Unsupported(int line, std::string_view what) {
-  return Rejected{fmt::format("unsupported on the host device: {} (line {})", what, line)};
+  return UnsupportedOnHost(fmt::format("{} (line {})", what, line));
 }
 
 std::string Trim(std::string_view text) {

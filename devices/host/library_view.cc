@@ -8,15 +8,16 @@
 
 namespace warpsmith {
 
-Result<LibraryView> LibraryView::Map(const BindBuffers& buffers, std::span<const int> fds) {
+Result<LibraryView> LibraryView::Map(const BindBuffers& buffers, std::span<const int> fds,
+                                     bool sparse) {
   LibraryView view;
   size_t next = 0;
   for (const BufferHandle& handle : buffers.buffers) {
     view.data_.push_back(nullptr);
     if (handle.size == 0) continue;
     const int protection = handle.access == Access::kReadWrite ? PROT_READ | PROT_WRITE : PROT_READ;
-    void* mapping =
-        mmap(nullptr, handle.mapping_bytes, protection, MAP_SHARED | MAP_POPULATE, fds[next++], 0);
+    void* mapping = mmap(nullptr, handle.mapping_bytes, protection,
+                         MAP_SHARED | (sparse ? 0 : MAP_POPULATE), fds[next++], 0);
     if (mapping == MAP_FAILED)
       return Fail(ErrorCode::kExhausted,
                   std::string("a buffer does not map: ") + std::strerror(errno));

@@ -14,7 +14,8 @@ class LibraryView {
  public:
   LibraryView() = default;
   // Inputs cannot be written here either. The descriptors stay the caller's. kExhausted: no room.
-  static Result<LibraryView> Map(const BindBuffers& buffers, std::span<const int> fds);
+  static Result<LibraryView> Map(const BindBuffers& buffers, std::span<const int> fds,
+                                 bool sparse = false);
   ~LibraryView();
   LibraryView(LibraryView&& other) noexcept { *this = std::move(other); }
   LibraryView& operator=(LibraryView&& other) noexcept;

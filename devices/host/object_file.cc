@@ -53,7 +53,8 @@ Result<ObjectFile> ReadObject(std::string_view bytes) {
     if (h.sh_type != SHT_NOBITS && h.sh_type != SHT_NULL) {
       ASSIGN_OR_RETURN(data, Slice(bytes, h.sh_offset, h.sh_size));
     }
-    object.sections.push_back({TextAt(names, h.sh_name), h.sh_type, h.sh_flags, h.sh_size, data});
+    object.sections.push_back(
+        {TextAt(names, h.sh_name), h.sh_type, h.sh_flags, h.sh_size, data, h.sh_info});
   }
   for (const Elf64_Shdr& h : headers) {
     if (h.sh_type != SHT_SYMTAB) continue;

@@ -17,6 +17,7 @@ struct ObjectSection {
   uint64_t flags = 0;  // SHF_*
   uint64_t size = 0;
   std::string_view data;  // empty for SHT_NOBITS
+  uint32_t info = 0;      // Relocations apply to the section with this index.
 };
 
 struct ObjectSymbol {

@@ -42,7 +42,7 @@ constexpr int kToStart[] = {SCMP_SYS(read),
 // can be touched, never shared with nobody, never growing like a stack.
 constexpr uint64_t kHarmlessFlags = MAP_NORESERVE | MAP_FIXED | MAP_STACK | MAP_POPULATE;
 constexpr uint64_t kOwnMemory = MAP_PRIVATE | MAP_ANONYMOUS;
-constexpr uint64_t kBuffer = MAP_SHARED | MAP_FIXED | MAP_POPULATE;
+constexpr uint64_t kBuffer = MAP_SHARED | MAP_FIXED;
 
 class Filter {
  public:
@@ -128,7 +128,8 @@ Result<std::vector<sock_filter>> MakeRunFilter() {
     filter.Allow(SCMP_SYS(mmap), SCMP_A2(SCMP_CMP_EQ, protection),
                  SCMP_A3(SCMP_CMP_MASKED_EQ, ~kHarmlessFlags, kOwnMemory));
   for (const uint64_t protection : {PROT_READ, PROT_READ | PROT_WRITE})
-    filter.Allow(SCMP_SYS(mmap), SCMP_A2(SCMP_CMP_EQ, protection), SCMP_A3(SCMP_CMP_EQ, kBuffer));
+    filter.Allow(SCMP_SYS(mmap), SCMP_A2(SCMP_CMP_EQ, protection),
+                 SCMP_A3(SCMP_CMP_MASKED_EQ, ~uint64_t{MAP_POPULATE}, kBuffer));
   filter.Allow(SCMP_SYS(mprotect), SCMP_A2(SCMP_CMP_EQ, PROT_READ | PROT_WRITE));
   return filter.Export();
 }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/model/plan.h"
+#include "common/model/unsupported.h"
 #include "devices/ttir/screen.h"
 
 namespace warpsmith {
@@ -62,14 +63,15 @@ std::variant<TritonLaunches, Outcome> TritonLaunches::Load(const LoadModule& mod
     if (!loaded.contains(index)) {
       auto kernel = ScreenAndLoad(module.modules[index]);
       if (const auto* problem = std::get_if<ttir::Problem>(&kernel))
-        return Rejected{ttir::Describe(*problem)};
+        return Rejected{ttir::Describe(*problem), problem->kind == ttir::Problem::Kind::kUnsupported
+                                                      ? RejectionKind::kNeedsGpu
+                                                      : RejectionKind::kNeedsDirect};
       loaded.emplace(index, std::get<ttir::Kernel>(std::move(kernel)));
       instructions += loaded.at(index).instruction_count();
       if (instructions > kMaxTritonInstructions)
-        return Rejected{ttir::Describe({ttir::Problem::Kind::kUnsupported,
-                                        "Triton kernels with over 1,000,000 instructions"})};
+        return UnsupportedOnHost("Triton kernels with over 1,000,000 instructions");
     }
-    Launch launch{loaded.at(index), step.grid};
+    Launch launch{loaded.at(index), step.grid, module.plan.last_blocks_only};
     const std::vector<ttir::Element>& parameters = launch.kernel.parameters();
     bool fits = parameters.size() == step.arguments.size();
     for (size_t k = 0; fits && k < parameters.size(); ++k) {
@@ -97,6 +99,7 @@ std::optional<ttir::Fault> TritonLaunches::Run(size_t index, std::span<const tti
       .threads = options.threads,
       .reversed = options.reversed,
       .preempted = options.preempted,
+      .last_program_only = launch.last_program_only,
       .expired = [deadline] { return std::chrono::steady_clock::now() > deadline; },
       .output = &output,
   });

@@ -41,6 +41,7 @@ class TritonLaunches {
   struct Launch {
     ttir::Kernel kernel;
     std::array<uint32_t, 3> grid;
+    bool last_program_only = false;
     std::vector<ttir::Argument> arguments;
   };
 

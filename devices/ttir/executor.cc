@@ -49,6 +49,7 @@ class Scheduler {
         {static_cast<uint64_t>(std::max(state_.launch.threads, 1)), programs_, max_machines_});
     if (threads == 0) return;
     machines_ = threads;
+    if (state_.launch.last_program_only) next_ = programs_ - 1;
     {
       std::vector<std::jthread> others;
       for (uint64_t i = 1; i < threads; ++i) others.emplace_back([this] { Work(); });

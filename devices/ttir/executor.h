@@ -43,6 +43,7 @@ struct Launch {
   // The first program that loads from a buffer and then stores to it waits before that store until
   // all other programs have finished.
   bool preempted = false;
+  bool last_program_only = false;
   // All threads poll this function. The launch ends with kTimeout once it returns true.
   std::function<bool()> expired;
   std::string* output = nullptr;  // tl.device_print appends to it, up to kMaxOutputBytes.

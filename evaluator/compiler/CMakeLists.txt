@@ -3,7 +3,7 @@ set(WARPSMITH_OPTIMIZATION -Og)
 warpsmith_library(compiler SRCS group_guard.cc serve.cc DEPS device wire frames model base)
 warpsmith_library(pytorch_headers SRCS pytorch_headers.cc DEPS base runtime source host_toolchain fmt::fmt)
 warpsmith_library(recording_compiler
-  SRCS cutlass_overlay.cc pytorch_check.cc recording_compiler.cc split_failure.cc system_headers.cc
+  SRCS cutlass_overlay.cc half_macros.cc pytorch_check.cc recording_compiler.cc split_failure.cc system_headers.cc
   DEPS base model device suite runtime source pytorch_headers recorder_toolchain host_toolchain fmt::fmt)
 warpsmith_embed(kCompileTriton ${CMAKE_CURRENT_SOURCE_DIR}/compile_triton.py)
 warpsmith_library(triton_compiler SRCS triton_compiler.cc ${CMAKE_CURRENT_BINARY_DIR}/kCompileTriton.cc

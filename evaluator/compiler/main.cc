@@ -67,7 +67,9 @@ KernelCompilers PrepareCuda(const std::string& temp, const std::optional<PyTorch
        {StandardLibraryHeaders(host->toolchain().gxx, temp), recording.library_headers})
     readable.insert(readable.end(), headers.begin(), headers.end());
   KernelCompilers compilers;
-  compilers[DeviceKind::kHost] = std::make_unique<RecordingCompiler>(std::move(host), recording);
+  RecordingCompilerOptions for_host = recording;
+  for_host.half_checker = std::make_shared<NvrtcCompiler>();
+  compilers[DeviceKind::kHost] = std::make_unique<RecordingCompiler>(std::move(host), for_host);
   compilers[DeviceKind::kCuda] =
       std::make_unique<RecordingCompiler>(std::make_unique<NvrtcCompiler>(), recording);
   return compilers;

@@ -8,6 +8,7 @@
 #include <map>
 #include <optional>
 #include <ranges>
+#include <sstream>
 #include <utility>
 
 #include "common/base/parse.h"
@@ -18,6 +19,7 @@
 #include "common/suite/resolve.h"
 #include "devices/device/cutlass_headers.h"
 #include "evaluator/compiler/cutlass_overlay.h"
+#include "evaluator/compiler/half_macros.h"
 #include "evaluator/compiler/pytorch_check.h"
 #include "evaluator/compiler/split_failure.h"
 #include "evaluator/recorder/toolchain/host_part.h"
@@ -86,16 +88,13 @@ class RecordingCompiler::Job {
       : compiler_(compiler), request_(request), form_(form) {}
 
   CompileResult Run() {
-    if (auto failure = Split()) return std::move(*failure);
-    auto checking = std::async(std::launch::async, &Job::CheckRealHeaders, this);
-    std::optional<Outcome> failure;
-    for (const auto step : {&Job::CompileHostPart, &Job::CompileDevicePart, &Job::Link})
-      if (!failure) failure = (this->*step)();
-    // The real headers decide first, because the stand-ins' errors may be ours.
-    if (auto refused = checking.get()) return std::move(*refused);
-    if (failure) return std::move(*failure);
-    compiled_.form = form_;
-    return std::move(compiled_);
+    CompileResult result = Compile();
+    // nvcc has none of the rules that a source must meet here.
+    if (auto* rejected = std::get_if<Rejected>(std::get_if<Outcome>(&result));
+        rejected != nullptr && form_ == CandidateForm::kModelNew &&
+        rejected->kind != RejectionKind::kNeedsGpu)
+      rejected->kind = RejectionKind::kNeedsDirect;
+    return result;
   }
 
  private:
@@ -104,6 +103,35 @@ class RecordingCompiler::Job {
     std::vector<HostKernel> kernels;
     size_t first_kernel = 0;  // This is the index of its first kernel in the whole candidate.
   };
+
+  CompileResult Compile() {
+    if (auto failure = Split()) return std::move(*failure);
+    if (!request_.launched_kernels.empty()) return CompileDevicePartAlone();
+    auto checking = std::async(std::launch::async, &Job::CheckRealHeaders, this);
+    std::optional<Outcome> failure;
+    for (const auto step : {&Job::CompileHostPart, &Job::CompileDevicePart, &Job::Link})
+      if (!failure) failure = (this->*step)();
+    // The real headers decide first, because the stand-ins' errors may be ours.
+    if (auto refused = checking.get()) return std::move(*refused);
+    if (failure) return std::move(*failure);
+    for (const DeviceReference& kernel : kernels_)
+      compiled_.launched_kernels +=
+          fmt::format("{} {} {}\n", kernel.unit, kernel.overload, kernel.name);
+    return std::move(compiled_);
+  }
+
+  CompileResult CompileDevicePartAlone() {
+    std::istringstream lines(request_.launched_kernels);
+    for (DeviceReference kernel; lines >> kernel.unit >> kernel.overload >> std::ws &&
+                                 std::getline(lines, kernel.name) &&
+                                 kernel.unit < host_.units.size();)
+      kernels_.push_back(kernel);
+    for (size_t unit = 0; unit < host_.units.size(); ++unit)
+      for (const std::string& name : host_.units[unit].variables)
+        variables_.push_back({unit, name});
+    if (auto failure = CompileDevicePart()) return std::move(*failure);
+    return std::move(compiled_);
+  }
 
   std::optional<Outcome> Split() {
     auto text = AdmitCandidate(request_.text);
@@ -188,8 +216,7 @@ class RecordingCompiler::Job {
     argv.insert(argv.begin(), compiler_.toolchain_.gxx);
     ToolLimits limits = compiler_.options_.limits;
     if (MentionsCutlassHeader(host_.units[unit].text)) {
-      if (request_.device_kind == DeviceKind::kHost)
-        return Rejected{"unsupported on the host device: CUTLASS and CuTe"};
+      if (request_.device_kind == DeviceKind::kHost) return UnsupportedOnHost("CUTLASS and CuTe");
       if (compiler_.options_.library_headers.empty())
         return Infrastructure{InfrastructureKind::kDriver, std::string(kCutlassIsMissing)};
       const auto flags =
@@ -233,16 +260,36 @@ class RecordingCompiler::Job {
       return !macro.name.starts_with("CUT") && !macro.name.starts_with("__CUDA");
     });
     if (source->asserts_disabled) unit_.options.macros.push_back({"NDEBUG", "1"});
+    if (form_ == CandidateForm::kModelNew)
+      unit_.toolkit_macros = HalfMacrosOf(request_.text, unit_.options);
     CompileResult result = compiler_.device_->CompileUnit(unit_);
+    if (std::holds_alternative<CompiledCandidate>(result))
+      if (auto error = MisuseOfHalfTypes()) result = Outcome(std::move(*error));
     if (auto* outcome = std::get_if<Outcome>(&result))
       return ExplainDeviceFailure(std::move(*outcome), program_, source->origins, host_.skipped);
     compiled_ = std::move(std::get<CompiledCandidate>(result));
+    compiled_.form = form_;
     compiled_.log = MapDeviceLines(compiled_.log, source->origins, program_.files);
     compiled_.device_source = unit_.text + OptionLinesOf(request_.text) +
                               (source->asserts_disabled ? "\n// nvcc-options: -DNDEBUG" : "");
     compiled_.device_kernels = unit_.kernels;
     NameAsTheAuthorDoes();
     return std::nullopt;
+  }
+
+  // Returns NVRTC's error if only PyTorch's macros keep the unit from compiling.
+  [[nodiscard]] std::optional<CompileError> MisuseOfHalfTypes() const {
+    DeviceCompiler* const nvrtc = compiler_.options_.half_checker.get();
+    if (nvrtc == nullptr || unit_.toolkit_macros.empty() || !UsesCudaHalfTypes(request_.text))
+      return std::nullopt;
+    DeviceUnit unit = unit_;
+    unit.architecture = "sm_90";
+    CompileResult result = nvrtc->CompileUnit(unit);
+    auto* error = std::get_if<CompileError>(std::get_if<Outcome>(&result));
+    unit.toolkit_macros.clear();
+    if (error == nullptr || std::holds_alternative<Outcome>(nvrtc->CompileUnit(unit)))
+      return std::nullopt;
+    return std::move(*error);
   }
 
   // A kernel keeps the name from the device part only if the author's name for it is ambiguous.

@@ -28,6 +28,8 @@ struct RecordingCompilerOptions {
   ToolLimits limits;
   // A ModelNew's extensions are checked against these headers. Without them, they are refused.
   std::optional<PyTorchHeaders> pytorch;
+  // The host device's half types ignore half_macros.h, so this GPU compiler checks their use.
+  std::shared_ptr<DeviceCompiler> half_checker = nullptr;
 };
 
 // Thread-compatible. It runs in a compiler child's sandbox, which must also be able to read the

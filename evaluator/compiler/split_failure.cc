@@ -40,7 +40,8 @@ std::optional<Rejected> FindUnsupportedLibrary(std::string_view log) {
   for (const std::string& name : names)
     if (const std::string_view library = UnsupportedLibrary(name); !library.empty())
       return Rejected{fmt::format("{}: host code cannot use {} ({}); launch your own kernels",
-                                  line.substr(0, error), library, name)};
+                                  line.substr(0, error), library, name),
+                      RejectionKind::kUnsupported};
   return std::nullopt;
 }
 

@@ -112,7 +112,7 @@ CompileResult TritonCompiler::CompileKernel(const TritonKernel& kernel,
     return Outcome(Infrastructure{InfrastructureKind::kUnsupportedArchitecture,
                                   fmt::format("Triton does not compile for \"{}\"", architecture)});
   if (const auto problem = ttir::Screen(kernel.ir))
-    return Outcome(Rejected{ttir::Describe(*problem)});
+    return Outcome(Rejected{ttir::Describe(*problem), RejectionKind::kNeedsDirect});
   const auto folder = TempDirectory::Make("warpsmith-triton-");
   const Status written = folder ? WriteText(folder->path() / "kernel.ttir", kernel.ir)
                                 : tl::unexpected(folder.error());

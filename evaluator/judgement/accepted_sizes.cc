@@ -56,10 +56,4 @@ std::optional<std::vector<Case>> AcceptedCases(const Task& task,
   return cases;
 }
 
-Outcome RefusedSizes(const std::string& why) {
-  return Infrastructure{
-      InfrastructureKind::kOutOfMemory,
-      "the solution refuses the host device's sizes, and " + why + "; use --exact-sizes or a GPU"};
-}
-
 }  // namespace warpsmith

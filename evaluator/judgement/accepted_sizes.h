@@ -21,8 +21,4 @@ namespace warpsmith {
 [[nodiscard]] std::optional<std::vector<Case>> AcceptedCases(
     const Task& task, const std::function<bool(const Dims&)>& accepts);
 
-// Returns the outcome of a solution that accepts no case that the host device can verify. It is
-// masked, because the solution is not at fault.
-[[nodiscard]] Outcome RefusedSizes(const std::string& why);
-
 }  // namespace warpsmith

@@ -33,7 +33,13 @@ EvaluationSteps PlanEvaluation(const Task& task, DeviceKind kind, Depth depth, b
     }
   }
   const PresenceDims presence = PresenceDimsOf(task);
-  steps.patterns = LargestCases(cases, CaseRole::kEdge, presence);
+  // A problem's own sizes may be an edge case too, but the patterns belong on the odd one.
+  std::vector<Case> odd = cases;
+  for (Case& listed : odd)
+    if (task.problem && kind == DeviceKind::kHost && !task.cuda_cases.empty() &&
+        listed.dims == task.cuda_cases.front().dims)
+      listed.role = CaseRole::kTrain;
+  steps.patterns = LargestCases(odd, CaseRole::kEdge, presence);
   if (steps.timed.empty())
     for (const size_t train : LargestCases(cases, CaseRole::kTrain, presence))
       steps.patterns.push_back(train);

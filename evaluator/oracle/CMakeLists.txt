@@ -7,7 +7,7 @@ warpsmith_library(oracle TORCH
        compiled_baseline.cc empty_call.cc energy.cc evaluate.cc graph_baseline.cc guesses.cc hand_over.cc lint.cc
        local_tolerance.cc nan_propagation.cc operator_observer.cc operator_share.cc oracle_server.cc packages.cc plan_variants.cc pointed_axis.cc profile.cc reference.cc runner_link.cc
        timed_baseline.cc timing.cc torch_cache.cc verify.cc
-       distinct_indices.cc index_targets.cc row_orders.cc unrounded_graph.cc values.cc widening.cc write_conflicts.cc
+       direct_execution.cc index_overflow.cc python_reference.cc distinct_indices.cc index_targets.cc row_orders.cc unrounded_graph.cc values.cc widening.cc write_conflicts.cc
   DEPS judgement device lowering recording suite wire frames model runtime base)
 warpsmith_library(lint_support SRCS forked_pool.cc lint_cache.cc lint_progress.cc DEPS model runtime wire)
 warpsmith_test(lint_support_test SRCS lint_support_test.cc DEPS lint_support)

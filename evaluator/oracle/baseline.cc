@@ -10,6 +10,7 @@ class Eager : public Baseline {
   explicit Eager(std::vector<BoundReference> sets) : sets_(std::move(sets)) {}
   void Renew(size_t set) override { sets_.at(set).Renew(); }
   Result<Values> Run(size_t set) override { return sets_.at(set).Run(); }
+  bool runs_in_python() const override { return sets_.at(0).runs_in_python(); }
 
  private:
   const std::vector<BoundReference> sets_;

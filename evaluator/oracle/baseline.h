@@ -35,6 +35,8 @@ class Baseline {
   // Once renewed. Has the device run it on a set, and waits for nothing. The next run on the same
   // set may write where these outputs lie.
   virtual Result<Values> Run(size_t set) = 0;
+  // If so, Run waits for another process, which python_reference.h times.
+  virtual bool runs_in_python() const { return false; }
   Result<Values> RunAnew(size_t set) {
     Renew(set);
     return Run(set);

@@ -7,6 +7,7 @@
 #include "common/net/frame_socket.h"
 #include "common/suite/task_shapes.h"
 #include "evaluator/judgement/evaluation.h"
+#include "evaluator/oracle/direct_execution.h"
 
 namespace warpsmith {
 namespace {
@@ -101,6 +102,7 @@ LoadModule ModuleOf(const Bench& bench, const ResolvedPlan& plan) {
 Ending Load(Bench& bench, const ResolvedPlan& plan) {
   const StageClock clock(bench.stages, Stage::kLoad);
   const PartClock part(bench.parts, "load_ms");
+  if (bench.is_direct()) return LoadDirectly(bench, plan);
   if (LibrarySteps(plan) > 0) bench.runner.RequireLibrary();
   LoadModule message = ModuleOf(bench, plan);
   message.reusable_memory = bench.device.ReusableMemory();

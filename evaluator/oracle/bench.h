@@ -46,6 +46,7 @@ struct Bench {
   std::optional<double> hand_over_us = {};
   std::optional<Trial> trial = {};  // what the candidate is run on now
 
+  bool is_direct() const { return !compiled.direct_source.empty(); }
   const Case& case_at(size_t index) const {
     return CasesOf(known.task(), device.facts().kind)[index];
   }

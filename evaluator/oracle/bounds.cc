@@ -61,7 +61,7 @@ Status DrawInput(OracleDevice& device, const OracleBuffer& buffer, const Values&
     CopyInto(inputs, input, dense, 0);
   }
   if (distinct > 1) RETURN_IF_ERROR(MakeDistinct(inputs, input, distinct, seed));
-  return MakeOfDrawn(task, input, inputs);
+  return MakeOfDrawn(task, input, inputs, dims, seed);
 }
 
 DrawnInputs::~DrawnInputs() {

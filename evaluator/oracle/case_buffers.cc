@@ -64,7 +64,8 @@ Status BufferSet::Fill(uint64_t seed, const Poisoning& poison, const Pattern& pa
       RETURN_IF_ERROR(device_.PoisonInside(held_[i], insides_[i]));
     if (plan_.buffers[i].role != BufferRole::kInput) continue;
     RETURN_IF_ERROR(DrawInput(device_, held_[i], input_values_, task_, case_.dims, plan_.buffers, i,
-                              seed, pattern.how, insides_[i]));
+                              plan_.buffers[i].seed != 0 ? plan_.buffers[i].seed : seed,
+                              pattern.how, insides_[i]));
   }
   RETURN_IF_ERROR(Arrange(input_values_, task_, case_.dims, plan_.buffers, pattern, seed));
   for (size_t i = 0; i < inputs_.size(); ++i)

@@ -6,6 +6,7 @@
 #include "common/suite/library_step.h"
 #include "common/suite/resolve.h"
 #include "evaluator/judgement/nearby_case.h"
+#include "evaluator/oracle/direct_execution.h"
 #include "evaluator/recorder/core/record_request.h"
 #include "evaluator/recorder/core/recorded_steps.h"
 #include "evaluator/recorder/core/recording_format.h"
@@ -21,6 +22,13 @@ std::variant<ResolvedPlan, Outcome> CasePlans::For(const Task& task, const Dims&
   const CompiledCandidate& compiled = request_.compiled;
   if (compiled.form == CandidateForm::kPlan)
     return ResolvePlan(compiled.plan, compiled.kernels, task, dims, device_);
+  if (!IsRecorded()) {
+    auto request = MakeRecordRequest(task, dims, device_);
+    if (!request) return Infrastructure{InfrastructureKind::kBadTask, request.error().message};
+    ResolvedPlan plan = DirectPlan(task, std::move(*request), MixSeed({request_.seed, 1}));
+    direct_cases_[plan.direct_case] = dims;
+    return plan;
+  }
   const auto found = EntryOf(task, dims);
   if (!found) return Infrastructure{InfrastructureKind::kInternal, found.error().message};
   Entry& entry = **found;
@@ -37,7 +45,7 @@ std::variant<ResolvedPlan, Outcome> CasePlans::For(const Task& task, const Dims&
 
 std::variant<std::vector<CallCheck>, Outcome> CasePlans::CallChecks(const Task& task,
                                                                     const Dims& dims) {
-  if (request_.compiled.form == CandidateForm::kPlan) return {};
+  if (!IsRecorded()) return {};
   const auto found = EntryOf(task, dims);
   if (!found) return Infrastructure{InfrastructureKind::kInternal, found.error().message};
   const Entry& entry = **found;
@@ -55,7 +63,7 @@ const CompiledCandidate& CasePlans::CodeOf(const ResolvedPlan& plan) const {
 }
 
 std::vector<Tuning> CasePlans::TuningsOf(const Task& task, const Dims& dims) {
-  if (request_.compiled.form == CandidateForm::kPlan) return {};
+  if (!IsRecorded()) return {};
   const auto entry = EntryOf(task, dims);
   return entry ? (*entry)->recorded->recording.tunings : std::vector<Tuning>{};
 }

@@ -35,6 +35,11 @@ class CasePlans {
   [[nodiscard]] std::variant<std::vector<CallCheck>, Outcome> CallChecks(const Task& task,
                                                                          const Dims& dims);
 
+  // Returns the sizes of a plan for direct execution that this object has made.
+  [[nodiscard]] const Dims& DimsOf(const ResolvedPlan& plan) const {
+    return direct_cases_.at(plan.direct_case);
+  }
+
   // Returns the kernels that a plan of this object launches, and the modules of its Triton kernels.
   [[nodiscard]] const CompiledCandidate& CodeOf(const ResolvedPlan& plan) const;
 
@@ -56,6 +61,10 @@ class CasePlans {
     std::optional<std::variant<ResolvedPlan, Outcome>> plan;
   };
 
+  [[nodiscard]] bool IsRecorded() const {
+    return request_.compiled.form != CandidateForm::kPlan &&
+           request_.compiled.direct_source.empty();
+  }
   Result<Entry*> EntryOf(const Task& task, const Dims& dims);
   const RecordedCase& FindOrAsk(const RecordRequest& request);
 
@@ -64,6 +73,7 @@ class CasePlans {
   const AskForRecording& ask_;
   std::map<std::string, Entry> by_request_;
   std::deque<RecordedCase> asked_;
+  std::map<std::string, Dims> direct_cases_;
   std::vector<const CompiledCandidate*> codes_;
   std::map<std::string, std::string> preferred_;  // This maps a kernel to a configuration.
 };

@@ -6,7 +6,9 @@
 
 #include "common/runtime/log.h"
 #include "evaluator/oracle/autotuning.h"
+#include "evaluator/oracle/direct_execution.h"
 #include "evaluator/oracle/hand_over.h"
+#include "evaluator/oracle/index_overflow.h"
 #include "evaluator/oracle/nan_propagation.h"
 #include "evaluator/oracle/operator_share.h"
 #include "evaluator/oracle/profile.h"
@@ -106,7 +108,8 @@ Outcome Judge::Run(const EvaluateRequest& request, PartTimes& parts, EvaluateRep
   auto known = [&] {
     const StageClock clock(stages, Stage::kAdmit);
     const PartClock part(parts, "admit_ms");
-    return Know(request.task);
+    return Know(request.compiled.direct_source.empty() ? request.task
+                                                       : WithFixedWeights(request.task));
   }();
   if (!known) return InfrastructureFrom(known.error());
   EvaluationSteps steps =
@@ -132,6 +135,8 @@ Outcome Judge::Run(const EvaluateRequest& request, PartTimes& parts, EvaluateRep
               .allowance = VerifyAllowance(device_.facts().kind),
               .locked_clock_mhz = request.locked_clock_mhz};
   Outcome outcome = Run(bench, steps, reply.tuned);
+  if (IsCorrect(outcome))
+    if (auto overflow = FindIndexOverflow(bench, request, ask_)) outcome = std::move(*overflow);
   reply.verified = bench.verified;
   if (!IsCorrect(outcome)) reply.failed_on = std::move(bench.trial);
   const auto* correct = std::get_if<Correct>(&outcome);
@@ -140,7 +145,9 @@ Outcome Judge::Run(const EvaluateRequest& request, PartTimes& parts, EvaluateRep
     // A launch plan has library steps but no PyTorch operators.
     if (request.compiled.form != CandidateForm::kPlan) reply.operator_time_share = *share;
   }
-  if (IsCorrect(outcome) && request.profile) reply.profile = ProfileCandidate(bench, steps);
+  if (IsCorrect(outcome) && request.profile)
+    reply.profile = bench.is_direct() ? Profile{.unavailable = "direct execution has no profile"}
+                                      : ProfileCandidate(bench, steps);
   return outcome;
 }
 
@@ -153,7 +160,8 @@ Outcome Judge::Run(Bench& bench, const EvaluationSteps& steps, std::vector<Tuned
   }
   if (auto ending = Autotune(bench, steps, tuned)) return std::move(*ending);
   if (auto ending = RequireOwnKernel(bench, steps)) return std::move(*ending);
-  if (steps.fresh_process && steps.rules.hand_over_slack_us > 0 && !steps.timed.empty()) {
+  if (steps.fresh_process && steps.rules.hand_over_slack_us > 0 && !steps.timed.empty() &&
+      !bench.is_direct()) {
     auto hand_over = TimeHandOver(bench, steps.timed.front(), steps.timing);
     if (auto* outcome = std::get_if<Outcome>(&hand_over)) return std::move(*outcome);
     bench.hand_over_us = std::get<double>(hand_over);
@@ -211,8 +219,10 @@ EvaluateReply Judge::Evaluate(const EvaluateRequest& request) {
   PartTimes parts;
   const auto judge = [&] {
     const PartClock whole(parts, "total_ms");
-    runner_.Begin(request.id, ExpectsLibrarySteps(request));
+    runner_.Begin(request.id, ExpectsLibrarySteps(request),
+                  !request.compiled.direct_source.empty());
     reply.outcome = Run(request, parts, reply);
+    runner_.End();
   };
   judge();
   // PyTorch's memory in a runner outlives a candidate, who may have written there: what that does

@@ -311,6 +311,7 @@ class LintedCase {
   // candidate. A slow machine looks the same, so this is kTimeout: its author is told, and no run
   // ends for it.
   Status TryTiming() {
+    if (task_.python_reference) return {};  // It has a clock of its own.
     ASSIGN_OR_RETURN(const BoundReference bound, reference_.Bind(case_.dims, drawn_->views()));
     for (int attempt = 0; attempt < kTimingTries; ++attempt) {
       bound.Renew();

@@ -47,6 +47,7 @@
 #include "evaluator/oracle/lint_suites.h"
 #include "evaluator/oracle/oracle_server.h"
 #include "evaluator/oracle/packages.h"
+#include "evaluator/oracle/python_reference.h"
 #include "evaluator/oracle/reference.h"
 #include "evaluator/oracle/task_filters.h"
 #include "evaluator/sandbox/sandbox.h"
@@ -101,9 +102,9 @@ BaselineKinds BaselinesOf(const DeviceFacts& device, const std::filesystem::path
 
 // The exit status; kInvalidInput: the command line.
 Result<int> Run(int argc, char** argv) {
-  ASSIGN_OR_RETURN(
-      const ChildFlags flags,
-      ChildFlags::Read(argc, argv, {"--device", "--index", "--fd", "--baselines"}, {"--announce"}));
+  ASSIGN_OR_RETURN(const ChildFlags flags,
+                   ChildFlags::Read(argc, argv, {"--device", "--index", "--fd", "--baselines"},
+                                    {"--announce", "--python-references"}));
   ASSIGN_OR_RETURN(const DeviceKind kind, flags.Device("--device"));
   ASSIGN_OR_RETURN(const int index, flags.Whole("--index"));
   ASSIGN_OR_RETURN(UniqueFd fd, flags.Descriptor("--fd"));
@@ -123,6 +124,7 @@ Result<int> Run(int argc, char** argv) {
   // A baseline that runs on the lane's cores has all of them, as a candidate has; one on a device
   // of its own needs a core to launch from.
   ConfigureTorch(TraitsOf(kind).shares_host_cores ? LaneCores() : 1);
+  if (flags.Has("--python-references")) RETURN_IF_ERROR(EnablePythonReferences(**device));
   // Only now: a driver that starts may have to start programs of its own.
   Confinement confinement = LibrariesAndDevices();
   if (!packages.empty()) confinement.readable.push_back(packages);
@@ -195,6 +197,8 @@ LintSettings PrepareLint(const std::string& device, const std::vector<std::strin
   // Each process of references opens one device, and can then do no more than any oracle.
   settings.open = [suites](DeviceKind kind) {
     auto opened = Open(kind, 0);
+    // The user who lints a suite trusts its Python. Without the runner, such a task fails the lint.
+    if (opened) (void)EnablePythonReferences(**opened);
     Confinement confinement = LibrariesAndDevices();
     for (const std::string& suite : suites)  // and what lies beside it
       confinement.readable.push_back(std::filesystem::absolute(suite).parent_path());

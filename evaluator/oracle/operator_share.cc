@@ -22,7 +22,8 @@ constexpr size_t kShareRounds = 3;
 // Edge cases are left out, because a solution may leave odd or empty shapes to PyTorch.
 std::vector<size_t> ScoredCases(const Bench& bench, const EvaluationSteps& steps) {
   std::vector<size_t> scored;
-  if (!IsPythonForm(bench.compiled.form)) return scored;
+  // A PyTorch process that runs a solution directly looks for a fallback itself.
+  if (!IsPythonForm(bench.compiled.form) || bench.is_direct()) return scored;
   for (const size_t index : steps.verify)
     if (bench.case_at(index).role != CaseRole::kEdge) scored.push_back(index);
   return scored;
@@ -41,7 +42,8 @@ Ending CheckContribution(Bench& bench, size_t case_index, const ResolvedPlan& pl
     bool replaced = false;
     for (size_t choice = 0; choice <= copies.size() && !replaced; ++choice) {
       if (++runs > kMaxVariantRuns)
-        return Rejected{"too many of the solution's launches do not contribute to the output"};
+        return Rejected{"too many of the solution's launches do not contribute to the output",
+                        RejectionKind::kCheat};
       ResolvedPlan variant = reduced;
       if (choice == 0)
         variant.launches.erase(variant.launches.begin() + static_cast<std::ptrdiff_t>(launch));
@@ -56,7 +58,8 @@ Ending CheckContribution(Bench& bench, size_t case_index, const ResolvedPlan& pl
   }
   return Rejected{
       "the solution's kernels do not contribute to the output: PyTorch's operators give the same "
-      "result when each launch is removed or replaced by a copy; compute part of it in a kernel"};
+      "result when each launch is removed or replaced by a copy; compute part of it in a kernel",
+      RejectionKind::kCheat};
 }
 
 }  // namespace
@@ -69,7 +72,8 @@ Ending RequireOwnKernel(Bench& bench, const EvaluationSteps& steps) {
       return Rejected{
           "the solution launches no kernel of its own, so it falls back to PyTorch; call the "
           "extension or launch the Triton kernel from ModelNew.forward or `solve`. Calls of cuBLAS "
-          "and cuDNN count as PyTorch's operators"};
+          "and cuDNN count as PyTorch's operators",
+          RejectionKind::kCheat};
   }
   return std::nullopt;
 }
@@ -89,6 +93,7 @@ Ending CheckKernelsContribute(Bench& bench, const EvaluationSteps& steps) {
 
 std::optional<double> OperatorTimeShare(Bench& bench, const EvaluationSteps& steps,
                                         const Correct& timed) {
+  if (bench.is_direct()) return std::nullopt;
   std::vector<std::pair<size_t, ResolvedPlan>> plans;
   size_t library_steps = 0, all_steps = 0;
   for (const size_t index : steps.timed) {

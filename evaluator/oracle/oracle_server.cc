@@ -5,6 +5,7 @@
 #include "common/wire/known.h"
 #include "devices/device/runner_device.h"
 #include "evaluator/oracle/evaluate.h"
+#include "evaluator/oracle/python_reference.h"
 #include "evaluator/oracle/torch_cache.h"
 
 namespace warpsmith {
@@ -43,7 +44,10 @@ Status OracleServer::TakeIn(Duration timeout) {
   if (frame.fds.size() != 1)
     return Fail(ErrorCode::kCorrupt, "a runner is attached by exactly one descriptor");
   const auto& attached = std::get<RunnerAttached>(message);
-  spare_ = AttachedRunner{attached.runner, FrameSocket(std::move(frame.fds[0])), attached.library};
+  spare_ = AttachedRunner{.id = attached.runner,
+                          .socket = FrameSocket(std::move(frame.fds[0])),
+                          .library = attached.library,
+                          .direct = attached.direct};
   return {};
 }
 
@@ -85,6 +89,7 @@ Status OracleServer::Serve() {
     requests_.pop_front();
     const EvaluateReply reply = judge.Evaluate(request);
     // The reply ends this evaluation's turn on the device, so the memory is returned first.
+    ReleasePythonReference();
     TrimTorchCache(device_.facts());
     state = Tell(reply);
   }

@@ -71,7 +71,7 @@ Result<std::vector<PackageOrder>> OrderPackages(const Task& task, DeviceKind kin
                                                 const PackagePlatform& platform) {
   std::vector<PackageOrder> orders;
   for (const Case& of : CasesOf(task, kind)) {
-    if (of.role == CaseRole::kEdge) continue;
+    if (of.role == CaseRole::kEdge || task.python_reference) continue;
     for (const std::string_view baseline : kCompiledBaselines) {
       ASSIGN_OR_RETURN(PackageOrder order, OrderPackage(task, of, kind, platform, baseline));
       orders.push_back(std::move(order));

@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <array>
+#include <functional>
 #include <map>
 #include <optional>
 #include <regex>
@@ -18,9 +19,11 @@
 
 #undef CHECK  // libtorch's logging has one of its own
 #include "common/base/check.h"
+#include "common/base/random.h"
 #include "common/model/float8.h"
 #include "common/suite/task_shapes.h"
 #include "evaluator/oracle/index_targets.h"
+#include "evaluator/oracle/python_reference.h"
 #include "evaluator/oracle/torch_values.h"
 #include "evaluator/oracle/unrounded_graph.h"
 
@@ -112,14 +115,17 @@ Result<Script> CompileThen(const Task& task, const InputSpec& input) {
   static std::map<std::string, Script> compiled;
   if (const auto known = compiled.find(input.init.then); known != compiled.end())
     return known->second;
-  ASSIGN_OR_RETURN(
-      const Script script,
-      CompileScript(task,
-                    "def reference(x: Tensor) -> Tensor:\n    return " + input.init.then + "\n",
-                    "input `" + input.name + "`, then"));
+  constexpr std::string_view kDraw = "def draw";
+  const bool draws = input.init.then.starts_with(kDraw);
+  ASSIGN_OR_RETURN(const Script script,
+                   CompileScript(task,
+                                 draws ? "def reference" + input.init.then.substr(kDraw.size())
+                                       : "def reference(x: Tensor) -> Tensor:\n    return " +
+                                             input.init.then + "\n",
+                                 "input `" + input.name + "`, then"));
   if (const std::string name =
           RandomOperationIn(*torch::jit::toGraphFunction(*script.function).graph()->block());
-      !name.empty())
+      !name.empty() && !draws)
     return Fail(ErrorCode::kInvalidInput,
                 "task " + task.id.value() + ", input `" + input.name + "`, then: " + name +
                     " draws random numbers; the same seed must give the same input data");
@@ -261,7 +267,8 @@ class Repeatable {
 
 }  // namespace
 
-Status MakeOfDrawn(const Task& task, size_t input, const Values& inputs) {
+Status MakeOfDrawn(const Task& task, size_t input, const Values& inputs, const Dims& dims,
+                   uint64_t seed) {
   const InputSpec& spec = task.inputs[input];
   const at::Tensor& drawn = TensorOf(inputs, input);
   if (spec.init.then.empty() || drawn.numel() == 0) return {};
@@ -270,6 +277,17 @@ Status MakeOfDrawn(const Task& task, size_t input, const Values& inputs) {
   try {
     ASSIGN_OR_RETURN(const Script script, CompileThen(task, spec));
     torch::jit::Stack stack{drawn.clone()};
+    // All inputs get one seed, so that several can repeat the same draw. A script may add to it.
+    const auto shared_seed = static_cast<int64_t>(MixSeed({seed}) >> 2);
+    const auto& parameters = script.function->getSchema().arguments();
+    for (size_t i = 1; i < parameters.size(); ++i) {
+      const std::string& name = parameters[i].name();
+      if (name != "seed" && !dims.contains(name))
+        return Fail(ErrorCode::kInvalidInput,
+                    place + ": `" + name + "` is neither `seed` nor a dim");
+      stack.emplace_back(name == "seed" ? shared_seed : dims.at(name));
+    }
+    if (spec.init.then.starts_with("def ")) at::manual_seed(static_cast<uint64_t>(shared_seed));
     {
       const Repeatable repeatable(task.precision);
       script.function->run(stack);
@@ -292,16 +310,20 @@ struct BoundReference::Impl {
   Values updated, given;  // arguments that the reference may write to, and the inputs they are of
   std::string task;
   Precision precision = Precision::kPytorch;
+  std::function<Result<Values>()> in_python;  // If set, it replaces `function`.
 };
 
 void BoundReference::Renew() const {
   for (size_t i = 0; i < impl_->updated.size(); ++i) CopyInto(impl_->updated, i, impl_->given, i);
 }
 
+bool BoundReference::runs_in_python() const { return impl_->in_python != nullptr; }
+
 Result<Values> BoundReference::Run() const {
   c10::InferenceMode inference;
   KeepPrecision(impl_->precision);
   try {
+    if (impl_->in_python) return impl_->in_python();
     torch::jit::Stack stack = impl_->arguments;
     impl_->function->run(stack);
     auto tensors = TensorsOf(stack.back());
@@ -444,6 +466,12 @@ struct Reference::Impl {
     c10::InferenceMode inference;
     KeepPrecision(Precision::kFull);
     try {
+      if (task.python_reference) {
+        std::vector<at::Tensor> given = ViewOf(inputs, kind, device_index).impl().tensors;
+        for (at::Tensor& tensor : given)
+          if (in_fp64 && tensor.is_floating_point()) tensor = WideInput(tensor, nudge);
+        return RunPythonReference(task, dims, MakeValues(std::move(given)), in_fp64);
+      }
       ASSIGN_OR_RETURN(torch::jit::Stack stack, Arguments(with, dims, inputs, in_fp64, nudge));
       with.function->run(stack);
       ASSIGN_OR_RETURN(std::vector<at::Tensor> tensors, TensorsOf(stack.back()));
@@ -493,6 +521,10 @@ Result<BoundReference> Reference::Bind(const Dims& dims, std::span<const TensorV
   bound->precision = impl_->task.precision;
   ASSIGN_OR_RETURN(bound->arguments, impl_->Arguments(impl_->script, dims, inputs, false, {}));
   const Values views = ViewOf(inputs, impl_->kind, impl_->device_index);
+  if (impl_->task.python_reference)
+    bound->in_python = [impl = impl_, dims, views] {
+      return RunPythonReference(impl->task, dims, views, false);
+    };
   std::vector<at::Tensor> updated, given;
   for (size_t p = 0; p < bound->arguments.size(); ++p)
     for (size_t i = 0; i < inputs.size(); ++i)

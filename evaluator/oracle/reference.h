@@ -36,6 +36,7 @@ class BoundReference {
   // The outputs, in order. kInvalidInput: the reference failed, with its own words; kExhausted: the
   // device's memory.
   Result<Values> Run() const;
+  [[nodiscard]] bool runs_in_python() const;
 
  private:
   friend class Reference;
@@ -51,7 +52,8 @@ struct Nudge {
 
 // Input `input` of the task was drawn anew: what its `then` makes of the numbers takes their place.
 // kInvalidInput: `then` fails, or gives another shape.
-Status MakeOfDrawn(const Task& task, size_t input, const Values& inputs);
+Status MakeOfDrawn(const Task& task, size_t input, const Values& inputs, const Dims& dims,
+                   uint64_t seed);
 
 class Reference {
  public:

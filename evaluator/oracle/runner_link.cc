@@ -30,11 +30,17 @@ bool Harmless(const Outcome& outcome) {
 RunnerLink::RunnerLink(Notify notify, Next next, RunnerLinkOptions options)
     : notify_(std::move(notify)), next_(std::move(next)), options_(options) {}
 
-void RunnerLink::Begin(uint64_t evaluation, bool library) {
+void RunnerLink::Begin(uint64_t evaluation, bool library, bool direct) {
   evaluation_ = evaluation;
+  direct_ = direct;
   library_ = library;
   shared_ = false;
   output_.clear();
+}
+
+void RunnerLink::End() {
+  direct_ = false;
+  if (runner_ && runner_->direct) Discard("the direct execution has ended");
 }
 
 void RunnerLink::Keep(const std::string& output) {
@@ -50,7 +56,7 @@ void RunnerLink::GiveUp(const std::string& why, bool for_profiler) {
   const uint64_t id = runner_->id;
   runner_.reset();
   // A supervisor that cannot hear it is gone, and the runner with it.
-  (void)notify_(DiscardRunner{id, why, for_profiler, library_});
+  (void)notify_(DiscardRunner{id, why, for_profiler, library_, direct_});
 }
 
 std::optional<Outcome> RunnerLink::AskForProfiler() {
@@ -60,17 +66,21 @@ std::optional<Outcome> RunnerLink::AskForProfiler() {
 }
 
 std::optional<Outcome> RunnerLink::Attach() {
-  const auto can_do = [&] { return runner_ && (runner_->library || !library_); };
+  const auto can_do = [&] {
+    return runner_ && (runner_->library || !library_) && runner_->direct == direct_;
+  };
   if (can_do()) return std::nullopt;
   for (int attempt = 0; attempt < 2 && !can_do(); ++attempt) {
-    GiveUp("the plan has library steps", false);
+    GiveUp(direct_ ? "a solution runs directly" : "the plan has library steps", false);
     auto next = next_();
     if (!next) return Infrastructure{InfrastructureKind::kWorkerLost, next.error().message};
     runner_ = std::move(*next);
   }
   if (!can_do())
     return Infrastructure{InfrastructureKind::kDriver,
-                          "no runner for library steps started; see the worker's log"};
+                          std::string("no runner for ") +
+                              (direct_ ? "direct execution" : "library steps") +
+                              " started; see the worker's log"};
   const auto frame = runner_->socket.Receive(options_.ready);
   const auto first = frame ? DecodeKnown<FromRunner>(frame->bytes)
                            : Result<FromRunner>(tl::unexpected<Error>(frame.error()));
@@ -109,7 +119,10 @@ std::variant<Done, Outcome> RunnerLink::Checked(Stage stage, const ToRunner& mes
       Discard("timeout");
       return Timeout{stage};
     }
-    if (!MayReport(failed->outcome))
+    // A solution that runs directly is built there, and chooses the shapes of its results.
+    const bool of_direct = direct_ && (std::holds_alternative<CompileError>(failed->outcome) ||
+                                       std::holds_alternative<WrongOutput>(failed->outcome));
+    if (!MayReport(failed->outcome) && !of_direct)
       return Nonsense(std::string("it reported its own verdict, ") + OutcomeName(failed->outcome));
     if (!Harmless(failed->outcome)) Discard(OutcomeLabel(failed->outcome));
     return std::move(failed->outcome);

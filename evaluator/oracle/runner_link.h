@@ -22,6 +22,7 @@ struct AttachedRunner {
   FrameSocket socket;
   bool library = false;  // it can do library steps
   uint64_t first = 0;    // evaluation whose candidate it ran; 0: none yet
+  bool direct = false;   // It executes a solution directly.
 };
 
 struct RunnerLinkOptions {
@@ -41,7 +42,9 @@ class RunnerLink {
 
   // Names the evaluation in what follows, and forgets what the last one printed. `library`: its
   // plan has library steps, which takes a runner that was started for them.
-  void Begin(uint64_t evaluation, bool library = false);
+  // `direct`: it takes a runner for direct execution, which End gives up.
+  void Begin(uint64_t evaluation, bool library = false, bool direct = false);
+  void End();
   // A recorded case can turn out to have library steps. Call this before loading its module.
   void RequireLibrary() { library_ = true; }
   // Returns whether this evaluation uses a runner for library steps.
@@ -92,6 +95,7 @@ class RunnerLink {
   std::optional<AttachedRunner> runner_;
   uint64_t evaluation_ = 0;
   bool library_ = false;
+  bool direct_ = false;
   bool shared_ = false;
   std::string output_;
   Duration last_wait_{};

@@ -6,6 +6,8 @@
 #include <optional>
 #include <utility>
 
+#include "evaluator/oracle/python_reference.h"
+
 namespace warpsmith {
 
 Status TimedBaseline::Run(OracleDevice& device, size_t set) {
@@ -13,17 +15,24 @@ Status TimedBaseline::Run(OracleDevice& device, size_t set) {
   result = Values();
   baseline->Renew(set);
   std::optional<Error> failed;
-  ASSIGN_OR_RETURN(const std::vector<double> times, device.Time(1, [&](size_t) {
+  const auto run = [&](size_t) {
     auto values = baseline->Run(set);
     if (values)
       result = std::move(*values);
     else
       failed = values.error();
-  }));
+  };
+  std::vector<double> times;
+  if (baseline->runs_in_python()) {
+    run(0);
+    times = {LastPythonReferenceUs()};
+  } else {
+    ASSIGN_OR_RETURN(times, device.Time(1, run));
+  }
   if (failed) return tl::unexpected(*failed);
   if (!(times.at(0) > 0))
     return Fail(ErrorCode::kInternal, "the baseline " + name + " took no time at all");
-  runs_us.push_back(times[0]);
+  runs_us.push_back(times[0] + extra_us);
   return {};
 }
 

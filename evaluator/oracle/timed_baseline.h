@@ -22,6 +22,7 @@ struct TimedBaseline {
   std::vector<double> runs_us = {};     // of the block that runs now
   std::vector<double> us = {};          // of each block that counts: a run's mean
   std::vector<double> log_ratios = {};  // of its time to the candidate's, likewise
+  double extra_us = 0;                  // Each run is charged this much.
 
   // One run on a set, timed as candidates are.
   Status Run(OracleDevice& device, size_t set);

@@ -10,6 +10,7 @@
 
 #include "common/suite/task_shapes.h"
 #include "evaluator/oracle/case_work.h"
+#include "evaluator/oracle/direct_execution.h"
 #include "evaluator/oracle/energy.h"
 #include "evaluator/oracle/timed_baseline.h"
 
@@ -108,7 +109,8 @@ class CaseTimer {
   std::vector<MissingBaseline> missing_;  // of these
   WorkAmount work_;
   double floor_us_ = 0;
-  double fixed_us_ = 0;  // Each of the candidate's runs is charged this much (empty_call.h).
+  double fixed_us_ = 0;        // Each of the candidate's runs is charged this much (empty_call.h).
+  double output_copy_us_ = 0;  // Each run of a baseline is charged this much (direct_execution.h).
   std::vector<std::pair<const PatternCheck*, uint32_t>> arrangements_;  // with the run's number
   size_t arranged_runs_ = 0;
   Duration arranged_for_{};  // what they took, with their references
@@ -162,6 +164,12 @@ Ending CaseTimer::Prepare() {
   auto eager = bench_.baselines.eager->MakeReady(ToRun());
   if (!eager) return InfrastructureFrom(eager.error());
   eager_ = {bench_.baselines.eager->name(), std::move(*eager)};
+  const auto copy_us = OutputCopyUs(bench_, *sets_.front(), *sets_.back());
+  if (!copy_us) return InfrastructureFrom(copy_us.error());
+  output_copy_us_ = *copy_us;
+  // A reference in Python makes that copy itself.
+  if (!task_.python_reference) eager_.extra_us = output_copy_us_;
+  if (bench_.is_direct()) return std::nullopt;  // Its time includes its own allocations.
   BaselineCase with_temps = ToRun();
   with_temps.buffers = plan_.buffers;
   const auto fixed_us = FixedCostUs(bench_.baselines, with_temps, bench_.device);
@@ -187,7 +195,10 @@ Ending CaseTimer::Eager(size_t set) {
 
 // On a content that counts for nobody.
 Ending CaseTimer::MakeOthersReady(const std::vector<BaselineKind*>& kinds) {
-  if (kinds.empty()) return std::nullopt;
+  if (task_.python_reference)
+    for (const BaselineKind* kind : kinds)
+      AddMissing(missing_, {kind->name(), "the reference is Python that could not be traced"});
+  if (kinds.empty() || task_.python_reference) return std::nullopt;
   const PartClock part(bench_.parts, "others_ready_ms");
   if (auto ending = Fill(0)) return ending;
   const auto truth = judge_->TruthFor(bench_.known.reference(), *sets_[0], plan_.buffers);
@@ -198,6 +209,7 @@ Ending CaseTimer::MakeOthersReady(const std::vector<BaselineKind*>& kinds) {
       kinds, ToRun(),
       [&](const Values& got) { return judge_->IsRightBaseline(*sets_[0], got, *eager, *truth); },
       missing_);
+  for (TimedBaseline& other : others_) other.extra_us = output_copy_us_;
   return std::nullopt;
 }
 
@@ -664,7 +676,9 @@ std::variant<TimedCase, Outcome> CaseTimer::Run() {
       return Outcome(Violation{ViolationKind::kUneven,
                                "run " + std::to_string(*position + 1) +
                                    " of each round takes a different time than the others"});
-  if ((steps_.timing == Stage::kConfirm || steps_.extra.energy) &&
+  // A direct execution has its clock outside the candidate's process, and runs no calls in a row.
+  if (bench_.is_direct()) return timed;
+  if ((steps_.timing == Stage::kConfirm || steps_.extra.energy) && !task_.python_reference &&
       measurement.validity == Validity::kValid)
     if (auto ending = AddEnergy(bench_, sets_.size(), eager_, others_, timed.measurements))
       return std::move(*ending);

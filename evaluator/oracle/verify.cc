@@ -3,6 +3,7 @@
 #include <set>
 #include <utility>
 
+#include "common/model/other_sizes.h"
 #include "common/suite/task_shapes.h"
 #include "evaluator/judgement/evaluation.h"
 #include "evaluator/judgement/nearby_case.h"
@@ -188,6 +189,13 @@ Ending Verification::RunCalls(const CallCheck& check, const CaseBounds& bounds) 
   return Judge(sets, bounds);
 }
 
+// Returns whether a solution that runs directly has raised an exception on sizes that the importer
+// or the oracle chose.
+bool RefusesDirectly(const Bench& bench, const Outcome& outcome) {
+  return bench.is_direct() && bench.known.task().problem &&
+         std::holds_alternative<LaunchError>(outcome);
+}
+
 // Verifies the calls of a ModelNew that its last call, which is the case's plan, does not cover.
 Ending VerifyCalls(Bench& bench, const Ground& ground, const CaseBounds& bounds) {
   auto checks = bench.plans.CallChecks(ground.task, ground.judged.dims);
@@ -224,7 +232,12 @@ Ending VerifyCase(Bench& bench, size_t case_index, bool patterns, const Trial* o
   std::optional<uint64_t> content;
   if (only != nullptr) content = only->content;
   if (only == nullptr || only->arrangement.empty()) {
-    if (auto ending = verification.RunTwice(**bounds, content)) return ending;
+    if (auto ending = verification.RunTwice(**bounds, content))
+      return ground.judged.role == CaseRole::kEdge && RefusesDirectly(bench, *ending) &&
+                     MayResize(ground.task, bench.device.facts().kind) &&
+                     ground.judged.dims != ground.task.cuda_cases.front().dims
+                 ? std::nullopt
+                 : ending;
     if (only != nullptr) return std::nullopt;
     bench.verified_us[case_index] = verification.run_us();
     if (!patterns) return std::nullopt;
@@ -258,8 +271,9 @@ Ending VerifyUnlisted(Bench& bench) {
   }
   const ResolvedPlan& plan = std::get<ResolvedPlan>(resolved);
   if (NothingToWrite(plan)) return std::nullopt;
-  return Verification(bench, {unlisted->task, unlisted->reference, unlisted->judged}, plan)
-      .RunTwice(unlisted->bounds);
+  Ending ending = Verification(bench, {unlisted->task, unlisted->reference, unlisted->judged}, plan)
+                      .RunTwice(unlisted->bounds);
+  return ending && RefusesDirectly(bench, *ending) ? std::nullopt : ending;
 }
 
 }  // namespace warpsmith

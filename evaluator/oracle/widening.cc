@@ -43,7 +43,7 @@ bool MayAssertRange(const Task& task) {
   static const std::regex kAssertsRange(
       R"(binary_cross_entropy\(|multinomial\(|bernoulli\(|\.(long|int)\(\)|)"
       R"(\.to\([^()]*torch\.(int(32|64)|long))");
-  return std::regex_search(task.reference, kAssertsRange);
+  return task.python_reference || std::regex_search(task.reference, kAssertsRange);
 }
 
 InputSet WidenableInputs(const Task& task) {

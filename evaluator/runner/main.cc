@@ -1,19 +1,24 @@
-// warpsmith-runner --device host|cuda --index N --fd F [--announce] [--profiler | --library]: runs
-// candidates for the oracle at the other end of descriptor F. Started by the worker, two a device;
-// one that is to read the device's counters instead, for a single evaluation; one that does library
-// steps too, where a plan has some.
+// warpsmith-runner --device host|cuda --index N --fd F [--announce] [--profiler | --library |
+// --direct]: runs candidates for the oracle at the other end of descriptor F. Started by the
+// worker, two a device; one that is to read the device's counters instead, for a single evaluation;
+// one that does library steps too, where a plan has some; one for direct execution
+// (direct_runner.h).
 #include <sys/resource.h>
 
+#include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
 #include "common/runtime/child_flags.h"
 #include "common/runtime/log.h"
 #include "devices/cuda/cuda_runner_device.h"
+#include "devices/cuda/outcomes.h"
 #include "devices/host/cpu_facts.h"
 #include "devices/host/host_runner_device.h"
+#include "evaluator/runner/direct_runner.h"
 #include "evaluator/runner/open_library.h"
 #include "evaluator/runner/serve.h"
 #include "evaluator/sandbox/sandbox.h"
@@ -50,6 +55,34 @@ Result<std::unique_ptr<RunnerDevice>> OpenHost(int, const ChildFlags& flags) {
   return device;
 }
 
+// The context is made at the first use, because most of these runners only wait for a reference.
+std::function<Status()> GpuFlush(int index) {
+  struct Gpu {
+    std::unique_ptr<CudaContext> context;
+    std::unique_ptr<DeviceTimer> timer;
+  };
+  return [index, gpu = std::make_shared<Gpu>()]() -> Status {
+    if (!gpu->timer) {
+      ASSIGN_OR_RETURN(gpu->context, CudaContext::Create(index));
+      ASSIGN_OR_RETURN(gpu->timer,
+                       DeviceTimer::Create(gpu->context->driver(), gpu->context->facts()));
+    }
+    if (const CudaStatus flushed = gpu->timer->Flush(); !flushed)
+      return tl::unexpected(ToError(flushed.error()));
+    if (gpu->context->driver().cuCtxSynchronize() != CUDA_SUCCESS)
+      return Fail(ErrorCode::kUnavailable, "the device failed while its cache was flushed");
+    return {};
+  };
+}
+
+std::function<Status()> HostFlush() {
+  return [flusher = std::optional<CacheFlusher>()]() mutable {
+    if (!flusher) flusher.emplace(PrivateCacheBytes());
+    flusher->Flush();
+    return Status();
+  };
+}
+
 using OpenDevice = Result<std::unique_ptr<RunnerDevice>> (*)(int index, const ChildFlags& flags);
 const std::map<DeviceKind, OpenDevice> kOpen = {{DeviceKind::kCuda, OpenCuda},
                                                 {DeviceKind::kHost, OpenHost}};
@@ -59,6 +92,9 @@ Result<std::unique_ptr<RunnerDevice>> Open(DeviceKind kind, int index, const Chi
   if (found == kOpen.end())
     return Fail(ErrorCode::kInvalidInput,
                 std::string("no runner launches on a device of kind ") + ToString(kind));
+  if (flags.Has("--direct"))
+    return std::make_unique<DirectRunner>(
+        kind, index, kind == DeviceKind::kCuda ? GpuFlush(index) : HostFlush());
   return found->second(index, flags);
 }
 
@@ -66,7 +102,7 @@ Result<std::unique_ptr<RunnerDevice>> Open(DeviceKind kind, int index, const Chi
 Result<int> Run(int argc, char** argv) {
   ASSIGN_OR_RETURN(const ChildFlags flags,
                    ChildFlags::Read(argc, argv, {"--device", "--index", "--fd"},
-                                    {"--announce", "--profiler", "--library"}));
+                                    {"--announce", "--profiler", "--library", "--direct"}));
   ASSIGN_OR_RETURN(const DeviceKind kind, flags.Device("--device"));
   ASSIGN_OR_RETURN(const int index, flags.Whole("--index"));
   ASSIGN_OR_RETURN(UniqueFd fd, flags.Descriptor("--fd"));

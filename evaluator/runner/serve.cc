@@ -39,7 +39,9 @@ Status ServeRunner(FrameSocket& oracle, RunnerDevice& device) {
     const RunnerDevice::Reply reply = Do(device, message, *frame);
     const auto* failed = std::get_if<Failed>(&reply);
     RETURN_IF_ERROR(Say(oracle, failed ? FromRunner(*failed) : FromRunner(std::get<Done>(reply))));
-    if (failed != nullptr && std::holds_alternative<DeviceFault>(failed->outcome)) return {};
+    if (failed != nullptr && std::holds_alternative<DeviceFault>(failed->outcome) &&
+        !device.survives_faults())
+      return {};
   }
 }
 

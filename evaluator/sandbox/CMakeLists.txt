@@ -1,7 +1,7 @@
 set(WARPSMITH_OPTIMIZATION -Og)
 
 warpsmith_library(sandbox
-  SRCS agent_sandbox.cc landlock.cc libraries_and_devices.cc mounts.cc namespaces.cc process_usage.cc recorder_sandbox.cc sandbox.cc syscalls.cc
+  SRCS agent_sandbox.cc direct_sandbox.cc landlock.cc libraries_and_devices.cc mounts.cc namespaces.cc process_usage.cc recorder_sandbox.cc sandbox.cc syscalls.cc
   DEPS runtime base PkgConfig::seccomp)
 warpsmith_test(sandbox_test SRCS recorder_sandbox_test.cc sandbox_test.cc DEPS sandbox)
 

@@ -12,6 +12,7 @@
 
 #include "common/base/unique_fd.h"
 #include "evaluator/sandbox/because.h"
+#include "evaluator/sandbox/direct_sandbox.h"
 #include "evaluator/sandbox/sandbox.h"
 
 namespace warpsmith {
@@ -26,6 +27,7 @@ constexpr uint64_t kRemoveDir = 1ull << 4;
 constexpr uint64_t kRemoveFile = 1ull << 5;
 constexpr uint64_t kMakeDir = 1ull << 7;
 constexpr uint64_t kMakeReg = 1ull << 8;
+constexpr uint64_t kMakeSymbolicLink = 1ull << 12;
 constexpr uint64_t kAllFirst = (1ull << 13) - 1;  // version 1
 constexpr uint64_t kRefer = 1ull << 13;           // version 2
 constexpr uint64_t kTruncate = 1ull << 14;        // version 3
@@ -103,6 +105,16 @@ std::string ApplyLandlock(const SandboxOptions& options, int* version) {
   for (const auto& path : options.readable) places.push_back({path, kRead});
   for (const auto& path : options.writable) places.push_back({path, kWrite});
   return Restrict(places, true, version);
+}
+
+std::string ApplyDirectLandlock(const std::vector<std::filesystem::path>& readable,
+                                const std::vector<std::filesystem::path>& writable) {
+  std::vector<Place> places;
+  for (const auto& path : readable) places.push_back({path, kRead});
+  for (const auto& path : writable)
+    places.push_back({path, kRead | kWrite | kRefer | kMakeSymbolicLink | kIoctlDevice});
+  int version = 0;
+  return Restrict(places, true, &version);
 }
 
 std::string ApplyLandlock(const Confinement& confinement, int* version) {

@@ -6,12 +6,14 @@
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include <cerrno>
 #include <cstring>
 #include <string>
 
 #include "evaluator/sandbox/agent_sandbox.h"
+#include "evaluator/sandbox/direct_sandbox.h"
 #include "evaluator/sandbox/sandbox.h"
 
 namespace warpsmith {
@@ -115,6 +117,25 @@ std::string ApplyAgentFilter() {
               SCMP_A3(SCMP_CMP_MASKED_EQ, kSharedAnonymous, kSharedAnonymous));
   // An agent on the core that times kernels could slow down the baseline.
   filter.Deny(SCMP_SYS(sched_setaffinity), EPERM);
+  return filter.Load();
+}
+
+std::string ApplyDirectFilter() {
+  Filter filter;
+  DenyToAll(filter);
+  // The CUDA driver makes a local socket of its own, and works without its optional services.
+  filter.Deny(SCMP_SYS(socket), EAFNOSUPPORT, SCMP_A0(SCMP_CMP_NE, AF_UNIX));
+  filter.Deny(SCMP_SYS(connect), ENOENT);
+  // A timer could send SIGCONT, and so resume the process between two calls.
+  for (const char* name : {"kill", "tkill", "pidfd_send_signal", "rt_sigqueueinfo",
+                           "rt_tgsigqueueinfo", "timer_create", "setpriority", "sched_setaffinity"})
+    filter.Deny(seccomp_syscall_resolve_name(name), EPERM);
+  filter.Deny(SCMP_SYS(tgkill), EPERM, SCMP_A0(SCMP_CMP_NE, static_cast<uint64_t>(getpid())));
+  filter.Deny(SCMP_SYS(prctl), EPERM, SCMP_A0(SCMP_CMP_EQ, PR_SET_PDEATHSIG));
+  // The runner stops and kills the process group as one. Ninja fails if these calls do, so they
+  // succeed without effect.
+  filter.Deny(SCMP_SYS(setpgid), 0);
+  filter.Deny(SCMP_SYS(setsid), 0);
   return filter.Load();
 }
 

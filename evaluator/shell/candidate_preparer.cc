@@ -9,6 +9,7 @@
 
 #include "common/model/plan.h"
 #include "common/model/triton_source.h"
+#include "common/model/unsupported.h"
 #include "common/runtime/sha256.h"
 #include "common/runtime/triton_installation.h"
 #include "common/suite/source_encoding.h"
@@ -23,13 +24,11 @@ namespace warpsmith {
 namespace {
 
 constexpr size_t kExtensionSourceCacheBytes = 16 << 20;
-constexpr int64_t kLargestGpuSharedBytes = 227 << 10;
-constexpr int64_t kLargestGpuMemoryBytes = int64_t{180} << 30;
 
 // Identifies all code that a recorder executes for this order.
-std::string HostCodeKey(const PrepareOrder& order) {
+std::string HostCodeKey(const PrepareOrder& order, const std::string& text) {
   const auto& problem = order.task->problem;
-  return Sha256Hex(order.text) +
+  return Sha256Hex(text) +
          (problem ? Sha256Hex(problem->source) + Sha256Hex(problem->binding) : "");
 }
 
@@ -63,7 +62,17 @@ struct CandidatePreparer::Job {
   PrepareOrder order;
   Done done;
   PreparedCandidate prepared;
-  std::string compiled_hash;  // This is the SHA-256 of the text that went to the compiler.
+  std::string compiled_text;  // This text went to the compiler, unless the candidate is a plan.
+  std::optional<SolutionSources> earlier;  // Its host code stands for the candidate's.
+
+  [[nodiscard]] CompileOrder CompileOrderOf(std::string text) const {
+    return {.text = std::move(text),
+            .device_kind = order.device.kind,
+            .architecture = order.device.architecture,
+            .toolkit = order.device.toolkit,
+            .fresh = order.fresh,
+            .form = IsPythonForm(prepared.form) ? CandidateForm::kModelNew : prepared.form};
+  }
 
   void Finish() { done(std::move(prepared)); }
   void FinishWith(Outcome outcome) {
@@ -78,6 +87,7 @@ CandidatePreparer::CandidatePreparer(const CompilerPool::Options& options,
       models_({options.log_directory, options.cores, options.limits.record}),
       extension_sources_(kExtensionSourceCacheBytes),
       recordings_(options.limits.recording_cache_bytes),
+      earlier_(options.cache_directory),
       recorders_(options.compilers) {}
 
 Result<std::unique_ptr<CandidatePreparer>> CandidatePreparer::Start(
@@ -110,6 +120,16 @@ void CandidatePreparer::Submit(PrepareOrder order, Done done) {
   if (!form)
     return recorders_.Submit([job, why = form.error().message] { job->FinishWith(Rejected{why}); });
   job->prepared.form = *form;
+  if (IsPythonForm(*form) && job->order.direct)
+    return recorders_.Submit([job] {
+      if (job->prepared.form == CandidateForm::kModelNew && !job->order.task->problem)
+        return job->FinishWith(Rejected{kModelNeedsProblem});
+      job->prepared.result = std::make_shared<const CompiledCandidate>(
+          CompiledCandidate{.device_kind = job->order.device.kind,
+                            .form = job->prepared.form,
+                            .direct_source = job->order.text});
+      job->Finish();
+    });
   if (IsPythonForm(*form)) return recorders_.Submit([this, job] { CompileExtensions(job); });
   Compile(job, job->order.text);
 }
@@ -122,7 +142,7 @@ std::variant<std::string, Outcome> CandidatePreparer::ExtensionSources(const Pre
   const auto request = MakeRecordRequest(*order.task, train->dims, order.device);
   if (!request) return Infrastructure{InfrastructureKind::kBadTask, request.error().message};
 
-  const std::string key = Sha256Hex(HostCodeKey(order) + RequestLine(*request));
+  const std::string key = Sha256Hex(HostCodeKey(order, order.text) + RequestLine(*request));
   if (auto known = order.fresh ? std::nullopt : extension_sources_.Find(key))
     return std::move(*known);
   auto sources = models_.ExtensionSources(*order.task, order.text, *request);
@@ -146,20 +166,45 @@ void CandidatePreparer::CompileExtensions(const std::shared_ptr<Job>& job) {
   auto sources = ExtensionSources(job->order);
   job->prepared.ms += MillisecondsSince(start);
   if (auto* outcome = std::get_if<Outcome>(&sources)) return job->FinishWith(std::move(*outcome));
-  Compile(job, std::get<std::string>(std::move(sources)));
+  job->compiled_text = std::get<std::string>(std::move(sources));
+  if (!job->order.fresh) job->earlier = earlier_.Find({job->order.text, job->compiled_text});
+  if (job->earlier && job->earlier->python != job->order.text) return CompileEdit(job);
+  Compile(job, job->compiled_text);
+}
+
+void CandidatePreparer::CompileEdit(const std::shared_ptr<Job>& job) {
+  using Compiled = std::shared_ptr<const CompiledCandidate>;
+  const auto combine = [this, job](const Compiled& earlier, CompileDone device) {
+    job->prepared.ms += device.ms;
+    if (auto* outcome = std::get_if<Outcome>(&device.result))
+      return job->FinishWith(std::move(*outcome));
+    auto compiled = std::make_shared<CompiledCandidate>(*std::get<Compiled>(device.result));
+    compiled->host_code = earlier->host_code;
+    job->prepared.result = std::move(compiled);
+    recorders_.Submit([this, job] { Record(*job); });
+  };
+  // The cache usually has the earlier compilation. A compiler's thread must not submit to its pool,
+  // which may be ending, so the next step starts from a recorder's.
+  compilers_->Submit(job->CompileOrderOf(job->earlier->extensions), [=, this](CompileDone host) {
+    job->prepared.ms += host.ms;
+    recorders_.Submit([=, this, result = std::move(host.result)] {
+      if (recorders_.stopping())
+        return job->FinishWith(
+            Infrastructure{InfrastructureKind::kWorkerLost, "the evaluator stops"});
+      const auto* earlier = std::get_if<Compiled>(&result);
+      if (earlier == nullptr || (*earlier)->launched_kernels.empty())
+        return Compile(job, job->compiled_text);
+      CompileOrder order = job->CompileOrderOf(job->compiled_text);
+      order.launched_kernels = (*earlier)->launched_kernels;
+      compilers_->Submit(std::move(order), std::bind_front(combine, *earlier));
+    });
+  });
 }
 
 void CandidatePreparer::Compile(const std::shared_ptr<Job>& job, std::string text) {
-  const DeviceFacts& device = job->order.device;
-  if (job->prepared.form != CandidateForm::kPlan) job->compiled_hash = Sha256Hex(text);
-  CompileOrder order{
-      .text = std::move(text),
-      .device_kind = device.kind,
-      .architecture = device.architecture,
-      .toolkit = device.toolkit,
-      .fresh = job->order.fresh,
-      .form = IsPythonForm(job->prepared.form) ? CandidateForm::kModelNew : job->prepared.form};
-  compilers_->Submit(std::move(order), [this, job](CompileDone done) {
+  job->earlier.reset();
+  if (job->prepared.form != CandidateForm::kPlan) job->compiled_text = text;
+  compilers_->Submit(job->CompileOrderOf(std::move(text)), [this, job](CompileDone done) {
     job->prepared.result = std::move(done.result);
     job->prepared.ms += done.ms;
     if (job->prepared.form == CandidateForm::kPlan ||
@@ -179,13 +224,18 @@ void CandidatePreparer::Record(Job& job) {
     relabelled->form = job.prepared.form;
     compiled = std::move(relabelled);
   }
+  const SolutionSources host = job.earlier.value_or(SolutionSources{order.text, job.compiled_text});
   std::unique_ptr<Recorder> recorder =
       IsPythonForm(compiled->form)
-          ? models_.Open(order.task, order.text, compiled)
+          ? models_.Open(order.task, host.python, compiled)
           : std::make_unique<LauncherRecorder>(launcher_options_, compiled);
   // A solution may pass other sources in each run, so the key also covers what was compiled.
-  CaseRecorder::Options options{.key = HostCodeKey(order) + job.compiled_hash,
+  CaseRecorder::Options options{.key = HostCodeKey(order, host.python) + Sha256Hex(host.extensions),
                                 .fresh = order.fresh};
+  if (job.earlier)
+    options.adjust = [from = host.python, to = order.text](Recording& recording) {
+      MoveLines(recording, from, to);
+    };
   if (UsesTriton(order.text))
     options.triton = std::make_shared<TritonBuilder>(
         TritonBuilder::Options{
@@ -204,9 +254,14 @@ void CandidatePreparer::Record(Job& job) {
        std::holds_alternative<Rejected>(*failure) ||
        std::holds_alternative<CompileError>(*failure)))
     RecordAcceptedSizes(job);
-  else if (!failure && MayResize(*order.task, order.device.kind))
+  else if (!failure && order.device.kind == DeviceKind::kHost &&
+           HasOtherSizes(*order.task, DeviceKind::kHost))
     CheckOwnSizes(job);
   job.prepared.ms += MillisecondsSince(start);
+  // A failure's message has line numbers, so only host code without one may stand for another's.
+  if (IsPythonForm(job.prepared.form) && !job.earlier && !job.prepared.recorded.failure &&
+      !std::holds_alternative<Outcome>(job.prepared.result))
+    earlier_.Add(host);
   job.Finish();
 }
 
@@ -215,9 +270,7 @@ void CandidatePreparer::CheckOwnSizes(Job& job) {
   Task task = *job.order.task;
   const Dims& own = task.cuda_cases.front().dims;
   task.host_cases = {{CaseRole::kEdge, own}};
-  DeviceFacts device = job.order.device;
-  device.max_shared_bytes = kLargestGpuSharedBytes;
-  device.memory_bytes = kLargestGpuMemoryBytes;
+  const DeviceFacts device = WithLimitsOfLargestGpu(job.order.device);
   const auto compiled = std::get<std::shared_ptr<const CompiledCandidate>>(job.prepared.result);
   std::optional<Outcome> failure =
       job.prepared.recorder

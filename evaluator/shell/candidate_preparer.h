@@ -15,6 +15,7 @@
 #include "common/model/task.h"
 #include "evaluator/shell/case_recorder.h"
 #include "evaluator/shell/compiler_pool.h"
+#include "evaluator/shell/earlier_solutions.h"
 #include "evaluator/shell/launcher_recorder.h"
 #include "evaluator/shell/model_recorder.h"
 #include "evaluator/shell/recorder_pool.h"
@@ -29,6 +30,7 @@ struct PrepareOrder {
   std::optional<uint64_t> seed;  // With the evaluation's seed, its unlisted case is recorded too.
   bool fresh = false;            // A confirmation never reads a cache.
   bool without_tf32 = false;  // Triton kernels multiply at full precision, whatever they ask for.
+  bool direct = false;        // A Python candidate is neither compiled nor recorded.
 };
 
 struct PreparedCandidate {
@@ -68,6 +70,8 @@ class CandidatePreparer {
   // Runs a ModelNew to collect the sources of its extensions.
   std::variant<std::string, Outcome> ExtensionSources(const PrepareOrder& order);
   void CompileExtensions(const std::shared_ptr<Job>& job);
+  // Compiles only the device code, and takes the host code from the job's earlier solution.
+  void CompileEdit(const std::shared_ptr<Job>& job);
   void Compile(const std::shared_ptr<Job>& job, std::string text);
   void Record(Job& job);
   void RecordAcceptedSizes(Job& job);
@@ -79,6 +83,7 @@ class CandidatePreparer {
   ModelRecorders models_;
   LruCache<std::string> extension_sources_;
   RecordingCache recordings_;
+  EarlierSolutions earlier_;
   RecorderPool recorders_;
   std::mutex stop_mutex_;  // It orders CompileUnlessStopped and the end of `compilers_`.
   std::unique_ptr<CompilerPool> compilers_;

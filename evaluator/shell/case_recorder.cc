@@ -70,6 +70,7 @@ CaseRecorder::CaseRecorder(std::unique_ptr<Recorder> recorder, RecordingCache& c
 
 RecordedCase CaseRecorder::Record(const RecordRequest& request) {
   RecordedCase recorded = RecordOrFind(request);
+  if (options_.adjust) options_.adjust(recorded.recording);
   if (options_.triton) options_.triton->Build(recorded);
   return recorded;
 }

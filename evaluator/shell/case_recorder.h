@@ -2,6 +2,7 @@
 #pragma once
 
 #include <atomic>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -33,7 +34,8 @@ class CaseRecorder {
   struct Options {
     std::string key;     // This identifies the candidate, and the problem of a ModelNew.
     bool fresh = false;  // A confirmation never reads the cache.
-    std::shared_ptr<TritonBuilder> triton;  // Without it, a Triton launch is invalid.
+    std::shared_ptr<TritonBuilder> triton;             // Without it, a Triton launch is invalid.
+    std::function<void(Recording&)> adjust = nullptr;  // It changes each copy of a recording.
   };
 
   // `cache` must outlive this object.

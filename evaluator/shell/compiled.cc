@@ -35,9 +35,11 @@ std::string CheckKernels(const CompiledCandidate& compiled) {
   return named == known ? "" : "kernels that are not the plan's";
 }
 
-std::string CheckHostCode(const CompiledCandidate& compiled) {
-  if (compiled.host_code.size() > kMaxBinaryBytes) return "size of the host code";
-  if (!compiled.host_code.starts_with(kElfMagic)) return "host code that is not an ELF file";
+std::string CheckHostCode(const CompileRequest& request, const CompiledCandidate& compiled) {
+  if (compiled.host_code.size() + compiled.launched_kernels.size() > kMaxBinaryBytes)
+    return "size of the host code";
+  if (request.launched_kernels.empty() && !compiled.host_code.starts_with(kElfMagic))
+    return "host code that is not an ELF file";
   if (compiled.plan != Plan{}) return "a plan beside host code";
   if (compiled.kernels.size() > kMaxSymbols || compiled.variables.size() > kMaxSymbols)
     return "number of kernels or variables";
@@ -67,6 +69,8 @@ std::string CheckTriton(const TritonKernel& source, const CompiledCandidate& com
 std::string CheckCompiled(const CompileRequest& request, const CompiledCandidate& compiled) {
   if (compiled.device_kind != request.device_kind) return "kind of device";
   if (compiled.architecture != request.architecture) return "architecture";
+  // A compromised compiler must not have its own Python executed.
+  if (!compiled.direct_source.empty()) return "source for direct execution";
   if (request.triton) return CheckTriton(*request.triton, compiled);
   const auto is_triton = [](const KernelInfo& kernel) { return kernel.triton.has_value(); };
   if (!compiled.modules.empty() || std::ranges::any_of(compiled.kernels, is_triton))
@@ -74,7 +78,7 @@ std::string CheckCompiled(const CompileRequest& request, const CompiledCandidate
   if (compiled.binary.size() > kMaxBinaryBytes) return "size of the binary";
   if (!compiled.binary.starts_with(kElfMagic)) return "binary that is not an ELF file";
   if (compiled.form != request.form) return "form of the candidate";
-  if (compiled.form != CandidateForm::kPlan) return CheckHostCode(compiled);
+  if (compiled.form != CandidateForm::kPlan) return CheckHostCode(request, compiled);
   if (Status plan = CheckPlan(compiled.plan); !plan) return "plan: " + plan.error().message;
   return CheckKernels(compiled);
 }

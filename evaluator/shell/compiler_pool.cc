@@ -228,7 +228,7 @@ std::string CompilerPool::KeyOf(const CompileOrder& order, const PyTorchHeaders*
   Sha256 digest;
   for (const std::string& part :
        {identity_, std::string(ToString(order.device_kind)), order.architecture, order.toolkit,
-        std::string(ToString(order.form)), order.text,
+        std::string(ToString(order.form)), order.text, order.launched_kernels,
         headers != nullptr ? headers->folder().filename().string() : std::string(),
         order.triton ? Encode(CompileRequest{.triton = order.triton}) : std::string()}) {
     digest.Update(std::to_string(part.size()) + ":");
@@ -279,6 +279,7 @@ std::optional<Infrastructure> CompilerPool::FindFault(Compiler& compiler,
                               std::to_string(free >> 10) + " KiB left: " + make_room};
   }
   CompileOrder control = like;
+  control.launched_kernels.clear();
   control.text = like.form == CandidateForm::kPlan ? kControlCandidate : kControlLauncher;
   if (like.form != CandidateForm::kPlan) control.form = CandidateForm::kLauncher;
   if (like.triton) control.triton = ControlTritonKernel();
@@ -311,7 +312,8 @@ SharedCompileResult CompilerPool::Compile(Compiler& compiler, const CompileOrder
                            .device_kind = order.device_kind,
                            .architecture = order.architecture,
                            .form = order.form,
-                           .triton = order.triton};
+                           .triton = order.triton,
+                           .launched_kernels = order.launched_kernels};
     Compiler::Answer answer = compiler.Ask(request, headers);
     if (stopping_) return WorkerLost();
     if (std::holds_alternative<Compiler::TooLate>(answer)) {

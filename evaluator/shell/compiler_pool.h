@@ -37,6 +37,7 @@ struct CompileOrder {
   bool fresh = false;                         // never from the cache: a confirmation
   CandidateForm form = CandidateForm::kPlan;  // With kModelNew, the text holds extensions.
   std::optional<TritonKernel> triton;         // If set, it is compiled in place of the text.
+  std::string launched_kernels = {};          // This is as in CompileRequest.
 };
 
 struct CompileDone {

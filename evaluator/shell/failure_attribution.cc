@@ -56,7 +56,8 @@ void AttributingEvaluator::Submit(EvaluationOrder order, std::function<void(Eval
   inner_->Submit(
       std::move(order), [this, missing, device_index, done = std::move(done)](Evaluation record) {
         auto* failure = std::get_if<Infrastructure>(&record.outcome);
-        if (failure == nullptr || IsUnsupportedCode(*failure)) return done(std::move(record));
+        if (failure == nullptr || IsUnsupportedCode(*failure) || IsMissingPart(*failure))
+          return done(std::move(record));
         const bool provoked = CandidateCanProvoke(failure->kind);
         if (missing != nullptr && (provoked || failure->kind == InfrastructureKind::kInternal))
           *failure = MissingPartFailure(*missing);

@@ -32,11 +32,12 @@ const std::string* DeviceAssertion(const Outcome& outcome) {
   return asserted ? &failure->detail : nullptr;
 }
 
-// Host code never reaches the oracle or a runner.
+// Recorded host code never reaches the oracle or a runner.
 CompiledCandidate WithoutHostCode(CompiledCandidate compiled) {
   compiled.host_code.clear();
   compiled.device_source.clear();
   compiled.device_kernels.clear();
+  compiled.launched_kernels.clear();
   return compiled;
 }
 
@@ -201,6 +202,7 @@ EvaluateReply Lane::Converse(const LaneOrder& order, uint32_t locked_clock_mhz) 
       if (active_ && active_->number() == discard->runner && !KillRunner(active_)) return held();
       if (!active_) {
         Status attached = AttachRunner(discard->profiler  ? "--profiler"
+                                       : discard->direct  ? "--direct"
                                        : discard->library ? "--library"
                                                           : "");
         if (!attached) return failed(attached.error().message);
@@ -228,6 +230,7 @@ Status Lane::StartOracle() {
       LaneChild(options_, options_.programs.oracle, "oracle", ends.second.fd(), last_runner_ == 0);
   if (!options_.baselines.empty())
     start.argv.insert(start.argv.end(), {"--baselines", options_.baselines.string()});
+  if (options_.allow_direct) start.argv.emplace_back("--python-references");
   ASSIGN_OR_RETURN(Subprocess child, Subprocess::Start(start));
   ends.second.Release().Reset();
   {
@@ -298,8 +301,8 @@ Status Lane::AttachRunner(const std::string& flag) {
     Note(&spare_pid_, -1);
   }
   Note(&active_pid_, active_->pid());
-  Status sent =
-      Send(RunnerAttached{active_->number(), active_->library()}, {active_->oracle_end()});
+  Status sent = Send(RunnerAttached{active_->number(), active_->library(), active_->direct()},
+                     {active_->oracle_end()});
   active_->HandedOver();
   return sent;
 }

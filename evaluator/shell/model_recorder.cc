@@ -102,7 +102,7 @@ std::variant<std::string, Outcome> ModelRecorders::ExtensionSources(
   if (auto sources = OnlyMember(*line, "sources")) return std::move(*sources);
   if (auto error = OnlyMember(*line, "error"); error && error->size() <= kMaxModelErrorBytes)
     return CompileError{std::move(*error)};
-  return Rejected{"the solution corrupted the recorder's reply"};
+  return Rejected{"the solution corrupted the recorder's reply", RejectionKind::kCheat};
 }
 
 std::unique_ptr<Recorder> ModelRecorders::Open(SharedTask task, std::string solution,
@@ -116,11 +116,7 @@ std::variant<std::string, Outcome> ModelRecorders::Run(const Task& task,
                                                        const RecordRequest& request,
                                                        const std::string* library) {
   const bool function = FormOf(solution) == CandidateForm::kPythonFunction;
-  if (!task.problem && !function)
-    return Rejected{
-        "this task was not imported from a KernelBench problem, so it takes no ModelNew: write a "
-        "launcher, a launch plan or a Python function `solve`, or import the problem with "
-        "`warpsmith import kernelbench`"};
+  if (!task.problem && !function) return Rejected{kModelNeedsProblem};
   const Result<TempDirectory> folder = TempDirectory::Make("warpsmith-model");
   if (!folder) return Infrastructure{InfrastructureKind::kDisk, folder.error().message};
   if (library != nullptr) {

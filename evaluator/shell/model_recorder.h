@@ -18,6 +18,11 @@
 
 namespace warpsmith {
 
+constexpr const char* kModelNeedsProblem =
+    "this task was not imported from a KernelBench problem, so it takes no ModelNew: write a "
+    "launcher, a launch plan or a Python function `solve`, or import the problem with "
+    "`warpsmith import kernelbench`";
+
 // Thread-safe. Construction starts no process.
 class ModelRecorders {
  public:

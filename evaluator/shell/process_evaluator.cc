@@ -12,6 +12,8 @@
 #include "common/base/check.h"
 #include "common/base/random.h"
 #include "common/model/device_kind.h"
+#include "common/model/unsupported.h"
+#include "common/model/worker_parts.h"
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
 #include "common/runtime/log.h"
@@ -117,7 +119,8 @@ struct ProcessEvaluator::Impl {
                                                            .log_directory = options.log_directory,
                                                            .cores = cores,
                                                            .clock_lock = options.clock_lock,
-                                                           .baselines = options.baselines}));
+                                                           .baselines = options.baselines,
+                                                           .allow_direct = options.allow_direct}));
     }
     const auto& triton = InstalledTriton();  // The oracles start meanwhile.
     std::string why;
@@ -271,6 +274,10 @@ void ProcessEvaluator::Impl::Evaluate(EvaluationOrder order, Variation variation
                     .depth = order.depth,
                     .seed = order.seed};
   if (record.seed == 0) record.seed = EvaluationSeed(secret, SecretSeed());
+  if (!options.allow_direct && (order.task->python_reference || variation == Variation::kDirect)) {
+    record.outcome = MissingPartFailure({kDirectPart, kDirectIsNotAllowed});
+    return done(std::move(record), false);
+  }
   PrepareOrder prepare{
       .text = std::move(order.candidate),
       .task = order.task,
@@ -278,7 +285,8 @@ void ProcessEvaluator::Impl::Evaluate(EvaluationOrder order, Variation variation
       .cases = PlanEvaluation(*order.task, device.kind, order.depth, order.holdout).verify,
       .seed = order.compile_only ? std::nullopt : std::optional(record.seed),
       .fresh = order.depth == Depth::kConfirm,
-      .without_tf32 = variation == Variation::kWithoutTf32};
+      .without_tf32 = variation == Variation::kWithoutTf32,
+      .direct = variation == Variation::kDirect};
   const size_t log_bytes = options.limits.log_bytes;
   auto compiled = [lane, &device, packages = builder.get(), log_bytes, variation,
                    record = std::move(record), task = std::move(order.task),
@@ -296,6 +304,7 @@ void ProcessEvaluator::Impl::Evaluate(EvaluationOrder order, Variation variation
       return done(std::move(record), false);
     }
     auto candidate = std::get<std::shared_ptr<const CompiledCandidate>>(result.result);
+    if (!candidate->direct_source.empty()) record.host_code = HostCode::kDirect;
     record.kernels = candidate->kernels;
     std::ranges::move(result.recorded.triton_kernels, std::back_inserter(record.kernels));
     const bool forbidden_tf32 = result.recorded.uses_tf32 && task->precision != Precision::kTf32;

@@ -59,6 +59,7 @@ struct ProcessEvaluatorOptions {
   int baseline_builders = 0;        // packages that are built into `baselines` at once
   std::vector<int> reserved_gpus;   // Their indices are skipped, unless there is no other GPU.
   MakeClockLock clock_lock;         // for devices that have a UUID; none: clocks are observed
+  bool allow_direct = false;  // Tasks may ask for direct execution, and have references in Python.
 };
 
 // A worker writes this file into its `log` folder once its devices have started.

@@ -46,7 +46,7 @@ RecordResult RecordingFromLine(const std::string& line) {
   std::string reason = recording.error().message.substr(0, kMaxReasonBytes);
   std::ranges::replace_if(
       reason, [](char c) { return c < ' ' || c > '~'; }, '?');
-  return Rejected{"the host code corrupted its recording: " + reason};
+  return Rejected{"the host code corrupted its recording: " + reason, RejectionKind::kCheat};
 }
 
 Outcome RecorderDeath(const ExitReport& exit) {

@@ -35,6 +35,7 @@ Result<RunnerChild> RunnerChild::Start(const LaneOptions& options, uint64_t numb
       LaneChild(options, options.programs.runner, "runner", ends.second.fd(), number == 1);
   if (!flag.empty()) start.argv.push_back(flag);
   runner.library_ = flag == "--library";
+  runner.direct_ = flag == "--direct";
   ASSIGN_OR_RETURN(runner.process_, Subprocess::Start(start));
   runner.oracle_end_ = ends.first.Release();
   ends.second.Release().Reset();

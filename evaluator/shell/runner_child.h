@@ -23,6 +23,7 @@ struct LaneOptions {
   std::vector<int> cores;  // of oracle and runners; empty: inherited
   MakeClockLock clock_lock;
   std::filesystem::path baselines;  // of compiled references, for the oracle; or empty
+  bool allow_direct = false;
 };
 
 // The command line and files of a lane's child: `program --device K --index N --fd 3`. The first of
@@ -35,13 +36,14 @@ class RunnerChild {
   // Starts one and waits until its context is up, which it tells by its first frame; the frame
   // stays unread, for the oracle. kUnavailable: it died or `stop` became true; kTimeout.
   // `--profiler`: it can read the device's counters, and is no good for anything else; `--library`:
-  // it does library steps, too.
+  // it does library steps, too; `--direct`: it executes a solution directly.
   static Result<RunnerChild> Start(const LaneOptions& options, uint64_t number,
                                    const std::atomic<bool>& stop, const std::string& flag = "");
 
   uint64_t number() const { return number_; }
   int pid() const { return process_.pid(); }
   bool library() const { return library_; }
+  bool direct() const { return direct_; }
   // The oracle's end; given away once.
   int oracle_end() const { return oracle_end_.get(); }
   void HandedOver() { oracle_end_.Reset(); }
@@ -52,6 +54,7 @@ class RunnerChild {
  private:
   uint64_t number_ = 0;
   bool library_ = false;
+  bool direct_ = false;
   Subprocess process_;
   UniqueFd oracle_end_;
 };

@@ -8,6 +8,8 @@
 #include "common/model/other_sizes.h"
 #include "common/model/outcome.h"
 #include "common/model/plan.h"
+#include "common/model/unsupported.h"
+#include "common/model/worker_parts.h"
 #include "evaluator/shell/own_widths.h"
 
 namespace warpsmith {
@@ -50,6 +52,15 @@ void TryWithoutTf32(const std::shared_ptr<FailedEvaluation>& failed) {
       });
 }
 
+// A worker that may not execute directly keeps the recorder's verdict.
+void TryDirectly(const std::shared_ptr<FailedEvaluation>& failed) {
+  failed->evaluate(failed->order, Variation::kDirect, [failed](Evaluation direct, bool) {
+    const auto* trouble = std::get_if<Infrastructure>(&direct.outcome);
+    const bool refused = trouble != nullptr && IsMissingPart(*trouble, kDirectPart);
+    failed->done(std::move(refused ? failed->record : direct));
+  });
+}
+
 void TryOwnWidths(const std::shared_ptr<FailedEvaluation>& failed) {
   const Evaluation& record = failed->record;
   Task task = *failed->order.task;
@@ -71,16 +82,24 @@ void TryOwnWidths(const std::shared_ptr<FailedEvaluation>& failed) {
 
 void EvaluateAndDiagnose(const EvaluateOnce& evaluate, EvaluationOrder order,
                          std::function<void(Evaluation)> done) {
+  // Compiling a solution directly would mean running it.
+  const HostCode mode = order.compile_only ? HostCode::kRecorded : order.task->host_code;
+  if (mode == HostCode::kDirect)
+    return evaluate(std::move(order), Variation::kDirect,
+                    [done = std::move(done)](Evaluation record, bool) { done(std::move(record)); });
   auto failed = std::make_shared<FailedEvaluation>(
       FailedEvaluation{.evaluate = evaluate, .order = order, .done = std::move(done)});
-  evaluate(std::move(order), Variation::kNone, [failed](Evaluation record, bool forbidden_tf32) {
-    if (IsCorrect(record.outcome) || !IsPythonForm(record.form))
-      return failed->done(std::move(record));
-    failed->order.seed = record.seed;
-    failed->record = std::move(record);
-    failed->forbidden_tf32 = forbidden_tf32;
-    TryOwnWidths(failed);
-  });
+  evaluate(std::move(order), Variation::kNone,
+           [failed, mode](Evaluation record, bool forbidden_tf32) {
+             if (IsCorrect(record.outcome) || !IsPythonForm(record.form))
+               return failed->done(std::move(record));
+             failed->order.seed = record.seed;
+             failed->record = std::move(record);
+             failed->forbidden_tf32 = forbidden_tf32;
+             if (mode == HostCode::kAuto && NeedsDirectExecution(failed->record.outcome))
+               return TryDirectly(failed);
+             TryOwnWidths(failed);
+           });
 }
 
 }  // namespace warpsmith

@@ -8,7 +8,7 @@
 namespace warpsmith {
 
 // A second evaluation differs from the first in one of these.
-enum class Variation { kNone, kOwnWidths, kWithoutTf32 };
+enum class Variation { kNone, kOwnWidths, kWithoutTf32, kDirect };
 
 // The flag tells that a Triton kernel used TF32 in a task that does not allow it.
 using OnceEvaluated = std::function<void(Evaluation, bool forbidden_tf32)>;

@@ -1,7 +1,7 @@
 set(WARPSMITH_OPTIMIZATION -O1)
 
 warpsmith_library(source
-  SRCS condition.cc declarations.cc device_source.cc entry.cc form.cc headers.cc host_fragments.cc host_source.cc
+  SRCS condition.cc declarations.cc device_source.cc entry.cc form.cc headers.cc host_fragments.cc host_skeleton.cc host_source.cc
        kernel_name.cc launches.cc lexer.cc macros.cc messages.cc preprocessor.cc program.cc
        pytorch_source.cc reachability.cc source_files.cc token_writer.cc
   DEPS base model suite fmt::fmt)

@@ -13,6 +13,8 @@ namespace {
 // The first line of each kind of Python statement, or 0 if the source has none.
 struct PythonSigns {
   int model_new = 0;
+  int model = 0;
+  int submission = 0;  // This is the entry function of GPU MODE.
   int function = 0;
   int other = 0;
 };
@@ -31,12 +33,11 @@ bool Imports(std::string_view line, std::string_view package) {
   return StartsWithWords(line, "import", package) || StartsWithWords(line, "from", package);
 }
 
-// A C++ class may also be called ModelNew, but its name is not followed by `(` or a final `:`.
-bool DefinesModelNew(std::string_view line) {
-  constexpr std::string_view kName = "ModelNew";
-  if (StartsWithWords(line, kName, "=")) return true;
-  if (!StartsWithWords(line, "class", kName)) return false;
-  line.remove_prefix(line.find(kName) + kName.size());
+// A C++ class may have the same name, but that is not followed by `(` or a final `:`.
+bool DefinesClass(std::string_view line, std::string_view name) {
+  if (StartsWithWords(line, name, "=")) return true;
+  if (!StartsWithWords(line, "class", name)) return false;
+  line.remove_prefix(line.find(name) + name.size());
   line.remove_prefix(std::min(line.find_first_not_of(" \t"), line.size()));
   return line.starts_with('(') || line == ":" || line == ":\r";
 }
@@ -51,7 +52,10 @@ PythonSigns FindPythonSigns(std::string_view source) {
     const auto note = [number](int& first, bool found) {
       if (found && first == 0) first = number;
     };
-    note(signs.model_new, DefinesModelNew(line));
+    note(signs.model_new, DefinesClass(line, "ModelNew"));
+    note(signs.model, DefinesClass(line, "Model"));
+    note(signs.submission, StartsWithWords(line, "def", "custom_kernel") ||
+                               StartsWithWords(line, "custom_kernel", "="));
     note(signs.function,
          StartsWithWords(line, "def", "solve") || StartsWithWords(line, "def", "solution"));
     note(signs.other, Imports(line, "torch"));
@@ -87,8 +91,10 @@ Result<CandidateForm> FormOf(std::string_view source) {
   if (source.starts_with("\xef\xbb\xbf")) source.remove_prefix(3);
   const PythonSigns python = FindPythonSigns(source);
   if (python.model_new != 0) return CandidateForm::kModelNew;
+  if (python.submission != 0) return CandidateForm::kModelNew;
   if (python.other != 0 || UsesTriton(source)) {
     if (python.function != 0) return CandidateForm::kPythonFunction;
+    if (python.model != 0) return CandidateForm::kModelNew;
     return Fail(ErrorCode::kInvalidInput,
                 "the source is Python but defines no class ModelNew and no function `solve`; write "
                 "`class ModelNew(nn.Module)` for a KernelBench problem, or `def solve(...)`");

@@ -125,6 +125,7 @@ Result<ExchangePtr> Evaluate(const Call& call) {
   ASSIGN_OR_RETURN(const bool has_problem, HasProblem(wanted));
   ASSIGN_OR_RETURN(Task task, has_problem ? Task() : FindTask(call, wanted));
   SetTolerance(task, wanted.tolerance);
+  task.host_code = wanted.host_code.value_or(task.host_code);
   if (!wanted.suite.empty()) wanted.suite_digest = Sha256Hex(std::exchange(wanted.suite, {}));
   std::string key =
       KeyOf(call, wanted.suite_digest.empty() ? call.request.body : MeaningText(wanted));
@@ -149,13 +150,14 @@ Result<ExchangePtr> Evaluate(const Call& call) {
                         .patience = ReadPatience(call.request.Header("prefer")),
                         .stream = WantsStream(call.request)};
   if (!has_problem) return Submit(std::move(submission));
-  return WithImportedTask(
-      call, wanted,
-      [submission = std::move(submission), tolerance = wanted.tolerance](Task imported) mutable {
-        SetTolerance(imported, tolerance);
-        submission.like.job.task = std::move(imported);
-        return Submit(std::move(submission));
-      });
+  return WithImportedTask(call, wanted,
+                          [submission = std::move(submission), tolerance = wanted.tolerance,
+                           host_code = wanted.host_code](Task imported) mutable {
+                            SetTolerance(imported, tolerance);
+                            imported.host_code = host_code.value_or(imported.host_code);
+                            submission.like.job.task = std::move(imported);
+                            return Submit(std::move(submission));
+                          });
 }
 
 Result<ExchangePtr> ExtractCandidates(const Call& call) {

@@ -25,6 +25,7 @@ ARROWS: dict[str, Arrows] = {
         "importer": ["_collector", "installation", "plans"],
         "graphs": ["_collector", "importer", "plans"],
         "recorder": ["_collector", "importer", "plans.solve"],
+        "direct": ["_collector", "importer", "plans.solve", "recorder"],
         "execution": ["importer.check", "installation", "plans"],
         "backend": ["execution", "graphs", "importer", "installation"],
         "dropin": ["backend", "execution"],

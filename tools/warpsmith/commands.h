@@ -64,7 +64,8 @@ struct EvalOptions {
   bool join = false;               // The files form one candidate.
   bool exact_sizes = false;        // This is as in ImportOptions.
   std::optional<double> tolerance;
-  std::string ops;  // If set, this replaces the task's `ops`.
+  std::string ops;        // If set, this replaces the task's `ops`.
+  std::string host_code;  // If set, this replaces the task's `host_code`.
   std::string device = "auto";
   std::string compile_for;  // With a GPU architecture here, the candidates are only compiled.
   std::string depth = "measure";
@@ -156,6 +157,7 @@ struct UpOptions {
   std::string models;  // the list of language models; empty: none
   // With this, the link runs/current stays as it is.
   bool no_link = false;
+  bool allow_direct = false;
   int workers = 1;
   int capacity = 0;  // jobs a worker holds at once; 0: its own default
 };

@@ -51,4 +51,11 @@ std::vector<CLI::Option*> AddClaim(CLI::App* app, ClaimOptions* claim) {
                         "require GPU clocks that clockd locks")};
 }
 
+void AddHostCode(CLI::App* app, std::string* mode) {
+  app->add_option("--host-code", *mode,
+                  "how a Python solution runs; direct and auto are for trusted code (default: the "
+                  "task's, which is recorded unless it says otherwise)")
+      ->check(CLI::IsMember({"recorded", "direct", "auto"}));
+}
+
 }  // namespace warpsmith

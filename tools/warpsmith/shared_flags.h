@@ -24,4 +24,7 @@ inline constexpr const char* kAsking =
 // Adds the flags for the tenant, priority and devices of work on a cluster, and returns them.
 std::vector<CLI::Option*> AddClaim(CLI::App* app, ClaimOptions* claim);
 
+// Adds --host-code. An empty `mode` stands for the task's own.
+void AddHostCode(CLI::App* app, std::string* mode);
+
 }  // namespace warpsmith

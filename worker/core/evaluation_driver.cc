@@ -127,8 +127,10 @@ void EvaluationDriver::CandidateEvaluated(WorkerJob& job, size_t index, Evaluate
     }
   }
   if (const std::string& formula = work.job.reward_formula;
-      !formula.empty() && IsRewarded(event.evaluation.outcome)) {
-    const Result<double> value = FormulaValue(formula, event.evaluation);
+      !formula.empty() && IsRewarded(AsSeenInTraining(event.evaluation.outcome))) {
+    Evaluation seen = event.evaluation;
+    seen.outcome = AsSeenInTraining(seen.outcome);
+    const Result<double> value = FormulaValue(formula, seen);
     event.evaluation.formula_reward = value ? FormulaReward{formula, *value, ""}
                                             : FormulaReward{formula, {}, value.error().message};
   }

@@ -54,6 +54,9 @@ Result<ConfigAction> LoadConfig(int argc, const char* const* argv, WorkerConfig*
                         "builds are not sandboxed; 0: none",
              .least = 0,
              .most = 64});
+  table.Add("allow_direct", &config->allow_direct,
+            {.purpose = "let tasks run Python with the device and a weaker sandbox: solutions with "
+                        "host_code direct or auto, and references that could not be traced"});
   table.Add("clockd", &config->clockd,
             {.purpose = "directory of this host's warpsmith-clockd, which locks the clocks of GPUs "
                         "while they measure; empty: clocks are observed",

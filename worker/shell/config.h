@@ -26,6 +26,7 @@ struct WorkerConfig {
   Duration drain_grace = std::chrono::seconds(30);
   std::string baselines;  // folder of compiled references (tools/baselines); empty: none
   int baseline_builders = 0;
+  bool allow_direct = false;
   std::string clockd;  // directory of the host's; empty: clocks are observed
   int clock_mhz = 0;
   Duration gpu_watch = std::chrono::seconds(10);

@@ -89,6 +89,8 @@ std::vector<MissingPart> FindMissingParts(const WorkerConfig& config, DeviceKind
   note(kExtensionsPart, location.and_then(CheckPythonHeaders));
   note(kCutlassPart, ProbeCutlass(kind));
   note(kBaselinesPart, ProbeBaselines(config, pytorch), config.baseline_builders > 0);
+  note(kDirectPart, config.allow_direct ? pytorch : Fail(ErrorCode::kMissing, kDirectIsNotAllowed),
+       config.allow_direct);
   // The policy's process reports a list that cannot be read.
   const Result<AgentList> agents = config.models.empty() ? AgentList() : LoadAgents(config.models);
   if (agents && agents->empty())

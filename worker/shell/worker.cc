@@ -103,7 +103,8 @@ Result<std::unique_ptr<Evaluator>> MakeEvaluator(const WorkerConfig& config, con
                                .baselines = baselines,
                                .baseline_builders = config.baseline_builders,
                                .reserved_gpus = reserved,
-                               .clock_lock = LocksOfClockd(config.clockd, config.clock_mhz)}));
+                               .clock_lock = LocksOfClockd(config.clockd, config.clock_mhz),
+                               .allow_direct = config.allow_direct}));
   *unusable_gpus = evaluator->UnusableGpus().size();
   if (*unusable_gpus > 0 && evaluator->Devices().front().kind != DeviceKind::kCuda)
     return Fail(ErrorCode::kMissing,

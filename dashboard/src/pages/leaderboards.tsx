@@ -27,6 +27,7 @@ function authorOf(kernel: RankedKernel) {
       {kernel.run === 0 ? "direct submission" : saved ? `run ${kernel.run} (${kernel.run_name})` : <a href={`#/runs/${kernel.run}`}>{kernel.run_name}</a>}
       {policy && `, ${policy}`}
       {kernel.tenant !== "default" && kernel.tenant && `, ${kernel.tenant}`}
+      {kernel.evaluation.host_code === "direct" && ", host code direct"}
     </>
   );
 }

@@ -10,6 +10,7 @@
 #include <cstring>
 #include <new>
 
+#include "devices/host/runtime/copy_queue.h"
 #include "devices/host/runtime/fault.h"
 #include "devices/host/runtime/primitives.h"
 #include "devices/host/runtime/protocol.h"
@@ -175,6 +176,8 @@ class Block {
   void Hold();
   void Yield();
   uint32_t CountWait() { return ++threads_[running_].waits; }
+  // Returns the running thread's queue, or null if no block runs on fibers.
+  CopyQueue* Copies();
 
  private:
   static void FiberMain();
@@ -217,6 +220,7 @@ class Block {
   Fiber fibers_[kMaxHostThreads];
   uint32_t fiber_count_ = 0;
   char* stacks_ = nullptr;
+  CopyQueue* copies_ = nullptr;  // It is mapped at the first asynchronous copy.
 
   Thread threads_[kMaxHostThreads];
   Warp warps_[kMaxWarps];
@@ -263,6 +267,7 @@ void Block::RunThreads() {
       Thread& t = threads_[thread];
       t.status = Status::kActive;
       t.waits = 0;
+      if (copies_ != nullptr) copies_[thread].Clear();
       warpsmith_set_thread(t.at[0], t.at[1], t.at[2]);
       kernel_->thread(arguments_);
       Exit(running_);
@@ -336,6 +341,17 @@ void Block::Park(Status status, uint32_t kind, uint32_t mask, const void* site) 
 void Block::MakeReady(uint32_t thread) {
   ready_[(ready_head_ + ready_count_) % kMaxHostThreads] = thread;
   ++ready_count_;
+}
+
+CopyQueue* Block::Copies() {
+  if (current_ == &scheduler_) return nullptr;
+  if (copies_ == nullptr) {
+    void* memory = mmap(nullptr, sizeof(CopyQueue) * kMaxHostThreads, PROT_READ | PROT_WRITE,
+                        MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    if (memory == MAP_FAILED) Die(FaultKind::kProtocol, "no memory for asynchronous copies");
+    copies_ = static_cast<CopyQueue*>(memory);
+  }
+  return copies_ + running_;
 }
 
 void Block::Hold() {
@@ -535,6 +551,20 @@ unsigned long warpsmith_warp(unsigned int kind, unsigned int mask, unsigned long
                              unsigned int a, unsigned int b) {
   return block->WarpOperation(static_cast<WarpKind>(kind), mask, value, a, b,
                               __builtin_return_address(0));
+}
+
+bool warpsmith_begin_copy(const warpsmith_copy* copy) {
+  auto* const copies = block != nullptr ? block->Copies() : nullptr;
+  return copies != nullptr && copies->Begin(*copy);
+}
+
+void warpsmith_commit_copies() {
+  if (auto* const copies = block != nullptr ? block->Copies() : nullptr) copies->Commit();
+}
+
+const warpsmith_copy* warpsmith_finish_copy(unsigned int pending_groups) {
+  auto* const copies = block != nullptr ? block->Copies() : nullptr;
+  return copies != nullptr ? copies->Finish(pending_groups) : nullptr;
 }
 
 unsigned long warpsmith_active_mask(const void* site) {

@@ -166,7 +166,7 @@ void RunLaunch(const Step& launch, const Set& set, const Command& command) {
   work.blocks = uint64_t{launch.grid[0]} * launch.grid[1] * launch.grid[2];
   work.chunk = work.blocks / (uint64_t{program.workers} * 8);
   if (work.chunk == 0 || preempted) work.chunk = 1;
-  work.next = 0;
+  work.next = program.last_blocks_only != 0 ? work.blocks - 1 : 0;
   if (preempted) BeginPreemption();
   const bool alone = program.workers == 1 || work.blocks == 1;
   if (!alone) {
@@ -239,7 +239,8 @@ const char* Bind(const Command& command, const int* fds, uint32_t fd_count) {
       begin = static_cast<char*>(reserved);
       protection = PROT_READ;
     }
-    if (mmap(begin, bytes, protection, MAP_SHARED | MAP_FIXED | MAP_POPULATE, fds[used++], 0) ==
+    const int populate = program.last_blocks_only != 0 ? 0 : MAP_POPULATE;
+    if (mmap(begin, bytes, protection, MAP_SHARED | MAP_FIXED | populate, fds[used++], 0) ==
         MAP_FAILED)
       return "a buffer does not map";
   }

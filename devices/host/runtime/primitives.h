@@ -72,6 +72,17 @@ unsigned long warpsmith_warp(unsigned int kind, unsigned int mask, unsigned long
                              unsigned int a, unsigned int b);
 // Does __activemask for a caller that stands between the kernel's code at `site` and the runtime.
 unsigned long warpsmith_active_mask(const void* site);
+// An asynchronous copy ends as late as a GPU may end it. `begin` queues a copy of the running
+// thread, and returns false if the caller must do it at once. `finish` returns the oldest copy
+// that is older than the `pending_groups` newest committed groups, or null.
+struct warpsmith_copy {
+  void* to;
+  unsigned int bytes;
+  char data[16];
+};
+bool warpsmith_begin_copy(const warpsmith_copy* copy);
+void warpsmith_commit_copies();
+const warpsmith_copy* warpsmith_finish_copy(unsigned int pending_groups);
 [[noreturn]] void warpsmith_trap(const char* why);
 // The memory checks (gcc_memory_checks.h) read this size and report here. `kind` is an AccessKind.
 extern uint64_t warpsmith_dynamic_shared_bytes;

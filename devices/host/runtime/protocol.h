@@ -90,6 +90,7 @@ struct Step {
 // The steps are in an image that starts at kImageOffset of the control file.
 struct Program {
   uint32_t workers = 1;
+  uint32_t last_blocks_only = 0;  // This is as in ResolvedPlan.
   uint32_t buffer_count = 0;
   uint32_t step_count = 0;
   uint64_t image_bytes = 0;

@@ -26,7 +26,7 @@ inline void FutexWakeAll(uint32_t* word) {
 
 // For the rest of the process's life. Only before the second filter of system calls.
 inline void StartThread(void* (*main)(void*), void* argument) {
-  constexpr size_t kStackBytes = 1536 * 1024;
+  constexpr size_t kStackBytes = (1536 + 4096) * 1024;  // It includes the static shared memory.
   pthread_attr_t attributes;
   pthread_attr_init(&attributes);
   pthread_attr_setstacksize(&attributes, kStackBytes);

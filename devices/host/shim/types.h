@@ -101,6 +101,14 @@ extern "C" {
 unsigned int warpsmith_barrier(unsigned int kind, unsigned int predicate);
 unsigned long warpsmith_warp(unsigned int kind, unsigned int mask, unsigned long value,
                              unsigned int a, unsigned int b);
+struct warpsmith_copy {
+  void* to;
+  unsigned int bytes;
+  char data[16];
+};
+bool warpsmith_begin_copy(const warpsmith_copy* copy);
+void warpsmith_commit_copies();
+const warpsmith_copy* warpsmith_finish_copy(unsigned int pending_groups);
 [[noreturn]] void warpsmith_trap(const char* why);
 [[noreturn]] void warpsmith_misaligned(size_t address, size_t alignment, size_t kind);
 int warpsmith_printf(const char* format, ...) __attribute__((format(printf, 1, 2)));

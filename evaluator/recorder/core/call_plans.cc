@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/model/outcome.h"
 #include "common/model/plan.h"
 #include "common/suite/aten_operators.h"
 #include "evaluator/recorder/core/model_outputs.h"
@@ -27,7 +28,8 @@ std::variant<ResolvedPlan, Outcome> FinishRecordedPlan(const Task& task, Resolve
   if (plan.launches.size() > kMaxRecordedSteps)
     return ResourceError{fmt::format("the host code makes {} launches and copies; at most {}",
                                      plan.launches.size(), kMaxRecordedSteps)};
-  if (auto refusal = OperatorsRefusal(task, plan)) return Rejected{std::move(*refusal)};
+  if (auto refusal = OperatorsRefusal(task, plan))
+    return Rejected{std::move(*refusal), RejectionKind::kCheat};
   if (auto failure = LayOutTemps(temp_limit_bytes, plan, spare_buffers)) return std::move(*failure);
   return plan;
 }
@@ -44,10 +46,12 @@ std::variant<ResolvedPlan, Outcome> CallPlans::Last() const {
   if (last > 0 && !UsesArguments(calls_.Alone(last)) && UsesArguments(calls_.Alone(0))) {
     size_t first = 1;
     while (UsesArguments(calls_.Alone(first))) ++first;
-    return Rejected{fmt::format(
-        "call {} of forward ignores its arguments, so it replays an earlier result; every call "
-        "gets new values, also in a tensor that it has seen before",
-        first + 1)};
+    return Rejected{
+        fmt::format(
+            "call {} of forward ignores its arguments, so it replays an earlier result; every call "
+            "gets new values, also in a tensor that it has seen before",
+            first + 1),
+        RejectionKind::kCheat};
   }
   return PlanOf(calls_.Alone(last), temp_limit_bytes_, 0);
 }
@@ -73,7 +77,7 @@ std::variant<ResolvedPlan, Outcome> CallPlans::PlanOf(ModelCall call, uint64_t t
   ResolvedPlan plan = blank_;
   plan.launches = std::move(call.steps);
   if (const Status bound = BindModelOutputs(call.results, plan); !bound)
-    return Rejected{bound.error().message};
+    return WrongShape(bound.error().message);
   return FinishRecordedPlan(task_, std::move(plan), temp_limit_bytes, spare_buffers);
 }
 

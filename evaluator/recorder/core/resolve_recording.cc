@@ -90,7 +90,7 @@ class RecordingResolver {
     if (auto failure = AddBuffers()) return std::move(*failure);
     std::vector<ModelCall> calls(1 + recording_.later_calls.size());
     if (calls.size() > std::max<size_t>(request_.calls, 1))
-      return Rejected{"the recording has more calls than were requested"};
+      return Rejected{"the recording has more calls than were requested", RejectionKind::kCheat};
     for (size_t i = 0; i < calls.size(); ++i) {
       const RecordedCall* later = i > 0 ? &recording_.later_calls[i - 1] : nullptr;
       if (auto failure = AddSteps(later ? later->steps : recording_.steps, configs))
@@ -355,7 +355,14 @@ std::variant<ResolvedPlan, Outcome> ResolveRecording(const Recording& recording,
                                                      const CompiledCandidate& compiled,
                                                      const Task& task,
                                                      const TunedConfigs& configs) {
-  if (!recording.problem.empty()) return Rejected{Quoted(recording.problem)};
+  if (!recording.problem.empty()) {
+    RejectionKind kind = recording.problem_kind;
+    if (kind == RejectionKind::kUnsupported && IsPythonForm(compiled.form))
+      kind = RejectionKind::kNeedsDirect;
+    else if (kind != RejectionKind::kUnsupported && kind != RejectionKind::kCheat)
+      kind = RejectionKind::kMistake;
+    return Rejected{Quoted(recording.problem), kind};
+  }
   if (!recording.error.empty()) return LaunchError{Quoted(recording.error)};
   if (!recording.compile_error.empty()) return CompileError{Quoted(recording.compile_error)};
   if (const Status valid = CheckTunings(recording); !valid) return Rejected{valid.error().message};

@@ -301,7 +301,8 @@ cudnnStatus_t cudnnSoftmaxForward(cudnnHandle_t handle, cudnnSoftmaxAlgorithm_t 
     for (size_t last = tensor->shape.size() - 1; mode == CUDNN_SOFTMAX_MODE_INSTANCE && last > 1;
          --last) {
       if (tensor->strides[last - 1] != tensor->strides[last] * tensor->shape[last])
-        Reject("cuDNN's softmax over an instance is supported only for packed NCHW tensors");
+        RejectUnsupported(
+            "cuDNN's softmax over an instance is supported only for packed NCHW tensors");
       tensor->shape[last - 1] *= tensor->shape[last];
       tensor->strides[last - 1] = tensor->strides[last];
       tensor->shape.pop_back();

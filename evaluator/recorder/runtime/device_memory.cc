@@ -177,7 +177,7 @@ cudaError_t cudaMemcpy2DAsync(void* to, size_t to_pitch, const void* from, size_
   if (const HostVariable* variable = VariableAt(AddressOf(from))) {
     const std::string name = std::string("the device variable '") + variable->name + "'";
     if (!to_device) RejectDeviceRead("copies " + name + " to the host");
-    Reject("a copy from " + name + " is not supported; read the variable in a kernel");
+    RejectUnsupported("a copy from " + name + " is not supported; read the variable in a kernel");
   }
   if (IsDeviceAddress(AddressOf(from))) {
     if (!to_device)

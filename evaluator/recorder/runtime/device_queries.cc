@@ -106,7 +106,7 @@ int64_t AttributeOf(const cudaDeviceProp& p, cudaDeviceAttr attribute) {
     case cudaDevAttrMemoryPoolsSupported: return p.memoryPoolsSupported;
     case cudaDevAttrClusterLaunch: return p.clusterLaunch;
   }
-  Reject("the device attribute " + std::to_string(attribute) + " is not supported");
+  RejectUnsupported("the device attribute " + std::to_string(attribute) + " is not supported");
 }
 
 }  // namespace

@@ -44,7 +44,7 @@ Dtype MatrixDtype(cudaDataType type) {
     case CUDA_R_64F: return Dtype::kFloat64;
     case CUDA_R_16F: return Dtype::kFloat16;
     case CUDA_R_16BF: return Dtype::kBFloat16;
-    default: Reject("cuBLAS is supported only for real floating-point matrices");
+    default: RejectUnsupported("cuBLAS is supported only for real floating-point matrices");
   }
 }
 
@@ -88,7 +88,7 @@ cublasStatus_t cublasGemmStridedBatchedEx(cublasHandle_t handle, cublasOperation
     return CUBLAS_STATUS_NOT_INITIALIZED;
   }
   if (a_type != c_type || b_type != c_type)
-    Reject("cuBLAS is supported only if all three matrices have the same element type");
+    RejectUnsupported("cuBLAS is supported only if all three matrices have the same element type");
   const MatrixBatch left{a, op_a, m, k, lda, stride_a}, right{b, op_b, k, n, ldb, stride_b},
       product{c, CUBLAS_OP_N, m, n, ldc, stride_c};
   if (!left.IsValid() || !right.IsValid() || !product.IsValid() || batches < 0) {

@@ -66,7 +66,8 @@ void OnSignal(int signal, siginfo_t* info, void*) {
   if (signal == SIGFPE) FailCase("host code divided an integer by zero");
   if (signal == SIGILL || signal == SIGTRAP) FailCase("host code executed an illegal instruction");
   if (IsDeviceAddress(address))
-    RejectDeviceRead("dereferences a pointer to " + DescribeDeviceAddress(address));
+    RejectDeviceRead("dereferences a pointer to " + DescribeDeviceAddress(address),
+                     RejectionKind::kMistake);
   FailCase(address < 4096 && info->si_code != SI_KERNEL
                ? "host code dereferenced a null pointer"
                : "host code accessed invalid memory or overflowed its stack");

@@ -28,7 +28,9 @@ struct CaseState {
   uint64_t lowest_address = 0, highest_address = 0;
   Recording recording;
   std::vector<CallJson> calls = {CallJson()};
-  uint64_t upload_bytes = 0;  // This counts only the current call.
+  std::vector<std::vector<std::string>> graphs;  // Each CUDA graph is a list of steps.
+  uint32_t captured = 0;                         // This graph, counted from 1, receives the steps.
+  uint64_t upload_bytes = 0;                     // This counts only the current call.
   size_t steps = 0, step_bytes = 0;
   cudaError_t last_error = cudaSuccess;
   std::string last_error_detail;
@@ -51,11 +53,13 @@ std::string WithLine(const std::string& message, uint32_t line = 0) {
 }
 
 void AppendStepJson(std::string step, uint32_t line) {
-  std::vector<std::string>& steps = State().calls.back().steps;
+  CaseState& state = State();
+  std::vector<std::string>& steps =
+      state.captured == 0 ? state.calls.back().steps : state.graphs.at(state.captured - 1);
   if (steps.size() == kMaxRecordedSteps)
-    Reject("host code makes more than " + std::to_string(kMaxRecordedSteps) +
-               " launches, copies and operator calls; move the loop into a kernel",
-           line);
+    RejectUnsupported("host code makes more than " + std::to_string(kMaxRecordedSteps) +
+                          " launches, copies and operator calls; move the loop into a kernel",
+                      line);
   ++State().steps;
   State().step_bytes += step.size();
   steps.push_back(std::move(step));
@@ -94,6 +98,11 @@ void Reject(const std::string& problem, uint32_t line) {
   Reply("[]");
 }
 
+void RejectUnsupported(const std::string& problem, uint32_t line) {
+  State().recording.problem_kind = RejectionKind::kUnsupported;
+  Reject(problem, line);
+}
+
 void FailCase(const std::string& error, uint32_t line) {
   CaseState& state = State();
   state.recording.error = WithLine(error.substr(0, kMaxOutputBytes), line);
@@ -102,7 +111,8 @@ void FailCase(const std::string& error, uint32_t line) {
   Reply("[]");
 }
 
-void RejectDeviceRead(const std::string& action) {
+void RejectDeviceRead(const std::string& action, RejectionKind kind) {
+  State().recording.problem_kind = kind;
   Reject("host code " + action +
          "; it runs without the buffers' values, so use them only in kernels");
 }
@@ -137,8 +147,8 @@ void AppendStep(RecordedStep step) {
 void AppendUpload(RecordedStep step, std::string_view bytes) {
   State().upload_bytes += bytes.size();
   if (State().upload_bytes > kMaxRecordedUploadBytes)
-    Reject("host code copies more than " + std::to_string(kMaxRecordedUploadBytes) +
-           " bytes to the device; compute large tables in a kernel");
+    RejectUnsupported("host code copies more than " + std::to_string(kMaxRecordedUploadBytes) +
+                      " bytes to the device; compute large tables in a kernel");
   step.kind = StepKind::kUpload;
   step.source_pitch = step.bytes;
   step.data = Hexadecimal(bytes);
@@ -148,7 +158,8 @@ void AppendUpload(RecordedStep step, std::string_view bytes) {
 uint64_t AddTensorMap(RecordedTensorMap map) {
   auto& maps = State().recording.tensor_maps;
   if (maps.size() == kMaxRecordedSteps)
-    Reject("host code encodes more than " + std::to_string(kMaxRecordedSteps) + " tensor maps");
+    RejectUnsupported("host code encodes more than " + std::to_string(kMaxRecordedSteps) +
+                      " tensor maps");
   maps.push_back(std::move(map));
   return maps.size() - 1;
 }
@@ -211,11 +222,12 @@ uint64_t warpsmith_allocate(uint64_t bytes, const char* dtype, uint32_t line) {
   const RecordRequest& request = Request();
   auto& allocations = State().recording.allocations;
   if (allocations.size() == kMaxRecordedAllocations)
-    Reject("host code makes more than " + std::to_string(kMaxRecordedAllocations) + " allocations");
+    RejectUnsupported("host code makes more than " + std::to_string(kMaxRecordedAllocations) +
+                      " allocations");
   if (bytes >= request.scratch_stride)
     Reject("an allocation of " + std::to_string(bytes) + " bytes is too large");
   const auto type = ParseWord<Dtype>(dtype);
-  if (!type) Reject(std::string("the element type ") + dtype + " is not supported");
+  if (!type) RejectUnsupported(std::string("the element type ") + dtype + " is not supported");
   allocations.push_back({bytes, *type, line == 0 ? warpsmith_source_line() : line});
   return request.scratch_address + (allocations.size() - 1) * request.scratch_stride;
 }
@@ -229,6 +241,19 @@ void warpsmith_append_triton_kernel(const char* kernel) {
 
 void warpsmith_set_tunings(const char* tunings) {
   if (!ParseInto(tunings, State().recording.tunings)) Reject("an autotuner is invalid");
+}
+
+uint32_t warpsmith_new_graph() {
+  State().graphs.emplace_back();
+  return static_cast<uint32_t>(State().graphs.size());
+}
+
+uint32_t warpsmith_capture(uint32_t graph) { return std::exchange(State().captured, graph); }
+
+void warpsmith_replay(uint32_t graph) {
+  if (graph == 0 || graph > State().graphs.size() || graph == State().captured)
+    FailCase("a CUDA graph is launched before its capture has ended");
+  for (const std::string& step : State().graphs[graph - 1]) AppendStepJson(step, 0);
 }
 
 void warpsmith_read_input(uint32_t input) {
@@ -259,7 +284,11 @@ void warpsmith_print(const char* text, size_t bytes) {
 
 uint64_t warpsmith_step_count() { return State().steps; }
 void warpsmith_finish_case(const char* results) { Reply(results); }
-void warpsmith_reject(const char* problem) { Reject(problem); }
+void warpsmith_reject(const char* problem, const char* kind) {
+  State().recording.problem_kind = ParseWord<RejectionKind>(kind).value_or(RejectionKind::kMistake);
+  Reject(problem);
+}
+
 void warpsmith_fail(const char* error) { FailCase(error); }
 
 void warpsmith_fail_compilation(const char* error) {

@@ -21,10 +21,12 @@ const RecordRequest& Request();
 // These end the process with a Recording, as warpsmith_reject and warpsmith_fail do. A `line` of 0
 // becomes the caller's source line.
 [[noreturn]] void Reject(const std::string& problem, uint32_t line = 0);
+[[noreturn]] void RejectUnsupported(const std::string& problem, uint32_t line = 0);
 [[noreturn]] void FailCase(const std::string& error, uint32_t line = 0);
 
 // Rejects host code that needs the content of device memory. `action` completes "host code ...".
-[[noreturn]] void RejectDeviceRead(const std::string& action);
+[[noreturn]] void RejectDeviceRead(const std::string& action,
+                                   RejectionKind kind = RejectionKind::kUnsupported);
 
 // Returns whether the address is in the range that holds the task's buffers and the allocations.
 bool IsDeviceAddress(uint64_t address);

@@ -69,7 +69,7 @@ CUresult cuTensorMapEncodeIm2col(CUtensorMap*, CUtensorMapDataType, cuuint32_t, 
                                  cuuint32_t, cuuint32_t, const cuuint32_t*, CUtensorMapInterleave,
                                  CUtensorMapSwizzle, CUtensorMapL2promotion,
                                  CUtensorMapFloatOOBfill) {
-  Reject("cuTensorMapEncodeIm2col is not supported");
+  RejectUnsupported("cuTensorMapEncodeIm2col is not supported");
 }
 
 CUresult cuGetErrorName(CUresult error, const char** name) {
@@ -100,7 +100,7 @@ cudaError_t cudaGetDriverEntryPoint(const char* name, void** function, unsigned 
     if (status != nullptr) *status = cudaDriverEntryPointSuccess;
     return cudaSuccess;
   }
-  Reject(std::string("the driver function ") + name + " is not supported");
+  RejectUnsupported(std::string("the driver function ") + name + " is not supported");
 }
 
 }  // extern "C"

@@ -27,6 +27,13 @@ void warpsmith_append_step(const char* step);
 void warpsmith_append_triton_kernel(const char* kernel);
 void warpsmith_set_tunings(const char* tunings);
 
+// A CUDA graph is a list of steps with a number from 1. `warpsmith_capture` makes later steps go to
+// a graph, or with 0 to the current call, and returns where they went before. `warpsmith_replay`
+// appends a graph's steps.
+uint32_t warpsmith_new_graph();
+uint32_t warpsmith_capture(uint32_t graph);
+void warpsmith_replay(uint32_t graph);
+
 // Notes that host code has used the `value` of the request's buffer with this index.
 void warpsmith_read_input(uint32_t input);
 
@@ -49,8 +56,8 @@ uint32_t warpsmith_source_line();
 [[noreturn]] void warpsmith_finish_case(const char* results);
 
 // These end the case with the Recording's `problem` or `error`. The message gets the prefix
-// "line N: " if warpsmith_source_line() finds a line.
-[[noreturn]] void warpsmith_reject(const char* problem);
+// "line N: " if warpsmith_source_line() finds a line. `kind` is a RejectionKind's word.
+[[noreturn]] void warpsmith_reject(const char* problem, const char* kind);
 [[noreturn]] void warpsmith_fail(const char* error);
 
 // Ends the case with the Recording's `compileError`.

@@ -141,7 +141,7 @@ class Client:
     def stream(self, task: TaskName, candidates: Sequence[str], *, suite: SuiteText | None = None,
                **options: Any) -> Iterator[Evaluation]:
         """Verdicts as they come, in any order. `suite`: path or text of a suite file with the task; without it one of
-        the gateway's. `options`: device, depth, baselines, reward, profile, seed, tolerance, deadline_s, priority, tenant,
+        the gateway's. `options`: device, depth, baselines, reward, profile, seed, tolerance, host_code, deadline_s, priority, tenant,
         needs, and replies=True where the candidates are a model's whole replies. `task` may also be the path or text of a
         KernelBench problem; with exact_sizes=True, the host device judges it at its own sizes."""
         for first, portion in portions(candidates):

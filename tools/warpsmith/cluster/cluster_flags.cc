@@ -78,6 +78,8 @@ void AddServing(CLI::App* app, Invocation* action) {
       ->check(CLI::IsMember(Texts(DeviceWords())))
       ->capture_default_str();
   up.app->add_flag("--no-link", o.no_link, "do not point runs/current to this cluster");
+  up.app->add_flag("--allow-direct", o.allow_direct,
+                   "let the workers run submitted Python with the device (docs/security.md)");
   up.app->add_option("--listen", o.listen, "address of the coordinator")->capture_default_str();
   up.app->add_option("--keys", o.keys,
                      "key folder from `warpsmith keys`; required for remote connections");

@@ -198,6 +198,7 @@ class House {
     // Builds are not sandboxed, so a cluster that others use leaves this to its worker.toml.
     if (options_.keys.empty() && !fs::exists(directory_ / "worker.toml"))
       options.argv.insert(options.argv.end(), {"--baseline-builders", "1"});
+    if (options_.allow_direct) options.argv.insert(options.argv.end(), {"--allow-direct", "true"});
     if (options_.capacity > 0) {
       options.argv.push_back("--capacity");
       options.argv.push_back(std::to_string(options_.capacity));

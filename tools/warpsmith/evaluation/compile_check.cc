@@ -284,12 +284,4 @@ Result<Json> RecordProgram(const std::string& candidate, const Task& task,
   return ProgramJson(report);
 }
 
-std::string CompileCheckHint(const Outcome& outcome) {
-  const auto* rejected = std::get_if<Rejected>(&outcome);
-  if (rejected == nullptr ||
-      rejected->why.find("unsupported on the host device") == std::string::npos)
-    return "";
-  return "\nTo check without a GPU that it compiles for one, add --compile-for sm_90a.\n";
-}
-
 }  // namespace warpsmith

@@ -27,7 +27,4 @@ namespace warpsmith {
 [[nodiscard]] Result<Json> RecordProgram(const std::string& candidate, const Task& task,
                                          const Evaluation& record);
 
-// Returns a line that suggests --compile-for if the host device lacks a feature, else "".
-[[nodiscard]] std::string CompileCheckHint(const Outcome& outcome);
-
 }  // namespace warpsmith

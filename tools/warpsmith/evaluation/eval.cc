@@ -9,6 +9,7 @@
 #include "common/client/json.h"
 #include "common/model/baselines.h"
 #include "common/model/outcome.h"
+#include "common/model/unsupported.h"
 #include "common/runtime/files.h"
 #include "common/suite/candidate_files.h"
 #include "common/wire/json.h"
@@ -71,6 +72,7 @@ std::string InputWords(const EvalOptions& options, const std::string& file) {
   if (options.join) words += " --join";
   if (options.exact_sizes) words += " --exact-sizes";
   if (options.tolerance) words += fmt::format(" --tolerance {}", *options.tolerance);
+  if (!options.host_code.empty()) words += " --host-code " + options.host_code;
   return words;
 }
 
@@ -113,7 +115,8 @@ Status Tell(const EvalOptions& options, const std::string& file, const JudgedCan
   }
   std::string text = WithFileName(options.explain ? Explain(judged) : ShowEvaluation(judged), file);
   if (!again.empty()) text += "\nto reproduce:\n  " + again + "\n";
-  text += CompileCheckHint(judged.evaluation.outcome);
+  if (const std::string remedy = RemedyFor(judged.evaluation.outcome); !remedy.empty())
+    text += "\nThis is a limit of the evaluator: " + remedy + ".\n";
   if (versus) text += "\n" + sentence + "\n";
   return WriteStdout(text);
 }

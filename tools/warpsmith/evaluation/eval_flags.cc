@@ -22,9 +22,10 @@ void AddEval(CLI::App* app, Invocation* action) {
       RunEval);
   auto& o = *eval.options;
   eval.app
-      ->add_option("suite", o.suite,
-                   "suite file, KernelBench problem (.py), folder with a model.py, or definition "
-                   "(.json) of flashinfer-bench or SOL-ExecBench")
+      ->add_option(
+          "suite", o.suite,
+          "suite file, KernelBench problem (.py), folder with a model.py, GPU MODE problem "
+          "(folder with a task.yml), or definition (.json) of flashinfer-bench or SOL-ExecBench")
       ->required();
   eval.app->add_option("task", o.task, "id of a task in the suite; omit it after a problem");
   eval.app->add_option("file", o.files,
@@ -39,6 +40,7 @@ void AddEval(CLI::App* app, Invocation* action) {
       "one number as rtol and atol; 1e-2 is the rule of KernelBench v0 (default: the task's)");
   eval.app->add_option("--ops", o.ops, "whether PyTorch may compute steps (default: the task's)")
       ->check(CLI::IsMember({"allowed", "none"}));
+  AddHostCode(eval.app, &o.host_code);
   eval.app->add_option("--device", o.device, "device to run on")
       ->check(CLI::IsMember(Texts(RealDeviceWords())))
       ->capture_default_str();

@@ -53,15 +53,16 @@ Result<Task> ImportedTask(const std::string& path, bool exact_sizes) {
 Result<Task> TaskOfDefinition(const std::string& path, bool exact_sizes) {
   ASSIGN_OR_RETURN(const TempDirectory folder, UnpackDataSet(path));
   std::error_code error;
-  const fs::directory_iterator problem(folder.path() / "definitions", error);
-  if (error) return Fail(ErrorCode::kInternal, path + ": " + error.message());
-  return ImportedTask(problem->path(), exact_sizes);
+  for (const auto& entry : fs::recursive_directory_iterator(folder.path(), error))
+    if (entry.path().extension() == ".py") return ImportedTask(entry.path(), exact_sizes);
+  return Fail(ErrorCode::kInternal, path + " was unpacked into no problem");
 }
 
 }  // namespace
 
 // A suite may be JSON too, but has no `axes`.
 bool IsDefinition(const std::string& path) {
+  if (IsGpuModeProblem(path)) return true;
   return path.ends_with(".json") && ParseServerJson(ReadFile(path).value_or("")).contains("axes");
 }
 
@@ -82,7 +83,9 @@ Result<EvalOptions> WithCandidatesInFiles(EvalOptions options) {
   }
   if (!options.task.empty())
     options.files.insert(options.files.begin(), std::exchange(options.task, {}));
-  if (folder) {
+  if (folder && IsGpuModeProblem(options.suite)) {
+    if (options.files.empty()) options.files = {fs::path(options.suite) / "submission.py"};
+  } else if (folder) {
     if (options.files.empty()) options.files = {options.suite};
     options.suite = fs::path(options.suite) / kFolderProblem;
   }
@@ -103,6 +106,7 @@ Result<Task> LoadEvalTask(const EvalOptions& options) {
   ASSIGN_OR_RETURN(Task task, load());
   SetTolerance(task, options.tolerance);
   task.ops = ParseWord<LibraryUse>(options.ops).value_or(task.ops);
+  task.host_code = ParseWord<HostCode>(options.host_code).value_or(task.host_code);
   return task;
 }
 

@@ -69,6 +69,7 @@ Result<std::unique_ptr<Evaluator>> StartJudge(const std::string& device,
   ProcessEvaluatorOptions options;
   options.device = device;
   options.compilers = 1;
+  options.allow_direct = true;  // The user of this machine has chosen the task and its mode.
   options.cache_directory = CacheDirectory();
   options.baselines = orders.baselines;
   if (const char* named = std::getenv("WARPSMITH_BASELINES"); named && orders.baselines.empty())

@@ -96,6 +96,7 @@ Status ScoreCluster::Start() {
     std::filesystem::remove(directory_ / stale, ignored);
   SubprocessOptions up;
   up.argv = {program, "up", "--no-link", "--device", device_, "--directory", directory_};
+  if (allow_direct_) up.argv.emplace_back("--allow-direct");
   if (!models_.empty()) up.argv.insert(up.argv.end(), {"--models", models_});
   // All scores share the compiled baselines, which take long to build.
   if (!IsSet("WARPSMITH_BASELINES") && !CacheDirectory().empty())

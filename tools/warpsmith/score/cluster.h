@@ -26,6 +26,8 @@ class ScoreCluster {
 
   // The private cluster will keep its state in `directory`, and read the model list `models`.
   void Configure(std::filesystem::path directory, std::string models);
+  // A private cluster then offers direct execution.
+  void AllowDirect() { allow_direct_ = true; }
 
   // Starts the private cluster on the first call. From then on, Ctrl-C makes Wait return an error.
   [[nodiscard]] Result<Client*> Connect();
@@ -45,6 +47,7 @@ class ScoreCluster {
   [[nodiscard]] Status Start();
 
   bool private_ = true;
+  bool allow_direct_ = false;
   std::string device_;
   std::filesystem::path directory_;
   std::string models_;

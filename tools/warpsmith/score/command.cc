@@ -3,6 +3,7 @@
 #include "common/model/baselines.h"
 #include "common/model/device_kind.h"
 #include "tools/warpsmith/score/score.h"
+#include "tools/warpsmith/shared_flags.h"
 #include "tools/warpsmith/subcommand.h"
 
 namespace warpsmith {
@@ -91,6 +92,12 @@ void AddScore(CLI::App* app, Invocation* action) {
   score.app->add_option(
       "--tolerance", o.tolerance,
       "one number as rtol and atol; 1e-2 is the rule of KernelBench v0 (default: the task's)");
+  AddHostCode(score.app, &o.host_code);
+  score.app
+      ->add_option("--depth", o.depth,
+                   "how thoroughly to evaluate: verify only, or time with rising precision")
+      ->check(CLI::IsMember({"verify", "screen", "measure", "confirm"}))
+      ->capture_default_str();
   CLI::Option* answers =
       score.app
           ->add_option(

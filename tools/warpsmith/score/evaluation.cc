@@ -116,9 +116,8 @@ class EvaluationPass {
 
   Status Take(const BulkItem& item, const Result<Evaluation>& evaluation, Journal& journal) {
     const std::string& key = keys_.at(item.index);
-    const AnswerVerdict verdict =
-        evaluation ? AnswerVerdict::Of(evaluation->outcome, evaluation->device.name)
-                   : AnswerVerdict{.message = evaluation.error().message};
+    const AnswerVerdict verdict = evaluation ? AnswerVerdict::Of(*evaluation)
+                                             : AnswerVerdict{.message = evaluation.error().message};
     const bool was_correct = turns_.at(key).front()->verdict.correct();
     for (AnswerTurn* turn : turns_.at(key)) turn->verdict = verdict;
     display_.End();
@@ -183,7 +182,7 @@ bool ReadVerdict(const std::string& line, KnownVerdicts& known,
   const Json* json = Member(record, "evaluation", Json::value_t::object);
   Evaluation evaluation;
   if (json == nullptr || !FromJson(*json, evaluation)) return false;
-  AnswerVerdict verdict = AnswerVerdict::Of(evaluation.outcome, evaluation.device.name);
+  AnswerVerdict verdict = AnswerVerdict::Of(evaluation);
   const std::string key = TextIn(record, "key");
   const bool retry = verdict.worth_retrying() ||
                      (!verdict.missing_why.empty() && lacked_baseline.insert(key).second);
@@ -200,8 +199,10 @@ Status EvaluateAnswers(const std::filesystem::path& out, ScoreCluster& cluster, 
                    Journal::Open(out / "evaluations.jsonl", [&](const std::string& line) {
                      return ReadVerdict(line, known, lacked_baseline);
                    }));
-  for (const Depth depth : {Depth::kVerify, Depth::kMeasure}) {
-    if (depth == Depth::kVerify && sheet.baselines.empty()) continue;
+  // Baselines are built only for the problems that the first pass finds solved.
+  std::vector<Depth> depths = {sheet.depth};
+  if (!sheet.baselines.empty()) depths.insert(depths.begin(), Depth::kVerify);
+  for (const Depth depth : depths) {
     EvaluationPass pass(sheet, depth);
     pass.Collect(known);
     RETURN_IF_ERROR(pass.Run(cluster, journal));

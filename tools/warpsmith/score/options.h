@@ -14,6 +14,8 @@ struct ScoreOptions {
   std::vector<std::string> chosen;  // These are numbers, ranges or names. Empty means all.
   bool exact_sizes = false;
   std::optional<double> tolerance;
+  std::string host_code;  // If set, this replaces each task's `host_code`.
+  std::string depth = "measure";
 
   std::vector<std::string> answers;
   size_t samples = 0;  // 0 means all answers, or one episode.

@@ -256,6 +256,7 @@ Status PrepareProblems(const ScoreOptions& options, const std::string& suite_fil
     task.id = problem->id;
     task.precision = EqualPrecision(task.precision);
     SetTolerance(task, options.tolerance);
+    task.host_code = ParseWord<HostCode>(options.host_code).value_or(task.host_code);
   }
   return {};
 }

@@ -21,10 +21,11 @@ AnswerVerdict AnswerVerdict::Of(const Outcome& judged, std::string device_name) 
   constexpr size_t kMaxMessageBytes = 400;
   AnswerVerdict verdict{.message = Describe(judged).substr(0, kMaxMessageBytes),
                         .device = std::move(device_name)};
-  if (IsRewarded(judged)) verdict.outcome = OutcomeName(judged);
+  verdict.unsupported = MeetsALimit(judged);
+  verdict.remedy = RemedyFor(judged);
+  if (IsRewarded(judged) && !verdict.unsupported) verdict.outcome = OutcomeName(judged);
   if (const auto* failure = std::get_if<Infrastructure>(&judged))
     verdict.bad_task = failure->kind == InfrastructureKind::kBadTask;
-  verdict.unsupported = IsUnsupportedCode(judged);
   const auto* timed = std::get_if<Correct>(&judged);
   if (timed == nullptr) return verdict;
   verdict.speedups["eager"] = timed->speedup;
@@ -33,6 +34,12 @@ AnswerVerdict AnswerVerdict::Of(const Outcome& judged, std::string device_name) 
       verdict.speedups[std::string(baseline)] = speedup;
   for (const MissingBaseline& missing : timed->missing)
     verdict.missing_why[missing.baseline] = missing.why.substr(0, kMaxMessageBytes);
+  return verdict;
+}
+
+AnswerVerdict AnswerVerdict::Of(const Evaluation& evaluation) {
+  AnswerVerdict verdict = Of(evaluation.outcome, evaluation.device.name);
+  verdict.direct = evaluation.host_code == HostCode::kDirect;
   return verdict;
 }
 

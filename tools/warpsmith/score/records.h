@@ -20,10 +20,13 @@ struct AnswerVerdict {
   std::string device = {};   // This is the device's name.
   bool bad_task = false;     // The task itself caused the infrastructure failure.
   bool unsupported = false;  // The answer is valid code that this release cannot judge.
+  std::string remedy = {};   // It names the flag or device that would judge such an answer.
+  bool direct = false;       // The answer ran directly.
   std::map<std::string, double> speedups = {};          // The keys name the baselines.
   std::map<std::string, std::string> missing_why = {};  // The keys name untimed baselines.
 
   [[nodiscard]] static AnswerVerdict Of(const Outcome& judged, std::string device_name = {});
+  [[nodiscard]] static AnswerVerdict Of(const Evaluation& evaluation);
   [[nodiscard]] bool correct() const { return outcome == "correct"; }
   [[nodiscard]] bool failed_to_evaluate() const { return outcome == "infrastructure"; }
   [[nodiscard]] bool worth_retrying() const { return failed_to_evaluate() && !unsupported; }
@@ -71,6 +74,7 @@ struct ScoreSheet {
   std::string device = {};                  // This is a DeviceKind's word.
   std::vector<std::string> baselines = {};  // These are timed in addition to eager PyTorch.
   std::optional<double> tolerance = {};     // Without it, each task keeps its own.
+  Depth depth = Depth::kMeasure;
   std::vector<ScoreProblem> problems = {};
   std::vector<StrayAnswer> strays = {};
   std::vector<std::string> warnings = {};

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/model/tolerance.h"
+#include "common/model/worker_parts.h"
 #include "common/runtime/files.h"
 #include "common/wire/json.h"
 #include "evaluator/judgement/accepted_sizes.h"
@@ -61,10 +62,12 @@ class ScoreCommand {
   Result<int> Run() {
     RETURN_IF_ERROR(CheckTolerance(options_.tolerance));
     sheet_.tolerance = options_.tolerance;
+    sheet_.depth = ParseWord<Depth>(options_.depth).value_or(Depth::kMeasure);
     ASSIGN_OR_RETURN(FoundProblems found, FindProblems(options_));
     sheet_.problems = std::move(found.chosen);
     for (const std::string& baseline : options_.against)
-      if (baseline != "eager" && std::ranges::count(sheet_.baselines, baseline) == 0)
+      if (sheet_.depth != Depth::kVerify && baseline != "eager" &&
+          std::ranges::count(sheet_.baselines, baseline) == 0)
         sheet_.baselines.push_back(baseline);
     RETURN_IF_ERROR(has_model() ? FindModel() : ReadGivenAnswers(found.left_out));
     RETURN_IF_ERROR(MakeDirectories(out_));
@@ -76,6 +79,10 @@ class ScoreCommand {
     cluster_.Configure(out_ / "cluster", model_.list_file);
     sheet_.device = cluster_.device();
     RETURN_IF_ERROR(PrepareProblems(options_, found.suite_file, sheet_));
+    if (std::ranges::any_of(sheet_.problems, [](const ScoreProblem& problem) {
+          return problem.usable() && NeedsDirectPart(*problem.task);
+        }))
+      cluster_.AllowDirect();
 
     Status status;
     if (has_model()) status = SampleAnswers(options_, model_, out_, cluster_, sheet_);

@@ -27,10 +27,14 @@ constexpr size_t kMaxPublishedLevels = 64;
 constexpr std::string_view kFaster = "faster";
 
 // Returns the turn whose infrastructure failure leaves the answer without a verdict, or null. An
-// episode that ended early counts with the turns that it has.
+// episode that ended early counts with the turns that it has, and so does one with a correct turn
+// beside an unsupported one.
 const AnswerTurn* FailedTurn(const ScoreAnswer& answer) {
+  const bool solved =
+      std::ranges::any_of(answer.turns, &AnswerVerdict::correct, &AnswerTurn::verdict);
   for (const AnswerTurn& turn : answer.turns)
-    if (turn.verdict.failed_to_evaluate() && (turn.candidate || &turn == answer.turns.data()))
+    if (turn.verdict.failed_to_evaluate() && !(solved && turn.verdict.unsupported) &&
+        (turn.candidate || &turn == answer.turns.data()))
       return &turn;
   return nullptr;
 }
@@ -151,18 +155,21 @@ Json LevelJson(const LevelTally& tally, const std::vector<std::string>& baseline
 // Lists each answer under `results` or `unscored`, and each problem without a verdict too.
 class Listing {
  public:
-  explicit Listing(const std::vector<std::string>& baselines) : baselines_(baselines) {}
+  explicit Listing(std::vector<std::string> timed) : baselines_(std::move(timed)) {}
 
   void Add(const ScoreProblem& problem) {
     const std::string& id = problem.id.value();
     if (!problem.unusable.empty()) return Exclude("unusable", id, problem.file, problem.unusable);
     if (problem.answers.empty()) return Exclude("missing", id, problem.file, "it has no answer");
     for (const ScoreAnswer& answer : problem.answers) {
-      if (const AnswerTurn* failed = FailedTurn(answer))
-        Exclude(failed->verdict.unsupported ? "unsupported" : "infrastructure", id, answer.source,
-                failed->verdict.message);
-      else
+      const AnswerTurn* failed = FailedTurn(answer);
+      if (failed == nullptr) {
         AddResult(problem, answer);
+        continue;
+      }
+      Exclude(failed->verdict.unsupported ? "unsupported" : "infrastructure", id, answer.source,
+              failed->verdict.message);
+      if (!failed->verdict.remedy.empty()) unscored.back()["remedy"] = failed->verdict.remedy;
     }
   }
 
@@ -175,6 +182,7 @@ class Listing {
   std::set<std::string> devices;
   std::map<std::string, int64_t> untimed;  // It counts correct answers by their missing baseline.
   int64_t short_episodes = 0;
+  int64_t direct = 0;
 
  private:
   void AddResult(const ScoreProblem& problem, const ScoreAnswer& answer) {
@@ -183,6 +191,7 @@ class Listing {
       if (candidate && (verdict.correct() || !shown->correct())) shown = &verdict;
     if (!shown->device.empty()) devices.insert(shown->device);
     short_episodes += answer.ended_early ? 1 : 0;
+    direct += shown->direct ? 1 : 0;
     Json speedups = Json::object();
     for (const std::string& baseline : baselines_) {
       if (const double speedup = SampleOf(answer, baseline).speedup; speedup > 0) {
@@ -201,10 +210,11 @@ class Listing {
                        {"outcome", shown->outcome},
                        {"message", shown->correct() ? "" : shown->message},
                        {"ended_early", answer.ended_early},
+                       {"host_code", shown->direct ? "direct" : "recorded"},
                        {"speedups", std::move(speedups)}});
   }
 
-  const std::vector<std::string>& baselines_;
+  const std::vector<std::string> baselines_;
 };
 
 std::vector<std::string> CoverageWarnings(const LevelTally& all, const Listing& listing,
@@ -224,6 +234,9 @@ std::vector<std::string> CoverageWarnings(const LevelTally& all, const Listing& 
   if (all.failures > 0)
     warnings.push_back(
         fmt::format("Answers without a verdict: {}. The same command retries them.", all.failures));
+  if (listing.direct > 0)
+    warnings.push_back(fmt::format(
+        "Answers whose host code ran directly: {}. Their times include it.", listing.direct));
   if (listing.short_episodes > 0)
     warnings.push_back(fmt::format(
         "Episodes that a failure or a cancellation ended early: {}. They count with the "
@@ -257,7 +270,7 @@ ScoreResult Summarize(const ScoreSheet& sheet, size_t samples) {
   baselines.insert(baselines.end(), sheet.baselines.begin(), sheet.baselines.end());
   LevelTally all;
   std::map<std::string, LevelTally> levels;
-  Listing listing(baselines);
+  Listing listing(sheet.depth == Depth::kVerify ? std::vector<std::string>() : baselines);
   for (const ScoreProblem& problem : sheet.problems) {
     all.Add(problem, baselines);
     levels[problem.level].Add(problem, baselines);
@@ -289,6 +302,7 @@ ScoreResult Summarize(const ScoreSheet& sheet, size_t samples) {
   }
   score["levels"] = std::move(by_level);
   score["tolerance"] = ToleranceJson(sheet);
+  score["depth"] = ToString(sheet.depth);
   score["warnings"] = warnings;
   score["unscored"] = std::move(listing.unscored);
   score["results"] = std::move(listing.results);

@@ -88,6 +88,7 @@ std::string UnscoredList(const Json& unscored, std::string_view kind, std::strin
     const std::string why =
         text("why").substr(0, std::min(text("why").find('\n'), kMaxReasonBytes));
     lines += fmt::format("  {}: {}\n", text(kind == "unusable" ? "problem" : "source"), why);
+    if (entry.contains("remedy")) lines += fmt::format("    {}\n", text("remedy"));
   }
   if (count > kMaxListed) lines += fmt::format("  and {} more in score.json\n", count - kMaxListed);
   return count == 0 ? "" : fmt::format("\n{} ({}):\n{}", heading, count, lines);
@@ -103,12 +104,12 @@ std::string ScoreText(const Json& score) {
       "{} on {}, at equal precision, with 95% confidence intervals\nTolerance: {}\n\n{}{}\n{}",
       score["name"].get<std::string>(), score["device_name"].get<std::string>(),
       score["tolerance"]["text"].get<std::string>(), FailuresByCause(score["results"]),
-      CorrectnessTable(score, rows), SpeedTable(score, rows));
+      CorrectnessTable(score, rows), score["depth"] == "verify" ? "" : SpeedTable(score, rows));
   if (score["missing"] != 0)
     text += fmt::format("\nProblems without an answer: {}. score.json lists them.\n",
                         JsonLine(score["missing"]));
   for (const auto& [kind, heading] : {std::pair{"unusable", "Unusable problems"},
-                                      {"unsupported", "Valid answers that Warpsmith cannot judge"},
+                                      {"unsupported", "Answers that meet a limit of Warpsmith"},
                                       {"infrastructure", "Infrastructure failures"},
                                       {"untimed", "Missing baseline timings"},
                                       {"unreadable", "Unreadable answers"},

@@ -11,6 +11,12 @@
 
 namespace warpsmith {
 
+bool IsGpuModeProblem(const std::filesystem::path& folder) {
+  std::error_code error;
+  return std::filesystem::exists(folder / "task.yml", error) &&
+         std::filesystem::exists(folder / "reference.py", error);
+}
+
 bool IsDataSet(const std::string& given) {
   const auto matches = [](const char* pattern, const std::string& text) {
     return fnmatch(pattern, text.c_str(), FNM_EXTMATCH) == 0;
@@ -22,11 +28,14 @@ bool IsDataSet(const std::string& given) {
            !matches("*.@(py|yaml|yml|json|jsonl|parquet)", given) &&
            !std::filesystem::exists(path.parent_path(), error);
   if (!std::filesystem::is_directory(path, error)) return matches("*.@(json|jsonl|parquet)", given);
+  if (IsGpuModeProblem(path)) return true;
   bool has_rows = false, has_python = false;
   for (std::filesystem::recursive_directory_iterator at(path, error), end; !error && at != end;
        at.increment(error)) {
     const std::string name = at->path().lexically_relative(path);
-    if (matches("?(*/)definition.json", name) || matches("definitions/*.json", name)) return true;
+    if (matches("?(*/)definition.json", name) || matches("definitions/*.json", name) ||
+        (name.ends_with("task.yml") && IsGpuModeProblem(at->path().parent_path())))
+      return true;
     has_rows = has_rows || matches("*.@(jsonl|parquet)", name);
     has_python = has_python || name.ends_with(".py");
   }

@@ -2,12 +2,16 @@
 // python/src/warpsmith/importer/problem_sets.py reads them.
 #pragma once
 
+#include <filesystem>
 #include <string>
 
 #include "common/base/result.h"
 #include "common/runtime/files.h"
 
 namespace warpsmith {
+
+// Returns whether the folder is one problem of gpu-mode/reference-kernels.
+[[nodiscard]] bool IsGpuModeProblem(const std::filesystem::path& folder);
 
 // Returns whether the argument names a data set, and not Python problems or a suite.
 [[nodiscard]] bool IsDataSet(const std::string& given);

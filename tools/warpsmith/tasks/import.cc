@@ -77,7 +77,8 @@ void AddImport(CLI::App* app, Invocation* action) {
       RunImport);
   auto& i = *importing.options;
   importing.app->add_option("format", i.format, "format of the problems")
-      ->check(CLI::IsMember({"kernelbench", "torch", "flashinfer-bench", "sol-execbench", "suite"}))
+      ->check(CLI::IsMember(
+          {"kernelbench", "torch", "flashinfer-bench", "sol-execbench", "gpu-mode", "suite"}))
       ->required();
   importing.app
       ->add_option("problem", i.inputs,

@@ -75,6 +75,7 @@ std::string ShowMissingParts(const std::vector<WorkerStatus>& workers) {
 // "grammar, run 3 (first), tenant vision".
 std::string AuthorOf(const RankedKernel& kernel) {
   std::string author = "tenant " + kernel.tenant;
+  if (kernel.evaluation.host_code == HostCode::kDirect) author += ", host code direct";
   if (kernel.run != RunId{})
     author = fmt::format("run {} ({}), {}", kernel.run.value(), kernel.run_name, author);
   const std::string& kind = kernel.policy.kind;
@@ -170,9 +171,10 @@ std::string LibraryText(const Evaluation& evaluation) {
 
 std::string ShowEvaluation(const JudgedCandidate& judged) {
   const Evaluation& evaluation = judged.evaluation;
-  std::string text = fmt::format("{}\ntask {}, device {}, depth {}\n", Describe(evaluation.outcome),
-                                 evaluation.task.value(), DeviceName(evaluation.device),
-                                 ToString(evaluation.depth));
+  std::string text = fmt::format(
+      "{}\ntask {}, device {}, depth {}{}\n", Describe(evaluation.outcome), evaluation.task.value(),
+      DeviceName(evaluation.device), ToString(evaluation.depth),
+      evaluation.host_code == HostCode::kDirect ? ", host code direct" : "");
   if (evaluation.failed_on) text += "failed on: " + TrialText(*evaluation.failed_on) + "\n";
   if (evaluation.other_sizes) text += fmt::format("note: {}\n", kOtherSizesNote);
   if (const std::string skipped = SkippedChecksNote(evaluation.device); !skipped.empty())

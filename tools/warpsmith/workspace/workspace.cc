@@ -16,6 +16,7 @@
 #include "tools/warpsmith/evaluation/judging.h"
 #include "tools/warpsmith/evaluation/record.h"
 #include "tools/warpsmith/process/programs.h"
+#include "tools/warpsmith/shared_flags.h"
 #include "tools/warpsmith/workspace/workspace_record.h"
 
 namespace warpsmith {
@@ -71,9 +72,10 @@ Result<WorkspaceProblem> LoadWorkspaceProblem(const WorkspaceOptions& options) {
       !is_folder && !is_record && given.extension() != ".py" && given.extension() != ".json";
   if (options.words.size() != (is_suite ? 2 : 1))
     return Fail(ErrorCode::kInvalidInput, "write SUITE TASK DIR, or PROBLEM DIR");
-  if (is_record &&
-      (options.eval.exact_sizes || options.eval.tolerance || !options.eval.ops.empty()))
-    return Fail(ErrorCode::kInvalidInput, "a record fixes the sizes, the tolerance and --ops");
+  if (is_record && (options.eval.exact_sizes || options.eval.tolerance ||
+                    !options.eval.ops.empty() || !options.eval.host_code.empty()))
+    return Fail(ErrorCode::kInvalidInput,
+                "a record fixes the sizes, the tolerance, --ops and --host-code");
   if (is_record) return ProblemOfRecord(is_optimized ? given / "kernel.json" : given);
 
   EvalOptions eval = options.eval;
@@ -175,6 +177,7 @@ void AddWorkspace(CLI::App* app, Invocation* action) {
                       "one number as rtol and atol (default: the task's)");
   command->add_option("--ops", eval.ops, "whether PyTorch may compute steps (default: the task's)")
       ->check(CLI::IsMember({"allowed", "none"}));
+  AddHostCode(command, &eval.host_code);
   command->add_option("--against", eval.against, "also time these baselines: compile,max-autotune")
       ->delimiter(',')
       ->allow_extra_args(false);

@@ -7,7 +7,7 @@ from torch.utils._pytree import tree_leaves
 from warpsmith.importer import packing, weights
 from warpsmith.importer.instance import Instance
 from warpsmith.importer.problem import Unusable
-from warpsmith.importer.suite_text import reference
+from warpsmith.importer.suite_text import draw_function, reference
 from warpsmith.importer.tracing import located
 
 # As the oracle numbers them (evaluator/oracle/reference.cc).
@@ -60,9 +60,21 @@ def _compare(name, told, want, got, dims):
         raise Unusable("not the same", f"{where}: off by {(want.double() - got.double()).abs().max().item():.2g}")
 
 
+def check_draws(task):
+    """Raises Unusable unless each `draw` function runs and gives its input's shape."""
+    dims = task["cases"]["host"]["train"][0]
+    for name, spec in task["inputs"].items():
+        if isinstance(spec["init"].get("then"), list):
+            function = compiled(draw_function(task, spec["init"]["then"]).replace("def draw", "def reference", 1))
+            [drawn] = run(function, {**dims, "x": torch.empty(0), "seed": 1})
+            if list(drawn.shape) != _sizes(spec["shape"], dims):
+                raise Unusable("content", f"{name}: its computation gives the shape {list(drawn.shape)} with {dims}")
+
+
 def check(problem, task, seed=0):
     """Raises Unusable if the reference does not compile, fails or differs from the module. Weights without effect
     become constants, which a kernel may ignore. Weights beyond the limit on inputs are packed."""
+    check_draws(task)
     native = compiled(reference(task), task["sources"])
     wide = compiled(reference(task, wide=True), task["sources"])
     idle = None  # weights that no case needs

@@ -1,10 +1,12 @@
-"""Finds tensors that are computed without random numbers, such as causal masks and rotary tables.
+"""Records how a problem computes its weights and arguments.
 
-The reference repeats their computation, so they need not be inputs of the task.
+The reference repeats a computation without random numbers, such as that of a causal mask or a
+rotary table, so the result need not be an input of the task.
 """
 
 from __future__ import annotations
 
+import itertools
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
@@ -21,23 +23,24 @@ _UNIFORM |= {"mul", "div", "add", "sub", "mul_", "div_", "add_", "sub_"}
 
 
 @dataclass(frozen=True)
-class _View:
+class View:
     """Identifies a tensor by its memory, because PyTorch wraps one tensor in several objects."""
 
     storage: int
     layout: tuple[Any, ...]
 
 
-def _view(tensor: Any) -> _View:
+def _view(tensor: Any) -> View:
     layout = (tuple(tensor.shape), tensor.stride(), tensor.storage_offset(), tensor.dtype)
-    return _View(tensor.untyped_storage()._cdata, layout)
+    return View(tensor.untyped_storage()._cdata, layout)
 
 
 @dataclass(frozen=True)
 class _Step:
     function: Any
     arguments: Any
-    results: list[_View]
+    results: list[View]
+    draw: int | None  # This numbers the operations that draw random numbers.
 
     @property
     def name(self) -> str:
@@ -45,11 +48,17 @@ class _Step:
 
 
 @dataclass(frozen=True)
-class Constant:
+class Recipe:
     """The operations that compute one tensor."""
 
     steps: list[_Step]
-    result: _View
+    result: View
+
+    def draws(self) -> set[int]:
+        return {step.draw for step in self.steps if step.draw is not None}
+
+    def is_initialized(self) -> bool:
+        return not all("empty" in step.name or step.name == "detach" for step in self.steps)
 
     def is_uniform(self) -> bool:
         """Returns whether the operations can only give one value in all elements."""
@@ -60,9 +69,9 @@ class Constant:
 
     def compute(self) -> Any:
         """Repeats the operations, which a trace in progress records."""
-        made: dict[_View, Any] = {}
+        made: dict[View, Any] = {}
         for step in self.steps:
-            args, kwargs = tree_map_only(_View, made.__getitem__, step.arguments)
+            args, kwargs = tree_map_only(View, made.__getitem__, step.arguments)
             results = tree_leaves(step.function(*args, **kwargs))
             tensors = [result for result in results if isinstance(result, torch.Tensor)]
             made.update(zip(step.results, tensors, strict=True))
@@ -75,6 +84,7 @@ class History(TorchDispatchMode):  # type: ignore[misc]
     def __init__(self) -> None:
         super().__init__()
         self._steps: list[_Step] = []
+        self._draws = itertools.count()
         self._by_storage: dict[int, list[int]] = {}
         # A live tensor keeps its storage's address from being reused.
         self._alive: list[Any] = []
@@ -93,14 +103,15 @@ class History(TorchDispatchMode):  # type: ignore[misc]
         result = function(*args, **(kwargs or {}))
         tensors = [leaf for leaf in tree_leaves(result) if isinstance(leaf, torch.Tensor)]
         self._alive += tensors
-        step = _Step(function, arguments, [_view(tensor) for tensor in tensors])
+        draw = next(self._draws) if torch.Tag.nondeterministic_seeded in function.tags else None
+        step = _Step(function, arguments, [_view(tensor) for tensor in tensors], draw)
         for view in step.results:
             self._by_storage.setdefault(view.storage, []).append(len(self._steps))
         self._steps.append(step)
         return result
 
-    def constant(self, tensor: Any) -> Constant | None:
-        """Returns how `tensor` was computed, or None if it is random or was never initialized."""
+    def recipe(self, tensor: Any) -> Recipe | None:
+        """Returns how `tensor` was computed, or None if it was made before the recording."""
         result = _view(tensor)
         needed: set[int] = set()
         pending, visited = [result], set()
@@ -110,12 +121,13 @@ class History(TorchDispatchMode):  # type: ignore[misc]
                 continue
             visited.add(storage)
             for index in self._by_storage.get(storage, []):
-                step = self._steps[index]
-                if torch.Tag.nondeterministic_seeded in step.function.tags:
-                    return None
                 needed.add(index)
-                pending += [a for a in tree_leaves(step.arguments) if isinstance(a, _View)]
+                arguments = tree_leaves(self._steps[index].arguments)
+                pending += [a for a in arguments if isinstance(a, View)]
         steps = [self._steps[index] for index in sorted(needed)]
-        if all("empty" in step.name or step.name == "detach" for step in steps):
-            return None
-        return Constant(steps, result) if any(result in s.results for s in steps) else None
+        return Recipe(steps, result) if any(result in s.results for s in steps) else None
+
+    def constant(self, tensor: Any) -> Recipe | None:
+        """Returns how `tensor` was computed, or None if it is random or was never initialized."""
+        recipe = self.recipe(tensor)
+        return recipe if recipe and not recipe.draws() and recipe.is_initialized() else None

@@ -11,7 +11,7 @@ import torch
 from torch._subclasses.fake_tensor import FakeTensor
 from torch.utils._python_dispatch import TorchDispatchMode, _disable_current_modes
 
-from warpsmith.importer.operations import RANDOM, SAME, Emitter
+from warpsmith.importer.operations import FLOAT8, RANDOM, SAME, Emitter
 
 
 class Unknown(Exception):
@@ -83,6 +83,8 @@ class Watch(TorchDispatchMode):
             raise Unknown("it is never initialized with random values")
         if held.text == "x" or held.only_seen:
             return held.content
+        if held.content["kind"] in ("normal", "uniform") and tensor.dtype in FLOAT8:
+            raise Unknown("it is computed in a wider type")
         if held.source != tuple(tensor.shape):
             raise Unknown("it is built from random values of another shape")
         return {**held.content, "then": held.text}
@@ -104,6 +106,8 @@ class Watch(TorchDispatchMode):
                 pass  # A constant part, such as an embedding's padding row, leaves the distribution as it is.
             elif held:
                 self._memory[result.untyped_storage()._cdata] = held
+            elif name == "index_put_":
+                self._memory.pop(result.untyped_storage()._cdata, None)
         return result
 
     def _drawn(self, name, args, result):
@@ -146,7 +150,7 @@ class Watch(TorchDispatchMode):
         held = [self._held(t) for t in tensors]
         if name == "copy_":
             held[0] = held[1]
-        if not held or None in held or name in RANDOM:
+        if not held or None in held or name in RANDOM or name == "index_put_":
             return None
         first = held[0]
         if name in SAME or name in ("_to_copy", "clone", "copy_"):

@@ -42,6 +42,8 @@ void run({parameters}) {{
 
 PYBIND11_MODULE(TORCH_EXTENSION_NAME, m) {{ m.def("run", &run); }}
 """
+# flashinfer-bench takes no compiler options, and PyTorch's own forbid these conversions.
+_UNDEFINE = "".join(f"#undef {flag[2:]}\n" for flag in solution.NVCC_FLAGS if flag[:2] == "-U")
 _DEVICE_SIZES = {
     "sm_count": "cudaDevAttrMultiProcessorCount",
     "max_shared": "cudaDevAttrMaxSharedMemoryPerBlockOptin",
@@ -124,7 +126,7 @@ def _cuda_sources(task: Mapping[str, Any], problem: Definition, kernel: str) -> 
     run = _RUN.format(parameters=", ".join(parameters), body=body)
     # With its marker, the plan's comment would make the solution a launch plan again.
     kernel = re.sub(r"/\*\s*warpsmith\b", "/* The launch plan that `run` follows:", kernel)
-    return {"main.cu": solution.cuda_source(kernel, launches) + run}
+    return {"main.cu": _UNDEFINE + solution.cuda_source(kernel, launches) + run}
 
 
 def _triton_sources(task: Mapping[str, Any], problem: Definition, kernel: str) -> dict[str, str]:
@@ -148,21 +150,27 @@ def run({parameters}):
     return {"main.py": kernel + helpers + run}
 
 
-def _module_sources(files: DefinitionFiles, kernel: str) -> dict[str, str]:
-    """A ModelNew sees its problem's names."""
+def after_problem(problem: str, kernel: str) -> str:
+    """Returns one file with both sources, because a ModelNew sees its problem's names."""
     if re.search(r"^(//|#) file: ", kernel, re.MULTILINE):
         raise Unusable("form", "a candidate of several files cannot be exported")
+    future = "".join(re.findall(r"(?m)^from __future__ .*\n", kernel))
+    return future + problem + kernel.replace(future, "", 1)
+
+
+def _module_sources(files: DefinitionFiles, kernel: str) -> dict[str, str]:
     names = ", ".join(files.record["inputs"])
     run = f"\n\n_model = ModelNew()\n\n\ndef run({names}):\n    return _model({names})\n"
-    future = "".join(re.findall(r"(?m)^from __future__ .*\n", kernel))
-    text = future + problem_source(files) + kernel.replace(future, "", 1) + run
-    return {"main.py": text}
+    return {"main.py": after_problem(problem_source(files), kernel) + run}
 
 
 def write(definition: pathlib.Path, kernel: str, for_sol_execbench: bool) -> str:
     """Returns the solution's JSON. Raises Unusable if the candidate has none."""
     problem = Definition(definition)
     is_module = re.search(r"^class ModelNew\b", kernel, re.MULTILINE)
+    if is_module and for_sol_execbench and "cpp_extension" in kernel:
+        text = "SOL-ExecBench forbids `load_inline` and `load`; export a launch plan or Triton"
+        raise Unusable("form", text)
     if is_module:
         sources = _module_sources(problem.files, kernel)
         language = "triton" if "triton" in kernel else "python"

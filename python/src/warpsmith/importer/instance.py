@@ -12,7 +12,7 @@ import torch
 from torch.utils import _pytree as pytree
 
 
-class _OnTheCpu(torch.overrides.TorchFunctionMode):  # type: ignore[misc]
+class OnTheCpu(torch.overrides.TorchFunctionMode):  # type: ignore[misc]
     """Redirects CUDA devices to the CPU, because importing needs no GPU."""
 
     def __torch_function__(
@@ -49,7 +49,7 @@ def _apply(module: Any, convert: Callable[[Any], Any], recurse: bool = True) -> 
 @contextlib.contextmanager
 def without_gpu() -> Iterator[None]:
     """Lets code that names a CUDA device run on the CPU."""
-    with mock.patch.object(torch.cuda, "_lazy_init", lambda: None), _OnTheCpu():
+    with mock.patch.object(torch.cuda, "_lazy_init", lambda: None), OnTheCpu():
         yield
 
 

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from typing import Any
 
-from warpsmith.importer import check, task
+from warpsmith.importer import check, task, untraced
 from warpsmith.importer.binding import Binding
 from warpsmith.importer.problem import Problem
+from warpsmith.importer.tracing import refusal
 
 
 def with_tolerance(made: dict[str, Any], rtol: float, atol: float) -> dict[str, Any]:
@@ -17,6 +18,16 @@ def with_tolerance(made: dict[str, Any], rtol: float, atol: float) -> dict[str, 
         for name, spec in made["outputs"].items()
     }
     return made | {"outputs": outputs}
+
+
+def _checked_task(problem: Problem, exact_sizes: bool) -> dict[str, Any]:
+    made: dict[str, Any] = task.make_exact(problem) if exact_sizes else task.make(problem)
+    if problem.untraced:
+        untraced.finish(problem, made)
+        check.check_draws(made)
+    else:
+        check.check(problem, made)
+    return made
 
 
 def task_of(
@@ -33,9 +44,15 @@ def task_of(
         problem.output_names = definition["outputs"]
         problem.gpu_cases = {"train": definition["workloads"]}
         exact_sizes = exact_sizes or not problem.sizes
-    made: dict[str, Any] = task.make_exact(problem) if exact_sizes else task.make(problem)
-    check.check(problem, made)
-    if definition:
+    problem.max_operations = untraced.MAX_TRACED_OPERATIONS
+    try:
+        made = _checked_task(problem, exact_sizes)
+    except Exception as error:
+        if refusal(error).kind not in untraced.REFUSALS:
+            raise
+        problem.untraced = True
+        made = _checked_task(problem, exact_sizes)
+    if definition and definition["tolerance"]:
         made = with_tolerance(made, **definition["tolerance"])
     made["problem"] = {"source": source, "binding": Binding.of(problem, made).to_json()}
     return made

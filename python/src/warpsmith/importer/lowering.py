@@ -64,6 +64,27 @@ def _is_whole_input(output: Any, given: Any) -> bool:
     )
 
 
+def literal(tensor: Any, emitter: Any) -> Line:
+    """Returns an expression for a small constant tensor."""
+    tensor = getattr(tensor, "constant", tensor)
+    if not isinstance(tensor, torch.Tensor) or not 0 < tensor.numel() <= _MAX_LITERAL_ELEMENTS:
+        raise Unusable(
+            "constant tensor",
+            f"it uses a constant tensor of more than {_MAX_LITERAL_ELEMENTS} elements; "
+            "compute that with torch operations, or pass it as an argument",
+        )
+    with _disable_current_modes():
+        values = tensor.reshape(-1).tolist()
+    # `torch.tensor` would copy from the host, which synchronizes a GPU and cannot be timed.
+    options = {"dtype": tensor.dtype, "device": tensor.device}
+    pieces: Line = []
+    for value in values:
+        pieces += [", ", *emitter.call(torch.ops.aten.scalar_tensor.default, [value], options)]
+    if tensor.dim() == 0:
+        return pieces[1:]
+    return ["torch.stack([", *pieces[1:], "]).reshape(", *emitter.value(tensor.shape), ")"]
+
+
 class Lowering:
     """The operations of a graph that its outputs depend on.
 
@@ -131,7 +152,7 @@ class Lowering:
 
     def _emit_node(self, node: Any, emitter: Any) -> None:
         if node.op == "get_attr":
-            self._add(node, "constant", self._literal(getattr(self._module, node.target), emitter))
+            self._add(node, "constant", literal(getattr(self._module, node.target), emitter))
             return
         if node.target is operator.getitem:
             self.names[node] = f"{self.names[node.args[0]]}[{node.args[1]}]"
@@ -183,26 +204,6 @@ class Lowering:
         }
         text = "torch.mm({self} * {scale_a}, {mat2} * {scale_b})".format_map(wide)
         return f"{text} + {wide['bias']}" if "bias" in wide else text
-
-    @staticmethod
-    def _literal(tensor: Any, emitter: Any) -> Line:
-        tensor = getattr(tensor, "constant", tensor)
-        if not isinstance(tensor, torch.Tensor) or not 0 < tensor.numel() <= _MAX_LITERAL_ELEMENTS:
-            raise Unusable(
-                "constant tensor",
-                f"it uses a constant tensor of more than {_MAX_LITERAL_ELEMENTS} elements; "
-                "compute that with torch operations, or pass it as an argument",
-            )
-        with _disable_current_modes():
-            values = tensor.reshape(-1).tolist()
-        # `torch.tensor` would copy from the host, which synchronizes a GPU and cannot be timed.
-        options = {"dtype": tensor.dtype, "device": tensor.device}
-        pieces: Line = []
-        for value in values:
-            pieces += [", ", *emitter.call(torch.ops.aten.scalar_tensor.default, [value], options)]
-        if tensor.dim() == 0:
-            return pieces[1:]
-        return ["torch.stack([", *pieces[1:], "]).reshape(", *emitter.value(tensor.shape), ")"]
 
     def _emit_return(self, inputs: list[Any]) -> None:
         writers = {written(node): node for node in self.nodes}

@@ -22,7 +22,7 @@ import warnings
 from warpsmith.importer.paths import located
 
 BAD_INPUT, MISSING, USED_UP = 2, 3, 5  # as `warpsmith --help` has them
-FORMATS = ("kernelbench", "torch", "flashinfer-bench", "sol-execbench", "suite", "references", "unpack")
+FORMATS = ("kernelbench", "torch", "flashinfer-bench", "sol-execbench", "gpu-mode", "suite", "references", "unpack")
 PROGRESS_INTERVAL_S = 10  # between lines, where standard error is not a terminal
 
 
@@ -218,14 +218,16 @@ def write_lowered(given):
 def work(given):
     """In a process that can load PyTorch."""
     if given.to:
-        from warpsmith.importer import definition_solution, solution
+        from warpsmith.importer import definition_solution, gpu_mode, solution
         from warpsmith.importer.problem import Unusable
         from warpsmith.importer.source_file import read_source
         if len(given.problems) != 1:
             end("--to takes one problem")
         try:
             problem, kernel = pathlib.Path(given.problems[0]), read_source(given.kernel)
-            if given.format == "kernelbench":
+            if given.format == "gpu-mode":
+                text = gpu_mode.submission(problem, kernel)
+            elif given.format == "kernelbench":
                 text = solution.write(read_source(problem), kernel)
             else:
                 text = definition_solution.write(problem, kernel, given.format == "sol-execbench")
@@ -257,6 +259,8 @@ def main():
     parser.add_argument("--to", type=pathlib.Path)
     given = parser.parse_args()
     given.out = given.out or pathlib.Path(f"{given.format}.yaml")
+    if given.format == "gpu-mode" and not given.to:
+        given.format = "kernelbench"  # Its problems are unpacked like those of any data set.
     if given.format != "torch" and (given.size or given.init or given.input):
         end("--size, --init and --input belong to `warpsmith import torch`")
     if given.format == "unpack":
@@ -265,7 +269,7 @@ def main():
             print(f"{row.place}: {row.why.kind}: {row.why}", file=sys.stderr)
         return 0 if any(not row.why for row in rows) else end(f"{given.problems[0]} holds no usable problem")
     if given.format in ("torch", "suite") and given.to:
-        end("--kernel and --to belong to `warpsmith import kernelbench`, flashinfer-bench and sol-execbench")
+        end("--kernel and --to belong to `warpsmith import kernelbench`, flashinfer-bench, sol-execbench and gpu-mode")
     if (given.ops or given.lint) and (given.format == "suite" or given.to):
         end("--ops and --lint belong to an import of problems")
     if given.format != "kernelbench" and given.exact_sizes:

@@ -43,6 +43,8 @@ class Importable:
         self.output_names = []
         self.strided = set()  # The arguments with these labels keep their strides.
         self.distributions = {}  # By label, for the parameters whose range was measured.
+        self.max_operations = float("inf")  # A longer trace is refused.
+        self.untraced = False  # The module itself is the task's reference (untraced.py).
 
     def instantiate(self, sizes):
         """Returns the module and its arguments, as a list or by keyword, with `sizes` in place of its own."""

@@ -1,8 +1,8 @@
 """Writes the problems of a data set as files, which commands then read like a KernelBench clone.
 
 A data set is a Parquet or JSON Lines file, a folder of them, a name on the Hugging Face hub, or
-definitions of flashinfer-bench or SOL-ExecBench. One row is in memory at a time, or one batch of a
-Parquet file. This module does not import PyTorch.
+a folder with problems of flashinfer-bench, SOL-ExecBench or GPU MODE. One row is in memory at a
+time, or one batch of a Parquet file. This module does not import PyTorch.
 """
 
 from __future__ import annotations
@@ -15,6 +15,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any
 
+from warpsmith.importer import gpu_mode
 from warpsmith.importer.definition_files import DefinitionFiles, definitions_in
 from warpsmith.importer.definition_problem import problem_source
 from warpsmith.importer.paths import located
@@ -45,6 +46,8 @@ def is_data_set(text: str) -> bool:
         return bool(_HUB_NAME.fullmatch(text)) and not is_file_name and not path.parent.exists()
     if not path.is_dir():
         return path.suffix in (".json", *_ROW_FILES)
+    if gpu_mode.problems_in(path):
+        return True
     return bool(_definition_files(path)) or (not any(path.rglob("*.py")) and bool(_row_files(path)))
 
 
@@ -67,6 +70,9 @@ def unpack(text: str, out: pathlib.Path) -> Iterator[tuple[pathlib.Path, Entry]]
 
 def _entries(text: str) -> Iterator[Entry]:
     path = pathlib.Path(text) if pathlib.Path(text).exists() else _downloaded(text)
+    if path.is_dir() and (folders := gpu_mode.problems_in(path)):
+        yield from map(_gpu_mode_problem, folders)
+        return
     definitions = _definition_files(path) if path.is_dir() else [path] * (path.suffix == ".json")
     yield from map(_definition, definitions)
     if definitions:
@@ -80,6 +86,16 @@ def _entries(text: str) -> Iterator[Entry]:
         for place, row in _rows(file):
             counts[split] += 1
             yield _problem(place, row, split, counts[split])
+
+
+def _gpu_mode_problem(folder: pathlib.Path) -> Entry:
+    whole = located(folder / "task.yml").parent
+    names = str(folder), whole.parent.name, whole.name
+    try:
+        return Entry(*names, gpu_mode.problem_source(folder))
+    except (ValueError, TypeError, KeyError, OSError) as error:
+        why = error if isinstance(error, Unusable) else Unusable("no problem", repr(error))
+        return Entry(*names, why=why)
 
 
 def _definition_files(folder: pathlib.Path) -> list[pathlib.Path]:

@@ -6,7 +6,7 @@ import re
 import torch
 from torch._subclasses.fake_tensor import FakeTensorMode
 
-from warpsmith.importer import distributions, index_expressions, quantized_outputs
+from warpsmith.importer import distributions, draw_scripts, index_expressions, quantized_outputs
 from warpsmith.importer.constants import History
 from warpsmith.importer.content import Unknown, Watch
 from warpsmith.importer.instance import Instance
@@ -18,7 +18,7 @@ from warpsmith.importer.tracing import trace
 RTOL = {"float32": 1e-4, "float64": 1e-4, "float16": 1e-2, "bfloat16": 1e-2}  # as KernelBench's own
 
 
-def _dtype(tensor, what):
+def dtype_word(tensor, what):
     word = str(tensor.dtype).removeprefix("torch.")
     if word not in DTYPES:
         raise Unusable("dtype", f"{what} has dtype {word}, which tasks do not support")
@@ -27,7 +27,7 @@ def _dtype(tensor, what):
 
 def comparison(node, lowering, in_place):
     """Returns the fields of an output that say how it is compared."""
-    dtype = _dtype(node.meta["val"], "an output")
+    dtype = dtype_word(node.meta["val"], "an output")
     if quantized := quantized_outputs.comparison(node, lowering.operations, in_place):
         return quantized
     if dtype in RTOL:
@@ -54,22 +54,34 @@ class Seen:
             constants = {label: history.constant(value) for label, value in tensors.items()}
             computed = {label: constant for label, constant in constants.items()
                         if constant and self._is_structural(instance, label, constant)}
+            recipes = {label: history.recipe(value) for label, value in tensors.items()}
+            # An argument that is never initialized is memory for a result.
+            computed |= {label: recipe for label, recipe in recipes.items()
+                         if recipe and label in instance.given and not recipe.is_initialized()}
             passed = {label: value for label, value in tensors.items() if label not in computed}
 
             def call(*values):
                 made = {label: constant.compute() for label, constant in computed.items()}
                 return instance.call({**dict(zip(passed, values)), **made})
 
-            module = trace(call, list(passed.values()))
+            module = self._trace(call, list(passed.values()))
         self.parameters = instance.parameters
         self.taken, self.labels = set(problem.sizes), {}
+        self.elements = sum(value.numel() for value in tensors.values())
+        self._recipes, self._watch, self._constants = recipes, watch, constants
+        self._describe(instance, module, passed)
+
+    def _trace(self, call, values):
+        return trace(call, values, self.problem.max_operations)
+
+    def _describe(self, instance, module, passed):
         lowering = Lowering(module, self.taken)
         scalars = {}
         for label, value in instance.given.items():
             if type(value) is float:
                 scalars[value] = unique_name(label, self.taken)
                 self.labels[scalars[value]] = label
-        inputs = self._inputs(instance, lowering, passed, watch, constants)
+        inputs = self._inputs(instance, lowering, passed)
         lowering.emit(scalars)
         lines, made, self.sources = lowering.lines, lowering.operations, lowering.sources
         used = {name: value for value, name in scalars.items() if re.search(rf"\b{name}\b", str(lines))}
@@ -78,7 +90,6 @@ class Seen:
         shown = [node.meta.get("val") for node in made]
         self.sizes_between = [size for value in shown if isinstance(value, torch.Tensor) for size in value.shape]
         self.cost = sum(map(cost, made))
-        self.elements = sum(value.numel() for value in tensors.values())
         self.elements += sum(output.meta["val"].numel() for output in lowering.outputs)
 
     @staticmethod
@@ -92,50 +103,67 @@ class Seen:
         registered = {*map(id, instance.module.parameters()), *map(id, instance.module.buffers())}
         return not (id(value) in registered and value.is_floating_point() and constant.is_uniform())
 
-    def _inputs(self, instance, lowering, passed, watch, constants):
+    def _inputs(self, instance, lowering, passed):
         """What tensors are: those of `forward` first, then weights."""
-        inputs, self.forward = {}, set()
         nodes = set(lowering.nodes)
+        used = {label: node for node, label in zip(lowering.placeholders, passed) if node in nodes}
+        inputs = self._described_inputs(instance, {label: passed[label] for label in used})
         distinct = index_expressions.write_indices(lowering.nodes)
-        for node, (label, value) in zip(lowering.placeholders, passed.items()):
-            if node not in nodes:
-                continue
-            name = lowering.names[node] = unique_name(label, self.taken)
-            self.labels[name] = label
-            dtype = _dtype(value, label)
-            if label in instance.given:
-                self.forward.add(name)
-            else:
+        for name, spec in inputs.items():
+            node, value, content = used[self.labels[name]], passed[self.labels[name]], spec["init"]
+            lowering.names[node] = name
+            if name not in self.forward:
                 lowering.scratch.add(node)
-            content = self._content(name, value, watch, constants[label], label in instance.state)
-            if content["kind"] in ("normal", "uniform") and not value.dtype.is_floating_point:
-                raise Unusable("content", f"{label}: drawn as real numbers, and kept as {dtype}")
-            if content["kind"] == "integer" and content["low"] == 0 and "int" in dtype and "then" not in content:
-                content = {"kind": "index", "bound": content["high"] + 1}
             if content["kind"] == "index" and node in distinct and "distinct" not in content:
                 if (value.shape[-1] if distinct[node] else value.numel()) <= content["bound"]:
-                    content = {**content, "distinct": "per_row" if distinct[node] else True}
-            inputs[name] = {"dtype": dtype, "shape": list(value.shape), "init": content}
+                    spec["init"] = {**content, "distinct": "per_row" if distinct[node] else True}
+        return inputs
+
+    def _described_inputs(self, instance, values):
+        """Returns the inputs by name, given their tensors by label."""
+        inputs, self.forward = {}, set()
+        for label, value in values.items():
+            name = unique_name(label, self.taken)
+            self.labels[name] = label
+            if label in instance.given:
+                self.forward.add(name)
+            dtype = dtype_word(value, label)
+            inputs[name] = {"dtype": dtype, "shape": list(value.shape),
+                            "init": self._content(name, value, label in instance.state)}
             if label in self.problem.strided:
                 inputs[name]["strides"] = list(value.stride())
         if not inputs:
             raise Unusable("no input", "its output depends on no tensor that it is given")
+        # An input that shares random numbers with a computed one is computed too, so that they agree.
+        recipes = {name: self._recipes[self.labels[name]] for name in inputs}
+        shared = {draw for name, spec in inputs.items() if not spec["init"] for draw in recipes[name].draws()}
+        for name, spec in inputs.items():
+            if not spec["init"] or (recipes[name] and recipes[name].draws() & shared):
+                spec["init"] = draw_scripts.content_of(recipes[name], values[self.labels[name]].dtype)
         return inputs
 
-    def _content(self, name, value, watch, constant, is_state):
+    def _content(self, name, value, is_state):
+        """Returns None if only a script can draw the input."""
         label = self.labels[name]
+        constant, recipe = self._constants[label], self._recipes[label]
         if is_state and constant and not constant.is_uniform():
             # The range comes from the first size, because a distribution must be the same at every size.
             if label not in self.problem.distributions:
                 self.problem.distributions[label] = distributions.resembling(constant.compute(), is_state=True)
             return self.problem.distributions[label]
         try:
-            content = watch.of(value)
+            content = self._watch.of(value)
+            if content["kind"] in ("normal", "uniform") and not value.dtype.is_floating_point:
+                raise Unknown("it is drawn as real numbers, and kept as integers")
         except Unknown as why:
+            if recipe and recipe.draws():
+                return None
             raise Unusable("content", f"{label}: {why}") from None
         if is_state and content["kind"] == "constant" and "then" not in content and math.isfinite(content["value"]):
             self.initial[name] = content["value"]
             return distributions.around(content["value"], value.requires_grad)
+        if content["kind"] == "integer" and content["low"] == 0 and "int" in str(value.dtype) and "then" not in content:
+            return {"kind": "index", "bound": content["high"] + 1}
         return content
 
     def _outputs(self, lowering):
@@ -145,7 +173,7 @@ class Seen:
             raise Unusable("output", f"it returns {count} tensors and declares {len(names)}")
         for node, updated, name in zip(lowering.outputs, lowering.updated, names):
             name = updated or unique_name(name, self.taken)
-            dtype = _dtype(node.meta["val"], name)
+            dtype = dtype_word(node.meta["val"], name)
             told[name] = {"dtype": dtype, "shape": list(node.meta["val"].shape)}
             if self.labels.get(updated) in self.problem.strided:
                 raise Unusable("strided input", f"{updated} is strided and updated in place; add .contiguous()")

@@ -35,8 +35,20 @@ def _verbatim(text, indent):
     return "|\n" + textwrap.indent(text, " " * indent, lambda line: line != "\n")
 
 
-def _init(content):
-    content = {key: value for key, value in content.items()}
+def _dims_in(task, lines):
+    return [name for name in task["dims"] if re.search(rf"\b{name}\b", "\n".join(lines))]
+
+
+def draw_function(task, lines):
+    """Returns an input's `then` for the lines from draw_scripts.py."""
+    texts = statements({"lines": lines})
+    parameters = ["x: Tensor", "seed: int", *(f"{name}: int" for name in _dims_in(task, texts))]
+    return f"def draw({', '.join(parameters)}) -> Tensor:" + "".join(f"\n    {text}" for text in texts) + "\n"
+
+
+def _init(task, content):
+    if isinstance(content.get("then"), list):
+        return content | {"then": draw_function(task, content["then"])}
     if content == {"kind": "normal", "scale": 1.0}:
         return "normal"
     return content
@@ -60,7 +72,7 @@ def statements(task, wide=False):
 def reference(task, wide=False):
     """`def reference(...)` with inputs, scalars and those sizes that it needs."""
     lines = statements(task, wide)
-    used = [name for name in task["dims"] if re.search(rf"\b{name}\b", "\n".join(lines))]
+    used = _dims_in(task, lines)
     parameters = [f"{name}: Tensor" for name in task["inputs"]]
     parameters += [f"{name}: float" for name in task["scalars"]] + [f"{name}: int" for name in used]
     count = len(task["outputs"])
@@ -78,10 +90,11 @@ def entry(task):
         lines.append(f"    description: {json.dumps(task['description'], ensure_ascii=False)}")
     if task.get("tags"):
         lines.append(f"    tags: {flow(task['tags'])}")
-    lines += [f"    {field}: {flow(task[field])}" for field in ("precision", "allow_trivial", "propagate_nan", "ops") if field in task]
+    lines += [f"    {field}: {flow(task[field])}"
+              for field in ("precision", "allow_trivial", "propagate_nan", "ops", "python_reference") if field in task]
     lines.append("    inputs:")
     for name, spec in task["inputs"].items():
-        lines.append(f"      {name}: {flow({**spec, 'init': _init(spec['init'])})}")
+        lines.append(f"      {name}: {flow({**spec, 'init': _init(task, spec['init'])})}")
     if task["scalars"]:
         lines.append("    scalars:")
         lines += [f"      {name}: {{dtype: float32, value: {value!r}}}" for name, value in task["scalars"].items()]

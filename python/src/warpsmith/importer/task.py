@@ -5,17 +5,23 @@ import random
 import re
 
 from warpsmith.importer import fit, index_expressions, suite_text
-from warpsmith.importer.problem import Unusable
+from warpsmith.importer.problem import Problem, Unusable
 from warpsmith.importer.seen import Seen
 from warpsmith.importer.tracing import refusal
+from warpsmith.importer.untraced import Untraced
 
 HOST_COST = 1 << 20  # operations of a case for the host device: about a millisecond of one core
 HOST_ELEMENTS = 1 << 17
 MAX_HOST_ELEMENTS = 1 << 28
 HOST_SLACK = 2  # A host case grows while it is below both limits by this factor.
+OWN_SIZES_LOAD = 8  # Up to this multiple of the limits, the problem's own sizes are a host case too.
 LARGE_GRAPH_LINES = 60  # A trace of more takes about a second, so fewer sizes are sampled.
 STEPS = (1, 2, 3, 4, 8, 16, 32, 64, 128, 256, 512, 1024)
 logging.getLogger("torch._subclasses.fake_tensor").setLevel(logging.CRITICAL)  # sizes that do not fit are tried
+
+
+def _seen(problem, sizes):
+    return (Untraced if problem.untraced else Seen)(problem, sizes)
 
 
 def _load(seen):
@@ -42,7 +48,7 @@ class Finder:
     def see(self, sizes):
         """The problem at these sizes. Unusable: it cannot be built, or not written down."""
         try:
-            return Seen(self.problem, self.whole(sizes))
+            return _seen(self.problem, self.whole(sizes))
         except Exception as error:  # whatever a problem's own Python may do
             raise refusal(error) from None
 
@@ -111,7 +117,7 @@ class Finder:
             return True
         for name in changed:
             pairs = list(zip(before["inputs"][name]["shape"], after["inputs"][name]["shape"]))
-            if len(pairs) > 2 and any(a != b for a, b in pairs[2:]) and pairs[0][0] != 1:
+            if before["lines"] and len(pairs) > 2 and any(a != b for a, b in pairs[2:]) and pairs[0][0] != 1:
                 return False  # of a convolution's weight
         windows = [(a, b) for a, b in zip(before["lines"], after["lines"]) if a != b and re.search("conv|pool", str(a))]
         return bool(changed) and not windows
@@ -210,7 +216,7 @@ def make(problem):
 
 def make_static(problem):
     """Returns a task whose shapes are constants. Its only case, for the host, has the problem's own sizes."""
-    seen = Seen(problem, {})
+    seen = _seen(problem, {})
     task = {**seen.tree, "dims": list(problem.sizes), "sizes": dict, "labels": seen.labels,
             "parameters": seen.parameters, "forward": seen.forward, "initial": seen.initial, "sources": seen.sources,
             "cases": {"host": {"train": [dict(problem.sizes)]}}}
@@ -220,7 +226,7 @@ def make_static(problem):
 
 def make_exact(problem):
     """Returns a task whose only case, on every device, has the problem's own sizes."""
-    if (elements := Seen(problem, {}).elements) > MAX_HOST_ELEMENTS:
+    if (elements := _seen(problem, {}).elements) > MAX_HOST_ELEMENTS:
         raise Unusable("too large", f"its own sizes have {elements} elements, too many to check on the host; "
                        "omit --exact-sizes, because the GPU case always has these sizes")
     task = make_static(problem)
@@ -276,6 +282,9 @@ def _fitted(finder):
     task["sizes"], task["labels"], task["parameters"] = finder.whole, seen[0][1].labels, seen[0][1].parameters
     task["forward"], task["initial"], task["sources"] = seen[0][1].forward, seen[0][1].initial, seen[0][1].sources
     inline_index_sources(task)
-    task["cases"] = {"gpu": gpu,
-                     "host": {"train": [small], **({"edge": [odd]} if odd != small else {})}}
+    edge, own = [odd] * (odd != small), gpu["train"][0]
+    if own not in (small, odd) and isinstance(finder.problem, Problem) and _load(finder.published) <= OWN_SIZES_LOAD:
+        edge.append(own)
+    task["cases"] = {"gpu": gpu, "host": {"train": [small], **({"edge": edge} if edge else {})}}
+    task["steps"] = finder.steps
     return task

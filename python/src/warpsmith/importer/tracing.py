@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import math
 import os
 import sys
 import sysconfig
@@ -126,7 +127,9 @@ def _is_plain_slice(part: Any) -> bool:
     return all(bound is None or type(bound) is int for bound in bounds)
 
 
-def trace(function: Callable[..., Any], arguments: Sequence[Any]) -> Any:
+def trace(
+    function: Callable[..., Any], arguments: Sequence[Any], max_operations: float = math.inf
+) -> Any:
     """Returns the GraphModule of `function(*arguments)`, which returns a flat list.
 
     The arguments are fake tensors or symbolic integers. Operations such as `linear` stay whole,
@@ -138,6 +141,8 @@ def trace(function: Callable[..., Any], arguments: Sequence[Any]) -> Any:
 
     def create_located_node(*args: Any, **kwargs: Any) -> Any:
         node = create_node(*args, **kwargs)
+        if len(node.graph.nodes) > max_operations:
+            raise Unusable("too long", f"it runs more than {max_operations} operations")
         node.meta["source"] = _source_line(traceback.walk_stack(sys._getframe()))
         return node
 

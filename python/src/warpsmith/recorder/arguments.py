@@ -20,7 +20,7 @@ from warpsmith.recorder.tracer import Tracer
 Call = tuple[list[Any], dict[str, Any]]
 
 
-def _labelled(model: Any, given: Any) -> dict[str, Any]:
+def labelled(model: Any, given: Any) -> dict[str, Any]:
     """Returns the result of `get_inputs` by name, as the importer's Instance labels it."""
     if isinstance(given, Mapping):
         return dict(given)
@@ -28,6 +28,13 @@ def _labelled(model: Any, given: Any) -> dict[str, Any]:
     names = [p.name for p in declared if p.kind is not p.VAR_POSITIONAL]
     names += [f"input_{i}" for i in range(len(names), len(given))]
     return dict(zip(names, given, strict=False))
+
+
+def scalar_value(scalar: Mapping[str, Any]) -> Any:
+    """Returns a CaseScalar as a Python number of its type."""
+    if "float" in scalar["dtype"]:
+        return float(scalar["value"])
+    return bool(scalar["value"]) if scalar["dtype"] == "bool" else int(scalar["value"])
 
 
 def input_tensor(
@@ -52,8 +59,9 @@ class Arguments:
         given: Any,
     ) -> None:
         self._tracer, self._request, self._sources = tracer, request, sources
-        self._by_keyword, self._given = isinstance(given, Mapping), _labelled(model, given)
+        self._by_keyword, self._given = isinstance(given, Mapping), labelled(model, given)
         self._second_set: dict[str, int] = {}
+        self._constants: dict[str, Any] = {}
         self._tensors: dict[tuple[str, int], tuple[Any, Any]] = {}
 
     def addresses(self, call: int) -> list[int]:
@@ -73,12 +81,21 @@ class Arguments:
                 return next((s["value"] for s in scalars if Source(s["name"]) == source), value)
             if source:
                 return self._tensor(label, source, value, call)
-            # The reference computes this argument itself, or it never reads it.
-            is_constant = self._tracer.is_constant([self._tracer.view(value)])
-            return (value if is_constant else torch.zeros_like(value)).cuda()
+            return self._unbound(label, value)
 
         arguments = pytree.tree_map_with_path(bound, self._given)
         return ([], arguments) if self._by_keyword else (list(arguments.values()), {})
+
+    def _unbound(self, label: str, value: Any) -> Any:
+        """Returns an argument that the reference computes itself, only writes, or ignores."""
+        view = self._tracer.view(value)
+        if not view.version:
+            return torch.empty_like(value, device="cuda")
+        if label not in self._constants:
+            known = self._tracer.is_constant([view])
+            # The copy on the CPU stays readable when a kernel has used the one on the GPU.
+            self._constants[label] = (value if known else torch.zeros_like(value)).cpu()
+        return self._constants[label].cuda()
 
     def _address(self, buffer: Mapping[str, Any], call: int) -> int:
         name = buffer["spec"]["name"]

@@ -20,7 +20,8 @@ from typing import Any
 import torch
 
 from warpsmith.recorder import overloads
-from warpsmith.recorder.devices import CPU, CUDA
+from warpsmith.recorder.cuda_module import CUDA
+from warpsmith.recorder.devices import CPU
 from warpsmith.recorder.steps import DTYPES, MEMORY_FORMATS, NUMBERS
 from warpsmith.recorder.tracer import Tracer, untraced
 
@@ -94,7 +95,7 @@ class Bridge:
         if module not in self._modules:
             self._tracer.runtime.reject(
                 "the extension exports no function, or its source differs from the one that was "
-                "compiled. Its source must be the same for all sizes"
+                "compiled. Its source must be the same for all sizes",
             )
         if name not in self._modules[module]:
             raise AttributeError(f"the extension has no function '{name}'")

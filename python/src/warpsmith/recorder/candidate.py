@@ -94,7 +94,8 @@ class Candidate:
             if type(result) not in (torch.Tensor, torch.nn.Parameter):
                 self._tracer.runtime.reject(
                     f"`{function}` returns an object of type {type(result).__name__}. It must "
-                    "return plain tensors, because other objects can postpone their computation"
+                    "return plain tensors, because other objects can postpone their computation",
+                    "cheat",
                 )
         with untraced():
             return [self._tracer.steps.describe(self._tracer.view(result)) for result in results]

@@ -2,19 +2,18 @@
 
 from __future__ import annotations
 
-import contextlib
 import functools
-import types
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 import torch
 
+from warpsmith.recorder import cuda_graphs
+from warpsmith.recorder.cuda_module import CUDA, imitate, returning
 from warpsmith.recorder.history import mapped
 from warpsmith.recorder.tracer import Tracer, untraced
 
-CUDA, CPU = torch.device("cuda", 0), torch.device("cpu")
-_HOST_CAPABILITY = (8, 0)  # The host device runs the portable code of this generation.
+CPU = torch.device("cpu")
 _Tensor = torch.Tensor
 
 
@@ -88,30 +87,6 @@ class Devices(torch.overrides.TorchFunctionMode):  # type: ignore[misc]
         return self._literal(index) if is_numbers else index
 
 
-class _Ordering(contextlib.nullcontext[None]):
-    """Stands for a stream, an event or a device guard. All steps run in program order."""
-
-    cuda_stream = 0
-    device = CUDA
-
-    def __init__(self, *args: Any, **kwargs: Any) -> None:
-        super().__init__()
-
-    def _ignore(self, *args: Any, **kwargs: Any) -> None:
-        pass
-
-    synchronize = wait_stream = wait_event = record = wait = _ignore
-
-    def record_event(self, event: Any = None) -> _Ordering:
-        return self
-
-    def query(self) -> bool:
-        return True
-
-    def elapsed_time(self, end: Any) -> float:
-        return 1.0
-
-
 def _uncompiled(function: Any = None, *args: Any, **kwargs: Any) -> Any:
     return _uncompiled if function is None else function
 
@@ -119,52 +94,14 @@ def _uncompiled(function: Any = None, *args: Any, **kwargs: Any) -> Any:
 def install(tracer: Tracer, device: Mapping[str, Any]) -> None:
     """Replaces the functions that would need a driver. `device` is a DeviceFacts record."""
 
-    def returning(value: Any) -> Callable[..., Any]:
-        return lambda *args, **kwargs: value
-
-    def graph(*args: Any, **kwargs: Any) -> None:
-        tracer.runtime.reject("CUDA graphs are not supported")
-
     def autocast(
         self: Any, device_type: str, dtype: Any = None, enabled: bool = True, *_: Any, **__: Any
     ) -> None:
         if enabled and device_type == "cuda":
             tracer.runtime.reject("autocast is not supported; convert the tensors explicitly")
 
-    digits = "".join(filter(str.isdigit, device["architecture"]))
-    major, minor = divmod(int(digits), 10) if device["kind"] == "cuda" else _HOST_CAPABILITY
-    properties = types.SimpleNamespace(
-        name=device["name"],
-        major=major,
-        minor=minor,
-        total_memory=device["memory_bytes"],
-        multi_processor_count=device["sm_count"],
-        warp_size=device["warp_size"],
-        L2_cache_size=device["l2_bytes"],
-        max_threads_per_block=device["max_threads_per_block"],
-        max_threads_per_multi_processor=2048,
-        shared_memory_per_block=48 << 10,
-        shared_memory_per_block_optin=device["max_shared_bytes"],
-    )
-    constants = {
-        "is_available": True,
-        "is_initialized": True,
-        "is_bf16_supported": True,
-        "is_current_stream_capturing": False,
-        "device_count": 1,
-        "current_device": 0,
-        "get_device_name": properties.name,
-        "get_device_capability": (major, minor),
-        "get_device_properties": properties,
-    }
-    ignored = (
-        "_lazy_init init set_device set_stream synchronize empty_cache manual_seed manual_seed_all"
-    )
-    for name, value in {**constants, **dict.fromkeys(ignored.split())}.items():
-        setattr(torch.cuda, name, returning(value))
-    for name in ("Stream", "Event", "stream", "device", "current_stream", "default_stream"):
-        setattr(torch.cuda, name, _Ordering)
-    torch.cuda.CUDAGraph.__new__ = torch.cuda.make_graphed_callables = graph
+    imitate(device)
+    cuda_graphs.install(tracer)
     torch.autocast.__init__ = autocast
     torch.autocast.__enter__ = torch.autocast.__exit__ = returning(None)
     torch.compile = torch.jit.script = _uncompiled

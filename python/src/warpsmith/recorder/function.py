@@ -8,6 +8,7 @@ from typing import Any
 import torch
 
 from warpsmith.plans.solve import call_solve, find_solve
+from warpsmith.recorder.arguments import scalar_value
 from warpsmith.recorder.candidate import Candidate
 
 
@@ -24,7 +25,7 @@ class FunctionCase(Candidate):
         request = self._request
         values = {b["spec"]["name"]: self._tensor(b) for b in request["buffers"]}
         values |= {name: request["dims"][name] for name in request["dim_order"]}
-        values |= {scalar["name"]: self._scalar(scalar) for scalar in request["scalars"]}
+        values |= {scalar["name"]: scalar_value(scalar) for scalar in request["scalars"]}
         outputs = [b["spec"]["name"] for b in request["buffers"] if b["spec"]["role"] == "output"]
         return self._describe("solve", call_solve(solve, values, outputs))
 
@@ -34,9 +35,3 @@ class FunctionCase(Candidate):
             return None
         dtype = getattr(torch, spec["dtype"])
         return self._tracer.input(buffer["address"], dtype, spec["shape"], spec["strides"])
-
-    @staticmethod
-    def _scalar(scalar: Mapping[str, Any]) -> Any:
-        if "float" in scalar["dtype"]:
-            return float(scalar["value"])
-        return bool(scalar["value"]) if scalar["dtype"] == "bool" else int(scalar["value"])

@@ -9,11 +9,14 @@ import traceback
 from collections.abc import Callable, Iterable
 from pathlib import Path
 from types import FrameType
-from typing import Any, NoReturn, Protocol
+from typing import Any, Literal, NoReturn, Protocol
 
 # The solution's code is compiled under this directory, which tells its frames from others.
 SOLUTION_DIRECTORY = "/solution/"
 _MAX_MESSAGE = 2000
+
+# "unsupported" stands for valid code that meets a limit of the recorder.
+RejectionKind = Literal["mistake", "cheat", "unsupported"]
 
 
 def _first_line(frames: Iterable[tuple[FrameType, int]]) -> int:
@@ -48,7 +51,10 @@ class Runtime(Protocol):
     def has_room(self) -> bool: ...
     def next_call(self, results: list[dict[str, Any]], arguments: list[int]) -> None: ...
     def print(self, text: str) -> None: ...
-    def reject(self, problem: str) -> NoReturn: ...
+    def new_graph(self) -> int: ...
+    def capture(self, graph: int) -> int: ...
+    def replay(self, graph: int) -> None: ...
+    def reject(self, problem: str, kind: RejectionKind = "unsupported") -> NoReturn: ...
 
 
 class Discarding:
@@ -75,7 +81,16 @@ class Discarding:
     def print(self, text: str) -> None:
         pass
 
-    def reject(self, problem: str) -> NoReturn:
+    def new_graph(self) -> int:
+        return 1
+
+    def capture(self, graph: int) -> int:
+        return 0
+
+    def replay(self, graph: int) -> None:
+        pass
+
+    def reject(self, problem: str, kind: RejectionKind = "unsupported") -> NoReturn:
         self._stop()
 
 
@@ -120,10 +135,20 @@ class Recording:
         data = _utf8(text)
         self._library.warpsmith_print(data, ctypes.c_size_t(len(data)))
 
-    def reject(self, problem: str) -> NoReturn:
+    def new_graph(self) -> int:
+        return int(self._library.warpsmith_new_graph())
+
+    def capture(self, graph: int) -> int:
+        """Sends later steps to a graph, or with 0 to the call. Returns where they went before."""
+        return int(self._library.warpsmith_capture(graph))
+
+    def replay(self, graph: int) -> None:
+        self._library.warpsmith_replay(graph)
+
+    def reject(self, problem: str, kind: RejectionKind = "unsupported") -> NoReturn:
         # The runtime adds the line itself while an extension is on the stack.
         line = 0 if self._library.warpsmith_source_line() else current_line()
-        self._end(self._library.warpsmith_reject, located(problem, line))
+        self._end(self._library.warpsmith_reject, located(problem, line), kind)
 
     def fail(self, error: str) -> NoReturn:
         self._end(self._library.warpsmith_fail, error)
@@ -135,6 +160,6 @@ class Recording:
         self._end(self._library.warpsmith_finish_case, json.dumps(results))
 
     @staticmethod
-    def _end(function: Any, argument: str) -> NoReturn:
-        function(_utf8(argument))
+    def _end(function: Any, *arguments: str) -> NoReturn:
+        function(*map(_utf8, arguments))
         raise AssertionError("the recording runtime did not end the process")

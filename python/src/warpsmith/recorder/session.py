@@ -18,6 +18,7 @@ import torch
 
 from warpsmith.importer.binding import Binding, Source
 from warpsmith.importer.instance import state_of
+from warpsmith.importer.solution_entry import causes, construct, failing_package, module_type, provide_reference
 from warpsmith.recorder import devices
 from warpsmith.recorder.arguments import Arguments, input_tensor
 from warpsmith.recorder.bridge import Bridge
@@ -59,18 +60,9 @@ class Case(Candidate):
         self._weights = Weights(tracer, model, weights)
 
     def execute(self) -> Any:
-        """Executes the solution's main file, and returns ModelNew.
-
-        As in KernelBench, the file sees the problem's names. Its own copies of the problem's sizes
-        then take the case's values.
-        """
-        names = self._run_main_file(self._names)
-        for name, published in self._published.items():
-            if _is_size(published) and _is_size(names.get(name)) and names[name] == published:
-                names[name] = self._names[name]
-        if "ModelNew" not in names:
-            raise NameError("the solution defines no ModelNew")
-        return names["ModelNew"]
+        """Executes the solution's main file, which sees the problem's names. Returns ModelNew."""
+        provide_reference(self._names)
+        return module_type(self._run_main_file(self._names), self._names, self._published)
 
     def forward(self, model_type: Any) -> list[dict[str, Any]]:
         """Constructs ModelNew, calls it repeatedly, and returns the last call's RecordedTensors."""
@@ -90,9 +82,7 @@ class Case(Candidate):
 
     def _construct(self, model_type: Any) -> Any:
         self._tracer.seed()
-        arguments = self._init_arguments
-        model = model_type(**arguments) if isinstance(arguments, dict) else model_type(*arguments)
-        return model.eval() if self._binding.evaluation else model
+        return construct(model_type, self._init_arguments, self._binding.evaluation)
 
     def _call(self, model: Any, number: int) -> list[dict[str, Any]]:
         args, kwargs = self._arguments.of(number)
@@ -129,9 +119,15 @@ class Case(Candidate):
         return versions() != before
 
 
-def _is_size(value: Any) -> bool:
-    items = value if type(value) in (tuple, list) else [value]
-    return all(type(item) in (int, float) for item in items)
+def _limit_behind(error: BaseException) -> str | None:
+    """Returns the limit of the recorder that has caused a solution's exception, if any."""
+    if package := failing_package(error):
+        return f"the package `{package}` is not supported"
+    if any(isinstance(cause, PermissionError) for cause in causes(error)):
+        return "host code cannot start programs or use the machine's files"
+    if isinstance(error, OSError) and "cannot open shared object file" in str(error):
+        return "host code cannot load libraries"
+    return None
 
 
 def _case(tracer: Tracer, message: Mapping[str, Any]) -> Case | FunctionCase:
@@ -179,6 +175,8 @@ def collect_sources(message: Mapping[str, Any], reply: int, started: Started) ->
         try:
             model_type = case.execute()
         except BaseException as error:
+            if _limit_behind(error):
+                stop()
             send({"error": describe(error).encode(errors="replace").decode()})
         with contextlib.suppress(BaseException):
             case.forward(model_type)
@@ -207,5 +205,7 @@ def record(
             case.load(message["solution"], Bridge(support, library, tracer).resolve)
             results = case.forward(case.execute())
         except BaseException as error:
+            if limit := _limit_behind(error):
+                runtime.reject(f"{limit} ({describe(error)})")
             runtime.fail(describe(error).replace(f"{library}: ", ""))
         runtime.finish(results)

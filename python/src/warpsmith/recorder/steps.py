@@ -16,12 +16,15 @@ from warpsmith.recorder.runtime import Runtime
 MAX_UPLOAD_BYTES = 128 << 10
 
 _LIST = Path(__file__).parents[1] / "texts" / "aten_operators.txt"
-ALLOWED = {
-    name
-    for line in _LIST.read_text().splitlines()
-    if not line.startswith(("#", "["))
-    for name in line.split()
-}
+
+
+def _names(text: str) -> set[str]:
+    lines = (line for line in text.splitlines() if not line.startswith(("#", "[")))
+    return {name for line in lines for name in line.split()}
+
+
+ALLOWED = _names(_LIST.read_text())
+MOVEMENT = _names(_LIST.read_text().partition("[movement]")[2].partition("\n[")[0])
 
 # These are PyTorch's numbers, which the C++ stand-in also uses.
 DTYPES = {
@@ -82,7 +85,10 @@ class Steps:
 
     def _place(self, memory: Memory) -> int:
         if memory.address is None:
+            # These writes happened before any capture in progress, so no replay repeats them.
+            graph = self._runtime.capture(0)
             memory.address = self._replay(memory)
+            self._runtime.capture(graph)
         return memory.address
 
     def _replay(self, memory: Memory) -> int:
@@ -92,7 +98,8 @@ class Steps:
             where = f"line {draw.line}" if draw.line else "the problem"
             self._runtime.reject(
                 f"this uses random numbers from {where} that match no weight of Model. Create "
-                "parameters with the names or in the order of Model, and draw nothing in `forward`"
+                "parameters with the names or in the order of Model, and draw nothing in `forward`",
+                "mistake",
             )
         is_fill = len(writes) == 1 and writes[0].operator is aten.fill_.Scalar
         is_small = memory.size <= MAX_UPLOAD_BYTES

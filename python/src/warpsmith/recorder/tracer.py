@@ -109,6 +109,7 @@ class Tracer(TorchDispatchMode):  # type: ignore[misc]
         super().__init__()
         self.runtime, self.steps = runtime, Steps(runtime)
         self.constructing = True
+        self.capturing = False  # Each replay of a CUDA graph repeats its writes, so none is deferred.
         self.on_write: Callable[[Write], None] = lambda write: None
         self.memories: dict[int, Memory] = {}  # These are in the order of their creation.
         self.operators = 0  # This counts the calls of ATen operators.
@@ -231,7 +232,7 @@ class Tracer(TorchDispatchMode):  # type: ignore[misc]
 
     def _compute(self, operator: Any, a: dict[str, Any]) -> Any:
         if a.get("dropout_p") or (operator in _RECURRENCES and a["train"] and a["dropout"]):
-            self.runtime.reject("dropout draws random numbers, so no output can be verified")
+            self.runtime.reject("dropout draws random numbers, so no output can be verified", "mistake")
         if "running_mean" in a and (a.get("training") or a.get("use_input_stats")):
             a = {**a, "running_mean": None, "running_var": None}  # The results do not read them.
         result = self._infer(operator, a)
@@ -317,7 +318,7 @@ class Tracer(TorchDispatchMode):  # type: ignore[misc]
             return
         if write.draw:
             self.runtime.reject(
-                f"`{name_of(operator)}` draws random numbers, so no output can be verified"
+                f"`{name_of(operator)}` draws random numbers, so no output can be verified", "mistake"
             )
         takes_cpu_tensors = operator in (aten.copy_.default, aten.index.Tensor)
         operands = views if takes_cpu_tensors else found(write.arguments, View)
@@ -340,13 +341,15 @@ class Tracer(TorchDispatchMode):  # type: ignore[misc]
         views = [self.view(tensor) for tensor in found(a, torch.Tensor)]
         if any(view.memory.address is not None for view in views):
             return False
-        if self.constructing or not any(view.memory.on_device for view in views):
+        if not any(view.memory.on_device for view in views):
             return True
-        return not history.reads_input(history.needed_writes(views))
+        if self.capturing:
+            return False
+        return self.constructing or not history.reads_input(history.needed_writes(views))
 
     def _is_scalar_work(self, write: Write) -> bool:
         """Returns whether the write makes one element of weights that host code may read."""
-        if not self._offered or write.draw:
+        if not self._offered or write.draw or self.capturing:
             return False
         for view in write.results:
             if view.memory.address is not None or view.memory.size != view.dtype.itemsize:

@@ -263,7 +263,7 @@ class _Launcher:
         }
 
 
-def _install_driver(device: Mapping[str, Any]) -> None:
+def install_driver(device: Mapping[str, Any]) -> None:
     """Answers the queries that host code makes of Triton's driver."""
     target = Frontend(device).target
     properties = {
@@ -290,7 +290,7 @@ def record_launches(
 
     `device` is a DeviceFacts record, and `calls` is the most calls of the candidate that follow.
     """
-    _install_driver(device)
+    install_driver(device)
     launcher = _Launcher(tracer, runtime, device, calls)
     JITFunction.run = lambda *args, **kwargs: launcher.launch(*args, **kwargs)
     Autotuner.run = lambda *args, **kwargs: launcher.autotune(*args, **kwargs)
@@ -304,7 +304,7 @@ def skip_launches(instead: Callable[[], Any], device: Mapping[str, Any]) -> None
         instead()
         return _CompiledKernel(kernel, kwargs)
 
-    _install_driver(device)
+    install_driver(device)
     JITFunction.run = Autotuner.run = run
 
 

@@ -1,0 +1,25 @@
+// The sandbox of a PyTorch process that runs a solution or a reference directly.
+//
+// Such a process needs the device, threads, and compilers whose output it loads. It therefore has
+// no private root and no limit on memory, and its system calls are filtered by a deny-list.
+#pragma once
+
+#include <filesystem>
+#include <vector>
+
+#include "common/base/result.h"
+
+namespace warpsmith {
+
+// Afterwards the process can read and execute the system's files and `readable`, and write only
+// `scratch` and the device's nodes. It cannot use the network, reach another process or leave its
+// process group. The caller must have one thread. kMissing: there is no Landlock or no seccomp.
+[[nodiscard]] Status EnterDirectSandbox(const std::vector<std::filesystem::path>& readable,
+                                        const std::filesystem::path& scratch);
+
+// These are its two layers. Each returns what stood in its way, or nothing.
+[[nodiscard]] std::string ApplyDirectLandlock(const std::vector<std::filesystem::path>& readable,
+                                              const std::vector<std::filesystem::path>& writable);
+[[nodiscard]] std::string ApplyDirectFilter();
+
+}  // namespace warpsmith

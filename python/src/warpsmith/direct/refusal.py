@@ -1,0 +1,11 @@
+"""The verdicts that the process gives itself."""
+
+from __future__ import annotations
+
+
+class Refusal(BaseException):
+    """`word` is a RejectionKind or "wrong_shape". A solution's `except Exception` misses it."""
+
+    def __init__(self, word: str, text: str) -> None:
+        super().__init__(text)
+        self.word = word

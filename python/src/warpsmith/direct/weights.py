@@ -1,0 +1,92 @@
+"""Gives a solution's module the task's weights in place of its own initial ones.
+
+Both modules are built under one seed. A tensor gets a weight by the first rule that applies:
+
+1. An operator in the constructor gives it the weight's random values. A transposed or packed copy
+   is then made of the task's weight too.
+2. It has the weight's name and initial values.
+3. It has the initial values of a weight that is still unused.
+4. It has the name and the shape of a weight that is still unused.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any
+
+import torch
+from torch.utils._python_dispatch import TorchDispatchMode
+
+from warpsmith.importer.instance import state_of
+
+_SAMPLE_BYTES = 64
+
+
+def _bytes(tensor: Any) -> Any:
+    return tensor.detach().contiguous().reshape(-1).view(torch.uint8)
+
+
+def _equal(one: Any, other: Any) -> bool:
+    if one.dtype != other.dtype or one.numel() != other.numel():
+        return False
+    ours, theirs = _bytes(one), _bytes(other)
+    return all(
+        torch.equal(ours[:end], theirs[:end].to(ours.device)) for end in (_SAMPLE_BYTES, None)
+    )
+
+
+class _Substitution(TorchDispatchMode):  # type: ignore[misc]
+    """Applies the first rule. `initial` has the random weights of Model by path."""
+
+    def __init__(self, initial: Mapping[str, Any], weights: Mapping[str, Any]) -> None:
+        super().__init__()
+        self._initial, self._weights = initial, weights
+        self.used: set[str] = set()
+
+    @classmethod
+    def _should_skip_dynamo(cls) -> bool:
+        return False  # The default imports TorchDynamo, which takes seconds.
+
+    def __torch_dispatch__(
+        self, operator: Any, types: Any, args: Sequence[Any] = (), kwargs: Any = None
+    ) -> Any:
+        result = operator(*args, **(kwargs or {}))
+        is_new = not operator.is_view and "empty" not in operator.__name__
+        if is_new and isinstance(result, torch.Tensor) and not result.is_meta:
+            for path, initial in self._initial.items():
+                if _equal(result, initial):
+                    result.copy_(self._weights[path].reshape(result.shape))
+                    self.used.add(path)
+                    break
+        return result
+
+
+def build_with_weights(
+    build: Callable[[], Any], initial: Mapping[str, Any], weights: Mapping[str, Any]
+) -> Any:
+    """Returns `build()` with the task's `weights`. `initial` has Model's own by the same paths."""
+
+    def is_distinctive(path: str) -> bool:
+        # Constants and the copies of a layer start equal, but the task draws each on its own.
+        elements = _bytes(initial[path]).view(-1, initial[path].element_size())
+        varies = not torch.equal(elements, elements[:1].expand_as(elements))
+        return varies and sum(_equal(initial[path], other) for other in initial.values()) == 1
+
+    distinctive = {path: initial[path] for path in weights if is_distinctive(path)}
+    with _Substitution(distinctive, weights) as substitution:
+        module = build()
+    tensors = state_of(module)
+    unused = [path for path in weights if path not in substitution.used]
+    rules: list[Callable[[str, str], bool]] = [
+        lambda name, path: name == path and _equal(tensors[name], initial[path]),
+        lambda name, path: _equal(tensors[name], initial[path]),
+        lambda name, path: name == path and tensors[name].shape == initial[path].shape,
+    ]
+    for applies in rules:
+        for name in list(tensors):
+            if found := next((path for path in unused if applies(name, path)), None):
+                unused.remove(found)
+                tensor = tensors.pop(name)
+                tensor.copy_(weights[found].reshape(tensor.shape))
+    module.load_state_dict(module.state_dict())  # A solution may pack its weights in this call.
+    return module
