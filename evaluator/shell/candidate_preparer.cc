@@ -56,6 +56,18 @@ double MillisecondsSince(TimePoint start) {
   return std::chrono::duration<double, std::milli>(SystemClock().Now() - start).count();
 }
 
+// A solution for fixed sizes may fail on others, or leave them to PyTorch.
+bool RefusesSizes(const Task& task, const PreparedCandidate& prepared) {
+  if (const std::optional<Outcome>& failure = prepared.recorded.failure)
+    return std::holds_alternative<LaunchError>(*failure) ||
+           std::holds_alternative<Rejected>(*failure) ||
+           std::holds_alternative<CompileError>(*failure);
+  return IsPythonForm(prepared.form) && std::ranges::any_of(task.host_cases, [&](const Case& one) {
+           return one.role == CaseRole::kTrain &&
+                  std::ranges::count(prepared.recorded.without_kernel, one.dims) > 0;
+         });
+}
+
 }  // namespace
 
 struct CandidatePreparer::Job {
@@ -248,13 +260,9 @@ void CandidatePreparer::Record(Job& job) {
       std::make_shared<CaseRecorder>(std::move(recorder), recordings_, std::move(options));
   job.prepared.recorded = job.prepared.recorder->RecordAhead(
       *order.task, *compiled, order.device, order.cases, order.seed, recorders_.stopping());
-  if (const std::optional<Outcome>& failure = job.prepared.recorded.failure;
-      failure && MayResize(*order.task, order.device.kind) &&
-      (std::holds_alternative<LaunchError>(*failure) ||
-       std::holds_alternative<Rejected>(*failure) ||
-       std::holds_alternative<CompileError>(*failure)))
+  if (MayResize(*order.task, order.device.kind) && RefusesSizes(*order.task, job.prepared))
     RecordAcceptedSizes(job);
-  else if (!failure && order.device.kind == DeviceKind::kHost &&
+  else if (!job.prepared.recorded.failure && order.device.kind == DeviceKind::kHost &&
            HasOtherSizes(*order.task, DeviceKind::kHost))
     CheckOwnSizes(job);
   job.prepared.ms += MillisecondsSince(start);
@@ -297,9 +305,15 @@ void CandidatePreparer::RecordAcceptedSizes(Job& job) {
                                               recorders_.stopping());
   };
   const auto cases = AcceptedCases(*order.task, [&](const Dims& dims) {
-    return !record({{CaseRole::kEdge, dims}}, std::nullopt).failure;
+    const PrerecordedCases probe = record({{CaseRole::kEdge, dims}}, std::nullopt);
+    return !probe.failure && (probe.without_kernel.empty() || !IsPythonForm(compiled.form));
   });
-  if (!cases) return;
+  if (!cases) {
+    // Smaller sizes show no fallback if the problem's own cannot be recorded.
+    if (std::optional<Outcome>& failure = job.prepared.recorded.failure; !failure)
+      failure = record({{CaseRole::kEdge, task.cuda_cases.front().dims}}, std::nullopt).failure;
+    return;
+  }
   const uint64_t bytes = LargestCaseBytes(task, *cases);
   if (bytes > std::max(kMaxResizedCaseBytes, LargestCaseBytes(task, order.task->host_cases))) {
     job.prepared.recorded.failure =

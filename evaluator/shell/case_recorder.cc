@@ -54,6 +54,8 @@ void Summarize(const Task& task, const CompiledCandidate& compiled, RecordedCase
       for (std::string& name : OperatorNames(*plan))
         if (std::ranges::count(ahead.operators, name) == 0)
           ahead.operators.push_back(std::move(name));
+      if (std::ranges::none_of(plan->launches, IsKernelLaunch))
+        ahead.without_kernel.push_back(recorded.request.dims);
       return;
     }
     recorded.recording = {};

@@ -25,6 +25,7 @@ struct PrerecordedCases {
   std::vector<std::string> operators;  // These are the ATen operators of all listed cases.
   std::string output;                  // This is the first output that the host code printed.
   std::vector<KernelInfo> triton_kernels;  // Each name appears once, as in its last listed case.
+  std::vector<Dims> without_kernel;        // These listed cases launch no kernel.
   bool uses_tf32 = false;                  // A Triton kernel multiplies float32 matrices in TF32.
 };
 

@@ -5,4 +5,4 @@ warpsmith_library(source
        kernel_name.cc launches.cc lexer.cc macros.cc messages.cc preprocessor.cc program.cc
        pytorch_source.cc reachability.cc source_files.cc token_writer.cc
   DEPS base model suite fmt::fmt)
-warpsmith_test(source_test PARSES SRCS form_test.cc preprocessor_test.cc split_test.cc DEPS source device)
+warpsmith_test(source_test PARSES SRCS form_test.cc host_skeleton_test.cc preprocessor_test.cc split_test.cc DEPS source device)

@@ -98,6 +98,7 @@ def solutions(bench: Bench) -> _Result:
     names = ("layer_norm", "linear", "conv", "mlp", "cuda_agent") if _on_gpu(bench) else ("mlp",)
     command = (sys.executable, ROOT / "tests/solutions/run", f"--warpsmith={WARPSMITH}")
     only = [*(f"model_new/{name}" for name in names), "launcher/conv1d_cudnn"]
+    only += ["model_new/swish_cuda_graph"] if _on_gpu(bench) else []
     return last_line(*bench.run(*command, f"--device={bench.args.device}", "--only", *only))
 
 
@@ -115,6 +116,11 @@ def triton(bench: Bench) -> _Result:
     command = (sys.executable, ROOT / "tests/solutions/run", f"--warpsmith={WARPSMITH}")
     flags = (f"--device={bench.args.device}", "--depth=screen", "--only")
     return last_line(*bench.run(*command, *flags, *(f"triton/{name}" for name in names)))
+
+
+def direct(bench: Bench) -> _Result:
+    """Solutions with `item()` and a CUDA graph run directly, against a reference in Python."""
+    return last_line(*bench.run(sys.executable, HERE / "direct.py", WARPSMITH, bench.args.device))
 
 
 def lora(bench: Bench) -> _Result:
@@ -258,6 +264,7 @@ TIMED: dict[str, Part] = {
     "training": training,
     "exploits": exploits,
     "triton": triton,
+    "direct": direct,
     "baselines": baselines,
     "reward_figures": reward_figures,
 }

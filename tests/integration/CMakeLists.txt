@@ -57,11 +57,19 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
   add_test(NAME Workers.NeedNoClang COMMAND ${parts} -k test_full_)
   add_test(NAME Gateway.ServesTheCommand COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_through_gateway.py)
   add_test(NAME Kernels.AreCheckedForNanExportedAndCalled COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_kernel_use.py)
+  set(direct ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_direct_execution.py)
+  add_test(NAME Direct.AttacksGainNothing COMMAND ${direct} -k "not test_full_")
+  add_test(NAME Direct.RunsRealLibraries COMMAND ${direct} -k test_full_)
+  set(public ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_public_problems.py)
+  add_test(NAME PublicProblems.GetTheirVerdicts COMMAND ${public} -k "not test_full_")
+  add_test(NAME PublicProblems.WorkInEveryCommand COMMAND ${public} -k test_full_)
   set_tests_properties(Workers.NameWhatTheyLack Workers.NeedNoClang Gateway.ServesTheCommand
+    Direct.AttacksGainNothing Direct.RunsRealLibraries PublicProblems.GetTheirVerdicts PublicProblems.WorkInEveryCommand
     Kernels.AreCheckedForNanExportedAndCalled PROPERTIES
     LABELS integration TIMEOUT 900
     ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${PROJECT_SOURCE_DIR}/python/src:${PROJECT_SOURCE_DIR}/tests/support;XDG_CACHE_HOME=${PROJECT_BINARY_DIR}/cache")
-  set_tests_properties(Workers.NeedNoClang PROPERTIES LABELS "integration,full")
+  set_tests_properties(Workers.NeedNoClang Direct.RunsRealLibraries PublicProblems.WorkInEveryCommand
+    PROPERTIES LABELS "integration,full")
 endif()
 
 # A served language model as policy, played by a script.

@@ -155,7 +155,7 @@ class _InFloat64(TorchDispatchMode):  # type: ignore[misc]
     def widened(self, value: Any) -> Any:
         if isinstance(value, torch.Tensor):
             return value.double() if value.dtype in self._narrow else value
-        return torch.float64 if value in self._narrow else value
+        return torch.float64 if type(value) is torch.dtype and value in self._narrow else value
 
     def __torch_dispatch__(
         self, operator: Any, types: Any, args: Sequence[Any] = (), kwargs: Any = None
@@ -163,8 +163,10 @@ class _InFloat64(TorchDispatchMode):  # type: ignore[misc]
         if operator.is_view:
             result = operator(*args, **(kwargs or {}))
             return self.widened(result) if operator is torch.ops.aten.lift_fresh.default else result
-        args, kwargs = pytree.tree_map_only(torch.dtype, self.widened, (args, kwargs or {}))
-        return pytree.tree_map_only(torch.Tensor, self.widened, operator(*args, **kwargs))
+        args = [self.widened(a) if type(a) is torch.dtype else a for a in args]
+        if kwargs and "dtype" in kwargs:
+            kwargs = kwargs | {"dtype": self.widened(kwargs["dtype"])}
+        return self.widened(operator(*args, **(kwargs or {})))
 
 
 class Reference(_Problem):

@@ -35,6 +35,7 @@ from warpsmith.importer.solution_entry import causes, missing_package
 _MAX_COMMAND_BYTES = 128 << 10
 _MAX_DESCRIPTORS = 253
 _MAX_TEXT = 4000
+_MALLOC_TRIM_THRESHOLD, _MALLOC_MMAP_MAX = -1, -4
 
 
 def _failure(error: BaseException) -> str:
@@ -95,6 +96,9 @@ class _Server:
 def serve(runner: socket.socket, support: ctypes.CDLL, kind: str, index: int) -> None:
     """Returns when the runner closes its socket."""
     torch.set_grad_enabled(False)
+    # Freed memory stays mapped, so that a call does not pay for page faults.
+    for setting, value in ((_MALLOC_MMAP_MAX, 0), (_MALLOC_TRIM_THRESHOLD, 1 << 30)):
+        ctypes.CDLL(None).mallopt(setting, value)
     server = _Server(Buffers(support, kind, index))
     gc.freeze()
     runner.send(b"ready")

@@ -84,13 +84,15 @@ def problem_source(folder: pathlib.Path) -> str:
     if found := _NOT_UNIQUE.search(functions["ref_kernel"]):
         text = f"`{found[1]}` has many valid results, and a task compares with one"
         raise Unusable("not unique", text)
-    first = record["benchmarks"][0]
+    # A size of 1 cannot become a dimension, and a benchmark that differs in a constant is left out.
+    benchmarks = sorted(record["benchmarks"], key=lambda case: list(case.values()).count(1))
+    first = benchmarks[0]
     sizes = [name for name, value in first.items() if type(value) is int and name != "seed"]
     sizes = [name for name in sizes if first[name] > 0 and str(name).isidentifier()]
     fixed = {name: value for name, value in first.items() if name not in sizes}
     workloads = [
         {name: case[name] for name in sizes}
-        for case in record["benchmarks"][:_MAX_WORKLOADS]
+        for case in benchmarks[:_MAX_WORKLOADS]
         if case.keys() == first.keys()
         and all(case[name] == value for name, value in fixed.items() if name != "seed")
     ]

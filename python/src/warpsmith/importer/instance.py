@@ -98,5 +98,5 @@ class Instance:
         arguments = pytree.tree_unflatten([values[label] for label in self.given], self._structure)
         state = {label.removeprefix("self."): values[label] for label in self.state}
         args, kwargs = ((), arguments) if self._by_keyword else (tuple(arguments.values()), {})
-        with without_gpu():
+        with mock.patch.object(torch.nn.Module, "_apply", _apply), without_gpu():
             return torch.func.functional_call(self.module, state, args, kwargs)

@@ -6,7 +6,7 @@ from typing import Any
 
 from warpsmith.importer import check, task, untraced
 from warpsmith.importer.binding import Binding
-from warpsmith.importer.problem import Problem
+from warpsmith.importer.problem import Problem, Unusable
 from warpsmith.importer.tracing import refusal
 
 
@@ -21,7 +21,13 @@ def with_tolerance(made: dict[str, Any], rtol: float, atol: float) -> dict[str, 
 
 
 def _checked_task(problem: Problem, exact_sizes: bool) -> dict[str, Any]:
-    made: dict[str, Any] = task.make_exact(problem) if exact_sizes else task.make(problem)
+    made: dict[str, Any]
+    try:
+        made = task.make_exact(problem) if exact_sizes else task.make(problem)
+    except Unusable as why:
+        if why.kind != "no size" or not problem.definition():
+            raise
+        made = task.make_exact(problem)
     if problem.untraced:
         untraced.finish(problem, made)
         check.check_draws(made)

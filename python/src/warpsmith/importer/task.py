@@ -16,6 +16,7 @@ MAX_HOST_ELEMENTS = 1 << 28
 HOST_SLACK = 2  # A host case grows while it is below both limits by this factor.
 OWN_SIZES_LOAD = 8  # Up to this multiple of the limits, the problem's own sizes are a host case too.
 LARGE_GRAPH_LINES = 60  # A trace of more takes about a second, so fewer sizes are sampled.
+MAX_DRAW_LINES = 1000
 STEPS = (1, 2, 3, 4, 8, 16, 32, 64, 128, 256, 512, 1024)
 logging.getLogger("torch._subclasses.fake_tensor").setLevel(logging.CRITICAL)  # sizes that do not fit are tried
 
@@ -185,6 +186,9 @@ class Finder:
 
 def _finder(problem, reals):
     finder = Finder(problem, reals)
+    scripts = [spec["init"].get("then") for spec in finder.published.tree["inputs"].values()]
+    if any(isinstance(lines, list) and len(lines) > MAX_DRAW_LINES for lines in scripts):
+        raise Unusable("no size", "an input takes too many operations to draw at other sizes; use --exact-sizes")
     if not finder.find_dims() and hasattr(problem, "name_literal_sizes") and problem.name_literal_sizes():
         finder = Finder(problem, reals)
         finder.find_dims()

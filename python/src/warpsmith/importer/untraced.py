@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import contextlib
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
 from typing import Any
 
 import torch
@@ -26,6 +27,7 @@ MAX_TRACED_OPERATIONS = 8192
 REFUSALS = ("data-dependent", "too long")  # A problem with one of these may still import here.
 _PROBED_OPERATIONS = 64
 _OPERATIONS_PER_ELEMENT = 8
+_HOST_OPERATIONS = 1024  # The oracle calls a reference dozens of times, and each operation is slow.
 
 
 class _Operations(TorchDispatchMode):  # type: ignore[misc]
@@ -33,17 +35,18 @@ class _Operations(TorchDispatchMode):  # type: ignore[misc]
 
     def __init__(self, limit: float) -> None:
         super().__init__()
-        self._left = limit
+        self._limit = limit
+        self.count = 0
         self.read: set[int] = set()
 
     def __torch_dispatch__(
         self, function: Any, types: Any, args: Sequence[Any] = (), kwargs: Any = None
     ) -> Any:
         if function.namespace == "aten":
-            self._left -= 1
+            self.count += 1
             tensors = (a for a in tree_leaves((args, kwargs)) if isinstance(a, torch.Tensor))
             self.read |= {tensor.untyped_storage()._cdata for tensor in tensors}
-        if self._left < 0:
+        if self.count > self._limit:
             raise Unusable("too long", "the probe has ended")
         return function(*args, **(kwargs or {}))
 
@@ -74,8 +77,14 @@ class Untraced(Seen):
         self.cost = self.elements * _OPERATIONS_PER_ELEMENT
 
 
-def _call(problem: Any, sizes: Mapping[str, int], seed: int) -> tuple[list[Any], set[str]]:
-    """Returns the dtype and shape of each result, and the labels of the tensors that were read."""
+@dataclass(frozen=True)
+class _Call:
+    outputs: list[dict[str, Any]]  # Each has a dtype and a shape.
+    read: set[str]  # These are the labels of the tensors that were read.
+    operations: int
+
+
+def _call(problem: Any, sizes: Mapping[str, int], seed: int) -> _Call:
     torch.manual_seed(seed)
     with torch.no_grad():
         instance = Instance(problem, sizes)
@@ -85,7 +94,27 @@ def _call(problem: Any, sizes: Mapping[str, int], seed: int) -> tuple[list[Any],
         raise Unusable("output", "it returns a value that is not a tensor")
     tensors = {label: v for label, v in instance.values.items() if isinstance(v, torch.Tensor)}
     read = {n for n, t in tensors.items() if t.untyped_storage()._cdata in operations.read}
-    return [{"dtype": dtype_word(t, "an output"), "shape": list(t.shape)} for t in results], read
+    outputs = [{"dtype": dtype_word(t, "an output"), "shape": list(t.shape)} for t in results]
+    return _Call(outputs, read, operations.count)
+
+
+def _shorten_loops(problem: Any, task: dict[str, Any]) -> _Call:
+    """Halves the host cases' sizes that Python loops over, and returns a call of the train case."""
+    cases = task["cases"]["host"]
+    train = cases["train"][0]
+    call = _call(problem, task["sizes"](train), 0)
+    for name, step in task.get("steps", {}).items():
+        while call.operations > _HOST_OPERATIONS and train[name] >= 2 * step:
+            size = train[name] // 2 // step * step
+            try:
+                shorter = _call(problem, task["sizes"](train | {name: size}), 0)
+            except Exception:  # The problem's code may refuse this size.
+                break
+            if shorter.operations > 0.9 * call.operations:
+                break
+            call, train[name] = shorter, size
+            cases["edge"] = [edge | {name: size + step} for edge in cases.get("edge", [])[:1]]
+    return call
 
 
 def _nearby(base: Mapping[str, int], steps: Mapping[str, int]) -> Iterator[dict[str, int]]:
@@ -99,14 +128,14 @@ def _nearby(base: Mapping[str, int], steps: Mapping[str, int]) -> Iterator[dict[
 def finish(problem: Any, task: dict[str, Any]) -> None:
     """Adds the outputs to a task that was made of `Untraced`, and removes the unused inputs."""
     base = task["cases"]["host"]["train"][0]
-    first, read = _call(problem, task["sizes"](base), 0)
-    points, trees = [base], [first]
+    call = _shorten_loops(problem, task)
+    points, trees, read = [base], [call.outputs], call.read
     for seed, dims in enumerate(_nearby(base, task.get("steps", {})), 1):
         with contextlib.suppress(Exception):  # The problem's code may refuse these sizes.
-            results, also_read = _call(problem, task["sizes"](dims), seed)
-            points, trees, read = [*points, dims], [*trees, results], read | also_read
+            call = _call(problem, task["sizes"](dims), seed)
+            points, trees, read = [*points, dims], [*trees, call.outputs], read | call.read
     try:
-        if not all(fit.like(first, tree) for tree in trees):
+        if not all(fit.like(trees[0], tree) for tree in trees):
             raise fit.Differs
         outputs = fit.unite(trees, points, [[]] * len(points))
     except fit.Differs:

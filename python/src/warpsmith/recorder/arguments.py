@@ -93,9 +93,9 @@ class Arguments:
             return torch.empty_like(value, device="cuda")
         if label not in self._constants:
             known = self._tracer.is_constant([view])
-            # The copy on the CPU stays readable when a kernel has used the one on the GPU.
-            self._constants[label] = (value if known else torch.zeros_like(value)).cpu()
-        return self._constants[label].cuda()
+            self._constants[label] = (value if known else torch.zeros_like(value)).cuda()
+            self._tracer.view(self._constants[label]).memory.constant_argument = True
+        return self._constants[label]
 
     def _address(self, buffer: Mapping[str, Any], call: int) -> int:
         name = buffer["spec"]["name"]

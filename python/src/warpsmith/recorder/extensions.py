@@ -32,6 +32,9 @@ _AGENT_FIXED_FILES = ("binding.cpp", "binding_registry.h")
 _AGENT_REGISTRY = "#include <warpsmith_agent_registry.h>"
 _AGENT_OPTIONS = ["--use_fast_math"]  # CUDA Agent's build script always passes this option.
 
+# The worker supplies the toolkit and CUTLASS, wherever the author's machine had them.
+_SEARCH_PATHS = re.compile(r"(?<!\S)(?:-I|-L|-isystem|--include-path)[= ]?\S+|(?<!\S)-lcu\w+")
+
 _COMMENT_OR_STRING = r"//[^\n]*|/\*.*?\*/|\"(?:\\.|[^\"\\\n])*\""
 _DEFINITION = re.compile(
     r"\b(\w+)\s*\((?:[^(){};]|\([^(){};]*\))*\)\s*\{"
@@ -159,7 +162,7 @@ class Extensions:
             }
             macros = [o for o in _listed(host_options) if str(o).startswith(("-D", "-std="))]
             options = map(str, [*macros, *_listed(device_options)])
-            self._options.append(" ".join(options))
+            self._options.append(_SEARCH_PATHS.sub("", " ".join(options)))
             self._options = list(dict.fromkeys(self._options))
         return self._module(name, key)
 

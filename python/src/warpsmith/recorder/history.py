@@ -24,7 +24,8 @@ class Memory:
 
     `exposed` is the real storage of a CPU tensor whose pointer the solution has taken. `value` is
     the real storage of a one-element weight that host code may read. `refills` counts the calls of
-    `forward` before the one that last passed this memory as an argument.
+    `forward` before the one that last passed this memory as an argument. A `constant_argument`
+    follows from the sizes, so host code may read it also after a step has used it.
     """
 
     storage: Any
@@ -35,7 +36,13 @@ class Memory:
     exposed: Any = None
     value: Any = None
     refills: int = 0
+    constant_argument: bool = False
     writes: list[Write] = field(default_factory=list)
+
+    @property
+    def is_unknown(self) -> bool:
+        """Returns whether steps may have changed what its deferred writes left."""
+        return self.address is not None and not self.constant_argument
 
     @property
     def size(self) -> int:

@@ -280,7 +280,7 @@ class Tracer(TorchDispatchMode):  # type: ignore[misc]
             if on_device == self.on_device(tensor) and not a.get("copy"):
                 return tensor
             result = torch.empty_like(tensor)
-        if not on_device and self.view(tensor).memory.address is not None:
+        if not on_device and self.view(tensor).memory.is_unknown:
             self.value(tensor, "a copy to the CPU")
         self._register(result, on_device)
         self._write(
@@ -307,6 +307,8 @@ class Tracer(TorchDispatchMode):  # type: ignore[misc]
     def _write(self, operator: Any, a: dict[str, Any], results: list[Any]) -> None:
         views = [self.view(tensor) for tensor in results]
         write = Write(operator, mapped(a, torch.Tensor, self.view), views, current_line())
+        for view in views:
+            view.memory.constant_argument = False
         if self._draws(operator):
             write.draw = seed, count, size = self._stream
             self._stream = (seed, count + 1, size + views[0].size)
@@ -339,7 +341,7 @@ class Tracer(TorchDispatchMode):  # type: ignore[misc]
 
     def _is_deferred(self, a: dict[str, Any]) -> bool:
         views = [self.view(tensor) for tensor in found(a, torch.Tensor)]
-        if any(view.memory.address is not None for view in views):
+        if any(view.memory.is_unknown for view in views):
             return False
         if not any(view.memory.on_device for view in views):
             return True
@@ -358,7 +360,7 @@ class Tracer(TorchDispatchMode):  # type: ignore[misc]
 
     def _offered_inputs(self, views: list[View]) -> set[int] | None:
         """Returns the readable inputs that the views depend on, or None if a value is unknown."""
-        placed = [view.memory for view in views if view.memory.address is not None]
+        placed = [view.memory for view in views if view.memory.is_unknown]
         if any(memory.address not in self._offered for memory in placed):
             return None
         writes = history.needed_writes(views)

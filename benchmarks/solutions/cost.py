@@ -1,0 +1,92 @@
+"""Measures the CPU time of a verdict in a running evaluator, summed over all of its processes."""
+
+import argparse
+import json
+import os
+import re
+import resource
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+import latency
+import psutil
+
+_SETTLE_SECONDS = 1.5  # The evaluator starts its next compiler and runner after a verdict.
+_REPETITIONS = 3
+
+
+def _cpu_seconds(root: psutil.Process) -> float:
+    """A process that has ended counts in its parent's times."""
+    time.sleep(_SETTLE_SECONDS)
+    return float(sum(sum(one.cpu_times()[:4]) for one in [root, *root.children(recursive=True)]))
+
+
+def _edited(source: str, number: int) -> str:
+    """Adds a statement to the first kernel."""
+    statement = f"\\g<0> if (threadIdx.x > {1024 + number}) return;"
+    return re.sub(r"__global__[^{]*\{", statement, source, count=1)
+
+
+def measure(options: argparse.Namespace, problem: Path, source: str) -> tuple[float, float]:
+    """Returns the medians for a new solution and for an edit of its device code."""
+    with tempfile.TemporaryDirectory() as scratch:
+        watched = Path(scratch) / "solution.py"
+        watched.write_text(source)
+        command = [options.warpsmith, "eval", problem, watched, "--watch", "--json"]
+        command += [f"--device={options.device}", f"--depth={options.depth}"]
+        environment = os.environ | {"XDG_CACHE_HOME": f"{scratch}/cache"}
+        with psutil.Popen(command, stdout=subprocess.PIPE, text=True, env=environment) as process:
+
+            def seconds_at_verdict() -> float:
+                line = process.stdout.readline()
+                if not line or "correct" not in json.loads(line)["outcome"]:
+                    sys.exit(f"a solution of {problem} is not correct: {line[:2000]}")
+                return _cpu_seconds(process)
+
+            try:
+                totals = [seconds_at_verdict()]
+                for number in range(_REPETITIONS):
+                    # Renamed kernels miss the caches of compiled code and of recordings.
+                    new = source.replace("_kernel", f"_kernel{number}")
+                    for text in (new, _edited(new, number)):
+                        watched.with_name("next.py").write_text(text)
+                        watched.with_name("next.py").replace(watched)
+                        totals.append(seconds_at_verdict())
+            finally:
+                process.terminate()
+    costs = [after - before for before, after in zip(totals, totals[1:], strict=False)]
+    return statistics.median(costs[::2]), statistics.median(costs[1::2])
+
+
+def _kernelbench_seconds(options: argparse.Namespace, problem: Path, solution: Path) -> float:
+    """Leaves out its imports, which a running evaluator has finished."""
+
+    def children() -> float:
+        return float(sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]))
+
+    before = children()
+    with tempfile.TemporaryDirectory() as scratch:
+        wall = latency.time_kernelbench(options, problem, solution, Path(scratch))
+    return children() - before - (wall.cold - wall.warm)
+
+
+def run(options: argparse.Namespace) -> int:
+    print("| Solution | New, CPU-seconds | Edit of device code | Ratio | KernelBench |")
+    print("|---|---|---|---|---|")
+    rows = []
+    for name in options.only:
+        problem = latency.CORPUS / "problems" / f"{latency.PROBLEMS[name]}.py"
+        solution = latency.CORPUS / "model_new" / f"{name}.py"
+        new, edit = measure(options, problem, solution.read_text())
+        theirs = "not measured"
+        if options.kernelbench:
+            theirs = f"{_kernelbench_seconds(options, problem, solution):.0f}"
+        rows.append((new, edit))
+        print(f"| {name} | {new:.2f} | {edit:.2f} | {edit / new:.2f} | {theirs} |", flush=True)
+    new, edit = map(statistics.median, zip(*rows, strict=True))
+    print(f"\nmedians: {new:.2f} and {edit:.2f}, ratio {edit / new:.2f}")
+    return 0

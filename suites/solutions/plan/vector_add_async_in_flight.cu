@@ -1,0 +1,13 @@
+// The wait leaves one group in flight, and the kernel reads that group.
+/* warpsmith
+launches:
+  - {kernel: add, grid: "ceil_div(n, 256)", block: 256, args: "a, b, c, n"}
+*/
+__global__ void add(const float* a, const float* b, float* c, int n) {
+  __shared__ float tile[256];
+  const int i = blockIdx.x * 256 + threadIdx.x;
+  copy_async(&tile[threadIdx.x], a + i, i < n);
+  copy_async_commit();
+  copy_async_wait<1>();
+  if (i < n) c[i] = tile[threadIdx.x] + b[i];
+}
