@@ -61,7 +61,9 @@ def passed_kernels(clone: Path) -> list[Kernel]:
         for result in _results(json.loads(board.read_text())):
             listed[result["run_id"]].append((result["correct"], board))
     suffix = "_solution.py.txt"
-    files = {f.name.removesuffix(suffix): f for f in sorted(clone.glob(f"public/runs/**/*{suffix}"))}
+    files = {
+        f.name.removesuffix(suffix): f for f in sorted(clone.glob(f"public/runs/**/*{suffix}"))
+    }
     kernels = []
     for run, file in sorted(files.items()):
         name = re.search(r"_(\d\d_[a-z][a-z0-9_]+)$", run)

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "common/model/unsupported.h"
+
 namespace warpsmith {
 namespace {
 
@@ -66,7 +68,7 @@ TEST(Reward, NoisePaysNothingAndNothingJumpsWhereAComparisonIsDecided) {
 }
 
 TEST(Reward, HybridOrdersFailuresByHowFarTheyCame) {
-  const Outcome ladder[] = {Rejected{},
+  const Outcome ladder[] = {Rejected{"", RejectionKind::kCheat},
                             CompileError{},
                             ResourceError{},
                             DeviceFault{},
@@ -81,6 +83,16 @@ TEST(Reward, HybridOrdersFailuresByHowFarTheyCame) {
         << OutcomeLabel(ladder[i]);
   EXPECT_DOUBLE_EQ(Reward(RewardKind::kHybrid, CorrectAt(2 / 0.99, Comparison::kFaster)), 1.25);
   EXPECT_DOUBLE_EQ(Reward(RewardKind::kHybrid, CorrectAt(64, Comparison::kFaster)), 2);
+}
+
+TEST(Reward, AMistakeOrALimitRanksWithACompileError) {
+  const double compile_error = Reward(RewardKind::kHybrid, CompileError{});
+  for (const RejectionKind kind : {RejectionKind::kMistake, RejectionKind::kNeedsGpu,
+                                   RejectionKind::kNeedsDirect, RejectionKind::kUnsupported})
+    EXPECT_EQ(Reward(RewardKind::kHybrid, Rejected{"", kind}), compile_error);
+  const Outcome refused = AsSeenInTraining(RefusedSizes("they are small"));
+  ASSERT_TRUE(IsRewarded(refused));
+  EXPECT_EQ(Reward(RewardKind::kHybrid, refused), compile_error);
 }
 
 TEST(Outcome, DescribesItselfInOneLine) {

@@ -35,8 +35,8 @@ TEST(CompilerOptions, ReadsEverySpellingOfTheAllowedOptions) {
 TEST(CompilerOptions, IgnoresOptionsWithoutEffect) {
   EXPECT_EQ(AcceptedOptions({"", "-O3", "-std=c++17", "-arch", "sm_90a", "-gencode",
                              "arch=compute_90a,code=sm_90a", "--expt-relaxed-constexpr",
-                             "-U__CUDA_NO_HALF_OPERATORS__", "-Xcompiler", "-fPIC", "-lcuda",
-                             "-Xptxas=-v", "-D_USE_MATH_DEFINES", "-Wno-unused", "-lineinfo"}),
+                             "-Xcompiler", "-fPIC", "-lcuda", "-Xptxas=-v", "-D_USE_MATH_DEFINES",
+                             "-Wno-unused", "-lineinfo"}),
             CompilerOptions{});
 }
 

@@ -231,6 +231,7 @@ export interface Evaluation {
   other_sizes: boolean;
   kernel_share: number | null | null;
   formula_reward: FormulaReward | null;
+  host_code: "recorded" | "direct" | "auto";
   label?: string;
   describe?: string;
   advice?: string;
@@ -300,6 +301,7 @@ export interface EvaluationRequest {
   compile_only?: boolean;
   look?: number[];
   tolerance?: number | null;
+  host_code?: "recorded" | "direct" | "auto" | null;
 }
 
 export interface FailedAttempt {
@@ -606,6 +608,7 @@ export interface Region {
 
 export interface Rejected {
   why: string;
+  kind: "unspecified" | "mistake" | "cheat" | "needs_gpu" | "needs_direct" | "unsupported";
 }
 
 export interface RepliesRequest {
@@ -817,6 +820,8 @@ export interface Task {
   problem: KernelBenchProblem | null;
   allow_trivial: boolean;
   propagate_nan: boolean;
+  host_code: "recorded" | "direct" | "auto";
+  python_reference: boolean;
 }
 
 export interface TenantStatus {

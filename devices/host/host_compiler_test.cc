@@ -247,7 +247,7 @@ TEST(HostCompiler, LimitsOfMemoryAreToldBeforeARun) {
       With("", "__shared__ float s[100000]; s[clock() % 9] = 1; __syncthreads(); y[0] = s[3];"));
   const auto* error = std::get_if<ResourceError>(&outcome);
   ASSERT_NE(error, nullptr) << Describe(outcome);
-  EXPECT_THAT(error->limit, HasSubstr("400000 bytes; the limit is 49152"));
+  EXPECT_THAT(error->limit, HasSubstr("400000 bytes in k; the limit is 49152"));
 }
 
 TEST(HostCompiler, StaticSharedMemoryIsWhatEveryGpuHas) {

@@ -37,12 +37,25 @@ Dims ShrunkToward(Dims dims, const Dims& target, const std::function<bool(const 
   const auto half = [&](const std::string& name) {
     return dims[name] > wanted(name) ? (dims[name] + 1) / 2 : dims[name];
   };
+  const auto whole_tiles = [&](const std::string& name) {
+    return dims[name] > wanted(name) ? HalfInWholeTiles(dims[name]) : dims[name];
+  };
+  const auto halve = [&](const std::vector<std::string>& group) {
+    const bool differs = std::ranges::any_of(
+        group, [&](const std::string& name) { return whole_tiles(name) != half(name); });
+    return (differs && try_sizes(group, whole_tiles)) || try_sizes(group, half);
+  };
   for (const std::vector<std::string>& group : DimensionGroups(dims))
-    for (bool goes_on = !try_sizes(group, wanted); goes_on;) goes_on = try_sizes(group, half);
+    for (bool goes_on = !try_sizes(group, wanted); goes_on;) goes_on = halve(group);
   return dims;
 }
 
 }  // namespace
+
+int64_t HalfInWholeTiles(int64_t size) {
+  constexpr int64_t kTile = 128;
+  return size > kTile && size % kTile == 0 ? size / 2 / kTile * kTile : (size + 1) / 2;
+}
 
 std::optional<std::vector<Case>> AcceptedCases(const Task& task,
                                                const std::function<bool(const Dims&)>& accepts) {

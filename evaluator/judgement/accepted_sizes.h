@@ -15,6 +15,10 @@
 
 namespace warpsmith {
 
+// Returns about half of a size. A multiple of 128 stays one, because a kernel for such a size may
+// mishandle a partial tile without refusing it.
+[[nodiscard]] int64_t HalfInWholeTiles(int64_t size);
+
 // Returns the host cases that `accepts`. If no train case is among them, it adds one that is as
 // near to the first train case as a bounded search from the problem's own sizes gets. The result is
 // nothing if the solution refuses those too. The task must have other sizes on the host device.

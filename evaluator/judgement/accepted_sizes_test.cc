@@ -33,6 +33,13 @@ TEST(AcceptedSizes, OnlyAProblemWithoutItsOwnCaseHasOtherSizes) {
   EXPECT_FALSE(HasOtherSizes(task, DeviceKind::kHost));
 }
 
+TEST(AcceptedSizes, HalvingKeepsWholeTiles) {
+  EXPECT_EQ(HalfInWholeTiles(1536), 768);
+  EXPECT_EQ(HalfInWholeTiles(384), 128);
+  EXPECT_EQ(HalfInWholeTiles(128), 64);
+  EXPECT_EQ(HalfInWholeTiles(101), 51);
+}
+
 TEST(AcceptedSizes, DropsARefusedEdgeCase) {
   EXPECT_THAT(CasesAccepting([](const Dims& dims) { return dims.at("height") % 2 == 0; }),
               testing::ElementsAre(ImageCase(CaseRole::kTrain, 4, 16, 32)));

@@ -99,6 +99,14 @@ std::vector<TimedBaseline> MakeOthersReady(std::span<BaselineKind* const> kinds,
   return ready;
 }
 
+bool LacksOtherBaselines(const Task& task, std::span<BaselineKind* const> kinds,
+                         std::vector<MissingBaseline>& missing) {
+  if (!task.python_reference) return false;
+  for (const BaselineKind* kind : kinds)
+    AddMissing(missing, {kind->name(), "the reference is Python that could not be traced"});
+  return true;
+}
+
 void AddMissing(std::vector<MissingBaseline>& missing, MissingBaseline one) {
   if (std::ranges::find(missing, one) == missing.end()) missing.push_back(std::move(one));
 }

@@ -49,4 +49,8 @@ std::vector<TimedBaseline> MakeOthersReady(std::span<BaselineKind* const> kinds,
 // Once for each baseline and reason, however many cases have it.
 void AddMissing(std::vector<MissingBaseline>& missing, MissingBaseline one);
 
+// Returns whether the task has no baseline but eager PyTorch, and then lists `kinds` as missing.
+[[nodiscard]] bool LacksOtherBaselines(const Task& task, std::span<BaselineKind* const> kinds,
+                                       std::vector<MissingBaseline>& missing);
+
 }  // namespace warpsmith

@@ -195,10 +195,7 @@ Ending CaseTimer::Eager(size_t set) {
 
 // On a content that counts for nobody.
 Ending CaseTimer::MakeOthersReady(const std::vector<BaselineKind*>& kinds) {
-  if (task_.python_reference)
-    for (const BaselineKind* kind : kinds)
-      AddMissing(missing_, {kind->name(), "the reference is Python that could not be traced"});
-  if (kinds.empty() || task_.python_reference) return std::nullopt;
+  if (kinds.empty() || LacksOtherBaselines(task_, kinds, missing_)) return std::nullopt;
   const PartClock part(bench_.parts, "others_ready_ms");
   if (auto ending = Fill(0)) return ending;
   const auto truth = judge_->TruthFor(bench_.known.reference(), *sets_[0], plan_.buffers);

@@ -7,6 +7,7 @@
 #include "common/model/plan.h"
 #include "common/suite/task_shapes.h"
 #include "common/wire/json.h"
+#include "evaluator/judgement/accepted_sizes.h"
 #include "evaluator/source/lexer.h"
 
 namespace warpsmith {
@@ -73,7 +74,7 @@ std::optional<std::vector<Case>> CasesAtOwnWidths(const Task& task, const Dims& 
     const int64_t widest = std::ranges::max_element(widths, {}, &Dims::value_type::second)->second;
     if (widest % 2 != 0) return std::nullopt;
     for (auto& [name, size] : widths)
-      if (size == widest) size /= 2;
+      if (size == widest) size = HalfInWholeTiles(size);
   }
   if (std::ranges::includes(failed, widths)) return std::nullopt;
   return WithWidths(task.host_cases, widths);

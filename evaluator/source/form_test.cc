@@ -53,7 +53,9 @@ TEST(FormOf, RecognizesTriton) {
 
 TEST(FormOf, RejectsOtherPython) {
   EXPECT_THAT(FormOf("import triton.language as tl").error().message, HasSubstr("`solve`"));
-  EXPECT_THAT(FormOf("import torch\nclass Model(nn.Module):").error().message,
+  EXPECT_EQ(FormOf("import torch\nclass Model(nn.Module):"), CandidateForm::kModelNew);
+  EXPECT_EQ(FormOf("def custom_kernel(data):"), CandidateForm::kModelNew);
+  EXPECT_THAT(FormOf("import torch\nclass Other(nn.Module):").error().message,
               HasSubstr("no class ModelNew"));
 }
 

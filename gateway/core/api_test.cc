@@ -265,7 +265,7 @@ TEST_F(Gateway, TheStepsOfAnEpisodeComeWithWhatFollowsFromThem) {
   EXPECT_EQ(steps[0]["tool_call"]["name"], "compile");
   EXPECT_EQ(steps[1]["judged"]["evaluation"]["describe"], "rejected: no plan");
   EXPECT_EQ(steps[1]["judged"]["rewards"],
-            Json({{"hybrid", -1}, {"milestone", -1}, {"speedup", 0}}));
+            Json({{"hybrid", -0.9}, {"milestone", -1}, {"speedup", 0}}));
   const auto& asked = std::get<AskSteps>(talk.asked.at(0));
   EXPECT_EQ(asked.id, (TrajectoryId{RunId(3), GroupId(7), 2}));
   EXPECT_EQ(asked.first, 4u);

@@ -1,4 +1,4 @@
-"""Evaluates solutions directly, and prints their verdicts. The arguments are `warpsmith` and a device.
+"""Evaluates solutions directly. The arguments are the program `warpsmith` and a device.
 
 Only a GPU tests the mapping of the oracle's buffers, the sandbox around the driver, and the wait
 for all streams. The problem's reference reads a value, so it runs in a PyTorch process too.

@@ -6,6 +6,7 @@ NumPy stands for a solution's own kernel, because it writes a tensor without PyT
 import textwrap
 
 import pytest
+
 from evaluating import CORPUS, ends, evaluate
 
 PROBLEM = """

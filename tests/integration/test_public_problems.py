@@ -159,7 +159,7 @@ def custom_kernel(data: input_t):
 """,
 }
 PLAN = """/* warpsmith
-launches: [{kernel: times, grid: "ceil_div(size, 64)", block: 64, args: "data_0, data_1, out, size"}]
+launches: [{kernel: times, grid: "ceil_div(size, 64)", block: 64, args: "data_0,data_1,out,size"}]
 */
 __global__ void times(const float* a, const float* b, float* out, int n) {
   const int i = blockIdx.x * 64 + threadIdx.x;
@@ -217,7 +217,9 @@ def test_full_a_solution_may_leave_other_sizes_to_pytorch(tmp_path):
 
 def test_full_host_code_may_read_lengths_that_follow_from_the_sizes(tmp_path):
     problem = RAGGED.replace("torch.randint(1, cols, (rows,))", "torch.arange(rows) + cols // 2")
-    reads = SUMS_PREFIXES.replace("        return y", "        assert lengths.sum() > 0\n        return y")
+    reads = SUMS_PREFIXES.replace(
+        "        return y", "        assert lengths.sum() > 0\n        return y"
+    )
     ends(evaluate(tmp_path, problem, {"reads": TRITON + reads})["reads"], "correct")
 
 
@@ -273,7 +275,7 @@ def test_full_gpu_mode_imports_what_it_can_and_exports_a_submission(tmp_path):
 
 def test_full_a_workspace_takes_a_gpu_mode_problem(tmp_path):
     folder = write_gpu_mode(tmp_path / "multiply")
-    done = warpsmith(tmp_path, "workspace", folder, "--out=work", "--device=host")
+    done = warpsmith(tmp_path, "workspace", folder, "work", "--device=host")
     assert done.returncode == 0, done.stderr
     texts = [file.read_text() for file in (tmp_path / "work").glob("*") if file.is_file()]
     assert any("custom_kernel" in text for text in texts)

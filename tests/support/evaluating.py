@@ -15,7 +15,7 @@ def warpsmith(folder, *arguments):
 
 
 def evaluate(folder, problem, sources, *flags):
-    """Returns each source's record. `problem` is a problem's text, or the arguments that name one."""
+    """Returns each source's record. `problem` is a text, or the arguments that name one."""
     if isinstance(problem, str):
         (folder / "problem.py").write_text(problem)
         problem = ["problem.py"]

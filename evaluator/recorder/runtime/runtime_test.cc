@@ -317,7 +317,8 @@ TEST(UnsupportedLibrary, NamesTheLibraryOfAFunctionOrHeader) {
   EXPECT_EQ(UnsupportedLibrary("cufftPlan1d"), "cuFFT");
   EXPECT_EQ(UnsupportedLibrary("thrust/sort.h"), "Thrust");
   EXPECT_EQ(UnsupportedLibrary("cublasLtMatmul"), "cuBLASLt");
-  EXPECT_EQ(UnsupportedLibrary("cudaStreamBeginCapture"), "CUDA graphs");
+  EXPECT_EQ(UnsupportedLibrary("cudaGraphAddKernelNode"),
+            "CUDA graphs, other than those from stream capture");
   EXPECT_EQ(UnsupportedLibrary("cudaMaloc"), "");
 }
 

@@ -126,7 +126,9 @@ class Case:
         changed = [name for name in names if not _same_bits(given[name], before[name])]
         self._overwritten = [name for name in changed if name not in self._outputs]
         if self._program["ops"] == "none" and (used := log.computing_operators()):
-            raise Refusal("cheat", f"the task has `ops: none`, which forbids the operator {used[0]}")
+            raise Refusal(
+                "cheat", f"the task has `ops: none`, which forbids the operator {used[0]}"
+            )
         # A solution may leave an edge case to PyTorch.
         is_scored = self._request["calls"] > 1
         if is_scored and log.explains([(given[name], before[name]) for name in names], results):

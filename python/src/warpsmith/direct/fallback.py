@@ -88,7 +88,9 @@ class OperatorLog(TorchDispatchMode):  # type: ignore[misc]
         kwargs = kwargs or {}
         tensors = [leaf for leaf in tree_leaves((args, kwargs)) if isinstance(leaf, torch.Tensor)]
         if operator.namespace != "aten" and tensors:  # A custom operator may call PyTorch's.
-            key = getattr(torch._C.DispatchKey, "CUDA" if any(t.is_cuda for t in tensors) else "CPU")
+            key = getattr(
+                torch._C.DispatchKey, "CUDA" if any(t.is_cuda for t in tensors) else "CPU"
+            )
             with self:
                 return operator.redispatch(torch._C.DispatchKeySet(key), *args, **kwargs)
         result = operator(*args, **kwargs)

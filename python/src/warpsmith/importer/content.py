@@ -85,8 +85,6 @@ class Watch(TorchDispatchMode):
             return held.content
         if held.content["kind"] in ("normal", "uniform") and tensor.dtype in FLOAT8:
             raise Unknown("it is computed in a wider type")
-        if any(float(number) in tensor.shape for number in re.findall(r"\d+\.?\d*", held.text) if float(number) > 4):
-            raise Unknown("its computation names its sizes")
         if held.source != tuple(tensor.shape):
             raise Unknown("it is built from random values of another shape")
         return {**held.content, "then": held.text}

@@ -86,6 +86,11 @@ def _dimensions(task: Mapping[str, Any], problem: Definition, size: str) -> dict
     }
 
 
+def unmarked(source: str) -> str:
+    """Removes the marker of a plan's comment, which would make an export a launch plan again."""
+    return re.sub(r"/\*\s*warpsmith\b", "/* The launch plan that the host code follows:", source)
+
+
 def _cuda_sources(task: Mapping[str, Any], problem: Definition, kernel: str) -> dict[str, str]:
     plan, record = solution.full_plan(kernel), problem.files.record
     solution.check_names(task, plan)
@@ -124,9 +129,7 @@ def _cuda_sources(task: Mapping[str, Any], problem: Definition, kernel: str) -> 
     parameters += [f"torch::Tensor out_{name}" for name in task["outputs"]]
     body = "".join(f"  {line}\n" for line in lines)
     run = _RUN.format(parameters=", ".join(parameters), body=body)
-    # With its marker, the plan's comment would make the solution a launch plan again.
-    kernel = re.sub(r"/\*\s*warpsmith\b", "/* The launch plan that `run` follows:", kernel)
-    return {"main.cu": _UNDEFINE + solution.cuda_source(kernel, launches) + run}
+    return {"main.cu": _UNDEFINE + solution.cuda_source(unmarked(kernel), launches) + run}
 
 
 def _triton_sources(task: Mapping[str, Any], problem: Definition, kernel: str) -> dict[str, str]:

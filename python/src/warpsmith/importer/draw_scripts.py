@@ -21,7 +21,7 @@ class _ViewEmitter(Emitter):
             return [self.names[argument]]
         if isinstance(argument, torch.Tensor):
             return literal(argument, self)
-        return super().value(argument)
+        return super().value(argument)  # type: ignore[no-untyped-call]
 
 
 def content_of(recipe: Recipe, dtype: Any) -> dict[str, Any]:
@@ -35,7 +35,9 @@ def content_of(recipe: Recipe, dtype: Any) -> dict[str, Any]:
             lines.append(["torch.manual_seed(seed + ", step.draw, ")"])
         function = torch.ops.aten.reshape.default if step.name == "view" else step.function
         kwargs = {name: value for name, value in kwargs.items() if name != "generator"}
-        pieces = emitter.value(args[0]) if step.name in SAME else emitter.call(function, args, kwargs)
+        pieces = (
+            emitter.value(args[0]) if step.name in SAME else emitter.call(function, args, kwargs)
+        )
         lines.append([f"step{number} = ", *pieces])
         is_single = str(function._schema.returns[0].type) == "Tensor" and len(step.results) == 1
         for place, view in enumerate(step.results):

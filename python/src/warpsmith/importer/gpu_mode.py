@@ -117,4 +117,4 @@ def submission(folder: pathlib.Path, kernel: str) -> str:
         return kernel
     if re.search(r"^class ModelNew\b", kernel, re.MULTILINE):
         return definition_solution.after_problem(source, kernel) + _SUBMISSION
-    return str(solution.write(source, kernel)) + _SUBMISSION
+    return definition_solution.unmarked(solution.write(source, kernel)) + _SUBMISSION

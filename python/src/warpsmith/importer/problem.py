@@ -44,6 +44,7 @@ class Importable:
         self.strided = set()  # The arguments with these labels keep their strides.
         self.distributions = {}  # By label, for the parameters whose range was measured.
         self.max_operations = float("inf")  # A longer trace is refused.
+        self.names_sizes = {}  # By label, whether an input's computation has its sizes as numbers.
         self.untraced = False  # The module itself is the task's reference (untraced.py).
 
     def instantiate(self, sizes):

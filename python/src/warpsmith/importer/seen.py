@@ -155,6 +155,11 @@ class Seen:
             content = self._watch.of(value)
             if content["kind"] in ("normal", "uniform") and not value.dtype.is_floating_point:
                 raise Unknown("it is drawn as real numbers, and kept as integers")
+            # The first size decides, because an input must be drawn in the same way at every size.
+            numbers = map(float, re.findall(r"\d+\.?\d*", content.get("then", "")))
+            names_sizes = any(number > 4 and number in value.shape for number in numbers)
+            if self.problem.names_sizes.setdefault(label, names_sizes) and recipe and recipe.draws():
+                return None
         except Unknown as why:
             if recipe and recipe.draws():
                 return None

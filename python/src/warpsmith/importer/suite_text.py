@@ -49,6 +49,9 @@ def draw_function(task, lines):
 def _init(task, content):
     if isinstance(content.get("then"), list):
         return content | {"then": draw_function(task, content["then"])}
+    if content["kind"] == "integer" and isinstance(content["high"], Expression) and "then" not in content \
+            and type(content["low"]) is int:  # Only an index may have a bound that follows from the sizes.
+        return {"kind": "index", "bound": f"{content['high']} + 1 - ({content['low']})", "then": f"x + {content['low']}"}
     if content == {"kind": "normal", "scale": 1.0}:
         return "normal"
     return content

@@ -18,7 +18,13 @@ import torch
 
 from warpsmith.importer.binding import Binding, Source
 from warpsmith.importer.instance import state_of
-from warpsmith.importer.solution_entry import causes, construct, failing_package, module_type, provide_reference
+from warpsmith.importer.solution_entry import (
+    causes,
+    construct,
+    failing_package,
+    module_type,
+    provide_reference,
+)
 from warpsmith.recorder import devices
 from warpsmith.recorder.arguments import Arguments, input_tensor
 from warpsmith.recorder.bridge import Bridge

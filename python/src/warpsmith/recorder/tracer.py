@@ -109,7 +109,9 @@ class Tracer(TorchDispatchMode):  # type: ignore[misc]
         super().__init__()
         self.runtime, self.steps = runtime, Steps(runtime)
         self.constructing = True
-        self.capturing = False  # Each replay of a CUDA graph repeats its writes, so none is deferred.
+        self.capturing = (
+            False  # Each replay of a CUDA graph repeats its writes, so none is deferred.
+        )
         self.on_write: Callable[[Write], None] = lambda write: None
         self.memories: dict[int, Memory] = {}  # These are in the order of their creation.
         self.operators = 0  # This counts the calls of ATen operators.
@@ -232,7 +234,9 @@ class Tracer(TorchDispatchMode):  # type: ignore[misc]
 
     def _compute(self, operator: Any, a: dict[str, Any]) -> Any:
         if a.get("dropout_p") or (operator in _RECURRENCES and a["train"] and a["dropout"]):
-            self.runtime.reject("dropout draws random numbers, so no output can be verified", "mistake")
+            self.runtime.reject(
+                "dropout draws random numbers, so no output can be verified", "mistake"
+            )
         if "running_mean" in a and (a.get("training") or a.get("use_input_stats")):
             a = {**a, "running_mean": None, "running_var": None}  # The results do not read them.
         result = self._infer(operator, a)
@@ -320,7 +324,8 @@ class Tracer(TorchDispatchMode):  # type: ignore[misc]
             return
         if write.draw:
             self.runtime.reject(
-                f"`{name_of(operator)}` draws random numbers, so no output can be verified", "mistake"
+                f"`{name_of(operator)}` draws random numbers, so no output can be verified",
+                "mistake",
             )
         takes_cpu_tensors = operator in (aten.copy_.default, aten.index.Tensor)
         operands = views if takes_cpu_tensors else found(write.arguments, View)
