@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 CAUSES = Path(__file__).with_name("agent_causes.toml")
+_RECORDS = Path(__file__).resolve().parents[2] / "build" / "agents"
 _ARCHITECTURES = {"b200": "sm_100a", "h100": "sm_90a"}
 _DEFAULT_ARCHITECTURE = "sm_120a"  # The other leaderboards ran on an RTX PRO 6000.
 _VERDICTS = ("correct", "wrong_output", "nondeterministic", "device_fault")
@@ -120,6 +121,17 @@ def judge(options: argparse.Namespace, kernel: Kernel) -> tuple[str, str]:
     if compiled.get("label") == "compiled":
         return "limit of the host device, and compiles for its GPU", message
     return "limit of the host device, and fails for its GPU", compiled["describe"]
+
+
+def add_arguments(command: argparse.ArgumentParser, warpsmith: Path) -> None:
+    command.add_argument("--device", default="host", choices=["cuda", "host"])
+    command.add_argument("--warpsmith", type=Path, default=warpsmith)
+    command.add_argument("results", type=Path, metavar="CLONE")
+    command.add_argument("--out", type=Path, default=_RECORDS, help="for the records")
+    command.add_argument("--jobs", type=int, default=1, help="kernels to evaluate at once")
+    command.add_argument("--timeout", type=float, default=600, help="seconds per kernel")
+    command.add_argument("--sample", type=int, default=40, help="number of kernels to draw")
+    command.add_argument("--seed", type=int, default=1, help="seed of the draw")
 
 
 def run(options: argparse.Namespace) -> int:

@@ -81,7 +81,7 @@ def test_a_bad_call_gets_an_error_and_a_call_beyond_the_limit_ends_the_turn():
     assert results[1].startswith("rejected")
     assert "`candidate` must be a string" in results[2]
     assert "warp_reduce_sum" in results[3]
-    assert (messages[-1], episode.rewards) == ([], [-1])
+    assert (messages[-1], episode.rewards) == ([], [-0.9])
 
 
 @pytest.mark.usefixtures("simulated")
@@ -145,9 +145,9 @@ def test_a_rollout_masks_all_but_the_sampled_ids_and_keeps_its_budget(budget):
     trained = tokenizer.decode(token for token, mask in pairs if mask)
     assert rollout.log_probs == [-0.5 * mask for mask in rollout.loss_mask]
     if budget == 30:
-        assert (trained, rollout.truncated, episode.rewards) == ("I test it.$", True, [-1])
+        assert (trained, rollout.truncated, episode.rewards) == ("I test it.$", True, [-0.9])
         return
-    assert (trained, episode.rewards) == ("I test it.$Too loNo.$", [-1, -1])
+    assert (trained, episode.rewards) == ("I test it.$Too loNo.$", [-0.9, -0.9])
     assert re.fullmatch(
         r"(?s)I test it\.\$\ntool:invalid.*\$\nassistant:"
         r"Too lo\$\nuser:.*cut off.*\$\nassistant:No\.\$",

@@ -172,7 +172,8 @@ def test_reports_a_gpu(server):
         ("", "return F.dropout(x, 0.5)", "random numbers"),
         ("self.p = nn.Parameter(torch.randn(4))", "return x + self.p", f"from line {INIT_LINE}"),
         ("", "return torch.linalg.inv(x[:, :3])", "is not supported"),
-        ("", "return torch.cuda.CUDAGraph()", "CUDA graphs are not supported"),
+        ("", "os.fork()", "cannot start programs"),
+        ("", "import socket; socket.socket()", "PermissionError"),
     ],
 )
 def test_rejects_with_the_line(server, init, forward, reason):
@@ -252,6 +253,12 @@ def test_an_except_clause_cannot_hide_a_rejection(server):
     assert "`item`" in record(server, problem(), solution(forward=forward))["problem"]
 
 
+def test_cannot_read_the_machines_files(server):
+    recording = record(server, problem(), solution(forward=f"open({__file__!r}).read()"))
+    # A private root hides the file, and Landlock alone denies it.
+    assert "Error: [Errno" in recording["error"] + recording["problem"]
+
+
 def test_rejects_a_tensor_subclass_as_a_result(server):
     text = solution(forward="return x.as_subclass(Lazy)", before="class Lazy(torch.Tensor): pass\n")
     assert "type Lazy" in record(server, problem(), text)["problem"]
@@ -262,9 +269,7 @@ def test_rejects_a_tensor_subclass_as_a_result(server):
     [
         ("return x @ x", "RuntimeError"),
         ("return x + torch.ones(4)", "RuntimeError: Expected all tensors to be on the same device"),
-        (f"open({__file__!r}).read()", "Error: [Errno"),
-        ("os.fork()", "PermissionError"),
-        ("import socket; socket.socket()", "PermissionError"),
+        ("torch.cuda.CUDAGraph().replay()", "without a successful capture"),
     ],
 )
 def test_reports_an_exception_with_the_line(server, forward, error):

@@ -45,8 +45,8 @@ def test_rewards_and_prompts_send_a_suite_once(gateway, bodies):
     suite = new_suite()
     for _ in range(2):
         with warpsmith.Client(gateway.url) as client:
-            assert client.rewards("t0", ["no kernel"], suite=suite) == [-1]
-            assert client.rewards("t1", ["no kernel"], suite=suite) == [-1]
+            assert client.rewards("t0", ["no kernel"], suite=suite) == [-0.9]
+            assert client.rewards("t1", ["no kernel"], suite=suite) == [-0.9]
             assert client.prompt("t1", suite=suite)
     assert sum("suite" in body for body in bodies) == 1
 
@@ -59,7 +59,7 @@ def test_concurrent_requests_share_one_upload(gateway, bodies):
             calls = [client.rewards("t0", ["no kernel"], suite=suite) for _ in range(8)]
             return await asyncio.gather(*calls)
 
-    assert asyncio.run(evaluate()) == [[-1]] * 8
+    assert asyncio.run(evaluate()) == [[-0.9]] * 8
     assert sum("suite" in body for body in bodies) == 1
 
 

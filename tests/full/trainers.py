@@ -34,9 +34,9 @@ CHECKS = {  # the environment, what to install in it, and the script in adapters
 }
 LIBRARIES = {  # what to install, the example, and what it must say
     "trl": (["trl==1.20.0"], "trl_grpo.py", r"step 1: mean reward -\d"),
-    "verl": (VERL, "verl_reward.py", r"'reward_score': 0\.\d+(?s:.)*'reward_score': -1"),
-    "areal": (["areal==1.0.4"], "areal_workflow.py", r"'loss_mask': \(1, \d+\).* reward -1"),
-    "openenv": (["openenv-core==0.3.0"], "openenv_episode.py", r"reward -1.000, done False(?s:.)*reward 0\.\d+, done True"),
+    "verl": (VERL, "verl_reward.py", r"'reward_score': 0\.\d+(?s:.)*'reward_score': -0\.9"),
+    "areal": (["areal==1.0.4"], "areal_workflow.py", r"'loss_mask': \(1, \d+\).* reward -0\.(9|89)"),
+    "openenv": (["openenv-core==0.3.0"], "openenv_episode.py", r"reward -0.900, done False(?s:.)*reward 0\.\d+, done True"),
     "verifiers": (["verifiers==0.4.0"], "verifiers_eval.py", r"rewards .*'score': 0\.\d+"),
 }
 

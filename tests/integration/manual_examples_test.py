@@ -118,7 +118,7 @@ def check_readme(output: str) -> None:
 def check_rewards(output: str) -> None:
     """Checks the rewards that the API page prints for a correct and a rejected candidate."""
     good, bad = json.loads(re.findall(r"(?m)^\[.*\]$", output)[0])
-    assert 0 <= good <= 2 and bad == -1, output
+    assert 0 <= good <= 2 and bad == -0.9, output
 
 
 def check_mentions(reader: Reader, page: str) -> None:

@@ -76,7 +76,8 @@ async def main():
     assert sample.prompt + sample.response == model.tokenizer.decode(sample.tokens)
 
     short = await play(Sample(label=TASK), max_new_tokens=50)
-    assert (short.status, short.loss_mask, short.reward) == (Sample.Status.TRUNCATED, [1] * 50, -1)
+    assert (short.status, short.loss_mask) == (Sample.Status.TRUNCATED, [1] * 50)
+    assert short.reward == -0.9
     args.warpsmith = SETTINGS | {"reward": "correct ? log(-speedup) : 0"}
     assert (await play(Sample(label=TASK))).remove_sample
     await runner.cleanup()

@@ -63,7 +63,7 @@ async def main():
 
     _, short = await play(50)
     assert short.batch["response_mask"].sum() == 50
-    assert short.batch["rm_scores"].sum() == -1
+    assert round(short.batch["rm_scores"].sum().item(), 5) == -0.9
     _, masked = await play(6000, reward="correct ? log(-speedup) : 0")
     assert masked.non_tensor_batch["masked"][0]
     assert not masked.batch["response_mask"].any()

@@ -212,6 +212,6 @@ def record(
             results = case.forward(case.execute())
         except BaseException as error:
             if limit := _limit_behind(error):
-                runtime.reject(f"{limit} ({describe(error)})")
+                runtime.reject(f"{describe(error)}; {limit}")
             runtime.fail(describe(error).replace(f"{library}: ", ""))
         runtime.finish(results)
