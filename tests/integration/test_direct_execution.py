@@ -177,7 +177,7 @@ def test_full_weights_reach_a_constructor_that_transforms_them(tmp_path):
         ends(record, "correct")
 
 
-def test_full_the_process_has_no_network_and_writes_only_its_folder(tmp_path):
+def test_the_process_has_no_network_and_writes_only_its_folder(tmp_path):
     escapes = {
         "socket": "__import__('socket').socket()",
         "file": f"open({str(tmp_path / 'written')!r}, 'w')",

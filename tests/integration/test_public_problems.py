@@ -199,12 +199,12 @@ def test_a_gpu_mode_submission_is_judged_unchanged(tmp_path):
     ends(wrong, "wrong_output")
 
 
-def test_full_a_small_problem_runs_at_its_own_sizes(tmp_path):
+def test_a_small_problem_runs_at_its_own_sizes(tmp_path):
     problem, fault = DOUBLES.format("60, 3000"), "tl.where(cols == 3000, 3, 2) * tl"
     ends(right_and_wrong(tmp_path, problem, DOUBLING, "2 * tl", fault), "wrong_output")
 
 
-def test_full_offsets_must_not_overflow_at_the_problems_sizes(tmp_path):
+def test_offsets_must_not_overflow_at_the_problems_sizes(tmp_path):
     wrong = right_and_wrong(tmp_path, DOUBLES.format("2**22, 1024"), DOUBLING, ".to(tl.int64)", "")
     ends(wrong, "device_fault")
 
@@ -223,7 +223,7 @@ def test_full_host_code_may_read_lengths_that_follow_from_the_sizes(tmp_path):
     ends(evaluate(tmp_path, problem, {"reads": TRITON + reads})["reads"], "correct")
 
 
-def test_full_an_edit_of_device_code_gets_its_own_verdict(tmp_path):
+def test_an_edit_of_device_code_gets_its_own_verdict(tmp_path):
     source = (CORPUS / "model_new/swish.py").read_text()
     sources = {
         "first": source,
@@ -237,7 +237,7 @@ def test_full_an_edit_of_device_code_gets_its_own_verdict(tmp_path):
         ends(record, outcome)
 
 
-def test_full_a_score_lists_unsupported_answers_apart(tmp_path):
+def test_a_score_lists_unsupported_answers_apart(tmp_path):
     (tmp_path / "problems").mkdir()
     (tmp_path / "problems/double.py").write_text(DOUBLES.format("64, 1024"))
     (tmp_path / "answers/double").mkdir(parents=True)

@@ -11,7 +11,6 @@ from typing import Any, Protocol
 
 import torch
 from torch.utils import _pytree as pytree
-from torch.utils._python_dispatch import TorchDispatchMode
 
 from warpsmith.direct.weights import build_with_weights
 from warpsmith.importer.binding import Binding, Source
@@ -21,7 +20,7 @@ from warpsmith.importer.solution_entry import construct, module_type, provide_re
 from warpsmith.plans.solve import call_solve, find_solve
 from warpsmith.recorder.arguments import labelled, scalar_value
 from warpsmith.recorder.files import sections_of
-from warpsmith.recorder.tracer import KERNELBENCH_SEED
+from warpsmith.recorder.tracer import KERNELBENCH_SEED, EagerMode
 
 Tensors = Mapping[str, Any]  # These are a set's inputs and outputs by name.
 Call = Callable[[], Any]
@@ -141,16 +140,12 @@ class Solution(_Problem):
         return functools.partial(self._module, *args, **kwargs)
 
 
-class _InFloat64(TorchDispatchMode):  # type: ignore[misc]
+class _InFloat64(EagerMode):
     """Replaces these types by fp64. Rounding to fp8 is part of what a reference computes."""
 
     def __init__(self, narrow: set[Any]) -> None:
         super().__init__()
         self._narrow = narrow - FLOAT8 | {torch.float32}
-
-    @classmethod
-    def _should_skip_dynamo(cls) -> bool:
-        return False  # The default imports TorchDynamo, which takes seconds.
 
     def widened(self, value: Any) -> Any:
         if isinstance(value, torch.Tensor):

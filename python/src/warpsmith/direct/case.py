@@ -13,6 +13,7 @@ from warpsmith.direct import calls
 from warpsmith.direct.buffers import Buffers
 from warpsmith.direct.fallback import OperatorLog
 from warpsmith.direct.refusal import Refusal
+from warpsmith.direct.weights import same_bits
 
 _WARM_UP_SET = 63  # This is kWarmUpSet of evaluator/oracle/direct_execution.cc.
 _WARM_UP_CALLS = 3
@@ -26,10 +27,6 @@ def _callee(program: Mapping[str, Any], request: Mapping[str, Any], device: Any)
     solution = calls.Solution(program["problem"], request, device)
     solution.execute(program["solution"])
     return solution
-
-
-def _same_bits(one: Any, other: Any) -> bool:
-    return bool(torch.equal(*(t.contiguous().reshape(-1).view(torch.uint8) for t in (one, other))))
 
 
 class Case:
@@ -123,7 +120,7 @@ class Case:
                 returned = call()
             results = self._checked(returned, outputs)
             self._buffers.synchronize()
-        changed = [name for name in names if not _same_bits(given[name], before[name])]
+        changed = [name for name in names if not same_bits(given[name], before[name])]
         self._overwritten = [name for name in changed if name not in self._outputs]
         if self._program["ops"] == "none" and (used := log.computing_operators()):
             raise Refusal(

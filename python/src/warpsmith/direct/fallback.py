@@ -14,11 +14,11 @@ from typing import Any
 
 import torch
 from torch.multiprocessing.reductions import StorageWeakRef
-from torch.utils._python_dispatch import TorchDispatchMode
 from torch.utils._pytree import tree_leaves, tree_map_only
 
 from warpsmith.importer.weights import close
 from warpsmith.recorder.steps import MOVEMENT, name_of
+from warpsmith.recorder.tracer import EagerMode
 
 _TOLERANCE = 1e-5
 _BOOKKEEPING = ("empty", "set_", "resize", "record_stream", "_local_scalar", "_unsafe_view")
@@ -57,7 +57,7 @@ def _is_plain(value: Any) -> bool:
     return is_tensor and value.layout == torch.strided and not value.is_meta
 
 
-class OperatorLog(TorchDispatchMode):  # type: ignore[misc]
+class OperatorLog(EagerMode):
     """Create it before a module's first call, and keep it entered until its last one."""
 
     def __init__(self) -> None:
@@ -69,10 +69,6 @@ class OperatorLog(TorchDispatchMode):  # type: ignore[misc]
         self._real: dict[Any, Any] = {}  # This is the memory that the last call has used.
         self._repeated: dict[Any, Any] = {}
         self._copyable: list[Any] = []
-
-    @classmethod
-    def _should_skip_dynamo(cls) -> bool:
-        return False  # The default imports TorchDynamo, which takes seconds.
 
     def begin_last_call(self) -> None:
         self._last_call = len(self._steps)

@@ -15,9 +15,9 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 import torch
-from torch.utils._python_dispatch import TorchDispatchMode
 
 from warpsmith.importer.instance import state_of
+from warpsmith.recorder.tracer import EagerMode
 
 _SAMPLE_BYTES = 64
 
@@ -26,7 +26,7 @@ def _bytes(tensor: Any) -> Any:
     return tensor.detach().contiguous().reshape(-1).view(torch.uint8)
 
 
-def _equal(one: Any, other: Any) -> bool:
+def same_bits(one: Any, other: Any) -> bool:
     if one.dtype != other.dtype or one.numel() != other.numel():
         return False
     ours, theirs = _bytes(one), _bytes(other)
@@ -35,17 +35,13 @@ def _equal(one: Any, other: Any) -> bool:
     )
 
 
-class _Substitution(TorchDispatchMode):  # type: ignore[misc]
+class _Substitution(EagerMode):
     """Applies the first rule. `initial` has the random weights of Model by path."""
 
     def __init__(self, initial: Mapping[str, Any], weights: Mapping[str, Any]) -> None:
         super().__init__()
         self._initial, self._weights = initial, weights
         self.used: set[str] = set()
-
-    @classmethod
-    def _should_skip_dynamo(cls) -> bool:
-        return False  # The default imports TorchDynamo, which takes seconds.
 
     def __torch_dispatch__(
         self, operator: Any, types: Any, args: Sequence[Any] = (), kwargs: Any = None
@@ -54,7 +50,7 @@ class _Substitution(TorchDispatchMode):  # type: ignore[misc]
         is_new = not operator.is_view and "empty" not in operator.__name__
         if is_new and isinstance(result, torch.Tensor) and not result.is_meta:
             for path, initial in self._initial.items():
-                if _equal(result, initial):
+                if same_bits(result, initial):
                     result.copy_(self._weights[path].reshape(result.shape))
                     self.used.add(path)
                     break
@@ -70,7 +66,7 @@ def build_with_weights(
         # Constants and the copies of a layer start equal, but the task draws each on its own.
         elements = _bytes(initial[path]).view(-1, initial[path].element_size())
         varies = not torch.equal(elements, elements[:1].expand_as(elements))
-        return varies and sum(_equal(initial[path], other) for other in initial.values()) == 1
+        return varies and sum(same_bits(initial[path], other) for other in initial.values()) == 1
 
     distinctive = {path: initial[path] for path in weights if is_distinctive(path)}
     with _Substitution(distinctive, weights) as substitution:
@@ -78,8 +74,8 @@ def build_with_weights(
     tensors = state_of(module)
     unused = [path for path in weights if path not in substitution.used]
     rules: list[Callable[[str, str], bool]] = [
-        lambda name, path: name == path and _equal(tensors[name], initial[path]),
-        lambda name, path: _equal(tensors[name], initial[path]),
+        lambda name, path: name == path and same_bits(tensors[name], initial[path]),
+        lambda name, path: same_bits(tensors[name], initial[path]),
         lambda name, path: name == path and tensors[name].shape == initial[path].shape,
     ]
     for applies in rules:

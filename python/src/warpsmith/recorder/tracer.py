@@ -99,7 +99,15 @@ def _recurrence_results(a: dict[str, Any]) -> tuple[Any, ...]:
     return output, *(state.new_empty(state.shape) for state in states)
 
 
-class Tracer(TorchDispatchMode):  # type: ignore[misc]
+class EagerMode(TorchDispatchMode):  # type: ignore[misc]
+    """A dispatch mode for a process that need not import TorchDynamo."""
+
+    @classmethod
+    def _should_skip_dynamo(cls) -> bool:
+        return False  # The default imports TorchDynamo, which takes seconds.
+
+
+class Tracer(EagerMode):
     """While `constructing` is set, writes are deferred even if they depend on weights.
 
     `on_write` is called after each deferred write.
@@ -120,10 +128,6 @@ class Tracer(TorchDispatchMode):  # type: ignore[misc]
         self._stream = (KERNELBENCH_SEED, 0, 0)  # This holds the seed, the draws and their bytes.
         self._inherited_device = True
         self._layouts: dict[str, Any] = {}
-
-    @classmethod
-    def _should_skip_dynamo(cls) -> bool:
-        return False  # The default imports TorchDynamo, which takes seconds.
 
     def seed(self, seed: int = KERNELBENCH_SEED) -> None:
         self._stream = (seed, 0, 0)
