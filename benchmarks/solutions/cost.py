@@ -1,6 +1,7 @@
 """Measures the CPU time of a verdict in a running evaluator, summed over all of its processes."""
 
 import argparse
+import contextlib
 import json
 import os
 import re
@@ -13,16 +14,24 @@ import time
 from pathlib import Path
 
 import latency
-import psutil
 
 _SETTLE_SECONDS = 1.5  # The evaluator starts its next compiler and runner after a verdict.
 _REPETITIONS = 3
 
 
-def _cpu_seconds(root: psutil.Process) -> float:
-    """A process that has ended counts in its parent's times."""
+def _cpu_seconds(root: int) -> float:
+    """Sums a process and its descendants. One that has ended counts in its parent's times."""
     time.sleep(_SETTLE_SECONDS)
-    return float(sum(sum(one.cpu_times()[:4]) for one in [root, *root.children(recursive=True)]))
+    parents, ticks = {}, {}
+    for file in Path("/proc").glob("[0-9]*/stat"):
+        with contextlib.suppress(OSError):
+            fields, pid = file.read_text().rpartition(")")[2].split(), int(file.parent.name)
+            parents[pid], ticks[pid] = int(fields[1]), sum(map(int, fields[11:15]))
+
+    def total(pid: int) -> int:
+        return ticks[pid] + sum(total(child) for child in parents if parents[child] == pid)
+
+    return total(root) / os.sysconf("SC_CLK_TCK")
 
 
 def _edited(source: str, number: int) -> str:
@@ -38,14 +47,16 @@ def measure(options: argparse.Namespace, problem: Path, source: str) -> tuple[fl
         watched.write_text(source)
         command = [options.warpsmith, "eval", problem, watched, "--watch", "--json"]
         command += [f"--device={options.device}", f"--depth={options.depth}"]
-        environment = os.environ | {"XDG_CACHE_HOME": f"{scratch}/cache"}
-        with psutil.Popen(command, stdout=subprocess.PIPE, text=True, env=environment) as process:
+        variables = os.environ | {"XDG_CACHE_HOME": f"{scratch}/cache"}
+        with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env=variables) as process:
+            assert process.stdout
+            lines = process.stdout
 
             def seconds_at_verdict() -> float:
-                line = process.stdout.readline()
+                line = lines.readline()
                 if not line or "correct" not in json.loads(line)["outcome"]:
                     sys.exit(f"a solution of {problem} is not correct: {line[:2000]}")
-                return _cpu_seconds(process)
+                return _cpu_seconds(process.pid)
 
             try:
                 totals = [seconds_at_verdict()]
