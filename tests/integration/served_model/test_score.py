@@ -269,3 +269,15 @@ def test_a_clone_with_unusable_problems_on_the_host(folder):
     assert unscored(result) == {("unusable", "level1/2_Zero"), ("unusable", "level1/3_Syntax")}
     assert [one["outcome"] for one in result["results"]] == ["correct", "wrong_output"]
     assert result["against"]["compile"]["geometric_mean"] > 0
+
+
+def test_a_sampled_answer_names_its_mode_on_the_host(folder):
+    solutions = ROOT / "suites/solutions"
+    write({"problems/swish.py": (solutions / "problems/swish.py").read_text()})
+    source = (solutions / "triton/swish_tuned_restores.py").read_text()
+    reply = ("says", f"```python\n{source}```")
+    server = ScriptedServer(lambda _, request: CARDS if request["path"] == "/v1/models" else reply)
+    words = [f"--url={server.url}", "--device=host", "--against=eager", "--host-code=direct"]
+    done = command("score", "problems", *words, "--json")
+    assert done.returncode == 0, done.stderr
+    assert [one["host_code"] for one in json.loads(done.stdout)["results"]] == ["direct"]

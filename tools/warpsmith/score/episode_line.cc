@@ -49,6 +49,7 @@ Result<Json> FetchEpisode(Client& client, const TrajectoryId& id, bool has_agent
                 {"cut_off", generation->stop == GenerationStop::kLength}};
       } else if (const auto* judged = std::get_if<Judged>(&step)) {
         turn["outcome"] = ToJson(judged->evaluation.outcome);
+        if (judged->evaluation.host_code == HostCode::kDirect) turn["host_code"] = "direct";
         turns.push_back(std::exchange(turn, Json::object()));
       }
     }

@@ -209,6 +209,7 @@ class Sampler {
       Outcome outcome;
       if (!FromJson(json["outcome"], outcome)) return false;
       turn.verdict = AnswerVerdict::Of(outcome);
+      turn.verdict.direct = TextIn(json, "host_code") == "direct";
     }
     const auto found = problems_.find(TextIn(episode, "problem"));
     if (!stored_.insert(answer.source).second || answer.turns.empty() || found == problems_.end())
