@@ -328,6 +328,16 @@ def test_collects_sources_from_written_files(server):
     assert [line for line in lines if line] == expected
 
 
+def test_a_solution_finds_the_programs_that_would_build_it(server):
+    before = textwrap.dedent("""
+        import ninja, shutil
+        assert shutil.which('nvcc') == os.path.join(ninja.BIN_DIR, 'nvcc')
+        assert os.path.isfile(shutil.which('ninja')) and os.path.exists('/usr/local/cuda/bin/nvcc')
+        load_inline('e', 'int built;')
+    """)
+    assert "int built;" in sources(server, solution(before=LOAD + before))
+
+
 def test_collects_the_layout_of_cuda_agent(server):
     text = (
         "// file: binding.cpp\nfixed\n"

@@ -9,6 +9,7 @@ from __future__ import annotations
 import hashlib
 import os
 import re
+import shutil
 import sys
 import types
 from collections.abc import Callable, Iterable
@@ -21,6 +22,8 @@ from warpsmith.recorder.files import SECTION, Files
 # Given a module's name and a function's name, this returns the function or raises AttributeError.
 Resolver = Callable[[str, str], Callable[..., Any]]
 
+_TOOLKIT = "/usr/local/cuda"
+_PROGRAMS = {name: f"{_TOOLKIT}/bin/{name}" for name in ("nvcc", "ninja")}
 _UNITS = (".cu", ".cpp", ".cc", ".cxx")
 _HEADERS = (".h", ".hpp", ".cuh")
 _IMPLICIT_HEADERS = {
@@ -88,7 +91,7 @@ class Extensions:
         vars(module).update(
             load_inline=self.load_inline,
             load=self.load,
-            CUDA_HOME="/usr/local/cuda",
+            CUDA_HOME=_TOOLKIT,
             include_paths=lambda *args, **kwargs: [],
             library_paths=lambda *args, **kwargs: [],
             is_ninja_available=lambda: True,
@@ -98,6 +101,7 @@ class Extensions:
         if re.search(rf"^\s*(import|from)\s+{_AGENT_MODULE}\b", self._python, re.MULTILINE):
             sys.modules[_AGENT_MODULE] = self._agent_module()
         self._serve_operator_namespaces()
+        self._show_build_programs()
 
     def load_inline(
         self,
@@ -185,6 +189,14 @@ class Extensions:
         module = types.ModuleType(str(name))
         vars(module)["__getattr__"] = attribute
         return module
+
+    def _show_build_programs(self) -> None:
+        """Satisfies a solution that looks for nvcc or ninja before it calls `load_inline`."""
+        for path in _PROGRAMS.values():
+            self._files.open(path, "w").close()
+        vars(shutil)["which"] = lambda name, *args, **kwargs: _PROGRAMS.get(name)
+        sys.modules["ninja"] = types.ModuleType("ninja")
+        vars(sys.modules["ninja"])["BIN_DIR"] = f"{_TOOLKIT}/bin"
 
     def _serve_operator_namespaces(self) -> None:
         """Lets `torch.ops.NAMESPACE.name` find the functions of a TORCH_LIBRARY block."""

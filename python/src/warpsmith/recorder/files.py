@@ -79,7 +79,7 @@ class Files:
         return list(self._files)
 
     def install(self) -> None:
-        exists = os.path.exists
+        exists, isfile = os.path.exists, os.path.isfile
 
         def ignore(*args: Any, **kwargs: Any) -> None:
             pass
@@ -88,6 +88,7 @@ class Files:
             (builtins, "open", self.open),
             (io, "open", self.open),
             (os.path, "exists", lambda path: _absolute(path) in self._files or exists(path)),
+            (os.path, "isfile", lambda path: _absolute(path) in self._files or isfile(path)),
             (os, "getcwd", lambda: SOLUTION_DIRECTORY.rstrip("/")),
             (pathlib.Path, "open", lambda path, *args, **kwargs: self.open(path, *args, **kwargs)),
             (tempfile, "tempdir", "/tmp"),
