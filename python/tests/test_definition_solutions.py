@@ -7,6 +7,9 @@ import subprocess
 
 import pytest
 
+from warpsmith.importer import definition_solution
+from warpsmith.importer.problem import Unusable
+
 WARPSMITH = pathlib.Path(os.environ["WARPSMITH_BIN"]) / "warpsmith"
 TENSOR = {"shape": ["rows", "width"], "dtype": "float32"}
 DEFINITION = {
@@ -175,3 +178,17 @@ def test_full_an_exported_kernel_is_a_correct_solution(folder, project, name):
     (folder / name).write_text(CANDIDATES[name])
     command(folder, "import", project, "definition.json", f"--kernel={name}", "--to=out.json")
     judged(folder, (folder / "out.json").read_text())
+
+
+def test_an_export_to_flashinfer_bench_enables_half_conversions_before_any_header(folder):
+    text = definition_solution.write(folder / "definition.json", CANDIDATES["plan.cu"], False)
+    before_headers = json.loads(text)["sources"][0]["content"].partition("#include")[0]
+    for macro in ("HALF_OPERATORS", "HALF_CONVERSIONS", "BFLOAT16_CONVERSIONS", "HALF2_OPERATORS"):
+        assert f"#undef __CUDA_NO_{macro}__" in before_headers
+
+
+def test_an_export_to_sol_execbench_rejects_an_extension_that_its_runner_forbids(folder):
+    kernel = "from torch.utils.cpp_extension import load_inline\n" + CANDIDATES["module.py"]
+    assert "load_inline" in definition_solution.write(folder / "definition.json", kernel, False)
+    with pytest.raises(Unusable, match="SOL-ExecBench forbids"):
+        definition_solution.write(folder / "definition.json", kernel, True)
