@@ -44,18 +44,38 @@ struct HeaderModule {
   const char* text;
 };
 
-// The example binding instantiates most of the pybind11 templates that every extension needs.
+// Instantiating pybind11's `def` would take most of a check's time. It cannot fail for a function
+// of tensors and numbers, so the module has overloads without a body for those. For other
+// functions, the example binding instantiates most of the templates in advance.
+constexpr const char* kExtensionModule =
+    R"cpp(#include "types.h"
+#include <torch/extension.h>
+          inline void WarpsmithExampleBinding(pybind11::module& m) {
+            m.def("f", static_cast<at::Tensor (*)(at::Tensor, int, int64_t, float, double, bool)>(0));
+          }
+          template <typename T>
+          constexpr bool kWarpsmithPlain =
+              std::is_arithmetic_v<T> || std::is_void_v<T> || std::is_same_v<T, at::Tensor> ||
+              std::is_same_v<T, const at::Tensor&> || std::is_same_v<T, std::vector<at::Tensor>>;
+          struct WarpsmithModule : pybind11::module_ {
+            template <typename... T>
+            using IfPlain = std::enable_if_t<(kWarpsmithPlain<T> && ...), WarpsmithModule&>;
+            using module_::def;
+            template <typename R, typename... A>
+            IfPlain<R, A...> def(const char*, R (*)(A...));
+            template <typename R, typename... A, size_t N>
+            IfPlain<R, A...> def(const char*, R (*)(A...), const char (&doc)[N]);
+          };
+#undef PYBIND11_MODULE
+#define PYBIND11_MODULE(name, m, ...) void PYBIND11_CONCAT(WarpsmithInit, name)(WarpsmithModule & m)
+)cpp";
+
 constexpr std::array<HeaderModule, 3> kHeaderModules = {{
     {"types", "#include <torch/types.h>\n"},
     {"nvcc",
      "#include \"types.h\"\n#include <warpsmith_nvcc.h>\n#include <warpsmith_nvcc_torch.h>\n"
      "#include <cuda.h>\n"},
-    {"extension",
-     "#include \"types.h\"\n#include <torch/extension.h>\n"
-     "inline void WarpsmithExampleBinding(pybind11::module& m) {\n"
-     "  m.def(\"f\", static_cast<at::Tensor (*)(at::Tensor, int, int64_t, float, double, "
-     "bool)>(0));\n"
-     "}\n"},
+    {"extension", kExtensionModule},
 }};
 
 Words LinesOf(const std::string& text) {

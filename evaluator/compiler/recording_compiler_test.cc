@@ -172,6 +172,8 @@ TEST(RecordingCompiler, LetsPyTorchsHeadersRefuseWhatTheStandinsAccept) {
            {"a.cu", "#include <ATen/cuda/Absent.cuh>"},
            {"a.cu", "#include <thrust/pair.h>\nvoid f() { AT_CUDA_CHECK(cudaSuccess); }"},
            {"a.cpp", "void Launch(cudaStream_t stream);"},
+           {"a.cpp", "PYBIND11_MODULE(a, m) { m.def(\"f\", undeclared); }"},
+           {"a.cpp", "void f(int); void f(float);\nPYBIND11_MODULE(a, m) { m.def(\"f\", f); }"},
            {"a.cpp",
             "#include <cuda_runtime.h>\n__global__ void k() {}\nvoid f() { k<<<1, 1>>>(); }"},
        })
