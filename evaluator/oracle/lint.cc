@@ -412,11 +412,14 @@ class LintedCase {
   // then, with its least or its largest value everywhere.
   Result<bool> Matters(size_t input) {
     const Summary summary = SummaryOf(inputs_, input);
-    for (int way = 0; way < 3; ++way) {
+    std::vector<double> fills = {summary.least, summary.most};
+    // A problem's quantization scales may all lie within its own tolerance of one another.
+    if (task_.problem && summary.least > 0 && summary.most < 4 * summary.least) fills.push_back(0);
+    for (size_t way = 0; way <= fills.size(); ++way) {
       if (way == 0)
         RETURN_IF_ERROR(drawn_->Refill(input, kLintSeed + kContents + input));
       else
-        FillInPlace(inputs_, input, way == 1 ? summary.least : summary.most);
+        FillInPlace(inputs_, input, fills[way - 1]);
       RETURN_IF_ERROR(device_.Synchronize());
       const auto other = reference_.Run(case_.dims, drawn_->views(), buffers_);
       RETURN_IF_ERROR(drawn_->Refill(input, kLintSeed));

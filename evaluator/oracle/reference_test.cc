@@ -400,6 +400,18 @@ TEST(Lint, RefusesATaskThatIgnoresAnInput) {
   EXPECT_THAT(LintOf(task), HasSubstr("do not depend on input `bias`"));
 }
 
+TEST(Lint, AcceptsAProblemWhoseScalesLieWithinItsTolerance) {
+  Task task = SoftmaxTask();
+  task.inputs.push_back(FloatInput("scale", {"cols"}));
+  task.inputs.back().init = {.kind = InitKind::kUniform, .low = 3, .high = 3.000001};
+  task.reference =
+      "def reference(x: Tensor, scale: Tensor) -> Tensor:\n"
+      "    return torch.softmax(x, -1) * scale\n";
+  EXPECT_THAT(LintOf(task), HasSubstr("do not depend on input `scale`"));
+  task.problem = KernelBenchProblem{};
+  EXPECT_THAT(LintOf(task), ::testing::Not(HasSubstr("do not depend")));
+}
+
 TEST(Lint, RefusesATaskWithoutACaseForTheDevice) {
   Task task = SoftmaxTask();
   task.host_cases.clear();
