@@ -13,6 +13,9 @@
 namespace warpsmith {
 namespace {
 
+constexpr double kMaxWidthProduct = 512.0 * 512 * 512;
+constexpr int64_t kLargestTile = 256;
+
 bool MentionsName(std::string_view text, std::string_view name) {
   for (size_t at = text.find(name); at != std::string_view::npos; at = text.find(name, at + 1)) {
     const size_t end = at + name.size();
@@ -49,6 +52,21 @@ std::vector<Case> WithWidths(const std::vector<Case>& cases, const Dims& widths)
   return changed;
 }
 
+double ProductOf(const Dims& widths) {
+  double product = 1;
+  for (const auto& [name, size] : widths) product *= static_cast<double>(size);
+  return product;
+}
+
+// Returns false, and changes nothing, if the largest width is odd or at most `floor`.
+bool HalveWidest(Dims& widths, int64_t floor) {
+  const int64_t widest = std::ranges::max_element(widths, {}, &Dims::value_type::second)->second;
+  if (widest % 2 != 0 || widest <= floor) return false;
+  for (auto& [name, size] : widths)
+    if (size == widest) size = HalfInWholeTiles(size);
+  return true;
+}
+
 }  // namespace
 
 uint64_t LargestCaseBytes(const Task& task, const std::vector<Case>& cases) {
@@ -70,12 +88,12 @@ std::optional<std::vector<Case>> CasesAtOwnWidths(const Task& task, const Dims& 
   std::erase_if(widths, [&](const auto& dim) { return !MentionsName(constructor, dim.first); });
   if (widths.empty()) return std::nullopt;
   const uint64_t limit = std::max(kMaxResizedCaseBytes, LargestCaseBytes(task, task.host_cases));
-  while (LargestCaseBytes(task, WithWidths(task.host_cases, widths)) > limit) {
-    const int64_t widest = std::ranges::max_element(widths, {}, &Dims::value_type::second)->second;
-    if (widest % 2 != 0) return std::nullopt;
-    for (auto& [name, size] : widths)
-      if (size == widest) size = HalfInWholeTiles(size);
-  }
+  const Dims own = widths;
+  while (LargestCaseBytes(task, WithWidths(task.host_cases, widths)) > limit)
+    if (!HalveWidest(widths, 0)) return std::nullopt;
+  // Widths that have had to change may shrink further. Their product estimates the arithmetic.
+  while (widths != own && ProductOf(widths) > kMaxWidthProduct)
+    if (!HalveWidest(widths, kLargestTile)) break;
   if (std::ranges::includes(failed, widths)) return std::nullopt;
   return WithWidths(task.host_cases, widths);
 }

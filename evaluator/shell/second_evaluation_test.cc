@@ -35,6 +35,18 @@ TEST(CasesAtOwnWidths, ChangesOnlyTheConstructorsSizes) {
   EXPECT_EQ(CasesAtOwnWidths(weightless, failed)->front().dims.at("width"), 16);
 }
 
+TEST(CasesAtOwnWidths, BoundsTheArithmeticOnlyOfWidthsThatMustChange) {
+  const auto widths_for = [](int64_t size) {
+    const Task product{.inputs = {{.name = "a", .shape = {"m", "k"}}},
+                       .cuda_cases = {{CaseRole::kTrain, {{"m", size}, {"n", size}, {"k", size}}}},
+                       .host_cases = {{CaseRole::kTrain, {{"m", 8}, {"n", 8}, {"k", 8}}}},
+                       .problem = KernelBenchProblem{"def get_init_inputs(): return [m, n, k]"}};
+    return CasesAtOwnWidths(product, product.host_cases.front().dims)->front().dims;
+  };
+  EXPECT_EQ(widths_for(1024).at("k"), 1024);
+  EXPECT_EQ(widths_for(8192).at("k"), 512);
+}
+
 // Returns the verdict on a solution that is correct only under one variation.
 std::string VerdictIfCorrectUnder(std::optional<Variation> correct) {
   std::string verdict;
