@@ -172,8 +172,7 @@ def test_reports_a_gpu(server):
         ("", "return F.dropout(x, 0.5)", "random numbers"),
         ("self.p = nn.Parameter(torch.randn(4))", "return x + self.p", f"from line {INIT_LINE}"),
         ("", "return torch.linalg.inv(x[:, :3])", "is not supported"),
-        ("", "os.fork()", "cannot start programs"),
-        ("", "import socket; socket.socket()", "PermissionError"),
+        ("", "import subprocess; subprocess.run(['nvcc'])", "cannot start programs"),
     ],
 )
 def test_rejects_with_the_line(server, init, forward, reason):
@@ -269,6 +268,8 @@ def test_rejects_a_tensor_subclass_as_a_result(server):
     [
         ("return x @ x", "RuntimeError"),
         ("return x + torch.ones(4)", "RuntimeError: Expected all tensors to be on the same device"),
+        ("os.fork()", "PermissionError"),
+        ("import socket; socket.socket()", "PermissionError"),
         ("torch.cuda.CUDAGraph().replay()", "without a successful capture"),
     ],
 )

@@ -36,6 +36,8 @@ from warpsmith.recorder.weights import Weights
 
 # After the second call of `forward`, no call begins once this many operators have been traced.
 _MAX_OPERATORS = 512
+# A refusal of the sandbox is our limit only for a solution that builds or inspects its own code.
+_BUILD_PROGRAM = re.compile(r"\b(?:nvcc|ptxas|cuobjdump|nvidia-smi|ninja|cmake|gcc)\b|\bg\+\+")
 
 
 @contextlib.contextmanager
@@ -125,11 +127,12 @@ class Case(Candidate):
         return versions() != before
 
 
-def _limit_behind(error: BaseException) -> str | None:
+def _limit_behind(error: BaseException, solution: str) -> str | None:
     """Returns the limit of the recorder that has caused a solution's exception, if any."""
     if package := failing_package(error):
         return f"the package `{package}` is not supported"
-    if any(isinstance(cause, PermissionError) for cause in causes(error)):
+    refused = any(isinstance(cause, PermissionError) for cause in causes(error))
+    if refused and _BUILD_PROGRAM.search(solution):
         return "host code cannot start programs or use the machine's files"
     if isinstance(error, OSError) and "cannot open shared object file" in str(error):
         return "host code cannot load libraries"
@@ -181,7 +184,7 @@ def collect_sources(message: Mapping[str, Any], reply: int, started: Started) ->
         try:
             model_type = case.execute()
         except BaseException as error:
-            if _limit_behind(error):
+            if _limit_behind(error, message["solution"]):
                 stop()
             send({"error": describe(error).encode(errors="replace").decode()})
         with contextlib.suppress(BaseException):
@@ -211,7 +214,7 @@ def record(
             case.load(message["solution"], Bridge(support, library, tracer).resolve)
             results = case.forward(case.execute())
         except BaseException as error:
-            if limit := _limit_behind(error):
+            if limit := _limit_behind(error, message["solution"]):
                 runtime.reject(f"{describe(error)}; {limit}")
             runtime.fail(describe(error).replace(f"{library}: ", ""))
         runtime.finish(results)
