@@ -68,7 +68,7 @@ constexpr const char* kExtensionModule =
           };
 #undef PYBIND11_MODULE
 #define PYBIND11_MODULE(name, m, ...) void PYBIND11_CONCAT(WarpsmithInit, name)(WarpsmithModule & m)
-)cpp";
+    )cpp";
 
 constexpr std::array<HeaderModule, 3> kHeaderModules = {{
     {"types", "#include <torch/types.h>\n"},

@@ -20,6 +20,7 @@
 #include "devices/device/cutlass_headers.h"
 #include "evaluator/compiler/cutlass_overlay.h"
 #include "evaluator/compiler/half_macros.h"
+#include "evaluator/compiler/nvcc_only.h"
 #include "evaluator/compiler/pytorch_check.h"
 #include "evaluator/compiler/split_failure.h"
 #include "evaluator/recorder/toolchain/host_part.h"
@@ -179,6 +180,8 @@ class RecordingCompiler::Job {
   // The result counts only if the real headers accept the code. A stand-in then lacks something,
   // unless the real check could not parse all of the unit's headers.
   Outcome StandinFailure(std::string_view log) const {
+    if (FailsAtALaunchOfCutlassUtilities(log))
+      return UnsupportedCode("host code cannot use the utilities of CUTLASS that launch kernels");
     Outcome outcome = ExplainHostFailure(log, program_, host_.skipped);
     const auto* error = std::get_if<CompileError>(&outcome);
     const bool proven = form_ == CandidateForm::kModelNew &&
@@ -265,6 +268,9 @@ class RecordingCompiler::Job {
     CompileResult result = compiler_.device_->CompileUnit(unit_);
     if (std::holds_alternative<CompiledCandidate>(result))
       if (auto error = MisuseOfHalfTypes()) result = Outcome(std::move(*error));
+    if (const auto* error = std::get_if<CompileError>(std::get_if<Outcome>(&result)))
+      if (FailsAtAStatementExpression(error->log, unit_.text))
+        return UnsupportedCode("NVRTC lacks statement expressions, `({ ... })`; use a lambda");
     if (auto* outcome = std::get_if<Outcome>(&result))
       return ExplainDeviceFailure(std::move(*outcome), program_, source->origins, host_.skipped);
     compiled_ = std::move(std::get<CompiledCandidate>(result));

@@ -6,6 +6,7 @@
 #include "common/model/outcome.h"
 #include "devices/cuda/nvrtc_compiler.h"
 #include "devices/host/host_compiler.h"
+#include "evaluator/compiler/nvcc_only.h"
 
 namespace warpsmith {
 namespace {
@@ -199,6 +200,23 @@ PYBIND11_MODULE(a, m) { m.def("run", &Run); })cuda"),
 TEST(RecordingCompiler, MasksValidCodeThatTheStandinsLack) {
   EXPECT_THAT(ExtensionFailure("a.cpp", "const auto kEmpty = c10::DispatchKeySet().empty();"),
               AllOf(HasSubstr("infrastructure(unsupported)"), HasSubstr("DispatchKeySet")));
+}
+
+TEST(RecordingCompiler, DoesNotBlameAStatementExpressionOnItsAuthor) {
+  const auto failure_of = [](const std::string& value) {
+    return FailureOf(CompileRecorded("__global__ void k(float* x) { *x = " + value +
+                                         "; }\nvoid solve(float* x) { k<<<1, 1>>>(x); }",
+                                     DeviceKind::kCuda));
+  };
+  EXPECT_THAT(failure_of("({ float y = *x; y * y; })"), HasSubstr("infrastructure(unsupported)"));
+  EXPECT_THAT(failure_of("fabsf({1.0f}) + "), HasSubstr("error: expected an expression"));
+}
+
+TEST(RecordingCompiler, DoesNotBlameALaunchInCutlassUtilitiesOnItsAuthor) {
+  const std::string error = ":173:22: error: expected primary-expression before '<' token\n";
+  const std::string header = "/include/cutlass/util/mixed_dtype_utils.hpp";
+  EXPECT_TRUE(FailsAtALaunchOfCutlassUtilities("In file included from a.cu\n" + header + error));
+  EXPECT_FALSE(FailsAtALaunchOfCutlassUtilities(header + ": note: here\na.cu" + error));
 }
 
 TEST(CxxStandardOf, FollowsTheExtensionsOptions) {
