@@ -48,27 +48,27 @@ struct HeaderModule {
 // of tensors and numbers, so the module has overloads without a body for those. For other
 // functions, the example binding instantiates most of the templates in advance.
 constexpr const char* kExtensionModule =
-    R"cpp(#include "types.h"
-#include <torch/extension.h>
-          inline void WarpsmithExampleBinding(pybind11::module& m) {
-            m.def("f", static_cast<at::Tensor (*)(at::Tensor, int, int64_t, float, double, bool)>(0));
-          }
-          template <typename T>
-          constexpr bool kWarpsmithPlain =
-              std::is_arithmetic_v<T> || std::is_void_v<T> || std::is_same_v<T, at::Tensor> ||
-              std::is_same_v<T, const at::Tensor&> || std::is_same_v<T, std::vector<at::Tensor>>;
-          struct WarpsmithModule : pybind11::module_ {
-            template <typename... T>
-            using IfPlain = std::enable_if_t<(kWarpsmithPlain<T> && ...), WarpsmithModule&>;
-            using module_::def;
-            template <typename R, typename... A>
-            IfPlain<R, A...> def(const char*, R (*)(A...));
-            template <typename R, typename... A, size_t N>
-            IfPlain<R, A...> def(const char*, R (*)(A...), const char (&doc)[N]);
-          };
+    "#include \"types.h\"\n#include <torch/extension.h>"
+    R"header(
+inline void WarpsmithExampleBinding(pybind11::module& m) {
+  m.def("f", static_cast<at::Tensor (*)(at::Tensor, int, int64_t, float, double, bool)>(0));
+}
+template <typename T>
+constexpr bool kWarpsmithPlain =
+    std::is_arithmetic_v<T> || std::is_void_v<T> || std::is_same_v<T, at::Tensor> ||
+    std::is_same_v<T, const at::Tensor&> || std::is_same_v<T, std::vector<at::Tensor>>;
+struct WarpsmithModule : pybind11::module_ {
+  template <typename... T>
+  using IfPlain = std::enable_if_t<(kWarpsmithPlain<T> && ...), WarpsmithModule&>;
+  using module_::def;
+  template <typename R, typename... A>
+  IfPlain<R, A...> def(const char*, R (*)(A...));
+  template <typename R, typename... A, size_t N>
+  IfPlain<R, A...> def(const char*, R (*)(A...), const char (&doc)[N]);
+};
 #undef PYBIND11_MODULE
-#define PYBIND11_MODULE(name, m, ...) void PYBIND11_CONCAT(WarpsmithInit, name)(WarpsmithModule & m)
-    )cpp";
+#define PYBIND11_MODULE(name, m, ...) void PYBIND11_CONCAT(WarpsmithInit, name)(WarpsmithModule& m)
+)header";
 
 constexpr std::array<HeaderModule, 3> kHeaderModules = {{
     {"types", "#include <torch/types.h>\n"},
