@@ -28,7 +28,14 @@ struct EvaluationOrder {
   std::vector<std::string> baselines = {};  // These are timed too; see PrepareBaseline.
   bool holdout = false;  // A screening also verifies and times the holdout cases.
   ExtraFigures extra = {};
+  // If it is not 0, only this case is evaluated. The train and edge cases count from 1, in the
+  // task's order. `correct` then says nothing about the other cases.
+  uint32_t only_case = 0;
+  TaskQuery query = TaskQuery::kNone;  // With a query, the candidate is ignored.
 };
+
+// Returns a task's generated kernel. kInvalidInput: the generator does not support the task.
+using GenerateKernel = std::function<Result<std::string>(const SharedTask&, const DeviceFacts&)>;
 
 class Evaluator {
  public:

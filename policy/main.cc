@@ -6,6 +6,7 @@
 #include "common/model/policy_kind.h"
 #include "common/runtime/child_flags.h"
 #include "common/runtime/log.h"
+#include "generator/aten/shell/default_kernels.h"
 #include "policy/agent/agent_policy.h"
 #include "policy/grammar/families.h"
 #include "policy/grammar/random_policy.h"

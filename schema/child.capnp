@@ -22,6 +22,7 @@ using import "outcome.capnp".Trial;
 using import "outcome.capnp".TunedKernel;
 using import "outcome.capnp".InfrastructureKind;
 using import "outcome.capnp".KernelProfile;
+using import "outcome.capnp".LaunchWork;
 using import "outcome.capnp".Outcome;
 using import "outcome.capnp".Profile;
 using import "outcome.capnp".Stage;
@@ -44,6 +45,7 @@ struct CompileRequest $Record.message(5) {
   form @4 :CandidateForm;  # With `modelNew`, the text holds the sources of the solution's extensions.
   triton @5 :TritonKernel $Record.optional;  # If set, it is compiled for a GPU in place of a text.
   launchedKernels @6 :Text;  # If set, the same host code was compiled before, and is left out now.
+  countsWork @7 :Bool;  # The host device also builds CompiledCandidate::countingBinary.
 }
 
 struct CompileResult {
@@ -83,6 +85,8 @@ struct EvaluateRequest {
   recorded @12 :List(RecordedCase);  # The oracle asks for each other case that it needs.
   baselines @13 :List(Text);  # These compiled baselines are timed too, at any depth.
   extra @14 :ExtraFigures;
+  onlyCase @15 :UInt32;  # as in EvaluationOrder (evaluator/evaluator.h)
+  baselinesOnly @16 :Bool;  # There is no candidate, and the reply's log has the baselines' times.
 }
 
 struct RunnerAttached {
@@ -251,6 +255,7 @@ struct Failed {
 struct Profiled {
   kernels @0 :List(KernelProfile);  # one a launch
   unavailable @1 :Text;  # why figures are missing
+  work @2 :List(LaunchWork);  # The host device has an entry per step of the plan instead of `kernels`.
 }
 
 struct FromRunner $Record.message(10) {

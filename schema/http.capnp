@@ -9,6 +9,7 @@ using import "outcome.capnp".Depth;
 using import "outcome.capnp".NamedValue;
 using import "plan.capnp".NamedText;
 using import "run.capnp".DeviceFilter;
+using import "outcome.capnp".TaskQuery;
 using import "run.capnp".Priority;
 using import "task.capnp".HostCode;
 $Cxx.namespace("warpsmith::wire");
@@ -36,6 +37,7 @@ struct EvaluationRequest {
   look @18 :List(Int64);  # The report of a wrong output shows its elements from this index on.
   tolerance @19 :List(Float64) $Record.optional;  # It replaces `rtol` and `atol` of the floating-point outputs.
   hostCode @20 :List(HostCode) $Record.optional;  # It replaces the task's `host_code`.
+  query @21 :TaskQuery;  # It needs `compile_only`. The candidates are ignored, and each result's `log` has the answer.
 }
 
 struct RepliesRequest {
@@ -67,6 +69,7 @@ struct EpisodeEvaluation {
   profile @3 :Bool;
   look @4 :List(Int64);
   reward @5 :Text;
+  query @6 :TaskQuery;
 }
 
 struct EpisodeProgress {

@@ -250,12 +250,44 @@ struct KernelProfile {
   issueShare @8 :Float64 $Record.init("-1");  # of the cycles in which an instruction could be issued
 }
 
+struct LaunchWork {
+  # What the host device counted while it executed a launch.
+  scalarFlops @0 :Float64;
+  vectorFlops @1 :Float64;  # SIMD instructions did these, including their masked lanes.
+  accessedBytes @2 :Float64;  # This counts every load and store, also those that hit a cache.
+}
+
+struct StepProfile {
+  # The steps of a plan that have the same name and sizes. The figures are their sums.
+  name @0 :Text;  # This is a kernel, a PyTorch operator, `memset` or `copy`.
+  library @1 :Bool;  # PyTorch executes the step.
+  count @2 :UInt32;
+  grid @3 :List(UInt32);  # Only a kernel has a grid and a block.
+  block @4 :List(UInt32);
+  us @5 :Float64;  # The steps were timed without the rest of the plan, from cold caches. 0: unknown.
+  bytes @6 :Float64;  # This is the size of the buffers that the steps use.
+  flops @7 :Float64;  # 0: unknown
+  work @8 :LaunchWork $Record.optional;
+  whyScalar @9 :Text;  # The host device does not vectorize the kernel across threads, for this reason.
+}
+
 struct Profile {
   # Evidence for people and policies, never for a verdict: the candidate shares the process that is
   # counted.
   profiledCase @0 :Case;
   kernels @1 :List(KernelProfile);  # in the order of the plan's launches
   unavailable @2 :Text;  # why figures are missing; empty: none is
+  steps @3 :List(StepProfile);  # These include library steps. Releases up to 0.5 have none.
+  peakBytesPerS @4 :Float64;  # The host device measures its two peaks. 0: unknown.
+  peakFlopsPerS @5 :Float64;
+}
+
+enum TaskQuery {
+  # A question about a task. It replaces an evaluation, and the record's `log` has the answer.
+  none @0;
+  baseline @1;  # the times of the baselines on the train cases
+  inductor @2;  # the code that torch.compile generates for the largest train case
+  generate @3;  # the kernel generator's candidate
 }
 
 enum Depth {

@@ -162,6 +162,9 @@ struct CompiledCandidate {
   deviceKernels @11 :List(Text);  # These are the name expressions of `kernels` in that source.
   launchedKernels @12 :Text;  # It lists the kernels that the host code uses, for CompileRequest.
   directSource @13 :Text;  # If set, this Python runs directly, and nothing was compiled.
+  # The host device sets these two for a profile.
+  countingBinary @14 :Data;  # This executable counts its arithmetic and its memory accesses.
+  whyScalar @15 :List(Text);  # Each kernel has an entry, as in StepProfile.
 }
 
 enum BufferRole {

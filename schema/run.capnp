@@ -6,6 +6,7 @@ using Record = import "record.capnp";
 using import "task.capnp".Suite;
 using import "task.capnp".Task;
 using import "outcome.capnp".Depth;
+using import "outcome.capnp".TaskQuery;
 using import "outcome.capnp".Trial;
 using import "outcome.capnp".RewardKind;
 using import "trajectory.capnp".PolicyVersion;
@@ -226,6 +227,8 @@ struct EvaluationJob {
   rewardFormula @11 :Text $Record.critical("depth");  # Each result has its value as `formulaReward`.
   compileOnly @12 :Bool;  # This field and the next are as in EvaluationRequest (http.capnp).
   look @13 :List(Int64);
+  query @14 :TaskQuery;  # as in EvaluationRequest
+  onlyCase @15 :UInt32;  # as in EvaluationOrder (evaluator/evaluator.h)
 }
 
 struct JobBody $Record.message(18) {

@@ -80,6 +80,9 @@ struct Generation {
   candidateFromTool @14 :Bool;
   # The reply had no candidate, so `next` holds a kernel that an earlier tool call found correct.
   schedule @15 :List(Text);  # The search's decisions for this candidate, each as NAME=VALUE.
+  harnessFailure @16 :Text;
+  # A fault that is not the model's cut an agent's episode short (policy/agent/core/harness_failure.h).
+  # Only the answer has it. A score leaves such an episode out, and training ignores it.
 }
 
 struct ToolCall {
@@ -90,6 +93,8 @@ struct ToolCall {
   failed @3 :Bool;  # the result says why
   correct @4 :Bool;  # The call's kernel passed the correctness tests.
   speedup @5 :Float64;  # over eager PyTorch; 0 unless the call timed a correct kernel
+  inconclusive @6 :Bool;  # The call found no fault, but did not run all correctness tests.
+  overFaster @7 :Float64;  # the speed-up over the faster of eager and torch.compile; 0 unless both were timed
 }
 
 struct Judged {

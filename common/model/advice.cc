@@ -43,19 +43,6 @@ std::string Share(const Evaluation& evaluation, const KernelProfile& longest) {
   return fmt::format("{} takes {} of the time", longest.kernel, Percent(longest.us / sum_us));
 }
 
-// What the counters say that a launch waits for.
-std::string Counted(const KernelProfile& kernel) {
-  if (kernel.memory_share >= kBound)
-    return fmt::format("memory-bound at {} of peak bandwidth", Percent(kernel.memory_share));
-  if (kernel.tensor_share >= kBound)
-    return fmt::format("tensor-core-bound at {} utilization", Percent(kernel.tensor_share));
-  if (kernel.issue_share >= kBound)
-    return fmt::format("issue-bound at {} issue utilization", Percent(kernel.issue_share));
-  if (kernel.memory_share < 0 || kernel.issue_share < 0) return "";
-  return fmt::format("latency-bound: {} memory utilization, {} issue utilization",
-                     Percent(kernel.memory_share), Percent(kernel.issue_share));
-}
-
 // What follows from the time and the least work: not what it waits for, unless it is near a peak.
 std::string Reckoned(const Measurement& m, const DeviceFacts& device) {
   const Roofline roofline = RooflineOf(m, device);
@@ -128,6 +115,18 @@ std::string PerformanceWarning(std::string_view log) {
 
 }  // namespace
 
+std::string BottleneckOfCounters(const KernelProfile& kernel) {
+  if (kernel.memory_share >= kBound)
+    return fmt::format("memory-bound at {} of peak bandwidth", Percent(kernel.memory_share));
+  if (kernel.tensor_share >= kBound)
+    return fmt::format("tensor-core-bound at {} utilization", Percent(kernel.tensor_share));
+  if (kernel.issue_share >= kBound)
+    return fmt::format("issue-bound at {} issue utilization", Percent(kernel.issue_share));
+  if (kernel.memory_share < 0 || kernel.issue_share < 0) return "";
+  return fmt::format("latency-bound: {} memory utilization, {} issue utilization",
+                     Percent(kernel.memory_share), Percent(kernel.issue_share));
+}
+
 Roofline RooflineOf(const Measurement& m, const DeviceFacts& device) {
   const auto share = [&](double work, double peak) {
     return work > 0 && peak > 0 && m.candidate_us > 0 ? work / (1e-6 * m.candidate_us) / peak : 0;
@@ -167,7 +166,7 @@ std::string SpeedAdvice(const Evaluation& evaluation) {
   std::vector<std::string> parts;
   if (counted != nullptr) {
     parts.push_back(Share(evaluation, *counted));
-    parts.push_back(Counted(*counted));
+    parts.push_back(BottleneckOfCounters(*counted));
   }
   if (longest != nullptr && (parts.empty() || parts.back().empty()))
     parts.push_back(Reckoned(*longest, evaluation.device));

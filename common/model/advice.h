@@ -22,6 +22,9 @@ int WarpsOfSm(const std::string& architecture);
 // sm_90. 0: unknown for this architecture, or this kernel.
 double RoomForWarps(const KernelInfo& kernel, const std::string& architecture);
 
+// Returns what a launch waits for according to the GPU's counters, or "" if they are missing.
+[[nodiscard]] std::string BottleneckOfCounters(const KernelProfile& kernel);
+
 // One plain line without a full stop, for a person or the prompt of a policy's next turn:
 // "memory-bound at 61 % of the peak; at most 19 % occupancy from 168 registers a thread". Of a
 // correct candidate that was timed; with a profile it says more. Empty where the figures support

@@ -3,6 +3,7 @@
 //   A model call      is a generation that calls the tool kShellTool with the reply's commands. The
 //                     agent runs them itself, so their output is the next call's `user` text.
 //   An evaluation     is an action that calls `verify`, `measure` or `profile`.
+//   A query           is an action that calls one of kAgentQueries. It is no attempt.
 //   The answer        is an action with the best evaluated kernel, and is the only judged one.
 //
 // An action is a generation that no model sampled. Its prompt is the whole previous prompt and
@@ -21,6 +22,7 @@ namespace warpsmith {
 
 constexpr std::string_view kShellTool = "shell";
 constexpr std::array<std::string_view, 3> kAgentEvaluations = {"verify", "measure", "profile"};
+constexpr std::array<std::string_view, 3> kAgentQueries = {"baseline", "inductor", "generate"};
 
 // Returns the name of the policy's agent, or "" if it has none. The policy may be unchecked.
 [[nodiscard]] std::string AgentOf(const PolicySpec& policy);

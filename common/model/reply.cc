@@ -176,6 +176,15 @@ std::string CandidateIn(std::string_view reply) {
   return std::string(fence == kNowhere ? reply : reply.substr(0, fence + 1));
 }
 
+std::string SourceInArgument(std::string_view argument) {
+  const size_t first = argument.find_first_not_of(" \t\r\n");
+  const std::string_view code = first == kNowhere ? "" : argument.substr(first);
+  for (const std::string_view start : {"/*", "//", "#include", "#define", "# file:", "__",
+                                       "template", "extern ", "import ", "from torch", R"(""")"})
+    if (code.starts_with(start)) return std::string(argument);
+  return CandidateIn(argument);
+}
+
 bool HasCandidate(std::string_view reply) {
   return RankOfBlock(CandidateIn(reply)) >= BlockRank::kLauncher;
 }

@@ -7,6 +7,7 @@
 #include <array>
 #include <set>
 
+#include "common/model/agent_steps.h"
 #include "common/model/baselines.h"
 #include "common/model/policy_kind.h"
 #include "common/model/reward_formula.h"
@@ -149,8 +150,11 @@ Status CheckAgent(const RunSpec& spec) {
         "evaluations with policy.tool_calls");
   if (NumberOf(PolicyOf(spec), "tool_calls") == 0)
     return refuse("policy.tool_calls: an agent needs at least one evaluation");
-  if (!ToolsOf(PolicyOf(spec)).empty())
-    return refuse("policy.tools: an agent brings its own tools; remove the setting");
+  if (std::ranges::any_of(ToolsOf(PolicyOf(spec)), [](const Tool* tool) {
+        return std::ranges::count(kAgentQueries, tool->name) == 0;
+      }))
+    return refuse(
+        "policy.tools: an agent brings its own tools; list only baseline, inductor or generate");
   if (spec.algorithm.objective == Objective::kSupervised)
     return refuse("policy.agent: supervised training runs no agent; name it in the later stages");
   return {};

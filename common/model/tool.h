@@ -22,13 +22,18 @@ inline constexpr std::array kTools = {
         "verify",
         "Compiles a candidate and runs the correctness tests. Returns the error and its location."},
     Tool{"measure", "Runs the correctness tests, then benchmarks the candidate against PyTorch."},
-    Tool{"profile", "Benchmarks a candidate and returns its hardware performance counters."},
+    Tool{"profile", "Benchmarks a candidate. Returns each launch's time, work and bottleneck."},
     Tool{"look",
          "Runs the correctness tests and returns actual and expected output values from an index "
          "on.",
          true, true},
     Tool{"prelude", "Returns the manual of the helper functions available to every candidate.",
          false},
+    // These have the names of the TaskQuery values.
+    Tool{"baseline", "Returns the times of the PyTorch baselines that a candidate must beat.",
+         false},
+    Tool{"inductor", "Returns the code that torch.compile generates for the task.", false},
+    Tool{"generate", "Returns a generated kernel for the task, as a starting point.", false},
 };
 
 }  // namespace warpsmith

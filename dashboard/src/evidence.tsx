@@ -68,12 +68,28 @@ const kCounters = {
 // A plan can launch one kernel several times, so launches are numbered.
 function Launches({ of }: { of: Profile }) {
   const launches = of.kernels.map((kernel, index) => ({ ...kernel, us: kernel.us ?? -1, number: index + 1 }));
+  const steps = of.steps.map((step, index) => ({ ...step, us: step.us ?? 0, number: index + 1 }));
+  const stepsUs = steps.reduce((sum, { us }) => sum + us, 0);
   const total = launches.reduce((sum, { us }) => sum + Math.max(us, 0), 0);
   const counters = (Object.keys(kCounters) as (keyof typeof kCounters)[]).map(
     (name): Column<KernelProfile> => ({ head: kCounters[name], number: true, cell: (k) => share(k[name] ?? -1), shown: (k) => (k[name] ?? -1) >= 0 }),
   );
   return (
     <>
+      {steps.length > 0 && (
+        <Table
+          caption={`Time per step for ${dims(of.profiled_case.dims)}`}
+          columns={[
+            { head: "Step", wraps: true, cell: (s) => (s.library ? `${s.name} (PyTorch)` : s.name) },
+            { head: "µs", number: true, cell: (s) => (s.us > 0 ? figure(s.us) : "–") },
+            { head: "Share of the time", cell: (s) => <Progress done={s.us} all={stepsUs} name={`Share of step ${s.number}`} /> },
+            { head: "Why it is scalar", wraps: true, cell: (s) => s.why_scalar, shown: (s) => s.why_scalar !== "" },
+          ]}
+          rows={steps}
+          keyOf={(s) => s.number}
+          empty=""
+        />
+      )}
       {launches.length > 0 && (
         <Table
           caption={`Time per launch for ${dims(of.profiled_case.dims)}`}
@@ -89,7 +105,7 @@ function Launches({ of }: { of: Profile }) {
           empty=""
         />
       )}
-      {of.unavailable && <p class="soft">{launches.length > 0 ? "Some counters are missing" : "There is no time per launch"}: {of.unavailable}</p>}
+      {of.unavailable && <p class="soft">{launches.length + steps.length > 0 ? "Some counters are missing" : "There is no time per launch"}: {of.unavailable}</p>}
     </>
   );
 }

@@ -180,6 +180,7 @@ export interface EpisodeEvaluation {
   profile: boolean;
   look: number[];
   reward: string;
+  query: "none" | "baseline" | "inductor" | "generate";
 }
 
 export type EpisodeOver = Record<string, never>;
@@ -256,6 +257,8 @@ export interface EvaluationJob {
   reward_formula: string;
   compile_only: boolean;
   look: number[];
+  query: "none" | "baseline" | "inductor" | "generate";
+  only_case: number;
 }
 
 export interface EvaluationPage {
@@ -302,6 +305,7 @@ export interface EvaluationRequest {
   look?: number[];
   tolerance?: number | null;
   host_code?: "recorded" | "direct" | "auto" | null;
+  query?: "none" | "baseline" | "inductor" | "generate";
 }
 
 export interface FailedAttempt {
@@ -337,6 +341,7 @@ export interface Generation {
   message: string;
   candidate_from_tool: boolean;
   schedule: string[];
+  harness_failure: string;
 }
 
 export interface GpuState {
@@ -470,6 +475,12 @@ export interface LaunchError {
   code: string;
 }
 
+export interface LaunchWork {
+  scalar_flops: number | null;
+  vector_flops: number | null;
+  accessed_bytes: number | null;
+}
+
 export interface Leaderboard {
   boards: Board[];
   left_out: number;
@@ -572,6 +583,9 @@ export interface Profile {
   profiled_case: Case;
   kernels: KernelProfile[];
   unavailable: string;
+  steps: StepProfile[];
+  peak_bytes_per_s: number | null;
+  peak_flops_per_s: number | null;
 }
 
 export interface Quota {
@@ -744,6 +758,19 @@ export interface StageTime {
   ms: number | null;
 }
 
+export interface StepProfile {
+  name: string;
+  library: boolean;
+  count: number;
+  grid: number[];
+  block: number[];
+  us: number | null;
+  bytes: number | null;
+  flops: number | null;
+  work: LaunchWork | null;
+  why_scalar: string;
+}
+
 export interface StepReport {
   step: number;
   episodes: number;
@@ -841,6 +868,8 @@ export interface ToolCall {
   failed: boolean;
   correct: boolean;
   speedup: number | null;
+  inconclusive: boolean;
+  over_faster: number | null;
 }
 
 export interface ToolRequest {

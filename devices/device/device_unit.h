@@ -19,6 +19,7 @@ struct DeviceUnit {
   // A recorded unit may take structs by value. Otherwise such a parameter is `unsupported`.
   bool recorded = false;
   std::vector<std::string> toolkit_macros = {};  // NVRTC defines these before any header.
+  bool counts_work = false;                      // This is as in CompileRequest.
 };
 
 }  // namespace warpsmith

@@ -43,11 +43,21 @@ struct Content {
   uint32_t tensor_number = 0;
 };
 
+// A value of 0 is unknown.
+struct DevicePeaks {
+  double bytes_per_s = 0;
+  double flops_per_s = 0;
+};
+
 class OracleDevice {
  public:
   virtual ~OracleDevice() = default;
 
   virtual const DeviceFacts& facts() const = 0;
+  // Returns the rooflines of a profile. No verdict depends on them.
+  [[nodiscard]] virtual DevicePeaks Peaks() {
+    return {facts().peak_bandwidth_bytes_per_s, facts().peak_flops_per_s};
+  }
 
   // kExhausted: the device's memory does not hold it.
   virtual Result<OracleBuffer> Allocate(uint64_t bytes, Access access, Placement placement) = 0;

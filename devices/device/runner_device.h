@@ -33,7 +33,7 @@ class RunnerDevice {
   // Runs the plan on a set to read the device's counters, where it was made for that: such a one
   // times nothing. Says itself why there are none.
   virtual Profiled Profile(const ProfilePlan&) {
-    return {.unavailable = "a profile needs a GPU (--device cuda)"};
+    return {.unavailable = "this device has no counters"};
   }
 };
 

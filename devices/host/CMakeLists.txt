@@ -9,6 +9,7 @@ unset(WARPSMITH_OPTIMIZATION)
 warpsmith_library(host
   SRCS cache_flush.cc candidate_process.cc cpu_facts.cc fault_text.cc host_oracle_device.cc
        host_program.cc host_runner_device.cc lane_clock.cc library_view.cc race_checker.cc syscall_filter.cc triton_launches.cc
+       cpu_peaks.cc
   DEPS base model device runtime host_toolchain ttir fmt::fmt PkgConfig::seccomp)
 add_dependencies(warpsmith_host_compiler warpsmith_host_share)
 

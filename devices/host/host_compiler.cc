@@ -368,16 +368,17 @@ std::variant<std::string, Outcome> LinkExecutable(const Tools& tools,
   return std::move(*executable);
 }
 
-// Builds the instrumented executable of runtime/racecheck.h. It runs only a few blocks, so a short
-// compilation matters more than its speed. No pass may move an access out of its condition.
-std::variant<std::string, Outcome> BuildRacecheck(const Tools& tools,
-                                                  const std::filesystem::path& folder,
-                                                  uint64_t traits) {
-  const ToolResult compiled = CompileObject(
-      tools, folder,
-      {"-O1", "-finline-functions", "-fno-tree-loop-im", "-fno-tree-cselim", "-w",
-       "-fplugin-arg-gcc_plugin-racecheck", "-Dwarpsmith_barrier=warpsmith_checked_barrier",
-       "-Dwarpsmith_warp=warpsmith_checked_warp"});
+struct InstrumentedBuild {
+  std::string executable;
+  std::vector<std::string> why_scalar;  // Each kernel has an entry.
+};
+
+// Compiles and links the unit in `folder` once more.
+std::variant<InstrumentedBuild, Outcome> BuildInstrumented(const Tools& tools,
+                                                           const std::filesystem::path& folder,
+                                                           std::initializer_list<const char*> flags,
+                                                           uint64_t traits, size_t kernels) {
+  const ToolResult compiled = CompileObject(tools, folder, flags);
   if (compiled.failure) return *compiled.failure;
   if (!compiled.ok)
     return Outcome(CompileError{PublicCompilerLog(compiled.log, tools.options.share)});
@@ -385,10 +386,39 @@ std::variant<std::string, Outcome> BuildRacecheck(const Tools& tools,
   if (!bytes) return Outcome(ResourceError{"the compiled candidate is too large"});
   const auto object = ReadObject(*bytes);
   if (!object) return Outcome(Rejected{object.error().message});
-  // The source can tell the two compilations apart, so this object needs the same checks.
+  // The source can tell the compilations apart, so this object needs the same checks.
   if (auto refused = CheckObject(*object)) return *refused;
-  return LinkExecutable(tools, folder, *object,
-                        (traits & ~uint64_t{host::kUpdates}) | host::kChecksRaces);
+  auto linked = LinkExecutable(tools, folder, *object, traits & ~uint64_t{host::kUpdates});
+  if (auto* failure = std::get_if<Outcome>(&linked)) return std::move(*failure);
+  InstrumentedBuild build{std::get<std::string>(std::move(linked)), {}};
+  for (size_t i = 0; i < kernels; ++i)
+    build.why_scalar.emplace_back(
+        SymbolData(*object, fmt::format("warpsmith_why_scalar_{}", i)).value_or(""));
+  return build;
+}
+
+// Builds the executable of runtime/racecheck.h. It runs only a few blocks, so a short compilation
+// matters more than its speed. No pass may move an access out of its condition.
+std::variant<InstrumentedBuild, Outcome> BuildRacecheck(const Tools& tools,
+                                                        const std::filesystem::path& folder,
+                                                        uint64_t traits) {
+  return BuildInstrumented(
+      tools, folder,
+      {"-O1", "-finline-functions", "-fno-tree-loop-im", "-fno-tree-cselim", "-w",
+       "-fplugin-arg-gcc_plugin-racecheck", "-Dwarpsmith_barrier=warpsmith_checked_barrier",
+       "-Dwarpsmith_warp=warpsmith_checked_warp"},
+      traits | host::kChecksRaces, 0);
+}
+
+// Adds the executable of runtime/gcc_work_counts.h. A failure only leaves a profile without counts.
+void AddCountingBinary(const Tools& tools, const std::filesystem::path& folder, uint64_t traits,
+                       CompiledCandidate& candidate) {
+  auto built = BuildInstrumented(tools, folder, {"-w", "-fplugin-arg-gcc_plugin-count"},
+                                 traits | host::kCountsWork, candidate.kernels.size());
+  if (auto* build = std::get_if<InstrumentedBuild>(&built)) {
+    candidate.counting_binary = std::move(build->executable);
+    candidate.why_scalar = std::move(build->why_scalar);
+  }
 }
 
 CompileResult CompileInFolder(const Tools& tools, const std::filesystem::path& folder,
@@ -439,7 +469,7 @@ CompileResult CompileInFolder(const Tools& tools, const std::filesystem::path& f
   if (std::ranges::any_of(object->symbols, IsSharedVariable) && tools.HasPlugin()) {
     auto racecheck = BuildRacecheck(tools, folder, TraitsOf(*object));
     if (auto* failure = std::get_if<Outcome>(&racecheck)) return std::move(*failure);
-    AppendRacecheckExecutable(binary, std::get<std::string>(racecheck));
+    AppendRacecheckExecutable(binary, std::get<InstrumentedBuild>(racecheck).executable);
   }
 
   CompiledCandidate candidate;
@@ -449,6 +479,8 @@ CompileResult CompileInFolder(const Tools& tools, const std::filesystem::path& f
   candidate.kernels = std::move(*kernels);
   candidate.binary = std::move(binary);
   candidate.log = log;
+  if (unit.counts_work && !names.empty() && tools.HasPlugin())
+    AddCountingBinary(tools, folder, TraitsOf(*object), candidate);
   return candidate;
 }
 
@@ -508,8 +540,10 @@ CompileReply HostCompiler::Compile(const CompileRequest& request) {
         return UnsupportedOnHost("clusters");
     auto options = CompilerOptionsOf(text, plan.options);
     if (!options) return Rejected{options.error().message};
-    CompileResult result = CompileUnit(
-        {.text = std::move(text), .kernels = KernelNames(plan), .options = std::move(*options)});
+    CompileResult result = CompileUnit({.text = std::move(text),
+                                        .kernels = KernelNames(plan),
+                                        .options = std::move(*options),
+                                        .counts_work = request.counts_work});
     if (auto* compiled = std::get_if<CompiledCandidate>(&result)) compiled->plan = std::move(plan);
     return result;
   };

@@ -7,6 +7,7 @@
 
 #include "devices/device/oracle_device.h"
 #include "devices/host/cache_flush.h"
+#include "devices/host/cpu_peaks.h"
 #include "devices/host/lane_clock.h"
 
 namespace warpsmith {
@@ -20,6 +21,7 @@ class HostOracleDevice : public OracleDevice {
   ~HostOracleDevice() override;
 
   const DeviceFacts& facts() const override { return facts_; }
+  DevicePeaks Peaks() override { return MeasureCpuPeaks(facts_.sm_count); }
 
   // A read-only buffer's memory cannot be mapped writable again through its descriptor, whoever
   // holds it.

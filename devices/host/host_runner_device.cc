@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/model/outcome.h"
 #include "common/model/plan.h"
 #include "devices/device/buffer_content.h"
 #include "devices/host/cpu_facts.h"
@@ -39,6 +40,9 @@ std::optional<Failed> HostRunnerDevice::Command(const host::Command& command,
   if (answer && answer->ok != 0) {
     if (clock_) charged_us_ = clock_->Now();
     if (work_) worked_us_ = work_->Now();
+    counted_ = {static_cast<double>(answer->work[host::kScalarFlops]),
+                static_cast<double>(answer->work[host::kVectorFlops]),
+                static_cast<double>(answer->work[host::kAccessedBytes])};
     return std::nullopt;
   }
   std::string output = process_->TakeOutput();
@@ -244,6 +248,27 @@ RunnerDevice::Reply HostRunnerDevice::Run(const RunPlan& run) {
     done.output += process_->TakeOutput() + TakeTritonOutput();
   }
   return done;
+}
+
+Profiled HostRunnerDevice::Profile(const ProfilePlan& plan) {
+  if (!process_ || !bound_.contains(plan.set)) return {.unavailable = "no set is bound"};
+  host::Command command;
+  command.kind = host::CommandKind::kRun;
+  command.set = plan.set;
+  command.vectorized = 1;
+  has_run_ = true;
+  Profiled profiled;
+  for (const ResolvedLaunch& step : plan_.launches) {
+    const bool is_runners = IsLibraryStep(step) || IsTritonLaunch(step, kernels_);
+    command.first_launch = static_cast<uint32_t>(profiled.work.size());
+    command.end_launch = command.first_launch + (is_runners ? 0 : 1);
+    // The first command also clears the plan's buffers, even if it has no step.
+    std::optional<Failed> failed = Command(command, {});
+    if (!failed && is_runners) failed = RunOwnStep(command.first_launch, command);
+    if (failed) return {.unavailable = Describe(failed->outcome)};
+    profiled.work.push_back(counted_);
+  }
+  return profiled;
 }
 
 }  // namespace warpsmith

@@ -35,6 +35,8 @@ class HostRunnerDevice : public RunnerDevice {
   // Untimed runs alternate between the two orders of threads, so that a missing barrier cannot pass
   // by luck.
   Reply Run(const RunPlan& run) override;
+  // Runs the plan once. The loaded module must be a CompiledCandidate::counting_binary.
+  Profiled Profile(const ProfilePlan& plan) override;
 
  private:
   // Nothing: done. Else what to reply.
@@ -60,6 +62,7 @@ class HostRunnerDevice : public RunnerDevice {
   double worked_us_ = 0;                     // on `work_`, then
   ResolvedPlan plan_;
   std::vector<KernelInfo> kernels_;
+  LaunchWork counted_;  // The last command did this work.
   double hand_over_us_ = 0;
   bool has_cold_hand_over_ = false;
   uint64_t untimed_runs_ = 0;

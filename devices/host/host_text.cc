@@ -140,7 +140,8 @@ std::optional<Rejected> CheckDirective(const Directive& directive) {
   const std::string rest = Trim(directive.rest);
   if (directive.name == "pragma" && rest.starts_with("GCC") &&
       rest.find("unroll") == std::string::npos)
-    return Rejected{fmt::format("line {}: #pragma GCC is not allowed", directive.line)};
+    return Rejected{
+        fmt::format("line {}: #pragma GCC is not allowed, except for unroll", directive.line)};
   return std::nullopt;
 }
 

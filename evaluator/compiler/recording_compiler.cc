@@ -258,6 +258,7 @@ class RecordingCompiler::Job {
     unit_.variables = std::move(source->variables);
     unit_.architecture = request_.architecture;
     unit_.recorded = true;
+    unit_.counts_work = request_.counts_work;
     // The author's macros are already expanded, so only the library headers need a definition.
     std::erase_if(unit_.options.macros, [](const MacroDefinition& macro) {
       return !macro.name.starts_with("CUT") && !macro.name.starts_with("__CUDA");

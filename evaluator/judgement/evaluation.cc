@@ -76,6 +76,16 @@ EvaluationSteps PlanEvaluation(const Task& task, DeviceKind kind, Depth depth, b
   return steps;
 }
 
+void KeepOneCase(const std::vector<Case>& cases, uint32_t number, EvaluationSteps& steps) {
+  uint32_t seen = 0;
+  for (size_t index = 0; index < cases.size(); ++index) {
+    if (cases[index].role == CaseRole::kHoldout || ++seen != number) continue;
+    steps.one_case = true;
+    for (std::vector<size_t>* indices : {&steps.verify, &steps.timed, &steps.patterns})
+      std::erase_if(*indices, [&](size_t other) { return other != index; });
+  }
+}
+
 size_t BufferSets(uint64_t bytes_per_set, const DeviceFacts& device) {
   const auto memory = static_cast<uint64_t>(std::max<int64_t>(device.memory_bytes, 0));
   if (memory > 0 && bytes_per_set > memory / 16) return 2;

@@ -30,6 +30,7 @@ struct EvaluationSteps {
   bool default_baselines = false;      // Every baseline that need not be named is timed too.
   std::vector<std::string> baselines;  // The request names these to be timed beside eager.
   ExtraFigures extra;                  // A reward formula needs these at any depth.
+  bool one_case = false;               // The checks on unlisted and other cases are left out.
 };
 
 // verify: every edge and train case, nothing timed. screen: train cases, coarse (2 %). measure:
@@ -37,6 +38,10 @@ struct EvaluationSteps {
 // holdout cases at any depth.
 EvaluationSteps PlanEvaluation(const Task& task, DeviceKind kind, Depth depth,
                                bool with_holdout = false);
+
+// Restricts the steps to one case, as EvaluationOrder::only_case describes. Any other number,
+// including 0, changes nothing.
+void KeepOneCase(const std::vector<Case>& cases, uint32_t number, EvaluationSteps& steps);
 
 // Distinct sets of buffers for the timing of a case, which is the number of runs in a block: four,
 // or two where four would fill a quarter of the device's memory.

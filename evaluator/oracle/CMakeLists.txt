@@ -3,7 +3,7 @@ set(WARPSMITH_OPTIMIZATION -O1)
 # The oracle: owns inputs and expected values, judges what a runner did with them. Public headers
 # do not include libtorch's, except torch_values.h.
 warpsmith_library(oracle TORCH
-  SRCS arrangement.cc autotuning.cc baseline.cc bench.cc bounds.cc case_buffers.cc case_judge.cc case_plans.cc case_work.cc comparator.cc
+  SRCS arrangement.cc autotuning.cc baseline.cc baseline_times.cc bench.cc bounds.cc case_buffers.cc case_judge.cc case_plans.cc case_work.cc comparator.cc
        compiled_baseline.cc empty_call.cc energy.cc evaluate.cc graph_baseline.cc guesses.cc hand_over.cc lint.cc
        local_tolerance.cc nan_propagation.cc operator_observer.cc operator_share.cc oracle_server.cc packages.cc plan_variants.cc pointed_axis.cc profile.cc reference.cc runner_link.cc
        timed_baseline.cc timing.cc torch_cache.cc verify.cc

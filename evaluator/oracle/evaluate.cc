@@ -6,6 +6,7 @@
 
 #include "common/runtime/log.h"
 #include "evaluator/oracle/autotuning.h"
+#include "evaluator/oracle/baseline_times.h"
 #include "evaluator/oracle/direct_execution.h"
 #include "evaluator/oracle/hand_over.h"
 #include "evaluator/oracle/index_overflow.h"
@@ -114,6 +115,7 @@ Outcome Judge::Run(const EvaluateRequest& request, PartTimes& parts, EvaluateRep
   if (!known) return InfrastructureFrom(known.error());
   EvaluationSteps steps =
       PlanEvaluation(request.task, device_.facts().kind, request.depth, request.holdout);
+  KeepOneCase(CasesOf(request.task, device_.facts().kind), request.only_case, steps);
   steps.baselines = request.baselines;
   if (request.extra.graph) steps.baselines.emplace_back("graph");
   steps.extra = request.extra;
@@ -134,8 +136,13 @@ Outcome Judge::Run(const EvaluateRequest& request, PartTimes& parts, EvaluateRep
               .look = request.look,
               .allowance = VerifyAllowance(device_.facts().kind),
               .locked_clock_mhz = request.locked_clock_mhz};
+  if (request.baselines_only) {
+    const Result<std::string> times = BaselineTimes(bench, steps);
+    reply.log = times.value_or("");
+    return times ? Outcome(Correct{}) : InfrastructureFrom(times.error());
+  }
   Outcome outcome = Run(bench, steps, reply.tuned);
-  if (IsCorrect(outcome))
+  if (IsCorrect(outcome) && !steps.one_case)
     if (auto overflow = FindIndexOverflow(bench, request, ask_)) outcome = std::move(*overflow);
   reply.verified = bench.verified;
   if (!IsCorrect(outcome)) reply.failed_on = std::move(bench.trial);
@@ -169,13 +176,14 @@ Outcome Judge::Run(Bench& bench, const EvaluationSteps& steps, std::vector<Tuned
   for (size_t index : steps.verify)
     if (auto ending = VerifyCase(bench, index, std::ranges::count(steps.patterns, index) > 0))
       return Found(std::move(*ending), bench.case_at(index));
-  if (auto ending = VerifyUnlisted(bench)) return std::move(*ending);
+  if (auto ending = steps.one_case ? Ending() : VerifyUnlisted(bench)) return std::move(*ending);
   if (auto ending = VerifyAgain(bench)) return std::move(*ending);
   if (auto ending = CheckKernelsContribute(bench, steps)) return std::move(*ending);
 
   Correct correct;
-  if (auto ending = CheckNanPropagation(bench, steps, correct.nan_mismatch))
-    return std::move(*ending);
+  if (!steps.one_case)
+    if (auto ending = CheckNanPropagation(bench, steps, correct.nan_mismatch))
+      return std::move(*ending);
   std::vector<double> scores;
   for (size_t index : steps.timed) {
     Ending masked;
@@ -244,7 +252,7 @@ EvaluateReply Judge::Evaluate(const EvaluateRequest& request) {
                                   {"outcome", OutcomeLabel(reply.outcome)}};
   for (const auto& [part, ms] : parts) fields.emplace_back(part, std::round(ms * 10) / 10);
   LogList(LogLevel::kDebug, "evaluation_timing", fields);
-  reply.log = runner_.output();
+  reply.log += runner_.output();
   return reply;
 }
 

@@ -6,9 +6,9 @@
 
 namespace warpsmith {
 
-// What the device's counters say of its kernels on the largest case that was timed (of those that
-// were verified, where none was), read by a runner that is there for nothing else. No verdict
-// depends on it: whatever goes wrong is told in the profile.
+// Profiles the largest train case that was timed, or else the largest listed case that was
+// verified. Each step is timed alone. A GPU adds its counters, and the host device counts each
+// kernel's work. No verdict depends on a profile, so a failure only sets its `unavailable`.
 Profile ProfileCandidate(Bench& bench, const EvaluationSteps& steps);
 
 }  // namespace warpsmith

@@ -5,7 +5,7 @@ warpsmith_library(process_evaluator
   SRCS baseline_builder.cc candidate_preparer.cc case_recorder.cc launcher_recorder.cc recorder_output.cc recorder_pool.cc
        compile_cache.cc compiled.cc compiler_identity.cc compiler_pool.cc cores.cc earlier_solutions.cc gpu_presence.cc lane.cc measuring_clock.cc
        failure_attribution.cc fork_server.cc line_process.cc model_recorder.cc own_widths.cc process_evaluator.cc runner_child.cc second_evaluation.cc
-       task_quarantine.cc triton_builder.cc
+       task_quarantine.cc task_queries.cc triton_builder.cc
   DEPS device judgement pytorch_headers recording source suite wire frames runtime model base)
 foreach(name build_server.py compile.py precompiled.py)
   set(script ${PROJECT_BINARY_DIR}/share/warpsmith/inductor/${name})

@@ -28,16 +28,6 @@ bool PackageExists(const std::filesystem::path& package) {
   return std::filesystem::exists(package, ignored);
 }
 
-// Returns the reply of a child, which is an object with the member `error` after a failure.
-Result<Json> AskForJson(LineProcess& child, const Json& request, Duration limit,
-                        const std::stop_token& stop) {
-  ASSIGN_OR_RETURN(const std::string line, child.Ask(JsonLine(request), limit, stop));
-  Json reply = ParseJson(line);
-  if (!reply.is_object()) return Fail(ErrorCode::kCorrupt, "its reply is not a JSON object");
-  if (reply.contains("error")) return Fail(ErrorCode::kInternal, reply.value("error", ""));
-  return reply;
-}
-
 }  // namespace
 
 // The children of one builder thread.

@@ -83,7 +83,8 @@ struct CandidatePreparer::Job {
             .architecture = order.device.architecture,
             .toolkit = order.device.toolkit,
             .fresh = order.fresh,
-            .form = IsPythonForm(prepared.form) ? CandidateForm::kModelNew : prepared.form};
+            .form = IsPythonForm(prepared.form) ? CandidateForm::kModelNew : prepared.form,
+            .counts_work = order.counts_work};
   }
 
   void Finish() { done(std::move(prepared)); }
@@ -180,7 +181,9 @@ void CandidatePreparer::CompileExtensions(const std::shared_ptr<Job>& job) {
   if (auto* outcome = std::get_if<Outcome>(&sources)) return job->FinishWith(std::move(*outcome));
   job->compiled_text = std::get<std::string>(std::move(sources));
   if (!job->order.fresh) job->earlier = earlier_.Find({job->order.text, job->compiled_text});
-  if (job->earlier && job->earlier->python != job->order.text) return CompileEdit(job);
+  // A profile differs from the earlier compilation only in its device code too.
+  if (job->earlier && (job->earlier->python != job->order.text || job->order.counts_work))
+    return CompileEdit(job);
   Compile(job, job->compiled_text);
 }
 
@@ -197,7 +200,9 @@ void CandidatePreparer::CompileEdit(const std::shared_ptr<Job>& job) {
   };
   // The cache usually has the earlier compilation. A compiler's thread must not submit to its pool,
   // which may be ending, so the next step starts from a recorder's.
-  compilers_->Submit(job->CompileOrderOf(job->earlier->extensions), [=, this](CompileDone host) {
+  CompileOrder earlier_order = job->CompileOrderOf(job->earlier->extensions);
+  earlier_order.counts_work = false;
+  compilers_->Submit(std::move(earlier_order), [=, this](CompileDone host) {
     job->prepared.ms += host.ms;
     recorders_.Submit([=, this, result = std::move(host.result)] {
       if (recorders_.stopping())

@@ -31,6 +31,7 @@ struct PrepareOrder {
   bool fresh = false;            // A confirmation never reads a cache.
   bool without_tf32 = false;  // Triton kernels multiply at full precision, whatever they ask for.
   bool direct = false;        // A Python candidate is neither compiled nor recorded.
+  bool counts_work = false;   // This is as in CompileRequest.
 };
 
 struct PreparedCandidate {

@@ -75,7 +75,8 @@ std::string CheckCompiled(const CompileRequest& request, const CompiledCandidate
   const auto is_triton = [](const KernelInfo& kernel) { return kernel.triton.has_value(); };
   if (!compiled.modules.empty() || std::ranges::any_of(compiled.kernels, is_triton))
     return "a Triton kernel in CUDA";
-  if (compiled.binary.size() > kMaxBinaryBytes) return "size of the binary";
+  if (std::max(compiled.binary.size(), compiled.counting_binary.size()) > kMaxBinaryBytes)
+    return "size of the binary";
   if (!compiled.binary.starts_with(kElfMagic)) return "binary that is not an ELF file";
   if (compiled.form != request.form) return "form of the candidate";
   if (compiled.form != CandidateForm::kPlan) return CheckHostCode(request, compiled);

@@ -229,6 +229,7 @@ std::string CompilerPool::KeyOf(const CompileOrder& order, const PyTorchHeaders*
   for (const std::string& part :
        {identity_, std::string(ToString(order.device_kind)), order.architecture, order.toolkit,
         std::string(ToString(order.form)), order.text, order.launched_kernels,
+        std::string(order.counts_work ? "counts" : ""),
         headers != nullptr ? headers->folder().filename().string() : std::string(),
         order.triton ? Encode(CompileRequest{.triton = order.triton}) : std::string()}) {
     digest.Update(std::to_string(part.size()) + ":");
@@ -313,7 +314,8 @@ SharedCompileResult CompilerPool::Compile(Compiler& compiler, const CompileOrder
                            .architecture = order.architecture,
                            .form = order.form,
                            .triton = order.triton,
-                           .launched_kernels = order.launched_kernels};
+                           .launched_kernels = order.launched_kernels,
+                           .counts_work = order.counts_work};
     Compiler::Answer answer = compiler.Ask(request, headers);
     if (stopping_) return WorkerLost();
     if (std::holds_alternative<Compiler::TooLate>(answer)) {

@@ -38,6 +38,7 @@ struct CompileOrder {
   CandidateForm form = CandidateForm::kPlan;  // With kModelNew, the text holds extensions.
   std::optional<TritonKernel> triton;         // If set, it is compiled in place of the text.
   std::string launched_kernels = {};          // This is as in CompileRequest.
+  bool counts_work = false;                   // This is too.
 };
 
 struct CompileDone {

@@ -102,7 +102,7 @@ TEST_F(HostEvaluator, AMeasurementNamesItsDeviceAndItsCases) {
   }
 }
 
-TEST_F(HostEvaluator, AProfileOfACpuSaysWhatItNeedsAndTheNextIsFine) {
+TEST_F(HostEvaluator, AProfileCountsAKernelsWorkAndTheNextEvaluationIsFine) {
   auto promise = std::make_shared<std::promise<Evaluation>>();
   const Task& task = Find("starter/softmax_rows");
   evaluator_->Submit({.task = std::make_shared<const Task>(task),
@@ -113,8 +113,12 @@ TEST_F(HostEvaluator, AProfileOfACpuSaysWhatItNeedsAndTheNextIsFine) {
   const Evaluation record = promise->get_future().get();
   EXPECT_EQ(OutcomeLabel(record.outcome), "correct") << Describe(record.outcome);
   ASSERT_TRUE(record.profile);
-  EXPECT_NE(record.profile->unavailable.find("needs a GPU"), std::string::npos)
-      << record.profile->unavailable;
+  EXPECT_EQ(record.profile->unavailable, "");
+  ASSERT_EQ(record.profile->steps.size(), 1U);
+  EXPECT_GT(record.profile->steps[0].us, 0);
+  EXPECT_GT(record.profile->steps[0].flops, 0);
+  EXPECT_NE(record.profile->steps[0].why_scalar, "");
+  EXPECT_GT(record.profile->peak_bytes_per_s, 0);
   ExpectHealthy();
 }
 

@@ -159,7 +159,9 @@ EvaluateReply Lane::Converse(const LaneOrder& order, uint32_t locked_clock_mhz) 
                                      .holdout = order.holdout,
                                      .recorded = order.recorded,
                                      .baselines = order.baselines,
-                                     .extra = order.extra})) {
+                                     .extra = order.extra,
+                                     .only_case = order.only_case,
+                                     .baselines_only = order.baselines_only})) {
     return failed("the oracle does not accept requests");
   }
   bool in_stage = false;

@@ -45,6 +45,8 @@ struct LaneOrder {
   std::vector<std::string> baselines;
   bool holdout = false;
   ExtraFigures extra;
+  uint32_t only_case = 0;
+  bool baselines_only = false;
   std::vector<RecordedCase> recorded;
   std::shared_ptr<CaseRecorder> recorder;  // The lane's thread records further cases with it.
   // Once, on the lane's thread; must not block. With the GPU's state where its clock was locked.

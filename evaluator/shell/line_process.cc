@@ -76,4 +76,13 @@ std::string LineProcess::WhyItEnded() {
   return log.substr(log.rfind('\n') + 1).substr(0, 400);
 }
 
+Result<Json> AskForJson(LineProcess& child, const Json& request, Duration limit,
+                        const std::stop_token& stop) {
+  ASSIGN_OR_RETURN(const std::string line, child.Ask(JsonLine(request), limit, stop));
+  Json reply = ParseJson(line);
+  if (!reply.is_object()) return Fail(ErrorCode::kCorrupt, "its reply is not a JSON object");
+  if (reply.contains("error")) return Fail(ErrorCode::kInternal, reply.value("error", ""));
+  return reply;
+}
+
 }  // namespace warpsmith

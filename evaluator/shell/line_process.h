@@ -11,6 +11,7 @@
 #include "common/base/result.h"
 #include "common/base/unique_fd.h"
 #include "common/runtime/subprocess.h"
+#include "common/wire/json.h"
 
 namespace warpsmith {
 
@@ -36,5 +37,9 @@ class LineProcess {
   UniqueFd socket_;
   std::optional<Subprocess> child_;
 };
+
+// Returns the child's reply to a JSON line. A reply with the member `error` is a kInternal failure.
+[[nodiscard]] Result<Json> AskForJson(LineProcess& child, const Json& request, Duration limit,
+                                      const std::stop_token& stop);
 
 }  // namespace warpsmith

@@ -31,6 +31,7 @@
 #include "evaluator/shell/gpu_presence.h"
 #include "evaluator/shell/lane.h"
 #include "evaluator/shell/second_evaluation.h"
+#include "evaluator/shell/task_queries.h"
 
 namespace warpsmith {
 namespace {
@@ -104,9 +105,11 @@ struct ProcessEvaluator::Impl {
   std::unique_ptr<CandidatePreparer> preparer;  // It outlives the lanes, which use its recorders.
   std::vector<std::unique_ptr<Lane>> lanes;
   std::unique_ptr<BaselineBuilder> builder;
+  std::unique_ptr<TaskQueries> queries;
   const uint64_t secret = SecretSeed();
 
   void Evaluate(EvaluationOrder order, Variation variation, OnceEvaluated done);
+  void AnswerQuery(EvaluationOrder order, std::function<void(Evaluation)> done);
 
   // Starts the lanes of one kind; those that cannot work are left out. The reason of the last one.
   std::string StartLanes(DeviceKind kind, int count, const std::vector<int>& cores) {
@@ -214,6 +217,10 @@ Result<std::unique_ptr<ProcessEvaluator>> ProcessEvaluator::Start(Options option
                                .builders = options.baseline_builders,
                                .oracle = options.programs.oracle,
                                .cores = cores_owned ? cores.rest : std::vector<int>{}});
+  impl->queries = std::make_unique<TaskQueries>(
+      TaskQueries::Options{.oracle = options.programs.oracle,
+                           .cores = cores_owned ? cores.rest : std::vector<int>{},
+                           .open_generator = options.open_generator});
   return std::unique_ptr<ProcessEvaluator>(new ProcessEvaluator(std::move(impl)));
 }
 
@@ -259,8 +266,39 @@ void ProcessEvaluator::PrepareBaseline(SharedTask task, int device_index,
 void ProcessEvaluator::Submit(EvaluationOrder order, std::function<void(Evaluation)> done) {
   CHECK(order.device_index >= 0 && static_cast<size_t>(order.device_index) < impl_->devices.size(),
         "an order names one of the evaluator's lanes");
+  if (order.query != TaskQuery::kNone) return impl_->AnswerQuery(std::move(order), std::move(done));
   EvaluateAndDiagnose(std::bind_front(&Impl::Evaluate, impl_.get()), std::move(order),
                       std::move(done));
+}
+
+void ProcessEvaluator::Impl::AnswerQuery(EvaluationOrder order,
+                                         std::function<void(Evaluation)> done) {
+  const auto index = static_cast<size_t>(order.device_index);
+  const DeviceFacts& device = devices[index];
+  const auto finish = [record = Evaluation{.candidate_hash = Sha256Hex(order.candidate),
+                                           .task = order.task->id,
+                                           .device = device,
+                                           .depth = order.depth},
+                       log_bytes = options.limits.log_bytes,
+                       done = std::move(done)](Outcome outcome, std::string answer) {
+    Evaluation answered = record;
+    answered.outcome = std::move(outcome);
+    answered.log = CutLog(std::move(answer), log_bytes);
+    done(std::move(answered));
+  };
+  if (order.query != TaskQuery::kBaseline)
+    return queries->Submit({order.query, std::move(order.task), device, finish});
+  if (!options.allow_direct && order.task->python_reference)
+    return finish(MissingPartFailure({kDirectPart, kDirectIsNotAllowed}), "");
+  lanes[index]->Submit({.task = std::move(order.task),
+                        .compiled = std::make_shared<const CompiledCandidate>(
+                            CompiledCandidate{.device_kind = device.kind}),
+                        .seed = EvaluationSeed(secret, SecretSeed()),
+                        .baselines = std::move(order.baselines),
+                        .baselines_only = true,
+                        .done = [finish](EvaluateReply reply, const std::optional<GpuState>&) {
+                          finish(std::move(reply.outcome), std::move(reply.log));
+                        }});
 }
 
 void ProcessEvaluator::Impl::Evaluate(EvaluationOrder order, Variation variation,
@@ -286,14 +324,16 @@ void ProcessEvaluator::Impl::Evaluate(EvaluationOrder order, Variation variation
       .seed = order.compile_only ? std::nullopt : std::optional(record.seed),
       .fresh = order.depth == Depth::kConfirm,
       .without_tf32 = variation == Variation::kWithoutTf32,
-      .direct = variation == Variation::kDirect};
+      .direct = variation == Variation::kDirect,
+      .counts_work = order.profile && device.kind == DeviceKind::kHost};
   const size_t log_bytes = options.limits.log_bytes;
   auto compiled = [lane, &device, packages = builder.get(), log_bytes, variation,
                    record = std::move(record), task = std::move(order.task),
                    failed_on = std::move(order.failed_on), profile = order.profile,
                    compile_only = order.compile_only, look = std::move(order.look),
                    baselines = std::move(order.baselines), holdout = order.holdout,
-                   extra = order.extra, done = std::move(done)](PreparedCandidate result) mutable {
+                   extra = order.extra, only_case = order.only_case,
+                   done = std::move(done)](PreparedCandidate result) mutable {
     record.form = result.form;
     const bool resized = result.resized_task != nullptr || variation == Variation::kOwnWidths;
     if (result.resized_task) task = std::move(result.resized_task);
@@ -334,6 +374,7 @@ void ProcessEvaluator::Impl::Evaluate(EvaluationOrder order, Variation variation
         .baselines = std::move(baselines),
         .holdout = holdout,
         .extra = extra,
+        .only_case = only_case,
         .recorded = std::move(result.recorded.cases),
         .recorder = std::move(result.recorder),
         .done = [log_bytes, resized, forbidden_tf32, record = std::move(record),

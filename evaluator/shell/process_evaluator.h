@@ -60,6 +60,8 @@ struct ProcessEvaluatorOptions {
   std::vector<int> reserved_gpus;   // Their indices are skipped, unless there is no other GPU.
   MakeClockLock clock_lock;         // for devices that have a UUID; none: clocks are observed
   bool allow_direct = false;  // Tasks may ask for direct execution, and have references in Python.
+  // It is needed for TaskQuery::kGenerate. The generator is dropped when it is idle.
+  std::function<GenerateKernel()> open_generator = {};
 };
 
 // A worker writes this file into its `log` folder once its devices have started.

@@ -83,7 +83,9 @@ Evaluation SimulatedEvaluator::Judge(const EvaluationOrder& order, uint64_t numb
   double ms = std::chrono::duration<double, std::milli>(options_.delay).count();
   record.stages = {{Stage::kScreen, ms}};
   Random random(MixSeed({options_.seed, static_cast<uint64_t>(order.device_index), number}));
-  if (random.Chance(options_.trouble)) {
+  if (order.query != TaskQuery::kNone) {
+    record.outcome = Rejected{"a simulated device answers no query", RejectionKind::kUnsupported};
+  } else if (random.Chance(options_.trouble)) {
     record.outcome = Infrastructure{InfrastructureKind::kTooNoisy, "simulated trouble"};
   } else {
     // In the cost model, a measurement differs from a screening only by its holdout cases.

@@ -197,7 +197,10 @@ class Preprocessor {
   Status AppendPragma(SourceToken token, TokenSpan words, Tokens& out) {
     if (words.empty()) return {};
     const SourceToken& first = words[0];
-    if (!first.Is("unroll") && !first.Is("pack") && !first.text.starts_with("nv_")) return {};
+    // The host device's compiler knows only its own spelling of `unroll`.
+    const bool unrolls =
+        first.Is("unroll") || (first.Is("GCC") && words.size() > 1 && words[1].Is("unroll"));
+    if (!unrolls && !first.Is("pack") && !first.text.starts_with("nv_")) return {};
     ASSIGN_OR_RETURN(const Tokens rest, macros_.Expand(words.subspan(1)));
     token.kind = TokenKind::kPragma;
     token.column = std::max(0, token.column - 1);

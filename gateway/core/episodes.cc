@@ -95,7 +95,8 @@ Result<EpisodeProgress> AdvanceEpisode(const EpisodeRequest& request) {
                             .compile_only = wanted.compile_only,
                             .profile = wanted.profile,
                             .look = wanted.look,
-                            .reward = episode.answers_tool() ? "" : job.reward_formula};
+                            .reward = episode.answers_tool() ? "" : job.reward_formula,
+                            .query = wanted.query};
       return progress;
     }
     ASSIGN_OR_RETURN(answers, StepsAfter(request.evaluation, episode));

@@ -120,6 +120,8 @@ Result<ExchangePtr> Evaluate(const Call& call) {
                 "deadline_s is below 0; write a number of seconds from now");
   if (wanted.compile_only && wanted.depth != Depth::kVerify)
     return Fail(ErrorCode::kInvalidInput, "compile_only needs the depth `verify`");
+  if (wanted.query != TaskQuery::kNone && !wanted.compile_only)
+    return Fail(ErrorCode::kInvalidInput, "query needs compile_only");
   RETURN_IF_ERROR(CheckRewardFormula(wanted.reward));
   RETURN_IF_ERROR(CheckTolerance(wanted.tolerance));
   ASSIGN_OR_RETURN(const bool has_problem, HasProblem(wanted));
@@ -141,7 +143,8 @@ Result<ExchangePtr> Evaluate(const Call& call) {
                                          .baselines = wanted.baselines,
                                          .reward_formula = wanted.reward,
                                          .compile_only = wanted.compile_only,
-                                         .look = wanted.look},
+                                         .look = wanted.look,
+                                         .query = wanted.query},
                                  .device = wanted.device,
                                  .deadline = wanted.deadline},
                         .candidates = std::move(wanted.candidates),

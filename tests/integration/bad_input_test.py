@@ -132,9 +132,9 @@ class Files(Case):
                                 timeout=DEADLINE, env=environment())
         record = json.loads(judged.stdout)
         self.says(0, "the seed are the same", run=["replay", self.write("whole.json", judged.stdout)])
-        self.says(0, "no counters", "a profile needs a GPU", run=["profile", "whole.json", "--device", "host"])
+        self.says(0, "of the time", "SIMD: ", run=["profile", "whole.json", "--device", "host"])
         self.write("whole.cu", STARTER.read_text() + "// changed\n")  # of that task, and another text
-        self.says(0, "no counters", run=["profile", "whole.cu", "--device", "host"])
+        self.says(0, "limit: ", run=["profile", "whole.cu", "--device", "host"])
         for change, words in [({"seed": 0}, "--fresh"), ({"judged": None}, "candidate"),
                               ({"candidate_hash": "ab"}, "was changed")]:
             path = self.write("changed.json", json.dumps({**record, **change}))

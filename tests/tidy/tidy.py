@@ -79,7 +79,7 @@ ARROWS = {
                          "evaluator/sandbox/direct_sandbox.h"] + COMMON,
     "evaluator/simulated": ["devices/device", "evaluator/evaluator.h", "evaluator/source/form.h"] + COMMON,
     "evaluator/shell": ["evaluator", "devices"] + COMMON,
-    "worker/shell": ["worker", "evaluator", "devices"] + COMMON,
+    "worker/shell": ["worker", "evaluator", "devices", "generator/aten/shell/default_kernels.h"] + COMMON,
     "puller": COMMON,
     "learner/core": PURE,
     "learner/torch": ["learner/core", "policy/core", "policy/grammar", "policy/torch"] + COMMON,

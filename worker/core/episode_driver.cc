@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/model/agent_steps.h"
 #include "common/model/known.h"
 #include "common/model/policy_kind.h"
 
@@ -140,7 +141,9 @@ void EpisodeDriver::Poll() {
     const bool suspect = job.policy_failures + 1 >= state_.options.policy_failures;
     const Episode::State state = work->episode.state();
     if (suspect && state == Episode::State::kMoving) return;  // alone with the policy
-    const bool its_turn = state == Episode::State::kPolicysTurn &&
+    // An agent's time limit starts with its first question, and must not pass in a build.
+    const bool agent_waits = job.AwaitsBaseline() && !AgentOf(work->job.policy).empty();
+    const bool its_turn = state == Episode::State::kPolicysTurn && !agent_waits &&
                           state_.weights.loaded(work->job.id.run) >= work->job.min_version;
     if (its_turn || state == Episode::State::kResuming)
       (suspect ? suspects : ready).push_back(&job);

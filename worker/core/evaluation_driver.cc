@@ -90,6 +90,8 @@ void EvaluationDriver::Start(WorkerJob& job, size_t index) {
     effect.compile_only = wanted.compile_only;
     effect.profile = wanted.profile;
     effect.look = wanted.look;
+    effect.only_case = wanted.only_case;
+    effect.query = wanted.query;
     effect.holdout = ScreensHoldout(work->job);
   } else {
     const auto& list = std::get<EvaluationWork>(job.work);
@@ -100,6 +102,8 @@ void EvaluationDriver::Start(WorkerJob& job, size_t index) {
     effect.profile = list.job.profile;
     effect.compile_only = list.job.compile_only;
     effect.look = list.job.look;
+    effect.only_case = list.job.only_case;
+    effect.query = list.job.query;
   }
   outbox_.Add(std::move(effect));
 }

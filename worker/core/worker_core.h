@@ -150,6 +150,8 @@ struct Evaluate {
   std::vector<std::string> baselines = {};
   bool holdout = false;
   ExtraFigures extra = {};
+  uint32_t only_case = 0;
+  TaskQuery query = TaskQuery::kNone;
   bool operator==(const Evaluate&) const = default;
 };
 // Has torch.compile's packages of the task built. The job's evaluations wait for that, while its

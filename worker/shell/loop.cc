@@ -91,7 +91,9 @@ class Loop {
                              .look = std::move(effect.look),
                              .baselines = std::move(effect.baselines),
                              .holdout = effect.holdout,
-                             .extra = effect.extra},
+                             .extra = effect.extra,
+                             .only_case = effect.only_case,
+                             .query = effect.query},
                             [&inbox = parts_.inbox, id = effect.id](Evaluation&& evaluation) {
                               inbox.Tell(Evaluated{id, std::move(evaluation), WallClockMs()});
                             });

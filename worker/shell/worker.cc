@@ -22,6 +22,7 @@
 #include "evaluator/shell/failure_attribution.h"
 #include "evaluator/shell/process_evaluator.h"
 #include "evaluator/simulated/simulated_evaluator.h"
+#include "generator/aten/shell/default_kernels.h"
 #include "worker/clockd/clockd_lock.h"
 #include "worker/shell/clockd_watch.h"
 #include "worker/shell/gpu_watch.h"
@@ -104,7 +105,8 @@ Result<std::unique_ptr<Evaluator>> MakeEvaluator(const WorkerConfig& config, con
                                .baseline_builders = config.baseline_builders,
                                .reserved_gpus = reserved,
                                .clock_lock = LocksOfClockd(config.clockd, config.clock_mhz),
-                               .allow_direct = config.allow_direct}));
+                               .allow_direct = config.allow_direct,
+                               .open_generator = OpenDefaultKernels}));
   *unusable_gpus = evaluator->UnusableGpus().size();
   if (*unusable_gpus > 0 && evaluator->Devices().front().kind != DeviceKind::kCuda)
     return Fail(ErrorCode::kMissing,

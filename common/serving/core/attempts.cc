@@ -1,9 +1,11 @@
 #include "common/serving/core/attempts.h"
 
+#include <set>
 #include <utility>
 
 #include "common/model/outcome.h"
 #include "common/model/reply.h"
+#include "common/model/tool_calls.h"
 #include "common/model/trajectory.h"
 #include "common/serving/core/reply_json.h"
 
@@ -40,12 +42,19 @@ void Attempts::Add(const Step& step) {
 void Attempts::SubmitTestedKernel(Generation& reply) const {
   const auto* candidate = std::get_if<Candidate>(&reply.next);
   if (candidate == nullptr || reply.stop != GenerationStop::kDone) return;
+  const auto source_of = [](const ToolCall& call) {
+    return SourceInArgument(TextIn(ParseServerJson(call.arguments), "candidate"));
+  };
+  std::set<std::string> refuted;
+  for (const ToolExchange& exchange : calls_)
+    if (Refutes(exchange.call)) refuted.insert(source_of(exchange.call));
   const ToolCall* best = nullptr;
   for (const ToolExchange& exchange : calls_)
-    if (exchange.call.correct && (best == nullptr || exchange.call.speedup >= best->speedup))
-      best = &exchange.call;
+    if (const ToolCall& call = exchange.call; call.correct && !refuted.contains(source_of(call)) &&
+                                              (best == nullptr || call.speedup >= best->speedup))
+      best = &call;
   if (best == nullptr || HasCandidate(candidate->text)) return;
-  reply.next = Candidate{CandidateIn(TextIn(ParseServerJson(best->arguments), "candidate"))};
+  reply.next = Candidate{source_of(*best)};
   reply.candidate_from_tool = true;
 }
 

@@ -47,8 +47,8 @@ class Attempts {
   int64_t called() const { return called_; }                         // in all
 
   // If `reply` ends its turn without a candidate, this makes it submit the fastest kernel that the
-  // turn's tool calls found correct, or the last one if none was timed. A reply that was cut off or
-  // interrupted has not chosen to stop, and is left unchanged.
+  // turn's tool calls found correct and none refuted, or the last one if none was timed. A reply
+  // that was cut off or interrupted has not chosen to stop, and is left unchanged.
   void SubmitTestedKernel(Generation& reply) const;
 
   static constexpr size_t kMostLines = 20;

@@ -88,7 +88,7 @@ if(EXISTS ${plugin}/include/gcc-plugin.h)
   set(plugin_output ${share}/runtime/gcc_plugin.so)
   set(plugin_sources gcc_accesses.cc gcc_memory_checks.cc gcc_plugin.cc gcc_pointer_origin.cc gcc_points.cc gcc_racecheck.cc
                      gcc_simd_analysis.cc gcc_simd_builder.cc gcc_simd_control.cc gcc_simd_lowering.cc
-                     gcc_simd_statements.cc gcc_vectorizer.cc)
+                     gcc_simd_statements.cc gcc_vectorizer.cc gcc_work_counts.cc)
   set(plugin_objects)
   foreach(unit IN LISTS plugin_sources)
     add_custom_command(

@@ -33,6 +33,7 @@
 #include "devices/host/runtime/gcc_points.h"
 #include "devices/host/runtime/gcc_racecheck.h"
 #include "devices/host/runtime/gcc_vectorizer.h"
+#include "devices/host/runtime/gcc_work_counts.h"
 
 int plugin_is_GPL_compatible;
 
@@ -94,6 +95,7 @@ void TellLaunchBounds(function* of, const char* index) {
   FOR_EACH_BB_FN(block, of)
   for (gimple_stmt_iterator at = gsi_start_bb(block); !gsi_end_p(at); gsi_next(&at)) {
     const tree kernel = KernelOfEntry(gsi_stmt(at));
+    if (kernel != NULL_TREE) NoteKernelIndex(gimple_call_fndecl(gsi_stmt(at)), index);
     const tree bounds = kernel == NULL_TREE
                             ? NULL_TREE
                             : lookup_attribute("launch_bounds", DECL_ATTRIBUTES(kernel));
@@ -163,6 +165,8 @@ int plugin_init(plugin_name_args* plugin, plugin_gcc_version* version) {
     return 0;
   }
   RegisterVectorizer(plugin->base_name);
+  if (plugin->argc == 1 && strcmp(plugin->argv[0].key, "count") == 0)
+    RegisterWorkCounts(plugin->base_name);
   // The only other argument is `in_process`, which the Python package passes for a verified kernel.
   if (plugin->argc == 0) RegisterPreemptionPoints(plugin->base_name);
   return 0;

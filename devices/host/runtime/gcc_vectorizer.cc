@@ -1,5 +1,7 @@
 #include "devices/host/runtime/gcc_vectorizer.h"
 
+#include "devices/host/runtime/gcc_work_counts.h"
+// This header poisons names that the standard headers use.
 #include "devices/host/runtime/gcc_simd_control.h"
 #include "devices/host/runtime/gcc_simd_lowering.h"
 
@@ -41,6 +43,16 @@ bool HasLargeArray(tree type) {
   return false;
 }
 
+std::string WhyCallIsScalar(tree callee) {
+  const bool named = callee != NULL_TREE && DECL_NAME(callee) != NULL_TREE;
+  const std::string name = named ? IDENTIFIER_POINTER(DECL_NAME(callee)) : "a function pointer";
+  if (name == "warpsmith_barrier") return "it has a barrier, such as __syncthreads";
+  if (name == "warpsmith_warp") return "it has a warp operation, such as a shuffle";
+  if (name == "warpsmith_printf") return "it calls printf or assert";
+  if (name.rfind("__atomic", 0) == 0) return "it has an atomic operation or a fence";
+  return "it calls " + name + ", which has no vector form and is not inlined";
+}
+
 // Estimates a function's size with all calls inlined. Unsupported code counts as too large.
 class InlinedSize {
  public:
@@ -52,7 +64,8 @@ class InlinedSize {
     unsigned int i = 0;
     tree variable = NULL_TREE;
     FOR_EACH_LOCAL_DECL(body, i, variable) {
-      if (!is_global_var(variable) && HasLargeArray(TREE_TYPE(variable))) return kTooLarge;
+      if (!is_global_var(variable) && HasLargeArray(TREE_TYPE(variable)))
+        return Unsupported("it has a local array or vec of over 32 bytes");
     }
     uint64_t size = 0;
     basic_block block = nullptr;
@@ -63,15 +76,25 @@ class InlinedSize {
     return known->second = size;
   }
 
-  bool reads_thread_index() const { return reads_thread_index_; }
+  // Returns why the function cannot be vectorized, or "".
+  std::string Obstacle(tree declaration) {
+    if (Of(declaration) > kMaxInlinedStatements)
+      return unsupported_.empty() ? "it is recursive, or too large after inlining" : unsupported_;
+    return reads_thread_index_ ? "" : "it does not use threadIdx";
+  }
 
  private:
   static constexpr uint64_t kTooLarge = kMaxInlinedStatements + 1;
 
+  uint64_t Unsupported(const std::string& why) {
+    if (unsupported_.empty()) unsupported_ = why;
+    return kTooLarge;
+  }
+
   uint64_t OfStatement(const gimple* statement) {
     if (gimple_clobber_p(statement)) return 0;
     if (gimple_code(statement) == GIMPLE_ASM || gimple_has_volatile_ops(statement))
-      return kTooLarge;
+      return Unsupported("it has a volatile access");
     if (gimple_assign_load_p(statement))
       reads_thread_index_ |= IsThreadIndex(get_base_address(gimple_assign_rhs1(statement)));
     if (!is_gimple_call(statement)) return 1;
@@ -81,11 +104,12 @@ class InlinedSize {
       if (gimple_call_builtin_p(statement, copy)) return 1;
     if (callee != NULL_TREE && DECL_STRUCT_FUNCTION(callee) != nullptr && !DECL_UNINLINABLE(callee))
       return Of(callee);
-    return IsVectorizableCall(statement) ? 1 : kTooLarge;
+    return IsVectorizableCall(statement) ? 1 : Unsupported(WhyCallIsScalar(callee));
   }
 
   std::map<tree, uint64_t> sizes_;
   bool reads_thread_index_ = false;
+  std::string unsupported_;
 };
 
 // ---- After inlining
@@ -105,7 +129,13 @@ struct LoopProfile {
   }
 };
 
-bool IsProfitable(const ThreadAnalysis& analysis) {
+// Returns why the vector loop would be slower than the scalar one, or null.
+const char* WhyUnprofitable(const ThreadAnalysis& analysis) {
+  constexpr const char* kUncoalesced =
+      "adjacent threads do not access adjacent elements: make threadIdx.x the contiguous index";
+  constexpr const char* kPerLane =
+      "too many of its statements are gathers, libm calls or divisions of per-thread integers: "
+      "derive row indices from blockIdx";
   std::map<const class loop*, LoopProfile> profiles;
   for (basic_block block : analysis.blocks()) {
     if (EDGE_COUNT(block->succs) == 0) continue;
@@ -126,14 +156,16 @@ bool IsProfitable(const ThreadAnalysis& analysis) {
   }
   LoopProfile total;
   for (const auto& [cycle, profile] : profiles) {
-    if (loop_outer(cycle) != nullptr &&
-        (profile.SuitsScalarCode() || profile.vector < kPerLaneCost * profile.per_lane))
-      return false;
+    if (loop_outer(cycle) != nullptr && profile.SuitsScalarCode())
+      return "it has a loop in which adjacent threads do not access adjacent elements";
+    if (loop_outer(cycle) != nullptr && profile.vector < kPerLaneCost * profile.per_lane)
+      return kPerLane;
     total.vector += profile.vector;
     total.per_lane += profile.per_lane;
     total.coalesced_accesses += profile.coalesced_accesses;
   }
-  return total.coalesced_accesses > 0 && total.vector >= kPerLaneCost * total.per_lane;
+  if (total.coalesced_accesses == 0) return kUncoalesced;
+  return total.vector >= kPerLaneCost * total.per_lane ? nullptr : kPerLane;
 }
 
 // Returns the operands and results that the new code holds in vectors.
@@ -187,11 +219,12 @@ class InlinePass : public simple_ipa_opt_pass {
     FOR_EACH_FUNCTION_WITH_GIMPLE_BODY(node) {
       if (!IsVectorEntry(node->decl)) continue;
       push_cfun(DECL_STRUCT_FUNCTION(node->decl));
-      InlinedSize size;
-      if (size.Of(node->decl) <= kMaxInlinedStatements && size.reads_thread_index())
+      if (const std::string obstacle = InlinedSize().Obstacle(node->decl); obstacle.empty()) {
         InlineAllCalls(node->decl);
-      else
+      } else {
+        NoteWhyScalar(node->decl, obstacle);
         ClearFunction(cfun);
+      }
       cleanup_tree_cfg(TODO_update_ssa);
       if (need_ssa_update_p(cfun)) update_ssa(TODO_update_ssa);
       free_dominance_info(CDI_DOMINATORS);
@@ -233,16 +266,26 @@ class VectorizePass : public gimple_opt_pass {
     loop_optimizer_init(LOOPS_NORMAL);
     const bool lowered = LowerForVectorization(of);
     loop_optimizer_finalize();
-    if (!lowered || !Vectorize(of)) ClearFunction(of);
+    const char* obstacle =
+        lowered ? Vectorize(of)
+                : "it has a switch, too many branches, or a local array that stays in memory "
+                  "because its loop has over 4 iterations: use scalar variables";
+    if (obstacle != nullptr) {
+      NoteWhyScalar(of->decl, obstacle);
+      ClearFunction(of);
+    }
     return TODO_cleanup_cfg | TODO_remove_unused_locals;
   }
 
  private:
-  static bool Vectorize(function* of) {
+  // Returns why the function stays scalar, or null.
+  static const char* Vectorize(function* of) {
     const ThreadAnalysis analysis(of);
-    const unsigned lanes = IsProfitable(analysis) ? ChooseLanes(analysis) : 0;
-    if (lanes > 0) EmitVectorLoop(of, analysis, lanes);
-    return lanes > 0;
+    if (const char* why = WhyUnprofitable(analysis)) return why;
+    const unsigned lanes = ChooseLanes(analysis);
+    if (lanes == 0) return "it has per-thread values of a type without a vector form";
+    EmitVectorLoop(of, analysis, lanes);
+    return nullptr;
   }
 };
 

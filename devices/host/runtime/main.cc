@@ -20,6 +20,10 @@
 #include "devices/host/runtime/threads.h"
 #include "devices/host/runtime/vector_loop.h"
 
+extern "C" {
+uint64_t warpsmith_work[warpsmith::host::kWorkCounters];
+}
+
 namespace warpsmith::host {
 namespace {
 
@@ -168,7 +172,9 @@ void RunLaunch(const Step& launch, const Set& set, const Command& command) {
   if (work.chunk == 0 || preempted) work.chunk = 1;
   work.next = program.last_blocks_only != 0 ? work.blocks - 1 : 0;
   if (preempted) BeginPreemption();
-  const bool alone = program.workers == 1 || work.blocks == 1;
+  // The counters are not atomic, so several workers would lose updates.
+  const bool alone =
+      program.workers == 1 || work.blocks == 1 || (Has(kCountsWork) && Has(kNeverWaits));
   if (!alone) {
     __atomic_store_n(&work.unfinished, program.workers - 1, __ATOMIC_RELEASE);
     __atomic_add_fetch(&epoch, 1, __ATOMIC_ACQ_REL);
@@ -282,6 +288,8 @@ void Send(uint32_t number, const char* problem) {
   Answer answer;
   answer.number = number;
   answer.ok = problem == nullptr;
+  memcpy(answer.work, warpsmith_work, sizeof(answer.work));
+  memset(warpsmith_work, 0, sizeof(warpsmith_work));
   if (problem != nullptr) snprintf(answer.text, sizeof(answer.text), "%s", problem);
   if (write(kSocketFd, &answer, sizeof(answer)) != sizeof(answer)) _exit(0);
 }

@@ -39,6 +39,7 @@ enum Trait : uint32_t {
   kNeverWaits = 4,    // has no means to wait for another thread's store
   kSmallFrames = 8,   // fits a fiber's stack
   kChecksRaces = 16,  // The linker sets this bit in the executable of racecheck.h.
+  kCountsWork = 32,   // The linker sets this bit in the executable of gcc_work_counts.h.
 };
 
 // Places in a candidate's code at which it can be preempted (preemption.h). Each has a gate; the
@@ -168,10 +169,14 @@ struct Command {
   Mapping mappings[kMaxHostBuffers];
 };
 
+// These are the indices of Answer::work and of the array warpsmith_work.
+enum WorkCounter : uint32_t { kScalarFlops, kVectorFlops, kAccessedBytes, kWorkCounters };
+
 struct Answer {
   uint32_t ok = 0;
-  uint32_t number = 0;  // the command's; 0 once the workers are up
-  char text[248] = {};  // why not
+  uint32_t number = 0;                // the command's; 0 once the workers are up
+  char text[248] = {};                // why not
+  uint64_t work[kWorkCounters] = {};  // The command did this work, if the executable counts it.
 };
 
 }  // namespace warpsmith::host

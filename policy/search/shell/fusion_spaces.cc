@@ -36,15 +36,6 @@ search::RunSearch::MakeSpace OpenFusionSpaces() {
   };
 }
 
-std::function<Result<std::string>(const SharedTask&, const DeviceFacts&)> OpenDefaultKernels() {
-  return [spaces = OpenFusionSpaces()](const SharedTask& task, const DeviceFacts& device) {
-    return spaces(task, device).and_then([](const search::Space& space) {
-      fusion::Choices heuristic;
-      return space(heuristic);
-    });
-  };
-}
-
 std::map<TaskId, std::string> FindUnsupportedTasks(std::span<const Task* const> tasks) {
   GraphTracer tracer;
   std::map<TaskId, std::string> reasons;

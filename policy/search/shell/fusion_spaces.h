@@ -1,7 +1,6 @@
 // The fusion generator's decisions as the space of a search.
 #pragma once
 
-#include <functional>
 #include <map>
 #include <span>
 #include <string>
@@ -12,10 +11,6 @@ namespace warpsmith {
 
 // Returns a function that traces each task. Its copies share one tracer, so one thread uses them.
 search::RunSearch::MakeSpace OpenFusionSpaces();
-
-// Returns a function that writes the kernel of the generator's default decisions. One thread uses
-// it.
-std::function<Result<std::string>(const SharedTask&, const DeviceFacts&)> OpenDefaultKernels();
 
 // Returns the reason for each task that the generator cannot write on any kind of device. The
 // result is empty on a machine that cannot trace, where only the workers can tell.

@@ -26,7 +26,8 @@ Warpsmith evaluates GPU kernels: it compiles a candidate, checks it against a re
 A candidate is CUDA device code with a launch plan, CUDA with a host function that launches it, Python with Triton kernels
 and a function `solve`, or, for an imported KernelBench problem, Python with a class `ModelNew`.
 Read `how_to_write` before the first kernel, and list the tasks with `tasks`. Then call `evaluate`, fix the problems
-that it reports, and call it again. `profile` shows the bottleneck of a correct kernel.""")
+that it reports, and call it again. `profile` shows the bottleneck of a correct kernel. `baseline` gives the times
+to beat, and `inductor` and `generate` give code to start from.""")
 program = "warpsmith"
 _pending = PendingEvaluations()
 
@@ -90,7 +91,7 @@ def evaluate(task: str, candidate: str, suite: str | None = None, device: str = 
     - Python with a class `ModelNew` and CUDA or Triton kernels, for a task that is a KernelBench problem.
     Several files are one source in which each starts with the comment `file: NAME`.
     suite: path or contents of a suite file, for a custom task.
-    device: auto, cuda or host. profile: also collect GPU performance counters."""
+    device: auto, cuda or host. profile: also show each launch's time, work and bottleneck."""
     with gateway() as client:
         [text] = client.candidates([text_of(candidate)])
         request = {"task": task, "candidates": [text], "device": device, "profile": profile}
@@ -106,9 +107,38 @@ def evaluate(task: str, candidate: str, suite: str | None = None, device: str = 
 
 
 @server.tool()
-def profile(task: str, candidate: str, suite: str | None = None) -> str:
-    """Evaluates a correct kernel with GPU performance counters for each launch. Takes the arguments of `evaluate`."""
-    return evaluate(task, candidate, suite, profile=True)
+def profile(task: str, candidate: str, suite: str | None = None, device: str = "auto") -> str:
+    """Evaluates a correct kernel, with each launch's time, work and bottleneck. Takes the arguments of `evaluate`."""
+    return evaluate(task, candidate, suite, device, profile=True)
+
+
+def _query(name: str, task: str, suite: str | None, device: str, baselines: tuple[str, ...] = ()) -> str:
+    request = {"task": task, "candidates": [name], "device": device, "depth": "verify", "compile_only": True,
+               "query": name, "baselines": baselines, "suite": "" if suite is None else text_of(suite)}
+    with gateway() as client:
+        result = _pending.evaluate(client, request)
+        record = result.model_dump()
+        if "correct" not in (record.get("outcome") or {}):
+            raise ValueError(result.error or in_words(record, candidate="", task={}).partition("\n")[0])
+        return str(record["log"])
+
+
+@server.tool()
+def baseline(task: str, suite: str | None = None, device: str = "auto") -> str:
+    """Returns the times of eager PyTorch and torch.compile that a kernel for the task must beat."""
+    return _query("baseline", task, suite, device, ("compile",))
+
+
+@server.tool()
+def inductor(task: str, suite: str | None = None, device: str = "auto") -> str:
+    """Returns the code that torch.compile generates for the task."""
+    return _query("inductor", task, suite, device)
+
+
+@server.tool()
+def generate(task: str, suite: str | None = None, device: str = "auto") -> str:
+    """Returns the kernel generator's candidate for the task, as a starting point."""
+    return _query("generate", task, suite, device)
 
 
 @server.tool()

@@ -81,7 +81,7 @@ PLAYS = [
      ("verify", {"candidate": CANDIDATE % 3}, "elements of y are wrong"),
      ("look", {"candidate": CANDIDATE % 3, "index": [1, 2]}, "from [1, 2] on"),
      ("measure", {"candidate": CANDIDATE % 2}, "PyTorch"),
-     ("profile", {"candidate": CANDIDATE % 2}, "counters")],
+     ("profile", {"candidate": CANDIDATE % 2}, "limit: ")],
     [("pray", {}, "unknown tool"),
      ("compile", '{"candidate": "cut', "not a JSON object"),
      ("verify", {"kernel": "x"}, "`candidate`"),

@@ -87,7 +87,7 @@ void AddEval(CLI::App* app, Invocation* action) {
   eval.app->add_flag("--explain", o.explain, "explain each check and the verdict");
   eval.app->add_flag(
       "--profile", o.profile,
-      "also collect GPU performance counters for a correct candidate (docs/kernels.md)");
+      "also show each step's time, work and bottleneck (docs/evaluation.md#profiles)");
 }
 
 }  // namespace warpsmith

@@ -45,7 +45,7 @@ std::string Passed(Stage stage, const Evaluation& evaluation) {
     case Stage::kVerify:
       return fmt::format("correct on {}, each with newly poisoned outputs and temps",
                          Counted(evaluation.verified, "input set"));
-    case Stage::kProfile: return "hardware counters, which do not affect the verdict";
+    case Stage::kProfile: return "times and counters per step, which do not affect the verdict";
     default: break;
   }
   const auto* correct = std::get_if<Correct>(&evaluation.outcome);

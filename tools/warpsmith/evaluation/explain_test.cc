@@ -118,7 +118,7 @@ TEST(Explain, AProfileIsShownWithWhatIsUnknownLeftOpen) {
       Profile{.profiled_case = kTrain,
               .kernels = {{.kernel = "k<8>", .us = 12.5, .occupancy = 0.33, .read_bytes = 2e6}}};
   EXPECT_THAT(Explain(judged), AllOf(HasSubstr("do not affect the verdict"), HasSubstr("33 %"),
-                                     HasSubstr("profile of train cols=512 rows=64")));
+                                     HasSubstr("profile of train cols=512, rows=64")));
   judged.evaluation.profile = Profile{.unavailable = "no privilege"};
   EXPECT_THAT(Explain(judged), HasSubstr("no counters: no privilege"));
 }

@@ -49,7 +49,8 @@ class Arrivals {
 
 // Waits until the packages of the named baselines exist.
 Status BuildBaselines(Evaluator& judge, const StopSignals& signals, const JudgingOrders& orders) {
-  if (orders.against.empty() || orders.depth == Depth::kVerify) return {};
+  const bool times = orders.depth != Depth::kVerify || orders.query == TaskQuery::kBaseline;
+  if (orders.against.empty() || !times) return {};
   const auto built = std::make_shared<std::promise<Status>>();
   std::future<Status> status = built->get_future();
   judge.PrepareBaseline(orders.task, 0, orders.against, orders.depth >= Depth::kMeasure,
@@ -72,6 +73,7 @@ Result<std::unique_ptr<Evaluator>> StartJudge(const std::string& device,
   options.allow_direct = true;  // The user of this machine has chosen the task and its mode.
   options.cache_directory = CacheDirectory();
   options.baselines = orders.baselines;
+  options.open_generator = orders.open_generator;
   if (const char* named = std::getenv("WARPSMITH_BASELINES"); named && orders.baselines.empty())
     options.baselines = named;
   if (!orders.against.empty()) {
@@ -102,7 +104,10 @@ Status JudgeBy(Evaluator& judge, const StopSignals& signals, JudgingOrders order
                   .seed = orders.seed,
                   .failed_on = orders.failed_on,
                   .profile = orders.profile,
-                  .baselines = orders.against},
+                  .look = orders.look,
+                  .baselines = orders.against,
+                  .only_case = orders.only_case,
+                  .query = orders.query},
                  [arrivals, i](Evaluation e) { arrivals->Put(i, std::move(e)); });
   for (size_t i = 0; i < orders.candidates.size(); ++i) {
     const auto evaluation = arrivals->Take(i, signals);
@@ -132,7 +137,11 @@ Status JudgeByCoordinator(JudgingOrders orders, const std::string& device,
                     .failed_on = std::move(orders.failed_on),
                     .profile = orders.profile,
                     .claim = orders.claim,
-                    .baselines = orders.against};
+                    .baselines = orders.against,
+                    .compile_only = orders.query != TaskQuery::kNone,
+                    .look = orders.look,
+                    .query = orders.query,
+                    .only_case = orders.only_case};
   const SubmitEvaluation submission{SubmissionKey("evaluation"), std::move(job), device,
                                     orders.deadline};
   ASSIGN_OR_RETURN(const auto accepted,

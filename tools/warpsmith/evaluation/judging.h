@@ -29,6 +29,11 @@ struct JudgingOrders {
   // These compiled baselines are timed at any depth. Missing packages are built first, into
   // `baselines` or else into the cache.
   std::vector<std::string> against = {};
+  // These are as in EvaluationOrder.
+  std::vector<int64_t> look = {};
+  uint32_t only_case = 0;
+  TaskQuery query = TaskQuery::kNone;
+  std::function<GenerateKernel()> open_generator = {};  // A local judge needs it for that query.
   // After which a coordinator gives up what nobody has judged. 0: none.
   Duration deadline{};
   // Hears of each evaluation with its candidate's place, in their order; those that get none are

@@ -12,6 +12,8 @@
 #include "common/model/baselines.h"
 #include "common/model/device_kind.h"
 #include "common/model/outcome.h"
+#include "common/model/profile_text.h"
+#include "common/model/source_locations.h"
 #include "common/model/task.h"
 #include "common/model/trajectory.h"
 #include "common/model/unsupported.h"
@@ -146,16 +148,7 @@ int EvaluationStatus(const Outcome& outcome) {
 }
 
 std::string WithFileName(std::string text, const std::string& file) {
-  if (file == "-") return text;
-  constexpr std::string_view kCompiledAs = "candidate.cu";
-  const std::string name = Printable(file);
-  for (size_t at = 0; (at = text.find(kCompiledAs, at)) != std::string::npos;) {
-    const char next = text[at + kCompiledAs.size()];
-    const bool location = next == ':' || next == '(';
-    if (location) text.replace(at, kCompiledAs.size(), name);
-    at += location ? name.size() : kCompiledAs.size();
-  }
-  return text;
+  return file == "-" ? text : WithSourceName(std::move(text), Printable(file));
 }
 
 std::string LibraryText(const Evaluation& evaluation) {
@@ -203,26 +196,7 @@ std::string ShowEvaluation(const JudgedCandidate& judged) {
 }
 
 std::string ShowProfile(const Evaluation& evaluation) {
-  if (!evaluation.profile) return "";
-  const Profile& profile = *evaluation.profile;
-  const auto percent = [](double share) {
-    return share < 0 ? "-" : fmt::format("{:.0f} %", 100 * share);
-  };
-  const auto megabytes = [](double bytes) {
-    return bytes < 0 ? "-" : fmt::format("{:.1f}", bytes / 1e6);
-  };
-  Table table({"launch", ">us", ">occupancy", ">read MB", ">written MB", ">memory", ">L2 hits",
-               ">tensor cores", ">issue"});
-  for (const KernelProfile& k : profile.kernels)
-    table.Add({k.kernel, k.us < 0 ? "-" : fmt::format("{:.2f}", k.us), percent(k.occupancy),
-               megabytes(k.read_bytes), megabytes(k.written_bytes), percent(k.memory_share),
-               percent(k.l2_hit_share), percent(k.tensor_share), percent(k.issue_share)});
-  std::string text = "\n";
-  if (!table.empty())
-    text += fmt::format("profile of {} {}\n{}", ToString(profile.profiled_case.role),
-                        DimsText(profile.profiled_case.dims), table.ToString());
-  if (!profile.unavailable.empty()) text += "no counters: " + profile.unavailable + "\n";
-  return text;
+  return evaluation.profile ? "\n" + ProfileText(evaluation) : "";
 }
 
 std::string ShowCluster(const ClusterStatus& cluster, const std::map<RunId, Headline>& headlines) {

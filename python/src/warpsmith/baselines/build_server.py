@@ -7,6 +7,7 @@ Each line of the standard input is a JSON request:
     order    a line of `warpsmith-oracle --packages`
     folder   the package to make
     gpu      the index of the GPU that autotunes (default: 0)
+    code     if true, `folder` is a file that gets torch.compile's code instead of a package
     log      a file that keeps the output of a failed build (optional)
 
 The server forks one process per request, so a crash or a hang affects only that build. When the
@@ -115,7 +116,7 @@ class Server:
 
     def _start(self, request: dict[str, Any]) -> None:
         # CUDA does not survive a fork, so the process of a GPU's package imports PyTorch itself.
-        if request["order"]["device"] == "cpu" and not self._threads:
+        if request["order"]["device"] == "cpu" and not (self._threads or request.get("code")):
             self._warm_up()
         scratch = Path(tempfile.mkdtemp(dir=self._scratch))
         log = Path(request.get("log", scratch / "log"))
@@ -151,6 +152,9 @@ class Server:
         except Exception:
             traceback.print_exc()
             return _NO_TORCH
+        if request.get("code"):
+            Path(request["folder"]).write_text(compiler.generated_code(torch, order))
+            return 0
         if self._threads:
             torch.set_num_threads(self._threads)
             cache = precompiled.cache_folder(otherwise=self._scratch / "precompiled")

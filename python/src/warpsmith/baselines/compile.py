@@ -263,6 +263,22 @@ def build(torch: Any, order: dict[str, Any], scratch: pathlib.Path) -> str:
             })
 
 
+def generated_code(torch: Any, order: dict[str, Any]) -> str:
+    """Returns the module that torch.compile generates, with its C++ or Triton kernels, without building it."""
+    from torch._inductor.cpu_vec_isa import VecISA
+    from torch._inductor.utils import get_code
+
+    # Each probe of an instruction set would compile and run a program.
+    VecISA.__bool__ = lambda self: type(self).__name__ in ("VecAVX2", "VecAVX512")
+    set_precision(torch, order)
+    graph, tensors = record(torch, order)
+    options = {"benchmark_harness": False, "compile_threads": 1}
+    with torch.no_grad():
+        code = "\n".join(get_code(torch.compile(graph, dynamic=False, options=options), *tensors))
+    start = code.find("\n\n\n", code.find("async_compile = "))  # The imports and aliases end here.
+    return code[max(start, 0):].strip() + "\n"
+
+
 def make_package(torch: Any, order: dict[str, Any], folder: pathlib.Path, scratch: pathlib.Path) -> None:
     """Call prepare_inductor first."""
     if order["recipe"] != RECIPE:
