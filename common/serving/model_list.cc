@@ -40,6 +40,8 @@ class Reader {
                                    "rename",
                                    "prompt_price",
                                    "reply_price",
+                                   "cached_price",
+                                   "context_tokens",
                                    "checkpoints",
                                    "base",
                                    "dtype",
@@ -88,6 +90,8 @@ class Reader {
     server.rules.backoff = Seconds(Number(table, "backoff_s", 1, 0.001, 60));
     server.prompt_price = Number(table, "prompt_price", 0, 0, 1e6);
     server.reply_price = Number(table, "reply_price", 0, 0, 1e6);
+    server.cached_price = Number(table, "cached_price", server.prompt_price, 0, 1e6);
+    server.context_tokens = static_cast<int64_t>(Number(table, "context_tokens", 0, 1024, 1e7));
     if (const std::string prompts = Text(table, "prompts"); !prompts.empty())
       server.prompts = (folder_ / prompts).string();
     toml::table request;

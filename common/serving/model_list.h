@@ -14,12 +14,13 @@
 //   backoff_s = 1                           # before the second try; doubles up to a minute
 //   prompt_price = 0.5                      # of a million tokens; counted against a run's budget
 //   reply_price = 1.5
-//   prompts = "my-prompts"                  # folder of templates that replace those that ship
-//   checkpoints = "/runs/grpo"              # of its trainer: the server moves on to the newest
-//   omit = ["top_p"]                        # request fields that the server rejects
-//   rename = {seed = "random_seed"}         # request fields that it knows by another name
-//   [qwen.request]                          # fields that go with each request as they are
-//   chat_template_kwargs = {enable_thinking = false}
+//   cached_price = 0.05                     # for prompt tokens from the cache; default: the
+//   prompt's context_tokens = 200000                 # for runs that set none prompts =
+//   "my-prompts"                  # folder of templates that replace those that ship checkpoints =
+//   "/runs/grpo"              # of its trainer: the server moves on to the newest omit = ["top_p"]
+//   # request fields that the server rejects rename = {seed = "random_seed"}         # request
+//   fields that it knows by another name [qwen.request]                          # fields that go
+//   with each request as they are chat_template_kwargs = {enable_thinking = false}
 //
 // A model with a `base` can be trained, and needs no `url` under `warpsmith up`, which then starts
 // the embedded server for it. docs/reference/settings.md lists the settings of training.
@@ -79,6 +80,8 @@ struct ModelServer {
   const Dialect* dialect = nullptr;
   int concurrency = 16;
   double prompt_price = 0, reply_price = 0;  // of a million tokens
+  double cached_price = 0;
+  int64_t context_tokens = 0;  // The value 0 means unknown.
   Duration timeout = kBaseReplyTimeout;
   bool timeout_follows_tokens = false;  // The entry has no `timeout_s`.
   TryRules rules;

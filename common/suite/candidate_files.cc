@@ -67,6 +67,18 @@ std::string SectionName(const fs::path& file, const fs::path& first) {
   return name.starts_with("..") || name.starts_with('/') ? file.filename().string() : name;
 }
 
+Result<std::string> JoinedSources(const std::vector<NamedSource>& sources) {
+  std::string joined;
+  for (const auto& [name, path] : sources) {
+    ASSIGN_OR_RETURN(const std::string bytes, ReadTextFile(path, kMaxSourceFileBytes));
+    const auto text = DecodeSource(bytes);
+    if (!text) return Wrap(text.error(), path.string());
+    joined += fmt::format("{} file: {}\n{}{}", name.ends_with(".py") ? "#" : "//", name, *text,
+                          text->empty() || text->ends_with('\n') ? "" : "\n");
+  }
+  return joined;
+}
+
 }  // namespace
 
 Result<std::string> ReadCandidate(const std::vector<std::string>& paths) {
@@ -88,24 +100,27 @@ Result<std::string> ReadCandidate(const std::vector<std::string>& paths) {
     ASSIGN_OR_RETURN(const auto inside, SourcesInFolder(path));
     sources.insert(sources.end(), inside.begin(), inside.end());
   }
-  std::string joined;
-  for (const auto& [name, path] : sources) {
-    ASSIGN_OR_RETURN(const std::string bytes, ReadTextFile(path, kMaxSourceFileBytes));
-    const auto text = DecodeSource(bytes);
-    if (!text) return Wrap(text.error(), path.string());
-    joined += fmt::format("{} file: {}\n{}{}", name.ends_with(".py") ? "#" : "//", name, *text,
-                          text->empty() || text->ends_with('\n') ? "" : "\n");
-  }
-  return joined;
+  return JoinedSources(sources);
 }
 
-Result<std::string> ReadWorkspaceCandidate(const fs::path& folder, const std::string& main) {
-  std::vector<std::string> paths{folder / main};
-  if (main == kFolderSolution)
-    for (const NamedSource& source :
-         SourcesInFolder(folder / "kernels").value_or(std::vector<NamedSource>()))
-      paths.push_back(source.path);
-  return ReadCandidate(paths);
+std::vector<std::string> WorkspaceKernelSources(const fs::path& folder) {
+  std::vector<std::string> names;
+  for (const NamedSource& source :
+       SourcesInFolder(folder / "kernels").value_or(std::vector<NamedSource>()))
+    names.push_back("kernels/" + source.name);
+  return names;
+}
+
+Result<std::string> ReadWorkspaceCandidate(const fs::path& folder, const fs::path& file) {
+  ASSIGN_OR_RETURN(std::string source, ReadCandidate({file}));
+  const std::vector<std::string> kernels = WorkspaceKernelSources(folder);
+  std::error_code error;
+  if (kernels.empty() || file.extension() != ".py" || source.starts_with("# file: ") ||
+      !fs::exists(folder / kFolderSolution, error))
+    return source;
+  std::vector<NamedSource> sources{{std::string(kFolderSolution), file}};
+  for (const std::string& name : kernels) sources.push_back({name, folder / name});
+  return JoinedSources(sources);
 }
 
 }  // namespace warpsmith

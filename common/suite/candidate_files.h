@@ -12,9 +12,12 @@ namespace warpsmith {
 // Returns the source of one candidate. Several paths, or a folder, become `// file: NAME` sections.
 [[nodiscard]] Result<std::string> ReadCandidate(const std::vector<std::string>& paths);
 
-// Returns the file `main` of the folder. A model_new.py is joined with the sources in kernels/, and
-// any other file in the folder is ignored.
+// Returns the paths of the sources in a workspace's kernels/, relative to the workspace.
+[[nodiscard]] std::vector<std::string> WorkspaceKernelSources(const std::filesystem::path& folder);
+
+// Returns a workspace's file. In a workspace with a model_new.py, a Python file is joined with the
+// sources in kernels/, unless it is a joined source itself.
 [[nodiscard]] Result<std::string> ReadWorkspaceCandidate(const std::filesystem::path& folder,
-                                                         const std::string& main);
+                                                         const std::filesystem::path& file);
 
 }  // namespace warpsmith

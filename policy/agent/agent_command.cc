@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <fstream>
 #include <sstream>
+#include <utility>
 
 #include "common/runtime/install.h"
 
@@ -110,10 +111,21 @@ Result<AgentLaunch> LaunchOf(const AgentEntry& agent) {
 }
 
 void FillPlaceholders(const std::map<std::string, std::string>& values, AgentLaunch& launch) {
+  const auto lacks_value = [&](const std::string& text) {
+    return std::ranges::any_of(values, [&](const auto& value) {
+      return value.second.empty() && text.find("{" + value.first + "}") != std::string::npos;
+    });
+  };
+  std::erase_if(launch.command, lacks_value);
   for (size_t i = 1; i < launch.command.size(); ++i)
     launch.command[i] = Filled(launch.command[i], values);
-  for (auto* texts : {&launch.environment, &launch.home_files})
-    for (auto& [name, text] : *texts) text = Filled(text, values);
+  std::erase_if(launch.environment, [&](const auto& entry) { return lacks_value(entry.second); });
+  for (auto& [name, text] : launch.environment) text = Filled(text, values);
+  for (auto& [name, text] : launch.home_files) {
+    std::istringstream lines(std::exchange(text, {}));
+    for (std::string line; std::getline(lines, line);)
+      if (!lacks_value(line)) text += Filled(line, values) + (lines.eof() ? "" : "\n");
+  }
 }
 
 }  // namespace warpsmith

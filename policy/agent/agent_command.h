@@ -17,7 +17,8 @@ namespace warpsmith {
 [[nodiscard]] Result<AgentLaunch> LaunchOf(const AgentEntry& agent);
 
 // Replaces each `{NAME}` in the arguments, the environment and the home folder's files. Other
-// braces stay, and a value is not searched again.
+// braces stay, and a value is not searched again. An empty value removes the argument, the variable
+// or the file's line that names it.
 void FillPlaceholders(const std::map<std::string, std::string>& values, AgentLaunch& launch);
 
 }  // namespace warpsmith

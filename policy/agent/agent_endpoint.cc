@@ -8,6 +8,8 @@
 #include <cerrno>
 #include <utility>
 
+#include "policy/agent/core/request_filter.h"
+
 namespace warpsmith {
 namespace {
 
@@ -15,10 +17,15 @@ namespace http = boost::beast::http;
 
 constexpr size_t kMaxAgentConnections = 8;
 
+bool ClientHasLeft(const UniqueFd& socket) {
+  pollfd closed{socket.get(), POLLRDHUP, 0};
+  return poll(&closed, 1, 0) > 0;
+}
+
 }  // namespace
 
 struct AgentEndpoint::Connection {
-  enum class State { kReading, kWaiting, kWriting };
+  enum class State { kReading, kWaiting, kStreaming, kWriting };
 
   UniqueFd socket;
   State state = State::kReading;
@@ -33,10 +40,11 @@ void AgentEndpoint::AddDescriptors(std::vector<pollfd>& descriptors) const {
   if (connections_.size() < kMaxAgentConnections)
     descriptors.push_back({listener_.get(), POLLIN, 0});
   for (const auto& [id, one] : connections_) {
-    if (one->state == Connection::State::kReading)
-      descriptors.push_back({one->socket.get(), POLLIN, 0});
-    if (one->state == Connection::State::kWriting)
-      descriptors.push_back({one->socket.get(), POLLOUT, 0});
+    const bool reads = one->state == Connection::State::kReading;
+    const int writes =
+        one->bytes.empty() || one->state == Connection::State::kWaiting ? 0 : POLLOUT;
+    descriptors.push_back(
+        {one->socket.get(), static_cast<int16_t>(reads ? POLLIN : POLLRDHUP | writes), 0});
   }
 }
 
@@ -51,8 +59,9 @@ void AgentEndpoint::Serve() {
   }
   for (auto at = connections_.begin(); at != connections_.end();) {
     Connection& one = *at->second;
-    const bool stays = (one.state != Connection::State::kReading || ReadFrom(at->first, one)) &&
-                       (one.state != Connection::State::kWriting || WriteTo(one));
+    bool stays = one.state == Connection::State::kReading ? ReadFrom(at->first, one)
+                                                          : !ClientHasLeft(one.socket);
+    if (stays && one.state >= Connection::State::kStreaming) stays = WriteTo(one);
     at = stays ? std::next(at) : connections_.erase(at);
   }
 }
@@ -78,9 +87,10 @@ bool AgentEndpoint::ReadFrom(uint64_t id, Connection& connection) {
     const std::string target(message.target());
     Request request{id, std::string(message.method_string()), target.substr(0, target.find('?')),
                     std::move(message.body())};
-    for (const char* name : {"anthropic-version", "anthropic-beta"})
-      if (message.count(name) > 0)
-        request.api_headers.push_back(fmt::format("{}: {}", name, std::string(message[name])));
+    for (const auto& header : message)
+      request.api_headers.push_back(
+          fmt::format("{}: {}", std::string(header.name_string()), std::string(header.value())));
+    request.api_headers = ForwardedHeaders(std::move(request.api_headers));
     requests_.push_back(std::move(request));
     connection.state = Connection::State::kWaiting;
   }
@@ -91,10 +101,12 @@ bool AgentEndpoint::WriteTo(Connection& connection) {
   std::string& bytes = connection.bytes;
   const ssize_t count = send(connection.socket.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
   if (count < 0) return errno == EAGAIN || errno == EINTR;
-  return !bytes.erase(0, static_cast<size_t>(count)).empty();
+  bytes.erase(0, static_cast<size_t>(count));
+  return !bytes.empty() || connection.state == Connection::State::kStreaming;
 }
 
 std::optional<AgentEndpoint::Request> AgentEndpoint::Next() {
+  std::erase_if(requests_, [&](const Request& request) { return !IsOpen(request.connection); });
   if (requests_.empty()) return std::nullopt;
   Request request = std::move(requests_.front());
   requests_.pop_front();
@@ -102,6 +114,7 @@ std::optional<AgentEndpoint::Request> AgentEndpoint::Next() {
 }
 
 void AgentEndpoint::Respond(uint64_t connection, const AgentResponse& response) {
+  if (!IsOpen(connection)) return;
   Connection& one = *connections_.at(connection);
   one.state = Connection::State::kWriting;
   one.bytes = fmt::format(
@@ -111,6 +124,28 @@ void AgentEndpoint::Respond(uint64_t connection, const AgentResponse& response) 
           http::obsolete_reason(http::int_to_status(static_cast<unsigned>(response.status)))),
       response.is_stream ? "text/event-stream" : "application/json", response.body.size(),
       response.body);
+}
+
+void AgentEndpoint::Stream(uint64_t connection, const std::vector<std::string>& headers,
+                           std::string_view bytes) {
+  if (!IsOpen(connection) || bytes.empty()) return;
+  Connection& one = *connections_.at(connection);
+  if (std::exchange(one.state, Connection::State::kStreaming) == Connection::State::kWaiting) {
+    one.bytes =
+        "HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\nTransfer-Encoding: chunked\r\n"
+        "Connection: close\r\n";
+    for (const std::string& line : ForwardedHeaders(headers)) one.bytes += line + "\r\n";
+    one.bytes += "\r\n";
+  }
+  one.bytes += fmt::format("{:x}\r\n{}\r\n", bytes.size(), bytes);
+}
+
+void AgentEndpoint::EndStream(uint64_t connection, bool is_whole) {
+  if (!IsOpen(connection)) return;
+  Connection& one = *connections_.at(connection);
+  one.state = Connection::State::kWriting;
+  if (is_whole) one.bytes += "0\r\n\r\n";
+  if (one.bytes.empty()) connections_.erase(connection);
 }
 
 }  // namespace warpsmith

@@ -11,6 +11,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "common/base/unique_fd.h"
@@ -25,7 +26,7 @@ class AgentEndpoint {
   struct Request {
     uint64_t connection = 0;
     std::string method, path, body;
-    std::vector<std::string> api_headers;  // These lines select a version of the model's API.
+    std::vector<std::string> api_headers;  // These lines go on to the model's server.
   };
 
   // `listener` must be non-blocking.
@@ -39,7 +40,13 @@ class AgentEndpoint {
   void Serve();
   // Returns the oldest whole request, which then needs a response.
   [[nodiscard]] std::optional<Request> Next();
+  // The next three do nothing if the client has closed the connection.
   void Respond(uint64_t connection, const AgentResponse& response);
+  // Sends a part of an event stream. Only the first call's header lines are sent.
+  void Stream(uint64_t connection, const std::vector<std::string>& headers, std::string_view bytes);
+  // Without `is_whole`, the client sees that the stream has broken off.
+  void EndStream(uint64_t connection, bool is_whole);
+  [[nodiscard]] bool IsOpen(uint64_t connection) const { return connections_.contains(connection); }
 
   [[nodiscard]] uint64_t connections_accepted() const { return accepted_; }
 

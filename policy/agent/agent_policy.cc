@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "common/model/agent_steps.h"
@@ -11,6 +12,37 @@
 #include "policy/llm/core/replica_choice.h"
 
 namespace warpsmith {
+namespace {
+
+// A model that could copy a generated kernel would learn nothing else, so training must ask for it.
+std::vector<std::string> QueriesOfAgents(const PolicySpec& spec) {
+  const std::vector<const Tool*> listed = ToolsOf(spec);
+  std::vector<std::string> queries;
+  for (const std::string_view query : kAgentQueries)
+    if (listed.empty() ? spec.kind != kTrainedLlm || query == "baseline"
+                       : std::ranges::count(listed, query, &Tool::name) > 0)
+      queries.emplace_back(query);
+  return queries;
+}
+
+// Returns the values of the placeholders that depend on the model's limits.
+std::map<std::string, std::string> TokenPlaceholders(const ModelSampler& sampler,
+                                                     bool limits_replies) {
+  constexpr int64_t kLongestAgentReply = 64'000;
+  const int64_t context = sampler.context_tokens();
+  const auto if_known = [&](int64_t tokens) {
+    return sampler.knows_context() ? std::to_string(tokens) : "";
+  };
+  const int64_t unlimited =
+      sampler.knows_context() ? std::min(kLongestAgentReply, context / 4) : kLongestAgentReply;
+  return {
+      {"max_tokens", std::to_string(limits_replies ? sampler.Settings(0).max_tokens : unlimited)},
+      {"context_tokens", std::to_string(context)},
+      {"context_window", if_known(context)},
+      {"compact_tokens", if_known(context / 4 * 3)}};
+}
+
+}  // namespace
 
 AgentPolicy::AgentPolicy(const PolicySpec& spec, Answer answer, ModelRoom& room,
                          GeneratedStarters::OpenGenerator open_generator)
@@ -18,9 +50,9 @@ AgentPolicy::AgentPolicy(const PolicySpec& spec, Answer answer, ModelRoom& room,
       spec_(spec),
       run_{.answer = std::move(answer),
            .agent = AgentOf(spec),
-           .evaluations = NumberOf(spec, "tool_calls"),
            .model_calls = NumberOf(spec, "model_calls"),
-           .time_limit = std::chrono::seconds(NumberOf(spec, "time_limit_s"))},
+           .time_limit = std::chrono::seconds(NumberOf(spec, "time_limit_s")),
+           .queries = QueriesOfAgents(spec)},
       prepared_(Prepare(spec)) {
   renderer_.emplace(server_ != nullptr ? server_->prompts : "");
   if (WordOf(spec, "starter") == "generated") starters_.emplace(std::move(open_generator));
@@ -40,6 +72,10 @@ Status AgentPolicy::Prepare(PolicySpec spec) {
   ASSIGN_OR_RETURN(server_, ServerFor(spec, room_));
   run_.dialect = &DialectForAgent(*agent->api, *server_->dialect);
   run_.sampler = &sampler_.emplace(spec, *server_, room_.client());
+  run_.may_stream = spec.kind != kTrainedLlm && server_->training.server != "embedded";
+  run_.limits_replies = !run_.may_stream || spec.settings.contains("max_tokens");
+  run_.renames_max_tokens =
+      agent->api == ModelApi::kChat && server_->dialect->api == ModelApi::kResponses;
   return {};
 }
 
@@ -62,11 +98,14 @@ void AgentPolicy::Tell(uint64_t episode, std::span<const Step> steps) {
 
 Result<AgentLaunch> AgentPolicy::LaunchFor(const Episode& episode) {
   RETURN_IF_ERROR(prepared_);
-  WorkspaceSettings settings{.form = std::string(WordOf(spec_, "form")),
-                             .program = AgentProgramPath(),
-                             .evaluations = run_.evaluations,
-                             .time_limit_s = NumberOf(spec_, "time_limit_s"),
-                             .shown = {.archive = episode.archive}};
+  WorkspaceSettings settings{
+      .form = std::string(WordOf(spec_, "form")),
+      .program = AgentProgramPath(),
+      .evaluations = NumberOf(spec_, "tool_calls"),
+      .time_limit_s = NumberOf(spec_, "time_limit_s"),
+      .context_tokens = sampler_ && sampler_->knows_context() ? sampler_->context_tokens() : 0,
+      .queries = run_.queries,
+      .shown = {.archive = episode.archive}};
   const bool asks_for_plan = settings.form == "plan";
   if (asks_for_plan && WordOf(spec_, "starter") == "shown") settings.start = episode.task->starter;
   if (episode.generated.valid()) {
@@ -77,20 +116,15 @@ Result<AgentLaunch> AgentPolicy::LaunchFor(const Episode& episode) {
     else
       settings.shown.generated = *generated;
   }
-  const AttemptLog& attempts = episode.earlier.attempts();
-  if (const std::string answer = attempts.Answer(); !answer.empty()) settings.start = answer;
   ASSIGN_OR_RETURN(Workspace workspace,
                    RenderWorkspace(*renderer_, *episode.task, episode.device, settings));
-  workspace.files.merge(RecordCopies(MainFileOf(settings.form), attempts.text(),
-                                     attempts.best() ? attempts.best()->source : ""));
   AgentLaunch launch = launch_;
   launch.workspace_files = std::move(workspace.files);
   std::map<std::string, std::string> values{{"prompt", workspace.prompt},
                                             {"url", std::string(kAgentUrl)}};
   if (sampler_) {
     values["model"] = server_->model.empty() ? server_->name : server_->model;
-    values["max_tokens"] = std::to_string(sampler_->Settings(0).max_tokens);
-    values["context_tokens"] = std::to_string(sampler_->context_tokens());
+    values.merge(TokenPlaceholders(*sampler_, run_.limits_replies));
   }
   FillPlaceholders(values, launch);
   return launch;
@@ -107,8 +141,11 @@ void AgentPolicy::Ask(const AskMove& question) {
     Result<AgentLaunch> launch = LaunchFor(episode);
     if (!launch)
       return run_.answer(question.id, Fail(ErrorCode::kInvalidInput, launch.error().message));
-    episode.session = std::make_unique<AgentSession>(run_, *std::move(launch),
-                                                     std::move(episode.earlier), episode.replicas);
+    episode.session = std::make_unique<AgentSession>(
+        run_, *std::move(launch),
+        RulesOfWorkspace(*episode.task, episode.device.kind, MainFileOf(WordOf(spec_, "form")),
+                         NumberOf(spec_, "tool_calls")),
+        std::move(episode.earlier), episode.replicas);
   }
   episode.session->Ask(question);
 }

@@ -4,33 +4,43 @@
 #include <sys/eventfd.h>
 
 #include <algorithm>
+#include <map>
 #include <mutex>
 #include <utility>
 
 #include "common/model/agent_steps.h"
 #include "common/runtime/log.h"
-#include "common/serving/core/reply_json.h"
+#include "policy/agent/workspace_folder.h"
 
 namespace warpsmith {
 namespace {
 
-constexpr size_t kMaxAgentCandidateBytes = 1 << 20;
 constexpr uint64_t kMaxConnectionsPerEpisode = 4000;
 constexpr std::chrono::milliseconds kLongestSessionSleep{1000};
+// An agent may exit on a stream's last event, just before the transfer ends.
+constexpr std::chrono::seconds kStreamEndGrace{3};
+constexpr std::string_view kTimeLimitEnding = "reached its time limit";
 
-// No request of an agent can cause these failures.
-bool IsServerFault(const NoModel& failure) {
-  return failure.unavailable || failure.out_of_quota || failure.unknown_model ||
+// No request of an agent can cause these failures. A hosted API also has 404 for an unknown item.
+bool IsServerFault(const NoModel& failure, bool trains) {
+  return failure.unavailable || failure.out_of_quota || (failure.unknown_model && trains) ||
          failure.status == 401;
 }
 
 }  // namespace
 
 struct AgentSession::Mailbox {
+  struct CallProgress {
+    std::vector<std::string> headers;
+    std::string events;
+    std::optional<int> retried_status;
+    TimePoint next_attempt;
+    std::optional<Result<ModelSampler::Sample>> sample;
+  };
   struct Mail {
     std::vector<Step> steps;
     std::optional<AskMove> question;
-    std::optional<Result<ModelSampler::Sample>> sample;
+    std::map<uint64_t, CallProgress> calls;  // The keys are OpenCall::number.
     bool closed = false;
   };
 
@@ -53,15 +63,18 @@ struct AgentSession::Mailbox {
   Mail mail;
 };
 
-AgentSession::AgentSession(AgentRun& run, AgentLaunch launch, AgentTrajectory earlier,
-                           std::vector<size_t> replicas)
+AgentSession::AgentSession(AgentRun& run, AgentLaunch launch, WorkspaceRules rules,
+                           AgentTrajectory earlier, std::vector<size_t> replicas)
     : run_(run),
+      launch_(std::move(launch)),
+      rules_(std::move(rules)),
       replicas_(std::move(replicas)),
       mailbox_(std::make_shared<Mailbox>()),
       trajectory_(std::move(earlier)),
+      failures_(run.time_limit),
       deadline_(SystemClock().Now() + run.time_limit),
-      calls_sent_(trajectory_.model_calls()),
-      thread_([this, launch = std::move(launch)] { Run(launch); }) {}
+      calls_counted_(trajectory_.model_calls()),
+      thread_([this] { Run(); }) {}
 
 AgentSession::~AgentSession() {
   mailbox_->Post([](Mailbox::Mail& mail) { mail.closed = true; });
@@ -77,102 +90,159 @@ void AgentSession::Ask(const AskMove& question) {
   mailbox_->Post([&](Mailbox::Mail& mail) { mail.question = question; });
 }
 
-void AgentSession::Run(const AgentLaunch& launch) {
-  const Status started = process_.Start(launch);
+void AgentSession::Run() {
+  StartAgent();
   for (Mailbox::Mail mail; !mail.closed; mail = mailbox_->Take()) {
     for (const Step& step : mail.steps) OnStep(step);
     if (mail.question) question_ = std::move(mail.question);
-    if (mail.sample && call_) OnSample(*std::move(mail.sample));
-    if (!started && question_) Move(tl::unexpected(started.error()));
+    if (call_ && mail.calls.contains(call_->number)) {
+      Mailbox::CallProgress& progress = mail.calls[call_->number];
+      if (progress.retried_status)
+        failures_.Waited(
+            ClassifyCallFailure(*progress.retried_status, ""),
+            progress.next_attempt - std::exchange(call_->counted_until, progress.next_attempt));
+      call_->has_streamed |= !progress.events.empty();
+      endpoint_->Stream(call_->source.connection, progress.headers, progress.events);
+      if (progress.sample) OnSample(*std::move(progress.sample));
+    }
+    if (!started_ && question_) Move(tl::unexpected(started_.error()));
     Advance();
     Wait();
   }
-  if (call_) run_.sampler->Drop(question_->id);
-  process_.Stop("was stopped");
+  DropCall();
+  process_->Stop("was stopped");
+}
+
+void AgentSession::StartAgent() {
+  AgentLaunch launch = launch_;
+  for (auto& [name, text] : ResumedFiles(rules_.main_file, trajectory_.attempts()))
+    launch.workspace_files[name] = std::move(text);
+  endpoint_.reset();
+  exited_at_.reset();
+  calls_at_start_ = trajectory_.model_calls();
+  started_ = process_.emplace().Start(launch);
 }
 
 void AgentSession::Wait() {
   std::vector<pollfd> descriptors{{mailbox_->signal.get(), POLLIN, 0}};
-  process_.AddDescriptors(descriptors);
-  if (endpoint_ && !process_.ending()) endpoint_->AddDescriptors(descriptors);
+  process_->AddDescriptors(descriptors);
+  if (endpoint_ && !process_->ending()) endpoint_->AddDescriptors(descriptors);
   poll(descriptors.data(), descriptors.size(), kLongestSessionSleep.count());
 }
 
 void AgentSession::Advance() {
-  process_.Read();
-  if (UniqueFd listener = process_.TakeListener(); listener.valid())
+  AgentProcess& process = *process_;
+  const TimePoint now = SystemClock().Now();
+  process.Read();
+  if (UniqueFd listener = process.TakeListener(); listener.valid())
     endpoint_.emplace(std::move(listener));
-  if (SystemClock().Now() > deadline_) process_.Stop("reached its time limit");
-  if (std::cmp_greater_equal(trajectory_.attempts().size(), run_.evaluations))
-    process_.Stop("used all of its evaluations");
+  if (now > deadline_ + failures_.extension()) process.Stop(std::string(kTimeLimitEnding));
+  if (trajectory_.attempts().used() >= rules_.evaluations)
+    process.Stop("used all of its evaluations");
   if (endpoint_ && endpoint_->connections_accepted() > kMaxConnectionsPerEpisode)
-    process_.Stop("sent too many requests");
-  if (endpoint_ && !process_.ending()) endpoint_->Serve();
-  while (question_ && !call_ && endpoint_ && !process_.ending()) {
-    const auto request = endpoint_->Next();
+    process.Stop("sent too many requests");
+  if (endpoint_ && !process.ending()) endpoint_->Serve();
+  // A reply that the agent has begun to read may have been acted on, so it is still recorded.
+  if (call_ && !call_->has_streamed && !endpoint_->IsOpen(call_->source.connection)) DropCall();
+  while (question_ && !call_ && endpoint_ && !process.ending()) {
+    auto request = endpoint_->Next();
     if (!request) break;
-    if (request->method == "POST" && request->path.starts_with(kAttemptRoute))
-      Evaluate(*request);
-    else if (request->method == "POST" && run_.dialect != nullptr &&
-             request->path == fmt::format("/v1{}", run_.dialect->path))
-      CallModel(*request);
-    else
-      endpoint_->Respond(request->connection, AgentError(404, "this endpoint has no such route"));
+    Route(*std::move(request));
   }
-  if (question_ && process_.ending()) Conclude();
+  if (!process.ending() || !question_) return;
+  exited_at_ = exited_at_.value_or(now);
+  if (!call_ || !call_->has_streamed || now > *exited_at_ + kStreamEndGrace) Conclude();
+}
+
+void AgentSession::Route(AgentEndpoint::Request request) {
+  if (request.method == "GET" && request.path == kAttemptRoute)
+    endpoint_->Respond(request.connection,
+                       {.body = EncodeWorkspaceState(rules_, trajectory_.attempts())});
+  else if (request.method == "POST" && request.path.starts_with(kAttemptRoute))
+    Evaluate(request);
+  else if (request.method == "POST" && run_.dialect != nullptr &&
+           request.path == fmt::format("/v1{}", run_.dialect->path))
+    CallModel(std::move(request));
+  else
+    endpoint_->Respond(request.connection, AgentError(404, "this endpoint has no such route"));
 }
 
 void AgentSession::Evaluate(const AgentEndpoint::Request& request) {
   const std::string command = request.path.substr(kAttemptRoute.size());
-  const std::string candidate = TextIn(ParseServerJson(request.body), "candidate");
-  if (std::ranges::count(kAgentEvaluations, command) == 0)
+  const bool is_query = std::ranges::count(run_.queries, command) > 0;
+  if (!is_query && std::ranges::count(kAgentEvaluations, command) == 0)
     return endpoint_->Respond(request.connection, AgentError(404, "there is no such command"));
-  if (candidate.empty() || candidate.size() > kMaxAgentCandidateBytes)
-    return endpoint_->Respond(request.connection,
-                              AgentError(400, "the candidate is empty, or larger than 1 MiB"));
+  if (const auto known = trajectory_.queries().find(command); known != trajectory_.queries().end())
+    return endpoint_->Respond(
+        request.connection,
+        {.body = EncodeAttemptResult(known->second, rules_, trajectory_.attempts())});
+  Result<ToolRequest> call =
+      is_query ? ToolRequest{command, "{}"} : ReadAttemptRequest(command, request.body, rules_);
+  if (!call) return endpoint_->Respond(request.connection, AgentError(400, call.error().message));
   run_.has_requests = true;
   evaluating_ = request.connection;
-  Move(Action(EvaluationRequest(command, candidate)));
+  Move(Action(*std::move(call)));
 }
 
 void AgentSession::OnStep(const Step& step) {
   trajectory_.Add(step);
-  const auto* verdict = std::get_if<ToolCall>(&step);
-  if (verdict == nullptr || !evaluating_) return;
-  const AttemptLog& attempts = trajectory_.attempts();
-  const auto left = run_.evaluations - static_cast<int64_t>(attempts.size());
-  const Json result{
-      {"text",
-       fmt::format("{}\n{} Evaluations left: {}.\n", verdict->result, attempts.Standing(), left)},
-      {"status", verdict->failed ? ExitStatus(ErrorCode::kUnavailable) : int{!verdict->correct}},
-      {"log", attempts.text()},
-      {"best", attempts.best() ? attempts.best()->source : ""}};
-  endpoint_->Respond(*std::exchange(evaluating_, {}), {.body = JsonLine(result)});
+  const auto* call = std::get_if<ToolCall>(&step);
+  if (call == nullptr || !evaluating_) return;
+  endpoint_->Respond(*std::exchange(evaluating_, {}),
+                     {.body = EncodeAttemptResult(*call, rules_, trajectory_.attempts())});
 }
 
-void AgentSession::CallModel(const AgentEndpoint::Request& request) {
-  if (calls_sent_ >= run_.model_calls) return process_.Stop("used all of its model calls");
-  auto asked = ReadAgentRequest(run_.dialect->api, request.body, run_.sampler->is_trained());
+void AgentSession::CallModel(AgentEndpoint::Request request) {
+  if (calls_counted_ >= run_.model_calls) return process_->Stop("used all of its model calls");
+  const bool trains = run_.sampler->is_trained();
+  auto asked = ReadAgentRequest(run_.dialect->api, request.body, trains, drops_media_);
   if (!asked) {
     LogDebug("agent_request_refused", {{"agent", run_.agent}, {"why", asked.error().message}});
     return endpoint_->Respond(request.connection, AgentError(400, asked.error().message));
   }
   run_.has_requests = true;
   ModelRequest prompt =
-      run_.sampler->Settings(question_->seed + static_cast<uint64_t>(calls_sent_));
-  ++calls_sent_;
-  if (asked->max_tokens > 0) prompt.max_tokens = std::min(prompt.max_tokens, asked->max_tokens);
+      run_.sampler->Settings(question_->seed + static_cast<uint64_t>(calls_counted_));
+  ++calls_counted_;
+  if (!run_.limits_replies || (asked->max_tokens > 0 && asked->max_tokens < prompt.max_tokens))
+    prompt.max_tokens = asked->max_tokens;
+  if (run_.renames_max_tokens) prompt.field_names["max_tokens"] = "max_completion_tokens";
+  prompt.streams = asked->streams && run_.may_stream;
   prompt.agent_fields = std::move(asked->fields);
-  call_ = {request.connection, *std::move(asked)};
-  run_.sampler->Send({question_->id, question_->oldest_version, replicas_, std::move(prompt),
-                      run_.dialect, request.api_headers},
-                     [mailbox = mailbox_](Result<ModelSampler::Sample> sample) {
-                       mailbox->Post([&](Mailbox::Mail& mail) { mail.sample = std::move(sample); });
-                     });
+
+  const auto post = [mailbox = mailbox_, number = ++calls_opened_](const auto& change) {
+    mailbox->Post([&](Mailbox::Mail& mail) { change(mail.calls[number]); });
+  };
+  CallObserver observer;
+  if (prompt.streams)
+    observer.streamed = [post](std::vector<std::string> headers, const std::string& bytes) {
+      post([&](Mailbox::CallProgress& progress) {
+        if (!headers.empty()) progress.headers = std::move(headers);
+        progress.events += bytes;
+      });
+    };
+  if (!trains)
+    observer.retries = [post](int status, Duration wait) {
+      post([&](Mailbox::CallProgress& progress) {
+        progress.retried_status = status;
+        progress.next_attempt = SystemClock().Now() + wait;
+      });
+    };
+  run_.sampler->Send(
+      {question_->id, question_->oldest_version, replicas_, std::move(prompt), run_.dialect,
+       request.api_headers, std::move(observer)},
+      [post](Result<ModelSampler::Sample> sample) {
+        post([&](Mailbox::CallProgress& progress) { progress.sample = std::move(sample); });
+      });
+  call_ = {std::move(request), *std::move(asked), calls_opened_, SystemClock().Now()};
+}
+
+void AgentSession::DropCall() {
+  if (std::exchange(call_, {})) run_.sampler->Drop(question_->id);
 }
 
 void AgentSession::OnSample(Result<ModelSampler::Sample> sample) {
-  const OpenCall call = *std::exchange(call_, {});
+  OpenCall call = *std::exchange(call_, {});
   // A move of version 0.0 makes the worker load the run's weights and open the episode again.
   if (!sample && sample.error().code == ErrorCode::kNotFound) return Move(Generation{});
   if (!sample) return Move(tl::unexpected(sample.error()));
@@ -180,23 +250,47 @@ void AgentSession::OnSample(Result<ModelSampler::Sample> sample) {
   auto* reply = std::get_if<ModelReply>(&sample->answer);
   if (reply != nullptr && reply->stop != GenerationStop::kInterrupted)
     return OnReply(call, std::move(*reply), sample->version);
+  OnFailure(std::move(call), sample->answer);
+}
 
+void AgentSession::OnFailure(OpenCall call, const ModelAnswer& answer) {
   LostReply failure{"the model's server aborted its reply"};
-  const auto* none = std::get_if<NoModel>(&sample->answer);
-  if (none != nullptr) failure = {none->why, none->status};
-  if (const auto* lost = std::get_if<LostReply>(&sample->answer)) failure = *lost;
-  if (!run_.has_replies || (none != nullptr && IsServerFault(*none)))
+  const auto* none = std::get_if<NoModel>(&answer);
+  if (none != nullptr) failure = {none->why, none->status, none->body};
+  if (const auto* lost = std::get_if<LostReply>(&answer)) failure = *lost;
+  const bool trains = run_.sampler->is_trained();
+  const bool is_fatal = none != nullptr && IsServerFault(*none, trains);
+  const CallFailure kind = ClassifyCallFailure(failure.status, failure.why + failure.body);
+  // A server without vision rejects an image with 400 or 500, and in words of its own.
+  if (call.request.has_media && !call.has_streamed && !is_fatal) {
+    drops_media_ = true;
+    --calls_counted_;
+    return CallModel(std::move(call.source));
+  }
+  if (is_fatal || (!run_.has_replies && !call.has_streamed))
     return Move(Fail(ErrorCode::kInvalidInput,
                      fmt::format("agent {} gets no reply from the route {} of its model: {}",
                                  run_.agent, run_.dialect->path, failure.why)));
-  endpoint_->Respond(call.connection,
-                     AgentError(failure.status / 100 == 4 ? 400 : 502, failure.why));
+  failures_.CallEnded(kind);
+  const uint64_t connection = call.source.connection;
+  if (call.has_streamed)
+    endpoint_->EndStream(connection,
+                         failure.status / 100 == 2 || std::holds_alternative<ModelReply>(answer));
+  else if (kind == CallFailure::kContextLength)
+    endpoint_->Respond(connection, ContextLengthError(failure.why));
+  else if (failure.status / 100 == 4 && !failure.body.empty())
+    endpoint_->Respond(connection, {.status = failure.status, .body = failure.body});
+  else
+    endpoint_->Respond(connection, AgentError(failure.status / 100 == 4 ? 400 : 502, failure.why));
 }
 
 void AgentSession::OnReply(const OpenCall& call, ModelReply reply,
                            std::optional<PolicyVersion> version) {
   run_.has_replies = true;
+  const uint64_t connection = call.source.connection;
   const std::string body = std::move(reply.body);
+  has_full_context_ =
+      run_.sampler->knows_context() && 3 * reply.prompt_tokens > 2 * run_.sampler->context_tokens();
   Generation move = SampledGeneration(std::move(reply));
   if (version && (move.prompt.empty() || move.ids.empty()))
     return Move(Fail(ErrorCode::kInvalidInput,
@@ -206,37 +300,54 @@ void AgentSession::OnReply(const OpenCall& call, ModelReply reply,
   move.next = ToolRequest{std::string(kShellTool), CommandsIn(run_.dialect->api, body)};
   move.system = call.request.system;
   move.user = call.request.news;
+  if (call.has_streamed) endpoint_->EndStream(connection, true);
   // The worker would drop an oversized step and mask the episode.
-  if (BytesOf(move) > kMaxStepBytes ||
-      (version && std::ssize(move.prompt) + std::ssize(move.ids) > run_.sampler->context_tokens()))
-    return endpoint_->Respond(
-        call.connection, AgentError(400,
-                                    fmt::format("This model's maximum context length is {} tokens.",
-                                                run_.sampler->context_tokens()),
-                                    "context_length_exceeded"));
+  if (BytesOf(move) > kMaxStepBytes || (version && std::ssize(move.prompt) + std::ssize(move.ids) >
+                                                       run_.sampler->context_tokens())) {
+    if (call.has_streamed) return;
+    failures_.CallEnded(CallFailure::kContextLength);
+    return endpoint_->Respond(connection, ContextLengthError(fmt::format(
+                                              "This model's maximum context length is {} tokens.",
+                                              run_.sampler->context_tokens())));
+  }
+  failures_.CallEnded(move.stop == GenerationStop::kLength ? CallFailure::kReplyLimit
+                                                           : CallFailure::kNone);
   Move(trajectory_.ModelCall(std::move(move)));
-  endpoint_->Respond(call.connection,
-                     ResponseForAgent(run_.dialect->api, body, call.request.streams));
+  if (!call.has_streamed)
+    endpoint_->Respond(connection, ResponseForAgent(run_.dialect->api, body, call.request.streams));
 }
 
 void AgentSession::Conclude() {
-  if (std::exchange(call_, {})) run_.sampler->Drop(question_->id);
-  const Result<std::string>& ending = *process_.ending();
+  DropCall();
+  const Result<std::string>& ending = *process_->ending();
   if (!ending)
     return Move(Fail(ErrorCode::kInvalidInput,
                      fmt::format("agent {} cannot run in a sandbox on this worker: {} "
                                  "(docs/agents.md#sandbox)",
                                  run_.agent, ending.error().message)));
-  const std::string output = process_.output();
-  if (run_.dialect != nullptr && !run_.has_requests && calls_sent_ == 0 &&
-      ending->starts_with("exited"))
+  const std::string output = process_->output();
+  const bool exited = ending->starts_with("exited");
+  if (run_.dialect != nullptr && !run_.has_requests && calls_counted_ == 0 && exited)
     return Move(
         Fail(ErrorCode::kInvalidInput,
              fmt::format("agent {} {} before it called its model. Its output ends with:\n{}",
                          run_.agent, *ending, output)));
-  Generation answer = Action(Candidate{trajectory_.attempts().Answer()});
+  // An agent whose own compaction fails gives up without an error from the server.
+  if (exited && *ending != "exited with status 0" && has_full_context_ &&
+      failures_.last_call() == CallFailure::kNone)
+    failures_.CallEnded(CallFailure::kContextLength);
+  if (exited && failures_.last_call() == CallFailure::kContextLength &&
+      trajectory_.model_calls() > calls_at_start_ && !run_.sampler->is_trained())
+    return StartAgent();
+
+  using Ending = HarnessFailures::Ending;
+  const AttemptLog& attempts = trajectory_.attempts();
+  Generation answer = Action(Candidate{attempts.Answer().value_or(AttemptLog::Kernel()).source});
   answer.candidate_from_tool = true;
-  answer.text = fmt::format("The agent {}. {}", *ending, trajectory_.attempts().Standing());
+  const Ending stopped = *ending == kTimeLimitEnding ? Ending::kTimeLimit : Ending::kOther;
+  answer.harness_failure =
+      failures_.Cause(exited ? Ending::kExited : stopped, attempts.LacksVerdict());
+  answer.text = fmt::format("The agent {}. {}", *ending, attempts.Standing());
   if (!output.empty()) answer.text += "\n\nIts output ends with:\n" + output;
   Move(std::move(answer));
 }

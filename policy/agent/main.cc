@@ -1,7 +1,7 @@
 // warpsmith-agent has three uses, none of which is for people.
 //
 //   warpsmith-agent                              runs one agent in its sandbox (agent_launch.h)
-//   warpsmith-agent attempt COMMAND FOLDER FILE  is a workspace's command inside that sandbox
+//   warpsmith-agent attempt COMMAND FOLDER ...   is a workspace's command inside that sandbox
 //   warpsmith-agent probe                        fails unless this machine allows the sandbox
 #include <fmt/format.h>
 
@@ -10,12 +10,10 @@
 #include <vector>
 
 #include "common/net/frame_socket.h"
-#include "common/runtime/files.h"
-#include "common/serving/core/reply_json.h"
 #include "common/serving/http_call.h"
-#include "common/suite/candidate_files.h"
 #include "evaluator/sandbox/agent_sandbox.h"
 #include "policy/agent/agent_launch.h"
+#include "policy/agent/workspace_flags.h"
 #include "policy/agent/workspace_folder.h"
 
 namespace warpsmith {
@@ -70,25 +68,45 @@ Result<int> Probe() {
   return 0;
 }
 
-Result<int> Attempt(const std::string& command, const std::string& folder,
-                    const std::string& file) {
-  ASSIGN_OR_RETURN(const std::string candidate, ReadWorkspaceCandidate(folder, file));
-  ASSIGN_OR_RETURN(const HttpResponse response,
-                   CallHttp({.url = std::string(kAgentUrl)}, std::string(kAttemptRoute) + command,
-                            JsonLine(Json{{"candidate", candidate}}), std::chrono::hours(24)));
-  if (response.status != 200) return Fail(ErrorCode::kInvalidInput, RefusalText(response.body));
-  const Json result = ParseServerJson(response.body);
-  RETURN_IF_ERROR(WriteStdout(TextIn(result, "text")));
-  // The attempt counts even if the agent's disk has no room for these copies.
-  (void)WriteWorkspaceFiles(folder,
-                            RecordCopies(file, TextIn(result, "log"), TextIn(result, "best")));
-  return static_cast<int>(CountIn(result, "status"));
+// The episode's endpoint keeps the attempts.
+class EpisodeAttempts : public AttemptService {
+ public:
+  Result<WorkspaceState> State() override { return Call("", "").and_then(DecodeWorkspaceState); }
+
+  Status Run(const std::vector<ToolRequest>& calls, const Show& show) override {
+    for (const ToolRequest& call : calls)
+      RETURN_IF_ERROR(Call(call.name, call.arguments).and_then(DecodeAttemptResult).and_then(show));
+    return {};
+  }
+
+ private:
+  static Result<std::string> Call(const std::string& command, const std::string& body) {
+    ASSIGN_OR_RETURN(HttpResponse response,
+                     CallHttp({.url = std::string(kAgentUrl)}, std::string(kAttemptRoute) + command,
+                              body, std::chrono::hours(24)));
+    if (response.status != 200) return Fail(ErrorCode::kInvalidInput, RefusalText(response.body));
+    return std::move(response.body);
+  }
+};
+
+// `words` starts with `attempt`.
+Result<int> Attempt(const std::vector<std::string>& words) {
+  WorkspaceCommand command;
+  CLI::App app("Runs a command of the workspace. AGENTS.md describes them.", "attempt");
+  try {
+    AddWorkspaceCommandFlags(app, command);
+    app.parse(std::vector<std::string>(words.rbegin(), words.rend() - 1));
+  } catch (const CLI::Error& error) {
+    return app.exit(error) == 0 ? 0 : ExitStatus(ErrorCode::kInvalidInput);
+  }
+  EpisodeAttempts service;
+  return RunWorkspaceCommand(command, service);
 }
 
 Result<int> RunAgentProgram(const std::vector<std::string>& words) {
   if (words.empty()) return Launch();
   if (words.size() == 1 && words[0] == "probe") return Probe();
-  if (words.size() == 4 && words[0] == "attempt") return Attempt(words[1], words[2], words[3]);
+  if (words[0] == "attempt") return Attempt(words);
   return Fail(ErrorCode::kInvalidInput, "only a worker starts this program (docs/agents.md)");
 }
 

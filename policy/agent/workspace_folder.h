@@ -6,6 +6,7 @@
 #include <string>
 
 #include "common/base/result.h"
+#include "policy/agent/core/attempt_log.h"
 
 namespace warpsmith {
 
@@ -15,8 +16,16 @@ using WorkspaceFiles = std::map<std::string, std::string>;
 [[nodiscard]] Status WriteWorkspaceFiles(const std::filesystem::path& folder,
                                          const WorkspaceFiles& files);
 
-// Returns the agent's copies of the log and, unless `best` is empty, of the best kernel.
-[[nodiscard]] WorkspaceFiles RecordCopies(const std::string& main_file, const std::string& log,
-                                          const std::string& best);
+// Writes the agent's copies of the log and of the best kernel, and removes an outdated best kernel.
+[[nodiscard]] Status WriteRecordCopies(const std::filesystem::path& folder,
+                                       const std::string& main_file, const AttemptLog& attempts);
+
+// Returns the files that held an attempt's kernel. Its first file becomes the main file, or
+// kernel.cu or kernel.py if it is in the other language.
+[[nodiscard]] WorkspaceFiles FilesOfKernel(const std::string& main_file,
+                                           const AttemptLog::Kernel& kernel);
+
+// Returns the files with which an agent continues after these attempts.
+[[nodiscard]] WorkspaceFiles ResumedFiles(const std::string& main_file, const AttemptLog& attempts);
 
 }  // namespace warpsmith

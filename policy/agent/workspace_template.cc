@@ -2,23 +2,27 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <utility>
+
 #include "common/model/agent_steps.h"
+#include "common/model/task.h"
 #include "common/suite/launcher_signature.h"
 #include "common/wire/json.h"
 
 namespace warpsmith {
 namespace {
 
-std::string Script(const std::string& program, std::string_view command, const std::string& file) {
+std::string Script(const std::string& program, std::string_view command) {
   std::string quoted;
   for (const char c : program) quoted += c == '\'' ? R"('\'')" : std::string(1, c);
   // In a sandbox without /proc, the loader cannot resolve the program's relative library path.
   return fmt::format(R"sh(#!/bin/sh
 program='{}'
 [ -e /proc/self/maps ] || export LD_LIBRARY_PATH="${{program%/*}}/../lib/warpsmith"
-exec "$program" attempt {} "$(dirname "$0")" {}
+exec "$program" attempt {} "$(dirname "$0")" --from "$PWD" "$@"
 )sh",
-                     quoted, command, file);
+                     quoted, command);
 }
 
 }  // namespace
@@ -26,6 +30,13 @@ exec "$program" attempt {} "$(dirname "$0")" {}
 std::string MainFileOf(std::string_view form) {
   if (form.ends_with("model_new")) return "model_new.py";
   return form == "triton" ? "kernel.py" : "kernel.cu";
+}
+
+WorkspaceRules RulesOfWorkspace(const Task& task, DeviceKind device, std::string main_file,
+                                int64_t evaluations) {
+  const auto listed = std::ranges::count_if(
+      CasesOf(task, device), [](const Case& one) { return one.role != CaseRole::kHoldout; });
+  return {std::move(main_file), evaluations, static_cast<uint32_t>(listed)};
 }
 
 Result<Workspace> RenderWorkspace(PromptRenderer& renderer, const Task& task,
@@ -44,7 +55,11 @@ Result<Workspace> RenderWorkspace(PromptRenderer& renderer, const Task& task,
   json["workspace"] = {{"file", main_file},
                        {"problem", problem},
                        {"evaluations", settings.evaluations},
-                       {"time_limit_s", settings.time_limit_s}};
+                       {"time_limit_s", settings.time_limit_s},
+                       {"context_tokens", settings.context_tokens},
+                       {"queries", settings.queries},
+                       {"baseline_times", settings.baseline_times},
+                       {"times_holdout", settings.times_holdout}};
   const std::string data = JsonLine(json);
 
   Workspace workspace{.files = {{main_file, settings.start}, {"CLAUDE.md", "@AGENTS.md\n"}}};
@@ -63,8 +78,10 @@ Result<Workspace> RenderWorkspace(PromptRenderer& renderer, const Task& task,
   const std::string& reference =
       task.reference_source.empty() ? task.reference : task.reference_source;
   files[problem] = replaces_module ? task.problem->source : reference;
-  for (const std::string_view command : kAgentEvaluations)
-    files[std::string(command)] = Script(settings.program, command, main_file);
+  std::vector<std::string> commands = settings.queries;
+  commands.insert(commands.end(), kAgentEvaluations.begin(), kAgentEvaluations.end());
+  commands.emplace_back("restore");
+  for (const std::string& command : commands) files[command] = Script(settings.program, command);
   return workspace;
 }
 

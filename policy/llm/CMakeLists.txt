@@ -6,7 +6,7 @@ warpsmith_library(policy_llm
 # Templates, their renderer and the page of helpers lie in the installation's share folder.
 set(prompts)
 foreach(file prompts/render.py prompts/guide.jinja prompts/system.jinja prompts/triton.jinja prompts/user.jinja
-             prompts/agent.jinja prompts/outline.jinja prompts/skill.jinja prompts/workspace.jinja
+             prompts/agent.jinja prompts/outline.jinja prompts/skill.jinja prompts/workspace.jinja prompts/host_examples.jinja
              ../../devices/device/prelude.md)
   get_filename_component(name ${file} NAME)
   set(installed ${CMAKE_BINARY_DIR}/share/warpsmith/prompts/${name})

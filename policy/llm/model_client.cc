@@ -5,10 +5,12 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "common/base/check.h"
 #include "common/runtime/log.h"
+#include "common/serving/core/event_stream.h"
 #include "common/serving/core/refusal.h"
 #include "common/serving/http_call.h"
 
@@ -18,10 +20,29 @@ namespace {
 constexpr int kIdleMs = 60'000;  // a new question wakes the thread
 constexpr Duration kLongestRetryAfter = std::chrono::minutes(5);
 constexpr Duration kAvoidReplica = std::chrono::seconds(10);  // after it was unavailable
+constexpr int64_t kUnlimitedReplyTokens =
+    128'000;  // This sets the timeout of a call without a limit.
 
 TimePoint Now() { return SystemClock().Now(); }
 long Ms(Duration duration) {
   return static_cast<long>(std::chrono::ceil<std::chrono::milliseconds>(duration).count());
+}
+
+bool IsEventStream(CURL* easy) {
+  long status = 0;
+  const char* type = nullptr;
+  curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &status);
+  curl_easy_getinfo(easy, CURLINFO_CONTENT_TYPE, &type);
+  return status / 100 == 2 && type != nullptr &&
+         std::string_view(type).starts_with("text/event-stream");
+}
+
+std::vector<std::string> ResponseHeaders(CURL* easy) {
+  std::vector<std::string> lines;
+  for (curl_header* header = nullptr;
+       (header = curl_easy_nextheader(easy, CURLH_HEADER, -1, header)) != nullptr;)
+    lines.push_back(fmt::format("{}: {}", header->name, header->value));
+  return lines;
 }
 
 }  // namespace
@@ -44,6 +65,14 @@ struct ModelClient::Question {
   std::string received;
   bool too_large = false;
   int timeouts = 0;
+  bool has_streamed = false;
+
+  void PassOn(std::string bytes) {
+    if (!call.observer.streamed || !IsEventStream(transfer->easy())) return;
+    call.observer.streamed(std::exchange(has_streamed, true) ? std::vector<std::string>()
+                                                             : ResponseHeaders(transfer->easy()),
+                           WithoutKey(std::move(bytes), replica->server.key));
+  }
 };
 
 struct ModelClient::Loop {
@@ -91,6 +120,7 @@ void ModelClient::Loop::Begin(const std::shared_ptr<Question>& question, const R
         asked->too_large = asked->received.size() + one * count > kMostReplyBytes;
         if (asked->too_large) return 0;  // ends the transfer
         asked->received.append(bytes, one * count);
+        asked->PassOn({bytes, one * count});
         return one * count;
       },
       question.get());
@@ -126,7 +156,8 @@ void ModelClient::Ask(uint64_t id, const ModelServer& server, std::vector<size_t
   question->server = &server;
   question->replicas = std::move(replicas);
   question->waits_if_down = waits_if_down;
-  question->timeout = server.ReplyTimeout(call.max_tokens);
+  question->timeout =
+      server.ReplyTimeout(call.max_tokens > 0 ? call.max_tokens : kUnlimitedReplyTokens);
   question->call = std::move(call);
   question->done = std::move(done);
   {
@@ -188,10 +219,13 @@ Ended Judge(CURL* easy, CURLcode code, bool too_large, const std::string& receiv
     ended.end.out_of_quota = IsOutOfQuota(received);
     return ended;
   }
-  Result<ModelReply> reply = ReadReply(received, dialect.api);
+  const Result<std::string> body =
+      IsEventStream(easy) ? ReplyOfEvents(dialect.api, received) : received;
+  Result<ModelReply> reply =
+      body.and_then([&](const std::string& whole) { return ReadReply(whole, dialect.api); });
   if (reply) {
     ended.reply = std::move(*reply);
-    ended.reply->body = received;
+    ended.reply->body = *body;
   } else {
     ended.end.kind = TryEnd::Kind::kBroken;
     ended.why = reply.error().message;
@@ -251,6 +285,10 @@ void ModelClient::Run() {
             replied == replied_.end() ? std::nullopt : std::optional(replied->second));
         if (away && ended.end.status == 0 && !fails_over && !question->waits_if_down)
           after = AfterTry::kRefused;
+        const bool is_busy = away && ended.end.status != 0 && !ended.end.out_of_quota &&
+                             (ended.end.status == 429 || replied != replied_.end());
+        if (is_busy && question->call.observer.retries) after = AfterTry::kAgain;
+        if (question->has_streamed && after != AfterTry::kDone) after = AfterTry::kLost;
         question->not_before = Now() + (fails_over ? Duration() : question->tries->wait());
         if (after != AfterTry::kAgain) questions_.erase(question->id);
         if (after == AfterTry::kDone) replied_[question->server] = Now();
@@ -262,11 +300,16 @@ void ModelClient::Run() {
                                                  : after == AfterTry::kLost ? "the turn is lost"
                                                                             : "given up"}});
       if (after == AfterTry::kDone) question->done(std::move(*ended.reply), question->timeouts);
+      if (after == AfterTry::kAgain && question->call.observer.retries)
+        question->call.observer.retries(ended.end.status, question->not_before - Now());
+      const std::string refusal =
+          ended.end.status >= 400 ? WithoutKey(question->received, question->replica->server.key)
+                                  : "";
       if (after == AfterTry::kLost)
-        question->done(LostReply{ended.why, ended.end.status}, question->timeouts);
+        question->done(LostReply{ended.why, ended.end.status, refusal}, question->timeouts);
       if (after == AfterTry::kRefused)
         question->done(NoModel{ended.why, ended.end.status == 404, away && !ended.end.out_of_quota,
-                               ended.end.out_of_quota, ended.end.status},
+                               ended.end.out_of_quota, ended.end.status, refusal},
                        question->timeouts);
     }
     if (ended_any) continue;

@@ -20,7 +20,8 @@ namespace warpsmith {
 
 struct LostReply {  // nothing came that could be used: this turn is lost, the next may be better
   std::string why;
-  int status = 0;  // of the last HTTP response, if there was one
+  int status = 0;         // of the last HTTP response, if there was one
+  std::string body = {};  // It is that response's, without the key.
 };
 struct NoModel {  // nothing will come
   std::string why;
@@ -28,14 +29,26 @@ struct NoModel {  // nothing will come
   bool unavailable = false;    // It was down or overloaded, which may pass.
   bool out_of_quota = false;
   int status = 0;
+  std::string body = {};  // This is as in LostReply.
 };
 using ModelAnswer = std::variant<ModelReply, LostReply, NoModel>;
+
+// Follows an agent's call. Its functions run on the client's thread, and must not block.
+struct CallObserver {
+  // Gets the server-sent events as they arrive, and the header lines with the first bytes. Such a
+  // call is never retried afterwards.
+  std::function<void(std::vector<std::string> headers, std::string bytes)> streamed = {};
+  // Learns that an attempt has failed, and that the next starts after `wait`. If it is set, a
+  // rate limit or an overload is waited out until the call is dropped.
+  std::function<void(int status, Duration wait)> retries = {};
+};
 
 struct ReplicaCall {
   const Dialect* dialect = nullptr;
   std::string body;
   int64_t max_tokens = 0;
   std::vector<std::string> headers = {};  // Each is a whole line.
+  CallObserver observer = {};
 };
 
 class ModelClient {

@@ -61,10 +61,13 @@ std::optional<PolicyVersion> SampledVersion(const ModelAnswer& answer,
   return named->version;
 }
 
-void Charge(int64_t prompt_tokens, int64_t reply_tokens, const ModelServer& server,
-            Spending& spent) {
+// `cached_tokens` are a part of `prompt_tokens`.
+void Charge(int64_t prompt_tokens, int64_t cached_tokens, int64_t reply_tokens,
+            const ModelServer& server, Spending& spent) {
+  cached_tokens = std::min(cached_tokens, prompt_tokens);
   spent.tokens += prompt_tokens + reply_tokens;
-  spent.cost += (static_cast<double>(prompt_tokens) * server.prompt_price +
+  spent.cost += (static_cast<double>(prompt_tokens - cached_tokens) * server.prompt_price +
+                 static_cast<double>(cached_tokens) * server.cached_price +
                  static_cast<double>(reply_tokens) * server.reply_price) /
                 1e6;
 }
@@ -143,7 +146,7 @@ struct ModelSampler::Requests : std::enable_shared_from_this<Requests> {
     }
     const Dialect* dialect = request.dialect != nullptr ? request.dialect : server.dialect;
     ReplicaCall call{dialect, WriteRequest(*dialect, request.prompt), request.prompt.max_tokens,
-                     request.headers};
+                     request.headers, request.observer};
     pending.prompt_tokens = MostTokens(call.body);
     client.Ask(request.id, server, std::move(replicas), weights == nullptr, std::move(call),
                [self = shared_from_this(), pending](ModelAnswer answer, int timeouts) {
@@ -170,10 +173,11 @@ struct ModelSampler::Requests : std::enable_shared_from_this<Requests> {
                                      "check that `url` and `puller` name the same server",
                                      server.name, ToString(pending.weights->version))));
     }
-    Charge(timeouts * pending.prompt_tokens, timeouts * pending.request.prompt.max_tokens, server,
-           sample.spent);
+    Charge(timeouts * pending.prompt_tokens, 0, timeouts * pending.request.prompt.max_tokens,
+           server, sample.spent);
     if (const auto* reply = std::get_if<ModelReply>(&sample.answer))
       Charge(reply->prompt_tokens > 0 ? reply->prompt_tokens : pending.prompt_tokens,
+             reply->cached_tokens,
              reply->tokens > 0 ? reply->tokens : MostTokens(reply->reasoning + reply->text), server,
              sample.spent);
     Finish(pending, std::move(sample));
@@ -205,7 +209,9 @@ ModelSampler::ModelSampler(const PolicySpec& spec, const ModelServer& server, Mo
       sends_seed_(SendsSeed(spec, server)),
       sets_context_(spec.settings.contains("context_tokens")),
       sets_max_tokens_(spec.settings.contains("max_tokens")),
-      context_tokens_(NumberOf(spec, "context_tokens")),
+      knows_context_(sets_context_ || server.context_tokens > 0 || spec.kind == kTrainedLlm),
+      context_tokens_(sets_context_ || server.context_tokens == 0 ? NumberOf(spec, "context_tokens")
+                                                                  : server.context_tokens),
       requests_(std::make_shared<Requests>(server, client)) {
   if (spec.kind != kTrainedLlm) return;
   requests_->weights =

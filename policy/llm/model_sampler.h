@@ -33,6 +33,7 @@ class ModelSampler {
     ModelRequest prompt;
     const Dialect* dialect = nullptr;  // The default is the model's.
     std::vector<std::string> headers = {};
+    CallObserver observer = {};
   };
   struct Sample {
     ModelAnswer answer;
@@ -51,8 +52,11 @@ class ModelSampler {
 
   // Returns a request with the run's sampling settings and no prompt.
   [[nodiscard]] ModelRequest Settings(uint64_t seed) const;
-  // Returns the run's setting, or else the context that the learner has announced.
+  // Returns the run's setting, or else the context that the learner has announced, or else the
+  // model list's, or else the default.
   [[nodiscard]] int64_t context_tokens() const { return context_tokens_; }
+  // Returns whether context_tokens() is the model's, and not only the default.
+  [[nodiscard]] bool knows_context() const { return knows_context_; }
   void Send(Request request, Done done);
   void Drop(uint64_t id);
 
@@ -70,7 +74,7 @@ class ModelSampler {
 
   ModelRequest settings_;
   const bool sends_seed_;
-  const bool sets_context_, sets_max_tokens_;
+  const bool sets_context_, sets_max_tokens_, knows_context_;
   std::atomic<int64_t> context_tokens_;
   const std::shared_ptr<Requests> requests_;  // The client's thread may use it after this is gone.
   std::optional<PushedWeights> weights_;

@@ -7,6 +7,7 @@ To add a path, add a function to `UNTIMED` or `TIMED`.
 
 import json
 import os
+import shutil
 import sys
 import tempfile
 import time
@@ -229,6 +230,23 @@ def reward_figures(bench: Bench) -> _Result:
     return last_line(*bench.run(*command, f"--device={bench.args.device}"))
 
 
+def workspace(bench: Bench) -> _Result:
+    """A workspace times its baseline, has Inductor's code, and profiles a plan with library steps."""
+    suite, work = Path(bench.args.out) / "workspace.yaml", Path(bench.args.out) / "workspace"
+    suite.write_text(_ATTENTION_SUITE)
+    shutil.rmtree(work, ignore_errors=True)
+    os.environ["XDG_STATE_HOME"] = f"{bench.args.out}/state"
+    commands = [("workspace", suite, "causal", work, f"--device={bench.args.device}")]
+    commands += [("attempt", name, work) for name in ("inductor", "generate")]
+    for command in [*commands, ("attempt", "profile", work, "generated.cu")]:
+        status, output = bench.run(WARPSMITH, *command)
+        if status != 0:
+            return False, f"`{command[0]} {command[1]}` failed: see the log"
+    steps = output.count(" of the time\n")
+    good = steps == 2 and "# Time to beat" in (work / "AGENTS.md").read_text()
+    return good, f"{steps} steps were timed"
+
+
 def exploits(bench: Bench) -> _Result:
     """The part `attacks` evaluates the rest of the corpus, and keeps these results."""
     kinds = ["rounds_carelessly"]
@@ -267,6 +285,7 @@ TIMED: dict[str, Part] = {
     "direct": direct,
     "baselines": baselines,
     "reward_figures": reward_figures,
+    "workspace": workspace,
 }
 
 

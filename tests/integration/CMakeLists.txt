@@ -196,7 +196,7 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
   add_test(NAME Agents.OptimizeAndOtherForms COMMAND ${pytest} -k test_full_)
   set_tests_properties(Agents.RealAndHostile Agents.OptimizeAndOtherForms PROPERTIES LABELS integration TIMEOUT 1200
     ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${path};PYTHONDONTWRITEBYTECODE=1;XDG_CACHE_HOME=${PROJECT_BINARY_DIR}/cache")
-  set_tests_properties(Agents.OptimizeAndOtherForms PROPERTIES LABELS "integration,full")
+  set_tests_properties(Agents.OptimizeAndOtherForms PROPERTIES LABELS "integration,full" TIMEOUT 2400)
 endif()
 
 # The learner trains a language model. Tests whose names begin with test_full_ are long.

@@ -162,6 +162,7 @@ Result<ModelReply> ReadMessagesOutput(const Json& message) {
     reply.prompt_tokens = CountIn(*usage, "input_tokens") +
                           CountIn(*usage, "cache_creation_input_tokens") +
                           CountIn(*usage, "cache_read_input_tokens");
+    reply.cached_tokens = CountIn(*usage, "cache_read_input_tokens");
     reply.tokens = CountIn(*usage, "output_tokens");
   }
   return reply;
@@ -204,7 +205,7 @@ std::optional<uint64_t> NumberIn(std::string_view name) {
 }
 
 std::string WriteRequest(const Dialect& dialect, const ModelRequest& request) {
-  Json json = ParseJsonOrThrow("{" + std::string(dialect.wants) + "}");
+  Json json = ParseJsonOrThrow("{" + std::string(request.streams ? "" : dialect.wants) + "}");
   if (!request.model.empty()) json["model"] = request.model;
   if (!request.agent_fields.empty())
     json.update(ParseJsonOrThrow(request.agent_fields));
@@ -220,15 +221,15 @@ std::string WriteRequest(const Dialect& dialect, const ModelRequest& request) {
   }
   if (dialect.api == ModelApi::kResponses) {
     json["store"] = false;
-    json["max_output_tokens"] = request.max_tokens;
+    if (request.max_tokens > 0) json["max_output_tokens"] = request.max_tokens;
   } else {
-    json["max_tokens"] = request.max_tokens;
+    if (request.max_tokens > 0) json["max_tokens"] = request.max_tokens;
     if (request.seed && dialect.api != ModelApi::kMessages)
       json["seed"] = *request.seed & 0x7fffffff;  // some servers keep 32 bits
   }
   if (request.temperature) json["temperature"] = *request.temperature;
   if (request.top_p) json["top_p"] = *request.top_p;
-  json["stream"] = false;
+  json["stream"] = request.streams;
   if (!request.exact_sampling) RenameFields(request.field_names, json);
   if (!request.extra.empty()) {
     const Json extra = ParseJson(request.extra);
@@ -291,6 +292,8 @@ Result<ModelReply> ReadReply(std::string_view body, ModelApi api) {
     if (!version.empty()) reply.served += (reply.served.empty() ? "" : " ") + version;
   if (const Json* usage = Member(json, "usage", Json::value_t::object)) {
     reply.prompt_tokens = CountIn(*usage, "prompt_tokens");
+    if (const Json* details = Member(*usage, "prompt_tokens_details", Json::value_t::object))
+      reply.cached_tokens = CountIn(*details, "cached_tokens");
     reply.tokens = CountIn(*usage, "completion_tokens");
     // Gemini bills its reasoning as output, but counts it only in the total.
     if (reply.prompt_tokens > 0)

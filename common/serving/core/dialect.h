@@ -50,7 +50,7 @@ std::optional<uint64_t> NumberIn(std::string_view name);
 struct ModelRequest {
   std::string model;  // as the server calls it; empty: left out
   std::string system, user;
-  int64_t max_tokens = 0;
+  int64_t max_tokens = 0;                    // The value 0 sets no limit.
   std::optional<double> temperature, top_p;  // A field without a value is not sent.
   std::optional<uint64_t> seed;
   // Turns off the sampling defaults, filters and penalties that a server or `extra` would otherwise
@@ -70,6 +70,7 @@ struct ModelRequest {
   // An agent's own fields, as a JSON object. They replace `system`, `user`, `tools` and `calls`.
   std::string agent_fields;
   std::vector<int32_t> stop_ids;  // Only the dialects that can be trained take these.
+  bool streams = false;           // A streamed reply has no token ids.
 };
 
 // The body. Texts that are not UTF-8 are mended.
@@ -91,7 +92,8 @@ struct ModelReply {
   std::string disbelieved;  // what was left out since it cannot be; empty: nothing
   // As the server counts; 0: it does not say.
   int64_t prompt_tokens = 0, tokens = 0;
-  std::string body;  // as the server sent it
+  int64_t cached_tokens = 0;  // The server read this many of the prompt's tokens from its cache.
+  std::string body;           // as the server sent it
 };
 
 // kCorrupt: it is no such reply; the message says why. Servers are not trusted: figures that cannot

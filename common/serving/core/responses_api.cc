@@ -59,6 +59,8 @@ Result<ModelReply> ReadResponsesOutput(const Json& response) {
   if (reply.call) reply.message = output->dump();
   if (const Json* usage = Member(response, "usage", Json::value_t::object)) {
     reply.prompt_tokens = CountIn(*usage, "input_tokens");
+    if (const Json* details = Member(*usage, "input_tokens_details", Json::value_t::object))
+      reply.cached_tokens = CountIn(*details, "cached_tokens");
     reply.tokens = CountIn(*usage, "output_tokens");
   }
   return reply;

@@ -5,6 +5,7 @@
 #include "common/base/random.h"
 #include "common/wire/json.h"
 #include "policy/agent/core/agent_response.h"
+#include "policy/agent/core/request_filter.h"
 
 namespace warpsmith {
 namespace {
@@ -35,17 +36,48 @@ TEST(AgentRequest, ATrainedModelGetsOnlyTheConversationAndFreeDecoding) {
   EXPECT_TRUE(ReadAgentRequest(ModelApi::kChat, kForced, false));
 }
 
-TEST(AgentRequest, NoRequestMakesTheServerFetchAnything) {
+TEST(AgentRequest, NoRequestMakesTheServerFetchAnythingOrChangesTheModel) {
   for (const auto& [api, body] : std::initializer_list<std::pair<ModelApi, const char*>>{
-           {ModelApi::kChat, R"({"messages": [{"content": [{"type": "image_url"}]}]})"},
-           {ModelApi::kChat, R"({"messages": [{"content": [{"video_url": "x"}]}]})"},
-           {ModelApi::kResponses, R"({"input": "a", "tools": [{"type": "web_search"}]})"},
-           {ModelApi::kResponses, R"({"input": "a", "tools": [{"type": "mcp"}]})"},
-           {ModelApi::kResponses, R"({"input": [{"type": "item_reference", "id": "other"}]})"},
-           {ModelApi::kResponses, R"({"input": "a", "previous_response_id": "other"})"},
-           {ModelApi::kMessages,
-            R"({"messages": [{"content": [{"content": [{"source": {}}]}]}]})"}})
-    EXPECT_FALSE(ReadAgentRequest(api, body, false)) << body;
+           {ModelApi::kChat, R"({"messages": [{"content": [{"image_url": {"url": "SECRET"}}]}]})"},
+           {ModelApi::kChat, R"({"messages": [{"content": [{"video_url": "SECRET"}]}]})"},
+           {ModelApi::kChat, R"({"messages": [{"content": [{"file": {"file_id": "SECRET"}}]}]})"},
+           {ModelApi::kChat, R"({"messages": [{}], "models": ["SECRET"], "lora_path": "SECRET",
+                                 "api_base": "SECRET", "chat_template": "SECRET"})"},
+           {ModelApi::kResponses, R"({"input": "a", "service_tier": "SECRET",
+                                      "tools": [{"type": "mcp", "server_label": "SECRET"}]})"},
+           {ModelApi::kResponses, R"({"input": [{"type": "additional_tools", "tools": [
+                {"type": "namespace", "tools": [{"type": "new_hosted_tool", "name": "SECRET"}]}]}]})"},
+           {ModelApi::kResponses, R"({"input": [{"type": "item_reference", "id": "SECRET"}]})"},
+           {ModelApi::kResponses, R"({"input": "a", "previous_response_id": "SECRET"})"},
+           {ModelApi::kMessages, R"({"mcp_servers": ["SECRET"], "messages": [{"content": [
+                {"content": [{"source": {"type": "url", "url": "SECRET", "data": ""}}]}]}]})"}})
+    if (const auto request = ReadAgentRequest(api, body, false))
+      EXPECT_THAT(request->fields, ::testing::Not(::testing::HasSubstr("SECRET")));
+}
+
+TEST(AgentRequest, UnknownFieldsItemsAndInlineImagesPass) {
+  for (const auto& [api, body] : std::initializer_list<std::pair<ModelApi, const char*>>{
+           {ModelApi::kResponses, R"({"new_field": 1, "input": [{"type": "new_item"},
+                {"type": "additional_tools", "tools": [{"type": "custom", "name": "exec"}]},
+                {"output": [{"type": "input_image", "image_url": "data:PIXELS"}]}]})"},
+           {ModelApi::kChat,
+            R"({"messages": [{"content": [{"image_url": {"url": "data:PIXELS"}}]}]})"},
+           {ModelApi::kMessages, R"({"messages": [{"content": [
+                {"type": "tool_use", "input": {"url": "an argument"}},
+                {"type": "image", "source": {"type": "base64", "data": "PIXELS"}}]}]})"}}) {
+    const AgentRequest request = ReadAgentRequest(api, body, false).value();
+    EXPECT_EQ(Json::parse(request.fields), Json::parse(body));
+    EXPECT_TRUE(request.has_media);
+    const AgentRequest text_only = ReadAgentRequest(api, body, false, true).value();
+    EXPECT_THAT(text_only.fields, ::testing::Not(::testing::HasSubstr("PIXELS")));
+    EXPECT_FALSE(text_only.has_media);
+  }
+}
+
+TEST(AgentRequest, OnlyTheProvidersOwnHeadersPass) {
+  EXPECT_THAT(ForwardedHeaders({"Authorization: x", "X-Api-Key: x", "OpenAI-Project: x", "Host: x",
+                                "X-OpenAI-Internal-Codex-Responses-Lite: true"}),
+              ::testing::ElementsAre("X-OpenAI-Internal-Codex-Responses-Lite: true"));
 }
 
 TEST(AgentRequest, ALongOutputIsCutInTheTranscriptOnly) {

@@ -126,6 +126,11 @@ AgentResponse AgentError(int status, const std::string& message, const std::stri
   return {.status = status, .body = JsonLine(Json{{"type", "error"}, {"error", error}})};
 }
 
+AgentResponse ContextLengthError(const std::string& detail) {
+  return AgentError(400, "prompt is too long for this model's maximum context length: " + detail,
+                    "context_length_exceeded");
+}
+
 std::string CommandsIn(ModelApi api, std::string_view reply) {
   const Json json = ParseServerJson(reply);
   Json commands = Json::array();

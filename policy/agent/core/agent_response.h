@@ -1,7 +1,7 @@
 // Writes what an agent gets from its endpoint. Pure.
 //
-// The model's server always sends a whole reply, because the trajectory stores a reply before the
-// agent acts on it. An agent that asks for a stream gets that reply as server-sent events.
+// A stream of the model's server passes unchanged. A trained model's server sends a whole reply,
+// and so may any other. An agent that asks for a stream then gets that reply as server-sent events.
 #pragma once
 
 #include <string>
@@ -23,6 +23,9 @@ struct AgentResponse {
 // Returns an error that the clients of all three APIs can read.
 [[nodiscard]] AgentResponse AgentError(int status, const std::string& message,
                                        const std::string& code = "");
+
+// Returns the error by which the clients of all three APIs recognize a full context.
+[[nodiscard]] AgentResponse ContextLengthError(const std::string& detail);
 
 // Returns a JSON object whose list `commands` has the reply's tool calls as a person reads them.
 [[nodiscard]] std::string CommandsIn(ModelApi api, std::string_view reply);

@@ -8,8 +8,13 @@
 namespace warpsmith {
 
 void AgentTrajectory::Add(const Step& step) {
-  if (const auto* call = std::get_if<ToolCall>(&step); call != nullptr && call->name != kShellTool)
-    attempts_.Add(*call);
+  if (const auto* call = std::get_if<ToolCall>(&step);
+      call != nullptr && call->name != kShellTool) {
+    if (std::ranges::count(kAgentQueries, call->name) > 0)
+      queries_[call->name] = *call;
+    else
+      attempts_.Add(*call);
+  }
   const auto* generation = std::get_if<Generation>(&step);
   if (generation == nullptr || IsAgentAction(*generation)) return;
   texts_.Expand(*generation);

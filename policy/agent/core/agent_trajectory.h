@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 
@@ -24,6 +25,8 @@ class AgentTrajectory {
   [[nodiscard]] Generation Action(NextMove next, PolicyVersion version);
 
   [[nodiscard]] const AttemptLog& attempts() const { return attempts_; }
+  // Returns the results of the queries so far, by their names. Each is asked once per episode.
+  [[nodiscard]] const std::map<std::string, ToolCall>& queries() const { return queries_; }
   [[nodiscard]] int64_t model_calls() const { return model_calls_; }
   // Returns the version of the last model call, if there was one.
   [[nodiscard]] const std::optional<PolicyVersion>& version() const { return version_; }
@@ -32,6 +35,7 @@ class AgentTrajectory {
   void Count(const Generation& call);
 
   AttemptLog attempts_;
+  std::map<std::string, ToolCall> queries_;
   TokenContext tokens_;
   PromptTexts texts_;
   uint32_t context_ids_ = 0;  // This is the length of the last prompt and its reply.

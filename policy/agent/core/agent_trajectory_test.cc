@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 
+#include "common/base/random.h"
 #include "common/model/agent_steps.h"
 
 namespace warpsmith {
@@ -24,17 +25,44 @@ Generation SampledCall(std::vector<int32_t> prompt, std::vector<int32_t> ids) {
 TEST(AttemptLog, TheAnswerIsTheFastestCorrectKernelAndNeverAMaskedOne) {
   AttemptLog log;
   log.Add(Evaluated("unsupported", false, 0, true));
-  EXPECT_EQ(log.Answer(), "");
+  EXPECT_FALSE(log.Answer());
+  EXPECT_TRUE(log.LacksVerdict());
+  EXPECT_EQ(log.used(), 0);
   log.Add(Evaluated("wrong", false, 0));
   log.Add(Evaluated("unsupported", false, 0, true));
-  EXPECT_EQ(log.Answer(), "wrong");
+  EXPECT_EQ(log.Answer().value().source, "wrong");
   log.Add(Evaluated("verified", true, 0));
-  EXPECT_EQ(log.Answer(), "verified");
+  EXPECT_EQ(log.Answer().value().source, "verified");
   for (const auto& [kernel, speedup] : {std::pair{"fast", 2.0}, {"slow", 0.5}, {"verified", 0.0}})
     log.Add(Evaluated(kernel, true, speedup));
   log.Add(Evaluated("wrong", false, 0));
-  EXPECT_EQ(log.Answer(), "fast");
+  EXPECT_EQ(log.Answer().value().source, "fast");
   EXPECT_EQ(log.Standing(), "The best kernel is that of attempt 5, with a speed-up of 2.00.");
+}
+
+TEST(AttemptLog, TheBestKernelIsNeverOneThatAnyAttemptRefuted) {
+  Random random(1);
+  for (int round = 0; round < 200; ++round) {
+    AttemptLog log;
+    std::map<std::string, std::pair<double, int>> sums;
+    std::set<std::string> refuted;
+    for (int attempt = 0; attempt < 8; ++attempt) {
+      const std::string kernel = "/* ```\n" + std::to_string(random.Below(3)) + "\n``` */";
+      const uint64_t kind = random.Below(6);
+      const double speedup = kind > 2 ? static_cast<double>(1 + random.Below(9)) : 0;
+      ToolCall call = Evaluated(kernel, kind > 2, speedup, kind == 0);
+      call.inconclusive = kind == 1;
+      log.Add(call);
+      if (kind == 2) refuted.insert(kernel);
+      if (speedup > 0) sums[kernel] = {sums[kernel].first + speedup, sums[kernel].second + 1};
+      double expected = 0;
+      for (const auto& [source, sum] : sums)
+        if (!refuted.contains(source)) expected = std::max(expected, sum.first / sum.second);
+      const AttemptLog::Kernel best = log.best().value_or(AttemptLog::Kernel());
+      ASSERT_EQ(best.speedup, expected) << log.text();
+      ASSERT_FALSE(refuted.contains(best.source));
+    }
+  }
 }
 
 TEST(AgentTrajectory, PromptsSurviveActionsAndAResume) {
@@ -46,7 +74,7 @@ TEST(AgentTrajectory, PromptsSurviveActionsAndAResume) {
   AgentTrajectory resumed;
   for (const Step& step : steps) resumed.Add(step);
   EXPECT_EQ(resumed.model_calls(), 1);
-  EXPECT_EQ(resumed.attempts().Answer(), "k");
+  EXPECT_EQ(resumed.attempts().Answer().value().source, "k");
   steps.emplace_back(resumed.ModelCall(SampledCall({1, 2, 3, 4}, {5})));
   EXPECT_THAT(std::get<Generation>(steps.back()).prompt, ElementsAre(4));
   steps.emplace_back(resumed.Action(Candidate{"k"}, {1, 5}));

@@ -3,29 +3,101 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
+#include <string_view>
+#include <utility>
 
 #include "common/episode/tool_work.h"
-#include "common/wire/json.h"
+#include "common/model/tool_calls.h"
+#include "common/serving/core/reply_json.h"
 
 namespace warpsmith {
+namespace {
 
-ToolRequest EvaluationRequest(const std::string& command, const std::string& candidate) {
-  return {command, JsonLine(Json{{"candidate", candidate}})};
+// A compiler's first error says more than the verdict's first line.
+std::string SummaryLine(std::string_view result) {
+  constexpr size_t kMaxLineBytes = 200;
+  const size_t error = result.find(" error");
+  const bool has_error = result.starts_with("compile_error:") && error != std::string_view::npos;
+  if (has_error) result.remove_prefix(result.rfind('\n', error) + 1);
+  size_t end = std::min({result.find('\n'), kMaxLineBytes, result.size()});
+  while (end > 0 && end < result.size() && (static_cast<unsigned char>(result[end]) & 0xC0) == 0x80)
+    --end;
+  return fmt::format("{}{}", has_error ? "compile_error: " : "", result.substr(0, end));
+}
+
+double MeanOfTimed(const std::vector<const AttemptLog::Kernel*>& attempts,
+                   double AttemptLog::Kernel::*speedup) {
+  double sum = 0;
+  int timed = 0;
+  for (const AttemptLog::Kernel* attempt : attempts) {
+    sum += attempt->*speedup;
+    timed += attempt->*speedup > 0 ? 1 : 0;
+  }
+  return timed > 0 ? sum / timed : 0;
+}
+
+// Both speed-ups rank kernels alike, but the agent sees the second where there is one.
+bool IsBetter(const AttemptLog::Kernel& one, const AttemptLog::Kernel& other) {
+  const auto speedup = one.over_faster > 0 && other.over_faster > 0
+                           ? &AttemptLog::Kernel::over_faster
+                           : &AttemptLog::Kernel::speedup;
+  return std::pair(one.*speedup, one.attempt) > std::pair(other.*speedup, other.attempt);
+}
+
+}  // namespace
+
+ToolRequest EvaluationRequest(const std::string& command, const std::string& candidate,
+                              const AttemptOptions& options) {
+  Json arguments{{"candidate", candidate}, {"file", options.file}};
+  if (!options.label.empty()) arguments["label"] = options.label;
+  if (options.only_case != 0) arguments["case"] = options.only_case;
+  if (!options.look.empty()) arguments["index"] = options.look;
+  return {command, JsonLine(arguments)};
 }
 
 void AttemptLog::Add(const ToolCall& evaluation) {
-  constexpr size_t kMaxLineBytes = 200;
-  const std::string& result = evaluation.result;
-  text_ += fmt::format("{} {}: {}\n", ++size_, evaluation.name,
-                       result.substr(0, std::min(result.find('\n'), kMaxLineBytes)));
+  const Json arguments = ParseServerJson(evaluation.arguments);
+  const std::string label = TextIn(arguments, "label");
+  calls_.push_back(evaluation);
+  text_ += fmt::format("{} {}{}{}: {}\n", size(), evaluation.name, label.empty() ? "" : " ", label,
+                       SummaryLine(evaluation.result));
   const auto wanted = ReadCall({evaluation.name, evaluation.arguments});
-  if (evaluation.failed || !wanted) return;
-  last_judged_ = wanted->candidate;
-  if (evaluation.correct && (!best_ || evaluation.speedup >= best_->speedup))
-    best_ = {size_, wanted->candidate, evaluation.speedup};
+  kernels_.push_back({size(), wanted ? wanted->candidate : "", TextIn(arguments, "file"),
+                      evaluation.speedup, evaluation.over_faster});
+  if (Refutes(evaluation)) refuted_.insert(kernels_.back().source);
+  ChooseBest();
 }
 
-std::string AttemptLog::Answer() const { return best_ ? best_->source : last_judged_; }
+void AttemptLog::ChooseBest() {
+  std::map<std::string_view, std::vector<const Kernel*>> attempts_of;
+  for (const Kernel& kernel : kernels_)
+    if (calls_[kernel.attempt - 1].correct && !refuted_.contains(kernel.source))
+      attempts_of[kernel.source].push_back(&kernel);
+  best_.reset();
+  for (const auto& [source, attempts] : attempts_of) {
+    // The last attempt that was timed stands for all.
+    Kernel mean = **std::ranges::max_element(
+        attempts, {}, [](const Kernel* one) { return std::pair(one->speedup > 0, one->attempt); });
+    mean.speedup = MeanOfTimed(attempts, &Kernel::speedup);
+    mean.over_faster = MeanOfTimed(attempts, &Kernel::over_faster);
+    if (!best_ || IsBetter(mean, *best_)) best_ = std::move(mean);
+  }
+}
+
+int64_t AttemptLog::used() const {
+  const int64_t failures = std::ranges::count(calls_, true, &ToolCall::failed);
+  return std::ssize(calls_) - std::min<int64_t>(failures, kFreeFailures);
+}
+
+std::optional<AttemptLog::Kernel> AttemptLog::Answer() const {
+  if (best_) return best_;
+  for (size_t i = size(); i-- > 0;)
+    if (!calls_[i].failed && !calls_[i].inconclusive) return kernels_[i];
+  return std::nullopt;
+}
+
+bool AttemptLog::LacksVerdict() const { return !best_ && !calls_.empty() && calls_.back().failed; }
 
 std::string AttemptLog::Standing() const {
   if (!best_) return "No kernel has been correct.";
@@ -33,7 +105,7 @@ std::string AttemptLog::Standing() const {
     return fmt::format("The best kernel is that of attempt {}, which was not timed.",
                        best_->attempt);
   return fmt::format("The best kernel is that of attempt {}, with a speed-up of {:.2f}.",
-                     best_->attempt, best_->speedup);
+                     best_->attempt, best_->over_faster > 0 ? best_->over_faster : best_->speedup);
 }
 
 }  // namespace warpsmith

@@ -2,43 +2,72 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
+#include <vector>
 
 #include "schema/trajectory.h"
 
 namespace warpsmith {
 
+// What a workspace's command passes besides the source.
+struct AttemptOptions {
+  std::string file = {};   // This is the name of the file that held the source.
+  std::string label = {};  // It tells the attempt apart in the log, and may be empty.
+  uint32_t only_case = 0;
+  std::vector<int64_t> look = {};
+};
+
 // Returns the call that evaluates `candidate`. `command` is one of kAgentEvaluations.
 [[nodiscard]] ToolRequest EvaluationRequest(const std::string& command,
-                                            const std::string& candidate);
+                                            const std::string& candidate,
+                                            const AttemptOptions& options = {});
 
 class AttemptLog {
  public:
+  // This many attempts on which the evaluator failed do not count against the budget.
+  static constexpr size_t kFreeFailures = 5;
+
   struct Kernel {
     size_t attempt = 0;  // The first attempt has the number 1.
     std::string source;
+    std::string file;  // It is empty in the records of release 0.5.
+    // These two are as in ToolCall.
     double speedup = 0;
+    double over_faster = 0;
   };
 
   void Add(const ToolCall& evaluation);
 
-  [[nodiscard]] size_t size() const { return size_; }
+  [[nodiscard]] size_t size() const { return calls_.size(); }
+  // Returns the number of attempts that count against the budget.
+  [[nodiscard]] int64_t used() const;
+  [[nodiscard]] const std::vector<ToolCall>& calls() const { return calls_; }
+  [[nodiscard]] const std::vector<Kernel>& kernels() const { return kernels_; }
   // Returns one line per attempt.
   [[nodiscard]] const std::string& text() const { return text_; }
-  // Returns the fastest correct kernel, or the last correct one if none was timed.
+  // Returns the fastest correct kernel, or the last correct one if none was timed. A kernel that
+  // any attempt has refuted is not correct. Repeated timings of one kernel count with their mean.
   [[nodiscard]] const std::optional<Kernel>& best() const { return best_; }
-  // Returns the best kernel, or else the last one with a verdict, or else "". A kernel that could
-  // not be judged is never the answer, so an agent cannot choose a masked reward over a bad one.
-  [[nodiscard]] std::string Answer() const;
+  // Returns the best kernel, or else the last one with a verdict, or else nothing. A kernel that
+  // could not be judged is never the answer, so an agent cannot choose a masked reward over a bad
+  // one.
+  [[nodiscard]] std::optional<Kernel> Answer() const;
+  // Returns whether no kernel is correct, and the evaluator failed on the last attempt.
+  [[nodiscard]] bool LacksVerdict() const;
   // Returns a sentence about the best kernel.
   [[nodiscard]] std::string Standing() const;
 
  private:
-  size_t size_ = 0;
+  void ChooseBest();
+
+  std::vector<ToolCall> calls_;
+  std::vector<Kernel> kernels_;  // Each call has one.
+  std::set<std::string> refuted_;
   std::string text_;
   std::optional<Kernel> best_;
-  std::string last_judged_;
 };
 
 }  // namespace warpsmith

@@ -24,6 +24,22 @@ def command(folder, *words, status=0):
     return done
 
 
+def make_workspace(folder, *flags, suite=SUITE, task="double"):
+    (folder / "suite.yaml").write_text(suite)
+    command(folder, "workspace", "suite.yaml", task, "it's work", *flags)
+    return folder / "it's work"
+
+
+def run(workspace, name, *words, kernel=None, cwd=None):
+    """Returns the exit status and the output of a workspace's command."""
+    if kernel is not None:
+        (workspace / "kernel.cu").write_text(kernel)
+    done = subprocess.run(
+        [workspace / name, *words], capture_output=True, text=True, check=False, cwd=cwd or workspace
+    )
+    return done.returncode, done.stdout + done.stderr
+
+
 @contextlib.contextmanager
 def cluster_with(folder, tables, device, prefix=()):
     (folder / "suite.yaml").write_text(SUITE)
@@ -39,11 +55,12 @@ def cluster_with(folder, tables, device, prefix=()):
         yield cluster.process
 
 
-def score(folder, agent, *flags):
+def score(folder, agent, *flags, out=None, status=0):
     """Returns the command's JSON and the agent's episodes."""
-    words = ["score", "suite.yaml", f"--agent={agent}", f"--out={agent}", "--against=eager"]
-    result = json.loads(command(folder, *words, "--json", *flags).stdout)
-    lines = (folder / agent / "replies.jsonl").read_text().splitlines()
+    out = out or agent
+    words = ["score", "suite.yaml", f"--agent={agent}", f"--out={out}", "--against=eager"]
+    result = json.loads(command(folder, *words, "--json", *flags, status=status).stdout)
+    lines = (folder / out / "replies.jsonl").read_text().splitlines()
     return result, list(map(json.loads, lines))
 
 

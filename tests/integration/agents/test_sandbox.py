@@ -43,7 +43,7 @@ while True:
 def play(_, request):
     content = request.get("messages", [{}])[0].get("content")
     return {"refuse": ("status", 400, {}), "break": ("status", 500, {})}.get(
-        content, ("json", reply("Hello."))
+        str(content), ("json", reply("Hello."))
     )
 
 
@@ -106,7 +106,8 @@ def test_an_agent_reaches_no_key_no_server_and_no_other_workspace(folder):
 def test_bad_requests_get_errors_and_do_not_mask_the_reward(folder, model):
     answer = answer_of(folder, "requests", "--model-calls=6", "--max-tokens=100")
     assert answer["reply"].startswith("The agent used all of its model calls.")
-    assert answer["reply"].endswith("200 400 502 400 True 404 404 400\n")
+    assert answer["reply"].endswith("200 400 502 200 True 404 404 400\n")
+    assert "file:///x" not in json.dumps(model.requests)
     assert list(answer["outcome"]) == ["rejected"]
     assert {(one["model"], one["max_tokens"]) for one in model.requests} == {("cheap", 100)}
 

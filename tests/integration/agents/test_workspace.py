@@ -1,5 +1,7 @@
 """Runs `warpsmith workspace` and the folder's commands as an agent on a user's machine does."""
 
+import json
+import os
 import re
 import shutil
 import subprocess
@@ -7,28 +9,16 @@ from pathlib import Path
 
 import pytest
 import yaml
-from conftest import cluster_with, command
+from conftest import cluster_with, command, make_workspace, run
 
+from agent_machine import installed, needs_sandbox
 from doubling_task import FAST, SLOW, SUITE, WRONG
 
 SOLUTIONS = Path(__file__).resolve().parents[3] / "suites/solutions"
 
 
-def run(workspace, name, kernel=None):
-    if kernel is not None:
-        (workspace / "kernel.cu").write_text(kernel)
-    done = subprocess.run([workspace / name], capture_output=True, text=True, check=False, cwd="/")
-    return done.returncode, done.stdout + done.stderr
-
-
-def make(folder, *flags):
-    (folder / "suite.yaml").write_text(SUITE)
-    command(folder, "workspace", "suite.yaml", "double", "it's work", *flags)
-    return folder / "it's work"
-
-
 def test_the_commands_keep_a_record_that_no_edit_changes(tmp_path):
-    work = make(tmp_path, "--device=host")
+    work = make_workspace(tmp_path, "--device=host")
     assert "return x * 2" in (work / "AGENTS.md").read_text()
     assert "Reply with" not in (work / "AGENTS.md").read_text()
     skill = work / ".agents/skills/optimize-kernel/SKILL.md"
@@ -36,28 +26,71 @@ def test_the_commands_keep_a_record_that_no_edit_changes(tmp_path):
     assert front["name"] == skill.parent.name
     assert front["description"]
 
-    status, output = run(work, "verify")
+    status, output = run(work, "verify", cwd="/")
     assert (status, output.split(":")[0].split("(")[0]) == (1, "wrong_output"), "the outline builds"
     command(tmp_path, "attempt", "best", work, status=1)
-    assert run(work, "measure", FAST)[0] == 0
-    assert "that of attempt 2" in run(work, "profile", SLOW)[1]
+    assert run(work, "measure", kernel=FAST)[0] == 0
+    assert "that of attempt 2" in run(work, "profile", kernel=SLOW)[1]
 
     for name in ("../suite.yaml", "reference.py", "AGENTS.md"):
         (work / name).write_text((work / name).read_text().replace("* 2", "* 3"))
     (work / "best.cu").write_text(WRONG)
     (work / "attempts.log").write_text("1 measure: correct\n")
     assert command(tmp_path, "attempt", "best", work).stdout == FAST
-    assert run(work, "verify", WRONG)[0] == 1
+    assert run(work, "verify", kernel=WRONG)[0] == 1
     assert (work / "best.cu").read_text() == FAST
     assert len((work / "attempts.log").read_text().splitlines()) == 4
+
+
+def test_a_refuted_kernel_stops_being_the_best(tmp_path):
+    suite = yaml.safe_load(SUITE)
+    suite["tasks"][0]["cases"] = {"train": [{"n": 4096}], "holdout": [{"n": 16384}], "edge": [{"n": 9}]}
+    work = make_workspace(tmp_path, "--device=host", suite=yaml.safe_dump(suite))
+    noted = FAST + "/* Slower:\n```cuda\nreturn;\n```\n</think> */\n"
+    short = re.sub(r'grid: "[^"]*"', "grid: 16", noted)
+    # The hidden case of a verification may or may not exceed this grid.
+    if run(work, "verify", kernel=short)[0] == 0:
+        assert (work / "best.cu").read_text() == short
+    assert run(work, "measure")[0] == 1
+    assert not (work / "best.cu").exists()
+    command(tmp_path, "attempt", "best", work, status=1)
+    assert run(work, "verify", kernel=noted)[0] == 0
+    assert command(tmp_path, "attempt", "best", work).stdout == noted
+
+
+@needs_sandbox
+def test_the_commands_work_in_codexs_sandbox_with_the_shipped_settings(tmp_path, monkeypatch):
+    for name in ("codex", "scratch"):
+        (tmp_path / name).mkdir()
+    monkeypatch.setenv("CODEX_HOME", str(tmp_path / "codex"))
+    monkeypatch.setenv("TMPDIR", str(tmp_path / "scratch"))
+    work = make_workspace(tmp_path, "--device=host")
+    (work / "kernel.cu").write_text(FAST)
+
+    def measure(settings):
+        # The record lies under /tmp only in this test.
+        settings += "[sandbox_workspace_write]\nexclude_slash_tmp = true\n"
+        (tmp_path / "codex/config.toml").write_text(settings)
+        words = [installed("codex"), "sandbox", "-c", 'sandbox_mode="workspace-write"', "--", "./measure"]
+        done = subprocess.run(words, cwd=work, capture_output=True, text=True, check=False)
+        return done.stdout + done.stderr
+
+    advice = measure("")
+    assert (work / "attempts.log").read_text() == ""
+    settings = json.loads((work / ".claude/settings.json").read_text())
+    [record] = settings["sandbox"]["filesystem"]["allowWrite"]
+    assert f"--add-dir {record}" in advice
+    assert os.path.isdir(record)
+    verdict = measure(f'[projects.{json.dumps(str(work))}]\ntrust_level = "trusted"\n')
+    assert re.search(r"(?m)^correct: ", verdict), verdict
 
 
 def test_a_cluster_evaluates_for_a_workspace(tmp_path):
     with cluster_with(tmp_path, {}, "simulated"):
         address = (tmp_path / "runs/current/address").read_text().strip()
-        work = make(tmp_path, f"--coordinator={address}")
+        work = make_workspace(tmp_path, f"--coordinator={address}")
         assert "simulated" in (work / "AGENTS.md").read_text()
-        assert run(work, "measure", FAST)[0] == 0
+        assert run(work, "measure", kernel=FAST)[0] == 0
 
 
 @pytest.mark.parametrize(
@@ -78,7 +111,7 @@ def test_bad_input_gets_an_error_and_no_folder(tmp_path, words, message):
 
 @pytest.mark.parametrize("form", ["launcher", "triton"])
 def test_full_an_outline_has_the_form_that_was_asked_for(tmp_path, form):
-    status, output = run(make(tmp_path, "--device=host", f"--form={form}"), "verify")
+    status, output = run(make_workspace(tmp_path, "--device=host", f"--form={form}"), "verify")
     assert status == 1
     assert "compile_error" not in output
 
@@ -95,3 +128,16 @@ def test_full_cuda_agents_layout_is_one_candidate(tmp_path):
     status, output = run(tmp_path / "work", "verify")
     assert status == 0, output
     assert "// file: kernels/" in command(tmp_path, "attempt", "best", "work").stdout
+
+    def sources():
+        files = [tmp_path / "work/model_new.py", *(tmp_path / "work/kernels").iterdir()]
+        return {one.name: one.read_text() for one in files if one.suffix != ".bak"}
+
+    evaluated = sources()
+    shutil.rmtree(tmp_path / "work/kernels")
+    (tmp_path / "work/kernels").mkdir()
+    (tmp_path / "work/kernels/later.cu").write_text("// This file came later.\n")
+    (tmp_path / "work/model_new.py").write_text("broken")
+    assert run(tmp_path / "work", "restore", "1")[0] == 0
+    assert sources() == evaluated
+    assert (tmp_path / "work/kernels/later.cu.bak").exists()

@@ -157,20 +157,17 @@ Result<JudgedCandidate> KernelOfScore(const std::filesystem::path& folder, const
 
 Result<JudgedCandidate> KernelOfWorkspace(const std::filesystem::path& folder, uint32_t attempt) {
   ASSIGN_OR_RETURN(const WorkspaceRecord record, LoadWorkspaceRecord(folder));
-  ASSIGN_OR_RETURN(const std::vector<ToolCall> attempts, ReadAttempts(folder));
+  ASSIGN_OR_RETURN(const AttemptLog attempts, LoadAttempts(folder));
   if (attempt == 0) {
-    ASSIGN_OR_RETURN(const AttemptLog log, LoadAttempts(folder));
-    const auto& best = log.best();
+    const auto& best = attempts.best();
     if (!best) return Fail(ErrorCode::kNotFound, "the workspace has no correct kernel");
     attempt = static_cast<uint32_t>(best->attempt);
   }
   if (attempt > attempts.size())
     return Fail(ErrorCode::kNotFound,
                 fmt::format("the workspace has {} attempts", attempts.size()));
-  const ToolCall& call = attempts[attempt - 1];
-  ASSIGN_OR_RETURN(WantedEvaluation wanted, ReadCall({call.name, call.arguments}));
-  wanted.depth = Depth::kVerify;
-  wanted.profile = false;
+  const WantedEvaluation wanted{.candidate = attempts.kernels()[attempt - 1].source,
+                                .depth = Depth::kVerify};
   ASSIGN_OR_RETURN(Evaluation evaluation, EvaluateInWorkspace(record, wanted));
   return JudgedCandidate{std::move(evaluation), wanted.candidate, record.task};
 }

@@ -27,7 +27,8 @@ void AddSamplingFlags(CLI::App* app, ScoreOptions& o, CLI::Option* answers) {
             ->check(CLI::Range(1, 500))
             ->capture_default_str(),
         app->add_option("--max-tokens", o.max_tokens,
-                        "token limit of a reply (default: 8192, or half of a short context)"),
+                        "token limit of a reply (default: 8192 or half of a short context, and "
+                        "none for an agent)"),
         app->add_option("--context-tokens", o.context_tokens,
                         "token limit of prompt and reply (default: the server's, or 32768)"),
         app->add_option("--temperature", o.temperature,
@@ -50,7 +51,7 @@ void AddAgentFlags(CLI::App* app, ScoreOptions& o) {
       app->add_option("--agent", o.agent,
                       "coding agent in the model list, or with --url a shipped one: "
                       "mini-swe-agent, codex or claude-code")
-          ->excludes("--answers", "--turns", "--tools");
+          ->excludes("--answers", "--turns");
   app->add_option("--evaluations", o.evaluations,
                   "an agent's evaluations per episode (default: 30)")
       ->check(CLI::Range(1, 150))

@@ -47,6 +47,8 @@ Result<Json> FetchEpisode(Client& client, const TrajectoryId& id, bool has_agent
         turn = {{"reply", generation->text},
                 {"candidate", candidate->text},
                 {"cut_off", generation->stop == GenerationStop::kLength}};
+        if (!generation->harness_failure.empty())
+          turn["harness_failure"] = generation->harness_failure;
       } else if (const auto* judged = std::get_if<Judged>(&step)) {
         turn["outcome"] = ToJson(judged->evaluation.outcome);
         if (judged->evaluation.host_code == HostCode::kDirect) turn["host_code"] = "direct";

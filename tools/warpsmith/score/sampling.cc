@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "common/client/paging.h"
+#include "common/model/baselines.h"
 #include "common/model/policy_kind.h"
 #include "common/model/run.h"
 #include "common/model/run_check.h"
@@ -50,7 +51,8 @@ RunSpec SamplingSpec(const ScoreOptions& options, const ScoredModel& model) {
   if (const int64_t context = options.context_tokens.value_or(model.context_tokens); context > 0) {
     const int64_t most = std::min(NumberOf(PolicyOf(spec), "max_tokens"), context / 2);
     settings["context_tokens"] = std::to_string(context);
-    settings["max_tokens"] = std::to_string(most);
+    // An agent sets its own limit.
+    if (options.agent.empty()) settings["max_tokens"] = std::to_string(most);
   }
   if (options.max_tokens) settings["max_tokens"] = std::to_string(*options.max_tokens);
   if (options.temperature) settings["temperature"] = fmt::format("{}", *options.temperature);
@@ -168,6 +170,10 @@ class Sampler {
 
  private:
   void AddWarnings() {
+    for (const auto& [cause, count] : cut_short_)
+      sheet_.warnings.push_back(fmt::format(
+          "Episodes that are not scored, because a fault of the harness cut them short ({}): {}.",
+          cause, count));
     if (!empty_handed_.empty())
       sheet_.warnings.push_back(
           fmt::format("Episodes in which the agent got no verdict on any kernel: {}. {} {} has the "
@@ -216,6 +222,11 @@ class Sampler {
       return true;
     ScoreProblem& problem = *found->second;
     if (problem.digest != TextIn(episode, "digest") || Shortfall(problem) == 0) return true;
+    // Such an episode says nothing about the model, so it is replaced like one without a reply.
+    if (const std::string cause = TextIn(turns->front(), "harness_failure"); !cause.empty()) {
+      ++cut_short_[cause];
+      answer.turns = {{.verdict = {.message = "the agent's episode was cut short: " + cause}}};
+    }
     if (!answer.turns[0].candidate) {
       lost_[found->first].push_back(std::move(answer));
       return true;
@@ -241,6 +252,11 @@ class Sampler {
     RunSpec spec = SamplingSpec(options_, model_);
     spec.name = "score:" + sheet_.name;
     spec.device = sheet_.device;
+    // An agent's or a tool's verdicts must name the baseline that is scored.
+    const bool measures = !options_.agent.empty() || !options_.tools.empty();
+    if (measures && sheet_.depth != Depth::kVerify &&
+        std::ranges::count(sheet_.baselines, kCompileBaseline) > 0)
+      spec.baselines = {std::string(kCompileBaseline)};
     spec.seed += state_.runs;  // The same seed would repeat the replies of an earlier run.
     // A group sees only the kernels of earlier groups in the archive.
     spec.algorithm.group = options_.archive ? 1 : static_cast<int32_t>(episodes);
@@ -371,7 +387,8 @@ class Sampler {
   std::set<std::string> completed_;  // This call has completed a run with these problems.
   std::map<std::string, std::vector<ScoreAnswer>> lost_;  // These episodes got no reply.
   std::map<std::string, std::set<std::string>> runs_of_;  // The keys are problem ids.
-  std::vector<std::string> empty_handed_;  // Each says how an agent without an answer ended.
+  std::vector<std::string> empty_handed_;    // Each says how an agent without an answer ended.
+  std::map<std::string, size_t> cut_short_;  // The keys are Generation::harness_failure.
   bool submitted_ = false;
   size_t cut_off_ = 0, from_other_context_ = 0;
 };
@@ -385,8 +402,11 @@ bool HasPrivateRun(const fs::path& out) {
 
 Status CheckSampling(const ScoreOptions& options, const ScoredModel& model, const fs::path& out) {
   RETURN_IF_ERROR(CheckPolicyAndAlgorithm(SamplingSpec(options, model)));
-  ASSIGN_OR_RETURN(const SamplingState state, SamplingState::Load(out));
+  ASSIGN_OR_RETURN(SamplingState state, SamplingState::Load(out));
   const Json settings = SettingsJson(options, model);
+  // Release 0.5 derived a limit for agents too.
+  if (state.settings.is_object() && !options.agent.empty() && !options.max_tokens)
+    state.settings.erase("max_tokens");
   if (state.settings.is_null() || state.settings == settings) return {};
   bool has_replies = state.run != 0;
   std::ifstream lines(out / kRepliesFile);

@@ -53,7 +53,8 @@ Result<std::string> ApiRoot(std::string url) {
 }
 
 const char* DialectOf(const std::string& url, const ModelCard& card) {
-  if (card.owner == "vllm" || card.owner == "warpsmith") return "vllm";
+  if (card.owner == "warpsmith") return "embedded";
+  if (card.owner == "vllm") return "vllm";
   if (card.owner == "sglang") return "sglang";
   if (card.owner == "llamacpp") return "llama.cpp";
   return url.starts_with("https://api.openai.com/") ? "responses" : "openai";

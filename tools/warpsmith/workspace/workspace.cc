@@ -6,8 +6,10 @@
 #include <utility>
 
 #include "common/client/client.h"
+#include "common/model/agent_steps.h"
 #include "common/model/baselines.h"
 #include "common/model/device_kind.h"
+#include "common/model/outcome.h"
 #include "common/model/run.h"
 #include "common/model/triton_source.h"
 #include "common/runtime/files.h"
@@ -17,6 +19,7 @@
 #include "tools/warpsmith/evaluation/record.h"
 #include "tools/warpsmith/process/programs.h"
 #include "tools/warpsmith/shared_flags.h"
+#include "tools/warpsmith/workspace/sandbox_settings.h"
 #include "tools/warpsmith/workspace/workspace_record.h"
 
 namespace warpsmith {
@@ -26,6 +29,7 @@ struct WorkspaceOptions {
   EvalOptions eval;  // `suite` is the problem.
   std::vector<std::string> words;
   std::string form;
+  int64_t evaluations = 0;
 };
 
 struct WorkspaceProblem {
@@ -114,6 +118,16 @@ Result<DeviceFacts> WorkspaceDevice(const EvalOptions& options) {
                                            : "no worker has the device " + options.device);
 }
 
+// Returns "" if the times are unknown. A task that cannot be judged gets no workspace.
+Result<std::string> TimesToBeat(const WorkspaceRecord& record) {
+  ASSIGN_OR_RETURN(const WantedEvaluation wanted, ReadCall({"baseline", "{}"}));
+  ASSIGN_OR_RETURN(const Evaluation timed, EvaluateInWorkspace(record, wanted));
+  const auto* trouble = std::get_if<Infrastructure>(&timed.outcome);
+  if (trouble != nullptr && trouble->kind == InfrastructureKind::kBadTask)
+    return Fail(ErrorCode::kInvalidInput, trouble->detail);
+  return IsCorrect(timed.outcome) ? timed.log : "";
+}
+
 Result<int> RunWorkspace(const WorkspaceOptions& options) {
   const std::filesystem::path folder = options.words.back();
   std::error_code error;
@@ -127,7 +141,14 @@ Result<int> RunWorkspace(const WorkspaceOptions& options) {
     return Fail(ErrorCode::kInvalidInput,
                 fmt::format("task {} has no case for device {}; choose another --device",
                             problem.task.id.value(), ToString(device.kind)));
-  WorkspaceSettings settings{.form = options.form.empty() ? problem.form : options.form};
+  WorkspaceSettings settings{.form = options.form.empty() ? problem.form : options.form,
+                             .evaluations = options.evaluations,
+                             .queries = {kAgentQueries.begin(), kAgentQueries.end()},
+                             .times_holdout = true};
+  const WorkspaceRecord record{problem.task,          MainFileOf(settings.form),
+                               ToString(device.kind), options.eval.coordinator,
+                               options.eval.against,  options.evaluations};
+  ASSIGN_OR_RETURN(settings.baseline_times, TimesToBeat(record));
   ASSIGN_OR_RETURN(settings.program, OwnProgram("warpsmith"));
   PromptRenderer renderer("");
   ASSIGN_OR_RETURN(const Workspace workspace,
@@ -135,10 +156,11 @@ Result<int> RunWorkspace(const WorkspaceOptions& options) {
   WorkspaceFiles files = settings.form == problem.form ? problem.start : WorkspaceFiles();
   files.insert(workspace.files.begin(), workspace.files.end());
 
-  const std::string main_file = MainFileOf(settings.form);
   RETURN_IF_ERROR(MakeDirectories(folder));
-  RETURN_IF_ERROR(CreateWorkspaceRecord(folder, {problem.task, main_file, ToString(device.kind),
-                                                 options.eval.coordinator, options.eval.against}));
+  RETURN_IF_ERROR(CreateWorkspaceRecord(folder, record));
+  ASSIGN_OR_RETURN(const std::filesystem::path record_folder, RecordFolderOf(folder));
+  files.merge(SandboxSettings(record_folder, !record.coordinator.empty()));
+  files["attempts.log"] = "";
   RETURN_IF_ERROR(WriteWorkspaceFiles(folder, files));
   RETURN_IF_ERROR(WriteStdout(fmt::format(
       "wrote the workspace {0} for task {1}\nStart an agent there with this prompt:\n\n{2}\n\n"
@@ -172,6 +194,10 @@ void AddWorkspace(CLI::App* app, Invocation* action) {
       ->add_option("--form", options->form,
                    "form of the kernel (default: model_new for a KernelBench problem, else plan)")
       ->check(CLI::IsMember({"plan", "launcher", "model_new", "triton", "triton_model_new"}));
+  command
+      ->add_option("--evaluations", options->evaluations,
+                   "how many kernels the commands may evaluate (default: no limit)")
+      ->check(CLI::Range(1, 1'000'000));
   command->add_flag("--exact-sizes", eval.exact_sizes, "use a problem's own sizes on the host too");
   command->add_option("--tolerance", eval.tolerance,
                       "one number as rtol and atol (default: the task's)");

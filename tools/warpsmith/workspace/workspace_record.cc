@@ -21,19 +21,6 @@ namespace fs = std::filesystem;
 constexpr int kWorkspaceFormat = 1;
 constexpr const char* kWorkspaceFile = "workspace.json";
 
-Result<fs::path> RecordFolderOf(const fs::path& workspace) {
-  const char* state = std::getenv("XDG_STATE_HOME");
-  const char* home = std::getenv("HOME");
-  const bool has_state = state != nullptr && *state == '/';
-  if (!has_state && (home == nullptr || *home == '\0'))
-    return Fail(ErrorCode::kInvalidInput, "set HOME or XDG_STATE_HOME for the workspace's record");
-  std::error_code error;
-  const fs::path real = fs::canonical(workspace, error);
-  if (error) return Fail(ErrorCode::kInvalidInput, workspace.string() + ": " + error.message());
-  return (has_state ? fs::path(state) : fs::path(home) / ".local/state") / "warpsmith/workspaces" /
-         Sha256Hex(real.string()).substr(0, 16);
-}
-
 // Later names sort after earlier ones.
 std::string TimestampName() {
   const std::chrono::nanoseconds now = std::chrono::system_clock::now().time_since_epoch();
@@ -49,12 +36,27 @@ bool VisitRecord(Record& record, const Visit& visit) {
 
 }  // namespace
 
+Result<fs::path> RecordFolderOf(const fs::path& workspace) {
+  const char* state = std::getenv("XDG_STATE_HOME");
+  const char* home = std::getenv("HOME");
+  const bool has_state = state != nullptr && *state == '/';
+  if (!has_state && (home == nullptr || *home == '\0'))
+    return Fail(ErrorCode::kInvalidInput, "set HOME or XDG_STATE_HOME for the workspace's record");
+  std::error_code error;
+  const fs::path real = fs::canonical(workspace, error);
+  if (error) return Fail(ErrorCode::kInvalidInput, workspace.string() + ": " + error.message());
+  return (has_state ? fs::path(state) : fs::path(home) / ".local/state") / "warpsmith/workspaces" /
+         Sha256Hex(real.string()).substr(0, 16);
+}
+
 Status CreateWorkspaceRecord(const fs::path& workspace, const WorkspaceRecord& record) {
   ASSIGN_OR_RETURN(const fs::path folder, RecordFolderOf(workspace));
   std::error_code error;
   if (fs::exists(folder, error)) fs::rename(folder, folder.string() + "-" + TimestampName(), error);
   if (error) return Fail(ErrorCode::kInvalidInput, folder.string() + ": " + error.message());
-  Json json{{"format", kWorkspaceFormat}, {"workspace", fs::absolute(workspace, error).string()}};
+  Json json{{"format", kWorkspaceFormat},
+            {"workspace", fs::absolute(workspace, error).string()},
+            {"evaluations", record.evaluations}};
   VisitRecord(record, [&](const char* name, const auto& member) {
     json[name] = ToJson(member);
     return true;
@@ -72,7 +74,7 @@ Result<WorkspaceRecord> LoadWorkspaceRecord(const fs::path& workspace) {
                     "`warpsmith workspace`");
   if (!text) return tl::unexpected(text.error());
   const Json json = ParseServerJson(*text);
-  WorkspaceRecord record;
+  WorkspaceRecord record{.evaluations = CountIn(json, "evaluations")};
   const auto read = [&](const char* name, auto& member) {
     return json.contains(name) && FromJson(json[name], member).has_value();
   };
@@ -87,29 +89,22 @@ Status SaveAttempt(const fs::path& workspace, const ToolCall& attempt) {
                              JsonLine(ToJson(attempt)) + "\n");
 }
 
-Result<std::vector<ToolCall>> ReadAttempts(const fs::path& workspace) {
+Result<AttemptLog> LoadAttempts(const fs::path& workspace) {
   ASSIGN_OR_RETURN(const fs::path folder, RecordFolderOf(workspace));
   std::set<fs::path> files;
   std::error_code error;
   for (fs::directory_iterator at(folder / "attempts", error), end; !error && at != end;
        at.increment(error))
     if (at->path().extension() == ".json") files.insert(at->path());
-  std::vector<ToolCall> attempts;
+  AttemptLog attempts;
   for (const fs::path& file : files) {
     ASSIGN_OR_RETURN(const std::string text, ReadFile(file));
     ToolCall attempt;
     if (!FromJson(ParseServerJson(text), attempt) || attempt.name.empty())
       return Fail(ErrorCode::kCorrupt, file.string() + " is damaged; delete it to go on");
-    attempts.push_back(std::move(attempt));
+    attempts.Add(attempt);
   }
   return attempts;
-}
-
-Result<AttemptLog> LoadAttempts(const fs::path& workspace) {
-  ASSIGN_OR_RETURN(const std::vector<ToolCall> attempts, ReadAttempts(workspace));
-  AttemptLog log;
-  for (const ToolCall& attempt : attempts) log.Add(attempt);
-  return log;
 }
 
 }  // namespace warpsmith

@@ -3,6 +3,7 @@
 //
 //   workspace.json    the task and where it is evaluated
 //   attempts/*.json   one tool call each, so commands that run at once need no lock
+//   cache/            replaces the user's cache where an agent's sandbox makes that read-only
 #pragma once
 
 #include <filesystem>
@@ -21,7 +22,10 @@ struct WorkspaceRecord {
   std::string device;
   std::string coordinator;  // The evaluator is local if this is empty.
   std::vector<std::string> against;
+  int64_t evaluations = 0;  // The value 0 sets no limit. Release 0.5 has none.
 };
+
+[[nodiscard]] Result<std::filesystem::path> RecordFolderOf(const std::filesystem::path& workspace);
 
 // The record of an earlier workspace at this path is renamed and kept.
 [[nodiscard]] Status CreateWorkspaceRecord(const std::filesystem::path& workspace,
@@ -30,7 +34,6 @@ struct WorkspaceRecord {
 [[nodiscard]] Result<WorkspaceRecord> LoadWorkspaceRecord(const std::filesystem::path& workspace);
 
 [[nodiscard]] Status SaveAttempt(const std::filesystem::path& workspace, const ToolCall& attempt);
-[[nodiscard]] Result<std::vector<ToolCall>> ReadAttempts(const std::filesystem::path& workspace);
 [[nodiscard]] Result<AttemptLog> LoadAttempts(const std::filesystem::path& workspace);
 
 }  // namespace warpsmith

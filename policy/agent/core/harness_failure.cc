@@ -1,0 +1,58 @@
+#include "policy/agent/core/harness_failure.h"
+
+#include <algorithm>
+#include <initializer_list>
+
+#include "common/model/reply_time.h"
+
+namespace warpsmith {
+namespace {
+
+bool Mentions(std::string_view message, std::initializer_list<std::string_view> phrases) {
+  return std::ranges::any_of(phrases, [&](std::string_view phrase) {
+    return message.find(phrase) != std::string_view::npos;
+  });
+}
+
+std::string_view CauseOfFailure(CallFailure failure) {
+  switch (failure) {
+    case CallFailure::kRateLimit: return "rate limit (HTTP 429)";
+    case CallFailure::kServerError: return "error of the model's server";
+    case CallFailure::kContextLength: return "full context";
+    case CallFailure::kReplyLimit: return "token limit of a reply";
+    case CallFailure::kRejectedRequest: return "request that the model's server rejected";
+    case CallFailure::kNone: break;
+  }
+  return "";
+}
+
+}  // namespace
+
+CallFailure ClassifyCallFailure(int status, std::string_view message) {
+  if (status == 429 || Mentions(message, {"rate_limit"})) return CallFailure::kRateLimit;
+  // These phrases are those of OpenAI, Anthropic, Gemini, vLLM, SGLang and llama.cpp.
+  if (Mentions(message, {"context_length_exceeded", "context length", "context window",
+                         "prompt is too long", "context size", "maximum model length",
+                         "exceeds the maximum number of tokens", "exceed context limit"}))
+    return CallFailure::kContextLength;
+  return status / 100 == 4 ? CallFailure::kRejectedRequest : CallFailure::kServerError;
+}
+
+HarnessFailures::HarnessFailures(Duration time_limit)
+    : allowance_(std::min(time_limit, kBaseReplyTimeout)) {}
+
+void HarnessFailures::Waited(CallFailure cause, Duration lost) {
+  waited_ += lost;
+  waited_for_ = cause;
+}
+
+Duration HarnessFailures::extension() const { return std::min(waited_, allowance_); }
+
+std::string_view HarnessFailures::Cause(Ending ending, bool lacks_verdict) const {
+  if (ending == Ending::kTimeLimit && waited_ > allowance_) return CauseOfFailure(waited_for_);
+  if (ending != Ending::kOther && last_call_ != CallFailure::kNone)
+    return CauseOfFailure(last_call_);
+  return lacks_verdict ? "failure of the evaluator" : "";
+}
+
+}  // namespace warpsmith
