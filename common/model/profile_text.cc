@@ -77,9 +77,7 @@ class ProfiledStep {
   }
 
   [[nodiscard]] bool IsMostlyScalar() const {
-    if (!step_.work) return false;
-    return step_.flops > 0 ? step_.work->scalar_flops > step_.work->vector_flops
-                           : !WhyScalar().empty();
+    return step_.work && step_.work->scalar_flops > step_.work->vector_flops;
   }
 
   [[nodiscard]] std::string Vectorization() const {
@@ -111,7 +109,10 @@ class ProfiledStep {
                                        : "the fixed cost of a launch; little is left to gain";
     if (step_.library) return "neither peak is reached, so a kernel of your own may be faster";
     if (IsMostlyScalar()) return "scalar code";
-    if (step_.work && step_.flops > 0 && step_.work->accessed_bytes > kL1BytesPerFlop * step_.flops)
+    if (step_.work && step_.flops <= 0)
+      return "loads and stores, since it does no arithmetic; move whole vecs in the order of "
+             "memory";
+    if (step_.work && step_.work->accessed_bytes > kL1BytesPerFlop * step_.flops)
       return "loads and stores; reuse each loaded value for more results in registers";
     if (memory_share_ + compute_share_ >= kBoundShare)
       return "memory and arithmetic together, which overlap little; prefetch the next tile";
@@ -135,9 +136,9 @@ std::string FixedCostLine(const Evaluation& evaluation, const Profile& profile, 
   if (timed == correct->measurements.end() || steps_us > (1 - kNotableShare) * timed->candidate_us)
     return "";
   return fmt::format(
-      "The timed call took {:.1f} us more than these steps. Each call is charged the cost of "
-      "passing its inputs and allocating its outputs and temporaries, as the baselines are. Only "
-      "fewer tensors lower that cost.\n",
+      "The timed call took {:.1f} us more than these steps, which were timed separately. The "
+      "difference includes noise and the cost of passing the inputs and allocating the outputs and "
+      "temporaries, which the baselines also pay. Only fewer tensors lower that cost.\n",
       timed->candidate_us - steps_us);
 }
 

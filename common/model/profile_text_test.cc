@@ -30,6 +30,9 @@ TEST(ProfileText, BlamesScalarCodeOnlyIfItsArithmeticIsScalar) {
   EXPECT_THAT(TextOfSteps({step}), ::testing::HasSubstr("limit: scalar code"));
   step.work = LaunchWork{.vector_flops = 1e6, .accessed_bytes = 8e6};
   EXPECT_THAT(TextOfSteps({step}), ::testing::HasSubstr("limit: loads and stores"));
+  step.flops = 0;
+  step.work = LaunchWork{.accessed_bytes = 8e6};
+  EXPECT_THAT(TextOfSteps({step}), ::testing::HasSubstr("since it does no arithmetic"));
 }
 
 TEST(ProfileText, PrefersTheCountersOfAGpu) {

@@ -5,6 +5,7 @@
 //   warpsmith-agent probe                        fails unless this machine allows the sandbox
 #include <fmt/format.h>
 
+#include <CLI/CLI.hpp>
 #include <array>
 #include <string>
 #include <vector>

@@ -57,6 +57,12 @@ def test_a_kernel_is_written_and_judged(house, starter, tmp_path):
     assert bad[0].startswith("wrong_output") and "profile" in profiled[0]
 
 
+def test_the_generators_kernel_is_a_starting_point(house):
+    (generated, wrong), (_, unknown) = ask(
+        house, ("generate", {"task": TASK}), ("baseline", {"task": "a/b"}))
+    assert "__global__" in generated and not wrong and unknown
+
+
 def test_what_a_run_found(ended_run):
     with warpsmith.Client((ended_run / "runs/current/gateway/address").read_text().strip()) as client:
         task = client.leaderboard()[0]["task"]["id"]

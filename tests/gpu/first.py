@@ -231,7 +231,7 @@ def reward_figures(bench: Bench) -> _Result:
 
 
 def workspace(bench: Bench) -> _Result:
-    """A workspace times its baseline, has Inductor's code, and profiles a plan with library steps."""
+    """A workspace times its baseline, has Inductor's code, and profiles a library step."""
     suite, work = Path(bench.args.out) / "workspace.yaml", Path(bench.args.out) / "workspace"
     suite.write_text(_ATTENTION_SUITE)
     shutil.rmtree(work, ignore_errors=True)

@@ -96,7 +96,8 @@ ARROWS = {
 }
 
 # Includes run only from the worker to the evaluator to the devices, also in tests.
-LAYERS_BELOW = {"worker": ["evaluator", "devices"], "evaluator": ["devices"]}
+LAYERS_BELOW = {"policy": ["generator/aten/shell/default_kernels.h"],
+                "worker": ["evaluator", "devices"], "evaluator": ["devices"]}
 
 # core/ folders and judgement are pure: these bring I/O, clocks, threads or ambient randomness.
 PURE_FOLDERS = re.compile(r"(\w+/)+core/|common/episode/|evaluator/judgement/|evaluator/source/|generator/(aten|fusion)/[^/]+$")

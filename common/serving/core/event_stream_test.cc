@@ -20,21 +20,31 @@ std::vector<StreamedReply> StreamedReplies() {
   return {
       {ModelApi::kChat,
        {R"({"choices": [{"delta": {"content": "He"}}]})",
-        R"({"choices": [{"delta": {"content": "llo", "tool_calls": [{"index": 0, "id": "a", "function": {"name": "sh", "arguments": "{\"cmd\""}}]}}]})",
-        R"({"choices": [{"delta": {"tool_calls": [{"index": 0, "function": {"arguments": ":\"ls\"}"}}]}}]})",
-        R"({"choices": [{"finish_reason": "tool_calls"}], "usage": {"prompt_tokens": 100, "completion_tokens": 7, "prompt_tokens_details": {"cached_tokens": 90}}})"}},
+        R"({"choices": [{"delta": {"content": "llo", "tool_calls": [{"index": 0,)"
+        R"( "id": "a", "function": {"name": "sh", "arguments": "{\"cmd\""}}]}}]})",
+        R"({"choices": [{"delta": {"tool_calls": [{"index": 0,)"
+        R"( "function": {"arguments": ":\"ls\"}"}}]}}]})",
+        R"({"choices": [{"finish_reason": "tool_calls"}], "usage": {"prompt_tokens": 100,)"
+        R"( "completion_tokens": 7, "prompt_tokens_details": {"cached_tokens": 90}}})"}},
       {ModelApi::kResponses,
-       {R"({"type": "response.output_item.done", "item": {"type": "message", "content": [{"type": "output_text", "text": "Hello"}]}})",
-        R"({"type": "response.output_item.done", "item": {"type": "function_call", "name": "sh", "arguments": "{\"cmd\":\"ls\"}"}})",
-        R"({"type": "response.completed", "response": {"usage": {"input_tokens": 100, "output_tokens": 7, "input_tokens_details": {"cached_tokens": 90}}}})"}},
+       {R"({"type": "response.output_item.done", "item": {"type": "message",)"
+        R"( "content": [{"type": "output_text", "text": "Hello"}]}})",
+        R"({"type": "response.output_item.done", "item": {"type": "function_call",)"
+        R"( "name": "sh", "arguments": "{\"cmd\":\"ls\"}"}})",
+        R"({"type": "response.completed", "response": {"usage": {"input_tokens": 100,)"
+        R"( "output_tokens": 7, "input_tokens_details": {"cached_tokens": 90}}}})"}},
       {ModelApi::kMessages,
-       {R"({"type": "message_start", "message": {"usage": {"input_tokens": 10, "cache_read_input_tokens": 90, "output_tokens": 1}}})",
-        R"({"type": "content_block_start", "index": 0, "content_block": {"type": "text", "text": ""}})",
+       {R"({"type": "message_start", "message": {"usage": {"input_tokens": 10,)"
+        R"( "cache_read_input_tokens": 90, "output_tokens": 1}}})",
+        R"({"type": "content_block_start", "index": 0, "content_block": {"type": "text",)"
+        R"( "text": ""}})",
         R"({"type": "content_block_delta", "index": 0, "delta": {"text": "Hello"}})",
-        R"({"type": "content_block_start", "index": 1, "content_block": {"type": "tool_use", "input": {}}})",
+        R"({"type": "content_block_start", "index": 1,)"
+        R"( "content_block": {"type": "tool_use", "input": {}}})",
         R"({"type": "content_block_delta", "index": 1, "delta": {"partial_json": "{\"cmd\""}})",
         R"({"type": "content_block_delta", "index": 1, "delta": {"partial_json": ": \"ls\"}"}})",
-        R"({"type": "message_delta", "delta": {"stop_reason": "tool_use"}, "usage": {"input_tokens": null, "output_tokens": 7}})",
+        R"({"type": "message_delta", "delta": {"stop_reason": "tool_use"},)"
+        R"( "usage": {"input_tokens": null, "output_tokens": 7}})",
         R"({"type": "message_stop"})"}}};
 }
 

@@ -46,7 +46,7 @@ TEST(AgentRequest, NoRequestMakesTheServerFetchAnythingOrChangesTheModel) {
            {ModelApi::kResponses, R"({"input": "a", "service_tier": "SECRET",
                                       "tools": [{"type": "mcp", "server_label": "SECRET"}]})"},
            {ModelApi::kResponses, R"({"input": [{"type": "additional_tools", "tools": [
-                {"type": "namespace", "tools": [{"type": "new_hosted_tool", "name": "SECRET"}]}]}]})"},
+                {"type": "namespace", "tools": [{"type": "new_tool", "name": "SECRET"}]}]}]})"},
            {ModelApi::kResponses, R"({"input": [{"type": "item_reference", "id": "SECRET"}]})"},
            {ModelApi::kResponses, R"({"input": "a", "previous_response_id": "SECRET"})"},
            {ModelApi::kMessages, R"({"mcp_servers": ["SECRET"], "messages": [{"content": [

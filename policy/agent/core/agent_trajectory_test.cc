@@ -38,6 +38,10 @@ TEST(AttemptLog, TheAnswerIsTheFastestCorrectKernelAndNeverAMaskedOne) {
   log.Add(Evaluated("wrong", false, 0));
   EXPECT_EQ(log.Answer().value().source, "fast");
   EXPECT_EQ(log.Standing(), "The best kernel is that of attempt 5, with a speed-up of 2.00.");
+  log.Add(Evaluated("fast", true, 1.0));
+  EXPECT_EQ(log.Standing(),
+            "The best kernel is that of attempt 9, with a speed-up of 1.50, the mean of attempts "
+            "5, 9.");
 }
 
 TEST(AttemptLog, TheBestKernelIsNeverOneThatAnyAttemptRefuted) {

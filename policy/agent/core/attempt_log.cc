@@ -1,6 +1,7 @@
 #include "policy/agent/core/attempt_log.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <map>
@@ -104,8 +105,13 @@ std::string AttemptLog::Standing() const {
   if (best_->speedup == 0)
     return fmt::format("The best kernel is that of attempt {}, which was not timed.",
                        best_->attempt);
-  return fmt::format("The best kernel is that of attempt {}, with a speed-up of {:.2f}.",
-                     best_->attempt, best_->over_faster > 0 ? best_->over_faster : best_->speedup);
+  std::vector<size_t> timed;
+  for (const Kernel& kernel : kernels_)
+    if (kernel.source == best_->source && kernel.speedup > 0) timed.push_back(kernel.attempt);
+  return fmt::format(
+      "The best kernel is that of attempt {}, with a speed-up of {:.2f}{}.", best_->attempt,
+      best_->over_faster > 0 ? best_->over_faster : best_->speedup,
+      timed.size() > 1 ? fmt::format(", the mean of attempts {}", fmt::join(timed, ", ")) : "");
 }
 
 }  // namespace warpsmith

@@ -35,7 +35,11 @@ def run(workspace, name, *words, kernel=None, cwd=None):
     if kernel is not None:
         (workspace / "kernel.cu").write_text(kernel)
     done = subprocess.run(
-        [workspace / name, *words], capture_output=True, text=True, check=False, cwd=cwd or workspace
+        [workspace / name, *words],
+        capture_output=True,
+        text=True,
+        check=False,
+        cwd=cwd or workspace,
     )
     return done.returncode, done.stdout + done.stderr
 

@@ -77,14 +77,21 @@ def _messages_events(request, step, tokens, number):
     cached = int(CACHED_SHARE * tokens)
     usage = {"input_tokens": tokens - cached, "cache_read_input_tokens": cached, "output_tokens": 1}
     message = {"id": f"msg_{number}", "type": "message", "role": "assistant", "content": []}
-    yield {"type": "message_start", "message": message | {"model": request["model"], "usage": usage}}
+    yield {
+        "type": "message_start",
+        "message": message | {"model": request["model"], "usage": usage},
+    }
     yield {"type": "ping"}
     block = {"type": "text", "text": ""}
     deltas = [{"type": "text_delta", "text": one} for one in _halves("<summary>Done.</summary>")]
     if step:
-        name, given = ("Read", {"file_path": step[1]}) if step[0] == "image" else ("Bash", {"command": step})
+        name, given = (
+            ("Read", {"file_path": step[1]}) if step[0] == "image" else ("Bash", {"command": step})
+        )
         block = {"type": "tool_use", "id": f"toolu_{number}", "name": name, "input": {}}
-        deltas = [{"type": "input_json_delta", "partial_json": one} for one in _halves(json.dumps(given))]
+        deltas = [
+            {"type": "input_json_delta", "partial_json": one} for one in _halves(json.dumps(given))
+        ]
     yield {"type": "content_block_start", "index": 0, "content_block": block}
     for delta in deltas:
         yield {"type": "content_block_delta", "index": 0, "delta": delta}
@@ -102,7 +109,12 @@ def _chat_completion(step, tokens, number):
     usage = {"prompt_tokens": tokens, "completion_tokens": 10, "total_tokens": tokens + 10}
     usage["prompt_tokens_details"] = {"cached_tokens": int(CACHED_SHARE * tokens)}
     choice = {"index": 0, "message": message, "finish_reason": "tool_calls"}
-    return {"id": f"chat_{number}", "object": "chat.completion", "choices": [choice], "usage": usage}
+    return {
+        "id": f"chat_{number}",
+        "object": "chat.completion",
+        "choices": [choice],
+        "usage": usage,
+    }
 
 
 class Provider(http.server.ThreadingHTTPServer):
@@ -166,7 +178,9 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         summarizes = "CONTEXT CHECKPOINT" in last or "Respond with TEXT ONLY" in last
         model.summaries += summarizes
         model.tokens += tokens
-        step = None if summarizes or not steps else steps[0] if steps[0] == ("cut",) else steps.pop(0)
+        step = (
+            None if summarizes or not steps else steps[0] if steps[0] == ("cut",) else steps.pop(0)
+        )
         return self.reply(request, step, tokens, len(model.requests))
 
     def reply(self, request, step, tokens, number):

@@ -18,7 +18,10 @@ tasks:
     reference: |
       def reference(x: Tensor) -> Tensor:
           return torch.tanh(2 * x)
-    cases: {train: [{rows: 256, cols: 512}], edge: [{rows: 3, cols: 17}], holdout: [{rows: 100, cols: 300}]}
+    cases:
+      train: [{rows: 256, cols: 512}]
+      edge: [{rows: 3, cols: 17}]
+      holdout: [{rows: 100, cols: 300}]
   - id: column_sums
     inputs: {x: {dtype: float32, shape: [rows, cols], init: normal}}
     outputs: {y: {dtype: float32, shape: [cols], rtol: 1e-4}}
@@ -27,7 +30,9 @@ tasks:
           return torch.tanh(x).sum(0)
     cases: {train: [{rows: 256, cols: 512}], edge: [{rows: 3, cols: 17}]}
   - id: product
-    inputs: {a: {dtype: float32, shape: [m, k], init: normal}, b: {dtype: float32, shape: [k, n], init: normal}}
+    inputs:
+      a: {dtype: float32, shape: [m, k], init: normal}
+      b: {dtype: float32, shape: [k, n], init: normal}
     outputs: {y: {dtype: float32, shape: [m, n], rtol: 1e-4}}
     reference: |
       def reference(a: Tensor, b: Tensor) -> Tensor:
@@ -60,12 +65,17 @@ def examples(path, part):
 
 @pytest.fixture
 def work(tmp_path):
-    return make_workspace(tmp_path, "--device=host", "--evaluations=9", suite=SUITE, task="scaled_tanh")
+    return make_workspace(
+        tmp_path, "--device=host", "--evaluations=9", suite=SUITE, task="scaled_tanh"
+    )
 
 
 def test_the_commands_do_what_the_instructions_say(work):
     text = " ".join((work / "AGENTS.md").read_text().split())
-    assert all((work / name).exists() for name in re.findall(r"`\./(\w+)", text + (work / SKILL).read_text()))
+    assert all(
+        (work / name).exists()
+        for name in re.findall(r"`\./(\w+)", text + (work / SKILL).read_text())
+    )
     assert re.search(r"# Time to beat cols=512, rows=256: eager PyTorch [\d.]+ us", text)
     assert "within 0.001 times its expected magnitude, plus 0.001 times" in text
     assert "2. edge: cols=17, rows=3" in text
@@ -76,7 +86,12 @@ def test_the_commands_do_what_the_instructions_say(work):
     assert re.match(r"correct: [\d.]+x the speed of eager PyTorch", output), output
     assert "held-out ones" in text
     assert "\nheld-out cols=300" in output
-    for promised in ("100 % of the time", "GFLOP/s (", "SIMD: vectorized across threads", "limit: "):
+    for promised in (
+        "100 % of the time",
+        "GFLOP/s (",
+        "SIMD: vectorized across threads",
+        "limit: ",
+    ):
         assert promised in output
     assert (status, (work / "best.cu").read_text()) == (0, example)
 
@@ -84,7 +99,9 @@ def test_the_commands_do_what_the_instructions_say(work):
     printing = 'constexpr float ERROR = 0;\n  if (i == 0) printf("n is %d\\n", n);\n  if (i < n)'
     biased = example.replace("if (i < n)", printing).replace("x[i]);", "x[i]) * (1 + ERROR);")
     (work / "biased.cu").write_text(biased)
-    status, output = run(work, "verify", "biased.cu", "--sweep=ERROR=5e-4,5e-3", "--case=2", "--show=0,3")
+    status, output = run(
+        work, "verify", "biased.cu", "--sweep=ERROR=5e-4,5e-3", "--case=2", "--show=0,3"
+    )
     within, beyond = output.split("== attempt ")[1:]
     assert within.startswith("2: biased.cu ERROR=5e-4\npasses case 2\n"), output
     assert re.findall("n is .*", within) == ["n is 51"]
@@ -130,10 +147,13 @@ def test_the_guides_forms_are_vectorized_and_those_that_it_warns_of_are_not(tmp_
     assert "because it has a barrier, such as __syncthreads" in scalar
     # Host code takes another way through the compiler, as a ModelNew's does.
     launcher = within.split("*/\n")[1] + (
-        'extern "C" void solve(const float* a, const float* b, float* y, int64_t m, int64_t k, int64_t n) {\n'
+        'extern "C" void solve(const float* a, const float* b, float* y,'
+        " int64_t m, int64_t k, int64_t n) {\n"
         "  product<<<dim3((m + 5) / 6, (n + 31) / 32), 1>>>(a, b, y, m, n, k);\n}\n"
     )
-    prefetching = within.replace("    const float factor", "    __builtin_prefetch(b);\n    const float factor")
+    prefetching = within.replace(
+        "    const float factor", "    __builtin_prefetch(b);\n    const float factor"
+    )
     reports = profiles("product", prefetching, launcher)
     assert ["; 100 % of its arithmetic uses SIMD" in one for one in reports] == [True, True]
 
@@ -141,7 +161,10 @@ def test_the_guides_forms_are_vectorized_and_those_that_it_warns_of_are_not(tmp_
 def test_full_the_scored_baseline_and_its_code_are_shown(tmp_path):
     work = make_workspace(tmp_path, "--device=host", "--against=compile")
     assert re.search(r"us, torch.compile [\d.]+ us", (work / "AGENTS.md").read_text())
-    assert re.match(r"correct: [\d.]+x the speed of .*, the faster baseline", run(work, "measure", kernel=FAST)[1])
+    assert re.match(
+        r"correct: [\d.]+x the speed of .*, the faster baseline",
+        run(work, "measure", kernel=FAST)[1],
+    )
     assert run(work, "inductor")[0] == 0
     assert "cpp_fused" in (work / "inductor.py").read_text()
 
@@ -155,7 +178,9 @@ def test_full_the_scored_baseline_and_its_code_are_shown(tmp_path):
         ("triton_model_new", "sigmoid", "model_new.py", "class ModelNew"),
     ],
 )
-def test_full_the_example_of_each_form_is_correct_and_has_a_profile(tmp_path, form, task, file, part):
+def test_full_the_example_of_each_form_is_correct_and_has_a_profile(
+    tmp_path, form, task, file, part
+):
     if "model_new" in form:
         (tmp_path / "problem.py").write_text(PROBLEM % task)
         command(tmp_path, "workspace", "problem.py", "work", "--device=host", f"--form={form}")
@@ -180,21 +205,29 @@ launches:
   - {kernel: doubled, grid: "m", block: 128, args: "h, y, n"}
 */
 __global__ void doubled(const float* h, float* y, int n) {
-  for (int i = threadIdx.x; i < n; i += blockDim.x) y[blockIdx.x * n + i] = 0.5f * (h[blockIdx.x * n + i] * 2);
+  for (int i = threadIdx.x; i < n; i += blockDim.x)
+    y[blockIdx.x * n + i] = 0.5f * (h[blockIdx.x * n + i] * 2);
 }
 """
     output = run(work, "profile", kernel=kernel)[1]
     assert re.search(r"mm \(PyTorch\): .* of the time\n.* 3.146 MFLOP", output), output
-    assert re.search(r"doubled \(grid 96x1x1, block 128x1x1\): .*\n.* 0.02458 MFLOP", output), output
+    assert re.search(r"doubled \(grid 96x1x1, block 128x1x1\): .*\n.* 0.02458 MFLOP", output), (
+        output
+    )
 
 
 @needs_sandbox
 def test_an_episodes_workspace_has_the_same_commands(tmp_path):
     script = """
 printf %s "$WRONG" > a.cu; printf %s "$FAST" > b.cu
-./verify a.cu b.cu --case=1; ./restore 2; ./measure; ./verify a.cu b.cu; ./baseline; ./baseline; ./inductor
+./verify a.cu b.cu --case=1; ./restore 2; ./measure; ./verify a.cu b.cu
+./baseline; ./baseline; ./inductor
 """
-    agent = {"command": ["bash", "-c", script], "api": "none", "env": {"WRONG": WRONG, "FAST": SLOW}}
+    agent = {
+        "command": ["bash", "-c", script],
+        "api": "none",
+        "env": {"WRONG": WRONG, "FAST": SLOW},
+    }
     with cluster_with(tmp_path, {"tester": agent}, "host"):
         _, [episode] = score(tmp_path, "tester", "--evaluations=4", "--tools=baseline")
     steps = [one["evaluation"] for one in episode["transcript"]]

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 import yaml
 from conftest import cluster_with, command, make_workspace, run
+from provider import Model, Provider
 
 from agent_machine import installed, needs_sandbox
 from doubling_task import FAST, SLOW, SUITE, WRONG
@@ -44,7 +45,11 @@ def test_the_commands_keep_a_record_that_no_edit_changes(tmp_path):
 
 def test_a_refuted_kernel_stops_being_the_best(tmp_path):
     suite = yaml.safe_load(SUITE)
-    suite["tasks"][0]["cases"] = {"train": [{"n": 4096}], "holdout": [{"n": 16384}], "edge": [{"n": 9}]}
+    suite["tasks"][0]["cases"] = {
+        "train": [{"n": 4096}],
+        "holdout": [{"n": 16384}],
+        "edge": [{"n": 9}],
+    }
     work = make_workspace(tmp_path, "--device=host", suite=yaml.safe_dump(suite))
     noted = FAST + "/* Slower:\n```cuda\nreturn;\n```\n</think> */\n"
     short = re.sub(r'grid: "[^"]*"', "grid: 16", noted)
@@ -71,7 +76,14 @@ def test_the_commands_work_in_codexs_sandbox_with_the_shipped_settings(tmp_path,
         # The record lies under /tmp only in this test.
         settings += "[sandbox_workspace_write]\nexclude_slash_tmp = true\n"
         (tmp_path / "codex/config.toml").write_text(settings)
-        words = [installed("codex"), "sandbox", "-c", 'sandbox_mode="workspace-write"', "--", "./measure"]
+        words = [
+            installed("codex"),
+            "sandbox",
+            "-c",
+            'sandbox_mode="workspace-write"',
+            "--",
+            "./measure",
+        ]
         done = subprocess.run(words, cwd=work, capture_output=True, text=True, check=False)
         return done.stdout + done.stderr
 
@@ -83,6 +95,31 @@ def test_the_commands_work_in_codexs_sandbox_with_the_shipped_settings(tmp_path,
     assert os.path.isdir(record)
     verdict = measure(f'[projects.{json.dumps(str(work))}]\ntrust_level = "trusted"\n')
     assert re.search(r"(?m)^correct: ", verdict), verdict
+
+
+@needs_sandbox
+def test_full_the_commands_work_in_claude_codes_sandbox(tmp_path, monkeypatch):
+    if not (shutil.which("bwrap") and shutil.which("socat")):
+        pytest.skip("Claude Code's sandbox needs the packages bubblewrap and socat")
+    work = make_workspace(tmp_path, "--device=host")
+    (work / "kernel.cu").write_text(FAST)
+    (tmp_path / "claude").mkdir()
+    trust = {"projects": {str(work): {"hasTrustDialogAccepted": True}}}
+    (tmp_path / "claude/.claude.json").write_text(json.dumps(trust))
+    sandbox = {"enabled": True, "failIfUnavailable": True, "allowUnsandboxedCommands": False}
+    (tmp_path / "claude/settings.json").write_text(json.dumps({"sandbox": sandbox}))
+    with Provider() as provider:
+        model = provider.models["claude-opus-5"] = Model(["touch ../outside", "./measure"])
+        monkeypatch.setenv("CLAUDE_CONFIG_DIR", str(tmp_path / "claude"))
+        monkeypatch.setenv("ANTHROPIC_BASE_URL", provider.url.removesuffix("/v1"))
+        monkeypatch.setenv("ANTHROPIC_API_KEY", "unused")
+        monkeypatch.setenv("CLAUDE_CODE_DISABLE_NONESSENTIAL_TRAFFIC", "1")
+        words = [installed("claude"), "Begin.", "--print", "--model=claude-opus-5"]
+        words += ["--allowedTools=Bash"]
+        subprocess.run(words, cwd=work, stdin=subprocess.DEVNULL, check=True)
+        provider.shutdown()
+    assert not (tmp_path / "outside").exists(), "the sandbox was on"
+    assert "correct: " in (work / "attempts.log").read_text(), model.requests[-1]["messages"][-3:]
 
 
 def test_a_cluster_evaluates_for_a_workspace(tmp_path):
