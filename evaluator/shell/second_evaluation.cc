@@ -8,6 +8,7 @@
 #include "common/model/other_sizes.h"
 #include "common/model/outcome.h"
 #include "common/model/plan.h"
+#include "common/model/profile_text.h"
 #include "common/model/unsupported.h"
 #include "common/model/worker_parts.h"
 #include "evaluator/shell/own_widths.h"
@@ -61,6 +62,13 @@ void TryDirectly(const std::shared_ptr<FailedEvaluation>& failed) {
   });
 }
 
+std::string OwnWidthsNote(const Evaluation& failure) {
+  return "note: This verdict and its times are for the constructor's own sizes, because the "
+         "solution failed at " +
+         SizesText(failure.failed_on.value_or(Trial{}).judged_case.dims) + " with " +
+         Describe(failure.outcome) + "\n";
+}
+
 void TryOwnWidths(const std::shared_ptr<FailedEvaluation>& failed) {
   const Evaluation& record = failed->record;
   Task task = *failed->order.task;
@@ -73,8 +81,9 @@ void TryOwnWidths(const std::shared_ptr<FailedEvaluation>& failed) {
   order.task = std::make_shared<const Task>(std::move(task));
   order.failed_on.reset();
   failed->evaluate(std::move(order), Variation::kOwnWidths, [failed](Evaluation own, bool) {
-    if (IsCorrect(own.outcome)) return failed->done(std::move(own));
-    TryWithoutTf32(failed);
+    if (!IsCorrect(own.outcome)) return TryWithoutTf32(failed);
+    own.log = OwnWidthsNote(failed->record) + own.log;
+    failed->done(std::move(own));
   });
 }
 

@@ -60,14 +60,16 @@ std::string VerdictIfCorrectUnder(std::optional<Variation> correct) {
         done(record, /*forbidden_tf32=*/true);
       },
       {.task = std::make_shared<const Task>(SquareLayerTask(16))},
-      [&](const Evaluation& record) { verdict += Describe(record.outcome); });
+      [&](const Evaluation& record) { verdict += Describe(record.outcome) + record.log; });
   return verdict;
 }
 
 TEST(EvaluateAndDiagnose, ExcusesOurWidthsAndBlamesTf32OnlyIfItIsTheCause) {
   using ::testing::HasSubstr;
   EXPECT_EQ(VerdictIfCorrectUnder(Variation::kNone), "correct");
-  EXPECT_EQ(VerdictIfCorrectUnder(Variation::kOwnWidths), "correct");
+  EXPECT_THAT(
+      VerdictIfCorrectUnder(Variation::kOwnWidths),
+      ::testing::ContainsRegex("^correct.*own sizes, because .*width=.* with wrong_output"));
   EXPECT_THAT(VerdictIfCorrectUnder(Variation::kWithoutTf32), HasSubstr("TF32"));
   EXPECT_EQ(VerdictIfCorrectUnder(std::nullopt), Describe(WrongOutput{}));
 }
