@@ -115,9 +115,11 @@ class ProfiledStep {
     if (step_.work && step_.work->accessed_bytes > kL1BytesPerFlop * step_.flops)
       return "loads and stores; reuse each loaded value for more results in registers";
     if (memory_share_ + compute_share_ >= kBoundShare)
-      return "memory and arithmetic together, which overlap little; prefetch the next tile";
-    return "latency; keep more independent sums, walk each buffer in order or prefetch it, and "
-           "move index arithmetic and edge tests out of the inner loop";
+      return "memory and arithmetic together; unless it prefetches already, prefetch the next "
+             "tile. Otherwise little is left to gain";
+    return "neither peak, and the counts show no cause; find the slow phase by printing "
+           "differences of clock64(). Common causes are too few independent sums, strided access, "
+           "stores of single elements, and edge tests in the inner loop";
   }
 
   const Profile& profile_;
