@@ -34,17 +34,17 @@ std::vector<StreamedReply> StreamedReplies() {
         R"({"type": "response.completed", "response": {"usage": {"input_tokens": 100,)"
         R"( "output_tokens": 7, "input_tokens_details": {"cached_tokens": 90}}}})"}},
       {ModelApi::kMessages,
-       {R"({"type": "message_start", "message": {"usage": {"input_tokens": 10,)"
-        R"( "cache_read_input_tokens": 90, "output_tokens": 1}}})",
-        R"({"type": "content_block_start", "index": 0, "content_block": {"type": "text",)"
-        R"( "text": ""}})",
+       {(R"({"type": "message_start", "message": {"usage": {"input_tokens": 10,)"
+         R"( "cache_read_input_tokens": 90, "output_tokens": 1}}})"),
+        (R"({"type": "content_block_start", "index": 0, "content_block": {"type": "text",)"
+         R"( "text": ""}})"),
         R"({"type": "content_block_delta", "index": 0, "delta": {"text": "Hello"}})",
-        R"({"type": "content_block_start", "index": 1,)"
-        R"( "content_block": {"type": "tool_use", "input": {}}})",
+        (R"({"type": "content_block_start", "index": 1,)"
+         R"( "content_block": {"type": "tool_use", "input": {}}})"),
         R"({"type": "content_block_delta", "index": 1, "delta": {"partial_json": "{\"cmd\""}})",
         R"({"type": "content_block_delta", "index": 1, "delta": {"partial_json": ": \"ls\"}"}})",
-        R"({"type": "message_delta", "delta": {"stop_reason": "tool_use"},)"
-        R"( "usage": {"input_tokens": null, "output_tokens": 7}})",
+        (R"({"type": "message_delta", "delta": {"stop_reason": "tool_use"},)"
+         R"( "usage": {"input_tokens": null, "output_tokens": 7}})"),
         R"({"type": "message_stop"})"}}};
 }
 
