@@ -14,6 +14,7 @@
 #include <numeric>
 #include <string>
 
+#include "devices/host/runtime/protocol.h"
 #include "devices/host/test_lane.h"
 
 namespace warpsmith {
@@ -143,9 +144,9 @@ TEST(HostEscape, AnAnswerOfItsOwnEndsIt) {
   TestLane lane = Lane();
   EXPECT_EQ(
       Describe(Try(lane,
-                   fmt::format("unsigned ok[64] = {{1, 99}}; call({}, 4, (long)ok, 256, 0, 0, "
+                   fmt::format("unsigned ok[128] = {{1, 99}}; call({}, 4, (long)ok, {}, 0, 0, "
                                "0);",
-                               SYS_write),
+                               SYS_write, sizeof(host::Answer)),
                    2)),
       Describe(DeviceFault{"the candidate forged a reply of its runtime"}));
 }
@@ -176,12 +177,12 @@ TEST(HostEscape, WorkAfterTheAnswerIsChargedAllTheSame) {
   long part[2] = {{(long)command, sizeof(command)}};
   long message[7] = {{0, 0, (long)part, 1, 0, 0, 0}};
   for (unsigned number = {};; ++number) {{
-    unsigned ok[64] = {{1, number}};
-    call({}, 4, (long)ok, 256, 0, 0, 0);
+    unsigned ok[128] = {{1, number}};
+    call({}, 4, (long)ok, {}, 0, 0, 0);
     work();
     call({}, 4, (long)message, 0, 0, 0, 0);
   }})",
-                                          kFirstRun, SYS_write, SYS_recvmsg);
+                                          kFirstRun, SYS_write, sizeof(host::Answer), SYS_recvmsg);
   for (const int workers : {1, 2}) {
     // Other work on these cores can stretch either now and then; what hides its time always does.
     const auto charged = [&] {

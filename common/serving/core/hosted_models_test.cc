@@ -40,6 +40,7 @@ TEST(SamplingFields, EveryOptionalFieldCanBeOmittedOrRenamed) {
     for (const std::string_view optional : OptionalFields(*FindDialect(dialect))) {
       const std::string field(optional);
       ModelRequest request{.temperature = 1, .top_p = 1, .seed = 1, .tools = {kTools.data()}};
+      request.max_tokens = 100;
       Json expected = BodyFor(dialect, request);
       const Json value = expected.at(field);
       expected.erase(field);

@@ -44,6 +44,15 @@ TEST(AttemptLog, TheAnswerIsTheFastestCorrectKernelAndNeverAMaskedOne) {
             "5, 9.");
 }
 
+TEST(AttemptLog, AFileThatHoldsAReplyGivesItsCodeBlock) {
+  const std::string kernel = "__global__ void k() {}\n";
+  for (const char* prose : {"", "Here it is.\n"}) {
+    AttemptLog log;
+    log.Add(Evaluated(prose + ("```cuda\n" + kernel) + "``` \n", true, 1));
+    EXPECT_EQ(log.Answer().value().source, kernel);
+  }
+}
+
 TEST(AttemptLog, TheBestKernelIsNeverOneThatAnyAttemptRefuted) {
   Random random(1);
   for (int round = 0; round < 200; ++round) {
