@@ -50,7 +50,8 @@ Result<WantedEvaluation> ReadCall(const ToolRequest& request) {
     wanted.only_case = number->get<uint32_t>();
   }
   const auto index = arguments.find("index");
-  if (request.name != "look" && index == arguments.end()) return wanted;
+  const bool workspace_shows = arguments.contains("file") && index != arguments.end();
+  if (request.name != "look" && !workspace_shows) return wanted;
   if (index == arguments.end() || !index->is_array() || index->empty())
     return Malformed("`index` must be an element's index, such as [0, 31]");
   for (const Json& at : *index) {
