@@ -13,15 +13,6 @@ tl::unexpected<Error> Malformed(const std::string& why) {
   return Fail(ErrorCode::kInvalidInput, "invalid tool call: " + why);
 }
 
-// A script may save a model's whole reply. Source code neither starts nor ends with a fence.
-std::string SourceInFile(const std::string& text) {
-  constexpr const char* kSpace = " \t\r\n";
-  const size_t first = text.find_first_not_of(kSpace);
-  if (first == std::string::npos) return text;
-  const std::string_view trimmed(&text[first], text.find_last_not_of(kSpace) + 1 - first);
-  return trimmed.starts_with("```") || trimmed.ends_with("\n```") ? CandidateIn(text) : text;
-}
-
 }  // namespace
 
 TaskQuery QueryOfTool(std::string_view name) {
@@ -38,9 +29,7 @@ Result<WantedEvaluation> ReadCall(const ToolRequest& request) {
   if (candidate == arguments.end() || !candidate->is_string())
     return Malformed("`candidate` must be a string with the complete source");
   const auto& source = candidate->get_ref<const std::string&>();
-  WantedEvaluation wanted{
-      .candidate = arguments.contains("file") ? SourceInFile(source) : SourceInArgument(source),
-      .depth = Depth::kVerify};
+  WantedEvaluation wanted{.candidate = SourceInArgument(source), .depth = Depth::kVerify};
   wanted.compile_only = request.name == "compile";
   wanted.profile = request.name == "profile";
   if (wanted.profile || request.name == "measure") wanted.depth = Depth::kScreen;

@@ -146,6 +146,34 @@ size_t ProseIn(std::string_view text) {
   return prose;
 }
 
+bool StartsAsSource(std::string_view text) {
+  text.remove_prefix(std::min(text.find_first_not_of(" \t\r\n"), text.size()));
+  for (const std::string_view start : {"/*", "//", "#include", "#define", "# file:", "__",
+                                       "template", "extern ", "import ", "from torch", R"(""")"})
+    if (text.starts_with(start)) return true;
+  return false;
+}
+
+// Returns the length of the comment or string literal that starts the text, or 0 if none does.
+size_t LengthOfCommentOrString(std::string_view text) {
+  constexpr std::pair<std::string_view, std::string_view> kDelimiters[] = {
+      {"/*", "*/"}, {R"(""")", R"(""")"}, {"'''", "'''"}, {"R\"(", ")\""}};
+  for (const auto& [opening, ending] : kDelimiters) {
+    if (!text.starts_with(opening)) continue;
+    const size_t end = text.find(ending, opening.size());
+    return end == kNowhere ? 0 : end + ending.size();
+  }
+  if (text.starts_with("//") || text.starts_with('#'))
+    return std::min(text.find('\n'), text.size());
+  return text.starts_with('"') ? std::min(text.find_first_of("\"\n", 1), text.size() - 1) + 1 : 0;
+}
+
+bool HasFenceOutsideComments(std::string_view text) {
+  while (!text.empty() && !text.starts_with("```"))
+    text.remove_prefix(std::max<size_t>(LengthOfCommentOrString(text), 1));
+  return !text.empty();
+}
+
 }  // namespace
 
 std::string CandidateIn(std::string_view reply) {
@@ -177,12 +205,9 @@ std::string CandidateIn(std::string_view reply) {
 }
 
 std::string SourceInArgument(std::string_view argument) {
-  const size_t first = argument.find_first_not_of(" \t\r\n");
-  const std::string_view code = first == kNowhere ? "" : argument.substr(first);
-  for (const std::string_view start : {"/*", "//", "#include", "#define", "# file:", "__",
-                                       "template", "extern ", "import ", "from torch", R"(""")"})
-    if (code.starts_with(start)) return std::string(argument);
-  return CandidateIn(argument);
+  const bool is_source = argument.find("```") == kNowhere ? StartsAsSource(argument)
+                                                          : !HasFenceOutsideComments(argument);
+  return is_source ? std::string(argument) : CandidateIn(argument);
 }
 
 bool HasCandidate(std::string_view reply) {

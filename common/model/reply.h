@@ -19,8 +19,8 @@ namespace warpsmith {
 // A fence may be indented, unclosed, or on one line with prose. A bare candidate is returned as is.
 std::string CandidateIn(std::string_view reply);
 
-// Returns the source in a tool call's argument. An argument that starts as source code is returned
-// as it is, so a fence in a comment changes nothing. Any other is read like a reply.
+// Returns the source in a tool call's argument or in a workspace's file, either of which may hold
+// a whole reply. Source code is returned as it is, so a fence in a comment changes nothing.
 [[nodiscard]] std::string SourceInArgument(std::string_view argument);
 
 // Returns whether the reply has a whole candidate. A quoted plan or a snippet does not count.

@@ -141,5 +141,23 @@ TEST(CandidateIn, RecognizesAPlanInADocumentationComment) {
   EXPECT_EQ(CandidateIn("```\n" + kernel + "```\n```sh\nmake\n```"), kernel);
 }
 
+TEST(SourceInArgument, IgnoresAFenceInACommentOrAString) {
+  for (const std::string start : {"", "constexpr int kTile = 8;\n", "// An example follows.\n"}) {
+    for (const std::string aside :
+         {"/*\n```cuda\nold();\n```\n*/\n", "// ```cuda\n", "# ```\n",
+          "\"\"\"\n```python\nold()\n```\n\"\"\"\n", "const char* kFence = \"```\";\n"}) {
+      EXPECT_EQ(SourceInArgument(start + aside + kKernel), start + aside + kKernel);
+      EXPECT_EQ(SourceInArgument(start + kKernel + aside), start + kKernel + aside);
+    }
+  }
+}
+
+TEST(SourceInArgument, ReadsTheCodeBlockOfAWholeReply) {
+  for (const std::string before : {"", "# Answer\n", "It is 2\" wide: ", "// Mine:\n", "See /*.\n"})
+    for (const std::string after : {"", "\n", "\nIt should be faster.\n"})
+      EXPECT_EQ(SourceInArgument(before + "```cuda\n" + kKernel + "```" + after), kKernel);
+  EXPECT_EQ(SourceInArgument("Here it is:\n" + kKernel), kKernel);
+}
+
 }  // namespace
 }  // namespace warpsmith
