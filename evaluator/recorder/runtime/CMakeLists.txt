@@ -70,7 +70,7 @@ add_dependencies(warpsmith_recorder_share warpsmith_recorder_headers warpsmith_r
 add_executable(recorder_runtime_test binding_test.cc entry_binding.cc occupancy.cc occupancy_test.cc runtime_test.cc)
 target_link_libraries(recorder_runtime_test PRIVATE
   warpsmith_recorder_toolchain warpsmith_recording warpsmith::cuda_headers GTest::gmock GTest::gtest_main)
-target_compile_options(recorder_runtime_test PRIVATE -O0)
+warpsmith_compile_as_test(recorder_runtime_test)
 target_compile_definitions(recorder_runtime_test
   PRIVATE WARPSMITH_TEST_HOST_PART="${CMAKE_CURRENT_SOURCE_DIR}/test_host_part.cu")
 add_test(NAME recorder_runtime_test COMMAND recorder_runtime_test)
