@@ -35,7 +35,7 @@ set_tests_properties(${lint_tests} PROPERTIES
   LABELS lint TIMEOUT 900 ENVIRONMENT WARPSMITH_VENV=${WARPSMITH_VENV})
 set_tests_properties(tidy.lint_test PROPERTIES LABELS "lint,full")
 if(WARPSMITH_TORCH)  # With an empty cache, clang-tidy parses every new unit, which takes long on slow cores.
-  set_tests_properties(tidy.lint.cpp PROPERTIES TIMEOUT 1800)
+  set_tests_properties(tidy.lint.cpp PROPERTIES TIMEOUT 1800 LABELS "lint,clang_tidy")
 endif()
 # Like the dashboard's own tests, this one is skipped where npm could not install its packages.
 set_tests_properties(tidy.lint.web PROPERTIES SKIP_RETURN_CODE 3)
