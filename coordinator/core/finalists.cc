@@ -11,7 +11,7 @@ namespace {
 constexpr size_t kMostTries = 3;  // candidates of a task that may fail their confirmation
 
 // By what it wrote: trouble of a machine says nothing about it.
-bool Failed(const Finalist& finalist) {
+bool HasFailed(const Finalist& finalist) {
   return finalist.confirmation && IsRewarded(finalist.confirmation->outcome) &&
          !IsCorrect(finalist.confirmation->outcome);
 }
@@ -20,7 +20,7 @@ bool Failed(const Finalist& finalist) {
 
 BestOfTask::BestOfTask(std::vector<Finalist> finalists, BestRow& row)
     : finalists_(std::move(finalists)),
-      failed_(static_cast<size_t>(std::count_if(finalists_.begin(), finalists_.end(), Failed))),
+      failed_(static_cast<size_t>(std::count_if(finalists_.begin(), finalists_.end(), HasFailed))),
       row_(row) {}
 
 bool BestOfTask::Offer(std::string candidate, Evaluation evaluation, uint64_t number) {
@@ -28,7 +28,7 @@ bool BestOfTask::Offer(std::string candidate, Evaluation evaluation, uint64_t nu
   const auto known = std::find_if(finalists_.begin(), finalists_.end(),
                                   [&](const Finalist& one) { return one.candidate == candidate; });
   if (known == finalists_.end() && failed_ >= kMostTries) return true;
-  const bool failed = known != finalists_.end() && Failed(*known);
+  const bool failed = known != finalists_.end() && HasFailed(*known);
   if (failed && row_.candidate == candidate) return false;
   row_.candidate = std::move(candidate);
   row_.evaluation = std::move(evaluation);
