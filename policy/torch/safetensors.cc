@@ -20,7 +20,7 @@ namespace {
 static_assert(std::endian::native == std::endian::little,
               "the data of the format is little endian");
 
-using Json = nlohmann::json;
+using HeaderJson = nlohmann::json;
 
 constexpr size_t kLengthBytes = 8;
 // Ours have a few KiB; parsing takes a multiple of a header's size.
@@ -34,10 +34,10 @@ tl::unexpected<Error> Corrupt(const std::string& what) {
 }
 
 // Elements of a shape from the header; nothing where it is none, or more than any file holds.
-std::optional<uint64_t> Elements(const Json& shape) {
+std::optional<uint64_t> Elements(const HeaderJson& shape) {
   if (!shape.is_array() || shape.size() > 8) return std::nullopt;
   uint64_t elements = 1;
-  for (const Json& size : shape) {
+  for (const HeaderJson& size : shape) {
     if (!size.is_number_unsigned()) return std::nullopt;
     const uint64_t n = size.get<uint64_t>();
     if (n > kMaxTensorFileBytes || (n > 0 && elements > kMaxTensorFileBytes / n))
@@ -84,7 +84,7 @@ Result<std::string> ReadNamed(const JoinedFiles& folder, const std::string& name
 
 Result<TensorFile> ReadShards(const JoinedFiles& folder) {
   ASSIGN_OR_RETURN(const std::string text, ReadNamed(folder, kIndexName, kMaxIndexBytes));
-  const Json index = Json::parse(text, nullptr, /*allow_exceptions=*/false);
+  const HeaderJson index = HeaderJson::parse(text, nullptr, /*allow_exceptions=*/false);
   const auto places = index.find("weight_map");
   if (places == index.end() || !places->is_object()) return Corrupt("an index without weight_map");
   std::map<std::string, std::set<std::string>> shards;  // their tensors
@@ -118,7 +118,7 @@ Result<TensorFile> ReadOneFile(const JoinedFiles& file) {
 
 std::string EncodeTensors(const TensorFile& file, FilePrecision precision) {
   const char* const dtype = precision == FilePrecision::kFloat32 ? "F32" : "BF16";
-  Json header = Json::object();
+  HeaderJson header = HeaderJson::object();
   if (!file.metadata.empty()) header["__metadata__"] = file.metadata;
   uint64_t offset = 0;
   for (const auto& [name, tensor] : file.tensors) {
@@ -144,7 +144,8 @@ Result<TensorFile> DecodeTensors(std::string_view bytes) {
   bytes.remove_prefix(kLengthBytes);
   if (length > bytes.size()) return Corrupt("the header goes beyond the file");
   if (length > kMaxHeaderBytes) return Corrupt("a header of more than 1 MiB");
-  const Json header = Json::parse(bytes.substr(0, length), nullptr, /*allow_exceptions=*/false);
+  const HeaderJson header =
+      HeaderJson::parse(bytes.substr(0, length), nullptr, /*allow_exceptions=*/false);
   if (!header.is_object()) return Corrupt("the header is not a JSON object");
   const std::string_view data = bytes.substr(length);
 
@@ -218,7 +219,7 @@ Status ExportTensors(const std::filesystem::path& path, TensorFile file,
     return WriteFileAtomically(to, EncodeTensors(shard, options.precision), Sync::kNo);
   };
   if (shards.size() == 1) return write(path, shards[0]);
-  Json index = {{"metadata", {{"total_size", total}}}};
+  HeaderJson index = {{"metadata", {{"total_size", total}}}};
   for (size_t i = 0; i < shards.size(); ++i) {
     const std::string name = fmt::format("model-{:05}-of-{:05}.safetensors", i + 1, shards.size());
     for (const auto& [tensor, values] : shards[i].tensors) index["weight_map"][tensor] = name;
