@@ -6,6 +6,7 @@
 
 #include "common/base/random.h"
 #include "common/suite/library_step.h"
+#include "tests/support/mutation_count.h"
 
 namespace warpsmith {
 namespace {
@@ -302,7 +303,7 @@ TEST(PlanFile, SurvivesSeededDamage) {
   const std::string special = "*&!{}[]<>\"'#|>%@`:,-?\n\t\r\0\xff 0a";
   Random random(11);
   int parsed = 0;
-  for (int i = 0; i < 20000; ++i) {
+  for (int i = 0; i < MutationCount(20000); ++i) {
     std::string text = valid;
     for (uint64_t n = 1 + random.Below(4); n > 0; --n) {
       const size_t at = random.Below(text.size());
@@ -324,7 +325,7 @@ TEST(PlanFile, SurvivesSeededDamage) {
       EXPECT_FALSE(plan.error().message.empty());
     }
   }
-  EXPECT_GT(parsed, 100);
+  EXPECT_GT(parsed, MutationCount(100));
 }
 
 }  // namespace

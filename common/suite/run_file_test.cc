@@ -6,6 +6,7 @@
 #include "common/base/random.h"
 #include "common/model/reward_formula.h"
 #include "common/suite/text_file.h"
+#include "tests/support/mutation_count.h"
 
 namespace warpsmith {
 namespace {
@@ -181,13 +182,13 @@ TEST(RunFile, SurvivesSeededDamage) {
   Random random(17);
   const std::string special = "*&!{}[]\"'#|>:,-\n\t\0\xff 09";
   int parsed = 0;
-  for (int i = 0; i < 5000; ++i) {
+  for (int i = 0; i < MutationCount(5000); ++i) {
     std::string text = kRun;
     for (uint64_t n = 1 + random.Below(3); n > 0; --n)
       text[random.Below(text.size())] = special[random.Below(special.size())];
     parsed += RunOf(text).has_value();
   }
-  EXPECT_GT(parsed, 50);
+  EXPECT_GT(parsed, MutationCount(50));
 }
 
 TEST(RunFile, RecordsWhichSamplingFieldsAServedModelChooses) {

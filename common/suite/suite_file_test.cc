@@ -14,6 +14,7 @@
 #include "common/suite/plan_file.h"
 #include "common/suite/task_shapes.h"
 #include "common/suite/text_file.h"
+#include "tests/support/mutation_count.h"
 
 namespace warpsmith {
 namespace {
@@ -413,7 +414,7 @@ TEST(SuiteFile, SurvivesSeededDamage) {
   const std::string special = "*&!{}[]<>\"'#|>%@`:,-?\n\t\r\0\xff 0a";
   Random random(13);
   int parsed = 0;
-  for (int i = 0; i < 5000; ++i) {
+  for (int i = 0; i < MutationCount(5000); ++i) {
     std::string text = valid;
     for (uint64_t n = 1 + random.Below(4); n > 0; --n) {
       const size_t at = random.Below(text.size());
@@ -429,7 +430,7 @@ TEST(SuiteFile, SurvivesSeededDamage) {
       EXPECT_FALSE(suite.error().message.empty());
     }
   }
-  EXPECT_GT(parsed, 50);
+  EXPECT_GT(parsed, MutationCount(50));
 }
 
 // The suites that ship.

@@ -12,6 +12,7 @@
 #include "common/runtime/files.h"
 #include "evaluator/recorder/core/recording_format.h"
 #include "tests/fuzz/target.h"
+#include "tests/support/mutation_count.h"
 
 namespace warpsmith {
 namespace {
@@ -54,7 +55,7 @@ TEST(RecordingFuzz, MutantsAreRejectedOrStayInsideTheirBuffers) {
     const std::string original = ReadFile(file.path()).value();
     ASSERT_TRUE(ParseRecording(original)) << file.path();
     Random random(original.size());
-    for (int i = 0; i < kMutantsPerRecording; ++i) {
+    for (int i = 0; i < MutationCount(kMutantsPerRecording); ++i) {
       std::string line = original;
       for (uint64_t left = 1 + random.Below(3); left > 0; --left) MutateRecording(line, random);
       parsed += ParseRecording(line) ? 1 : 0;
@@ -62,7 +63,7 @@ TEST(RecordingFuzz, MutantsAreRejectedOrStayInsideTheirBuffers) {
       LLVMFuzzerTestOneInput(reinterpret_cast<const uint8_t*>(line.data()), line.size());
     }
   }
-  EXPECT_GT(parsed, kMutantsPerRecording);
+  EXPECT_GT(parsed, MutationCount(kMutantsPerRecording));
 }
 
 }  // namespace

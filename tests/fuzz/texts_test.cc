@@ -15,6 +15,7 @@
 #include "common/suite/run_file.h"
 #include "common/suite/suite_file.h"
 #include "tests/support/like_an_h200.h"
+#include "tests/support/mutation_count.h"
 
 namespace warpsmith {
 namespace {
@@ -184,7 +185,7 @@ TEST(HostileTexts, APlanIsRefusedOrCanBeLaunched) {
   const Suite suite = *LoadSuite(kSuites / "starter.yaml");
   const DeviceFacts device = Gpu();
   size_t parsed = 0, resolved = 0;
-  for (uint64_t seed = 0; seed < 40000 && !testing::Test::HasFailure(); ++seed) {
+  for (uint64_t seed = 0; seed < MutationCount(40000u) && !testing::Test::HasFailure(); ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     Random random(seed);
     const auto plan = ParsePlan(Changed(texts[random.Below(texts.size())], random));
@@ -206,8 +207,9 @@ TEST(HostileTexts, APlanIsRefusedOrCanBeLaunched) {
           << Describe(std::get<Outcome>(result)) << ": the text is to blame, not the task";
     }
   }
-  EXPECT_GT(parsed, 1000u) << "the changes are too rough to test anything beyond the parser";
-  EXPECT_GT(resolved, 100u);
+  EXPECT_GT(parsed, MutationCount(1000u))
+      << "the changes are too rough to test anything beyond the parser";
+  EXPECT_GT(resolved, MutationCount(100u));
 }
 
 // Each type of parameter with each kind of argument.
@@ -243,7 +245,7 @@ TEST(HostileTexts, ASuiteIsRefusedWithItsPlaceOrCanBeUsed) {
   const StarterLoader no_starters = [](const std::string&) -> Result<std::string> {
     return Fail(ErrorCode::kNotFound, "none here");
   };
-  for (uint64_t seed = 0; seed < 1500 && !testing::Test::HasFailure(); ++seed) {
+  for (uint64_t seed = 0; seed < MutationCount(1500u) && !testing::Test::HasFailure(); ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     Random random(seed);
     const CheckedSuite checked =
