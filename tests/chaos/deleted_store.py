@@ -20,10 +20,11 @@ EVALUATIONS = 400
 
 
 def submit(house):
-    """A run without a learner: its worker always has something under way."""
+    """A run without a learner. Its episodes are long, so its worker holds some when the store is deleted: between
+    short ones it can be idle, with nothing to acknowledge."""
     path = house.house / "run.yaml"
     path.write_text(RUN.format(suite=SUITE, evaluations=EVALUATIONS, seed=1, checkpoint_steps=1)
-                    .replace("grammar", "random"))
+                    .replace("grammar", "random").replace("turns: 2", "turns: 50"))
     return house.command(house.binaries, "run", str(path), "--detach")
 
 
