@@ -71,7 +71,8 @@ def _attention(
         # The queries that share a key head become the rows of one matrix.
         heads, group = key.shape[-3], query.shape[-3] // key.shape[-3]
         query = query.unflatten(-3, (heads, group)).flatten(-3, -2)
-    scores = (query @ key.mT).to(dtype) * scale
+    # PyTorch never rounds the scores to half precision: the softmax would magnify that error.
+    scores = (query.to(dtype) @ key.to(dtype).mT) * scale
     grouped = scores.shape
     if enable_gqa:
         scores = scores.reshape(*rows, key.shape[-2])
