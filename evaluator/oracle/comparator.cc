@@ -311,7 +311,11 @@ Result<bool> PassesByTensors(const Comparand& c) {
       }
       return true;
     }
-    if (c.rule.kind == CompareKind::kUlp && got.element_size() > 4) {
+    // The reference's own float64 results count in the ulps of the output's type. A report would
+    // give the same answer, but it takes minutes for the largest cases.
+    const bool narrows = c.rule.kind == CompareKind::kUlp && IsFloating(c.rule.dtype);
+    const at::ScalarType type = narrows ? ScalarTypeOf(c.rule.dtype) : got.scalar_type();
+    if (c.rule.kind == CompareKind::kUlp && c10::elementSize(type) > 4) {
       // A line of 64-bit numbers has no room for differences.
       ASSIGN_OR_RETURN(const auto report, Report(c));
       return !report;
@@ -319,8 +323,8 @@ Result<bool> PassesByTensors(const Comparand& c) {
     if (c.rule.kind != CompareKind::kValue) {
       for (int64_t begin = 0; begin < got.numel(); begin += kWideChunk) {
         const int64_t count = std::min(kWideChunk, got.numel() - begin);
-        const at::Tensor rounded = expected.narrow(0, begin, count).to(got.scalar_type());
-        if (!RightByBits(c.rule, rounded, got.narrow(0, begin, count)).all().item<bool>())
+        const at::Tensor rounded = expected.narrow(0, begin, count).to(type);
+        if (!RightByBits(c.rule, rounded, got.narrow(0, begin, count).to(type)).all().item<bool>())
           return false;
       }
       return true;

@@ -311,6 +311,26 @@ TEST(Comparator, EveryQuickPassAgreesWithTheDefinitionInEveryDtype) {
   EXPECT_LT(passed, kRounds * 9 / 10);
 }
 
+// The oracle checks the reference's own stability with two float64 results.
+TEST(Comparator, CountsUlpsOfFloat64ResultsOnTheDevice) {
+  const OutputSpec spec{
+      .name = "y", .dtype = Dtype::kBFloat16, .compare = CompareKind::kUlp, .ulps = 1};
+  const auto passes = [&](double value) {
+    double expected = 1;
+    const TensorView views[] = {{&expected, Dtype::kFloat64, {1}}, {&value, Dtype::kFloat64, {1}}};
+    const Values values = ViewOf(views, DeviceKind::kHost, 0);
+    return *PassesByTensors({.spec = &spec,
+                             .timed_case = {},
+                             .rule = MakeRule(spec, 1, {}),
+                             .expected = &values,
+                             .got = &values,
+                             .expected_index = 0,
+                             .got_index = 1});
+  };
+  EXPECT_TRUE(passes(1 + 0x1p-7 + 1e-9));
+  EXPECT_FALSE(passes(1 + 0x1p-6));
+}
+
 TEST(Comparator, IndicesAreJudgedByWhatTheyPointAt) {
   std::vector<float> x{5, 9, 9, 1, 2, 3};
   std::vector<int64_t> expected{1, 2}, tie{2, 2}, wrong{0, 2}, outside{7, 2};
