@@ -35,4 +35,16 @@ const TimingRules& TimingRulesFor(DeviceKind kind) {
   return TraitsOf(kind).shares_host_cores ? kSharedCores : kOwnDevice;
 }
 
+TimingRules DirectTimingRulesFor(DeviceKind kind) {
+  TimingRules rules = TimingRulesFor(kind);
+  rules.blocks_if_noisy = kSharedCores.blocks_if_noisy;
+  rules.noise = kSharedCores.noise;
+  rules.uneven = kSharedCores.uneven;
+  rules.uneven_loads = kSharedCores.uneven_loads;
+  rules.uneven_only_if_valid = kSharedCores.uneven_only_if_valid;
+  rules.least_free_sigma = kSharedCores.least_free_sigma;
+  rules.hand_over_us = kSharedCores.hand_over_us;
+  return rules;
+}
+
 }  // namespace warpsmith

@@ -60,4 +60,8 @@ struct TimingRules {
 
 const TimingRules& TimingRulesFor(DeviceKind kind);
 
+// Returns the rules for a candidate that is executed directly. Its time is the wall time of Python
+// code, so it is as noisy as the host's cores on every device.
+[[nodiscard]] TimingRules DirectTimingRulesFor(DeviceKind kind);
+
 }  // namespace warpsmith

@@ -28,6 +28,18 @@ TEST(Rules, AreSlowerToAccuseWhereCoresAreShared) {
   }
 }
 
+TEST(Rules, AllowForTheHostsNoiseInDirectExecutionOnAGpu) {
+  // An H200 spread the rounds of an honest solution and of its baseline by this much.
+  const std::vector<double> candidate = {100, 88, 124, 95, 118, 106};
+  const std::vector<double> baseline = {60, 55, 68, 58, 65, 62};
+  const ValidityEvidence evidence{
+      .candidate_us = candidate, .baseline_us = baseline, .noise = 0.05, .slower = true};
+  EXPECT_EQ(JudgeValidity(evidence, TimingRulesFor(DeviceKind::kCuda).noise), Validity::kNoisy);
+  const TimingRules direct = DirectTimingRulesFor(DeviceKind::kCuda);
+  EXPECT_EQ(JudgeValidity(evidence, direct.noise), Validity::kValid);
+  EXPECT_GT(direct.blocks_if_noisy, 0U);
+}
+
 // A core that others use too: now and then a run is long by what they took, up to a time slice.
 std::vector<std::vector<double>> OnASharedCore(size_t blocks, double us, double taken,
                                                Random& random) {

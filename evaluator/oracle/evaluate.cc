@@ -115,6 +115,8 @@ Outcome Judge::Run(const EvaluateRequest& request, PartTimes& parts, EvaluateRep
   if (!known) return InfrastructureFrom(known.error());
   EvaluationSteps steps =
       PlanEvaluation(request.task, device_.facts().kind, request.depth, request.holdout);
+  if (!request.compiled.direct_source.empty())
+    steps.rules = DirectTimingRulesFor(device_.facts().kind);
   KeepOneCase(CasesOf(request.task, device_.facts().kind), request.only_case, steps);
   steps.baselines = request.baselines;
   if (request.extra.graph) steps.baselines.emplace_back("graph");
