@@ -85,6 +85,13 @@ def _row(target: Target) -> dict[str, Any]:
     }
 
 
+def _is_verified(ranges: Sequence[Target]) -> bool:
+    """Returns whether a region has a kernel for each range of sizes that was not skipped."""
+    return any(one.kernels for one in ranges) and all(
+        one.kernels or one.is_skipped for one in ranges
+    )
+
+
 def summary(
     targets: Sequence[Target],
     calls: Mapping[str, Timings],
@@ -103,7 +110,7 @@ def summary(
         **speedups,
         "speedup_call": speedups["speedup_eager"] if uses_kernel else None,
         "regions": len(regions),
-        "verified": sum(all(one.kernels for one in ranges) for ranges in regions.values()),
+        "verified": sum(_is_verified(ranges) for ranges in regions.values()),
         "skipped": sum(all(one.is_skipped for one in ranges) for ranges in regions.values()),
         "replaced": sum(any(one.replaced for one in ranges) for ranges in regions.values()),
         "evaluations": sum(target.evaluations for target in targets),
