@@ -99,7 +99,7 @@ def test_a_descriptor_made_in_a_kernel_needs_an_allocator_where_triton_needs_one
     on_host = evaluate("vector_add", file, "--device=host", "--depth=verify")
     for report in (compiled("vector_add", file), on_host):
         assert report["label"] not in ("compiled", "correct")
-        assert "line 20" in report["describe"]
+        assert "line 26" in report["describe"]
         assert "Use triton.set_allocator to specify an allocator" in report["describe"]
     # Triton's compiler asks for no scratch memory without TMA, or for an unused descriptor.
     older = compiled("vector_add", file, "sm_80")
