@@ -8,7 +8,7 @@
 # component `python` makes one in lib/warpsmith/venv. The target `installed` builds what the rules need, and no test.
 set(targets
   warpsmith warpsmith-agent warpsmith-clockd warpsmith-commands warpsmith-compiler warpsmith-coordinator warpsmith-gateway
-  warpsmith-puller warpsmith-recorder warpsmith-runner warpsmith-worker warpsmith-loss warpsmith_extensions warpsmith_launch
+  warpsmith-objects warpsmith-puller warpsmith-recorder warpsmith-runner warpsmith-worker warpsmith-loss warpsmith_extensions warpsmith_launch
   warpsmith_direct_support warpsmith_python_sandbox)
 set(torch_targets)
 if(WARPSMITH_TORCH)
@@ -55,8 +55,13 @@ list(TRANSFORM site_packages REPLACE ".+" "$ORIGIN/../\\0/torch/lib" OUTPUT_VARI
 if(NOT SKBUILD)  # A wheel must not search the temporary environment that built it: any user could create that path.
   list(APPEND torch_rpath ${WARPSMITH_TORCH_RPATH})
 endif()
+list(TRANSFORM site_packages REPLACE ".+" "$ORIGIN/../\\0/pyarrow" OUTPUT_VARIABLE arrow_rpath)
+if(NOT SKBUILD)
+  list(APPEND arrow_rpath ${WARPSMITH_SITE_PACKAGES}/pyarrow)
+endif()
 set_target_properties(${targets} PROPERTIES BUILD_WITH_INSTALL_RPATH ON INSTALL_RPATH "$ORIGIN/../lib/warpsmith")
 set_property(TARGET ${torch_targets} APPEND PROPERTY INSTALL_RPATH ${torch_rpath})
+set_property(TARGET warpsmith-objects APPEND PROPERTY INSTALL_RPATH ${arrow_rpath})
 set_property(TARGET ${targets} APPEND PROPERTY LINK_OPTIONS LINKER:--disable-new-dtags)
 
 install(TARGETS ${targets} DESTINATION ${bin} COMPONENT programs)

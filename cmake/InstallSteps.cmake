@@ -11,11 +11,11 @@ endfunction()
 function(warpsmith_install_libraries folder programs)
   warpsmith_destination(folder "${folder}")
   # The system provides the C and C++ runtimes, and libcurl with its dependencies, so that TLS gets the system's
-  # security updates and certificates. PyTorch provides its own libraries.
+  # security updates and certificates. PyTorch and pyarrow provide their own libraries.
   file(GET_RUNTIME_DEPENDENCIES LIBRARIES ${programs} RESOLVED_DEPENDENCIES_VAR libraries
     PRE_EXCLUDE_REGEXES
       "^ld-linux" "^lib(c|dl|m|pthread|resolv|rt|util|gcc_s|stdc\\+\\+)\\.so"
-      "^lib(crypto|curl|gssapi_krb5|ssl|z|zstd)\\.so" "^lib(c10|torch)")
+      "^lib(crypto|curl|gssapi_krb5|ssl|z|zstd)\\.so" "^lib(c10|torch|arrow|parquet)")
   file(MAKE_DIRECTORY "${folder}/licenses")
   # One query serves all libraries, because each reads dpkg's whole database.
   list(TRANSFORM libraries REPLACE "^.*/" "*/" OUTPUT_VARIABLE patterns)

@@ -183,6 +183,7 @@ struct ScoreSummary $Record.message(26) {
   all @8 :ScoreRow;
   levels @9 :List(ScoreRow);
   publishedAtMs @10 :Int64;  # The coordinator sets it from the wall clock.
+  tenant @11 :Text;  # The coordinator sets it to the tenant that the publisher is bound to, if any.
 }
 
 struct PutScore {
@@ -431,6 +432,7 @@ struct RunStatus {
   conversationsTrained @29 :List(Int64) $Record.optional;
   # It counts toward the budget of a run that trains on chat demonstrations. Other runs have null.
   supervised @30 :SupervisedProgress $Record.optional;  # null before a supervised run's first step
+  owner @31 :Text;  # The token or key with this name submitted the run. It is empty without either.
 }
 
 struct CordonStatus {
@@ -459,6 +461,8 @@ struct WorkerStatus {
   refused @10 :Int64;  # results that it sent and that cannot be, or were not its to send
   lanes @11 :List(LaneStatus);  # one for each of `devices`; none: not said
   lacks @12 :List(MissingPart);
+  node @13 :Text;  # The worker runs on this machine.
+  version @14 :Text;  # This is the release and revision of its programs.
 }
 
 struct ListStatus {
@@ -475,6 +479,7 @@ struct TenantStatus {
   name @0 :Text;
   quota @1 :Quota;
   jobsLeased @2 :Int64;
+  gpuHours @3 :Float64;  # The tenant's accepted evaluations have occupied GPUs for this long.
 }
 
 struct ClusterStatus {
@@ -493,6 +498,10 @@ struct ClusterStatus {
   tenants @12 :List(TenantStatus);
   lists @13 :List(ListStatus);  # the oldest
   listsLeftOut @14 :Int64;  # how many more there are
+  redisProblem @15 :Text;  # It says why Redis takes no trajectories, and is otherwise empty.
+  redisFull @16 :Bool;  # Redis answers, but its memory or its disk is full.
+  lostWorkers @17 :List(WorkerStatus);
+  # These workers stopped answering within the last day, and have not come back. Their state is `dead`.
 }
 
 struct FailedAttempt {

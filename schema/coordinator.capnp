@@ -15,6 +15,13 @@ struct ClientCall {
   # A client's request with a number of its own, and the answer with the same number.
   id @0 :UInt64;
   request @1 :ClientRequest;
+  author @2 :Text;  # A gateway names the identity for which it sends the request.
+}
+
+struct TenantCall {
+  # A call that may touch only this tenant's work. An earlier release drops it, as it must.
+  tenant @0 :Text;
+  call @1 :ClientCall;
 }
 
 struct ClientAnswer {
@@ -27,6 +34,7 @@ struct ToCoordinator $Record.message(1) {
     workerMessage @0 :WorkerMessage;
     learnerMessage @1 :LearnerMessage;
     clientCall @2 :ClientCall;
+    tenantCall @3 :TenantCall;
   }
 }
 

@@ -83,4 +83,5 @@ struct GpuState {
   temperatureC @6 :Int32;  # 0: unknown
   powerW @7 :Float64;  # 0: unknown
   eccErrors @8 :UInt64;  # that could not be corrected, since the driver was loaded
+  fault @9 :Text;  # It says why the GPU must not be used, and is empty for a healthy one.
 }

@@ -41,6 +41,7 @@ struct UploadFiles {
   file @1 :UInt32;
   offset @2 :UInt64;
   bytes @3 :Data;
+  tenant @4 :Text;  # The coordinator sets it to the tenant that the client is bound to, if any.
 }
 
 struct TransferRequest {

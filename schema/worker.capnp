@@ -46,6 +46,7 @@ struct RegisterWorker {
   # Its host and folder, "gpu-7/worker-0": the same in each of its lives, so that a cordon holds on.
   # Empty (release 0.1): its name.
   lacks @9 :List(MissingPart);
+  node @10 :Text;  # It names the machine. An earlier release sends none, and `place` has its host.
 }
 
 struct Heartbeat {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -39,7 +40,8 @@ constexpr bool MayActAs(Role who, Role role) {
 
 struct PeerIdentity {
   Role role = Role::kClient;
-  std::string name;  // of its key: letters, digits, '-', '_' and '.'
+  std::string name;         // of its key: letters, digits, '-', '_' and '.'
+  std::string tenant = {};  // A client or operator with a tenant acts only on that tenant's work.
   friend bool operator==(const PeerIdentity&, const PeerIdentity&) = default;
 };
 
@@ -54,6 +56,9 @@ struct ServerKeys {
   CurveKeys own;
   // Who holds this public key and may connect; nothing: a stranger. Called on a thread of its own.
   std::function<std::optional<PeerIdentity>(const std::string& public_key)> admit;
+  // Returns all admitted identities by their public keys, or nothing if they cannot be read now.
+  // The server closes the connections of any other key.
+  std::function<std::optional<std::map<std::string, PeerIdentity>>()> admitted = {};
 };
 
 // What somebody needs who connects.

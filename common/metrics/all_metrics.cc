@@ -30,6 +30,8 @@ constexpr MetricDescription kAll[] = {
     {"warpsmith_workers", kGauge, "Registered workers."},
     {"warpsmith_workers_lost_total", kCounter, "Workers that timed out without deregistering."},
     {"warpsmith_devices", kGauge, "Devices of registered workers."},
+    {"warpsmith_gpu_faulty", kGauge, "Whether a GPU has reported a hardware fault."},
+    {"warpsmith_coordinator_standby", kGauge, "Whether this coordinator waits to take over."},
     {"warpsmith_learner_up", kGauge, "Whether a learner is registered and responsive."},
     {"warpsmith_redis_up", kGauge, "Whether the last Redis call succeeded."},
     {"warpsmith_redis_saves", kGauge, "Whether Redis' last write to disk succeeded."},

@@ -62,8 +62,10 @@ Result<std::unique_ptr<MetricsServer>> MetricsServer::Start(const std::string& l
                                               "machine only, or 0.0.0.0:9464 for all interfaces");
   auto server = std::make_unique<MetricsServer>(std::move(program), clock);
   // A connection has a thread while it lasts, so there are many and none lasts long.
-  const char* options[] = {"listening_ports",    listen.c_str(), "num_threads", "32",
-                           "request_timeout_ms", "1000",         nullptr};
+  // This is civetweb's notation for all interfaces of both IP versions.
+  const std::string ports = place->host == "::" ? "+" + place->port : listen;
+  const char* options[] = {"listening_ports",    ports.c_str(), "num_threads", "32",
+                           "request_timeout_ms", "1000",        nullptr};
   const mg_callbacks none{};
   server->http_ = mg_start(&none, nullptr, options);
   if (server->http_ == nullptr) {

@@ -42,16 +42,17 @@ Status CheckTransferredFiles(std::span<const TransferredFile> files) {
   return {};
 }
 
-bool IsInUpload(std::string_view path) {
+bool IsInUpload(std::string_view path, std::string_view tenant) {
   if (!path.starts_with('/') || !StaysInsideFolder(path.substr(1))) return false;
   const std::string marker = fmt::format("/{}/", kUploadsFolder);
   for (size_t at = path.find(marker); at != std::string_view::npos;
        at = path.find(marker, at + 1)) {
     const std::string_view rest = path.substr(at + marker.size());
-    const std::string_view digest = rest.substr(0, rest.find('/'));
+    const std::string_view name = rest.substr(0, rest.find('/'));
+    const std::string_view digest = name.substr(name.find('@') + 1);
     if (digest.size() == kSha256Digits &&
         digest.find_first_not_of("0123456789abcdef") == std::string_view::npos)
-      return true;
+      return tenant.empty() || name.starts_with(fmt::format("{}@", tenant));
   }
   return false;
 }

@@ -6,15 +6,11 @@
 #include <netinet/in.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <cmath>
 #include <cstdlib>
 #include <utility>
-
-#include "common/base/unique_fd.h"
 
 namespace warpsmith {
 namespace {
@@ -28,11 +24,6 @@ uint64_t ReceivedOn(int fd) {
   tcp_info info{};
   socklen_t size = sizeof info;
   return ::getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 ? info.tcpi_bytes_received : 0;
-}
-
-ino_t SocketOf(int fd) {
-  struct stat about {};
-  return ::fstat(fd, &about) == 0 && S_ISSOCK(about.st_mode) ? about.st_ino : 0;
 }
 
 // Empty: it has gone already.
@@ -78,7 +69,7 @@ bool ConnectionGuard::IsOurs(int fd) const {
 void ConnectionGuard::Accepted(int fd, TimePoint now) {
   if (port_ == 0 || !IsOurs(fd)) return;
   Disconnected(fd);
-  const Connection& connection = connections_[fd] = {.socket = SocketOf(fd),
+  const Connection& connection = connections_[fd] = {.socket = ConnectionHandle(fd),
                                                      .address = AddressAtTheOtherEnd(fd),
                                                      .number = ++accepted_,
                                                      .delivered = kBeforeMessages,
@@ -88,7 +79,7 @@ void ConnectionGuard::Accepted(int fd, TimePoint now) {
   if (const int other = OldestOfTheLargestCrowd(); other != fd) return TurnAway(other);
   // All others have been heard. One may be closed, and the word on its way.
   const auto closed = std::ranges::find_if(
-      connections_, [](const auto& entry) { return SocketOf(entry.first) != entry.second.socket; });
+      connections_, [](const auto& entry) { return !entry.second.socket.IsOpen(); });
   TurnAway(closed == connections_.end() ? NewestOfTheKeyWithMost().value_or(fd) : closed->first);
 }
 
@@ -130,13 +121,8 @@ void ConnectionGuard::LeaveCrowd(const Connection& connection) {
 }
 
 void ConnectionGuard::TurnAway(int fd) {
-  // Of its own, so that it stays the same one from the look to the deed.
-  const UniqueFd same(::dup(fd));
-  const bool is_it = same.valid() && SocketOf(same.get()) == connections_.at(fd).socket;
+  if (connections_.at(fd).socket.Close()) ++turned_away_;
   Disconnected(fd);
-  if (!is_it) return;
-  ::shutdown(same.get(), SHUT_RDWR);  // libzmq sees its end, and forgets what it had of it
-  ++turned_away_;
 }
 
 void ConnectionGuard::Look(TimePoint now) {

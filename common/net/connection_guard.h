@@ -8,8 +8,6 @@
 // Unix socket are programs of the same user's machine and only counted. One thread owns it.
 #pragma once
 
-#include <sys/types.h>
-
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -18,6 +16,7 @@
 #include <string_view>
 
 #include "common/base/clock.h"
+#include "common/net/connection_handle.h"
 
 namespace warpsmith {
 
@@ -48,7 +47,7 @@ class ConnectionGuard {
 
  private:
   struct Connection {
-    ino_t socket = 0;
+    ConnectionHandle socket;
     std::string address = {};  // of the other end
     uint64_t number = 0;       // in the order of coming
     bool heard = false;

@@ -24,7 +24,8 @@ std::string NumericHost(const sockaddr* address) {
   return text.data();
 }
 
-std::vector<std::string> AddressesOf(const std::string& host) {
+std::vector<std::string> AddressesOf(std::string host) {
+  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
   addrinfo* found = nullptr;
   if (::getaddrinfo(host.c_str(), nullptr, nullptr, &found) != 0) return {};
   const std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> owned(found, &::freeaddrinfo);
@@ -38,11 +39,49 @@ bool IsLoopbackAddress(const std::string& address) {
   return address.starts_with("127.") || address == "::1";
 }
 
+bool IsIpv4Address(const std::string& address) { return address.find('.') != std::string::npos; }
+
+std::vector<std::string> InterfaceAddresses() {
+  ifaddrs* interfaces = nullptr;
+  if (::getifaddrs(&interfaces) != 0) return {};
+  const std::unique_ptr<ifaddrs, decltype(&::freeifaddrs)> owned(interfaces, &::freeifaddrs);
+  std::vector<std::string> addresses;
+  for (const ifaddrs* one = interfaces; one != nullptr; one = one->ifa_next)
+    addresses.push_back(NumericHost(one->ifa_addr));
+  return addresses;
+}
+
 }  // namespace
 
+std::vector<std::string> EndpointsOf(const std::string& address) {
+  std::vector<std::string> endpoints;
+  // A socket's path may have a comma.
+  size_t begin = 0;
+  for (size_t comma = 0; (comma = address.find(",tcp://", begin)) != std::string::npos;
+       begin = comma + 1)
+    endpoints.push_back(address.substr(begin, comma - begin));
+  endpoints.push_back(address.substr(begin));
+  return endpoints;
+}
+
+bool NeedsIpv6(const std::string& host) {
+  if (host.starts_with('[')) return !IsIpv4Address(host);
+  if (host == "*" || host == "lo") return false;
+  if (const auto addresses = AddressesOf(host); !addresses.empty())
+    return std::ranges::none_of(addresses, IsIpv4Address);
+  const auto own = InterfaceAddresses();
+  const auto has = [&](bool ipv4) {
+    return std::ranges::any_of(own, [&](const std::string& address) {
+      return !address.empty() && !IsLoopbackAddress(address) && IsIpv4Address(address) == ipv4;
+    });
+  };
+  return has(false) && !has(true);
+}
+
 std::string HostOf(const std::string& endpoint) {
+  const std::string first = EndpointsOf(endpoint).front();
   const size_t host = std::string_view("tcp://").size();
-  return endpoint.substr(host, endpoint.rfind(':') - host);
+  return first.substr(host, first.rfind(':') - host);
 }
 
 bool IsLoopback(const std::string& host) {
@@ -50,13 +89,8 @@ bool IsLoopback(const std::string& host) {
 }
 
 bool IsThisHost(const std::string& host) {
-  std::vector<std::string> own = {"0.0.0.0", "::"};
-  ifaddrs* interfaces = nullptr;
-  if (::getifaddrs(&interfaces) == 0) {
-    const std::unique_ptr<ifaddrs, decltype(&::freeifaddrs)> owned(interfaces, &::freeifaddrs);
-    for (const ifaddrs* one = interfaces; one != nullptr; one = one->ifa_next)
-      own.push_back(NumericHost(one->ifa_addr));
-  }
+  std::vector<std::string> own = InterfaceAddresses();
+  own.insert(own.end(), {"0.0.0.0", "::"});
   return std::ranges::any_of(AddressesOf(host), [&](const std::string& address) {
     return IsLoopbackAddress(address) || std::ranges::find(own, address) != own.end();
   });

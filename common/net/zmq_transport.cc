@@ -19,6 +19,7 @@
 #include "common/base/parse.h"
 #include "common/base/random.h"
 #include "common/base/unique_fd.h"
+#include "common/net/key_revocation.h"
 #include "common/net/this_host.h"
 
 namespace warpsmith {
@@ -87,11 +88,6 @@ Status CheckAddress(const std::string& endpoint) {
     return Fail(
         ErrorCode::kInvalidInput,
         fmt::format("`{}` is not an address; write tcp://host:port or ipc:///path", endpoint));
-  // An address with dots, such as [::ffff:10.0.0.1], resolves to IPv4.
-  if (endpoint.starts_with("tcp://[") && endpoint.find('.') == std::string::npos &&
-      std::ranges::count(endpoint, ':') > 2)
-    return Fail(ErrorCode::kInvalidInput,
-                endpoint + ": IPv6 is not supported; use an IPv4 address, or a name that has one");
   const std::string port = endpoint.substr(endpoint.rfind(':') + 1);
   if (!endpoint.starts_with("tcp://") || port == "*" || ParseWhole<uint16_t>(port)) return {};
   return Fail(ErrorCode::kInvalidInput,
@@ -128,6 +124,10 @@ zmq::message_t MessageOf(std::string_view bytes, const std::string& peer, SendBa
 SharedBytes BytesOf(zmq::message_t&& message) {
   auto kept = std::make_shared<const zmq::message_t>(std::move(message));
   return {kept->to_string_view(), std::move(kept)};
+}
+
+bool UsesIpv6(const std::string& endpoint) {
+  return endpoint.starts_with("tcp://") && NeedsIpv6(HostOf(endpoint));
 }
 
 std::string PrefixOf(const std::string& name) { return name + "/"; }
@@ -182,16 +182,18 @@ class Doorkeeper {
       parts.push_back(part.to_string());
     } while (part.more());
     std::optional<PeerIdentity> who;
+    char text[41] = "";
     if (parts.size() == 7 && parts[5] == "CURVE" && parts[6].size() == 32) {
-      char text[41];
       ::zmq_z85_encode(text, reinterpret_cast<const uint8_t*>(parts[6].data()), 32);
       who = keys_.admit(text);
     }
-    const std::string user = who ? fmt::format("{}/{}", ToString(who->role), who->name) : "";
+    const std::string user =
+        who ? fmt::format("{}/{}/{}/{}", ToString(who->role), who->name, who->tenant, text) : "";
     // 300: not now. Whoever hears 400 never tries again, and its key may be let in a minute later.
     const std::string answer[] = {"1.0", parts.size() > 1 ? parts[1] : "", who ? "200" : "300",
                                   who ? "OK" : "no key of this cluster", user};
-    for (const std::string& text : answer) asked_.send(zmq::buffer(text), zmq::send_flags::sndmore);
+    for (const std::string& frame : answer)
+      asked_.send(zmq::buffer(frame), zmq::send_flags::sndmore);
     asked_.send(zmq::message_t(), zmq::send_flags::none);  // no metadata
   }
 
@@ -200,19 +202,28 @@ class Doorkeeper {
   std::thread thread_;
 };
 
-std::optional<PeerIdentity> IdentityFrom(zmq::message_t& message) {
+// Reads what the Doorkeeper has attached to the connection.
+std::optional<PeerIdentity> IdentityFrom(zmq::message_t& message, std::string& public_key) {
   const char* user = ::zmq_msg_gets(message.handle(), "User-Id");
   if (user == nullptr) return std::nullopt;
-  const std::string_view text = user;
-  const size_t slash = text.find('/');
-  const auto role = ParseRole(text.substr(0, slash));
+  std::string_view rest = user;
+  const auto next = [&] {
+    const std::string_view word = rest.substr(0, rest.find('/'));
+    rest.remove_prefix(std::min(word.size() + 1, rest.size()));
+    return std::string(word);
+  };
+  const auto role = ParseRole(next());
   if (!role) return std::nullopt;
-  return PeerIdentity{*role, std::string(text.substr(slash + 1))};
+  PeerIdentity who{*role, next(), next()};
+  public_key = rest;
+  return who;
 }
 
 }  // namespace
 
 bool IsOfThisMachine(const std::string& endpoint) {
+  if (const auto several = EndpointsOf(endpoint); several.size() > 1)
+    return std::ranges::all_of(several, IsOfThisMachine);
   constexpr std::string_view kTcp = "tcp://";
   if (!endpoint.starts_with(kTcp)) return true;  // a socket's path, or no address: ZeroMQ says so
   const std::string host = HostOf(endpoint);
@@ -250,6 +261,7 @@ struct ZmqTransport::Socket {
     socket.set(zmq::sockopt::curve_server, true);
     socket.set(zmq::sockopt::curve_secretkey, keys.own.secret_key);
     socket.set(zmq::sockopt::zap_domain, "warpsmith");
+    revocation.emplace(keys);
     doorkeeper.emplace(context, std::move(keys));
   }
 
@@ -260,7 +272,11 @@ struct ZmqTransport::Socket {
       socket.set(zmq::sockopt::curve_publickey, client_keys->own.public_key);
       socket.set(zmq::sockopt::curve_secretkey, client_keys->own.secret_key);
     }
-    socket.connect(to);
+    for (const std::string& one : EndpointsOf(to)) {
+      socket.set(zmq::sockopt::ipv6, UsesIpv6(one));
+      socket.connect(one);
+    }
+    has_alternatives = EndpointsOf(to).size() > 1;
     endpoint = to;
   }
 
@@ -270,7 +286,7 @@ struct ZmqTransport::Socket {
     const std::string next = client_keys->next_server_key(client_keys->server_key);
     if (next == client_keys->server_key || !CheckKeys({next})) return;
     client_keys->server_key = next;
-    socket.disconnect(endpoint);
+    for (const std::string& one : EndpointsOf(endpoint)) socket.disconnect(one);
     Connect(endpoint);
   }
 
@@ -286,6 +302,7 @@ struct ZmqTransport::Socket {
         std::memcpy(&fd, event.data<char>() + sizeof kind, sizeof fd);
       }
       if (kind & ZMQ_EVENT_DISCONNECTED) guard.Disconnected(fd);
+      if (kind & ZMQ_EVENT_DISCONNECTED && revocation) revocation->Disconnected(fd);
       if (event.more()) (void)monitor.recv(address, zmq::recv_flags::none);
       if (kind & (ZMQ_EVENT_ACCEPTED | ZMQ_EVENT_CONNECTED)) {
         guard.Accepted(fd, now);
@@ -326,6 +343,14 @@ struct ZmqTransport::Socket {
            (!two || put(attachment.view, false, [&] { return attachment; }));
   }
 
+  // Only one of a dealer's servers is active. A frozen predecessor keeps its connection open, and
+  // would get every other message until the heartbeats time out.
+  void Prefer(int fd) {
+    if (fd == active.fd() && active.IsOpen()) return;
+    active.Close();
+    active = ConnectionHandle(fd);
+  }
+
   // The next message that is here already and has the form of ours.
   std::optional<Envelope> Take() {
     zmq::message_t part;
@@ -337,8 +362,10 @@ struct ZmqTransport::Socket {
         well_formed = part.more() && socket.recv(part, zmq::recv_flags::dontwait);
       }
       envelope.bytes = part.to_string();
-      envelope.sender = IdentityFrom(part);
+      std::string public_key;
+      envelope.sender = IdentityFrom(part, public_key);
       const int fd = ::zmq_msg_get(part.handle(), ZMQ_SRCFD);
+      if (has_alternatives) Prefer(fd);
       guard.Delivered(fd, part.size(),
                       envelope.sender ? envelope.sender->name : std::string_view());
       if (envelope.sender)
@@ -352,6 +379,8 @@ struct ZmqTransport::Socket {
       well_formed = well_formed && !part.more();
       while (part.more() && socket.recv(part, zmq::recv_flags::dontwait)) {
       }
+      if (revocation && envelope.sender && !revocation->Allows(fd, public_key, *envelope.sender))
+        continue;
       if (well_formed) return envelope;
       ++counters.malformed;
     }
@@ -360,6 +389,7 @@ struct ZmqTransport::Socket {
 
   // How long the next wait may last.
   Duration LookAround(TimePoint now) {
+    if (revocation) revocation->Look(now);
     if (guard.connections() == 0) return Duration::max();
     if (now >= next_look) {
       // After a long sleep of ours much has come, and is taken first.
@@ -390,6 +420,9 @@ struct ZmqTransport::Socket {
   std::optional<ClientKeys> client_keys;  // of a dealer
   std::string endpoint;                   // that it connects to
   bool connected = false;                 // as far as events tell
+  bool has_alternatives = false;          // The dealer has several endpoints.
+  ConnectionHandle active;                // Its last message came from this connection.
+  std::optional<KeyRevocation> revocation;
   ConnectionGuard guard;
   SendBacklog backlog;  // outlives the context, whose threads let go of messages
   TimePoint next_look{};
@@ -467,6 +500,8 @@ Result<std::unique_ptr<RouterTransport>> RouterTransport::Bind(const std::string
                                                                ConnectionLimits limits,
                                                                BacklogLimits backlog) {
   RETURN_IF_ERROR(CheckAddress(endpoint));
+  if (EndpointsOf(endpoint).size() > 1)
+    return Fail(ErrorCode::kInvalidInput, endpoint + ": a server listens on one address");
   if (!keys && !IsOfThisMachine(endpoint)) return NeedsKeys(endpoint);
   if (keys) RETURN_IF_ERROR(CheckKeys({keys->own.secret_key}));
   if (SomebodyListensAt(endpoint))
@@ -482,6 +517,7 @@ Result<std::unique_ptr<RouterTransport>> RouterTransport::Bind(const std::string
     socket->socket.set(zmq::sockopt::router_mandatory, true);
     socket->socket.set(zmq::sockopt::backlog, 4096);  // after a restart all come at once
     if (keys) socket->Admit(std::move(*keys));
+    socket->socket.set(zmq::sockopt::ipv6, UsesIpv6(endpoint));
     socket->socket.bind(endpoint);
     socket->guard.Listen(socket->socket.get(zmq::sockopt::last_endpoint));
   } catch (const zmq::error_t& error) {
@@ -499,7 +535,7 @@ Result<std::unique_ptr<DealerTransport>> DealerTransport::Connect(
       keys ? fmt::format("{}{}-{:016x}", PrefixOf(keys->name), routing_id, SecretSeed())
            : routing_id;
   CHECK(!id.empty() && id.size() <= 255 && id[0] != '\0', "a routing id that ZeroMQ takes");
-  RETURN_IF_ERROR(CheckAddress(endpoint));
+  for (const std::string& one : EndpointsOf(endpoint)) RETURN_IF_ERROR(CheckAddress(one));
   if (!keys && !IsOfThisMachine(endpoint)) return NeedsKeys(endpoint);
   if (keys)
     RETURN_IF_ERROR(CheckKeys({keys->server_key, keys->own.public_key, keys->own.secret_key}));

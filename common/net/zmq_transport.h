@@ -58,6 +58,7 @@ class RouterTransport : public ZmqTransport {
 
 class DealerTransport : public ZmqTransport {
  public:
+  // `endpoint` may list a server and its standbys, of which only one listens (EndpointsOf).
   // Connects, and connects again, in the background. `routing_id` (1 to 255 bytes, the first not
   // NUL) names this incarnation to the other side. kInvalidInput: no address at all.
   // Without keys also any other machine's. Where more than `held_bytes` have come and were not

@@ -109,13 +109,61 @@ TEST(ZmqTransport, WhatIsNoAddressIsRefused) {
         << port;
 }
 
-TEST(ZmqTransport, RejectsIpv6AddressesByName) {
-  for (const char* endpoint : {"tcp://[::1]:7070", "tcp://[::]:7070"}) {
-    EXPECT_THAT(RouterTransport::Bind(endpoint).error().message, HasSubstr("IPv6 is not"));
-    const auto dealer = DealerTransport::Connect(endpoint, "w");
-    ASSERT_FALSE(dealer);
-    EXPECT_THAT(dealer.error().message, HasSubstr("IPv6 is not"));
+// Sends until the router receives a message, or until the time has passed.
+std::optional<Envelope> Reach(Transport& dealer, Transport& router,
+                              Duration patience = std::chrono::seconds(30)) {
+  for (const TimePoint end = SystemClock().Now() + patience; SystemClock().Now() < end;) {
+    dealer.Receive({});
+    (void)dealer.Send({"", "hello"});
+    if (auto heard = router.Receive(std::chrono::milliseconds(10))) return heard;
   }
+  return std::nullopt;
+}
+
+TEST(ZmqTransport, ConnectsOverIpv6) {
+  const UniqueFd probe(::socket(AF_INET6, SOCK_STREAM, 0));
+  const sockaddr_in6 loopback{.sin6_family = AF_INET6, .sin6_addr = in6addr_loopback};
+  if (::bind(probe.get(), reinterpret_cast<const sockaddr*>(&loopback), sizeof loopback) != 0)
+    GTEST_SKIP() << "this machine has no IPv6 loopback address";
+  const auto router = *RouterTransport::Bind("tcp://[::1]:*");
+  EXPECT_TRUE(Reach(**DealerTransport::Connect(router->endpoint(), "w"), *router));
+}
+
+TEST(ZmqTransport, ADealerLeavesAFrozenServerForItsSuccessor) {
+  const auto frozen = *RouterTransport::Bind("tcp://127.0.0.1:*");
+  const std::string standby = (*RouterTransport::Bind("tcp://127.0.0.1:*"))->endpoint();
+  const auto dealer = *DealerTransport::Connect(frozen->endpoint() + "," + standby, "w");
+  const auto converse = [&](Transport& router) {
+    ASSERT_TRUE(Reach(*dealer, router));
+    ASSERT_TRUE(router.Send({"w", "welcome"}));
+    ASSERT_TRUE(dealer->Receive(std::chrono::seconds(30)));
+  };
+  converse(*frozen);
+  const auto successor = *RouterTransport::Bind(standby);
+  converse(*successor);
+  while (frozen->counters().disconnections == 0) frozen->Receive(std::chrono::milliseconds(10));
+}
+
+TEST(ZmqTransport, ARevokedKeyLosesItsOpenConnection) {
+  const CurveKeys server = MakeCurveKeys(), own = MakeCurveKeys();
+  const PeerIdentity who{Role::kClient, "alice", "vision"};
+  std::atomic<bool> revoked = false;
+  using Admitted = std::map<std::string, PeerIdentity>;
+  const auto router = *RouterTransport::Bind(
+      "tcp://127.0.0.1:*",
+      ServerKeys{server,
+                 [&](const std::string&) { return revoked ? std::nullopt : std::optional(who); },
+                 [&] {
+                   return revoked ? Admitted() : Admitted{{own.public_key, who}};
+                 }});
+  const auto dealer = *DealerTransport::Connect(router->endpoint(), "c",
+                                                ClientKeys{"alice", own, server.public_key});
+  const auto heard = Reach(*dealer, *router);
+  ASSERT_TRUE(heard);
+  EXPECT_EQ(heard->sender, who);
+  revoked = true;
+  while (router->counters().disconnections == 0) router->Receive(std::chrono::milliseconds(10));
+  EXPECT_FALSE(Reach(*dealer, *router, std::chrono::milliseconds(300)));
 }
 
 TEST(ZmqTransport, SendingToNobodyIsUnavailableAtOnce) {

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "common/base/parse.h"
+#include "common/queue/redis_sentinel.h"
 
 namespace warpsmith {
 namespace {
@@ -26,6 +27,12 @@ timeval ToTimeval(Duration duration) {
 // The port of "host:port", or 0.
 int PortOf(std::string_view text) { return ParseWhole<uint16_t>(text).value_or(0); }
 
+bool IsHostAndPort(const std::string& address) {
+  const size_t colon = address.rfind(':');
+  return (address.starts_with("tls:") || address.starts_with("tcp:")) && colon > 4 &&
+         PortOf(address.substr(colon + 1)) > 0;
+}
+
 }  // namespace
 
 void RedisReplyDeleter::operator()(redisReply* reply) const { freeReplyObject(reply); }
@@ -38,21 +45,25 @@ std::string_view InfoValue(std::string_view info, std::string_view name) {
 }
 
 std::string RedisHost(const std::string& address) {
+  if (const auto watched = ParseSentinelAddress(address)) return RedisHost(watched->sentinels[0]);
   if (!address.starts_with("tcp:") && !address.starts_with("tls:")) return "";
-  return address.substr(4, address.rfind(':') - 4);
+  const std::string host = address.substr(4, address.rfind(':') - 4);
+  return host.starts_with('[') && host.ends_with(']') ? host.substr(1, host.size() - 2) : host;
+}
+
+bool IsPlainTextRedis(const std::string& address) {
+  return address.starts_with("tcp:") || address.starts_with("sentinel:");
 }
 
 Result<std::unique_ptr<RedisQueue>> RedisQueue::Make(RedisOptions options) {
   const std::string& address = options.address;
-  const size_t colon = address.rfind(':');
-  const bool unix_path = address.starts_with("unix:/");
-  const bool tls = address.starts_with("tls:");
-  const bool tcp =
-      (tls || address.starts_with("tcp:")) && colon > 4 && PortOf(address.substr(colon + 1)) > 0;
-  if (!unix_path && !tcp)
+  const auto watched = ParseSentinelAddress(address);
+  if (!address.starts_with("unix:/") && !IsHostAndPort(address) &&
+      !(watched && std::ranges::all_of(watched->sentinels, IsHostAndPort)))
     return Fail(ErrorCode::kInvalidInput,
                 "'" + address +
-                    "' is not a Redis address; write unix:/path, tcp:host:port or tls:host:port");
+                    "' is not a Redis address; write unix:/path, tcp:host:port, tls:host:port or "
+                    "sentinel:name@host:port,host:port");
   // hiredis writes without MSG_NOSIGNAL, and a server that dies must not take us with it.
   struct sigaction current;
   if (::sigaction(SIGPIPE, nullptr, &current) == 0 && current.sa_handler == SIG_DFL)
@@ -74,9 +85,51 @@ Duration RedisQueue::Connection::UntilNextAttempt() const {
   return std::max(next_attempt_ - std::chrono::steady_clock::now(), Duration{});
 }
 
+Result<std::string> RedisQueue::Connection::AskSentinel(const std::string& sentinel,
+                                                        const SentinelAddress& watched) {
+  RETURN_IF_ERROR(Dial(sentinel));
+  const std::vector<std::string_view> question = {"SENTINEL", "get-master-addr-by-name",
+                                                  watched.primary};
+  auto reply = Command(question);
+  // A Sentinel may have no password although the primary has one.
+  if (!reply && !options_.password.empty() &&
+      reply.error().message.find("NOAUTH") != std::string::npos) {
+    RETURN_IF_ERROR(Dial(sentinel));
+    RETURN_IF_ERROR(Authenticate());
+    reply = Command(question);
+  }
+  if (!reply) return tl::unexpected(reply.error());
+  const redisReply& answer = **reply;
+  if (answer.type != REDIS_REPLY_ARRAY || answer.elements != 2 ||
+      answer.element[0]->type != REDIS_REPLY_STRING ||
+      answer.element[1]->type != REDIS_REPLY_STRING)
+    return Fail(ErrorCode::kUnavailable,
+                "the Sentinel at " + sentinel + " watches no primary named " + watched.primary);
+  return watched.scheme + answer.element[0]->str + ":" + answer.element[1]->str;
+}
+
 Status RedisQueue::Connection::Connect() {
+  const auto watched = ParseSentinelAddress(options_.address);
+  if (!watched) return ConnectTo(options_.address);
+  Status connected;
+  for (const std::string& sentinel : watched->sentinels) {
+    connected = AskSentinel(sentinel, *watched).and_then([&](const std::string& primary) {
+      return ConnectTo(primary);
+    });
+    if (connected) break;
+  }
+  return connected;
+}
+
+Status RedisQueue::Connection::ConnectTo(const std::string& address) {
+  RETURN_IF_ERROR(Dial(address));
+  RETURN_IF_ERROR(Authenticate());
+  return CheckServer();
+}
+
+Status RedisQueue::Connection::Dial(const std::string& address) {
+  Drop();
   const timeval timeout = ToTimeval(options_.timeout);
-  const std::string& address = options_.address;
   const std::string host = RedisHost(address);
   if (address.starts_with("unix:")) {
     context_ = redisConnectUnixWithTimeout(address.c_str() + 5, timeout);
@@ -97,13 +150,17 @@ Status RedisQueue::Connection::Connect() {
     if (!tls) return Fail(tls.error().code, "Redis at " + address + ": " + tls.error().message);
     tls_ = std::move(*tls);
   }
+  return {};
+}
+
+Status RedisQueue::Connection::Authenticate() {
   if (!options_.password.empty()) {
     auto authenticated = options_.user.empty()
                              ? Command({"AUTH", options_.password})
                              : Command({"AUTH", options_.user, options_.password});
     if (!authenticated) return tl::unexpected(authenticated.error());
   }
-  return CheckServer();
+  return {};
 }
 
 Status RedisQueue::Connection::CheckServer() {
@@ -120,9 +177,13 @@ Status RedisQueue::Connection::CheckServer() {
     return Fail(ErrorCode::kInvalidInput, "Redis at " + options_.address + " is version " +
                                               std::string(version) +
                                               ", which lacks streams: install 5.0 or newer");
-  if (InfoValue(info, "redis_mode") == "sentinel")
-    return Fail(ErrorCode::kInvalidInput,
-                options_.address + " is a Sentinel: give an address that follows the primary");
+  if (InfoValue(info, "redis_mode") == "sentinel" || InfoValue(info, "server_mode") == "sentinel")
+    return Fail(
+        ErrorCode::kInvalidInput,
+        options_.address + " is a Sentinel: write sentinel:NAME@HOST:PORT with the primary's name");
+  // A Sentinel that has missed a failover names a server that has become a replica.
+  if (InfoValue(info, "role") == "slave" && ParseSentinelAddress(options_.address))
+    return Fail(ErrorCode::kUnavailable, "Redis at " + options_.address + " is failing over");
   if (policy.starts_with("allkeys") && InfoValue(info, "maxmemory") != "0")
     return Fail(ErrorCode::kInvalidInput,
                 "Redis at " + options_.address + " evicts trajectories when it is full (" +

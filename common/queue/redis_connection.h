@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "common/queue/redis_queue.h"
+#include "common/queue/redis_sentinel.h"
 #include "common/queue/redis_tls.h"
 
 struct redisContext;
@@ -43,6 +44,12 @@ class RedisQueue::Connection {
  private:
   Status EnsureConnected();
   Status Connect();
+  // Returns the address of the primary.
+  [[nodiscard]] Result<std::string> AskSentinel(const std::string& sentinel,
+                                                const SentinelAddress& watched);
+  [[nodiscard]] Status ConnectTo(const std::string& address);
+  [[nodiscard]] Status Dial(const std::string& address);
+  [[nodiscard]] Status Authenticate();
   // kInvalidInput: trajectories would not be safe there.
   Status CheckServer();
   // Sends a command and returns its redisReply, which the caller must free.

@@ -20,8 +20,8 @@
 namespace warpsmith {
 
 struct RedisOptions {
-  std::string address;                         // "unix:/path", "tcp:host:port" or "tls:host:port"
-  std::string password;                        // empty: none
+  std::string address;   // "unix:/path", "tcp:host:port", "tls:host:port", or redis_sentinel.h
+  std::string password;  // empty: none
   Duration timeout = std::chrono::seconds(3);  // of one command, besides what Read waits
   std::string user = {};                       // of Redis' access control; empty: "default"
   std::string ca = {};  // PEM file of who vouches for a `tls` server; empty: the system's
@@ -30,7 +30,9 @@ struct RedisOptions {
 inline constexpr const char* kUseRedisTls =
     "the password and trajectories cross the network in plain text; use a tls: address";
 
-// Returns the host of a `tcp:` or `tls:` address, and an empty string for any other address.
+[[nodiscard]] bool IsPlainTextRedis(const std::string& address);
+
+// Returns the host of the server or of its first Sentinel, and an empty string for a Unix socket.
 [[nodiscard]] std::string RedisHost(const std::string& address);
 
 class RedisQueue : public TrajectoryQueue {

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/model/claim.h"
 #include "common/runtime/files.h"
 #include "common/runtime/log.h"
 
@@ -34,7 +35,11 @@ Result<toml::table> ReadTable(const std::filesystem::path& file, const char* adv
 Result<PeerIdentity> IdentityIn(const toml::table& table, const std::filesystem::path& file) {
   const std::string name = table["name"].value_or(std::string());
   const auto role = ParseRole(table["role"].value_or(std::string()));
-  if (role && CheckKeyName(name)) return PeerIdentity{*role, name};
+  const std::string tenant = table["tenant"].value_or(std::string());
+  if (table.contains("tenant") && !CheckTenant(tenant))
+    return Fail(ErrorCode::kCorrupt,
+                fmt::format("{}: the key {} has an invalid tenant", file.string(), name));
+  if (role && CheckKeyName(name)) return PeerIdentity{*role, name, tenant};
   return Fail(ErrorCode::kCorrupt, fmt::format("{}: a key needs a name, and a role: coordinator, "
                                                "learner, worker, client or operator",
                                                file.string()));
@@ -51,7 +56,8 @@ Result<std::string> KeyIn(const toml::table& table, const char* which,
 // Keys hold no backslash and no quote (Z85), and names neither.
 std::string Entry(const PeerIdentity& who, const std::string& public_key) {
   return fmt::format("name = \"{}\"\nrole = \"{}\"\npublic = \"{}\"\n", who.name,
-                     ToString(who.role), public_key);
+                     ToString(who.role), public_key) +
+         (who.tenant.empty() ? "" : fmt::format("tenant = \"{}\"\n", who.tenant));
 }
 
 // Of those that have the role, around in a circle; where the file cannot be read, the same again.
@@ -128,8 +134,7 @@ Status Keyring::Write(const std::filesystem::path& key_file, const PeerIdentity&
 
 ServerKeys Keyring::Serve(std::vector<Role> roles) const {
   return {.own = own_,
-          .admit = [file = peers_, roles = std::move(roles)](
-                       const std::string& key) -> std::optional<PeerIdentity> {
+          .admit = [file = peers_, roles](const std::string& key) -> std::optional<PeerIdentity> {
             const auto peers = ReadPeers(file);
             if (!peers) {
               LogWarn("nobody_admitted", {{"why", peers.error().message}});
@@ -139,6 +144,13 @@ ServerKeys Keyring::Serve(std::vector<Role> roles) const {
               if (peer.public_key == key && std::ranges::count(roles, peer.who.role) > 0)
                 return peer.who;
             return std::nullopt;
+          },
+          .admitted = [file = peers_]() -> std::optional<std::map<std::string, PeerIdentity>> {
+            const auto peers = ReadPeers(file);
+            if (!peers) return std::nullopt;
+            std::map<std::string, PeerIdentity> by_key;
+            for (const KeyedPeer& peer : *peers) by_key.emplace(peer.public_key, peer.who);
+            return by_key;
           }};
 }
 

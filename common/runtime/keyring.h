@@ -1,7 +1,7 @@
 // The keys of a cluster, as `warpsmith keys` writes them into one folder: NAME.key is one program's
 // own and secret, peers.toml tells everybody's names, roles and public keys. A program needs both:
-// its key file, and peers.toml beside it. peers.toml is read again for each new connection, so that
-// keys come and go while everything runs.
+// its key file, and peers.toml beside it. peers.toml is read again for each new connection and once
+// a second, so that keys come and go while everything runs.
 #pragma once
 
 #include <filesystem>

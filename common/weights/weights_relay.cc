@@ -19,7 +19,7 @@ Result<std::unique_ptr<WeightsRelay>> WeightsRelay::Start(const std::string& end
                                                           std::optional<ServerKeys> keys) {
   const bool local = IsOfThisMachine(endpoint);
   const std::string host = local ? "" : HostOf(endpoint);
-  if (!local && (host.empty() || host == "0.0.0.0" || host == "*"))
+  if (!local && (host.empty() || host == "0.0.0.0" || host == "[::]" || host == "*"))
     return Fail(
         ErrorCode::kInvalidInput,
         endpoint + ": name this host as the other pullers reach it, as in tcp://gpu-4:7414");
@@ -27,7 +27,8 @@ Result<std::unique_ptr<WeightsRelay>> WeightsRelay::Start(const std::string& end
     return address.substr(address.rfind(':'));
   };
   RelayAddress address{.public_key = keys ? keys->own.public_key : ""};
-  std::string bound = local ? endpoint : "tcp://0.0.0.0" + port_of(endpoint);
+  const char* everywhere = !local && NeedsIpv6(host) ? "tcp://[::]" : "tcp://0.0.0.0";
+  std::string bound = local ? endpoint : everywhere + port_of(endpoint);
   // ZeroMQ binds no host name.
   if (bound.starts_with("tcp://localhost:")) bound = "tcp://127.0.0.1" + port_of(endpoint);
   ASSIGN_OR_RETURN(auto router, RouterTransport::Bind(bound, std::move(keys), {}, kRelayBacklog));

@@ -4,8 +4,10 @@
 #include <algorithm>
 
 #include "common/model/weight.h"
+#include "coordinator/core/audit.h"
 #include "coordinator/core/request_failures.h"
 #include "coordinator/core/required_parts.h"
+#include "coordinator/core/tenant_scope.h"
 #include "coordinator/core/waits.h"
 
 namespace warpsmith {
@@ -26,9 +28,9 @@ void ClientHandler::On(TimePoint now, ClientAsked& event) {
   const auto anew = [&](auto& request) -> std::optional<ClientReply> {
     using Request = std::decay_t<decltype(request)>;
     if constexpr (requires { task_packs_.Answer(request); }) {
-      return task_packs_.Answer(request);
+      return task_packs_.Answer(request, event.tenant);
     } else if constexpr (kIsOneOf<Request, GetLeaderboard, ListJobs, ListScores>) {
-      AskStore({event.client, event.call, {}, "", ""});
+      AskStore(event, {event.client, event.call, {}, "", ""});
       return std::nullopt;
     } else if constexpr (kIsOneOf<Request, GetBest, GetHistory, GetEvaluation, GetRunScores,
                                   GetValidationSamples>) {
@@ -51,8 +53,18 @@ void ClientHandler::On(TimePoint now, ClientAsked& event) {
       return AnswerTo(now, event, request);
     }
   };
-  const ClientReply* before = repeats_.Find(event);
-  auto reply = before != nullptr ? std::optional(*before) : std::visit(anew, event.call.request);
+  std::optional<ClientReply> reply;
+  if (const ClientReply* before = repeats_.Find(event)) {
+    reply = *before;
+  } else {
+    std::optional<LogLine> audit = BeginAuditLine(event);
+    reply = ConfineRequest(event.tenant, state_, event.call.request);
+    if (!reply) reply = std::visit(anew, event.call.request);
+    if (audit) {
+      AddAuditResult(reply, *audit);
+      outbox_.Emit(*std::move(audit));
+    }
+  }
   if (!reply) return;
   repeats_.Remember(event, *reply);
   AnswerClient answer{event.client, ClientAnswer{event.call.id, std::move(*reply)}};
@@ -67,7 +79,7 @@ void ClientHandler::On(TimePoint now, ClientAsked& event) {
 std::optional<ClientReply> ClientHandler::AnswerTo(TimePoint now, const ClientAsked& asked,
                                                    const SubmitRun& submission) {
   if (const auto known = state_.submissions.FindRun(submission.key)) return RunAccepted{*known};
-  const Result<RunPacks> packs = task_packs_.PacksOf(submission.spec);
+  const Result<RunPacks> packs = task_packs_.PacksOf(submission.spec, asked.tenant);
   if (!packs) return FailureReply(packs.error());
   if (const Status checked = CheckSubmission(submission, *packs); !checked)
     return FailureReply(checked.error());
@@ -86,9 +98,9 @@ std::optional<ClientReply> ClientHandler::AnswerTo(TimePoint now, const ClientAs
     return FailureReply(room.error());
   const RunId id(++last_run_);
   state_.room.Hold(id, asked.client, bytes, submission.spec.claim.needs);
-  RunAdded added{id, submission.key, submission.spec, state_.WallMs(now), *packs};
+  RunAdded added{id, submission.key, submission.spec, state_.WallMs(now), *packs, AuthorOf(asked)};
   RequireParts(state_, added.spec);
-  task_packs_.Keep(*packs, submission.lint);
+  task_packs_.Keep(*packs, submission.lint, asked.tenant);
   state_.submissions.Remember(submission.key, id);
   TrainingRun& run = state_.runs.emplace(id, TrainingRun(added)).first->second;
   state_.live[id] = &run;
@@ -158,7 +170,7 @@ std::optional<ClientReply> ClientHandler::AnswerTo(TimePoint now, const ClientAs
   const std::string id = std::to_string(request.job.value());
   Job* job = state_.jobs.Find(request.job);
   if (job == nullptr || job->ended()) {  // the store knows how
-    AskStore({asked.client, {asked.call.id, GetJob{.job = request.job}}, {}, "", ""});
+    AskStore(asked, {asked.client, {asked.call.id, GetJob{.job = request.job}}, {}, "", ""});
     return std::nullopt;
   }
   const RunId run = job->episode() ? job->episode()->id.run : job->finalist_of();
@@ -210,9 +222,9 @@ std::optional<ClientReply> ClientHandler::AnswerTo(TimePoint now, const ClientAs
   return reporter_.StatusOf(now, *run);
 }
 
-std::optional<ClientReply> ClientHandler::AnswerTo(TimePoint now, const ClientAsked&,
+std::optional<ClientReply> ClientHandler::AnswerTo(TimePoint now, const ClientAsked& asked,
                                                    const GetCluster&) {
-  return reporter_.Cluster(now);
+  return reporter_.Cluster(now, asked.tenant);
 }
 
 std::optional<ClientReply> ClientHandler::AnswerTo(TimePoint now, const ClientAsked&,
@@ -225,7 +237,9 @@ std::optional<ClientReply> ClientHandler::AnswerTo(TimePoint now, const ClientAs
 std::optional<ClientReply> ClientHandler::AnswerTo(TimePoint now, const ClientAsked& asked,
                                                    const GetJob& request) {
   QueryStore query{asked.client, asked.call, {}, "", ""};
-  if (const Job* job = state_.jobs.Find(request.job)) {
+  // The store knows whose an ended job is.
+  if (const Job* job = state_.jobs.Find(request.job);
+      job != nullptr && (asked.tenant.empty() || !job->ended())) {
     // While the store lags it answers at once, without the results that came last.
     const bool ends = job->ended() && outbox_.StoreLags();
     query.job_state = ToString(ends ? JobState::kLeased : job->state);
@@ -246,7 +260,7 @@ std::optional<ClientReply> ClientHandler::AnswerTo(TimePoint now, const ClientAs
                        .waits = std::move(query.job_waits),
                        .worker = std::move(query.job_worker)};
   }
-  AskStore(std::move(query));
+  AskStore(asked, std::move(query));
   return std::nullopt;
 }
 
@@ -263,11 +277,12 @@ std::optional<ClientReply> ClientHandler::QueryRun(TimePoint now, const ClientAs
   if (const auto* history = std::get_if<GetHistory>(&asked.call.request);
       history && history->first == 0)
     query.settings = SettingsOf(run->spec());
-  AskStore(std::move(query));
+  AskStore(asked, std::move(query));
   return std::nullopt;
 }
 
-void ClientHandler::AskStore(QueryStore query) {
+void ClientHandler::AskStore(const ClientAsked& asked, QueryStore query) {
+  query.tenant = asked.tenant;
   // After what was put before, so that people find their own changes. A store that lags
   // still knows what is durable, which is all that it tells.
   if (outbox_.StoreLags())

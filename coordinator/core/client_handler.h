@@ -43,7 +43,9 @@ class ClientHandler {
 
   void On(TimePoint now, ClientAsked& event);
   // Keeps the task packs of a live run that was restored from the store.
-  void KeepPacksOf(const TrainingRun& run) { task_packs_.Keep(run.packs(), ""); }
+  void KeepPacksOf(const TrainingRun& run) {
+    task_packs_.Keep(run.packs(), "", TenantOf(run.claim()));
+  }
 
  private:
   // These return nothing if the store sends the reply.
@@ -60,7 +62,7 @@ class ClientHandler {
   std::optional<ClientReply> AnswerTo(TimePoint now, const ClientAsked& asked, const AskSteps&);
   std::optional<ClientReply> AnswerTo(TimePoint now, const ClientAsked& asked, const Unrecognized&);
   std::optional<ClientReply> QueryRun(TimePoint now, const ClientAsked& asked, RunId run);
-  void AskStore(QueryStore query);
+  void AskStore(const ClientAsked& asked, QueryStore query);
 
   ClusterState& state_;
   Outbox& outbox_;

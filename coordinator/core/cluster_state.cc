@@ -14,6 +14,7 @@ ClusterState::ClusterState(CoordinatorSettings given, const Snapshot& snapshot, 
       pins(settings, snapshot.model_pins, start),
       learner(settings.dead),
       room(settings.max_submitted_bytes),
+      gpu_time(snapshot.gpu_seconds),
       now(start) {
   learner.Restore(snapshot.learners, lost.learner);
   for (const auto& [tenant, quota] : snapshot.quotas) shares.SetQuota(tenant, quota);

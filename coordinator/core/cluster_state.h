@@ -8,6 +8,7 @@
 
 #include "coordinator/core/device_model_pins.h"
 #include "coordinator/core/event.h"
+#include "coordinator/core/gpu_time.h"
 #include "coordinator/core/jobs.h"
 #include "coordinator/core/learner.h"
 #include "coordinator/core/leases.h"
@@ -47,6 +48,7 @@ struct ClusterState {
   LearnerSession learner;
   Submissions submissions;
   SubmissionRoom room;
+  GpuTime gpu_time;
   std::map<RunId, TrainingRun> runs;
   std::map<RunId, TrainingRun*> live;  // These point into `runs`.
   std::set<RunId> ending;              // These runs have ended, but their end is not durable yet.

@@ -156,6 +156,8 @@ Effects Coordinator::Step(TimePoint now, std::span<Event> events) {
   parts.fleet.CloseDevices(now);
   parts.dispatcher.Dispatch(now);
   for (DeviceModelPinned& pin : parts.state.pins.TakeChanges()) parts.outbox.Put(std::move(pin));
+  for (GpuTimeCounted& total : parts.state.gpu_time.TakeChanges())
+    parts.outbox.Put(std::move(total));
   parts.retention.DeleteOldLists();
   parts.dispatcher.Rank();
   for (AfterStored& action : parts.outbox.Flush()) Perform(parts, now, std::move(action));
@@ -177,6 +179,8 @@ std::optional<TimePoint> Coordinator::NextDeadline() const {
   consider(parts_->lifecycle.NextReview());
   return next;
 }
+
+const Cordons& Coordinator::cordons() const { return parts_->fleet.cordons(); }
 
 uint64_t Coordinator::looks() const { return parts_->dispatcher.looks(); }
 

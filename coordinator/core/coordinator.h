@@ -37,6 +37,7 @@
 #include <vector>
 
 #include "coordinator/core/cluster_state.h"
+#include "coordinator/core/cordons.h"
 
 namespace warpsmith {
 
@@ -60,6 +61,7 @@ class Coordinator {
   const JobTable& jobs() const { return state_.jobs; }
   const LeaseTable& leases() const { return state_.leases; }
   const WorkerTable& workers() const { return state_.workers; }
+  const Cordons& cordons() const;
   const std::map<RunId, TrainingRun>& runs() const { return state_.runs; }
   const Shares& shares() const { return state_.shares; }
   bool learner_alive(TimePoint now) const { return state_.learner.alive(now); }

@@ -19,6 +19,9 @@
 
 namespace warpsmith {
 
+// The reason of a cordon starts with this text if the GPU itself has reported a fault.
+constexpr const char* kGpuFaultPrefix = "GPU fault: ";
+
 struct CordonRule {
   Duration window = std::chrono::minutes(10);
   int least = 4;       // losses in the window, and ... 0: no device is cordoned but by hand

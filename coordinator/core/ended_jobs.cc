@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/model/outcome.h"
+#include "coordinator/core/tenant_views.h"
 
 namespace warpsmith {
 namespace {
@@ -44,7 +45,7 @@ EndedJobs::EndedJobs(ListJobs request) : request_(std::move(request)) {}
 
 void EndedJobs::Offer(JobId job, std::string_view key) {
   if (request_.before != JobId{} && job >= request_.before) return;
-  const std::string_view score = ScoreNameOf(key);
+  const std::string_view score = ScoreNameOf(UnqualifiedName(key));
   if (!request_.score.empty() && score != request_.score) return;
   newest_.emplace(job, score);
   if (newest_.size() > kMaxJobs + 1) newest_.erase(std::prev(newest_.end()));

@@ -37,6 +37,8 @@ struct LearnerGone {
 struct ClientAsked {
   ClientId client;
   ClientCall call;
+  std::string tenant = {};  // The client is bound to this tenant (tenant_scope.h), if any.
+  std::string key = {};     // This key authenticated the connection, if any.
 };
 // This batch, and every earlier one, is durable.
 struct Stored {
@@ -55,6 +57,7 @@ struct RedisHealth {
   int64_t limit_bytes = 0;
   bool saves = true;
   std::map<RunId, uint64_t> published = {};  // how far each run's stream is in it
+  bool full = false;                         // It answers, but refuses writes.
 };
 // To a question of the core's own: a QueryStore without a client.
 struct StoreAnswered {
@@ -95,6 +98,7 @@ struct QueryStore {
   std::vector<Wait> job_waits = {};
   std::string job_worker = {};
   std::optional<RunSpec> settings = {};  // of the run, for a history
+  std::string tenant = {};               // The answer may hold only this tenant's work, if any.
 };
 // Who asked for steps: a worker, or a learner by its routing id.
 using StepsReader = std::variant<WorkerId, std::string>;

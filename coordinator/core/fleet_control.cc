@@ -74,6 +74,42 @@ void FleetControl::Cordoned(std::optional<CordonChanged> change) {
   outbox_.Put(*std::move(change));
 }
 
+void FleetControl::OnRegistered(const Worker& worker) {
+  cordoned_.insert(worker.id);
+  std::erase_if(lost_, [&](const LostWorker& one) { return one.status.place == worker.place(); });
+}
+
+void FleetControl::OnDead(TimePoint now, const Worker& worker) {
+  constexpr size_t kMostLostWorkers = 100;
+  // A restarted worker registers before its predecessor's silence is noticed.
+  for (const auto& [id, other] : state_.workers.all())
+    if (id != worker.id && other.place() == worker.place() && other.heard > worker.heard) return;
+  if (lost_.size() == kMostLostWorkers) lost_.pop_front();
+  lost_.push_back({worker.heard, StatusOf(now, worker)});
+  lost_.back().status.state = "dead";
+}
+
+std::vector<WorkerStatus> FleetControl::LostWorkers(TimePoint now) const {
+  std::vector<WorkerStatus> workers;
+  for (const auto& [heard, status] : lost_) {
+    if (now - heard >= std::chrono::hours(24)) continue;
+    workers.push_back(status);
+    workers.back().silent_s = std::chrono::duration<double>(now - heard).count();
+  }
+  return workers;
+}
+
+void FleetControl::CordonFaultyGpus(TimePoint now, const Worker& worker) {
+  for (const auto& [device, gpu] : worker.gpus) {
+    if (gpu.fault.empty()) continue;
+    auto cordon =
+        cordons_.Close(worker.DeviceKey(device), kGpuFaultPrefix + gpu.fault, state_.WallMs(now));
+    if (cordon)
+      outbox_.Warn("gpu_faulty", {{"node", worker.node()}, {"gpu", gpu.uuid}, {"why", gpu.fault}});
+    Cordoned(std::move(cordon));
+  }
+}
+
 void FleetControl::DeviceLost(TimePoint now, const Worker& worker, int32_t device, JobId job,
                               const std::string& why) {
   Cordoned(cordons_.Lost(worker.DeviceKey(device), why, now, state_.WallMs(now), job));
@@ -114,19 +150,22 @@ bool FleetControl::CloseDevices(TimePoint now, Worker& worker) {
 }
 
 WorkerStatus FleetControl::StatusOf(TimePoint now, const Worker& worker) const {
-  WorkerStatus row{.id = worker.id.value(),
-                   .name = worker.offer.name,
-                   .state = worker.leaving                       ? "leaving"
-                            : state_.workers.torpid(worker, now) ? "torpid"
-                                                                 : "alive",
-                   .devices = worker.offer.devices,
-                   .jobs_leased = static_cast<int64_t>(state_.leases.Count(worker.id)),
-                   .results = worker.results,
-                   .silent_s = std::chrono::duration<double>(now - worker.heard).count(),
-                   .place = worker.place(),
-                   .failures = worker.failures,
-                   .refused = worker.disbelieved,
-                   .lacks = worker.offer.lacks};
+  WorkerStatus row{
+      .id = worker.id.value(),
+      .name = worker.offer.name,
+      .state = worker.leaving                       ? "leaving"
+               : state_.workers.torpid(worker, now) ? "torpid"
+                                                    : "alive",
+      .devices = worker.offer.devices,
+      .jobs_leased = static_cast<int64_t>(state_.leases.Count(worker.id)),
+      .results = worker.results,
+      .silent_s = std::chrono::duration<double>(now - worker.heard).count(),
+      .place = worker.place(),
+      .failures = worker.failures,
+      .refused = worker.disbelieved,
+      .lacks = worker.offer.lacks,
+      .node = worker.node(),
+      .version = worker.offer.devices.empty() ? "" : worker.offer.devices[0].evaluator};
   const auto add = [&](int32_t device, const std::string& what) {
     if (const CordonChanged* cordon = cordons_.Find(what))
       row.cordons.push_back({device, cordon->why, cordon->since_ms, cordon->by_hand});

@@ -1,6 +1,7 @@
 // Owns the cordons and drains, and keeps new work away from the affected workers and devices.
 #pragma once
 
+#include <deque>
 #include <optional>
 #include <set>
 #include <string>
@@ -23,7 +24,11 @@ class FleetControl {
   std::optional<ClientReply> AnswerTo(TimePoint now, const ClientAsked& asked, const CordonWorker&);
 
   // The next CloseDevices applies the cordons to this worker.
-  void OnRegistered(const WorkerId& worker) { cordoned_.insert(worker); }
+  void OnRegistered(const Worker& worker);
+  // Keeps the worker in the status, until a worker registers in its place or a day has passed.
+  void OnDead(TimePoint now, const Worker& worker);
+  // Cordons each GPU that the worker has reported as faulty, until an operator lifts the cordon.
+  void CordonFaultyGpus(TimePoint now, const Worker& worker);
   // Notifies a drained worker that has not confirmed the drain yet.
   void TellToLeave(Worker& worker);
   void SettleDrain(const WorkerId& worker);
@@ -39,6 +44,7 @@ class FleetControl {
   void ForgetOld(TimePoint now);
 
   WorkerStatus StatusOf(TimePoint now, const Worker& worker) const;
+  std::vector<WorkerStatus> LostWorkers(TimePoint now) const;
   const Cordons& cordons() const { return cordons_; }
 
  private:
@@ -49,6 +55,11 @@ class FleetControl {
 
   Cordons cordons_;
   Drains drains_;
+  struct LostWorker {
+    TimePoint heard;
+    WorkerStatus status;
+  };
+  std::deque<LostWorker> lost_;  // The oldest comes first.
   std::set<WorkerId> cordoned_;  // These workers may have a cordon.
   bool cordons_changed_ = true;  // CloseDevices must check every worker again.
 };

@@ -6,6 +6,7 @@
 
 #include "common/model/known.h"
 #include "coordinator/core/request_failures.h"
+#include "coordinator/core/tenant_views.h"
 
 namespace warpsmith {
 
@@ -76,12 +77,13 @@ std::optional<ClientReply> OperatorHandler::AnswerTo(TimePoint, const ClientAske
   return TenantStatus{tenant, quota, state_.shares.LeasedOf(tenant)};
 }
 
-std::optional<ClientReply> OperatorHandler::AnswerTo(TimePoint now, const ClientAsked&,
+std::optional<ClientReply> OperatorHandler::AnswerTo(TimePoint now, const ClientAsked& asked,
                                                      const CancelSuite& request) {
   if (outbox_.StoreStands()) return FailureReply({ErrorCode::kExhausted, outbox_.WhyNoAdmission()});
   SuiteCancelled cancelled;
   for (const auto& [id, run] : std::map(state_.live)) {
     if (std::ranges::count(run->spec().suites, request.suite, &Suite::name) == 0) continue;
+    if (!TenantSees(asked.tenant, run->claim())) continue;
     lifecycle_.AbandonRun(now, *run, RunState::kCancelled,
                           "suite " + request.suite + " was cancelled");
     ++cancelled.runs;
@@ -90,6 +92,7 @@ std::optional<ClientReply> OperatorHandler::AnswerTo(TimePoint now, const Client
   for (const JobId id : std::set(state_.jobs.Lists())) {
     Job& job = *state_.jobs.Find(id);
     if (job.finalist_of() != RunId{} || !job.task->task.id.value().starts_with(prefix)) continue;
+    if (!TenantSees(asked.tenant, state_.ClaimOf(job))) continue;
     lifecycle_.CancelList(now, job, "its suite was cancelled");
     ++cancelled.lists;
   }

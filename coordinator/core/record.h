@@ -67,6 +67,7 @@ struct RunAdded {
   RunSpec spec;
   int64_t started_at_ms = 0;
   RunPacks packs = {};  // those that the spec names
+  std::string owner = {};
   bool operator==(const RunAdded&) const = default;
 };
 // With the first one that ends the run its episodes, its ledger and its line are final: no record
@@ -90,12 +91,19 @@ struct RunChanged {
 // Gone with all that came of it; its number is never given again.
 struct RunDeleted {
   RunId run;
+  bool expired = false;  // Retention deletes it, so object storage gets its episodes first.
   bool operator==(const RunDeleted&) const = default;
 };
 struct TenantChanged {
   std::string tenant;
   Quota quota;
   bool operator==(const TenantChanged&) const = default;
+};
+// It replaces the tenant's earlier total.
+struct GpuTimeCounted {
+  std::string tenant;
+  double seconds = 0;
+  bool operator==(const GpuTimeCounted&) const = default;
 };
 struct JobAdded {
   JobId job;
@@ -154,8 +162,9 @@ struct KernelConfirmed {
   Board board;
   bool operator==(const KernelConfirmed&) const = default;
 };
-constexpr size_t kMaxScores = 256;  // A store deletes the oldest ones beyond this number.
-// It replaces an earlier score of the same name.
+constexpr size_t kMaxScores =
+    256;  // A store deletes the oldest ones of a tenant beyond this number.
+// It replaces the tenant's earlier score of the same name.
 struct ScorePublished {
   ScoreSummary score;
   bool operator==(const ScorePublished&) const = default;
@@ -222,7 +231,7 @@ using Record =
                  ListsDeleted, AttemptFailed, StepsAccepted, TrajectoryAccepted, EvaluationAccepted,
                  KernelConfirmed, ScorePublished, CordonChanged, LearnerRegistered, LearnerTookOver,
                  LineForked, CheckpointRecorded, TrajectoryConsumed, ConsumptionUndone,
-                 DeviceModelPinned, ValidationChanged>;
+                 DeviceModelPinned, ValidationChanged, GpuTimeCounted>;
 
 // ---- after a restart
 
@@ -323,6 +332,7 @@ struct Snapshot {
   std::vector<CordonChanged> cordons;       // in force
   LostHistory lost;
   std::map<std::string, std::string> model_pins = {};  // by scope
+  std::map<std::string, double> gpu_seconds = {};      // by tenant
   bool operator==(const Snapshot&) const = default;
 };
 

@@ -17,4 +17,8 @@ inline RequestFailed NoRun(RunId run) {
                                                  ": `warpsmith status` lists them"});
 }
 
+inline RequestFailed NoJob(JobId job) {
+  return FailureReply({ErrorCode::kNotFound, "no job " + std::to_string(job.value())});
+}
+
 }  // namespace warpsmith

@@ -93,6 +93,7 @@ std::optional<AckSteps> ResultHandler::Take(TimePoint now, Worker& worker, Steps
     for (const auto& step : steps)
       if (const auto* judged = std::get_if<Judged>(&step)) {
         fleet_.DeviceJudged(now, worker, device, job->id, judged->evaluation.outcome);
+        CountGpuTime(*job, judged->evaluation);
         if (!validates) state_.runs.at(plan.id.run).Evaluated(plan.task, *judged);
         if (const std::string why = WhyBadTask(judged->evaluation.outcome); !why.empty())
           bad_task = why.find(plan.task.value()) == std::string::npos
@@ -169,6 +170,7 @@ void ResultHandler::Take(TimePoint now, Worker& worker, EvaluationResult& messag
     return;
   ++worker.results;
   if (holds) worker.moved[lease->device_index] = now;
+  CountGpuTime(*job, message.evaluation);
   confirmations_.FinalistJudged(*job, message.evaluation);
   confirmations_.TellLeaderboard(now, *job, message);
   const size_t bytes = WeightOf(message.evaluation);
@@ -188,6 +190,10 @@ void ResultHandler::Take(TimePoint now, Worker& worker, EvaluationResult& messag
   } else if (all_sick()) {
     fail_attempt();
   }
+}
+
+void ResultHandler::CountGpuTime(const Job& job, const Evaluation& evaluation) {
+  state_.gpu_time.Count(TenantOf(state_.ClaimOf(job)), evaluation);
 }
 
 void ResultHandler::ResultDone(TimePoint now, const Worker& worker, Job& job) {

@@ -35,6 +35,7 @@ class ResultHandler {
   std::optional<AckSteps> Take(TimePoint now, Worker& worker, StepsDone& message);
   void Take(TimePoint now, Worker& worker, EvaluationResult& message);
   void EndEpisode(TimePoint now, Worker& worker, Job& job, int64_t finished_at_ms);
+  void CountGpuTime(const Job& job, const Evaluation& evaluation);
   void ResultDone(TimePoint now, const Worker& worker, Job& job);
   // Notifies the worker, and fails its attempt if it holds the job.
   void RefuseResult(TimePoint now, Worker& worker, Job& job, const std::string& why);

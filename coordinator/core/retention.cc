@@ -19,10 +19,10 @@ TimePoint Retention::EndOf(const TrainingRun& run) const {
   return state_.SteadyTime(run.ended_at_ms());
 }
 
-void Retention::Delete(TrainingRun& run) {
+void Retention::Delete(TrainingRun& run, bool expired) {
   if (ended_runs_.erase({EndOf(run), run.id()}) == 0) return;  // it is being deleted
   state_.submissions.Forget(run.key());
-  outbox_.Put(RunDeleted{run.id()});
+  outbox_.Put(RunDeleted{run.id(), expired});
   outbox_.Durably(RunDeletionStored{run.id()});
   outbox_.Say("run_deleted", {{"run", std::to_string(run.id().value())}});
 }
@@ -39,7 +39,7 @@ void Retention::DeleteOldRuns(TimePoint now) {
   for (auto next = ended_runs_.begin(); next != ended_runs_.end();) {
     const auto [ended, id] = *next++;
     if (ended + state_.settings.keep_runs > now) return;
-    if (TrainingRun& run = state_.runs.at(id); WhyKept(run).empty()) Delete(run);
+    if (TrainingRun& run = state_.runs.at(id); WhyKept(run).empty()) Delete(run, true);
   }
 }
 

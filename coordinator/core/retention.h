@@ -19,7 +19,7 @@ class Retention {
   void Ended(const TrainingRun& run);
   // Returns why the run cannot be deleted, or an empty string if it can.
   std::string WhyKept(const TrainingRun& run) const;
-  void Delete(TrainingRun& run);
+  void Delete(TrainingRun& run, bool expired = false);
   void DeleteOldRuns(TimePoint now);
   void DeleteOldLists();
   std::optional<TimePoint> NextRunToDelete() const;

@@ -248,6 +248,7 @@ RunStatus TrainingRun::Status() const {
   RunStatus status;
   status.run = id();
   status.name = spec().name;
+  status.owner = added_.owner;
   status.policy = spec().policy;
   status.state = state();
   status.device = changed_.device;

@@ -2,6 +2,7 @@
 
 #include <set>
 
+#include "coordinator/core/tenant_views.h"
 #include "coordinator/core/waits.h"
 
 namespace warpsmith {
@@ -36,14 +37,20 @@ RunStatus StatusReporter::StatusToTell(TimePoint now, const TrainingRun& run) co
   return status;
 }
 
-void StatusReporter::TellLists(TimePoint now, ClusterStatus& status) const {
+void StatusReporter::TellLists(TimePoint now, const std::string& tenant,
+                               ClusterStatus& status) const {
   size_t finalists = 0;  // their runs tell of them
   for (const auto& [id, run] : state_.runs) finalists += run.finals.jobs.size();
   const std::set<JobId>& lists = state_.jobs.Lists();
   for (const JobId id : lists) {
     const Job& job = *state_.jobs.Find(id);
     if (job.finalist_of() != RunId{}) continue;
-    if (status.lists.size() == kMostLists) break;
+    if (!tenant.empty() && !TenantSees(tenant, state_.ClaimOf(job))) continue;
+    if (status.lists.size() == kMostLists) {
+      if (tenant.empty()) break;
+      ++status.lists_left_out;
+      continue;
+    }
     ListStatus row{.job = id,
                    .task = job.task->task.id,
                    .state = ToString(job.state),
@@ -53,13 +60,15 @@ void StatusReporter::TellLists(TimePoint now, ClusterStatus& status) const {
     if (row.problem.empty()) row.problem = job.problem;
     status.lists.push_back(std::move(row));
   }
-  status.lists_left_out = static_cast<int64_t>(lists.size() - finalists - status.lists.size());
+  if (tenant.empty())
+    status.lists_left_out = static_cast<int64_t>(lists.size() - finalists - status.lists.size());
 }
 
-ClusterStatus StatusReporter::Cluster(TimePoint now) const {
+ClusterStatus StatusReporter::Cluster(TimePoint now, const std::string& tenant) const {
   ClusterStatus status;
   status.epoch = state_.epoch;
-  for (const auto& [id, run] : state_.runs) status.runs.push_back(StatusToTell(now, run));
+  for (const auto& [id, run] : state_.runs)
+    if (TenantSees(tenant, run.claim())) status.runs.push_back(StatusToTell(now, run));
   for (const auto& [id, worker] : state_.workers.all())
     status.workers.push_back(fleet_.StatusOf(now, worker));
   for (const CordonChanged* cordon : fleet_.cordons().all())
@@ -67,9 +76,12 @@ ClusterStatus StatusReporter::Cluster(TimePoint now) const {
       status.workers.push_back({.state = "gone",
                                 .place = cordon->what,
                                 .cordons = {{-1, cordon->why, cordon->since_ms, cordon->by_hand}}});
-  TellLists(now, status);
+  status.lost_workers = fleet_.LostWorkers(now);
+  TellLists(now, tenant, status);
   status.learner_alive = state_.learner.alive(now);
   status.redis_alive = state_.redis.ok;
+  status.redis_problem = state_.redis.problem;
+  status.redis_full = state_.redis.full;
   const JobCounts& counts = state_.jobs.counts();
   status.jobs_submitted = counts.submitted;
   status.jobs_queued = counts.queued;
@@ -79,6 +91,9 @@ ClusterStatus StatusReporter::Cluster(TimePoint now) const {
   status.conservation_error = conservation_error();
   status.problem = outbox_.WhyNoAdmission();
   status.tenants = state_.shares.Tenants();
+  state_.gpu_time.AddTo(status.tenants);
+  std::erase_if(status.tenants,
+                [&](const TenantStatus& one) { return !tenant.empty() && one.name != tenant; });
   return status;
 }
 

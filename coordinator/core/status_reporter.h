@@ -20,12 +20,13 @@ class StatusReporter {
   // Serves reads, which are answered at once while the store lags. It reports a run as finishing
   // until its end is durable.
   RunStatus StatusToTell(TimePoint now, const TrainingRun& run) const;
-  ClusterStatus Cluster(TimePoint now) const;
+  // With a `tenant`, it leaves out the runs, evaluation jobs and quotas of all others.
+  ClusterStatus Cluster(TimePoint now, const std::string& tenant = {}) const;
   // Counts jobs without a state, and trajectories that were consumed twice. It must return 0.
   int64_t conservation_error() const;
 
  private:
-  void TellLists(TimePoint now, ClusterStatus& status) const;
+  void TellLists(TimePoint now, const std::string& tenant, ClusterStatus& status) const;
 
   const ClusterState& state_;
   const Outbox& outbox_;

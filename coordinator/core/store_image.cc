@@ -12,6 +12,8 @@
 #include "coordinator/core/finalists.h"
 #include "coordinator/core/leaderboard.h"
 #include "coordinator/core/ledger.h"
+#include "coordinator/core/request_failures.h"
+#include "coordinator/core/tenant_views.h"
 
 namespace warpsmith {
 
@@ -51,6 +53,8 @@ void StoreImage::On(const ListsDeleted& record) {
 }
 
 void StoreImage::On(const TenantChanged& record) { quotas_[record.tenant] = record.quota; }
+
+void StoreImage::On(const GpuTimeCounted& record) { gpu_seconds_[record.tenant] = record.seconds; }
 
 void StoreImage::On(const JobAdded& record) {
   CHECK(!jobs_.contains(record.job), "a job is added once");
@@ -120,9 +124,12 @@ void StoreImage::On(const EvaluationAccepted& record) {
 }
 
 void StoreImage::On(const ScorePublished& record) {
-  std::erase_if(scores_, [&](const ScoreSummary& old) { return old.name == record.score.name; });
+  size_t kept = 1;
+  std::erase_if(scores_, [&](const ScoreSummary& old) {
+    return old.tenant == record.score.tenant &&
+           (old.name == record.score.name || kept++ >= kMaxScores);
+  });
   scores_.insert(scores_.begin(), record.score);
-  if (scores_.size() > kMaxScores) scores_.pop_back();
 }
 
 void StoreImage::On(const KernelConfirmed& record) {
@@ -215,6 +222,7 @@ Snapshot StoreImage::BeginEpoch() {
   snapshot.highest = highest_;
   snapshot.quotas = quotas_;
   snapshot.model_pins = model_pins_;
+  snapshot.gpu_seconds = gpu_seconds_;
   for (const auto& [what, cordon] : cordons_) snapshot.cordons.push_back(cordon);
   for (const auto& [id, run] : runs_) snapshot.runs.push_back(SnapshotOf(run));
   for (const auto& [id, job] : jobs_) {
@@ -304,10 +312,12 @@ ClientReply StoreImage::Query(const QueryStore& query) const {
   if (std::holds_alternative<GetHistory>(query.call.request)) return HistoryOf(query);
   if (const auto* ask = std::get_if<GetEvaluation>(&query.call.request)) return EvaluationOf(*ask);
   if (const auto* ask = std::get_if<GetLeaderboard>(&query.call.request))
-    return LeaderboardOf(*ask);
+    return LeaderboardOf(*ask, query.tenant);
   if (const auto* ask = std::get_if<AskSteps>(&query.call.request)) return Steps(*ask, kMaxSteps);
-  if (const auto* ask = std::get_if<ListJobs>(&query.call.request)) return EndedJobsOf(*ask);
-  if (std::holds_alternative<ListScores>(query.call.request)) return ScoreList{scores_};
+  if (const auto* ask = std::get_if<ListJobs>(&query.call.request))
+    return EndedJobsOf(*ask, query.tenant);
+  if (std::holds_alternative<ListScores>(query.call.request))
+    return ScoresFor(query.tenant, {scores_});
   if (std::holds_alternative<GetRunScores>(query.call.request)) {
     const ClientReply all = HistoryOf({.call = {.request = GetHistory{}}, .status = query.status});
     return ScoreRowOf("", SamplesOfRun(std::get<History>(all).evaluations));
@@ -432,9 +442,13 @@ ClientReply StoreImage::JobOf(const QueryStore& query) const {
   const auto& ask = std::get<GetJob>(query.call.request);
   const JobId id = ask.job;
   const auto found = jobs_.find(id);
-  if (found == jobs_.end())
-    return RequestFailed{ToString(ErrorCode::kNotFound), "no job " + std::to_string(id.value())};
+  if (found == jobs_.end()) return NoJob(id);
   const StoredJob& job = found->second;
+  const auto* episode = std::get_if<EpisodePlan>(&job.added.plan);
+  if (!TenantSees(query.tenant, episode != nullptr
+                                    ? runs_.at(episode->id.run).added.spec.claim
+                                    : std::get<EvaluationPlan>(job.added.plan).body.claim))
+    return NoJob(id);
   JobStatus status;
   status.job = id;
   status.state = query.job_state.empty() ? ToString(job.changed.state) : query.job_state;
@@ -456,17 +470,18 @@ ClientReply StoreImage::JobOf(const QueryStore& query) const {
   return status;
 }
 
-ClientReply StoreImage::EndedJobsOf(const ListJobs& ask) const {
+ClientReply StoreImage::EndedJobsOf(const ListJobs& ask, const std::string& tenant) const {
   EndedJobs page(ask);
   for (const auto& [id, job] : jobs_) {
     const auto* plan = std::get_if<EvaluationPlan>(&job.added.plan);
-    if (plan != nullptr && !plan->key.empty() && job.changed.state >= JobState::kFinished)
+    if (plan != nullptr && !plan->key.empty() && job.changed.state >= JobState::kFinished &&
+        TenantSees(tenant, plan->body.claim))
       page.Offer(id, plan->key);
   }
   return *page.Read([&](const GetJob& job) { return JobOf({.call = {.request = job}}); });
 }
 
-ClientReply StoreImage::LeaderboardOf(const GetLeaderboard& ask) const {
+ClientReply StoreImage::LeaderboardOf(const GetLeaderboard& ask, const std::string& tenant) const {
   Leaderboard found;
   for (const Board& one : confirmed_ | std::views::reverse) {
     const std::string& task = one.task.id.value();
@@ -478,6 +493,7 @@ ClientReply StoreImage::LeaderboardOf(const GetLeaderboard& ask) const {
     else
       known->kernels.insert(known->kernels.begin(), one.kernels[0]);
   }
+  std::erase_if(found.boards, [&](Board& board) { return !KeepKernelsOf(tenant, board); });
   for (; found.boards.size() > kMostBoards; ++found.left_out) found.boards.pop_back();
   for (Board& board : found.boards) Rank(board, ask.task.empty());
   return found;

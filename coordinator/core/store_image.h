@@ -79,6 +79,7 @@ class StoreImage {
   void On(const RunChanged& record);
   void On(const RunDeleted& record);
   void On(const TenantChanged& record);
+  void On(const GpuTimeCounted& record);
   void On(const JobAdded& record);
   void On(const JobChanged& record);
   void On(const ListsDeleted& record);
@@ -103,8 +104,8 @@ class StoreImage {
   ClientReply EvaluationOf(const GetEvaluation& ask) const;
   ClientReply SamplesOf(const GetValidationSamples& ask) const;
   ClientReply JobOf(const QueryStore& query) const;
-  ClientReply EndedJobsOf(const ListJobs& ask) const;
-  ClientReply LeaderboardOf(const GetLeaderboard& ask) const;
+  ClientReply EndedJobsOf(const ListJobs& ask, const std::string& tenant) const;
+  ClientReply LeaderboardOf(const GetLeaderboard& ask, const std::string& tenant) const;
 
   std::string cluster_;
   uint64_t epoch_ = 0;
@@ -113,6 +114,7 @@ class StoreImage {
   std::map<JobId, StoredJob> jobs_;
   std::vector<LearnerRegistered> learners_;
   std::map<std::string, Quota> quotas_;
+  std::map<std::string, double> gpu_seconds_;
   std::map<std::string, CordonChanged> cordons_;
   std::map<std::string, std::string> model_pins_;
   std::vector<Board> confirmed_;      // with a kernel each, as they came

@@ -15,6 +15,7 @@
 #include "common/model/task.h"
 #include "common/model/validation.h"
 #include "common/model/weight.h"
+#include "coordinator/core/tenant_views.h"
 
 namespace warpsmith {
 namespace {
@@ -24,7 +25,7 @@ constexpr size_t kMaxCandidates = 4096;
 constexpr size_t kMaxScoreBytes = 64 << 10;  // All scores must fit into one message.
 
 Status CheckKey(const std::string& key) {
-  if (key.empty() || key.size() > kMaxKeyBytes)
+  if (key.empty() || UnqualifiedName(key).size() > kMaxKeyBytes || key.size() > 2 * kMaxKeyBytes)
     return Fail(ErrorCode::kInvalidInput, "key: give 1 to 256 bytes, unique for the submission");
   return {};
 }

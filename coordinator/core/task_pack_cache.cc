@@ -8,6 +8,7 @@
 #include "common/base/check.h"
 #include "common/model/task_packs.h"
 #include "common/model/weight.h"
+#include "coordinator/core/tenant_views.h"
 
 namespace warpsmith {
 namespace {
@@ -20,12 +21,13 @@ RequestFailed RefuseUpload(const Error& error) { return {ToString(error.code), e
 
 }  // namespace
 
-ClientReply TaskPackCache::Answer(const FindTaskPacks& request) {
+ClientReply TaskPackCache::Answer(const FindTaskPacks& request, const std::string& tenant) {
   TaskPacksFound found{.linted = !request.digests.empty()};
   for (const std::string& digest : request.digests) {
     const auto entry = entries_.find(digest);
-    const bool known = entry != entries_.end();
-    found.linted = found.linted && known && entry->second.lints.contains(request.lint);
+    const bool known = entry != entries_.end() && entry->second.IsFor(tenant);
+    found.linted =
+        found.linted && known && entry->second.lints.contains(QualifiedName(tenant, request.lint));
     // The upload that follows must not evict the packs that it skips.
     if (known)
       uses_.splice(uses_.end(), uses_, entry->second.use);
@@ -35,7 +37,7 @@ ClientReply TaskPackCache::Answer(const FindTaskPacks& request) {
   return found;
 }
 
-ClientReply TaskPackCache::Answer(PutTaskPacks& request) {
+ClientReply TaskPackCache::Answer(PutTaskPacks& request, const std::string& tenant) {
   if (open_ == nullptr)
     return RefuseUpload({ErrorCode::kInvalidInput, "this coordinator accepts no task packs"});
   uint64_t bytes = 0;
@@ -46,20 +48,21 @@ ClientReply TaskPackCache::Answer(PutTaskPacks& request) {
         {ErrorCode::kInvalidInput, fmt::format("upload at most {} MiB of task packs per request",
                                                kMaxPackBytesOfRequest >> 20)});
   for (TaskPack& pack : request.packs) {
-    if (entries_.contains(pack.digest)) continue;
+    const auto known = entries_.find(pack.digest);
+    if (known != entries_.end() && known->second.IsFor(tenant)) continue;
     const auto indexed = IndexPack(std::move(pack), open_);
     if (!indexed) return RefuseUpload(indexed.error());
-    Insert(*indexed);
+    Insert(*indexed).tenants.insert(tenant);
     Evict();
   }
   return TaskPacksFound{};
 }
 
-Result<RunPacks> TaskPackCache::PacksOf(const RunSpec& spec) const {
+Result<RunPacks> TaskPackCache::PacksOf(const RunSpec& spec, const std::string& tenant) const {
   RunPacks packs;
   for (const std::string& digest : spec.task_packs) {
     const auto entry = entries_.find(digest);
-    if (entry == entries_.end())
+    if (entry == entries_.end() || !entry->second.IsFor(tenant))
       return Fail(ErrorCode::kMissing,
                   "the coordinator has restarted or has evicted tasks that were uploaded for this "
                   "run; submit it again, or name fewer suites");
@@ -68,12 +71,16 @@ Result<RunPacks> TaskPackCache::PacksOf(const RunSpec& spec) const {
   return packs;
 }
 
-void TaskPackCache::Keep(const RunPacks& packs, const std::string& lint) {
+void TaskPackCache::Keep(const RunPacks& packs, const std::string& lint,
+                         const std::string& tenant) {
+  const std::string passed = QualifiedName(tenant, lint);
   for (const auto& pack : packs.all) {
-    std::set<std::string>& lints = Insert(pack).lints;
+    Entry& entry = Insert(pack);
+    entry.tenants.insert(tenant);
+    std::set<std::string>& lints = entry.lints;
     if (lint.empty() || lint.size() > kMaxLintNameBytes) continue;
-    if (lints.size() == kMaxLintsOfPack && !lints.contains(lint)) lints.erase(lints.begin());
-    lints.insert(lint);
+    if (lints.size() == kMaxLintsOfPack && !lints.contains(passed)) lints.erase(lints.begin());
+    lints.insert(passed);
   }
   Evict();
 }

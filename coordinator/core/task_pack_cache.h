@@ -26,19 +26,25 @@ class TaskPackCache {
   TaskPackCache(size_t most_bytes, TaskPackOpener open) : most_bytes_(most_bytes), open_(open) {}
   TaskPackCache(TaskPackCache&&) = default;
 
-  [[nodiscard]] ClientReply Answer(const FindTaskPacks& request);
-  [[nodiscard]] ClientReply Answer(PutTaskPacks& request);
+  // A client that is bound to a `tenant` finds only the packs that this tenant has uploaded.
+  [[nodiscard]] ClientReply Answer(const FindTaskPacks& request, const std::string& tenant = {});
+  [[nodiscard]] ClientReply Answer(PutTaskPacks& request, const std::string& tenant = {});
 
   // Returns the packs that a spec names. kMissing: one of them must be uploaded first.
-  [[nodiscard]] Result<RunPacks> PacksOf(const RunSpec& spec) const;
+  [[nodiscard]] Result<RunPacks> PacksOf(const RunSpec& spec, const std::string& tenant = {}) const;
   // Adds the packs of an accepted run, and records the lint that they have passed, if any.
-  void Keep(const RunPacks& packs, const std::string& lint);
+  void Keep(const RunPacks& packs, const std::string& lint, const std::string& tenant = {});
 
  private:
   struct Entry {
     std::shared_ptr<const IndexedPack> pack;
     std::set<std::string> lints;
     std::list<std::string>::iterator use;
+    std::set<std::string> tenants;
+
+    [[nodiscard]] bool IsFor(const std::string& tenant) const {
+      return tenant.empty() || tenants.contains(tenant);
+    }
   };
 
   Entry& Insert(const std::shared_ptr<const IndexedPack>& pack);

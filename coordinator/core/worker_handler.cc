@@ -91,7 +91,7 @@ void WorkerHandler::OnRegister(TimePoint now, const WorkerId& id, RegisterWorker
   TakeBack(now, id, welcome.adopted);
   outbox_.Emit(SendWorker{id, std::move(welcome)});
   fleet_.TellToLeave(worker);
-  fleet_.OnRegistered(id);
+  fleet_.OnRegistered(worker);
   for (const auto& [run_id, run] : state_.live)
     if (run->learns()) notifier_.AnnounceTo(now, worker, run_id);
 }
@@ -146,8 +146,9 @@ std::optional<HeldLease> WorkerHandler::Adopt(TimePoint now, const WorkerId& id,
   return HeldLease{job->id, fence, held.device_index};
 }
 
-void WorkerHandler::OnWorker(TimePoint, Worker& worker, Heartbeat& message) {
+void WorkerHandler::OnWorker(TimePoint now, Worker& worker, Heartbeat& message) {
   worker.ToldOf(std::move(message.gpus));
+  fleet_.CordonFaultyGpus(now, worker);
   outbox_.Emit(SendWorker{worker.id, HeartbeatReply{state_.epoch}});
   fleet_.TellToLeave(worker);
 }
@@ -278,6 +279,7 @@ void WorkerHandler::RemoveDeadWorkers(TimePoint now) {
       outbox_.Say("worker_left", {{"worker", id.value()}});
     else
       outbox_.Warn("worker_dead", {{"worker", id.value()}});
+    if (!leaving) fleet_.OnDead(now, *state_.workers.Find(id));
     for (const JobId lost : state_.leases.Of(id)) {
       Job& job = *state_.jobs.Find(lost);
       leaving ? lifecycle_.HandBack(now, job)

@@ -24,7 +24,7 @@ bool Worker::IsWarm(uint64_t task) const {
 }
 
 void Worker::ToldOf(std::vector<GpuState> states) {
-  constexpr size_t kMostGpus = 64, kMostReasons = 16, kLongestWord = 32;
+  constexpr size_t kMostGpus = 64, kMostReasons = 16, kLongestWord = 32, kLongestFault = 200;
   const auto too_long = [](const std::string& word) { return word.size() > kLongestWord; };
   gpus.clear();
   if (states.size() > kMostGpus) return;
@@ -33,6 +33,7 @@ void Worker::ToldOf(std::vector<GpuState> states) {
     if (device == offer.devices.end() || too_long(state.pci_bus_id) ||
         state.slowed_by.size() > kMostReasons || std::ranges::any_of(state.slowed_by, too_long))
       continue;
+    state.fault.resize(std::min(state.fault.size(), kLongestFault));
     gpus[static_cast<int32_t>(device - offer.devices.begin())] = std::move(state);
   }
 }

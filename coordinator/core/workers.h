@@ -59,6 +59,9 @@ struct Worker {
   }
   // What people call it; the same in each of its lives.
   const std::string& place() const { return offer.place.empty() ? offer.name : offer.place; }
+  std::string node() const {
+    return offer.node.empty() ? place().substr(0, place().find('/')) : offer.node;
+  }
   // Jobs of a class that it may hold at once.
   size_t credits(Credit credit) const {
     if (credit == Credit::kUrgent) return offer.devices.size();

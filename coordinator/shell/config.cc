@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/metrics/server.h"
+#include "common/objects/object_store.h"
 
 namespace warpsmith {
 
@@ -23,6 +24,19 @@ Result<ConfigAction> LoadCoordinatorConfig(int argc, const char* const* argv,
   table.Add("directory", &config->directory,
             {.purpose = "folder of the store; the bound address is written to its file `address`",
              .required = true});
+  table.Add("database", &config->database,
+            {.purpose = "postgresql://USER@HOST/DATABASE of the store, which lets a second "
+                        "coordinator stand by; empty: SQLite in `directory`",
+             .environment = "WARPSMITH_DATABASE"});
+  table.Add("takeover_ms", &config->takeover,
+            {.purpose = "time without the leader's heartbeat after which a standby takes over",
+             .least = 500});
+  table.Add("object_store", &config->object_store,
+            ObjectStoreNotes("backups and the episodes that retention deletes"));
+  table.Add("backup_every_s", &config->backup_every,
+            {.purpose = "interval of backups to the object store; 0: none", .least = 0});
+  table.Add("keep_backups", &config->keep_backups,
+            {.purpose = "number of scheduled backups to retain", .least = 1});
   table.Add(
       "keys", &config->keys,
       {.purpose =
@@ -32,7 +46,8 @@ Result<ConfigAction> LoadCoordinatorConfig(int argc, const char* const* argv,
   table.Add(
       "redis", &config->redis,
       {.purpose =
-           "Redis server for the learners' streams: tcp:host:port, tls:host:port or unix:/path",
+           "Redis server for the learners' streams: tcp:host:port, tls:host:port, unix:/path or "
+           "sentinel:name@host:port,host:port",
        .environment = "WARPSMITH_REDIS",
        .required = true});
   table.Add(
@@ -110,6 +125,11 @@ Result<ConfigAction> LoadCoordinatorConfig(int argc, const char* const* argv,
                 "torpid_ms, dead_ms and lease_ms must each be more than heartbeat_ms");
   if (settings.dead < settings.torpid)
     return Fail(ErrorCode::kInvalidInput, "dead_ms must be at least torpid_ms");
+  if (!config->database.empty() && config->keep_store_percent > 0)
+    return Fail(ErrorCode::kInvalidInput,
+                "keep_store_percent needs SQLite: set keep_store_mb for a `database`");
+  if (config->object_store.empty() && config->backup_every > Duration{})
+    return Fail(ErrorCode::kInvalidInput, "backup_every_s needs an object_store");
   settings.max_failures = static_cast<uint32_t>(max_failures);
   settings.keep_lists = static_cast<size_t>(keep_lists);
   settings.keep_runs = std::chrono::days(keep_runs_days);

@@ -11,6 +11,11 @@ namespace warpsmith {
 struct CoordinatorConfig {
   std::string listen = kDefaultCoordinatorAddress;
   std::string directory = "coordinator";
+  std::string database;
+  Duration takeover = std::chrono::seconds(5);
+  std::string object_store;
+  Duration backup_every{};
+  int64_t keep_backups = 7;
   std::string redis = "tcp:127.0.0.1:6379";
   std::string redis_password;
   std::string redis_user;

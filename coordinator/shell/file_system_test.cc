@@ -47,10 +47,10 @@ TEST(FileSystem, AnExclusiveStoreSharesNoMemoryAndExcludesOtherProcesses) {
   const TempDirectory folder = *TempDirectory::Make("exclusive");
   const std::string path = folder.path() / "store.sqlite";
   {
-    const auto writer = *Database::Open(path, false, Database::Sharing::kThisProcess);
+    const auto writer = *SqliteDatabase::Open(path, false, SqliteDatabase::Sharing::kThisProcess);
     ASSERT_TRUE(writer->Execute("PRAGMA journal_mode = WAL; CREATE TABLE t (x)"));
     {
-      const auto reader = *Database::Open(path, true, Database::Sharing::kThisProcess);
+      const auto reader = *SqliteDatabase::Open(path, true, SqliteDatabase::Sharing::kThisProcess);
       ASSERT_TRUE(reader->Execute("BEGIN; SELECT * FROM t"));
       ASSERT_TRUE(writer->Execute("INSERT INTO t VALUES (1)")) << "a reader blocks no writer";
       ASSERT_TRUE(reader->Execute("COMMIT"));

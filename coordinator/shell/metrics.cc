@@ -44,6 +44,14 @@ void TellRuns(const Coordinator& core, MetricSheet& sheet) {
   }
 }
 
+void TellFaultyGpus(const Coordinator& core, MetricSheet& sheet) {
+  for (const auto& [id, worker] : core.workers().all())
+    for (const auto& [device, gpu] : worker.gpus)
+      if (const CordonChanged* cordon = core.cordons().Find(gpu.uuid);
+          !gpu.fault.empty() || (cordon != nullptr && cordon->why.starts_with(kGpuFaultPrefix)))
+        sheet.Add("warpsmith_gpu_faulty", 1, {{"node", worker.node()}, {"gpu", gpu.uuid}});
+}
+
 }  // namespace
 
 CoordinatorMetrics::CoordinatorMetrics(MetricsServer& server, const Snapshot& known,
@@ -220,7 +228,7 @@ std::string CoordinatorMetrics::Tell(TimePoint now, const Coordinator& core,
   for (const char* part : {"", "-wal"})
     if (const auto size = std::filesystem::file_size(store_.string() + part, none); !none)
       bytes += static_cast<double>(size);
-  sheet.Add("warpsmith_store_bytes", bytes);
+  if (!store_.empty()) sheet.Add("warpsmith_store_bytes", bytes);
   if (const auto space = std::filesystem::space(store_, none); !none)
     sheet.Add("warpsmith_store_free_bytes", static_cast<double>(space.available));
 
@@ -244,6 +252,7 @@ std::string CoordinatorMetrics::Tell(TimePoint now, const Coordinator& core,
   sheet.Add("warpsmith_trajectories_unpublished_oldest_seconds", Seconds(now - oldest));
   sheet.Add("warpsmith_conservation_error", core.conservation_error());
   TellRuns(core, sheet);
+  TellFaultyGpus(core, sheet);
   return store_health_.ok ? "" : "the store cannot be written: " + store_health_.problem;
 }
 

@@ -21,7 +21,8 @@ bool MaySay(const std::optional<PeerIdentity>& sender, const ToCoordinator& mess
   if (!sender) return true;
   if (std::holds_alternative<WorkerMessage>(message)) return sender->role == Role::kWorker;
   if (std::holds_alternative<LearnerMessage>(message)) return sender->role == Role::kLearner;
-  if (std::holds_alternative<ClientCall>(message)) return MayActAs(sender->role, Role::kClient);
+  if (std::holds_alternative<ClientCall>(message) || std::holds_alternative<TenantCall>(message))
+    return MayActAs(sender->role, Role::kClient);
   return true;  // what nobody knows is dropped anyway
 }
 
@@ -117,7 +118,7 @@ void CoordinatorPort::Deliver(AnswerClient& effect) {
         effect.client.value(),
         ClientAnswer{id, RequestFailed{ToString(ErrorCode::kExhausted),
                                        "the answer is too large to send: " + sent.error().message +
-                                           "; the coordinator's store.sqlite holds it"}});
+                                           "; the coordinator's store holds it"}});
 }
 
 Status CoordinatorPort::Deliver(const std::string& peer, const FromCoordinator& message) {
@@ -141,18 +142,32 @@ void CoordinatorPort::Hear(Envelope& envelope) {
     round_.emplace_back(WorkerSaid{WorkerId(std::move(peer)), std::move(*worker)});
   } else if (auto* learner = std::get_if<LearnerMessage>(&*message)) {
     round_.emplace_back(LearnerSaid{std::move(peer), std::move(*learner)});
-  } else if (auto* client = std::get_if<ClientCall>(&*message); client == nullptr) {
-    LogWarn("message_unrecognized", {{"peer", peer}});
-  } else if (envelope.sender && envelope.sender->role != Role::kOperator &&
-             IsForOperators(client->request)) {
-    LogWarn("request_refused", {{"peer", peer}, {"role", ToString(envelope.sender->role)}});
-    (void)Deliver(peer, ClientAnswer{client->id, RequestFailed{ToString(ErrorCode::kInvalidInput),
-                                                               "only an operator may do this: name "
-                                                               "an operator's key in "
-                                                               "WARPSMITH_KEYS"}});
+  } else if (auto* call = std::get_if<ClientCall>(&*message)) {
+    Hear({ClientId(std::move(peer)), std::move(*call)}, envelope.sender);
+  } else if (auto* bound = std::get_if<TenantCall>(&*message)) {
+    Hear({ClientId(std::move(peer)), std::move(bound->call), std::move(bound->tenant)},
+         envelope.sender);
   } else {
-    round_.emplace_back(ClientAsked{ClientId(std::move(peer)), std::move(*client)});
+    LogWarn("message_unrecognized", {{"peer", peer}});
   }
+}
+
+void CoordinatorPort::Hear(ClientAsked asked, const std::optional<PeerIdentity>& sender) {
+  const auto refuse = [&](const std::string& why) {
+    const std::string& peer = asked.client.value();
+    LogWarn("request_refused", {{"peer", peer}, {"role", ToString(sender->role)}});
+    (void)Deliver(
+        peer, ClientAnswer{asked.call.id, RequestFailed{ToString(ErrorCode::kInvalidInput), why}});
+  };
+  if (sender) {
+    if (sender->role != Role::kOperator && IsForOperators(asked.call.request))
+      return refuse("only an operator may do this: name an operator's key in WARPSMITH_KEYS");
+    if (asked.tenant.empty()) asked.tenant = sender->tenant;
+    if (!sender->tenant.empty() && asked.tenant != sender->tenant)
+      return refuse("the key " + sender->name + " is bound to another tenant than the token");
+    asked.key = sender->name;
+  }
+  round_.emplace_back(std::move(asked));
 }
 
 void CoordinatorPort::Drop(const Envelope& envelope, const Error& error) {

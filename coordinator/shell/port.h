@@ -49,6 +49,7 @@ class CoordinatorPort {
   void Deliver(auto&) {}
   Status Deliver(const std::string& peer, const FromCoordinator& message);
   void Hear(Envelope& envelope);
+  void Hear(ClientAsked asked, const std::optional<PeerIdentity>& sender);
   void Drop(const Envelope& envelope, const Error& error);
 
   Transport& transport_;

@@ -6,7 +6,9 @@
 #include <memory>
 #include <system_error>
 #include <thread>
+#include <utility>
 
+#include "common/model/device_kind.h"
 #include "common/net/this_host.h"
 #include "common/net/zmq_transport.h"
 #include "common/packs/packing.h"
@@ -15,12 +17,44 @@
 #include "common/runtime/keyring.h"
 #include "common/runtime/log.h"
 #include "coordinator/shell/loop.h"
+#include "coordinator/shell/postgres_store.h"
 #include "coordinator/shell/sqlite_store.h"
+#include "coordinator/shell/store_uploads.h"
 
 namespace warpsmith {
 namespace {
 
 constexpr Duration kLongestWait = std::chrono::seconds(1);
+
+// Returns null if the process is stopped while it stands by.
+Result<std::unique_ptr<SqlStore>> OpenStore(const CoordinatorConfig& config, MetricsServer* server,
+                                            const StopSignals& signals) {
+  const std::filesystem::path directory = config.directory;
+  const StoreOptions options{
+      .keep = {.bytes = config.keep_store_mb << 20, .percent = config.keep_store_percent},
+      .archives = !config.object_store.empty()};
+  if (config.database.empty()) return SqliteStore::Open(directory, options);
+  RETURN_IF_ERROR(MakeDirectories(directory));
+  if (std::error_code none; std::filesystem::exists(directory / "store.sqlite", none))
+    return Fail(ErrorCode::kInvalidInput,
+                config.directory + " holds a SQLite store: move it into the database with " +
+                    "`warpsmith migrate`, or name another directory");
+  std::optional<std::string> logged;
+  const auto keep_waiting = [&](const Status& database) {
+    const std::string problem = database ? "" : database.error().message;
+    if (std::exchange(logged, problem) != problem)
+      database ? LogInfo("standing_by") : LogWarn("store_failed", {{"why", problem}});
+    if (server != nullptr)
+      server->Turned([&](MetricSheet& sheet) {
+        sheet.Add("warpsmith_coordinator_standby", 1);
+        for (const DeviceTraits& traits : AllDeviceTraits())  // An autoscaler reads every pod.
+          sheet.Add("warpsmith_demand_jobs", 0, {{"device", ToString(traits.kind)}});
+        return problem;
+      });
+    return !signals.requested();
+  };
+  return OpenPostgresStore(config.database, options, {config.takeover, keep_waiting});
+}
 
 }  // namespace
 
@@ -30,8 +64,14 @@ Status RunCoordinator(const CoordinatorConfig& config, StopSignals& signals) {
   const auto inbox = std::make_shared<CoordinatorInbox>();
 
   ASSIGN_OR_RETURN(const auto server, MetricsServer::Start(config.metrics, "coordinator"));
-  const StoreLimit limit{.bytes = config.keep_store_mb << 20, .percent = config.keep_store_percent};
-  ASSIGN_OR_RETURN(auto store, SqliteStore::Open(directory, {.keep = limit}));
+  std::optional<ObjectStore> objects;
+  if (!config.object_store.empty()) {
+    ASSIGN_OR_RETURN(objects, ObjectStore::Open(config.object_store));
+  }
+  // A standby finds a wrong key now, and not when it must take over.
+  ASSIGN_OR_RETURN(const auto keyring, OpenKeyring(config.keys, Role::kCoordinator));
+  ASSIGN_OR_RETURN(auto store, OpenStore(config, server.get(), signals));
+  if (!store) return {};
   // An address of a life before must not be mistaken for ours.
   std::error_code ignored;
   std::filesystem::remove(directory / "address", ignored);
@@ -42,10 +82,9 @@ Status RunCoordinator(const CoordinatorConfig& config, StopSignals& signals) {
                                                  .password = config.redis_password,
                                                  .user = config.redis_user,
                                                  .ca = config.redis_ca}));
-  if (config.redis.starts_with("tcp:") && !IsThisHost(RedisHost(config.redis)))
+  if (IsPlainTextRedis(config.redis) && !IsThisHost(RedisHost(config.redis)))
     LogWarn("redis_unencrypted", {{"address", config.redis}, {"advice", kUseRedisTls}});
   ASSIGN_OR_RETURN(auto reader, store->OpenReader());
-  ASSIGN_OR_RETURN(const auto keyring, OpenKeyring(config.keys, Role::kCoordinator));
   std::optional<ServerKeys> keys;
   if (keyring)
     keys = keyring->Serve({Role::kWorker, Role::kLearner, Role::kClient, Role::kOperator});
@@ -58,7 +97,13 @@ Status RunCoordinator(const CoordinatorConfig& config, StopSignals& signals) {
   settings.started_wall_ms = WallClockMs();
   const uint64_t epoch = snapshot.epoch;
   std::optional<CoordinatorMetrics> metrics;
-  if (server) metrics.emplace(*server, snapshot, directory / "store.sqlite", settings.started);
+  if (server)
+    metrics.emplace(*server, snapshot, config.database.empty() ? directory / "store.sqlite" : "",
+                    settings.started);
+  std::optional<StoreUploads> uploads;
+  const StoreUploads::Options upload_options{
+      snapshot.cluster, config.database.empty() ? config.directory : config.database,
+      config.backup_every, static_cast<size_t>(config.keep_backups)};
 
   StreamPublisher publisher(std::move(queue), std::move(reader), inbox->ListenToPublisher(),
                             {.prefix = StreamPrefix(snapshot.cluster)});
@@ -66,6 +111,7 @@ Status RunCoordinator(const CoordinatorConfig& config, StopSignals& signals) {
   CoordinatorLoop loop(std::move(settings), std::move(snapshot),
                        {port, *store, publisher, *inbox, clock, metrics ? &*metrics : nullptr});
   store->Start(inbox->ListenToStore());
+  if (objects) uploads.emplace(*store, *objects, upload_options);
   signals.Watch([inbox] { inbox->Close(); });
 
   RETURN_IF_ERROR(WriteFileAtomically(directory / "address", transport->endpoint()));
@@ -76,12 +122,15 @@ Status RunCoordinator(const CoordinatorConfig& config, StopSignals& signals) {
     const std::stop_callback wake(stop, [&] { transport->Wake(); });
     while (!stop.stop_requested()) port.Turn(kLongestWait);
   });
-  while (!signals.requested()) loop.Turn(kLongestWait);
+  Status leads;
+  while (!signals.requested() && (leads = store->CheckLeadership())) loop.Turn(kLongestWait);
+  inbox->Close();
   port_thread = {};  // nobody takes what it would hear
+  uploads.reset();
   // The store's last batches become durable here; their acknowledgements are asked for again.
   store.reset();
   LogInfo("stopped", {{"epoch", epoch}});
-  return {};
+  return leads;
 }
 
 }  // namespace warpsmith

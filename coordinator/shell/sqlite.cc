@@ -41,25 +41,52 @@ Trouble TroubleOf(int code) {
   }
 }
 
-}  // namespace
+class SqliteRow : public Row {
+ public:
+  explicit SqliteRow(sqlite3_stmt* statement) : statement_(statement) {}
+  int64_t Int(int column) const override { return sqlite3_column_int64(statement_, column); }
+  double Real(int column) const override { return sqlite3_column_double(statement_, column); }
+  bool Null(int column) const override {
+    return sqlite3_column_type(statement_, column) == SQLITE_NULL;
+  }
+  std::string Text(int column) const override {
+    const void* bytes = sqlite3_column_blob(statement_, column);
+    const auto size = static_cast<size_t>(sqlite3_column_bytes(statement_, column));
+    return bytes == nullptr ? std::string() : std::string(static_cast<const char*>(bytes), size);
+  }
 
-std::string Row::Text(int column) const {
-  const void* bytes = sqlite3_column_blob(statement_, column);
-  const auto size = static_cast<size_t>(sqlite3_column_bytes(statement_, column));
-  return bytes == nullptr ? std::string() : std::string(static_cast<const char*>(bytes), size);
+ private:
+  sqlite3_stmt* statement_;
+};
+
+int BindValue(sqlite3_stmt* statement, int index, const SqlValue& value) {
+  if (value.is_null) return sqlite3_bind_null(statement, index);
+  const std::string_view bytes = value.bytes;
+  switch (value.type) {
+    case SqlValue::Type::kInteger: return sqlite3_bind_int64(statement, index, value.integer);
+    case SqlValue::Type::kReal: return sqlite3_bind_double(statement, index, value.real);
+    case SqlValue::Type::kText:
+      return sqlite3_bind_text64(statement, index, bytes.data(), bytes.size(), SQLITE_STATIC,
+                                 SQLITE_UTF8);
+    case SqlValue::Type::kBlob: break;
+  }
+  return sqlite3_bind_blob64(statement, index, bytes.data(), bytes.size(), SQLITE_STATIC);
 }
 
-Result<std::unique_ptr<Database>> Database::Open(const std::string& path, bool read_only) {
+}  // namespace
+
+Result<std::unique_ptr<SqliteDatabase>> SqliteDatabase::Open(const std::string& path,
+                                                             bool read_only) {
   const bool local =
       FileSystemOf(std::filesystem::path(path).parent_path()).kind == FileSystem::Kind::kLocal;
   return Open(path, read_only, local ? Sharing::kThisHost : Sharing::kThisProcess);
 }
 
-Result<std::unique_ptr<Database>> Database::Open(const std::string& path, bool read_only,
-                                                 Sharing sharing) {
+Result<std::unique_ptr<SqliteDatabase>> SqliteDatabase::Open(const std::string& path,
+                                                             bool read_only, Sharing sharing) {
   // Else each allocation takes a lock, for statistics that nobody reads.
   [[maybe_unused]] static const int once = sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
-  std::unique_ptr<Database> database(new Database(path));
+  std::unique_ptr<SqliteDatabase> database(new SqliteDatabase(path));
   const bool exclusive = sharing == Sharing::kThisProcess;
   // A read-only connection bypasses the exclusive lock and would release it, because POSIX locks
   // belong to the process. Readers therefore open the file for writing too.
@@ -74,18 +101,18 @@ Result<std::unique_ptr<Database>> Database::Open(const std::string& path, bool r
   return database;
 }
 
-Database::~Database() {
+SqliteDatabase::~SqliteDatabase() {
   for (const auto& [sql, statement] : statements_) sqlite3_finalize(statement);
   sqlite3_close(handle_);
 }
 
-Status Database::Execute(const std::string& sql) {
+Status SqliteDatabase::Execute(const std::string& sql) {
   const int code = sqlite3_exec(handle_, sql.c_str(), nullptr, nullptr, nullptr);
   if (code != SQLITE_OK) return Failure(code);
   return {};
 }
 
-void Database::DeferCheckpoints() {
+void SqliteDatabase::DeferCheckpoints() {
   const auto committed = [](void* pages, sqlite3*, const char*, int now) {
     *static_cast<int*>(pages) = now;
     return SQLITE_OK;
@@ -93,11 +120,11 @@ void Database::DeferCheckpoints() {
   sqlite3_wal_hook(handle_, committed, &log_pages_);
 }
 
-void Database::CheckpointIfDue() {
+void SqliteDatabase::CheckpointIfDue() {
   if (std::exchange(log_pages_, 0) >= kCheckpointPages) sqlite3_wal_checkpoint(handle_, nullptr);
 }
 
-Result<sqlite3_stmt*> Database::Prepare(const char* sql) {
+Result<sqlite3_stmt*> SqliteDatabase::Prepare(const char* sql) {
   const auto known = statements_.find(std::string_view(sql));
   if (known != statements_.end()) return known->second;
   sqlite3_stmt* statement = nullptr;
@@ -108,7 +135,35 @@ Result<sqlite3_stmt*> Database::Prepare(const char* sql) {
   return statement;
 }
 
-Status Database::Finish(sqlite3_stmt* statement, const std::function<Status(const Row&)>& each) {
+Status SqliteDatabase::RunWith(const char* sql, Parameters parameters) {
+  return EachWith(sql, parameters, [](const Row&) { return Status(); });
+}
+
+// RETURNING would make a table in memory each time.
+Result<int64_t> SqliteDatabase::InsertWith(const char* sql, Parameters parameters) {
+  RETURN_IF_ERROR(RunWith(sql, parameters));
+  return sqlite3_last_insert_rowid(handle_);
+}
+
+Status SqliteDatabase::ReadAtOnce(const std::function<Status()>& read) {
+  RETURN_IF_ERROR(Run("BEGIN"));
+  Status status = read();
+  (void)Run("ROLLBACK");  // An error may have ended the transaction already.
+  return status;
+}
+
+// Free pages do not count, because new records reuse them.
+Result<int64_t> SqliteDatabase::UsedBytes() {
+  ASSIGN_OR_RETURN(const auto pages, Find("PRAGMA page_count"));
+  ASSIGN_OR_RETURN(const auto free_pages, Find("PRAGMA freelist_count"));
+  ASSIGN_OR_RETURN(const auto page_bytes, Find("PRAGMA page_size"));
+  return (*pages - *free_pages) * *page_bytes;
+}
+
+Status SqliteDatabase::EachWith(const char* sql, Parameters parameters, const OnRow& each) {
+  ASSIGN_OR_RETURN(sqlite3_stmt * statement, Prepare(sql));
+  int index = 0;
+  for (const SqlValue& value : parameters) BindValue(statement, ++index, value);
   Status status;
   for (;;) {
     const int code = sqlite3_step(statement);
@@ -117,7 +172,7 @@ Status Database::Finish(sqlite3_stmt* statement, const std::function<Status(cons
       status = Failure(code);
       break;
     }
-    status = each(Row(statement));
+    status = each(SqliteRow(statement));
     if (!status) break;
   }
   sqlite3_reset(statement);
@@ -125,7 +180,7 @@ Status Database::Finish(sqlite3_stmt* statement, const std::function<Status(cons
   return status;
 }
 
-tl::unexpected<Error> Database::Failure(int code) const {
+tl::unexpected<Error> SqliteDatabase::Failure(int code) const {
   const Trouble trouble = TroubleOf(code);
   const std::string what = handle_ == nullptr ? sqlite3_errstr(code) : sqlite3_errmsg(handle_);
   return Fail(trouble.kind, path_ + ": " + what + trouble.advice);

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "coordinator/core/event.h"
-#include "coordinator/shell/sqlite.h"
+#include "coordinator/shell/database.h"
 
 namespace warpsmith {
 

@@ -31,6 +31,7 @@ Result<int64_t> BlobOf(Database& db, std::string_view bytes) {
   RETURN_IF_ERROR(db.Each("SELECT blob FROM blobs WHERE digest = ?", take, digest));
   if (blob) return *blob;
   ASSIGN_OR_RETURN(const std::string packed, Compress(bytes));
+  db.CountStored(packed.size());
   return db.Insert("INSERT INTO blobs (digest, size, bytes) VALUES (?, ?, ?)", digest,
                    uint64_t{bytes.size()}, Blob{packed});
 }
@@ -38,12 +39,15 @@ Result<int64_t> BlobOf(Database& db, std::string_view bytes) {
 }  // namespace
 
 Status WriteRecord(Database& db, uint64_t job, int64_t place, const std::string& record) {
-  const auto insert = [&](std::string payload) {
+  constexpr const char* kInsert =
+      "INSERT INTO records (job, place, size, payload) VALUES (?, ?, ?, ?)";
+  const auto sealed = [&](std::string payload) {
     payload += ChecksumOf(record);
-    return db.Insert("INSERT INTO records (job, place, size, payload) VALUES (?, ?, ?, ?)", job,
-                     place, uint64_t{record.size()}, Blob{payload});
+    db.CountStored(payload.size());
+    return payload;
   };
-  if (record.size() <= kLeastBlobBytes) return insert(Pack(record)).map([](int64_t) {});
+  if (record.size() <= kLeastBlobBytes)
+    return db.Run(kInsert, job, place, record.size(), Blob{sealed(Pack(record))});
   ASSIGN_OR_RETURN(const std::vector<Leaf> leaves, LeavesOf(record, kLeastBlobBytes));
   std::string rest;  // the record without its leaves
   size_t copied = 0;
@@ -52,7 +56,8 @@ Status WriteRecord(Database& db, uint64_t job, int64_t place, const std::string&
     copied = leaf.at + leaf.bytes.size();
   }
   rest.append(record, copied);
-  ASSIGN_OR_RETURN(const int64_t number, insert(std::move(rest)));
+  ASSIGN_OR_RETURN(const int64_t number,
+                   db.Insert(kInsert, job, place, record.size(), Blob{sealed(std::move(rest))}));
   for (const Leaf& leaf : leaves) {
     ASSIGN_OR_RETURN(const int64_t blob, BlobOf(db, leaf.bytes));
     RETURN_IF_ERROR(db.Run("INSERT INTO leaves VALUES (?, ?, ?)", number, uint64_t{leaf.at}, blob));

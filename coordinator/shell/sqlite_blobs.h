@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "coordinator/shell/sqlite.h"
+#include "coordinator/shell/database.h"
 
 namespace warpsmith {
 

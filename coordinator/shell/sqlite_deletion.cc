@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "coordinator/shell/sqlite_blobs.h"
+#include "coordinator/shell/sqlite_outgoing.h"
 
 namespace warpsmith {
 namespace {
@@ -49,20 +50,18 @@ Status DeleteJobs(Database& db, uint64_t first, uint64_t last) {
 Status KeepHighest(Database& db, const char* key, uint64_t number) {
   return db.Run(
       "INSERT INTO meta VALUES (?, ?) ON CONFLICT (key) DO UPDATE SET "
-      "value = max(value, excluded.value)",
+      "value = excluded.value WHERE excluded.value > meta.value",
       key, number);
 }
 
 }  // namespace
 
-Status DeleteRunRow(Database& db, uint64_t run) {
+Status DeleteRunRow(Database& db, uint64_t run, bool expired) {
   RETURN_IF_ERROR(KeepHighest(db, "last_run", run));
-  RETURN_IF_ERROR(
-      db.Run("INSERT OR REPLACE INTO meta SELECT 'last_job', max(value) FROM ("
-             "SELECT coalesce(max(job), 0) AS value FROM jobs UNION ALL "
-             "SELECT value FROM meta WHERE key = 'last_job')"));
-  RETURN_IF_ERROR(
-      db.Run("INSERT INTO meta VALUES (?, ?)", "deleted_run_" + std::to_string(run), run));
+  ASSIGN_OR_RETURN(const auto last_job, db.Find("SELECT max(job) FROM jobs"));
+  RETURN_IF_ERROR(KeepHighest(db, "last_job", static_cast<uint64_t>(*last_job)));
+  RETURN_IF_ERROR(db.Run("INSERT INTO meta VALUES (?, ?)",
+                         (expired ? "expired_run_" : "deleted_run_") + std::to_string(run), run));
   return db.Run("DELETE FROM runs WHERE run = ?", run);
 }
 
@@ -74,6 +73,32 @@ Status DeleteLists(Database& db, std::vector<JobId> jobs) {
     RETURN_IF_ERROR(DeleteJobs(db, jobs[first].value(), jobs[last].value()));
   }
   return KeepHighest(db, "last_job", jobs.back().value());
+}
+
+Result<bool> ReleaseExpiredRun(Database& db, bool archives) {
+  ASSIGN_OR_RETURN(
+      const auto run,
+      db.Find(
+          "SELECT value FROM meta WHERE key >= 'expired_run_' AND key < 'expired_run_a' LIMIT 1"));
+  if (!run) return false;
+  if (archives) {
+    ASSIGN_OR_RETURN(const auto waiting, OutgoingPart(db));
+    if (waiting) return false;
+    OutgoingEpisodes outgoing;
+    bool has_jobs = false;
+    const auto release = [&](const Row& row) -> Status {
+      has_jobs = true;
+      if (outgoing.bytes() >= kMaxPartBytes) return {};
+      ASSIGN_OR_RETURN(const bool has_steps, outgoing.Add(db, row.Id(0)));
+      return has_steps ? Status() : DeleteJobs(db, row.Id(0), row.Id(0));
+    };
+    RETURN_IF_ERROR(db.Each("SELECT job FROM jobs WHERE run = ? LIMIT 1024", release, *run));
+    if (has_jobs) return true;
+  }
+  const std::string number = std::to_string(*run);
+  RETURN_IF_ERROR(db.Run("UPDATE meta SET key = ? WHERE key = ?", "deleted_run_" + number,
+                         "expired_run_" + number));
+  return true;
 }
 
 Result<bool> DeleteLeftovers(Database& db) {

@@ -4,16 +4,13 @@
 
 #include "common/wire/codec.h"
 #include "coordinator/shell/sqlite_blobs.h"
-#include "coordinator/shell/sqlite_schema.h"
+#include "coordinator/shell/testing_store.h"
 
 namespace warpsmith {
 namespace {
 
 class Deletion : public testing::Test {
  protected:
-  Deletion() {
-    EXPECT_TRUE(db->Execute(std::string(kSchema) + kRecordTables + kTaskTable + kOperatorTables));
-  }
   std::vector<int64_t> Column(const char* sql) {
     std::vector<int64_t> found;
     EXPECT_TRUE(db->Each(sql, [&](const Row& row) -> Status {
@@ -23,7 +20,7 @@ class Deletion : public testing::Test {
     return found;
   }
 
-  const std::unique_ptr<Database> db = *Database::Open(":memory:", false);
+  const std::unique_ptr<Database> db = EmptyTestStore();
 };
 
 TEST_F(Deletion, WhatLiesBetweenListsStays) {

@@ -6,6 +6,7 @@
 #include "common/wire/codec.h"
 #include "common/wire/meaning.h"
 #include "coordinator/core/leaderboard.h"
+#include "coordinator/core/tenant_views.h"
 #include "coordinator/shell/sqlite_blobs.h"
 
 namespace warpsmith {
@@ -58,14 +59,16 @@ Status WriteKernel(Database& db, const Board& board) {
   return WriteRecord(db, kNoJob, row, Encode(board));
 }
 
-Result<Leaderboard> ReadLeaderboard(Database& db, const GetLeaderboard& ask) {
+Result<Leaderboard> ReadLeaderboard(Database& db, const GetLeaderboard& ask,
+                                    const std::string& tenant) {
   Leaderboard found;
   std::vector<std::string> keys;
   RETURN_IF_ERROR(db.Each(
       "SELECT board FROM kernels WHERE ?1 = '' OR task = ?1 "
-      "OR substr(task, -length(?1) - 1) = '/' || ?1 GROUP BY board ORDER BY max(kernel) DESC",
+      "OR substr(task, length(task) - length(?1)) = '/' || ?1 GROUP BY board ORDER BY max(kernel) "
+      "DESC",
       [&](const Row& row) -> Status {
-        if (keys.size() < kMostBoards)
+        if (keys.size() < kMostBoards || !tenant.empty())
           keys.push_back(row.Text(0));
         else
           ++found.left_out;
@@ -74,7 +77,7 @@ Result<Leaderboard> ReadLeaderboard(Database& db, const GetLeaderboard& ask) {
       ask.task));
   size_t bytes = 0;
   for (const std::string& key : keys) {
-    if (bytes > kMostBytes) {
+    if (bytes > kMostBytes || found.boards.size() == kMostBoards) {
       ++found.left_out;
       continue;
     }
@@ -90,6 +93,7 @@ Result<Leaderboard> ReadLeaderboard(Database& db, const GetLeaderboard& ask) {
     RETURN_IF_ERROR(db.Each(
         "SELECT kernel FROM kernels WHERE board = ? ORDER BY kernel",
         [&](const Row& row) { return UnlessBroken(add(row.Int(0))); }, key));
+    if (!KeepKernelsOf(tenant, board)) continue;
     Rank(board, ask.task.empty());
     bytes += Encode(board).size();
     found.boards.push_back(std::move(board));

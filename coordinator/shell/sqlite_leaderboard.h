@@ -2,13 +2,14 @@
 // lists go. The caller holds the transaction.
 #pragma once
 
-#include "coordinator/shell/sqlite.h"
+#include "coordinator/shell/database.h"
 #include "schema/client.h"
 
 namespace warpsmith {
 
 // `board` has the one kernel that is new. Costs the same however many boards there are.
 Status WriteKernel(Database& database, const Board& board);
-Result<Leaderboard> ReadLeaderboard(Database& database, const GetLeaderboard& ask);
+Result<Leaderboard> ReadLeaderboard(Database& database, const GetLeaderboard& ask,
+                                    const std::string& tenant = {});
 
 }  // namespace warpsmith

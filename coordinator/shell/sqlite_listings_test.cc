@@ -6,17 +6,13 @@
 #include "coordinator/core/testing.h"
 #include "coordinator/shell/sqlite_queries.h"
 #include "coordinator/shell/sqlite_records.h"
-#include "coordinator/shell/sqlite_schema.h"
+#include "coordinator/shell/testing_store.h"
 
 namespace warpsmith {
 namespace {
 
 class StoreListingsTest : public testing::Test {
  protected:
-  void SetUp() override {
-    ASSERT_TRUE(db->Execute(std::string(kSchema) + kRecordTables + kTaskTable + kOperatorTables +
-                            kSpecTable + kTaskPackTables));
-  }
   void Put(const std::vector<Record>& records) {
     image.Apply(records);
     const Status written = WriteRecords(*db, task_rows, records);
@@ -40,7 +36,7 @@ class StoreListingsTest : public testing::Test {
     return std::get<Reply>(reply);
   }
 
-  std::unique_ptr<Database> db = *Database::Open(":memory:", false);
+  std::unique_ptr<Database> db = EmptyTestStore();
   TaskRows task_rows;
   StoreImage image{"model"};
   TaskPtr task = std::make_shared<const NumberedTask>(NumberedTask{0, SmallSuite().tasks[0]});
@@ -82,11 +78,33 @@ TEST_F(StoreListingsTest, PagesHoldEachJobOfAScoreOnce) {
 TEST_F(StoreListingsTest, DamagedRecordHidesNoOtherJobOrScore) {
   for (const uint64_t job : {1U, 2U}) PutJob(job, std::to_string(job), JobState::kFinished);
   Put({ScorePublished{{.name = "old"}}, ScorePublished{{.name = "new"}}});
-  ASSERT_TRUE(db->Execute("UPDATE records SET payload = x'00' WHERE job = 2 OR place = -3"));
+  ASSERT_TRUE(db->Execute("UPDATE records SET payload = '0' WHERE job = 2 OR place = -3"));
   const auto jobs = Ask<JobList>(ListJobs{}, /*damaged=*/true).jobs;
   EXPECT_EQ(jobs.at(0).state, "damaged");
   EXPECT_EQ(jobs.at(1).state, "finished");
   EXPECT_EQ(Ask<ScoreList>(ListScores{}, /*damaged=*/true), ScoreList{{{.name = "old"}}});
+}
+
+TEST_F(StoreListingsTest, ShowsATenantOnlyItsOwnJobsAndScores) {
+  for (const auto& [number, tenant] : {std::pair(1U, "vision"), std::pair(2U, "speech")}) {
+    const EvaluationJob body{.candidates = {"a"}, .claim = {.tenant = tenant}};
+    Put({JobAdded{JobId(number), EvaluationPlan{.key = tenant, .body = body}, task},
+         JobChanged{JobId(number), JobState::kFinished},
+         ScorePublished{{.name = "same", .tenant = tenant}}});
+  }
+  for (size_t i = 0; i < kMaxScores; ++i)
+    Put({ScorePublished{{.name = std::to_string(i), .tenant = "speech"}}});
+  const auto ask = [&](const ClientRequest& request) {
+    const QueryStore query{.call = {.request = request}, .tenant = "vision"};
+    ClientReply reply = AnswerQuery(*db, query).value();
+    EXPECT_EQ(reply, image.Query(query));
+    return reply;
+  };
+  EXPECT_EQ(std::get<JobList>(ask(ListJobs{})).jobs.size(), 1U);
+  EXPECT_EQ(std::get<JobStatus>(ask(GetJob{JobId(1)})).job, JobId(1));
+  EXPECT_EQ(std::get<RequestFailed>(ask(GetJob{JobId(2)})).code, "not_found");
+  EXPECT_EQ(std::get<ScoreList>(ask(ListScores{})).scores,
+            (std::vector<ScoreSummary>{{.name = "same", .tenant = "vision"}}));
 }
 
 TEST_F(StoreListingsTest, KeepsTheNewestScoreOfEachNameUpToTheLimit) {

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "common/model/task.h"
-#include "coordinator/shell/sqlite.h"
+#include "coordinator/shell/database.h"
 #include "schema/run.h"
 
 namespace warpsmith {

@@ -8,7 +8,7 @@
 
 #include "common/runtime/checksum.h"
 #include "common/wire/codec.h"
-#include "coordinator/shell/sqlite.h"
+#include "coordinator/shell/database.h"
 
 namespace warpsmith {
 

@@ -10,10 +10,13 @@
 #include "common/wire/codec.h"
 #include "coordinator/core/ended_jobs.h"
 #include "coordinator/core/finalists.h"
+#include "coordinator/core/request_failures.h"
+#include "coordinator/core/tenant_views.h"
 #include "coordinator/shell/sqlite_blobs.h"
 #include "coordinator/shell/sqlite_leaderboard.h"
 #include "coordinator/shell/sqlite_lists.h"
 #include "coordinator/shell/sqlite_payloads.h"
+#include "coordinator/shell/sqlite_runs.h"
 #include "coordinator/shell/sqlite_scores.h"
 #include "coordinator/shell/sqlite_task_packs.h"
 #include "coordinator/shell/sqlite_validations.h"
@@ -205,8 +208,8 @@ Result<ClientReply> HistoryOf(Database& db, const GetHistory& ask, const QuerySt
                                        static_cast<uint32_t>(row.Int(8)), row.Real(9)});
         return {};
       },
-      status.run.value(), status.run.value(), ask.first,
-      ask.count == 0 ? int64_t{-1} : static_cast<int64_t>(ask.count)));
+      status.run.value(), status.run.value(), std::min(ask.first, kNoLimitOfRows),
+      ask.count == 0 ? kNoLimitOfRows : std::min(ask.count, kNoLimitOfRows)));
   if (ask.first > 0) return history;
   ASSIGN_OR_RETURN(history.validations, ReadValidations(db, status.run));
   std::erase_if(history.validations, [](const ValidationRound& round) {
@@ -239,7 +242,7 @@ Result<ClientReply> EvaluationOf(Database& db, const GetEvaluation& ask) {
         ASSIGN_OR_RETURN(found.generation, GenerationFor(row.Int(3), step));
         return {};
       },
-      ask.run.value(), ask.number - 1));
+      ask.run.value(), std::min(ask.number - 1, kNoLimitOfRows)));
   if (task.value().empty()) return NoEvaluation(ask);
   RunTaskReader tasks(db, ask.run);
   ASSIGN_OR_RETURN(const Task* of, tasks.Find(task));
@@ -279,9 +282,24 @@ Result<ClientReply> SamplesOf(Database& db, const GetValidationSamples& ask) {
   return page;
 }
 
+Result<bool> TenantSeesJob(Database& db, const std::string& tenant, JobId job) {
+  if (tenant.empty()) return true;
+  // The run is 0 for an evaluation job.
+  ASSIGN_OR_RETURN(const auto run, db.Find("SELECT run FROM jobs WHERE job = ?", job.value()));
+  if (!run) return false;
+  if (*run == 0) {
+    ASSIGN_OR_RETURN(const EvaluationJob list, ReadListBody(db, job.value()));
+    return TenantSees(tenant, list.claim);
+  }
+  ASSIGN_OR_RETURN(const RunSpec spec, ReadSpec(db, RunId(static_cast<uint64_t>(*run))));
+  return spec != RunSpec() && TenantSees(tenant, spec.claim);  // A deleted run has no spec.
+}
+
 Result<ClientReply> JobOf(Database& db, const QueryStore& query) {
   const auto& ask = std::get<GetJob>(query.call.request);
   const JobId id = ask.job;
+  ASSIGN_OR_RETURN(const bool visible, TenantSeesJob(db, query.tenant, id));
+  if (!visible) return NoJob(id);
   JobStatus status;
   bool found = false;
   RETURN_IF_ERROR(db.Each(
@@ -300,8 +318,7 @@ Result<ClientReply> JobOf(Database& db, const QueryStore& query) {
         return {};
       },
       id.value()));
-  if (!found)
-    return RequestFailed{ToString(ErrorCode::kNotFound), "no job " + std::to_string(id.value())};
+  if (!found) return NoJob(id);
   if (!query.job_state.empty()) {
     status.state = query.job_state;
     status.waits = query.job_waits;
@@ -333,15 +350,16 @@ Result<ClientReply> JobOf(Database& db, const QueryStore& query) {
 }
 
 // The query reads only the indexes of keys and of unfinished jobs, and so skips all episodes.
-Result<JobList> EndedJobsOf(Database& db, const ListJobs& ask) {
+Result<JobList> EndedJobsOf(Database& db, const ListJobs& ask, const std::string& tenant) {
   EndedJobs page(ask);
-  RETURN_IF_ERROR(
-      db.Each("SELECT job, key FROM jobs WHERE key >= '' "
-              "AND job NOT IN (SELECT job FROM jobs WHERE state < 2)",
-              [&](const Row& row) -> Status {
-                page.Offer(JobId(row.Id(0)), row.Text(1));
-                return {};
-              }));
+  RETURN_IF_ERROR(db.Each(
+      "SELECT job, key FROM jobs WHERE key >= '' AND (?1 = '' OR tenant = ?1) "
+      "AND job NOT IN (SELECT job FROM jobs WHERE state < 2)",
+      [&](const Row& row) -> Status {
+        page.Offer(JobId(row.Id(0)), row.Text(1));
+        return {};
+      },
+      tenant));
   return page.Read([&](const GetJob& job) { return JobOf(db, {.call = {.request = job}}); });
 }
 
@@ -355,10 +373,11 @@ Result<ClientReply> AnswerQuery(Database& database, const QueryStore& query) {
   if (const auto* ask = std::get_if<GetEvaluation>(&query.call.request))
     return EvaluationOf(database, *ask);
   if (const auto* ask = std::get_if<GetLeaderboard>(&query.call.request))
-    return ReadLeaderboard(database, *ask);
+    return ReadLeaderboard(database, *ask, query.tenant);
   if (const auto* ask = std::get_if<ListJobs>(&query.call.request))
-    return EndedJobsOf(database, *ask);
-  if (std::holds_alternative<ListScores>(query.call.request)) return ReadScores(database);
+    return EndedJobsOf(database, *ask, query.tenant);
+  if (std::holds_alternative<ListScores>(query.call.request))
+    return ReadScores(database, query.tenant);
   if (const auto* ask = std::get_if<GetRunScores>(&query.call.request))
     return ReadRunScores(database, ask->run);
   if (const auto* ask = std::get_if<GetValidationSamples>(&query.call.request))

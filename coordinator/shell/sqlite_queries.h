@@ -3,8 +3,8 @@
 
 #include <vector>
 
+#include "coordinator/shell/database.h"
 #include "coordinator/shell/job_store.h"
-#include "coordinator/shell/sqlite.h"
 
 namespace warpsmith {
 

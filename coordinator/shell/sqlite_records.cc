@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/model/baselines.h"
+#include "common/model/claim.h"
 #include "common/model/outcome.h"
 #include "common/model/validation.h"
 #include "common/wire/codec.h"
@@ -27,8 +28,8 @@ Status Write(Database& db, const RunAdded& record) {
                          PayloadChecksum(spec), Blob{spec}));
   RETURN_IF_ERROR(WriteTaskPacks(db, record.run, record.packs));
   return db.Run(
-      "INSERT INTO runs VALUES (?, ?, ?, ?, 0, 'auto', 0, 0, 0, '', 0, 0, 0, 0, 0, 0, '')",
-      record.run.value(), record.key, record.spec.name, record.started_at_ms);
+      "INSERT INTO runs VALUES (?, ?, ?, ?, 0, 'auto', 0, 0, 0, '', 0, 0, 0, 0, 0, 0, '', ?)",
+      record.run.value(), record.key, record.spec.name, record.started_at_ms, record.owner);
 }
 
 Status Write(Database& db, const RunChanged& record) {
@@ -45,12 +46,20 @@ Status Write(Database& db, const RunChanged& record) {
 
 Status Write(Database& db, const TenantChanged& record) {
   const Quota& quota = record.quota;
-  return db.Run("INSERT OR REPLACE INTO tenants VALUES (?, ?, ?, ?, ?)", record.tenant,
-                quota.weight, quota.minimum, quota.cap, quota.evaluations);
+  return db.Run(
+      "INSERT INTO tenants VALUES (?, ?, ?, ?, ?) ON CONFLICT (tenant) DO UPDATE SET "
+      "weight = ?2, minimum = ?3, cap = ?4, evaluations = ?5",
+      record.tenant, quota.weight, quota.minimum, quota.cap, quota.evaluations);
+}
+
+Status Write(Database& db, const GpuTimeCounted& record) {
+  return db.Run(
+      "INSERT INTO gpu_time VALUES (?, ?) ON CONFLICT (tenant) DO UPDATE SET seconds = ?2",
+      record.tenant, record.seconds);
 }
 
 Status Write(Database& db, const RunDeleted& record) {
-  return DeleteRunRow(db, record.run.value());
+  return DeleteRunRow(db, record.run.value(), record.expired);
 }
 
 Status Write(Database& db, const ListsDeleted& record) { return DeleteLists(db, record.jobs); }
@@ -75,10 +84,10 @@ Status Write(Database& db, TaskRows& tasks, const JobAdded& record) {
   ASSIGN_OR_RETURN(const int64_t task, tasks.RowOf(db, record.task));
   RETURN_IF_ERROR(db.Run(
       "INSERT INTO jobs (job, key, device, model, finalist_of, deadline_ms, list_task, task, "
-      "state, attempt, failures, masked_evaluations, problem) VALUES (?, ?, ?, ?, ?, ?, ?, ?, 0, "
-      "0, 0, 0, '')",
+      "tenant, state, attempt, failures, masked_evaluations, problem) "
+      "VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, 0, 0, 0, 0, '')",
       record.job.value(), key, list.device, list.model, finalist_of, list.deadline_ms, task,
-      confirmed_task));
+      confirmed_task, TenantOf(list.body.claim)));
   return WriteRecord(db, record.job.value(), kBodyPlace, Encode(JobBody(list.body)));
 }
 
@@ -101,19 +110,22 @@ Status Write(Database& db, const AttemptFailed& record) {
 
 Status Write(Database& db, const CordonChanged& record) {
   if (record.lifted) return db.Run("DELETE FROM cordons WHERE what = ?", record.what);
-  return db.Run("INSERT OR REPLACE INTO cordons VALUES (?, ?, ?, ?)", record.what, record.by_hand,
-                record.why, record.since_ms);
+  return db.Run(
+      "INSERT INTO cordons VALUES (?, ?, ?, ?) ON CONFLICT (what) DO UPDATE SET "
+      "by_hand = ?2, why = ?3, since_ms = ?4",
+      record.what, record.by_hand, record.why, record.since_ms);
 }
 
 Status Write(Database& db, const DeviceModelPinned& record) {
   if (record.model.empty()) return db.Run("DELETE FROM model_pins WHERE scope = ?", record.scope);
-  return db.Run("INSERT OR REPLACE INTO model_pins VALUES (?, ?)", record.scope, record.model);
+  return db.Run("INSERT INTO model_pins VALUES (?, ?) ON CONFLICT (scope) DO UPDATE SET model = ?2",
+                record.scope, record.model);
 }
 
 constexpr const char* kInsertEvaluation =
     "INSERT INTO evaluations (run, job, place, task, outcome, speedup, reward, step, "
     "reward_version, turn, speedup_compile, candidate, evaluation) "
-    "VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, '', x'')";
+    "VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, '', '')";
 
 Status Write(Database& db, const StepsAccepted& record) {
   EpisodeSummary done = record.before;
@@ -176,9 +188,9 @@ Status Write(Database& db, const LineForked& record) {
 Status Write(Database& db, const CheckpointRecorded& record) {
   const CheckpointDurable& checkpoint = record.checkpoint;
   const std::string payload = Encode(checkpoint);
-  return db.Run("INSERT OR IGNORE INTO checkpoints VALUES (?, ?, ?, ?, ?)", checkpoint.run.value(),
-                checkpoint.version.incarnation, checkpoint.version.step, Blob{payload},
-                PayloadChecksum(payload));
+  return db.Run("INSERT INTO checkpoints VALUES (?, ?, ?, ?, ?) ON CONFLICT DO NOTHING",
+                checkpoint.run.value(), checkpoint.version.incarnation, checkpoint.version.step,
+                Blob{payload}, PayloadChecksum(payload));
 }
 
 Status Write(Database& db, const TrajectoryConsumed& record) {
@@ -273,7 +285,8 @@ Status ReadJobs(Database& db, Snapshot& snapshot) {
 Status CountJobs(Database& db, Snapshot& snapshot) {
   JobCounts& counts = snapshot.counts;
   RETURN_IF_ERROR(
-      db.Each("SELECT sum(state = 2), sum(state = 3) FROM jobs WHERE job IN ("
+      db.Each("SELECT count(*) FILTER (WHERE state = 2), count(*) FILTER (WHERE state = 3) "
+              "FROM jobs WHERE job IN ("
               "SELECT job FROM jobs WHERE key >= '' UNION ALL "
               "SELECT job FROM jobs WHERE finalist_of IN (SELECT run FROM runs))",
               [&](const Row& row) -> Status {
@@ -315,6 +328,11 @@ Result<Snapshot> ReadAll(Database& database) {
         snapshot.model_pins[row.Text(0)] = row.Text(1);
         return {};
       }));
+  RETURN_IF_ERROR(
+      database.Each("SELECT tenant, seconds FROM gpu_time", [&](const Row& row) -> Status {
+        snapshot.gpu_seconds[row.Text(0)] = row.Real(1);
+        return {};
+      }));
   return snapshot;
 }
 
@@ -345,6 +363,8 @@ Result<HighestNumbers> ReadHighest(Database& database) {
       }));
   return highest;
 }
+
+Result<Snapshot> ReadSnapshotInTransaction(Database& database) { return ReadAll(database); }
 
 Result<Snapshot> ReadSnapshot(Database& database) {
   // One transaction, or each of very many reads would lock the file for itself.

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "coordinator/core/record.h"
-#include "coordinator/shell/sqlite.h"
+#include "coordinator/shell/database.h"
 #include "coordinator/shell/sqlite_lists.h"
 
 namespace warpsmith {
@@ -16,5 +16,6 @@ Result<HighestNumbers> ReadHighest(Database& database);
 
 // Everything but the epoch, the cluster's name and what is lost.
 Result<Snapshot> ReadSnapshot(Database& database);
+[[nodiscard]] Result<Snapshot> ReadSnapshotInTransaction(Database& database);
 
 }  // namespace warpsmith

@@ -40,7 +40,8 @@ Status ReadCounters(Database& db, RunSnapshot& run, JobCounts& jobs) {
   const uint64_t id = run.added.run.value();
   RunCounters& counters = run.counters;
   RETURN_IF_ERROR(db.Each(
-      "SELECT count(*), sum(outcome = ?), sum(outcome = ?) FROM evaluations WHERE run = ?",
+      "SELECT count(*), count(*) FILTER (WHERE outcome = ?), count(*) FILTER (WHERE outcome = ?) "
+      "FROM evaluations WHERE run = ?",
       [&](const Row& row) -> Status {
         counters.finished_evaluations = row.Int(0);
         counters.correct_evaluations = row.Int(1);
@@ -65,8 +66,8 @@ Status ReadCounters(Database& db, RunSnapshot& run, JobCounts& jobs) {
       },
       id, kFirstValidationGroup));
   return db.Each(
-      "SELECT sum(masked_evaluations * (grp < ?)), sum(state = 2), sum(state = 3) FROM jobs "
-      "WHERE run = ?",
+      "SELECT sum(masked_evaluations) FILTER (WHERE grp < ?), count(*) FILTER (WHERE state = 2), "
+      "count(*) FILTER (WHERE state = 3) FROM jobs WHERE run = ?",
       [&](const Row& row) -> Status {
         counters.masked_evaluations = row.Int(0);
         jobs.finished += row.Int(1);
@@ -132,9 +133,11 @@ Status WriteSummary(Database& db, RunId id) {
   RETURN_IF_ERROR(ReadLine(db, run));
   const RunCounters& counters = run.counters;
   const PolicyVersion newest = LineOf(run).newest();
+  RETURN_IF_ERROR(db.Run("DELETE FROM summaries WHERE run = ?", id.value()));
   return db.Run(
-      "INSERT OR REPLACE INTO summaries SELECT ?1, ?, ?, ?, ?, ?, ?, ?, ?, ?, total(consumed), "
-      "total(fate = ?), total(fate = ?), ?, ?, ?, ? FROM trajectories "
+      "INSERT INTO summaries SELECT ?1, ?, ?, ?, ?, ?, ?, ?, ?, ?, "
+      "count(*) FILTER (WHERE consumed = 1), count(*) FILTER (WHERE fate = ?), "
+      "count(*) FILTER (WHERE fate = ?), ?, ?, ?, ? FROM trajectories "
       "WHERE run = ?1 AND publish_seq IS NOT NULL",
       id.value(), PayloadChecksum(payload), Blob{payload}, counters.finished_evaluations,
       counters.correct_evaluations, counters.infrastructure_evaluations,
@@ -193,12 +196,12 @@ Result<RunSpec> ReadSpec(Database& db, RunId run) {
 Status ReadRuns(Database& db, Snapshot& snapshot) {
   RETURN_IF_ERROR(db.Each(
       "SELECT run, key, started_at_ms, state, device, admitted_evaluations, next_group, "
-      "ended_at_ms, problem, priority, paused, tokens, cost, calls, cut_off_replies, supervised "
-      "FROM runs ORDER BY run",
+      "ended_at_ms, problem, priority, paused, tokens, cost, calls, cut_off_replies, supervised, "
+      "owner FROM runs ORDER BY run",
       [&](const Row& row) -> Status {
         RunSnapshot run;
         const RunId id(row.Id(0));
-        run.added = {id, row.Text(1), {}, row.Int(2)};
+        run.added = {id, row.Text(1), {}, row.Int(2), {}, row.Text(16)};
         run.changed = {id,
                        static_cast<RunState>(row.Int(3)),
                        row.Text(4),

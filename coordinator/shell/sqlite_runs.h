@@ -3,7 +3,7 @@
 #pragma once
 
 #include "coordinator/core/record.h"
-#include "coordinator/shell/sqlite.h"
+#include "coordinator/shell/database.h"
 
 namespace warpsmith {
 

@@ -7,9 +7,8 @@
 #include "coordinator/core/store_image.h"
 #include "coordinator/core/testing.h"
 #include "coordinator/shell/sqlite_queries.h"
-#include "coordinator/shell/sqlite_store.h"
-#include "coordinator/shell/store_care.h"
 #include "coordinator/shell/testing_sqlite.h"
+#include "coordinator/shell/testing_store.h"
 
 namespace warpsmith {
 namespace {
@@ -21,7 +20,7 @@ class StoredRunsTest : public testing::Test {
   // In one life of a store.
   void Write(std::vector<Record> records) {
     image.Apply(records);
-    const auto store = *SqliteStore::Open(home.path(), {});
+    const auto store = *OpenTestStore(home.path(), {});
     ASSERT_TRUE(store->BeginEpoch());
     store->Start({[](Stored) {}, [](StoreHealth health) { ADD_FAILURE() << health.problem; }});
     store->Write({1, std::move(records)});
@@ -57,7 +56,7 @@ class StoredRunsTest : public testing::Test {
     }
     Write({RunChanged{.run = run, .state = RunState::kCancelled, .ended_at_ms = 99}});
   }
-  Result<Snapshot> Start() { return (*SqliteStore::Open(home.path(), {}))->BeginEpoch(); }
+  Result<Snapshot> Start() { return (*OpenTestStore(home.path(), {}))->BeginEpoch(); }
   // Gives the instructions that SQLite took.
   int64_t StartAgreesWithTheModel() {
     int64_t all = 0;
@@ -70,7 +69,7 @@ class StoredRunsTest : public testing::Test {
     return all;
   }
 
-  std::unique_ptr<Database> Connect() { return *Database::Open(file.string(), false); }
+  std::unique_ptr<Database> Connect() { return ConnectToTestStore(home.path()); }
   // In a table's first row, and so that it is a record still.
   void FlipABit(const std::string& table) {
     const auto db = Connect();
@@ -87,7 +86,7 @@ class StoredRunsTest : public testing::Test {
                         Blob{flipped}, Blob{payload}));
   }
   std::string Damage() {
-    const Status checked = CheckStore(file);
+    const Status checked = CheckTestStore(home.path());
     return checked ? "" : checked.error().message;
   }
   Result<ClientReply> Ask(ClientRequest request) {
@@ -106,7 +105,6 @@ class StoredRunsTest : public testing::Test {
 
   const RunId kFirst{1};
   TempDirectory home = *TempDirectory::Make("stored_runs");
-  std::filesystem::path file = home.path() / "store.sqlite";
   StoreImage image{"model"};
   uint64_t last_job = 0;
 };
@@ -131,7 +129,7 @@ TEST_F(StoredRunsTest, AnEpisodeThatIsTooLargeForTheStreamStillHasItsRewards) {
 
 TEST_F(StoredRunsTest, ADamagedStepHoldsUpNoLearnerOfRelease01) {
   PutRun(kFirst, 2);
-  ASSERT_TRUE(Connect()->Execute("UPDATE records SET payload = x'00' WHERE job = 1"));
+  ASSERT_TRUE(Connect()->Execute("UPDATE records SET payload = '0' WHERE job = 1"));
   EXPECT_EQ(Usable(true), (std::vector{false, true}));
 }
 
@@ -168,7 +166,7 @@ TEST_F(StoredRunsTest, RowsOfEarlierFormatsHaveNoChecksumAndMustStillBeRecords) 
     ASSERT_TRUE(Connect()->Execute("UPDATE " + table + " SET checksum = NULL"));
   EXPECT_EQ(Damage(), "");
   EXPECT_TRUE(Start());
-  ASSERT_TRUE(Connect()->Execute("UPDATE trajectories SET payload = x'00' WHERE job = 2"));
+  ASSERT_TRUE(Connect()->Execute("UPDATE trajectories SET payload = '0' WHERE job = 2"));
   EXPECT_THAT(Damage(), HasSubstr("trajectories of run 1"));
   EXPECT_EQ(Usable(false), (std::vector{true, false}));
 }

@@ -8,7 +8,7 @@ namespace warpsmith {
 
 // Raised with every change of a table. A file of an earlier format is brought to this one when it
 // is opened (kMigrations), one of a later format is refused; neither is ever misread.
-constexpr int kSchemaVersion = 13;
+constexpr int kSchemaVersion = 14;
 
 // Ids and places are 64-bit integers; states and fates are the numbers of their enums; payload
 // and evaluation are wire-encoded records. `ord` is the order of acceptance.
@@ -261,6 +261,32 @@ CREATE TABLE validation_samples (
   PRIMARY KEY (run, grp, episode, turn)) WITHOUT ROWID;
 )sql";
 
+// Owners, the tenants' GPU time, and the episodes that wait for object storage
+// (sqlite_outgoing.h). An evaluation job from before this format has no tenant in its row.
+// Likewise.
+constexpr const char* kOwnerTables = R"sql(
+ALTER TABLE runs ADD COLUMN owner TEXT NOT NULL DEFAULT '';
+ALTER TABLE jobs ADD COLUMN tenant TEXT NOT NULL DEFAULT '';
+CREATE TABLE gpu_time (tenant TEXT PRIMARY KEY, seconds REAL NOT NULL) WITHOUT ROWID;
+CREATE TABLE outgoing (job INTEGER PRIMARY KEY);
+)sql";
+
+// These statements make a new store.
+constexpr std::initializer_list<const char*> kAllTables = {kSchema,
+                                                           kRecordTables,
+                                                           kTenantTable,
+                                                           kTaskTable,
+                                                           kOperatorTables,
+                                                           kLeaderboardTable,
+                                                           kHistoryIndex,
+                                                           kSpecTable,
+                                                           kSummaryTable,
+                                                           kTaskPackTables,
+                                                           kModelPinTable,
+                                                           kValidationTable,
+                                                           kValidationSampleTables,
+                                                           kOwnerTables};
+
 constexpr const char* kClaimColumns = R"sql(
 ALTER TABLE runs ADD COLUMN priority INTEGER NOT NULL DEFAULT 0;
 ALTER TABLE runs ADD COLUMN paused INTEGER NOT NULL DEFAULT 0;
@@ -312,6 +338,7 @@ constexpr std::initializer_list<const char*> kMigrations[] = {
     {kValidationTable},
     {"ALTER TABLE evaluations ADD COLUMN speedup_compile REAL NOT NULL DEFAULT 0",
      "ALTER TABLE runs ADD COLUMN supervised TEXT NOT NULL DEFAULT ''", kValidationSampleTables},
+    {kOwnerTables},
 };
 static_assert(std::size(kMigrations) == kSchemaVersion - 1);
 

@@ -8,6 +8,7 @@
 #include "common/model/score_rows.h"
 #include "common/wire/codec.h"
 #include "coordinator/core/record.h"
+#include "coordinator/core/tenant_views.h"
 #include "coordinator/shell/sqlite_blobs.h"
 
 namespace warpsmith {
@@ -19,6 +20,11 @@ struct StoredScore {
   std::string key;
   int64_t place = 0;
 };
+
+// Returns the key's part before the line break, or an empty string for an unbound publisher.
+std::string_view TenantOfScoreKey(std::string_view key) {
+  return key.substr(0, key.find('\n') + 1);
+}
 
 // Returns the newest first.
 Result<std::vector<StoredScore>> FindScores(Database& db) {
@@ -36,9 +42,10 @@ Result<std::vector<StoredScore>> FindScores(Database& db) {
 
 Status WriteScore(Database& db, const ScoreSummary& score) {
   ASSIGN_OR_RETURN(const auto earlier, FindScores(db));
-  const std::string key = "score:" + score.name;
+  const std::string key = "score:" + QualifiedName(score.tenant, score.name);
   size_t kept = 1;
   for (const StoredScore& other : earlier) {
+    if (TenantOfScoreKey(other.key) != TenantOfScoreKey(key)) continue;
     if (other.key != key && kept++ < kMaxScores) continue;
     RETURN_IF_ERROR(DeleteRecord(db, kJobOfScores, other.place));
     RETURN_IF_ERROR(db.Run("DELETE FROM meta WHERE key = ?", other.key));
@@ -48,7 +55,7 @@ Status WriteScore(Database& db, const ScoreSummary& score) {
   return WriteRecord(db, kJobOfScores, place, Encode(score));
 }
 
-Result<ScoreList> ReadScores(Database& db) {
+Result<ScoreList> ReadScores(Database& db, const std::string& tenant) {
   ASSIGN_OR_RETURN(const auto stored, FindScores(db));
   ScoreList list;
   const auto add = [&](int64_t place) -> Status {
@@ -60,8 +67,11 @@ Result<ScoreList> ReadScores(Database& db) {
     list.scores.push_back(std::move(score));
     return {};
   };
-  for (const StoredScore& score : stored) RETURN_IF_ERROR(UnlessBroken(add(score.place)));
-  return list;
+  const std::string prefix = "score:" + QualifiedName(tenant, "");
+  for (const StoredScore& score : stored)
+    if (score.key.starts_with(prefix) && list.scores.size() < kMaxScores)
+      RETURN_IF_ERROR(UnlessBroken(add(score.place)));
+  return ScoresFor(tenant, std::move(list));
 }
 
 Result<ScoreRow> ReadRunScores(Database& db, RunId run) {

@@ -11,6 +11,7 @@
 #include "common/wire/codec.h"
 #include "coordinator/core/store_image.h"
 #include "coordinator/core/testing.h"
+#include "coordinator/shell/testing_store.h"
 
 namespace warpsmith {
 namespace {
@@ -26,7 +27,7 @@ class SqliteStoreTest : public testing::Test {
 
   void Open() {
     store.reset();
-    auto opened = SqliteStore::Open(directory.path(), {.retry = milliseconds(5)});
+    auto opened = OpenTestStore(directory.path(), {.retry = milliseconds(5)});
     ASSERT_TRUE(opened) << opened.error().message;
     store = std::move(*opened);
     auto began = store->BeginEpoch();
@@ -81,7 +82,7 @@ class SqliteStoreTest : public testing::Test {
   // One number of the file, by another connection.
   int64_t Number(const std::string& sql) {
     int64_t number = -1;
-    auto database = Database::Open((directory.path() / "store.sqlite").string(), false);
+    auto database = Database::Open(TestLocation(directory.path()), false);
     EXPECT_TRUE((*database)->Each(sql.c_str(), [&](const Row& row) -> Status {
       number = row.Int(0);
       return {};
@@ -177,7 +178,7 @@ class SqliteStoreTest : public testing::Test {
   BestRow Best() { return std::get<BestTable>(Ask(GetBest{RunId(1)})).rows.at(0); }
 
   TempDirectory directory;
-  std::unique_ptr<SqliteStore> store;
+  std::unique_ptr<SqlStore> store;
   Snapshot snapshot;
   StoreImage image{"model"};
   uint64_t batches = 0;
@@ -216,7 +217,7 @@ TEST_F(SqliteStoreTest, ADeletedRunIsGoneAtOnceAndSoonItsRowsAndTextsToo) {
 TEST_F(SqliteStoreTest, WhatIsLeftOfADeletedRunIsDeletedAfterARestart) {
   PutAnything();
   store.reset();  // nobody goes on with it
-  EXPECT_TRUE((*Database::Open((directory.path() / "store.sqlite").string(), false))
+  EXPECT_TRUE((*Database::Open(TestLocation(directory.path()), false))
                   ->Execute("INSERT INTO meta VALUES ('deleted_run_1', 1), ('last_run', 1);"
                             "DELETE FROM runs; UPDATE jobs SET state = 3 WHERE job = 3"));
   image.Apply({RunDeleted{RunId(1)}});
@@ -359,7 +360,7 @@ TEST_F(SqliteStoreTest, ASecondCoordinatorIsRefused) {
 TEST_F(SqliteStoreTest, AFileOfAnotherFormatIsRefusedAndLeftAlone) {
   store.reset();
   {
-    auto database = Database::Open((directory.path() / "store.sqlite").string(), false);
+    auto database = Database::Open(TestLocation(directory.path()), false);
     ASSERT_TRUE((*database)->Execute("PRAGMA user_version = 99"));
   }
   const auto opened = SqliteStore::Open(directory.path(), {});
@@ -379,7 +380,7 @@ TEST_F(SqliteStoreTest, ADamagedFileIsRefusedWithAdvice) {
 
 TEST_F(SqliteStoreTest, AFullDiskIsToldNothingIsLostAndItGoesOnWhenThereIsRoom) {
   PutAnything();
-  store->LimitBytes(4096 * 8);
+  dynamic_cast<SqliteStore&>(*store).LimitBytes(4096 * 8);
   Put({RunAdded{RunId(2), "big", GrammarSpec(), 0}});
   RunSpec big = GrammarSpec();
   big.suites[0].tasks[0].reference.assign(200'000, 'x');
@@ -388,7 +389,7 @@ TEST_F(SqliteStoreTest, AFullDiskIsToldNothingIsLostAndItGoesOnWhenThereIsRoom) 
   EXPECT_THAT(health.problem, HasSubstr("disk"));
   EXPECT_LT(stored, batches);
   Put({RunChanged{RunId(3), RunState::kCancelled, "host", 0, 0, 0, ""}});
-  store->LimitBytes(0);
+  dynamic_cast<SqliteStore&>(*store).LimitBytes(0);
   AwaitStored();
   Await([&] { return health.ok; });
   RestartAgreesWithTheModel();
@@ -441,7 +442,7 @@ TEST_F(SqliteStoreTest, AnEvaluationIsTheOneThatTheHistoryHasInItsPlace) {
 
 TEST_F(SqliteStoreTest, AnEqualTaskOfManyListsIsStoredOnceAndGoesWithTheLast) {
   const auto tasks = [&] {
-    const auto database = Database::Open((directory.path() / "store.sqlite").string(), true);
+    const auto database = Database::Open(TestLocation(directory.path()), true);
     int64_t count = -1;
     EXPECT_TRUE((*database)->Each("SELECT count(*) FROM tasks", [&](const Row& row) -> Status {
       count = row.Int(0);
@@ -536,7 +537,7 @@ TEST_F(SqliteStoreTest, TheLeaderboardOutlivesListsAndRestarts) {
   EXPECT_EQ(std::get<Leaderboard>(Ask(GetLeaderboard{"opy"})).boards.size(), 0u);
   EXPECT_EQ(Number("SELECT count(*) FROM records WHERE job = 0"), 13) << "and none of others";
   Number(
-      "UPDATE records SET payload = x'00' WHERE job = 0 AND place = (SELECT min(kernel) FROM "
+      "UPDATE records SET payload = '0' WHERE job = 0 AND place = (SELECT min(kernel) FROM "
       "kernels)");
   QueryStore query{ClientId("c"), {1, GetLeaderboard{"copy"}}, {}, "", ""};
   answer.reset();
@@ -564,7 +565,7 @@ TEST_F(SqliteStoreTest, AStreamIsReadInOrderFromAnyPlace) {
 
 TEST_F(SqliteStoreTest, ADamagedStepHoldsUpNoStream) {
   PutAnything();
-  Number("UPDATE records SET payload = x'00' WHERE job = 1 AND place = 0");
+  Number("UPDATE records SET payload = '0' WHERE job = 1 AND place = 0");
   const auto reader = *store->OpenReader();
   const auto entries = reader->Read({RunId(1), 0, 10, false});
   ASSERT_TRUE(entries) << entries.error().message;
@@ -666,7 +667,7 @@ TEST_F(SqliteStoreTest, ABrokenRecordHidesOneKernelAndNotTheBestOfARun) {
     const auto* table = std::get_if<BestTable>(&*answer);
     return table == nullptr ? BestRow{} : table->rows.at(0);
   };
-  const std::string broken = "UPDATE records SET payload = CAST('x' || payload AS BLOB) WHERE ";
+  const std::string broken = "UPDATE records SET payload = 'x' || payload WHERE ";
   Number(broken + "job = 10 AND place = 0");
   EXPECT_EQ(best().candidate, "candidate 1");
   EXPECT_FALSE(best().confirmation) << "it is judged once more";
@@ -685,6 +686,15 @@ TEST_F(SqliteStoreTest, TheBestKernelIsToldWhateverStoodBeforeItsEvaluation) {
   PutSteps(10, Id(10), steps);
   AwaitStored();
   EXPECT_TRUE(std::holds_alternative<BestTable>(Ask(GetBest{RunId(1)})));
+}
+
+TEST_F(SqliteStoreTest, KeepsOwnersGpuTimeAndTextsThatAreNoUtf8) {
+  const std::string text("a\0\xff'\\", 5);
+  Put({RunAdded{RunId(1), text, RandomSpec(), 0, {}, "alice"}, GpuTimeCounted{"vision", 1},
+       CordonChanged{.what = text, .why = text}});
+  Put({GpuTimeCounted{"vision", 2.5}, CordonChanged{.what = text, .by_hand = true}});
+  RestartAgreesWithTheModel();
+  EXPECT_EQ(snapshot.gpu_seconds.at("vision"), 2.5);
 }
 
 TEST_F(SqliteStoreTest, ManyBatchesShareATransactionAndAllBecomeDurable) {

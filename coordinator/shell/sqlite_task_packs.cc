@@ -16,18 +16,6 @@ tl::unexpected<Error> DamagedPack() {
               "a task pack of the store is damaged: restore the store from a backup");
 }
 
-// Returns the first column of a query's last row, or nothing if it has no rows.
-template <typename... Args>
-Result<std::optional<int64_t>> FindPackRow(Database& db, const char* sql, const Args&... args) {
-  std::optional<int64_t> found;
-  const auto take = [&](const Row& row) -> Status {
-    found = row.Int(0);
-    return {};
-  };
-  RETURN_IF_ERROR(db.Each(sql, take, args...));
-  return found;
-}
-
 // Returns an empty pack, which does not open, if the query has no rows.
 template <typename Key>
 Result<TaskPack> SelectPack(Database& db, const char* sql, const Key& key) {
@@ -43,7 +31,7 @@ Result<TaskPack> SelectPack(Database& db, const char* sql, const Key& key) {
 Result<int64_t> WritePack(Database& db, const IndexedPack& indexed) {
   const TaskPack& pack = indexed.pack;
   ASSIGN_OR_RETURN(const auto known,
-                   FindPackRow(db, "SELECT pack FROM task_packs WHERE digest = ?", pack.digest));
+                   db.Find("SELECT pack FROM task_packs WHERE digest = ?", pack.digest));
   if (known) {
     // The new run must not inherit a copy that the disk has damaged.
     RETURN_IF_ERROR(
@@ -93,10 +81,9 @@ Result<Suite> ReadTaskPack(Database& db, int64_t row) {
 }
 
 Result<const Task*> RunTaskReader::Find(const TaskId& id) {
-  ASSIGN_OR_RETURN(const auto row, FindPackRow(*db_,
-                                               "SELECT pack FROM packed_tasks CROSS JOIN run_packs "
-                                               "USING (pack) WHERE task = ? AND run = ?",
-                                               id.value(), run_.value()));
+  ASSIGN_OR_RETURN(const auto row, db_->Find("SELECT pack FROM packed_tasks CROSS JOIN run_packs "
+                                             "USING (pack) WHERE task = ? AND run = ?",
+                                             id.value(), run_.value()));
   if (!row) return FindInSpec(id);
   if (row != open_row_) {
     ASSIGN_OR_RETURN(open_pack_, ReadTaskPack(*db_, *row));

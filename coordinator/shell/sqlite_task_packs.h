@@ -7,7 +7,7 @@
 #include <optional>
 
 #include "coordinator/core/task_index.h"
-#include "coordinator/shell/sqlite.h"
+#include "coordinator/shell/database.h"
 
 namespace warpsmith {
 

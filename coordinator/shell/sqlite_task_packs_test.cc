@@ -8,8 +8,7 @@
 #include "coordinator/core/store_image.h"
 #include "coordinator/core/testing.h"
 #include "coordinator/shell/sqlite_queries.h"
-#include "coordinator/shell/sqlite_store.h"
-#include "coordinator/shell/store_care.h"
+#include "coordinator/shell/testing_store.h"
 
 namespace warpsmith {
 namespace {
@@ -19,7 +18,7 @@ class StoredPacksTest : public testing::Test {
  protected:
   void Write(std::vector<Record> records) {
     image.Apply(records);
-    const auto store = *SqliteStore::Open(home.path(), {});
+    const auto store = *OpenTestStore(home.path(), {});
     ASSERT_TRUE(store->BeginEpoch());
     store->Start(
         {[](Stored) {}, [](const StoreHealth& health) { ADD_FAILURE() << health.problem; }});
@@ -57,8 +56,8 @@ class StoredPacksTest : public testing::Test {
     EXPECT_EQ(reply, image.Query(query));
     return reply;
   }
-  Result<Snapshot> Start() { return (*SqliteStore::Open(home.path(), {}))->BeginEpoch(); }
-  std::unique_ptr<Database> Connect() { return *Database::Open(file.string(), false); }
+  Result<Snapshot> Start() { return (*OpenTestStore(home.path(), {}))->BeginEpoch(); }
+  std::unique_ptr<Database> Connect() { return ConnectToTestStore(home.path()); }
   int64_t Rows(const std::string& table) {
     int64_t count = 0;
     const auto take = [&](const Row& row) -> Status {
@@ -72,7 +71,6 @@ class StoredPacksTest : public testing::Test {
   const RunId first{1};
   const RunId second{2};
   TempDirectory home = *TempDirectory::Make("stored_packs");
-  std::filesystem::path file = home.path() / "store.sqlite";
   StoreImage image{"model"};
   uint64_t last_job = 0;
 };
@@ -127,12 +125,12 @@ TEST_F(StoredPacksTest, PagesOfBestKernelsAddUpToTheWholeTable) {
 
 TEST_F(StoredPacksTest, ADamagedPackIsReportedAndTheNextUploadRepairsIt) {
   AddRun(first, RunOfManyTasks(3));
-  ASSERT_TRUE(CheckStore(file));
+  ASSERT_TRUE(CheckTestStore(home.path()));
   ASSERT_TRUE(Connect()->Execute("UPDATE task_packs SET compressed = substr(compressed, 1, 30)"));
-  EXPECT_THAT(CheckStore(file).error().message, testing::HasSubstr("task pack 1"));
+  EXPECT_THAT(CheckTestStore(home.path()).error().message, testing::HasSubstr("task pack 1"));
   EXPECT_EQ(Start().error().code, ErrorCode::kCorrupt);
   ASSERT_TRUE(WriteTaskPacks(*Connect(), second, image.BeginEpoch().runs.at(0).added.packs));
-  EXPECT_TRUE(CheckStore(file));
+  EXPECT_TRUE(CheckTestStore(home.path()));
 }
 
 }  // namespace

@@ -11,8 +11,8 @@ using testing::HasSubstr;
 
 class SqliteTest : public testing::Test {
  protected:
-  std::unique_ptr<Database> Open(bool read_only = false) {
-    auto opened = Database::Open(path, read_only);
+  std::unique_ptr<SqliteDatabase> Open(bool read_only = false) {
+    auto opened = SqliteDatabase::Open(path, read_only);
     EXPECT_TRUE(opened) << opened.error().message;
     EXPECT_TRUE((*opened)->Execute("PRAGMA busy_timeout = 0"));
     return std::move(*opened);
@@ -25,7 +25,7 @@ class SqliteTest : public testing::Test {
 
   TempDirectory home = *TempDirectory::Make("sqlite");
   std::string path = (home.path() / "store.sqlite").string();
-  std::unique_ptr<Database> database = Open();
+  std::unique_ptr<SqliteDatabase> database = Open();
 };
 
 TEST_F(SqliteTest, EachTroubleHasItsOwnAdvice) {
@@ -36,7 +36,7 @@ TEST_F(SqliteTest, EachTroubleHasItsOwnAdvice) {
        "writable");
   ASSERT_TRUE(database->Execute("BEGIN IMMEDIATE"));
   Says(Open()->Execute("BEGIN IMMEDIATE"), ErrorCode::kUnavailable, "another process");
-  const auto nowhere = Database::Open((home.path() / "no" / "folder").string(), false);
+  const auto nowhere = SqliteDatabase::Open((home.path() / "no" / "folder").string(), false);
   ASSERT_FALSE(nowhere);
   EXPECT_THAT(nowhere.error().message, HasSubstr("folder must exist"));
   ASSERT_TRUE(WriteFileAtomically(path, std::string(8192, 'x')));

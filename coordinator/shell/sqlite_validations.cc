@@ -2,7 +2,6 @@
 
 #include <array>
 #include <cstdint>
-#include <limits>
 #include <optional>
 #include <string>
 
@@ -30,9 +29,10 @@ Status WriteEstimates(Database& db, RunId run, uint32_t round,
   for (const auto& [name, member] : kStoredFigures) {
     const std::optional<ScoreFigure>& figure = estimates.*member;
     if (!figure) continue;
-    RETURN_IF_ERROR(db.Run("INSERT OR REPLACE INTO validation_figures VALUES (?, ?, ?, ?, ?, ?, ?)",
-                           run.value(), round, name, figure->at, figure->value, figure->low,
-                           figure->high));
+    RETURN_IF_ERROR(db.Run(
+        "INSERT INTO validation_figures VALUES (?, ?, ?, ?, ?, ?, ?) "
+        "ON CONFLICT (run, number, name) DO UPDATE SET at = ?4, value = ?5, low = ?6, high = ?7",
+        run.value(), round, name, figure->at, figure->value, figure->low, figure->high));
   }
   return db.Run(
       "UPDATE validations SET compile_timed_evaluations = ?, gain_tasks = ? "
@@ -60,7 +60,7 @@ constexpr const char* kReportedEpisode = R"sql(
 SELECT 1 FROM jobs WHERE job = ?1
   AND job = (SELECT job FROM validation_samples WHERE run = jobs.run AND grp = jobs.grp
              ORDER BY speedup DESC, episode LIMIT 1)
-  AND (grp >> 32 >= (SELECT ifnull(max(number), 0) FROM validations
+  AND (grp >> 32 >= (SELECT coalesce(max(number), 0) FROM validations
                      WHERE run = jobs.run AND state = 1)
     OR grp >> 32 = (SELECT min(number) FROM validations WHERE run = jobs.run AND state = 1)
     OR grp >> 32 = (SELECT best_round FROM validations WHERE run = jobs.run AND state = 1
@@ -71,8 +71,10 @@ SELECT 1 FROM jobs WHERE job = ?1
 
 Status WriteValidation(Database& db, const ValidationChanged& record) {
   const ValidationRound& round = record.round;
+  RETURN_IF_ERROR(db.Run("DELETE FROM validations WHERE run = ? AND number = ?", record.run.value(),
+                         round.number));
   RETURN_IF_ERROR(db.Run(
-      "INSERT OR REPLACE INTO validations "
+      "INSERT INTO validations "
       "VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, NULL, NULL)",
       record.run.value(), round.number, round.version.incarnation, round.version.step,
       static_cast<int>(round.state), round.tasks, round.episodes, round.finished_episodes,
@@ -144,14 +146,13 @@ Result<std::vector<StoredSample>> ReadValidationSamples(Database& db,
     return {};
   };
   // SQLite would read a larger offset as a negative one, and skip nothing.
-  if (request.first > uint64_t{std::numeric_limits<int64_t>::max()}) return samples;
+  if (request.first > kNoLimitOfRows) return samples;
   const uint64_t first_group = ValidationGroup(request.round, 0).value();
-  RETURN_IF_ERROR(
-      db.Each("SELECT * FROM validation_samples WHERE run = ?1 AND grp >= ?2 AND grp < ?3 "
-              "AND ?4 IN ('', task) ORDER BY grp, episode, turn LIMIT ?5 OFFSET ?6",
-              add, request.run.value(), first_group, first_group + kFirstValidationGroup,
-              request.task.value(), request.count == 0 ? int64_t{-1} : int64_t{request.count},
-              request.first));
+  RETURN_IF_ERROR(db.Each(
+      "SELECT * FROM validation_samples WHERE run = ?1 AND grp >= ?2 AND grp < ?3 "
+      "AND ?4 IN ('', task) ORDER BY grp, episode, turn LIMIT ?5 OFFSET ?6",
+      add, request.run.value(), first_group, first_group + kFirstValidationGroup,
+      request.task.value(), request.count == 0 ? kNoLimitOfRows : request.count, request.first));
   return samples;
 }
 

@@ -6,7 +6,7 @@
 #include "common/base/result.h"
 #include "coordinator/core/record.h"
 #include "coordinator/core/validation_samples.h"
-#include "coordinator/shell/sqlite.h"
+#include "coordinator/shell/database.h"
 
 namespace warpsmith {
 

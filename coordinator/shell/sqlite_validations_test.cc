@@ -11,8 +11,8 @@
 #include "coordinator/core/testing.h"
 #include "coordinator/shell/sqlite_deletion.h"
 #include "coordinator/shell/sqlite_queries.h"
-#include "coordinator/shell/sqlite_store.h"
 #include "coordinator/shell/step_pruner.h"
+#include "coordinator/shell/testing_store.h"
 
 namespace warpsmith {
 namespace {
@@ -27,7 +27,7 @@ class StoredValidationTest : public testing::Test {
   // Commits the records and closes the store.
   void Write(std::vector<Record> records) {
     image_.Apply(records);
-    const auto store = *SqliteStore::Open(home_.path(), {});
+    const auto store = *OpenTestStore(home_.path(), {});
     ASSERT_TRUE(store->BeginEpoch());
     store->Start(
         {[](Stored) {}, [](const StoreHealth& health) { ADD_FAILURE() << health.problem; }});
@@ -62,7 +62,7 @@ class StoredValidationTest : public testing::Test {
   }
 
   [[nodiscard]] std::unique_ptr<Database> Connect() const {
-    return *Database::Open((home_.path() / "store.sqlite").string(), false);
+    return ConnectToTestStore(home_.path());
   }
   [[nodiscard]] QueryStore QueryOf(const ClientRequest& request) const {
     return {.client = ClientId("c"), .call = {.request = request}, .status = {.run = run_}};
@@ -79,7 +79,7 @@ class StoredValidationTest : public testing::Test {
     return std::get<Reply>(reply);
   }
   [[nodiscard]] std::vector<RunSnapshot> Restart() const {
-    return (*SqliteStore::Open(home_.path(), {}))->BeginEpoch()->runs;
+    return (*OpenTestStore(home_.path(), {}))->BeginEpoch()->runs;
   }
 
   RunId run_{1};
@@ -173,7 +173,8 @@ TEST_F(StoredValidationTest, ARoundOfFormat12KeepsItsScoresAndHasNoEstimatesOrSa
       "DROP TRIGGER validation_figures_gone; DROP TABLE validation_figures; "
       "DROP TABLE validation_samples; ALTER TABLE evaluations DROP COLUMN speedup_compile; "
       "ALTER TABLE validations DROP COLUMN compile_timed_evaluations; "
-      "ALTER TABLE runs DROP COLUMN supervised; "
+      "ALTER TABLE runs DROP COLUMN supervised; ALTER TABLE runs DROP COLUMN owner; "
+      "ALTER TABLE jobs DROP COLUMN tenant; DROP TABLE gpu_time; DROP TABLE outgoing; "
       "ALTER TABLE validations DROP COLUMN gain_tasks; PRAGMA user_version = 12"));
   EXPECT_EQ(Restart().at(0).validations, std::vector{round});
   EXPECT_EQ(AskBoth<ValidationSamples>(GetValidationSamples{.run = run_, .round = 1}),

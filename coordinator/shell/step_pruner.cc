@@ -26,28 +26,11 @@ constexpr const char* kExpendableEpisode = R"sql(
 SELECT run FROM jobs WHERE job = ?1 AND run IS NOT NULL AND state >= 2
   AND (EXISTS (SELECT 1 FROM summaries WHERE run = jobs.run) OR NOT EXISTS (
     SELECT 1 FROM trajectories WHERE run = jobs.run AND grp = jobs.grp AND episode = jobs.episode
-      AND publish_seq IS NOT NULL AND NOT consumed))
+      AND publish_seq IS NOT NULL AND consumed = 0))
   AND ?1 NOT IN (
     SELECT job FROM evaluations WHERE run = jobs.run AND task = jobs.task AND outcome = 'correct'
     ORDER BY speedup DESC, ord LIMIT 3)
 )sql";
-
-// Free pages do not count, because new records reuse them.
-Result<int64_t> UsedBytes(Database& db) {
-  const auto pragma = [&](const char* sql, int64_t& value) {
-    return db.Each(sql, [&](const Row& row) -> Status {
-      value = row.Int(0);
-      return {};
-    });
-  };
-  int64_t pages = 0;
-  int64_t free_pages = 0;
-  int64_t page_bytes = 0;
-  RETURN_IF_ERROR(pragma("PRAGMA page_count", pages));
-  RETURN_IF_ERROR(pragma("PRAGMA freelist_count", free_pages));
-  RETURN_IF_ERROR(pragma("PRAGMA page_size", page_bytes));
-  return (pages - free_pages) * page_bytes;
-}
 
 }  // namespace
 
@@ -87,11 +70,22 @@ Result<int64_t> StepPruner::PruneSlice(Database& db, int64_t after, int64_t limi
     if (!visited.insert(job).second) continue;
     ASSIGN_OR_RETURN(const bool expendable, IsExpendable(db, job));
     if (!expendable) continue;
+    if (archives_) {
+      RETURN_IF_ERROR(outgoing_.Add(db, job));
+      if (IsPartFull(limit_bytes)) return record;
+      continue;
+    }
     RETURN_IF_ERROR(DeleteRecords(db, job, job));
-    ASSIGN_OR_RETURN(const int64_t used_bytes, UsedBytes(db));
+    ASSIGN_OR_RETURN(const int64_t used_bytes, db.UsedBytes());
     if (used_bytes <= limit_bytes) return record;
   }
   return records.empty() ? after : records.back().first;
+}
+
+// A part frees at least a tenth of the limit, because many small objects are slow to read.
+bool StepPruner::IsPartFull(int64_t limit_bytes) const {
+  return outgoing_.bytes() >=
+         std::min(kMaxPartBytes, std::max(used_bytes_ - limit_bytes, limit_bytes / 10));
 }
 
 int64_t StoreLimit::BytesIn(const std::filesystem::path& directory) const {
@@ -105,9 +99,14 @@ int64_t StoreLimit::BytesIn(const std::filesystem::path& directory) const {
 
 Result<bool> StepPruner::Prune(Database& database, int64_t limit_bytes) {
   if (limit_bytes == 0) return false;
-  ASSIGN_OR_RETURN(const int64_t used_bytes, UsedBytes(database));
+  ASSIGN_OR_RETURN(const int64_t used_bytes, database.UsedBytes());
   received_bytes_ += std::max<int64_t>(used_bytes - std::exchange(used_bytes_, used_bytes), 0);
   if (used_bytes_ <= limit_bytes) return false;
+  if (archives_) {
+    ASSIGN_OR_RETURN(const auto waiting, OutgoingPart(database));
+    if (waiting) return false;
+  }
+  outgoing_ = {};
   if (received_bytes_ >= limit_bytes / 10) {
     last_record_ = 0;
     received_bytes_ = 0;
@@ -116,8 +115,9 @@ Result<bool> StepPruner::Prune(Database& database, int64_t limit_bytes) {
   }
   for (int slice = 0; slice < kSlicesPerCall && !exhausted_ && used_bytes_ > limit_bytes; ++slice) {
     ASSIGN_OR_RETURN(const int64_t last, PruneSlice(database, last_record_, limit_bytes));
-    ASSIGN_OR_RETURN(used_bytes_, UsedBytes(database));
+    ASSIGN_OR_RETURN(used_bytes_, database.UsedBytes());
     exhausted_ = last == std::exchange(last_record_, last);
+    if (outgoing_.bytes() > 0 && (exhausted_ || IsPartFull(limit_bytes))) return false;
     if (exhausted_)
       LogWarn("store_over_limit", {{"bytes", used_bytes_}, {"limit_bytes", limit_bytes}});
   }

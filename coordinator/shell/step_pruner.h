@@ -11,7 +11,8 @@
 #include <filesystem>
 #include <map>
 
-#include "coordinator/shell/sqlite.h"
+#include "coordinator/shell/database.h"
+#include "coordinator/shell/sqlite_outgoing.h"
 
 namespace warpsmith {
 
@@ -27,6 +28,9 @@ struct StoreLimit {
 // The store's writer thread owns this object.
 class StepPruner {
  public:
+  // With `archives`, it queues episodes for object storage in place of deleting them.
+  explicit StepPruner(bool archives = false) : archives_(archives) {}
+
   // Does a bounded amount of work inside the caller's transaction. Returns true if the next call
   // may free more even though nothing was written in between. A `limit_bytes` of 0 prunes nothing.
   [[nodiscard]] Result<bool> Prune(Database& database, int64_t limit_bytes);
@@ -36,7 +40,10 @@ class StepPruner {
   // limit. Returns the last record that it visited, which is `after` if there is none.
   Result<int64_t> PruneSlice(Database& db, int64_t after, int64_t limit_bytes);
   Result<bool> IsExpendable(Database& db, uint64_t job);
+  [[nodiscard]] bool IsPartFull(int64_t limit_bytes) const;
 
+  bool archives_;
+  OutgoingEpisodes outgoing_;             // of the current call
   std::map<uint64_t, bool> has_archive_;  // by run, for this sweep, because a spec is large
   // A sweep visits the records in the order of writing. A new sweep starts after the store has
   // received a tenth of its limit, because episodes that were skipped may be expendable by then.

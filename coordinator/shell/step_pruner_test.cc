@@ -8,8 +8,7 @@
 #include "coordinator/core/testing.h"
 #include "coordinator/shell/sqlite_archive.h"
 #include "coordinator/shell/sqlite_queries.h"
-#include "coordinator/shell/sqlite_store.h"
-#include "coordinator/shell/store_care.h"
+#include "coordinator/shell/testing_store.h"
 
 namespace warpsmith {
 namespace {
@@ -26,7 +25,7 @@ class StepPrunerTest : public testing::Test {
   // Commits the records and closes the store.
   void Write(std::vector<Record> records) {
     image_.Apply(records);
-    const auto store = *SqliteStore::Open(home_.path(), {.keep = {.bytes = limit_bytes_}});
+    const auto store = *OpenTestStore(home_.path(), {.keep = {.bytes = limit_bytes_}});
     ASSERT_TRUE(store->BeginEpoch());
     store->Start(
         {[](Stored) {}, [](const StoreHealth& health) { ADD_FAILURE() << health.problem; }});
@@ -69,7 +68,15 @@ class StepPrunerTest : public testing::Test {
   }
 
   [[nodiscard]] std::unique_ptr<Database> Connect() const {
-    return *Database::Open(file_.string(), true);
+    return ConnectToTestStore(home_.path());
+  }
+  [[nodiscard]] uint64_t StoreBytes() const {
+    if (TestPostgres() == nullptr) return std::filesystem::file_size(TestLocation(home_.path()));
+    const auto stored = *Connect()->Find(
+        "SELECT (SELECT sum(length(payload)) FROM records) + (SELECT sum(length(bytes)) FROM "
+        "blobs)");
+    EXPECT_EQ(Connect()->UsedBytes(), stored.value_or(0));
+    return static_cast<uint64_t>(stored.value_or(0));
   }
   [[nodiscard]] bool HasSteps(uint64_t episode) const {
     return !StepsOf(*Connect(), {{run_, GroupId(episode), 0}, 0})->steps.empty();
@@ -80,7 +87,6 @@ class StepPrunerTest : public testing::Test {
 
   const RunId run_{1};
   TempDirectory home_ = *TempDirectory::Make("step_pruner");
-  std::filesystem::path file_ = home_.path() / "store.sqlite";
   StoreImage image_{"model"};
   int64_t limit_bytes_ = kLimitBytes;
   uint64_t episodes_ = 0;
@@ -91,19 +97,19 @@ class StepPrunerTest : public testing::Test {
 TEST_F(StepPrunerTest, KeepsEverythingWithoutALimit) {
   limit_bytes_ = 0;
   Overflow();
-  EXPECT_GT(std::filesystem::file_size(file_), 2 * kLimitBytes);
+  EXPECT_GT(StoreBytes(), 2 * kLimitBytes);
   for (uint64_t episode = 0; episode < episodes_; ++episode) EXPECT_TRUE(HasSteps(episode));
 }
 
 TEST_F(StepPrunerTest, BoundsTheFileOfARunningRunAndKeepsItsCounters) {
   Overflow();
-  EXPECT_LT(std::filesystem::file_size(file_), kLimitBytes * 3 / 2);
+  EXPECT_LT(StoreBytes(), kLimitBytes * 3 / 2);
   EXPECT_FALSE(HasSteps(10));
   EXPECT_TRUE(HasSteps(episodes_ - 1));
-  EXPECT_TRUE(CheckStore(file_));
+  EXPECT_TRUE(CheckTestStore(home_.path()));
   EXPECT_EQ(std::get<History>(*Ask(GetHistory{run_})).evaluations.size(), episodes_);
 
-  const Snapshot snapshot = *(*SqliteStore::Open(home_.path(), {}))->BeginEpoch();
+  const Snapshot snapshot = *(*OpenTestStore(home_.path(), {}))->BeginEpoch();
   EXPECT_EQ(snapshot.runs, image_.BeginEpoch().runs);
 }
 
@@ -180,7 +186,7 @@ TEST_F(StepPrunerTest, APrunedEpisodeDoesNotBlockTheStream) {
 
 TEST_F(StepPrunerTest, StopsWhenNothingCanBePruned) {
   AddEpisodes(24, Progress::kUnconsumed);
-  const auto database = *Database::Open(file_.string(), false);
+  const auto database = ConnectToTestStore(home_.path());
   EXPECT_EQ(StepPruner().Prune(*database, kLimitBytes), false);
   for (uint64_t episode = 0; episode < episodes_; ++episode) EXPECT_TRUE(HasSteps(episode));
 }

@@ -7,13 +7,14 @@
 
 #include "common/runtime/files.h"
 #include "common/runtime/sha256.h"
-#include "coordinator/shell/sqlite.h"
+#include "coordinator/shell/database.h"
 #include "coordinator/shell/sqlite_blobs.h"
 #include "coordinator/shell/sqlite_payloads.h"
 #include "coordinator/shell/sqlite_records.h"
 #include "coordinator/shell/sqlite_schema.h"
 #include "coordinator/shell/sqlite_task_packs.h"
 #include "coordinator/shell/store_identity.h"
+#include "coordinator/shell/store_transfer.h"
 
 namespace warpsmith {
 namespace {
@@ -178,15 +179,21 @@ Status CheckStore(const fs::path& file) {
   return Fail(ErrorCode::kCorrupt, file.string() + " is damaged; restore a backup:" + problems);
 }
 
-Status BackUpStore(const fs::path& directory, const fs::path& to) {
-  const fs::path store = directory / kStore;
-  RETURN_IF_ERROR(Exists(store));
+Status BackUpStore(const std::string& location, const fs::path& to) {
+  const fs::path store = fs::path(location) / kStore;
+  if (!IsPostgresUrl(location)) RETURN_IF_ERROR(Exists(store));
   std::error_code none;
   if (fs::exists(to, none))
     return Fail(ErrorCode::kInvalidInput, to.string() + " already exists: name a new file");
   if (to.has_parent_path()) RETURN_IF_ERROR(MakeDirectories(to.parent_path()));
   const Unfinished copy{to.string() + ".part"};
-  RETURN_IF_ERROR(CopyStore(store, copy.path));
+  if (IsPostgresUrl(location)) {
+    fs::remove(copy.path, none);
+    RETURN_IF_ERROR(CopyStoreFromPostgres(location, copy.path));
+    RETURN_IF_ERROR(CheckStore(copy.path));
+  } else {
+    RETURN_IF_ERROR(CopyStore(store, copy.path));
+  }
   RETURN_IF_ERROR(MarkAsBackup(copy.path));
   return CommitFile(copy.path, to);
 }

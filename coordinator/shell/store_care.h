@@ -14,7 +14,8 @@ Status CheckStore(const std::filesystem::path& file);
 
 // Writes what is durable now into a new file, checks that, and only then gives it its name. The
 // coordinator need not stop, and is not held up. kInvalidInput: `to` is there already.
-Status BackUpStore(const std::filesystem::path& directory, const std::filesystem::path& to);
+// `location` is a coordinator's folder or a PostgreSQL URL.
+Status BackUpStore(const std::string& location, const std::filesystem::path& to);
 
 // A checked copy takes the store's place, and goes on above its epochs and its numbers of runs and
 // jobs. Gives where that is now which was there: a name beside it that nothing had; empty: nothing

@@ -10,6 +10,7 @@
 #include <limits>
 #include <sstream>
 
+#include "common/base/random.h"
 #include "common/runtime/files.h"
 
 namespace warpsmith {
@@ -58,6 +59,9 @@ Result<StoreMeta> ReadStoreMeta(Database& database) {
   RETURN_IF_ERROR(database.Each("SELECT key, value FROM meta", [&](const Row& row) -> Status {
     if (row.Text(0) == "epoch") meta.identity.epoch = row.Id(1);
     if (row.Text(0) == "cluster") meta.identity.cluster = row.Text(1);
+    // PostgreSQL's values are integers, so the name is in the key there.
+    if (row.Text(0).starts_with(kClusterKeyPrefix))
+      meta.identity.cluster = row.Text(0).substr(kClusterKeyPrefix.size());
     if (row.Text(0) == "lost_epoch") meta.lost.epoch = row.Id(1);
     if (row.Text(0) == "lost_learner") meta.lost.learner = row.Id(1);
     if (row.Text(0) == "backup") meta.backup = true;
@@ -65,6 +69,8 @@ Result<StoreMeta> ReadStoreMeta(Database& database) {
   }));
   return meta;
 }
+
+std::string NewClusterName() { return fmt::format("{:012x}", SecretSeed() & 0xffffffffffff); }
 
 uint64_t EpochBeforeTheFirst() {
   using std::chrono::minutes;

@@ -14,7 +14,7 @@
 
 #include "common/base/result.h"
 #include "coordinator/core/record.h"
-#include "coordinator/shell/sqlite.h"
+#include "coordinator/shell/database.h"
 
 namespace warpsmith {
 
@@ -27,6 +27,12 @@ struct StoreIdentity {
 // Nothing: no store was here before. kCorrupt.
 Result<std::optional<StoreIdentity>> ReadStoreIdentity(const std::filesystem::path& directory);
 Status WriteStoreIdentity(const std::filesystem::path& directory, const StoreIdentity& identity);
+
+// A store gets this name once it has moved to PostgreSQL.
+inline constexpr const char* kMovedStore = "store.sqlite.moved";
+inline constexpr std::string_view kClusterKeyPrefix = "cluster:";
+
+[[nodiscard]] std::string NewClusterName();
 
 // What a store says of itself.
 struct StoreMeta {

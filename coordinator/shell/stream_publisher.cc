@@ -70,8 +70,8 @@ void StreamPublisher::Tell(const Status& status) {
   for (const auto& [run, stream] : streams_) published[run] = stream.next;
   std::string problem = status ? "" : status.error().message;
   if (stuck) problem = WhyStuck();
-  health_(
-      {healthy_, std::move(problem), room_.used, room_.limit, room_.saves, std::move(published)});
+  health_({healthy_, std::move(problem), room_.used, room_.limit, room_.saves, std::move(published),
+           full});
 }
 
 std::string StreamPublisher::WhyStuck() const {

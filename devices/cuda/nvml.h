@@ -19,6 +19,16 @@ struct NvmlPciInfo {
   char bus_id[32];
 };
 
+using NvmlEventSet = struct NvmlEventSetTag*;
+
+// nvmlEventData_t
+struct NvmlEvent {
+  NvmlDevice device;
+  unsigned long long type, data;
+  unsigned gpu_instance, compute_instance;
+};
+
+constexpr unsigned long long kNvmlXidEvent = 0x8;  // The event's data is the Xid.
 constexpr int kNvmlSuccess = 0;
 constexpr int kNvmlClockSm = 1;
 
@@ -42,7 +52,13 @@ constexpr int kNvmlClockSm = 1;
   X(Temperature, nvmlDeviceGetTemperature, (NvmlDevice, int, unsigned*))                          \
   X(Power, nvmlDeviceGetPowerUsage, (NvmlDevice, unsigned*))                                      \
   X(Energy, nvmlDeviceGetTotalEnergyConsumption, (NvmlDevice, unsigned long long*))               \
-  X(EccErrors, nvmlDeviceGetTotalEccErrors, (NvmlDevice, int, int, unsigned long long*))
+  X(EccErrors, nvmlDeviceGetTotalEccErrors, (NvmlDevice, int, int, unsigned long long*))          \
+  X(RemappedRows, nvmlDeviceGetRemappedRows,                                                      \
+    (NvmlDevice, unsigned*, unsigned*, unsigned*, unsigned*))                                     \
+  X(CreateEventSet, nvmlEventSetCreate, (NvmlEventSet*))                                          \
+  X(RegisterEvents, nvmlDeviceRegisterEvents, (NvmlDevice, unsigned long long, NvmlEventSet))     \
+  X(WaitForEvent, nvmlEventSetWait_v2, (NvmlEventSet, NvmlEvent*, unsigned))                      \
+  X(FreeEventSet, nvmlEventSetFree, (NvmlEventSet))
 
 // What the driver's library lacks answers kNvmlNoSuchCall.
 constexpr int kNvmlNoSuchCall = 13;

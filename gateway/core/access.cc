@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <sstream>
 
+#include "common/model/claim.h"
 #include "common/runtime/sha256.h"
 
 namespace warpsmith {
@@ -12,6 +13,7 @@ constexpr AccessLevel kRolesOfTokens[] = {AccessLevel::kReader, AccessLevel::kSu
                                           AccessLevel::kOperator};
 constexpr size_t kShortestSecret = 32;
 constexpr std::string_view kBearer = "Bearer ";
+constexpr std::string_view kTenantWord = "tenant=";
 
 // A name in the browser's address line that stands for this machine. Any other one may be a
 // stranger's that he lets point here, so that his page may read our answers.
@@ -41,17 +43,31 @@ Result<Tokens> Tokens::Parse(std::string_view text) {
   std::string line;
   for (int number = 1; std::getline(lines, line); ++number) {
     std::istringstream words(line);
-    std::string role, name, secret, more;
-    words >> role >> name >> secret >> more;
-    if (role.empty() || role.starts_with('#')) continue;
-    const auto access = std::ranges::find_if(
-        kRolesOfTokens, [&](AccessLevel one) { return role == ToString(one); });
-    if (access == std::end(kRolesOfTokens) || secret.size() < kShortestSecret || !more.empty())
+    std::string first, second, third, binding, more;
+    words >> first >> second >> third >> binding >> more;
+    if (first.empty() || first.starts_with('#')) continue;
+    const bool is_rule = first == "oidc";
+    const auto access = std::ranges::find_if(kRolesOfTokens, [&](AccessLevel one) {
+      return (is_rule ? second : first) == ToString(one);
+    });
+    const std::string tenant =
+        binding.starts_with(kTenantWord) ? binding.substr(kTenantWord.size()) : "";
+    const auto rule = SignOnRule::Parse(third, tenant);
+    const bool valid =
+        is_rule ? rule.has_value()
+                : third.size() >= kShortestSecret && (tenant.empty() || CheckTenant(tenant));
+    if (access == std::end(kRolesOfTokens) || !valid || binding.empty() != tenant.empty() ||
+        !more.empty())
       return Fail(ErrorCode::kInvalidInput,
-                  "line " + std::to_string(number) +
-                      " of the token file is invalid; write `submitter NAME SECRET` (or reader, "
-                      "operator), with a secret from `openssl rand -hex 32`");
-    tokens.by_digest_[Sha256Hex(secret)] = {name, *access};
+                  "line " + std::to_string(number) + " of the token file is invalid; write " +
+                      (is_rule ? "`oidc submitter CLAIM=VALUE` (or reader, operator)"
+                               : "`submitter NAME SECRET` (or reader, operator), with a secret "
+                                 "from `openssl rand -hex 32`") +
+                      ", and optionally `tenant=NAME` after it");
+    if (is_rule)
+      tokens.rules_.emplace_back(*access, *rule);
+    else
+      tokens.by_digest_[Sha256Hex(third)] = {second, *access, tenant};
   }
   return tokens;
 }
@@ -59,14 +75,31 @@ Result<Tokens> Tokens::Parse(std::string_view text) {
 Tokens Tokens::WhatIsFine(std::string_view text) {
   Tokens tokens;
   std::istringstream lines{std::string(text)};
+  bool rules_are_whole = true;
   for (std::string line; std::getline(lines, line);)
-    if (auto one = Parse(line)) tokens.by_digest_.merge(one->by_digest_);
+    if (auto one = Parse(line)) {
+      tokens.by_digest_.merge(one->by_digest_);
+      if (rules_are_whole) std::ranges::move(one->rules_, std::back_inserter(tokens.rules_));
+    } else if (line.find("oidc") != std::string::npos) {
+      // Without a broken rule, its users could match a later one that grants more.
+      rules_are_whole = false;
+    }
   return tokens;
 }
 
 std::optional<Visitor> Tokens::Find(std::string_view secret) const {
   const auto found = by_digest_.find(Sha256Hex(secret));
   return found == by_digest_.end() ? std::nullopt : std::optional(found->second);
+}
+
+std::optional<Visitor> Tokens::Find(const SignOn& sign_on) const {
+  for (const auto& [access, rule] : rules_) {
+    if (!rule.Matches(sign_on.claims)) continue;
+    const auto tenant = rule.TenantOf(sign_on.claims);
+    if (!tenant) break;
+    return Visitor{"oidc:" + sign_on.name, access, *tenant};
+  }
+  return std::nullopt;
 }
 
 bool RateLimit::Allow(TimePoint now, const std::string& visitor) {
@@ -82,7 +115,7 @@ bool RateLimit::Allow(TimePoint now, const std::string& visitor) {
 }
 
 std::variant<Visitor, HttpReply> Recognize(const HttpRequest& request, const Tokens* tokens,
-                                           bool holds_key) {
+                                           bool holds_key, const VerifySignOn& verify) {
   if (tokens == nullptr) {
     if (!MeansThisMachine(request.Header("host")))
       return Problem(403, "This gateway serves its own machine only",
@@ -92,10 +125,21 @@ std::variant<Visitor, HttpReply> Recognize(const HttpRequest& request, const Tok
   }
   const std::string_view authorization = request.Header("authorization");
   if (authorization.empty()) return Visitor{"", AccessLevel::kOpen};
-  if (authorization.starts_with(kBearer))
-    if (const auto visitor = tokens->Find(authorization.substr(kBearer.size()))) return *visitor;
+  const std::string_view token =
+      authorization.starts_with(kBearer) ? authorization.substr(kBearer.size()) : "";
+  if (const auto visitor = tokens->Find(token)) return *visitor;
   HttpReply reply = Problem(401, "This token is not known",
                             "send `Authorization: Bearer TOKEN` with one of the gateway's tokens");
+  if (verify && std::ranges::count(token, '.') == 2) {
+    const Result<SignOn> sign_on = verify(token);
+    if (sign_on) {
+      if (const auto visitor = tokens->Find(*sign_on)) return *visitor;
+      return Problem(403, "This user has no role",
+                     "no `oidc` line of the gateway's token file admits " + sign_on->name);
+    }
+    if (sign_on.error().code == ErrorCode::kUnavailable) return Problem(sign_on.error());
+    reply = Problem(401, "This token is not valid", sign_on.error().message);
+  }
   reply.headers.emplace_back("WWW-Authenticate", "Bearer");
   return reply;
 }

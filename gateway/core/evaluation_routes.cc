@@ -29,7 +29,7 @@ Result<Task> TaskOf(std::span<const Suite> suites, const std::string& name) {
 Result<Task> FindTask(const Call& call, const EvaluationRequest& wanted) {
   if (wanted.suite.empty() && wanted.suite_digest.empty()) return TaskOf(call.suites, wanted.task);
   ASSIGN_OR_RETURN(const auto sent,
-                   call.sent.Get(call.visitor.name, wanted.suite, wanted.suite_digest));
+                   call.sent.Get(call.visitor.id(), wanted.suite, wanted.suite_digest));
   return sent->Find(wanted.task);
 }
 
@@ -48,7 +48,7 @@ template <typename Request>
 ExchangePtr WithImportedTask(const Call& call, Request& request,
                              std::function<Result<ExchangePtr>(Task)> next) {
   return AfterImport(call.imports, {std::move(request.problem), request.exact_sizes},
-                     [&sent = call.sent, visitor = call.visitor.name,
+                     [&sent = call.sent, visitor = call.visitor.id(),
                       next = std::move(next)](const std::string& text) -> Result<ExchangePtr> {
                        ASSIGN_OR_RETURN(const auto suite, sent.Get(visitor, text, ""));
                        return next(suite->suite().tasks.front());
@@ -97,7 +97,7 @@ Result<ExchangePtr> ShowSentTasks(const Call& call) {
   if (has_problem)
     return WithImportedTask(call, request, [](const Task& task) { return ShowTasks({&task, 1}); });
   ASSIGN_OR_RETURN(const auto sent,
-                   call.sent.Get(call.visitor.name, request.suite, request.suite_digest));
+                   call.sent.Get(call.visitor.id(), request.suite, request.suite_digest));
   if (request.task.empty()) return ShowTasks(sent->suite().tasks);
   ASSIGN_OR_RETURN(const Task task, sent->Find(request.task));
   return ShowTasks({&task, 1});

@@ -51,6 +51,7 @@ std::vector<Route> RoutesOfOperators() {
 std::vector<Route> RoutesOfTheGateway() {
   const auto text = [](JsonSchemas&) -> Json { return {{"type", "string"}}; };
   using Counts = std::map<std::string, uint64_t>;
+  using Texts = std::map<std::string, std::string>;
   return {{.method = "GET",
            .path = "/healthz",
            .name = "healthz",
@@ -68,6 +69,16 @@ std::vector<Route> RoutesOfTheGateway() {
               [](const ClusterStatus& status) {
                 return Counts{{"workers", status.workers.size()}};
               }),
+          {.method = "GET",
+           .path = "/v1/identity",
+           .name = "get_identity",
+           .about = "Returns the `name`, `role` and `tenant` of the request's token.",
+           .answer = Writes<Texts>(),
+           .begin =
+               [](const Call& call) {
+                 const auto& [name, access, tenant] = call.visitor;
+                 return Show(Texts{{"name", name}, {"role", ToString(access)}, {"tenant", tenant}});
+               }},
           {.method = "GET",
            .path = "/openapi.json",
            .name = "openapi",

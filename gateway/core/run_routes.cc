@@ -14,9 +14,9 @@ namespace {
 Result<ExchangePtr> SubmitRunFile(const Call& call) {
   ASSIGN_OR_RETURN(RunRequest wanted, ReadBody<RunRequest>(call));
   const bool has_files = !wanted.files.empty() || !wanted.files_digest.empty();
-  ASSIGN_OR_RETURN(const std::string digest, call.sent.KeepFiles(call.visitor.name, wanted));
+  ASSIGN_OR_RETURN(const std::string digest, call.sent.KeepFiles(call.visitor.id(), wanted));
   const auto suite = [&](const std::string& name) -> Result<Suite> {
-    ASSIGN_OR_RETURN(const auto sent, call.sent.GetOfRun(call.visitor.name, digest, name));
+    ASSIGN_OR_RETURN(const auto sent, call.sent.GetOfRun(call.visitor.id(), digest, name));
     if (sent) return sent->suite();
     for (const Suite& own : call.suites)  // also as suites/starter.yaml
       if (name == own.name || name.ends_with("/" + own.name + ".yaml")) return own;

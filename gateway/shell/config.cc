@@ -21,14 +21,29 @@ Result<ConfigAction> LoadGatewayConfig(int argc, const char* const* argv, Gatewa
       "keys", &config->keys,
       {.purpose = "client or operator key file from `warpsmith keys`; its role limits every token",
        .environment = "WARPSMITH_KEYS"});
-  table.Add("tokens", &server.tokens,
-            {.purpose = "file with a line `reader|submitter|operator NAME SECRET` for each token; "
-                        "without it local users are operators, or submitters if there are keys",
-             .environment = "WARPSMITH_TOKENS"});
+  table.Add(
+      "tokens", &server.tokens,
+      {.purpose =
+           "file with a line `reader|submitter|operator NAME SECRET [tenant=NAME]` for "
+           "each token; without it local users are operators, or submitters if there are keys",
+       .environment = "WARPSMITH_TOKENS"});
   table.Add("certificate", &server.certificate,
             {.purpose = "PEM file with the server's certificate chain, for HTTPS"});
   table.Add("certificate_key", &server.certificate_key,
             {.purpose = "PEM file with the certificate's private key"});
+  table.Add("oidc_issuer", &server.oidc.expected.issuer,
+            {.purpose = "URL of an OpenID Connect issuer, whose users get their roles from the "
+                        "`oidc` lines of the token file"});
+  table.Add("oidc_audience", &server.oidc.expected.audience,
+            {.purpose = "audience, or client id, that the issuer's tokens must have"});
+  table.Add("oidc_keys_url", &server.oidc.keys_url,
+            {.purpose = "URL of the issuer's key set; empty: that of its discovery document"});
+  table.Add("oidc_ca", &server.oidc.ca,
+            {.purpose = "PEM file of CA certificates for the issuer; empty: the system's"});
+  table.Add("oidc_bearer_file", &server.oidc.bearer_file,
+            {.purpose = "file with a token for reading the issuer's keys, which Kubernetes needs"});
+  table.Add("path_prefix", &server.path_prefix,
+            {.purpose = "path under which the gateway also serves everything, such as /warpsmith"});
   table.Add("suites", &config->suites,
             {.purpose = "folder of the suites to serve; empty: the bundled suites"});
   table.Add("import_processes", &config->import_processes,
@@ -47,6 +62,11 @@ Result<ConfigAction> LoadGatewayConfig(int argc, const char* const* argv, Gatewa
       {.purpose = "rate limit per token, with bursts of twice as many; 0: no limit", .least = 0});
   ASSIGN_OR_RETURN(const ConfigAction action, table.Load(argc, argv));
   server.most_body_bytes = static_cast<uint64_t>(max_body_mb) << 20;
+  while (server.path_prefix.ends_with('/')) server.path_prefix.pop_back();
+  if (!server.path_prefix.empty() && !server.path_prefix.starts_with('/'))
+    return Fail(ErrorCode::kInvalidInput, "path_prefix must start with a slash");
+  if (!server.oidc.expected.issuer.empty() && server.tokens.empty())
+    return Fail(ErrorCode::kInvalidInput, "oidc_issuer needs a file of `tokens` with `oidc` lines");
   server.holds_key = !config->keys.empty();
   return action;
 }

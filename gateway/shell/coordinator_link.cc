@@ -27,11 +27,11 @@ GatewayLink::~GatewayLink() {
   thread_.join();
 }
 
-void GatewayLink::Ask(std::vector<ClientRequest> questions, Duration limit,
+void GatewayLink::Ask(const Visitor& author, std::vector<ClientRequest> questions, Duration limit,
                       std::function<void(Answers)> done) {
   {
     const std::scoped_lock lock(mutex_);
-    asked_.push_back({std::move(questions), limit, std::move(done)});
+    asked_.push_back({author, std::move(questions), limit, std::move(done)});
   }
   transport_->Wake();
 }
@@ -64,10 +64,14 @@ void GatewayLink::Begin(Asked asked) {
   if (talk->missing == 0) return talk->done({});
   for (size_t i = 0; i < asked.questions.size(); ++i) {
     const uint64_t id = next_id_++;
-    Question question{.bytes = Encode(ToCoordinator{ClientCall{id, std::move(asked.questions[i])}}),
-                      .talk = talk,
-                      .place = i,
-                      .deadline = now + asked.limit};
+    ClientCall call{id, std::move(asked.questions[i]), asked.author.name};
+    const std::string& tenant = asked.author.tenant;
+    Question question{
+        .bytes = Encode(tenant.empty() ? ToCoordinator(std::move(call))
+                                       : ToCoordinator(TenantCall{tenant, std::move(call)})),
+        .talk = talk,
+        .place = i,
+        .deadline = now + asked.limit};
     Send(open_.emplace(id, std::move(question)).first->second, now);
   }
 }

@@ -13,6 +13,7 @@
 #include "common/base/clock.h"
 #include "common/base/result.h"
 #include "common/net/transport.h"
+#include "gateway/core/access.h"
 #include "schema/client.h"
 
 namespace warpsmith {
@@ -27,7 +28,8 @@ class GatewayLink {
 
   // Calls `done` on the link's thread, once each has its answer: the coordinator's in the order of
   // the questions, or kUnavailable after `limit`. Thread-safe.
-  void Ask(std::vector<ClientRequest> questions, Duration limit, std::function<void(Answers)> done);
+  void Ask(const Visitor& author, std::vector<ClientRequest> questions, Duration limit,
+           std::function<void(Answers)> done);
 
  private:
   struct Talk {
@@ -42,6 +44,7 @@ class GatewayLink {
     TimePoint send_at{}, deadline{};
   };
   struct Asked {
+    Visitor author;
     std::vector<ClientRequest> questions;
     Duration limit{};
     std::function<void(Answers)> done;

@@ -17,6 +17,7 @@
 #include "common/net/zmq_transport.h"
 #include "common/runtime/log.h"
 #include "gateway/shell/http_connection.h"
+#include "gateway/shell/server_certificate.h"
 #include "gateway/shell/token_file.h"
 
 namespace warpsmith {
@@ -83,16 +84,10 @@ class Server::Parts {
   Status Open() {
     error_code error;
     if (!settings_.certificate.empty()) {
-      tls_.emplace(asio::ssl::context::tls_server);
-      tls_->use_certificate_chain_file(settings_.certificate, error);
-      if (!error)
-        tls_->use_private_key_file(settings_.certificate_key, asio::ssl::context::pem, error);
-      if (error)
-        return Fail(ErrorCode::kInvalidInput,
-                    "certificate " + settings_.certificate + " and certificate_key `" +
-                        settings_.certificate_key + "` cannot be used (" + error.message() +
-                        "); name two PEM files that belong together");
+      ASSIGN_OR_RETURN(tls_,
+                       ServerCertificate::Open(settings_.certificate, settings_.certificate_key));
     }
+    ASSIGN_OR_RETURN(issuer_, OidcIssuer::Start(settings_.oidc));
     ASSIGN_OR_RETURN(const Place place, PlaceOf(settings_.listen));
     const auto found =
         tcp::resolver(io_).resolve(place.host, place.port, tcp::resolver::passive, error);
@@ -151,7 +146,8 @@ class Server::Parts {
 
   // One connection, request after request.
   asio::awaitable<void> Serve(tcp::socket socket, [[maybe_unused]] std::shared_ptr<void> counted) {
-    HttpConnection stream(std::move(socket), tls_ ? &*tls_ : nullptr);
+    const auto tls = tls_ ? tls_->Now(std::chrono::steady_clock::now()) : nullptr;
+    HttpConnection stream(std::move(socket), tls.get());
     error_code error = co_await stream.Handshake();
     for (bool more = !error; more;) {
       HttpConnection::Parser parser;
@@ -189,8 +185,18 @@ class Server::Parts {
 
   // Whether the connection can go on.
   asio::awaitable<bool> Converse(HttpConnection& stream, HttpRequest request, bool keep_alive) {
-    const ExchangePtr exchange = Begin(request);
-    request = {};  // it may be large, and the exchange may take hours
+    // A sign-on is verified once, so that a token may expire during a long wait.
+    std::optional<Result<SignOn>> sign_on;
+    VerifySignOn verify;
+    if (issuer_)
+      verify = [&](std::string_view token) {
+        if (!sign_on) sign_on = issuer_->Verify(token);
+        return *sign_on;
+      };
+    Visitor visitor;
+    const ExchangePtr exchange = Begin(request, verify, visitor);
+    request.body = std::string();  // it may be large, and the exchange may take hours
+    request.body.shrink_to_fit();
     std::vector<Result<ClientReply>> answers;
     asio::steady_timer timer(io_);
     bool streams = false;
@@ -204,7 +210,7 @@ class Server::Parts {
       }
       if (step.reply) {
         // Nobody waits for what is asked beside an answer.
-        if (!step.ask.empty()) link_->Ask(std::move(step.ask), kCoordinator, [](auto) {});
+        if (!step.ask.empty()) link_->Ask(visitor, std::move(step.ask), kCoordinator, [](auto) {});
         co_return co_await Write(stream, std::move(*step.reply), keep_alive);
       }
       if (step.ended) {
@@ -217,13 +223,22 @@ class Server::Parts {
         co_await timer.async_wait(Into(ignored));
       }
       if (stream.ClientHasClosed()) co_return false;
-      answers = co_await Ask(std::move(step.ask));
+      if (IsRevoked(request, verify, visitor)) co_return false;
+      answers = co_await Ask(visitor, std::move(step.ask));
     }
   }
 
+  bool IsRevoked(const HttpRequest& request, const VerifySignOn& verify, const Visitor& visitor) {
+    const auto again = Recognize(request, tokens_.Now(std::chrono::steady_clock::now()),
+                                 settings_.holds_key, verify);
+    return !std::holds_alternative<Visitor>(again) || std::get<Visitor>(again) != visitor;
+  }
+
   std::optional<HttpReply> WhyNoBody(const http::request<http::string_body>& header) {
+    VerifySignOn verify;
+    if (issuer_) verify = std::bind_front(&OidcIssuer::Verify, issuer_.get());
     auto recognized = Recognize(Plain(http::request<http::string_body>(header)),
-                                tokens_.Now(std::chrono::steady_clock::now()));
+                                tokens_.Now(std::chrono::steady_clock::now()), false, verify);
     if (auto* refused = std::get_if<HttpReply>(&recognized)) return std::move(*refused);
     if (std::get<Visitor>(recognized).access > AccessLevel::kOpen) return std::nullopt;
     return NeedsToken();
@@ -243,14 +258,20 @@ class Server::Parts {
     return sheet.Text("gateway");
   }
 
-  ExchangePtr Begin(const HttpRequest& request) {
+  ExchangePtr Begin(HttpRequest& request, const VerifySignOn& verify, Visitor& visitor) {
+    if (const std::string& prefix = settings_.path_prefix; !prefix.empty()) {
+      // The page's addresses are relative, so its own must end with a slash.
+      if (request.target == prefix)
+        return Answered({.status = 308, .headers = {{"Location", prefix + "/"}}});
+      if (request.target.starts_with(prefix + "/")) request.target.erase(0, prefix.size());
+    }
     const TimePoint now = std::chrono::steady_clock::now();
-    auto recognized = Recognize(request, tokens_.Now(now), settings_.holds_key);
+    auto recognized = Recognize(request, tokens_.Now(now), settings_.holds_key, verify);
     if (auto* refused = std::get_if<HttpReply>(&recognized)) return Answered(std::move(*refused));
-    const Visitor& visitor = std::get<Visitor>(recognized);
+    visitor = std::get<Visitor>(recognized);
     const std::string path = request.target.substr(0, request.target.find('?'));
     // Whoever restarts what does not answer must not take a busy gateway for a dead one.
-    if (path != "/healthz" && !rate_.Allow(now, visitor.name))
+    if (path != "/healthz" && !rate_.Allow(now, visitor.id()))
       return Answered(Problem(429, "Too many requests",
                               "send several candidates in one request, or wait a moment"));
     if (path == "/metrics")
@@ -259,19 +280,21 @@ class Server::Parts {
     return api_.Begin(request, visitor, SubmissionKey("http"));
   }
 
-  asio::awaitable<GatewayLink::Answers> Ask(std::vector<ClientRequest> questions) {
+  asio::awaitable<GatewayLink::Answers> Ask(const Visitor& visitor,
+                                            std::vector<ClientRequest> questions) {
     struct Waiting {
       explicit Waiting(asio::io_context& io) : timer(io, asio::steady_timer::time_point::max()) {}
       asio::steady_timer timer;
       GatewayLink::Answers answers;
     };
     const auto waiting = std::make_shared<Waiting>(io_);
-    link_->Ask(std::move(questions), kCoordinator, [this, waiting](GatewayLink::Answers all) {
-      asio::post(io_, [waiting, answers = std::move(all)]() mutable {
-        waiting->answers = std::move(answers);
-        waiting->timer.cancel();
-      });
-    });
+    link_->Ask(visitor, std::move(questions), kCoordinator,
+               [this, waiting](GatewayLink::Answers all) {
+                 asio::post(io_, [waiting, answers = std::move(all)]() mutable {
+                   waiting->answers = std::move(answers);
+                   waiting->timer.cancel();
+                 });
+               });
     error_code cancelled;
     co_await waiting->timer.async_wait(Into(cancelled));
     co_return std::move(waiting->answers);
@@ -282,7 +305,10 @@ class Server::Parts {
     http::response<http::string_body> response(http::int_to_status(reply.status), 11);
     response.set(http::field::content_type, reply.type);
     response.set(http::field::cache_control, "no-store");
-    for (const auto& [name, value] : reply.headers) response.set(name, value);
+    for (const auto& [name, value] : reply.headers)
+      response.set(name, name == "Location" && value.starts_with("/v1/")
+                             ? settings_.path_prefix + value
+                             : value);
     response.keep_alive(keep_alive);
     response.body() = std::move(reply.body);
     response.prepare_payload();
@@ -309,7 +335,8 @@ class Server::Parts {
   const Api api_;
   TokenFile tokens_;
   RateLimit rate_;
-  std::optional<asio::ssl::context> tls_;
+  std::optional<ServerCertificate> tls_;
+  std::unique_ptr<OidcIssuer> issuer_;
   int connections_ = 0;
   std::map<int, int64_t> answered_;  // requests, by status
   asio::io_context io_{1};

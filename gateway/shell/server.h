@@ -9,6 +9,7 @@
 #include "common/base/result.h"
 #include "gateway/core/api.h"
 #include "gateway/shell/coordinator_link.h"
+#include "gateway/shell/oidc_issuer.h"
 
 namespace warpsmith {
 
@@ -18,6 +19,8 @@ struct ServerSettings {
   std::string certificate_key;
   std::string tokens;  // file (core/access.h), read again when it changes; empty: nobody needs one
   bool holds_key = false;  // Without tokens, it then refuses operators' actions.
+  OidcSettings oidc;
+  std::string path_prefix;  // An Ingress may put it before every path.
   uint64_t most_body_bytes = 32 << 20;
   int most_connections = 4096;
   double requests_a_second = 1000;  // of each visitor; 0: no limit

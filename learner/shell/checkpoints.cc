@@ -98,7 +98,8 @@ Result<FileDigests> DigestWeights(const fs::path& path, ReadShards read_shards) 
   return digests;
 }
 
-// Makes `to` a hard link to a file, or a folder of such links. Copies if there are no links.
+}  // namespace
+
 Status LinkWeights(const fs::path& from, const fs::path& to) {
   std::error_code error;
   if (fs::is_directory(from, error)) {
@@ -113,8 +114,6 @@ Status LinkWeights(const fs::path& from, const fs::path& to) {
   if (error) return Fail(ErrorCode::kInternal, "copy " + from.string() + ": " + error.message());
   return {};
 }
-
-}  // namespace
 
 std::vector<fs::path> CheckpointFolder::OpenRuns(const fs::path& directory) {
   std::vector<fs::path> folders;
@@ -211,17 +210,25 @@ fs::path CheckpointFolder::PathOf(const fs::path& directory, RunId run) {
   return directory / ("run-" + std::to_string(run.value()));
 }
 
-Result<fs::path> CheckpointFolder::NewestWeights(const fs::path& folder) {
+std::optional<CheckpointFolder::Files> CheckpointFolder::NewestFiles(const fs::path& folder) {
   std::optional<PolicyVersion> newest;
   std::error_code error;
   for (const auto& entry : fs::directory_iterator(folder, error))
     if (entry.path().extension() == ".json")
       newest = std::max(newest, ParseVersion(entry.path().stem().string()));
+  if (!newest) return std::nullopt;
+  CheckpointFolder unopened;
+  unopened.folder_ = folder;
+  return Files{*newest, unopened.Path(*newest, ".json"), unopened.WeightsPath(*newest)};
+}
+
+Result<fs::path> CheckpointFolder::NewestWeights(const fs::path& folder) {
+  const auto newest = NewestFiles(folder);
   if (!newest) return Fail(ErrorCode::kNotFound, folder.string() + " holds no checkpoint");
   CheckpointFolder unopened;
   unopened.folder_ = folder;
-  RETURN_IF_ERROR(unopened.Check(*newest));
-  return unopened.WeightsPath(*newest);
+  RETURN_IF_ERROR(unopened.Check(newest->version));
+  return newest->weights;
 }
 
 bool CheckpointFolder::HasFinished(const fs::path& folder) {

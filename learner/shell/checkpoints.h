@@ -36,6 +36,10 @@ struct Checkpoint {
   uint32_t validation_round = 0;  // Only a best checkpoint names its round.
 };
 
+// Makes `to` a hard link to a file, or a folder of such links. Copies if there are no links.
+[[nodiscard]] Status LinkWeights(const std::filesystem::path& from,
+                                 const std::filesystem::path& to);
+
 class CheckpointFolder {
  public:
   // Makes the folder where there is none, sets broken checkpoints aside, and removes what a crash
@@ -52,6 +56,12 @@ class CheckpointFolder {
   [[nodiscard]] static Result<std::filesystem::path> NewestWeights(
       const std::filesystem::path& folder);
   static bool HasFinished(const std::filesystem::path& folder);
+  // Finds the newest checkpoint without reading it.
+  struct Files {
+    PolicyVersion version;
+    std::filesystem::path manifest, weights;
+  };
+  [[nodiscard]] static std::optional<Files> NewestFiles(const std::filesystem::path& folder);
 
   // None: nothing to go on from.
   const std::optional<Checkpoint>& newest() const { return newest_; }

@@ -36,7 +36,9 @@ Result<std::filesystem::path> PinWeights(const std::filesystem::path& weights,
 
 Result<ExportState> WriteExport(const std::filesystem::path& directory,
                                 const std::filesystem::path& folder, const PrepareExport& request,
-                                const WriteModel& write, const std::stop_token& stop) {
+                                const WriteModel& write, const FetchRun& fetch,
+                                const std::stop_token& stop) {
+  if (fetch) RETURN_IF_ERROR(fetch(request.run));
   const auto weights = WeightsToExport(directory, request.run, request.best);
   if (!weights && weights.error().code == ErrorCode::kNotFound)
     return Fail(ErrorCode::kInvalidInput,
@@ -77,8 +79,8 @@ Status WriteModelWithEngine(const std::filesystem::path& weights, const std::fil
               "the learner's export failed: " + errors);
 }
 
-ExportStore::ExportStore(std::filesystem::path directory, WriteModel write)
-    : directory_(std::move(directory)), write_(std::move(write)) {
+ExportStore::ExportStore(std::filesystem::path directory, WriteModel write, FetchRun fetch)
+    : directory_(std::move(directory)), write_(std::move(write)), fetch_(std::move(fetch)) {
   std::error_code ignored;
   std::filesystem::remove_all(directory_ / kExportsFolder, ignored);
 }
@@ -91,7 +93,7 @@ Result<ExportState> ExportStore::Prepare(TimePoint now, const PrepareExport& req
     Entry& added = exports_[request.key];
     added.folder = directory_ / kExportsFolder / std::to_string(++last_number_);
     std::packaged_task<Result<ExportState>(std::stop_token)> task(
-        std::bind_front(WriteExport, directory_, added.folder, request, write_));
+        std::bind_front(WriteExport, directory_, added.folder, request, write_, fetch_));
     added.result = task.get_future();
     added.writer = std::jthread(std::move(task));
   }

@@ -27,6 +27,9 @@ using WriteModel =
                                           const std::filesystem::path& out, bool merge,
                                           const std::stop_token& stop);
 
+// Makes a run's checkpoints available in the learner's directory.
+using FetchRun = std::function<Status(RunId)>;
+
 // Thread-compatible. Each export is written on a thread of its own.
 class ExportStore {
  public:
@@ -34,7 +37,7 @@ class ExportStore {
   static constexpr Duration kIdleLimit = std::chrono::minutes(5);
 
   // Deletes the exports of an earlier process from the learner's directory.
-  ExportStore(std::filesystem::path directory, WriteModel write);
+  ExportStore(std::filesystem::path directory, WriteModel write, FetchRun fetch = {});
 
   [[nodiscard]] Result<ExportState> Prepare(TimePoint now, const PrepareExport& request);
   [[nodiscard]] Result<ExportBytes> Read(TimePoint now, const ReadExport& request);
@@ -52,6 +55,7 @@ class ExportStore {
 
   const std::filesystem::path directory_;
   const WriteModel write_;
+  const FetchRun fetch_;
   uint64_t last_number_ = 0;
   std::map<std::string, Entry> exports_;
 };

@@ -2,6 +2,7 @@
 
 #include <future>
 
+#include "common/model/policy_kind.h"
 #include "common/net/this_host.h"
 #include "common/net/zmq_transport.h"
 #include "common/queue/redis_queue.h"
@@ -9,6 +10,7 @@
 #include "common/runtime/keyring.h"
 #include "common/runtime/log.h"
 #include "common/runtime/unsent_log.h"
+#include "learner/shell/checkpoint_mirror.h"
 #include "learner/shell/learner.h"
 #include "learner/shell/publisher.h"
 #include "learner/shell/redis_address.h"
@@ -34,6 +36,8 @@ Result<ConfigAction> LoadConfig(int argc, const char* const* argv, LearnerConfig
   table.Add(
       "directory", &config->directory,
       {.purpose = "folder for checkpoints; use one per learner and coordinator", .required = true});
+  table.Add("object_store", &config->object_store,
+            ObjectStoreNotes("checkpoints, from which a learner with an empty disk resumes"));
   table.Add("models", &config->models,
             {.purpose = "file of the language models that runs may train (docs/training.md)",
              .environment = "WARPSMITH_MODELS"});
@@ -90,6 +94,20 @@ Status RunLearnerProcess(const LearnerConfig& config, StopSignals& signals,
   RETURN_IF_ERROR(MakeDirectories(config.directory));
   ASSIGN_OR_RETURN(const UniqueFd lock, LockDirectory(config.directory, "learner"));
   ASSIGN_OR_RETURN(const auto server, MetricsServer::Start(config.metrics, "learner"));
+  std::optional<CheckpointMirror> mirror;
+  FetchRun fetch;
+  if (!config.object_store.empty()) {
+    ASSIGN_OR_RETURN(ObjectStore objects, ObjectStore::Open(config.object_store));
+    mirror.emplace(config.directory, std::move(objects)).Start([&] { return signals.requested(); });
+    if (signals.requested()) return {};
+    fetch = [&](RunId run) { return mirror->Fetch(run); };
+    make_trainer = [fetch, make = std::move(make_trainer)](const RunSpec& spec) {
+      const bool continues = TrainsLanguageModel(spec);
+      const RunId start(continues ? static_cast<uint64_t>(NumberOf(PolicyOf(spec), "start_run"))
+                                  : 0);
+      return (start == RunId{} ? Status() : fetch(start)).and_then([&] { return make(spec); });
+    };
+  }
   std::optional<LearnerMetrics> metrics;
   if (server) metrics.emplace(*server);
   ASSIGN_OR_RETURN(const auto keyring, OpenKeyring(config.keys, Role::kLearner));
@@ -129,7 +147,7 @@ Status RunLearnerProcess(const LearnerConfig& config, StopSignals& signals,
       [&](const std::string& advertised) -> Result<std::unique_ptr<TrajectoryQueue>> {
     ASSIGN_OR_RETURN(const std::string redis,
                      LearnerRedisAddress(config.coordinator, advertised, config.redis));
-    if (redis.starts_with("tcp:") && !IsThisHost(RedisHost(redis)))
+    if (IsPlainTextRedis(redis) && !IsThisHost(RedisHost(redis)))
       LogWarn("redis_unencrypted", {{"address", redis}, {"advice", kUseRedisTls}});
     return RedisQueue::Make({.address = redis,
                              .password = config.redis_password,
@@ -137,7 +155,7 @@ Status RunLearnerProcess(const LearnerConfig& config, StopSignals& signals,
                              .ca = config.redis_ca});
   };
   WorkThread training("trainer"), asking("queue");
-  TransferService transfers(config.directory, WriteModelWithEngine);
+  TransferService transfers(config.directory, WriteModelWithEngine, fetch);
   Learner learner(
       {.name = id,
        .directory = config.directory,
@@ -159,6 +177,7 @@ Status RunLearnerProcess(const LearnerConfig& config, StopSignals& signals,
   std::promise<void> saved;
   training.Run([&] { saved.set_value(); });
   saved.get_future().wait();
+  if (mirror) mirror->Finish();
   return {};
 }
 

@@ -14,6 +14,7 @@ namespace warpsmith {
 struct LearnerConfig {
   std::string coordinator = kDefaultCoordinatorAddress;
   std::string directory = "runs/learner";
+  std::string object_store;
   std::string models;
   std::string weights_endpoint;
   std::string weights_address;

@@ -9,8 +9,11 @@
 
 namespace warpsmith {
 
-TransferService::TransferService(const std::filesystem::path& directory, WriteModel write)
-    : directory_(directory), exports_(directory, std::move(write)), thread_([this] { Serve(); }) {}
+TransferService::TransferService(const std::filesystem::path& directory, WriteModel write,
+                                 FetchRun fetch)
+    : directory_(directory),
+      exports_(directory, std::move(write), std::move(fetch)),
+      thread_([this] { Serve(); }) {}
 
 void TransferService::Serve() {
   pthread_setname_np(pthread_self(), "transfers");

@@ -17,7 +17,7 @@ namespace warpsmith {
 // retransmits.
 class TransferService {
  public:
-  TransferService(const std::filesystem::path& directory, WriteModel write);
+  TransferService(const std::filesystem::path& directory, WriteModel write, FetchRun fetch = {});
   ~TransferService() { requests_.Close(); }
 
   void Submit(RelayedRequest request) { requests_.TryPush(std::move(request)); }

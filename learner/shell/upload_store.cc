@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "common/base/unique_fd.h"
+#include "common/model/claim.h"
 #include "common/model/transferred_files.h"
 #include "common/runtime/files.h"
 #include "common/runtime/log.h"
@@ -17,11 +18,11 @@
 namespace warpsmith {
 namespace {
 
-std::string UploadName(const std::vector<TransferredFile>& files) {
+std::string UploadName(const UploadFiles& request) {
   Sha256 digest;
-  for (const TransferredFile& file : files)
+  for (const TransferredFile& file : request.files)
     digest.Update(fmt::format("{}\n{}\n{}\n", file.name, file.size_bytes, Sha256Hex(file.sha256)));
-  return digest.Finish();
+  return (request.tenant.empty() ? "" : request.tenant + "@") + digest.Finish();
 }
 
 struct UploadProgress {
@@ -73,9 +74,10 @@ Status CompleteUpload(const std::filesystem::path& partial, const std::filesyste
 Result<UploadState> StoreUpload(const std::filesystem::path& directory,
                                 const UploadFiles& request) {
   RETURN_IF_ERROR(CheckTransferredFiles(request.files));
+  if (!request.tenant.empty()) RETURN_IF_ERROR(CheckTenant(request.tenant));
   std::error_code error;
   const std::filesystem::path folder =
-      std::filesystem::absolute(directory / kUploadsFolder / UploadName(request.files), error)
+      std::filesystem::absolute(directory / kUploadsFolder / UploadName(request), error)
           .lexically_normal();
   if (std::filesystem::exists(folder, error)) return UploadState{.folder = folder};
   const std::filesystem::path partial = folder.string() + ".partial";

@@ -12,7 +12,7 @@
 #include "common/runtime/sha256.h"
 #include "common/runtime/subprocess.h"
 #include "common/wire/codec.h"
-#include "coordinator/shell/sqlite_store.h"
+#include "coordinator/shell/testing_store.h"
 #include "tests/compatibility/golden.h"
 
 namespace warpsmith {
@@ -37,7 +37,11 @@ class KilledStore {
     auto child = Subprocess::Start(unpack);
     const auto exit = child ? child->Wait(kPatience) : std::nullopt;
     if (!exit || exit->status != 0) throw std::runtime_error("the archive was not unpacked");
-    auto opened = SqliteStore::Open(directory_.path() / "house" / "coordinator", {});
+    const std::filesystem::path folder = directory_.path() / "house" / "coordinator";
+    if (TestPostgres() != nullptr)
+      if (const auto moved = MoveStoreToPostgres(folder, TestLocation(folder)); !moved)
+        throw std::runtime_error(moved.error().message);
+    auto opened = OpenTestStore(folder);
     if (!opened) throw std::runtime_error(opened.error().message);
     store = std::move(*opened);
     auto began = store->BeginEpoch();
@@ -70,7 +74,7 @@ class KilledStore {
   std::optional<ClientReply> answer_;
 
  public:
-  std::unique_ptr<SqliteStore> store;  // last: it ends before what its threads use
+  std::unique_ptr<SqlStore> store;  // last: it ends before what its threads use
 };
 
 // Every key of the expected value; a later release may tell more.

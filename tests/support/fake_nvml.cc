@@ -8,6 +8,9 @@
 //   GPU-.../watts       the power that its energy counter integrates; no file: it has no counter
 //   GPU-.../idle        it rests: its clock is 345 MHz
 //   GPU-.../locks, resets, looks   the code that locking, resetting, reading it ends with
+//   GPU-.../ecc         its uncorrectable ECC errors; no file: 2
+//   GPU-.../remap       a row remap is pending
+//   GPU-.../xid         an Xid, which the next wait for an event takes
 //   code                the code of every call
 //   delay_ms            how long locking takes
 //   pause-clocks, pause-before-lock, pause-after-lock, pause-before-reset
@@ -191,7 +194,33 @@ int nvmlDeviceGetTotalEnergyConsumption(NvmlDevice device, unsigned long long* m
   return Looks(device);
 }
 int nvmlDeviceGetTotalEccErrors(NvmlDevice device, int, int, unsigned long long* errors) {
-  *errors = 2;
+  *errors = Read(FolderOf(device) / "ecc", 2ULL);
   return Looks(device);
+}
+int nvmlDeviceGetRemappedRows(NvmlDevice device, unsigned*, unsigned*, unsigned* pending,
+                              unsigned* failed) {
+  *pending = Is(FolderOf(device) / "remap");
+  *failed = 0;
+  return Looks(device);
+}
+
+// An event set watches one device.
+int nvmlEventSetCreate(NvmlDevice** set) {
+  *set = new NvmlDevice();
+  return 0;
+}
+int nvmlDeviceRegisterEvents(NvmlDevice device, unsigned long long types, NvmlDevice* set) {
+  *set = device;
+  return types == warpsmith::kNvmlXidEvent ? Code() : kNotSupported;
+}
+int nvmlEventSetWait_v2(NvmlDevice* set, warpsmith::NvmlEvent* event, unsigned) {
+  constexpr int kTimeout = 10;
+  const fs::path file = FolderOf(*set) / "xid";
+  *event = {*set, warpsmith::kNvmlXidEvent, Read(file, 0ULL), 0, 0};
+  return event->data != 0 && fs::remove(file) ? 0 : kTimeout;
+}
+int nvmlEventSetFree(NvmlDevice* set) {
+  delete set;
+  return 0;
 }
 }

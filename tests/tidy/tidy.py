@@ -28,6 +28,7 @@ ARROWS = {
     "common/net": PURE,
     "common/runtime": PURE + ["common/net"],  # a child is started with its end of a frame socket
     "common/metrics": PURE + ["common/runtime"],
+    "common/objects": PURE + ["common/runtime"],
     "common/queue": PURE,
     "common/suite": PURE,
     "common/wire": PURE,

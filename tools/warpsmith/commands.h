@@ -136,15 +136,18 @@ Result<int> RunDoctor(const DoctorOptions& options);
 struct BackupOptions {
   std::string directory = "runs/current/coordinator";
   std::string file;  // the copy; of a backup, empty: only check the store
+  std::string database;
 };
 Result<int> RunBackup(const BackupOptions& options);
 Result<int> RunRestore(const BackupOptions& options);
+Result<int> RunMigrate(const BackupOptions& options);
 
 struct KeysOptions {
   std::string action;  // create, list, add, rotate, remove
   std::string directory;
   std::string name;
   std::string role = "worker";  // of one that is added
+  std::string tenant;           // The new key is bound to this tenant, if any.
   bool old = false;             // remove what was rotated out, and keep the newest
 };
 Result<int> RunKeys(const KeysOptions& options);

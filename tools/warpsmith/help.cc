@@ -32,7 +32,8 @@ std::vector<CommandGroup> CommandGroups() {
           {"Results", {"best", "kernel", "leaderboard", "report", "export"}},
           {"Setup", {"up", "doctor", "mcp", "keys"}},
           {"Cluster operations",
-           {"priority", "quota", "retry", "drain", "cordon", "uncordon", "backup", "restore"}}};
+           {"priority", "quota", "retry", "drain", "cordon", "uncordon", "backup", "restore",
+            "migrate"}}};
 }
 
 }  // namespace

@@ -82,6 +82,7 @@ struct WorkerCoreOptions {
   Duration drain_grace = std::chrono::seconds(30);  // where the coordinator asks it to leave
   std::string prelude;  // devices/device/prelude.md, for policies that ask
   std::vector<MissingPart> lacks;
+  std::string node = {};
 };
 
 // ---- events

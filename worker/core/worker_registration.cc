@@ -85,7 +85,8 @@ void WorkerRegistration::Register() {
                          .capacity = std::max(state_.options.capacity / kEpisodesOfAGroup, 1u),
                          .credits = state_.options.capacity,
                          .place = state_.options.place,
-                         .lacks = state_.options.lacks};
+                         .lacks = state_.options.lacks,
+                         .node = state_.options.node};
   offered_.clear();
   for (const auto& [id, job] : state_.jobs) {
     // One that still waits for its task knows it by a number that may be of an earlier life.

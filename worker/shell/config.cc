@@ -57,6 +57,9 @@ Result<ConfigAction> LoadConfig(int argc, const char* const* argv, WorkerConfig*
   table.Add("allow_direct", &config->allow_direct,
             {.purpose = "let tasks run Python with the device and a weaker sandbox: solutions with "
                         "host_code direct or auto, and references that could not be traced"});
+  table.Add("node", &config->node,
+            {.purpose = "name of this machine in the status and in alerts; empty: its host name",
+             .environment = "WARPSMITH_NODE"});
   table.Add("clockd", &config->clockd,
             {.purpose = "directory of this host's warpsmith-clockd, which locks the clocks of GPUs "
                         "while they measure; empty: clocks are observed",

@@ -28,6 +28,7 @@ struct WorkerConfig {
   int baseline_builders = 0;
   bool allow_direct = false;
   std::string clockd;  // directory of the host's; empty: clocks are observed
+  std::string node;
   int clock_mhz = 0;
   Duration gpu_watch = std::chrono::seconds(10);
   std::string policies = "grammar,random,search";

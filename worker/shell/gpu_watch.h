@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "worker/core/worker_core.h"
+#include "worker/shell/gpu_faults.h"
 
 namespace warpsmith {
 
@@ -15,7 +16,7 @@ namespace warpsmith {
 // gets GpusLost, and nothing more, when NVML has answered once and then fails as a whole three
 // times in a row. Nothing is told without NVML or a device that has a UUID, or with an interval of
 // 0.
-std::jthread WatchGpus(const std::vector<DeviceFacts>& devices, Duration interval,
-                       std::function<void(WorkerEvent)> tell);
+std::jthread WatchGpus(const std::vector<DeviceFacts>& devices, GpuFaults& faults,
+                       Duration interval, std::function<void(WorkerEvent)> tell);
 
 }  // namespace warpsmith

@@ -80,23 +80,25 @@ class Loop {
     (void)parts_.transport.Send({"", Encode(ToCoordinator(std::move(effect.message)))});
   }
   void Do(Evaluate&& effect) {
-    parts_.evaluator.Submit({.task = std::move(effect.task),
-                             .candidate = std::move(effect.candidate),
-                             .depth = effect.depth,
-                             .device_index = effect.device_index,
-                             .seed = effect.seed,
-                             .failed_on = std::move(effect.failed_on),
-                             .profile = effect.profile,
-                             .compile_only = effect.compile_only,
-                             .look = std::move(effect.look),
-                             .baselines = std::move(effect.baselines),
-                             .holdout = effect.holdout,
-                             .extra = effect.extra,
-                             .only_case = effect.only_case,
-                             .query = effect.query},
-                            [&inbox = parts_.inbox, id = effect.id](Evaluation&& evaluation) {
-                              inbox.Tell(Evaluated{id, std::move(evaluation), WallClockMs()});
-                            });
+    parts_.evaluator.Submit(
+        {.task = std::move(effect.task),
+         .candidate = std::move(effect.candidate),
+         .depth = effect.depth,
+         .device_index = effect.device_index,
+         .seed = effect.seed,
+         .failed_on = std::move(effect.failed_on),
+         .profile = effect.profile,
+         .compile_only = effect.compile_only,
+         .look = std::move(effect.look),
+         .baselines = std::move(effect.baselines),
+         .holdout = effect.holdout,
+         .extra = effect.extra,
+         .only_case = effect.only_case,
+         .query = effect.query},
+        [&inbox = parts_.inbox, review = parts_.review, id = effect.id](Evaluation&& evaluation) {
+          if (review) review(evaluation);
+          inbox.Tell(Evaluated{id, std::move(evaluation), WallClockMs()});
+        });
   }
   void Do(PrepareBaseline effect) {
     parts_.evaluator.PrepareBaseline(

@@ -38,6 +38,8 @@ struct WorkerParts {
   std::function<bool()> stop_requested;  // looked at after each wake
   Duration drain_grace{};
   WorkerMetrics* metrics = nullptr;  // null: nobody asks for any
+  // It may replace an evaluation's outcome, and is called on the evaluator's threads.
+  std::function<void(Evaluation&)> review = {};
 };
 
 // Runs until the core ends; gives its reason.

@@ -184,7 +184,8 @@ Result<Exit> RunWorkerProcess(const WorkerConfig& config, StopSignals& signals) 
   WeightsPuller puller(
       {.directory = fs::path(config.directory) / "weights", .keys = std::move(to_learner)},
       [&](PullEvent event) { std::visit([&](auto& one) { tell(std::move(one)); }, event); });
-  const std::jthread gpu_watch = WatchGpus(evaluator->Devices(), config.gpu_watch, tell);
+  GpuFaults faults(evaluator->Devices());
+  const std::jthread gpu_watch = WatchGpus(evaluator->Devices(), faults, config.gpu_watch, tell);
   const std::jthread clockd_watch = WatchClockd(config.clockd, config.gpu_watch, tell);
   signals.Watch([transport] { transport->Wake(); });
 
@@ -208,7 +209,8 @@ Result<Exit> RunWorkerProcess(const WorkerConfig& config, StopSignals& signals) 
                  .listed_reply_timeout = listed_reply_timeout,
                  .drain_grace = config.drain_grace,
                  .prelude = ReadFile(ShareDirectory() / "prompts/prelude.md").value_or(""),
-                 .lacks = lacks},
+                 .lacks = lacks,
+                 .node = config.node.empty() ? host : config.node},
                 {.transport = *transport,
                  .inbox = inbox,
                  .evaluator = *evaluator,
@@ -216,7 +218,8 @@ Result<Exit> RunWorkerProcess(const WorkerConfig& config, StopSignals& signals) 
                  .pull_weights = [&](PullWeights pull) { puller.Pull(std::move(pull)); },
                  .stop_requested = [&] { return signals.requested(); },
                  .drain_grace = config.drain_grace,
-                 .metrics = metrics ? &*metrics : nullptr});
+                 .metrics = metrics ? &*metrics : nullptr,
+                 .review = [&](Evaluation& evaluation) { faults.Mask(evaluation); }});
   evaluator.reset();  // its last answers go to the inbox
   return exit;
 }

@@ -303,6 +303,51 @@ TEST_F(WorkerWithAGpu, StaysWhereNvmlHasNeverAnsweredAndTellsWhatItSeesOnceItDoe
   EXPECT_EQ(registered_.devices.at(0).clock_mode, ClockMode::kObserved);
 }
 
+struct GpuEvent {
+  const char* file;  // of the fake NVML
+  int value;
+  std::string fault;
+};
+class WorkerWithASickGpu : public WorkerWithAGpu, public testing::WithParamInterface<GpuEvent> {};
+INSTANTIATE_TEST_SUITE_P(Events, WorkerWithASickGpu,
+                         testing::Values(GpuEvent{"xid", 79, "Xid 79"}, GpuEvent{"ecc", 3, "ECC"},
+                                         GpuEvent{"remap", 1, "remap"}, GpuEvent{"xid", 13, ""},
+                                         GpuEvent{"xid", 31, ""}, GpuEvent{"xid", 43, ""}),
+                         [](const auto& test) {
+                           return test.param.file + std::to_string(test.param.value);
+                         });
+
+TEST_P(WorkerWithASickGpu, MasksResultsAndReportsOnlyTheHardwaresFaults) {
+  const auto& [file, value, fault] = GetParam();
+  Start();
+  ASSERT_TRUE(TellsOfItsGpu()) << Log();
+  ASSERT_EQ(gpus_[0].fault, "") << "the ECC errors before its start do not count";
+  host_.Set(std::string(ClockdHost::kSecond) + "/" + file, value);
+  Say(AssignJob{.job = JobId(5),
+                .fence = {1, 1},
+                .lease = 60s,
+                .total_deadline = 600s,
+                .body = EvaluationJob{.candidates = {"a"}},
+                .task = 1});
+  ASSERT_TRUE(Await<AskTask>()) << Log();
+  Say(TaskGiven{1, Task{.id = TaskId("s/t"), .host_cases = {{}}}, 1});
+  if (fault.empty()) {
+    const auto result = Await<EvaluationResult>();
+    ASSERT_TRUE(result) << Log();
+    EXPECT_FALSE(IsInfrastructure(result->evaluation.outcome))
+        << Describe(result->evaluation.outcome);
+    EXPECT_EQ(gpus_[0].fault, "");
+    return;
+  }
+  const auto failed = Await<JobFailed>();
+  ASSERT_TRUE(failed) << Log();
+  EXPECT_NE(failed->detail.find(fault), std::string::npos) << failed->detail;
+  EXPECT_TRUE(Soon([&] {
+    Next(100ms);
+    return gpus_[0].fault.find(fault) != std::string::npos;
+  }));
+}
+
 TEST_F(WorkerWithAGpu, OffersLockedClocksWhereItHasAClockd) {
   ASSERT_TRUE(host_.Start());
   Start(host_.directory());

@@ -1,31 +1,66 @@
-// warpsmith backup, warpsmith restore: copies of a coordinator's store
+// warpsmith backup, restore and migrate: copies of a coordinator's store
 // (coordinator/shell/store_care.h).
 #include <fmt/format.h>
 
 #include <filesystem>
 
+#include "common/objects/object_store.h"
 #include "common/runtime/files.h"
+#include "coordinator/shell/database.h"
 #include "coordinator/shell/store_care.h"
+#include "coordinator/shell/store_identity.h"
+#include "coordinator/shell/store_transfer.h"
 #include "tools/warpsmith/commands.h"
 
 namespace warpsmith {
 
+namespace {
+
+Status BackUpTo(const std::string& location, const std::string& file) {
+  if (!IsObjectUrl(file)) return BackUpStore(location, file);
+  ASSIGN_OR_RETURN(const ObjectStore object, ObjectStore::Open(file));
+  ASSIGN_OR_RETURN(const TempDirectory scratch, TempDirectory::Make("backup"));
+  RETURN_IF_ERROR(BackUpStore(location, scratch.path() / "store.sqlite"));
+  return object.Put(scratch.path() / "store.sqlite", "");
+}
+
+Result<std::filesystem::path> RestoreFrom(const std::string& file, const std::string& directory) {
+  if (!IsObjectUrl(file)) return RestoreStore(file, directory);
+  ASSIGN_OR_RETURN(const ObjectStore object, ObjectStore::Open(file));
+  ASSIGN_OR_RETURN(const TempDirectory scratch, TempDirectory::Make("backup"));
+  RETURN_IF_ERROR(object.Get("", scratch.path() / "store.sqlite"));
+  return RestoreStore(scratch.path() / "store.sqlite", directory);
+}
+
+}  // namespace
+
 Result<int> RunBackup(const BackupOptions& options) {
+  const bool in_postgres = !options.database.empty();
+  if (in_postgres && (!IsPostgresUrl(options.database) || options.file.empty()))
+    return Fail(ErrorCode::kInvalidInput,
+                "write `warpsmith backup FILE --database postgresql://USER@HOST/DATABASE`");
   const std::filesystem::path store = std::filesystem::path(options.directory) / "store.sqlite";
   if (options.file.empty()) {
     RETURN_IF_ERROR(CheckStore(store));
     RETURN_IF_ERROR(WriteStdout(store.string() + " is intact\n"));
     return 0;
   }
-  RETURN_IF_ERROR(BackUpStore(options.directory, options.file));
-  RETURN_IF_ERROR(
-      WriteStdout(fmt::format("{} is a verified backup of {}\n", options.file, store.string())));
+  RETURN_IF_ERROR(BackUpTo(in_postgres ? options.database : options.directory, options.file));
+  RETURN_IF_ERROR(WriteStdout(fmt::format("{} is a verified backup of {}\n", options.file,
+                                          in_postgres ? "the database" : store.string())));
+  return 0;
+}
+
+Result<int> RunMigrate(const BackupOptions& options) {
+  ASSIGN_OR_RETURN(const int64_t rows, MoveStoreToPostgres(options.directory, options.database));
+  RETURN_IF_ERROR(WriteStdout(fmt::format(
+      "moved {} rows; start the coordinator with --database. The previous store is {}\n", rows,
+      (std::filesystem::path(options.directory) / kMovedStore).string())));
   return 0;
 }
 
 Result<int> RunRestore(const BackupOptions& options) {
-  ASSIGN_OR_RETURN(const std::filesystem::path aside,
-                   RestoreStore(options.file, options.directory));
+  ASSIGN_OR_RETURN(const std::filesystem::path aside, RestoreFrom(options.file, options.directory));
   RETURN_IF_ERROR(
       WriteStdout(fmt::format("{} is the store of {} now{}\n", options.file, options.directory,
                               aside.empty() ? "" : "; the previous store is " + aside.string())));

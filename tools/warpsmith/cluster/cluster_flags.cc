@@ -30,12 +30,27 @@ void AddBackups(CLI::App* app, Invocation* action) {
       app, action, "backup", "back up a running coordinator's store and verify the backup",
       "warpsmith backup monday.sqlite\n  warpsmith backup      (only checks the store)", kStatuses,
       RunBackup);
-  backup.app->add_option("file", backup.options->file, "backup file");
+  backup.app->add_option("file", backup.options->file, "backup file, or s3://BUCKET/NAME");
+  backup.app
+      ->add_option("--database", backup.options->database,
+                   "URL of a store in PostgreSQL, in place of --directory")
+      ->envname("WARPSMITH_DATABASE");
   auto restore = Add<BackupOptions>(
       app, action, "restore", "replace a stopped coordinator's store with a backup",
       "warpsmith restore monday.sqlite --directory runs/mine/coordinator", kStatuses, RunRestore);
-  restore.app->add_option("file", restore.options->file, "backup file")->required();
-  for (const auto& command : {backup, restore})
+  restore.app->add_option("file", restore.options->file, "backup file, or s3://BUCKET/NAME")
+      ->required();
+  auto migrate = Add<BackupOptions>(
+      app, action, "migrate",
+      "move a stopped coordinator's store into an empty PostgreSQL database",
+      "warpsmith migrate postgresql://warpsmith@db/warpsmith --directory runs/mine/coordinator",
+      "0 success; 2 bad input, or the database is not empty; 4 the database does not answer;\n"
+      "5 a coordinator is running there; 6 the store is corrupt.",
+      RunMigrate);
+  migrate.app->add_option("database", migrate.options->database, "URL of the database")
+      ->envname("WARPSMITH_DATABASE")
+      ->required();
+  for (const auto& command : {backup, restore, migrate})
     command.app->add_option("--directory", command.options->directory, "the coordinator's folder")
         ->capture_default_str();
 }
@@ -56,6 +71,7 @@ void AddKeys(CLI::App* app, Invocation* action) {
   keys.app->add_option("--role", o.role, "role of the new key")
       ->check(CLI::IsMember({"coordinator", "learner", "worker", "client", "operator"}))
       ->capture_default_str();
+  keys.app->add_option("--tenant", o.tenant, "confine the new key to the work of this tenant");
   keys.app->add_flag("--old", o.old, "remove only the keys that rotation replaced");
 }
 

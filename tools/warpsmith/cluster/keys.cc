@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "common/model/claim.h"
 #include "common/net/zmq_transport.h"
 #include "common/runtime/files.h"
 #include "common/runtime/keyring.h"
@@ -90,9 +91,10 @@ Status CreateKeys(const KeysOptions& options, KeyFolder& folder) {
 }
 
 Status ListKeys(const KeyFolder& folder) {
-  Table table({"name", "role", "public key"});
+  Table table({"name", "role", "public key", "tenant"});
   for (const KeyedPeer& peer : folder.peers())
-    table.Add({peer.who.name, std::string(ToString(peer.who.role)), peer.public_key});
+    table.Add(
+        {peer.who.name, std::string(ToString(peer.who.role)), peer.public_key, peer.who.tenant});
   return WriteStdout(table.ToString());
 }
 
@@ -109,7 +111,12 @@ Status ChangeKeys(const KeysOptions& options, KeyFolder& folder) {
       return Fail(
           ErrorCode::kInvalidInput,
           "a role is coordinator, learner, worker, client or operator, not " + options.role);
-    return folder.Add({*role, options.name});
+    if (!options.tenant.empty()) {
+      RETURN_IF_ERROR(CheckTenant(options.tenant));
+      if (!MayActAs(*role, Role::kClient))
+        return Fail(ErrorCode::kInvalidInput, "--tenant needs --role client or --role operator");
+    }
+    return folder.Add({*role, options.name, options.tenant});
   }
   if (!known)
     return Fail(ErrorCode::kNotFound, "there is no key named " + options.name +
@@ -121,6 +128,8 @@ Status ChangeKeys(const KeysOptions& options, KeyFolder& folder) {
 }  // namespace
 
 Result<int> RunKeys(const KeysOptions& options) {
+  if (!options.tenant.empty() && options.action != "add")
+    return Fail(ErrorCode::kInvalidInput, "--tenant belongs to `warpsmith keys add`");
   KeyFolder folder(options.directory);
   if (options.action == "create") {
     RETURN_IF_ERROR(CreateKeys(options, folder));

@@ -200,9 +200,11 @@ std::string ShowProfile(const Evaluation& evaluation) {
 }
 
 std::string ShowCluster(const ClusterStatus& cluster, const std::map<RunId, Headline>& headlines) {
-  std::string text =
-      fmt::format("coordinator: epoch {}, learner {}, Redis {}\n", cluster.epoch,
-                  cluster.learner_alive ? "alive" : "down", cluster.redis_alive ? "alive" : "down");
+  std::string text = fmt::format("coordinator: epoch {}, learner {}, Redis {}\n", cluster.epoch,
+                                 cluster.learner_alive ? "alive" : "down",
+                                 cluster.redis_full    ? "full"
+                                 : cluster.redis_alive ? "alive"
+                                                       : "down");
   if (!cluster.problem.empty()) text += "problem: " + cluster.problem + "\n";
   text += fmt::format("jobs: {} submitted = {} queued + {} leased + {} finished + {} cancelled{}\n",
                       cluster.jobs_submitted, cluster.jobs_queued, cluster.jobs_leased,
@@ -250,6 +252,8 @@ std::string ShowCluster(const ClusterStatus& cluster, const std::map<RunId, Head
                  std::to_string(w.failures), fmt::format("{:.1f} s", w.silent_s)});
   }
   text += workers.empty() ? "\nno workers\n" : "\n" + workers.ToString();
+  for (const auto& w : cluster.lost_workers)
+    text += fmt::format("lost: {} on {}, silent for {:.0f} s\n", w.place, w.node, w.silent_s);
   // Where somebody shares with others, or is to.
   if (cluster.tenants.size() > 1 ||
       (!cluster.tenants.empty() && cluster.tenants.front().quota != Quota{}))

@@ -3,6 +3,7 @@
 
 #include "common/client/client.h"
 #include "common/client/transfers.h"
+#include "common/objects/object_store.h"
 #include "common/runtime/files.h"
 #include "common/runtime/signals.h"
 #include "learner/shell/model_export.h"
@@ -75,9 +76,24 @@ Result<int> ExportAtLearner(const ExportModelOptions& options, const std::string
   return 0;
 }
 
+Result<int> ExportToObjectStore(ExportModelOptions options) {
+  const std::string url = options.output;
+  ASSIGN_OR_RETURN(const ObjectStore objects, ObjectStore::Open(url));
+  ASSIGN_OR_RETURN(const auto present, objects.List(""));
+  if (!present.empty()) return Fail(ErrorCode::kInvalidInput, url + " is not empty");
+  ASSIGN_OR_RETURN(const TempDirectory scratch, TempDirectory::Make("export"));
+  options.output = scratch.path() / "model";
+  ASSIGN_OR_RETURN(const int status, RunExportModel(options));
+  if (status != 0) return status;
+  RETURN_IF_ERROR(objects.Put(options.output, ""));
+  RETURN_IF_ERROR(WriteStdout("uploaded the model to " + url + "\n"));
+  return 0;
+}
+
 }  // namespace
 
 Result<int> RunExportModel(const ExportModelOptions& options) {
+  if (IsObjectUrl(options.output)) return ExportToObjectStore(options);
   const std::string output =
       options.output.empty() ? fmt::format("run-{}-model", options.run) : options.output;
   const bool names_folder = options.learner_directory != ExportModelOptions().learner_directory;

@@ -178,7 +178,8 @@ void AddLanguageModels(CLI::App* app, Invocation* action) {
   model.app->add_option("run", model.options->run, "number of a trained_llm run")
       ->required()
       ->transform(RunNumber());
-  model.app->add_option("-o,--output", model.options->output, "new folder (default: run-N-model)");
+  model.app->add_option("-o,--output", model.options->output,
+                        "new folder, or s3://BUCKET/PREFIX (default: run-N-model)");
   model.app->add_flag("--merge", model.options->merge,
                       "write the whole model with the adapter merged in, instead of the adapter");
   model.app->add_flag("--best", model.options->best,

@@ -1,0 +1,38 @@
+// Refers to one of libzmq's connections, whose descriptor libzmq may close and reuse at any time.
+#pragma once
+
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/base/unique_fd.h"
+
+namespace warpsmith {
+
+class ConnectionHandle {
+ public:
+  ConnectionHandle() = default;
+  explicit ConnectionHandle(int fd) : fd_(fd), socket_(InodeOf(fd)) {}
+
+  [[nodiscard]] int fd() const { return fd_; }
+  [[nodiscard]] bool IsOpen() const { return socket_ != 0 && InodeOf(fd_) == socket_; }
+
+  // Ends the connection, after which libzmq discards it. Returns false if it had ended already.
+  bool Close() const {  // NOLINT(modernize-use-nodiscard)
+    const UniqueFd pinned(::dup(fd_));
+    if (socket_ == 0 || InodeOf(pinned.get()) != socket_) return false;
+    ::shutdown(pinned.get(), SHUT_RDWR);
+    return true;
+  }
+
+ private:
+  static ino_t InodeOf(int fd) {
+    struct stat status {};
+    return ::fstat(fd, &status) == 0 && S_ISSOCK(status.st_mode) ? status.st_ino : 0;
+  }
+
+  int fd_ = -1;
+  ino_t socket_ = 0;
+};
+
+}  // namespace warpsmith

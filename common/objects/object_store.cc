@@ -1,0 +1,99 @@
+#include "common/objects/object_store.h"
+
+#include <algorithm>
+#include <chrono>
+#include <sstream>
+#include <utility>
+
+#include "common/runtime/files.h"
+#include "common/runtime/install.h"
+#include "common/runtime/log.h"
+#include "common/runtime/subprocess.h"
+
+namespace warpsmith {
+
+FieldNotes ObjectStoreNotes(const std::string& contents) {
+  return {.purpose = "s3://BUCKET/PREFIX that receives " + contents + "; empty: none",
+          .environment = "WARPSMITH_OBJECT_STORE"};
+}
+
+Result<ObjectStore> ObjectStore::Open(std::string url) {
+  while (url.ends_with('/')) url.pop_back();
+  if (!IsObjectUrl(url) || url.find_first_of("@?") != std::string::npos)
+    return Fail(ErrorCode::kInvalidInput,
+                "write object storage as s3://BUCKET/PREFIX, and set AWS_ENDPOINT_URL, "
+                "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY for the rest");
+  ObjectStore store(std::move(url));
+  if (const auto works = store.Call({"check"}); !works)
+    return Fail(ErrorCode::kMissing,
+                "object storage needs `pip install 'warpsmith[s3]'`: " + works.error().message);
+  return store;
+}
+
+ObjectStore ObjectStore::StoppedBy(std::stop_token stop) const {
+  ObjectStore store(url_);
+  store.stop_ = std::move(stop);
+  return store;
+}
+
+Result<std::string> ObjectStore::Call(const std::vector<std::string>& arguments) const {
+  constexpr int kNotFoundStatus = 3;
+  ASSIGN_OR_RETURN(const TempDirectory scratch, TempDirectory::Make("objects"));
+  SubprocessOptions command{.argv = {ProgramDirectory() / "warpsmith-objects", url_},
+                            .stdout_path = scratch.path() / "output",
+                            .stderr_path = scratch.path() / "errors"};
+  command.argv.insert(command.argv.end(), arguments.begin(), arguments.end());
+  ASSIGN_OR_RETURN(Subprocess child, Subprocess::Start(command));
+  std::optional<ExitReport> exit;
+  while (!exit) {
+    if (stop_.stop_requested()) return Fail(ErrorCode::kUnavailable, "the transfer was stopped");
+    exit = child.Wait(std::chrono::milliseconds(100));
+  }
+  if (exit->status == 0) return ReadFile(command.stdout_path);
+  std::string errors = ReadFile(command.stderr_path).value_or("");
+  while (errors.ends_with('\n')) errors.pop_back();
+  return Fail(exit->status == kNotFoundStatus ? ErrorCode::kNotFound : ErrorCode::kUnavailable,
+              url_ + ": " + (errors.empty() ? "warpsmith-objects was killed" : errors));
+}
+
+Status ObjectStore::Put(const std::filesystem::path& path, const std::string& name) const {
+  RETURN_IF_ERROR(Call({"put", name, path}));
+  return {};
+}
+
+Status ObjectStore::PutEpisodes(const std::filesystem::path& lines, const std::string& name) const {
+  RETURN_IF_ERROR(Call({"put-episodes", name, lines}));
+  return {};
+}
+
+Status ObjectStore::Get(const std::string& name, const std::filesystem::path& path) const {
+  RETURN_IF_ERROR(Call({"get", name, path}));
+  return {};
+}
+
+Result<std::vector<std::string>> ObjectStore::List(const std::string& name) const {
+  ASSIGN_OR_RETURN(const std::string output, Call({"list", name}));
+  std::vector<std::string> names;
+  std::istringstream lines(output);
+  for (std::string line; std::getline(lines, line);) names.push_back(line);
+  std::ranges::sort(names);
+  return names;
+}
+
+Status ObjectStore::Remove(const std::vector<std::string>& names) const {
+  if (names.empty()) return {};
+  std::vector<std::string> arguments = {"remove"};
+  arguments.insert(arguments.end(), names.begin(), names.end());
+  RETURN_IF_ERROR(Call(arguments));
+  return {};
+}
+
+void ObjectStoreWatch::Saw(const Status& status) {
+  if (std::exchange(works_, status.has_value()) == status.has_value()) return;
+  if (status)
+    LogInfo("object_store_recovered", {{"what", what_}});
+  else
+    LogWarn("object_store_failed", {{"what", what_}, {"why", status.error().message}});
+}
+
+}  // namespace warpsmith

@@ -1,0 +1,63 @@
+// A prefix in S3-compatible storage, such as s3://bucket/cluster-a.
+//
+// Each call runs warpsmith-objects (main.cc), so that no service loads Arrow and the AWS SDK. The
+// SDK's environment variables give the endpoint and the credentials. Thread-safe.
+#pragma once
+
+#include <filesystem>
+#include <stop_token>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/base/result.h"
+#include "common/runtime/config.h"
+
+namespace warpsmith {
+
+[[nodiscard]] inline bool IsObjectUrl(std::string_view text) { return text.starts_with("s3://"); }
+
+// Describes the setting `object_store`.
+[[nodiscard]] FieldNotes ObjectStoreNotes(const std::string& contents);
+
+// A name is relative to the prefix. A call fails with kUnavailable if the storage does, or if a
+// stop was requested.
+class ObjectStore {
+ public:
+  // Checks the URL and the installation, and does not contact the storage.
+  [[nodiscard]] static Result<ObjectStore> Open(std::string url);
+  [[nodiscard]] ObjectStore StoppedBy(std::stop_token stop) const;
+
+  // Uploads a file, or all files below a folder. Each object appears whole or not at all.
+  [[nodiscard]] Status Put(const std::filesystem::path& path, const std::string& name) const;
+  // Uploads a file of JSON lines as one Parquet file with the columns that main.cc lists.
+  [[nodiscard]] Status PutEpisodes(const std::filesystem::path& lines,
+                                   const std::string& name) const;
+  // Downloads an object, or all objects below a name. Fails with kNotFound if there is none.
+  [[nodiscard]] Status Get(const std::string& name, const std::filesystem::path& path) const;
+  // Returns the sorted names of all objects below `name`, relative to it.
+  [[nodiscard]] Result<std::vector<std::string>> List(const std::string& name) const;
+  // Deletes the objects in this order.
+  [[nodiscard]] Status Remove(const std::vector<std::string>& names) const;
+
+ private:
+  explicit ObjectStore(std::string url) : url_(std::move(url)) {}
+  // Returns the program's output.
+  [[nodiscard]] Result<std::string> Call(const std::vector<std::string>& arguments) const;
+
+  std::string url_;
+  std::stop_token stop_;
+};
+
+// Logs when the storage starts to fail, and when it works again. One thread owns it.
+class ObjectStoreWatch {
+ public:
+  explicit ObjectStoreWatch(std::string what) : what_(std::move(what)) {}
+  void Saw(const Status& status);
+
+ private:
+  std::string what_;
+  bool works_ = true;
+};
+
+}  // namespace warpsmith

@@ -1,0 +1,42 @@
+// What a client that is bound to a tenant sees of shared lists. An empty tenant sees all. Pure.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/model/claim.h"
+#include "coordinator/core/record.h"
+
+namespace warpsmith {
+
+[[nodiscard]] inline bool TenantSees(const std::string& tenant, const Claim& claim) {
+  return tenant.empty() || TenantOf(claim) == tenant;
+}
+
+// Returns a name that no other tenant can choose, because a tenant's name has no line break.
+[[nodiscard]] inline std::string QualifiedName(const std::string& tenant, const std::string& name) {
+  return tenant.empty() ? name : tenant + "\n" + name;
+}
+
+[[nodiscard]] inline std::string_view UnqualifiedName(std::string_view name) {
+  return name.substr(name.find('\n') + 1);
+}
+
+// Keeps the newest scores that the tenant sees.
+[[nodiscard]] inline ScoreList ScoresFor(const std::string& tenant, ScoreList list) {
+  std::erase_if(list.scores,
+                [&](const ScoreSummary& one) { return !tenant.empty() && one.tenant != tenant; });
+  if (list.scores.size() > kMaxScores) list.scores.resize(kMaxScores);
+  return list;
+}
+
+// Keeps the tenant's kernels. Returns false if none is left, because the board's task may be
+// secret.
+[[nodiscard]] inline bool KeepKernelsOf(const std::string& tenant, Board& board) {
+  if (tenant.empty()) return true;
+  std::erase_if(board.kernels, [&](const RankedKernel& one) { return one.tenant != tenant; });
+  return !board.kernels.empty();
+}
+
+}  // namespace warpsmith

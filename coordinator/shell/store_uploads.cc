@@ -1,0 +1,154 @@
+#include "coordinator/shell/store_uploads.h"
+
+#include <fmt/chrono.h>
+#include <fmt/format.h>
+
+#include <chrono>
+#include <fstream>
+#include <utility>
+
+#include "common/model/outcome.h"
+#include "common/model/validation.h"
+#include "common/runtime/files.h"
+#include "common/runtime/log.h"
+#include "common/runtime/pause.h"
+#include "common/wire/codec.h"
+#include "common/wire/json.h"
+#include "coordinator/shell/sqlite_blobs.h"
+#include "coordinator/shell/sqlite_outgoing.h"
+#include "coordinator/shell/store_care.h"
+
+namespace warpsmith {
+namespace {
+
+constexpr Duration kArchivePoll = std::chrono::milliseconds(200);
+constexpr Duration kUploadRetry = std::chrono::seconds(2);
+// A failed backup has copied the whole store, so it is repeated less often.
+constexpr Duration kBackupRetry = std::chrono::minutes(1);
+
+// A damaged step is logged and left out, because it must not stop retention for good.
+Result<Steps> ReadStepsOfJob(Database& db, uint64_t job) {
+  Steps steps;
+  const auto add = [&](int64_t place) -> Status {
+    ASSIGN_OR_RETURN(const std::string bytes, ReadRecord(db, job, place));
+    ASSIGN_OR_RETURN(Step step, Decode<Step>(bytes));
+    steps.push_back(std::move(step));
+    return {};
+  };
+  RETURN_IF_ERROR(db.Each(
+      "SELECT place FROM records WHERE job = ? ORDER BY place",
+      [&](const Row& row) { return UnlessBroken(add(row.Int(0))); }, job));
+  return steps;
+}
+
+// The row has the columns run, grp, episode, job and task.
+Json ArchivedEpisode(const Row& row, Steps steps) {
+  Json episode = {{"run", row.Int(0)},     {"group", row.Int(1)},
+                  {"episode", row.Int(2)}, {"job", row.Int(3)},
+                  {"task", row.Text(4)},   {"validation", IsValidationGroup(GroupId(row.Id(1)))}};
+  for (const char* column : {"candidates", "outcomes", "rewards", "speedups"})
+    episode[column] = Json::array();
+  for (const TurnView& turn : TurnsOf(steps)) {
+    if (turn.generation == nullptr || turn.judged == nullptr) continue;
+    episode["candidates"].push_back(CandidateOf(*turn.generation));
+    episode["outcomes"].push_back(OutcomeName(turn.judged->evaluation.outcome));
+    episode["rewards"].push_back(turn.judged->reward);
+    episode["speedups"].push_back(SpeedupOf(turn.judged->evaluation.outcome));
+  }
+  episode["steps"] = JsonLine(ToJson(steps));
+  return episode;
+}
+
+std::string BackupName(const std::string& cluster, std::chrono::system_clock::time_point time) {
+  return fmt::format("{}-{:%Y%m%dT%H%M%SZ}.sqlite", cluster,
+                     fmt::gmtime(std::chrono::system_clock::to_time_t(time)));
+}
+
+}  // namespace
+
+Result<std::optional<int64_t>> WriteOutgoingEpisodes(Database& db,
+                                                     const std::filesystem::path& file) {
+  ASSIGN_OR_RETURN(const auto part, OutgoingPart(db));
+  if (!part) return part;
+  std::ofstream lines(file, std::ios::binary);
+  RETURN_IF_ERROR(db.Each(
+      "SELECT run, grp, episode, job, task FROM outgoing CROSS JOIN jobs USING (job) ORDER BY job",
+      [&](const Row& row) -> Status {
+        ASSIGN_OR_RETURN(Steps steps, ReadStepsOfJob(db, row.Id(3)));
+        lines << JsonLine(ArchivedEpisode(row, std::move(steps))) << '\n';
+        return {};
+      }));
+  if (!lines.flush()) return Fail(ErrorCode::kExhausted, "cannot write " + file.string());
+  return part;
+}
+
+StoreUploads::StoreUploads(SqlStore& store, const ObjectStore& objects, Options options)
+    : store_(store), options_(std::move(options)) {
+  archiver_ = std::jthread([this, objects](const std::stop_token& stop) {
+    ObjectStoreWatch watch("episodes");
+    for (Duration pause{}; Pause(stop, pause);) {
+      const Result<bool> sent = ArchivePart(objects.StoppedBy(stop));
+      if (stop.stop_requested()) return;
+      if (!sent || *sent) watch.Saw(sent.map([](bool) {}));
+      pause = sent ? kArchivePoll : kUploadRetry;
+    }
+  });
+  if (options_.backup_every == Duration{}) return;
+  backups_ = std::jthread([this, objects](const std::stop_token& stop) {
+    ObjectStoreWatch watch("backups");
+    for (Duration pause{}; Pause(stop, pause);) {
+      const Status sent = BackUpIfDue(objects.StoppedBy(stop));
+      if (stop.stop_requested()) return;
+      watch.Saw(sent);
+      pause = sent ? std::chrono::seconds(1) : std::min(kBackupRetry, options_.backup_every);
+    }
+  });
+}
+
+Result<bool> StoreUploads::ArchivePart(const ObjectStore& objects) {
+  if (!reader_) {
+    ASSIGN_OR_RETURN(reader_, store_.Connect());
+  }
+  ASSIGN_OR_RETURN(const auto waiting,
+                   ReadConsistently(*reader_, [&] { return OutgoingPart(*reader_); }));
+  if (!waiting || waiting == uploaded_part_) return false;
+  ASSIGN_OR_RETURN(const TempDirectory scratch, TempDirectory::Make("episodes"));
+  const std::filesystem::path file = scratch.path() / "episodes.jsonl";
+  ASSIGN_OR_RETURN(const auto part, ReadConsistently(*reader_, [&] {
+                     return WriteOutgoingEpisodes(*reader_, file);
+                   }));
+  if (!part) return false;
+  const std::string name = fmt::format("episodes/{}-{:012}.parquet", options_.cluster, *part);
+  // The file is empty if a user has deleted the part's runs meanwhile.
+  if (std::error_code none; std::filesystem::file_size(file, none) > 0) {
+    RETURN_IF_ERROR(objects.PutEpisodes(file, name));
+    LogInfo("episodes_archived", {{"object", name}});
+  }
+  uploaded_part_ = part;
+  store_.Archived(*part);
+  return true;
+}
+
+// The stored backups' names hold the schedule, so it survives a restart or a takeover.
+Status StoreUploads::BackUpIfDue(const ObjectStore& objects) {
+  const auto now = std::chrono::system_clock::now();
+  const std::string outdated = BackupName(
+      options_.cluster,
+      now - std::chrono::duration_cast<std::chrono::system_clock::duration>(options_.backup_every));
+  if (newest_backup_ > outdated) return {};
+  ASSIGN_OR_RETURN(std::vector<std::string> names, objects.List("backups"));
+  std::erase_if(names, [&](const auto& name) { return !name.starts_with(options_.cluster + "-"); });
+  if (names.empty() || names.back() <= outdated) {
+    ASSIGN_OR_RETURN(const TempDirectory scratch, TempDirectory::Make("backup"));
+    names.push_back(BackupName(options_.cluster, now));
+    RETURN_IF_ERROR(BackUpStore(options_.location, scratch.path() / names.back()));
+    RETURN_IF_ERROR(objects.Put(scratch.path() / names.back(), "backups/" + names.back()));
+    LogInfo("backup_uploaded", {{"object", "backups/" + names.back()}});
+  }
+  newest_backup_ = names.back();
+  names.resize(names.size() - std::min(names.size(), options_.keep_backups));
+  for (std::string& name : names) name.insert(0, "backups/");
+  return objects.Remove(names);
+}
+
+}  // namespace warpsmith

@@ -1,0 +1,46 @@
+// Sends a store's outgoing episodes and its scheduled backups to object storage, each on a thread
+// of its own. A failed upload is tried again, and never holds up the store.
+#pragma once
+
+#include <cstdint>
+#include <filesystem>
+#include <optional>
+#include <string>
+#include <thread>
+
+#include "common/objects/object_store.h"
+#include "coordinator/shell/sql_store.h"
+
+namespace warpsmith {
+
+// Writes the waiting part's episodes as JSON lines, and returns the part if there is one.
+[[nodiscard]] Result<std::optional<int64_t>> WriteOutgoingEpisodes(
+    Database& db, const std::filesystem::path& file);
+
+class StoreUploads {
+ public:
+  struct Options {
+    std::string cluster;
+    std::string location;     // This is the coordinator's folder or the database's URL.
+    Duration backup_every{};  // 0: never
+    size_t keep_backups = 1;
+  };
+
+  // `store` must outlive this object.
+  StoreUploads(SqlStore& store, const ObjectStore& objects, Options options);
+
+ private:
+  // Returns whether there was a part to upload.
+  [[nodiscard]] Result<bool> ArchivePart(const ObjectStore& objects);
+  [[nodiscard]] Status BackUpIfDue(const ObjectStore& objects);
+
+  SqlStore& store_;
+  const Options options_;
+  std::unique_ptr<Database> reader_;
+  std::optional<int64_t> uploaded_part_;
+  std::string newest_backup_;
+  std::jthread archiver_;
+  std::jthread backups_;
+};
+
+}  // namespace warpsmith
