@@ -37,6 +37,8 @@ def _search_path() -> str:
 class ControlPlane:
     """Runs etcd, the API server, the controller manager and the scheduler until `stack` closes."""
 
+    ISSUER = "https://kubernetes.default.svc.cluster.local"
+
     def __init__(self, folder: Path, stack: contextlib.ExitStack) -> None:
         self._folder, self._stack = folder, stack
         config = folder / "kubeconfig"
@@ -56,7 +58,8 @@ class ControlPlane:
             f"kube-apiserver --etcd-servers={etcd} --bind-address=127.0.0.1 --secure-port={port}",
             "--advertise-address=127.0.0.1 --endpoint-reconciler-type=none --cert-dir=.",
             "--token-auth-file=tokens --authorization-mode=RBAC",
-            "--service-cluster-ip-range=10.0.0.0/24 --service-account-issuer=test",
+            f"--service-cluster-ip-range=10.0.0.0/24 --service-account-issuer={self.ISSUER}",
+            f"--service-account-jwks-uri={server}/openid/v1/jwks",
             "--service-account-key-file=accounts.key",
             "--service-account-signing-key-file=accounts.key",
             "--disable-admission-plugins=TaintNodesByCondition",

@@ -64,7 +64,7 @@ class Cluster:
 
     def stop(self):
         last = ("learner", "coordinator", "redis")  # workers first
-        for name in sorted(self.processes, key=lambda name: last.index(name) if name in last else -1):
+        for name in sorted(self.processes, key=lambda name: last.index(kind) if (kind := name.partition("-")[0]) in last else -1):
             process = self.processes.pop(name)
             assert process.poll() is None, f"the {name} has ended by itself"
             process.send_signal(signal.SIGTERM)

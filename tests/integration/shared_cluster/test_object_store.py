@@ -1,0 +1,92 @@
+"""Checkpoints, backups and archived episodes on a real S3 server."""
+
+import json
+import shutil
+import sqlite3
+import subprocess
+
+import pyarrow.fs
+import pyarrow.parquet
+import pytest
+from exactly_once import check_consumed_once, rows
+from lab import BIN, Lab
+
+from processes import await_
+from services import SeaweedFs
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory):
+    started = SeaweedFs(tmp_path_factory.mktemp("s3"))
+    with pytest.MonkeyPatch.context() as patch:
+        for name, value in started.variables.items():
+            patch.setenv(name, value)
+        yield started
+    started.kill()
+
+
+def download(server, prefix, folder):
+    folder.mkdir()
+    pyarrow.fs.copy_files(f"kernels/{prefix}", str(folder), source_filesystem=server.files)
+    return sorted(folder.iterdir())
+
+
+def test_a_run_finishes_after_the_learners_disk_is_deleted(server, tmp_path):
+    settings = {"learner": "object_store = 's3://kernels/disk'\n"}
+    with Lab(tmp_path, **settings) as lab:
+        lab.start_all()
+        lab.submit(4000)
+        lab.await_run("two steps", lambda run: run["finished_evaluations"] > 200)
+        lab.call("pause", "1")
+        await_("an upload", lambda: "checkpoint_uploaded" in lab.log("learner"))
+        lab.call("resume", "1")
+        lab.await_run("more steps", lambda run: run["finished_evaluations"] > 400)
+        lab.kill("learner")
+        assert lab.status(BIN, "1")["state"] == "running"
+        shutil.rmtree(tmp_path / "learner")
+        lab.start_all("learner")
+        lab.await_completion()
+        assert "folder_downloaded" in lab.log("learner")
+        lab.stop()
+    check_consumed_once(tmp_path, 1, restored=True)
+
+
+def test_archived_and_kept_episodes_add_up_through_an_outage(server, tmp_path):
+    storage = "object_store = 's3://kernels/archive'\n"
+    retention = "keep_store_mb = 1\nbackup_every_s = 3600\n"
+    with Lab(tmp_path, coordinator=storage + retention, learner=storage) as lab:
+        server.kill()
+        lab.start_all("coordinator")
+        (tmp_path / "learner/run-0").mkdir(parents=True)  # An empty learner would wait.
+        lab.start_all("learner", "worker")
+        lab.submit(2000)
+        lab.await_completion()
+        await_("the failure", lambda: "object_store_failed" in lab.log("coordinator"))
+        episodes = "SELECT run, grp, episode FROM trajectories"
+        kept = f"{episodes} WHERE job IN (SELECT job FROM records WHERE place >= 0)"
+        everything = sorted(rows(tmp_path, episodes))
+        assert sorted(rows(tmp_path, kept)) == everything
+
+        server.start()
+        lab.kill("coordinator")
+        lab.start_all("coordinator")
+        await_("a backup", lambda: "backup_uploaded" in lab.log("coordinator"))
+        await_("retention", lambda: len(rows(tmp_path, kept)) < len(everything) / 2)
+        await_("the last part", lambda: not rows(tmp_path, "SELECT job FROM outgoing"))
+        lab.stop()
+
+    waiting = rows(tmp_path, f"{episodes} WHERE job IN (SELECT job FROM outgoing)")
+    files = download(server, "archive/episodes", tmp_path / "episodes")
+    table = pyarrow.parquet.read_table(files).to_pylist()
+    archived = [(row["run"], row["group"], row["episode"]) for row in table]
+    # A part that was uploaded just before the stop is deleted from the store at the next start.
+    pending = set(waiting) & set(archived)
+    assert sorted(archived + list(set(rows(tmp_path, kept)) - pending)) == everything
+    assert all(len(row["candidates"]) == len(row["rewards"]) > 0 for row in table)
+    assert all(json.loads(row["steps"]) for row in table)
+
+    (backup,) = download(server, "archive/backups", tmp_path / "backups")
+    url = f"s3://kernels/archive/backups/{backup.name}"
+    subprocess.run([BIN / "warpsmith", "restore", url, "--directory", tmp_path / "new"], check=True)
+    with sqlite3.connect(tmp_path / "new/store.sqlite") as restored:
+        assert sorted(restored.execute(episodes)) == everything

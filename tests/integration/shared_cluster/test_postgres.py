@@ -1,0 +1,82 @@
+"""The store on a real PostgreSQL server."""
+
+import os
+import signal
+import subprocess
+
+import pytest
+from exactly_once import check_consumed_once
+from lab import BIN, STARTER, Lab
+from standby import StandbyCluster
+
+from processes import await_
+from services import postgres
+
+# These tests damage, replace or lock SQLite's file, count its instructions, or migrate it.
+_FILE_TESTS = [
+    "SqliteTest.*",
+    "StoreCareTest.*",
+    "MissingStoreFile.*",
+    "*.ABitThatFlippedOnTheDiskIsNoticed",
+    "*.ADamagedFileIsRefusedWithAdvice",
+    "*.ADamagedPageIsToldAndNothingIsAcknowledged",
+    "*.AFileOfAnotherFormatIsRefusedAndLeftAlone",
+    "*.AFullDiskIsToldNothingIsLostAndItGoesOnWhenThereIsRoom",
+    "*.ASecondCoordinatorIsRefused",
+    "*.AStoreThatIsGoneIsNotTakenForANewCluster",
+    "*.NothingIsAcknowledgedIntoAFile*",
+    "*.WhatCameAfterACommitIntoALostFileIsWrittenOnceThatIsBack",
+    "*.WhatARunHasDoneCostsAStartNothingOnceItHasEnded",
+    "*.ARoundOfFormat12KeepsItsScoresAndHasNoEstimatesOrSamples",
+]
+
+
+@pytest.fixture
+def database():
+    with postgres() as server:
+        yield server
+
+
+def run_tests(database, program, selection):
+    words = [BIN / program, "--gtest_also_run_disabled_tests", f"--gtest_filter={selection}"]
+    variables = os.environ | {"WARPSMITH_TEST_POSTGRES": database.url}
+    subprocess.run([*words, "--gtest_brief=1"], env=variables, check=True, timeout=600)
+    return database.number("SELECT count(*) FROM pg_tables WHERE tablename = 'jobs'")
+
+
+def test_the_stores_own_tests_pass(database):
+    assert run_tests(database, "coordinator_store_test", "-" + ":".join(_FILE_TESTS)) > 30
+
+
+def test_every_releases_store_moves_across_whole(database):
+    releases = list((STARTER.parents[1] / "tests/compatibility").glob("*/up-directory.tar.xz"))
+    assert run_tests(database, "compatibility_test", "*KilledStore*") >= len(releases) > 0
+
+
+def test_a_run_moves_to_the_database_and_survives_two_leaders(database, tmp_path):
+    (tmp_path / "before").mkdir()
+    with Lab(tmp_path / "before") as lab:
+        lab.start_all("coordinator")
+        lab.submit(800)
+        lab.stop()
+    migrate = [BIN / "warpsmith", "migrate", database.url, "--directory", "before/coordinator"]
+    subprocess.run(migrate, cwd=tmp_path, check=True)
+
+    with StandbyCluster(tmp_path, BIN, database) as cluster:
+        with (tmp_path / "coordinator.toml").open("a") as settings:
+            settings.write("takeover_ms = 1500\n")
+        for name in ("coordinator", "learner", "worker"):
+            cluster.start(name)
+        cluster.await_verdicts()
+        first = cluster.leader()
+        cluster.processes[first].send_signal(signal.SIGSTOP)
+        await_("the takeover", lambda: cluster.leader() != first)
+        cluster.processes[first].send_signal(signal.SIGCONT)
+        assert cluster.processes[first].wait(120) == 4
+        cluster.tend()
+
+        second = cluster.leader()
+        cluster.kill(second)
+        cluster.await_status("the run's end", lambda all_: all_["runs"][0]["state"] == "complete")
+        cluster.stop()
+    check_consumed_once(tmp_path, 1)

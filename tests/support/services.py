@@ -1,0 +1,146 @@
+"""Private PostgreSQL and S3 servers on loopback ports, which end with their test."""
+
+import contextlib
+import ctypes
+import json
+import os
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+from collections.abc import Iterator
+from pathlib import Path
+
+from processes import await_, die_with_parent, free_port
+
+_NOBODY = 65534
+
+
+def installed(name: str, *folders: Path) -> str:
+    """Returns the path of a program that `tools/setup --agents` installs."""
+    path = os.pathsep.join(map(str, [*folders, Path(sys.executable).parent, os.environ["PATH"]]))
+    found = shutil.which(name, path=path)
+    if found is None:
+        raise FileNotFoundError(f"{name} is missing: run tools/setup --agents")
+    return found
+
+
+class Postgres:
+    def __init__(self, folder: Path, durable: bool) -> None:
+        self._folder, self._durable, self._port = folder, durable, free_port()
+        self.url = f"postgresql://tester@127.0.0.1:{self._port}/postgres?sslmode=disable"
+        self._libpq = ctypes.CDLL("libpq.so.5")
+        self._libpq.PQconnectdb.restype = self._libpq.PQexec.restype = ctypes.c_void_p
+        self._libpq.PQgetvalue.restype = ctypes.c_char_p
+        self._connection = ctypes.c_void_p()
+        words = ["--username=tester", "--auth=trust", "--no-sync", "--encoding=UTF8", "--no-locale"]
+        if self._spawn("initdb", *words).wait() != 0:
+            raise RuntimeError((folder / "log").read_text())
+        self.start()
+
+    def _spawn(self, name: str, *words: str) -> subprocess.Popen[bytes]:
+        program = installed(name, *sorted(Path("/usr/lib/postgresql").glob("*/bin"), reverse=True))
+        user = _NOBODY if os.getuid() == 0 else None  # PostgreSQL refuses to run as root.
+        if user:
+            os.chown(self._folder, user, user)
+        with (self._folder / "log").open("a") as log:
+            return subprocess.Popen(
+                [program, "-D", self._folder / "data", *words],
+                cwd=self._folder,
+                stdout=log,
+                stderr=log,
+                user=user,
+                group=user,
+                preexec_fn=die_with_parent,
+            )
+
+    def start(self) -> None:
+        words = ["-h", "127.0.0.1", "-p", str(self._port), "-k", ""]
+        self._server = self._spawn("postgres", *words, *([] if self._durable else ["-F"]))
+        await_("PostgreSQL", lambda: self.number("SELECT 1"))
+
+    def crash(self) -> None:
+        """Stops the server without a checkpoint, so that its next start replays the log."""
+        self._server.send_signal(signal.SIGQUIT)
+        self._server.wait()
+
+    def number(self, query: str) -> int | None:
+        """Returns the query's first value, or None if there is none or the server is down."""
+        libpq = self._libpq
+        if libpq.PQstatus(self._connection) != 0:
+            libpq.PQfinish(self._connection)
+            self._connection = ctypes.c_void_p(libpq.PQconnectdb(self.url.encode()))
+        rows = ctypes.c_void_p(libpq.PQexec(self._connection, query.encode()))
+        value = libpq.PQgetvalue(rows, 0, 0) if libpq.PQntuples(rows) else b""
+        libpq.PQclear(rows)
+        return int(value) if value else None
+
+
+@contextlib.contextmanager
+def postgres(durable: bool = False, disk: Path | None = None) -> Iterator[Postgres]:
+    """Yields a new server. Only a `durable` one syncs its files."""
+    with tempfile.TemporaryDirectory(dir=disk, ignore_cleanup_errors=True) as folder:
+        server = Postgres(Path(folder), durable)
+        try:
+            yield server
+        finally:
+            server.crash()
+
+
+class SeaweedFs:
+    """An S3 server with the bucket `kernels`. `variables` let a client use it."""
+
+    def __init__(self, folder: Path) -> None:
+        self._folder = folder
+        self._ports = {
+            f"{part}.port{kind}": free_port()
+            for part in ("master", "volume", "filer", "s3")
+            for kind in ("", ".grpc")
+        }
+        self.endpoint = f"http://127.0.0.1:{self._ports['s3.port']}"
+        self.variables = {
+            "AWS_ENDPOINT_URL": self.endpoint,
+            "AWS_ACCESS_KEY_ID": "tester",
+            "AWS_SECRET_ACCESS_KEY": "the-secret-of-the-tester",
+            "AWS_DEFAULT_REGION": "us-east-1",
+        }
+        os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
+        import pyarrow.fs  # noqa: PLC0415 - The users of PostgreSQL do not need it.
+
+        self.files = pyarrow.fs.S3FileSystem(
+            access_key="tester",
+            secret_key=self.variables["AWS_SECRET_ACCESS_KEY"],
+            endpoint_override=self.endpoint,
+            region="us-east-1",
+            allow_bucket_creation=True,
+            retry_strategy=pyarrow.fs.AwsStandardS3RetryStrategy(1),
+        )
+        keys = {"accessKey": "tester", "secretKey": self.variables["AWS_SECRET_ACCESS_KEY"]}
+        identity = {"name": "tester", "credentials": [keys], "actions": ["Admin"]}
+        (folder / "s3.json").write_text(json.dumps({"identities": [identity]}))
+        self.start()
+
+    def start(self) -> None:
+        words = [installed("weed"), "server", "-s3", "-s3.config=s3.json", "-dir=.", "-ip=127.0.0.1"]
+        words += ["-master.volumeSizeLimitMB=64", "-volume.max=100", "-s3.port.iceberg=0"]
+        words += ["-master.electionTimeout=200ms", "-master.heartbeatInterval=50ms"]
+        words += [f"-{name}={port}" for name, port in self._ports.items()]
+        with (self._folder / "log").open("a") as log:
+            self._server = subprocess.Popen(
+                words, cwd=self._folder, stdout=log, stderr=log, preexec_fn=die_with_parent
+            )
+        await_("SeaweedFS", self._make_bucket)
+
+    def _make_bucket(self) -> bool:
+        if self._server.poll() is not None:
+            raise RuntimeError((self._folder / "log").read_text())
+        try:
+            self.files.create_dir("kernels")
+        except OSError:
+            return False
+        return True
+
+    def kill(self) -> None:
+        self._server.kill()
+        self._server.wait()
