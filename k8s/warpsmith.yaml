@@ -729,6 +729,10 @@ spec:
           value: text
         - name: WARPSMITH_METRICS
           value: 0.0.0.0:9464
+        - name: WARPSMITH_NODE
+          valueFrom:
+            fieldRef:
+              fieldPath: spec.nodeName
         image: registry.example.com/team/warpsmith-worker:0.6.0
         imagePullPolicy: IfNotPresent
         livenessProbe:
@@ -1094,7 +1098,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: warpsmith-keys-59d78b  # A Job's pod is immutable, so a changed pod needs a new Job.
+  name: warpsmith-keys-83e7aa  # A Job's pod is immutable, so a changed pod needs a new Job.
   labels:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: warpsmith
@@ -1119,7 +1123,7 @@ spec:
         - sh
         - -euc
         - |
-          # Adds the keys that the cluster's Secret lacks. It never replaces one.
+          # Adds the keys that the cluster's Secret lacks. It never replaces one, but it rewrites the rules for single sign-on.
           ask() { curl --fail-with-body -sS --cacert /account/ca.crt -H "Authorization: Bearer $(cat /account/token)" "$@" "$SECRET"; }
           present=$(ask)
           has() { printf %s "$present" | grep -q "\"$1\":"; }
@@ -1130,12 +1134,21 @@ spec:
           else
             warpsmith keys create /work/keys
             cd /work/keys
-            for role in reader submitter operator; do echo "$role $role $(openssl rand -hex 24)"; done >tokens
+            printf 'reader reader %s\nsubmitter submitter %s tenant=default\noperator operator %s\n' \
+              "$(openssl rand -hex 24)" "$(openssl rand -hex 24)" "$(openssl rand -hex 24)" >tokens
             awk '$1 == "reader" {printf $3}' tokens >metrics-token  # for Prometheus, which takes nothing but the token
             openssl rand -hex 24 | tr -d '\n' >redis-password
             openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 3650 -keyout tls.key -out tls.crt \
               -subj "/CN=$GATEWAY" -addext "subjectAltName=DNS:$GATEWAY,DNS:$GATEWAY.$NAMESPACE.svc,DNS:localhost" 2>/dev/null
           fi
+          old_tokens=$(printf %s "$present" | grep -o '"tokens": *"[^"]*"' | cut -d'"' -f4 | base64 -d)
+          if [ -n "$old_tokens" ]; then printf '%s\n' "$old_tokens" | sed '/^oidc /d' >tokens; else touch tokens; fi
+          for tenant in $TENANTS; do
+            awk -v bound="tenant=$tenant" '$4 == bound {found = 1} END {exit !found}' tokens ||
+              for role in reader submitter; do echo "$role $tenant-$role $(openssl rand -hex 24) tenant=$tenant"; done >>tokens
+          done
+          printf '%s\n' "$RULES" | sed -n 's/^./oidc &/p' >>tokens
+          [ "$(cat tokens)" != "$old_tokens" ] || rm tokens
           has redis.crt || openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 3650 -keyout redis.key -out redis.crt \
             -subj /CN=redis -addext "subjectAltName=DNS:$REDIS" 2>/dev/null
           for file in model-key model-admin-key trainer-token; do has $file || openssl rand -hex 24 | tr -d '\n' >$file; done
@@ -1150,6 +1163,10 @@ spec:
           value: warpsmith-gateway
         - name: REDIS
           value: warpsmith-redis
+        - name: TENANTS
+          value: ""
+        - name: RULES
+          value: ""
         - name: NAMESPACE
           value: warpsmith
         image: registry.example.com/team/warpsmith-tools:0.6.0

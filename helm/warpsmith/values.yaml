@@ -23,16 +23,37 @@ log:
 # into the chart's container of that name, or else added. Lists of volumes, variables, tolerations and claims are joined.
 podDefaults: {}
 
+# Listens on IPv6. Set it in a cluster whose pods have no IPv4 address.
+ipv6: false
+
+# S3-compatible storage for checkpoints, backups and the episodes that retention deletes.
+objectStore:
+  # s3://BUCKET/PREFIX. Empty means none.
+  url: ""
+  # The server's URL. Empty means Amazon S3.
+  endpoint: ""
+  region: ""
+  # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Empty means the pod's own identity.
+  credentialsSecret: ""
+  # The interval of the store's backups. 0 means none.
+  backupSeconds: 21600
+
 keys:
   # A Secret with the files of `warpsmith keys create`, plus `tokens`, `metrics-token` (a reader's), `tls.crt`, `tls.key` and `redis-password`. If empty, a Job creates one.
   # `training` also needs `model-key`, `model-admin-key` and `trainer-token`, each a random string.
   existingSecret: ""
+  # That Job adds the tokens NAME-reader and NAME-submitter for each tenant here, and binds them to it. A new installation's
+  # token `submitter` is bound to the tenant `default`. To revoke a token, delete its line from the Secret.
+  tenants: []
   # The pod of that Job; see `podDefaults`.
   pod: {}
 
 redis:
-  # tcp:HOST:PORT or tls:HOST:PORT. If empty, the chart starts a Redis without persistence.
+  # tcp:HOST:PORT, tls:HOST:PORT or sentinel:NAME@HOST:PORT,HOST:PORT (sentinels: for TLS). If empty, the chart starts a
+  # Redis without persistence.
   address: ""
+  # The port of the servers that Sentinels name, for the NetworkPolicies.
+  primaryPort: 6379
   # The ACL user, if Redis has users.
   user: ""
   # A Secret with the `password` of the server at `address`.
@@ -55,6 +76,17 @@ redis:
 chownVolumes: false
 
 coordinator:
+  # A second coordinator stands by. It needs `database`.
+  replicas: 1
+  database:
+    # postgresql://USER@HOST/DATABASE. Empty means SQLite on the volume. README.md describes how to move an existing store.
+    address: ""
+    # A Secret with the `password`.
+    passwordSecret: ""
+    # A Secret with the `ca.crt` that must have signed the server's certificate.
+    caSecret: ""
+    # It replaces `keepStorePercent`: above this size in MB, the steps of the oldest episodes are deleted. 0 keeps everything.
+    keepMb: 0
   # Extra flags; see `warpsmith-coordinator --help`.
   args: []
   # When the store exceeds this share of its volume, the steps of the oldest episodes are deleted. 0 keeps everything.
@@ -95,9 +127,23 @@ gateway:
   replicas: 1
   # Extra flags; see `warpsmith-gateway --help`.
   args: []
+  # Single sign-on; see docs/security.md.
+  oidc:
+    # The issuer's URL, as its tokens name it. Empty means none.
+    issuer: ""
+    audience: ""
+    # Each rule is "ROLE CLAIM=VALUE [tenant=NAME]". The keys' Job makes them the `oidc` lines of the token file. With
+    # `keys.existingSecret`, write those lines yourself.
+    rules: []
+    # A Secret with the issuer's `ca.crt`. Empty means the system's certificate authorities.
+    caSecret: ""
+    # Reads the keys from this cluster's API, for its service accounts' tokens.
+    serviceAccounts: false
   ingress:
     # The external host name. Empty means no Ingress. The backend uses HTTPS, which most controllers need as an annotation.
     host: ""
+    # The gateway serves everything below this path, so the Ingress needs no rewrite.
+    path: /
     # The Ingress class.
     className: ""
     annotations: {}

@@ -157,7 +157,8 @@ def check_references(objects):
                   "PodMonitor": lambda: spec["selector"]["matchLabels"]}.get(each["kind"])
         if not wanted:
             continue
-        chosen = [pod for _, labels, pod in found if wanted().items() <= labels.items()]
+        selector = {key: value for key, value in wanted().items() if key != "statefulset.kubernetes.io/pod-name"}
+        chosen = [pod for _, labels, pod in found if selector.items() <= labels.items()]
         assert chosen, f"{name} selects nothing"
         if each["kind"] == "Service":
             ports = {port["name"] for pod in chosen for one in pod["containers"] for port in one.get("ports", [])}
@@ -200,7 +201,8 @@ def test_render(chart):
     check_pages(chart, render(chart))
     with tempfile.TemporaryDirectory() as folder:
         file = pathlib.Path(folder) / "wrong.json"
-        for values, word in [*WRONG, ({"workerPools": {"host": {"lockClocks": True}}}, "clockd.enabled")]:
+        for values, word in [*WRONG, ({"workerPools": {"host": {"lockClocks": True}}}, "clockd.enabled"),
+                             ({"coordinator": {"replicas": 2}}, "database.address")]:
             file.write_text(json.dumps(values))
             said = helm("template", str(chart.folder), "--values", str(file), expect=1)
             assert word in said, (values, said)

@@ -1,6 +1,7 @@
 """The chart and its manual against Kubernetes' own controllers, on 16 tainted nodes of 8 GPUs."""
 
 import itertools
+import base64
 import json
 import os
 import subprocess
@@ -230,3 +231,18 @@ def test_the_key_job_adds_missing_keys_and_replaces_none(release: Release, tmp_p
     release.shell(f"kubectl patch secret warpsmith-keys --type merge --patch '{removal}'")
     second = run_job()
     assert {name for name in first if first[name] != second[name]} == {"trainer-token"}
+
+    def lines_after(**values: str) -> list[list[str]]:
+        env.update(values)
+        return [line.split() for line in base64.b64decode(run_job()["tokens"]).decode().splitlines()]
+
+    before = lines_after()
+    assert before[1][3] == "tenant=default"
+    added = lines_after(TENANTS="red", RULES="reader sub=*\nsubmitter a=b tenant=$c")
+    assert added[:3] == before
+    assert [(line[1], line[3]) for line in added[3:5]] == [
+        ("red-reader", "tenant=red"),
+        ("red-submitter", "tenant=red"),
+    ]
+    assert added[6] == ["oidc", "submitter", "a=b", "tenant=$c"]
+    assert lines_after(RULES="") == added[:5]

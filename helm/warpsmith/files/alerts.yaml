@@ -108,6 +108,15 @@ groups:
         annotations:
           summary: '{{ $value }} devices of kind {{ $labels.device }} are cordoned.'
 
+      # The driver has reported a hardware Xid, an uncorrectable ECC error or a pending row remap. The GPU is cordoned, and its
+      # affected evaluations are repeated elsewhere. `warpsmith status` gives the cause. Drain the node and reset or replace the
+      # GPU, and then run `warpsmith uncordon`.
+      - alert: WarpsmithGpuFaulty
+        expr: warpsmith_gpu_faulty > 0
+        labels: {severity: critical}
+        annotations:
+          summary: 'The GPU {{ $labels.gpu }} of node {{ $labels.node }} is faulty.'
+
       # A worker runs without some of its GPUs, or exits because it can use none. `no_device` in its log gives the
       # [reason and the remedy](docs/deploy.md#gpu-requirements). Restart the worker after the repair.
       - alert: WarpsmithGpusUnusable

@@ -164,7 +164,12 @@ podSelector: {matchLabels: {{ include "warpsmith.selector" . | fromYaml | toJson
 
 {{- define "warpsmith.to-redis" }}
 {{- if .Values.redis.address }}
+{{- if hasPrefix "sentinel" .Values.redis.address }}
+{{- include "warpsmith.to-url" (list (.Values.redis.address | splitList "@" | last) 26379) }}
+    - {port: {{ .Values.redis.primaryPort | default 6379 }}}
+{{- else }}
 - ports: [{port: {{ .Values.redis.address | splitList ":" | last }}}]  # wherever the name leads
+{{- end }}
 {{- else }}
 - ports: [{port: redis}]
   to:

@@ -36,7 +36,7 @@ containers:
     args: [warpsmith-clockd, --directory=/clockd, --group=warpsmith]
     env:
       {{- include "warpsmith.log" $ | nindent 6 }}
-      - {name: WARPSMITH_METRICS, value: "0.0.0.0:9464"}
+      - {name: WARPSMITH_METRICS, value: "{{ include "warpsmith.anyAddress" $ }}:9464"}
       - {name: NVIDIA_VISIBLE_DEVICES, value: all}
       - {name: NVIDIA_DRIVER_CAPABILITIES, value: utility}
     ports:

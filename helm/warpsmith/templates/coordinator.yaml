@@ -12,6 +12,35 @@ spec:
   ports:
     - {name: zeromq, port: 7411, targetPort: zeromq}
     - {name: metrics, port: 9464, targetPort: metrics}  # for KEDA
+{{- $services := include "warpsmith.coordinatorServices" . | splitList " " }}
+{{- if rest $services }}
+{{- range $services }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ . }}
+  labels: {{- include "warpsmith.labels" $who | nindent 4 }}
+spec:
+  selector: {{- include "warpsmith.selector" $who | nindent 4 }}
+    statefulset.kubernetes.io/pod-name: {{ . }}
+  publishNotReadyAddresses: true
+  ports:
+    - {name: zeromq, port: 7411, targetPort: zeromq}
+    - {name: metrics, port: 9464, targetPort: metrics}
+{{- end }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ $name }}-coordinator
+  labels: {{- include "warpsmith.labels" $who | nindent 4 }}
+spec:
+  maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels: {{- include "warpsmith.selector" $who | nindent 6 }}
+{{- end }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -20,7 +49,7 @@ metadata:
   labels: {{- include "warpsmith.labels" $who | nindent 4 }}
 spec:
   serviceName: {{ $name }}-coordinator
-  replicas: 1
+  replicas: {{ len $services }}
   selector:
     matchLabels: {{- include "warpsmith.selector" $who | nindent 6 }}
   template:
@@ -31,24 +60,50 @@ spec:
 {{- define "warpsmith.coordinatorSpec" }}
 {{- $name := include "warpsmith.name" . }}
 {{- include "warpsmith.chown" (list . "coordinator" .Values.coordinator.resources "data") }}
+{{- $database := .Values.coordinator.database | default dict }}
+{{- if gt (int .Values.coordinator.replicas) 1 }}
+affinity:
+  podAntiAffinity:
+    preferredDuringSchedulingIgnoredDuringExecution:
+      - weight: 100
+        podAffinityTerm:
+          topologyKey: kubernetes.io/hostname
+          labelSelector: {matchLabels: {{ include "warpsmith.selector" (list . "coordinator") | fromYaml | toJson }}}
+{{- end }}
 containers:
   - name: coordinator
     {{- include "warpsmith.container" (list . "coordinator") | nindent 4 }}
     args:
       - warpsmith-coordinator
-      - --listen=tcp://0.0.0.0:7411
+      - --listen=tcp://{{ include "warpsmith.anyAddress" $ }}:7411
       - --directory=/data
       - --keys=/keys/coordinator.key
       - --redis={{ .Values.redis.address | default (printf "%s:%s-redis:6379" (include "warpsmith.redisTls" . | empty | ternary "tcp" "tls") $name) }}
+      {{- if and $database.address $database.keepMb }}
+      - --keep-store-mb={{ int64 $database.keepMb }}
+      {{- end }}
+      {{- if and (.Values.objectStore).url .Values.objectStore.backupSeconds }}
+      - --backup-every-s={{ int64 .Values.objectStore.backupSeconds }}
+      {{- end }}
       {{- with .Values.coordinator.args }}
       {{- toYaml . | nindent 6 }}
       {{- end }}
     env:
       {{- include "warpsmith.log" $ | nindent 6 }}
-      - {name: WARPSMITH_METRICS, value: "0.0.0.0:9464"}
-      {{- with .Values.coordinator.keepStorePercent }}
-      - {name: WARPSMITH_KEEP_STORE_PERCENT, value: {{ quote . }}}
+      - {name: WARPSMITH_METRICS, value: "{{ include "warpsmith.anyAddress" $ }}:9464"}
+      {{- if $database.address }}
+      - {name: WARPSMITH_DATABASE, value: {{ quote $database.address }}}
+      {{- with $database.passwordSecret }}
+      - {name: PGPASSWORD, valueFrom: {secretKeyRef: {name: {{ . }}, key: password}}}
       {{- end }}
+      {{- if $database.caSecret }}
+      - {name: PGSSLMODE, value: verify-full}
+      - {name: PGSSLROOTCERT, value: /database/ca.crt}
+      {{- end }}
+      {{- else if .Values.coordinator.keepStorePercent }}
+      - {name: WARPSMITH_KEEP_STORE_PERCENT, value: {{ quote .Values.coordinator.keepStorePercent }}}
+      {{- end }}
+      {{- include "warpsmith.objectStore" . | indent 6 }}
       {{- include "warpsmith.redis" . | nindent 6 }}
     ports:
       - {name: zeromq, containerPort: 7411}
@@ -62,8 +117,14 @@ containers:
       {{- if include "warpsmith.redisCa" . }}
       - {name: redis, mountPath: /redis, readOnly: true}
       {{- end }}
+      {{- if $database.caSecret }}
+      - {name: database, mountPath: /database, readOnly: true}
+      {{- end }}
 volumes:
   - {name: tmp, emptyDir: {}}
+  {{- with $database.caSecret }}
+  - {name: database, secret: {secretName: {{ . }}, items: [{key: ca.crt, path: ca.crt}]}}
+  {{- end }}
   {{- with include "warpsmith.redisCa" . }}
   - {name: redis, secret: {{ . }}}
   {{- end }}

@@ -53,7 +53,7 @@ spec:
     - host: {{ .host }}
       http:
         paths:
-          - path: /
+          - path: {{ .path | default "/" }}
             pathType: Prefix
             backend: {service: {name: {{ $name }}-gateway, port: {name: https}}}
   {{- with .tlsSecret }}
@@ -65,21 +65,37 @@ spec:
 
 {{- define "warpsmith.gatewaySpec" }}
 {{- $name := include "warpsmith.name" . }}
+{{- $oidc := .Values.gateway.oidc | default dict }}
+{{- $mountsOidc := and $oidc.issuer (or $oidc.serviceAccounts $oidc.caSecret) }}
 containers:
   - name: gateway
     {{- include "warpsmith.container" (list . "gateway") | nindent 4 }}
     args:
       - warpsmith-gateway
-      - --listen=0.0.0.0:7480
+      - --listen={{ include "warpsmith.anyAddress" $ }}:7480
       - --tokens=/keys/tokens
       - --certificate=/keys/tls.crt
       - --certificate-key=/keys/tls.key
+      {{- with .Values.gateway.ingress.path | default "/" | trimSuffix "/" }}
+      - --path-prefix={{ . }}
+      {{- end }}
+      {{- with $oidc.issuer }}
+      - --oidc-issuer={{ . }}
+      - --oidc-audience={{ required "gateway.oidc.issuer needs gateway.oidc.audience" $oidc.audience }}
+      {{- if $mountsOidc }}
+      - --oidc-ca=/oidc/ca.crt
+      {{- end }}
+      {{- if $oidc.serviceAccounts }}
+      - --oidc-keys-url=https://kubernetes.default.svc/openid/v1/jwks
+      - --oidc-bearer-file=/oidc/token
+      {{- end }}
+      {{- end }}
       {{- with .Values.gateway.args }}
       {{- toYaml . | nindent 6 }}
       {{- end }}
     env:  # for `kubectl exec ... -- warpsmith`, too
       {{- include "warpsmith.log" $ | nindent 6 }}
-      - {name: WARPSMITH_COORDINATOR, value: "tcp://{{ $name }}-coordinator:7411"}
+      - {name: WARPSMITH_COORDINATOR, value: "{{ include "warpsmith.coordinators" $ }}"}
       - {name: WARPSMITH_KEYS, value: /keys/operator.key}
     ports:
       - {name: https, containerPort: 7480}
@@ -96,7 +112,19 @@ containers:
     volumeMounts:
       - {name: tmp, mountPath: /tmp}
       - {name: keys, mountPath: /keys, readOnly: true}
+      {{- if $mountsOidc }}
+      - {name: oidc, mountPath: /oidc, readOnly: true}
+      {{- end }}
 volumes:
   - {name: tmp, emptyDir: {}}
+  {{- if and $mountsOidc $oidc.serviceAccounts }}
+  - name: oidc
+    projected:
+      sources:
+        - serviceAccountToken: {path: token, expirationSeconds: 3600}
+        - configMap: {name: kube-root-ca.crt, items: [{key: ca.crt, path: ca.crt}]}
+  {{- else if $mountsOidc }}
+  - {name: oidc, secret: {secretName: {{ $oidc.caSecret }}, items: [{key: ca.crt, path: ca.crt}]}}
+  {{- end }}
   {{- include "warpsmith.keys" (list . "operator.key" "tokens" "tls.crt" "tls.key") | nindent 2 }}
 {{- end }}

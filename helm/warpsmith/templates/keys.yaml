@@ -65,6 +65,8 @@ containers:
       - {name: SECRET, value: "https://kubernetes.default.svc/api/v1/namespaces/{{ .Release.Namespace }}/secrets/{{ $name }}"}
       - {name: GATEWAY, value: {{ include "warpsmith.name" . }}-gateway}
       - {name: REDIS, value: {{ include "warpsmith.name" . }}-redis}
+      - {name: TENANTS, value: {{ .Values.keys.tenants | default list | join " " | quote }}}
+      - {name: RULES, value: {{ (.Values.gateway.oidc).rules | default list | join "\n" | quote }}}
       - {name: NAMESPACE, value: {{ .Release.Namespace }}}
     resources:
       requests: {cpu: 10m, memory: 32Mi}

@@ -49,17 +49,18 @@ containers:
     {{- include "warpsmith.container" (list . $image) | nindent 4 }}
     args:
       - warpsmith-learner
-      - --coordinator=tcp://{{ $name }}-coordinator:7411
+      - --coordinator={{ include "warpsmith.coordinators" $ }}
       - --directory=/data
       - --keys=/keys/learner.key
-      - --weights-endpoint=tcp://0.0.0.0:7412
+      - --weights-endpoint=tcp://{{ include "warpsmith.anyAddress" $ }}:7412
       - --weights-address=tcp://{{ $name }}-learner:7412
       {{- with .Values.learner.args }}
       {{- toYaml . | nindent 6 }}
       {{- end }}
     env:
       {{- include "warpsmith.log" $ | nindent 6 }}
-      - {name: WARPSMITH_METRICS, value: "0.0.0.0:9464"}
+      - {name: WARPSMITH_METRICS, value: "{{ include "warpsmith.anyAddress" $ }}:9464"}
+      {{- include "warpsmith.objectStore" . | indent 6 }}
       {{- include "warpsmith.redis" . | nindent 6 }}
     ports:
       - {name: weights, containerPort: 7412}

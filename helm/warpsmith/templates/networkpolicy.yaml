@@ -24,6 +24,10 @@ spec:
   egress:
     - {{- toYaml $dns | nindent 6 }}
     {{- include "warpsmith.to-redis" . | nindent 4 }}
+    {{- include "warpsmith.to-objects" . | indent 4 }}
+    {{- with (.Values.coordinator.database).address }}
+    {{- include "warpsmith.to-url" (list . 5432) | indent 4 }}
+    {{- end }}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -44,6 +48,7 @@ spec:
       to:
         - {{ include "warpsmith.peer" (list . "coordinator") }}
     {{- include "warpsmith.to-redis" . | nindent 4 }}
+    {{- include "warpsmith.to-objects" . | indent 4 }}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -82,6 +87,13 @@ spec:
     - ports: [{port: zeromq}]
       to:
         - {{ include "warpsmith.peer" (list . "coordinator") }}
+    {{- with .Values.gateway.oidc }}
+    {{- if .serviceAccounts }}
+    - ports: [{port: 443}, {port: 6443}]  # The cluster's API serves the keys.
+    {{- else if .issuer }}
+    {{- include "warpsmith.to-url" (list .issuer 443) | indent 4 }}
+    {{- end }}
+    {{- end }}
 {{- if not .Values.redis.address }}
 ---
 apiVersion: networking.k8s.io/v1

@@ -32,7 +32,7 @@ spec:
 containers:
   - name: redis
     {{- include "warpsmith.container" (list . "redis") | nindent 4 }}
-    args: [redis-server, --bind, 0.0.0.0, --save, "", --appendonly, "no", --maxmemory, {{ .Values.redis.maxmemory }}, --requirepass, $(REDISCLI_AUTH)
+    args: [redis-server, --bind, {{ .Values.ipv6 | default false | ternary "'::'" "0.0.0.0" }}, --save, "", --appendonly, "no", --maxmemory, {{ .Values.redis.maxmemory }}, --requirepass, $(REDISCLI_AUTH)
       {{- if $tls }},
       --port, "0", --tls-port, "6379", --tls-cert-file, /keys/redis.crt, --tls-key-file, /keys/redis.key, --tls-auth-clients, "no"
       {{- end }}]

@@ -72,12 +72,15 @@ spec:
   minReplicaCount: {{ .min }}
   maxReplicaCount: {{ .max }}
   triggers:
+    {{- $jobs := .jobs }}
+    {{- range include "warpsmith.coordinatorServices" $ | splitList " " }}{{/* A standby reports no demand. */}}
     - type: metrics-api
       metadata:
-        url: http://{{ $name }}-coordinator.{{ $.Release.Namespace }}.svc:9464/metrics
+        url: http://{{ . }}.{{ $.Release.Namespace }}.svc:9464/metrics
         format: prometheus
         valueLocation: warpsmith_demand_jobs{device="{{ $worker.device }}"}
-        targetValue: {{ .jobs | quote }}
+        targetValue: {{ $jobs | quote }}
+    {{- end }}
 {{- end }}
 {{- end }}
 
@@ -125,7 +128,7 @@ containers:
       {{- end }}
     args:
       - warpsmith-worker
-      - --coordinator=tcp://{{ $name }}-coordinator:7411
+      - --coordinator={{ include "warpsmith.coordinators" $root }}
       - --directory=/work
       - --keys=/keys/worker.key
       - --device={{ $worker.device }}
@@ -139,7 +142,8 @@ containers:
       {{- include "warpsmith.append" (list $worker.args 6) }}
     env:
       {{- include "warpsmith.log" $root | nindent 6 }}
-      - {name: WARPSMITH_METRICS, value: "0.0.0.0:9464"}
+      - {name: WARPSMITH_METRICS, value: "{{ include "warpsmith.anyAddress" $root }}:9464"}
+      - {name: WARPSMITH_NODE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
       {{- if and $hasList (not $trains) }}
       - {name: WARPSMITH_MODELS, value: /models/models.toml}
       {{- end }}

@@ -26,7 +26,7 @@ containers:
         warpsmith eval starter.yaml softmax_rows starter/softmax_rows.cu --coordinator "$WARPSMITH_COORDINATOR" --depth verify --deadline 5m
         curl --fail-with-body -sS --cacert /keys/tls.crt https://{{ $name }}-gateway/readyz
     env:
-      - {name: WARPSMITH_COORDINATOR, value: "tcp://{{ $name }}-coordinator:7411"}
+      - {name: WARPSMITH_COORDINATOR, value: "{{ include "warpsmith.coordinators" $ }}"}
       - {name: WARPSMITH_KEYS, value: /keys/client.key}
     volumeMounts:
       - {name: keys, mountPath: /keys, readOnly: true}

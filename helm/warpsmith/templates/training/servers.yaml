@@ -59,14 +59,14 @@ containers:
       - warpsmith_engine.serve
       - --model={{ $training.base }}
       - --name={{ $training.model }}
-      - --listen=0.0.0.0:8000
+      - --listen={{ include "warpsmith.anyAddress" $ }}:8000
       - --dtype={{ ($training.settings).dtype | default "auto" }}
     {{- else if eq $servers.kind "vllm" }}
     command: [vllm, serve]
     args:
       - {{ $training.base | quote }}
       - --served-model-name={{ $training.model }}
-      - --host=0.0.0.0
+      - {{ $.Values.ipv6 | default false | ternary "'--host=::'" "--host=0.0.0.0" }}
       - --port=8000
       {{- if not $servers.fullWeights }}
       - --enable-lora
@@ -78,7 +78,7 @@ containers:
     args:
       - --model-path={{ $training.base }}
       - --served-model-name={{ $training.model }}
-      - --host=0.0.0.0
+      - {{ $.Values.ipv6 | default false | ternary "'--host=::'" "--host=0.0.0.0" }}
       - --port=8000
       - --api-key=$(MODEL_KEY)
       - --admin-api-key=$(MODEL_ADMIN_KEY)
@@ -128,7 +128,7 @@ containers:
       - warpsmith-puller
       - --models=/training/puller.toml
       - --model={{ $training.model }}
-      - --listen=0.0.0.0:7412
+      - --listen={{ include "warpsmith.anyAddress" $ }}:7412
       - --relay=tcp://$(POD_NAME).{{ $name }}-server:7414
       - --directory=/weights
       - --keys=/keys/worker.key
