@@ -97,6 +97,16 @@ def main():
         await_("trouble that is noticed", lambda: not (house.status(binaries) or {"redis_alive": True})["redis_alive"])
         look(address, "broken", pictures)
 
+        house.start_redis("--maxmemory", "1")
+        house.kill("coordinator")
+        (house.house / "coordinator.toml").write_text("heartbeat_ms = 500\ntorpid_ms = 2000\ndead_ms = 3000\n")
+        house.start(binaries, "coordinator")
+        await_("a worker", lambda: (house.status(binaries) or {}).get("workers"))
+        house.start(binaries, "worker-3")
+        await_("another worker", lambda: any(one["place"].endswith("-3") for one in house.status(binaries)["workers"]))
+        house.kill("worker-3")
+        look(address, "full", pictures)
+
 
 if __name__ == "__main__":
     main()

@@ -2,7 +2,7 @@
 //
 //   node look.mjs ADDRESS STATE FOLDER [READER-TOKEN OPERATOR-TOKEN]
 //
-// STATE: empty, busy, broken, or token: what the cluster is in, and so what the pages must say; report or leaderboard: ADDRESS is a file.
+// STATE: empty, busy, broken, full, or token: what the cluster is in, and so what the pages must say; report or leaderboard: ADDRESS is a file.
 import assert from "node:assert/strict";
 import { inspect, launch, open } from "./chromium.mjs";
 
@@ -12,6 +12,7 @@ const kSaid = {
   busy: { "": /Recent runs[^]*grammar[^]*complete/, runs: /× screened[^]*complete[^]*× confirmed/, leaderboards: /starter\//, workers: /alive/, "runs/2": /pass@1[^]*fast_1.2[^]*Error bars[^]*Entropy[^]*Mean reward/,
     scores: /pass@1[^]*8 of 8/, jobs: /newest first[^]*starter\/swiglu\s+finished/ },
   broken: { "": /Needs attention[^]*Redis/, workers: /unresponsive/, "runs/4": /cuda/ },
+  full: { "": /Redis\W+full[^]*worker-3\W+lost on node[^]*GPU hours/, workers: /Node\s+Version[^]*dead/ },
 };
 
 const browser = await launch();

@@ -7,7 +7,7 @@ const worker = (id: string, results: number, more = {}) => ({ id, place: id, res
 const run = (episodes: number, evaluations: number, more = {}) =>
   ({ run: 1, name: "first", state: "running", trajectories_accepted: episodes, finished_evaluations: evaluations, waits: [], ...more }) as unknown as RunStatus;
 const cluster = (workers: WorkerStatus[], runs: RunStatus[], more = {}) =>
-  ({ workers, runs, lists: [], redis_alive: true, conservation_error: 0, problem: "", jobs_leased: 3, jobs_queued: 5, ...more }) as unknown as ClusterStatus;
+  ({ workers, runs, lists: [], lost_workers: [], redis_alive: true, conservation_error: 0, problem: "", jobs_leased: 3, jobs_queued: 5, ...more }) as unknown as ClusterStatus;
 
 test("evaluations of episodes and of lists count once each", () => {
   // Three results: two episodes with eight evaluations, and a single candidate.
@@ -34,6 +34,21 @@ test("only what somebody should see to is trouble", () => {
     ),
   );
   assert.deepEqual(found.map(({ what }) => what), ["Coordinator", "Redis", "a", "b, device 1", "Run 1 (first)"]);
+});
+
+test("a cause is shown once, however many runs and jobs it affects", () => {
+  const waits = [
+    { reason: "redis", why: "Redis takes no trajectories", remedy: "" },
+    { reason: "device", why: "no GPU", remedy: "start a worker" },
+  ];
+  const lists = ["x", "y", "z"].map((task) => ({ task, problem: "no worker has an H200" }));
+  const found = troubles(cluster([worker("a", 1)], [run(0, 0, { waits }), run(0, 0, { waits })], { lists, redis_alive: false, redis_full: true }));
+  assert.deepEqual(found.map(({ what, why }) => `${what}: ${why}`), ["Redis: full", "2 runs: no GPU", "3 evaluation jobs: no worker has an H200"]);
+});
+
+test("a lost worker is reported with its node", () => {
+  const [lost] = troubles(cluster([worker("a", 1)], [], { lost_workers: [worker("b", 0, { node: "gpu-7", silent_s: 90 })] }));
+  assert.match(lost!.why, /lost on node gpu-7/);
 });
 
 test("heat and broken memory are trouble, and a GPU at its power limit is at work", () => {

@@ -1,4 +1,5 @@
 // What the cluster does, from one look at it to the next.
+import { duration } from "./format";
 import type { ClusterStatus, Wait, WorkerStatus } from "./records";
 
 export interface Sample {
@@ -43,6 +44,13 @@ export interface Trouble {
 const kUsual = ["staleness", "weights", "busy", "last_batch", "finals", "back_off", "previous_stage"];
 export const isUsual = (wait: Wait) => kUsual.includes(wait.reason);
 
+// Returns one line per cause, which counts the `things` that it affects.
+function byCause(all: Trouble[], things: string, link: string): Trouble[] {
+  const groups = new Map<string, Trouble[]>();
+  for (const one of all) groups.set(one.why, [...(groups.get(one.why) ?? []), one]);
+  return [...groups.values()].map((group) => (group.length === 1 ? group[0]! : { ...group[0]!, what: `${group.length} ${things}`, link }));
+}
+
 // What somebody should see to, the worst first.
 export function troubles(cluster: ClusterStatus): Trouble[] {
   const found: Trouble[] = [];
@@ -51,14 +59,19 @@ export function troubles(cluster: ClusterStatus): Trouble[] {
   if (cluster.conservation_error !== 0)
     say("Coordinator", `job accounting is off by ${cluster.conservation_error}`, "report this bug with the coordinator's log");
   const live = cluster.runs.filter((run) => run.state === "running" || run.state === "finishing");
-  if (!cluster.redis_alive) say("Redis", "unreachable", "training runs start no new episodes until it recovers");
-  if (!cluster.workers.some((worker) => worker.state === "alive"))
+  if (cluster.redis_full) say("Redis", "full", "training runs wait until the learner catches up, or until Redis gets more memory");
+  else if (!cluster.redis_alive) say("Redis", cluster.redis_problem || "unreachable", "training runs start no new episodes until it recovers");
+  for (const worker of cluster.lost_workers)
+    say(worker.place, `lost on node ${worker.node}, no heartbeat for ${duration(worker.silent_s)}`, "its jobs were requeued; check its log and its node", "#/workers");
+  const hasWorker = cluster.workers.some((worker) => worker.state === "alive");
+  if (!hasWorker)
     say("Fleet", "no worker is connected", "if none is starting, run `warpsmith-worker --coordinator ADDRESS`", "#/workers");
   for (const worker of cluster.workers) {
     const link = "#/workers";
     if (worker.state === "torpid") say(worker.place, `unresponsive, no heartbeat for ${Math.round(worker.silent_s ?? 0)} s`, "", link);
     worker.lanes.forEach(({ gpu }, place) => {
       const what = `${worker.place}, device ${place}`;
+      if (worker.cordons.some((cordon) => cordon.device === place)) return; // The cordon gives the cause.
       if (gpu?.ecc_errors) say(what, `${gpu.ecc_errors} uncorrectable ECC errors`, "cordon and replace the GPU", link);
       if (gpu?.slowed_by.some((why) => why.includes("thermal"))) say(what, `thermal throttling at ${gpu.temperature_c} °C`, "check the cooling", link);
     });
@@ -70,10 +83,17 @@ export function troubles(cluster: ClusterStatus): Trouble[] {
         link,
       );
   }
-  for (const run of live)
-    for (const wait of run.waits.filter((one) => !isUsual(one)))
-      say(`Run ${run.run} (${run.name})`, wait.why, wait.remedy, `#/runs/${run.run}`);
-  for (const list of cluster.lists.filter((one) => one.problem)) say(`Evaluation job for ${list.task}`, list.problem);
+  // The lines above explain these reasons already.
+  const explained = [!cluster.redis_alive && "redis", cluster.problem && "store", !hasWorker && "worker"];
+  const waiting = live.flatMap((run) =>
+    run.waits
+      .filter((wait) => !isUsual(wait) && !explained.includes(wait.reason))
+      .map(({ why, remedy }) => ({ what: `Run ${run.run} (${run.name})`, why, remedy, link: `#/runs/${run.run}` })),
+  );
+  const blocked = cluster.lists
+    .filter((list) => list.problem && hasWorker && list.problem !== cluster.problem)
+    .map((list) => ({ what: `Evaluation job for ${list.task}`, why: list.problem, remedy: "" }));
+  found.push(...byCause(waiting, "runs", "#/runs"), ...byCause(blocked, "evaluation jobs", "#/jobs"));
   return found;
 }
 

@@ -133,7 +133,7 @@ function App() {
   else if (name === "leaderboards" && rest.length === 0) page = <Leaderboards />;
   else if (name === "leaderboards") page = <TaskBoard key={rest.join("/")} task={rest.join("/")} />;
   else if (name === "submit") page = <Submit />;
-  else if (name === "workers") page = <Workers workers={inOrder(look.value.workers)} />;
+  else if (name === "workers") page = <Workers workers={inOrder([...look.value.workers, ...look.value.lost_workers])} />;
   else
     page = (
       <Page title="Page not found">

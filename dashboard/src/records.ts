@@ -93,6 +93,9 @@ export interface ClusterStatus {
   tenants: TenantStatus[];
   lists: ListStatus[];
   lists_left_out: number;
+  redis_problem: string;
+  redis_full: boolean;
+  lost_workers: WorkerStatus[];
 }
 
 export interface CompileError {
@@ -354,6 +357,7 @@ export interface GpuState {
   temperature_c: number;
   power_w: number | null;
   ecc_errors: number;
+  fault: string;
 }
 
 export interface History {
@@ -700,6 +704,7 @@ export interface RunStatus {
   validation: ValidationStatus | null;
   conversations_trained: number | null;
   supervised: SupervisedProgress | null;
+  owner: string;
 }
 
 export interface ScalarSpec {
@@ -745,6 +750,7 @@ export interface ScoreSummary {
   all: ScoreRow;
   levels: ScoreRow[];
   published_at_ms: number;
+  tenant: string;
 }
 
 export interface Spending {
@@ -855,6 +861,7 @@ export interface TenantStatus {
   name: string;
   quota: Quota;
   jobs_leased: number;
+  gpu_hours: number | null;
 }
 
 export interface Timeout {
@@ -1009,6 +1016,8 @@ export interface WorkerStatus {
   refused: number;
   lanes: LaneStatus[];
   lacks: MissingPart[];
+  node: string;
+  version: string;
 }
 
 export interface WrongOutput {

@@ -68,6 +68,17 @@ export function Overview({ cluster, samples }: { cluster: ClusterStatus; samples
         />
         <ActiveJobs cluster={cluster} />
       </div>
+      <Table
+        caption="Tenants"
+        columns={[
+          { head: "Tenant", cell: (tenant) => tenant.name },
+          { head: "Running jobs", number: true, cell: (tenant) => count(tenant.jobs_leased) },
+          { head: "GPU hours", number: true, cell: (tenant) => figure(tenant.gpu_hours, 3) },
+        ]}
+        rows={cluster.tenants}
+        keyOf={(tenant) => tenant.name}
+        empty="No tenant has submitted work yet."
+      />
     </Page>
   );
 }

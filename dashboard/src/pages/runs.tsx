@@ -33,6 +33,7 @@ export const kRunColumns: Column<RunStatus>[] = [
   { head: "Run", number: true, cell: (run) => run.run },
   { head: "Name", wraps: true, cell: (run) => <a href={`#/runs/${run.run}`}>{run.name}</a> },
   { head: "State", cell: (run) => <span class={`state-${stateOf(run)}`}>{stateOf(run)}</span> },
+  { head: "Owner", wraps: true, cell: (run) => run.owner, shown: (run) => run.owner },
   { head: "Policy", cell: (run) => run.policy },
   { head: "Device", cell: (run) => run.device },
   {
@@ -46,7 +47,7 @@ export const kRunColumns: Column<RunStatus>[] = [
 
 export function Runs({ runs }: { runs: RunStatus[] }) {
   const [query, setQuery] = useState("");
-  const found = runs.filter((run) => matches(query, [run.run, run.name, stateOf(run), run.policy, run.device, moment(run.started_at_ms), run.problem]));
+  const found = runs.filter((run) => matches(query, [run.run, run.name, run.owner, stateOf(run), run.policy, run.device, moment(run.started_at_ms), run.problem]));
   const none = (
     <>
       No runs yet. Start one with <code>warpsmith run suites/runs/grammar.yaml</code>

@@ -45,6 +45,8 @@ export const Workers = ({ workers }: { workers: WorkerStatus[] }) => (
       columns={[
         { head: "Worker", wraps: true, cell: (worker) => breakable(worker.place) },
         { head: "State", cell: (worker) => <span class={`state-${worker.state}`}>{worker.state === "torpid" ? "unresponsive" : words(worker.state)}</span> },
+        { head: "Node", cell: (worker) => worker.node },
+        { head: "Version", wraps: true, cell: (worker) => worker.version },
         { head: "Devices", number: true, cell: (worker) => count(worker.devices.length) },
         { head: "Jobs", number: true, cell: (worker) => count(worker.jobs_leased) },
         { head: "Results", number: true, cell: (worker) => count(worker.results) },
@@ -58,7 +60,7 @@ export const Workers = ({ workers }: { workers: WorkerStatus[] }) => (
           cell: (worker) => (
             <span class="tools">
               <Cordon worker={worker} />
-              {worker.state !== "gone" && (
+              {worker.state !== "gone" && worker.state !== "dead" && (
                 <Act
                   label="Drain"
                   name={worker.place}
@@ -97,7 +99,7 @@ export const Workers = ({ workers }: { workers: WorkerStatus[] }) => (
         { head: "Cordon", wraps: true, cell: ({ worker, place }) => cordonText(worker, place), shown: ({ worker, place }) => cordonOf(worker, place) },
         { head: "Actions", cell: ({ worker, place }) => <Cordon worker={worker} device={place} /> },
       ]}
-      rows={workers.flatMap((worker) => worker.devices.map((device, place): Lane => ({ worker, device, place })))}
+      rows={workers.filter((worker) => worker.state !== "dead").flatMap((worker) => worker.devices.map((device, place): Lane => ({ worker, device, place })))}
       keyOf={({ worker, place }) => `${worker.id}/${place}`}
       empty="Devices appear here when their worker registers."
     />
