@@ -59,7 +59,7 @@ std::string AuthorOf(const ClientAsked& asked) {
 }
 
 std::optional<LogLine> BeginAuditLine(const ClientAsked& asked) {
-  LogLine line{false, "audit", std::visit(AuditedFields(), asked.call.request)};
+  auto line = LogLine{false, "audit", std::visit(AuditedFields(), asked.call.request)};
   if (line.fields.empty()) return std::nullopt;
   const std::string author = AuthorOf(asked);
   line.fields.emplace_back("author", author.empty() ? "local" : author);

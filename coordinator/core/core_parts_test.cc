@@ -170,7 +170,7 @@ TEST_F(PartTest, RetentionDeletesAnEndedRunAfterItsPeriod) {
   EXPECT_EQ(parts.retention.NextRunToDelete(), now + seconds(60));
   parts.retention.DeleteOldRuns(now + seconds(60));
   EXPECT_EQ(parts.retention.NextRunToDelete(), std::nullopt);
-  EXPECT_EQ(Drain<StoreRecords>().at(0).records.back(), Record(RunDeleted{run.id()}));
+  EXPECT_EQ(Drain<StoreRecords>().at(0).records.back(), Record(RunDeleted{RunId(1), true}));
 }
 
 TEST_F(PartTest, TrainingNotifierRepeatsARunOncePerInterval) {

@@ -184,6 +184,15 @@ TEST_F(StoredRunsTest, WhatARunHasDoneCostsAStartNothingOnceItHasEnded) {
   EXPECT_EQ(run.training, (TrainingSummary{1000, 334, 333, {1, 1000}}));
 }
 
+TEST_F(StoredRunsTest, KeepsOwnersGpuTimeAndTextsThatAreNoUtf8) {
+  const std::string text("a\0\xff'\\", 5);
+  Write({RunAdded{RunId(1), text, RandomSpec(), 0, {}, "alice"}, GpuTimeCounted{"vision", 1},
+         CordonChanged{.what = text, .why = text}});
+  Write({GpuTimeCounted{"vision", 2.5}, CordonChanged{.what = text, .by_hand = true}});
+  StartAgreesWithTheModel();
+  EXPECT_EQ(Start()->gpu_seconds.at("vision"), 2.5);
+}
+
 TEST_F(StoredRunsTest, ASummaryThatIsDamagedOrWasNeverWrittenIsMadeAtTheStart) {
   PutRun(kFirst, 5);
   End(kFirst);

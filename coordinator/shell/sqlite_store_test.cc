@@ -688,15 +688,6 @@ TEST_F(SqliteStoreTest, TheBestKernelIsToldWhateverStoodBeforeItsEvaluation) {
   EXPECT_TRUE(std::holds_alternative<BestTable>(Ask(GetBest{RunId(1)})));
 }
 
-TEST_F(SqliteStoreTest, KeepsOwnersGpuTimeAndTextsThatAreNoUtf8) {
-  const std::string text("a\0\xff'\\", 5);
-  Put({RunAdded{RunId(1), text, RandomSpec(), 0, {}, "alice"}, GpuTimeCounted{"vision", 1},
-       CordonChanged{.what = text, .why = text}});
-  Put({GpuTimeCounted{"vision", 2.5}, CordonChanged{.what = text, .by_hand = true}});
-  RestartAgreesWithTheModel();
-  EXPECT_EQ(snapshot.gpu_seconds.at("vision"), 2.5);
-}
-
 TEST_F(SqliteStoreTest, ManyBatchesShareATransactionAndAllBecomeDurable) {
   PutAnything();
   for (uint64_t id = 10; id < 400; ++id)

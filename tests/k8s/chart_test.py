@@ -143,7 +143,8 @@ def check_flags(name, pod):
         program, *flags = container.get("args", [""])
         built = pathlib.Path(os.environ.get("WARPSMITH_BIN", ROOT / "build/release/bin"), program)
         if program.startswith("warpsmith-") and built.exists():
-            done = subprocess.run([built, *flags, "--print-config"], capture_output=True, text=True, check=False)
+            variables = {each["name"]: each["value"] for each in container.get("env", []) if "value" in each}
+            done = subprocess.run([built, *flags, "--print-config"], env=os.environ | variables, capture_output=True, text=True, check=False)
             assert done.returncode == 0, (name, done.stderr)
 
 

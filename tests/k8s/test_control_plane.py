@@ -1,7 +1,7 @@
 """The chart and its manual against Kubernetes' own controllers, on 16 tainted nodes of 8 GPUs."""
 
-import itertools
 import base64
+import itertools
 import json
 import os
 import subprocess
@@ -234,7 +234,9 @@ def test_the_key_job_adds_missing_keys_and_replaces_none(release: Release, tmp_p
 
     def lines_after(**values: str) -> list[list[str]]:
         env.update(values)
-        return [line.split() for line in base64.b64decode(run_job()["tokens"]).decode().splitlines()]
+        return [
+            line.split() for line in base64.b64decode(run_job()["tokens"]).decode().splitlines()
+        ]
 
     before = lines_after()
     assert before[1][3] == "tenant=default"

@@ -56,6 +56,13 @@ tests:
     promql_expr_test:
       - {expr: 'count(ALERTS{alertname="WarpsmithDevicesCordoned",alertstate="firing"})', eval_time: 20m}
       - {expr: 'count(ALERTS{alertname="WarpsmithDevicesCordoned",alertstate="firing"})', eval_time: 27m, exp_samples: [{labels: '{}', value: 1}]}
+  - name: WarpsmithGpuFaulty
+    interval: 1m
+    input_series:
+      - {series: 'warpsmith_gpu_faulty{node="gpu-7",gpu="GPU-1"}', values: _x10 1x10}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="WarpsmithGpuFaulty",alertstate="firing"})', eval_time: 5m}
+      - {expr: 'count(ALERTS{alertname="WarpsmithGpuFaulty",alertstate="firing",node="gpu-7"})', eval_time: 12m, exp_samples: [{labels: '{}', value: 1}]}
   - name: WarpsmithGpusUnusable
     interval: 1m
     input_series:

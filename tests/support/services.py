@@ -106,7 +106,7 @@ class SeaweedFs:
             "AWS_DEFAULT_REGION": "us-east-1",
         }
         os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
-        import pyarrow.fs  # noqa: PLC0415 - The users of PostgreSQL do not need it.
+        import pyarrow.fs  # The users of PostgreSQL do not need it.
 
         self.files = pyarrow.fs.S3FileSystem(
             access_key="tester",
@@ -122,7 +122,14 @@ class SeaweedFs:
         self.start()
 
     def start(self) -> None:
-        words = [installed("weed"), "server", "-s3", "-s3.config=s3.json", "-dir=.", "-ip=127.0.0.1"]
+        words = [
+            installed("weed"),
+            "server",
+            "-s3",
+            "-s3.config=s3.json",
+            "-dir=.",
+            "-ip=127.0.0.1",
+        ]
         words += ["-master.volumeSizeLimitMB=64", "-volume.max=100", "-s3.port.iceberg=0"]
         words += ["-master.electionTimeout=200ms", "-master.heartbeatInterval=50ms"]
         words += [f"-{name}={port}" for name, port in self._ports.items()]

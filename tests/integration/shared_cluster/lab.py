@@ -27,7 +27,9 @@ def run_file(evaluations, policy="grammar", suite=STARTER, **more):
 
 class Lab(Cluster):
     def __init__(self, folder, **settings):
-        super().__init__(folder, {name: SETTINGS[name] + settings.get(name, "") for name in SETTINGS})
+        super().__init__(
+            folder, {name: SETTINGS[name] + settings.get(name, "") for name in SETTINGS}
+        )
         (folder / "suite.yaml").write_text(SUITE)
 
     def start_all(self, *names):

@@ -48,7 +48,9 @@ def test_a_run_follows_sentinel_to_a_valkey_replica(tmp_path):
 
 def test_a_redis_without_memory_is_not_called_unreachable(tmp_path):
     with Lab(tmp_path) as lab:
-        subprocess.run(["redis-cli", "-s", lab.redis, "config", "set", "maxmemory", "1"], check=True)
+        subprocess.run(
+            ["redis-cli", "-s", lab.redis, "config", "set", "maxmemory", "1"], check=True
+        )
         lab.start_all()
         lab.submit(200)
         await_("the report", lambda: lab.status(BIN)["redis_full"])
@@ -84,7 +86,9 @@ def test_a_renewed_certificate_is_served_without_a_restart(tmp_path):
         old = certify()
         url = lab.gateway(_TOKENS, "--certificate=gateway.pem", "--certificate-key=key.pem")
         (tmp_path / "key.pem").write_text("half written")
-        await_("the warning", lambda: is_trusted(old) and "certificate_not_read" in lab.log("gateway"))
+        await_(
+            "the warning", lambda: is_trusted(old) and "certificate_not_read" in lab.log("gateway")
+        )
         new = certify()
         await_("the new certificate", lambda: is_trusted(new))
         assert not is_trusted(old)

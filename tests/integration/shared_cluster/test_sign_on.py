@@ -3,8 +3,8 @@
 import contextlib
 import time
 
-import pytest
 import httpx
+import pytest
 from control_plane import ControlPlane
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from issuer import Issuer
@@ -85,7 +85,9 @@ def test_the_dashboard_works_behind_oauth2_proxy(signing, tmp_path):
         await_("the sign-on", is_signed_in)
         assert browser.get("/v1/identity").json()["name"] == "oidc:ada@example.com"
         assert "<title>Warpsmith" in browser.get("/").text
-        with browser.stream("GET", "/v1/cluster", headers={"Accept": "text/event-stream"}) as events:
+        with browser.stream(
+            "GET", "/v1/cluster", headers={"Accept": "text/event-stream"}
+        ) as events:
             assert next(events.iter_lines()) == "event: answer"
 
 
