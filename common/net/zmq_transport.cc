@@ -546,6 +546,12 @@ Result<std::unique_ptr<DealerTransport>> DealerTransport::Connect(
     socket->socket.set(zmq::sockopt::routing_id, id);
     socket->socket.set(zmq::sockopt::reconnect_ivl, 100);
     socket->socket.set(zmq::sockopt::reconnect_ivl_max, 2000);
+    if (endpoint.find(',') != std::string::npos) {
+      // The connection to a frozen leader must end before its standby takes over.
+      socket->socket.set(zmq::sockopt::reconnect_ivl_max, 500);
+      socket->socket.set(zmq::sockopt::heartbeat_ivl, 1000);
+      socket->socket.set(zmq::sockopt::heartbeat_timeout, 3000);
+    }
     // Also while nobody calls Receive.
     if (held_bytes)
       socket->socket.set(zmq::sockopt::rcvhwm,

@@ -85,7 +85,8 @@ void QueueReader::NoteQueue(const Status& status) {
     return;
   }
   if (problem_.empty()) LogWarn("queue_away", {{"why", status.error().message}});
-  problem_ = "the queue is unreachable: " + status.error().message;
+  const bool full = status.error().code == ErrorCode::kExhausted;
+  problem_ = (full ? "the queue is full: " : "the queue is unreachable: ") + status.error().message;
   next_attempt_ = clock_.Now() + kQueueAgain;
 }
 

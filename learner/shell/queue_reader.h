@@ -29,7 +29,7 @@ class QueueReader {
 
   void Use(std::shared_ptr<TrajectoryQueue> queue) { queue_ = std::move(queue); }
   [[nodiscard]] bool has_queue() const { return queue_ != nullptr; }
-  // Returns why the queue is unreachable, or an empty string.
+  // Returns why the queue is unreachable or full, or an empty string.
   [[nodiscard]] const std::string& problem() const { return problem_; }
 
   // Starts a read unless one is running, and gives the runs what has arrived. Returns whether any

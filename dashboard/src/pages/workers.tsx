@@ -46,7 +46,7 @@ export const Workers = ({ workers }: { workers: WorkerStatus[] }) => (
         { head: "Worker", wraps: true, cell: (worker) => breakable(worker.place) },
         { head: "State", cell: (worker) => <span class={`state-${worker.state}`}>{worker.state === "torpid" ? "unresponsive" : words(worker.state)}</span> },
         { head: "Node", cell: (worker) => worker.node },
-        { head: "Version", wraps: true, cell: (worker) => worker.version },
+        { head: "Version", wraps: true, cell: (worker) => worker.version || "–" },
         { head: "Devices", number: true, cell: (worker) => count(worker.devices.length) },
         { head: "Jobs", number: true, cell: (worker) => count(worker.jobs_leased) },
         { head: "Results", number: true, cell: (worker) => count(worker.results) },
