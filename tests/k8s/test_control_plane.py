@@ -218,7 +218,8 @@ def test_the_key_job_adds_missing_keys_and_replaces_none(release: Release, tmp_p
     server = str(release.cluster.api.base_url).rstrip("/")
     env = {"PATH": os.pathsep.join([os.environ["WARPSMITH_BIN"], os.environ["PATH"]])}
     for each in container["env"]:
-        env[each["name"]] = each["value"].replace("https://kubernetes.default.svc", server)
+        value = each.get("value", "")  # The API omits an empty value.
+        env[each["name"]] = value.replace("https://kubernetes.default.svc", server)
 
     def run_job() -> Object:
         subprocess.run([*container["args"][:-1], script], env=env, check=True)

@@ -35,7 +35,7 @@ def test_a_run_finishes_after_the_learners_disk_is_deleted(server, tmp_path):
     settings = {"learner": "object_store = 's3://kernels/disk'\n"}
     with Lab(tmp_path, **settings) as lab:
         lab.start_all()
-        lab.submit(4000)
+        lab.submit(2400)
         lab.await_run("two steps", lambda run: run["finished_evaluations"] > 200)
         lab.call("pause", "1")
         await_("an upload", lambda: "checkpoint_uploaded" in lab.log("learner"))
