@@ -15,7 +15,7 @@ function(warpsmith_install_libraries folder programs)
   file(GET_RUNTIME_DEPENDENCIES LIBRARIES ${programs} RESOLVED_DEPENDENCIES_VAR libraries
     PRE_EXCLUDE_REGEXES
       "^ld-linux" "^lib(c|dl|m|pthread|resolv|rt|util|gcc_s|stdc\\+\\+)\\.so"
-      "^lib(crypto|curl|gssapi_krb5|ssl|z|zstd)\\.so" "^lib(c10|torch|arrow|parquet)")
+      "^lib(crypto|curl|gnutls|gssapi_krb5|sasl2|ssl|z|zstd)\\.so" "^lib(c10|torch|arrow|parquet)")
   file(MAKE_DIRECTORY "${folder}/licenses")
   # One query serves all libraries, because each reads dpkg's whole database.
   list(TRANSFORM libraries REPLACE "^.*/" "*/" OUTPUT_VARIABLE patterns)

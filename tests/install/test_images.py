@@ -66,6 +66,11 @@ def test_a_small_image_lacks_only_pytorch_and_the_programs_that_link_it(image, i
     assert not any("/torch/" in path for path in images[image] if path.startswith(VENV))
 
 
+def test_the_coordinator_has_the_libraries_for_object_storage(images):
+    names = {Path(path).name.partition(".")[0] for path in images["coordinator"]}
+    assert {"warpsmith-objects", "libarrow", "libarrow_s3", "libparquet"} <= names
+
+
 def test_the_worker_has_the_agents_that_the_chart_lists(images):
     agents = {path for path in images["worker"] if path.startswith(f"{PREFIX}/agents/")}
     for program in ("mini", "codex"):
