@@ -123,7 +123,7 @@ endif()
 # Tenants, single sign-on, PostgreSQL, object storage and networks, each against real servers.
 if(WARPSMITH_TORCH AND TARGET warpsmith)
   set(pytest ${WARPSMITH_VENV}/bin/python3 -B -m pytest -q -rs -p no:cacheprovider)
-  set(path python/src tests/support tests/compatibility tests/chaos tests/k8s)
+  set(path python/src engine tests/support tests/compatibility tests/chaos tests/k8s)
   list(TRANSFORM path PREPEND ${PROJECT_SOURCE_DIR}/)
   list(JOIN path : path)
   foreach(part tenants sign_on postgres object_store networks)
@@ -131,10 +131,10 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
       COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/shared_cluster/test_${part}.py -k "not test_full_")
     list(APPEND shared_cluster SharedCluster.${part})
   endforeach()
-  add_test(NAME SharedCluster.RealIssuers COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/shared_cluster -k test_full_)
-  set_tests_properties(${shared_cluster} SharedCluster.RealIssuers PROPERTIES LABELS integration TIMEOUT 900
+  add_test(NAME SharedCluster.KubernetesAndLanguageModels COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/shared_cluster -k test_full_)
+  set_tests_properties(${shared_cluster} SharedCluster.KubernetesAndLanguageModels PROPERTIES LABELS integration TIMEOUT 900
     ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${path}")
-  set_tests_properties(SharedCluster.RealIssuers PROPERTIES LABELS "integration,full")
+  set_tests_properties(SharedCluster.KubernetesAndLanguageModels PROPERTIES LABELS "integration,full")
 endif()
 
 # The gateway is asked whatever its own description allows.

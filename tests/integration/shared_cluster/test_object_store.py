@@ -7,28 +7,10 @@ import subprocess
 
 import pyarrow.fs
 import pyarrow.parquet
-import pytest
 from exactly_once import check_consumed_once, rows
 from lab import BIN, Lab
 
 from processes import await_
-from services import SeaweedFs
-
-
-@pytest.fixture(scope="module")
-def server(tmp_path_factory):
-    started = SeaweedFs(tmp_path_factory.mktemp("s3"))
-    with pytest.MonkeyPatch.context() as patch:
-        for name, value in started.variables.items():
-            patch.setenv(name, value)
-        yield started
-    started.kill()
-
-
-def download(server, prefix, folder):
-    folder.mkdir()
-    pyarrow.fs.copy_files(f"kernels/{prefix}", str(folder), source_filesystem=server.files)
-    return sorted(folder.iterdir())
 
 
 def test_a_run_finishes_after_the_learners_disk_is_deleted(server, tmp_path):
@@ -76,7 +58,7 @@ def test_archived_and_kept_episodes_add_up_through_an_outage(server, tmp_path):
         lab.stop()
 
     waiting = rows(tmp_path, f"{episodes} WHERE job IN (SELECT job FROM outgoing)")
-    files = download(server, "archive/episodes", tmp_path / "episodes")
+    files = server.download("archive/episodes", tmp_path / "episodes")
     table = pyarrow.parquet.read_table(files).to_pylist()
     archived = [(row["run"], row["group"], row["episode"]) for row in table]
     # A part that was uploaded just before the stop is deleted from the store at the next start.
@@ -85,7 +67,7 @@ def test_archived_and_kept_episodes_add_up_through_an_outage(server, tmp_path):
     assert all(len(row["candidates"]) == len(row["rewards"]) > 0 for row in table)
     assert all(json.loads(row["steps"]) for row in table)
 
-    (backup,) = download(server, "archive/backups", tmp_path / "backups")
+    (backup,) = server.download("archive/backups", tmp_path / "backups")
     url = f"s3://kernels/archive/backups/{backup.name}"
     subprocess.run([BIN / "warpsmith", "restore", url, "--directory", tmp_path / "new"], check=True)
     with sqlite3.connect(tmp_path / "new/store.sqlite") as restored:

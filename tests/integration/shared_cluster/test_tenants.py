@@ -7,6 +7,7 @@ import subprocess
 import pytest
 from lab import BIN, Lab, client, run_file
 
+from cluster_up import cluster_up
 from doubling_task import FAST, SUITE
 from processes import await_
 
@@ -113,3 +114,26 @@ def test_the_command_works_with_a_bound_token_and_changes_have_an_author(lab):
     audit = [line for line in lab.log("coordinator").splitlines() if "audit" in line]
     assert "alice" in audit[-1]
     assert "cancel" in audit[-1].lower()
+
+
+def test_a_bound_key_sees_only_its_tenants_runs(tmp_path):
+    def call(name, *words):
+        variables = os.environ | {"WARPSMITH_KEYS": f"keys/{name}.key"}
+        words = [BIN / "warpsmith", *words]
+        return subprocess.run(words, cwd=tmp_path, env=variables, capture_output=True, check=False)
+
+    call("", "keys", "create", "keys")
+    for name, tenant in (("alice", "red"), ("eve", "blue")):
+        call("", "keys", "add", "keys", name, "--role=client", f"--tenant={tenant}")
+    (tmp_path / "run.yaml").write_text(run_file(8, "random"))
+    with cluster_up(BIN / "warpsmith", tmp_path, "--keys=keys", "--workers=0"):
+        assert call("alice", "run", "run.yaml", "--detach").returncode == 0
+        owners = {
+            name: [
+                run["owner"] for run in json.loads(call(name, "status", "--json").stdout)["runs"]
+            ]
+            for name in ("alice", "eve", "client")
+        }
+        assert owners == {"alice": ["alice"], "eve": [], "client": ["alice"]}
+        assert call("eve", "cancel", "1").returncode != 0
+        assert call("alice", "cancel", "1").returncode == 0
