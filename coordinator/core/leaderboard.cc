@@ -62,7 +62,8 @@ std::vector<size_t> LeavingBoard(const std::vector<RankedKernel>& in_order) {
   const size_t last = in_order.size() - 1;
   const bool failed = !(in_order[last].speedup > 0);
   for (size_t i = 0; i < last; ++i)
-    if (in_order[i].candidate == in_order[last].candidate) {
+    if (in_order[i].candidate == in_order[last].candidate &&
+        in_order[i].tenant == in_order[last].tenant) {
       if (failed) return {i, last};
       return {in_order[last].speedup_high < in_order[i].speedup_low ? i : last};
     }

@@ -445,9 +445,10 @@ ClientReply StoreImage::JobOf(const QueryStore& query) const {
   if (found == jobs_.end()) return NoJob(id);
   const StoredJob& job = found->second;
   const auto* episode = std::get_if<EpisodePlan>(&job.added.plan);
-  if (!TenantSees(query.tenant, episode != nullptr
-                                    ? runs_.at(episode->id.run).added.spec.claim
-                                    : std::get<EvaluationPlan>(job.added.plan).body.claim))
+  const auto* list = std::get_if<EvaluationPlan>(&job.added.plan);
+  const auto run = runs_.find(episode != nullptr ? episode->id.run : list->body.finalist_of);
+  if (!TenantSees(query.tenant,
+                  run != runs_.end() ? run->second.added.spec.claim : list->body.claim))
     return NoJob(id);
   JobStatus status;
   status.job = id;
@@ -486,6 +487,7 @@ ClientReply StoreImage::LeaderboardOf(const GetLeaderboard& ask, const std::stri
   for (const Board& one : confirmed_ | std::views::reverse) {
     const std::string& task = one.task.id.value();
     if (!ask.task.empty() && task != ask.task && !task.ends_with("/" + ask.task)) continue;
+    if (!TenantSees(tenant, one.kernels.at(0))) continue;
     const auto known = std::ranges::find_if(
         found.boards, [&](const Board& board) { return KeyOf(board) == KeyOf(one); });
     if (known == found.boards.end())
@@ -493,7 +495,6 @@ ClientReply StoreImage::LeaderboardOf(const GetLeaderboard& ask, const std::stri
     else
       known->kernels.insert(known->kernels.begin(), one.kernels[0]);
   }
-  std::erase_if(found.boards, [&](Board& board) { return !KeepKernelsOf(tenant, board); });
   for (; found.boards.size() > kMostBoards; ++found.left_out) found.boards.pop_back();
   for (Board& board : found.boards) Rank(board, ask.task.empty());
   return found;

@@ -21,6 +21,13 @@ namespace warpsmith {
 namespace {
 
 constexpr size_t kMaxKeyBytes = 256;
+// The store indexes task ids, and PostgreSQL rejects an index entry of more than 2,700 bytes.
+constexpr size_t kMaxTaskIdBytes = 1024;
+
+Status CheckTaskIdLength(const TaskId& id) {
+  if (id.value().size() <= kMaxTaskIdBytes) return {};
+  return Fail(ErrorCode::kInvalidInput, "task: shorten its id to 1,024 bytes");
+}
 constexpr size_t kMaxCandidates = 4096;
 constexpr size_t kMaxScoreBytes = 64 << 10;  // All scores must fit into one message.
 
@@ -70,6 +77,8 @@ Status CheckTasks(const RunSpec& spec, const RunPacks& packs) {
   RETURN_IF_ERROR(CheckPacks(spec, packs));
   RETURN_IF_ERROR(CheckTaskCount(spec));
   const TaskIndex tasks(spec, packs);
+  for (uint32_t number = 0; number < tasks.size(); ++number)
+    RETURN_IF_ERROR(CheckTaskIdLength(tasks.IdOf(number)));
   if (const TaskId* id = tasks.FindDuplicate())
     return Fail(ErrorCode::kInvalidInput, "suites: task " + id->value() + " appears twice");
   if (!spec.conversations.empty() && tasks.size() == 0) return {};
@@ -126,6 +135,7 @@ Status CheckSubmission(const SubmitEvaluation& submission) {
                              1, kMaxCandidates));
   // Where a task has no case no oracle admits it.
   const Task& task = submission.job.task;
+  RETURN_IF_ERROR(CheckTaskIdLength(task.id));
   if (!HoldsFor(submission.device, [&](DeviceKind kind) { return !CasesOf(task, kind).empty(); }))
     return Fail(ErrorCode::kInvalidInput,
                 "task: " + task.id.value() + " has no case for device " + submission.device);

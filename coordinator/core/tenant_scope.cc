@@ -40,11 +40,11 @@ class TenantRules {
   }
   Refusal operator()(AskLearner& request) const { return std::visit(*this, request.request); }
   Refusal operator()(PrepareExport& request) const {
-    Qualify(request.key);
+    request.key = QualifiedName(tenant_, request.key);
     return CheckRun(request.run);
   }
   Refusal operator()(AnyRequestOf<ReadExport, DiscardExport> auto& request) const {
-    Qualify(request.key);
+    request.key = QualifiedName(tenant_, request.key);
     return std::nullopt;
   }
   Refusal operator()(UploadFiles& request) const {

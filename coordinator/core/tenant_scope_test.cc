@@ -145,8 +145,20 @@ TEST_F(TenantScope, ExportsAndUploadsAreKeptApartAtTheLearner) {
   EXPECT_EQ(std::get<ReadExport>(relayed("secret", ReadExport{"k"})).key, prepared.key);
   EXPECT_NE(std::get<ReadExport>(relayed("other", ReadExport{prepared.key})).key, prepared.key);
   EXPECT_NE(std::get<DiscardExport>(relayed("other", DiscardExport{"k"})).key, prepared.key);
+  EXPECT_NE(std::get<ReadExport>(relayed("other", ReadExport{})).key,
+            std::get<ReadExport>(relayed("secret", ReadExport{})).key);
   EXPECT_EQ(std::get<UploadFiles>(relayed("other", UploadFiles{.tenant = "secret"})).tenant,
             "other");
+}
+
+TEST_F(TenantScope, ATaskIdThatNoIndexCouldHoldIsRejected) {
+  SubmitEvaluation job = SecretJob("key");
+  job.job.task.id = TaskId(std::string(3000, 'x'));
+  EXPECT_THAT(std::get<RequestFailed>(AskAs("other", job)).why, HasSubstr("shorten its id"));
+  RunSpec spec = RandomSpec();
+  spec.suites[0].tasks[0].id = job.job.task.id;
+  EXPECT_THAT(std::get<RequestFailed>(AskAs("other", SubmitRun{"key", spec})).why,
+              HasSubstr("shorten its id"));
 }
 
 TEST_F(TenantScope, EachChangeIsLoggedWithItsAuthor) {

@@ -31,12 +31,9 @@ namespace warpsmith {
   return list;
 }
 
-// Keeps the tenant's kernels. Returns false if none is left, because the board's task may be
-// secret.
-[[nodiscard]] inline bool KeepKernelsOf(const std::string& tenant, Board& board) {
-  if (tenant.empty()) return true;
-  std::erase_if(board.kernels, [&](const RankedKernel& one) { return one.tenant != tenant; });
-  return !board.kernels.empty();
+// The task that came with another tenant's kernel may be secret too.
+[[nodiscard]] inline bool TenantSees(const std::string& tenant, const RankedKernel& kernel) {
+  return tenant.empty() || kernel.tenant == tenant;
 }
 
 }  // namespace warpsmith

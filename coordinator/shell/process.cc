@@ -88,7 +88,7 @@ Status RunCoordinator(const CoordinatorConfig& config, StopSignals& signals) {
   std::optional<ServerKeys> keys;
   if (keyring)
     keys = keyring->Serve({Role::kWorker, Role::kLearner, Role::kClient, Role::kOperator});
-  ASSIGN_OR_RETURN(const auto transport, RouterTransport::Bind(config.listen, std::move(keys)));
+  ASSIGN_OR_RETURN(auto transport, RouterTransport::Bind(config.listen, std::move(keys)));
 
   SystemClock clock;
   CoordinatorSettings settings = config.settings;
@@ -103,7 +103,7 @@ Status RunCoordinator(const CoordinatorConfig& config, StopSignals& signals) {
   std::optional<StoreUploads> uploads;
   const StoreUploads::Options upload_options{
       snapshot.cluster, config.database.empty() ? config.directory : config.database,
-      config.backup_every, static_cast<size_t>(config.keep_backups)};
+      config.backup_every, static_cast<size_t>(config.keep_backups), snapshot.lost.epoch};
 
   StreamPublisher publisher(std::move(queue), std::move(reader), inbox->ListenToPublisher(),
                             {.prefix = StreamPrefix(snapshot.cluster)});
@@ -125,7 +125,8 @@ Status RunCoordinator(const CoordinatorConfig& config, StopSignals& signals) {
   Status leads;
   while (!signals.requested() && (leads = store->CheckLeadership())) loop.Turn(kLongestWait);
   inbox->Close();
-  port_thread = {};  // nobody takes what it would hear
+  port_thread = {};               // nobody takes what it would hear
+  if (!leads) transport.reset();  // Peers must not come back while a backup or a commit ends.
   uploads.reset();
   // The store's last batches become durable here; their acknowledgements are asked for again.
   store.reset();

@@ -35,6 +35,14 @@ Status WriteKernel(Database& db, const Board& board) {
       key));
   RankedKernel newest = board.kernels.at(0);
   newest.candidate = Sha256Hex(newest.candidate);
+  for (size_t i = 0; i < rows.size(); ++i) {
+    if (kernels[i].candidate != newest.candidate) continue;
+    // A damaged record counts as this tenant's, so that the new one can replace it.
+    const auto stored = ReadRecord(db, kNoJob, rows[i]).and_then([](const std::string& bytes) {
+      return Decode<Board>(bytes);
+    });
+    kernels[i].tenant = stored ? stored->kernels.at(0).tenant : newest.tenant;
+  }
   kernels.push_back(newest);
   bool stays = true;
   for (const size_t i : LeavingBoard(kernels)) {
@@ -85,6 +93,7 @@ Result<Leaderboard> ReadLeaderboard(Database& db, const GetLeaderboard& ask,
     const auto add = [&](int64_t kernel) -> Status {
       ASSIGN_OR_RETURN(const std::string record, ReadRecord(db, kNoJob, kernel));
       ASSIGN_OR_RETURN(Board one, Decode<Board>(record));
+      if (!TenantSees(tenant, one.kernels.at(0))) return {};
       board.kernels.push_back(std::move(one.kernels.at(0)));
       one.kernels = std::move(board.kernels);
       board = std::move(one);
@@ -93,7 +102,7 @@ Result<Leaderboard> ReadLeaderboard(Database& db, const GetLeaderboard& ask,
     RETURN_IF_ERROR(db.Each(
         "SELECT kernel FROM kernels WHERE board = ? ORDER BY kernel",
         [&](const Row& row) { return UnlessBroken(add(row.Int(0))); }, key));
-    if (!KeepKernelsOf(tenant, board)) continue;
+    if (!tenant.empty() && board.kernels.empty()) continue;
     Rank(board, ask.task.empty());
     bytes += Encode(board).size();
     found.boards.push_back(std::move(board));

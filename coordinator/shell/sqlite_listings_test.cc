@@ -107,6 +107,43 @@ TEST_F(StoreListingsTest, ShowsATenantOnlyItsOwnJobsAndScores) {
             (std::vector<ScoreSummary>{{.name = "same", .tenant = "vision"}}));
 }
 
+TEST_F(StoreListingsTest, ARunsConfirmationBelongsToTheRunsTenant) {
+  RunSpec spec = RandomSpec();
+  spec.claim.tenant = "vision";
+  const EvaluationJob body{.candidates = {"a"}, .finalist_of = RunId(1)};
+  Put({RunAdded{RunId(1), "key", spec}, JobAdded{JobId(1), EvaluationPlan{.body = body}, task}});
+  for (const std::string tenant : {"vision", "default"}) {
+    const QueryStore query{.call = {.request = GetJob{JobId(1)}}, .tenant = tenant};
+    const ClientReply reply = AnswerQuery(*db, query).value();
+    EXPECT_EQ(reply, image.Query(query));
+    EXPECT_EQ(std::holds_alternative<JobStatus>(reply), tenant == "vision");
+  }
+}
+
+TEST_F(StoreListingsTest, ATenantNeitherSeesNorRemovesAnothersEntryOnASharedBoard) {
+  const auto confirm = [&](const std::string& tenant, double speedup) {
+    Board board{.task = task->task};
+    board.task.starter = tenant;
+    board.kernels = {{.speedup = speedup,
+                      .speedup_low = speedup,
+                      .speedup_high = speedup,
+                      .tenant = tenant,
+                      .candidate = "same"}};
+    Put({KernelConfirmed{board}});
+  };
+  confirm("vision", 2);
+  confirm("speech", 1.5);
+  confirm("attacker", 0);
+  for (const std::string tenant : {"vision", "speech"}) {
+    const QueryStore query{.call = {.request = GetLeaderboard{}}, .tenant = tenant};
+    const ClientReply reply = AnswerQuery(*db, query).value();
+    EXPECT_EQ(reply, image.Query(query));
+    const Board& board = std::get<Leaderboard>(reply).boards.at(0);
+    EXPECT_EQ(board.task.starter, tenant);
+    EXPECT_EQ(board.kernels.size(), 1U);
+  }
+}
+
 TEST_F(StoreListingsTest, KeepsTheNewestScoreOfEachNameUpToTheLimit) {
   for (size_t i = 0; i <= kMaxScores; ++i) Put({ScorePublished{{.name = std::to_string(i)}}});
   for (const int64_t problems : {1, 2}) Put({ScorePublished{{.name = "7", .problems = problems}}});

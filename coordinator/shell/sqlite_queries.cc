@@ -284,8 +284,10 @@ Result<ClientReply> SamplesOf(Database& db, const GetValidationSamples& ask) {
 
 Result<bool> TenantSeesJob(Database& db, const std::string& tenant, JobId job) {
   if (tenant.empty()) return true;
-  // The run is 0 for an evaluation job.
-  ASSIGN_OR_RETURN(const auto run, db.Find("SELECT run FROM jobs WHERE job = ?", job.value()));
+  // The run is 0 for a job that a client has submitted.
+  ASSIGN_OR_RETURN(
+      const auto run,
+      db.Find("SELECT coalesce(run, finalist_of) FROM jobs WHERE job = ?", job.value()));
   if (!run) return false;
   if (*run == 0) {
     ASSIGN_OR_RETURN(const EvaluationJob list, ReadListBody(db, job.value()));

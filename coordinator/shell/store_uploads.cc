@@ -118,7 +118,8 @@ Result<bool> StoreUploads::ArchivePart(const ObjectStore& objects) {
                      return WriteOutgoingEpisodes(*reader_, file);
                    }));
   if (!part) return false;
-  const std::string name = fmt::format("episodes/{}-{:012}.parquet", options_.cluster, *part);
+  const std::string name = fmt::format("episodes/{}-{}-{:012}.parquet", options_.cluster,
+                                       options_.restored_epoch, *part);
   // The file is empty if a user has deleted the part's runs meanwhile.
   if (std::error_code none; std::filesystem::file_size(file, none) > 0) {
     RETURN_IF_ERROR(objects.PutEpisodes(file, name));

@@ -24,6 +24,8 @@ class StoreUploads {
     std::string location;     // This is the coordinator's folder or the database's URL.
     Duration backup_every{};  // 0: never
     size_t keep_backups = 1;
+    // Each restore changes it, so a part that is formed again replaces no earlier object.
+    uint64_t restored_epoch = 0;
   };
 
   // `store` must outlive this object.

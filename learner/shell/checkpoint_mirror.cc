@@ -38,6 +38,18 @@ Result<std::filesystem::path> EmptyFolder(const std::filesystem::path& path) {
   return path;
 }
 
+// Returns the version of the newest manifest that lies directly in `folder`.
+std::optional<PolicyVersion> NewestStored(const std::set<std::string>& stored,
+                                          const std::string& folder) {
+  std::optional<PolicyVersion> newest;
+  for (auto name = stored.lower_bound(folder + "/");
+       name != stored.end() && name->starts_with(folder + "/"); ++name)
+    if (const std::filesystem::path path(*name);
+        path.extension() == ".json" && path.parent_path() == folder)
+      newest = std::max(newest, ParseVersion(path.stem().string()));
+  return newest;
+}
+
 }  // namespace
 
 void CheckpointMirror::Start(const std::function<bool()>& stopped) {
@@ -76,22 +88,31 @@ Status CheckpointMirror::Restore() {
         std::ranges::count(name, '/') == 1)
       wanted.insert(name.substr(0, name.rfind('.')));
   }
-  for (const std::string& name : wanted) RETURN_IF_ERROR(Download(name));
+  for (const std::string& name : wanted) {
+    const auto local = CheckpointFolder::NewestFiles(directory_ / name);
+    RETURN_IF_ERROR(Download(name, objects_, local && local->version < NewestStored(stored, name)));
+  }
   return {};
 }
 
-Status CheckpointMirror::Fetch(RunId run) {
-  const Status fetched = Download(CheckpointFolder::PathOf("", run));
+Status CheckpointMirror::Fetch(RunId run, const std::stop_token& stop) {
+  const Status fetched =
+      Download(CheckpointFolder::PathOf("", run), objects_.StoppedBy(stop), false);
   return !fetched && fetched.error().code == ErrorCode::kNotFound ? Status() : fetched;
 }
 
 // A folder appears whole. CheckpointFolder verifies the weights when it opens them.
-Status CheckpointMirror::Download(const std::string& name) {
+Status CheckpointMirror::Download(const std::string& name, const ObjectStore& objects,
+                                  bool is_stale) {
   const std::scoped_lock lock(downloading_);
   const std::filesystem::path folder = directory_ / name;
-  if (std::error_code none; std::filesystem::exists(folder, none)) return {};
+  if (std::error_code none; !is_stale && std::filesystem::exists(folder, none)) return {};
   ASSIGN_OR_RETURN(const auto incoming, EmptyFolder(directory_ / "incoming"));
-  RETURN_IF_ERROR(objects_.Get(kMirrorPrefix + name, incoming));
+  RETURN_IF_ERROR(objects.Get(kMirrorPrefix + name, incoming));
+  if (is_stale) {
+    ASSIGN_OR_RETURN(const auto aside, EmptyFolder(directory_ / "stale" / name));
+    RETURN_IF_ERROR(CommitFile(folder, aside));
+  }
   RETURN_IF_ERROR(MakeDirectories(folder.parent_path()));
   RETURN_IF_ERROR(CommitFile(incoming, folder));
   LogInfo("folder_downloaded", {{"path", folder.string()}});
@@ -137,7 +158,7 @@ Result<bool> CheckpointMirror::UploadNewest(const ObjectStore& objects, const st
   const auto name_of = [&](const auto& path) { return folder + "/" + path.filename().string(); };
   const std::string manifest = name_of(newest->manifest);
   const std::string weights = name_of(newest->weights);
-  if (stored.contains(manifest)) return false;
+  if (NewestStored(stored, folder) >= newest->version) return false;
   // The learner prunes checkpoints while it trains, so the upload reads links of its own.
   ASSIGN_OR_RETURN(const auto pinned, EmptyFolder(directory_ / "outgoing"));
   RETURN_IF_ERROR(LinkWeights(newest->weights, pinned / "weights"));

@@ -28,7 +28,7 @@ class CheckpointMirror {
   // would otherwise count as lost.
   void Start(const std::function<bool()>& stopped);
   // Downloads a run's checkpoints if only the storage has them. Thread-safe.
-  [[nodiscard]] Status Fetch(RunId run);
+  [[nodiscard]] Status Fetch(RunId run, const std::stop_token& stop);
   // Stops the background uploads, and makes one last attempt.
   void Finish();
 
@@ -36,7 +36,8 @@ class CheckpointMirror {
   using Names = std::set<std::string>;
 
   [[nodiscard]] Status Restore();
-  [[nodiscard]] Status Download(const std::string& name);
+  // Replaces an existing folder only if it `is_stale`, and then keeps it in `stale/`.
+  [[nodiscard]] Status Download(const std::string& name, const ObjectStore& objects, bool is_stale);
   // Returns false if there was nothing to upload.
   [[nodiscard]] Result<bool> Upload(const ObjectStore& objects);
   [[nodiscard]] Result<bool> UploadNewest(const ObjectStore& objects, const std::string& folder,

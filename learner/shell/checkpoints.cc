@@ -25,14 +25,6 @@ constexpr int kManifestFormat = 1;
 constexpr char kFinished[] = "finished";
 constexpr char kShardSums[] = "SHA256SUMS";
 
-std::optional<PolicyVersion> ParseVersion(std::string_view text) {
-  const size_t dot = std::min(text.find('.'), text.size());
-  const auto incarnation = ParseWhole<uint64_t>(text.substr(0, dot));
-  const auto step = ParseWhole<uint64_t>(text.substr(std::min(dot + 1, text.size())));
-  if (!incarnation || !step) return std::nullopt;
-  return PolicyVersion{*incarnation, *step};
-}
-
 std::string ToManifest(const Checkpoint& checkpoint) {
   json ancestors = json::array();
   for (const PolicyVersion& version : checkpoint.ancestors) ancestors.push_back(ToString(version));
@@ -99,6 +91,14 @@ Result<FileDigests> DigestWeights(const fs::path& path, ReadShards read_shards) 
 }
 
 }  // namespace
+
+std::optional<PolicyVersion> ParseVersion(std::string_view text) {
+  const size_t dot = std::min(text.find('.'), text.size());
+  const auto incarnation = ParseWhole<uint64_t>(text.substr(0, dot));
+  const auto step = ParseWhole<uint64_t>(text.substr(std::min(dot + 1, text.size())));
+  if (!incarnation || !step) return std::nullopt;
+  return PolicyVersion{*incarnation, *step};
+}
 
 Status LinkWeights(const fs::path& from, const fs::path& to) {
   std::error_code error;

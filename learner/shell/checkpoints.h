@@ -36,6 +36,9 @@ struct Checkpoint {
   uint32_t validation_round = 0;  // Only a best checkpoint names its round.
 };
 
+// Reads INCARNATION.STEP, which names a checkpoint's files.
+[[nodiscard]] std::optional<PolicyVersion> ParseVersion(std::string_view text);
+
 // Makes `to` a hard link to a file, or a folder of such links. Copies if there are no links.
 [[nodiscard]] Status LinkWeights(const std::filesystem::path& from,
                                  const std::filesystem::path& to);

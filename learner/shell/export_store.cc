@@ -38,7 +38,7 @@ Result<ExportState> WriteExport(const std::filesystem::path& directory,
                                 const std::filesystem::path& folder, const PrepareExport& request,
                                 const WriteModel& write, const FetchRun& fetch,
                                 const std::stop_token& stop) {
-  if (fetch) RETURN_IF_ERROR(fetch(request.run));
+  if (fetch) RETURN_IF_ERROR(fetch(request.run, stop));
   const auto weights = WeightsToExport(directory, request.run, request.best);
   if (!weights && weights.error().code == ErrorCode::kNotFound)
     return Fail(ErrorCode::kInvalidInput,

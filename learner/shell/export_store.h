@@ -28,7 +28,7 @@ using WriteModel =
                                           const std::stop_token& stop);
 
 // Makes a run's checkpoints available in the learner's directory.
-using FetchRun = std::function<Status(RunId)>;
+using FetchRun = std::function<Status(RunId, const std::stop_token&)>;
 
 // Thread-compatible. Each export is written on a thread of its own.
 class ExportStore {

@@ -100,12 +100,12 @@ Status RunLearnerProcess(const LearnerConfig& config, StopSignals& signals,
     ASSIGN_OR_RETURN(ObjectStore objects, ObjectStore::Open(config.object_store));
     mirror.emplace(config.directory, std::move(objects)).Start([&] { return signals.requested(); });
     if (signals.requested()) return {};
-    fetch = [&](RunId run) { return mirror->Fetch(run); };
+    fetch = std::bind_front(&CheckpointMirror::Fetch, &*mirror);
     make_trainer = [fetch, make = std::move(make_trainer)](const RunSpec& spec) {
       const bool continues = TrainsLanguageModel(spec);
       const RunId start(continues ? static_cast<uint64_t>(NumberOf(PolicyOf(spec), "start_run"))
                                   : 0);
-      return (start == RunId{} ? Status() : fetch(start)).and_then([&] { return make(spec); });
+      return (start == RunId{} ? Status() : fetch(start, {})).and_then([&] { return make(spec); });
     };
   }
   std::optional<LearnerMetrics> metrics;

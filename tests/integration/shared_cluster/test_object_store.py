@@ -7,6 +7,7 @@ import subprocess
 
 import pyarrow.fs
 import pyarrow.parquet
+import pytest
 from exactly_once import check_consumed_once, rows
 from lab import BIN, Lab
 
@@ -72,3 +73,27 @@ def test_archived_and_kept_episodes_add_up_through_an_outage(server, tmp_path):
     subprocess.run([BIN / "warpsmith", "restore", url, "--directory", tmp_path / "new"], check=True)
     with sqlite3.connect(tmp_path / "new/store.sqlite") as restored:
         assert sorted(restored.execute(episodes)) == everything
+
+
+@pytest.mark.usefixtures("server")
+def test_an_outdated_disk_does_not_replace_a_newer_checkpoint(tmp_path):
+    def train_until(evaluations):
+        """Stops the learner in an orderly way, so that it uploads its last checkpoint."""
+        lab.start_all("learner")
+        lab.await_run("progress", lambda run: run["finished_evaluations"] > evaluations)
+        learner = lab.processes.pop("learner")
+        learner.terminate()
+        assert learner.wait() == 0
+        return lab.status(BIN, "1")["finished_evaluations"]
+
+    with Lab(tmp_path, learner="object_store = 's3://kernels/outdated'\n") as lab:
+        lab.start_all("coordinator", "worker")
+        lab.submit(10**6)
+        done = train_until(200)
+        shutil.copytree(tmp_path / "learner", tmp_path / "outdated")
+        done = train_until(done + 300)
+        shutil.rmtree(tmp_path / "learner")
+        (tmp_path / "outdated").rename(tmp_path / "learner")
+        train_until(done + 100)
+        assert "folder_downloaded" in lab.log("learner")
+        assert any((tmp_path / "learner/stale/run-1").glob("*.json"))
