@@ -109,12 +109,13 @@ void Invariants::EveryBestIsConfirmedOrSaysWhyNot() {
         continue;
       const QueryStore ask{{}, {1, GetLeaderboard{row.task.value()}}, {}, "", ""};
       const Leaderboard found = std::get<Leaderboard>(disk_.image.Query(ask));
-      Check(std::ranges::any_of(found.boards,
-                                [&](const Board& board) {
-                                  return board.kernels.size() >= 10 ||
-                                         std::ranges::count(board.kernels, row.candidate,
-                                                            &RankedKernel::candidate) == 1;
-                                }),
+      const auto has_it_once_per_tenant = [&](const Board& board) {
+        std::set<std::string> tenants;
+        for (const RankedKernel& one : board.kernels)
+          if (one.candidate == row.candidate && !tenants.insert(one.tenant).second) return false;
+        return board.kernels.size() >= 10 || !tenants.empty();
+      };
+      Check(std::ranges::any_of(found.boards, has_it_once_per_tenant),
             what + ": a confirmed kernel is not on the leaderboard");
     }
   }
