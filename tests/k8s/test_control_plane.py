@@ -127,7 +127,6 @@ def test_the_released_chart_blocks_a_drain_until_it_is_upgraded(
 ) -> None:
     values = merged(GPUS, pool(replicas=8))
     settings = values["workerPools"]["h200"]
-    del settings["tagSuffix"]
     settings["pod"] = merged(settings["pod"], {"nodeSelector": {"kubernetes.io/hostname": "gpu-2"}})
     release.install(values, chart=released_chart)
     pods = release.await_running(worker=8, clockd=0)
