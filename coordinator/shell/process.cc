@@ -125,7 +125,7 @@ Status RunCoordinator(const CoordinatorConfig& config, StopSignals& signals) {
   Status leads;
   while (!signals.requested() && (leads = store->CheckLeadership())) loop.Turn(kLongestWait);
   inbox->Close();
-  port_thread = {};               // nobody takes what it would hear
+  port_thread = {};               // The event loop has stopped reading messages.
   if (!leads) transport.reset();  // Peers must not come back while a backup or a commit ends.
   uploads.reset();
   // The store's last batches become durable here; their acknowledgements are asked for again.

@@ -53,7 +53,7 @@ def test_every_releases_store_moves_across_whole(database):
     assert run_tests(database, "compatibility_test", "*KilledStore*") >= len(releases) > 0
 
 
-def test_a_run_moves_to_the_database_and_survives_two_leaders(database, tmp_path):
+def test_a_run_moves_to_the_database_and_survives_two_leaders_and_a_crash(database, tmp_path):
     (tmp_path / "before").mkdir()
     with Lab(tmp_path / "before") as lab:
         lab.start_all("coordinator")
@@ -75,8 +75,18 @@ def test_a_run_moves_to_the_database_and_survives_two_leaders(database, tmp_path
         assert cluster.processes[first].wait(120) == 4
         cluster.tend()
 
-        second = cluster.leader()
-        cluster.kill(second)
-        cluster.await_status("the run's end", lambda all_: all_["runs"][0]["state"] == "complete")
+        database.crash()
+        database.start()
+        await_(
+            "a write",
+            lambda: cluster.command(BIN, "quota", "after-crash", "--weight=2").returncode == 0,
+        )
+
+        def is_complete():
+            cluster.tend()  # The crash may have deposed the other coordinator.
+            return (cluster.status(BIN, "1") or {}).get("state") == "complete"
+
+        cluster.kill(cluster.leader())
+        await_("the run's end", is_complete)
         cluster.stop()
     check_consumed_once(tmp_path, 1)
