@@ -344,6 +344,14 @@ struct ValidationEstimates {
   speedupFaster @9 :ScoreFigure $Record.optional;
   # It is over the faster of eager PyTorch and `compile`. It is null if `speedupCompile` is, and in a
   # round of release 0.5.
+  episodeReward @10 :ScoreFigure $Record.optional;
+  # It follows the run's `episodeReward`, and is that of the best turn without one.
+  episodeCorrectRate @11 :ScoreFigure $Record.optional;
+  # From here on, an episode counts as its best turn, as in a score. Release 0.5 has no figure by episode.
+  episodeFastP @12 :ScoreFigure $Record.optional;
+  episodeSpeedup @13 :ScoreFigure $Record.optional;
+  episodeFastPCompile @14 :ScoreFigure $Record.optional;
+  episodeSpeedupCompile @15 :ScoreFigure $Record.optional;
 }
 
 struct ValidationRound {
@@ -555,6 +563,15 @@ struct ScoreList {
   scores @0 :List(ScoreSummary);  # The newest comes first.
 }
 
+struct Improvement {
+  # A kernel that was faster than all earlier ones of its task when it was screened.
+  evaluations @0 :UInt64;  # The task had had this many, including this one.
+  speedup @1 :Float64;  # as screened
+  confirmedSpeedup @2 :Float64;  # This and the next are 0 until a confirmation has succeeded.
+  confirmedUs @3 :Float64;  # the geometric mean over the timed cases
+  unconfirmed @4 :Text;  # It holds the kernel's source until its confirmation has ended.
+}
+
 struct BestRow {
   task @0 :Text $Record.type("TaskId");
   outcomes @1 :List(OutcomeCount);
@@ -564,6 +581,9 @@ struct BestRow {
   confirmation @5 :Evaluation $Record.optional;
   # The same candidate judged again from scratch: the figure that counts. Null: not done yet.
   starter @6 :Text;  # the task's, to compare candidates with; empty: it has none, or not said
+  improvements @7 :List(Improvement);
+  # The steps to the best candidate, in order. Only a run that continues from its archive has them,
+  # once that candidate is confirmed.
 }
 
 struct BestTable {

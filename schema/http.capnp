@@ -81,6 +81,7 @@ struct EpisodeProgress {
   candidateFromTool @4 :Bool;  # The reply had no candidate, so a kernel of a tool call was submitted.
   masked @5 :Bool;  # An infrastructure failure has ended the episode, which must not be trained on.
   ended @6 :Bool;
+  refusal @7 :Text;  # The turn was rejected with this feedback, because its edits did not apply.
 }
 
 struct SuiteRequest {

@@ -70,7 +70,7 @@ struct StepReport {
   seconds @11 :Float64;
   tokens @12 :Int64;  # of the replies trained on; this and the rest are 0 without a language model
   meanReplyTokens @13 :Float64;
-  referenceKl @14 :Float64;  # from the base model, in nats per token; measured where algorithm.kl > 0
+  referenceKl @14 :Float64;  # from the KL reference, in nats per token; measured where algorithm.kl > 0
   samplerGap @15 :Float64;
   # Mean absolute difference between the sampler's and the trainer's log-probabilities, over the
   # batch's least stale samples.
@@ -82,6 +82,8 @@ struct StepReport {
   rejectedSamples @21 :Int32;  # These generations were rejected for their episode's sampler mismatch.
   learningRate @22 :Float64;  # The policy was trained at this rate, after warm-up and decay.
   skippedRows @23 :List(NamedSize) $Record.map;  # Rows of conversations with no trained reply, by reason.
+  heldOutLoss @24 :Float64;  # of held-out demonstrations after this step; 0 if it was not measured
+  note @25 :Text;  # The run's status shows this remark of the training engine.
 }
 
 struct SupervisedProgress {
@@ -89,6 +91,7 @@ struct SupervisedProgress {
   step @0 :UInt64;  # the last one
   loss @1 :Float64;  # of that step, in nats per token
   skippedRows @2 :List(NamedSize) $Record.map;  # of all steps; a row counts in each epoch
+  heldOutLoss @3 :Float64;  # the last one that was measured, or 0
 }
 
 struct CheckpointDurable $Record.message(20) {

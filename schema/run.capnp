@@ -44,7 +44,7 @@ struct Algorithm {
   importanceCap @9 :Float64 $Record.init("2");  # truncation of the decoupled importance weight
   entropy @10 :Float64 $Record.init("0.01");  # bonus, in nats
   discount @11 :Float64 = 0.4;  # of later turns' rewards, for the estimators that discount
-  kl @12 :Float64;  # coefficient of a language model's KL divergence from its base model
+  kl @12 :Float64;  # coefficient of a language model's KL divergence from its reference
   objective @13 :Objective;
   criticLearningRate @14 :Float64 = 1e-4;
   gaeLambda @15 :Float64 = 0.95;
@@ -62,6 +62,12 @@ struct Algorithm {
   mismatchMinTokenRatio @26 :Float64 $Record.critical("objective");
   # These bound the ratios of the trainer's to the sampler's token probabilities in an episode: their
   # geometric mean, and their minimum. An episode outside a bound is rejected, and 0 is no bound.
+  episodeReward @27 :Text $Record.critical("objective");
+  # `best`, `last` or `mean` (common/model/episode_reward.h). If it is empty, each turn has its own return.
+  klReference @28 :Text $Record.critical("objective");
+  # With `start`, `kl` measures from the run's first weights. Otherwise, it measures from the base model.
+  holdoutFraction @29 :Float64 $Record.critical("objective");
+  # A supervised run only scores this share of its demonstrations (learner/core/held_out.h).
 }
 
 struct PolicySetting {

@@ -83,6 +83,9 @@ struct Generation {
   harnessFailure @16 :Text;
   # A fault that is not the model's cut an agent's episode short (policy/agent/core/harness_failure.h).
   # Only the answer has it. A score leaves such an episode out, and training ignores it.
+  refusal @17 :Text;
+  # If it is set, the reply has no new kernel, and its turn is rejected with this reason.
+  copiesShownKernel @18 :Bool;  # The candidate equals a kernel of the archive, or the starter.
 }
 
 struct ToolCall {

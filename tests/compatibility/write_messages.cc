@@ -74,8 +74,8 @@ void AddCovered(const DynamicValue::Reader& value, Features& features) {
   } else if (value.getType() == DynamicValue::ENUM) {
     const auto word = value.as<capnp::DynamicEnum>();
     const auto enumerants = word.getSchema().getEnumerants();
-    // Critical fields set bits in the high byte of an enum (schema/record.capnp).
-    const unsigned index = word.getRaw() & 0xffU;
+    // Critical fields set the high bits of a small enum (schema/record.capnp).
+    const unsigned index = word.getRaw() > 0x7fU ? word.getRaw() & 0xfU : word.getRaw();
     if (index >= enumerants.size()) return;
     features.insert(FeatureName(word.getSchema(), enumerants[index].getProto().getName()));
   } else if (value.getType() == DynamicValue::STRUCT) {
