@@ -154,12 +154,12 @@ Status RunPuller(const PullerConfig& config) {
   const SystemClock clock;
   ServerWeights weights(
       {.dialect = model->dialect,
-       .base = model->training.base,
+       .base = model->training.served_base,
        .folder = directory / "served",
        .call = call,
        .fetch = [&](const WeightsAnnouncement& one) { return fetcher.Fetch(one); }},
       clock);
-  const CheckedServer checked{model->dialect, model->training.base, directory, call};
+  const CheckedServer checked{model->dialect, model->training.served_base, directory, call};
   const auto ensure = [&](const Json& body) -> Status {
     WeightsAnnouncement announced;
     RETURN_IF_ERROR(FromJson(body, announced));

@@ -21,6 +21,9 @@ namespace {
 
 // Every policy may call it, and it is not counted.
 constexpr std::string_view kBudgetTool = "budget";
+// A refused reply is evaluated as this source. The evaluator rejects it without running anything,
+// and its record names the task and the device like any other.
+constexpr std::string_view kRefusedCandidate = "The reply has no new kernel.";
 
 Generation TooLarge(const Generation& generation) {
   return {.versions = generation.versions,
@@ -70,8 +73,11 @@ Episode::State Episode::After(const Step& last) const {
 
 void Episode::Take(const Step& step) {
   called_.reset();
-  if (const auto* generation = std::get_if<Generation>(&step))
-    wanted_ = {.candidate = CandidateOf(*generation)};
+  if (const auto* generation = std::get_if<Generation>(&step)) {
+    refusal_ = generation->refusal;
+    wanted_ = {.candidate =
+                   refusal_.empty() ? CandidateOf(*generation) : std::string(kRefusedCandidate)};
+  }
   tries_ = 0;
   state_ = After(step);
 }
@@ -161,6 +167,7 @@ std::optional<ToolCall> Episode::Call(const ToolRequest& request, bool cut_off) 
 
 Episode::Verdict Episode::Evaluated(Evaluation evaluation, Step& next) {
   CHECK(state_ == State::kJudging, "no evaluation was asked for");
+  if (!refusal_.empty() && IsRewarded(evaluation.outcome)) evaluation.outcome = Rejected{refusal_};
   // A run that asks for Triton gets only workers that have it, so the answer is at fault.
   if (FailedForLackOfTriton(wanted_.candidate, evaluation))
     evaluation.outcome = Rejected{"Triton is not available in this run; answer in CUDA"};

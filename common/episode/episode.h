@@ -79,6 +79,7 @@ class Episode {
   EpisodeSummary done_;
   State state_;
   WantedEvaluation wanted_;
+  std::string refusal_;                // of the newest generation
   std::optional<ToolRequest> called_;  // the tool whose evaluation it waits for
   int tries_ = 0;
 };

@@ -24,4 +24,15 @@ double SpeedupOverCompile(const Outcome& outcome) {
   return std::isfinite(speedup) ? speedup : 0;
 }
 
+double MeanTimeUs(const Correct& correct, std::string_view baseline, double Measurement::*time) {
+  double logs = 0, cases = 0;
+  for (const Measurement& measurement : correct.measurements) {
+    if (measurement.baseline != baseline) continue;
+    logs += std::log(measurement.*time);
+    ++cases;
+  }
+  const double mean = cases > 0 ? std::exp(logs / cases) : 0;
+  return std::isfinite(mean) ? mean : 0;
+}
+
 }  // namespace warpsmith

@@ -35,4 +35,8 @@ constexpr Precision EqualPrecision(Precision precision) {
   return precision == Precision::kPytorch ? Precision::kFull : precision;
 }
 
+// Returns the geometric mean of one time over the cases that were timed against `baseline`, or 0.
+[[nodiscard]] double MeanTimeUs(const Correct& correct, std::string_view baseline,
+                                double Measurement::*time);
+
 }  // namespace warpsmith

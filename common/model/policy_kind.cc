@@ -42,11 +42,15 @@ constexpr std::array kModelReals = {
 constexpr std::array<std::string_view, 3> kStarterUses = {"hidden", "shown", "generated"};
 constexpr std::array<std::string_view, 5> kPromptForms = {"plan", "launcher", "model_new", "triton",
                                                           "triton_model_new"};
+constexpr std::array<std::string_view, 2> kArchiveChoices = {"diverse", "puct"};
+constexpr std::array<std::string_view, 2> kReplyFormats = {"whole", "edits"};
 constexpr std::array kModelWords = {
     PolicyWord{"model", ""},  // by its name in the workers' lists; empty: the only one there
     PolicyWord{"starter", kStarterUses[0], kStarterUses},
     PolicyWord{"form", kPromptForms[0], kPromptForms},
     PolicyWord{"agent", ""},
+    PolicyWord{"archive_choice", kArchiveChoices[0], kArchiveChoices},
+    PolicyWord{"reply_format", kReplyFormats[0], kReplyFormats},
 };
 constexpr std::array kTrainedNumbers = {
     kModelNumbers[0],
@@ -69,6 +73,8 @@ constexpr std::array kTrainedWords = {
     kModelWords[1],
     kModelWords[2],
     kModelWords[3],
+    kModelWords[4],
+    kModelWords[5],
     PolicyWord{"tuning", "lora"},
     PolicyWord{"start_checkpoint", kStartCheckpoints[0], kStartCheckpoints}};
 constexpr int32_t kTokens = 4'000'000;  // more than any vocabulary has
@@ -204,6 +210,11 @@ std::vector<const Tool*> ToolsOf(const PolicySpec& policy) {
 size_t ArchiveSizeOf(const PolicySpec& policy) {
   const std::string* given = Given(policy, "archive");
   return given ? ParseWhole<size_t>(*given).value_or(0) : 0;
+}
+
+bool ContinuesFromArchive(const PolicySpec& policy) {
+  const std::string* given = Given(policy, "archive_choice");
+  return given != nullptr && *given == "puct";
 }
 
 bool IsPolicyWord(std::string_view text) {

@@ -66,6 +66,9 @@ std::vector<const Tool*> ToolsOf(const PolicySpec& policy);
 // Returns how many kernels of earlier groups an episode starts from. It is 0 without an archive,
 // and for the kinds that cannot have one.
 size_t ArchiveSizeOf(const PolicySpec& policy);
+// Returns whether episodes continue from the archive's promising kernels. The policy may be
+// unchecked.
+[[nodiscard]] bool ContinuesFromArchive(const PolicySpec& policy);
 
 // Whether a text can be such a name.
 bool IsPolicyWord(std::string_view text);

@@ -33,16 +33,6 @@ std::string_view TakeLine(std::string_view& text) {
   return line;
 }
 
-// A chat template may open the reasoning in the prompt, so a closing tag counts by itself.
-std::string_view WithoutReasoning(std::string_view reply) {
-  for (const auto& [open, close] : kReasoningTags) {
-    if (const size_t end = reply.rfind(close); end != kNowhere)
-      reply.remove_prefix(end + close.size());
-    reply = reply.substr(0, reply.find(open));
-  }
-  return reply;
-}
-
 // Returns where the comment that holds a plan begins.
 size_t FindPlanComment(std::string_view text) {
   for (size_t at = text.find("/*"); at != kNowhere; at = text.find("/*", at + 2)) {
@@ -176,6 +166,16 @@ bool HasFenceOutsideComments(std::string_view text) {
 
 }  // namespace
 
+// A chat template may open the reasoning in the prompt, so a closing tag counts by itself.
+std::string_view WithoutReasoning(std::string_view reply) {
+  for (const auto& [open, close] : kReasoningTags) {
+    if (const size_t end = reply.rfind(close); end != kNowhere)
+      reply.remove_prefix(end + close.size());
+    reply = reply.substr(0, reply.find(open));
+  }
+  return reply;
+}
+
 std::string CandidateIn(std::string_view reply) {
   reply = WithoutReasoning(reply);
   std::vector<std::string> blocks;
@@ -216,7 +216,8 @@ bool HasCandidate(std::string_view reply) {
 
 std::string NoteIn(std::string_view reply) {
   reply = WithoutReasoning(reply);
-  reply = reply.substr(0, std::min({reply.find("```"), reply.find("~~~"), FindPlanComment(reply)}));
+  reply = reply.substr(0, std::min({reply.find("```"), reply.find("~~~"), reply.find("<<<<<"),
+                                    FindPlanComment(reply)}));
   std::string note;
   while (!reply.empty()) {
     const std::string_view line = Trimmed(TakeLine(reply));

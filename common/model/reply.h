@@ -7,6 +7,9 @@
 
 namespace warpsmith {
 
+// Returns the reply after its reasoning, and before reasoning that was cut off.
+[[nodiscard]] std::string_view WithoutReasoning(std::string_view reply);
+
 // Reasoning is dropped first, including reasoning that was cut off. Of the rest, this returns the
 // first of these that exists:
 //   1. the last fenced block with a plan and its kernels;

@@ -9,6 +9,7 @@
 
 #include "common/model/agent_steps.h"
 #include "common/model/baselines.h"
+#include "common/model/episode_reward.h"
 #include "common/model/policy_kind.h"
 #include "common/model/reward_formula.h"
 #include "common/model/task_packs.h"
@@ -45,10 +46,12 @@ constexpr AlgorithmNumber<double> kReals[] = {
     {"mismatch_min_ratio", &Algorithm::mismatch_min_ratio, 0, 1},
     {"mismatch_max_ratio", &Algorithm::mismatch_max_ratio, 0, 1000},
     {"mismatch_min_token_ratio", &Algorithm::mismatch_min_token_ratio, 0, 1},
+    {"holdout_fraction", &Algorithm::holdout_fraction, 0, 0.5},
 };
 constexpr std::string_view kTunings[] = {"lora", "full"};
-constexpr std::string_view kAdvantages[] = {"trloo", "trloo_to_go", "trloo_discounted", "grpo",
-                                            "shuffled"};
+constexpr std::string_view kAdvantages[] = {"trloo", "trloo_to_go", "trloo_discounted",
+                                            "grpo",  "shuffled",    "entropic"};
+constexpr std::string_view kKlReferences[] = {"start", "base"};
 
 template <typename T>
 Status CheckNumber(std::string_view name, T value, T low, T high) {
@@ -155,6 +158,11 @@ Status CheckAgent(const RunSpec& spec) {
       }))
     return refuse(
         "policy.tools: an agent brings its own tools; list only baseline, inductor or generate");
+  if (ContinuesFromArchive(PolicyOf(spec)))
+    return refuse(
+        "policy.archive_choice: an agent cannot continue from the archive; write diverse");
+  if (WordOf(PolicyOf(spec), "reply_format") != "whole")
+    return refuse("policy.reply_format: an agent edits its own files; remove this setting");
   if (spec.algorithm.objective == Objective::kSupervised)
     return refuse("policy.agent: supervised training runs no agent; name it in the later stages");
   return {};
@@ -163,6 +171,7 @@ Status CheckAgent(const RunSpec& spec) {
 // Returns the first setting that only a trained language model may have, or null.
 const char* LanguageModelSetting(const RunSpec& spec) {
   if (spec.algorithm.kl != 0) return "algorithm.kl";
+  if (spec.algorithm.holdout_fraction != 0) return "algorithm.holdout_fraction";
   if (spec.algorithm.minibatches != 1) return "algorithm.minibatches";
   if (spec.algorithm.lr_warmup_steps != 0) return "algorithm.lr_warmup_steps";
   if (spec.algorithm.lr_decay != LrDecay::kConstant) return "algorithm.lr_decay";
@@ -178,6 +187,7 @@ const char* LanguageModelSetting(const RunSpec& spec) {
 std::span<const AlgorithmNumber<int>> AlgorithmIntegers() { return kIntegers; }
 std::span<const AlgorithmNumber<double>> AlgorithmReals() { return kReals; }
 std::span<const std::string_view> AdvantageNames() { return kAdvantages; }
+std::span<const std::string_view> KlReferenceNames() { return kKlReferences; }
 std::span<const std::string_view> TuningNames() { return kTunings; }
 
 Status CheckTaskCount(const RunSpec& spec) {
@@ -211,6 +221,14 @@ Status CheckPackedBytes(uint64_t bytes) {
 Status CheckPolicyAndAlgorithm(const RunSpec& spec) {
   RETURN_IF_ERROR(CheckPolicy(PolicyOf(spec)));
   RETURN_IF_ERROR(CheckWord("algorithm.advantage", spec.algorithm.advantage, kAdvantages));
+  if (const std::string& name = spec.algorithm.episode_reward; !name.empty())
+    RETURN_IF_ERROR(CheckWord("algorithm.episode_reward", name, kEpisodeRewards));
+  if (const std::string& name = spec.algorithm.kl_reference; !name.empty())
+    RETURN_IF_ERROR(CheckWord("algorithm.kl_reference", name, kKlReferences));
+  if (ContinuesFromArchive(PolicyOf(spec)) && ArchiveSizeOf(PolicyOf(spec)) == 0 &&
+      spec.algorithm.objective != Objective::kSupervised)
+    return Fail(ErrorCode::kInvalidInput,
+                "policy.archive_choice: puct needs a policy.archive of at least 1");
   for (const auto& [name, value, low, high] : kIntegers) {
     const bool alone = value == &Algorithm::group && !Learns(spec);
     RETURN_IF_ERROR(CheckNumber(name, spec.algorithm.*value, alone ? 1 : low, high));

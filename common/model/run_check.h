@@ -21,6 +21,7 @@ std::span<const AlgorithmNumber<int>> AlgorithmIntegers();
 std::span<const AlgorithmNumber<double>> AlgorithmReals();
 
 std::span<const std::string_view> AdvantageNames();
+std::span<const std::string_view> KlReferenceNames();
 std::span<const std::string_view> TuningNames();
 
 // Every number within its bounds (a run that does not learn may have groups of one), policy and

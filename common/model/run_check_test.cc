@@ -80,7 +80,7 @@ TEST(RunCheck, UnknownWordsAreRefusedWithTheKnownOnes) {
   spec.algorithm.advantage = "gae";
   EXPECT_EQ(WhyNot(spec),
             "algorithm.advantage: 'gae' is not one of trloo, trloo_to_go, trloo_discounted, grpo, "
-            "shuffled");
+            "shuffled, entropic");
 }
 
 TEST(RunCheck, APolicysSettingsAreItsKindsAndInTheirBounds) {

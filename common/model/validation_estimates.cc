@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "common/model/baselines.h"
+#include "common/model/episode_reward.h"
 
 namespace warpsmith {
 namespace {
@@ -30,9 +31,38 @@ void RoundTotals::Add(const ValidationSample& sample) {
   if (sample.speedup_compile > 0) task.log_speedup_compile.Add(std::log(sample.speedup_compile));
   if (const double faster = SpeedupOverFaster(sample.speedup, sample.speedup_compile); faster > 0)
     task.log_speedup_faster.Add(std::log(faster));
+  EpisodeTotals& episode = task.episodes[sample.episode];
+  episode.rewards.push_back(sample.reward);
+  episode.over_eager.AddTurn(sample.outcome, sample.speedup);
+  episode.over_compile.AddTurn(sample.outcome, sample.speedup_compile);
 }
 
-ValidationEstimates RoundTotals::Estimates(const RoundTotals& first) const {
+void RoundTotals::EstimateByEpisode(std::string_view episode_reward,
+                                    ValidationEstimates& estimates) const {
+  std::vector<ProblemSum> rewards;
+  std::vector<ProblemSamples> over_eager, over_compile;
+  for (const auto& [id, task] : tasks_) {
+    rewards.emplace_back();
+    over_eager.emplace_back();
+    over_compile.emplace_back();
+    for (const auto& [number, episode] : task.episodes) {
+      rewards.back().Add(EpisodeReward(episode_reward, episode.rewards));
+      over_eager.back().push_back(episode.over_eager);
+      over_compile.back().push_back(episode.over_compile);
+    }
+  }
+  estimates.episode_reward = RoundFigure(ClusteredMean(rewards));
+  estimates.episode_correct_rate = RoundFigure(PassAtK(over_eager, 1));
+  estimates.episode_fast_p = RoundFigure(FastP(over_eager, fast_threshold_), fast_threshold_);
+  estimates.episode_speedup = RoundFigure(GeometricMeanSpeedup(over_eager));
+  estimates.episode_speedup_compile = RoundFigure(GeometricMeanSpeedup(over_compile));
+  if (estimates.episode_speedup_compile)
+    estimates.episode_fast_p_compile =
+        RoundFigure(FastP(over_compile, fast_threshold_), fast_threshold_);
+}
+
+ValidationEstimates RoundTotals::Estimates(const RoundTotals& first,
+                                           std::string_view episode_reward) const {
   const auto by_task = [&](ProblemSum TaskTotals::*member) {
     std::vector<ProblemSum> sums;
     sums.reserve(tasks_.size());
@@ -63,6 +93,7 @@ ValidationEstimates RoundTotals::Estimates(const RoundTotals& first) const {
   }
   estimates.gain = RoundFigure(ClusteredGeometricMean(log_gains));
   estimates.gain_tasks = static_cast<int64_t>(log_gains.size());
+  EstimateByEpisode(episode_reward, estimates);
   return estimates;
 }
 

@@ -90,5 +90,25 @@ TEST(RoundTotals, IntervalsCoverTheTruthAlthoughTheSamplesOfATaskAreCorrelated) 
   EXPECT_NEAR(covered, 0.95 * kRounds, 0.035 * kRounds);
 }
 
+TEST(RoundTotals, AnEpisodeCountsAsItsBestTurnAndEarnsTheRunsEpisodeReward) {
+  RoundTotals totals(1.5);
+  totals.Add({.task = TaskId("unseen/0"), .outcome = "wrong_output", .reward = -2});
+  totals.Add(TimedSample(0, 4, 2));
+  totals.Add(TimedSample(0, 1, 0.5));
+  totals.Add({.task = TaskId("unseen/0"), .episode = 1, .outcome = "wrong_output"});
+  totals.Add({.task = TaskId("unseen/0"), .episode = 2, .outcome = "infrastructure"});
+  const auto value = [](const std::optional<ScoreFigure>& figure) {
+    return figure.value_or(ScoreFigure{}).value;
+  };
+  const ValidationEstimates estimates = totals.Estimates(RoundTotals());
+  EXPECT_DOUBLE_EQ(value(estimates.episode_correct_rate), 0.5);
+  EXPECT_DOUBLE_EQ(value(estimates.episode_fast_p), 0.5);
+  EXPECT_DOUBLE_EQ(value(estimates.episode_speedup), 4);
+  EXPECT_DOUBLE_EQ(value(estimates.episode_speedup_compile), 2);
+  EXPECT_DOUBLE_EQ(value(estimates.episode_fast_p_compile), 0.5);
+  EXPECT_DOUBLE_EQ(value(estimates.episode_reward), 2);
+  EXPECT_DOUBLE_EQ(value(totals.Estimates(RoundTotals(), "last").episode_reward), 0.5);
+}
+
 }  // namespace
 }  // namespace warpsmith

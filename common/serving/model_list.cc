@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdlib>
+#include <nlohmann/json.hpp>
 #include <set>
 #include <sstream>
 
@@ -18,6 +19,20 @@
 
 namespace warpsmith {
 namespace {
+
+// The engine resolves an adapter by the same rules (warpsmith_engine/peft_folder.py).
+std::string ModelBelowAdapter(const std::string& base) {
+  std::error_code ignored;
+  const std::filesystem::path folder = base;
+  if (!folder.is_absolute() || std::filesystem::exists(folder / "config.json", ignored))
+    return base;
+  auto config =
+      nlohmann::json::parse(ReadFile(folder / "adapter_config.json").value_or(""), nullptr, false);
+  if (!config.is_object() || !config["base_model_name_or_path"].is_string()) return base;
+  const auto name = config["base_model_name_or_path"].get<std::string>();
+  const std::filesystem::path beside = (folder / ".." / name).lexically_normal();
+  return std::filesystem::is_directory(beside, ignored) ? beside.string() : name;
+}
 
 class Reader {
  public:
@@ -59,7 +74,10 @@ class Reader {
                                    "remote_shell",
                                    "train_address",
                                    "chat_template",
-                                   "stop_tokens"};
+                                   "stop_tokens",
+                                   "train_tokens",
+                                   "train_threads",
+                                   "server_threads"};
     what_ = name;
     if (!IsPolicyWord(name)) Problem("write a name: letters, digits and ._:/-, 128 at most");
     for (const auto& [key, value] : table)
@@ -75,6 +93,9 @@ class Reader {
     if (server.embedded && (dialect != "vllm" || table.contains("checkpoints")))
       Problem("the embedded server has the dialect vllm and takes no `checkpoints`: add a `url`");
     server.training.server = server.embedded ? "embedded" : kind;
+    const std::string& base = server.training.base;
+    server.training.served_base =
+        server.training.server == "embedded" ? base : ModelBelowAdapter(base);
     server.dialect = FindDialect(dialect);
     if (server.dialect == nullptr)
       Problem(fmt::format("dialect: '{}' is not one of {}, embedded", dialect, DialectNames()));
@@ -230,6 +251,15 @@ class Reader {
     if (training.base.empty() && (table.contains("chat_template") || table.contains("stop_tokens")))
       Problem(
           "chat_template and stop_tokens need a `base`; give them to the model's server instead");
+    if (table.contains("train_tokens")) {
+      const auto* list = table["train_tokens"].as_array();
+      training.train_tokens = list != nullptr && list->empty() ? std::vector<std::string>()
+                                                               : Texts(table, "train_tokens", "");
+      if (std::ranges::count(*training.train_tokens, "") > 0)
+        Problem(R"(train_tokens: write a list of tokens, as ["<think>"])");
+    }
+    training.threads = static_cast<int>(Number(table, "train_threads", 1, 1, 1024));
+    training.server_threads = static_cast<int>(Number(table, "server_threads", 0, 1, 1024));
     training.step_timeout = Seconds(Number(table, "step_timeout_s", 3600, 1, 86400));
     return training;
   }

@@ -28,6 +28,7 @@
 
 #include <filesystem>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -44,6 +45,8 @@ constexpr const char* kModelSocketsVariable = "WARPSMITH_MODEL_SOCKETS";
 
 struct ModelTraining {
   std::string base;  // a folder, or a name on Hugging Face's hub; empty: it cannot be trained
+  // The server runs this model. If `base` is an adapter's folder, vLLM and SGLang run its base.
+  std::string served_base;
   std::string dtype = "auto";
   std::string device = "auto";     // of the training engine
   int ranks = 1;                   // per host
@@ -57,6 +60,10 @@ struct ModelTraining {
   Duration step_timeout = std::chrono::hours(1);
   std::string chat_template;  // This file replaces the base's template, unless it is empty.
   std::vector<std::string> stop_tokens;
+  // LoRA also trains these tokens' rows. Without a list, the engine looks for untrained ones.
+  std::optional<std::vector<std::string>> train_tokens;
+  int threads = 1;         // of each rank on a CPU
+  int server_threads = 0;  // of the embedded server; 0 leaves it its default
 };
 
 struct HttpEndpoint {

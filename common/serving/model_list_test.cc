@@ -98,6 +98,27 @@ TEST_F(ModelListTest, AModelWithABaseAndNoUrlUsesTheEmbeddedServer) {
   EXPECT_TRUE(CheckTrainable(models->at("a")));
 }
 
+TEST_F(ModelListTest, AnExternalServerRunsTheModelBelowAnAdapter) {
+  std::filesystem::create_directory(folder_.path() / "tuned");
+  ASSERT_TRUE(WriteFileAtomically(folder_.path() / "tuned/adapter_config.json",
+                                  R"({"base_model_name_or_path": "Owner/Model"})"));
+  const auto models =
+      Load("[a]\nbase = 'tuned'\n[b]\nbase = 'tuned'\ndialect = 'vllm'\nurl = 'http://x'\n");
+  ASSERT_TRUE(models) << models.error().message;
+  EXPECT_EQ(models->at("a").training.served_base, folder_.path() / "tuned");
+  EXPECT_EQ(models->at("b").training.served_base, "Owner/Model");
+}
+
+TEST_F(ModelListTest, AnEmptyListOfTokensDiffersFromNone) {
+  const auto models =
+      Load("[a]\nbase = 'm'\n[b]\nbase = 'm'\ntrain_tokens = []\ntrain_threads = 4\n");
+  ASSERT_TRUE(models) << models.error().message;
+  EXPECT_FALSE(models->at("a").training.train_tokens);
+  EXPECT_EQ(models->at("b").training.train_tokens, std::vector<std::string>());
+  EXPECT_EQ(models->at("b").training.threads, 4);
+  EXPECT_THAT(Problems("[a]\nbase = 'm'\ntrain_tokens = [1]\n"), HasSubstr("train_tokens"));
+}
+
 TEST_F(ModelListTest, RejectsBadTrainingSettings) {
   const std::string problems = Problems(
       "[a]\nbase = 'm'\ndialect = 'sglang'\ndtype = 'int4'\ntrain_device = 'cuda:0,'\n"

@@ -10,6 +10,7 @@
 #include "common/model/claim.h"
 #include "common/model/device_filter.h"
 #include "common/model/device_kind.h"
+#include "common/model/episode_reward.h"
 #include "common/model/policy_kind.h"
 #include "common/model/reward_formula.h"
 #include "common/model/run.h"
@@ -56,7 +57,10 @@ void ReadAlgorithm(const YamlNode& node, bool learns, Algorithm* algorithm,
                        "min_lr_ratio",
                        "mismatch_min_ratio",
                        "mismatch_max_ratio",
-                       "mismatch_min_token_ratio"},
+                       "mismatch_min_token_ratio",
+                       "episode_reward",
+                       "kl_reference",
+                       "holdout_fraction"},
                       problems);
   if (const auto* objective = fields.Find("objective"))
     if (const auto word = ReadWord(*objective, "algorithm: objective",
@@ -81,6 +85,17 @@ void ReadAlgorithm(const YamlNode& node, bool learns, Algorithm* algorithm,
       algorithm->*value =
           ReadBounded(*number, fmt::format("algorithm: {}", name), low, high, problems)
               .value_or(algorithm->*value);
+  if (const auto* reward = fields.Find("episode_reward"))
+    algorithm->episode_reward =
+        ReadWord(*reward, "algorithm: episode_reward", Words(kEpisodeRewards), problems)
+            .value_or("");
+  if (algorithm->kl > 0) algorithm->kl_reference = "start";
+  if (const auto* reference = fields.Find("kl_reference"))
+    algorithm->kl_reference =
+        ReadWord(*reference, "algorithm: kl_reference", Words(KlReferenceNames()), problems)
+            .value_or("");
+  // Earlier releases understand only this spelling of their reference.
+  if (algorithm->kl_reference == "base") algorithm->kl_reference.clear();
   if (!learns) return;
   if (algorithm->group < 2)
     problems->Add(node,

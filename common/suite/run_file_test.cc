@@ -50,6 +50,21 @@ TEST(RunFile, APolicyThatDoesNotLearnTakesAnyGroupSize) {
   }
 }
 
+TEST(RunFile, OnlyARunThatUsesThemHasTheFieldsThatEarlierReleasesRefuse) {
+  const auto algorithm = [](const std::string& fields) {
+    return RunOf(
+               "{run: r, suites: [suites/starter.yaml], policy: {kind: trained_llm}, "
+               "budget: {evaluations: 5}, algorithm: {" +
+               fields + "}}")
+        ->algorithm;
+  };
+  EXPECT_EQ(algorithm("turns: 2").episode_reward + algorithm("turns: 2").kl_reference, "");
+  EXPECT_EQ(algorithm("episode_reward: last").episode_reward, "last");
+  EXPECT_EQ(algorithm("kl: 0.1").kl_reference, "start");
+  EXPECT_EQ(algorithm("kl: 0.1, kl_reference: base").kl_reference, "");
+  EXPECT_THAT(RunProblem("turns: 4", "episode_reward: sum"), HasSubstr("best"));
+}
+
 TEST(RunFile, ReadsTheDesignsExample) {
   const auto run = RunOf(kRun);
   ASSERT_TRUE(run) << run.error().message;

@@ -53,6 +53,7 @@ Generation GenerationOf(const EpisodeRequest& request, const std::vector<Step>& 
     reply.next = ToolRequest{request.tool, request.arguments};
   else
     reply.next = Candidate{CandidateIn(request.reply)};
+  attempts.SubmitEditedKernel(request.reply, {}, reply);
   attempts.SubmitTestedKernel(reply);
   return reply;
 }
@@ -111,6 +112,7 @@ Result<EpisodeProgress> AdvanceEpisode(const EpisodeRequest& request) {
       progress.reward = judged->reward;
       progress.masked = !IsRewarded(judged->evaluation.outcome);
       progress.candidate_from_tool = reply.candidate_from_tool;
+      progress.refusal = reply.refusal;
     }
     steps.push_back(std::move(answer));
   }

@@ -71,11 +71,13 @@ LlmPolicy::LlmPolicy(const PolicySpec& spec, Answer answer, ModelRoom& room,
       tools_(ToolsOf(spec)),
       tool_calls_(tools_.empty() ? 0 : NumberOf(spec, "tool_calls")),
       shows_starter_(WordOf(spec, "starter") == "shown"),
+      offers_edits_(WordOf(spec, "reply_format") == "edits"),
       form_(WordOf(spec, "form")),
       prelude_page_(PromptRenderer::PreludePage()),
       renderer_(server_ ? (*server_)->prompts : ""),
       desk_(std::make_shared<Desk>()) {
   desk_->answer = std::move(answer);
+  desk_->continues = ContinuesFromArchive(spec);
   if (WordOf(spec, "starter") == "generated") starters_.emplace(std::move(open_generator));
   if (!server_) return;
   desk_->server = *server_;
@@ -96,7 +98,8 @@ void LlmPolicy::Open(uint64_t episode, const Task& task, const DeviceFacts& devi
   desk_->episodes[episode] = {.task = &task,
                               .device = device,
                               .replicas = RankReplicas(task.id.value(), open),
-                              .generated = std::move(generated)};
+                              .generated = std::move(generated),
+                              .starter = shows_starter_ ? std::string_view(task.starter) : ""};
 }
 
 void LlmPolicy::ShowArchive(uint64_t episode, std::span<const ArchivedKernel> archive) {
@@ -120,7 +123,8 @@ void LlmPolicy::Tell(uint64_t episode, std::span<const Step> steps) {
 
 Result<ModelRequest> LlmPolicy::Prompt(const Episode& episode, const AskMove& question) {
   if (!prelude_page_) return tl::unexpected(prelude_page_.error());
-  StartingKernels start{.archive = episode.archive};
+  StartingKernels start{
+      .archive = episode.archive, .continues = desk_->continues, .offers_edits = offers_edits_};
   if (episode.generated.valid()) {
     const Result<std::string>& generated = episode.generated.get();
     if (!generated) return Wrap(generated.error(), "policy.starter: the generator cannot run");
@@ -220,7 +224,12 @@ void LlmPolicy::Finish(Desk& desk, const Request& request, Result<Generation> mo
   Episode& episode = desk.episodes.at(request.question.episode);
   episode.asked = 0;
   if (move) {
+    ShownKernels shown{episode.archive, episode.starter};
+    if (episode.generated.valid() && episode.generated.get())
+      shown.starter = *episode.generated.get();
+    episode.attempts.SubmitEditedKernel(move->text, shown, *move);
     episode.attempts.SubmitTestedKernel(*move);
+    if (!move->demonstration) episode.attempts.MarkCopy(shown, desk.continues, *move);
     move->system = request.prompt.system;
     move->user = request.prompt.user;
     episode.texts.Compress(*move);

@@ -52,6 +52,7 @@ class LlmPolicy : public Policy {
     std::vector<size_t> replicas;  // in order of preference, for all of its turns
     std::vector<ArchivedKernel> archive;
     GeneratedStarters::Starter generated;  // It is valid only with `starter: generated`.
+    std::string_view starter;              // It is the task's, with `starter: shown`.
   };
   // One request, as its answer needs to know it.
   struct Request {
@@ -66,6 +67,7 @@ class LlmPolicy : public Policy {
     Answer answer;
     const ModelServer* server = nullptr;
     bool is_trained = false;
+    bool continues = false;  // from the archive
     std::map<uint64_t, Episode> episodes;
     std::string served;  // as the server last named it
     bool has_replied = false;
@@ -86,6 +88,7 @@ class LlmPolicy : public Policy {
   const std::vector<const Tool*> tools_;
   const int64_t tool_calls_;  // an episode
   const bool shows_starter_;
+  const bool offers_edits_;
   const std::string form_;
   const Result<std::string> prelude_page_;
   PromptRenderer renderer_;

@@ -91,6 +91,20 @@ def test_a_reply_may_repeat_a_call_any_number_of_times():
     assert [one["content"][:21] for one in results[1:]] == ["This call was not run"] * 1999
 
 
+@pytest.mark.usefixtures("on_host")
+def test_an_edit_changes_the_last_kernel_and_a_failed_one_says_why(starter):
+    def edit(search):
+        return Reply(f"<<<<<<< SEARCH\n{search}\n=======\n__global__\n>>>>>>> REPLACE")
+
+    broken = starter.replace("__global__", "__globl__")
+    episode, messages = play(
+        [Reply(f"```cuda\n{broken}```"), edit("absent"), edit("__globl__")], turns=3
+    )
+    assert "the kernel does not contain `absent`" in messages[2][0]["content"]
+    assert episode.rewards[1] == -0.9
+    assert episode.rewards[2] > 0
+
+
 @pytest.mark.usefixtures("simulated")
 def test_bad_settings_are_named():
     with pytest.raises(ValueError, match="no tool `debug`"):

@@ -1,10 +1,13 @@
 #include "common/serving/core/attempts.h"
 
+#include <algorithm>
 #include <set>
 #include <utility>
 
+#include "common/model/edits.h"
 #include "common/model/outcome.h"
 #include "common/model/reply.h"
+#include "common/model/same_kernel.h"
 #include "common/model/tool_calls.h"
 #include "common/model/trajectory.h"
 #include "common/serving/core/reply_json.h"
@@ -20,6 +23,9 @@ void Attempts::Add(const Step& step) {
       open_.lost = generation->text;
     else if (generation->text != open_.candidate)
       open_.note = NoteIn(generation->text);
+    // The previous kernel stays the one to edit. The next prompt shows the best one anyway.
+    if (!generation->refusal.empty())
+      open_.candidate = last_ && (!best_ || best_->turn != last_->turn) ? last_->candidate : "";
     return;
   }
   if (const auto* call = std::get_if<ToolCall>(&step)) {
@@ -39,9 +45,40 @@ void Attempts::Add(const Step& step) {
     best_ = last_;
 }
 
+void Attempts::SubmitEditedKernel(std::string_view text, const ShownKernels& shown,
+                                  Generation& reply) const {
+  if (!std::holds_alternative<Candidate>(reply.next) || reply.stop == GenerationStop::kInterrupted)
+    return;
+  const Result<std::vector<KernelEdit>> edits = EditsIn(text);
+  if (edits && edits->empty()) return;
+  std::vector<std::string_view> kernels;
+  if (last_) kernels.emplace_back(last_->candidate);
+  if (best_) kernels.emplace_back(best_->candidate);
+  for (const ArchivedKernel& kernel : shown.archive) kernels.emplace_back(kernel.candidate);
+  kernels.push_back(shown.starter);
+  Result<std::string> edited =
+      edits ? ApplyEdits(*edits, kernels) : Result<std::string>(tl::unexpected(edits.error()));
+  if (edited)
+    reply.next = Candidate{*std::move(edited)};
+  else
+    reply.refusal = edited.error().message;
+}
+
+void Attempts::MarkCopy(const ShownKernels& shown, bool refuses, Generation& reply) const {
+  const std::string& source = CandidateOf(reply);
+  if (source.empty() || !reply.refusal.empty()) return;
+  const bool is_archived = std::ranges::any_of(shown.archive, [&](const ArchivedKernel& kernel) {
+    return IsSameKernel(source, kernel.candidate);
+  });
+  reply.copies_shown_kernel =
+      is_archived || (!shown.starter.empty() && IsSameKernel(source, shown.starter));
+  if (refuses && (is_archived || (best_ && IsSameKernel(source, best_->candidate))))
+    reply.refusal = "the candidate is a copy of a kernel that was already timed; change its code";
+}
+
 void Attempts::SubmitTestedKernel(Generation& reply) const {
   const auto* candidate = std::get_if<Candidate>(&reply.next);
-  if (candidate == nullptr || reply.stop != GenerationStop::kDone) return;
+  if (candidate == nullptr || reply.stop != GenerationStop::kDone || !reply.refusal.empty()) return;
   const auto source_of = [](const ToolCall& call) {
     return SourceInArgument(TextIn(ParseServerJson(call.arguments), "candidate"));
   };

@@ -5,7 +5,9 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "schema/trajectory.h"
@@ -33,6 +35,12 @@ struct ToolExchange {
   std::string message = {};  // Generation::message; empty in the records of earlier releases
 };
 
+// The kernels from outside the episode that its prompts show.
+struct ShownKernels {
+  std::span<const ArchivedKernel> archive = {};
+  std::string_view starter = {};
+};
+
 class Attempts {
  public:
   // In the order of the episode.
@@ -45,6 +53,15 @@ class Attempts {
 
   const std::vector<ToolExchange>& calls() const { return calls_; }  // for the next candidate
   int64_t called() const { return called_; }                         // in all
+
+  // If `text` consists of edits (common/model/edits.h), this makes `reply` submit the edited
+  // kernel, or gives it a refusal. The last kernel is tried first, then the best, then the shown
+  // ones.
+  void SubmitEditedKernel(std::string_view text, const ShownKernels& shown,
+                          Generation& reply) const;
+  // Marks a copy of a shown kernel. With `refuses`, a copy of a measured kernel gets a refusal,
+  // because timing it again could only add noise to the archive.
+  void MarkCopy(const ShownKernels& shown, bool refuses, Generation& reply) const;
 
   // If `reply` ends its turn without a candidate, this makes it submit the fastest kernel that the
   // turn's tool calls found correct and none refuted, or the last one if none was timed. A reply

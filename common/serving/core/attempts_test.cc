@@ -93,5 +93,50 @@ TEST(Attempts, AnOwnCandidateOrAnUnfinishedReplySubmitsNoTestedKernel) {
   EXPECT_EQ(Submitted(attempts, "", GenerationStop::kInterrupted), "");
 }
 
+Generation ReplyWithEdit(const Attempts& attempts, const std::string& search,
+                         const ShownKernels& shown = {}) {
+  Generation reply{.next = Candidate{"unread"},
+                   .text = "<<<<<<< SEARCH\n" + search + "\n=======\nnew\n>>>>>>> REPLACE"};
+  attempts.SubmitEditedKernel(reply.text, shown, reply);
+  return reply;
+}
+
+TEST(Attempts, EditsReachTheLastTheBestAndTheShownKernels) {
+  Attempts attempts;
+  Play(attempts, "best one", Correct{.speedup = 2});
+  Play(attempts, "last one", CompileError{"line 3"});
+  const std::vector<ArchivedKernel> archive = {{.candidate = "archived one"}};
+  const ShownKernels shown{archive, "starter one"};
+  EXPECT_EQ(ReplyWithEdit(attempts, "one", shown).next, NextMove(Candidate{"last new"}));
+  for (const char* word : {"best", "archived", "starter"})
+    EXPECT_EQ(ReplyWithEdit(attempts, word, shown).next, NextMove(Candidate{"new one"})) << word;
+}
+
+TEST(Attempts, AfterAFailedEditTheSameKernelCanBeEdited) {
+  Attempts attempts;
+  Play(attempts, "last one", CompileError{"line 3"});
+  const Generation failed = ReplyWithEdit(attempts, "absent");
+  EXPECT_THAT(failed.refusal, HasSubstr("does not contain `absent`"));
+  attempts.Add(failed);
+  attempts.Add(Judged{{.outcome = Rejected{failed.refusal}}});
+  EXPECT_EQ(ReplyWithEdit(attempts, "one").next, NextMove(Candidate{"last new"}));
+}
+
+TEST(Attempts, ACopyIsMarkedAndOnlyThatOfATimedKernelIsRefused) {
+  Attempts attempts;
+  Play(attempts, "own();", Correct{.speedup = 2});
+  const std::vector<ArchivedKernel> archive = {{.candidate = "archived();"}};
+  const auto marks = [&](const char* source, bool refuses) {
+    Generation reply{.next = Candidate{source}};
+    attempts.MarkCopy({archive, "starter();"}, refuses, reply);
+    return std::pair(reply.copies_shown_kernel, !reply.refusal.empty());
+  };
+  EXPECT_EQ(marks("archived( ); // mine", true), std::pair(true, true));
+  EXPECT_EQ(marks("archived();", false), std::pair(true, false));
+  EXPECT_EQ(marks("starter();", true), std::pair(true, false));
+  EXPECT_EQ(marks("own();", true), std::pair(false, true));
+  EXPECT_EQ(marks("other();", true), std::pair(false, false));
+}
+
 }  // namespace
 }  // namespace warpsmith

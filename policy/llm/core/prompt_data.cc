@@ -116,6 +116,8 @@ std::string PromptData(const Task& task, const DeviceFacts& device, const Attemp
                      {"starter", needs_starter && shows_starter ? task.starter : ""},
                      {"generated", needs_starter ? start.generated : ""},
                      {"archive", std::move(archive)},
+                     {"continues", start.continues},
+                     {"edits", start.offers_edits},
                      {"lines", std::move(lines)},
                      {"tools", limits.tool_calls},
                      {"turns_left", limits.turns_left},

@@ -12,6 +12,9 @@
 //   starter   the kernel to improve on, until the model has a correct one; empty: none is shown
 //   generated the same with `starter: generated`: the generator's kernel, which was not evaluated
 //   archive   correct kernels of earlier episodes, the fastest first; like `last`, with turn 0
+//   continues whether the episode continues from the archive's first kernel, which is then the most
+//             promising one
+//   edits     whether to offer search-and-replace blocks as a reply
 //   lines     all earlier turns: {turn, told, note}
 //   tools     how often it may call one in this episode; 0: it has none
 //   turns_left, max_tokens   including this turn, and of a reply; 0: unknown
@@ -53,6 +56,8 @@ struct TurnLimits {
 struct StartingKernels {
   std::span<const ArchivedKernel> archive = {};
   std::string_view generated = {};
+  bool continues = false;     // The episode continues from the archive's first kernel.
+  bool offers_edits = false;  // The prompt explains how to reply with edits.
 };
 
 // `prelude_page`: devices/device/prelude.md, whose comments say what functions there are.

@@ -35,7 +35,11 @@ def _episodes(client: Client, run: int) -> Iterator[tuple[str, tuple[str, ...]]]
             judged = [retained_evaluation(client, run, index + 1) for index in indices]
             if None in judged:
                 continue
-            sources = (each["candidate"] for each in judged)
+            sources = (
+                each["candidate"]
+                for each in judged
+                if not (each.get("generation") or {}).get("refusal")
+            )
             # A reply without a kernel has an empty candidate.
             yield task, tuple(_SLOTS_COMMENT.sub("", one, 1) for one in sources if one.strip())
 

@@ -160,6 +160,11 @@ class Episode:
                 for call, text in zip(reply.calls, results, strict=True)
             ]
         else:
+            if why := progress.get("refusal"):
+                outcome = {"rejected": {"why": why, "kind": "mistake"}}
+                result = result.model_copy(
+                    update={"outcome": outcome, "describe": f"rejected: {why}"}
+                )
             self.rewards.append(progress["reward"])
             self.evaluations.append(result)
             feedback = feedback_of(

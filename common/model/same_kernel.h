@@ -1,0 +1,12 @@
+// Recognizes a copy of a kernel. Pure.
+#pragma once
+
+#include <string_view>
+
+namespace warpsmith {
+
+// Returns whether two sources differ only in white space and in comments other than a launch plan.
+// Indentation counts in Python. A kernel with renamed variables counts as another one.
+[[nodiscard]] bool IsSameKernel(std::string_view a, std::string_view b);
+
+}  // namespace warpsmith
