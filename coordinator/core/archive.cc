@@ -9,6 +9,7 @@
 
 #include "common/model/outcome.h"
 #include "common/model/policy_kind.h"
+#include "common/model/same_kernel.h"
 
 namespace warpsmith {
 namespace {
@@ -94,6 +95,21 @@ std::vector<ArchivedKernel> ChooseArchive(std::vector<ArchivedKernel> pool, size
   return archive;
 }
 
+std::vector<ArchivedKernel> ArchiveFrom(std::vector<ArchivedKernel> pool,
+                                        const ArchiveQuery& query) {
+  if (!query.continues) return ChooseArchive(std::move(pool), query.count);
+  std::vector<ArchivedKernel> archive;
+  for (ArchivedKernel& kernel : pool) {
+    const bool repeats = std::ranges::any_of(archive, [&](const ArchivedKernel& chosen) {
+      return IsSameKernel(chosen.candidate, kernel.candidate);
+    });
+    if (archive.size() < query.count && kernel.candidate.size() <= kMaxArchivedKernelBytes &&
+        !repeats)
+      archive.push_back(WithoutLogs(std::move(kernel)));
+  }
+  return archive;
+}
+
 std::optional<ReadArchive> AnswerArchiveRequest(TimePoint now, const WorkerId& worker,
                                                 const AskArchive& request, JobTable& jobs,
                                                 const LeaseTable& leases,
@@ -104,8 +120,11 @@ std::optional<ReadArchive> AnswerArchiveRequest(TimePoint now, const WorkerId& w
   const EpisodePlan* plan = job.episode();
   if (plan == nullptr || now < job.archive_read_at + kArchiveReadInterval) return std::nullopt;
   job.archive_read_at = now;
-  const size_t count = ArchiveSizeOf(PolicyOf(runs.at(plan->id.run).spec()));
-  return ReadArchive{worker, job.id, {plan->id.run, plan->task, plan->id.group, count}};
+  const PolicySpec policy = PolicyOf(runs.at(plan->id.run).spec());
+  return ReadArchive{worker,
+                     job.id,
+                     {plan->id.run, plan->task, plan->id.group, ArchiveSizeOf(policy),
+                      ContinuesFromArchive(policy)}};
 }
 
 }  // namespace warpsmith

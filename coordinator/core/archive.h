@@ -1,5 +1,6 @@
 // The kernel archive of a run (docs/scoring.md#archive). An episode starts from the fastest and
-// most different correct kernels that earlier groups wrote for its task.
+// most different correct kernels that earlier groups wrote for its task, or continues from the most
+// promising ones (puct.h).
 //
 // The archive has no state of its own. A store derives it from the run's evaluations, so it uses no
 // memory here and survives restarts. A task's next group is admitted only after its previous one
@@ -43,6 +44,10 @@ struct JudgedStep {
 // chosen.
 [[nodiscard]] std::vector<ArchivedKernel> ChooseArchive(std::vector<ArchivedKernel> pool,
                                                         size_t count);
+
+// Returns the kernels that answer the query. `pool` is from PuctPool if the query `continues`.
+[[nodiscard]] std::vector<ArchivedKernel> ArchiveFrom(std::vector<ArchivedKernel> pool,
+                                                      const ArchiveQuery& query);
 
 // Returns the store read that answers a worker's request. Returns nothing if the worker does not
 // hold the episode, or has just been answered.

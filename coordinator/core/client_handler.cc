@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "common/model/policy_kind.h"
 #include "common/model/weight.h"
 #include "coordinator/core/audit.h"
 #include "coordinator/core/request_failures.h"
@@ -277,6 +278,7 @@ std::optional<ClientReply> ClientHandler::QueryRun(TimePoint now, const ClientAs
   if (const auto* history = std::get_if<GetHistory>(&asked.call.request);
       history && history->first == 0)
     query.settings = SettingsOf(run->spec());
+  query.lists_improvements = ContinuesFromArchive(PolicyOf(run->spec()));
   AskStore(asked, std::move(query));
   return std::nullopt;
 }

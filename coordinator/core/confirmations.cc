@@ -8,6 +8,7 @@
 
 #include "common/model/device_kind.h"
 #include "common/model/outcome.h"
+#include "common/model/policy_kind.h"
 #include "coordinator/core/leaderboard.h"
 
 namespace warpsmith {
@@ -19,7 +20,9 @@ bool Confirmations::FinalsThrough(TimePoint now, TrainingRun& run) {
   // While the store cannot write, questions would pile up behind what it has not written.
   const GetBest page{run.id(), finals.after, state_.settings.confirmed_at_once};
   if (!outbox_.StoreStands())
-    outbox_.Durably(QueryStore{{}, {finals.round, page}, run.Status(), "", ""});
+    outbox_.Durably(QueryStore{.call = {finals.round, page},
+                               .status = run.Status(),
+                               .lists_improvements = ContinuesFromArchive(PolicyOf(run.spec()))});
   return false;
 }
 
@@ -31,8 +34,11 @@ TrainingRun* Confirmations::On(TimePoint now, StoreAnswered& event) {
   Finals& finals = run->finals;
   if (finals.through || !finals.jobs.empty() || event.answer.id != finals.round) return nullptr;
   ++finals.round;
-  for (const BestRow& row : best->rows)
-    if (!row.candidate.empty() && !row.confirmation) AddFinalist(now, *run, row);
+  for (const BestRow& row : best->rows) {
+    if (!row.candidate.empty() && !row.confirmation) AddFinalist(now, *run, row, row.candidate);
+    for (const Improvement& step : row.improvements)
+      if (!step.unconfirmed.empty()) AddFinalist(now, *run, row, step.unconfirmed);
+  }
   finals.through = finals.jobs.empty() && !best->more;
   if (finals.jobs.empty() && best->more) {
     finals.after = best->rows.back().task;
@@ -41,14 +47,15 @@ TrainingRun* Confirmations::On(TimePoint now, StoreAnswered& event) {
   return run;
 }
 
-void Confirmations::AddFinalist(TimePoint now, TrainingRun& run, const BestRow& best) {
+void Confirmations::AddFinalist(TimePoint now, TrainingRun& run, const BestRow& best,
+                                const std::string& candidate) {
   const auto task = run.ReadTask(best.task);
   const auto kind = run.device();
   // Of no run that could have judged it.
   if (!task || !kind || CasesOf(*task, *kind).empty()) return;
   EvaluationPlan plan{.key = "",
                       .device = ToString(*kind),
-                      .body = {.candidates = {best.candidate},
+                      .body = {.candidates = {candidate},
                                .depth = Depth::kConfirm,
                                .finalist_of = run.id(),
                                .avoid_device = best.evaluation.device.uuid,
@@ -69,7 +76,9 @@ void Confirmations::FinalistJudged(const Job& job, const Evaluation& evaluation)
   const std::string task = job.task->task.id.value(), label = OutcomeLabel(evaluation.outcome);
   outbox_.Warn("finalist_failed",
                {{"run", std::to_string(run.id().value())}, {"task", task}, {"outcome", label}});
-  run.Note(task + ": a best candidate was " + label + " in its confirmation");
+  const char* what = ContinuesFromArchive(PolicyOf(run.spec())) ? ": a step to the best kernel was "
+                                                                : ": a best candidate was ";
+  run.Note(task + what + label + " in its confirmation");
   outbox_.Put(run.Change());
 }
 

@@ -22,7 +22,8 @@ class Confirmations {
   void TellLeaderboard(TimePoint now, const Job& job, const EvaluationResult& result);
 
  private:
-  void AddFinalist(TimePoint now, TrainingRun& run, const BestRow& best);
+  void AddFinalist(TimePoint now, TrainingRun& run, const BestRow& best,
+                   const std::string& candidate);
 
   ClusterState& state_;
   Outbox& outbox_;

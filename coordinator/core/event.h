@@ -99,6 +99,7 @@ struct QueryStore {
   std::string job_worker = {};
   std::optional<RunSpec> settings = {};  // of the run, for a history
   std::string tenant = {};               // The answer may hold only this tenant's work, if any.
+  bool lists_improvements = false;       // for GetBest
 };
 // Who asked for steps: a worker, or a learner by its routing id.
 using StepsReader = std::variant<WorkerId, std::string>;
@@ -113,6 +114,7 @@ struct ArchiveQuery {
   TaskId task;
   GroupId group;
   size_t count = 0;
+  bool continues = false;  // The kernels are the most promising ones (puct.h).
 };
 // The store sends ArchiveGiven to the worker.
 struct ReadArchive {

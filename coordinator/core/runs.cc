@@ -20,7 +20,7 @@ constexpr std::string_view kEarlierStage = "an earlier stage";
 }  // namespace
 
 TrainingRun::TrainingRun(RunAdded added)
-    : validation(added.run, added.spec.validation),
+    : validation(added.run, added.spec.validation, {}, {}, added.spec.algorithm.episode_reward),
       added_(std::move(added)),
       tasks_(spec(), packs()),
       sampler_(spec(), tasks_.size()) {
@@ -34,7 +34,8 @@ TrainingRun::TrainingRun(RunSnapshot snapshot)
     : ledger(std::move(snapshot.ledger)),
       line(LineOf(snapshot)),
       validation(snapshot.added.run, snapshot.added.spec.validation,
-                 std::move(snapshot.validations), snapshot.validation_samples),
+                 std::move(snapshot.validations), snapshot.validation_samples,
+                 snapshot.added.spec.algorithm.episode_reward),
       added_(std::move(snapshot.added)),
       changed_(std::move(snapshot.changed)),
       tasks_(spec(), packs()),
@@ -95,9 +96,13 @@ bool TrainingRun::Spend(const std::vector<Step>& steps) {
 
 bool TrainingRun::CountStep(const StepReport& report) {
   constexpr size_t kMaxReasons = 16;
+  const bool has_news = changed_.problem.find(report.note) == std::string::npos;
+  if (has_news) Note(report.note);
   SupervisedProgress& progress = changed_.supervised;
   if (spec().algorithm.objective != Objective::kSupervised || report.step <= progress.step)
-    return false;
+    return has_news;
+  if (report.held_out_loss > 0 && std::isfinite(report.held_out_loss))
+    progress.held_out_loss = report.held_out_loss;
   progress.step = report.step;
   if (report.tokens > 0 && std::isfinite(report.loss)) progress.loss = report.loss;
   for (const auto& [reason, rows] : report.skipped_rows)

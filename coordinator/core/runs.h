@@ -106,7 +106,7 @@ class TrainingRun {
   // Counts the cost of the steps and their cut-off replies, and notes a limit that they reach.
   // Returns whether a count changed.
   bool Spend(const std::vector<Step>& steps);
-  // Adds a supervised step that has not been reported before, and returns whether it did.
+  // Takes a step's note, and a supervised step's progress. Returns whether either was new.
   bool CountStep(const StepReport& report);
   // May be negative. Without bound for runs that do not learn.
   int64_t Capacity() const;

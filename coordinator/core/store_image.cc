@@ -10,8 +10,10 @@
 #include "coordinator/core/archive.h"
 #include "coordinator/core/ended_jobs.h"
 #include "coordinator/core/finalists.h"
+#include "coordinator/core/improvements.h"
 #include "coordinator/core/leaderboard.h"
 #include "coordinator/core/ledger.h"
+#include "coordinator/core/puct.h"
 #include "coordinator/core/request_failures.h"
 #include "coordinator/core/tenant_views.h"
 
@@ -274,22 +276,24 @@ std::vector<ArchivedKernel> StoreImage::Archive(const ArchiveQuery& query) const
     return std::get<Judged>(jobs_.at(step.job).steps[step.index]).evaluation;
   };
   std::vector<JudgedStep> ranked;
+  std::vector<GroupEvaluation> all;
   for (const auto& [job, index] : run->second.evaluations) {
     const auto& plan = std::get<EpisodePlan>(jobs_.at(job).added.plan);
-    if (plan.task == query.task && plan.id.group < query.group &&
-        IsCorrect(evaluation({job, index}).outcome))
-      ranked.push_back({job, index});
+    if (plan.task != query.task || plan.id.group >= query.group) continue;
+    const Outcome& outcome = evaluation({job, index}).outcome;
+    all.push_back({plan.id.group, {job, index}, SpeedupOf(outcome)});
+    if (IsCorrect(outcome)) ranked.push_back({job, index});
   }
   std::ranges::stable_sort(ranked, std::greater(), [&](const JudgedStep& step) {
     return SpeedupOf(evaluation(step).outcome);
   });
   ranked.resize(std::min(ranked.size(), kArchiveRankedEvaluations));
   std::vector<ArchivedKernel> pool;
-  for (const JudgedStep& step : ArchivePool(ranked)) {
+  for (const JudgedStep& step : query.continues ? PuctPool(std::move(all)) : ArchivePool(ranked)) {
     const auto* written = std::get_if<Generation>(&jobs_.at(step.job).steps[step.index - 1]);
     pool.push_back({written != nullptr ? CandidateOf(*written) : "", evaluation(step)});
   }
-  return ChooseArchive(std::move(pool), query.count);
+  return ArchiveFrom(std::move(pool), query);
 }
 
 std::vector<StoreImage::RunEvaluation> StoreImage::EvaluationsOf(const StoredRun& run) const {
@@ -366,6 +370,18 @@ ClientReply StoreImage::Best(const QueryStore& query) const {
       if (const TurnView& turn = evaluations[i].turn;
           choice.Offer(CandidateOf(*turn.generation), turn.judged->evaluation, i + 1))
         break;
+    if (query.lists_improvements) {
+      std::vector<const TurnView*> turns;
+      std::vector<double> speedups;
+      for (size_t i = 0; i < evaluations.size(); ++i) {
+        if (evaluations[i].plan.task != task) continue;
+        turns.push_back(&evaluations[i].turn);
+        speedups.push_back(speedup(i));
+      }
+      AddImprovements(
+          speedups, finalists[task], [&](size_t i) { return CandidateOf(*turns[i]->generation); },
+          row);
+    }
     table.rows.push_back(std::move(row));
   }
   return table;

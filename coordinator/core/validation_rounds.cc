@@ -41,10 +41,16 @@ void AddEvaluation(const Judged& judged, ValidationRound& round) {
   round.speedup = std::exp(MeanWith(mean_log, std::log(speedup), ++round.timed_evaluations));
 }
 
+double RewardOfRound(const ValidationRound& round, bool by_episode) {
+  const bool known = by_episode && round.estimates && round.estimates->episode_reward;
+  return known ? round.estimates->episode_reward->value : round.mean_reward;
+}
+
 // The scores of a round that is mostly masked describe too few tasks to replace a checkpoint.
-bool Outscores(const ValidationRound& round, const ValidationRound* best) {
+bool Outscores(const ValidationRound& round, const ValidationRound* best, bool by_episode) {
   if (round.evaluations == 0 || round.masked_evaluations > round.evaluations) return false;
-  return best == nullptr || round.mean_reward > best->mean_reward + kLeastRewardGain;
+  return best == nullptr ||
+         RewardOfRound(round, by_episode) > RewardOfRound(*best, by_episode) + kLeastRewardGain;
 }
 
 // A restarted learner continues the same weights under a new version, which has no lag.
@@ -56,8 +62,12 @@ bool HasNewestWeights(const ValidationRound& round, const VersionLine& line) {
 
 ValidationRounds::ValidationRounds(RunId run, std::optional<ValidationSettings> settings,
                                    std::vector<ValidationRound> rounds,
-                                   std::span<const ValidationSample> samples)
-    : run_(run), settings_(std::move(settings)), rounds_(std::move(rounds)) {
+                                   std::span<const ValidationSample> samples,
+                                   std::string episode_reward)
+    : run_(run),
+      settings_(std::move(settings)),
+      episode_reward_(std::move(episode_reward)),
+      rounds_(std::move(rounds)) {
   const ValidationRound* round = running();
   if (round != nullptr) running_totals_ = RoundTotals(round->fast_threshold);
   for (const ValidationSample& sample : samples) {
@@ -143,7 +153,7 @@ void ValidationRounds::Estimate() {
   RoundTotals totals = std::exchange(running_totals_, RoundTotals());
   // Release 0.4 stored no samples, so the totals of a round that it started are incomplete.
   if (totals.evaluations() != rounds_.back().evaluations) return;
-  rounds_.back().estimates = totals.Estimates(first_totals_);
+  rounds_.back().estimates = totals.Estimates(first_totals_, episode_reward_);
   if (std::ranges::count(rounds_, ValidationState::kComplete, &ValidationRound::state) == 0)
     first_totals_ = std::move(totals);
 }
@@ -153,8 +163,9 @@ std::optional<WeightsValidated> ValidationRounds::EndEpisode(int64_t masked_eval
   ValidationRound& round = rounds_.back();
   round.masked_evaluations += masked_evaluations;
   if (++round.finished_episodes < round.episodes) return std::nullopt;
-  if (Outscores(round, FindComplete(round.best_round))) round.best_round = round.number;
   Estimate();
+  if (Outscores(round, FindComplete(round.best_round), !episode_reward_.empty()))
+    round.best_round = round.number;
   round.state = ValidationState::kComplete;
   return VerdictOn(round.version);
 }

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <string>
 #include <vector>
 
 #include "common/model/trajectory.h"
@@ -24,9 +25,10 @@ namespace warpsmith {
 class ValidationRounds {
  public:
   // `rounds` are the stored ones, in order, and `samples` are those of their RoundsToResume.
+  // With an `episode_reward`, that reward chooses the best round, and not the mean of all turns.
   ValidationRounds(RunId run, std::optional<ValidationSettings> settings,
                    std::vector<ValidationRound> rounds = {},
-                   std::span<const ValidationSample> samples = {});
+                   std::span<const ValidationSample> samples = {}, std::string episode_reward = "");
 
   // Returns the running round, or null.
   [[nodiscard]] const ValidationRound* running() const;
@@ -63,6 +65,7 @@ class ValidationRounds {
 
   RunId run_;
   std::optional<ValidationSettings> settings_;
+  std::string episode_reward_;
   std::vector<ValidationRound> rounds_;  // Round n has index n - 1.
   RoundTotals first_totals_;             // of the first complete round
   RoundTotals running_totals_;

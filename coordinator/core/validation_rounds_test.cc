@@ -53,6 +53,13 @@ TEST_F(Rounds, ScoresCoverTheEvaluationsThatAreNotMasked) {
   EXPECT_DOUBLE_EQ(round.estimates->speedup->value, round.speedup);
 }
 
+TEST_F(Rounds, WithAnEpisodeRewardAFailedTurnDoesNotCostTheBestCheckpoint) {
+  rounds = ValidationRounds(RunId(1), ValidationSettings{}, {}, {}, "best");
+  Play(0, 0, {ScoredStep(Correct{.speedup = 1}, 1), ScoredStep(Correct{.speedup = 1}, 1)});
+  EXPECT_TRUE(
+      Play(1, 1, {ScoredStep(Correct{.speedup = 4}, 1.5), ScoredStep(WrongOutput{}, -1)}).best);
+}
+
 TEST_F(Rounds, TheGainIsOverTheFirstCompleteRoundAndAnAbandonedRoundLeavesNoTrace) {
   const auto abandon = [&](uint64_t step) {
     line.Advance({1, step});

@@ -3,26 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cmath>
-#include <string_view>
 
 #include "common/model/baselines.h"
 #include "common/model/validation.h"
 
 namespace warpsmith {
 namespace {
-
-// Returns the geometric mean of one time over the cases that were timed against `baseline`, or 0.
-double MeanTimeUs(const Correct& correct, std::string_view baseline, double Measurement::*time) {
-  double logs = 0, cases = 0;
-  for (const Measurement& measurement : correct.measurements) {
-    if (measurement.baseline != baseline) continue;
-    logs += std::log(measurement.*time);
-    ++cases;
-  }
-  const double mean = cases > 0 ? std::exp(logs / cases) : 0;
-  return std::isfinite(mean) ? mean : 0;
-}
 
 ValidationSample SampleOfTurn(const StepsAccepted& accepted, const Judged& judged, int32_t turn) {
   const Outcome& outcome = judged.evaluation.outcome;

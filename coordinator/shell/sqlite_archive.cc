@@ -5,14 +5,32 @@
 #include <utility>
 
 #include "coordinator/core/archive.h"
+#include "coordinator/core/puct.h"
 #include "coordinator/shell/sqlite_blobs.h"
 #include "coordinator/shell/sqlite_queries.h"
 
 namespace warpsmith {
 namespace {
 
+// The replay needs every evaluation, also those whose steps StepPruner has deleted.
+Result<std::vector<JudgedStep>> ReadPuctPool(Database& db, const ArchiveQuery& query) {
+  std::vector<GroupEvaluation> all;
+  RETURN_IF_ERROR(db.Each(
+      "SELECT grp, e.job, e.place, speedup FROM evaluations AS e INDEXED BY evaluations_of_run "
+      "CROSS JOIN jobs ON jobs.job = e.job WHERE e.run = ? AND e.task = ? AND grp < ? ORDER BY ord",
+      [&](const Row& row) -> Status {
+        all.push_back({GroupId(row.Id(0)),
+                       {JobId(row.Id(1)), static_cast<uint32_t>(row.Int(2))},
+                       row.Real(3)});
+        return {};
+      },
+      query.run.value(), query.task.value(), query.group.value()));
+  return PuctPool(std::move(all));
+}
+
 // The join with `records` leaves out the episodes that StepPruner has deleted.
 Result<std::vector<JudgedStep>> ReadArchivePool(Database& db, const ArchiveQuery& query) {
+  if (query.continues) return ReadPuctPool(db, query);
   std::vector<JudgedStep> ranked;
   RETURN_IF_ERROR(db.Each(
       "SELECT e.job, e.place FROM evaluations AS e INDEXED BY evaluations_of_run "
@@ -34,15 +52,17 @@ Result<std::vector<JudgedStep>> ReadArchivePool(Database& db, const ArchiveQuery
 Result<std::vector<ArchivedKernel>> ArchiveOf(Database& database, const ArchiveQuery& query) {
   ASSIGN_OR_RETURN(const std::vector<JudgedStep> steps, ReadArchivePool(database, query));
   std::vector<ArchivedKernel> pool;
-  for (const JudgedStep& step : steps)
-    RETURN_IF_ERROR(
-        UnlessBroken(ReadKernel(database, step.job, step.index).map([&](ArchivedKernel&& kernel) {
-          pool.push_back(std::move(kernel));
-        })));
-  return ChooseArchive(std::move(pool), query.count);
+  for (const JudgedStep& step : steps) {
+    Result<ArchivedKernel> kernel = ReadKernel(database, step.job, step.index);
+    if (kernel)
+      pool.push_back(*std::move(kernel));
+    else if (kernel.error().code != ErrorCode::kNotFound)
+      RETURN_IF_ERROR(UnlessBroken(tl::unexpected(kernel.error())));
+  }
+  return ArchiveFrom(std::move(pool), query);
 }
 
-Result<bool> FeedsUnfinishedGroup(Database& database, JobId episode) {
+Result<bool> FeedsUnfinishedGroup(Database& database, JobId episode, bool continues) {
   std::optional<ArchiveQuery> query;
   RETURN_IF_ERROR(database.Each(
       "SELECT live.run, live.task, live.grp FROM jobs AS old "
@@ -50,7 +70,7 @@ Result<bool> FeedsUnfinishedGroup(Database& database, JobId episode) {
       "WHERE old.job = ? AND live.state < 2 AND live.run = old.run AND live.task = old.task "
       "LIMIT 1",
       [&](const Row& row) -> Status {
-        query = {RunId(row.Id(0)), TaskId(row.Text(1)), GroupId(row.Id(2))};
+        query = {RunId(row.Id(0)), TaskId(row.Text(1)), GroupId(row.Id(2)), 0, continues};
         return {};
       },
       episode.value()));

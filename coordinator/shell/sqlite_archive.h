@@ -13,7 +13,7 @@ namespace warpsmith {
                                                             const ArchiveQuery& query);
 
 // Returns whether deleting an episode's steps could change the archive of an unfinished group. The
-// episode's run must have an archive.
-[[nodiscard]] Result<bool> FeedsUnfinishedGroup(Database& database, JobId episode);
+// episode's run must have an archive. `continues` is as in ArchiveQuery.
+[[nodiscard]] Result<bool> FeedsUnfinishedGroup(Database& database, JobId episode, bool continues);
 
 }  // namespace warpsmith

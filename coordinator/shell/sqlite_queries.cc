@@ -10,6 +10,7 @@
 #include "common/wire/codec.h"
 #include "coordinator/core/ended_jobs.h"
 #include "coordinator/core/finalists.h"
+#include "coordinator/core/improvements.h"
 #include "coordinator/core/request_failures.h"
 #include "coordinator/core/tenant_views.h"
 #include "coordinator/shell/sqlite_blobs.h"
@@ -118,6 +119,29 @@ Status ChooseBest(Database& db, RunId run, std::vector<Finalist> finalists, Best
   return {};
 }
 
+Status ListImprovements(Database& db, RunId run, std::span<const Finalist> finalists,
+                        BestRow& best) {
+  std::vector<double> speedups;
+  std::vector<std::pair<uint64_t, int64_t>> places;
+  RETURN_IF_ERROR(db.Each(
+      "SELECT speedup, job, place FROM evaluations WHERE run = ? AND task = ? ORDER BY ord",
+      [&](const Row& row) -> Status {
+        speedups.push_back(row.Real(0));
+        places.emplace_back(row.Id(1), row.Int(2));
+        return {};
+      },
+      run.value(), best.task.value()));
+  Status read;
+  const auto source_of = [&](size_t i) {
+    ArchivedKernel kernel;
+    if (read)
+      read = UnlessBrokenOrPruned(ReadJudged(db, places[i].first, places[i].second, kernel));
+    return kernel.candidate;
+  };
+  AddImprovements(speedups, finalists, source_of, best);
+  return read;
+}
+
 // Replaces each row's `number`, which ChooseBest leaves as the store's `ord`, with its number in
 // the run. The ranges between the rows are counted, so the run's evaluations are read only once.
 Status NumberWithinRun(Database& db, RunId run, std::vector<BestRow>& rows) {
@@ -180,7 +204,9 @@ Result<ClientReply> Best(Database& db, const GetBest& ask, const QueryStore& que
       RETURN_IF_ERROR(UnlessBroken(tasks.Find(best.task).map([&](const Task* task) {
         if (task != nullptr) best.starter = task->starter;
       })));
-    RETURN_IF_ERROR(ChooseBest(db, run, std::move(finalists[best.task]), best));
+    RETURN_IF_ERROR(ChooseBest(db, run, finalists[best.task], best));
+    if (query.lists_improvements && best.confirmation)
+      RETURN_IF_ERROR(ListImprovements(db, run, finalists[best.task], best));
     bytes += WeightOf(best);
     table.rows.push_back(std::move(best));
   }

@@ -14,7 +14,7 @@ struct StoredFigure {
   const char* name;
   std::optional<ScoreFigure> ValidationEstimates::*member;
 };
-constexpr std::array<StoredFigure, 8> kStoredFigures = {
+constexpr std::array<StoredFigure, 14> kStoredFigures = {
     {{"mean_reward", &ValidationEstimates::mean_reward},
      {"correct_rate", &ValidationEstimates::correct_rate},
      {"fast_p", &ValidationEstimates::fast_p},
@@ -22,7 +22,13 @@ constexpr std::array<StoredFigure, 8> kStoredFigures = {
      {"fast_p_compile", &ValidationEstimates::fast_p_compile},
      {"speedup_compile", &ValidationEstimates::speedup_compile},
      {"speedup_faster", &ValidationEstimates::speedup_faster},
-     {"gain", &ValidationEstimates::gain}}};
+     {"gain", &ValidationEstimates::gain},
+     {"episode_reward", &ValidationEstimates::episode_reward},
+     {"episode_correct_rate", &ValidationEstimates::episode_correct_rate},
+     {"episode_fast_p", &ValidationEstimates::episode_fast_p},
+     {"episode_speedup", &ValidationEstimates::episode_speedup},
+     {"episode_fast_p_compile", &ValidationEstimates::episode_fast_p_compile},
+     {"episode_speedup_compile", &ValidationEstimates::episode_speedup_compile}}};
 
 Status WriteEstimates(Database& db, RunId run, uint32_t round,
                       const ValidationEstimates& estimates) {

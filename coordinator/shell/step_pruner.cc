@@ -46,13 +46,15 @@ Result<bool> StepPruner::IsExpendable(Database& db, uint64_t job) {
   if (!run) return false;
   ASSIGN_OR_RETURN(const bool is_reported, HasReportedValidationKernel(db, JobId(job)));
   if (is_reported) return false;
-  if (!has_archive_.contains(*run)) {
+  if (!policies_.contains(*run)) {
     const Result<RunSpec> spec = ReadSpec(db, RunId(*run));
     RETURN_IF_ERROR(UnlessBroken(spec.map([](const RunSpec&) {})));
-    has_archive_[*run] = spec && ArchiveSizeOf(PolicyOf(*spec)) > 0;
+    policies_[*run] = spec ? PolicyOf(*spec) : PolicySpec();
   }
-  if (!has_archive_[*run]) return true;
-  ASSIGN_OR_RETURN(const bool is_needed, FeedsUnfinishedGroup(db, JobId(job)));
+  const PolicySpec& policy = policies_[*run];
+  if (ArchiveSizeOf(policy) == 0) return true;
+  ASSIGN_OR_RETURN(const bool is_needed,
+                   FeedsUnfinishedGroup(db, JobId(job), ContinuesFromArchive(policy)));
   return !is_needed;
 }
 
@@ -111,7 +113,7 @@ Result<bool> StepPruner::Prune(Database& database, int64_t limit_bytes) {
     last_record_ = 0;
     received_bytes_ = 0;
     exhausted_ = false;
-    has_archive_.clear();
+    policies_.clear();
   }
   for (int slice = 0; slice < kSlicesPerCall && !exhausted_ && used_bytes_ > limit_bytes; ++slice) {
     ASSIGN_OR_RETURN(const int64_t last, PruneSlice(database, last_record_, limit_bytes));

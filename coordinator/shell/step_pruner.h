@@ -43,8 +43,8 @@ class StepPruner {
   [[nodiscard]] bool IsPartFull(int64_t limit_bytes) const;
 
   bool archives_;
-  OutgoingEpisodes outgoing_;             // of the current call
-  std::map<uint64_t, bool> has_archive_;  // by run, for this sweep, because a spec is large
+  OutgoingEpisodes outgoing_;                // of the current call
+  std::map<uint64_t, PolicySpec> policies_;  // by run, for this sweep, because a spec is large
   // A sweep visits the records in the order of writing. A new sweep starts after the store has
   // received a tenth of its limit, because episodes that were skipped may be expendable by then.
   int64_t last_record_ = 0;

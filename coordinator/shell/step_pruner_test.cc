@@ -137,6 +137,28 @@ TEST_F(ArchivePruningTest, KeepsTheArchiveOfAnUnfinishedGroup) {
   EXPECT_EQ(pruned.at(0), archive[0]);
 }
 
+class PuctPruningTest : public StepPrunerTest {
+ protected:
+  PuctPruningTest()
+      : StepPrunerTest(
+            {.policy = "llm", .policy_settings = {{"archive", "8"}, {"archive_choice", "puct"}}}) {}
+};
+
+TEST_F(PuctPruningTest, TheStoreChoosesAsItsImageDoesAndKeepsThatChoice) {
+  for (int i = 0; i < 8; ++i) AddEpisodes(1, Progress::kConsumed, 1 + i % 5);
+  const ArchiveQuery query{run_, TaskId("small/add"), GroupId(episodes_), 8, true};
+  AddEpisodes(1, Progress::kRunning, 9);
+  const std::vector<ArchivedKernel> archive = image_.Archive(query);
+  ASSERT_EQ(archive.size(), 8U);
+  Overflow();
+  EXPECT_EQ(*ArchiveOf(*Connect(), query), archive);
+
+  Write({JobChanged{JobId(9), JobState::kCancelled}});
+  Overflow();
+  EXPECT_THAT(*ArchiveOf(*Connect(), query),
+              testing::SizeIs(testing::AllOf(testing::Gt(0U), testing::Lt(8U))));
+}
+
 TEST_F(StepPrunerTest, PrunesNoMoreThanTheLimitRequires) {
   for (int commit = 0; commit < 12; ++commit) {
     AddEpisodes(4, Progress::kConsumed);

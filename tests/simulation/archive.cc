@@ -1,5 +1,6 @@
 // The guarantees of the kernel archive: all episodes of a group start from the same kernels, and
-// the first of them is the fastest that earlier groups wrote for the task.
+// the first of them is the fastest that earlier groups wrote for the task, or any of theirs with
+// PUCT.
 #include <algorithm>
 
 #include "common/model/policy_kind.h"
@@ -28,6 +29,9 @@ void Invariants::Opens(JobId job, const std::vector<ArchivedKernel>& archive) {
       if (const auto* judged = std::get_if<Judged>(&step))
         fastest = std::max(fastest, SpeedupOf(judged->evaluation.outcome));
   }
+  if (ContinuesFromArchive(PolicyOf(disk_.durable.runs.at(plan.id.run))))
+    return Check(archive.empty() == (fastest == 0),
+                 name + "it does not continue from an earlier kernel");
   Check((archive.empty() ? 0 : SpeedupOf(archive.front().evaluation.outcome)) == fastest,
         name + "it does not start from the fastest kernel of earlier groups");
 }

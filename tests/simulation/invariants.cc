@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/model/outcome.h"
+#include "common/model/policy_kind.h"
 
 namespace warpsmith::sim {
 
@@ -97,11 +98,14 @@ void Invariants::EveryBestIsConfirmedOrSaysWhyNot() {
   for (const RunId run : disk_.durable.complete_runs) {
     QueryStore query{{}, {1, GetBest{run}}, {}, "", ""};
     query.status.run = run;
+    query.lists_improvements = ContinuesFromArchive(PolicyOf(disk_.durable.runs.at(run)));
     const BestTable best = std::get<BestTable>(disk_.image.Query(query));
     for (const BestRow& row : best.rows) {
       const std::string what = "run " + std::to_string(run.value()) + ", " + row.task.value();
       Check(row.candidate.empty() || row.confirmation,
             what + ": the best kernel was not judged again, and nobody says why");
+      for (const Improvement& step : row.improvements)
+        Check(step.unconfirmed.empty(), what + ": a step to the best kernel was not judged again");
       Check(!row.confirmation || row.confirmation->depth >= Depth::kMeasure,
             what + ": the confirmation is no deeper than the first");
       if (!row.confirmation || !(SpeedupOf(row.confirmation->outcome) > 0) ||

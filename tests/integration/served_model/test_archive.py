@@ -142,3 +142,41 @@ def test_the_generators_kernel_seeds_the_first_prompt(served):
     for prompt in map(prompt_of, server.requests):
         seed = prompt.partition("A kernel generator wrote this candidate")[2]
         assert ("__global__" in seed) == ("# So far" not in prompt)
+
+
+def edit(search, replacement):
+    return f"Faster.\n<<<<<<< SEARCH\n{search}\n=======\n{replacement}\n>>>>>>> REPLACE"
+
+
+def edit_after_a_mistake(_, request):
+    """Makes a mistake in turn 1. Turn 2 writes the first kernel, or edits the shown one."""
+    prompt = prompt_of(request)
+    shown = re.search(r"## Kernel 1\n(```cuda.*?```)", prompt, re.DOTALL)
+    if "# So far" not in prompt:
+        return "says", shown[1] if shown else edit("absent", "present")
+    if not shown:
+        return "says", KERNEL.format(*LEVELS[0], task="any", level=0)
+    if "items = 8" in shown[1]:
+        return "says", edit("items = 8", "items = 4")
+    return "says", edit('1024)", block: 1024', '512)", block: 512')
+
+
+def test_groups_continue_with_edits_and_their_steps_are_confirmed(served, monkeypatch):
+    cluster, server = served
+    monkeypatch.setattr(server, "script", edit_after_a_mistake)
+    run = submit(served, {"archive": 1, "archive_choice": "puct", "reply_format": "edits"})
+    await_("the end of the run", lambda: cluster.status(BINARIES, run)["state"] == "complete")
+    for row in json.loads(cluster.command(BINARIES, "best", run, "--json").stdout)["rows"]:
+        assert "block: 512" in row["candidate"]
+        assert "items = 4" in row["candidate"]
+        assert {one["outcome"]: one["count"] for one in row["outcomes"]} == {
+            "correct": 6,
+            "rejected": 6,
+        }
+        times = [step["confirmed_us"] for step in row["improvements"]]
+        assert len(times) == GROUPS
+        assert times[0] > times[1] > times[2] > 0
+    prompts = [p for p in map(prompt_of, server.requests) if "# Task mine/double" in p]
+    assert ["<<<<<<< SEARCH" in p for p in (prompts[0], prompts[-1])] == [False, True]
+    assert sum("there is no kernel to edit yet" in p for p in prompts) == GROUP
+    assert sum("is a copy of a kernel" in p for p in prompts) == GROUP * (GROUPS - 1)
