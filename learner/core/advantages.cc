@@ -10,7 +10,9 @@
 
 #include "common/base/random.h"
 #include "common/model/agent_steps.h"
+#include "common/model/episode_reward.h"
 #include "common/model/outcome.h"
+#include "learner/core/entropic.h"
 
 namespace warpsmith {
 namespace {
@@ -32,6 +34,32 @@ Returns Discounted(const Rewards& rewards, double discount) {
   return returns;
 }
 
+Returns OfWholeEpisode(const Rewards& rewards, std::string_view episode_reward) {
+  std::vector<double> known;
+  for (const std::optional<double>& reward : rewards)
+    if (reward) known.push_back(*reward);
+  return Returns(rewards.size(), known.empty() ? 0 : EpisodeReward(episode_reward, known));
+}
+
+void DemoteCopies(std::span<const Trajectory> batch, const std::vector<Turns>& turns,
+                  std::vector<Rewards>& rewards) {
+  std::map<GroupId, double> lowest;
+  for (size_t i = 0; i < batch.size(); ++i)
+    for (const std::optional<double>& reward : rewards[i]) {
+      if (!reward) continue;
+      double& of_group = lowest.try_emplace(batch[i].id.group, *reward).first->second;
+      of_group = std::min(of_group, *reward);
+    }
+  for (size_t i = 0; i < batch.size(); ++i) {
+    size_t candidate = 0;
+    for (const TurnView& turn : turns[i]) {
+      if (turn.judged == nullptr) continue;
+      std::optional<double>& reward = rewards[i][candidate++];
+      if (reward && turn.generation->copies_shown_kernel) reward = lowest.at(batch[i].id.group);
+    }
+  }
+}
+
 // The seed depends only on the batch, so a step that is repeated gets the same permutation.
 void Shuffle(std::span<const Trajectory> batch, std::vector<Rewards>& rewards) {
   std::vector<double*> all;
@@ -51,6 +79,7 @@ struct Estimator {
   bool skips_equal_returns = false;
   bool skips_cut_returns = false;  // of turns whose later reward was masked
   bool shuffles = false;
+  bool seeks_best = false;
 };
 constexpr std::array kEstimators = {
     Estimator{.name = "trloo", .discount = 0, .deviation_floor = kStandardDeviationFloor},
@@ -65,9 +94,14 @@ constexpr std::array kEstimators = {
               .skips_equal_returns = true,
               .skips_cut_returns = true,
               .shuffles = true},
+    Estimator{.name = "entropic",
+              .skips_equal_returns = true,
+              .skips_cut_returns = true,
+              .seeks_best = true},
 };
 
 std::vector<double> AdvantagesOf(const Estimator& estimator, const std::vector<double>& values) {
+  if (estimator.seeks_best) return EntropicAdvantages(values);
   const auto n = static_cast<double>(values.size());
   double mean = 0;
   for (const double value : values) mean += value / n;
@@ -132,12 +166,14 @@ Result<std::vector<std::vector<TurnCredit>>> EstimateAdvantages(const Algorithm&
   std::vector<Turns> turns;
   std::vector<Rewards> rewards(batch.size());
   std::map<std::pair<GroupId, size_t>, std::vector<Peer>> peers;  // by group and candidate
+  const bool by_episode = !algorithm.episode_reward.empty();
+  const bool skips_cut = by_episode || (found->skips_cut_returns && algorithm.discount > 0);
   for (size_t i = 0; i < batch.size(); ++i) {
     turns.push_back(SampledTurnsOf(batch[i].steps));
     credit.emplace_back(turns[i].size());
     // A masked turn ends its episode, so it can only be the last one.
-    const bool cut = found->skips_cut_returns && algorithm.discount > 0 && !turns[i].empty() &&
-                     turns[i].back().judged != nullptr && !IsRewardedTurn(turns[i].back());
+    const bool cut = skips_cut && !turns[i].empty() && turns[i].back().judged != nullptr &&
+                     !IsRewardedTurn(turns[i].back());
     for (size_t t = 0; t < turns[i].size(); ++t) {
       const TurnView& turn = turns[i][t];
       if (turn.judged == nullptr) continue;
@@ -148,9 +184,12 @@ Result<std::vector<std::vector<TurnCredit>>> EstimateAdvantages(const Algorithm&
     }
   }
   if (found->shuffles) Shuffle(batch, rewards);
+  if (found->seeks_best) DemoteCopies(batch, turns, rewards);
   std::vector<Returns> returns;
   for (const Rewards& of_episode : rewards)
-    returns.push_back(Discounted(of_episode, found->discount.value_or(algorithm.discount)));
+    returns.push_back(by_episode
+                          ? OfWholeEpisode(of_episode, algorithm.episode_reward)
+                          : Discounted(of_episode, found->discount.value_or(algorithm.discount)));
   for (const auto& [place, members] : peers) {
     if (members.size() < 2) continue;
     std::vector<double> values;

@@ -31,6 +31,12 @@
 //                      2024). The floor keeps timing noise from being scaled up.
 //   shuffled           trloo_discounted after the batch's rewards are permuted among its turns. It
 //                      is the control that shows what training does without a reward signal.
+//   entropic           It weights a group's best returns (entropic.h). A copy of a shown kernel
+//   gets
+//                      its group's lowest reward, because it would otherwise often be the best.
+//
+// With `algorithm.episode_reward`, every estimator takes the episode's reward as g in each turn,
+// and skips an episode that ends in a masked turn.
 //
 // Turns are counted by judged candidates. A generation that calls a tool shares the advantage of
 // the candidate that it leads to.

@@ -227,5 +227,42 @@ TEST(LanguageModelEstimators, AMaskedTurnEarnsNoAdvantageForTheTurnsBeforeIt) {
   }
 }
 
+TEST(EpisodeReward, EveryTurnGetsTheAdvantageOfItsEpisode) {
+  const std::vector batch = {EpisodeOf(0, {Rewarded(3), Rewarded(-1)}),
+                             EpisodeOf(0, {Rewarded(1), Rewarded(2)}),
+                             EpisodeOf(0, {Rewarded(9), Lost()})};
+  for (const auto& [name, advantage] : {std::pair("best", 1.0), {"last", -3.0}, {"mean", -0.5}}) {
+    const auto credit =
+        *EstimateAdvantages({.advantage = "trloo_discounted", .episode_reward = name}, batch);
+    for (const size_t turn : {0U, 1U}) {
+      EXPECT_DOUBLE_EQ(credit[0][turn].advantage, advantage) << name;
+      EXPECT_DOUBLE_EQ(credit[1][turn].advantage, -advantage) << name;
+      EXPECT_FALSE(credit[2][turn].trainable) << name;
+    }
+  }
+}
+
+TEST(EpisodeReward, WithTheBestAFailedAttemptCostsNothingUnderAnyEstimator) {
+  const std::vector batch = {EpisodeOf(0, {Rewarded(1), Rewarded(-1)}),
+                             EpisodeOf(0, {Rewarded(1), Rewarded(1)})};
+  for (const char* name : {"trloo", "trloo_to_go", "trloo_discounted", "grpo", "entropic"})
+    EXPECT_EQ(EstimateAdvantages({.advantage = name, .episode_reward = "best"}, batch)
+                  ->at(0)[1]
+                  .advantage,
+              0)
+        << name;
+}
+
+TEST(EntropicEstimator, ACopyOfAShownKernelEarnsNoMoreThanAFailure) {
+  Played copy = Rewarded(2);
+  copy.move.copies_shown_kernel = true;
+  const std::vector batch = {EpisodeOf(0, {copy}), EpisodeOf(0, {Rewarded(-0.5)}),
+                             EpisodeOf(0, {Rewarded(1)})};
+  const auto credit = Estimate(batch, "entropic");
+  EXPECT_EQ(credit[0][0].advantage, credit[1][0].advantage);
+  EXPECT_GT(credit[2][0].advantage, 0);
+  EXPECT_GT(Estimate(batch, "trloo_discounted")[0][0].advantage, 0);
+}
+
 }  // namespace
 }  // namespace warpsmith

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/base/check.h"
+#include "common/model/episode_reward.h"
 #include "common/model/trajectory.h"
 #include "learner/core/advantages.h"
 
@@ -46,6 +47,8 @@ bool Batches::Add(uint64_t seq, Trajectory trajectory) {
   const EpisodeSummary episode = Summarize(trajectory);
   const bool trainable = IsTrainable(trajectory);
   std::vector<double> rewards = TurnRewards(trajectory);
+  if (!algorithm_.episode_reward.empty() && !rewards.empty())
+    rewards = {EpisodeReward(algorithm_.episode_reward, rewards)};
   pending_.emplace(seq, Pending{std::move(trajectory), episode, trainable, std::move(rewards)});
   return true;
 }

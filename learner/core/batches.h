@@ -117,7 +117,7 @@ class Batches {
     Trajectory trajectory;
     EpisodeSummary episode;
     bool trainable = false;
-    std::vector<double> rewards;  // of its turns, without a masked one
+    std::vector<double> rewards;  // of its turns without a masked one, or of the episode
   };
   std::map<uint64_t, Pending> pending_;
   std::vector<ConsumedTrajectory> gone_;  // given up: in the consumed of the next batch

@@ -2,6 +2,7 @@
 //
 // A state is a prompt, and an action is a whole reply. A judged reply earns its reward and
 // discounts the future by `algorithm.discount`; a tool call earns nothing and discounts nothing.
+// With `algorithm.episode_reward`, only the last reply earns a reward, and none discounts.
 //
 //   delta_t     = reward_t + discount_t * V_{t+1} - V_t
 //   advantage_t = delta_t + discount_t * gae_lambda * advantage_{t+1}

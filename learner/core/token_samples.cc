@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/model/agent_steps.h"
+#include "common/model/episode_reward.h"
 #include "common/model/run.h"
 #include "common/model/token_context.h"
 #include "learner/core/advantages.h"
@@ -62,19 +63,24 @@ class EpisodeMerger {
   bool extends_ = false;  // The pieces start with the whole last sequence.
 };
 
-void AddEpisodeForCritic(size_t episode, const Trajectory& trajectory, double discount,
+void AddEpisodeForCritic(size_t episode, const Trajectory& trajectory, const Algorithm& algorithm,
                          std::vector<TokenSequence>& sequences) {
   std::vector<TurnView> turns = SampledTurnsOf(trajectory.steps);
   while (!turns.empty() && turns.back().judged == nullptr) turns.pop_back();
   EpisodeMerger merger(episode);
+  std::vector<double> rewards;
   for (const TurnView& turn : turns) {
     if (!merger.Read(*turn.generation) || !HasChoices(*turn.generation) ||
         (turn.judged != nullptr && !IsRewardedTurn(turn)))
       return;
-    merger.Train(*turn.generation).transition =
-        turn.judged == nullptr
-            ? Transition{0, 1}
-            : Transition{turn.judged->reward, &turn == &turns.back() ? 0 : discount};
+    Transition& transition = merger.Train(*turn.generation).transition = {0, 1};
+    if (turn.judged == nullptr) continue;
+    rewards.push_back(turn.judged->reward);
+    const bool is_last = &turn == &turns.back();
+    if (algorithm.episode_reward.empty())
+      transition = {rewards.back(), is_last ? 0 : algorithm.discount};
+    else if (is_last)
+      transition = {EpisodeReward(algorithm.episode_reward, rewards), 0};
   }
   merger.MoveTo(sequences);
 }
@@ -108,7 +114,7 @@ Result<std::vector<TokenSequence>> TokenSequences(const Algorithm& algorithm,
   std::vector<TokenSequence> sequences;
   if (HasCritic(algorithm.objective)) {
     for (size_t i = 0; i < batch.size(); ++i)
-      AddEpisodeForCritic(i, batch[i], algorithm.discount, sequences);
+      AddEpisodeForCritic(i, batch[i], algorithm, sequences);
   } else {
     ASSIGN_OR_RETURN(const auto credit, Imitates(algorithm.objective)
                                             ? ChooseImitated(algorithm, batch)

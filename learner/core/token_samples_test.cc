@@ -143,6 +143,14 @@ TEST(TokenSamples, RestoresPromptsAlsoAfterATurnWithoutCredit) {
   EXPECT_EQ(MeanReplyTokens(batch), 1);
 }
 
+TEST(TokenSamples, TheCriticsTargetInEveryTurnIsTheEpisodeReward) {
+  const std::vector<Trajectory> batch = {
+      {.steps = {Sampled(0, {1}, 2, 0), Scored(3), Sampled(2, {3}, 4, 0), Scored(-1)}}};
+  auto sequences = *TokenSequences({.objective = Objective::kPpo, .episode_reward = "best"}, batch);
+  EstimateWithValues(sequences, std::vector{0.0, 0.0}, 1);
+  EXPECT_THAT(sequences.at(0).samples, testing::Each(testing::Field(&TokenSample::target, 3)));
+}
+
 TEST(TokenSamples, LeavesOutAGenerationWhosePromptIsUnknown) {
   const std::vector<Trajectory> batch = {{.steps = {Sampled(0, {}, 3, 0), Scored(1)}},
                                          {.steps = {Sampled(5, {1}, 3, 0), Scored(2)}},

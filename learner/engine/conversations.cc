@@ -1,8 +1,10 @@
 #include "learner/engine/conversations.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/model/run.h"
+#include "learner/core/held_out.h"
 
 namespace warpsmith {
 
@@ -17,6 +19,23 @@ nlohmann::json ConversationsRequest(const RunSpec& spec, uint64_t step,
           {"first", first},
           {"count", ConversationsAfter(spec, step + 1) - first},
           {"template_kwargs", has_variables ? fields["chat_template_kwargs"].dump() : ""}};
+}
+
+nlohmann::json HeldOutRequest(const RunSpec& spec, uint64_t step,
+                              const std::string& request_fields) {
+  constexpr double kMaxRowsRead = 8192;
+  constexpr auto kWanted = static_cast<double>(kMaxHeldOutEpisodes);
+  const double fraction = spec.algorithm.holdout_fraction;
+  nlohmann::json request = ConversationsRequest(spec, step, request_fields);
+  request["first"] = 0;
+  request["split"] = fraction > 0 ? "train" : "validation";
+  // Twice the expected number of rows nearly always fills the set, which then stays the same.
+  request["count"] =
+      static_cast<int64_t>(fraction > 0 ? std::min({2 * kWanted / fraction, kMaxRowsRead,
+                                                    static_cast<double>(spec.budget_evaluations)})
+                                        : kWanted);
+  request["one_pass"] = true;
+  return request;
 }
 
 ConversationBatch ReadConversationBatch(const nlohmann::json& reply) {

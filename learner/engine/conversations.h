@@ -28,6 +28,11 @@ struct ConversationBatch {
 [[nodiscard]] nlohmann::json ConversationsRequest(const RunSpec& spec, uint64_t step,
                                                   const std::string& request_fields);
 
+// Returns the body of /conversations for the rows that may be held out. With a `holdout_fraction`,
+// they are the run's first ones. Otherwise, they are those of the data set's validation split.
+[[nodiscard]] nlohmann::json HeldOutRequest(const RunSpec& spec, uint64_t step,
+                                            const std::string& request_fields);
+
 [[nodiscard]] ConversationBatch ReadConversationBatch(const nlohmann::json& reply);
 
 }  // namespace warpsmith

@@ -23,7 +23,8 @@ Result<EngineProcess> EngineProcess::Start(const ModelTraining& training) {
   const std::filesystem::path socket = engine.folder_.path() / kSocketFile;
   SubprocessOptions options = EngineCommand(
       "train", {"--socket", socket, "--loss-library", ProgramDirectory() / "warpsmith-loss.so",
-                "--ranks", std::to_string(training.ranks), "--device", training.device});
+                "--ranks", std::to_string(training.ranks), "--device", training.device, "--threads",
+                std::to_string(training.threads)});
   if (!training.hosts.empty())
     options.argv.insert(options.argv.end(),
                         {"--hosts", fmt::format("{}", fmt::join(training.hosts, ",")),

@@ -14,6 +14,7 @@
 #include "common/model/validation.h"
 #include "common/runtime/log.h"
 #include "learner/core/batch_report.h"
+#include "learner/core/held_out.h"
 #include "learner/core/learning_rate.h"
 #include "learner/core/token_samples.h"
 #include "learner/engine/conversations.h"
@@ -30,6 +31,7 @@ using nlohmann::json;
 // A run that has had nothing to learn from for so many steps fails before its budget is spent.
 constexpr uint64_t kMostStepsWithoutData = 32;
 constexpr size_t kGapProbes = 4;  // samples, where the update itself does not measure the gap
+constexpr uint64_t kHeldOutInterval = 10;  // in steps
 
 constexpr const char* kTooLargeReason =
     "its samples did not fit in memory; lower policy.context_tokens, or use more GPUs or a smaller "
@@ -79,11 +81,19 @@ class EngineTrainer {
         starts_from_best_(StartsFromBest(spec)),
         keeps_best_(spec.validation.has_value()),
         training_(model.training),
-        options_(std::move(options)) {}
+        options_(std::move(options)),
+        held_out_(algorithm_.objective == Objective::kSupervised ? algorithm_.holdout_fraction
+                                                                 : 0) {}
 
   Status Init() {
+    ASSIGN_OR_RETURN(const std::filesystem::path weights, StartWeights());
+    return Load(weights, true);
+  }
+
+  // Returns an empty path for a run that starts from its base.
+  [[nodiscard]] Result<std::filesystem::path> StartWeights() const {
     const auto start = static_cast<uint64_t>(NumberOf(policy_, "start_run"));
-    if (start == 0) return Load("", true);
+    if (start == 0) return std::filesystem::path();
     const auto folder = CheckpointFolder::PathOf(options_.directory, RunId(start));
     std::error_code ignored;
     if (std::filesystem::exists(folder, ignored) && !CheckpointFolder::HasFinished(folder))
@@ -95,12 +105,17 @@ class EngineTrainer {
                   fmt::format("policy.start_run: this learner has no {} of run {}: {}",
                               starts_from_best_ ? "best checkpoint" : "weights", start,
                               weights.error().message));
-    return Load(*weights, true);
+    return std::filesystem::path(*weights);
   }
 
   // Always starts a fresh group: one that lost a rank may hang in a collective operation.
   Status Load(const std::filesystem::path& checkpoint, bool weights_only) {
     engine_.reset();
+    const bool anchors = algorithm_.kl > 0 && algorithm_.kl_reference == "start";
+    std::filesystem::path anchor;
+    if (anchors) {
+      ASSIGN_OR_RETURN(anchor, StartWeights());
+    }
     ASSIGN_OR_RETURN(const std::string chat_template, ChatTemplateOf(training_));
     ASSIGN_OR_RETURN(engine_, EngineProcess::Start(training_));
     // Without a setting, conversations get the model's whole context. Sampling gets at most the
@@ -111,27 +126,32 @@ class EngineTrainer {
                                 : 0;
     ASSIGN_OR_RETURN(
         const json loaded,
-        Call("/load", {{"base", training_.base},
-                       {"dtype", training_.dtype},
-                       {"lora_rank", NumberOf(policy_, "lora_rank")},
-                       {"lora_alpha", NumberOf(policy_, "lora_alpha")},
-                       {"full", full_},
-                       {"context_parallel", training_.context_parallel},
-                       {"adapt_experts", training_.adapt_experts},
-                       {"server", training_.server},
-                       {"sampled", algorithm_.objective != Objective::kSupervised || keeps_best_},
-                       {"critic", HasCritic(algorithm_.objective)},
-                       {"seed", seed_},
-                       {"context_tokens", context},
-                       {"fit_context", !sets_context},
-                       {"chat_template", chat_template},
-                       {"stop_tokens", training_.stop_tokens},
-                       {"checkpoint", checkpoint.string()},
-                       {"weights_only", weights_only},
-                       {"disk_folder", options_.directory.string()},
-                       {"checkpoints_kept", options_.checkpoints_kept + (keeps_best_ ? 1 : 0)}}));
+        Call("/load",
+             {{"base", training_.base},
+              {"dtype", training_.dtype},
+              {"lora_rank", NumberOf(policy_, "lora_rank")},
+              {"lora_alpha", NumberOf(policy_, "lora_alpha")},
+              {"full", full_},
+              {"context_parallel", training_.context_parallel},
+              {"adapt_experts", training_.adapt_experts},
+              {"server", training_.server},
+              {"sampled", algorithm_.objective != Objective::kSupervised || keeps_best_},
+              {"critic", HasCritic(algorithm_.objective)},
+              {"seed", seed_},
+              {"context_tokens", context},
+              {"fit_context", !sets_context},
+              {"chat_template", chat_template},
+              {"stop_tokens", training_.stop_tokens},
+              {"train_tokens", training_.train_tokens ? json(*training_.train_tokens) : json()},
+              {"checkpoint", checkpoint.string()},
+              {"anchors", anchors},
+              {"anchor_checkpoint", anchor.string()},
+              {"weights_only", weights_only},
+              {"disk_folder", options_.directory.string()},
+              {"checkpoints_kept", options_.checkpoints_kept + (keeps_best_ ? 1 : 0)}}));
     step_ = static_cast<uint64_t>(FigureIn(loaded, "step"));
     updated_ = FigureIn(loaded, "updates") > 0;
+    note_ = loaded.value("note", "");
     facts_ = {loaded.value("stop_ids", std::vector<int32_t>()),
               loaded.value("context_tokens", context)};
     max_gap_ = policy_.settings.contains("max_sampler_gap") ? RealOf(policy_, "max_sampler_gap")
@@ -142,6 +162,7 @@ class EngineTrainer {
   Result<StepReport> Step(std::span<const Trajectory> batch) {
     const TimePoint start = SystemClock().Now();
     LogInfo("step_started", {{"step", step_ + 1}, {"episodes", batch.size()}});
+    RETURN_IF_ERROR(ReadHeldOutConversations());
     ASSIGN_OR_RETURN(ConversationBatch chats, NextConversations());
     std::vector<TokenSequence> sequences = std::move(chats.sequences);
     if (settings_.conversations.empty()) {
@@ -153,6 +174,7 @@ class EngineTrainer {
         chats.replies_too_long + DropOverlong(sequences, context, HasCritic(algorithm_.objective));
     if (overlong > 0)
       LogWarn("samples_too_long", {{"count", overlong}, {"context_tokens", context}});
+    held_out_.TakeFrom(sequences, batch);
     const size_t offered = SampleCount(sequences);
     // Stale samples also differ by what training has changed since, so their gap is only logged.
     const double gap_limit = OnPolicy(sequences) ? max_gap_ : std::numeric_limits<float>::max();
@@ -183,6 +205,8 @@ class EngineTrainer {
 
     StepReport report = ReportOfBatch(batch, step_);
     report.step = ++step_;
+    ASSIGN_OR_RETURN(report.held_out_loss, HeldOutLoss());
+    if (step_ == 1) report.note = note_;
     report.episodes += chats.conversations;
     report.skipped_rows = chats.skipped_rows;
     report.turns = static_cast<int32_t>(offered - too_large - rejected);
@@ -249,6 +273,37 @@ class EngineTrainer {
         "conversations_skipped",
         {{"step", step_ + 1}, {"count", chats.skipped.size()}, {"first", chats.skipped.front()}});
     return chats;
+  }
+
+  Status ReadHeldOutConversations() {
+    if (settings_.conversations.empty() || Frozen() || has_read_held_out_) return {};
+    ASSIGN_OR_RETURN(const json reply,
+                     Call("/conversations", HeldOutRequest(settings_, step_, request_fields_)));
+    has_read_held_out_ = true;
+    std::vector<TokenSequence> rows = ReadConversationBatch(reply).sequences;
+    if (algorithm_.holdout_fraction > 0)
+      held_out_.TakeFrom(rows);
+    else
+      validation_split_ = std::move(rows);
+    return {};
+  }
+
+  // Returns the mean cross-entropy per token, or 0 if this step measures none. A run on kernels
+  // does not know its last step, so it measures in each.
+  Result<double> HeldOutLoss() {
+    const std::span<const TokenSequence> sequences =
+        validation_split_.empty() ? held_out_.sequences() : validation_split_;
+    const bool is_due =
+        step_ == 1 || step_ % kHeldOutInterval == 0 || step_ >= ConversationSteps(settings_);
+    if (sequences.empty() || !is_due) return 0;
+    ASSIGN_OR_RETURN(const json replies, Infer("log_probs", sequences));
+    double sum = 0, tokens = 0;
+    for (const json& reply : replies)
+      for (const json& log_prob : reply) {
+        sum -= log_prob.get<double>();
+        ++tokens;
+      }
+    return tokens > 0 ? sum / tokens : 0;
   }
 
   Result<std::vector<TokenSequence>> SequencesOf(std::span<const Trajectory> batch) {
@@ -363,7 +418,11 @@ class EngineTrainer {
   const bool keeps_best_;
   ModelTraining training_;
   const EngineTrainerOptions options_;
+  HeldOutSet held_out_;
+  std::vector<TokenSequence> validation_split_;
+  bool has_read_held_out_ = false;
   std::optional<EngineProcess> engine_;
+  std::string note_;  // of the engine, about the loaded model
   SamplerFacts facts_;
   uint64_t step_ = 0;
   double max_gap_ = 0;    // for samples of the current weights

@@ -228,3 +228,4 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
     LABELS integration TIMEOUT 2400 COST 500)  # It starts first, so that other tests run beside it.
   set_tests_properties(TrainedModel.ChaosThreeHostsAndAPretrainedModel PROPERTIES LABELS full TIMEOUT 7200 RUN_SERIAL TRUE)
 endif()
+warpsmith_test(discovery_test SRCS discovery_test.cc DEPS coordinator_core learner_core serving_core)
