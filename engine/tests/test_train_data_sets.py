@@ -182,3 +182,41 @@ def test_a_run_that_would_skip_most_rows_fails_at_once(tiny_base, tmp_path, repl
     assert all(part in error for part in ("7 of 8", f"{path}:", problem))
     # A run of an earlier release may be past its first step, and must go on.
     assert client.post("/conversations", **request | {"first": 8, "count": 8})["conversations"]
+
+
+@pytest.mark.parametrize(
+    "mark",
+    [
+        {"step_loss_mask": 0},
+        {"loss": False},
+        {"train": False},
+        {"training": False},
+        {"masked": True},
+    ],
+)
+def test_other_trainers_marks_make_a_reply_only_context(mark):
+    opposite = {key: not value for key, value in mark.items()}
+    row = {"messages": [ASK, ANSWER | mark, ASK, ANSWER | opposite]}
+    weights = [each.get("weight") for each in parse_conversation(row, {}).messages]
+    assert weights == [None, 0, None, None]
+    with pytest.raises(InputError, match=f"`{min(mark)}` must be a number"):
+        parse_conversation({"messages": [ASK, ANSWER | dict.fromkeys(mark, [0, 1])]}, {})
+
+
+def test_a_folders_validation_split_is_read_once_and_a_test_split_never(tiny_base, tmp_path):
+    client, folder = Client(tiny_base, tmp_path), tmp_path / "data"
+    client.load()
+    folder.mkdir()
+
+    def rows_of(split):
+        fields = {"path": folder, "seed": 1, "first": 0, "count": 99, "template_kwargs": ""}
+        return len(
+            client.post("/conversations", split=split, one_pass=True, **fields)["conversations"]
+        )
+
+    line = json.dumps({"messages": [ASK, ANSWER]}) + "\n"
+    (folder / "train.jsonl").write_text(5 * line)
+    (folder / "test.jsonl").write_text(2 * line)
+    assert (rows_of("train"), rows_of("validation")) == (5, 0)
+    (folder / "dev.jsonl").write_text(3 * line)
+    assert rows_of("validation") == 3

@@ -58,16 +58,21 @@ class ChatFormat:
         }
         """The value is true for a special token, and false for a marker such as `</tool_call>`."""
 
+    def single_ids(self, setting: str, tokens: Iterable[str]) -> list[int]:
+        """Returns each token's id. Raises InputError for a text that is not a single token."""
+        found = []
+        for token in tokens:
+            if len(ids := self.encode(token)) != 1:
+                raise InputError(f"{setting}: {token!r} is not one token of the model")
+            found += ids
+        return found
+
     def stop_ids(self, stop_tokens: Iterable[str] = ()) -> set[int]:
         """Returns the tokens that end a trained answer or tool call, and `stop_tokens`.
 
         Raises InputError only if one of `stop_tokens` is not a single token.
         """
-        found = set()
-        for token in stop_tokens:
-            if len(ids := self.encode(token)) != 1:
-                raise InputError(f"stop_tokens: {token!r} is not one token of the model")
-            found.add(ids[0])
+        found = set(self.single_ids("stop_tokens", stop_tokens))
         call = {"role": "assistant", "content": "", "tool_calls": [_CALL]}
         for message, reasoning in itertools.product((_ANSWER, call), ("", "reasoning")):
             with contextlib.suppress(InputError):

@@ -42,7 +42,8 @@ def export(path: Path, out: Path, merge: bool, base: str | None) -> None:
         if metadata.full:
             _write_model(folder, base, layout, saved)
         else:
-            shapes = layout.adapting(metadata.target_modules).adapter_shapes(metadata.lora_rank)
+            adapted = layout.adapting(metadata.target_modules).with_rows(metadata.token_ids)
+            shapes = adapted.adapter_shapes(metadata.lora_rank) | adapted.row_shapes
             write_adapter(folder, metadata, {name: saved(name) for name in shapes})
         if merge and not metadata.full:
             model = load_model(base, "float32", torch.device("cpu"))

@@ -26,6 +26,7 @@ from transformers.models.auto.modeling_auto import MODEL_FOR_CAUSAL_LM_MAPPING_N
 from transformers.utils import logging
 
 from warpsmith_engine.errors import InputError
+from warpsmith_engine.peft_folder import PeftFolder, find_file
 
 _DTYPES = {"float32": torch.float32, "bfloat16": torch.bfloat16}
 # gpt-oss and DeepSeek-V3 are published in these formats, whose layers have no backward pass.
@@ -68,17 +69,18 @@ def attention_for_varying_lengths() -> AbstractContextManager[None]:
 
 
 def load_tokenizer(
-    base: str, chat_template: str = "", *, needs_template: bool = True
+    base: str, chat_template: str = "", *, needs_template: bool = True, files: str = ""
 ) -> PreTrainedTokenizerBase:
     """Returns the tokenizer of `base`, with `chat_template` in place of its own if that is given.
 
-    Raises InputError if it needs a chat template and has none.
+    `files` names an adapter whose tokenizer replaces the base's. Raises InputError if the tokenizer
+    needs a chat template and has none.
     """
     config = load_config(base)
     remedy = "save the tokenizer beside the model with `tokenizer.save_pretrained`"
     try:
         tokenizer: PreTrainedTokenizerBase = AutoTokenizer.from_pretrained(
-            base, config=config, trust_remote_code=False
+            files or base, config=config, trust_remote_code=False
         )
     except Exception as error:  # The tokenizers library raises plain Exception for a corrupt file.
         raise InputError(
@@ -94,6 +96,12 @@ def load_tokenizer(
             "variant, or name a chat_template.jinja as `chat_template` in the model list"
         )
     return tokenizer
+
+
+def adapter_tokenizer(adapter: PeftFolder) -> PreTrainedTokenizerBase:
+    """Returns the tokenizer that was saved with the adapter, or else that of its base."""
+    files = adapter.name if find_file(adapter.name, "tokenizer_config.json") else ""
+    return load_tokenizer(adapter.base, needs_template=False, files=files)
 
 
 def load_model(base: str, dtype: str, device: torch.device) -> PreTrainedModel:

@@ -151,6 +151,11 @@ def server_memory(bench: Bench) -> _Result:
     return _cuda_tests(bench, ROOT / "tests/engine/test_serve_memory.py")
 
 
+def token_rows(bench: Bench) -> _Result:
+    """The embedded server's CUDA graphs apply each request's own rows of the embedding and head."""
+    return _cuda_tests(bench, ROOT / "tests/engine/test_token_rows.py")
+
+
 def architectures(bench: Bench) -> _Result:
     """Models with experts or recurrent layers train in bfloat16, and route in float32."""
     return _cuda_tests(bench, ROOT / "tests/engine/test_train_devices.py")
@@ -272,6 +277,7 @@ UNTIMED: dict[str, Part] = {
     "lora": lora,
     "engine_kernels": engine_kernels,
     "server_memory": server_memory,
+    "token_rows": token_rows,
     "architectures": architectures,
     "uploads": uploads,
     "same_kernels": same_kernels,

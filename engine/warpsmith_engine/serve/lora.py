@@ -2,7 +2,7 @@
 
 import json
 import math
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -17,16 +17,9 @@ from transformers.pytorch_utils import Conv1D
 
 from warpsmith_engine.errors import InputError
 from warpsmith_engine.expert_lora import Routing, is_experts, run_experts, stored_layers
-
-# These PEFT options change the computation without adding tensors that would reveal them.
-_UNSUPPORTED_OPTIONS = (
-    "use_dora",
-    "rank_pattern",
-    "alpha_pattern",
-    "layer_replication",
-    "alora_invocation_tokens",
-    "target_parameters",
-)
+from warpsmith_engine.peft_folder import CONFIG_FILE, WEIGHTS_FILE, lora_size
+from warpsmith_engine.serve.row_layers import RowLayers
+from warpsmith_engine.token_rows import RowUpdate
 
 # Up to this size, a batch with one adapter runs on a merged copy of the weights. That takes one
 # operation per layer instead of four, and a small model's time is mostly overhead per operation.
@@ -43,6 +36,7 @@ class Adapter:
     path: str
     rank: int
     factors: dict[str, tuple[Tensor, Tensor]]
+    rows: dict[str, RowUpdate] = field(default_factory=dict)
 
 
 class _LoraLinear:
@@ -126,6 +120,7 @@ class LoraLayers:
         self._mask_buffer = torch.empty(0, 0)
         # This object is replaced whenever the factors or the mask move in memory.
         self.placement = object()
+        self.rows = RowLayers(model)
         head = model.get_output_embeddings()
         for name, module in model.named_modules():
             # A subclass of Linear may compute something else, as the routers of some MoEs do.
@@ -143,10 +138,12 @@ class LoraLayers:
     def load(self, path: str) -> Adapter:
         """Reads a PEFT folder into device memory. Raises InputError unless it fits the model."""
         try:
-            rank, scale = _parse_config((Path(path) / "adapter_config.json").read_text())
+            config = json.loads((Path(path) / CONFIG_FILE).read_text())
+            rank, scale = lora_size(config)
             # The file is read, not mapped, so the caller may overwrite it afterwards.
-            tensors = load((Path(path) / "adapter_model.safetensors").read_bytes())
-            return Adapter(path, rank, self._match(tensors, rank, scale))
+            tensors = load((Path(path) / WEIGHTS_FILE).read_bytes())
+            rows = self.rows.take(tensors, config)
+            return Adapter(path, rank, self._match(tensors, rank, scale), rows)
         except (OSError, ValueError, SafetensorError) as error:
             raise InputError(
                 f"cannot load the adapter in '{path}': {error}; name a folder with "
@@ -167,10 +164,12 @@ class LoraLayers:
             self.placement, self._mask_buffer = object(), torch.empty(0, 0)
             for name, layer in self._layers.items():
                 layer.use(_stack(used, name, layer.weight), merge)
+            self.rows.use([(adapter.rank, adapter.rows) for adapter in used])
             self._distinct, self._stacked = distinct, used
         mask = self._mask(adapters) if len(distinct) > 1 else None
         for layer in self._layers.values():
             layer.mask = mask
+        self.rows.mask = mask
         self._selected = adapters
 
     def _mask(self, adapters: list[Adapter | None]) -> Tensor:
@@ -208,20 +207,6 @@ class LoraLayers:
         if not factors:
             raise ValueError("it has no tensors")
         return factors
-
-
-def _parse_config(text: str) -> tuple[int, float]:
-    """Returns the rank and the scale in adapter_config.json, or raises ValueError."""
-    config = json.loads(text)
-    if not isinstance(config, dict) or config.get("peft_type") != "LORA":
-        raise ValueError("peft_type is not LORA")
-    for option in _UNSUPPORTED_OPTIONS:
-        if config.get(option):
-            raise ValueError(f"{option} is not supported")
-    rank, alpha = config.get("r"), config.get("lora_alpha")
-    if not isinstance(rank, int) or rank < 1 or not isinstance(alpha, int | float):
-        raise ValueError("r must be a positive integer and lora_alpha a number")
-    return rank, alpha / (math.sqrt(rank) if config.get("use_rslora") else rank)
 
 
 def _take(tensors: dict[str, Tensor], name: str, experts: int) -> Tensor | None:

@@ -133,6 +133,7 @@ class ModelRunner:
         return self._logits(inputs[0], batch, 0)
 
     def _logits(self, ids: Tensor, batch: PackedBatch, kept: Tensor | int) -> Tensor:
+        self._lora.rows.kept = kept if isinstance(kept, Tensor) else None
         with attention_for_varying_lengths():
             logits: Tensor = self._model(
                 input_ids=ids[None],

@@ -17,6 +17,7 @@ from warpsmith_engine.imports import uncollected
 from warpsmith_engine.serve.protocol import ApiError, ChatRequest, Json, ServerOptions
 
 if TYPE_CHECKING:
+    from warpsmith_engine.peft_folder import PeftFolder
     from warpsmith_engine.serve.chat import ChatCodec
     from warpsmith_engine.serve.lora import Adapter
     from warpsmith_engine.serve.scheduler import Scheduler, Sequence
@@ -43,6 +44,10 @@ class Worker:
         self._pending: dict[Sequence, tuple[ChatRequest, Future[Json]]] = {}
         self._using_device: Callable[[], contextlib.AbstractContextManager[None]]
         self._gather_s = 0.0
+        # If the model's name is an adapter's, that one answers under it until weights are reloaded.
+        self._named_adapter: PeftFolder | None = None
+        self._own_adapter: Adapter | None = None
+        self._has_own_weights = True
         threading.Thread(target=self._run, name="model", daemon=True).start()
 
     def complete(self, request: ChatRequest, adapter: "Adapter | None") -> Future[Json]:
@@ -92,7 +97,13 @@ class Worker:
                 import torch
 
                 from warpsmith_engine.device_lock import using
-                from warpsmith_engine.models import load_model, load_tokenizer, pick_device
+                from warpsmith_engine.models import (
+                    adapter_tokenizer,
+                    load_model,
+                    load_tokenizer,
+                    pick_device,
+                )
+                from warpsmith_engine.peft_folder import PeftFolder
                 from warpsmith_engine.serve.chat import ChatCodec
                 from warpsmith_engine.serve.scheduler import Scheduler
                 from warpsmith_engine.serve.weights import unmap_weights
@@ -103,10 +114,14 @@ class Worker:
             device = pick_device(options.device)
             self._using_device = partial(using, device)
             self._gather_s = options.cpu_gather_ms / 1000 if device.type == "cpu" else 0
-            tokenizer = load_tokenizer(options.base, needs_template=False)
+            self._named_adapter = named = PeftFolder.find(options.base)
+            base = named.base if named else options.base
+            tokenizer = (
+                adapter_tokenizer(named) if named else load_tokenizer(base, needs_template=False)
+            )
 
             def start() -> Scheduler:
-                model = load_model(options.base, options.dtype, device)
+                model = load_model(base, options.dtype, device)
                 unmap_weights(model)
                 return Scheduler(model, options.max_batch)
 
@@ -119,10 +134,18 @@ class Worker:
     def _begin(self, request: ChatRequest, adapter: "Adapter | None", future: Future[Json]) -> None:
         with _reporting_errors(future):
             codec, scheduler = self._load()
-            sequence = codec.encode(request, adapter)
+            sequence = codec.encode(request, adapter or self._default_adapter())
             scheduler.add(sequence)
             self._pending[sequence] = (request, future)
             future.add_done_callback(lambda _: sequence.cancel())
+
+    def _default_adapter(self) -> "Adapter | None":
+        if self._named_adapter is None or not self._has_own_weights:
+            return None
+        if self._own_adapter is None:
+            runner, path = self._load().scheduler.runner, str(self._named_adapter.folder())
+            self._own_adapter = self._on_device(partial(runner.load_adapter, path))
+        return self._own_adapter
 
     def _read_adapter(self, path: str, future: "Future[Adapter]") -> None:
         with _reporting_errors(future):
@@ -134,7 +157,10 @@ class Worker:
             runner = self._load().scheduler.runner
             while self._pending:
                 self._step()
-            self._on_device(partial(runner.replace_weights, runner.read_weights(path)))
+            is_own = path == self._options.base
+            source = self._named_adapter.base if is_own and self._named_adapter else path
+            self._on_device(partial(runner.replace_weights, runner.read_weights(source)))
+            self._has_own_weights = is_own
             future.set_result(None)
 
     def _step(self) -> None:

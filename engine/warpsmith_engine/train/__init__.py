@@ -32,8 +32,9 @@ A streamed /update also has the flags `policy` and `critic`, which select what i
 
 POST /load {base, dtype, full, critic, lora_rank, lora_alpha, seed, context_tokens, checkpoint,
             weights_only, disk_folder, checkpoints_kept,
-            context_parallel = 1, adapt_experts = true, server = "", sampled = false}
-        -> {step, updates, parameters, trainable_parameters, float32}
+            context_parallel = 1, adapt_experts = true, server = "", sampled = false,
+            train_tokens = null, anchors = false, anchor_checkpoint = ""}
+        -> {step, updates, parameters, trainable_parameters, float32, note}
     Loads the base model with an adapter from `seed`, or from `checkpoint` unless that is "".
     With `full`, the policy has no adapter and all its weights train. A checkpoint must have been
     saved with the same `full`. With `weights_only`, the optimizers, `step` and `updates` start
@@ -46,6 +47,10 @@ POST /load {base, dtype, full, critic, lora_rank, lora_alpha, seed, context_toke
     `context_parallel` consecutive ranks share each sequence. A new adapter covers the layers that
     `server` (embedded, vllm or sglang) can load, and routed experts only with `adapt_experts`. A
     checkpoint keeps its layers. With `sampled`, the engine refuses what `server` cannot load.
+    A `base` that is a PEFT adapter is continued on its own base model, with its own rank and alpha
+    (start_adapter.py). An adapter also trains the rows of `train_tokens`, or with null those of the
+    chat template's untrained tokens. `note` tells the user about these two.
+    With `anchors`, the KL reference is `anchor_checkpoint`, or else `base` with its adapter.
     A well-formed request drops the previous model, even if it then fails.
 
 POST /update {step, settings: {likelihood, learning_rate, critic_learning_rate, epochs, clip_low,
@@ -67,7 +72,7 @@ POST /update {step, settings: {likelihood, learning_rate, critic_learning_rate, 
     `advantage` and `fresh` are then not read, and `approx_kl` and `sampler_gap` are 0.
     Metrics are means over the updates that were not skipped; a non-finite metric is reported as 0.
     `skipped_updates` counts the policy's and the critic's updates with non-finite gradients.
-    The KL reference is the base model; with `full`, the first `kl` above 0 loads a copy of it.
+    If the KL reference is the base model, with `full` the first `kl` above 0 loads a copy of it.
     `reference_kl` is 0 when `kl` is 0, which saves a forward pass. The gradient norms are measured
     before clipping, and `max_grad_norm` 0 disables clipping. `tokens` counts reply tokens.
     The returned `micro_batch_tokens` is the size that fit in memory; pass it to the next step.
@@ -86,11 +91,14 @@ POST /tokenize {step, conversations: [{system, user, reply}]} -> {samples: [{pro
     generation prompt. `reply` holds the ids of the text and then the chat template's end-of-turn
     token, or the end-of-sequence token if the template has none. Lengths are not checked.
 
-POST /conversations {step, path, seed, first, count, template_kwargs}
+POST /conversations {step, path, seed, first, count, template_kwargs, split = "train",
+                     one_pass = false}
         -> {conversations: [[{ids, replies: [[start, length]]}]], skipped, replies_too_long}
     Returns the token sequences of `count` rows of chat demonstrations, from position `first` of an
     endless seeded order. `template_kwargs` is the text of a JSON object, or empty. `skipped` has a
     message for each bad row. A reply that ends beyond `context_tokens` is only counted.
+    With `one_pass`, no row comes twice. The `split` validation has no rows unless `path` is a
+    folder with such a split.
 
 POST /save {step, path, background = false} -> {}
     Creates a folder with the trainable weights, Adam's state and metadata of the policy and the

@@ -12,10 +12,10 @@ from typing import Any
 
 import torch
 from transformers import GenerationConfig
-from transformers.utils import cached_file
 
 from warpsmith_engine.chat_format import ChatFormat
 from warpsmith_engine.models import load_config, load_tokenizer
+from warpsmith_engine.peft_folder import find_file
 
 _GENERATION_CONFIG = "generation_config.json"
 _MODEL_FILES = (
@@ -36,11 +36,6 @@ _TOKENIZER_FILES = (
     "tokenizer_config.json",
     "vocab.json",
 )
-
-
-def find_file(base: str, name: str) -> str | None:
-    path: str | None = cached_file(base, name, _raise_exceptions_for_missing_entries=False)
-    return path
 
 
 def copy_config(base: str, folder: Path, dtype: torch.dtype, architecture: str) -> None:

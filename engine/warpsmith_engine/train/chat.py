@@ -1,5 +1,6 @@
 """Encodes conversations as the token ids of supervised samples, through the chat template."""
 
+from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 
 from warpsmith_engine.chat_format import ChatFormat, Conversation
@@ -23,7 +24,22 @@ class ChatEncoder:
     """Methods raise InputError for messages that the template cannot represent."""
 
     def __init__(self, base: str, chat_template: str = "") -> None:
-        self._format = ChatFormat(load_tokenizer(base, chat_template))
+        tokenizer = load_tokenizer(base, chat_template)
+        self._format, self._template = ChatFormat(tokenizer), str(tokenizer.chat_template)
+
+    def single_ids(self, setting: str, tokens: Iterable[str]) -> list[int]:
+        return self._format.single_ids(setting, tokens)
+
+    def text_of(self, token: int) -> str:
+        return self._format.decode([token])
+
+    def template_ids(self, stop_tokens: Iterable[str]) -> list[int]:
+        """Returns the tokens that end a reply, and then the template's other control tokens."""
+        stops = self._format.stop_ids(stop_tokens)
+        written = {
+            each for each in self._format.control_tokens if self.text_of(each) in self._template
+        }
+        return [*sorted(stops), *sorted(written - stops)]
 
     def further_stop_ids(self, stop_tokens: list[str]) -> list[int]:
         """Returns the ids at which a server must stop, without the one at which all do."""

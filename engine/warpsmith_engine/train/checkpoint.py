@@ -38,10 +38,13 @@ class Metadata:
     target_modules: list[str]
     chat_template: str = ""
     stop_tokens: list[str] = field(default_factory=list)
+    # The adapter has these rows of the embedding and the head.
+    token_ids: list[int] = field(default_factory=list)
 
     def to_json(self) -> str:
-        """Omits the model list's settings if they are unused, so earlier releases read the rest."""
-        unused = [name for name in ("chat_template", "stop_tokens") if not getattr(self, name)]
+        """Omits the optional members if they are unused, so earlier releases read the rest."""
+        optional = ("chat_template", "stop_tokens", "token_ids")
+        unused = [name for name in optional if not getattr(self, name)]
         members = {name: value for name, value in asdict(self).items() if name not in unused}
         return json.dumps({"format": FORMAT, **members})
 
@@ -84,7 +87,7 @@ class Checkpoint:
                 f"the checkpoint is for the architecture {saved.architecture} ({saved.base}), "
                 f"not for {layout.architecture}; use the base model that it was trained on"
             )
-        layout = layout.adapting(saved.target_modules)
+        layout = layout.adapting(saved.target_modules).with_rows(saved.token_ids)
         shapes = layout.trainable_shapes(saved.full, "critic" in saved.adam_steps, saved.lora_rank)
         if _saved_shapes(shapes) != self.tensors.shapes:
             raise BadRequestError(

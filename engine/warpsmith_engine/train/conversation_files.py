@@ -18,7 +18,7 @@ import numpy as np
 
 from warpsmith_engine.errors import InputError
 from warpsmith_engine.train.conversation_formats import OTHER_FORMATS, used_columns
-from warpsmith_engine.train.data_splits import training_files
+from warpsmith_engine.train.data_splits import training_files, validation_files
 
 WINDOW_ROWS = 1024
 _BLOCK_LINES = 8
@@ -134,7 +134,9 @@ def _open_file(path: Path) -> _LinesFile | _ParquetFile:
     return _ParquetFile(path) if is_parquet else _LinesFile(path)
 
 
-def _file_paths(path: Path) -> list[Path]:
+def _file_paths(path: Path, validation: bool) -> list[Path]:
+    if validation:
+        return validation_files(path) if path.is_dir() else []
     if not path.is_dir():
         if path.exists() and not path.is_file():
             raise InputError(f"{path} is neither a regular file nor a folder")
@@ -143,14 +145,14 @@ def _file_paths(path: Path) -> list[Path]:
 
 
 class ConversationFiles:
-    """One file, or the files of a folder's training split. Methods raise InputError."""
+    """One file, or the files of a folder's split. Methods raise InputError."""
 
-    def __init__(self, path: Path, seed: int) -> None:
+    def __init__(self, path: Path, seed: int, validation: bool = False) -> None:
         self.path, self.seed = path, seed
         self._position = 0
         self._stream: Iterator[Row] | None = None  # It yields the row at `_position` next.
         try:
-            self._paths = _file_paths(path)
+            self._paths = _file_paths(path, validation)
             self._stamps = self._read_stamps()
             self._files = [_open_file(each) for each in self._paths]
         except (OSError, ValueError) as error:  # pyarrow's errors derive from these.

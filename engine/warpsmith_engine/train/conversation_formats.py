@@ -17,6 +17,18 @@ OTHER_FORMATS = "`conversations`, `prompt` and `completion`, or `instruction` an
 
 _ROLES = ("system", "developer", "user", "assistant", "tool")
 _SHAREGPT_ROLES = {"human": "user", "gpt": "assistant", "observation": "tool"}
+# Trainers such as slime, Axolotl, ms-swift and torchtune have their own marks for a message that is
+# only context. It has a false value under one of the first keys, or a true one under the others.
+_TRAINS_KEYS = (
+    "step_loss_mask",
+    "loss_mask",
+    "loss",
+    "loss_scale",
+    "train",
+    "training",
+    "trainable",
+)
+_MASKS_KEYS = ("mask", "masked")
 
 
 def used_columns(names: Iterable[str]) -> list[str]:
@@ -114,10 +126,20 @@ def _decoded(value: object, name: str) -> Any:
         raise InputError(f"`{name}` is a string but not JSON") from error
 
 
+def _mark(message: Message, key: str, otherwise: bool) -> bool:
+    value = message.get(key, otherwise)
+    if message["role"] == "assistant" and not isinstance(value, bool | int | float):
+        raise InputError(f"a message's `{key}` must be a number, true or false")
+    return bool(value)
+
+
 def _message(given: object) -> Message:
     message = {key: each for key, each in template_message(given).items() if each is not None}
     if message["role"] not in _ROLES:
         raise InputError(f"a `role` is {message['role']!r:.40}, not one of {', '.join(_ROLES)}")
+    trains = [_mark(message, key, True) for key in _TRAINS_KEYS]
+    if not all(trains) or any(_mark(message, key, False) for key in _MASKS_KEYS):
+        message["weight"] = 0
     # Some templates only test whether this member exists.
     if not message.get("tool_calls"):
         message.pop("tool_calls", None)

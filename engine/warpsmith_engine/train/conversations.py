@@ -32,12 +32,17 @@ class ConversationReader:
         def encode(row: Row) -> EncodedConversation:
             return chat.conversation(parse_conversation(row.parse(), kwargs), context_tokens)
 
-        first = fields.integer("first")
-        if first == 0:
-            _check_sample(self._files, encode, context_tokens)
+        first, count = fields.integer("first"), fields.integer("count", 1)
+        if fields.has("split") and fields.text("split") == "validation":
+            rows = _validation_rows(path, count)
+        else:
+            if first == 0:
+                _check_sample(self._files, encode, context_tokens)
+            one_pass = fields.has("one_pass") and fields.flag("one_pass")
+            rows = self._files.read(first, min(count, self._files.rows) if one_pass else count)
         conversations, skipped, too_long = [], [], 0
         reasons = Counter[str]()
-        for row in self._files.read(first, fields.integer("count", 1)):
+        for row in rows:
             reason = "malformed"
             try:
                 parsed = parse_conversation(row.parse(), kwargs)
@@ -57,6 +62,15 @@ class ConversationReader:
             "skipped_rows": dict(reasons),
             "replies_too_long": too_long,
         }
+
+
+def _validation_rows(path: Path, count: int) -> list[Row]:
+    """Returns the same rows for every seed. Training does not need them, so it goes on without."""
+    try:
+        files = ConversationFiles(path, 0, validation=True)
+        return files.read(0, min(count, files.rows))
+    except InputError:
+        return []
 
 
 def _check_sample(

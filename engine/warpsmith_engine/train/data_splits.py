@@ -1,4 +1,4 @@
-"""Finds the files of a folder's training split, by the rules of `datasets.load_dataset`."""
+"""Finds the files of a folder's splits, by the rules of `datasets.load_dataset`."""
 
 import re
 from collections.abc import Callable, Sequence
@@ -31,6 +31,12 @@ def training_files(folder: Path) -> list[Path]:
             f"file to train on, such as {example}"
         )
     return sorted(set(splits.get("train", [])))
+
+
+def validation_files(folder: Path) -> list[Path]:
+    splits = _declared_splits(folder) or _named_splits(folder)
+    names = _KEYWORDS["validation"].split("|")
+    return sorted({file for name in names for file in splits.get(name, [])})
 
 
 def _data_files(folder: Path, pattern: str) -> list[Path]:

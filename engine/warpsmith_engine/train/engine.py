@@ -101,6 +101,7 @@ class Engine:
             "float32": state.all_float32,
             "context_tokens": state.request.context_tokens,
             "stop_ids": state.stop_ids,
+            "note": state.note,
         }
 
     def _update(self, fields: Fields) -> Reply:
@@ -121,8 +122,7 @@ class Engine:
         if of_critic:
             _require_critic(state)
         if settings.kl and of_policy:
-            # A failure to load the reference leaves the state unchanged.
-            state.frozen()
+            state.load_reference()
         self._at_risk = True
         try:
             metrics = Update(state, self._group, self._loss, settings).run(of_policy, of_critic)

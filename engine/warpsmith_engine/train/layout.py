@@ -1,7 +1,7 @@
 """A model's structure and sizes, known before any weight is loaded."""
 
-from collections.abc import Collection
-from dataclasses import dataclass, replace
+from collections.abc import Collection, Iterable
+from dataclasses import dataclass, field, replace
 from typing import Literal
 
 import torch
@@ -10,6 +10,7 @@ from transformers.pytorch_utils import Conv1D
 
 from warpsmith_engine.expert_lora import EXPERTS, PROJECTIONS, is_experts
 from warpsmith_engine.models import load_config, load_structure, load_tokenizer
+from warpsmith_engine.token_rows import rows_name, token_tables
 from warpsmith_engine.train.errors import BadRequestError
 from warpsmith_engine.train.tensor_file import Shapes
 
@@ -49,6 +50,10 @@ class Layout:
     linears: dict[str, tuple[int, int]]
     # The experts, input and output features of each such stack of experts, by parameter name.
     experts: dict[str, tuple[int, int, int]]
+    # The shapes of the embedding and of an untied head, by module name.
+    token_tables: Shapes = field(default_factory=dict)
+    # The policy's adapter also trains these rows of those tables.
+    token_ids: tuple[int, ...] = ()
 
     @staticmethod
     def read(base: str, chat_template: str = "") -> "Layout":
@@ -88,6 +93,7 @@ class Layout:
             shapes={name: tuple(each.shape) for name, each in model.named_parameters()},
             linears=linears,
             experts=experts,
+            token_tables={name: tuple(of.weight.shape) for name, of in token_tables(model).items()},
         )
 
     @property
@@ -99,6 +105,14 @@ class Layout:
         """Returns the layout whose adapters cover only these of the `target_modules`."""
         linears = {name: of for name, of in self.linears.items() if _short_name(name) in targets}
         return replace(self, linears=linears, experts=self.experts if EXPERTS in targets else {})
+
+    def with_rows(self, token_ids: Iterable[int]) -> "Layout":
+        return replace(self, token_ids=tuple(token_ids))
+
+    @property
+    def row_shapes(self) -> Shapes:
+        tables = self.token_tables.items() if self.token_ids else ()
+        return {rows_name(name): (len(self.token_ids), shape[1]) for name, shape in tables}
 
     def adapter_shapes(self, lora_rank: int) -> Shapes:
         """Returns the shape of each adapter tensor. The experts' tensors have three axes."""
@@ -114,7 +128,7 @@ class Layout:
 
     def trainable_shapes(self, full: bool, critic: bool, lora_rank: int) -> dict[Role, Shapes]:
         adapter = self.adapter_shapes(lora_rank)
-        shapes: dict[Role, Shapes] = {"policy": self.shapes if full else adapter}
+        shapes: dict[Role, Shapes] = {"policy": self.shapes if full else adapter | self.row_shapes}
         if critic:
             shapes["critic"] = adapter | self.value_head_shapes
         return shapes

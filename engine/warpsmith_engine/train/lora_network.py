@@ -10,6 +10,7 @@ from peft import LoraConfig, get_peft_model
 from transformers import PreTrainedModel
 
 from warpsmith_engine.expert_lora import Routing, run_experts
+from warpsmith_engine.token_rows import RowUpdate, install_row_updates, rows_name, token_tables
 from warpsmith_engine.train.errors import BadRequestError
 from warpsmith_engine.train.fused_lora import fuse_lora_layers
 from warpsmith_engine.train.group import Group
@@ -51,6 +52,8 @@ class LoraNetwork(Network):
         frozen = set(base.requires_grad_(False).parameters())
         model = self._add_adapters(base) if self.trainable else base
         self._role: Role | None = None
+        if self._layout.token_ids:
+            self._add_rows(base)
         if self._group.size > 1:
             from warpsmith_engine.train.sharding import shard_frozen_layers
 
@@ -96,6 +99,24 @@ class LoraNetwork(Network):
             experts = base.get_submodule(name)
             experts.forward = partial(run_experts, experts, partial(self._expert_update, name))
         return model
+
+    def _add_rows(self, base: PreTrainedModel) -> None:
+        """Starts the policy's rows as the base model's, unless it has them already."""
+        ids, device = list(self._layout.token_ids), self._group.device
+        originals = {
+            name: table.weight[ids].detach().float().to(device)
+            for name, table in token_tables(base).items()
+        }
+        for name, rows in originals.items():
+            self.trainable["policy"].setdefault(rows_name(name), torch.nn.Parameter(rows.clone()))
+        indexes = torch.tensor(ids, device=device)
+
+        def update_of(table: str, _for_head: bool) -> RowUpdate | None:
+            if self._role != "policy":
+                return None
+            return RowUpdate(indexes, self.trainable["policy"][rows_name(table)] - originals[table])
+
+        install_row_updates(base, update_of)
 
     def _expert_update(
         self, module: str, projection: str, rows: torch.Tensor, routing: Routing

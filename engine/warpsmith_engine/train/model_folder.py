@@ -11,8 +11,10 @@ from transformers.core_model_loading import revert_weight_conversion
 from transformers.utils import SAFE_WEIGHTS_INDEX_NAME, SAFE_WEIGHTS_NAME, cached_file
 
 from warpsmith_engine.models import load_structure
+from warpsmith_engine.peft_folder import CONFIG_FILE, WEIGHTS_FILE, find_file
+from warpsmith_engine.token_rows import rows_config
 from warpsmith_engine.train.adapters import Weights, served_adapter
-from warpsmith_engine.train.base_files import copy_config, find_file
+from warpsmith_engine.train.base_files import copy_config
 from warpsmith_engine.train.checkpoint import Metadata
 from warpsmith_engine.train.network import load_base
 
@@ -99,8 +101,9 @@ def write_adapter(folder: Path, metadata: Metadata, weights: Weights, server: st
         "lora_dropout": 0.0,
         "bias": "none",
         **targets,
+        **rows_config(tensors, metadata.token_ids),
         "inference_mode": True,
     }
-    (folder / "adapter_config.json").write_text(json.dumps(config, indent=2) + "\n")
+    (folder / CONFIG_FILE).write_text(json.dumps(config, indent=2) + "\n")
     content = safetensors.torch.save(tensors, {"format": "pt"})
-    (folder / "adapter_model.safetensors").write_bytes(content)
+    (folder / WEIGHTS_FILE).write_bytes(content)

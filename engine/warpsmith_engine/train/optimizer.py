@@ -64,6 +64,18 @@ class Optimizer:
             return local
         return self._group.gather_rows(local, self._shapes[name][0])
 
+    def copy_of_weights(self) -> dict[str, torch.Tensor]:
+        """Returns this rank's weights in host memory."""
+        return {name: self._local(WEIGHTS, name).to("cpu", copy=True) for name in self._shapes}
+
+    def swap_weights(self, others: dict[str, torch.Tensor]) -> None:
+        """Exchanges this rank's weights with such a copy, one tensor at a time."""
+        for name, other in others.items():
+            own = self._local(WEIGHTS, name)
+            others[name] = own.to("cpu", copy=True)
+            own.copy_(other)
+        self._network.refresh()
+
     def rows_to_save(self) -> dict[str, Rows]:
         """Returns views of this rank's share of the checkpoint. Replicas are split too."""
         rows = {}

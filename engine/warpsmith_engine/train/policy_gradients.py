@@ -43,7 +43,8 @@ class PolicyGradients:
             rejected = mismatch.rejected_episodes(sequences, self._proximal, settings, self._group)
             share = [[each for each in part if each.episode not in rejected] for part in share]
         if settings.kl and share:
-            self._reference = passes.infer(state.frozen(), "reference", [*chain(*share)])
+            with state.reference() as (network, role):
+                self._reference = passes.infer(network, role, [*chain(*share)])
         return share
 
     def accumulate(self, minibatch: list[TokenSequence]) -> dict[str, float] | None:

@@ -113,6 +113,10 @@ class Fields:
         """Returns a list as an object whose fields are named `key[0]`, `key[1]` and so on."""
         return Fields({f"{self._prefix}{key}[{i}]": each for i, each in enumerate(self._list(key))})
 
+    def has(self, key: str) -> bool:
+        """Returns whether the field exists and is not null."""
+        return self._values.get(key) is not None
+
     def names(self) -> list[str]:
         return list(self._values)
 
@@ -155,6 +159,9 @@ class Load:
     """`context_tokens` is only an upper bound, and 0 is none."""
     chat_template: str = ""
     stop_tokens: tuple[str, ...] = ()
+    train_tokens: tuple[str, ...] | None = None
+    anchors: bool = False
+    anchor_checkpoint: str = ""
 
     @staticmethod
     def parse(fields: Fields) -> "Load":
@@ -184,6 +191,13 @@ class Load:
             fit_context=fit_context,
             chat_template=fields.text("chat_template", True) if "chat_template" in given else "",
             stop_tokens=tuple(fields.texts("stop_tokens")) if "stop_tokens" in given else (),
+            train_tokens=tuple(fields.texts("train_tokens"))
+            if fields.has("train_tokens")
+            else None,
+            anchors=fields.has("anchors") and fields.flag("anchors"),
+            anchor_checkpoint=fields.text("anchor_checkpoint", True)
+            if fields.has("anchor_checkpoint")
+            else "",
         )
 
 

@@ -1,5 +1,7 @@
 """What a loaded engine holds: the networks, their optimizers and the counters."""
 
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import replace
 from functools import cached_property, partial
 from pathlib import Path
@@ -8,6 +10,7 @@ import torch
 
 from warpsmith_engine.device_lock import using
 from warpsmith_engine.models import hide_gpu_kernel_packages
+from warpsmith_engine.peft_folder import PeftFolder
 from warpsmith_engine.train import resources
 from warpsmith_engine.train.adapters import plan_adapters
 from warpsmith_engine.train.chat import ChatEncoder
@@ -16,13 +19,15 @@ from warpsmith_engine.train.checkpoint_writer import CheckpointWriter
 from warpsmith_engine.train.errors import BadRequestError
 from warpsmith_engine.train.full_network import FullNetwork
 from warpsmith_engine.train.group import Group
-from warpsmith_engine.train.layout import Layout
+from warpsmith_engine.train.layout import Layout, Role
 from warpsmith_engine.train.lora_network import LoraNetwork
 from warpsmith_engine.train.model_folder import ModelFolder, write_adapter
 from warpsmith_engine.train.network import Network, load_base
 from warpsmith_engine.train.optimizer import Optimizer
 from warpsmith_engine.train.protocol import Load
 from warpsmith_engine.train.staging import new_folder, new_group_folder
+from warpsmith_engine.train.start_adapter import StartAdapter
+from warpsmith_engine.train.trained_tokens import choose_tokens
 from warpsmith_engine.train.weight_export import write_model
 
 _CONTEXT_OF_UNBOUNDED_MODELS = 32768
@@ -35,26 +40,41 @@ class State:
         """Checks the request and reads the base model, and only then takes the device's lock."""
         self._group = group
         self.step = self.updates = 0
-        saved = None
         self._dtype = dtype = _dtype(request.dtype, group.device)
         if group.device.type == "cpu":
             hide_gpu_kernel_packages()
+        folder = PeftFolder.find(request.base)
+        start = StartAdapter(folder) if folder else None
+        request = start.adopted(request) if start else request
         layout = Layout.read(request.base, request.chat_template)
         self.request = request = _with_context(request, layout)
         self.chat = ChatEncoder(request.base, request.chat_template)
         self.stop_ids = self.chat.further_stop_ids(list(request.stop_tokens))
-        if group.rank == 0 and request.checkpoint:
-            saved = _open_checkpoint(request, layout)
-        saved = group.gather(saved)[0]
-        targets = saved.metadata.target_modules if saved else None
-        self.layout = layout = plan_adapters(layout, request, targets)
-        self.shapes = layout.trainable_shapes(request.full, request.critic, request.lora_rank)
+        saved, anchor = (
+            _shared_checkpoint(path, request, layout, group)
+            for path in (request.checkpoint, request.anchor_checkpoint)
+        )
+        targets: list[str] | None = None
+        token_ids: list[int] = []
+        if saved:
+            targets, token_ids = saved.metadata.target_modules, saved.metadata.token_ids
+        elif start and not request.full:
+            targets, token_ids = start.targets(layout), start.token_ids(layout)
+        layout = plan_adapters(layout, request, targets)
         resources.check_memory(request, layout, dtype, group)
         if group.rank == 0:
             resources.check_disk(request, layout, dtype)
         # This collective keeps every rank from allocating while another measures its memory.
         group.vote()
         base = load_base(request.base, dtype)
+        if start and request.full:
+            base = start.merged_into(base)
+        token_ids, self.note = choose_tokens(request, self.chat, base, token_ids, saved is not None)
+        if start and not request.full and not saved:
+            size = f"lora_rank {request.lora_rank} and lora_alpha {request.lora_alpha:g}"
+            self.note = "; ".join(filter(None, (f"it continues an adapter with {size}", self.note)))
+        self.layout = layout = layout.with_rows(token_ids)
+        self.shapes = layout.trainable_shapes(request.full, request.critic, request.lora_rank)
         group.vote()
         with using(group.device):
             kind = FullNetwork if request.full else LoraNetwork
@@ -64,7 +84,34 @@ class State:
                 role: Optimizer(self.frozen() if role == "critic" else self.policy, role, of, group)
                 for role, of in self.shapes.items()
             }
+            if start and not request.full:
+                start.copy_to(self.policy.trainable["policy"], layout)
+            policy = self.optimizers["policy"]
+            if anchor:
+                policy.restore(anchor, weights_only=True)
+            self._anchor = (
+                policy.copy_of_weights() if request.anchors and (anchor or start) else None
+            )
             self._restore(saved)
+
+    def load_reference(self) -> None:
+        """Loads what `reference` needs. A failure leaves the state unchanged."""
+        if self._anchor is None:
+            self.frozen()
+
+    @contextmanager
+    def reference(self) -> Iterator[tuple[Network, Role]]:
+        """Yields the KL reference. After an exception, the policy may have the wrong weights.
+
+        The policy's own network computes with the starting weights, which otherwise wait in host
+        memory. They therefore need no second model on the device.
+        """
+        if self._anchor is None:
+            yield self.frozen(), "reference"
+            return
+        self.optimizers["policy"].swap_weights(self._anchor)
+        yield self.policy, "policy"
+        self.optimizers["policy"].swap_weights(self._anchor)
 
     def frozen(self) -> LoraNetwork:
         """Returns the network of the reference and the critic. Full training loads it on demand."""
@@ -114,8 +161,9 @@ class State:
         if saved and not request.weights_only:
             self.step, self.updates = saved.metadata.step, saved.metadata.updates
         if request.critic and not request.full and "critic" not in restored:
-            for name, parameter in self.policy.trainable["policy"].items():
-                self.policy.trainable["critic"][name].detach().copy_(parameter.detach())
+            policy, critic = self.policy.trainable["policy"], self.policy.trainable["critic"]
+            for name in policy.keys() & critic.keys():
+                critic[name].detach().copy_(policy[name].detach())
 
     def _metadata(self) -> Metadata:
         request = self.request
@@ -133,6 +181,7 @@ class State:
             target_modules=self.layout.target_modules,
             chat_template=request.chat_template,
             stop_tokens=list(request.stop_tokens),
+            token_ids=list(self.layout.token_ids),
         )
 
 
@@ -155,8 +204,14 @@ def _with_context(request: Load, layout: Layout) -> Load:
     return request
 
 
-def _open_checkpoint(request: Load, layout: Layout) -> Checkpoint:
-    checkpoint = Checkpoint.open(Path(request.checkpoint))
+def _shared_checkpoint(path: str, request: Load, layout: Layout, group: Group) -> Checkpoint | None:
+    """Opens a checkpoint on rank 0, and gives all ranks its header. An empty path gives None."""
+    opened = _open_checkpoint(Path(path), request, layout) if group.rank == 0 and path else None
+    return group.gather(opened)[0]
+
+
+def _open_checkpoint(path: Path, request: Load, layout: Layout) -> Checkpoint:
+    checkpoint = Checkpoint.open(path)
     saved = checkpoint.metadata
     if saved.full != request.full:
         content = "all weights of a model" if saved.full else "a LoRA adapter"

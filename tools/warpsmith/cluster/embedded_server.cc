@@ -7,10 +7,13 @@
 namespace warpsmith {
 
 SubprocessOptions EmbeddedServerCommand(const ModelServer& model, const Replica& replica) {
-  return EngineCommand(
+  SubprocessOptions command = EngineCommand(
       "serve", {"--model", model.training.base, "--name",
                 model.model.empty() ? model.name : model.model, "--socket", replica.server.socket,
                 "--dtype", model.training.dtype, "--device", replica.device});
+  if (const int threads = model.training.server_threads; threads > 0)
+    command.argv.insert(command.argv.end(), {"--threads", std::to_string(threads)});
+  return command;
 }
 
 Result<Subprocess> StartEmbeddedServer(const ModelServer& model, const Replica& replica,

@@ -14,26 +14,29 @@ constexpr int kReferenceContextTokens = 1024;
 Result<ReferenceEngine> ReferenceEngine::Start(ModelTraining training, int lora_rank,
                                                const std::filesystem::path& scratch) {
   training.hosts.clear();
+  training.base = training.served_base;
   ASSIGN_OR_RETURN(EngineProcess process, EngineProcess::Start(training));
   ReferenceEngine engine(std::move(process));
   ASSIGN_OR_RETURN(const std::string chat_template, ChatTemplateOf(training));
   const auto load = [&](bool full) {
-    return engine.Call("/load", {{"base", training.base},
-                                 {"dtype", training.dtype},
-                                 {"lora_rank", lora_rank},
-                                 {"lora_alpha", lora_rank},
-                                 {"full", full},
-                                 {"adapt_experts", training.adapt_experts},
-                                 {"server", training.server},
-                                 {"sampled", true},
-                                 {"chat_template", chat_template},
-                                 {"critic", false},
-                                 {"seed", 0},
-                                 {"context_tokens", kReferenceContextTokens},
-                                 {"checkpoint", ""},
-                                 {"weights_only", true},
-                                 {"disk_folder", scratch.string()},
-                                 {"checkpoints_kept", 1}});
+    return engine.Call(
+        "/load", {{"base", training.base},
+                  {"dtype", training.dtype},
+                  {"lora_rank", lora_rank},
+                  {"lora_alpha", lora_rank},
+                  {"full", full},
+                  {"adapt_experts", training.adapt_experts},
+                  {"server", training.server},
+                  {"sampled", true},
+                  {"train_tokens", training.train_tokens.value_or(std::vector<std::string>())},
+                  {"chat_template", chat_template},
+                  {"critic", false},
+                  {"seed", 0},
+                  {"context_tokens", kReferenceContextTokens},
+                  {"checkpoint", ""},
+                  {"weights_only", true},
+                  {"disk_folder", scratch.string()},
+                  {"checkpoints_kept", 1}});
   };
   Result<nlohmann::json> loaded = load(false);
   if (loaded) {

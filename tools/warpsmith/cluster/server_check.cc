@@ -213,7 +213,7 @@ class ReplicaCheck {
       Lacks("sampler gap",
             fmt::format("{:.2g} nats per token is above the default max_sampler_gap of {:g}: start "
                         "the server with the model {}, in the engine's precision",
-                        *gap, engine.max_gap(), model_.training.base));
+                        *gap, engine.max_gap(), model_.training.served_base));
     else
       Lacks("sampler gap", gap.error().message);
     return small;
@@ -232,7 +232,8 @@ class ReplicaCheck {
       if (const auto health = CallServer(replica_.puller, "/healthz", ""); !health)
         return Lacks("puller", replica_.puller.url + ": " + health.error().message);
     }
-    const CheckedServer server{model_.dialect, model_.training.base, scratch_, WeightRoutes()};
+    const CheckedServer server{model_.dialect, model_.training.served_base, scratch_,
+                               WeightRoutes()};
     const Status lora = adapter.and_then([&](const Json& description) {
       return local ? CheckAdapterUpdate(server, description)
                    : AskPuller("/v1/check/adapter", description);
