@@ -3,7 +3,7 @@
 run: grammar
 suites: [suites/starter.yaml]
 policy: {kind: grammar}
-algorithm: {advantage: trloo, turns: 2, group: 4, batch_episodes: 16, staleness: 2}
+algorithm: {advantage: trloo, turns: 2, episode_reward: best, group: 4, batch_episodes: 16, staleness: 2}
 reward: hybrid
 budget: {evaluations: 320}
 device: auto

@@ -10,7 +10,7 @@ policy:
   lora_rank: 8
   lora_alpha: 16
   max_grad_norm: 0.02
-algorithm: {turns: 2, group: 4, batch_episodes: 16, learning_rate: 6e-4, critic_learning_rate: 3e-3}
+algorithm: {turns: 2, episode_reward: best, group: 4, batch_episodes: 16, learning_rate: 6e-4, critic_learning_rate: 3e-3}
 budget: {evaluations: 256}
 stages:
   - stage: supervised

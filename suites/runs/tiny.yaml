@@ -12,7 +12,7 @@ policy:
   # One broken kernel has ten times the gradient of a whole batch of correct ones. Unclipped, it
   # inflates Adam's second moment and slows the learning of schedules.
   max_grad_norm: 0.02
-algorithm: {turns: 2, group: 4, batch_episodes: 16, staleness: 1, learning_rate: 6e-4}
+algorithm: {turns: 2, episode_reward: best, group: 4, batch_episodes: 16, staleness: 1, learning_rate: 6e-4}
 reward: hybrid
 budget: {evaluations: 768}
 device: auto

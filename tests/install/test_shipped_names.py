@@ -36,7 +36,7 @@ def test_eval_finds_a_shipped_suite_and_kernel():
     assert text.startswith("correct")
 
 
-@pytest.mark.parametrize("name", ["grammar", "tiny"])
+@pytest.mark.parametrize("name", ["discover", "grammar", "tiny"])
 def test_shipped_run_files_load_with_their_suites(name: str):
     Path(name).mkdir()  # The model's folder is named like the run.
     assert NO_CLUSTER in call(f"run {name}", 2)
@@ -47,7 +47,7 @@ def test_own_run_file_names_shipped_suites():
     Path("good.yaml").write_text(run.format("starter"))
     assert NO_CLUSTER in call("run good.yaml", 2)
     Path("bad.yaml").write_text(run.format("stater"))
-    assert "stater: no such file; the shipped suites are: operators, " in call("run bad.yaml", 2)
+    assert "stater: no such file; the shipped suites are: one_task, " in call("run bad.yaml", 2)
 
 
 @pytest.mark.parametrize("path", ["starter", "suites/starter.yaml"])
@@ -69,7 +69,7 @@ def test_own_file_takes_precedence(path: str):
     ],
 )
 def test_unknown_suite_lists_the_names(command: str):
-    names = "operators, solutions/tasks, starter, tiny/held_out, tiny/train"
+    names = "one_task, operators, solutions/tasks, starter, tiny/held_out, tiny/train"
     assert f"stater: no such file; the shipped suites are: {names}\n" in call(command, 2)
 
 

@@ -36,6 +36,7 @@ MODELS = {
     "student": {"base": "./student", "prompts": "student/prompts", **ON_CPU},
     "shell": {"base": "./shell", "prompts": "shell/prompts", **ON_CPU},
     "retemplated": {**TINY, "chat_template": "other.jinja", "stop_tokens": ["<|system|>"]},
+    "continued": {**TINY, "base": "./taught", "train_threads": 2, "server_threads": 2},
     "absent": {"base": "./absent"},
     "hosted": {
         "base": "./tiny",

@@ -7,6 +7,8 @@ import warpsmith
 
 def test_full_each_stage_updates_the_weights_of_the_one_before(cluster, recipe):
     recipe["stages"][2]["budget"] = {"evaluations": 32}  # It needs a correct kernel.
+    recipe["stages"][1]["algorithm"]["kl"] = 0.001
+    recipe["stages"][-1]["algorithm"]["kl_reference"] = "base"
     runs = cluster.submit_recipe(recipe, "--idempotency-key", "once")
     assert len(set(runs)) == len(recipe["stages"])
     assert cluster.submit_recipe(recipe, "--idempotency-key", "once") == runs
@@ -15,10 +17,11 @@ def test_full_each_stage_updates_the_weights_of_the_one_before(cluster, recipe):
     assert [one["spec"]["after_run"] for one in histories] == [0, *runs[:-1]]
     for history in histories:
         assert any(step["gradient_norm"] > 0 for step in history["steps"]), history["status"]
-    supervised, _, _, value, ppo = (
+    supervised, single_turn, _, value, ppo = (
         [step for step in history["steps"] if step["turns"]] for history in histories
     )
     assert supervised[0]["loss"] > 0
+    assert single_turn[0]["step"] > 1 or abs(single_turn[0]["reference_kl"]) < 1e-9
     assert all(step["tokens"] == 0 < step["value_loss"] for step in value)
     assert ppo[0]["explained_variance"] != 0, "a new critic would predict 0 everywhere"
     assert ppo[0]["reference_kl"] > 0, "a new adapter would equal the base model"

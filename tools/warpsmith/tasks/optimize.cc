@@ -80,6 +80,8 @@ void AddOptimize(CLI::App* app, std::function<Result<int>()>* action) {
       ->type_name("NAME");
   command->add_flag("--archive")
       ->description("start the model's episodes from its fastest and most different kernels");
+  command->add_flag("--discover")
+      ->description("train the model on each region while it edits its most promising kernels");
   command->add_flag("--no-seed-kernel")->description("hide the generator's kernel from the model");
   command->add_option("--form")
       ->description("form of candidate that prompts ask for (default: plan)")

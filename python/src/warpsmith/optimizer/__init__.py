@@ -42,6 +42,7 @@ def optimize(
     store: str | os.PathLike[str] | None = None,
     cluster: str | None = None,
     agent: str | None = None,
+    discover: bool = False,
 ) -> Any:
     """Returns a copy of a module or function that runs the kernels that make its examples faster.
 
@@ -70,6 +71,7 @@ def optimize(
         store=None if store is None else pathlib.Path(store),
         cluster=cluster,
         agent=agent,
+        discover=discover,
     )
     model_server.require(options.local_model)
     shown = Progress(enabled=progress)

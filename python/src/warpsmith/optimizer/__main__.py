@@ -43,6 +43,7 @@ def _parse() -> argparse.Namespace:
         "--no-compile",
         "--keep-slower",
         "--archive",
+        "--discover",
         "--no-seed-kernel",
     ):
         parser.add_argument(flag, action="store_true")
@@ -64,6 +65,7 @@ def _optimize(given: argparse.Namespace, progress: Progress) -> dict[str, Any]:
         store=given.store,
         cluster=given.cluster,
         agent=given.agent,
+        discover=given.discover,
     )
     if options.needs_problem and (given.train or given.also):
         raise ValueError(f"the form {options.form} excludes --train and --also")

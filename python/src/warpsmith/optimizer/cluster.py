@@ -9,7 +9,7 @@ import json
 import time
 import uuid
 import weakref
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -60,6 +60,19 @@ def outcome_counts(outcomes: Mapping[str, int]) -> str:
 def _record(evaluation: Record, candidate: str, task: Record) -> Record:
     """Returns an evaluation in the form that `warpsmith eval --json` prints."""
     return evaluation | {"judged": {"candidate": candidate, "task": task, "calls": []}}
+
+
+def _failure_of(status: Record) -> str:
+    """A run that trains also has a `problem` while it waits for a step, or as a mere note."""
+    is_stuck = status["state"] == "running" and status.get("policy") != "trained_llm"
+    return str(status["problem"]) if is_stuck or status["state"] == "failed" else ""
+
+
+def _learner_outage(statuses: Iterable[Record]) -> str:
+    """Returns why a run's learner is absent or blocked. Loading a model may take any time."""
+    waits = (wait for status in statuses for wait in status.get("waits", []))
+    reasons = (wait["why"] for wait in waits if wait["reason"] == "learner")
+    return next((why for why in reasons if not why.endswith("load the model")), "")
 
 
 class Cluster:
@@ -197,15 +210,13 @@ class Cluster:
                     running.remove(path)
             elapsed = time.monotonic() - start
             if not running or (seconds is not None and elapsed >= seconds):
-                return {
-                    path: one["problem"] if one["state"] in ("failed", "running") else ""
-                    for path, one in statuses.items()
-                }
+                return {path: _failure_of(one) for path, one in statuses.items()}
             total = sum(one["finished_evaluations"] for one in statuses.values())
             if total > finished:
                 finished, checked_s, failed_checks = total, elapsed, 0
-            elif outage and elapsed >= checked_s + _STALL_CHECK_S:
-                why, checked_s = outage(), elapsed
+            elif elapsed >= checked_s + _STALL_CHECK_S:
+                why = _learner_outage(statuses.values()) or (outage() if outage else "")
+                checked_s = elapsed
                 failed_checks = failed_checks + 1 if why else 0
                 if failed_checks == _MAX_FAILED_CHECKS:
                     return {path: why if path in running else "" for path in statuses}

@@ -30,6 +30,7 @@ class Options:
     store: pathlib.Path | None = None
     cluster: str | None = None
     agent: str | None = None
+    discover: bool = False
 
     def __post_init__(self) -> None:
         if self.device not in ("auto", "cuda", "host"):
@@ -55,6 +56,10 @@ class Options:
             _check_entry("agent", self.agent)
         if self.agent is not None and self.archive:
             raise ValueError("an agent has one episode per region, so it takes no archive")
+        if self.discover and (self.model is None or self.agent or self.archive):
+            raise ValueError("discovery needs a model, and excludes an agent and the archive")
+        if self.discover and self.local_model is not None:
+            _check_trainable(self.local_model)
         if self.author is None and (self.archive or not self.seed_kernel or self.form != "plan"):
             raise ValueError("the archive, the seed kernel and the form need a model")
 
@@ -90,3 +95,12 @@ def _check_entry(kind: str, name: str) -> None:
     # The worker validates the list. This only catches a mistyped name before the search.
     if not re.search(rf"""^[\s\ufeff\["']*{re.escape(name)}["'\s]*[\].=]""", text, re.MULTILINE):
         raise ValueError(f"the model list {path} has no {kind} `{name}`")
+
+
+def _check_trainable(name: str) -> None:
+    """The learner validates the entry. This only catches a served model before the search."""
+    path = os.environ["WARPSMITH_MODELS"]
+    text = pathlib.Path(path).read_text(encoding="utf-8", errors="replace")
+    table = re.search(rf"""(?ms)^\s*\[["']?{re.escape(name)}["']?\](.*?)(?=^\s*\[|\Z)""", text)
+    if table and not re.search(r"\bbase\b", table[1]):
+        raise ValueError(f"discovery trains the model, so `{name}` needs a `base` in {path}")

@@ -30,6 +30,8 @@ from warpsmith.optimizer.workspace import BAD_INPUT, ProgramFailed, Workspace
 _MODEL_TURNS, _GROUP = 4, 2
 # Short episodes give the archive more rounds of improvement within one budget.
 _ARCHIVE_TURNS, _ARCHIVE_KERNELS = 2, 3
+# Discovery follows suites/runs/discover.yaml, but its short runs have smaller groups and no KL.
+_DISCOVERY_GROUPS, _MAX_DISCOVERY_GROUP, _DISCOVERY_RATE = 4, 16, 4e-5
 _MAX_AGENT_EVALUATIONS, _DAY_S = 150, 86400
 _KERNELS_PER_RUN = 2
 _MAX_STATIC_SIZES = 3
@@ -225,7 +227,15 @@ class Search:
         outage = functools.partial(model_server.outage, self._workspace, model) if model else None
         if not seconds:
             runs = {index: run_of(index, count) for index, count in enumerate(counts) if count}
-            results = self._cluster.run(title, list(runs.values()), None, outage) if runs else []
+            # Each run that trains has its own copy of the model, so they take turns.
+            trains = title == "model" and self._options.discover
+            waves = [[run] for run in runs.values()] if trains else [list(runs.values())]
+            results = [
+                one
+                for wave in waves
+                if wave
+                for one in self._cluster.run(title, wave, None, outage)
+            ]
             return dict(zip(runs, results, strict=True))
         return {
             index: self._cluster.run(title, [run_of(index, MAX_EVALUATIONS)], share, outage)[0]
@@ -318,7 +328,22 @@ class Search:
             "starter": starter if options.seed_kernel else "hidden",
             "archive": _ARCHIVE_KERNELS if options.archive else 0,
         }
-        algorithm = {"turns": max(1, turns), "group": _GROUP, "batch_episodes": _GROUP}
+        algorithm: dict[str, object] = {
+            "turns": max(1, turns),
+            "group": _GROUP,
+            "batch_episodes": _GROUP,
+        }
+        if options.discover:
+            policy |= {"kind": "trained_llm", "reply_format": "edits"}
+            policy |= {"archive": 1, "archive_choice": "puct"}
+            group = min(max(evaluations // _DISCOVERY_GROUPS, _GROUP), _MAX_DISCOVERY_GROUP)
+            algorithm = {
+                "advantage": "entropic",
+                "turns": 1,
+                "group": group,
+                "batch_episodes": group,
+            }
+            algorithm |= {"staleness": 0, "learning_rate": _DISCOVERY_RATE}
         if options.agent:
             policy["tool_calls"] = min(evaluations, _MAX_AGENT_EVALUATIONS)
             policy["time_limit_s"] = agent_seconds and min(math.ceil(agent_seconds), _DAY_S)
