@@ -260,7 +260,7 @@ async function training() {
   const histories = Object.fromEntries([1, 2].map((run) => [run, { steps: stepsOf(run), spec: specOf(run) }]));
   for (const run of [1, 2]) await page.route(`**/runs/${run}/history?count=1`, (route) => route.fulfill({ json: histories[run] }));
   await page.goto(`${address}/#/runs/2`);
-  await until(page, /KL from base model[^]*Reply length[^]*Training throughput/);
+  await until(page, /KL from reference[^]*Reply length[^]*Training throughput/);
   assert.equal(await page.getByText("Value loss").count(), 0);
 
   await page.getByLabel("Compare with").selectOption("1");

@@ -29,8 +29,9 @@ export const kKernelMetrics: Metric[] = [
 
 export const kOptimizerMetrics: Metric[] = [
   { title: "Loss", unit: "", read: (report) => report.loss, format: compact },
+  { title: "Held-out loss", unit: "nats per token", read: (report) => report.held_out_loss || null, format: compact },
   { title: "Approximate KL", unit: "nats per token", read: (report) => report.approx_kl, format: compact },
-  { title: "KL from base model", unit: "nats per token", read: (report) => report.reference_kl, format: compact, optional: true },
+  { title: "KL from reference", unit: "nats per token", read: (report) => report.reference_kl, format: compact, optional: true },
   { title: "Entropy", unit: "nats per token", read: (report) => report.entropy, format: compact },
   { title: "Reply length", unit: "mean tokens", read: (report) => report.mean_reply_tokens, format: compact, optional: true },
   { title: "Staleness", unit: "mean steps", read: (report) => report.mean_staleness, format: compact },

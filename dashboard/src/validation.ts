@@ -28,14 +28,26 @@ export function validationMetrics(rounds: ValidationRound[]): ValidationMetric[]
   // An interval's lower end can be 0, which `speedup` would show as not measured.
   const asSpeedup = { unit: "", format: (value: number) => (value > 0 ? speedup(value) : "0×"), axis: kSpeedupAxis };
   const asRate = { unit: "% of turns", scale: 100, ...asPercentage };
+  const ofEpisodes = { ...asRate, unit: "% of episodes" };
+  const asReward = { format: (value: number) => fixed(value, 3), axis: { includes: [0] } };
+  // These would repeat the other figures if every episode had one turn.
+  const hasTurns = rounds.some((round) => round.evaluations + round.masked_evaluations > round.episodes);
+  const byEpisode: ValidationMetric[] = [
+    { member: "episode_speedup", title: "Best turn over eager", ...asSpeedup },
+    { member: "episode_speedup_compile", title: "Best turn over torch.compile", ...asSpeedup },
+    { member: "episode_correct_rate", title: "Solved", ...ofEpisodes },
+    { member: "episode_fast_p", title: `${fastName(rounds)} of the best turn`, ...ofEpisodes },
+    { member: "episode_reward", title: "Episode reward", unit: "mean per episode", ...asReward },
+  ];
   return [
+    ...(hasTurns ? byEpisode : []),
     { member: "speedup", title: "Speed-up over eager", ...asSpeedup },
     { member: "speedup_compile", title: "Speed-up over torch.compile", ...asSpeedup },
     { member: "speedup_faster", title: "Speed-up over the faster of both", ...asSpeedup },
     { member: "correct_rate", title: "Correct", ...asRate },
     { member: "fast_p", title: `${fastName(rounds)} over eager`, ...asRate },
     { member: "fast_p_compile", title: `${fastName(rounds)} over torch.compile`, ...asRate },
-    { member: "mean_reward", title: "Reward", unit: "mean per turn", format: (value) => fixed(value, 3), axis: { includes: [0] } },
+    { member: "mean_reward", title: "Reward", unit: "mean per turn", ...asReward },
     { member: "gain", title: "Gain over the first round", ...asSpeedup },
   ];
 }

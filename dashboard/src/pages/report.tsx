@@ -5,6 +5,7 @@ import { kFractionAxis, type ValueAxis } from "../axis";
 import { Chart, type Line } from "../chart";
 import { kMaxCompared } from "../chart_options";
 import { count, fixed, percent } from "../format";
+import { ImprovementCharts } from "../improvement_charts";
 import { kOutcomes } from "../learning";
 import { Page, Progress, Search, Table } from "../parts";
 import type { EvaluationPoint } from "../records";
@@ -101,6 +102,7 @@ function RunCharts({ run }: { run: SavedRun }) {
   const utilization = utilizationOf(run.best).sort((a, b) => b.memory - a.memory);
   return (
     <>
+      <ImprovementCharts rows={run.best} />
       {outcomes.some(({ values }) => varies([values])) && <Chart title="Outcomes" unit="by % of evaluations" perStep axis={kFractionAxis} x={kProgress} lines={outcomes} tellX={progressText} tell={percent} />}
       {utilization.length > 0 && (
         <Table

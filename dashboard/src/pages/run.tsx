@@ -5,6 +5,7 @@ import { Chart, Sparkline } from "../chart";
 import { count, duration, figure, fixed, moment, percent, speedup, words } from "../format";
 import { isUsual } from "../fleet";
 import { headlineOf } from "../headline";
+import { ImprovementCharts } from "../improvement_charts";
 import { History, summaryOf, type TaskSummary } from "../learning";
 import { Act, type Column, Figures, Mix, MixLegend, Page, ProblemNote, Progress, Search, Table, Troubles } from "../parts";
 import type { Point } from "../record_parts";
@@ -213,6 +214,7 @@ export function Run({ id, runs }: { id: string; runs: RunStatus[] }) {
       ))}
       {list.problem && <ProblemNote problem={list.problem} />}
       <RunScores key={isLive(run)} run={run} final={!isLive(run)} />
+      <ImprovementCharts rows={best.value?.rows ?? []} />
       <Training run={run} runs={runs} />
       <Learning run={id} list={list} best={best} />
     </Page>

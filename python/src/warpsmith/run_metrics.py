@@ -24,6 +24,12 @@ _ESTIMATED_CURVES = {
     "speedup_compile": "speedup_compile",
     "speedup_faster": "speedup_faster",
     "gain": "gain",
+    "episode_reward": "episode_reward",
+    "episode_correct_rate": "episode_correct_rate",
+    "episode_fast_p": "episode_fast_p",
+    "episode_speedup": "episode_speedup",
+    "episode_fast_p_compile": "episode_fast_p_compile",
+    "episode_speedup_compile": "episode_speedup_compile",
 }
 
 Scalar = tuple[str, int, float]
@@ -41,7 +47,8 @@ def _training_points(history: Mapping[str, Any]) -> Iterator[Scalar]:
         # The report of the initial weights describes no batch.
         if report["step"] > 0:
             for name, value in report.items():
-                if name != "step" and type(value) in (int, float):
+                is_measured = name != "held_out_loss" or value
+                if name != "step" and is_measured and type(value) in (int, float):
                     yield f"train/{name}", report["step"], value
 
 

@@ -110,6 +110,14 @@ def _estimates_of(one: Mapping[str, Any]) -> Mapping[str, Any]:
     return one.get("estimates") or {name: {"value": one[name]} for name in names}
 
 
+def _by_episode(one: Mapping[str, Any], name: str) -> Mapping[str, Any] | None:
+    """Returns None for a round of single turns, whose other figures say the same."""
+    has_turns = (
+        "episodes" in one and one["evaluations"] + one["masked_evaluations"] > one["episodes"]
+    )
+    return _estimates_of(one).get(name) if has_turns else None
+
+
 def _validation_rows(client: Client, run: int) -> list[list[str]]:
     history = client.request("GET", f"/v1/runs/{run}/history")
     if not (rounds := history.get("validations")):
@@ -127,6 +135,8 @@ def _validation_rows(client: Client, run: int) -> list[list[str]]:
             _figure_text(estimates.get("speedup_compile"), 2, "x"),
             _figure_text(estimates.get("speedup_faster"), 2, "x"),
             _figure_text(estimates.get("gain"), 2, "x"),
+            _figure_text(_by_episode(one, "episode_correct_rate"), 0, "%", 100),
+            _figure_text(_by_episode(one, "episode_speedup"), 2, "x"),
         ]
         for one, estimates in zip(rounds, map(_estimates_of, rounds), strict=True)
     ]
@@ -137,6 +147,7 @@ def _table(client: Client, given: argparse.Namespace) -> list[list[str]]:
     if given.validation:
         names = ["run", "step", "evaluations", "reward", "correct", "fast_p", "speed-up"]
         optional = ["fast_p compile", "over compile", "over faster", "paired gain"]
+        optional += ["episodes solved", "best turn"]
         rows = [row for run in given.runs for row in _validation_rows(client, run)]
     else:
         fast = f"fast_{given.p:g}"

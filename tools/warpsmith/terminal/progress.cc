@@ -11,6 +11,15 @@
 #include "tools/warpsmith/terminal/validation_text.h"
 
 namespace warpsmith {
+namespace {
+
+std::string LossText(const SupervisedProgress& progress) {
+  std::string text = fmt::format("loss {:.3f}", progress.loss);
+  if (progress.held_out_loss > 0) text += fmt::format(", held out {:.3f}", progress.held_out_loss);
+  return text;
+}
+
+}  // namespace
 
 std::string ForPeople(Duration duration) {
   const auto s = std::chrono::duration_cast<std::chrono::seconds>(duration).count();
@@ -43,7 +52,7 @@ std::string ProgressLine::Text(const RunStatus& status, TimePoint now, size_t wi
                                  status.conversations_trained ? "conversations" : "evaluations");
   const int64_t judged = status.finished_evaluations - status.infrastructure_evaluations;
   if (judged > 0) line += fmt::format("  pass {}%", status.correct_evaluations * 100 / judged);
-  if (status.supervised) line += fmt::format("  loss {:.3f}", status.supervised->loss);
+  if (status.supervised) line += "  " + LossText(*status.supervised);
   if (const std::string skipped = SkippedRowsText(status); !skipped.empty()) line += "  " + skipped;
   if (status.best_speedup > 0)
     line +=
@@ -108,7 +117,7 @@ std::string Summary(const RunStatus& status, const std::optional<Headline>& head
         status.infrastructure_evaluations);
   if (const std::string skipped = SkippedRowsText(status); !skipped.empty())
     text += "  " + skipped + "; the learner's log names them\n";
-  if (status.supervised) text += fmt::format("  loss {:.3f}\n", status.supervised->loss);
+  if (status.supervised) text += "  " + LossText(*status.supervised) + "\n";
   if (const std::string spent = SpentText(status); !spent.empty()) text += "  " + spent + "\n";
   if (status.cut_off_replies > 0)
     text += fmt::format("  replies cut off at the token limit: {}; raise policy.max_tokens\n",

@@ -41,6 +41,30 @@ std::string RatioWithInterval(const std::optional<ScoreFigure>& ratio) {
   return text;
 }
 
+// The figures by episode repeat the others unless an episode has several turns.
+bool HasOwnEpisodeFigures(const ValidationRound& round) {
+  return round.estimates && round.estimates->episode_correct_rate &&
+         round.evaluations + round.masked_evaluations > round.episodes;
+}
+
+ValidationEstimates EpisodeFiguresOf(const ValidationEstimates& all) {
+  return {.correct_rate = all.episode_correct_rate,
+          .speedup = all.episode_speedup,
+          .speedup_compile = all.episode_speedup_compile};
+}
+
+std::string EpisodeText(const ValidationRound& round) {
+  const ValidationEstimates all = EstimatesToShow(round);
+  const auto value = [](const std::optional<ScoreFigure>& figure) {
+    return figure ? figure->value : 0;
+  };
+  return fmt::format("; by episode: correct {:.0f}%, fast_{:g} {:.0f}%, speed-up {}, reward {:.3f}",
+                     100 * value(all.episode_correct_rate), round.fast_threshold,
+                     100 * value(all.episode_fast_p),
+                     all.episode_speedup ? fmt::format("{:.2f}x", value(all.episode_speedup)) : "-",
+                     value(all.episode_reward));
+}
+
 // Returns the sentences about the latest round that follow the table.
 std::string ConclusionOf(const ValidationRound& latest, std::string_view training,
                          bool times_compile) {
@@ -88,6 +112,7 @@ std::string RoundText(const ValidationRound& round) {
   if (round.estimates && round.estimates->speedup_faster)
     text += fmt::format(", over the faster {:.2f}x", round.estimates->speedup_faster->value);
   if (round.masked_evaluations > 0) text += fmt::format(", {} masked", round.masked_evaluations);
+  if (HasOwnEpisodeFigures(round)) text += EpisodeText(round);
   return text;
 }
 
@@ -123,18 +148,23 @@ std::string ValidationTable(const RunStatus& status, const std::optional<RunSpec
   const bool has_faster = EstimatesToShow(latest).speedup_faster.has_value();
   if (has_faster) headers.emplace_back("over the faster of both");
   Table table(headers);
-  const auto add = [&](const ValidationRound& round) {
-    const ValidationEstimates estimates = EstimatesToShow(round);
+  const auto add = [&](const ValidationRound& round, bool by_episode) {
+    const ValidationEstimates all = EstimatesToShow(round);
+    const ValidationEstimates estimates = by_episode ? EpisodeFiguresOf(all) : all;
     std::vector<std::string> cells = {
-        fmt::format("{} {}", round.version.step == 0 ? "before" : "after", training),
+        fmt::format("{} {}{}", round.version.step == 0 ? "before" : "after", training,
+                    by_episode ? ", by episode" : ""),
         std::to_string(round.version.step), RateWithInterval(estimates.correct_rate),
         RatioWithInterval(estimates.speedup)};
     if (times_compile) cells.push_back(RatioWithInterval(estimates.speedup_compile));
     if (has_faster) cells.push_back(RatioWithInterval(estimates.speedup_faster));
     table.Add(cells);
   };
-  if (first.number != latest.number) add(first);
-  add(latest);
+  for (const bool by_episode : {false, true}) {
+    if (by_episode && !HasOwnEpisodeFigures(latest)) break;
+    if (first.number != latest.number) add(first, by_episode);
+    add(latest, by_episode);
+  }
   return fmt::format("{} unseen {}{}:\n{}{}", latest.tasks, latest.tasks == 1 ? "task" : "tasks",
                      latest.estimates ? ", with 95 % intervals" : "", table.ToString(),
                      ConclusionOf(latest, training, times_compile));

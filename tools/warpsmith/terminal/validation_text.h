@@ -9,7 +9,7 @@
 namespace warpsmith {
 
 // Returns "step 20: correct 61%, fast_1 12%, speed-up 0.93x, reward 0.412". The speed-up over
-// `compile` follows if it was timed.
+// `compile` follows if it was timed, and the figures by episode if an episode has several turns.
 [[nodiscard]] std::string RoundText(const ValidationRound& round);
 
 // Returns the progress of the running round, or else the scores of the latest one. The text is

@@ -95,5 +95,21 @@ TEST(ValidationText, IsEmptyForARunWithoutValidation) {
   EXPECT_EQ(ValidationSummary({}), "");
 }
 
+TEST(ValidationText, EpisodesOfSeveralTurnsHaveTheirOwnFigures) {
+  ValidationRound round = RoundWithEstimates(1, 0, 2);
+  round.estimates = ValidationEstimates{.episode_reward = ScoreFigure{0, 1.25, 1, 2},
+                                        .episode_correct_rate = ScoreFigure{0, 1, 0.9, 1},
+                                        .episode_speedup = ScoreFigure{0, 3, 2, 4}};
+  round.episodes = round.evaluations;
+  EXPECT_THAT(RoundText(round), testing::Not(testing::HasSubstr("episode")));
+  round.episodes /= 2;
+  EXPECT_THAT(
+      RoundText(round),
+      testing::EndsWith("; by episode: correct 100%, fast_0 0%, speed-up 3.00x, reward 1.250"));
+  EXPECT_THAT(
+      ValidationTable({.validation = ValidationStatus{round, round}}, RunSpec{}),
+      testing::HasSubstr("before RL, by episode     0  100% (90-100)  3.00x (2.00-4.00)\n"));
+}
+
 }  // namespace
 }  // namespace warpsmith

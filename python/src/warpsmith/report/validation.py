@@ -74,9 +74,7 @@ def validation_table(rounds: Sequence[Round]) -> str:
         notes.append("The gain compares each task with itself in the first round.")
     if any(estimate(scores, "correct_rate") for scores in rounds):
         notes.append("Ranges are 95 % confidence intervals over tasks.")
-    notes.append(
-        "The best checkpoint has the highest mean reward, so its scores are biased upward."
-    )
+    notes.append("The best checkpoint has the highest reward, so its scores are biased upward.")
     if len(rounds) > MAX_LISTED_ROUNDS:
         notes.append(f"The run's page lists all {len(rounds)} rounds.")
         listed = (rounds[0]["number"], best, rounds[-1]["number"])
@@ -91,6 +89,16 @@ def validation_table(rounds: Sequence[Round]) -> str:
         (f"fast_{threshold} over torch.compile", "fast_p_compile", percent),
         ("reward", "mean_reward", "{:.3f}".format),
     ]
+    if any(
+        r["evaluations"] + r["masked_evaluations"] > r.get("episodes", math.inf) for r in rounds
+    ):
+        notes.append("The figures of episodes count their best turns, and the others all turns.")
+        figures += [
+            ("episodes solved", "episode_correct_rate", percent),
+            ("episodes over eager", "episode_speedup", times),
+            ("episodes over torch.compile", "episode_speedup_compile", times),
+            ("episode reward", "episode_reward", "{:.3f}".format),
+        ]
     figures = [one for one in figures if any(value_of(r, one[1]) is not None for r in rounds)]
     titles = ["step", *(title for title, _, _ in figures), "evaluations", "masked"]
     rows = ["".join(f"<th class=n>{title}</th>" for title in titles) + "<th>checkpoint</th>"]
