@@ -28,6 +28,9 @@ export interface Algorithm {
   mismatch_min_ratio: number | null;
   mismatch_max_ratio: number | null;
   mismatch_min_token_ratio: number | null;
+  episode_reward: string;
+  kl_reference: string;
+  holdout_fraction: number | null;
 }
 
 export interface BestRow {
@@ -38,6 +41,7 @@ export interface BestRow {
   number: number;
   confirmation: Evaluation | null;
   starter: string;
+  improvements: Improvement[];
 }
 
 export interface BestTable {
@@ -196,6 +200,7 @@ export interface EpisodeProgress {
   candidate_from_tool: boolean;
   masked: boolean;
   ended: boolean;
+  refusal: string;
 }
 
 export interface EpisodeRequest {
@@ -345,6 +350,8 @@ export interface Generation {
   candidate_from_tool: boolean;
   schedule: string[];
   harness_failure: string;
+  refusal: string;
+  copies_shown_kernel: boolean;
 }
 
 export interface GpuState {
@@ -367,6 +374,14 @@ export interface History {
   first: number;
   spec: RunSpec | null;
   validations: ValidationRound[];
+}
+
+export interface Improvement {
+  evaluations: number;
+  speedup: number | null;
+  confirmed_speedup: number | null;
+  confirmed_us: number | null;
+  unconfirmed: string;
 }
 
 export interface Infrastructure {
@@ -802,6 +817,8 @@ export interface StepReport {
   rejected_samples: number;
   learning_rate: number | null;
   skipped_rows: Record<string, number>;
+  held_out_loss: number | null;
+  note: string;
 }
 
 export interface StepsPage {
@@ -832,6 +849,7 @@ export interface SupervisedProgress {
   step: number;
   loss: number | null;
   skipped_rows: Record<string, number>;
+  held_out_loss: number | null;
 }
 
 export interface Task {
@@ -923,6 +941,12 @@ export interface ValidationEstimates {
   gain: ScoreFigure | null;
   gain_tasks: number;
   speedup_faster: ScoreFigure | null;
+  episode_reward: ScoreFigure | null;
+  episode_correct_rate: ScoreFigure | null;
+  episode_fast_p: ScoreFigure | null;
+  episode_speedup: ScoreFigure | null;
+  episode_fast_p_compile: ScoreFigure | null;
+  episode_speedup_compile: ScoreFigure | null;
 }
 
 export interface ValidationRound {

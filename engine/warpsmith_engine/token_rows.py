@@ -88,7 +88,8 @@ def _embed(
         chosen = chosen * update.mask
     # Gemma's embedding scales its rows.
     scale: float | Tensor = getattr(table, "embed_scale", 1.0)
-    return outputs + chosen @ (update.differences * scale).to(outputs.dtype)
+    changes: Tensor = chosen @ (update.differences * scale).to(outputs.dtype)
+    return outputs + changes
 
 
 def _project(

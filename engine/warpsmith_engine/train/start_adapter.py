@@ -84,7 +84,7 @@ class StartAdapter:
     @cached_property
     def _tensors(self) -> dict[str, torch.Tensor]:
         try:
-            return load_file(self.source.folder() / WEIGHTS_FILE)
+            return dict(load_file(self.source.folder() / WEIGHTS_FILE))
         except (OSError, SafetensorError) as error:
             raise BadRequestError(
                 f"cannot read the adapter '{self.source.name}': {error}"
