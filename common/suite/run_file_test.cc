@@ -148,7 +148,7 @@ TEST(RunFile, WordsAreChecked) {
   EXPECT_THAT(RunProblem("kind: grammar", "kind: gramar"),
               HasSubstr("write grammar, random, llm, trained_llm or search"));
   EXPECT_THAT(RunProblem("trloo", "gae"),
-              HasSubstr("write trloo, trloo_to_go, trloo_discounted, grpo or shuffled"));
+              HasSubstr("write trloo, trloo_to_go, trloo_discounted, grpo, shuffled or entropic"));
   std::string to_go = kRun;
   to_go.replace(to_go.find("trloo"), 5, "trloo_to_go");
   EXPECT_EQ(RunOf(to_go)->algorithm.advantage, "trloo_to_go");
