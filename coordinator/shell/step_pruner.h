@@ -13,6 +13,7 @@
 
 #include "coordinator/shell/database.h"
 #include "coordinator/shell/sqlite_outgoing.h"
+#include "schema/run.h"
 
 namespace warpsmith {
 
