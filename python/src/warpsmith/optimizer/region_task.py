@@ -160,6 +160,10 @@ class RegionTask:
         order = list(entry.inputs or range(len(names)))
         return (entry.region, names, order) == (self._region, list(self._labels), self.order)
 
+    def refuse_trivial_outputs(self) -> None:
+        """A model may train only on a task whose outputs a kernel cannot guess."""
+        self._task["allow_trivial"] = False
+
     def accept_solutions(
         self, problem: Problem, sizes: Mapping[str, int], state: Sequence[str], evaluation: bool
     ) -> None:

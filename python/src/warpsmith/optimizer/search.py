@@ -286,6 +286,8 @@ class Search:
         for target in targets:
             if target.task and not target.is_skipped:
                 task = self._task(target, SizeRange.around(target.sizes.samples))
+                if self._options.discover:
+                    task.refuse_trivial_outputs()
                 if self._prepare(target, task):
                     chosen.append((target, task))
         if not chosen and not any(target.is_skipped for target in targets):
