@@ -274,7 +274,7 @@ struct OpenEpisode {
   policy @2 :PolicySpec;
   task @3 :UInt64;  # given before
   device @4 :DeviceFacts;
-  archive @5 :List(ArchivedKernel);  # the fastest first
+  archive @5 :List(ArchivedKernel);  # the fastest or most promising first
 }
 
 struct TellSteps {

@@ -189,7 +189,7 @@ struct TaskGiven {
 
 struct ArchiveGiven {
   job @0 :UInt64 $Record.type("JobId");
-  kernels @1 :List(ArchivedKernel);  # the fastest first
+  kernels @1 :List(ArchivedKernel);  # the fastest or most promising first
 }
 
 struct AckSteps {

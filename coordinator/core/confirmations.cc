@@ -3,7 +3,8 @@
 // Once all have ended the store is asked again, since one that did not survive makes room for the
 // next best; when it names nobody new, the run's finals are through. Whatever a restart forgets is
 // asked for again. Cancelling the run also cancels its confirmations.
-// A large run does all this for one page of its tasks after another.
+// A large run does all this for one page of its tasks after another. A run that continues from its
+// archive then confirms the steps to each best candidate in the same way (improvements.h).
 #include "coordinator/core/confirmations.h"
 
 #include "common/model/device_kind.h"

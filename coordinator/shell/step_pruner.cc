@@ -21,7 +21,7 @@ constexpr int kRecordsPerSlice = 64;
 constexpr int kSlicesPerCall = 64;
 
 // This query returns the run if the job is an episode whose steps may be deleted. A run with a
-// summary has ended. A run confirms at most three candidates per task (BestOfTask).
+// summary has ended. At most three candidates per task can become its best (BestOfTask).
 constexpr const char* kExpendableEpisode = R"sql(
 SELECT run FROM jobs WHERE job = ?1 AND run IS NOT NULL AND state >= 2
   AND (EXISTS (SELECT 1 FROM summaries WHERE run = jobs.run) OR NOT EXISTS (

@@ -30,7 +30,7 @@ class Policy {
 
   // `task` outlives the episode, `device` the call.
   virtual void Open(uint64_t episode, const Task& task, const DeviceFacts& device) = 0;
-  // Follows Open with the kernels that the episode starts from, the fastest first.
+  // Follows Open with the kernels that the episode starts from, in the order to show them.
   virtual void ShowArchive(uint64_t /*episode*/, std::span<const ArchivedKernel> /*archive*/) {}
   // What happened since: evaluations, tools' answers; and, where the episode began elsewhere, its
   // moves. What this policy answered itself it knows.
