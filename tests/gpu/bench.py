@@ -6,12 +6,18 @@ import json
 import os
 import signal
 import subprocess
+import tempfile
 import threading
 import time
 import traceback
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from typing import Any, TextIO
+from typing import Any, TextIO, TypeVar
+
+_LOCKS = "WARPSMITH_DEVICE_LOCKS"
+_Job = TypeVar("_Job")
+_Result = TypeVar("_Result")
 
 
 class Bench:
@@ -62,6 +68,24 @@ def last_line(status: int | None, output: str) -> tuple[bool, str]:
     """Returns the result of a part that is one program, whose last line is its summary."""
     line = (output.strip().splitlines() or ["the program printed nothing: see the log"])[-1]
     return status == 0, f"timed out after: {line}" if status is None else line
+
+
+@contextlib.contextmanager
+def device_locks() -> Iterator[None]:
+    """Makes the programs that start meanwhile take turns on the GPU, unless they already do."""
+    with tempfile.TemporaryDirectory() as locks:
+        os.environ.setdefault(_LOCKS, locks)
+        try:
+            yield
+        finally:
+            if os.environ[_LOCKS] == locks:
+                del os.environ[_LOCKS]
+
+
+def concurrently(work: Callable[[_Job], _Result], jobs: Iterable[_Job]) -> list[_Result]:
+    """Overlaps the jobs' compilation, which takes most of their time, on half of the cores."""
+    with device_locks(), ThreadPoolExecutor(max(len(os.sched_getaffinity(0)) // 2, 1)) as pool:
+        return list(pool.map(work, jobs))
 
 
 class Summary:

@@ -9,21 +9,19 @@ import json
 import os
 import shutil
 import sys
-import tempfile
 import time
 from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import language_model
-from bench import Bench, Part, Summary, last_line
+from bench import Bench, Part, Summary, device_locks, last_line
 from judging import ROOT, answers
 
 HERE = Path(__file__).resolve().parent
 WARPSMITH = ROOT / "warpsmith"
 MINUTES = 7.5
 _UNTIMED_SHARE = 0.4  # of the time limit
-_LOCKS = "WARPSMITH_DEVICE_LOCKS"
 _Result = tuple[bool, str]
 _ATTENTION_SUITE = """suite: attention
 tasks:
@@ -94,13 +92,24 @@ def attention(bench: Bench) -> _Result:
     return _verify(bench, str(suite.resolve()), sorted(folder.glob("*.cu")))
 
 
+def _corpus(bench: Bench, prefixes: Sequence[str], depth: str) -> _Result:
+    """Evaluates the solutions of each prefix in their own process, so that compilations overlap."""
+    command = (sys.executable, ROOT / "tests/solutions/run", f"--warpsmith={WARPSMITH}")
+    flags = (f"--device={bench.args.device}", f"--depth={depth}", "--only")
+    with ThreadPoolExecutor(len(prefixes)) as pool:
+        ends = list(pool.map(lambda one: last_line(*bench.run(*command, *flags, one)), prefixes))
+    failed = [
+        f"; {one}: {text}" for one, (good, text) in zip(prefixes, ends, strict=True) if not good
+    ]
+    return not failed, f"{len(ends) - len(failed)} of {len(ends)} groups pass" + "".join(failed)
+
+
 def solutions(bench: Bench) -> _Result:
     """The corpus's solutions that keep modules, weights, PyTorch operators or cuDNN's calls."""
     names = ("layer_norm", "linear", "conv", "mlp", "cuda_agent") if _on_gpu(bench) else ("mlp",)
-    command = (sys.executable, ROOT / "tests/solutions/run", f"--warpsmith={WARPSMITH}")
     only = [*(f"model_new/{name}" for name in names), "launcher/conv1d_cudnn"]
     only += ["model_new/swish_cuda_graph"] if _on_gpu(bench) else []
-    return last_line(*bench.run(*command, f"--device={bench.args.device}", "--only", *only))
+    return _corpus(bench, only, "verify")
 
 
 def replay(bench: Bench) -> _Result:
@@ -114,9 +123,7 @@ def replay(bench: Bench) -> _Result:
 def triton(bench: Bench) -> _Result:
     """Triton kernels with descriptors, hooks and a CUDA part run, and an autotuner picks one."""
     names = ("vector", "sum", "swish", "matmul", "attention") if _on_gpu(bench) else ("matmul_a",)
-    command = (sys.executable, ROOT / "tests/solutions/run", f"--warpsmith={WARPSMITH}")
-    flags = (f"--device={bench.args.device}", "--depth=screen", "--only")
-    return last_line(*bench.run(*command, *flags, *(f"triton/{name}" for name in names)))
+    return _corpus(bench, [f"triton/{name}" for name in names], "screen")
 
 
 def direct(bench: Bench) -> _Result:
@@ -316,11 +323,8 @@ def run(
     """Runs both stages within `seconds`. A hang in the first cannot starve the second."""
     began = time.monotonic()
     _run_stage(summary, untimed, began + seconds * (_UNTIMED_SHARE if timed else 1))
-    with tempfile.TemporaryDirectory() as locks:
-        os.environ.setdefault(_LOCKS, locks)
+    with device_locks():
         _run_stage(summary, timed, began + seconds)
-        if os.environ[_LOCKS] == locks:
-            del os.environ[_LOCKS]
 
 
 def all_paths(summary: Summary, bench: Bench) -> _Result:

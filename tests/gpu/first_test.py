@@ -9,7 +9,7 @@ from pathlib import Path
 
 import first
 import pytest
-from bench import Bench, Summary, last_line
+from bench import Bench, Summary, concurrently, last_line
 
 PATIENCE_S = 600  # This only guards against a hang.
 
@@ -54,6 +54,19 @@ def test_a_stage_is_concurrent_and_timed_paths_start_after_the_untimed_under_a_l
     first.run(summary, {"a": untimed, "b": untimed}, {"c": timed, "d": timed}, PATIENCE_S)
     assert all(summary.passed(f"first-{name}") for name in "abcd")
     assert "WARPSMITH_DEVICE_LOCKS" not in os.environ, "later parts would use a deleted folder"
+
+
+def test_concurrent_jobs_overlap_under_one_lock_and_keep_their_order(args, monkeypatch):
+    monkeypatch.setattr(os, "sched_getaffinity", lambda _: set(range(4)))
+    barrier = threading.Barrier(2, timeout=60)
+
+    def work(job):
+        barrier.wait()
+        return job, os.environ["WARPSMITH_DEVICE_LOCKS"]
+
+    jobs, locks = zip(*concurrently(work, range(4)), strict=True)
+    assert jobs == (0, 1, 2, 3) and len(set(locks)) == 1
+    assert "WARPSMITH_DEVICE_LOCKS" not in os.environ
 
 
 def test_a_program_that_hangs_is_killed(args):

@@ -26,7 +26,7 @@ def bundle(tmp_path_factory):
     archive, preset = packed / "bundle.tar.xz", Path(os.environ["WARPSMITH_BIN"]).parent.name
     flags = ["--preset", preset, "--tests", "--pack", archive]
     subprocess.run([ROOT / "tools/bundle", *flags, packed / "bundle"], check=True)
-    assert archive.stat().st_size <= 55 << 20
+    assert archive.stat().st_size <= 40 << 20
     subprocess.run(["tar", "-xf", archive], cwd=unpacked, check=True)
     return unpacked / "bundle"
 
@@ -59,6 +59,13 @@ def test_the_quickstart_continues_after_each_time_limit(bundle, tmp_path):
     assert results["quickstart"].get("complete"), results
     assert "killed at its time limit" in (tmp_path / "quickstart.log").read_text()
     assert all(one["is"] > 0 for one in results["quickstart"]["figures"])
+
+
+def test_a_solution_is_correct_and_timed_in_both_modes(bundle, tmp_path):
+    status, results = results_of(bundle, tmp_path, "--rows", "11")
+    assert status == 0, results
+    differing, _, *times = (one["is"] for one in results["modes"]["figures"])
+    assert differing == 0 and None not in times
 
 
 def test_a_device_without_an_energy_counter_leaves_its_row_undone(bundle, tmp_path):

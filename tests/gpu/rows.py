@@ -38,6 +38,7 @@ TITLES = {
     8: "A planted difference of 3 %",
     9: "A LoRA step beside the plain loop",
     10: "The energy of a kernel against itself",
+    11: "The solution corpus, recorded and executed directly",
     12: "The evaluator beside plain PyTorch's timing",
 }
 # The shares of rows 1 to 3 add up to 20 minutes. Row 3 measures a sample in what rows 1 and 2
@@ -54,6 +55,7 @@ STEPS = (
     Step(8, "comparisons", 500, 30),
     Step(9, "lora", 700, 120),
     Step(10, "energy", 300, 150, resumes=False),
+    Step(11, "modes", 1200, 120),
     Step(12, "outside", 520, 480, resumes=False),
     Step(3, "generator", 5400, 120),
 )

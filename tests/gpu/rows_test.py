@@ -7,6 +7,7 @@ import sys
 import time
 
 import generator_speed
+import host_code_modes
 import measurements
 import pytest
 import rows
@@ -140,6 +141,26 @@ def test_energy_is_compared_case_by_case_and_only_where_it_was_measured():
 
     records = [record(1, 10), record(1.02, 0), {"outcome": {"infrastructure": {}}}, record(5, 5)]
     assert measurements.energy_differences(records) == [pytest.approx(2)]
+
+
+def test_the_report_has_twelve_rows_and_each_has_a_step():
+    assert sorted({step.row for step in rows.STEPS}) == list(rows.TITLES) == list(range(1, 13))
+
+
+def test_modes_are_compared_case_by_case_and_only_where_both_have_a_result():
+    def ended(outcome, *times):
+        return {"outcome": outcome, "us": list(times)}
+
+    results = {
+        "same": {"recorded": ended("correct", 100, 200), "direct": ended("correct", 102, 220)},
+        "other_failure": {"recorded": ended("device_fault"), "direct": ended("wrong_output")},
+        "other_verdict": {"recorded": ended("rejected"), "direct": ended("correct", 5)},
+        "unfinished": {"recorded": ended("correct", 1)},
+    }
+    found = host_code_modes.figures(results)
+    assert found[0]["what"].startswith("3 solutions")
+    assert [one["is"] for one in found] == [2, 1, 6, 10, 11]
+    assert [one["good"] for one in found if one["goal"]] == [False, False]
 
 
 def test_a_gain_whose_interval_includes_one_misses_its_goal():
