@@ -13,6 +13,7 @@ from transformers import AutoModelForCausalLM, AutoTokenizer
 from warpsmith_engine.export import export
 from warpsmith_engine.serve.protocol import ServerOptions, parse_chat_request
 from warpsmith_engine.serve.worker import Worker
+from warpsmith_engine.train import resources
 
 SAMPLES = make_samples(4)
 
@@ -109,6 +110,21 @@ def test_kl_stays_anchored_to_the_start_also_after_a_restart(tiny_base, tmp_path
     assert later > 1e-3
     client.load(checkpoint=middle, **anchored)
     assert divergence(client) == pytest.approx(later)
+
+
+def test_the_memory_check_counts_the_starting_weights(tiny_base, tmp_path, monkeypatch):
+    client = Client(tiny_base, tmp_path)
+    parameters = client.load(full=True)["parameters"]
+    anchored = {"anchors": True, "anchor_checkpoint": client.save()}
+    monkeypatch.setattr(resources, "free_memory", lambda _: 18 * parameters)
+    client.load(full=True, anchors=True)  # The base model is the start, so nothing is copied.
+    assert "too little memory" in client.load(507, full=True, **anchored)["error"]
+
+    # A GPU's training state fits here, but its host has no room for the copy.
+    monkeypatch.setattr(resources, "free_memory", lambda _: 99 * parameters)
+    monkeypatch.setattr(resources, "free_host_memory", lambda _: 3 * parameters)
+    assert "kl_reference: base" in client.load(507, full=True, **anchored)["error"]
+    client.load(full=True)
 
 
 @pytest.mark.parametrize("full", [False, True])

@@ -22,8 +22,13 @@ CGROUP_ROOT = Path("/sys/fs/cgroup")
 OWN_CGROUP = Path("/proc/self/cgroup")
 
 
-def check_memory(request: Load, layout: Layout, dtype: torch.dtype, group: Group) -> None:
-    """Compares free memory with a lower bound, so that a model that fits is never refused."""
+def check_memory(
+    request: Load, layout: Layout, dtype: torch.dtype, group: Group, *, keeps_start: bool
+) -> None:
+    """Compares free memory with a lower bound, so that a model that fits is never refused.
+
+    With `keeps_start`, a float32 copy of the trainable weights stays in host memory.
+    """
     sizes = _trainable_parameters(request, layout)
     tokens = request.context_tokens // request.context_parallel
     needed = tokens * layout.layers * layout.hidden_size * dtype.itemsize
@@ -35,6 +40,10 @@ def check_memory(request: Load, layout: Layout, dtype: torch.dtype, group: Group
         needed += sizes["policy"] * _TRAINING_BYTES
     if request.critic or not request.full:
         needed += _frozen_bytes(layout, dtype, group)
+    if keeps_start:
+        copy = sizes["policy"] * torch.float32.itemsize // (group.size if request.full else 1)
+        _check_host_memory_for_start(copy, group)
+        needed += copy if group.device.type == "cpu" else 0
     free = free_memory(group)
     if needed > free:
         setting = "LoRA instead of full training" if request.full else "a lower lora_rank"
@@ -44,6 +53,15 @@ def check_memory(request: Load, layout: Layout, dtype: torch.dtype, group: Group
             f"too little memory: {request.base} needs at least {_size(needed)} per rank on "
             f"{group.device}, and {_size(free)} are free; use more GPUs, a smaller model, "
             f"{setting}, or a lower context_tokens"
+        )
+
+
+def _check_host_memory_for_start(needed: int, group: Group) -> None:
+    if needed > (free := free_host_memory(group)):
+        raise NoSpaceError(
+            f"too little memory: the KL term's copy of the starting weights needs {_size(needed)} "
+            f"of host memory per rank, and {_size(free)} are free; give the learner more memory, "
+            "or set kl_reference: base"
         )
 
 

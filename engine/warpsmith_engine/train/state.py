@@ -61,7 +61,8 @@ class State:
         elif start and not request.full:
             targets, token_ids = start.targets(layout), start.token_ids(layout)
         layout = plan_adapters(layout, request, targets)
-        resources.check_memory(request, layout, dtype, group)
+        keeps_start = request.anchors and bool(anchor or start)
+        resources.check_memory(request, layout, dtype, group, keeps_start=keeps_start)
         if group.rank == 0:
             resources.check_disk(request, layout, dtype)
         # This collective keeps every rank from allocating while another measures its memory.
@@ -89,9 +90,7 @@ class State:
             policy = self.optimizers["policy"]
             if anchor:
                 policy.restore(anchor, weights_only=True)
-            self._anchor = (
-                policy.copy_of_weights() if request.anchors and (anchor or start) else None
-            )
+            self._anchor = policy.copy_of_weights() if keeps_start else None
             self._restore(saved)
 
     def load_reference(self) -> None:
