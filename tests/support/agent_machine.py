@@ -26,6 +26,9 @@ def installed(program):
 
 
 def sandboxed_processes(mark):
-    """Returns the processes of all sandboxes whose entry sets the variable MARK to this value."""
-    processes = psutil.process_iter(["environ"])
+    """Returns the processes of all sandboxes whose entry sets the variable MARK to this value.
+
+    A process may exit at any time, so its command line is read here, into `info["cmdline"]`.
+    """
+    processes = psutil.process_iter(["environ", "cmdline"])
     return [one for one in processes if (one.info["environ"] or {}).get("MARK") == mark]

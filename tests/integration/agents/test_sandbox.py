@@ -117,7 +117,11 @@ def test_an_episode_keeps_its_attempts_when_its_policy_is_killed(folder):
         scored = pool.submit(score, folder, "resumes")
         [waiting] = await_(
             "the first attempt",
-            lambda: [one for one in sandboxed_processes(MARK) if one.cmdline()[:1] == ["sleep"]],
+            lambda: [
+                one
+                for one in sandboxed_processes(MARK)
+                if (one.info["cmdline"] or [])[:1] == ["sleep"]
+            ],
         )
         next(one for one in waiting.parents() if one.name().startswith("warpsmith-polic")).kill()
         _, [episode] = scored.result()
