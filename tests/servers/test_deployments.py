@@ -1,9 +1,7 @@
 """Training on two real replicas, which start as the Slurm script and the chart start them."""
 
 import contextlib
-import random
 import re
-import socket
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -13,7 +11,7 @@ from local_cluster import RUN_TIMEOUT_S, Cluster, Object, call, local_cluster, r
 from real_server import Command, RealServer, require
 from rendered import BIN, MODEL, from_chart, from_slurm
 
-from processes import await_
+from processes import await_, free_port
 
 
 @dataclass(frozen=True)
@@ -31,16 +29,6 @@ class Deployment:
         return sum("weights_loaded" in line and bool(name.search(line)) for line in lines)
 
 
-def free_ports(count: int) -> int:
-    """Returns the first of `count` free ports in a row, below the kernel's ephemeral range."""
-    while True:
-        first = random.randrange(20000, 32000)
-        with contextlib.suppress(OSError), contextlib.ExitStack() as stack:
-            for port in range(first, first + count):
-                stack.enter_context(socket.create_server(("127.0.0.1", port)))
-            return first
-
-
 @pytest.fixture(
     scope="module", params=["vllm-lora", "vllm-full", "sglang-lora", "sglang-full"], name="site"
 )
@@ -50,7 +38,7 @@ def deployment(
     kind, tuning = request.param.split("-")
     require(kind)
     base, folder = request.getfixturevalue("base"), tmp_path_factory.mktemp(request.param)
-    port = free_ports(4)
+    port = free_port(4)
     slurm = from_slurm(kind, tuning == "full", base, port, folder)
     chart = from_chart(kind, tuning == "full", base, port + 2, folder)
     if request.param == "vllm-lora":  # Each of vLLM's two front ends serves one replica.
