@@ -8,7 +8,7 @@ set(chart_environment
 
 add_test(NAME Chart.ValuesAreChecked COMMAND ${chart_test} values)
 add_test(NAME Chart.RendersEveryKindOfValues COMMAND ${chart_test} render)
-add_test(NAME Chart.PlainManifestsAreFresh COMMAND ${PROJECT_SOURCE_DIR}/k8s/render --check)
+add_test(NAME Chart.PlainManifestsAreFresh COMMAND ${chart_test} manifests)
 add_test(NAME Chart.RendersPodSettings COMMAND ${chart_pytest} ${tests}/k8s/test_pods.py ${tests}/k8s/test_open_pods.py
   ${tests}/k8s/test_training.py)
 add_test(NAME Chart.TrainsAsLocalProcesses COMMAND ${chart_pytest} ${tests}/k8s/test_training_pods.py)

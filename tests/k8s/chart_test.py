@@ -5,19 +5,21 @@
                                            a runbook
     chart_test.py [--chart DIR] render     helm renders every kind of values: the API knows each field, programs know
                                            their flags, who has privileges. 77: there is no helm
+    chart_test.py manifests                k8s/warpsmith.yaml is what the chart renders. 77: there is no helm
 
 `render` compares with the API's own schemas where Python has `kubernetes-validate`.
 """
 import argparse
+import functools
 import json
 import os
 import pathlib
 import re
 import shlex
-import shutil
 import subprocess
 import sys
 import tempfile
+import unittest
 
 import jsonschema
 import kubernetes_validate
@@ -26,6 +28,7 @@ import yaml
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "support"))
 from manual import commands, sections  # noqa: E402
+from services import installed  # noqa: E402
 
 NAMESPACE = "kernels"
 WRONG = [  # and what the message must name
@@ -79,7 +82,7 @@ def test_values(chart):
 
 
 def helm(*arguments, expect=0):
-    done = subprocess.run(["helm", *arguments], capture_output=True, text=True, check=False)
+    done = subprocess.run([installed("helm"), *arguments], capture_output=True, text=True, check=False)
     assert done.returncode == expect, (arguments, done.stdout, done.stderr)
     return done.stdout + done.stderr if expect else done.stdout
 
@@ -103,10 +106,16 @@ def pods(objects):
             yield each["metadata"]["name"], template["metadata"]["labels"], template["spec"]
 
 
+@functools.cache
+def validate(text):
+    """Validates each distinct object once, because every call loads the API's schemas again."""
+    kubernetes_validate.validate(json.loads(text), "1.30", strict=True)
+
+
 def check_fields(objects):
     for each in objects:
         if not each["apiVersion"].startswith(("monitoring.coreos.com", "keda.sh")):
-            kubernetes_validate.validate(each, "1.30", strict=True)
+            validate(json.dumps(each))
 
 
 def check_autoscaling(objects, pools):
@@ -212,18 +221,22 @@ def test_render(chart):
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("--chart", type=pathlib.Path, default=ROOT / "helm/warpsmith")
-    parser.add_argument("what", choices=["values", "render"], nargs="?")
+    parser.add_argument("what", choices=["values", "render", "manifests"], nargs="?")
     args = parser.parse_args()
     chart = Chart(args.chart.resolve())
     if args.what == "values":
         test_values(chart)
     elif args.what == "render":
-        if not shutil.which("helm"):
-            print("helm is not installed: the chart is not rendered")
-            sys.exit(1 if os.environ.get("CI") else 77)
         test_render(chart)
+    elif args.what == "manifests":
+        installed("helm")
+        sys.exit(subprocess.call([ROOT / "k8s/render", "--check"]))
     else:
         parser.error("say what to test")
 
 
-main()
+try:
+    main()
+except unittest.SkipTest as reason:
+    print(reason)
+    sys.exit(77)

@@ -2,16 +2,14 @@
 
 import json
 import os
-import shutil
 import subprocess
-import sys
 from pathlib import Path
 from typing import Any
 
-import pytest
 import yaml
 
 import manual
+from services import installed
 
 ROOT = Path(__file__).resolve().parents[2]
 CHART = ROOT / "helm/warpsmith"
@@ -21,13 +19,8 @@ Object = dict[str, Any]
 
 
 def helm_path() -> str:
-    """Returns WARPSMITH_HELM, the helm of tools/setup, or one on PATH. Only CI requires one."""
-    found = os.environ.get("WARPSMITH_HELM") or shutil.which(
-        "helm", path=os.pathsep.join([str(Path(sys.executable).parent), os.environ["PATH"]])
-    )
-    if found is None:
-        (pytest.fail if os.environ.get("CI") else pytest.skip)("tools/setup did not install helm")
-    return str(found)
+    """Returns WARPSMITH_HELM, the helm of tools/setup, or one on PATH."""
+    return os.environ.get("WARPSMITH_HELM") or installed("helm")
 
 
 def merged(*values: Object) -> Object:

@@ -1,12 +1,13 @@
 """What the tests of agents need of a machine. The probes use none of Warpsmith's code."""
 
-import os
 import subprocess
 import sys
 from pathlib import Path
 
 import psutil
 import pytest
+
+from services import missing_program
 
 INSTALLED = Path(sys.prefix) / "agents/bin"
 _UNSHARE = ["unshare", "--map-root-user", "--pid", "--fork", "--mount-proc", "--net", "true"]
@@ -20,8 +21,7 @@ needs_sandbox = pytest.mark.skipif(
 def installed(program):
     """Returns the path of a real agent."""
     if not (INSTALLED / program).exists():
-        missing = pytest.fail if os.environ.get("CI") else pytest.skip
-        missing(f"{program} is not installed: run tools/setup --agents")
+        missing_program(program)
     return str(INSTALLED / program)
 
 

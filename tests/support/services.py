@@ -8,21 +8,26 @@ import signal
 import subprocess
 import sys
 import tempfile
+import unittest
 from collections.abc import Iterator
 from pathlib import Path
+from typing import NoReturn
 
 from processes import await_, die_with_parent, free_port
 
 _NOBODY = 65534
 
 
+def missing_program(name: str) -> NoReturn:
+    """Fails the test if the variable CI is set, and skips it otherwise."""
+    error = FileNotFoundError if os.environ.get("CI") else unittest.SkipTest
+    raise error(f"{name} is not installed: run tools/setup --agents")
+
+
 def installed(name: str, *folders: Path) -> str:
     """Returns the path of a program that `tools/setup --agents` installs."""
     path = os.pathsep.join(map(str, [*folders, Path(sys.executable).parent, os.environ["PATH"]]))
-    found = shutil.which(name, path=path)
-    if found is None:
-        raise FileNotFoundError(f"{name} is missing: run tools/setup --agents")
-    return found
+    return shutil.which(name, path=path) or missing_program(name)
 
 
 class Postgres:
