@@ -16,8 +16,9 @@ class Cluster:
     folder of binaries that is named, so that releases can be mixed. As a context: nothing outlives it, and an
     error shows the logs."""
 
-    def __init__(self, house, settings, device="simulated"):
-        """`settings`: a program's name -> the text of its configuration file. The workers use `device`."""
+    def __init__(self, house, settings, device="simulated", redis=True):
+        """`settings`: a program's name -> the text of its configuration file. The workers use `device`.
+        Without `redis`, no server listens at the coordinator's Redis address."""
         self.house, self.address, self.device = house, "tcp://127.0.0.1:*", device
         self.processes = {}
         for folder in ("logs", "redis"):
@@ -26,7 +27,8 @@ class Cluster:
             (house / f"{name}.toml").write_text(text)
         self.redis = house / "redis.sock"
         self.redis_address = f"unix:{self.redis}"
-        self.start_redis()
+        if redis:
+            self.start_redis()
 
     def start_redis(self, *more):
         """`more`: words for its command line."""
@@ -42,19 +44,38 @@ class Cluster:
                                                 preexec_fn=die_with_parent)
         log.close()
 
-    def start(self, binaries, name, address=None, environment=None):
+    def start(self, binaries, name, address=None, environment=None, flags=()):
         """`name`: a program's, with a number behind a dash where there are several. `address`: where it
-        finds the coordinator."""
+        finds the coordinator. `flags` are appended to its command line."""
         program, address = name.partition("-")[0], address or self.address
         self.run(name, [
             str(binaries / f"warpsmith-{program}"), "--directory", str(self.house / name),
             "--config", str(self.house / f"{program}.toml"),
             *{"coordinator": ["--listen", self.address, "--redis", self.redis_address],
               "worker": ["--coordinator", address, "--device", self.device],
-              "learner": ["--coordinator", address]}[program]], environment)
+              "learner": ["--coordinator", address]}[program], *flags], environment)
         if name == "coordinator" and self.address.endswith("*"):
-            file = self.house / "coordinator" / "address"
-            self.address = await_("the coordinator", lambda: file.exists() and file.read_text().strip())
+            self.address = self._await_address(name)
+
+    def start_gateway(self, binaries, *flags, name="gateway"):
+        """Starts a gateway on a port that the kernel chooses, and returns its URL."""
+        (self.house / name / "address").unlink(missing_ok=True)
+        self.run(name, [str(binaries / "warpsmith-gateway"), "--coordinator", self.address,
+                        "--listen", "127.0.0.1:0", "--directory", str(self.house / name), *flags])
+        return self._await_address(name)
+
+    def _await_address(self, name):
+        """Returns the address that a server has bound, and fails at once if the server exits."""
+        file, process = self.house / name / "address", self.processes[name]
+
+        def address():
+            assert process.poll() is None, f"the {name} exited with status {process.returncode}: {self.log(name)}"
+            return file.exists() and file.read_text().strip()
+
+        return await_(f"the {name}", address)
+
+    def log(self, name):
+        return (self.house / "logs" / f"{name}.log").read_text(encoding="utf-8", errors="replace")
 
     def kill(self, name):
         process = self.processes.pop(name)
