@@ -1,4 +1,4 @@
-"""Checks which Python packages tools/setup installs with and without a GPU. It installs nothing."""
+"""Checks what tools/setup installs with and without a GPU or root. The tests install nothing."""
 
 import os
 import re
@@ -64,6 +64,43 @@ def test_machine_with_a_gpu_needs_no_flag(tmp_path: Path):
     machine.script("stubs/nvidia-smi", "echo 'GPU 0: NVIDIA H200 (UUID: GPU-0)'")
     assert machine.setup() == 0
     assert machine.installed() == [COMMON, FOR_GPUS]
+
+
+def lacking_packages(folder: Path, *packages: str) -> Machine:
+    """Returns the machine of a user who is not root. Its apt-get only logs its arguments."""
+    machine = Machine(folder)
+    machine.script("stubs/id", "echo 1000")
+    machine.script("stubs/apt-get", 'echo "$@" >>apt.log')
+    query = f"case $3 in {'|'.join(packages)}) ;; *) printf 'install ok installed' ;; esac"
+    machine.script("stubs/dpkg-query", query)
+    return machine
+
+
+def test_without_root_it_prints_one_command_and_installs_the_rest(tmp_path: Path, capfd):
+    machine = lacking_packages(tmp_path, "mold", "ccache")
+    machine.script("stubs/sudo", "echo 'This user may not run sudo.' >&2; exit 1")
+    assert machine.setup() == 3
+    assert COMMON in machine.installed()
+    assert not (tmp_path / "apt.log").exists()
+    command = capfd.readouterr().err.splitlines()[-1]
+
+    # The printed command does what the script does for a user who may run sudo.
+    machine.script("stubs/sudo", 'exec "$@"')
+    path = {"PATH": f"{tmp_path}/stubs:{os.environ['PATH']}"}
+    subprocess.run(["sh", "-c", command], cwd=tmp_path, env=path, check=True)
+    by_administrator = (tmp_path / "apt.log").read_text()
+    assert by_administrator.endswith(" ccache mold\n")
+    assert machine.setup() == 0
+    assert (tmp_path / "apt.log").read_text() == by_administrator * 2
+
+
+def test_without_root_and_python_it_leaves_no_broken_environment(tmp_path: Path, capfd):
+    machine = lacking_packages(tmp_path, "python3-venv")
+    machine.script("stubs/sudo", "exit 1")
+    shutil.rmtree(tmp_path / ".venv")
+    assert machine.setup() == 3
+    assert capfd.readouterr().err.endswith(" python3-venv'\n")
+    assert not (tmp_path / ".venv").exists()
 
 
 def test_every_requirement_of_torch_is_pinned():
