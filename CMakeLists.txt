@@ -28,3 +28,4 @@ add_subdirectory(benchmarks)
 add_subdirectory(tests)
 
 include(Install)
+warpsmith_collect_default_tests(${PROJECT_SOURCE_DIR})

@@ -4,18 +4,21 @@
 # warpsmith_program(NAME SRCS main.cc DEPS ... [TORCH])
 #   A program build/<preset>/bin/<NAME>.
 # warpsmith_test(NAME SRCS x_test.cc ... DEPS ... [TORCH] [LABELS ...] [TIMEOUT s] [SERIAL]
-#                [PARSES] [SERVICE] [THREADED] [NO_SANITIZE])
-#   A GoogleTest program; each of its tests is a ctest test. TORCH: left out where libtorch is.
-#   tools/test runs it under the address sanitizer if it PARSES hostile input, and under the thread
-#   sanitizer if it tests a threaded SERVICE. With --full, the thread sanitizer also runs every THREADED
+#                [TIMED] [PARSES] [SERVICE] [THREADED] [NO_SANITIZE])
+#   A GoogleTest program; each of its tests is a ctest test. A TORCH program needs libtorch, which takes
+#   a second to load, so the whole program is one ctest test. With TIMED, the suites whose names begin
+#   with Timed get the label timed, and run alone.
+#   The tier sanitizers runs it under the address sanitizer if it PARSES hostile input, and under the thread
+#   sanitizer if it tests a threaded SERVICE. In the tier full, the thread sanitizer also runs every THREADED
 #   test, and the address sanitizer every test that is not NO_SANITIZE.
 # warpsmith_benchmark(NAME SRCS x_benchmark.cc ... DEPS ...)
 #   A google-benchmark program with a main of its own or benchmark's. Its test, benchmark.<NAME>, runs
 #   everything in it once and looks at no time: a benchmark CHECKs what it measures.
-# Targets: programs; benchmarks; sanitize_{parser,address,service,thread}_tests.
+# Targets: programs; default_tests; benchmarks; sanitize_{parser,address,service,thread}_tests.
 include(GoogleTest)
 include(PrecompiledHeaders)
 add_custom_target(programs)
+add_custom_target(default_tests)
 add_custom_target(benchmarks)
 add_custom_target(sanitize_parser_tests)
 add_custom_target(sanitize_address_tests)
@@ -114,8 +117,26 @@ function(warpsmith_program name)
   add_dependencies(programs ${name})
 endfunction()
 
+# Registers the tests of PROGRAM that match FILTER: as one ctest test NAME if WHOLE is true, and otherwise one by one.
+# Further arguments are test properties.
+function(warpsmith_add_gtests name program filter whole labels)
+  set(properties ${ARGN})
+  if(labels)
+    # One label of all words: gtest_discover_tests flattens lists, and ctest -L matches a part.
+    list(JOIN labels "," labels)
+    list(APPEND properties LABELS ${labels})
+  endif()
+  if(whole)
+    add_test(NAME ${name} COMMAND ${program} --gtest_filter=${filter})
+    set_tests_properties(${name} PROPERTIES ${properties} SKIP_REGULAR_EXPRESSION "PASSED  . 0 tests.*SKIPPED")
+  else()
+    gtest_discover_tests(${program} DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 120 TEST_FILTER ${filter}
+                         PROPERTIES ${properties})
+  endif()
+endfunction()
+
 function(warpsmith_test name)
-  cmake_parse_arguments(arg "TORCH;SERIAL;PARSES;SERVICE;THREADED;NO_SANITIZE" "TIMEOUT" "SRCS;DEPS;LABELS" ${ARGN})
+  cmake_parse_arguments(arg "TORCH;SERIAL;TIMED;PARSES;SERVICE;THREADED;NO_SANITIZE" "TIMEOUT" "SRCS;DEPS;LABELS" ${ARGN})
   if(arg_TORCH AND NOT WARPSMITH_TORCH)
     return()
   endif()
@@ -130,6 +151,7 @@ function(warpsmith_test name)
   target_link_libraries(${name} PRIVATE ${deps} GTest::gmock GTest::gtest_main)
   if(arg_TORCH)
     target_link_libraries(${name} PRIVATE warpsmith::torch)
+    math(EXPR arg_TIMEOUT "5 * ${arg_TIMEOUT}")  # The limit covers all of the program's tests.
   endif()
   warpsmith_compile_as_test(${name})
   set(properties TIMEOUT ${arg_TIMEOUT})
@@ -137,6 +159,9 @@ function(warpsmith_test name)
     list(APPEND properties ENVIRONMENT ${WARPSMITH_TSAN_OPTIONS})
   endif()
   set(labels ${arg_LABELS})
+  if(labels MATCHES "integration|full|gpu")
+    set_target_properties(${name} PROPERTIES WARPSMITH_OUTSIDE_DEFAULT ON)
+  endif()
   if(NOT arg_TORCH AND NOT arg_NO_SANITIZE)
     list(APPEND labels sanitize_address)
     add_dependencies(sanitize_address_tests ${name})
@@ -153,15 +178,38 @@ function(warpsmith_test name)
     list(APPEND labels sanitize_thread)
     add_dependencies(sanitize_thread_tests ${name})
   endif()
-  if(labels)
-    # One label of all words: gtest_discover_tests flattens lists, and ctest -L matches a part.
-    list(JOIN labels "," labels)
-    list(APPEND properties LABELS ${labels})
-  endif()
   if(arg_SERIAL)
     list(APPEND properties RUN_SERIAL TRUE)
   endif()
-  gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST PROPERTIES ${properties})
+  if(arg_TIMED)
+    warpsmith_add_gtests(${name} ${name} "-Timed*" ${arg_TORCH} "${labels}" ${properties})
+    list(APPEND labels timed)
+    warpsmith_add_gtests(${name}.timed ${name} "Timed*" ${arg_TORCH} "${labels}" ${properties} RUN_SERIAL TRUE)
+  else()
+    warpsmith_add_gtests(${name} ${name} "*" ${arg_TORCH} "${labels}" ${properties})
+  endif()
+endfunction()
+
+# Adds the programs and files of FOLDER and its subfolders to the target default_tests. The test programs of other
+# tiers stay out, and so do the static libraries that only they need.
+function(warpsmith_collect_default_tests folder)
+  get_directory_property(excluded_folder DIRECTORY ${folder} EXCLUDE_FROM_ALL)
+  if(excluded_folder)
+    return()
+  endif()
+  get_directory_property(targets DIRECTORY ${folder} BUILDSYSTEM_TARGETS)
+  foreach(target IN LISTS targets)
+    get_target_property(type ${target} TYPE)
+    get_target_property(excluded ${target} EXCLUDE_FROM_ALL)
+    get_target_property(outside ${target} WARPSMITH_OUTSIDE_DEFAULT)
+    if(NOT excluded AND NOT outside AND NOT type MATCHES "STATIC|OBJECT|INTERFACE")
+      add_dependencies(default_tests ${target})
+    endif()
+  endforeach()
+  get_directory_property(subfolders DIRECTORY ${folder} SUBDIRECTORIES)
+  foreach(subfolder IN LISTS subfolders)
+    warpsmith_collect_default_tests(${subfolder})
+  endforeach()
 endfunction()
 
 function(warpsmith_benchmark name)
