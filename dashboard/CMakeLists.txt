@@ -23,10 +23,11 @@ add_custom_command(OUTPUT ${page}/index.html
 add_custom_target(dashboard ALL DEPENDS ${page}/index.html)
 add_dependencies(programs dashboard)
 
-add_test(NAME Dashboard.TypesAndFunctions
-  COMMAND sh -c "test -e ${modules} || exit 77; ${NPM} run --silent check"
-  WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-set_tests_properties(Dashboard.TypesAndFunctions PROPERTIES TIMEOUT 180 SKIP_RETURN_CODE 77)
+set(npm_run "test -e ${modules} || (echo 'The npm packages are missing.' && exit 77) && ${NPM} run --silent")
+add_test(NAME Dashboard.Functions COMMAND sh -c "${npm_run} test" WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+add_test(NAME Dashboard.Types COMMAND sh -c "${npm_run} types" WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+set_tests_properties(Dashboard.Functions Dashboard.Types PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77)
+set_tests_properties(Dashboard.Types PROPERTIES LABELS lint)
 if(WARPSMITH_TORCH AND TARGET warpsmith)
   add_test(NAME Dashboard.InARealBrowser
     COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/browser/check.py

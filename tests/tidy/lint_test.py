@@ -238,6 +238,12 @@ def test_fix_rewrites_only_named_files(project: Project) -> None:
     assert (project.root / "tests/b.py").read_text() == UNUSED_IMPORT
 
 
+def test_skips_named_folders(project: Project) -> None:
+    project.write("tests/a.py", UNUSED_IMPORT)
+    project.lint("--only", "ruff", status=1)
+    project.lint("--only", "ruff", "--skip", "tests", status=0)
+
+
 def test_explains_bad_input(project: Project) -> None:
     project.write("a.cc", "")
     assert "does not exist" in project.lint("absent.py", status=2)

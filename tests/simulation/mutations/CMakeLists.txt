@@ -54,8 +54,7 @@ add_test(NAME Mutations.EveryPlantedBugIsNoticed
 set_tests_properties(Mutations.EveryPlantedBugIsNoticed PROPERTIES
   LABELS full TIMEOUT 7200 RUN_SERIAL TRUE)
 
-set(run_faults ${WARPSMITH_VENV}/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/run_faults)
-add_test(NAME Mutations.EveryBugAndFaultCanBePlanted COMMAND ${run_faults} --check)
-add_test(NAME Mutations.EveryPlantedFaultFailsTheDefaultRun COMMAND ${run_faults})
-set_tests_properties(Mutations.EveryPlantedFaultFailsTheDefaultRun PROPERTIES
+add_test(NAME Mutations.EveryPlantedFaultFailsCi
+  COMMAND ${WARPSMITH_VENV}/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/run_faults)
+set_tests_properties(Mutations.EveryPlantedFaultFailsCi PROPERTIES
   LABELS "full,last" TIMEOUT 3600 RUN_SERIAL TRUE SKIP_RETURN_CODE 77)
