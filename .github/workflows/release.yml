@@ -14,7 +14,7 @@ jobs:
         with:
           fetch-depth: 0
       - run: tools/release --tag "$GITHUB_REF_NAME" --until version
-      - run: tools/test
+      - run: .ci/run
       # The images and the chart are pushed only if the repository's variables name their registries.
       - run: >-
           tools/release --tag "$GITHUB_REF_NAME" --github "$GITHUB_REPOSITORY"
