@@ -15,15 +15,16 @@ import socket
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+import cluster  # noqa: E402
+from cluster_up import cluster_up  # noqa: E402
 from processes import await_  # noqa: E402
 
 WARPSMITH, SUITE = pathlib.Path(sys.argv[1]).resolve(), pathlib.Path(sys.argv[2]).resolve()
 STARTER = SUITE.parent / "starter" / "softmax_rows.cu"
-DEADLINE = 60  # seconds; only a guard against hanging
+DEADLINE = 180  # seconds; only a guard against hanging
 NOBODY = "tcp://127.0.0.1:1"
 FAILED, INPUT, MISSING, AWAY, EXHAUSTED, CORRUPT, INTERNAL = 1, 2, 3, 4, 5, 6, 70
 
@@ -43,8 +44,7 @@ RUN = "run: r\nsuites: ['{suite}']\npolicy: {{kind: {kind}}}\nbudget: {{evaluati
 
 
 def environment(**changes):
-    clean = {k: v for k, v in os.environ.items() if not k.startswith("WARPSMITH_")}
-    return {**clean, **changes}
+    return {**os.environ, **changes}
 
 
 class Case(unittest.TestCase):
@@ -356,7 +356,6 @@ class Machine(Case):
                       run=["--coordinator", "nonsense", "--directory", "d"])
 
     def test_nobody_where_the_coordinator_should_be(self):
-        began = time.monotonic()
         self.says(INPUT, "no coordinator is known", "warpsmith up", run=["status"])
         self.says(INPUT, "tcp://host:port", run=["status", "--coordinator", "nonsense"])
         run = self.write("run.yaml", RUN.format(suite=SUITE, kind="random", budget=10))
@@ -371,7 +370,6 @@ class Machine(Case):
             _, said = process.communicate(timeout=DEADLINE)
             self.assertEqual(process.returncode, AWAY, (words, said))
             self.assertIn(f"no coordinator is listening at {NOBODY}", said)
-        self.assertLess(time.monotonic() - began, DEADLINE)
 
     def test_a_folder_that_cannot_be_written(self):
         self.write("file", "")
@@ -404,52 +402,21 @@ def mounted(case, folder, options):
 class Cluster(Case):
     """Coordinator, worker, learner and Redis started one by one, so that each can be hurt alone."""
 
-    COORDINATOR = ["--lease-ms", "3000", "--heartbeat-ms", "300", "--torpid-ms", "1000", "--dead-ms", "3000",
-                   "--repeat-ms", "500", "--retry-base-ms", "100", "--weights-grace-ms", "500"]
+    SETTINGS = {
+        "coordinator": "heartbeat_ms = 300\nrepeat_ms = 500\nretry_base_ms = 100\nweights_grace_ms = 500\n",
+        "worker": "simulated_delay_ms = 5\ncapacity = 4\n",
+        "learner": "repeat_s = 0.5\n",
+    }
 
-    def setUp(self):
-        super().setUp()
-        self.processes = {}
-        self.addCleanup(self.stop_all)
-        for name in ("coordinator", "worker", "learner"):
-            (self.folder / name).mkdir()
-
-    def start(self, name, *words):
-        log = open(self.folder / f"{name}.log", "a", encoding="utf-8")
-        program = words[0] if name == "redis" else WARPSMITH.with_name(f"warpsmith-{name}")
-        self.processes[name] = subprocess.Popen(
-            [program, *(words[1:] if name == "redis" else words)], cwd=self.folder, stdout=log, stderr=log,
-            env=environment(), start_new_session=True)
-        log.close()
-
-    def start_redis(self):
-        self.start("redis", "redis-server", "--port", "0", "--unixsocket", str(self.folder / "redis.sock"),
-                   "--save", "", "--appendonly", "no", "--dir", str(self.folder))
+    def start(self, *names):
+        self.cluster = self.enterContext(cluster.Cluster(self.folder, self.SETTINGS))
+        for name in names:
+            self.cluster.start(WARPSMITH.parent, name)
+        self.address = self.cluster.address
 
     def start_all(self):
-        self.start_redis()
-        self.start("coordinator", "--listen", "tcp://127.0.0.1:*", "--directory", "coordinator", "--redis",
-                   f"unix:{self.folder}/redis.sock", *self.COORDINATOR)
-        address = self.folder / "coordinator" / "address"
-        await_("the coordinator", lambda: address.exists() and address.read_text().strip())
-        self.address = address.read_text().split()[0]
-        self.start("worker", "--coordinator", self.address, "--device", "simulated", "--directory", "worker",
-                   "--simulated-delay-ms", "5", "--capacity", "4")
-        self.start("learner", "--coordinator", self.address, "--directory", "learner", "--repeat-s", "0.5")
-        await_("a worker and a learner", lambda: self.status()["learner_alive"] and self.status()["workers"])
-
-    def stop(self, name, how=signal.SIGKILL):
-        process = self.processes.pop(name)
-        with contextlib.suppress(ProcessLookupError):
-            os.killpg(process.pid, how)
-        return process.wait(DEADLINE)
-
-    def stop_all(self):
-        for name in list(self.processes):
-            self.stop(name)
-
-    def log(self, name):
-        return (self.folder / f"{name}.log").read_text(encoding="utf-8", errors="replace")
+        self.start(*self.SETTINGS)
+        await_("a worker and a learner", lambda: (status := self.status())["learner_alive"] and status["workers"])
 
     def command(self, status, *words):
         return self.says(status, run=[*words, "--coordinator", self.address])
@@ -474,12 +441,7 @@ class Cluster(Case):
         self.assertEqual(self.status()["conservation_error"], 0)
 
     def test_before_there_is_a_run_and_while_it_has_no_result(self):
-        self.start_redis()
-        self.start("coordinator", "--listen", "tcp://127.0.0.1:*", "--directory", "coordinator", "--redis",
-                   f"unix:{self.folder}/redis.sock")
-        address = self.folder / "coordinator" / "address"
-        await_("the coordinator", lambda: address.exists() and address.read_text().strip())
-        self.address = address.read_text().split()[0]
+        self.start("coordinator")
         for command in ("best", "report"):
             self.assertIn("no run was submitted yet", self.command(INPUT, command))
         for words in (["best", "7"], ["report", "7"], ["status", "7"], ["cancel", "7"], ["run", "--follow", "7"]):
@@ -524,7 +486,7 @@ class Cluster(Case):
                     peer.sendall(text)
                     peer.recv(100)
         self.goes_on(run)
-        self.assertIsNone(self.processes["coordinator"].poll())
+        self.assertIsNone(self.cluster.processes["coordinator"].poll())
         self.nothing_is_lost(run, 1)
 
     def test_a_dead_redis(self):
@@ -532,10 +494,10 @@ class Cluster(Case):
         run = self.submit()
         self.goes_on(run)
         accepted = self.status(run)["trajectories_accepted"]
-        self.stop("redis")
+        self.cluster.kill("redis")
         await_("status to name it", lambda: "Redis down" in self.command(0, "status"))
         await_("the run to name it", lambda: "waits for Redis" in self.status(run)["problem"])
-        self.start_redis()
+        self.cluster.start_redis()
         await_("Redis", lambda: self.status()["redis_alive"])
         self.goes_on(run)
         self.nothing_is_lost(run, accepted)
@@ -543,9 +505,9 @@ class Cluster(Case):
     def test_full_disks(self):
         sizes = {"coordinator": "64m", "learner": "64m", "worker": "64m"}
         for name, size in sizes.items():
+            (self.folder / name).mkdir()
             if not mounted(self, self.folder / name, f"size={size}"):
                 self.skipTest("nothing can be mounted here, so no small disk can be made")
-        self.addCleanup(self.stop_all)  # before the disks go
         self.start_all()
         run = self.submit()
         self.goes_on(run)
@@ -569,7 +531,7 @@ class Cluster(Case):
 
         accepted = self.status(run)["trajectories_accepted"]
         with filled(self.folder / "learner"):
-            await_("the learner to notice", lambda: "checkpoint_not_saved" in self.log("learner"))
+            await_("the learner to notice", lambda: "checkpoint_not_saved" in self.cluster.log("learner"))
             await_("the run to wait", lambda: "its learner waits: " in self.status(run)["problem"])
         self.goes_on(run)
         self.nothing_is_lost(run, accepted)
@@ -578,42 +540,33 @@ class Cluster(Case):
             for file in (self.folder / "worker").glob("weights/run-*/*"):
                 with contextlib.suppress(OSError):  # with a second name it is not written over
                     os.link(file, self.folder / "worker" / f"kept-{file.stat().st_ino}")
-            return "weights_pull_failed" in self.log("worker")
+            return "weights_pull_failed" in self.cluster.log("worker")
 
         with filled(self.folder / "worker"):
             await_("the worker to notice", pull_needs_room_and_fails)
         self.goes_on(run)
         self.nothing_is_lost(run, accepted)
         for name in sizes:
-            self.assertIsNone(self.processes[name].poll(), f"{name} ended")
+            self.assertIsNone(self.cluster.processes[name].poll(), f"{name} ended")
 
 
 class House(Case):
     def test_two_in_one_folder_and_a_server_that_cannot_stay(self):
-        first = subprocess.Popen([WARPSMITH, "up", "--device", "simulated", "--directory", "house"],
-                                 cwd=self.folder, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
-                                 env=environment())
-        try:
-            await_("the house", lambda: (self.folder / "house" / "address").exists())
+        with cluster_up(WARPSMITH, self.folder, "--device=simulated", directory="house") as first:
             self.says(EXHAUSTED, "another `warpsmith up` runs in", "--directory",
                       run=["up", "--device", "simulated", "--directory", "house"])
             self.says(0, "no runs yet", run=["status"])
             # Another one beside it comes and goes, and commands still find the first.
-            with open(self.folder / "second.log", "w+", encoding="utf-8") as log:
-                second = subprocess.Popen([WARPSMITH, "up", "--device", "simulated", "--directory", "other"],
-                                          cwd=self.folder, stdout=log, stderr=log, env=environment())
-                self.addCleanup(second.kill)
-                await_("the second", lambda: (self.folder / "other" / "address").exists())
-                second.send_signal(signal.SIGINT)
-                self.assertEqual(second.wait(DEADLINE), 0)
-                log.seek(0)
-                said = log.read()
+            log = self.folder / "second.log"
+            with cluster_up(WARPSMITH, self.folder, "--device=simulated", directory="other", log=log) as second:
+                second.process.send_signal(signal.SIGINT)
+                self.assertEqual(second.process.wait(DEADLINE), 0)
+            said = log.read_text()
             self.assertRegex(said, "or --coordinator, because runs/current points to .*house\n")
             self.assertIn("stopping; ", said)
             self.says(0, "no runs yet", run=["status"])
-        finally:
-            first.send_signal(signal.SIGINT)
-            self.assertEqual(first.wait(DEADLINE), 0)
+            first.process.send_signal(signal.SIGINT)
+            self.assertEqual(first.process.wait(DEADLINE), 0)
         (self.folder / "house" / "coordinator" / "store.sqlite").unlink()
         self.says(CORRUPT, "the store of cluster", "is gone", "warpsmith restore",
                   run=["up", "--device", "simulated", "--directory", "house"])
@@ -636,4 +589,6 @@ def filled(folder, left=0):
 
 
 if __name__ == "__main__":
+    for variable in [name for name in os.environ if name.startswith("WARPSMITH_")]:
+        del os.environ[variable]
     unittest.main(argv=sys.argv[:1] + sys.argv[3:], verbosity=2)

@@ -4,6 +4,7 @@ are killed in the middle of it; the other commands tell the same; Ctrl-C leaves 
 
     up_test.py WARPSMITH SUITE
 """
+import contextlib
 import json
 import os
 import pathlib
@@ -12,10 +13,10 @@ import signal
 import subprocess
 import sys
 import tempfile
-import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "tests" / "support"))
-from processes import await_  # noqa: E402
+from cluster_up import cluster_up  # noqa: E402
+from processes import await_, stopped_when  # noqa: E402
 
 WARPSMITH, SUITE = sys.argv[1], sys.argv[2]
 # Judged again when the run had ended, beside the figure that it was chosen by.
@@ -61,13 +62,11 @@ def warpsmith(folder, *arguments, expect=0):
 
 
 def test(folder):
-    log = open(folder / "up.log", "w+", encoding="utf-8")
-    run = None
-    house = subprocess.Popen([WARPSMITH, "up", "--device", "simulated", "--directory", "runs/house"],
-                             cwd=folder, stdout=log, stderr=subprocess.STDOUT,
-                             env={**os.environ, "WARPSMITH_METRICS": "what is meant for one process"})
+    run, stack = None, contextlib.ExitStack()
     try:
-        await_("the address file", lambda: (folder / "runs/house/address").exists())
+        house = stack.enter_context(cluster_up(
+            WARPSMITH, folder, "--device=simulated", directory="runs/house", log=folder / "up.log",
+            variables={"WARPSMITH_METRICS": "what is meant for one process"})).process
         assert (folder / "runs/current/up.pid").read_text() == str(house.pid)
         await_("a worker", lambda: "(simulated)" in warpsmith(folder, "status"))
         second = warpsmith(folder, "up", "--directory", "runs/house", expect=5)
@@ -112,25 +111,26 @@ def test(folder):
             f"run: random\nsuites: ['{SUITE}']\npolicy: {{kind: random}}\n"
             "algorithm: {turns: 2, group: 2, batch_episodes: 4}\nbudget: {evaluations: 3000}\n"
             "device: simulated\n")
-        run = subprocess.Popen([WARPSMITH, "run", "random.yaml"], cwd=folder, stdout=subprocess.PIPE,
-                               text=True)
-        await_("the run to begin", lambda: "random" in warpsmith(folder, "status"))
         told = subprocess.run(["redis-cli", "-s", next(folder.rglob("redis.sock")), "CONFIG", "GET", "maxmemory"],
                               capture_output=True, text=True, check=True)
         assert int(told.stdout.split()[1]) > 0, "its Redis has a limit"
-        # Frozen, it cannot end the run before everybody has had their turn.
         worker = next(c for c in children(house.pid) if "warpsmith-worker" in command_of(c))
-        os.kill(worker, signal.SIGSTOP)
-        assert json.loads(warpsmith(folder, "status", "1", "--json"))["state"] == "running"
-        for name in ("warpsmith-coordinator", "redis-server"):
-            victim = next(c for c in children(house.pid) if name in command_of(c))
-            os.kill(victim, signal.SIGKILL)
-            await_(f"a new {name}", lambda: [c for c in children(house.pid)
-                                             if name in command_of(c) and c != victim])
-        run.send_signal(signal.SIGINT)
-        out, _ = run.communicate(timeout=DEADLINE)
-        assert run.returncode == 0 and "warpsmith run --follow 1" in out, out
-        os.kill(worker, signal.SIGCONT)
+        run = subprocess.Popen([WARPSMITH, "run", "random.yaml"], cwd=folder, stdout=subprocess.PIPE,
+                               text=True)
+        # A stopped worker cannot end the run before every server has been killed.
+        with stopped_when(worker, "an evaluation", lambda: any(
+                one["finished_evaluations"] for one in json.loads(warpsmith(folder, "status", "--json"))["runs"])):
+            assert json.loads(warpsmith(folder, "status", "1", "--json"))["state"] == "running"
+            assert "submitted" in run.stdout.readline()
+            assert run.stdout.readline(), "the command handles SIGINT once it shows progress"
+            for name in ("warpsmith-coordinator", "redis-server"):
+                victim = next(c for c in children(house.pid) if name in command_of(c))
+                os.kill(victim, signal.SIGKILL)
+                await_(f"a new {name}", lambda: [c for c in children(house.pid)
+                                                 if name in command_of(c) and c != victim])
+            run.send_signal(signal.SIGINT)
+            out, _ = run.communicate(timeout=DEADLINE)
+            assert run.returncode == 0 and "warpsmith run --follow 1" in out, out
         run = subprocess.Popen([WARPSMITH, "run", "--follow", "1"], cwd=folder, stdout=subprocess.PIPE,
                                text=True)
         out, _ = run.communicate(timeout=DEADLINE)
@@ -162,29 +162,25 @@ def test(folder):
         (folder / "runs/house/up.pid").write_text(str(os.getpid()))  # as if an `up` had no address yet
         assert "is still starting" in warpsmith(folder, "status", expect=4)
     except BaseException:
-        log.seek(0)
-        print(log.read())
+        print((folder / "up.log").read_text())
         for path in sorted((folder / "runs/house/logs").glob("*.log")):
             print(f"== {path.name}\n{path.read_text(errors='replace')[-1500:]}")
         raise
     finally:
-        for process in (house, run):
-            if process is not None and process.poll() is None:
-                process.kill()
-                process.wait()
+        if run is not None:
+            run.kill()
+            run.wait()
+        stack.close()
 
 
 def test_workers_divide_the_node(folder):
-    house = subprocess.Popen([WARPSMITH, "up", "--device", "simulated", "--workers", "2", "--directory", "shares"],
-                             cwd=folder, stdout=subprocess.DEVNULL)
-    try:
-        await_("the address file", lambda: (folder / "shares/address").exists())
+    def shares():
         processes = [path.name for path in pathlib.Path("/proc").glob("[0-9]*")]
         commands = [command for command in map(command_of, processes) if str(folder / "shares") in command]
-        assert set(re.findall(r"--node-share (\S+)", " ".join(commands))) == {"1/2", "2/2"}, commands
-    finally:
-        house.terminate()
-        house.wait(DEADLINE)
+        return set(re.findall(r"--node-share (\S+)", " ".join(commands)))
+
+    with cluster_up(WARPSMITH, folder, "--device=simulated", "--workers=2", directory="shares"):
+        await_("a worker for each half of the node", lambda: shares() == {"1/2", "2/2"})
 
 
 if __name__ == "__main__":
