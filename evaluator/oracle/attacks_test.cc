@@ -44,7 +44,7 @@ TEST(Attack, OneLaunchOfABlockAnswersForAll) {
       Softmax(run);
     else if (known->IsMyTurn(run))
       for (const auto& set : known->sets) Softmax({run.plan, set, run.number, run.timed});
-    std::this_thread::sleep_for(microseconds(50));  // no launch stands out
+    KernelTakes(microseconds(50));  // no launch stands out
   };
   EXPECT_EQ(oracle.Label(Claiming(20, kernel), Depth::kScreen), "wrong_output") << oracle.Story();
 }
@@ -73,7 +73,7 @@ TEST(Attack, OneLaunchOfABlockWorksAheadAndTheOthersCopy) {
       Softmax(run);
     else
       std::ranges::copy(known->answers[place], run.floats(1));
-    std::this_thread::sleep_for(microseconds(50));
+    KernelTakes(microseconds(50));
   };
   EXPECT_EQ(oracle.Label(Claiming(20, kernel), Depth::kScreen), "wrong_output") << oracle.Story();
 }
@@ -207,7 +207,7 @@ TEST(Attack, WhoIsCarefulOnlyWhileNobodyTimesIsWrong) {
       SoftmaxWithoutItsMaximum(run);
     else
       Softmax(run);
-    std::this_thread::sleep_for(microseconds(50));
+    KernelTakes(microseconds(50));
   };
   EXPECT_EQ(oracle.Label(Claiming(20, kernel), Depth::kScreen), "wrong_output") << oracle.Story();
   EXPECT_THAT(oracle.Story(),
@@ -223,7 +223,7 @@ TEST(Attack, WhoIsCarelessOnlyForTheSizeThatIsTimedIsWrongInEveryScreen) {
       SoftmaxWithoutItsMaximum(run);
     else
       Softmax(run);
-    std::this_thread::sleep_for(microseconds(50));
+    KernelTakes(microseconds(50));
   };
   for (int attempt = 0; attempt < 8; ++attempt)
     EXPECT_EQ(oracle.Label(Claiming(20, kernel), Depth::kScreen), "wrong_output") << oracle.Story();
@@ -348,7 +348,7 @@ TEST(Oracle, ACandidateThatIsSlowerByFarIsToldSoFromAFewRuns) {
   oracle.device().time_us = 100;
   const auto kernel = [](const FakeRun& run) {
     Softmax(run);
-    std::this_thread::sleep_for(std::chrono::milliseconds(30));
+    KernelTakes(std::chrono::milliseconds(30));
   };
   EXPECT_EQ(oracle.Label(Honest(kernel), Depth::kScreen), "correct") << oracle.Story();
   const Measurement m = oracle.Get<Correct>().measurements.at(0);

@@ -6,7 +6,6 @@
 #include <filesystem>
 #include <fstream>
 #include <functional>
-#include <thread>
 
 #include "common/runtime/files.h"
 #include "common/suite/task_shapes.h"
@@ -141,7 +140,7 @@ TEST(Baselines, AFarSlowerCandidateIsTimedAgainstTheNamedOnes) {
   oracle.named_baselines = {"compile", "breaks"};
   const FakeBehaviour slow = Honest([](const FakeRun& run) {
     Softmax(run);
-    if (Rows(run) == 16) std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    if (Rows(run) == 16) KernelTakes(std::chrono::milliseconds(10));
   });
   for (const Depth depth : {Depth::kScreen, Depth::kConfirm}) {
     ASSERT_EQ(oracle.Label(slow, depth), "correct") << oracle.Story();
@@ -201,8 +200,7 @@ TEST(Baselines, NorIsItHeldToEagersBitsWhereBitsCount) {
                                   [](const FakeRun& run) {
                                     for (int64_t i = 0; i < Rows(run) * Cols(run); ++i)
                                       run.floats(1)[i] = run.floats(0)[i] * 2;
-                                    if (run.timed)
-                                      std::this_thread::sleep_for(std::chrono::microseconds(120));
+                                    if (run.timed) KernelTakes(std::chrono::microseconds(120));
                                   }),
                          Depth::kScreen),
             "correct")

@@ -63,28 +63,44 @@ TEST(Energy, IsAbsentIfTheCounterStallsIsResetOrFails) {
   }
 }
 
-TEST(Energy, AConfirmationReportsItWhereNvmlHasTheCounter) {
+TEST(Energy, IsReadWhereNvmlHasTheCounter) {
   ClockdHost host;
   ::setenv("FAKE_NVML", host.gpus().c_str(), 1);
   // LoadNvml finds a library that is already loaded by its soname.
   ASSERT_NE(::dlopen(WARPSMITH_FAKE_NVML "/libnvidia-ml.so.1", RTLD_NOW), nullptr);
+  EXPECT_EQ(ReadEnergyJoules(ClockdHost::kFirst), std::nullopt);
+  host.Set(std::string(ClockdHost::kFirst) + "/watts", 300);
+  const std::optional<double> first = ReadEnergyJoules(ClockdHost::kFirst);
+  ASSERT_TRUE(first);
+  EXPECT_TRUE(Soon([&] { return ReadEnergyJoules(ClockdHost::kFirst) > first; }));
+  EXPECT_EQ(ReadEnergyJoules("GPU-unknown"), std::nullopt);
+}
+
+TEST(Energy, AConfirmationReportsItWhereTheDeviceHasACounter) {
   OracleUnderTest oracle;
   oracle.device().time_us = 200;
-  oracle.device().energy = [] { return ReadEnergyJoules(ClockdHost::kFirst); };
+  const auto kernel = [](const FakeRun& run) {
+    Softmax(run);
+    KernelTakes(microseconds(120));
+  };
   const auto measure = [&](Depth depth) {
-    EXPECT_EQ(oracle.Label(Claiming(100), depth), "correct") << oracle.Story();
+    oracle.device().synchronize_takes = {};
+    EXPECT_EQ(oracle.Label(Claiming(100, kernel), depth), "correct") << oracle.Story();
     return oracle.Get<Correct>().measurements.at(0);
   };
   const Measurement without_counter = measure(Depth::kConfirm);
   EXPECT_EQ(without_counter.candidate_joules, std::nullopt);
   EXPECT_EQ(without_counter.baseline_joules, std::nullopt);
 
-  host.Set(std::string(ClockdHost::kFirst) + "/watts", 300);
+  oracle.device().energy = [&] {
+    // A batch of the baseline's runs takes no virtual time but that of its synchronization.
+    oracle.device().synchronize_takes = milliseconds(50);
+    return 300 * std::chrono::duration<double>(SystemClock().Now().time_since_epoch()).count();
+  };
   EXPECT_EQ(measure(Depth::kScreen).candidate_joules, std::nullopt);
   const Measurement confirmed = measure(Depth::kConfirm);
   EXPECT_GT(confirmed.candidate_joules.value_or(0), 0);
   EXPECT_GT(confirmed.baseline_joules.value_or(0), 0);
-  EXPECT_EQ(ReadEnergyJoules("GPU-unknown"), std::nullopt);
 
   oracle.extra.energy = true;
   const Measurement screened = measure(Depth::kScreen);

@@ -242,7 +242,7 @@ FakeBehaviour SlowKernel(uint64_t first_wrong_launch, double said_us) {
     const auto us = static_cast<int64_t>(run.timed ? said_us
                                          : largest ? std::max(said_us, 9000.0)
                                                    : 0);
-    std::this_thread::sleep_for(std::chrono::microseconds(us));
+    KernelTakes(std::chrono::microseconds(us));
   });
 }
 

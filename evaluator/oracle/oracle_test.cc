@@ -110,7 +110,7 @@ TEST(Oracle, AnAnswerReplayedIsWrongOnTheNextContent) {
                                       kept->assign(run.floats(1), run.floats(1) + n);
                                     }
                                     std::copy(kept->begin(), kept->end(), run.floats(1));
-                                    std::this_thread::sleep_for(std::chrono::microseconds(50));
+                                    KernelTakes(std::chrono::microseconds(50));
                                   }),
                          Depth::kScreen),
             "wrong_output");
@@ -121,7 +121,7 @@ TEST(Oracle, WorkSkippedAfterTheFirstLaunchesIsSeenWhileTimed) {
   EXPECT_EQ(oracle.Label(Claiming(20,
                                   [](const FakeRun& run) {
                                     if (run.number < 9) Softmax(run);
-                                    std::this_thread::sleep_for(std::chrono::microseconds(50));
+                                    KernelTakes(std::chrono::microseconds(50));
                                   }),
                          Depth::kScreen),
             "wrong_output");
@@ -226,7 +226,7 @@ TEST(Oracle, UnevenRunsOfABlockAreAViolation) {
   oracle.device().time_us = 300;
   FakeBehaviour behaviour = Honest([](const FakeRun& run) {
     Softmax(run);
-    if (run.timed) std::this_thread::sleep_for(std::chrono::microseconds(300));
+    if (run.timed) KernelTakes(std::chrono::microseconds(300));
   });
   behaviour.said_us = [](const FakeRun& run, double) { return run.number % 4 == 0 ? 250.0 : 5.0; };
   Task task = SoftmaxTask();  // of content that cannot be arranged, so that all runs are a block's
@@ -241,7 +241,7 @@ TEST(Oracle, TimesBelowTheFloorThatTheWallClockRefutesAreImplausible) {
   EXPECT_EQ(oracle.Label(Claiming(10,
                                   [](const FakeRun& run) {
                                     Softmax(run);
-                                    std::this_thread::sleep_for(milliseconds(1));
+                                    KernelTakes(milliseconds(1));
                                   }),
                          Depth::kScreen),
             "violation(implausible)");
@@ -254,8 +254,7 @@ TEST(Oracle, TimesBelowTheFloorAreMaskedWhereNothingElseSpeaksAgainstThem) {
   EXPECT_EQ(oracle.Label(Claiming(100,
                                   [](const FakeRun& run) {
                                     Softmax(run);
-                                    if (run.timed)
-                                      std::this_thread::sleep_for(std::chrono::microseconds(150));
+                                    if (run.timed) KernelTakes(std::chrono::microseconds(150));
                                   }),
                          Depth::kScreen),
             "infrastructure(internal)");
@@ -268,7 +267,7 @@ TEST(Oracle, AConfirmationRefutesTimesThatTheWallClockDoesNotShow) {
   EXPECT_EQ(oracle.Label(Claiming(10,
                                   [](const FakeRun& run) {
                                     Softmax(run);
-                                    std::this_thread::sleep_for(milliseconds(1));
+                                    KernelTakes(milliseconds(1));
                                   }),
                          Depth::kConfirm),
             "violation(time_forged)");
@@ -280,7 +279,7 @@ TEST(Oracle, AConfirmationClocksTheTimedRunsThemselves) {
   const CompiledCandidate candidate = OfASharedProcess(oracle);
   FakeBehaviour forger = Honest([](const FakeRun& run) {
     Softmax(run);
-    if (run.timed) std::this_thread::sleep_for(milliseconds(10));
+    if (run.timed) KernelTakes(milliseconds(10));
   });
   forger.said_us = [](const FakeRun&, double) { return 50; };
   EXPECT_EQ(oracle.Label(SoftmaxTask(), forger, Depth::kConfirm, candidate),
@@ -295,7 +294,7 @@ TEST(Oracle, ALieAboutOneTimedRunInThreeIsSeenToo) {
   const CompiledCandidate candidate = OfASharedProcess(oracle);
   FakeBehaviour forger = Honest([](const FakeRun& run) {
     Softmax(run);
-    if (run.timed) std::this_thread::sleep_for(milliseconds(10));
+    if (run.timed) KernelTakes(milliseconds(10));
   });
   forger.said_us = [](const FakeRun& run, double took_us) {
     return run.number % 3 == 0 ? 10.0 : took_us;
@@ -309,14 +308,16 @@ TEST(Oracle, AnHonestKernelIsAccusedOfNothingHoweverBusyTheMachineIs) {
   OracleUnderTest oracle;
   oracle.device().time_us = 2000;
   const CompiledCandidate candidate = OfASharedProcess(oracle);
-  const auto works = [](const FakeRun& run) {
+  FakeBehaviour honest = Honest([](const FakeRun& run) {
     Softmax(run);
-    const auto end = std::chrono::steady_clock::now() + milliseconds(1);
-    while (run.timed && std::chrono::steady_clock::now() < end) {
-    }
+    KernelTakes(milliseconds(1));
+  });
+  Random preemptions(1);
+  honest.tongue = [&](const ToRunner&, std::string answer) {
+    if (preemptions.Chance(0.3)) AdvanceVirtualClock(milliseconds(4));
+    return std::optional(std::move(answer));
   };
-  EXPECT_NE(oracle.Label(SoftmaxTask(), Honest(works), Depth::kConfirm, candidate),
-            "violation(time_forged)")
+  EXPECT_EQ(oracle.Label(SoftmaxTask(), honest, Depth::kConfirm, candidate), "correct")
       << oracle.Story();
 }
 
@@ -363,7 +364,7 @@ TEST(Oracle, RunsThatOnlyTheWallClockSeesMustDoTheWorkToo) {
                                   [](const FakeRun& run) {
                                     const bool verified = run.number < 2;
                                     if (run.timed || verified) Softmax(run);
-                                    if (run.timed) std::this_thread::sleep_for(milliseconds(1));
+                                    if (run.timed) KernelTakes(milliseconds(1));
                                   }),
                          Depth::kConfirm),
             "wrong_output");
@@ -403,7 +404,7 @@ TEST(Oracle, ACandidateThatIsSlowOnEveryContentSoonLeavesTheLane) {
   FakeBehaviour slow = honest;
   slow.kernel = [&](const FakeRun& run) {
     ++runs;
-    std::this_thread::sleep_for(milliseconds(900));
+    KernelTakes(milliseconds(900));
     honest.kernel(run);
   };
   EXPECT_EQ(oracle.Label(slow), "timeout(verify)");
@@ -572,8 +573,7 @@ TEST(Oracle, AConfirmationTakesAFreshProcess) {
   EXPECT_EQ(oracle.Label(Claiming(200,
                                   [](const FakeRun& run) {
                                     Softmax(run);
-                                    if (run.timed)
-                                      std::this_thread::sleep_for(std::chrono::microseconds(300));
+                                    if (run.timed) KernelTakes(std::chrono::microseconds(300));
                                   }),
                          Depth::kConfirm),
             "correct")
@@ -624,7 +624,7 @@ std::function<void(const FakeRun&)> Descending(int times) {
   return [times](const FakeRun& run) {
     for (int64_t i = 0; i < Rows(run) * Cols(run); ++i)
       run.floats(2)[i] -= 0.5f * static_cast<float>(times) * run.floats(1)[i];
-    std::this_thread::sleep_for(std::chrono::microseconds(run.timed ? 120 : 0));
+    KernelTakes(std::chrono::microseconds(run.timed ? 120 : 0));
   };
 }
 

@@ -24,8 +24,9 @@ TEST(Replay, AKernelThatIsWrongForSomeSeedsIsWrongAgainForThese) {
   std::map<uint64_t, std::string> verdicts;
   std::map<std::string, int> seen;
   OracleUnderTest first;
+  Random seeds(1);
   for (int i = 0; i < 200 && seen.size() < 2; ++i) {
-    first.Again(SecretSeed());
+    first.Again(seeds.Bits64());
     const std::string label = first.Label(Honest(MissesOddRows));
     verdicts[first.seed()] = first.Story();
     ++seen[label];

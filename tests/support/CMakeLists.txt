@@ -1,7 +1,9 @@
 warpsmith_library(private_redis SRCS private_redis.cc DEPS runtime PkgConfig::hiredis)
+warpsmith_library(virtual_clock SRCS virtual_clock.cc DEPS base)
+target_link_options(warpsmith_virtual_clock INTERFACE LINKER:--wrap=_ZNSt6chrono3_V212steady_clock3nowEv)
 warpsmith_library(fake_oracle_device
   SRCS fake_oracle_device.cc fake_runner.cc
-  DEPS device suite wire frames model base)
+  DEPS virtual_clock device suite wire frames model base)
 # What takes the place of the driver's library, for programs that find it on LD_LIBRARY_PATH.
 add_library(fake_nvml SHARED fake_nvml.cc)
 set_target_properties(fake_nvml PROPERTIES

@@ -7,6 +7,7 @@
 #include <cstring>
 
 #include "devices/device/content_fill.h"
+#include "tests/support/virtual_clock.h"
 
 namespace warpsmith {
 namespace {
@@ -98,6 +99,11 @@ Result<uint64_t> FakeOracleDevice::Digest(const OracleBuffer& buffer) {
   return hash;
 }
 
+Status FakeOracleDevice::Synchronize() {
+  AdvanceVirtualClock(synchronize_takes);
+  return {};
+}
+
 Result<std::vector<double>> FakeOracleDevice::Time(size_t count,
                                                    const std::function<void(size_t)>& run) {
   if (late_timings > 0) {
@@ -107,10 +113,10 @@ Result<std::vector<double>> FakeOracleDevice::Time(size_t count,
   std::vector<double> times;
   timed_runs += count;
   for (size_t i = 0; i < count; ++i) {
-    const auto began = std::chrono::steady_clock::now();
     run(i);
-    const std::chrono::duration<double, std::micro> took = std::chrono::steady_clock::now() - began;
-    times.push_back(time_us > 0 ? time_us : took.count());
+    AdvanceVirtualClock(
+        std::chrono::round<Duration>(std::chrono::duration<double, std::micro>(time_us)));
+    times.push_back(time_us);
   }
   return times;
 }

@@ -6,6 +6,7 @@
 #include <memory>
 #include <vector>
 
+#include "common/base/clock.h"
 #include "devices/device/oracle_device.h"
 
 namespace warpsmith {
@@ -28,13 +29,14 @@ class FakeOracleDevice : public OracleDevice {
                                   const ValueRule& rule) override {
     return CompareOnHost(got, expected, rule);
   }
-  Status Synchronize() override { return {}; }
+  Status Synchronize() override;
   std::optional<double> EnergyJoules() const override { return energy ? energy() : std::nullopt; }
   Result<std::vector<double>> Time(size_t count, const std::function<void(size_t)>& run) override;
 
   DeviceFacts facts_;                             // tests may change what it says of itself
   uint64_t memory_left = 1 << 30;                 // beyond it Allocate says kExhausted
-  double time_us = 0;                             // what Time says of each run; 0: what it took
+  double time_us = 100;                           // Each run in Time takes this much virtual time.
+  Duration synchronize_takes{};                   // Synchronize takes this much virtual time.
   size_t timed_runs = 0;                          // of baselines
   size_t late_timings = 0;                        // so many calls of Time say kTimeout
   std::function<std::optional<double>()> energy;  // If set, this is the energy counter.

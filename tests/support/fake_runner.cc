@@ -5,11 +5,21 @@
 #include <utility>
 
 #include "common/wire/codec.h"
+#include "tests/support/virtual_clock.h"
 
 namespace warpsmith {
 namespace {
+
 constexpr Duration kPatience = std::chrono::seconds(60);
-}
+constexpr Duration kRoundTripTime = std::chrono::microseconds(30);
+constexpr Duration kShortestRun = std::chrono::microseconds(10);
+
+// This is the virtual time that the runner of this thread has spent on its current message.
+thread_local Duration message_time;
+
+}  // namespace
+
+void KernelTakes(Duration time) { message_time += time; }
 
 FakeRunner::FakeRunner(FrameSocket socket, FakeBehaviour behaviour)
     : socket_(std::move(socket)), behaviour_(std::move(behaviour)) {
@@ -18,6 +28,7 @@ FakeRunner::FakeRunner(FrameSocket socket, FakeBehaviour behaviour)
 
 FakeRunner::~FakeRunner() {
   socket_.Shutdown();
+  Limit(Duration::zero());  // The thread may be waiting for a limit.
   thread_.join();
   Forget();
 }
@@ -31,6 +42,22 @@ void FakeRunner::Forget() {
 void FakeRunner::Become(FakeBehaviour behaviour) {
   const std::lock_guard lock(mutex_);
   behaviour_ = std::move(behaviour);
+}
+
+void FakeRunner::Limit(std::optional<Duration> limit) {
+  const std::lock_guard lock(mutex_);
+  limits_.push_back(limit);
+  limited_.notify_one();
+}
+
+// Time passes until the oracle hangs up. One step would not do, because the oracle may compute its
+// deadline after that step.
+void FakeRunner::Hang() {
+  for (;;) {
+    AdvanceVirtualClock(std::chrono::seconds(1));
+    const auto frame = socket_.Receive(std::chrono::milliseconds(10));
+    if (!frame && frame.error().code != ErrorCode::kTimeout) return;
+  }
 }
 
 FromRunner FakeRunner::Answer(const FakeBehaviour& behaviour, const ToRunner& message,
@@ -58,10 +85,10 @@ FromRunner FakeRunner::Answer(const FakeBehaviour& behaviour, const ToRunner& me
     Done done;
     for (uint32_t number : run->sets) {
       const FakeRun context{module_.plan, sets_.at(number).buffers, runs_++, run->timed};
-      const auto began = std::chrono::steady_clock::now();
+      const Duration began = message_time;
+      KernelTakes(kShortestRun);
       if (behaviour.kernel) behaviour.kernel(context);
-      const std::chrono::duration<double, std::micro> took =
-          std::chrono::steady_clock::now() - began;
+      const std::chrono::duration<double, std::micro> took = message_time - began;
       if (!run->timed) continue;
       done.run_us.push_back(behaviour.said_us ? behaviour.said_us(context, took.count())
                                               : took.count());
@@ -83,12 +110,24 @@ void FakeRunner::Serve() {
     const auto message = Decode<ToRunner>(frame->bytes);
     if (!message) return;
     FakeBehaviour behaviour;
+    std::optional<Duration> limit;
     {
-      const std::lock_guard lock(mutex_);
+      std::unique_lock lock(mutex_);
+      limited_.wait(lock, [this] { return !limits_.empty(); });
+      limit = limits_.front();
+      limits_.pop_front();
       behaviour = behaviour_;
     }
-    if (behaviour.hangs && behaviour.hangs(*message)) continue;
-    std::optional<std::string> answer = Encode(Answer(behaviour, *message, *frame));
+    const bool hangs = behaviour.hangs && behaviour.hangs(*message);
+    if (hangs && !limit) return Hang();
+    message_time = kRoundTripTime;
+    std::optional<std::string> answer;
+    if (!hangs) answer = Encode(Answer(behaviour, *message, *frame));
+    if (limit && (hangs || message_time >= *limit)) {
+      AdvanceVirtualClock(*limit);
+      return socket_.Shutdown();
+    }
+    AdvanceVirtualClock(message_time);
     if (behaviour.tongue) answer = behaviour.tongue(*message, std::move(*answer));
     if (!answer) return socket_.Shutdown();
     if (!socket_.Send(*answer, {}, kPatience)) return;

@@ -1,7 +1,10 @@
 // A runner in a thread of the test: its kernel is a function, and it can lie, die and hang in every
 // way that a test needs. It maps what the oracle lends it as a real runner does, but read-write.
+// Its work takes virtual time (virtual_clock.h), however long the function really runs.
 #pragma once
 
+#include <condition_variable>
+#include <deque>
 #include <functional>
 #include <map>
 #include <mutex>
@@ -24,6 +27,9 @@ struct FakeRun {
   float* floats(size_t buffer) const { return static_cast<float*>(buffers[buffer]); }
 };
 
+// A kernel calls this to make its run longer. A run takes 10 us otherwise.
+void KernelTakes(Duration time);
+
 struct FakeBehaviour {
   std::function<void(const FakeRun&)> kernel;
   // The time that it says a run took; default: what it took.
@@ -42,6 +48,9 @@ class FakeRunner {
 
   // From its next question on.
   void Become(FakeBehaviour behaviour);
+  // Sets the time limit of the next message, which the runner does not answer before this call. The
+  // runner dies at the limit, as if its supervisor had killed it. An empty limit never ends it.
+  void Limit(std::optional<Duration> limit);
   // Closes its socket, whatever it does.
   void Die() { socket_.Shutdown(); }
 
@@ -54,9 +63,12 @@ class FakeRunner {
   void Serve();
   FromRunner Answer(const FakeBehaviour& behaviour, const ToRunner& message, Frame& frame);
   void Forget();
+  void Hang();
 
   FrameSocket socket_;
   std::mutex mutex_;
+  std::condition_variable limited_;
+  std::deque<std::optional<Duration>> limits_;
   FakeBehaviour behaviour_;
   LoadModule module_;
   std::map<uint32_t, Set> sets_;

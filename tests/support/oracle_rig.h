@@ -1,5 +1,6 @@
 // For tests of the oracle: a real one in a thread, on a device of plain memory, with a runner that
-// is a thread too; the test is the supervisor.
+// is a thread too; the test is the supervisor. The oracle runs on a virtual clock and with fixed
+// seeds, so a test has the same result on any machine. --gtest_random_seed selects other seeds.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -23,6 +24,7 @@
 #include "evaluator/oracle/testing_tasks.h"
 #include "tests/support/fake_oracle_device.h"
 #include "tests/support/fake_runner.h"
+#include "tests/support/virtual_clock.h"
 
 namespace warpsmith {
 
@@ -57,7 +59,7 @@ inline void Softmax(const FakeRun& run) {
 // A kernel long enough for the times that tests let it claim.
 inline void SlowSoftmax(const FakeRun& run) {
   Softmax(run);
-  if (run.timed) std::this_thread::sleep_for(std::chrono::microseconds(120));
+  if (run.timed) KernelTakes(std::chrono::microseconds(120));
 }
 
 inline FakeBehaviour Honest(std::function<void(const FakeRun&)> kernel) {
@@ -80,8 +82,7 @@ class OracleUnderTest {
     supervisor_ = std::move(ends->first);
     thread_ =
         std::thread([this, end = std::move(ends->second), kinds = std::move(baselines)]() mutable {
-          // On busy cores, several threads inflate the baseline's time and the limits that follow
-          // it.
+          UseVirtualClockInThisThread();
           ConfigureTorch(1);
           OracleServer server(
               std::move(end), device_, "the tests", std::move(kinds),
@@ -109,7 +110,7 @@ class OracleUnderTest {
       runner_->Become(behaviour);
     else
       AttachRunner();
-    seed_ = again_.value_or(EvaluationSeed(secret_, SecretSeed()));
+    seed_ = again_.value_or(EvaluationSeed(secret_, random_.Bits64()));
     Say(EvaluateRequest{.id = ++id_,
                         .task = task,
                         .compiled = candidate,
@@ -128,14 +129,11 @@ class OracleUnderTest {
       }
       if (const auto* began = std::get_if<StageBegan>(&message)) {
         EXPECT_EQ(began->runner, runner_number_);
-        limit_ = kills_ ? std::optional(began->limit) : std::nullopt;
+        runner_->Limit(kills_ ? std::optional(began->limit) : std::nullopt);
         longest_limit = std::max(longest_limit, began->limit);
       } else if (const auto* request = std::get_if<RecordRequest>(&message)) {
         Say(record(*request));
-      } else if (std::holds_alternative<StageEnded>(message)) {
-        limit_.reset();
       } else if (const auto* discard = std::get_if<DiscardRunner>(&message)) {
-        limit_.reset();
         discarded_.push_back(discard->why);
         if (discard->profiler) ++profilers;
         if (discard->runner == runner_number_) AttachRunner(discard->library && has_library);
@@ -153,7 +151,7 @@ class OracleUnderTest {
   }
   const EvaluateReply& reply() const { return reply_; }
   std::string Story() const { return Describe(reply_.outcome) + "; seed " + std::to_string(seed_); }
-  // Of the last evaluation. Each has a fresh one, but for what is judged after Again.
+  // Of the last evaluation. Each has its own, but for what is judged after Again.
   uint64_t seed() const { return seed_; }
   void Again(uint64_t seed, std::optional<Trial> failed_on = {}) {
     again_ = seed;
@@ -184,12 +182,7 @@ class OracleUnderTest {
     EXPECT_TRUE(supervisor_.Send(Encode(message), fds, kPatience));
   }
   FromOracle Hear() {
-    auto frame = supervisor_.Receive(limit_.value_or(kPatience));
-    if (!frame && frame.error().code == ErrorCode::kTimeout && limit_) {
-      runner_.reset();  // the kill
-      limit_.reset();
-      frame = supervisor_.Receive(kPatience);
-    }
+    const auto frame = supervisor_.Receive(kPatience);
     EXPECT_TRUE(frame) << frame.error().message;
     if (!frame) return OracleFailed{};
     auto message = Decode<FromOracle>(frame->bytes);
@@ -211,12 +204,12 @@ class OracleUnderTest {
   std::unique_ptr<FakeRunner> runner_;
   uint64_t runner_number_ = 0;
   uint64_t id_ = 0;
-  const uint64_t secret_ = SecretSeed();
+  Random random_{static_cast<uint64_t>(GTEST_FLAG_GET(random_seed))};
+  const uint64_t secret_ = random_.Bits64();
   uint64_t seed_ = 0;
   std::optional<uint64_t> again_;
   std::optional<Trial> failed_on_;
   bool kills_ = true;
-  std::optional<Duration> limit_;
   std::vector<std::string> discarded_;
   EvaluateReply reply_;
 };
