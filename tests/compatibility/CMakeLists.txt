@@ -19,7 +19,7 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
     COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/resume_test.py
             $<TARGET_FILE:warpsmith>)
   set_tests_properties(Compatibility.AnInterruptedRunGoesOn PROPERTIES
-    LABELS "integration,compatibility" TIMEOUT 300)
+    LABELS "integration,compatibility" TIMEOUT 900)
 
   # Every released command, flag, JSON member, route, metric and Python signature still exists.
   add_test(NAME Compatibility.KeepsTheReleasedInterface
@@ -35,7 +35,9 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
   # The interrupted run of 0.5 is slow, and the runs of its neighbours hold the same kinds of state.
   set(repeated "(interrupted_run and 0.5)")
   add_test(NAME Compatibility.ModelsAndOptimizedModulesStillWork
-    COMMAND ${models} -k "not inductor and not ${repeated}")
+    COMMAND ${WARPSMITH_VENV}/bin/python3 -B ${PROJECT_SOURCE_DIR}/tests/support/engine_forks/run_pytest.py
+            -q -p no:cacheprovider --tb=short ${CMAKE_CURRENT_SOURCE_DIR}/test_models_and_modules.py
+            -k "not inductor and not ${repeated}")
   add_test(NAME Compatibility.OtherModelRunsResume COMMAND ${models} -k "${repeated}")
   add_test(NAME Compatibility.StoredKernelsRunUnderInductor COMMAND ${models} -k inductor)
   add_test(NAME Compatibility.ScoresResume

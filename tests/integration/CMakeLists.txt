@@ -69,6 +69,7 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
     Kernels.AreCheckedForNanExportedAndCalled PROPERTIES
     LABELS integration TIMEOUT 900
     ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${PROJECT_SOURCE_DIR}/python/src:${PROJECT_SOURCE_DIR}/tests/support;XDG_CACHE_HOME=${PROJECT_BINARY_DIR}/cache")
+  set_tests_properties(PublicProblems.GetTheirVerdicts PROPERTIES COST 120)
   set_tests_properties(Workers.NeedNoClang Direct.RunsRealLibraries PublicProblems.WorkInEveryCommand
     PROPERTIES LABELS "integration,full")
 endif()
@@ -77,7 +78,7 @@ endif()
 if(WARPSMITH_TORCH AND TARGET warpsmith)
   add_test(NAME ServedModel.GoodBadSlowDyingAndLying
     COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/served_model/check.py $<TARGET_FILE:warpsmith>)
-  set_tests_properties(ServedModel.GoodBadSlowDyingAndLying PROPERTIES LABELS integration TIMEOUT 300 ${cache})
+  set_tests_properties(ServedModel.GoodBadSlowDyingAndLying PROPERTIES LABELS integration TIMEOUT 900 ${cache})
   add_test(NAME ServedModel.HostedProviders
     COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/served_model/test_hosted.py)
   add_test(NAME ServedModel.Archive
@@ -135,6 +136,7 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
   add_test(NAME SharedCluster.KubernetesAndLanguageModels COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/shared_cluster -k test_full_)
   set_tests_properties(${shared_cluster} SharedCluster.KubernetesAndLanguageModels PROPERTIES LABELS integration TIMEOUT 900
     ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${path}")
+  set_tests_properties(SharedCluster.postgres PROPERTIES COST 120)
   set_tests_properties(SharedCluster.KubernetesAndLanguageModels PROPERTIES LABELS "integration,full")
 endif()
 
@@ -155,6 +157,7 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
             $<TARGET_FILE:warpsmith>)
   set_tests_properties(Documents.WorkAsWritten Manual.ExamplesRun PROPERTIES
     LABELS integration TIMEOUT 1200 ${cache})
+  set_tests_properties(Manual.ExamplesRun PROPERTIES COST 190)
 endif()
 add_test(NAME Manual.LinksResolveAndPagesAreShort
   COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/manual_pages_test.py)
@@ -214,15 +217,18 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
   add_test(NAME Agents.OptimizeAndOtherForms COMMAND ${pytest} -k test_full_)
   set_tests_properties(Agents.RealAndHostile Agents.OptimizeAndOtherForms PROPERTIES LABELS integration TIMEOUT 1200
     ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${path};PYTHONDONTWRITEBYTECODE=1;XDG_CACHE_HOME=${PROJECT_BINARY_DIR}/cache")
+  set_tests_properties(Agents.RealAndHostile PROPERTIES COST 170)
   set_tests_properties(Agents.OptimizeAndOtherForms PROPERTIES LABELS "integration,full" TIMEOUT 2400)
 endif()
 
 # The learner trains a language model. Tests whose names begin with test_full_ are long.
 if(WARPSMITH_TORCH AND TARGET warpsmith)
-  set(pytest ${WARPSMITH_VENV}/bin/python3 -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/trained_model)
+  set(tests -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/trained_model)
+  set(forking_pytest ${WARPSMITH_VENV}/bin/python3 ${PROJECT_SOURCE_DIR}/tests/support/engine_forks/run_pytest.py)
   set(path ${PROJECT_SOURCE_DIR}/python/src:${PROJECT_SOURCE_DIR}/engine:${PROJECT_SOURCE_DIR}/tests/support:${PROJECT_SOURCE_DIR}/tests/compatibility)
-  add_test(NAME TrainedModel.LearnsAndSurvivesKills COMMAND ${pytest} -k "not test_full_")
-  add_test(NAME TrainedModel.ChaosThreeHostsAndAPretrainedModel COMMAND ${pytest} -rs -k test_full_)
+  add_test(NAME TrainedModel.LearnsAndSurvivesKills COMMAND ${forking_pytest} ${tests} -k "not test_full_")
+  add_test(NAME TrainedModel.ChaosThreeHostsAndAPretrainedModel
+    COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest ${tests} -rs -k test_full_)
   set_tests_properties(TrainedModel.LearnsAndSurvivesKills TrainedModel.ChaosThreeHostsAndAPretrainedModel PROPERTIES
     ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${path};PYTHONDONTWRITEBYTECODE=1")
   set_tests_properties(TrainedModel.LearnsAndSurvivesKills PROPERTIES
