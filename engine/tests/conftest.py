@@ -33,6 +33,12 @@ def pytest_collection_finish() -> None:
     gc.freeze()
 
 
+@pytest.fixture(autouse=True)
+def fixed_seed() -> None:
+    """Gives a test the same random tensors in every run."""
+    torch.manual_seed(0)
+
+
 @pytest.fixture(params=["cpu", "cuda"])
 def any_device(request: pytest.FixtureRequest) -> torch.device:
     """tests/gpu/first.py runs the cases for CUDA."""

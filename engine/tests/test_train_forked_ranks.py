@@ -1,6 +1,6 @@
 """Merged sequences on two ranks. The ranks are forks, so PyTorch is imported only once.
 
-This file needs a process of its own, because a fork after a backward pass can break autograd.
+This file must run first in its process, because a fork after a backward pass can break autograd.
 """
 
 import multiprocessing
