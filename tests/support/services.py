@@ -16,6 +16,8 @@ from typing import NoReturn
 from processes import await_, die_with_parent, free_port
 
 _NOBODY = 65534
+_TMPFS = Path("/dev/shm")
+_TMPFS_BYTES = 4 << 30  # A container's tmpfs can be too small for a database.
 
 
 def missing_program(name: str) -> NoReturn:
@@ -83,7 +85,9 @@ class Postgres:
 
 @contextlib.contextmanager
 def postgres(durable: bool = False, disk: Path | None = None) -> Iterator[Postgres]:
-    """Yields a new server. Only a `durable` one syncs its files."""
+    """Yields a new server. Only a `durable` one syncs its files, and others prefer a tmpfs."""
+    if not (durable or disk) and _TMPFS.is_dir() and shutil.disk_usage(_TMPFS).free > _TMPFS_BYTES:
+        disk = _TMPFS
     with tempfile.TemporaryDirectory(dir=disk, ignore_cleanup_errors=True) as folder:
         server = Postgres(Path(folder), durable)
         try:

@@ -5,10 +5,11 @@ import os
 from pathlib import Path
 
 import httpx
+from exactly_once import rows
 
 from cluster import Cluster
 from doubling_task import SUITE
-from processes import await_
+from processes import await_, stopped_when
 
 BIN = Path(os.environ["WARPSMITH_BIN"])
 STARTER = Path(__file__).resolve().parents[3] / "suites/starter.yaml"
@@ -41,10 +42,7 @@ class Lab(Cluster):
         if "coordinator" not in self.processes:
             self.start_all("coordinator")
         (self.house / "tokens").write_text(tokens)
-        words = [BIN / "warpsmith-gateway", "--coordinator", self.address, "--listen=127.0.0.1:0"]
-        self.run("gateway", [*words, "--directory=gateway", "--tokens=tokens", *flags])
-        file = self.house / "gateway/address"
-        return await_("the gateway", lambda: file.exists() and file.read_text().strip())
+        return self.start_gateway(BIN, "--tokens=tokens", *flags)
 
     def call(self, *words):
         done = self.command(BIN, *words)
@@ -55,19 +53,20 @@ class Lab(Cluster):
         (self.house / "run.yaml").write_text(run_file(evaluations))
         self.call("run", "run.yaml", "--detach")
 
-    def await_run(self, what, condition):
-        def look():
-            status = self.status(BIN, "1")
-            assert not status or status["state"] != "failed", status
-            return status and condition(status) and status
+    def evaluations(self):
+        """Counts the stored evaluations, which costs far less than starting `warpsmith status`."""
+        return rows(self.house, "SELECT count(*) FROM evaluations")[0][0]
 
-        return await_(what, look)
+    def stalled_after(self, count):
+        """Returns a context in which the worker is stopped, so that the run cannot end."""
+        worker = self.processes["worker"].pid
+        return stopped_when(worker, f"{count} evaluations", lambda: self.evaluations() > count)
 
     def await_completion(self):
-        return self.await_run("the run's end", lambda run: run["state"] == "complete")
-
-    def log(self, name):
-        return (self.house / f"logs/{name}.log").read_text()
+        await_("the run's end", lambda: rows(self.house, "SELECT ended_at_ms FROM runs")[0][0])
+        status = self.status(BIN, "1")
+        assert status["state"] == "complete", status
+        return status
 
 
 def client(url, token, **options):

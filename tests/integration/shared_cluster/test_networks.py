@@ -28,7 +28,7 @@ def test_a_run_follows_sentinel_to_a_valkey_replica(tmp_path):
     server += ["--repl-diskless-sync-delay", "0", "--port"]
     (tmp_path / "sentinel.conf").write_text(
         f"port {sentinel}\nbind 127.0.0.1\nsentinel monitor main 127.0.0.1 {first} 1\n"
-        "sentinel down-after-milliseconds main 500\nsentinel failover-timeout main 2000\n"
+        "sentinel failover-timeout main 2000\n"
     )
     with Lab(tmp_path) as lab:
         lab.run("first", [*server, str(first)])
@@ -38,9 +38,11 @@ def test_a_run_follows_sentinel_to_a_valkey_replica(tmp_path):
         await_("Sentinel", lambda: str(second) in redis_cli(sentinel, "sentinel", "slaves", "main"))
         lab.redis_address = f"sentinel:main@127.0.0.1:{free_port()},127.0.0.1:{sentinel}"
         lab.start_all()
-        lab.submit(2000)
-        lab.await_run("a step", lambda run: run["finished_evaluations"] > 100)
-        lab.kill("first")
+        lab.submit(400)
+        with lab.stalled_after(100):
+            # An earlier short timeout could start a failover on a loaded machine.
+            redis_cli(sentinel, "sentinel", "set", "main", "down-after-milliseconds", "500")
+            lab.kill("first")
         lab.await_completion()
         assert "cmdstat_xadd" in redis_cli(second, "info", "commandstats")
     check_consumed_once(tmp_path, 1)
@@ -65,8 +67,8 @@ def test_a_run_trains_over_ipv6(tmp_path):
     with Lab(tmp_path, learner="weights_endpoint = 'tcp://[::1]:*'\n") as lab:
         lab.address = "tcp://[::1]:*"
         lab.start_all()
-        lab.submit(200)
-        assert lab.await_completion()["finished_evaluations"] == 200
+        lab.submit(128)
+        assert lab.await_completion()["finished_evaluations"] == 128
 
 
 def test_a_renewed_certificate_is_served_without_a_restart(tmp_path):

@@ -11,21 +11,22 @@ import pytest
 from exactly_once import check_consumed_once, rows
 from lab import BIN, Lab
 
-from processes import await_
+from meter import Meter
+from processes import await_, free_port
 
 
 def test_a_run_finishes_after_the_learners_disk_is_deleted(server, tmp_path):
     settings = {"learner": "object_store = 's3://kernels/disk'\n"}
     with Lab(tmp_path, **settings) as lab:
         lab.start_all()
-        lab.submit(2400)
-        lab.await_run("two steps", lambda run: run["finished_evaluations"] > 200)
-        lab.call("pause", "1")
+        lab.submit(480)
+        with lab.stalled_after(130):
+            lab.call("pause", "1")
         await_("an upload", lambda: "checkpoint_uploaded" in lab.log("learner"))
         lab.call("resume", "1")
-        lab.await_run("more steps", lambda run: run["finished_evaluations"] > 400)
-        lab.kill("learner")
-        assert lab.status(BIN, "1")["state"] == "running"
+        with lab.stalled_after(260):
+            lab.kill("learner")
+            assert lab.status(BIN, "1")["state"] == "running"
         shutil.rmtree(tmp_path / "learner")
         lab.start_all("learner")
         lab.await_completion()
@@ -34,23 +35,26 @@ def test_a_run_finishes_after_the_learners_disk_is_deleted(server, tmp_path):
     check_consumed_once(tmp_path, 1, restored=True)
 
 
-def test_archived_and_kept_episodes_add_up_through_an_outage(server, tmp_path):
+def test_archived_and_kept_episodes_add_up_through_an_outage(server, tmp_path, monkeypatch):
+    # A proxy causes the outage, because SeaweedFS accepts no writes for 15 s after a restart.
+    proxy = Meter(server.endpoint.replace("http:", "tcp:"))
+    reachable, proxy.behind = proxy.behind, ("127.0.0.1", free_port())
+    monkeypatch.setenv("AWS_ENDPOINT_URL", proxy.address.replace("tcp:", "http:"))
     storage = "object_store = 's3://kernels/archive'\n"
     retention = "keep_store_mb = 1\nbackup_every_s = 3600\n"
     with Lab(tmp_path, coordinator=storage + retention, learner=storage) as lab:
-        server.kill()
         lab.start_all("coordinator")
         (tmp_path / "learner/run-0").mkdir(parents=True)  # An empty learner would wait.
         lab.start_all("learner", "worker")
-        lab.submit(2000)
+        lab.submit(800)
         lab.await_completion()
-        await_("the failure", lambda: "object_store_failed" in lab.log("coordinator"))
+        await_("the failure", lambda: "object_store_failed what=episodes" in lab.log("coordinator"))
         episodes = "SELECT run, grp, episode FROM trajectories"
         kept = f"{episodes} WHERE job IN (SELECT job FROM records WHERE place >= 0)"
         everything = sorted(rows(tmp_path, episodes))
         assert sorted(rows(tmp_path, kept)) == everything
 
-        server.start()
+        proxy.behind = reachable
         lab.kill("coordinator")
         lab.start_all("coordinator")
         await_("a backup", lambda: "backup_uploaded" in lab.log("coordinator"))
@@ -80,11 +84,11 @@ def test_an_outdated_disk_does_not_replace_a_newer_checkpoint(tmp_path):
     def train_until(evaluations):
         """Stops the learner in an orderly way, so that it uploads its last checkpoint."""
         lab.start_all("learner")
-        lab.await_run("progress", lambda run: run["finished_evaluations"] > evaluations)
+        await_("progress", lambda: lab.evaluations() > evaluations)
         learner = lab.processes.pop("learner")
         learner.terminate()
         assert learner.wait() == 0
-        return lab.status(BIN, "1")["finished_evaluations"]
+        return lab.evaluations()
 
     with Lab(tmp_path, learner="object_store = 's3://kernels/outdated'\n") as lab:
         lab.start_all("coordinator", "worker")

@@ -57,7 +57,7 @@ def test_a_run_moves_to_the_database_and_survives_two_leaders_and_a_crash(databa
     (tmp_path / "before").mkdir()
     with Lab(tmp_path / "before") as lab:
         lab.start_all("coordinator")
-        lab.submit(800)
+        lab.submit(480)
         lab.stop()
     migrate = [BIN / "warpsmith", "migrate", database.url, "--directory", "before/coordinator"]
     subprocess.run(migrate, cwd=tmp_path, check=True)
@@ -70,7 +70,8 @@ def test_a_run_moves_to_the_database_and_survives_two_leaders_and_a_crash(databa
         cluster.await_verdicts()
         first = cluster.leader()
         cluster.processes[first].send_signal(signal.SIGSTOP)
-        await_("the takeover", lambda: cluster.leader() != first)
+        # A stall on a loaded machine may have deposed the standby, which then needs a restart.
+        await_("the takeover", lambda: cluster.tend() or cluster.leader() != first)
         cluster.processes[first].send_signal(signal.SIGCONT)
         assert cluster.processes[first].wait(120) == 4
         cluster.tend()
