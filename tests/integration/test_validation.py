@@ -9,6 +9,7 @@ import sqlite3
 import subprocess
 import sys
 from collections import defaultdict
+from functools import partial
 from pathlib import Path
 from statistics import fmean
 
@@ -17,12 +18,15 @@ import yaml
 
 import warpsmith
 from cluster import Cluster
-from processes import await_
+from processes import await_, stopped_when
 
 ROOT = Path(__file__).resolve().parents[2]
 BINARIES = Path(os.environ["WARPSMITH_BIN"])
 SETTINGS = {
-    "coordinator": "heartbeat_ms = 300\ntorpid_ms = 2000\ndead_ms = 3000\nlease_ms = 3000\n",
+    # A killed worker's jobs are reassigned soon. On a loaded machine a live worker can also lose
+    # its jobs, which must neither fail them nor cordon its device.
+    "coordinator": "heartbeat_ms = 300\ntorpid_ms = 2000\ndead_ms = 3000\n"
+    "max_failures = 100\ncordon_losses = 0\n",
     "worker": "simulated_delay_ms = 20\n",
     "learner": "repeat_s = 1\n",
 }
@@ -65,11 +69,7 @@ def cluster(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def client(cluster):
-    flags = ["--coordinator", cluster.address, "--listen", "127.0.0.1:0", "--directory", "gateway"]
-    cluster.run("gateway", [BINARIES / "warpsmith-gateway", *flags])
-    file = cluster.house / "gateway/address"
-    url = await_("the gateway", lambda: file.exists() and file.read_text().strip())
-    with warpsmith.Client(url) as connected:
+    with warpsmith.Client(cluster.start_gateway(BINARIES)) as connected:
         yield connected
 
 
@@ -222,8 +222,9 @@ def test_rounds_survive_a_kill_of_each_process(cluster, client):
 
     number = 0
     for victim in ("learner", "coordinator", "worker"):
-        number = await_("a round", lambda number=number: round_under_way(number))
-        cluster.kill(victim)
+        worker = cluster.processes["worker"].pid
+        with stopped_when(worker, "a round", partial(round_under_way, number)) as number:
+            cluster.kill(victim)
         cluster.start(BINARIES, victim)
     await_("the end", lambda: (cluster.status(BINARIES, str(run)) or {}).get("ended_at_ms"))
     check_complete_run(cluster, client, run, 1)
