@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../../schema/run.schema.json
-# The quickstart's RL run (docs/training.md#training-from-random-weights). It needs these two commands first:
+# The RL run of `tools/quickstart --full` (docs/training.md#training-from-random-weights). It needs these two commands first:
 #   warpsmith synthesize --count 1250 --families elementwise,reduction --out tasks
 #   warpsmith tiny-model tasks/train-01.yaml tiny
 run: transfer

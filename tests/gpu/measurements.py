@@ -38,7 +38,7 @@ def learning_figures(validation: Mapping[str, Any]) -> list[_Record]:
 def quickstart(bench: Bench) -> tuple[Any, ...]:
     """A later call continues a quickstart that timed out, and starts anew after one that failed."""
     folder, failed = bench.args.out / "quickstart", bench.args.out / "quickstart-failed"
-    flags = ["--bin", ROOT / "bin", "--device", bench.args.device, "--resume", folder]
+    flags = ["--full", "--bin", ROOT / "bin", "--device", bench.args.device, "--resume", folder]
     flags += [] if bench.args.device == "cuda" else ["--evaluations", 32]
     command = (ROOT / "exec", ROOT / "tools/quickstart", *flags)
     status, _ = bench.run(*command, at_most=bench.seconds_left())
