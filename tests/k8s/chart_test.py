@@ -146,6 +146,12 @@ def check_privileges(name, pod, locks_clocks):
     assert kinds <= VOLUMES | ({"hostPath"} if locks_clocks else set()), (name, kinds)
 
 
+@functools.cache
+def print_config(program, flags, variables):
+    return subprocess.run([program, *flags, "--print-config"], env=os.environ | dict(variables), capture_output=True,
+                          text=True, check=False)
+
+
 def check_flags(name, pod):
     """Each program reads its own command line, where it is built."""
     for container in pod["containers"]:
@@ -153,7 +159,7 @@ def check_flags(name, pod):
         built = pathlib.Path(os.environ.get("WARPSMITH_BIN", ROOT / "build/release/bin"), program)
         if program.startswith("warpsmith-") and built.exists():
             variables = {each["name"]: each["value"] for each in container.get("env", []) if "value" in each}
-            done = subprocess.run([built, *flags, "--print-config"], env=os.environ | variables, capture_output=True, text=True, check=False)
+            done = print_config(built, tuple(flags), tuple(variables.items()))
             assert done.returncode == 0, (name, done.stderr)
 
 
@@ -192,7 +198,6 @@ def check_pages(chart, objects):
 
 
 def test_render(chart):
-    helm("lint", "--strict", str(chart.folder))
     for file in chart.files:
         helm("lint", "--strict", str(chart.folder), "--values", str(file))
         objects = render(chart, "--values", str(file))

@@ -1,5 +1,6 @@
 """Renders the Helm chart and reads the examples of its manual."""
 
+import functools
 import json
 import os
 import subprocess
@@ -40,16 +41,19 @@ def example(section: str) -> Object:
     return values
 
 
+@functools.cache
+def _template(chart: Path, values: str) -> subprocess.CompletedProcess[str]:
+    command = [helm_path(), "template", "warpsmith", str(chart), "--values", "-"]
+    command += ["--namespace", "kernels", "--api-versions", "monitoring.coreos.com/v1"]
+    return subprocess.run(command, input=values, capture_output=True, text=True, check=False)
+
+
 def render(*values: Object, chart: Path = CHART) -> dict[tuple[str, str], Object]:
     """Returns the objects by kind and name, without the release's prefix.
 
     Raises ValueError with helm's message if the chart rejects the values.
     """
-    command = [helm_path(), "template", "warpsmith", str(chart), "--values", "-"]
-    command += ["--namespace", "kernels", "--api-versions", "monitoring.coreos.com/v1"]
-    done = subprocess.run(
-        command, input=json.dumps(merged(*values)), capture_output=True, text=True, check=False
-    )
+    done = _template(chart, json.dumps(merged(*values)))
     if done.returncode != 0:
         raise ValueError(done.stderr)
     return {
