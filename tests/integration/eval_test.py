@@ -44,7 +44,7 @@ SLOW = KERNEL.replace("y[i] = tanhf(x[i]) * s;", "{ float t = x[i]; for (int k =
 RARE = KERNEL.replace("* s;", "* (s == 1.5f || x[i] < 2 ? s : 0);")
 
 
-class Eval(unittest.TestCase):
+class Case(unittest.TestCase):
     def setUp(self):
         scratch = tempfile.TemporaryDirectory()
         self.addCleanup(scratch.cleanup)
@@ -58,6 +58,8 @@ class Eval(unittest.TestCase):
         self.assertEqual(done.returncode, status, done.stdout + done.stderr)
         return done.stdout + done.stderr
 
+
+class Eval(Case):
     def test_a_failure_comes_with_the_command_that_judges_just_that_again(self):
         said = self.run_eval("rare one.cu", "--depth", "verify", status=1)
         self.assertRegex(said, r"^wrong_output: .*\n.*\nfailed on: edge n=\d+ s=1\.125")
@@ -75,6 +77,10 @@ class Eval(unittest.TestCase):
         self.assertRegex(said, r"(?m)^train +n=30000 +eager")
         self.assertIn("`m`", self.run_eval("good.cu", "--case", "m=3", status=2))
         self.assertIn("is empty", self.run_eval("-", given="", status=1))
+
+
+class Comparisons(Case):
+    """These tests assert measured speed-ups, so they need the machine to themselves."""
 
     def test_two_kernels_are_compared(self):
         lines = self.run_eval("good.cu", "slow.cu", "good.cu", "--depth", "screen", "--json").splitlines()

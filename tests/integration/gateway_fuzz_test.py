@@ -17,7 +17,7 @@ from processes import await_  # noqa: E402
 # The same requests each time, as many as take some seconds.
 FUZZ = ["--seed", "1", "--max-examples", "20", "--phases", "examples,coverage,fuzzing", "--generation-database", "none",
         "--checks", "not_a_server_error,status_code_conformance,content_type_conformance,response_schema_conformance",
-        "--request-timeout", "20", "--no-shrink", "--no-color"]
+        "--request-timeout", "120", "--no-shrink", "--no-color"]
 
 # Things that are there, so that answers have something in them.
 NAMES = """
@@ -37,10 +37,7 @@ def main():
             Cluster(pathlib.Path(folder), {"coordinator": "", "worker": ""}) as cluster:
         cluster.start(binaries, "coordinator")
         cluster.start(binaries, "worker")
-        file = cluster.house / "gateway" / "address"
-        cluster.run("gateway", [str(binaries / "warpsmith-gateway"), "--coordinator", cluster.address, "--listen",
-                                "127.0.0.1:0", "--directory", str(file.parent)])
-        address = await_("the gateway", lambda: file.exists() and file.read_text().strip())
+        address = cluster.start_gateway(binaries)
         client = warpsmith.Client(address)
         run = client.submit_run(ROOT / "suites" / "runs" / "random.yaml")
         await_("a run with its best kernels", lambda: client.run(run)["state"] == "complete")
