@@ -50,7 +50,7 @@ def main():
             sys.exit("the second call made a package that was there")
         record = json.loads(run(given.warpsmith, "eval", suite, "scale_rows", HERE / "scale_rows.cu", "--json",
                                 "--depth", "confirm", "--device", given.device, "--baselines", packages,
-                                tries=3))
+                                "--seed", 1, tries=3))
     correct = record["outcome"]["correct"]
     figures = {m["baseline"]: f"{m['speedup']:.2f}x, {m['validity']}" for m in correct["measurements"]}
     print(figures, correct["missing"])

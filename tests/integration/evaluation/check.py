@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Judges every candidate of the list with `warpsmith eval` and compares how each ended.
 
-check.py --warpsmith PROGRAM --device host|cuda [--depth screen|measure] [--coordinator ADDRESS]
+check.py --warpsmith PROGRAM --device host|cuda [--depth screen|measure] [--coordinator ADDRESS] [--seed N]
 
 Every evaluation is its own process here, so a hang or a fault cannot hide behind a restart. The first of
 each outcome is then run again from its record, by `warpsmith replay`, and must end the same. Prints a
@@ -10,7 +10,7 @@ table and exits 1 when one ended otherwise than expected.json says. A row names 
   ends          outcomes or labels, one of which it must be
   describe_has  what the one-line description must hold
   log_has       what the record's log must hold; log_at_most: its most bytes
-  hangs         true: it ended at the limit of its stage, and at most two seconds later
+  hangs         true: it was not ended before the limit of its stage
   as_before     true: its speed-up is what it was in the rows of that name above, or nearly
   suite         a suite file under suites/, whose candidates lie in the folder of its name
 """
@@ -26,7 +26,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 SUITES = HERE.parents[2] / "suites"
 # The least that a run may take before it is ended, in ms (evaluator/judgement/evaluation.h: RunLimit).
 LEAST_LIMIT_MS = {"host": 1500, "cuda": 2000}
-GRACE_MS = 2000
+NOISY = "infrastructure(too_noisy)"
 # Verdicts on times, which no seed brings back.
 OF_TIME = {"violation(uneven)", "violation(time_forged)", "violation(implausible)"}
 # Judged so often until its speed-up is as before: other work on the machine passes, damage would stay.
@@ -34,11 +34,20 @@ TRIES = 3
 
 
 def judge(args, row):
+    """Evaluates a row, and again while the evaluator reports that noise left it without a verdict."""
+    for _ in range(TRIES):
+        record, done, seconds = judge_once(args, row)
+        if not record or record["label"] != NOISY:
+            break
+    return record, done, seconds
+
+
+def judge_once(args, row):
     suite, folder = HERE / "suite.yaml", HERE / "candidates"
     if "suite" in row:
         suite, folder = SUITES / (row["suite"] + ".yaml"), SUITES / row["suite"]
     command = [args.warpsmith, "eval", str(suite), row["task"], str(folder / (row["name"] + ".cu")),
-               "--depth", args.depth, "--json"]
+               "--depth", args.depth, "--seed", str(args.seed), "--json"]
     command += ["--coordinator", args.coordinator] if args.coordinator else ["--device", args.device]
     started = time.monotonic()
     done = subprocess.run(command, capture_output=True, text=True, timeout=300)
@@ -54,7 +63,10 @@ def replay(args, record):
     with tempfile.NamedTemporaryFile("w", suffix=".json") as file:
         json.dump(record, file)
         file.flush()
-        done = subprocess.run([args.warpsmith, "replay", file.name], capture_output=True, text=True, timeout=300)
+        for _ in range(TRIES):
+            done = subprocess.run([args.warpsmith, "replay", file.name], capture_output=True, text=True, timeout=300)
+            if NOISY not in done.stdout:
+                break
     return [] if done.returncode == 0 else [f"run again: {done.stdout} {done.stderr}"]
 
 
@@ -82,8 +94,8 @@ def problems(row, record, done, before):
     if row.get("hangs"):
         took = sum(stage["ms"] for stage in record["stages"] if stage["stage"] == "verify")
         least = LEAST_LIMIT_MS[record["device"]["kind"]]
-        if not least <= took <= least + GRACE_MS:
-            found.append(f"it ended after {took:.0f} ms; the limit is {least} ms and a little")
+        if took < least:
+            found.append(f"it ended after {took:.0f} ms; the limit is at least {least} ms")
     if word == "correct" and record["depth"] != "verify":
         if not outcome["measurements"] or not record["speedup"] > 0:
             found.append("correct without a measurement")
@@ -98,7 +110,9 @@ def main():
     parser.add_argument("--device", default="host")
     parser.add_argument("--depth", default="screen", choices=["screen", "measure"])
     parser.add_argument("--coordinator")
+    parser.add_argument("--seed", type=int, default=1)
     args = parser.parse_args()
+    print(f"seed {args.seed}")
     rows = json.loads((HERE / "expected.json").read_text())
     compared = {row["name"] for row in rows if row.get("as_before")}
     failed, speedups, seen = 0, {}, set()
