@@ -108,7 +108,7 @@ add_test(NAME benchmark.learning_statistics
                  ${CMAKE_CURRENT_SOURCE_DIR}/learning/joint_timing_test.py)
 set_tests_properties(benchmark.learning_statistics PROPERTIES
   LABELS benchmark
-  ENVIRONMENT "PYTHONPATH=${PROJECT_SOURCE_DIR}/python/src:${PROJECT_SOURCE_DIR}/engine;PYTHONDONTWRITEBYTECODE=1")
+  ENVIRONMENT "PYTHONPATH=${PROJECT_SOURCE_DIR}/python/src:${PROJECT_SOURCE_DIR}/engine:${PROJECT_SOURCE_DIR}/tests/support;PYTHONDONTWRITEBYTECODE=1")
 if(WARPSMITH_TORCH)
   # The manual runs these scripts directly, so each must find the project's Python environment itself.
   foreach(name agents baselines decode http learning models optimize outside scaling search solutions synthesize tasks training)

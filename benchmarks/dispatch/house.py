@@ -3,7 +3,6 @@ import contextlib
 import json
 import os
 import pathlib
-import signal
 import struct
 import subprocess
 import sys
@@ -11,14 +10,14 @@ import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "support"))
+from cluster import Cluster  # noqa: E402
 from meter import peak_memory  # noqa: E402
-from processes import await_, die_with_parent  # noqa: E402
 
 
 class House:
-    def __init__(self, programs, folder, process):
-        self.programs, self.folder, self.process = programs, folder, process
-        self.address = (folder / "c" / "address").read_text()
+    def __init__(self, programs, cluster):
+        self.programs, self.folder, self.address = programs, cluster.house, cluster.address
+        self.process = cluster.processes["coordinator"]
 
     def load(self, *words):
         """What dispatch_load prints."""
@@ -31,7 +30,7 @@ class House:
         return peak_memory(self.process.pid)
 
     def store_mib(self):
-        return sum(file.stat().st_size for file in (self.folder / "c").glob("store.sqlite*")) / 2**20
+        return sum(file.stat().st_size for file in (self.folder / "coordinator").glob("store.sqlite*")) / 2**20
 
 
 @contextlib.contextmanager
@@ -43,19 +42,12 @@ def house(programs, disk, *options, sync_ms=0):
         folder = pathlib.Path(name).resolve()
         subprocess.run([programs / "warpsmith", "keys", "create", folder / "keys"], check=True,
                        stdout=subprocess.DEVNULL)
-        environment = os.environ | {"WARPSMITH_LOG": "error"}
+        environment = {"WARPSMITH_LOG": "error"}
         if sync_ms:
             (folder / "slow").write_bytes(struct.pack("qq", 1000 * sync_ms, 0))
             environment |= {"LD_PRELOAD": str(programs / "libdisturb.so"), "DISTURB": str(folder / "slow")}
-        process = subprocess.Popen(
-            [programs / "warpsmith-coordinator", "--listen", "tcp://127.0.0.1:*", "--directory", folder / "c",
-             "--keys", folder / "keys" / "coordinator.key", "--redis", f"unix:{folder}/none", *options],
-            env=environment, preexec_fn=die_with_parent)
-        try:
-            await_("the coordinator", lambda: process.poll() is not None or (folder / "c" / "address").exists())
-            if process.poll() is not None:
-                sys.exit("the coordinator did not start")
-            yield House(programs, folder, process)
-        finally:
-            process.send_signal(signal.SIGTERM)
-            process.wait()
+        with Cluster(folder, {"coordinator": ""}, redis=False) as cluster:
+            cluster.start(programs, "coordinator", environment=environment,
+                          flags=["--keys", folder / "keys" / "coordinator.key", *options])
+            yield House(programs, cluster)
+            cluster.stop()

@@ -4,7 +4,6 @@ import contextlib
 import re
 import statistics
 import subprocess
-import sys
 import time
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
@@ -12,6 +11,7 @@ from typing import Any
 
 import yaml
 
+from cluster_up import cluster_up
 from warpsmith import Client, Evaluation
 
 Points = list[dict[str, Any]]
@@ -105,18 +105,10 @@ def local_cluster(
 
 
 @contextlib.contextmanager
-def cluster_in(program: Path, folder: Path, device: str, *flags: str) -> Iterator[Cluster]:
+def cluster_in(
+    program: Path, folder: Path, device: str, *flags: str, directory: str | Path = "runs/default"
+) -> Iterator[Cluster]:
     """Runs `warpsmith up` in `folder`, which has a model list."""
-    address = folder / "runs/current/address"
-    address.unlink(missing_ok=True)  # A cluster that was killed leaves its address behind.
-    command: list[str | Path] = [program, "up", "--device", device, "--models", "models.toml"]
-    with subprocess.Popen([*command, *flags], cwd=folder, stdout=sys.stderr) as up:
-        try:
-            while not address.exists():
-                if up.poll() is not None:
-                    raise RuntimeError("warpsmith up ended")
-                time.sleep(0.1)
-            with Client((folder / "runs/current/gateway/address").read_text().strip()) as client:
-                yield Cluster(program, folder, client)
-        finally:
-            up.terminate()
+    flags = (f"--device={device}", "--models=models.toml", *flags)
+    with cluster_up(program, folder, *flags, directory=directory) as up, Client(up.url) as client:
+        yield Cluster(program, folder, client)
