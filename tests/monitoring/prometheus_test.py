@@ -5,8 +5,8 @@
 
 prometheus and promtool are looked for, or put, in FOLDER.
 """
+import contextlib
 import json
-import os
 import pathlib
 import re
 import signal
@@ -20,6 +20,7 @@ from files_test import FILES, ROOT, alerts, panels
 from programs import program
 
 sys.path.insert(0, str(ROOT / "tests/support"))
+from cluster_up import cluster_up  # noqa: E402
 from processes import await_, die_with_parent, free_port  # noqa: E402
 
 WARPSMITH, PROGRAMS = pathlib.Path(sys.argv[1]).resolve(), sys.argv[2]
@@ -34,22 +35,21 @@ def get(address, path, **parameters):
 
 
 def test(folder):
-    house, children = folder / "house", []
+    house, children, stack = folder / "house", [], contextlib.ExitStack()
     promtool, prometheus = program("promtool", PROGRAMS), program("prometheus", PROGRAMS)
 
-    def start(name, words, **environment):
+    def start(name, words):
         with open(folder / f"{name}.log", "w", encoding="utf-8") as log:
-            children.append(subprocess.Popen(words, cwd=folder, stdout=log, stderr=log, preexec_fn=die_with_parent,
-                                             env={**os.environ, **environment}))
+            children.append(subprocess.Popen(words, cwd=folder, stdout=log, stderr=log, preexec_fn=die_with_parent))
 
     house.mkdir()
     targets = {name: f"127.0.0.1:{free_port()}" for name in ("coordinator", "worker", "learner")}
     for name, address in targets.items():
         (house / f"{name}.toml").write_text(f'metrics = "{address}"\n')
     try:
-        start("up", [WARPSMITH, "up", "--device", "simulated", "--directory", house], WARPSMITH_LOG_FORMAT="json")
-        await_("the cluster", (house / "address").exists)
-        targets["gateway"] = (house / "gateway/address").read_text().strip().removeprefix("http://")
+        up = stack.enter_context(cluster_up(WARPSMITH, folder, "--device=simulated", directory=house,
+                                            log=folder / "up.log", variables={"WARPSMITH_LOG_FORMAT": "json"}))
+        targets["gateway"] = up.url.removeprefix("http://")
         for name, address in targets.items():
             await_(f"the {name} to be ready", lambda at=address: "ok" in ready(at))
             subprocess.run([promtool, "check", "metrics"], input=get(f"http://{address}", "/metrics"),
@@ -65,7 +65,7 @@ def test(folder):
             f"run: monitored\nsuites: [{ROOT}/suites/starter.yaml]\npolicy: {{kind: grammar}}\n"
             "algorithm: {advantage: trloo, turns: 2, group: 4, batch_episodes: 16, staleness: 2}\n"
             "reward: hybrid\nbudget: {evaluations: 100000}\ndevice: auto\nseed: 1\n")
-        start("run", [WARPSMITH, "run", "run.yaml", "--coordinator", (house / "address").read_text().strip()])
+        start("run", [WARPSMITH, "run", "run.yaml", "--coordinator", up.address])
 
         def query(text):
             for variable, value in (("$__rate_interval", "30s"), ("$run", ".*"), ("$instance", ".*")):
@@ -99,6 +99,7 @@ def test(folder):
             child.send_signal(signal.SIGINT)
         for child in children:
             child.wait(60)
+        stack.close()
 
 
 def ready(address):

@@ -41,11 +41,9 @@ def call(folder: Path, *arguments: object, status: int = 0) -> str:
 
 
 class Cluster:
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, folder: Path, url: str) -> None:
         self._folder = folder
-        self.client = warpsmith.Client(
-            (folder / "runs/default/gateway/address").read_text().strip()
-        )
+        self.client = warpsmith.Client(url)
 
     def submit(self, steps: int, **policy: object) -> int:
         """Submits a run at staleness 0, which fails if a sampler gap exceeds 1e-4."""
@@ -89,5 +87,5 @@ class Cluster:
 @contextlib.contextmanager
 def local_cluster(folder: Path, models: Path) -> Iterator[Cluster]:
     flags = ["--device=host", f"--models={models}"]
-    with cluster_up(BIN / "warpsmith", folder, *flags, log=folder / "up.log"):
-        yield Cluster(folder)
+    with cluster_up(BIN / "warpsmith", folder, *flags, log=folder / "up.log") as up:
+        yield Cluster(folder, up.url)
