@@ -49,6 +49,7 @@ if(WARPSMITH_TORCH)
            COMMAND ${WARPSMITH_VENV}/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/score/run scaling --answers 100
                    --bin $<TARGET_FILE_DIR:warpsmith>)
   set_tests_properties(benchmark.score benchmark.tasks PROPERTIES TIMEOUT 600 LABELS "benchmark,full")
+  set_tests_properties(benchmark.score PROPERTIES RUN_SERIAL TRUE)  # It asserts a ratio of times.
 endif()
 
 warpsmith_program(compile_for_gpus

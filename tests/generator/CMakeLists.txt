@@ -11,7 +11,7 @@ if(WARPSMITH_TORCH)
   add_test(NAME Generator.AConvolutionKeepsChannelsLast COMMAND ${layouts} -k "not every")
   add_test(NAME Generator.DefaultsSuitEveryLayout COMMAND ${layouts} -k every)
   set_tests_properties(Generator.AConvolutionKeepsChannelsLast PROPERTIES LABELS integration)
-  set_tests_properties(Generator.DefaultsSuitEveryLayout PROPERTIES LABELS full)
+  set_tests_properties(Generator.DefaultsSuitEveryLayout PROPERTIES LABELS full RUN_SERIAL TRUE)
   set_tests_properties(Generator.OperationsMatchPyTorchOnSpecialValues PROPERTIES LABELS integration)
   set_tests_properties(Generator.OperationsMatchPyTorchInEveryDtypeAndSchedule PROPERTIES LABELS full)
   set_tests_properties(Generator.OperationsMatchPyTorchOnSpecialValues
