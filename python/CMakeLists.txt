@@ -1,3 +1,8 @@
+# The tests share the build's cache, whose precompiled headers for baselines take two minutes to build.
+# TORCHINDUCTOR_VEC_ISA_OK skips Inductor's basic probes of the CPU, each of which imports PyTorch in a new process.
+set(environment WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith> PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}/src
+  PYTHONDONTWRITEBYTECODE=1 XDG_CACHE_HOME=${PROJECT_BINARY_DIR}/cache TORCHINDUCTOR_VEC_ISA_OK=1)
+
 # The package against real programs: gateway, coordinator, a worker with the simulated device.
 add_test(NAME Python.ClientAndAdapters
   COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest ${CMAKE_CURRENT_SOURCE_DIR}/tests
@@ -19,18 +24,19 @@ add_test(NAME Python.ImportsAModuleAndADefinition
           -k "task_from_names_dims or workloads_become or a_refusal_names or a_tolerance_keeps")
 set_tests_properties(Python.ClientAndAdapters Python.ImportsAModuleAndADefinition Python.OptimizeInItsDefaultMode
   PROPERTIES LABELS integration)
+set_tests_properties(Python.ClientAndAdapters Python.OptimizeInItsDefaultMode PROPERTIES COST 160)
 set_tests_properties(Python.Importers PROPERTIES LABELS full)
 set_tests_properties(Python.ClientAndAdapters Python.ImportsAModuleAndADefinition Python.Importers
   Python.OptimizeInItsDefaultMode PROPERTIES
   TIMEOUT 900
-  ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith-gateway>;PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}/src;PYTHONDONTWRITEBYTECODE=1")
+  ENVIRONMENT "${environment}")
 set(data_sets ${WARPSMITH_VENV}/bin/python3 -m pytest ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_definition_solutions.py
   ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_problem_sets.py)
 add_test(NAME Python.DataSetsAndTheirSolutions COMMAND ${data_sets} -k "not test_full_")
 add_test(NAME Python.DataSetsInEveryCommandAndBinding COMMAND ${data_sets} -k test_full_)
 set_tests_properties(Python.DataSetsAndTheirSolutions Python.DataSetsInEveryCommandAndBinding PROPERTIES
   LABELS integration TIMEOUT 1800
-  ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith-gateway>;PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}/src;PYTHONDONTWRITEBYTECODE=1;XDG_CACHE_HOME=${PROJECT_BINARY_DIR}/cache")
+  ENVIRONMENT "${environment}")
 set_tests_properties(Python.DataSetsInEveryCommandAndBinding PROPERTIES LABELS full)
 add_test(NAME Python.Optimize
   COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest ${CMAKE_CURRENT_SOURCE_DIR}/tests/full
@@ -40,7 +46,7 @@ add_test(NAME Python.Backend
           -k "test_backend_ or test_newest_pytorch")
 set_tests_properties(Python.Optimize Python.Backend PROPERTIES
   LABELS full TIMEOUT 2400
-  ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}/src;PYTHONDONTWRITEBYTECODE=1")
+  ENVIRONMENT "${environment}")
 add_test(NAME Python.RandomModules.Few
   COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_random_modules.py -k few)
 add_test(NAME Python.RandomModules.ThreeHundred
@@ -52,7 +58,7 @@ set_tests_properties(Python.RandomModules.ThreeHundred Python.RandomModules.AHun
   LABELS full TIMEOUT 18000)
 set_tests_properties(Python.RandomModules.Few Python.RandomModules.ThreeHundred
   Python.RandomModules.AHundredWithSearching PROPERTIES
-  ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}/src;PYTHONDONTWRITEBYTECODE=1")
+  ENVIRONMENT "${environment}")
 add_test(NAME Python.Types
   COMMAND ${WARPSMITH_VENV}/bin/python3 -m mypy
   WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})

@@ -30,6 +30,7 @@ def get_init_inputs():
 USE = """import torch
 from optimized.optimized import Model, ModelNew, dropin, get_inputs
 
+torch.manual_seed(0)
 plain, fast = Model(512).eval(), ModelNew(512).eval()
 plain.bias.data.normal_()
 fast.load_state_dict(plain.state_dict())
@@ -44,6 +45,7 @@ USE_STORE = """import torch
 from optimized.optimized import Model, ModelNew, get_inputs
 from warpsmith.backend import kernel_calls
 
+torch.manual_seed(0)
 plain, kept = Model(512).eval(), ModelNew(512).eval()
 plain.bias.data.normal_()
 kept.load_state_dict(plain.state_dict())
@@ -57,14 +59,13 @@ assert kernel_calls() > before
 """
 
 
-def optimize(tmp_path, *flags):
+def optimize(tmp_path, *flags, **variables):
     (tmp_path / "problem.py").write_text(PROBLEM)
-    (tmp_path / "tmp").mkdir()
     flags = ["--device=host", "--evaluations=1", "--json", *flags]
     done = subprocess.run(
         [f"{os.environ['WARPSMITH_BIN']}/warpsmith", "optimize", "problem.py", *flags],
         cwd=tmp_path,
-        env={**os.environ, "TMPDIR": str(tmp_path / "tmp"), "WARPSMITH_STORE": "store"},
+        env={**os.environ, "WARPSMITH_STORE": "store", **variables},
         capture_output=True,
         text=True,
     )
@@ -73,6 +74,7 @@ def optimize(tmp_path, *flags):
 
 
 def test_the_default_mode_stores_kernels_that_run_inside_inductors_code(tmp_path):
+    # This test keeps the shared TMPDIR, where Inductor caches a header that takes 30 s to compile.
     report = optimize(tmp_path)
     assert report["correct"] and report["speedup_eager"] > 0 and report["speedup_compile"] > 0
     environment = {**os.environ, "WARPSMITH_STORE": "store"}
@@ -80,7 +82,8 @@ def test_the_default_mode_stores_kernels_that_run_inside_inductors_code(tmp_path
 
 
 def test_the_command_writes_a_module_that_matches_the_original(tmp_path):
-    report = optimize(tmp_path, "--no-compile", "--keep-slower")
+    (tmp_path / "tmp").mkdir()
+    report = optimize(tmp_path, "--no-compile", "--keep-slower", TMPDIR=str(tmp_path / "tmp"))
     assert report["correct"] and report["speedup_eager"] > 0 and report["speedup_compile"] is None
     assert (tmp_path / report["kernels"][0]["file"]).read_text().startswith("/* warpsmith")
     assert not list((tmp_path / "tmp").glob("warpsmith*"))
