@@ -19,6 +19,13 @@ gc.set_threshold(50_000)  # As in the package's programs, this shortens PyTorch'
 BINARIES = pathlib.Path(os.environ["WARPSMITH_BIN"])
 
 
+@pytest.fixture(autouse=True)
+def fixed_seed():
+    """Gives a test the same random tensors in every run. Client tests do not import PyTorch."""
+    if torch := sys.modules.get("torch"):
+        torch.manual_seed(0)
+
+
 class Gateway:
     program = str(BINARIES / "warpsmith-gateway")
 

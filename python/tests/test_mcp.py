@@ -9,7 +9,7 @@ import subprocess
 from conftest import BINARIES
 from mcp import Client
 from mcp.client.stdio import StdioServerParameters, stdio_client
-from processes import await_, die_with_parent
+from processes import await_, die_with_parent, free_port
 
 import warpsmith
 
@@ -84,8 +84,7 @@ def test_resources_and_a_prompt(house):
 
 
 def test_over_http(house):
-    with socket.create_server(("127.0.0.1", 0)) as free:
-        port = free.getsockname()[1]
+    port = free_port()
     server = subprocess.Popen([WARPSMITH, "mcp", f"--http={port}"], cwd=house, preexec_fn=die_with_parent)
 
     def listens():
