@@ -11,12 +11,15 @@ import sys
 import tempfile
 import urllib.request
 
-from work import AWAY, LEASE_S, PATIENCE_S, ROOT, RUN, SUITE, Workshop
+from work import AWAY, LEASE_S, PATIENCE_S, ROOT, RUN, SETTINGS, SUITE, Workshop
 
 sys.path.insert(0, str(ROOT / "tests" / "support"))
 from processes import await_, free_port  # noqa: E402
 
 EVALUATIONS = 400
+# Every evaluation must finish, so a stall of the machine must not cost the only worker its jobs.
+PATIENT = {**SETTINGS, "coordinator": f"lease_ms = {PATIENCE_S * 1000}\ndead_ms = {PATIENCE_S * 1000}\n"
+                                      "heartbeat_ms = 300\nretry_base_ms = 100\n"}
 
 
 def submit(house):
@@ -76,7 +79,7 @@ def main():
     if len(sys.argv) != 2:
         sys.exit(__doc__)
     with tempfile.TemporaryDirectory(prefix="warpsmith-deleted-", ignore_cleanup_errors=True) as folder:
-        with Workshop(pathlib.Path(folder), pathlib.Path(sys.argv[1]).resolve()) as house:
+        with Workshop(pathlib.Path(folder), pathlib.Path(sys.argv[1]).resolve(), PATIENT) as house:
             play(house)
 
 

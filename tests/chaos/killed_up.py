@@ -18,10 +18,11 @@ import tempfile
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from processes import die_with_parent  # noqa: E402
+from processes import await_, die_with_parent  # noqa: E402
 
 PATIENCE_S = 30
 START_S = 120
+LEAST_PROCESSES = 5
 
 
 def session_members(session):
@@ -49,10 +50,9 @@ def play(args, moment):
                               stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, start_new_session=True,
                               preexec_fn=die_with_parent)
         if moment is None:
-            deadline = time.monotonic() + START_S
-            while not pathlib.Path(directory, "address").exists() and time.monotonic() < deadline:
-                time.sleep(0.05)
-            time.sleep(1)
+            await_("the cluster", lambda: pathlib.Path(directory, "address").exists()
+                   and len(session_members(up.pid)) >= LEAST_PROCESSES, START_S)
+            time.sleep(1)  # The workers start their own children meanwhile.
         else:
             time.sleep(moment)
         seen = len(session_members(up.pid))
@@ -82,7 +82,7 @@ def main():
         if left:
             print(f"killed_up: FAILED: killed after {moment} s it leaves {left}", file=sys.stderr)
             return 1
-    if seen < 5:
+    if seen < LEAST_PROCESSES:
         print(f"killed_up: FAILED: only {seen} processes were up in the end: nothing was shown", file=sys.stderr)
         return 1
     print(f"{args.rounds} rounds, {seen} processes in the last, none left behind")

@@ -12,9 +12,11 @@ from processes import await_  # noqa: E402
 
 LEASE_S = 3
 SUITE = ROOT / "suites" / "starter.yaml"
+# A worker is declared dead soon, so that short faults move its jobs. A busy machine can have the same effect at any
+# moment, and no check may depend on its absence. Cordons are therefore off: they idle a worker for minutes.
 SETTINGS = {
     "coordinator": f"lease_ms = {LEASE_S * 1000}\nheartbeat_ms = 300\ntorpid_ms = 1000\ndead_ms = 2000\n"
-                   "retry_base_ms = 100\nrepeat_ms = 500\nweights_grace_ms = 1000\n",
+                   "retry_base_ms = 100\nrepeat_ms = 500\nweights_grace_ms = 1000\ncordon_losses = 0\n",
     "worker": "simulated_delay_ms = 20\nsimulated_trouble = 0.01\ncapacity = 4\ndrain_grace_s = 1\n",
     "learner": "repeat_s = 1\n",
 }
@@ -41,9 +43,9 @@ AWAY = (4, 5)
 class Workshop(Cluster):
     """A cluster of one release that notices faults soon."""
 
-    def __init__(self, folder, binaries):
+    def __init__(self, folder, binaries, settings=SETTINGS):
         self.binaries = binaries
-        super().__init__(folder, SETTINGS)
+        super().__init__(folder, settings)
 
     def start(self, name, address=None, environment=None):
         super().start(self.binaries, name, address, environment)
@@ -76,9 +78,10 @@ class Workshop(Cluster):
 class Work(threading.Thread):
     """Keeps the cluster busy until `enough` is set: learning runs, and lists of candidates beside them."""
 
-    def __init__(self, house, seed, checkpoint_steps=1):
+    def __init__(self, house, seed, checkpoint_steps=1, evaluations=EVALUATIONS):
         super().__init__(daemon=True)
         self.house, self.seed, self.checkpoint_steps = house, seed, checkpoint_steps
+        self.evaluations = evaluations
         self.enough = threading.Event()
         self.runs = self.lists = 0
         self.problem = None
@@ -100,7 +103,7 @@ class Work(threading.Thread):
 
     def submit(self):
         path = self.house.house / "run.yaml"
-        path.write_text(RUN.format(suite=SUITE, evaluations=EVALUATIONS, seed=self.seed + self.runs,
+        path.write_text(RUN.format(suite=SUITE, evaluations=self.evaluations, seed=self.seed + self.runs,
                                    checkpoint_steps=self.checkpoint_steps))
         done = self.house.command(self.house.binaries, "run", str(path), "--detach")
         assert done.returncode in (0, *AWAY), f"run: {done.returncode} {done.stdout}{done.stderr}"
