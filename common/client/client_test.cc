@@ -52,7 +52,7 @@ class Network : public Transport {
 };
 
 struct Rig {
-  explicit Rig(Network::Answer answer, Duration nobody = seconds(4)) {
+  explicit Rig(Network::Answer answer, Duration nobody = seconds(60)) {
     auto owned = std::make_unique<Network>(std::move(answer));
     network = owned.get();
     client = std::make_unique<Client>(std::move(owned), "tcp://here:1", nobody);
@@ -127,7 +127,7 @@ TEST(Client, ACoordinatorOfAnotherReleaseIsSaidAtOnce) {
     return std::vector{ClientAnswer{call.id, RunAccepted{RunId(1)}}};
   });
   network->format_version = 99;
-  Client client(std::move(network), "tcp://here:1", seconds(4));
+  Client client(std::move(network), "tcp://here:1", seconds(60));
   const auto accepted = client.Ask<RunAccepted>(SubmitRun{}, std::chrono::hours(1));
   ASSERT_FALSE(accepted);
   EXPECT_THAT(accepted.error().message, HasSubstr("format version 99"));
@@ -172,7 +172,7 @@ TEST(Paging, JoinsThePagesOfBestKernels) {
     return {{call.id, BestTable{RunId(1), {{.task = TaskId(after + "x")}}, after.size() < 2}}};
   };
   Client client(std::make_unique<Network>(answer), "here");
-  const BestTable table = *FetchBestTable(client, RunId(1), seconds(5));
+  const BestTable table = *FetchBestTable(client, RunId(1), seconds(60));
   ASSERT_EQ(table.rows.size(), 3U);
   EXPECT_EQ(table.rows.back().task, TaskId("xxx"));
   EXPECT_FALSE(table.more);

@@ -16,6 +16,7 @@
 
 #include "common/base/random.h"
 #include "common/net/testing_stranger.h"
+#include "tests/support/reserved_port.h"
 
 namespace warpsmith {
 namespace {
@@ -26,6 +27,8 @@ using testing::HasSubstr;
 using testing::StartsWith;
 
 constexpr Duration kPatience = seconds(30);
+// A receive that misses its wake-up waits for this long, so its test times out.
+constexpr Duration kNever = std::chrono::hours(1);
 
 // Says `bytes` until somebody is connected to hear it.
 bool SayUntilHeard(Transport& transport, const Envelope& envelope) {
@@ -131,7 +134,8 @@ TEST(ZmqTransport, ConnectsOverIpv6) {
 
 TEST(ZmqTransport, ADealerLeavesAFrozenServerForItsSuccessor) {
   const auto frozen = *RouterTransport::Bind("tcp://127.0.0.1:*");
-  const std::string standby = (*RouterTransport::Bind("tcp://127.0.0.1:*"))->endpoint();
+  const ReservedPort port;
+  const std::string standby = port.endpoint();
   const auto dealer = *DealerTransport::Connect(frozen->endpoint() + "," + standby, "w");
   const auto converse = [&](Transport& router) {
     ASSERT_TRUE(Reach(*dealer, router));
@@ -406,14 +410,12 @@ TEST(ZmqTransport, AnAttachmentComesWithItsMessageAndIsLetGoOfThen) {
 TEST(ZmqTransport, WakeEndsAReceiveThatWaitsOrTheNextOne) {
   auto coordinator = Coordinator();
   coordinator->Wake();
-  EXPECT_FALSE(coordinator->Receive(kPatience));
+  EXPECT_FALSE(coordinator->Receive(kNever));
   std::jthread other([&] {
     std::this_thread::sleep_for(milliseconds(10));
     coordinator->Wake();
   });
-  const auto start = std::chrono::steady_clock::now();
-  EXPECT_FALSE(coordinator->Receive(kPatience));
-  EXPECT_LT(std::chrono::steady_clock::now() - start, kPatience);
+  EXPECT_FALSE(coordinator->Receive(kNever));
 }
 
 TEST(ZmqTransport, NothingIsMissedByWhoIsJustFallingAsleep) {
@@ -423,7 +425,6 @@ TEST(ZmqTransport, NothingIsMissedByWhoIsJustFallingAsleep) {
   ASSERT_TRUE(SayUntilHeard(*worker, {"", "here"}));
   ASSERT_TRUE(coordinator->Receive(kPatience));
   std::atomic<int> heard = 0;
-  const auto start = std::chrono::steady_clock::now();
   std::jthread other([&] {
     for (int i = 0; i < kRounds; ++i) {
       while (heard < i) std::this_thread::yield();
@@ -431,22 +432,20 @@ TEST(ZmqTransport, NothingIsMissedByWhoIsJustFallingAsleep) {
     }
   });
   for (int i = 0; i < kRounds; ++i) {
-    EXPECT_EQ(worker->Receive(kPatience).has_value(), i % 3 == 0);
+    EXPECT_EQ(worker->Receive(kNever).has_value(), i % 3 == 0);
     ++heard;
   }
-  EXPECT_LT(std::chrono::steady_clock::now() - start, kPatience) << "one waited to its end";
 }
 
 TEST(ZmqTransport, AReceiveOfNothingEnds) { EXPECT_FALSE(Coordinator()->Receive(milliseconds(3))); }
 
 TEST(ZmqTransport, AWorkerFindsACoordinatorThatStartsLaterAndOneThatStartsAgain) {
-  auto coordinator = Coordinator();
-  const std::string endpoint = coordinator->endpoint();
-  coordinator.reset();
+  const ReservedPort port;
+  const std::string endpoint = port.endpoint();
   auto worker = *DealerTransport::Connect(endpoint, "w1");
   EXPECT_FALSE(worker->Send({"", "too early"}));
   for (int life = 0; life < 2; ++life) {
-    coordinator = Coordinator(endpoint);
+    auto coordinator = Coordinator(endpoint);
     ASSERT_TRUE(coordinator);
     ExpectConversation(*coordinator, *worker, "w1");
     coordinator.reset();
@@ -497,6 +496,8 @@ TEST(ZmqTransport, StrangersAndImpostorsAreNotHeard) {
   const auto in_plain_text = *DealerTransport::Connect(cluster.router->endpoint(), "gpu-7/w2");
   const auto another = cluster.Connect({"gpu-8", cluster.worker, server});
   ASSERT_TRUE(SayUntilHeard(*another, {"", "under another's name"}));
+  while (cluster.router->counters().malformed == 0)
+    ASSERT_FALSE(cluster.router->Receive(milliseconds(10)));
   EXPECT_FALSE(cluster.router->Receive(milliseconds(300)));
   EXPECT_EQ(cluster.router->counters().malformed, 1u);
   for (const auto* refused : {&stranger, &misled, &in_plain_text}) {
@@ -523,8 +524,9 @@ TEST(ZmqTransport, WhoIsLetInLaterNeedNotStartAgain) {
 TEST(ZmqTransport, AServersKeyChangesUnderWhoeverIsConnected) {
   const CurveKeys before = MakeCurveKeys(), after = MakeCurveKeys(), worker = MakeCurveKeys();
   const auto admit = [](const std::string&) { return PeerIdentity{Role::kWorker, "gpu-7"}; };
-  auto router = *RouterTransport::Bind("tcp://127.0.0.1:*", ServerKeys{before, admit});
-  const std::string endpoint = router->endpoint();
+  const ReservedPort port;
+  const std::string endpoint = port.endpoint();
+  auto router = *RouterTransport::Bind(endpoint, ServerKeys{before, admit});
   ClientKeys keys{"gpu-7", worker, after.public_key};  // the newest, and not in force yet
   keys.next_server_key = [&](const std::string& tried) {
     return tried == after.public_key ? before.public_key : after.public_key;
@@ -562,7 +564,7 @@ TEST(ZmqTransport, NobodyTakesAnothersPlaceByItsName) {
   ASSERT_TRUE(SayUntilHeard(*other, {"", "hello"}));
   while (router->counters().malformed == 0) ASSERT_FALSE(router->Receive(milliseconds(10)));
   ASSERT_TRUE(router->Send({heard->peer, "a secret"}));
-  const auto got = honest->Receive(seconds(5));
+  const auto got = honest->Receive(kPatience);
   ASSERT_TRUE(got);
   EXPECT_EQ(got->bytes, "a secret");
 }

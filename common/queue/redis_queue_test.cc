@@ -86,7 +86,9 @@ TEST_F(RedisQueueTest, AReaderThatWaitsWhileTheStreamGoesComesBack) {
   ASSERT_TRUE(queue->Publish(kStream, {{"", 0, "x"}}));
   ASSERT_EQ(queue->Read(kStream, 10, {})->size(), 1u);
   std::jthread wiper([&] {
-    std::this_thread::sleep_for(milliseconds(30));
+    EXPECT_TRUE(Soon([&] {
+      return redis_->Command({"INFO", "clients"}).find("blocked_clients:1") != std::string::npos;
+    }));
     redis_->Command({"FLUSHALL"});
   });
   auto read = queue->Read(kStream, 10, seconds(20));
@@ -311,7 +313,9 @@ TEST_F(RedisQueueTest, TlsServersAreBelievedForTheirCertificateOnly) {
   ASSERT_NE(port, "") << "no free port";
 
   const auto ping = [&](const std::string& host, const std::string& ca) {
-    return std::move(*RedisQueue::Make({.address = "tls:" + host + ":" + port, .ca = ca}))->Ping();
+    const std::string address = "tls:" + host + ":" + port;
+    return std::move(*RedisQueue::Make({.address = address, .timeout = seconds(20), .ca = ca}))
+        ->Ping();
   };
   EXPECT_TRUE(ping("127.0.0.1", certificate));
   const Status stranger = ping("127.0.0.1", "");
@@ -321,8 +325,11 @@ TEST_F(RedisQueueTest, TlsServersAreBelievedForTheirCertificateOnly) {
   EXPECT_EQ(ping("127.0.0.1", key).error().code, ErrorCode::kInvalidInput);
 
   // The payload spans many TLS records, and the queue reconnects after the server drops it.
-  const auto queue = std::move(*RedisQueue::Make(
-      {.address = "tls:127.0.0.1:" + port, .timeout = seconds(2), .ca = certificate}));
+  const auto connect = [&](Duration timeout) {
+    return std::move(*RedisQueue::Make(
+        {.address = "tls:127.0.0.1:" + port, .timeout = timeout, .ca = certificate}));
+  };
+  const auto queue = connect(seconds(20));
   const std::string payload(3 << 20, 'x');
   ASSERT_TRUE(queue->Publish(kStream, {{"", 0, payload}}));
   redis_->Command({"CLIENT", "KILL", "TYPE", "normal"});
@@ -332,8 +339,10 @@ TEST_F(RedisQueueTest, TlsServersAreBelievedForTheirCertificateOnly) {
   ASSERT_EQ(read->size(), 1U);
   EXPECT_TRUE(read->front().payload == payload);
 
+  const auto impatient = connect(milliseconds(200));
+  ASSERT_TRUE(Soon([&] { return impatient->Ping().has_value(); }));
   redis_->Freeze();
-  const Status frozen = queue->Ping();
+  const Status frozen = impatient->Ping();
   redis_->Thaw();
   ASSERT_FALSE(frozen);
   EXPECT_THAT(frozen.error().message, HasSubstr("timed out"));

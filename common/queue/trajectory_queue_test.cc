@@ -52,7 +52,8 @@ class RedisServer : public Server {
  public:
   RedisServer() : redis_(PrivateRedis::Start()) { EXPECT_TRUE(redis_) << redis_.error().message; }
   std::unique_ptr<TrajectoryQueue> Connect() override {
-    return std::move(*RedisQueue::Make({.address = redis_->address()}));
+    return std::move(
+        *RedisQueue::Make({.address = redis_->address(), .timeout = std::chrono::seconds(20)}));
   }
   void Wipe() override { redis_->Command({"FLUSHALL"}); }
   void LoseEntry(const std::string& stream, const QueuedTrajectory& item) override {

@@ -197,9 +197,8 @@ class RealRedisTest : public StreamPublisherTest {
     learner = Connect();
     EXPECT_EQ(Read(*learner, "s", 4).size(), 4u);
   }
-  std::unique_ptr<TrajectoryQueue> Connect() {
-    return std::move(
-        *RedisQueue::Make({.address = redis->address(), .timeout = milliseconds(500)}));
+  std::unique_ptr<TrajectoryQueue> Connect(Duration timeout = kPatience) {
+    return std::move(*RedisQueue::Make({.address = redis->address(), .timeout = timeout}));
   }
   // What comes until all of these have.
   void ExpectAll(std::set<uint64_t> missing) {
@@ -223,6 +222,8 @@ TEST_F(RealRedisTest, AUserWhoMayNotListKeysIsServedAllTheSame) {
 }
 
 TEST_F(RealRedisTest, AServerThatHangsIsWaitedForByNobodyElse) {
+  Publish(Connect(milliseconds(500)));
+  publisher->Do(OpenStream{kRun, "s", 0, 4});
   redis->Freeze();
   Accept(1000);  // returns although nothing can be published
   AwaitHealth(false);

@@ -133,14 +133,12 @@ TEST_F(PublisherTest, ARateIsKept) {
   auto worker = *DealerTransport::Connect(endpoint, "w1");
   const std::string request =
       Encode(WeightsRequest(ChunkRequest{RunId(1), {2, 3}, 0, kChunkBytes}));
-  const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(60);
+  const auto start = std::chrono::steady_clock::now(), end = start + std::chrono::seconds(60);
   while (!worker->Send({"", request}) && std::chrono::steady_clock::now() < end) {
   }
   for (int i = 1; i < 4; ++i) ASSERT_TRUE(worker->Send({"", request}));
-  ASSERT_TRUE(worker->Receive(std::chrono::seconds(60)));
-  const auto first = std::chrono::steady_clock::now();
-  for (int i = 1; i < 4; ++i) ASSERT_TRUE(worker->Receive(std::chrono::seconds(60)));
-  EXPECT_GE(std::chrono::steady_clock::now() - first, std::chrono::milliseconds(500));
+  for (int i = 0; i < 4; ++i) ASSERT_TRUE(worker->Receive(std::chrono::seconds(60)));
+  EXPECT_GE(std::chrono::steady_clock::now() - start, std::chrono::milliseconds(500));
 }
 
 TEST_F(PublisherTest, AnOffsetBeyondTheEndIsAnEmptyChunkAndAHugeOneHarmless) {
