@@ -43,7 +43,7 @@ TEST(Metrics, WhoFindsItsPortTakenGoesOnWithout) {
   EXPECT_EQ(Get(*first, "/healthz").status, 200);
 }
 
-TEST(Metrics, WhoeverConnectsAndSaysNothingDelaysNobody) {
+TEST(TimedMetrics, WhoeverConnectsAndSaysNothingDelaysNobody) {
   const auto server = MetricsServer::Start("127.0.0.1:0", "test").value();
   const auto waits_for_the_silent = [&] {
     std::vector<UniqueFd> silent;

@@ -26,7 +26,10 @@ class Puller : public ::testing::Test {
  protected:
   void SetUp() override { folder_ = std::move(*TempDirectory::Make("puller-test")); }
   WeightsPuller::Options Options() {
-    return {.directory = folder_.path() / "weights", .window = 16, .repeat = 200ms, .silence = 2s};
+    return {.directory = folder_.path() / "weights",
+            .window = 16,
+            .repeat = 200ms,
+            .silence = kPatience};
   }
   std::function<void(PullEvent)> Tell() {
     return [this](PullEvent event) {
@@ -56,6 +59,9 @@ class Puller : public ::testing::Test {
   std::mutex mutex_;
   std::vector<PullEvent> events_;
 };
+
+// A live learner must answer within the timeout that gives up on a dead one.
+using TimedPuller = Puller;
 
 TEST_F(Puller, FetchesAnOddSizeAndKeepsTheNewestTwo) {
   FakeLearner learner(folder_.path(), 100'001);
@@ -98,10 +104,11 @@ TEST_F(Puller, WritesOverASpareFileOfAnySizeButNeverOverTheNewestWeights) {
   EXPECT_EQ(Files("run-3"), 2u);
 }
 
-TEST_F(Puller, SaysThatWeightsAreComingOnlyWhenChunksCome) {
+TEST_F(TimedPuller, SaysThatWeightsAreComingOnlyWhenChunksCome) {
   FakeLearner learner(folder_.path(), 50'000);
   auto options = Options();
   options.report = {};
+  options.silence = 2s;
   WeightsPuller puller(options, Tell());
   puller.Pull({learner.Announce(1)});
   learner.Serve([&] { return Events() == 1; }, [](Chunk& chunk) { chunk.run = RunId(99); });
@@ -161,8 +168,9 @@ TEST_F(Puller, RefusesAWholeThatIsNotWhatWasAnnounced) {
 }
 
 // It comes back under its own incarnation, with the weights that it had.
-TEST_F(Puller, GoesOnWhereALearnerDiedWithTheOneThatHasTheSameWeights) {
+TEST_F(TimedPuller, GoesOnWhereALearnerDiedWithTheOneThatHasTheSameWeights) {
   auto options = Options();
+  options.silence = 2s;
   options.window = 5;  // once the 15th chunk is asked for, 10 have come
   options.repeat = kPatience;
   WeightsPuller puller(options, Tell());
@@ -192,9 +200,10 @@ TEST_F(Puller, GoesOnWhereALearnerDiedWithTheOneThatHasTheSameWeights) {
   EXPECT_EQ(learner.served, served) << "they are here already";
 }
 
-TEST_F(Puller, GoesOnInTheMiddleOfAShard) {
+TEST_F(TimedPuller, GoesOnInTheMiddleOfAShard) {
   FakeLearner learner(folder_.path(), 100'000);
   auto options = Options();
+  options.silence = 2s;
   options.repeat = kPatience;
   WeightsPuller puller(options, Tell());
   auto announcement = learner.Announce(1);
@@ -226,7 +235,9 @@ TEST_F(Puller, AsksAgainForChunksThatWereLost) {
 
 TEST_F(Puller, GivesUpOnASilentLearnerAndOnImpossibleSizes) {
   FakeLearner learner(folder_.path(), 50'000);
-  WeightsPuller puller(Options(), Tell());
+  auto options = Options();
+  options.silence = 300ms;
+  WeightsPuller puller(options, Tell());
   puller.Pull({learner.Announce(1)});
   TimePoint end = SystemClock().Now() + kPatience;
   while (Events() < 1 && SystemClock().Now() < end) std::this_thread::sleep_for(20ms);

@@ -12,7 +12,7 @@ warpsmith_library(oracle TORCH
        prepared_part_codec.cc reference_slices.cc torch_memory.cc
   DEPS judgement device lowering recording suite wire frames model runtime base)
 warpsmith_library(lint_support SRCS forked_pool.cc lint_cache.cc lint_progress.cc DEPS model runtime wire)
-warpsmith_test(lint_support_test SRCS lint_support_test.cc DEPS lint_support)
+warpsmith_test(lint_support_test TIMED SRCS lint_support_test.cc DEPS lint_support)
 warpsmith_library(lint_suites TORCH SRCS lint_suites.cc task_filters.cc DEPS lint_support oracle)
 # libtorch is built with NDEBUG. Without it, RecordFunction::inputs asserts on a member that the library never sets.
 set_source_files_properties(operator_observer.cc PROPERTIES COMPILE_DEFINITIONS NDEBUG SKIP_UNITY_BUILD_INCLUSION ON)
@@ -22,7 +22,8 @@ warpsmith_test(oracle_test TORCH
 warpsmith_test(false_rewards_test TORCH
   SRCS device_tally_test.cc input_layouts_test.cc input_patterns_test.cc narrow_types_test.cc task_combinations_test.cc
        widening_test.cc
-  DEPS oracle fake_oracle_device)
+  DEPS oracle fake_oracle_device
+  LABELS integration)
 if(TARGET false_rewards_test)
   # libtorch's include folder has its own fmt, whose library is not linked.
   target_compile_definitions(false_rewards_test PRIVATE FMT_HEADER_ONLY)
@@ -34,9 +35,10 @@ warpsmith_test(baselines_gpu_test TORCH
   SRCS baselines_gpu_test.cc
   DEPS oracle cuda_device
   LABELS gpu SERIAL)
-warpsmith_test(lint_test TORCH
+warpsmith_test(lint_test TORCH TIMED
   SRCS lint_test.cc local_tolerance_test.cc pointed_axis_test.cc torch_cache_test.cc
-  DEPS lint_suites oracle fake_oracle_device)
+  DEPS lint_suites oracle fake_oracle_device
+  LABELS integration)
 set(release ${PROJECT_BINARY_DIR}/generated/release.cc)
 add_custom_target(revision
   COMMAND ${CMAKE_COMMAND} -D VERSION=${PROJECT_VERSION} -D SOURCE=${PROJECT_SOURCE_DIR} -D OUTPUT=${release}

@@ -51,7 +51,7 @@ TEST(ForkedPool, RunsItemsConcurrently) {
   ::munmap(shared, sizeof(std::atomic<int>));
 }
 
-TEST(ForkedPool, ContinuesAfterACrashAndATimeout) {
+TEST(TimedForkedPool, ContinuesAfterACrashAndATimeout) {
   const auto run = [](size_t item, const BeginStep& begin_step) {
     begin_step(item + 10);
     if (item == 0) (void)::raise(SIGTERM);

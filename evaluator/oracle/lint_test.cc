@@ -194,7 +194,6 @@ class SuitesOfTasks : public testing::Test {
   SuitesOfTasks() {
     EXPECT_TRUE(::mkdtemp(folder_));
     settings_.device = "host";
-    settings_.limit = std::chrono::seconds(5);
     settings_.open = [](DeviceKind) { return std::make_unique<FakeOracleDevice>(); };
   }
   ~SuitesOfTasks() override { std::filesystem::remove_all(folder_); }
@@ -226,13 +225,17 @@ class SuitesOfTasks : public testing::Test {
   LintSettings settings_;
 };
 
-TEST_F(SuitesOfTasks, EveryTaskIsLookedAtWhateverTheOnesBeforeDid) {
+// The other references must end within the time limit that stops an endless one.
+using TimedSuitesOfTasks = SuitesOfTasks;
+
+TEST_F(TimedSuitesOfTasks, EveryTaskIsLookedAtWhateverTheOnesBeforeDid) {
   Add("endless", "          while n > 0:\n              x = x + 1\n          return x\n");
   Add("zeros", "          return x * 0\n");
   Add("huge", "          return x + torch.ones([n * 1000000000]).sum()\n");
   Add("fine", "          return x * 2\n");
   Add("edge", "          return x[1:] * 2\n", "\n      {train: [{n: 10}]}");
   settings_.memory = uint64_t{4} << 30;
+  settings_.limit = std::chrono::seconds(5);
   const auto [status, said] = Lint();
   EXPECT_NE(status, 0);
   EXPECT_THAT(said, AllOf(HasSubstr("s.yaml:11: task s/endless: case {n: 1000}: its reference took "

@@ -17,7 +17,7 @@ endforeach()
 add_custom_target(inductor_files ALL DEPENDS ${inductor_scripts})
 add_dependencies(warpsmith_process_evaluator inductor_files warpsmith-recorder)
 warpsmith_program(worker_fake_child SRCS testing/fake_child.cc DEPS wire frames runtime)
-warpsmith_test(process_evaluator_test SERVICE
+warpsmith_test(process_evaluator_test SERVICE TIMED
   SRCS case_recorder_test.cc compiled_test.cc gpu_presence_test.cc measuring_clock_test.cc process_evaluator_test.cc
        baseline_builder_test.cc failure_attribution_test.cc second_evaluation_test.cc triton_builder_test.cc
        memory_limits_test.cc node_share_test.cc resource_plan_test.cc
@@ -27,10 +27,10 @@ warpsmith_test(compiler_pool_test SRCS compiler_pool_test.cc DEPS process_evalua
 add_dependencies(compiler_pool_test warpsmith-compiler)
 
 # The whole chain on the host device; its oracle needs libtorch.
-warpsmith_test(host_evaluator_test TORCH
+warpsmith_test(host_evaluator_test TORCH TIMED
   SRCS host_evaluator_test.cc launcher_evaluation_test.cc model_recorder_test.cc
   DEPS process_evaluator suite runtime
-  TIMEOUT 300)
+  LABELS integration TIMEOUT 300)
 if(TARGET host_evaluator_test)
   target_compile_definitions(host_evaluator_test PRIVATE WARPSMITH_SUITES="${PROJECT_SOURCE_DIR}/suites")
   add_dependencies(host_evaluator_test warpsmith-compiler warpsmith-oracle warpsmith-runner)

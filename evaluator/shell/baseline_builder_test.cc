@@ -80,6 +80,9 @@ class BaselineBuilderTest : public testing::Test {
   std::unique_ptr<BaselineBuilder> builder_;
 };
 
+// A healthy build must end within the time limit that stops a hung one.
+using TimedBaselineBuilderTest = BaselineBuilderTest;
+
 TEST_F(BaselineBuilderTest, OneServerBuildsAllTasksOnTheGpuOfTheJob) {
   for (const char* name : {"first", "fails", "second"}) EXPECT_EQ(Prepare(name), "");
   EXPECT_TRUE(Has("first") && Has("second"));
@@ -94,7 +97,7 @@ TEST_F(BaselineBuilderTest, BuildsAHoldoutCaseOnlyForAJobThatTimesIt) {
   EXPECT_TRUE(Has("task-holdout"));
 }
 
-TEST_F(BaselineBuilderTest, ABuildThatHangsDoesNotAffectTheNext) {
+TEST_F(TimedBaselineBuilderTest, ABuildThatHangsDoesNotAffectTheNext) {
   options_.limit = std::chrono::seconds(2);
   EXPECT_EQ(Prepare("hangs"), "");
   EXPECT_EQ(Prepare("next"), "");

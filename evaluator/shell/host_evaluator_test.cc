@@ -68,6 +68,9 @@ class HostEvaluator : public ::testing::Test {
   static inline ProcessEvaluator* evaluator_ = nullptr;
 };
 
+// A busy machine makes a measurement too noisy.
+using TimedHostEvaluator = HostEvaluator;
+
 TEST_F(HostEvaluator, EveryStarterIsCorrect) {
   std::vector<std::pair<std::string, std::future<Evaluation>>> waiting;
   for (const Task& task : suite_->tasks) {
@@ -80,7 +83,7 @@ TEST_F(HostEvaluator, EveryStarterIsCorrect) {
   }
 }
 
-TEST_F(HostEvaluator, AMeasurementNamesItsDeviceAndItsCases) {
+TEST_F(TimedHostEvaluator, AMeasurementNamesItsDeviceAndItsCases) {
   Evaluation record;
   bool noisy = true;
   for (int attempt = 0; attempt < 10 && noisy; ++attempt) {
@@ -208,9 +211,10 @@ std::string KernelBomb() {
   return text;
 }
 
-class CompileBombs : public ::testing::TestWithParam<DeviceKind> {};
+// A plain source must compile within the time limit that stops the bombs.
+class TimedCompileBombs : public ::testing::TestWithParam<DeviceKind> {};
 
-TEST_P(CompileBombs, EndInTheirLimitsAndLeaveTheCompilerFree) {
+TEST_P(TimedCompileBombs, EndInTheirLimitsAndLeaveTheCompilerFree) {
   EvaluationLimits limits;
   limits.compile = 3s;
   auto pool =
@@ -227,13 +231,7 @@ TEST_P(CompileBombs, EndInTheirLimitsAndLeaveTheCompilerFree) {
                     [promise](CompileDone done) { promise->set_value(std::move(done)); });
     return promise->get_future().get();
   };
-  auto patient = [&] {  // the machine may be busy: a plain text is tried more than once
-    for (int i = 0; i < 5; ++i) {
-      CompileDone done = compile("// try " + std::to_string(i) + "\n");
-      if (!std::holds_alternative<Outcome>(done.result)) return true;
-    }
-    return false;
-  };
+  int plain_sources = 0;  // Each one differs, so that none comes from the cache.
   std::vector<std::string> bombs = {MacroBomb(), TemplateBomb()};
   if (GetParam() == DeviceKind::kCuda) bombs.push_back(KernelBomb());  // g++ leaves them out
   for (const std::string& bomb : bombs) {
@@ -241,11 +239,12 @@ TEST_P(CompileBombs, EndInTheirLimitsAndLeaveTheCompilerFree) {
     const auto* outcome = std::get_if<Outcome>(&done.result);
     ASSERT_TRUE(outcome) << "it compiled";
     EXPECT_TRUE(IsRewarded(*outcome)) << Describe(*outcome);
-    EXPECT_TRUE(patient());
+    const CompileDone next = compile("// " + std::to_string(++plain_sources) + "\n");
+    EXPECT_FALSE(std::holds_alternative<Outcome>(next.result));
   }
 }
 
-INSTANTIATE_TEST_SUITE_P(Devices, CompileBombs,
+INSTANTIATE_TEST_SUITE_P(TimedDevices, TimedCompileBombs,
                          ::testing::Values(DeviceKind::kCuda, DeviceKind::kHost),
                          [](const auto& device) { return std::string(ToString(device.param)); });
 

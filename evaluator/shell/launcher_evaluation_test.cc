@@ -71,6 +71,9 @@ class LauncherEvaluation : public ::testing::Test {
   std::unique_ptr<ProcessEvaluator> evaluator;
 };
 
+// Finite host code must end within the time limit that stops an endless loop.
+using TimedLauncherEvaluation = LauncherEvaluation;
+
 TEST_F(LauncherEvaluation, RunsEveryKindOfStepAndVariesUnlistedCases) {
   ASSERT_NO_FATAL_FAILURE(Start());
   const Evaluation record = Evaluate(R"cuda(#include <cstdio>
@@ -107,7 +110,7 @@ extern "C" void solve(const float* x, float* y, int n, float a) {
               ::testing::StartsWith("wrong_output"));
 }
 
-TEST_F(LauncherEvaluation, BoundsHostCodeAndNamesWhatItCannotRun) {
+TEST_F(TimedLauncherEvaluation, BoundsHostCodeAndNamesWhatItCannotRun) {
   ASSERT_NO_FATAL_FAILURE(Start({.record = std::chrono::seconds(2)}));
   EXPECT_THAT(Verdict(ScaleLauncher("scale<<<1, 128>>>(&a, y, n, a);"), true),
               HasSubstr("line 6: launch 1 (scale): argument 1 is not a device pointer"));

@@ -70,7 +70,8 @@ TEST(RecorderPool, OtherThreadsRunNoMoreRecordersThanThePoolHasThreads) {
     });
 }
 
-class CompilerMemory : public testing::Test {
+// The memory watch must take a sample within the two seconds in which a compiler holds its memory.
+class TimedCompilerMemory : public testing::Test {
  protected:
   void SetUp() override {
     std::filesystem::create_symlink(ProgramDirectory() / "worker_fake_child", options_.program);
@@ -100,13 +101,13 @@ class CompilerMemory : public testing::Test {
                                  .share_bytes = 64 << 20};
 };
 
-TEST_F(CompilerMemory, CompilersThatDoNotFitTogetherTakeTurns) {
+TEST_F(TimedCompilerMemory, CompilersThatDoNotFitTogetherTakeTurns) {
   EXPECT_THAT(CompileAtOnce({"two processes take 70", "two processes take 71",
                              "two processes take 72", "good"}),
               testing::Each("compiled"));
 }
 
-TEST_F(CompilerMemory, TheLimitCoversAllProcessesAndIsNotCachedForALargerWorker) {
+TEST_F(TimedCompilerMemory, TheLimitCoversAllProcessesAndIsNotCachedForALargerWorker) {
   EXPECT_THAT(CompileAtOnce({"two processes take 150", "good"}),
               testing::ElementsAre(testing::AllOf(testing::StartsWith("resource_error"),
                                                   testing::HasSubstr("memory limit of 256 MiB")),

@@ -65,7 +65,7 @@ TEST(ModelRecorders, ReportsAMissingPythonAsInfrastructureWithTheRemedy) {
 }
 
 // One test holds these cases, because each server takes seconds to import PyTorch.
-TEST(ModelRecorders, ClassifiesEachEndingAndKeepsServing) {
+TEST(TimedModelRecorders, ClassifiesEachEndingAndKeepsServing) {
   setenv("WARPSMITH_TEST_KEY", "secret", 1);
   ModelRecorders recorders({.limit = std::chrono::seconds(2)});
   const Task task = IdentityProblemTask();

@@ -2,6 +2,7 @@
 #include "evaluator/shell/process_evaluator.h"
 
 #include <gtest/gtest.h>
+#include <signal.h>
 
 #include <cstdlib>
 #include <functional>
@@ -44,9 +45,9 @@ class Supervisor : public ::testing::Test {
     options_.programs = {folder_.path() / "compiler", folder_.path() / "oracle",
                          folder_.path() / "runner"};
     options_.log_directory = folder_.path() / "log";
-    options_.limits.compile = 5s;
+    options_.limits.compile = 1h;
     options_.limits.restart_backoff = 1ms;
-    options_.limits.oracle_silence = 20s;
+    options_.limits.oracle_silence = 1h;
   }
 
   void TearDown() override {
@@ -81,12 +82,21 @@ class Supervisor : public ::testing::Test {
     return future.get();
   }
   std::string Label(std::string text) { return OutcomeLabel(Judge(std::move(text)).outcome); }
+  // Waits for the compiler, the oracle, the active runner and the spare, and returns their pids.
+  std::vector<int> AllChildren() {
+    std::vector<int> pids;
+    EXPECT_TRUE(Soon([&] { return (pids = evaluator_->ChildPids()).size() == 4; }));
+    return pids;
+  }
 
   TempDirectory folder_;
   ProcessEvaluatorOptions options_;
   SharedTask task_ = std::make_shared<const Task>();
   std::unique_ptr<ProcessEvaluator> evaluator_;
 };
+
+// In these tests, a healthy child must act within a short time limit.
+using TimedSupervisor = Supervisor;
 
 TEST_F(Supervisor, SaysWhatIsMissing) {
   options_.device = "tpu";
@@ -153,14 +163,14 @@ TEST_F(Supervisor, RefusesTextBeforeAnyCompilerSeesIt) {
   EXPECT_EQ(OutcomeName(Judge(std::string(300'000, 'x')).outcome), std::string("rejected"));
 }
 
-TEST_F(Supervisor, ABombIsKilledAndTheNextCandidateIsFine) {
+TEST_F(TimedSupervisor, ABombIsKilledAndTheNextCandidateIsFine) {
   options_.limits.compile = 1500ms;
   Start();
   EXPECT_EQ(Label("hang"), "timeout(compile)");
   EXPECT_EQ(Label("good"), "correct");
 }
 
-TEST_F(Supervisor, AKilledCompilerTakesItsOwnChildrenAlong) {
+TEST_F(TimedSupervisor, AKilledCompilerTakesItsOwnChildrenAlong) {
   options_.limits.compile = 1500ms;
   Start();
   Judge("good");
@@ -168,7 +178,7 @@ TEST_F(Supervisor, AKilledCompilerTakesItsOwnChildrenAlong) {
   EXPECT_EQ(Label("hang with a child"), "timeout(compile)");
   evaluator_.reset();
   for (int pid : before) EXPECT_TRUE(Ended(pid)) << pid;
-  EXPECT_EQ(AliveInGroup(before.front()), 0);
+  EXPECT_TRUE(Soon([&] { return AliveInGroup(before.front()) == 0; }));
 }
 
 TEST_F(Supervisor, ACrashThatFollowsTheCandidateIsItsOwnFault) {
@@ -348,7 +358,7 @@ TEST_F(Supervisor, KillsARunnerThatIsLateAndAttachesTheSpare) {
   EXPECT_NE(next.log.find("runner=2"), std::string::npos);
 }
 
-TEST_F(Supervisor, TimeBetweenStagesIsNotTheRunners) {
+TEST_F(TimedSupervisor, TimeBetweenStagesIsNotTheRunners) {
   Start();
   EXPECT_EQ(Label("oracle is slow between stages"), "correct");
   EXPECT_NE(Judge("good").log.find("runner=1"), std::string::npos);
@@ -357,11 +367,10 @@ TEST_F(Supervisor, TimeBetweenStagesIsNotTheRunners) {
 TEST_F(Supervisor, ADiscardedRunnerIsGone) {
   Start();
   Judge("good");
-  std::vector<int> before = evaluator_->ChildPids();
+  std::vector<int> before = AllChildren();
   EXPECT_EQ(Label("runner faults"), "device_fault(700)");
   EXPECT_EQ(Label("good 2"), "correct");
-  EXPECT_TRUE(Soon([&] { return evaluator_->ChildPids().size() == 4; })) << "another spare";
-  std::vector<int> after = evaluator_->ChildPids();
+  std::vector<int> after = AllChildren();
   ASSERT_EQ(before.size(), 4u);  // compiler, oracle, active, spare
   ASSERT_EQ(after.size(), 4u);
   EXPECT_EQ(after[1], before[1]) << "the oracle lives on";
@@ -372,20 +381,24 @@ TEST_F(Supervisor, ADiscardedRunnerIsGone) {
 TEST_F(Supervisor, WhoWaitsBehindAFaultIsJudgedBeforeAnotherSpareStarts) {
   Start();
   for (const char* text : {"good", "runner faults"}) Judge(text);  // compiled, from now on
-  ASSERT_TRUE(Soon([&] { return evaluator_->ChildPids().size() == 4; }));
-  Submit("oracle is slow between stages");  // until all stand in line
+  const int oracle = AllChildren().at(1);
+  kill(oracle, SIGSTOP);
+  Submit("good");
   Submit("runner faults");
   std::promise<size_t> children;
   evaluator_->Submit({.task = task_, .candidate = "good"}, [&](const Evaluation&) {
     children.set_value(evaluator_->ChildPids().size());
   });
+  Judge("error");  // Orders leave the only compiler in sequence, so the others are queued by now.
+  kill(oracle, SIGCONT);
   EXPECT_EQ(children.get_future().get(), 3u) << "compiler, oracle, and who was the spare";
-  EXPECT_TRUE(Soon([&] { return evaluator_->ChildPids().size() == 4; }));
+  AllChildren();
 }
 
 TEST_F(Supervisor, WithoutAFreshRunnerTheSpareIsUsedUpThenTheDeviceIsSick) {
   Start();
   Judge("good");
+  AllChildren();
   fs::remove(options_.programs.runner);
   fs::create_symlink("/bin/false", options_.programs.runner);
   EXPECT_EQ(Label("runner faults"), "device_fault(700)");
@@ -397,14 +410,17 @@ TEST_F(Supervisor, WithoutAFreshRunnerTheSpareIsUsedUpThenTheDeviceIsSick) {
 TEST_F(Supervisor, ChildrenHoldNoDescriptorOfTheSupervisors) {
   Start();
   Judge("good");
-  std::vector<int> pids = evaluator_->ChildPids();  // compiler, oracle, active, spare
+  std::vector<int> pids = AllChildren();
   ASSERT_EQ(pids.size(), 4u);
   for (int pid : {pids[0], pids[2], pids[3]}) {
-    std::set<std::string> open;
-    for (const auto& entry : fs::directory_iterator("/proc/" + std::to_string(pid) + "/fd")) {
-      open.insert(entry.path().filename());
-    }
-    EXPECT_EQ(open, (std::set<std::string>{"0", "1", "2", "3"})) << LookAt(pid).name;
+    // The dynamic loader of a new child has a library open for a moment.
+    EXPECT_TRUE(Soon([&] {
+      std::set<std::string> open;
+      for (const auto& entry : fs::directory_iterator("/proc/" + std::to_string(pid) + "/fd")) {
+        open.insert(entry.path().filename());
+      }
+      return open == std::set<std::string>{"0", "1", "2", "3"};
+    })) << LookAt(pid).name;
   }
 }
 
@@ -414,7 +430,7 @@ TEST_F(Supervisor, AnOracleThatDiesIsInfrastructureAndIsStartedAgain) {
   EXPECT_EQ(Label("good"), "correct");
 }
 
-TEST_F(Supervisor, ASilentOracleIsEnded) {
+TEST_F(TimedSupervisor, ASilentOracleIsEnded) {
   options_.limits.oracle_silence = 1500ms;
   Start();
   EXPECT_TRUE(IsInfrastructure(Judge("oracle is silent").outcome));
@@ -473,8 +489,7 @@ TEST_F(Supervisor, QuarantineEnds) {
   options_.limits.quarantine = 50ms;
   Start();
   for (int death = 0; death < 3; ++death) Judge("oracle dies");
-  std::this_thread::sleep_for(100ms);
-  EXPECT_EQ(Label("good"), "correct");
+  EXPECT_TRUE(Soon([&] { return Label("good") == "correct"; }));
 }
 
 TEST_F(Supervisor, ADeviceWhoseRunnerWillNotDieIsQuarantinedUntilItHas) {
@@ -495,11 +510,11 @@ TEST_F(Supervisor, AChildThatWillNotDieDoesNotHoldUpTheEnd) {
   options_.limits.death = 200ms;
   Start();
   Judge("good");
-  std::vector<int> pids = evaluator_->ChildPids();
+  std::vector<int> pids = AllChildren();
   Unkillable oracle(pids.at(1));
   if (!oracle.holds()) GTEST_SKIP() << "this machine lets nobody trace";
   evaluator_.reset();
-  for (int pid : {pids[0], pids[2], pids[3]}) EXPECT_TRUE(Ended(pid)) << pid;
+  for (int pid : {pids[0], pids[2], pids[3]}) EXPECT_TRUE(GoneSoon(pid)) << pid;
   oracle.LetGo();
   EXPECT_EQ(waitpid(pids[1], nullptr, 0), pids[1]);
 }
@@ -510,7 +525,7 @@ TEST_F(Supervisor, ALostDeviceIsSaidSo) {
   EXPECT_EQ(Label("good"), "infrastructure(device_sick)");
 }
 
-TEST_F(Supervisor, LocksTheClockWhileClockdLivesAndSaysInWhichModeItJudged) {
+TEST_F(TimedSupervisor, LocksTheClockWhileClockdLivesAndSaysInWhichModeItJudged) {
   ClockdHost host;
   ASSERT_TRUE(host.Start());
   options_.clock_lock = host.Locks();
@@ -543,15 +558,13 @@ TEST_F(Supervisor, LocksTheClockWhileClockdLivesAndSaysInWhichModeItJudged) {
 TEST_F(Supervisor, LeavesNoProcessBehindAndAnswersEverybody) {
   Start();
   Judge("good");
-  std::vector<int> pids = evaluator_->ChildPids();
+  std::vector<int> pids = AllChildren();
   ASSERT_EQ(pids.size(), 4u);
   std::vector<std::future<Evaluation>> waiting;
   waiting.push_back(Submit("oracle is silent"));
   waiting.push_back(Submit("hang"));
   for (int i = 0; i < 20; ++i) waiting.push_back(Submit("good " + std::to_string(i)));
-  TimePoint begin = SystemClock().Now();
-  evaluator_.reset();
-  EXPECT_LT(SystemClock().Now() - begin, 20s) << "it does not wait for limits";
+  evaluator_.reset();  // The test would time out if this waited for the children's limits.
   for (auto& future : waiting) {
     ASSERT_EQ(future.wait_for(0s), std::future_status::ready);
     EXPECT_TRUE(IsInfrastructure(future.get().outcome));

@@ -10,5 +10,5 @@ warpsmith_library(clockd
 warpsmith_program(warpsmith-clockd SRCS main.cc DEPS clockd)
 
 warpsmith_test(clockd_core_test SRCS core/lock_keeper_test.cc DEPS clockd_core)
-warpsmith_test(clockd_test SERVICE SRCS clockd_test.cc DEPS clockd clockd_host CURL::libcurl)
+warpsmith_test(clockd_test SERVICE TIMED SRCS clockd_test.cc DEPS clockd clockd_host CURL::libcurl)
 warpsmith_test(clockd_gpu_test SRCS gpus_gpu_test.cc DEPS clockd cuda_device LABELS gpu)

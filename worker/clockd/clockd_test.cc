@@ -9,10 +9,10 @@
 #include <future>
 
 #include "common/base/random.h"
-#include "common/metrics/server.h"
 #include "common/wire/codec.h"
 #include "tests/support/clockd_host.h"
 #include "tests/support/http_get.h"
+#include "tests/support/reserved_port.h"
 #include "worker/clockd/client.h"
 #include "worker/clockd/clockd_lock.h"
 #include "worker/clockd/packets.h"
@@ -42,6 +42,9 @@ class Clockd : public testing::Test {
 
   ClockdHost host;
 };
+
+// In these tests, a client must act within a short lease.
+using TimedClockd = Clockd;
 
 // ---- killed at every moment
 
@@ -123,7 +126,7 @@ TEST_F(Clockd, AClientThatIsKilledGivesBackAtOnce) {
   EXPECT_EQ(Lock(other, kFirst).locked_mhz, 1980u);
 }
 
-TEST_F(Clockd, AClientThatFallsSilentLosesItsLockAndLearnsIt) {
+TEST_F(TimedClockd, AClientThatFallsSilentLosesItsLockAndLearnsIt) {
   ASSERT_TRUE(host.Start({"--lease-s", "0.3"}));
   ClockdClient silent = Connect();
   ASSERT_EQ(Lock(silent, kFirst).locked_mhz, 1980u);
@@ -132,7 +135,7 @@ TEST_F(Clockd, AClientThatFallsSilentLosesItsLockAndLearnsIt) {
   EXPECT_EQ(host.Calls("lock"), 1);
 }
 
-TEST_F(Clockd, WhoRenewsWhileNvmlIsSlowForAnotherKeepsItsLock) {
+TEST_F(TimedClockd, WhoRenewsWhileNvmlIsSlowForAnotherKeepsItsLock) {
   ASSERT_TRUE(host.Start({"--lease-s", "1"}));
   ClockdClient first = Connect(), second = Connect();
   ASSERT_EQ(Lock(first, kFirst).locked_mhz, 1980u);
@@ -194,7 +197,7 @@ TEST_F(Clockd, GarbageEndsTheConnectionThatSentItAndNothingElse) {
   EXPECT_EQ(host.Calls("lock " + std::string(kFirst)), 1);
 }
 
-TEST_F(Clockd, AMeasurementKeepsItsLockAndIsToldWhenItWasLost) {
+TEST_F(TimedClockd, AMeasurementKeepsItsLockAndIsToldWhenItWasLost) {
   ASSERT_TRUE(host.Start({"--lease-s", "0.5"}));
   ClockdLock lock(host.directory(), kFirst, 1410);
   EXPECT_EQ(lock.Begin()->locked_mhz, 1410u);
@@ -247,8 +250,9 @@ TEST_F(Clockd, ALockThatDoesNotHoldIsSaidSoForThatGpu) {
 }
 
 TEST_F(Clockd, PrometheusSeesEachGpuAndWhetherItIsLocked) {
-  const int port = (*MetricsServer::Start("127.0.0.1:0", "test"))->port();  // free again at once
-  ASSERT_TRUE(host.Start({"--metrics", "127.0.0.1:" + std::to_string(port)}));
+  const ReservedPort reserved;
+  const int port = reserved.number();
+  ASSERT_TRUE(host.Start({"--metrics", reserved.address()}));
   ClockdClient client = Connect();
   ASSERT_EQ(Lock(client, kFirst, 1410).locked_mhz, 1410u);
   const std::string first = "gpu_locked_hertz{gpu=\"" + std::string(kFirst) + "\"} 1410000000";

@@ -46,6 +46,9 @@ class PolicyChildTest : public ::testing::Test {
   std::optional<PolicyChild> child_;
 };
 
+// A healthy policy must answer within the timeout that ends a silent one.
+using TimedPolicyChildTest = PolicyChildTest;
+
 TEST_F(PolicyChildTest, ADeathIsToldOnceAndWhatWasMeantForTheDeadIsDropped) {
   Start(60s);
   Ask(1, 0);
@@ -57,7 +60,7 @@ TEST_F(PolicyChildTest, ADeathIsToldOnceAndWhatWasMeantForTheDeadIsDropped) {
   EXPECT_EQ(Next(), 4u);
 }
 
-TEST_F(PolicyChildTest, SilenceIsADeathOnlyWhileAnAnswerIsOwed) {
+TEST_F(TimedPolicyChildTest, SilenceIsADeathOnlyWhileAnAnswerIsOwed) {
   Start(300ms);
   Ask(1, kSilent);
   child_->Ask({CloseEpisode{1}, 0});
@@ -68,7 +71,7 @@ TEST_F(PolicyChildTest, SilenceIsADeathOnlyWhileAnAnswerIsOwed) {
   EXPECT_EQ(Next(), 0u);
 }
 
-TEST_F(PolicyChildTest, OnlyALanguageModelWithALongReplyTimeoutMayBeSilentForLonger) {
+TEST_F(TimedPolicyChildTest, OnlyALanguageModelWithALongReplyTimeoutMayBeSilentForLonger) {
   Start(300ms, kBaseReplyTimeout + 1h);
   child_->Ask({OpenEpisode{.episode = 1, .policy = {.kind = "random"}}, 0});
   Ask(1, kSilent);
