@@ -59,11 +59,12 @@ set_target_properties(warpsmith_launch PROPERTIES
 
 warpsmith_test(cuda_compiler_test
   SRCS candidate_text_test.cc device_unit_test.cc nvrtc_compiler_test.cc prelude_page_test.cc
-  DEPS cuda_compiler)
+  DEPS cuda_compiler
+  LABELS integration)
 target_compile_definitions(cuda_compiler_test
   PRIVATE WARPSMITH_PRELUDE_PAGE="${PROJECT_SOURCE_DIR}/devices/device/prelude.md")
 warpsmith_test(cuda_device_test SRCS bound_steps_test.cc device_timer_test.cc device_without_gpu_test.cc gpu_requirements_test.cc
-  imported_memory_test.cc loaded_modules_test.cc DEPS cuda_device)
+  imported_memory_test.cc loaded_modules_test.cc DEPS cuda_device LABELS integration)
 # CUPTI opens its own library in a way that the sanitizer's runtime forbids.
 warpsmith_test(cupti_test NO_SANITIZE SRCS counters_test.cc plan_profile_test.cc DEPS cuda_device)
 warpsmith_test(cuda_gpu_test

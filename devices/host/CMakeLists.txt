@@ -15,7 +15,8 @@ add_dependencies(warpsmith_host_compiler warpsmith_host_share)
 
 add_library(warpsmith_host_test_lane STATIC test_lane.cc)
 target_link_libraries(warpsmith_host_test_lane PUBLIC warpsmith_host warpsmith_host_compiler GTest::gtest)
-warpsmith_test(host_kernels_test SRCS host_fp8_test.cc host_kernels_test.cc host_races_test.cc race_checker_test.cc DEPS host_test_lane)
+warpsmith_test(host_kernels_test SRCS host_fp8_test.cc host_kernels_test.cc host_races_test.cc race_checker_test.cc DEPS host_test_lane
+  LABELS integration)
 warpsmith_test(host_faults_test SRCS host_escape_test.cc host_faults_test.cc syscall_filter_test.cc DEPS host_test_lane)
 warpsmith_test(host_memory_checks_test SRCS host_memory_checks_test.cc DEPS host_test_lane)
 warpsmith_test(host_vectorizer_test SRCS host_vectorizer_test.cc random_kernel.cc DEPS host_test_lane)

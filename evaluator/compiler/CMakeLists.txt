@@ -16,5 +16,6 @@ if(NOT WARPSMITH_SANITIZE)
   add_custom_target(pytorch_headers ALL COMMAND warpsmith-compiler --prepare-pytorch)
 endif()
 warpsmith_test(compiler_test SRCS compiler_test.cc cutlass_overlay_test.cc recording_compiler_test.cc triton_compiler_test.cc
-  DEPS recording_compiler triton_compiler wire frames runtime sandbox host_compiler cuda_compiler)
+  DEPS recording_compiler triton_compiler wire frames runtime sandbox host_compiler cuda_compiler
+  LABELS integration)
 add_dependencies(compiler_test warpsmith-compiler)
