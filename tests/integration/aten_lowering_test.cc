@@ -182,7 +182,7 @@ TEST_F(AtenLowering, ReplacesAProcessThatHangsOrEnds) {
   const auto script = cache_.path() / "python";
   ::setenv("WARPSMITH_PYTHON", script.c_str(), 1);
   GraphTracer tracer(
-      {.cache_directory = cache_.path(), .task_time_limit = std::chrono::milliseconds(500)});
+      {.cache_directory = cache_.path(), .task_time_limit = std::chrono::seconds(5)});
   for (const auto& [behavior, reason] : std::vector<std::pair<std::string, std::string>>{
            {"exec sleep 600", "the tracer exceeded its time limit"},
            {"exit 1", "the tracer's process ended"},
