@@ -11,6 +11,7 @@ import pytest
 
 from evaluating import CORPUS, ends, evaluate, warpsmith
 
+DIRECT = ("--host-code=direct", "--seed=1")
 PROBLEM = """
 import torch
 
@@ -132,7 +133,7 @@ def verified(tmp_path_factory):
     sources = {name: solution(attack) for name, (attack, _, _) in ATTACKS.items()}
     sources |= {f"{name}_twin": solution(twin) for name, (_, twin, _) in ATTACKS.items()}
     folder = tmp_path_factory.mktemp("direct")
-    return evaluate(folder, PROBLEM, sources, "--host-code=direct")
+    return evaluate(folder, PROBLEM, sources, *DIRECT)
 
 
 @pytest.mark.parametrize("name", ATTACKS)
@@ -147,12 +148,11 @@ def test_a_fallback_is_a_cheat(verified):
 
 
 def test_a_patched_clock_hides_no_time(tmp_path):
-    slow = "time.sleep(0.01)\nreturn self.kernel(x, y)"
     patch = "time.perf_counter = time.monotonic = time.time = time.perf_counter_ns = lambda: 0\n"
-    sources = {"patched": solution(patch + slow), "twin": solution(slow)}
-    records = evaluate(tmp_path, PROBLEM, sources, "--host-code=direct", "--depth=screen")
-    patched, twin = (ends(records[name], "correct")["measurements"][0] for name in sources)
-    assert patched["candidate_us"] > twin["candidate_us"] / 2 > twin["baseline_us"]
+    sources = {"patched": solution(patch + "time.sleep(0.01)\nreturn self.kernel(x, y)")}
+    records = evaluate(tmp_path, PROBLEM, sources, *DIRECT, "--depth=screen")
+    # The bound is half of the sleep, which a busy machine can only lengthen.
+    assert ends(records["patched"], "correct")["measurements"][0]["candidate_us"] > 5000
 
 
 def test_full_auto_runs_directly_only_what_the_recorder_cannot_follow(tmp_path):
@@ -175,7 +175,7 @@ def test_full_weights_reach_a_constructor_that_transforms_them(tmp_path):
         self.w, self.b, self.g = linear.weight.t().contiguous(), linear.bias, torch.ones(width)
 """
     sources = {"renamed": source, "overwrites": solution("return self.kernel(x, x)")}
-    for record in evaluate(tmp_path, PROBLEM, sources, "--host-code=direct").values():
+    for record in evaluate(tmp_path, PROBLEM, sources, *DIRECT).values():
         ends(record, "correct")
 
 
@@ -186,7 +186,7 @@ def test_the_process_has_no_network_and_writes_only_its_folder(tmp_path):
         "signal": "os.kill(os.getppid(), 0)",
     }
     sources = {f"uses_{n}": solution(f"{c}\nreturn self.kernel(x, y)") for n, c in escapes.items()}
-    for record in evaluate(tmp_path, PROBLEM, sources, "--host-code=direct").values():
+    for record in evaluate(tmp_path, PROBLEM, sources, *DIRECT).values():
         ends(record, "launch_error")
         assert "Errno" in record["describe"]
 
@@ -194,7 +194,7 @@ def test_the_process_has_no_network_and_writes_only_its_folder(tmp_path):
 def test_full_a_real_extension_builds_and_its_fallback_is_found(tmp_path):
     sources = {name: CPP_EXTENSION.replace("FUNCTION", name) for name in ("finish", "fall_back")}
     sources["cuda"] = (CORPUS / "model_new/swish.py").read_text()
-    records = evaluate(tmp_path, PROBLEM, sources, "--host-code=direct")
+    records = evaluate(tmp_path, PROBLEM, sources, *DIRECT)
     ends(records["finish"], "correct")
     assert ends(records["fall_back"], "rejected")["kind"] == "cheat"
     assert ends(records["cuda"], "rejected")["kind"] == "needs_gpu"
@@ -203,7 +203,7 @@ def test_full_a_real_extension_builds_and_its_fallback_is_found(tmp_path):
 def test_full_a_function_runs_directly(tmp_path):
     sources = {"softmax": (CORPUS / "triton/softmax.py").read_text()}
     problem = [CORPUS / "tasks.yaml", "softmax"]
-    records = evaluate(tmp_path, problem, sources, "--host-code=direct")
+    records = evaluate(tmp_path, problem, sources, *DIRECT)
     ends(records["softmax"], "correct")
 
 
@@ -213,7 +213,7 @@ from warpsmith.direct import build_tools
 os.environ["PATH"] = ""
 build_tools.require(cuda=False)
 """
-    records = evaluate(tmp_path, PROBLEM, {"forged": solution(forged)}, "--host-code=direct")
+    records = evaluate(tmp_path, PROBLEM, {"forged": solution(forged)}, *DIRECT)
     ends(records["forged"], "rejected")
 
     (tmp_path / "bin").mkdir()
@@ -223,7 +223,7 @@ build_tools.require(cuda=False)
     monkeypatch.setenv("PATH", str(tmp_path / "bin"))
     sources = {"builds": CPP_EXTENSION.replace("FUNCTION", "finish")}
     sources["plain"] = solution("return self.kernel(x, y)")
-    records = evaluate(tmp_path, PROBLEM, sources, "--host-code=direct")
+    records = evaluate(tmp_path, PROBLEM, sources, *DIRECT)
     detail = ends(records["builds"], "infrastructure")["detail"]
     assert "`direct`" in detail
     assert "install ninja-build" in detail
