@@ -27,7 +27,7 @@ from cluster_up import cluster_up  # noqa: E402
 from processes import await_, die_with_parent  # noqa: E402
 from tenant_gateway import tenant_gateway  # noqa: E402
 
-PATIENCE_S = 120  # only a guard against hanging
+PATIENCE_S = 240  # only a guard against hanging
 DEFAULT_QUOTA = {"weight": 1, "minimum": 0, "cap": 10**12, "evaluations": 10**12}
 
 
@@ -66,6 +66,13 @@ class System:
 
     def status(self, run=None):
         return json.loads(self.command("status", *([str(run)] if run else []), "--json"))
+
+    def finish(self, run):
+        """Waits until the run is complete, and returns its status."""
+        self.command("run", "--follow", str(run))
+        status = self.status(run)
+        assert status["state"] == "complete", status
+        return status
 
     def report(self, run):
         """The data that `warpsmith report` draws: status, evaluations, steps, best kernels."""
@@ -113,9 +120,7 @@ def check_queries(system, queries):
 def check_paused_run_resumes(system, run):
     assert system.status(run)["paused"], f"run {run} is no longer paused"
     system.command("resume", str(run))
-    await_(f"the end of run {run}", lambda: system.status(run)["state"] not in ("running", "finishing"))
-    status = system.status(run)
-    assert status["state"] == "complete", status
+    status = system.finish(run)
     assert status["finished_evaluations"] == status["budget_evaluations"], status
 
 
@@ -129,10 +134,7 @@ def check_training_went_on(house, run, version):
 
 
 def check_run_completes(system, interrupted):
-    run = interrupted["run"]
-    await_(f"the end of run {run}", lambda: system.status(run)["state"] not in ("running", "finishing"))
-    status = system.status(run)
-    assert status["state"] == "complete", status
+    status = system.finish(interrupted["run"])
     for key in ("admitted_evaluations", "finished_evaluations", "budget_evaluations"):
         assert status[key] == interrupted["budget"], (key, status)
 

@@ -21,9 +21,7 @@ def test_a_resumed_agent_keeps_the_kernel_that_it_measured_before(release, tmp_p
     write_model_list(tmp_path, BROKEN, "true")
     system = System(PROGRAM, tmp_path, "--models", "models.toml")
     try:
-        await_("the end of the run", lambda: system.status(1)["ended_at_ms"])
-        status = system.status(1)
-        assert (status["state"], status["correct_evaluations"]) == ("complete", EPISODES)
+        assert system.finish(1)["correct_evaluations"] == EPISODES
         [row] = json.loads(system.command("best", "1", "--json"))["rows"]
         assert row["candidate"] == KERNEL
         await_("the gateway", (system.house / "gateway/address").exists)

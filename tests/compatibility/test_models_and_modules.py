@@ -11,7 +11,7 @@ import pytest
 import torch
 from golden_archives import PROGRAM, unpacked
 from model_state import best_checkpoint, continued, log_probs, newest_checkpoint
-from resume_test import System, await_, check_ended_runs, check_training_went_on, expect_says, rows
+from resume_test import System, check_ended_runs, check_training_went_on, expect_says, rows
 
 import warpsmith
 from warpsmith import dropin
@@ -94,9 +94,7 @@ def test_the_interrupted_run_completes_and_is_exported(model_release, tmp_path):
     system = System(PROGRAM, tmp_path, "--models", "models.toml")
     try:
         check_ended_runs(system, expected["runs"])
-        await_("the run's end", lambda: system.status(run)["state"] not in ("running", "finishing"))
-        status = system.status(run)
-        assert status["state"] == "complete", status
+        status = system.finish(run)
         assert status["finished_evaluations"] == interrupted["budget"], status
         rounds = system.report(run)["validations"]
         system.stop()
