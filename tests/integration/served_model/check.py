@@ -13,6 +13,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import threading
 import urllib.request
 
 sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[2] / "support"), str(pathlib.Path(__file__).parent)]
@@ -173,11 +174,15 @@ def test_one_incident(folder):
     assert "complete" in told and "3 masked" in told, told
 
 
-def aborts(number, asked):
+def aborts():
     """The four first turns are all asked at once, and three of them are aborted."""
-    if 1 <= number <= 3:
-        return "slow", 1, reply("", finish_reason="abort")
-    return "says", GOOD
+    in_flight = threading.Barrier(3)
+
+    def script(number, _):
+        if 1 <= number <= 3:
+            return "held", in_flight, ("json", reply("", finish_reason="abort"))
+        return "says", GOOD
+    return script
 
 
 def test_timeouts_are_charged(folder):
@@ -318,7 +323,7 @@ def test(folder):
                "locked": ScriptedServer(lambda number, asked: ("status", 401, {})),
                "broken": ScriptedServer(lambda number, asked: ("status", 500, {})),
                "unpaid": ScriptedServer(lambda number, asked: ("status", 402, {}) if number else ("says", GOOD)),
-               "aborts": ScriptedServer(aborts), "refusing": ScriptedServer(refuses_checkpoints),
+               "aborts": ScriptedServer(aborts()), "refusing": ScriptedServer(refuses_checkpoints),
                "spent": ScriptedServer(lambda number, asked: ("quota",)),
                "late": ScriptedServer(lambda number, asked: ("says", GOOD) if number else ("slow", 4, GOOD)),
                **{dialect: ScriptedServer(trained(dialect, folder / dialect)) for dialect in ("vllm", "sglang")}}
@@ -327,7 +332,8 @@ def test(folder):
     (folder / "models.toml").write_text("".join(
         f"[{name}]\nurl = '{server.url}'\ndialect = '{'sglang' if name in ('sglang', 'refusing') else 'vllm'}'\n"
         "key_env = 'MODEL_KEY'\nbackoff_s = 0.05\nreply_price = 500000\n"
-        + ("" if name == "aborts" else "concurrency = 2\ntimeout_s = 2\n")
+        + ("" if name == "aborts" else "concurrency = 2\n")
+        + ("timeout_s = 2\n" if name in ("mixed", "late") else "")
         + (f"checkpoints = '{name}'\n" if name in with_checkpoints else "") for name, server in servers.items()))
     (folder / "house").mkdir()
     (folder / "house/worker.toml").write_text(f"models = '{folder}/models.toml'\n")

@@ -34,7 +34,8 @@ class ScriptedServer(http.server.ThreadingHTTPServer):
     ("raw", bytes)            what is no reply
     ("half", text)            the connection ends in the middle of a reply
     ("reset",)                the connection is reset before any
-    ("slow", seconds, text)   a reply after a while; a dict goes as it stands
+    ("slow", seconds, text)   a reply after a while
+    ("held", gate, act)       this act, once the event or barrier `gate` opens
     ("huge", bytes)           a reply of so many bytes
     """
     daemon_threads = True
@@ -102,9 +103,12 @@ class Handler(http.server.BaseHTTPRequestHandler):
             return self.answer(429, json.dumps({"error": error}).encode())
         if kind == "raw":
             return self.answer(200, rest[0])
+        if kind == "held":
+            rest[0].wait()
+            return self.play(rest[1])
         if kind == "slow":
             time.sleep(rest[0])
-            return self.answer(200, json.dumps(reply(rest[1]) if isinstance(rest[1], str) else rest[1]).encode())
+            return self.answer(200, json.dumps(reply(rest[1])).encode())
         self.close_connection = True
         if kind == "half":
             body = json.dumps(reply(rest[0])).encode()

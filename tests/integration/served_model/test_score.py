@@ -200,7 +200,7 @@ def test_mistakes_are_named_before_anything_starts(folder, words, status, messag
 
 def test_no_reply_is_requested_twice(folder, monkeypatch):
     monkeypatch.setenv("OPENAI_API_KEY", "secret-key")
-    replies, out_of_credit = [], threading.Event()
+    replies, interrupted, out_of_credit = [], threading.Event(), threading.Event()
 
     def script(_, request):
         if request["path"] == "/v1/models":
@@ -209,7 +209,7 @@ def test_no_reply_is_requested_twice(folder, monkeypatch):
             return ("quota",)
         replies.append(request)
         # The first replies take longer than a stopping worker waits.
-        return ("slow", 7, REPLY) if len(replies) <= 2 else ("says", REPLY)
+        return ("held", interrupted, ("slow", 7, REPLY)) if len(replies) <= 2 else ("says", REPLY)
 
     server = ScriptedServer(script)
     words = [f"--url={server.url.removesuffix('/v1')}", "--turns=2", "--against=eager"]
@@ -217,6 +217,7 @@ def test_no_reply_is_requested_twice(folder, monkeypatch):
     with subprocess.Popen(first, preexec_fn=die_with_parent) as process:
         await_("two requests", lambda: len(replies) >= 2)
         process.send_signal(signal.SIGINT)
+        interrupted.set()
     assert process.returncode == 130 and len(replies) < 6
 
     settings = {"url": server.url, "turns": 2, "against": "eager", "device": "simulated"}
