@@ -15,7 +15,6 @@ import os
 import pathlib
 import re
 import shutil
-import socket
 import subprocess
 import sys
 import tempfile
@@ -23,7 +22,7 @@ import urllib.request
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 from cluster_up import cluster_up  # noqa: E402
-from processes import await_, die_with_parent  # noqa: E402
+from processes import await_, die_with_parent, free_port  # noqa: E402
 
 SKIPPED = 77
 MODEL = "HuggingFaceTB/SmolLM2-135M-Instruct"
@@ -66,9 +65,7 @@ def model_file(folder):
 def serve(folder):
     """The server, and its address."""
     folder.mkdir(parents=True, exist_ok=True)
-    with socket.socket() as free:
-        free.bind(("127.0.0.1", 0))
-        port = str(free.getsockname()[1])
+    port = str(free_port())
     with open(folder / "server.log", "w", encoding="utf-8") as log:
         server = subprocess.Popen(
             [server_program(folder), "-m", model_file(folder), "--port", port, "--ctx-size", "16384", "--parallel", "2",

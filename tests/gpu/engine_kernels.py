@@ -7,7 +7,6 @@ Ring attention runs on two ranks, and is skipped on a machine with one GPU.
 
 import argparse
 import os
-import socket
 import sys
 from pathlib import Path
 
@@ -15,7 +14,9 @@ import torch
 from transformers import AttentionInterface, AttentionMaskInterface
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "engine"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
 
+from processes import free_port
 from warpsmith_engine.expert_lora import Routing
 from warpsmith_engine.train.context_parallel import ContextGroup
 from warpsmith_engine.train.group import Group
@@ -94,9 +95,7 @@ def main():
     if on_gpu and torch.cuda.device_count() < 2:
         print("packed attention and the experts' adapter agree; ring attention needs two GPUs")
         return
-    with socket.create_server(("127.0.0.1", 0)) as unused:
-        port = unused.getsockname()[1]
-    torch.multiprocessing.spawn(run_ring, (on_gpu, port), nprocs=2)
+    torch.multiprocessing.spawn(run_ring, (on_gpu, free_port()), nprocs=2)
     print("packed attention, the experts' adapter and ring attention agree")
 
 

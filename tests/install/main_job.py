@@ -3,26 +3,23 @@
     PYTHON main_job.py WARPSMITH
 
 PYTHON is the installation's. Nothing is activated, and no variable names the installation.
-bias_gelu.py and kernels.md lie beside this script.
+bias_gelu.py, kernels.md, cluster_up.py and processes.py lie beside this script.
 """
 
-import contextlib
 import importlib
 import json
 import pathlib
 import re
 import shutil
-import signal
 import subprocess
 import sys
-import time
 import urllib.request
-from collections.abc import Iterator
 
 import torch
 from safetensors.torch import load_file
 
 import warpsmith
+from cluster_up import cluster_up
 
 HERE = pathlib.Path(__file__).resolve().parent
 TIMEOUT_S = 3000  # This only guards against hangs.
@@ -73,21 +70,6 @@ def call(*words: str) -> str:
     return done.stdout
 
 
-@contextlib.contextmanager
-def cluster() -> Iterator[None]:
-    models = pathlib.Path("models.toml")
-    models.write_text('[tiny]\nbase = "./tiny"\nprompts = "tiny/prompts"\n')
-    words = ["up", "--device", "host", "--directory", "runs/up", "--models", models.name]
-    with subprocess.Popen([sys.argv[1], *words]) as up:
-        try:
-            while not pathlib.Path("runs/current/address").exists():
-                assert up.poll() is None, "warpsmith up exited"
-                time.sleep(0.2)
-            yield
-        finally:
-            up.send_signal(signal.SIGINT)
-
-
 def evaluate() -> None:
     assert "This machine is ready." in call("doctor")
     verify = ["--device", "host", "--depth", "verify"]
@@ -102,15 +84,16 @@ def evaluate() -> None:
 def train() -> None:
     pathlib.Path("relu.yaml").write_text(SUITE)
     pathlib.Path("rl.yaml").write_text(RUN)
-    with cluster():
+    pathlib.Path("models.toml").write_text('[tiny]\nbase = "./tiny"\nprompts = "tiny/prompts"\n')
+    flags = ["--device=host", "--models=models.toml"]
+    with cluster_up(sys.argv[1], pathlib.Path.cwd(), *flags, directory="runs/up") as cluster:
         call("tiny-model", "relu.yaml", "tiny", "--steps", "200")
         call("run", "rl.yaml")
         assert warpsmith.Client().run(1)["version"]["step"] > 0
         call("report", "1", "-o", "report.html")
         call("export", "1", "-o", "adapter")
         call("run", "--detach", "grammar")
-        gateway = pathlib.Path("runs/up/gateway/address").read_text().strip()
-        with urllib.request.urlopen(gateway) as page:
+        with urllib.request.urlopen(cluster.url) as page:
             assert b"<script" in page.read(), "the gateway serves no dashboard"
     # LoRA's second matrices start at zero, so any other value comes from a gradient.
     weights = load_file("adapter/adapter_model.safetensors")
