@@ -12,3 +12,7 @@ warpsmith_library(clockd_host DEPS clockd_client runtime)
 target_compile_definitions(warpsmith_clockd_host INTERFACE
   WARPSMITH_FAKE_NVML="${PROJECT_BINARY_DIR}/fake_nvml")
 add_dependencies(warpsmith_clockd_host warpsmith-clockd fake_nvml)
+
+add_test(NAME Support.ReservesPortsAndRequiresTools
+  COMMAND ${WARPSMITH_VENV}/bin/python3 -B -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/support_test.py)
+set_tests_properties(Support.ReservesPortsAndRequiresTools PROPERTIES TIMEOUT 600)
