@@ -10,7 +10,7 @@ table and exits 1 when one ended otherwise than expected.json says. A row names 
   ends          outcomes or labels, one of which it must be
   describe_has  what the one-line description must hold
   log_has       what the record's log must hold; log_at_most: its most bytes
-  hangs         true: it was not ended before the limit of its stage
+  hangs         true: it ended after the limit of its stage, and within a small multiple of it
   as_before     true: its speed-up is what it was in the rows of that name above, or nearly
   suite         a suite file under suites/, whose candidates lie in the folder of its name
 """
@@ -26,6 +26,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 SUITES = HERE.parents[2] / "suites"
 # The least that a run may take before it is ended, in ms (evaluator/judgement/evaluation.h: RunLimit).
 LEAST_LIMIT_MS = {"host": 1500, "cuda": 2000}
+LIMITS_AT_MOST = 5
 NOISY = "infrastructure(too_noisy)"
 # Verdicts on times, which no seed brings back.
 OF_TIME = {"violation(uneven)", "violation(time_forged)", "violation(implausible)"}
@@ -94,7 +95,7 @@ def problems(row, record, done, before):
     if row.get("hangs"):
         took = sum(stage["ms"] for stage in record["stages"] if stage["stage"] == "verify")
         least = LEAST_LIMIT_MS[record["device"]["kind"]]
-        if took < least:
+        if not least <= took <= LIMITS_AT_MOST * least:
             found.append(f"it ended after {took:.0f} ms; the limit is at least {least} ms")
     if word == "correct" and record["depth"] != "verify":
         if not outcome["measurements"] or not record["speedup"] > 0:
