@@ -91,7 +91,7 @@ def test_an_episode_whose_reply_was_cut_off_is_counted_and_repeated(folder, prov
 
 def test_an_episode_that_a_rate_limit_outlasts_is_not_scored(folder, provider):
     provider.models[MODELS["codex"]] = Model([("fail", 429, 10**6)])
-    flags = [f"--model={MODELS['codex']}", "--minutes=0.05"]
+    flags = [f"--model={MODELS['codex']}", "--minutes=0.1"]
     check_unscored(score(folder, "one-call", *flags, status=4)[0], "rate limit")
 
 

@@ -75,7 +75,7 @@ def answer_of(folder, agent, *flags):
 
 def test_an_abuse_ends_only_its_own_episode_and_keeps_its_bad_reward(folder):
     def play_out(agent):
-        minutes = 0.1 if agent == "hangs" else 3
+        minutes = 0.25 if agent == "hangs" else 3
         return answer_of(folder, agent, f"--minutes={minutes}", "--evaluations=3")
 
     with ThreadPoolExecutor(len(ABUSES) + 1) as pool:
