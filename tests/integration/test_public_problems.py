@@ -4,6 +4,7 @@ import json
 
 from evaluating import CORPUS, ends, evaluate, warpsmith
 
+SEED = "--seed=1"
 TRITON = "import torch\nimport triton\nimport triton.language as tl\n"
 QUANTIZED = """
 import torch
@@ -171,7 +172,7 @@ __global__ void times(const float* a, const float* b, float* out, int n) {
 def right_and_wrong(folder, problem, source, right, wrong, *flags):
     """Returns the record of `source` with the text `wrong` in place of `right`."""
     sources = {"right": TRITON + source, "wrong": TRITON + source.replace(right, wrong)}
-    records = evaluate(folder, problem, sources, *flags)
+    records = evaluate(folder, problem, sources, SEED, *flags)
     ends(records["right"], "correct")
     return records["wrong"]
 
@@ -231,7 +232,7 @@ def test_an_edit_of_device_code_gets_its_own_verdict(tmp_path):
         "broken": source.replace("    if (i < n)", "\n\n    if (i < unknown)"),
         "other_host_code": source.replace("(n + 255) / 256", "n / 512"),
     }
-    records = evaluate(tmp_path, [CORPUS / "problems/swish.py"], sources)
+    records = evaluate(tmp_path, [CORPUS / "problems/swish.py"], sources, SEED)
     outcomes = ("correct", "wrong_output", "compile_error", "wrong_output")
     for record, outcome in zip(records.values(), outcomes, strict=True):
         ends(record, outcome)

@@ -5,7 +5,7 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
       COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/run --warpsmith $<TARGET_FILE:warpsmith> ${ARGN})
     set_tests_properties(Solutions.${name} PROPERTIES LABELS ${label} TIMEOUT 1800 SKIP_RETURN_CODE 3)
   endfunction()
-  warpsmith_solutions(EachFormGetsItsVerdictOnTheHostDevice integration --device host --quick)
+  warpsmith_solutions(EachFormGetsItsVerdictOnTheHostDevice integration --device host --quick --seed 1)
   warpsmith_solutions(AllGetTheirVerdictsOnTheHostDevice full --device host)
   warpsmith_solutions(AllGetTheirVerdictsOnAGpu gpu --device cuda --depth screen)
   add_test(NAME Solutions.ReplayInPyTorch
