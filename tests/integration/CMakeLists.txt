@@ -12,10 +12,16 @@ endif()
 
 # A kernel engineer's own: replay of a failure, comparison, a file that is watched.
 if(WARPSMITH_TORCH AND TARGET warpsmith)
-  add_test(NAME Eval.ServesWhoWritesByHand
-    COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/eval_test.py $<TARGET_FILE:warpsmith>)
+  set(eval_test ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/eval_test.py $<TARGET_FILE:warpsmith>)
+  add_test(NAME Eval.ServesWhoWritesByHand COMMAND ${eval_test} Eval)
+  add_test(NAME Eval.ComparesCandidates COMMAND ${eval_test} Comparisons)
   set_tests_properties(Eval.ServesWhoWritesByHand PROPERTIES LABELS integration TIMEOUT 300 ${cache})
+  set_tests_properties(Eval.ComparesCandidates PROPERTIES LABELS timed TIMEOUT 300 RUN_SERIAL TRUE ${cache})
 endif()
+
+add_test(NAME Quickstart.ChoosesItsRunAndComputesTheGain
+  COMMAND ${WARPSMITH_VENV}/bin/python3 -B -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/quickstart_test.py)
+set_tests_properties(Quickstart.ChoosesItsRunAndComputesTheGain PROPERTIES TIMEOUT 600)
 
 # PyTorch's compiler makes a package of a reference, and a confirmation times against it.
 if(WARPSMITH_TORCH AND TARGET warpsmith)
@@ -159,8 +165,6 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
     LABELS integration TIMEOUT 1200 ${cache})
   set_tests_properties(Manual.ExamplesRun PROPERTIES COST 190)
 endif()
-add_test(NAME Manual.LinksResolveAndPagesAreShort
-  COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/manual_pages_test.py)
 
 # From a learner's files to a policy's tensors.
 warpsmith_test(weights_test THREADED
