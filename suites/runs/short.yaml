@@ -5,7 +5,7 @@ run: short
 suites: [suites/tiny/train.yaml]
 # transfer.yaml explains the clipping.
 policy: {kind: trained_llm, model: tiny, max_tokens: 128, context_tokens: 2048, lora_rank: 8, lora_alpha: 16, max_grad_norm: 0.02}
-# The run has only 16 steps, so its rate starts high. The decay keeps the last steps from breaking kernels.
+# The run has only 12 steps, so its rate starts high. The decay keeps the last steps from breaking kernels.
 algorithm:
   turns: 1
   group: 4
@@ -13,9 +13,9 @@ algorithm:
   staleness: 1
   learning_rate: 3e-3
   lr_decay: linear
-  lr_decay_steps: 16
+  lr_decay_steps: 12
   min_lr_ratio: 0.2
 reward: hybrid
-budget: {evaluations: 256}
+budget: {evaluations: 192}
 device: auto
 seed: 1
