@@ -154,6 +154,8 @@ def main() -> int:
     except (MeasurementError, OSError, http.client.HTTPException) as error:
         print(f"quickstart: RL's gain was not measured: {error}", file=sys.stderr)
         return 1
+    except KeyboardInterrupt:
+        return 130
     print(f"\n{describe(gain)}")
     return 0
 
