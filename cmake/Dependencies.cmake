@@ -1,6 +1,14 @@
 # Libraries that others keep well. All but libtorch come from the distribution's packages.
 find_package(Threads REQUIRED)
 find_package(CapnProto REQUIRED)
+# Version 1.0 asks for -pthread, which glibc does not need. Clang rejects a precompiled header that was built without it.
+foreach(library kj capnp capnp-json capnpc)
+  get_target_property(options CapnProto::${library} INTERFACE_COMPILE_OPTIONS)
+  if(options)
+    list(REMOVE_ITEM options -pthread)
+    set_target_properties(CapnProto::${library} PROPERTIES INTERFACE_COMPILE_OPTIONS "${options}")
+  endif()
+endforeach()
 find_package(spdlog REQUIRED)
 find_package(fmt REQUIRED)
 find_package(yaml-cpp REQUIRED)
