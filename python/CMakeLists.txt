@@ -62,6 +62,7 @@ set_tests_properties(Python.RandomModules.Few Python.RandomModules.ThreeHundred
 add_test(NAME Python.Types
   COMMAND ${WARPSMITH_VENV}/bin/python3 -m mypy
   WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+set_tests_properties(Python.Types PROPERTIES LABELS lint TIMEOUT 1800)
 
 # The programs run the package from the share folder. The dist-info folder registers the torch.compile back end wherever
 # that copy is on the path.

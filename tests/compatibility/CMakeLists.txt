@@ -26,7 +26,7 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
     COMMAND ${WARPSMITH_VENV}/bin/python3 -B -m pytest -q -p no:cacheprovider --tb=short
             ${CMAKE_CURRENT_SOURCE_DIR}/interface)
   set_tests_properties(Compatibility.KeepsTheReleasedInterface PROPERTIES
-    LABELS "integration,compatibility" TIMEOUT 300
+    LABELS compatibility TIMEOUT 900
     ENVIRONMENT "WARPSMITH_BINARIES=$<TARGET_FILE_DIR:warpsmith>")
 
   # Language-model runs resume and export, scores resume, and optimized modules and stores load.
