@@ -54,6 +54,12 @@ def test_a_cpu_gets_the_short_run_with_its_seed_and_budget(quickstart, tmp_path)
     assert "{evaluations: 32}" not in frozen
 
 
+def test_the_flag_gets_the_short_run_on_a_gpu(quickstart):
+    done, calls = quickstart("--short", device="cuda")
+    assert done.returncode == 0, done.stderr
+    assert "short.yaml" in calls
+
+
 @pytest.mark.parametrize(("flags", "device"), [(["--full"], "host"), ([], "cuda")])
 def test_the_flag_and_a_gpu_get_the_full_run(quickstart, tmp_path, flags, device):
     done, _ = quickstart(*flags, device=device)
