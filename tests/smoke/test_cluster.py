@@ -93,6 +93,7 @@ def call(folder, *words, status=0):
 
 def verdict(cluster, corpus, words, status):
     flags = ["--coordinator", cluster.address, "--device=host", "--depth=verify", "--json"]
+    flags += ["--seed=1"]
     return json.loads(call(ROOT / "suites" / corpus, "eval", *words, *flags, status=status))
 
 
@@ -124,7 +125,8 @@ def test_a_cheat_is_caught(cluster, cheat, outcome):
 
 
 def test_the_client_gets_verdicts_through_the_gateway(client):
-    found = client.evaluate("double", [FAST, WRONG], suite=SUITE, device="host", depth="verify")
+    options = {"device": "host", "depth": "verify", "seed": 1}
+    found = client.evaluate("double", [FAST, WRONG], suite=SUITE, **options)
     assert [one.correct for one in found] == [True, False]
 
 
