@@ -1,16 +1,24 @@
 """The back end searches during real training steps, and leaves all state as eager PyTorch does."""
 
+import contextlib
 import copy
+import json
+import os
 import random
+import subprocess
+import sys
 
 import pytest
+import random_settings
 import torch
 from random_modules import RandomModule
 from torch.utils._pytree import tree_leaves
 
 from warpsmith.backend import internals, kernel_calls
 
+pytestmark = pytest.mark.filterwarnings("error:Warpsmith's search failed")
 GROUP = 5
+SETTINGS = {seed: random_settings.Setting.drawn(seed) for seed in range(40)}
 OPTIMIZERS = [
     lambda parameters: torch.optim.AdamW(parameters, lr=0.01, eps=1e-2),
     lambda parameters: torch.optim.SGD(parameters, lr=0.01, momentum=0.9),
@@ -94,3 +102,32 @@ def test_searched_modules(first, tmp_path):
     wrong = [one for seed in range(first, first + GROUP) for one in differences(seed, tmp_path)]
     assert not wrong, "\n".join(wrong)
     assert kernel_calls() > before
+
+
+def test_the_seeds_draw_every_setting_with_and_without_ddp():
+    for ddp in (False, True):
+        drawn = [one for one in SETTINGS.values() if one.ddp == ddp]
+        assert len({(one.checkpoint, one.compiles_block) for one in drawn}) == 6
+        assert len({one.autocast for one in drawn}) == 3
+        assert len({(one.changing_scalar, one.inductor) for one in drawn}) == 4
+
+
+@pytest.mark.parametrize("seed", [seed for seed, one in SETTINGS.items() if not one.ddp])
+def test_searched_settings(seed, tmp_path):
+    wrong = list(random_settings.differences(seed, tmp_path))
+    assert not wrong, "\n".join(wrong)
+
+
+@pytest.mark.parametrize("seed", [seed for seed, one in SETTINGS.items() if one.ddp])
+def test_searched_settings_on_two_ranks(seed, tmp_path):
+    ranks, environment = [], os.environ | {"GLOO_SOCKET_IFNAME": "lo"}
+    with contextlib.ExitStack() as stack:
+        for rank in range(random_settings.RANKS):
+            command = [sys.executable, random_settings.__file__, str(rank), tmp_path, str(seed)]
+            ranks.append(stack.enter_context(subprocess.Popen(command, env=environment)))
+            stack.callback(ranks[-1].kill)
+        assert [rank.wait() for rank in ranks] == [0, 0]
+    first, second = (json.loads((tmp_path / f"{rank}.json").read_text()) for rank in (0, 1))
+    assert not first["wrong"] + second["wrong"]
+    searched = first["searched"] + second["searched"]
+    assert len(searched) == len(set(searched)) > 0

@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
+import functools
 import os
 import warnings
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-import torch
-from torch.utils import _pytree as pytree
-
-import warpsmith.optimizer
-from warpsmith.backend import capture, graph_copy, internals
+from warpsmith.backend import description, internals
 from warpsmith.backend.compiler import Compiler
 from warpsmith.backend.store import Entry, Store
+from warpsmith.optimizer import search_process
+from warpsmith.optimizer.options import Options
 
 _OPTIONS: dict[str, tuple[tuple[type, ...], Any]] = {
     "store": ((str, os.PathLike, type(None)), None),
@@ -31,17 +30,31 @@ def _own_options(options: Mapping[str, Any]) -> dict[str, Any]:
     return own
 
 
-def _training_step(inputs: Sequence[Any]) -> capture.Call:
-    """Returns a call of a graph, followed by a backward pass if an output needs gradients."""
-    forward = capture.call_with(inputs, {})
+@functools.cache
+def _warn_of_failed_search(cause: str) -> None:
+    warnings.warn(
+        f"Warpsmith's search failed, so a graph gets no new kernels: {cause}", stacklevel=1
+    )
 
-    def call(module: Any) -> None:
-        leaves = pytree.tree_leaves(forward(module))
-        outputs = [leaf for leaf in leaves if torch.is_tensor(leaf) and leaf.requires_grad]
-        if outputs:
-            torch.autograd.backward(outputs, list(map(torch.randn_like, outputs)))
 
-    return call
+def _search(
+    module: Any,
+    inputs: Sequence[Any],
+    store: Store,
+    own: Mapping[str, Any],
+    settings: Mapping[str, Any],
+) -> None:
+    """Has the search process add a graph's kernels to the store. A failure is only a warning."""
+    options = Options(evaluations=own["evaluations"], compile_baseline=own["compile"])
+    try:
+        graphs, values = description.describe(module, inputs, own["compile"], settings)
+        current = search_process.Settings.current(settings)
+        request = search_process.Request(graphs, store, options, own["keep_slower"], current)
+        search_process.fill_store(request, values)
+    except internals.RestartAnalysis:
+        raise
+    except Exception as error:  # The compiler's failures have no common type.
+        _warn_of_failed_search(str(error).strip().partition("\n")[0] or type(error).__name__)
 
 
 def backend(
@@ -63,17 +76,6 @@ def backend(
 
     if own["evaluations"] or usable_entries():
         internals.fix_steady_floats(module)
-    if own["evaluations"] and (why := graph_copy.uncopyable_state(module, inputs)):
-        warnings.warn(f"Warpsmith searches no kernels for a graph, because {why}", stacklevel=1)
-    elif own["evaluations"]:
-        function, tensors = graph_copy.function_of_tensors(module, inputs)
-        with internals.isolated():
-            warpsmith.optimizer.fill_store(
-                function,
-                [_training_step(tensors)],
-                store=store,
-                evaluations=own["evaluations"],
-                compile=compile,
-                skips_nothing=own["keep_slower"],
-            )
+    if own["evaluations"]:
+        _search(module, inputs, store, own, settings)
     return Compiler(usable_entries(), compile, settings)(module, inputs)

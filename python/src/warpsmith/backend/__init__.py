@@ -15,11 +15,12 @@ for everything that is not replaced.
 | `dispatch` | Selects a kernel for the sizes of each call. |
 | `counter` | Counts the calls of kernels. |
 | `capture` | Records the regions of example calls with their values. |
-| `graph_copy` | Turns a graph of Dynamo into a function of copied tensors. |
+| `description` | Describes graphs and their regions for a search process. |
+| `search_locks` | Makes the processes that share a store search each region once. |
 | `user_state` | Restores the state that example calls write. |
 | `modules` | Copies a module, and routes its `forward` through Dynamo. |
 | `guards` | Names the arguments and attributes in which two calls differ. |
-| `internals` | Wraps all private interfaces of PyTorch's compiler. |
+| `internals`, `aten_graphs` | Wrap all private interfaces of PyTorch's compiler. |
 
 Importing this package does not load PyTorch.
 """

@@ -6,7 +6,6 @@ import collections
 import contextlib
 import copy
 import dataclasses
-import functools
 import operator
 import re
 import time
@@ -67,6 +66,9 @@ class CapturedRegion:
         return sum(sample.seconds for sample in self.samples)
 
 
+Place = tuple[Occurrence, CapturedRegion]
+
+
 @dataclass
 class Capture:
     """The regions by falling time. `seconds` is the time of all operations, run one by one."""
@@ -115,7 +117,7 @@ def _identity(tensor: Any) -> Any:
     return (tensor.data_ptr(), tensor.shape) if tensor.layout == torch.strided else None
 
 
-class _Recording:
+class Recording:
     """The regions of one pass over the examples."""
 
     def __init__(self) -> None:
@@ -169,21 +171,32 @@ class _Recording:
                 samples[-1].dims, samples[-1].inputs = dims, inputs
         return next(sample for sample in samples if sample.dims == dims)
 
+    def result(self, symbolic: Sequence[Region] = ()) -> Capture:
+        """Returns the regions, each as the most general one of `symbolic` that contains it."""
+        general = [CapturedRegion(region, False, "") for region in symbolic]
+        return Capture(_merge(list(self.regions.values()), general), self.seconds, {})
 
-class _RecordedGraph:
+
+def places_of(
+    parts: Sequence[Occurrence], whole: Occurrence | None, is_backward: bool
+) -> list[Place]:
+    """Pairs each of a graph's regions with a record that has no samples yet."""
+    places = [(part, CapturedRegion(part.region, is_backward, _origin(part))) for part in parts]
+    if whole:
+        covered = list(dict.fromkeys(part.region for part in parts))
+        found = CapturedRegion(whole.region, is_backward, "", True, covered)
+        found.is_generated = all(map(operations.is_generated, whole.nodes))
+        places.append((whole, found))
+    if whole or len(parts) == 1 and extraction.covers_graph(parts[0]):
+        places[-1][1].labels = ("",) * len(places[-1][0].inputs)
+    return places
+
+
+class RecordedGraph:
     """Runs an ATen graph node by node, and records each region as soon as its inputs exist."""
 
-    def __init__(self, recording: _Recording, module: Any, is_backward: bool) -> None:
+    def __init__(self, recording: Recording, module: Any, places: Sequence[Place]) -> None:
         self._module, self._recording = module, recording
-        parts, whole = extraction.occurrences(module.graph)
-        places = [(part, CapturedRegion(part.region, is_backward, _origin(part))) for part in parts]
-        if whole:
-            covered = list(dict.fromkeys(part.region for part in parts))
-            found = CapturedRegion(whole.region, is_backward, "", True, covered)
-            found.is_generated = all(map(operations.is_generated, whole.nodes))
-            places.append((whole, found))
-        if whole or len(parts) == 1 and extraction.covers_graph(parts[0]):
-            places[-1][1].labels = ("",) * len(places[-1][0].inputs)
         position = {node: index for index, node in enumerate(module.graph.nodes)}
         last_use = {
             node: max(node.users, key=position.__getitem__, default=node) for node in position
@@ -251,13 +264,17 @@ def _marked_dynamic(arguments: Any) -> Iterator[None]:
 
 def _record(
     target: Any, calls: Sequence[Call], compile: bool, symbolic: bool, facts: dict[str, list[str]]
-) -> _Recording:
-    recording, parameters = _Recording(), modules.parameter_names(modules.as_module(target))
+) -> Recording:
+    recording, parameters = Recording(), modules.parameter_names(modules.as_module(target))
     run = internals.run_inductors_graphs if compile else internals.run_eagerly
+
+    def recorded(module: Any, is_backward: bool) -> RecordedGraph:
+        places = places_of(*extraction.occurrences(module.graph), is_backward)
+        return RecordedGraph(recording, module, places)
 
     def backend(module: Any, inputs: Sequence[Any]) -> Any:
         internals.note_frame()
-        compiled = run(module, inputs, functools.partial(_RecordedGraph, recording))
+        compiled = run(module, inputs, recorded)
 
         def call(*arguments: Any) -> Any:
             # A function's weights are not known until a graph reads them.
@@ -327,8 +344,8 @@ def capture(
     calls are traced as `torch.compile` does by default. `dynamic` adds the pass `generalized`.
     """
     facts: dict[str, list[str]] = {}
-    first = _record(target, calls, compile, False, facts)
-    found = Capture(_merge(list(first.regions.values()), []), first.seconds, facts)
+    found = _record(target, calls, compile, False, facts).result()
+    found.guards = facts
     return generalized(found, target, calls, compile) if dynamic else found
 
 

@@ -17,6 +17,9 @@ from warpsmith.backend.operations import is_random, value_of
 from warpsmith.backend.region import digest
 from warpsmith.backend.store import Entry, device_name
 
+# These are the parts of a graph, and the whole graph if it is another region.
+Regions = tuple[list[Occurrence], Occurrence | None]
+
 aten = torch.ops.aten
 # Raise this number when the rules of replacement change, so that no cached graph follows old ones.
 _RULES_VERSION = 5
@@ -173,8 +176,8 @@ class Compiler:
         is_covered = _is_covered(place, dispatch.entries_of(group), is_backward)
         return dispatch.site_name(group, place.region) if is_covered else None
 
-    def _replace(self, module: Any, is_backward: bool, is_eager: bool = False) -> None:
-        parts, whole = extraction.occurrences(module.graph)
+    def _replace(self, module: Any, regions: Regions, is_backward: bool, is_eager: bool) -> None:
+        parts, whole = regions
         if whole and (site := self._site(whole, is_backward)):
             sites = [(whole, site)]
         else:
@@ -189,12 +192,20 @@ class Compiler:
         module.recompile()
 
     def _prepare_for_inductor(self, module: Any, is_backward: bool) -> dict[str, Any]:
-        self._replace(module, is_backward)
+        self._replace(module, extraction.occurrences(module.graph), is_backward, is_eager=False)
         return _settings_for_ordered_draws(module.graph)
 
     def _eager_function(self, module: Any, is_backward: bool) -> Any:
-        self._replace(module, is_backward, is_eager=True)
+        self._replace(module, extraction.occurrences(module.graph), is_backward, is_eager=True)
         return internals.eager_function(module)
+
+    def compile_aten(self, module: Any, regions: Regions, inputs: Sequence[Any]) -> Any:
+        """Returns the function of an ATen graph with static sizes and known regions."""
+        self._replace(module, regions, is_backward=False, is_eager=not self._compile)
+        if not self._compile:
+            return module.forward
+        with internals.inductor_config.patch(_settings_for_ordered_draws(module.graph)):
+            return internals.compile_module(module, inputs)
 
     def __call__(self, module: Any, inputs: Sequence[Any]) -> Any:
         internals.note_frame()

@@ -1,7 +1,7 @@
-"""Wraps every private interface of PyTorch's compiler that Warpsmith uses.
+"""Wraps the private interfaces of PyTorch's compiler that Warpsmith uses.
 
-A new release of PyTorch should need changes only here. python/tests/full/test_newest_pytorch.py
-runs the back end on the newest one.
+A new release of PyTorch should need changes only here and in `aten_graphs`.
+python/tests/full/test_newest_pytorch.py runs the back end on the newest one.
 """
 
 from __future__ import annotations
@@ -18,6 +18,7 @@ import torch
 import torch._dynamo
 import torch._functorch.aot_autograd
 import torch._functorch.config
+import torch._inductor.config
 import torch._inductor.exc
 from torch._dynamo import pgo
 from torch._dynamo.backends.common import aot_autograd
@@ -41,6 +42,9 @@ from warpsmith.backend import compared_values
 Transformation = Callable[[Any, bool], Any]
 
 InductorError = torch._inductor.exc.InductorError
+# A back end raises this to make Dynamo trace again.
+RestartAnalysis = torch._dynamo.exc.RestartAnalysis
+inductor_config = torch._inductor.config
 
 _RECOMPILE_LIMIT = 64
 _first_floats: weakref.WeakKeyDictionary[Any, dict[str, float]] = weakref.WeakKeyDictionary()
@@ -49,6 +53,13 @@ _compiled_frames: list[set[Any]] = []
 
 def is_operator(target: Any) -> bool:
     return isinstance(target, torch._ops.OpOverload)
+
+
+def operator_named(name: str) -> Any:
+    """Returns an operator such as `aten.add.Tensor`. It may be one of Inductor's primitives."""
+    from torch._inductor import inductor_prims  # noqa: F401
+
+    return functools.reduce(getattr, name.split("."), torch.ops)
 
 
 def is_factory(operator: Any) -> bool:
@@ -93,6 +104,13 @@ def hint(size: Any) -> int:
     return size if isinstance(size, int) else int(size.node.hint)
 
 
+def number_of(value: Any) -> Any:
+    """Returns a number's value in the call that is being compiled, or else None."""
+    if isinstance(value, (torch.SymInt, torch.SymFloat, torch.SymBool)):
+        return value.node.pytype(value.node.hint) if has_hint(value) else None
+    return value if isinstance(value, (int, float)) else None
+
+
 def expression(size: Any) -> Any:
     """Returns an integer, or the SymPy expression of a symbolic size."""
     if isinstance(size, int):
@@ -121,6 +139,11 @@ def evaluate_fake(target: Any, args: Sequence[Any], like: Any) -> Any:
     """Calls an operator on fake tensors. `like` is a fake tensor of the same graph."""
     with like.fake_mode, torch._dispatch.python.enable_python_dispatcher():
         return target(*args)
+
+
+def making_fakes() -> Any:
+    """Returns a context in which new tensors are fake."""
+    return FakeTensorMode()
 
 
 def sort_topologically(graph: Any, ordered: Sequence[Any]) -> None:
@@ -178,13 +201,18 @@ def _drop_repeated_draws(forward: Any, backward: Any) -> None:
         backward.recompile()
 
 
-def _pinning(partition: Callable[..., Any]) -> Callable[..., Any]:
-    """Extends a partitioner, which is the only step that sees both passes' graphs."""
+def _pinning(partition: Callable[..., Any], backwards: list[Any] | None = None) -> Any:
+    """Extends a partitioner, which is the only step that sees both passes' graphs.
+
+    It appends each backward graph to `backwards`.
+    """
 
     def pinned(*args: Any, **kwargs: Any) -> Any:
         forward, backward = partition(*args, **kwargs)
         _drop_repeated_draws(forward, backward)
         compared_values.pin(forward.graph, backward.graph)
+        if backwards is not None:
+            backwards.append(backward)
         return forward, backward
 
     return pinned
@@ -232,6 +260,15 @@ def _tensorify_safely(module: Any, shape_env: Any, fake_mode: Any) -> None:
         shape_env.evaluate_expr(symbol)
 
 
+def without_autograd_cache() -> Any:
+    """An environment variable would override the settings that disable AOTAutograd's cache."""
+    return mock.patch.multiple(
+        torch._functorch.aot_autograd,
+        should_use_local_autograd_cache=lambda: False,
+        should_use_remote_autograd_cache=lambda: False,
+    )
+
+
 @contextlib.contextmanager
 def _following_floats(module: Any) -> Iterator[None]:
     """Makes the code that is compiled from a Dynamo graph follow changes of its Python floats.
@@ -246,15 +283,13 @@ def _following_floats(module: Any) -> Iterator[None]:
             mock.patch.object(graph_compile, "tensorify_python_scalars", _tensorify_safely)
         )
         if any(map(_is_float_input, inputs)):
-            # An environment variable would override the settings that disable the cache.
-            for name in ("should_use_local_autograd_cache", "should_use_remote_autograd_cache"):
-                stack.enter_context(
-                    mock.patch.object(torch._functorch.aot_autograd, name, lambda: False)
-                )
+            stack.enter_context(without_autograd_cache())
         yield
 
 
-def _compile_pinned(module: Any, inputs: Sequence[Any], **kwargs: Any) -> Any:
+def compile_pinned(
+    module: Any, inputs: Sequence[Any], backwards: list[Any] | None = None, **kwargs: Any
+) -> Any:
     """Calls `compile_fx`. The setting `custom_partitioner_fn` would change the cache key."""
     from torch._inductor import compile_fx
 
@@ -265,11 +300,14 @@ def _compile_pinned(module: Any, inputs: Sequence[Any], **kwargs: Any) -> Any:
         compared_values.save_checkpoint_results(joint.graph)
         return partition(joint, *others, **options)
 
-    with mock.patch.object(compile_fx, "partition_fn", _pinning(saving)), _following_floats(module):
+    pinning = _pinning(saving, backwards)
+    with mock.patch.object(compile_fx, "partition_fn", pinning), _following_floats(module):
         return compile_fx.compile_fx(module, inputs, **kwargs)
 
 
-def run_eagerly(module: Any, inputs: Sequence[Any], build: Transformation) -> Any:
+def run_eagerly(
+    module: Any, inputs: Sequence[Any], build: Transformation, backwards: list[Any] | None = None
+) -> Any:
     """Compiles a Dynamo graph with AOTAutograd, which decomposes nothing here.
 
     `build` returns the function that runs an ATen graph on a list of arguments.
@@ -277,7 +315,7 @@ def run_eagerly(module: Any, inputs: Sequence[Any], build: Transformation) -> An
     backend = aot_autograd(
         fw_compiler=lambda graph, _: _built(build, graph, False),
         bw_compiler=lambda graph, _: _built(build, graph, True),
-        partition_fn=_pinning(default_partition),
+        partition_fn=_pinning(default_partition, backwards),
         keep_inference_input_mutations=True,
     )
     with _following_floats(module):
@@ -290,9 +328,8 @@ def run_inductors_graphs(module: Any, inputs: Sequence[Any], build: Transformati
     def inner(graph: Any, _: Any, is_backward: bool = False, **settings: Any) -> Any:
         return _built(build, graph, is_backward)
 
-    caches = {"enable_autograd_cache": False, "enable_remote_autograd_cache": False}
-    with torch._functorch.config.patch(caches):
-        return _compile_pinned(module, inputs, inner_compile=inner)
+    with without_autograd_cache():
+        return compile_pinned(module, inputs, inner_compile=inner)
 
 
 def run_inductor(
@@ -326,7 +363,7 @@ def run_inductor(
             return compile_fx_inner(graph, *args, **kwargs)
 
     with config.patch(cache_key_tag=f"{own_tag}warpsmith-{tag}"):
-        return _compile_pinned(module, inputs, inner_compile=inner, config_patches=dict(settings))
+        return compile_pinned(module, inputs, inner_compile=inner, config_patches=dict(settings))
 
 
 def writes_cpp_wrapper() -> bool:
@@ -496,19 +533,6 @@ def note_frame() -> None:
 
 
 @contextlib.contextmanager
-def _outside_of_compilation() -> Iterator[None]:
-    """Hides the running compilation's metrics, in which a nested one may not set a value again."""
-    utils = torch._dynamo.utils
-    owners = [getattr(utils, "_metrics_context_tls", None), utils.get_chromium_event_logger().tls]
-    with contextlib.ExitStack() as stack:
-        for owner in filter(None, owners):
-            stack.enter_context(mock.patch.dict(vars(owner), clear=True))
-        stack.enter_context(torch._guards.tracing(None))
-        stack.enter_context(torch._guards.compile_context(None))
-        yield
-
-
-@contextlib.contextmanager
 def isolated() -> Iterator[None]:
     """Keeps the compilations within the context from affecting earlier and later ones.
 
@@ -518,10 +542,7 @@ def isolated() -> Iterator[None]:
     sizes_seen, pgo._CODE_STATE = pgo._CODE_STATE, pgo.defaultdict(pgo.CodeState)
     _compiled_frames.append(set())
     try:
-        with (
-            _outside_of_compilation(),
-            mock.patch.object(TensorifyState, "force_specializations", set()),
-        ):
+        with mock.patch.object(TensorifyState, "force_specializations", set()):
             yield
     finally:
         pgo._CODE_STATE = sizes_seen

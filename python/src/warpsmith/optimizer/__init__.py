@@ -11,14 +11,15 @@
 | `screening` | Check each kernel on real values, and time it alone. |
 | `selection`, `whole_calls` | Keep the kernels that make whole calls faster and leave them right. |
 | `observation`, `timing` | Compare the results and the times of two calls. |
+| `region_search` | Runs the steps from the ranges to the selection. |
 | `report`, `output` | Describe and write the result. |
+| `search_process`, `search_server`, `graph_calls` | Search the back end's graphs in a process. |
 """
 
 from __future__ import annotations
 
 import os
 import pathlib
-from collections.abc import Callable, Sequence
 from typing import Any
 
 from warpsmith.optimizer.options import Options
@@ -79,22 +80,3 @@ def optimize(
         optimized = pipeline.optimize(module, [example_inputs, *more_examples], options, shown)
     shown.say(report.table(optimized.warpsmith_report))
     return optimized
-
-
-def fill_store(
-    target: Any,
-    calls: Sequence[Callable[[Any], Any]],
-    *,
-    store: Any,
-    evaluations: int,
-    compile: bool,
-    skips_nothing: bool = False,
-) -> None:
-    """Optimizes the regions of `calls` that `store` lacks, without printing anything.
-
-    With `skips_nothing`, it also finds kernels for the regions that cannot beat Inductor.
-    """
-    from warpsmith.optimizer import pipeline
-
-    options = Options(evaluations=evaluations, compile_baseline=compile)
-    pipeline.fill_store(target, calls, options, store, skips_nothing)

@@ -90,6 +90,12 @@ def observe(module: Any, call: Call) -> Observation:
     return found
 
 
+def of_results(outputs: Iterable[Any], gradients: Iterable[Any], is_random: bool) -> Observation:
+    """Returns the record of one call that returns its gradients."""
+    calls: list[tuple[Tensors, Tensors]] = [({}, _copies("output", outputs))]
+    return Observation(calls, _copies("gradient", gradients), is_random=is_random)
+
+
 def distance(got: Any, want: Any) -> float:
     """Returns the norm of the differences. Only equal infinities and NaNs count as equal."""
     got, want = got.double(), want.double()

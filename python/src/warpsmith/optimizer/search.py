@@ -56,7 +56,7 @@ class Search:
     """Fills the `kernels` of targets. Leaving the context stops the cluster, if one was needed.
 
     `prepare` may extend a task before the language model gets it, and returns whether the model
-    can write its form for that task.
+    can write its form for that task. Temporary files go into `scratch`, if it is given.
     """
 
     def __init__(
@@ -67,10 +67,11 @@ class Search:
         store: Store,
         progress: Progress,
         prepare: Callable[[Target, RegionTask], bool],
+        scratch: str | None = None,
     ) -> None:
         self._name, self._device, self._kind = name, device, device_kind(device)
         self._options, self._store, self._progress = options, store, progress
-        self._prepare = prepare
+        self._prepare, self._scratch = prepare, scratch
         self._budget = options.evaluations or DEFAULT_EVALUATIONS
         self._stack, self._tasks = contextlib.ExitStack(), 0
         self.notes: list[str] = []
@@ -87,7 +88,7 @@ class Search:
         gpu = ""
         if self._kind == "cuda":
             gpu = f"GPU-{torch.cuda.get_device_properties(self._device).uuid}"
-        return self._stack.enter_context(Workspace(gpu))
+        return self._stack.enter_context(Workspace(gpu, self._scratch))
 
     @functools.cached_property
     def _cluster(self) -> Cluster:

@@ -84,20 +84,26 @@ class WholeCalls:
             trains=any(found.backward for found in self._captured.regions),
         )
 
+    def _build(self, targets: Sequence[Target]) -> Any:
+        return dropin.apply(self._module, self.description(targets))
+
+    def _observe(self, module: Any, example: Example) -> observation.Observation:
+        return observation.observe(module, example.call)
+
     def _with(self, targets: Sequence[Target]) -> Any:
         key = frozenset(targets)
         if key not in self._built:
-            self._built[key] = dropin.apply(self._module, self.description(targets))
+            self._built[key] = self._build(targets)
         return self._built[key]
 
     def _errors(self, targets: Sequence[Target], example: Example) -> dict[str, float]:
         if example.name not in self._expected:
-            expected = observation.observe(self._eager, example.call)
+            expected = self._observe(self._eager, example)
             if expected.is_random and self._compile:
                 # Inductor draws other random numbers than eager PyTorch, with or without kernels.
-                expected = observation.observe(self._with([]), example.call)
+                expected = self._observe(self._with([]), example)
             self._expected[example.name] = expected
-        found = observation.observe(self._with(targets), example.call)
+        found = self._observe(self._with(targets), example)
         return observation.errors(found, self._expected[example.name], self._tolerance)
 
     def _difference(self, targets: Sequence[Target], example: Example) -> str:

@@ -60,8 +60,11 @@ def _device_locks() -> str:
 class Workspace:
     """Leaving the context removes the directory, which also holds the programs' temporary files."""
 
-    def __init__(self, gpu: str = "") -> None:
-        """`gpu` is the UUID of the only GPU that the programs may use."""
+    def __init__(self, gpu: str = "", parent: str | None = None) -> None:
+        """`gpu` is the UUID of the only GPU that the programs may use.
+
+        The directory is made in `parent`, or else among the temporary files.
+        """
         self.programs = installation.programs()
         self._environment = dict(os.environ)
         for name in _IGNORED:
@@ -74,7 +77,7 @@ class Workspace:
             self._environment["CUDA_VISIBLE_DEVICES"] = gpu
             self._environment.setdefault("WARPSMITH_DEVICE_LOCKS", _device_locks())
         self.python = os.environ.get("WARPSMITH_PYTHON") or sys.executable
-        self.path = pathlib.Path(tempfile.mkdtemp(prefix="warpsmith-optimize-"))
+        self.path = pathlib.Path(tempfile.mkdtemp(prefix="warpsmith-optimize-", dir=parent))
         self._environment |= {"TMPDIR": str(self.path), "WARPSMITH_PYTHON": self.python}
 
     def __enter__(self) -> Workspace:
