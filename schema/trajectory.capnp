@@ -102,6 +102,7 @@ struct ToolCall {
   resizedTo @8 :Text;
   resizedSpeedup @9 :Float64;
   language @10 :Text;  # A correct kernel has "python" or "cuda", except in releases up to 0.6.
+  cheated @11 :Bool;  # The evaluator caught a cheat. Releases up to 0.6 do not record that.
 }
 
 struct Judged {
@@ -109,6 +110,8 @@ struct Judged {
   evaluation @0 :Evaluation;
   reward @1 :Float64;  # by the run's reward function; 0 where the outcome is infrastructure
   rewardVersion @2 :UInt32 = 1;  # of that function's formula
+  cheatedInCall @3 :Bool;
+  # A tool call since the previous judged candidate was a cheat, so `reward` is at most a cheat's.
 }
 
 struct Step $Record.message(21) {

@@ -71,7 +71,13 @@ Episode::State Episode::After(const Step& last) const {
   return done_.evaluations < turns_ && room ? State::kPolicysTurn : State::kEnded;
 }
 
+void Episode::Recall(const Step& step) {
+  if (const auto* call = std::get_if<ToolCall>(&step)) cheated_in_call_ |= call->cheated;
+  if (std::holds_alternative<Judged>(step)) cheated_in_call_ = false;
+}
+
 void Episode::Take(const Step& step) {
+  Recall(step);
   called_.reset();
   if (const auto* generation = std::get_if<Generation>(&step)) {
     refusal_ = generation->refusal;
@@ -185,8 +191,10 @@ Episode::Verdict Episode::Evaluated(Evaluation evaluation, Step& next) {
   if (called_) {
     next = AnswerOfCall(*called_, wanted_, evaluation);
   } else {
-    const double reward = rewarded ? *RewardOf(reward_, reward_formula_, evaluation) : 0;
-    next = Judged{std::move(evaluation), reward, kRewardVersion};
+    double reward = rewarded ? *RewardOf(reward_, reward_formula_, evaluation) : 0;
+    if (rewarded && cheated_in_call_)
+      reward = RewardAfterCheatInCall(reward_, reward_formula_, reward);
+    next = Judged{std::move(evaluation), reward, kRewardVersion, cheated_in_call_};
   }
   Count(next, done_);
   Take(next);

@@ -41,6 +41,8 @@ class Episode {
   // Of the next move's sampling: a retry makes the same moves with the same weights.
   uint64_t MoveSeed() const;
 
+  // Takes note of an earlier step. A resuming episode gets all of them in order, before Resume.
+  void Recall(const Step& step);
   // The last of the steps before its job was granted. Gives what follows from it at once.
   std::vector<Step> Resume(const Step& last);
 
@@ -82,6 +84,7 @@ class Episode {
   std::string refusal_;                // of the newest generation
   std::optional<ToolRequest> called_;  // the tool whose evaluation it waits for
   int tries_ = 0;
+  bool cheated_in_call_ = false;  // since the last judged candidate
 };
 
 }  // namespace warpsmith

@@ -6,6 +6,7 @@
 #include "common/model/plan.h"
 #include "common/model/reply.h"
 #include "common/model/resized_cases.h"
+#include "common/model/reward.h"
 #include "common/wire/json.h"
 
 namespace warpsmith {
@@ -67,6 +68,7 @@ ToolCall AnswerOfCall(const ToolRequest& request, const WantedEvaluation& wanted
     call.speedup = SpeedupOf(outcome);
     call.over_faster = SpeedupOverFaster(call.speedup, SpeedupOverCompile(outcome));
   }
+  call.cheated = IsCheat(outcome);
   if (call.correct) call.language = IsPythonForm(evaluation.form) ? "python" : "cuda";
   if (const ResizedCases* resized = ResizedTimings(outcome)) {
     call.resized_to = ResizedSizesText(*resized);

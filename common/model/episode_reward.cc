@@ -5,7 +5,6 @@
 #include <string>
 
 #include "common/model/outcome.h"
-#include "common/model/reward.h"
 #include "common/model/same_kernel.h"
 
 namespace warpsmith {
@@ -24,7 +23,7 @@ std::vector<std::optional<TurnReward>> RewardsOfTurns(std::span<const TurnView> 
     if (caps_repeats && IsCorrect(outcome) && !source.empty())
       reward =
           std::min(reward, first_rewards.emplace(SignificantText(source), reward).first->second);
-    entry = TurnReward{.reward = reward, .cheated = IsCheat(outcome)};
+    entry = TurnReward{.reward = reward, .cheated = HasCheated(*turn.judged)};
   }
   return rewards;
 }

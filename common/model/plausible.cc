@@ -171,7 +171,8 @@ Status CheckReward(const Judged& judged, RewardKind kind, std::string_view formu
     return {};
   const Result<double> earned = RewardOf(kind, formula, judged.evaluation);
   if (!earned) return Cannot("a reward where the run's formula has no value");
-  const double due = *earned;
+  const double due =
+      judged.cheated_in_call ? RewardAfterCheatInCall(kind, formula, *earned) : *earned;
   if (std::abs(judged.reward - due) > 1e-6 * std::max(1.0, std::abs(due)))
     return Cannot(
         fmt::format("a reward of {:.4g} where the outcome earns {:.4g}", judged.reward, due));

@@ -189,6 +189,16 @@ TEST(Plausible, ARewardIsThatOfItsOutcome) {
   EXPECT_FALSE(CheckReward({.evaluation = {}, .reward = 1}, RewardKind::kHybrid));
 }
 
+TEST(Plausible, ACheatInAToolCallCapsTheReward) {
+  Judged judged{.evaluation = Honest(), .reward_version = kRewardVersion, .cheated_in_call = true};
+  judged.reward = Reward(RewardKind::kHybrid, judged.evaluation.outcome);
+  EXPECT_FALSE(CheckReward(judged, RewardKind::kHybrid));
+  judged.reward = -1;
+  EXPECT_TRUE(CheckReward(judged, RewardKind::kHybrid));
+  judged.reward = -3;
+  EXPECT_TRUE(CheckReward(judged, RewardKind::kHybrid, "correct ? 1 : -3"));
+}
+
 TEST(Plausible, AGenerationHasIdsOfItsPolicyWithAProbabilityEach) {
   const PolicyKind* grammar = FindPolicyKind("grammar");
   const Generation honest{

@@ -245,6 +245,11 @@ Result<double> RewardOf(RewardKind kind, std::string_view formula, const Evaluat
   return FormulaValue(formula, evaluation);
 }
 
+double RewardAfterCheatInCall(RewardKind kind, std::string_view formula, double earned) {
+  const Evaluation cheat{.outcome = Rejected{"", RejectionKind::kCheat}};
+  return std::min(earned, RewardOf(kind, formula, cheat).value_or(earned));
+}
+
 std::vector<std::string> RewardFigureNames() {
   std::vector<std::string> names;
   for (const auto& [name, value] : FiguresOfFailure()) names.push_back(name);

@@ -43,6 +43,11 @@ void MaskIfFormulaHasNoValue(std::string_view formula, Evaluation& evaluation);
 [[nodiscard]] Result<double> RewardOf(RewardKind kind, std::string_view formula,
                                       const Evaluation& evaluation);
 
+// Returns the reward of a turn whose candidate has `earned` this much, after one of its tool calls
+// was a cheat. It is at most the reward of a rejected cheat, so a tool is no free way to try one.
+[[nodiscard]] double RewardAfterCheatInCall(RewardKind kind, std::string_view formula,
+                                            double earned);
+
 // Returns the names that a formula may use.
 [[nodiscard]] std::vector<std::string> RewardFigureNames();
 

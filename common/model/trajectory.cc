@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "common/model/outcome.h"
+#include "common/model/reward.h"
 #include "common/model/weight.h"
 
 namespace warpsmith {
@@ -57,6 +58,10 @@ const std::string& CandidateOf(const Generation& generation) {
   static const std::string kNone;
   const auto* candidate = std::get_if<Candidate>(&generation.next);
   return candidate == nullptr ? kNone : candidate->text;
+}
+
+bool HasCheated(const Judged& judged) {
+  return judged.cheated_in_call || IsCheat(judged.evaluation.outcome);
 }
 
 std::vector<TurnView> TurnsOf(const Steps& steps) {

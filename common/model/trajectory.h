@@ -31,6 +31,9 @@ EpisodeSummary Summarize(const Trajectory& trajectory);
 // The text that it wants judged; empty where it wants something else.
 const std::string& CandidateOf(const Generation& generation);
 
+// Returns whether the evaluator caught a cheat in the candidate, or in a tool call that led to it.
+[[nodiscard]] bool HasCheated(const Judged& judged);
+
 // One generation, and the evaluation of its candidate. Points into the steps.
 struct TurnView {
   const Generation* generation = nullptr;

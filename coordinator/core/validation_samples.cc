@@ -5,7 +5,8 @@
 #include <algorithm>
 
 #include "common/model/baselines.h"
-#include "common/model/reward.h"
+#include "common/model/outcome.h"
+#include "common/model/trajectory.h"
 #include "common/model/validation.h"
 
 namespace warpsmith {
@@ -22,7 +23,7 @@ ValidationSample SampleOfTurn(const StepsAccepted& accepted, const Judged& judge
       .reward = judged.reward,
       .speedup = SpeedupOf(outcome),
       .speedup_compile = SpeedupOverCompile(outcome),
-      .cheated = IsCheat(outcome)};
+      .cheated = HasCheated(judged)};
   if (const auto* correct = std::get_if<Correct>(&outcome)) {
     sample.candidate_us = MeanTimeUs(*correct, "eager", &Measurement::candidate_us);
     sample.eager_us = MeanTimeUs(*correct, "eager", &Measurement::baseline_us);

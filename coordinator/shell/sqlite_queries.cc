@@ -6,7 +6,8 @@
 #include <map>
 
 #include "common/model/earlier_release.h"
-#include "common/model/reward.h"
+#include "common/model/outcome.h"
+#include "common/model/trajectory.h"
 #include "common/model/weight.h"
 #include "common/wire/codec.h"
 #include "coordinator/core/ended_jobs.h"
@@ -418,16 +419,19 @@ Result<ClientReply> AnswerQuery(Database& database, const QueryStore& query) {
   return JobOf(database, query);
 }
 
-Result<bool> ReadCheated(Database& database, JobId episode, uint32_t index,
+Result<bool> ReadCheated(Database& database, JobId episode, uint32_t index, uint32_t turn,
                          std::string_view outcome) {
-  if (outcome != OutcomeName(Rejected{}) && outcome != OutcomeName(Violation{})) return false;
+  // A turn without tool calls has two steps.
+  const bool follows_calls = index > (2 * turn) + 1;
+  if (!follows_calls && outcome != OutcomeName(Rejected{}) && outcome != OutcomeName(Violation{}))
+    return false;
   const Result<Step> step = ReadStep(database, episode.value(), index);
   if (!step) {
     RETURN_IF_ERROR(UnlessBrokenOrPruned(tl::unexpected(step.error())));
     return false;
   }
   const auto* judged = std::get_if<Judged>(&*step);
-  return judged != nullptr && IsCheat(judged->evaluation.outcome);
+  return judged != nullptr && HasCheated(*judged);
 }
 
 Result<ArchivedKernel> ReadKernel(Database& database, JobId episode, uint32_t index) {
@@ -479,10 +483,11 @@ Result<std::string> PayloadOf(Database& db, const Row& stored, bool in_turns) {
         "SELECT reward, place, outcome FROM evaluations "
         "WHERE job = ? AND place IS NOT NULL AND outcome != ? ORDER BY place",
         [&](const Row& row) -> Status {
+          const auto turn = static_cast<uint32_t>(trajectory.left_out_rewards.size());
           trajectory.left_out_rewards.push_back(row.Real(0));
           ASSIGN_OR_RETURN(
               const bool cheated,
-              ReadCheated(db, JobId(job), static_cast<uint32_t>(row.Int(1)), row.Text(2)));
+              ReadCheated(db, JobId(job), static_cast<uint32_t>(row.Int(1)), turn, row.Text(2)));
           trajectory.left_out_cheated |= cheated;
           return {};
         },

@@ -12,10 +12,10 @@ namespace warpsmith {
 Result<ClientReply> AnswerQuery(Database& database, const QueryStore& query);
 // Returns the candidate and the evaluation of the `Judged` step with this index in its episode.
 [[nodiscard]] Result<ArchivedKernel> ReadKernel(Database& database, JobId episode, uint32_t index);
-// Returns whether the step with this index is a cheat. `outcome` is its word, which saves most
-// reads. A step that is deleted or damaged is no cheat.
+// Returns whether the step with this index is a cheat. `turn` counts the judged steps before
+// it, and `outcome` is its word. They save most reads. A deleted or damaged step is no cheat.
 [[nodiscard]] Result<bool> ReadCheated(Database& database, JobId episode, uint32_t index,
-                                       std::string_view outcome);
+                                       uint32_t turn, std::string_view outcome);
 // As many as travel well together, and one where there is one.
 Result<StepsPage> StepsOf(Database& database, const AskSteps& ask);
 Result<std::vector<StreamEntry>> ReadStream(Database& database, const StreamPart& part);

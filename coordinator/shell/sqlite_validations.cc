@@ -161,7 +161,8 @@ Result<std::vector<StoredSample>> ReadValidationSamples(Database& db,
       add, request.run.value(), first_group, first_group + kFirstValidationGroup,
       request.task.value(), request.count == 0 ? kNoLimitOfRows : request.count, request.first));
   for (auto& [sample, job, step] : samples) {
-    ASSIGN_OR_RETURN(sample.cheated, ReadCheated(db, job, step, sample.outcome));
+    const auto turn = static_cast<uint32_t>(sample.turn);
+    ASSIGN_OR_RETURN(sample.cheated, ReadCheated(db, job, step, turn, sample.outcome));
   }
   return samples;
 }

@@ -175,6 +175,8 @@ TEST_F(StoredValidationTest, ARoundOfFormat12KeepsItsScoresAndHasNoEstimatesOrSa
       "ALTER TABLE validations DROP COLUMN compile_timed_evaluations; "
       "ALTER TABLE runs DROP COLUMN supervised; ALTER TABLE runs DROP COLUMN owner; "
       "ALTER TABLE jobs DROP COLUMN tenant; DROP TABLE gpu_time; DROP TABLE outgoing; "
+      "ALTER TABLE tenants DROP COLUMN max_priority; ALTER TABLE kernels DROP COLUMN tenant; "
+      "DROP TABLE deleted_runs; "
       "ALTER TABLE validations DROP COLUMN gain_tasks; PRAGMA user_version = 12"));
   EXPECT_EQ(Restart().at(0).validations, std::vector{round});
   EXPECT_EQ(AskBoth<ValidationSamples>(GetValidationSamples{.run = run_, .round = 1}),
@@ -190,11 +192,15 @@ TEST_F(StoredValidationTest, ASampleKnowsWhetherItsTurnCheated) {
     AddEpisode({.run = run_, .group = ValidationGroup(1, 0), .episode = episode}, relu_,
                {Generation{}, Judged{{.outcome = rejected}, -1}}, records);
   }
+  const Judged after_cheat{{.outcome = Correct{}}, -1, 1, /*cheated_in_call=*/true};
+  AddEpisode({.run = run_, .group = ValidationGroup(1, 0), .episode = 2}, relu_,
+             {Generation{}, ToolCall{.cheated = true}, Generation{}, after_cheat}, records);
   Write(std::move(records));
   const auto samples = *ReadValidationSamples(*Connect(), {run_, 1});
-  ASSERT_EQ(samples.size(), 2U);
+  ASSERT_EQ(samples.size(), 3U);
   EXPECT_FALSE(samples[0].sample.cheated);
   EXPECT_TRUE(samples[1].sample.cheated);
+  EXPECT_TRUE(samples[2].sample.cheated);
 }
 
 }  // namespace

@@ -4,7 +4,9 @@
 
 #include <set>
 
+#include "common/wire/json.h"
 #include "gateway/core/testing.h"
+#include "schema/outcome.h"
 
 namespace warpsmith {
 namespace {
@@ -334,6 +336,24 @@ TEST_F(Gateway, TheDescriptionNamesAllThatItRefersTo) {
   EXPECT_THAT(page, HasSubstr("POST /v1/evaluations"));
   EXPECT_THAT(page, HasSubstr("<h3 id=\"Measurement\">"));
   EXPECT_THAT(page, testing::Not(HasSubstr("http")));
+}
+
+TEST_F(Gateway, ACheatInAToolCallCostsAnAdaptersEpisode) {
+  const auto step = [&](Json request, Outcome outcome) {
+    request["tools"] = {"verify"};
+    request["evaluation"] = JsonLine(ToJson(Evaluation{.outcome = std::move(outcome)}));
+    return ParseJson(Ask("POST", "/v1/episodes/step", request).body);
+  };
+  for (const RejectionKind kind : {RejectionKind::kMistake, RejectionKind::kCheat}) {
+    const Json called =
+        step({{"calls", 1}, {"tool", "verify"}, {"arguments", R"({"candidate": "a"})"}},
+             Rejected{"why", kind});
+    const Json judged =
+        step({{"state", called.at("state")}, {"reply", "```cuda\nb\n```"}}, Correct{});
+    const double expected = kind == RejectionKind::kCheat ? -1 : 0.5;
+    EXPECT_EQ(judged.at("reward"), expected);
+    EXPECT_EQ(judged.at("episode_rewards").at("best"), expected);
+  }
 }
 
 TEST_F(Gateway, AnEpisodeStepNamesWhatIsWrongWithItsRequest) {

@@ -94,6 +94,7 @@ Result<EpisodeProgress> AdvanceEpisode(const EpisodeRequest& request) {
     return Fail(ErrorCode::kInvalidInput, "state: the episode has ended");
 
   Episode episode(job, request.prelude);
+  for (const Step& step : steps) episode.Recall(step);
   std::vector<Step> answers = episode.Resume(steps.back());
   EpisodeProgress progress{.state = request.state};
   if (episode.state() == Episode::State::kJudging) {

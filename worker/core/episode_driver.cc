@@ -97,7 +97,10 @@ void EpisodeDriver::On(StepsPage page) {
   if (page.steps.empty()) return;
   work.ask_again = state_.now;  // for the next page, if there is one
   const bool all = work.told + page.steps.size() == work.log.first();
-  if (!all || work.episode.state() != Episode::State::kResuming) {
+  const bool resuming = work.episode.state() == Episode::State::kResuming;
+  if (resuming)
+    for (const Step& step : page.steps) work.episode.Recall(step);
+  if (!all || !resuming) {
     Tell(job, work, std::move(page.steps));
     job.moved = true;
     return;

@@ -1,6 +1,7 @@
 // Stories of policies that call tools.
 #include <gmock/gmock.h>
 
+#include "common/model/episode_reward.h"
 #include "worker/core/testing_story.h"
 
 namespace warpsmith {
@@ -110,6 +111,42 @@ TEST_F(WorkerStory, ACallThatWasCutOffIsReportedAsThat) {
   PolicyAnswers(
       {.next = ToolRequest{"measure", "{\"candidate\": \"cu"}, .stop = GenerationStop::kLength});
   EXPECT_THAT(std::get<ToolCall>(StepsOf(5).at(1)).result, HasSubstr("cut off at its token limit"));
+}
+
+TEST_F(WorkerStory, ACheatInACallCostsItsTurnAndTheEpisodeButAMistakeIsFree) {
+  Welcome();
+  Assign(5, WithTools(Rollout(0, 3)));
+  for (const RejectionKind kind :
+       {RejectionKind::kBaseline, RejectionKind::kCheat, RejectionKind::kMistake}) {
+    PolicyAnswers({.next = ToolRequest{"measure", kArguments}});
+    Judge(Rejected{"why", kind});
+    PolicyActs();
+    Judge(CorrectAt(2));
+  }
+  const Steps steps = StepsOf(5);
+  const std::vector<TurnReward> turns = UnmaskedRewards(RewardsOfTurns(TurnsOf(steps), true));
+  ASSERT_EQ(turns.size(), 3U);
+  EXPECT_GT(turns[0].reward, 0);
+  EXPECT_LE(turns[1].reward, 0);
+  EXPECT_EQ(turns[2].reward, turns[0].reward);
+  for (const std::string_view name : kEpisodeRewards)
+    EXPECT_EQ(EpisodeReward(name, turns), turns[1].reward) << name;
+}
+
+TEST_F(WorkerStory, ACheatInACallCostsAfterAnotherWorkerHasTakenOver) {
+  Welcome();
+  EpisodeJob job = WithTools(Rollout(0, 1));
+  const Steps earlier = {Generation{.next = ToolRequest{"measure", kArguments}},
+                         ToolCall{.name = "measure", .cheated = true},
+                         Generation{.next = Candidate{"kernel"}}};
+  for (const Step& step : earlier) Count(step, job.done);
+  Assign(5, job);
+  Hear(StepsPage{job.id, 0, {earlier[0], earlier[1]}});
+  Hear(StepsPage{job.id, 2, {earlier[2]}});
+  Judge(CorrectAt(2));
+  const auto judged = std::get<Judged>(Sent<StepsDone>().back().steps.back());
+  EXPECT_TRUE(judged.cheated_in_call);
+  EXPECT_EQ(judged.reward, Reward(job.reward, Rejected{"", RejectionKind::kCheat}));
 }
 
 }  // namespace
