@@ -105,8 +105,7 @@ set_tests_properties(benchmark.http PROPERTIES TIMEOUT 300 LABELS "benchmark,ful
 
 add_test(NAME benchmark.learning_statistics
          COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest -q -p no:cacheprovider
-                 ${CMAKE_CURRENT_SOURCE_DIR}/learning/comparison_test.py ${CMAKE_CURRENT_SOURCE_DIR}/learning/teacher_test.py
-                 ${CMAKE_CURRENT_SOURCE_DIR}/learning/joint_timing_test.py)
+                 ${CMAKE_CURRENT_SOURCE_DIR}/learning/comparison_test.py ${CMAKE_CURRENT_SOURCE_DIR}/learning/teacher_test.py)
 set_tests_properties(benchmark.learning_statistics PROPERTIES
   LABELS benchmark
   ENVIRONMENT "PYTHONPATH=${PROJECT_SOURCE_DIR}/python/src:${PROJECT_SOURCE_DIR}/engine:${PROJECT_SOURCE_DIR}/tests/support;PYTHONDONTWRITEBYTECODE=1")

@@ -106,9 +106,14 @@ def local_cluster(
 
 @contextlib.contextmanager
 def cluster_in(
-    program: Path, folder: Path, device: str, *flags: str, directory: str | Path = "runs/default"
+    program: Path,
+    folder: Path,
+    device: str,
+    *flags: str,
+    directory: str | Path = "runs/default",
+    models: str | Path = "models.toml",
 ) -> Iterator[Cluster]:
-    """Runs `warpsmith up` in `folder`, which has a model list."""
-    flags = (f"--device={device}", "--models=models.toml", *flags)
+    """Runs `warpsmith up` in `folder`, with the model list `models`."""
+    flags = (f"--device={device}", f"--models={models}", *flags)
     with cluster_up(program, folder, *flags, directory=directory) as up, Client(up.url) as client:
         yield Cluster(program, folder, client)

@@ -9,7 +9,8 @@ add_dependencies(warpsmith-gateway python_package warpsmith_python_sandbox)
 
 # The shipped suites and run files lie in the installation's share folder. The gateway serves those at its top level.
 file(GLOB_RECURSE suites CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR}/suites
-     ${PROJECT_SOURCE_DIR}/suites/*.yaml ${PROJECT_SOURCE_DIR}/suites/*.cu)
+     ${PROJECT_SOURCE_DIR}/suites/*.yaml ${PROJECT_SOURCE_DIR}/suites/*.cu ${PROJECT_SOURCE_DIR}/suites/pretrained/*)
+list(REMOVE_DUPLICATES suites)
 list(FILTER suites EXCLUDE REGEX "^exploits/")
 set(installed)
 foreach(file IN LISTS suites)

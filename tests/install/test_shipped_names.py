@@ -36,7 +36,7 @@ def test_eval_finds_a_shipped_suite_and_kernel():
     assert text.startswith("correct")
 
 
-@pytest.mark.parametrize("name", ["discover", "grammar", "tiny"])
+@pytest.mark.parametrize("name", ["discover", "grammar", "pretrained", "tiny"])
 def test_shipped_run_files_load_with_their_suites(name: str):
     Path(name).mkdir()  # The model's folder is named like the run.
     assert NO_CLUSTER in call(f"run {name}", 2)
@@ -69,7 +69,10 @@ def test_own_file_takes_precedence(path: str):
     ],
 )
 def test_unknown_suite_lists_the_names(command: str):
-    names = "one_task, operators, solutions/tasks, starter, tiny/held_out, tiny/train"
+    names = (
+        "one_task, operators, pretrained/held_out, pretrained/train, solutions/tasks, starter, "
+        "tiny/held_out, tiny/train"
+    )
     assert f"stater: no such file; the shipped suites are: {names}\n" in call(command, 2)
 
 

@@ -26,6 +26,7 @@
 #include "tools/warpsmith/commands.h"
 #include "tools/warpsmith/process/programs.h"
 #include "tools/warpsmith/process/waiting.h"
+#include "tools/warpsmith/tasks/shipped_files.h"
 
 namespace warpsmith {
 namespace {
@@ -106,13 +107,14 @@ class House {
     if (options_.models.empty()) return {};
     ASSIGN_OR_RETURN(puller_program_, OwnProgram("warpsmith-puller"));
     ASSIGN_OR_RETURN(model_sockets_, TempDirectory::Make("warpsmith-models"));
-    ::setenv("WARPSMITH_MODELS", options_.models.c_str(), 1);
+    const std::string list = OwnOrShippedFile(options_.models);
+    ::setenv("WARPSMITH_MODELS", list.c_str(), 1);
     ::setenv(kModelSocketsVariable, model_sockets_.path().c_str(), 1);
     ::setenv(kDeviceLocksVariable, model_sockets_.path().c_str(), 0);
-    const auto models = LoadModels(options_.models, {.samples = false});
+    const auto models = LoadModels(list, {.samples = false});
     if (!models) Notice("runs with language models will not work: " + models.error().message);
     models_ = models.value_or(ModelList());
-    if (const auto agents = LoadAgents(options_.models); models && !agents)
+    if (const auto agents = LoadAgents(list); models && !agents)
       Notice("runs with agents will not work: " + agents.error().message);
     return {};
   }
