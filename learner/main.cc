@@ -23,7 +23,11 @@ Result<TrainerPort> GrammarTrainer(const RunSpec& spec, const LearnerConfig& con
       .precision = config.weights_bf16 ? FilePrecision::kBFloat16 : FilePrecision::kFloat32,
       .shard_bytes = static_cast<uint64_t>(config.weights_shard_kib) << 10};
   return TrainerPort{
-      .step = [trainer](std::span<const Trajectory> batch) { return trainer->Step(batch).report; },
+      .step =
+          [trainer](const Batch& batch) {
+            TrainerStep step = trainer->Step(batch.trajectories);
+            return StepOutcome{std::move(step.report), std::move(step.trained)};
+          },
       .load = [trainer](const std::string& path) { return trainer->Load(path); },
       .save = [trainer](const std::string& path) { return trainer->Save(path); },
       .publish = [=](const std::string& path) { return trainer->Export(path, options); }};

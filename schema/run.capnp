@@ -68,6 +68,8 @@ struct Algorithm {
   # With `start`, `kl` measures from the run's first weights. Otherwise, it measures from the base model.
   holdoutFraction @29 :Float64 $Record.critical("objective");
   # A supervised run only scores this share of its demonstrations (learner/core/held_out.h).
+  rewardFunction @30 :Text $Record.critical("objective");
+  # The learner calls the Python function of this name in its model list on each group.
 }
 
 struct PolicySetting {

@@ -171,6 +171,7 @@ Status CheckAgent(const RunSpec& spec) {
 // Returns the first setting that only a trained language model may have, or null.
 const char* LanguageModelSetting(const RunSpec& spec) {
   if (spec.algorithm.kl != 0) return "algorithm.kl";
+  if (!spec.algorithm.reward_function.empty()) return "algorithm.reward_function";
   if (spec.algorithm.holdout_fraction != 0) return "algorithm.holdout_fraction";
   if (spec.algorithm.minibatches != 1) return "algorithm.minibatches";
   if (spec.algorithm.lr_warmup_steps != 0) return "algorithm.lr_warmup_steps";
@@ -225,6 +226,11 @@ Status CheckPolicyAndAlgorithm(const RunSpec& spec) {
     RETURN_IF_ERROR(CheckWord("algorithm.episode_reward", name, kEpisodeRewards));
   if (const std::string& name = spec.algorithm.kl_reference; !name.empty())
     RETURN_IF_ERROR(CheckWord("algorithm.kl_reference", name, kKlReferences));
+  if (const std::string& name = spec.algorithm.reward_function;
+      !name.empty() && !IsPolicyWord(name))
+    return Fail(
+        ErrorCode::kInvalidInput,
+        "algorithm.reward_function: write the name of an entry in the learner's model list");
   if (ContinuesFromArchive(PolicyOf(spec)) && ArchiveSizeOf(PolicyOf(spec)) == 0 &&
       spec.algorithm.objective != Objective::kSupervised)
     return Fail(ErrorCode::kInvalidInput,

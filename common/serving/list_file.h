@@ -1,4 +1,4 @@
-// What the readers of models and of agents share.
+// What the readers of models, agents and reward functions share.
 #pragma once
 
 #include <fmt/format.h>
@@ -26,6 +26,10 @@ namespace warpsmith {
 
 [[nodiscard]] inline bool IsAgentTable(const toml::table& table) {
   return table.contains("agent") || table.contains("command");
+}
+
+[[nodiscard]] inline bool IsRewardTable(const toml::table& table) {
+  return table.contains("function");
 }
 
 }  // namespace warpsmith

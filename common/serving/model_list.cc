@@ -351,7 +351,7 @@ Result<ModelList> LoadModels(const std::filesystem::path& path, const ModelListU
     const std::string name(key.str());
     if (!value.is_table())
       reader.Problem(fmt::format("`{}` is outside of a table [name]", name));
-    else if (!IsAgentTable(*value.as_table()))
+    else if (!IsAgentTable(*value.as_table()) && !IsRewardTable(*value.as_table()))
       models[name] = reader.Read(name, *value.as_table());
   }
   if (!reader.problems().empty()) return Fail(ErrorCode::kInvalidInput, reader.problems());

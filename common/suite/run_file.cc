@@ -59,6 +59,7 @@ void ReadAlgorithm(const YamlNode& node, bool learns, Algorithm* algorithm,
                        "mismatch_max_ratio",
                        "mismatch_min_token_ratio",
                        "episode_reward",
+                       "reward_function",
                        "kl_reference",
                        "holdout_fraction"},
                       problems);
@@ -89,6 +90,9 @@ void ReadAlgorithm(const YamlNode& node, bool learns, Algorithm* algorithm,
     algorithm->episode_reward =
         ReadWord(*reward, "algorithm: episode_reward", Words(kEpisodeRewards), problems)
             .value_or("");
+  if (const auto* function = fields.Find("reward_function"))
+    algorithm->reward_function =
+        ReadText(*function, "algorithm: reward_function", problems).value_or("");
   if (algorithm->kl > 0) algorithm->kl_reference = "start";
   if (const auto* reference = fields.Find("kl_reference"))
     algorithm->kl_reference =

@@ -382,6 +382,25 @@ TEST_F(LearningTest, WhatTheLearnerWaitsForIsSaidUntilThereAreNewerWeights) {
   EXPECT_THAT(StatusOf(run).problem, Not(HasSubstr("disk full")));
 }
 
+TEST_F(LearningTest, FailureOfARewardFunctionPausesTheRunUntilItIsResumed) {
+  Work();
+  const auto retries = [&](uint32_t failure) {
+    LearnerSays("lena", RunWaits{run, {}, "it raised\nTraceback", failure});
+    return LearnerHeard<RetryStep>("lena").size();
+  };
+  EXPECT_EQ(retries(1), 0U);
+  EXPECT_EQ(retries(1), 0U);
+  EXPECT_TRUE(StatusOf(run).paused);
+  EXPECT_EQ(StatusOf(run).problem,
+            "it is paused, because it raised: `warpsmith resume 1` resumes it");
+  EXPECT_THAT(StatusOf(run).waits.at(1).why, HasSubstr("it raised\nTraceback"));
+  Ask(PauseRun{run, false});
+  EXPECT_EQ(retries(1), 1U);
+  EXPECT_FALSE(StatusOf(run).paused);
+  EXPECT_EQ(retries(2), 0U);
+  EXPECT_TRUE(StatusOf(run).paused);
+}
+
 TEST_F(LearningTest, ALateRegistrationOfTheSameProcessUndoesNothing) {
   Work();
   LearnerSays("lena", CheckpointDurable(Checkpoint(run, {1, 1}, {}, Places(0, 8))));

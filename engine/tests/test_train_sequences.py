@@ -149,6 +149,9 @@ def test_episodes_outside_the_mismatch_bounds_are_rejected(
     episodes[3][0]["log_probs"][0] += 10
     episodes[3][-1]["log_probs"][0] -= 10
     metrics = client.update_merged(samples, **bounds)
+    assert metrics.pop("rejected_sequences", []) == [
+        index for index, each in enumerate(merged(samples)) if each.episode in rejected
+    ]
     actual = client.tensors()
     client.load(critic=True)
     kept = [each for each in samples if each["episode"] not in rejected]
@@ -177,6 +180,7 @@ def test_samples_that_do_not_fit_are_skipped_and_counted(
     monkeypatch.setattr(gc, "collect", int)  # A collection after each failure would take seconds.
     metrics = client.update_merged(SAMPLES, critic=True, epochs=2)
     assert metrics["micro_batch_tokens"] > max_tokens // 2
+    assert metrics.pop("skipped_sequences")
     changes = {"skipped_samples": len(SAMPLES) - len(fit), "micro_batch_tokens": 4096}
     assert metrics | {"micro_batch_tokens": 4096} == pytest.approx(
         expected_metrics | changes, abs=1e-5

@@ -119,6 +119,19 @@ void Credit(const Turns& turns, size_t judged, double advantage, std::vector<Tur
     if (HasChoices(*turns[t].generation)) credit[t] = credit[judged];
 }
 
+std::vector<TurnCredit> GivenCredit(const Turns& turns,
+                                    std::span<const std::optional<double>> advantages) {
+  std::vector<TurnCredit> credit(turns.size());
+  size_t candidate = 0;
+  for (size_t t = 0; t < turns.size() && candidate < advantages.size(); ++t) {
+    if (turns[t].judged == nullptr) continue;
+    if (const std::optional<double>& given = advantages[candidate++];
+        given && IsTrainable(turns[t]))
+      Credit(turns, t, *given, credit);
+  }
+  return credit;
+}
+
 }  // namespace
 
 bool IsRewardedTurn(const TurnView& turn) {
@@ -147,8 +160,9 @@ bool IsTrainable(const Trajectory& trajectory) {
                      [](const TurnView& turn) { return IsTrainable(turn); });
 }
 
-Result<std::vector<std::vector<TurnCredit>>> EstimateAdvantages(const Algorithm& algorithm,
-                                                                std::span<const Trajectory> batch) {
+Result<std::vector<std::vector<TurnCredit>>> EstimateAdvantages(
+    const Algorithm& algorithm, std::span<const Trajectory> batch,
+    std::span<const CustomScores> scores) {
   const std::string& estimator = algorithm.advantage;
   const auto found = std::find_if(kEstimators.begin(), kEstimators.end(),
                                   [&](const Estimator& e) { return e.name == estimator; });
@@ -200,6 +214,8 @@ Result<std::vector<std::vector<TurnCredit>>> EstimateAdvantages(const Algorithm&
       Credit(turns[i], t, advantages[m], credit[i]);
     }
   }
+  for (size_t i = 0; i < scores.size(); ++i)
+    if (!scores[i].advantages.empty()) credit[i] = GivenCredit(turns[i], scores[i].advantages);
   return credit;
 }
 

@@ -49,6 +49,7 @@
 
 #include "common/base/result.h"
 #include "common/model/trajectory.h"
+#include "learner/core/custom_rewards.h"
 #include "schema/run.h"
 
 namespace warpsmith {
@@ -71,8 +72,10 @@ struct TurnCredit {
 
 // One entry a trajectory, one a turn (TurnsOf), in the order given. Trajectories of one
 // TrajectoryId::group are a group. kInvalidInput: no estimator has this name.
-Result<std::vector<std::vector<TurnCredit>>> EstimateAdvantages(const Algorithm& algorithm,
-                                                                std::span<const Trajectory> batch);
+// The advantages in `scores` replace the estimates of their episodes.
+Result<std::vector<std::vector<TurnCredit>>> EstimateAdvantages(
+    const Algorithm& algorithm, std::span<const Trajectory> batch,
+    std::span<const CustomScores> scores = {});
 
 // The names that `algorithm.advantage` may have.
 std::vector<std::string_view> EstimatorNames();

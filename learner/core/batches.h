@@ -34,6 +34,7 @@
 #include <vector>
 
 #include "common/model/run.h"
+#include "learner/core/custom_rewards.h"
 #include "learner/core/watermark.h"
 #include "schema/learner.h"
 
@@ -70,6 +71,7 @@ struct Batch {
   std::vector<ConsumedTrajectory> consumed;
   int32_t replaced_groups = 0;
   std::vector<DiscardCount> discards = {};
+  std::vector<CustomScores> scores = {};  // A reward function gives one to each trajectory.
 };
 
 class Batches {

@@ -21,6 +21,7 @@ class EpisodeMerger {
 
   // Takes each generation in order. Returns false if the generation's prompt is unknown.
   bool Read(const Generation& generation) {
+    ++turns_read_;
     const bool known = generation.prompt_shared <= size_;
     Truncate(known ? generation.prompt_shared : 0);
     if (!known) return false;
@@ -36,7 +37,8 @@ class EpisodeMerger {
     sequences_.back().samples.push_back({.start = size_ - generation.ids.size(),
                                          .length = generation.ids.size(),
                                          .log_probs = generation.log_probs,
-                                         .version = OldestVersion(generation).step});
+                                         .version = OldestVersion(generation).step,
+                                         .turn = turns_read_ - 1});
     return sequences_.back().samples.back();
   }
 
@@ -56,6 +58,7 @@ class EpisodeMerger {
   }
 
   size_t episode_;
+  size_t turns_read_ = 0;
   // These are the last prompt and its reply.
   std::vector<std::span<const int32_t>> pieces_;
   size_t size_ = 0;
@@ -109,7 +112,8 @@ TokenSequence OwningSequence(size_t episode, std::vector<int32_t> ids,
 }
 
 Result<std::vector<TokenSequence>> TokenSequences(const Algorithm& algorithm,
-                                                  std::span<const Trajectory> batch) {
+                                                  std::span<const Trajectory> batch,
+                                                  std::span<const CustomScores> scores) {
   std::vector<TokenSequence> sequences;
   if (HasCritic(algorithm.objective)) {
     for (size_t i = 0; i < batch.size(); ++i)
@@ -117,7 +121,7 @@ Result<std::vector<TokenSequence>> TokenSequences(const Algorithm& algorithm,
   } else {
     ASSIGN_OR_RETURN(const auto credit, Imitates(algorithm.objective)
                                             ? ChooseImitated(algorithm, batch)
-                                            : EstimateAdvantages(algorithm, batch));
+                                            : EstimateAdvantages(algorithm, batch, scores));
     for (size_t i = 0; i < batch.size(); ++i) {
       const std::vector<TurnView> turns = SampledTurnsOf(batch[i].steps);
       EpisodeMerger merger(i);
@@ -142,7 +146,7 @@ std::vector<DemonstratedTurn> DemonstratedTurns(const Algorithm& algorithm,
       const Generation& generation = *turns[t].generation;
       texts.Expand(generation);
       if (credit[i][t].trainable && generation.demonstration)
-        demonstrated.push_back({i, texts.system(), texts.user(), generation.text});
+        demonstrated.push_back({i, texts.system(), texts.user(), generation.text, t});
     }
   }
   return demonstrated;

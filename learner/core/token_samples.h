@@ -13,6 +13,7 @@
 
 #include "common/base/result.h"
 #include "common/model/trajectory.h"
+#include "learner/core/custom_rewards.h"
 #include "learner/core/gae.h"
 #include "schema/run.h"
 
@@ -28,6 +29,7 @@ struct TokenSample {
   double advantage = 0;
   double target = 0;      // of the critic
   Transition transition;  // for an objective with a critic
+  size_t turn = 0;        // the index in its episode's SampledTurnsOf
 
   [[nodiscard]] size_t end() const { return start + length; }
 };
@@ -51,13 +53,15 @@ struct TokenSequence {
 // (advantages.h, imitation.h) or without its prompt's ids is not trained. With a critic, the
 // samples are whole episodes in order, and their advantages are left to EstimateWithValues; an
 // episode with a masked turn is left out. kInvalidInput: the estimator is unknown.
-[[nodiscard]] Result<std::vector<TokenSequence>> TokenSequences(const Algorithm& algorithm,
-                                                                std::span<const Trajectory> batch);
+[[nodiscard]] Result<std::vector<TokenSequence>> TokenSequences(
+    const Algorithm& algorithm, std::span<const Trajectory> batch,
+    std::span<const CustomScores> scores = {});
 
 // A demonstration has texts instead of ids, because no server has seen it.
 struct DemonstratedTurn {
   size_t episode = 0;
   std::string system, user, reply;
+  size_t turn = 0;  // as in TokenSample
 };
 
 // Returns the demonstrations that supervised fine-tuning imitates.

@@ -7,7 +7,11 @@ warpsmith_library(sample_encoding
 warpsmith_library(engine_process
   SRCS engine_process.cc sampler_gap.cc
   DEPS model_list wire nlohmann_json::nlohmann_json)
+warpsmith_library(reward_caller
+  SRCS reward_caller.cc reward_groups.cc
+  DEPS learner_core model_list packs wire nlohmann_json::nlohmann_json)
+warpsmith_test(reward_caller_test SRCS reward_caller_test.cc DEPS reward_caller)
 warpsmith_library(learner_engine
   SRCS conversations.cc engine_trainer.cc tokenize.cc
-  DEPS engine_process learner_shell model_list sample_encoding nlohmann_json::nlohmann_json)
+  DEPS engine_process learner_shell model_list reward_caller sample_encoding nlohmann_json::nlohmann_json)
 add_dependencies(warpsmith_learner_engine warpsmith-loss)

@@ -17,8 +17,10 @@
 #include "learner/core/held_out.h"
 #include "learner/core/learning_rate.h"
 #include "learner/core/token_samples.h"
+#include "learner/core/turn_uses.h"
 #include "learner/engine/conversations.h"
 #include "learner/engine/engine_process.h"
+#include "learner/engine/reward_caller.h"
 #include "learner/engine/sample_encoding.h"
 #include "learner/engine/sampler_gap.h"
 #include "learner/engine/tokenize.h"
@@ -68,6 +70,14 @@ Result<json> ListIn(Result<json> reply, const std::string& name, size_t size) {
   if (json& list = (*reply)[name]; list.is_array() && list.size() == size) return std::move(list);
   return Fail(ErrorCode::kUnavailable,
               fmt::format("the training engine's reply has incomplete {}", name));
+}
+
+// Gives `use` to the sequences whose indices the engine's reply lists under `name`.
+void RecordUnused(const json& reply, const char* name, TurnUse use,
+                  std::span<const TokenSequence> sequences, std::span<TrainedEpisode> episodes) {
+  for (const json& index : reply.value(name, json::array()))
+    if (index.is_number_unsigned() && index.get<size_t>() < sequences.size())
+      RecordUse(use, sequences.subspan(index.get<size_t>(), 1), episodes);
 }
 
 void LogTransports(const json& loaded) {
@@ -157,7 +167,7 @@ class EngineTrainer {
               {"disk_folder", options_.directory.string()},
               {"checkpoints_kept", options_.checkpoints_kept + (keeps_best_ ? 1 : 0)}}));
     step_ = static_cast<uint64_t>(FigureIn(loaded, "step"));
-    updated_ = FigureIn(loaded, "updates") > 0;
+    updates_ = FigureIn(loaded, "updates");
     note_ = loaded.value("note", "");
     LogTransports(loaded);
     facts_ = {loaded.value("stop_ids", std::vector<int32_t>()),
@@ -168,22 +178,28 @@ class EngineTrainer {
     return {};
   }
 
-  Result<StepReport> Step(std::span<const Trajectory> batch) {
+  Result<StepOutcome> Step(std::span<const Trajectory> batch,
+                           std::span<const CustomScores> scores) {
     const TimePoint start = SystemClock().Now();
     LogInfo("step_started", {{"step", step_ + 1}, {"episodes", batch.size()}});
     RETURN_IF_ERROR(ReadHeldOutConversations());
     ASSIGN_OR_RETURN(ConversationBatch chats, NextConversations());
     std::vector<TokenSequence> sequences = std::move(chats.sequences);
     if (settings_.conversations.empty()) {
-      ASSIGN_OR_RETURN(sequences, SequencesOf(batch));
+      ASSIGN_OR_RETURN(sequences, SequencesOf(batch, scores));
     }
+    // Each stage marks its input with its own reason, which stays on the samples that it drops.
+    std::vector<TrainedEpisode> trained = UntrainedEpisodes(algorithm_, batch);
+    RecordUse(TurnUse::kTooLong, sequences, trained);
     // Workers only estimate a prompt's length, so a server may have sampled a longer one.
     const auto context = static_cast<size_t>(facts_.context_tokens);
     const size_t overlong =
         chats.replies_too_long + DropOverlong(sequences, context, HasCritic(algorithm_.objective));
     if (overlong > 0)
       LogWarn("samples_too_long", {{"count", overlong}, {"context_tokens", context}});
+    RecordUse(TurnUse::kNoAdvantage, sequences, trained);
     held_out_.TakeFrom(sequences, batch);
+    RecordUse(TurnUse::kTooLong, sequences, trained);
     const size_t offered = SampleCount(sequences);
     // Stale samples also differ by what training has changed since, so their gap is only logged.
     const double gap_limit = OnPolicy(sequences) ? max_gap_ : std::numeric_limits<float>::max();
@@ -196,13 +212,16 @@ class EngineTrainer {
                                               {"policy", algorithm_.objective != Objective::kValue},
                                               {"critic", HasCritic(algorithm_.objective)}},
                                              sequences));
+    RecordUse(TurnUse::kTrained, sequences, trained);
+    RecordUnused(done, "skipped_sequences", TurnUse::kTooLong, sequences, trained);
+    RecordUnused(done, "rejected_sequences", TurnUse::kRejected, sequences, trained);
     const size_t too_large =
         offered - SampleCount(sequences) + static_cast<size_t>(FigureIn(done, "skipped_samples"));
     const auto rejected = static_cast<size_t>(FigureIn(done, "rejected_samples"));
     if (too_large > 0) LogWarn("samples_too_large", {{"step", step_ + 1}, {"count", too_large}});
     if (too_large + rejected > 0)
       no_data_reason_ = too_large > rejected ? kTooLargeReason : kRejectedReason;
-    updated_ = FigureIn(done, "updates") > 0;
+    const double earlier_updates = std::exchange(updates_, FigureIn(done, "updates"));
     if (const std::string why = WhyUntrained(); !why.empty() && step_ + 1 >= kMostStepsWithoutData)
       return Fail(ErrorCode::kInvalidInput, why);
     if (const double skipped = FigureIn(done, "skipped_updates"); skipped > 0)
@@ -240,8 +259,14 @@ class EngineTrainer {
       report.gradient_norm = FigureIn(done, "critic_gradient_norm");
     report.value_loss = FigureIn(done, "value_loss");
     report.explained_variance = explained_variance;
+    if (Frozen())
+      report.no_gradient = "its learning rate is 0";
+    else if (updates_ == earlier_updates && FigureIn(done, "skipped_updates") > 0)
+      report.no_gradient = kGradientNotFinite;
+    else if (chats.conversations > 0 && report.turns == 0)
+      report.no_gradient = "its conversations had no reply to train on";
     report.seconds = std::chrono::duration<double>(SystemClock().Now() - start).count();
-    return report;
+    return StepOutcome{std::move(report), std::move(trained)};
   }
 
   // `route` is /save, which writes in the background, or /export.
@@ -259,7 +284,7 @@ class EngineTrainer {
   [[nodiscard]] const TrainingPosition& position() const { return position_; }
 
   [[nodiscard]] std::string WhyUntrained() const {
-    return updated_ || Frozen() ? "" : std::string("it got no usable data: ") + no_data_reason_;
+    return updates_ > 0 || Frozen() ? "" : std::string("it got no usable data: ") + no_data_reason_;
   }
 
  private:
@@ -285,7 +310,7 @@ class EngineTrainer {
     no_data_reason_ = "every assistant message ends beyond policy.context_tokens";
     if (chats.skipped.empty()) return chats;
     // A first batch without a good row means that the file or the chat template is wrong.
-    if (!updated_ && chats.sequences.empty() && chats.replies_too_long == 0)
+    if (updates_ == 0 && chats.sequences.empty() && chats.replies_too_long == 0)
       return Fail(ErrorCode::kInvalidInput,
                   "demonstrations: no row of the first batch is usable; " + chats.skipped.front());
     LogWarn(
@@ -325,9 +350,11 @@ class EngineTrainer {
     return tokens > 0 ? sum / tokens : 0;
   }
 
-  Result<std::vector<TokenSequence>> SequencesOf(std::span<const Trajectory> batch) {
+  Result<std::vector<TokenSequence>> SequencesOf(std::span<const Trajectory> batch,
+                                                 std::span<const CustomScores> scores) {
     if (Frozen()) return std::vector<TokenSequence>();  // Frozen weights need no forward pass.
-    if (algorithm_.objective != Objective::kSupervised) return TokenSequences(algorithm_, batch);
+    if (algorithm_.objective != Objective::kSupervised)
+      return TokenSequences(algorithm_, batch, scores);
     const std::vector<DemonstratedTurn> turns = DemonstratedTurns(algorithm_, batch);
     const json request = {{"step", step_}, {"conversations", ConversationsToTokenize(turns)}};
     ASSIGN_OR_RETURN(const json found, ListIn(Call("/tokenize", request), "samples", turns.size()));
@@ -335,7 +362,7 @@ class EngineTrainer {
   }
 
   [[nodiscard]] bool OnPolicy(std::span<const TokenSequence> sequences) const {
-    return !updated_ || algorithm_.objective == Objective::kValue ||
+    return updates_ == 0 || algorithm_.objective == Objective::kValue ||
            std::ranges::any_of(sequences, [&](const TokenSequence& sequence) {
              return std::ranges::count(sequence.samples, step_, &TokenSample::version) > 0;
            });
@@ -446,8 +473,8 @@ class EngineTrainer {
   std::string note_;  // of the engine, about the loaded model
   SamplerFacts facts_;
   uint64_t step_ = 0;
-  double max_gap_ = 0;    // for samples of the current weights
-  bool updated_ = false;  // Some step of this run has changed the policy or the critic.
+  double max_gap_ = 0;  // for samples of the current weights
+  double updates_ = 0;  // This many updates of this run have changed the policy or the critic.
   const char* no_data_reason_ = NoDataReason(algorithm_.objective);
 };
 
@@ -464,8 +491,9 @@ Result<TrainerPort> MakeEngineTrainer(const RunSpec& spec, const EngineTrainerOp
   ASSIGN_OR_RETURN(const ModelServer* model, FindModel(*models, WordOf(PolicyOf(spec), "model")));
   RETURN_IF_ERROR(CheckTrainable(*model));
   const auto trainer = std::make_shared<EngineTrainer>(spec, *model, options);
-  return TrainerPort{
-      .step = [trainer](std::span<const Trajectory> batch) { return trainer->Step(batch); },
+  TrainerPort port{
+      .step =
+          [trainer](const Batch& batch) { return trainer->Step(batch.trajectories, batch.scores); },
       .load = [trainer](const std::string& path) { return trainer->Restore(path); },
       .save = [trainer](const std::string& path) { return trainer->Write("/save", path); },
       .publish = [trainer](const std::string& path) { return trainer->Write("/export", path); },
@@ -474,6 +502,17 @@ Result<TrainerPort> MakeEngineTrainer(const RunSpec& spec, const EngineTrainerOp
       .saved = [trainer](bool wait) { return trainer->Saved(wait); },
       .facts = [trainer] { return trainer->facts(); },
       .position = [trainer] { return trainer->position(); }};
+  if (spec.algorithm.reward_function.empty()) return port;
+  const auto caller = std::make_shared<std::optional<RewardCaller>>();
+  port.open_rewards = [caller, spec,
+                       list = options.models](std::span<const TaskPack> packs) -> Status {
+    ASSIGN_OR_RETURN(*caller, RewardCaller::Make(spec, packs, list));
+    return {};
+  };
+  port.score = [caller](std::span<const Trajectory> batch, uint64_t step) {
+    return caller->value().Score(batch, step);
+  };
+  return port;
 }
 
 }  // namespace warpsmith

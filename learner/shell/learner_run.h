@@ -22,11 +22,13 @@ using Executor = std::function<void(std::function<void()> work)>;
 struct LearnerRun {
   // kUnopened and kUnsaved: failed in a way that may pass, tried again at next_attempt.
   // kKeeping writes the best checkpoint. After kUnkept, the next verdict tries that again.
+  // kPaused: the reward function failed, and RetryStep calls it again.
   enum class State {
     kOpening,
     kUnopened,
     kReady,
     kFetching,
+    kPaused,
     kTraining,
     kSaving,
     kUnsaved,
@@ -51,7 +53,8 @@ struct LearnerRun {
   TimePoint next_trained{};
   std::string why_untrained;
   SamplerFacts facts;
-  std::string waits;  // why the last attempt failed, until one succeeds
+  std::string waits;     // why the last attempt failed, until one succeeds
+  uint32_t failure = 0;  // as in RunWaits
   TimePoint next_waits{};
   std::string refusal;  // of a run that has failed
   TimePoint next_refusal{};

@@ -3,6 +3,7 @@
 #include "common/base/check.h"
 #include "common/model/known.h"
 #include "common/model/run.h"
+#include "common/model/trained_episodes.h"
 #include "common/packs/packing.h"
 #include "common/runtime/log.h"
 #include "common/runtime/sha256.h"
@@ -70,6 +71,7 @@ Status RunTrainer::Load() {
                                            ? Result<RunSpec>(order_.spec)
                                            : UnpackRun(order_.spec, packs_));
   ASSIGN_OR_RETURN(TrainerPort trainer, make_trainer_(spec));
+  if (trainer.open_rewards) RETURN_IF_ERROR(trainer.open_rewards(packs_));
   auto opened = CheckpointFolder::Open(path_);
   if (!opened) return OfFiles(opened.error());
   CheckpointFolder folder = std::move(*opened);
@@ -169,16 +171,21 @@ Status RunTrainer::Recover() {
     return OfFiles(loaded.error());
   if (!unsaved_.empty())
     LogInfo("steps_repeated", {{"run", order_.run}, {"steps", unsaved_.size()}});
-  for (const auto& job : unsaved_) RETURN_IF_ERROR(trainer_->step(job->batch.trajectories));
+  for (const auto& job : unsaved_) RETURN_IF_ERROR(trainer_->step(job->batch));
   lost_ = false;
   return {};
+}
+
+Result<std::vector<CustomScores>> RunTrainer::Score(const StepJob& job) const {
+  CHECK(trainer_ && trainer_->score, "the trainer of a run with a reward function can call it");
+  return trainer_->score(job.batch.trajectories, job.line.current().step);
 }
 
 Result<TrainedStep> RunTrainer::Step(std::shared_ptr<const StepJob> job) {
   CHECK(folder_ && trainer_, "a run is opened first");
   RETURN_IF_ERROR(Recover());
   if (!trained_ || trained_->first != job->version) {
-    Result<StepReport> trained = trainer_->step(job->batch.trajectories);
+    Result<StepOutcome> trained = trainer_->step(job->batch);
     if (!trained) {
       lost_ = true;
       AwaitWrite();
@@ -192,10 +199,13 @@ Result<TrainedStep> RunTrainer::Step(std::shared_ptr<const StepJob> job) {
                            .parent = job->line.current(),
                            .consumed = job->batch.consumed,
                            .watermark = job->watermark,
-                           .report = trained_->second};
+                           .report = trained_->second.report,
+                           .trained = trained_->second.trained};
   report.report.step = job->version.step;
   report.report.replaced_groups = job->batch.replaced_groups;
   report.report.discards = job->batch.discards;
+  if (report.report.no_gradient.empty())
+    report.report.no_gradient = WhyNoGradient(report, order_.spec.algorithm.objective);
   // Nothing can fail once the step is in the journal, and the weights are not announced earlier.
   Result<std::shared_ptr<const PublishedWeights>> published;
   if (job->publishes) published = WriteForWorkers(*trainer_, *folder_);

@@ -26,11 +26,16 @@ struct SamplerFacts {
   uint64_t next_group = 0;
 };
 
+struct StepOutcome {
+  StepReport report;
+  std::vector<TrainedEpisode> trained = {};  // one for each trajectory of the batch
+};
+
 // What is needed of a trainer (learner/torch/trainer.h): its own contract says what each call does.
 // After any error of `step`, and after kUnavailable from `save`, `saved` or `publish`, the
 // trainer's weights count as lost, and only `saved` may be called before `load`.
 struct TrainerPort {
-  std::function<Result<StepReport>(std::span<const Trajectory>)> step;
+  std::function<Result<StepOutcome>(const Batch&)> step;
   std::function<Status(const std::string& path)> load;
   std::function<Status(const std::string& path)> save;
   // What workers need. A file, or a folder of files, where nothing is yet.
@@ -46,6 +51,10 @@ struct TrainerPort {
   std::function<SamplerFacts()> facts;
   // If this is set, it returns the position after the last step, which checkpoints record.
   std::function<TrainingPosition()> position;
+  // A run with a reward function needs these two. The first is called once, with the run's packs.
+  std::function<Status(std::span<const TaskPack>)> open_rewards;
+  std::function<Result<std::vector<CustomScores>>(std::span<const Trajectory>, uint64_t step)>
+      score;
 };
 using MakeTrainer = std::function<Result<TrainerPort>(const RunSpec&)>;
 
@@ -94,6 +103,9 @@ class RunTrainer {
   // was told, and is out of the way now; or a later process uses it. Anything else, such as what
   // the file system refuses, may pass.
   Result<OpenedRun> Open();
+
+  // Calls the run's reward function on the job's batch. An error leaves the weights unchanged.
+  [[nodiscard]] Result<std::vector<CustomScores>> Score(const StepJob& job) const;
 
   // Trains once, writes the weights for workers and records the step in the journal. After an error
   // the same job must be given again, and is trained again only if the weights were lost.
@@ -150,7 +162,7 @@ class RunTrainer {
   std::optional<CheckpointFolder> folder_;
   std::optional<CheckpointFolder> best_;  // Only a run with validation has it.
   std::optional<TrainerPort> trainer_;
-  std::optional<std::pair<PolicyVersion, StepReport>> trained_;  // not in the journal yet
+  std::optional<std::pair<PolicyVersion, StepOutcome>> trained_;  // not in the journal yet
   std::deque<std::shared_ptr<const StepJob>> unsaved_;  // the steps after the newest checkpoint
   std::optional<Checkpoint> writing_;
   bool lost_ = false;  // The trainer must load the newest checkpoint again.

@@ -15,6 +15,7 @@
 #include "learner/core/advantages.h"
 #include "learner/core/batch_report.h"
 #include "learner/core/ppo.h"
+#include "learner/core/turn_uses.h"
 #include "policy/grammar/families.h"
 #include "policy/torch/grammar_network.h"
 
@@ -35,6 +36,7 @@ struct Sample {
   std::vector<float> behaviour;  // log-probability of each id, as sampled
   std::vector<uint8_t> chosen;   // by the policy, so trainable
   double advantage = 0;
+  size_t episode = 0, turn = 0;  // These index the batch and the episode's generations.
 };
 
 // Samples as tensors: n turns of up to s slots over t tokens.
@@ -105,8 +107,11 @@ std::vector<Sample> Trainer::Impl::Collect(
         const DeviceFacts& device = judged ? judged->evaluation.device : trajectory.device;
         const TurnCredit& mine = credit[i][turn++];
         if (mine.trainable && CheckChoices(**family, *task, move->ids)) {
-          Sample sample{
-              .behaviour = move->log_probs, .chosen = move->mask, .advantage = mine.advantage};
+          Sample sample{.behaviour = move->log_probs,
+                        .chosen = move->mask,
+                        .advantage = mine.advantage,
+                        .episode = i,
+                        .turn = turn - 1};
           sample.example = {.observation = Encode(*task, device, history),
                             .family = static_cast<size_t>(place),
                             .ids = move->ids};
@@ -302,6 +307,13 @@ TrainerStep Trainer::Step(std::span<const Trajectory> batch) {
   report = ReportOfBatch(batch, impl.steps - 1);
   report.step = impl.steps;
   report.turns = static_cast<int32_t>(samples.size());
+  step.trained = UntrainedEpisodes(algorithm, batch);
+  for (const Sample& sample : samples) {
+    TrainedTurn& turn = step.trained[sample.episode].turns.at(sample.turn);
+    turn.use = TurnUse::kTrained;
+    turn.advantage = sample.advantage;
+  }
+  if (step.updates == 0 && step.skipped_updates > 0) report.no_gradient = kGradientNotFinite;
   const auto mean = [](double sum, double count) { return count > 0 ? sum / count : 0; };
   const auto ids = static_cast<double>(sums.ids);
   report.entropy = mean(sums.entropy, ids);

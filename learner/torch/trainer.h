@@ -22,6 +22,7 @@ struct TrainerStep {
   StepReport report;        // step: how many steps this trainer has made, over all its lives
   int updates = 0;          // gradient steps taken
   int skipped_updates = 0;  // left out because loss or gradient was not finite
+  std::vector<TrainedEpisode> trained;
 };
 
 class Trainer {

@@ -7,6 +7,7 @@
 
 #include "common/model/agent_steps.h"
 #include "common/model/policy_kind.h"
+#include "common/serving/core/attempts.h"
 #include "policy/agent/agent_command.h"
 #include "policy/agent/workspace_template.h"
 #include "policy/llm/core/replica_choice.h"
@@ -145,7 +146,7 @@ void AgentPolicy::Ask(const AskMove& question) {
         run_, *std::move(launch),
         RulesOfWorkspace(*episode.task, episode.device.kind, MainFileOf(WordOf(spec_, "form")),
                          NumberOf(spec_, "tool_calls")),
-        std::move(episode.earlier), episode.replicas);
+        std::move(episode.earlier), episode.replicas, ParentIn(episode.archive));
   }
   episode.session->Ask(question);
 }

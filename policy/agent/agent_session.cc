@@ -64,11 +64,13 @@ struct AgentSession::Mailbox {
 };
 
 AgentSession::AgentSession(AgentRun& run, AgentLaunch launch, WorkspaceRules rules,
-                           AgentTrajectory earlier, std::vector<size_t> replicas)
+                           AgentTrajectory earlier, std::vector<size_t> replicas,
+                           std::optional<ParentKernel> parent)
     : run_(run),
       launch_(std::move(launch)),
       rules_(std::move(rules)),
       replicas_(std::move(replicas)),
+      parent_(std::move(parent)),
       mailbox_(std::make_shared<Mailbox>()),
       trajectory_(std::move(earlier)),
       failures_(run.time_limit),
@@ -344,6 +346,7 @@ void AgentSession::Conclude() {
   const AttemptLog& attempts = trajectory_.attempts();
   Generation answer = Action(Candidate{attempts.Answer().value_or(AttemptLog::Kernel()).source});
   answer.candidate_from_tool = true;
+  answer.parent = parent_;
   const Ending stopped = *ending == kTimeLimitEnding ? Ending::kTimeLimit : Ending::kOther;
   answer.harness_failure =
       failures_.Cause(exited ? Ending::kExited : stopped, attempts.LacksVerdict());

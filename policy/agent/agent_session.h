@@ -51,7 +51,7 @@ class AgentSession {
  public:
   // `earlier` holds the steps of the episode so far.
   AgentSession(AgentRun& run, AgentLaunch launch, WorkspaceRules rules, AgentTrajectory earlier,
-               std::vector<size_t> replicas);
+               std::vector<size_t> replicas, std::optional<ParentKernel> parent);
   // Returns when no process of the agent is left.
   ~AgentSession();
   AgentSession(const AgentSession&) = delete;
@@ -91,6 +91,7 @@ class AgentSession {
   const AgentLaunch launch_;  // Its workspace lacks the attempts.
   const WorkspaceRules rules_;
   const std::vector<size_t> replicas_;
+  const std::optional<ParentKernel> parent_;
   const std::shared_ptr<Mailbox> mailbox_;  // The model client's thread may use it later.
   AgentTrajectory trajectory_;
   HarnessFailures failures_;

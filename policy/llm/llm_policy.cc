@@ -247,6 +247,8 @@ void LlmPolicy::Finish(Desk& desk, const Request& request, Result<Generation> mo
     episode.attempts.SubmitEditedKernel(move->text, shown, *move);
     episode.attempts.SubmitTestedKernel(*move);
     if (!move->demonstration) episode.attempts.MarkCopy(shown, desk.continues, *move);
+    if (episode.attempts.turns() == 0 && episode.attempts.called() == 0)
+      move->parent = ParentIn(episode.archive);
     move->system = request.prompt.system;
     move->user = request.prompt.user;
     episode.texts.Compress(*move);

@@ -81,6 +81,22 @@ def test_only_ranks_reach_ranks_and_only_workers_reach_servers(objects: Objects)
         assert not any(connects(objects, source, target, port) for port in ["redis", "zeromq"])
 
 
+def test_reward_files_lie_beside_the_list_and_an_edit_restarts_no_pod() -> None:
+    def rendered(source: str) -> Objects:
+        entry = {"function": "mine.py:short", "options": {"weight": 0.5}}
+        rewards = {"rewardFunctions": {"short": entry}, "rewardFiles": {"mine.py": source}}
+        return render(example("gpu-pools"), GPU_TRAINING, {"training": rewards})
+
+    source = 'def short(group, weight):\n    return {"rewards": [weight] * 2}\n'
+    objects = rendered(source)
+    files = objects["ConfigMap", "models"]["data"]
+    models = tomllib.loads(files["models.toml"])
+    assert set(models) == {"coder", "short"}
+    assert models["short"] == {"function": "mine.py:short", "options": {"weight": 0.5}}
+    assert files["mine.py"] == source
+    assert pods(rendered("")) == pods(objects)
+
+
 def test_the_hub_is_reachable_only_if_the_model_comes_from_it(objects: Objects) -> None:
     def downloaders(rendered: Objects) -> set[str]:
         policies = {name: each for (kind, name), each in rendered.items() if "Policy" in kind}

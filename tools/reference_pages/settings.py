@@ -12,6 +12,7 @@ ENVIRONMENT = f"{DESCRIPTIONS}/environment.toml"
 MODEL_LIST = f"{DESCRIPTIONS}/model_list.toml"
 MODEL_LIST_READER = "common/serving/model_list.cc"
 AGENT_LIST_READER = "common/serving/agent_list.cc"
+REWARD_LIST_READER = "common/serving/reward_list.cc"
 SETTING = re.compile(r"(.*?)(?:; default (.*?))?(?:; environment (\w+))?")
 INTRODUCTION = """
 Each service reads its defaults, the TOML file that `--config` names, environment variables and
@@ -88,5 +89,6 @@ def _add_model_list(page: Page) -> None:
         page.add(group.get("note", ""))
     known = read(MODEL_LIST_READER).partition("kKnown = {")[2].partition("}")[0]
     known += read(AGENT_LIST_READER).partition("kAgentKeys = {")[2].partition("}")[0]
+    known += read(REWARD_LIST_READER).partition("kRewardKeys = {")[2].partition("}")[0]
     described = {key for group in data["group"] for key in group["keys"]}
     page.compare("model list key", set(re.findall(r'"(\w+)"', known)), described, MODEL_LIST)

@@ -47,6 +47,11 @@ void Attempts::Add(const Step& step) {
     best_ = last_;
 }
 
+std::optional<ParentKernel> ParentIn(std::span<const ArchivedKernel> archive) {
+  if (archive.empty()) return std::nullopt;
+  return ParentKernel{archive.front().candidate, SpeedupOf(archive.front().evaluation.outcome)};
+}
+
 void Attempts::SubmitEditedKernel(std::string_view text, const ShownKernels& shown,
                                   Generation& reply) const {
   if (!std::holds_alternative<Candidate>(reply.next) || reply.stop == GenerationStop::kInterrupted)

@@ -41,6 +41,9 @@ struct ShownKernels {
   std::string_view starter = {};
 };
 
+// Returns the archive's first kernel, if it has one.
+[[nodiscard]] std::optional<ParentKernel> ParentIn(std::span<const ArchivedKernel> archive);
+
 class Attempts {
  public:
   // In the order of the episode.

@@ -30,7 +30,7 @@ class Update:
         self._passes = Passes(group, settings.micro_batch_tokens)
         self._skipped_updates = 0
 
-    def run(self, of_policy: Share, of_critic: Share) -> Metrics:
+    def run(self, of_policy: Share, of_critic: Share) -> dict[str, float | list[int]]:
         """Returns the metrics of the /update route. The two shares may be the same object.
 
         SamplerGapError leaves the state unchanged.
@@ -43,12 +43,13 @@ class Update:
         metrics["sampler_gap"] = policy.sampler_gap
         rate = settings.critic_learning_rate
         metrics |= self._train("critic", rate, of_critic, self._accumulate_critic)
-        return (
-            {name: each if math.isfinite(each) else 0.0 for name, each in metrics.items()}
-            | self._counts(of_policy, of_critic, accepted)
-            | {"micro_batch_tokens": self._passes.max_tokens}
-            | {"skipped_updates": self._skipped_updates}
-        )
+        return {
+            **{name: each if math.isfinite(each) else 0.0 for name, each in metrics.items()},
+            **self._counts(of_policy, of_critic, accepted),
+            **self._unused(of_policy, of_critic, accepted),
+            "micro_batch_tokens": self._passes.max_tokens,
+            "skipped_updates": self._skipped_updates,
+        }
 
     def _train(self, role: Role, rate: float, share: Share, accumulate: Accumulate) -> Metrics:
         """Runs one role's epochs, and returns the means of their updates' metrics."""
@@ -103,3 +104,18 @@ class Update:
         }
         shares = self._group.gather(local)[:: self._state.policy.context_ranks]
         return {name: sum(each[name] for each in shares) for name in local}
+
+    def _unused(self, of_policy: Share, of_critic: Share, accepted: Share) -> dict[str, list[int]]:
+        def numbers(share: Share, fitting: bool) -> set[int]:
+            sequences = [*chain(*share)]
+            kept = self._passes.fitting(sequences) if fitting else sequences
+            return {each.number for each in kept}
+
+        given = of_policy or of_critic
+        local = {
+            "skipped_sequences": numbers(given, False) - numbers(given, True),
+            "rejected_sequences": numbers(of_policy, True) - numbers(accepted, True),
+        }
+        shares = self._group.gather(local)
+        found = {name: sorted({each for share in shares for each in share[name]}) for name in local}
+        return {name: each for name, each in found.items() if each}

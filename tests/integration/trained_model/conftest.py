@@ -139,6 +139,7 @@ def cluster(tmp_path_factory, sglang):
     models = {
         **MODELS,
         **AGENTS,
+        "by_number": {"function": "by_number.py:by_number"},
         "sglang": {**TINY, "url": sglang.url, "dialect": "sglang", **keys},
     }
     models["sglang"]["stop_tokens"] = ["<|user|>"]

@@ -6,6 +6,8 @@ import pytest
 import yaml
 from conftest import ROOT
 
+import warpsmith
+
 MODULE = """import torch
 def triple(x):
     return torch.relu(x * 3)
@@ -48,6 +50,10 @@ def test_discovery_continues_a_fine_tuned_adapter(cluster):
     assert max(step["sampler_gap"] for step in trained) < 1e-4
     rows = json.loads(cluster.call("best", run, "--json"))["rows"]
     assert any(step["confirmed_us"] > 0 for row in rows for step in row["improvements"])
+    records = list(warpsmith.records(cluster.client, run))
+    parents = [one.generation["parent"] for one in records if one.generation["parent"]]
+    assert parents
+    assert {parent["candidate"] for parent in parents} <= {one.candidate for one in records}
 
 
 def test_full_optimize_trains_the_model_on_its_region(cluster):

@@ -46,7 +46,7 @@ true
 {{- $_ := set $entry "train_address" (printf "%s-rendezvous" $name) }}
 {{- $_ := set $entry "remote_shell" "python3 -m warpsmith_engine.train.agent --token-file /keys/trainer-token connect" }}
 {{- end }}
-{{- dict $training.model (merge $entry (include "warpsmith.modelEntry" . | fromJson) ($training.settings | default dict)) | toToml }}
+{{- dict $training.model (merge $entry (include "warpsmith.modelEntry" . | fromJson) ($training.settings | default dict)) | merge (deepCopy ($training.rewardFunctions | default dict)) | toToml }}
 {{- end }}
 
 {{/* Renders a puller's model list, given $. It names no other pod, so scaling does not restart the servers. */}}

@@ -8,6 +8,9 @@ metadata:
 data:
   models.toml: | {{- include "warpsmith.models" . | trim | nindent 4 }}
   puller.toml: | {{- include "warpsmith.pullerModels" . | trim | nindent 4 }}
+  {{- range $file, $source := .Values.training.rewardFiles }}
+  {{ $file }}: {{ toJson $source }}
+  {{- end }}
 {{- if not .Values.training.cache.existingClaim }}
 ---
 # The learner's claim templates are immutable, so its model cache is a separate claim.

@@ -1,0 +1,93 @@
+"""Calls a reward function on the groups of one batch. The learner starts it for every step.
+
+Usage: python -m warpsmith_engine.rewards REQUEST REPLY FAILURE
+
+REQUEST is JSON Lines. Its first line is {function, options, timeout_s, may_set_advantages}, and
+each further line is a group. REPLY gets one line for each group, as `checked_result` returns it.
+After a failure, the exit status is 1, and FAILURE has a summary line and the traceback. After a
+timeout or a crash, it has only what `faulthandler` writes.
+"""
+
+import faulthandler
+import importlib
+import json
+import os
+import runpy
+import sys
+import traceback
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any, TextIO
+
+from warpsmith_engine.rewards import Episode, Group, Kernel, Reply, Task, Turn
+from warpsmith_engine.rewards.results import BadResultError, checked_result
+
+
+def _load(name: str) -> Callable[..., object]:
+    """Returns the function FILE.py:NAME or MODULE:NAME."""
+    place, _, attribute = name.rpartition(":")
+    if place.endswith(".py"):
+        sys.path.insert(0, str(Path(place).parent))  # The file may import its neighbours.
+        members = runpy.run_path(place)
+    else:
+        members = vars(importlib.import_module(place))
+    function: Callable[..., object] | None = members.get(attribute)
+    if function is None:
+        raise ImportError(f"{place} has no function {attribute}")
+    return function
+
+
+def _turn(fields: dict[str, Any]) -> Turn:
+    replies = [Reply(**reply) for reply in fields.pop("replies")]
+    parent = fields.pop("parent")
+    return Turn(replies=replies, parent=parent and Kernel(**parent), **fields)
+
+
+def _group(fields: dict[str, Any]) -> Group:
+    episodes = [
+        Episode(episode["number"], [_turn(turn) for turn in episode["turns"]])
+        for episode in fields.pop("episodes")
+    ]
+    return Group(task=Task(**fields.pop("task")), episodes=episodes, **fields)
+
+
+def _answer(request: TextIO, reply: TextIO, failure: TextIO) -> bool:
+    settings = json.loads(request.readline())
+    where = "while it was loaded"
+    # The watchdog is a C thread, so it also ends a function that holds the interpreter's lock.
+    faulthandler.enable(failure)
+    faulthandler.dump_traceback_later(settings["timeout_s"], exit=True, file=failure)
+    try:
+        function = _load(settings["function"])
+        for line in request:
+            faulthandler.dump_traceback_later(settings["timeout_s"], exit=True, file=failure)
+            group = _group(json.loads(line))
+            where = f"on group {group.number} of task {group.task.id}"
+            result = checked_result(function(group, **settings["options"]), group)
+            if "advantages" in result and not settings["may_set_advantages"]:
+                raise BadResultError("only the objective rl takes advantages; return rewards")
+            reply.write(json.dumps(result) + "\n")
+    except (Exception, SystemExit) as error:
+        summary = f"{type(error).__name__}: {error}".splitlines()[0]
+        failure.write(f"failed {where}: {summary:.300}\n{traceback.format_exc()}")
+        return False
+    return True
+
+
+def main() -> None:
+    request_path, reply_path, failure_path = map(Path, sys.argv[1:])
+    with (
+        request_path.open(encoding="utf-8") as request,
+        reply_path.open("w", encoding="utf-8") as reply,
+        failure_path.open("w", encoding="utf-8", errors="replace") as failure,
+    ):
+        succeeded = _answer(request, reply, failure)
+    sys.stdout.flush()
+    sys.stderr.flush()
+    os._exit(
+        0 if succeeded else 1
+    )  # A thread that the function left behind must not hold the step.
+
+
+if __name__ == "__main__":
+    main()
