@@ -42,6 +42,28 @@ struct RegisterLearner {
   validates @6 :Bool;  # It can train a run that has validation.
   transfersFiles @7 :Bool;  # It answers a RelayedRequest.
   awaitsGroups @8 :Bool;  # It understands GroupsSettled.
+  cluster @9 :Text;  # Its checkpoints belong to this cluster. It is empty if none is known.
+}
+
+struct AskCluster {
+  # A learner with object storage sends this before it reads or changes any checkpoint, and repeats it
+  # until ClusterFacts or Refused arrives. A coordinator of release 0.6 replies with Unknown.
+  cluster @0 :Text;  # as in RegisterLearner
+}
+
+struct RunHistory {
+  # What a restored store knew of one run's checkpoints when its coordinator started.
+  run @0 :UInt64 $Record.type("RunId");
+  recorded @1 :List(PolicyVersion);  # the last known step of each incarnation, ascending
+  endSeq @2 :UInt64;  # The store's trajectories lay below this sequence number.
+  live @3 :Bool;  # The run has not ended yet.
+}
+
+struct ClusterFacts {
+  cluster @0 :Text;  # the random name of the store, which a backup keeps
+  lastLearner @1 :UInt64;  # the highest incarnation that the store has issued or skipped
+  restoredBelow @2 :UInt64;  # Lower incarnations precede the store's last restore. It is 0 without one.
+  runs @3 :List(RunHistory);  # ascending; empty if the store was never restored
 }
 
 enum Fate {
@@ -96,6 +118,38 @@ struct StepReport {
   heldOutLoss @24 :Float64;  # of held-out demonstrations after this step; 0 if it was not measured
   note @25 :Text;  # The run's status shows this remark of the training engine.
   discards @26 :List(DiscardCount);  # These episodes were discarded while the batch was filled.
+  noGradient @27 :Text;  # It says why the step had no gradient to learn from. It is empty otherwise.
+}
+
+enum TurnUse {
+  # What a step did with one generation of an episode.
+  unknown @0;
+  trained @1;
+  noAdvantage @2;  # It was masked, it had no peer with another return, or it was not chosen for imitation.
+  tooLong @3;  # It exceeded the model's context, or did not fit in memory.
+  rejected @4;  # The sampler's log-probabilities of its episode differed too much from the trainer's.
+}
+
+struct TrainedTurn {
+  turn @0 :UInt32;  # the index among the episode's generations, as in EvaluationPoint
+  use @1 :TurnUse;
+  reward @2 :List(Float64) $Record.optional;
+  # The learner took this reward for the turn, before discounting. It differs from the evaluation's
+  # under `episode_reward` or a reward function, and is null without an evaluation or if it is masked.
+  advantage @3 :Float64;  # If `use` is `trained`, the loss weighted each of the turn's tokens with it.
+}
+
+struct TrainedEpisode {
+  group @0 :UInt64 $Record.type("GroupId");
+  episode @1 :UInt32;
+  turns @2 :List(TrainedTurn);  # one for each sampled generation, in order
+}
+
+struct StepsWithoutGradient {
+  # The steps of a run whose report has `noGradient`.
+  count @0 :Int64;
+  lastStep @1 :UInt64;
+  why @2 :Text;  # of the last one
 }
 
 struct SupervisedProgress {
@@ -114,6 +168,7 @@ struct CheckpointDurable $Record.message(20) {
   consumed @3 :List(ConsumedTrajectory);  # since the parent
   watermark @4 :TrainingWatermark;  # after it
   report @5 :StepReport;
+  trained @6 :List(TrainedEpisode);  # the consumed episodes whose fate is `trained`; release 0.6 has none
 }
 
 struct RunTrained {
@@ -134,7 +189,16 @@ struct RunWaits {
   # repeats it meanwhile. Newer weights or an empty `why` end the wait.
   run @0 :UInt64 $Record.type("RunId");
   version @1 :PolicyVersion;  # of the learner's newest step
-  why @2 :Text;
+  why @2 :Text;  # The first line is a summary.
+  failure @3 :UInt32;
+  # If it is not 0, the coordinator pauses the run, and the learner waits for RetryStep. The number
+  # grows with each such failure of one learner process.
+}
+
+struct RetryStep {
+  # The run that was paused for this failure has been resumed. It answers each RunWaits from then on.
+  run @0 :UInt64 $Record.type("RunId");
+  failure @1 :UInt32;
 }
 
 struct AskTaskPacks {
@@ -186,6 +250,7 @@ struct LearnerMessage {
     validateWeights @9 :ValidateWeights;
     trajectoriesTaken @10 :TrajectoriesTaken;
     relayedReply @11 :RelayedReply;
+    askCluster @12 :AskCluster;
   }
 }
 
@@ -197,6 +262,8 @@ struct WelcomeLearner {
   protocol @4 :UInt32 = 1;  # what both speak from now on
   countsTaken @5 :Bool;  # The coordinator understands TrajectoriesTaken.
   settlesGroups @6 :Bool;  # The coordinator sends GroupsSettled.
+  cluster @7 :Text;  # This and the next are as in ClusterFacts. Release 0.6 sends neither.
+  restoredBelow @8 :UInt64;
 }
 
 struct TrainRun {
@@ -245,6 +312,8 @@ struct CoordinatorToLearner {
     weightsValidated @10 :WeightsValidated;
     relayedRequest @11 :RelayedRequest;
     groupsSettled @12 :GroupsSettled;
+    clusterFacts @13 :ClusterFacts;
+    retryStep @14 :RetryStep;
   }
 }
 

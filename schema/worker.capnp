@@ -52,6 +52,7 @@ struct RegisterWorker {
 struct Heartbeat {
   # Says "I am here"; renews no lease.
   gpus @0 :List(GpuState);  # of a worker, as it saw them last; for people, never for a decision
+  objectStoreError @1 :Text;  # A learner's transfers to object storage are failing with this error.
 }
 
 struct Progress {
@@ -158,6 +159,7 @@ struct WelcomeWorker {
   lease @2 :Int64 $Record.type("Duration");  # a job without progress for so long is taken away
   adopted @3 :List(HeldLease);  # held leases that go on, with their new fences
   protocol @4 :UInt32 = 1;  # what both speak from now on
+  cluster @5 :Text;  # the random name of the coordinator's store; release 0.6 sends none
 }
 
 struct Refused {

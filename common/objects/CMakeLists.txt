@@ -1,6 +1,6 @@
 set(WARPSMITH_OPTIMIZATION -Og)
 
-warpsmith_library(objects SRCS object_store.cc DEPS runtime)
+warpsmith_library(objects SRCS backup_pins.cc object_store.cc prefix_owner.cc stored_checkpoints.cc DEPS model runtime)
 
 # Apache Arrow provides S3 and Parquet. Its C++ libraries come from the pyarrow wheel, as libtorch comes from PyTorch's.
 set(arrow ${WARPSMITH_SITE_PACKAGES}/pyarrow)

@@ -1,5 +1,5 @@
 // warpsmith-objects URL COMMAND ARGUMENT... transfers files to and from S3-compatible storage for
-// object_store.h. It exits with 1 after an error, and with 3 if `get` finds nothing.
+// object_store.h. It exits with 1 after an error, and with 3 if `get` or `find` finds nothing.
 #include <arrow/filesystem/filesystem.h>
 #include <arrow/filesystem/s3fs.h>
 #include <arrow/io/file.h>
@@ -33,7 +33,8 @@ std::shared_ptr<arrow::Schema> EpisodeColumns() {
                         {"outcomes", arrow::list(arrow::utf8())},
                         {"rewards", arrow::list(arrow::float64())},
                         {"speedups", arrow::list(arrow::float64())},
-                        {"steps", arrow::utf8()}});
+                        {"steps", arrow::utf8()},
+                        {"tenant", arrow::utf8()}});
 }
 
 arrow::Status CopyStream(arrow::io::InputStream& from, arrow::io::OutputStream& to) {
@@ -49,6 +50,10 @@ class Prefix {
   using Stream = std::shared_ptr<arrow::io::OutputStream>;
 
   static arrow::Result<Prefix> Open(std::string url) {
+    // Google Cloud Storage and other S3-compatible servers reject the SDK's default checksums.
+    for (const char* variable :
+         {"AWS_REQUEST_CHECKSUM_CALCULATION", "AWS_RESPONSE_CHECKSUM_VALIDATION"})
+      setenv(variable, "when_required", /*replace=*/0);
     ARROW_RETURN_NOT_OK(arrow::fs::EnsureS3Initialized());
     // Without a region or an endpoint, Arrow asks Amazon for the bucket's region.
     for (const char* variable : {"AWS_REGION", "AWS_DEFAULT_REGION"})
@@ -58,6 +63,8 @@ class Prefix {
       }
     Prefix prefix;
     ARROW_ASSIGN_OR_RAISE(auto options, arrow::fs::S3Options::FromUri(url, &prefix.root_));
+    // Only the AWS SDKs of other languages read this variable themselves.
+    if (const char* bundle = std::getenv("AWS_CA_BUNDLE")) options.tls_ca_file_path = bundle;
     options.connect_timeout = 5;
     options.request_timeout = 60;
     options.retry_strategy = arrow::fs::S3RetryStrategy::GetAwsStandardRetryStrategy(2);
@@ -110,6 +117,11 @@ class Prefix {
     for (const std::string& below : names)
       ARROW_RETURN_NOT_OK(Download(Join(name, below), path / below));
     return arrow::Status::OK();
+  }
+
+  [[nodiscard]] arrow::Status Find(const std::string& name) const {
+    ARROW_ASSIGN_OR_RAISE(const auto info, storage_->GetFileInfo(Join(root_, name)));
+    return info.IsFile() ? arrow::Status::OK() : arrow::Status::KeyError("there is no object");
   }
 
   [[nodiscard]] arrow::Result<std::vector<std::string>> List(const std::string& name) const {
@@ -174,6 +186,7 @@ arrow::Status Run(const std::vector<std::string>& words) {
     if (command == "put-episodes") return prefix.PutEpisodes(words[2], words[3]);
     if (command == "get") return prefix.Get(words[2], words[3]);
   }
+  if (command == "find") return prefix.Find(words[2]);
   if (command == "list") {
     ARROW_ASSIGN_OR_RAISE(const auto names, prefix.List(words[2]));
     for (const std::string& name : names) std::cout << name << "\n";

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <mutex>
 #include <sstream>
 #include <utility>
 
@@ -11,6 +12,19 @@
 #include "common/runtime/subprocess.h"
 
 namespace warpsmith {
+namespace {
+
+struct WatchedErrors {
+  std::mutex mutex;
+  std::map<std::string, std::string> by_name;
+};
+
+WatchedErrors& ErrorsOfThisProcess() {
+  static WatchedErrors errors;
+  return errors;
+}
+
+}  // namespace
 
 FieldNotes ObjectStoreNotes(const std::string& contents) {
   return {.purpose = "s3://BUCKET/PREFIX that receives " + contents + "; empty: none",
@@ -71,6 +85,12 @@ Status ObjectStore::Get(const std::string& name, const std::filesystem::path& pa
   return {};
 }
 
+Result<bool> ObjectStore::IsObject() const {
+  const auto found = Call({"find", ""});
+  if (found || found.error().code == ErrorCode::kNotFound) return found.has_value();
+  return tl::unexpected(found.error());
+}
+
 Result<std::vector<std::string>> ObjectStore::List(const std::string& name) const {
   ASSIGN_OR_RETURN(const std::string output, Call({"list", name}));
   std::vector<std::string> names;
@@ -88,7 +108,21 @@ Status ObjectStore::Remove(const std::vector<std::string>& names) const {
   return {};
 }
 
+std::map<std::string, std::string> ObjectStoreErrors() {
+  WatchedErrors& errors = ErrorsOfThisProcess();
+  const std::scoped_lock lock(errors.mutex);
+  return errors.by_name;
+}
+
 void ObjectStoreWatch::Saw(const Status& status) {
+  {
+    WatchedErrors& errors = ErrorsOfThisProcess();
+    const std::scoped_lock lock(errors.mutex);
+    if (status)
+      errors.by_name.erase(what_);
+    else
+      errors.by_name[what_] = status.error().message;
+  }
   if (std::exchange(works_, status.has_value()) == status.has_value()) return;
   if (status)
     LogInfo("object_store_recovered", {{"what", what_}});

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <filesystem>
+#include <map>
 #include <stop_token>
 #include <string>
 #include <string_view>
@@ -27,6 +28,7 @@ class ObjectStore {
   // Checks the URL and the installation, and does not contact the storage.
   [[nodiscard]] static Result<ObjectStore> Open(std::string url);
   [[nodiscard]] ObjectStore StoppedBy(std::stop_token stop) const;
+  [[nodiscard]] const std::string& url() const { return url_; }
 
   // Uploads a file, or all files below a folder. Each object appears whole or not at all.
   [[nodiscard]] Status Put(const std::filesystem::path& path, const std::string& name) const;
@@ -35,6 +37,8 @@ class ObjectStore {
                                    const std::string& name) const;
   // Downloads an object, or all objects below a name. Fails with kNotFound if there is none.
   [[nodiscard]] Status Get(const std::string& name, const std::filesystem::path& path) const;
+  // Returns whether the URL names one object instead of a prefix.
+  [[nodiscard]] Result<bool> IsObject() const;
   // Returns the sorted names of all objects below `name`, relative to it.
   [[nodiscard]] Result<std::vector<std::string>> List(const std::string& name) const;
   // Deletes the objects in this order.
@@ -49,7 +53,12 @@ class ObjectStore {
   std::stop_token stop_;
 };
 
-// Logs when the storage starts to fail, and when it works again. One thread owns it.
+// Returns the last error of each of this process's watches that is failing, by the watch's name.
+// Thread-safe.
+[[nodiscard]] std::map<std::string, std::string> ObjectStoreErrors();
+
+// Logs when the storage starts to fail and when it works again, and updates ObjectStoreErrors. One
+// thread owns it.
 class ObjectStoreWatch {
  public:
   explicit ObjectStoreWatch(std::string what) : what_(std::move(what)) {}

@@ -6,6 +6,7 @@ namespace warpsmith {
 
 ClusterState::ClusterState(CoordinatorSettings given, const Snapshot& snapshot, TimePoint start)
     : settings(std::move(given)),
+      cluster(snapshot.cluster),
       epoch(snapshot.epoch),
       lost(snapshot.lost),
       jobs(snapshot.highest.job, snapshot.counts),

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <set>
+#include <string>
 
 #include "coordinator/core/device_model_pins.h"
 #include "coordinator/core/event.h"
@@ -35,6 +36,7 @@ struct ClusterState {
   TimePoint SteadyTime(int64_t wall_ms) const;
 
   CoordinatorSettings settings;
+  std::string cluster;
   uint64_t epoch;
   LostHistory lost;
 
@@ -53,6 +55,8 @@ struct ClusterState {
   std::map<RunId, TrainingRun*> live;  // These point into `runs`.
   std::set<RunId> ending;              // These runs have ended, but their end is not durable yet.
   RedisHealth redis;
+  SafeguardHealth safeguards;
+  std::string learner_upload_error;  // It comes from the last heartbeat.
 
   TimePoint now;  // This is the time of the current step, or of the last one.
 };

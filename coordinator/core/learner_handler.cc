@@ -31,7 +31,30 @@ bool LearnerHandler::MayLearn(TimePoint now, const std::string& peer) {
   return false;
 }
 
+bool LearnerHandler::IsOfThisCluster(const std::string& peer, const std::string& cluster) {
+  if (cluster.empty() || cluster == state_.cluster) return true;
+  const std::string why =
+      "its directory belongs to cluster " + cluster + ", but this coordinator serves cluster " +
+      state_.cluster + ": give the coordinator the store of cluster " + cluster +
+      ", or restore that with `warpsmith restore`; to join the new cluster, give the learner an "
+      "empty directory";
+  outbox_.Warn("learner_refused", {{"peer", peer}, {"why", why}});
+  outbox_.Emit(SendLearner{peer, Refused{why}});
+  return false;
+}
+
+ClusterFacts LearnerHandler::Facts() const {
+  ClusterFacts facts{state_.cluster, state_.learner.last_incarnation(), state_.lost.learner,
+                     state_.settings.restored_runs};
+  for (RunHistory& history : facts.runs) history.live = state_.live.contains(history.run);
+  return facts;
+}
+
 void LearnerHandler::On(TimePoint now, LearnerSaid& event) {
+  if (const auto* ask = std::get_if<AskCluster>(&event.message)) {
+    if (IsOfThisCluster(event.peer, ask->cluster)) outbox_.Emit(SendLearner{event.peer, Facts()});
+    return;
+  }
   using Standing = LearnerSession::Standing;
   const Standing standing = state_.learner.StandingOf(event.peer);
   if (standing == Standing::kReplaced) {
@@ -130,6 +153,7 @@ void LearnerHandler::OnRegisterLearner(TimePoint now, const std::string& peer,
     outbox_.Emit(SendLearner{peer, Refused{protocol.error().message}});
     return;
   }
+  if (!IsOfThisCluster(peer, message.cluster)) return;
   if (const Status can_be = checks_.CheckRegistration(message); !can_be) {
     outbox_.Warn("learner_refused", {{"peer", peer}, {"why", can_be.error().message}});
     outbox_.Emit(SendLearner{peer, Refused{can_be.error().message}});
@@ -145,9 +169,10 @@ void LearnerHandler::OnRegisterLearner(TimePoint now, const std::string& peer,
     outbox_.Say("learner_registered",
                 {{"peer", peer}, {"incarnation", std::to_string(registered.incarnation)}});
   }
-  outbox_.Durably(SendLearner{peer, WelcomeLearner{state_.epoch, state_.learner.IncarnationOf(peer),
-                                                   state_.settings.heartbeat, state_.settings.redis,
-                                                   *protocol, true, true}});
+  outbox_.Durably(
+      SendLearner{peer, WelcomeLearner{state_.epoch, state_.learner.IncarnationOf(peer),
+                                       state_.settings.heartbeat, state_.settings.redis, *protocol,
+                                       true, true, state_.cluster, state_.lost.learner}});
   for (const LearnerRunState& state : message.runs) {
     const TrainingRun* run = state_.FindRun(state.run);
     if (run == nullptr || !run->live()) outbox_.Durably(SendLearner{peer, ForgetRun{state.run}});
@@ -217,7 +242,11 @@ void LearnerHandler::ForkLine(TrainingRun& run, const PolicyVersion& from) {
 
 void LearnerHandler::OnLearner(TimePoint, RegisterLearner&) {}  // OnRegisterLearner took it
 
-void LearnerHandler::OnLearner(TimePoint now, Heartbeat&) {
+// The reply was sent before the sender's registration was checked.
+void LearnerHandler::OnLearner(TimePoint /*now*/, AskCluster& /*message*/) {}
+
+void LearnerHandler::OnLearner(TimePoint now, Heartbeat& message) {
+  state_.learner_upload_error = std::move(message.object_store_error);
   outbox_.Emit(SendLearner{state_.learner.peer(), HeartbeatReply{state_.epoch}});
   // The repetitions must not pile up while the store cannot write.
   if (outbox_.StoreStands()) return;
@@ -284,7 +313,8 @@ void LearnerHandler::OnLearner(TimePoint now, CheckpointDurable& message) {
   const uint64_t below = std::min(message.watermark.below, run->ledger.base());
   const bool has_discards = !marks.empty() && !message.report.discards.empty();
   if (has_discards) run->CountDiscards(message.report);
-  if (run->CountStep(message.report) || has_discards) outbox_.Put(run->Change());
+  const bool lacks_gradient = run->CountMissingGradient(message.report, !marks.empty());
+  if (run->CountStep(message.report) || has_discards || lacks_gradient) outbox_.Put(run->Change());
   outbox_.Put(CheckpointRecorded{std::move(message)});
   for (const auto& mark : marks) outbox_.Put(mark);
   outbox_.Durably(TrimStream{id, below});
@@ -304,7 +334,7 @@ void LearnerHandler::OnLearner(TimePoint now, RunTrained& message) {
 }
 
 void LearnerHandler::OnLearner(TimePoint, RunWaits& message) {
-  const TrainingRun* run = state_.FindRun(message.run);
+  TrainingRun* run = state_.FindRun(message.run);
   if (run == nullptr || !run->live()) {
     outbox_.Durably(SendLearner{state_.learner.peer(), ForgetRun{message.run}});
     return;
@@ -314,6 +344,17 @@ void LearnerHandler::OnLearner(TimePoint, RunWaits& message) {
   if (talk.waits != message.why && !message.why.empty())
     outbox_.Warn("run_waits", {{"run", std::to_string(message.run.value())}, {"why", message.why}});
   talk.waits = std::move(message.why);
+  talk.awaits_resume = message.failure != 0;
+  if (message.failure > talk.paused_for) {
+    talk.paused_for = message.failure;
+    if (run->paused()) return;
+    run->SetPaused(true);
+    outbox_.Put(run->Change());
+    state_.jobs.Touch(message.run);
+    outbox_.Say("run_paused", {{"run", std::to_string(message.run.value())}});
+  } else if (talk.awaits_resume && !run->paused()) {
+    outbox_.Durably(SendLearner{state_.learner.peer(), RetryStep{message.run, message.failure}});
+  }
 }
 
 void LearnerHandler::OnLearner(TimePoint, AskSteps& message) {

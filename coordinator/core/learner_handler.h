@@ -34,6 +34,9 @@ class LearnerHandler {
 
  private:
   void OnRegisterLearner(TimePoint now, const std::string& peer, RegisterLearner message);
+  // Refuses a learner whose checkpoints belong to another cluster, and then returns false.
+  [[nodiscard]] bool IsOfThisCluster(const std::string& peer, const std::string& cluster);
+  [[nodiscard]] ClusterFacts Facts() const;
   // Returns false while another learner is alive. This one then waits or is refused.
   bool MayLearn(TimePoint now, const std::string& peer);
   void TakeOver(TimePoint now, const std::string& peer);
@@ -42,6 +45,7 @@ class LearnerHandler {
   // waits for an operator's decision.
   bool HasCheckpointOf(const TrainingRun& run, const RegisterLearner& registration);
   void OnLearner(TimePoint now, RegisterLearner& message);
+  void OnLearner(TimePoint now, AskCluster& message);
   void OnLearner(TimePoint now, Heartbeat& message);
   void OnLearner(TimePoint now, WeightsAnnouncement& message);
   void OnLearner(TimePoint now, CheckpointDurable& message);

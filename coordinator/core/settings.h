@@ -4,10 +4,12 @@
 #include <chrono>
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "common/base/clock.h"
 #include "coordinator/core/cordons.h"
 #include "coordinator/core/task_index.h"
+#include "schema/learner.h"
 
 namespace warpsmith {
 
@@ -21,7 +23,8 @@ struct CoordinatorSettings {
   // `warpsmith up` starts and restarts these processes, so no wait asks the user to start them.
   bool up_starts_workers = false;
   bool up_starts_learner = false;
-  TaskPackOpener open_task_pack = nullptr;  // Without one, uploads are refused.
+  TaskPackOpener open_task_pack = nullptr;     // Without one, uploads are refused.
+  std::vector<RunHistory> restored_runs = {};  // These go into ClusterFacts.
 
   Duration heartbeat = std::chrono::seconds(2);  // peers send one at least so often
   Duration lease = std::chrono::seconds(30);     // a job without progress for so long moves

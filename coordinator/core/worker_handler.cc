@@ -86,6 +86,7 @@ void WorkerHandler::OnRegister(TimePoint now, const WorkerId& id, RegisterWorker
   if (!silence_due_) silence_due_ = now + state_.settings.dead;
   WelcomeWorker welcome{
       state_.epoch, state_.settings.heartbeat, state_.settings.lease, {}, *protocol};
+  welcome.cluster = state_.cluster;
   for (const HeldLease& held : worker.offer.held)
     if (auto adopted = Adopt(now, id, held)) welcome.adopted.push_back(*adopted);
   TakeBack(now, id, welcome.adopted);

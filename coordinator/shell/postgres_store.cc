@@ -1,6 +1,7 @@
 #include "coordinator/shell/postgres_store.h"
 
 #include <atomic>
+#include <mutex>
 #include <optional>
 #include <thread>
 #include <utility>
@@ -26,10 +27,15 @@ tl::unexpected<Error> Deposed() {
 
 class PostgresBackend : public StoreBackend {
  public:
-  PostgresBackend(std::string url, std::unique_ptr<PostgresDatabase> database, Duration takeover)
-      : url_(std::move(url)), database_(std::move(database)), takeover_(takeover) {}
+  PostgresBackend(std::string url, std::unique_ptr<PostgresDatabase> database,
+                  const Election& election)
+      : url_(std::move(url)),
+        database_(std::move(database)),
+        takeover_(election.takeover),
+        expected_{election.expected.directory} {}
 
   Result<Database*> RaiseEpoch() override {
+    SetKeepAlive(false);
     ASSIGN_OR_RETURN(const auto epoch,
                      database_->Find("UPDATE meta SET value = value + 1 WHERE key = 'epoch' "
                                      "RETURNING value"));
@@ -44,7 +50,14 @@ class PostgresBackend : public StoreBackend {
     return database_.get();
   }
 
+  Status Began(const Snapshot& snapshot) override {
+    cluster_ = snapshot.cluster;
+    SetKeepAlive(true);
+    return expected_.Remember({snapshot.cluster, snapshot.epoch, snapshot.highest});
+  }
+
   Status Commit(const std::function<Status(Database&)>& write) override {
+    const std::scoped_lock lock(session_mutex_);
     const bool was_connected = database_->IsConnected();
     Status status = Transact(write);
     if (!status) database_->Rollback();
@@ -60,6 +73,10 @@ class PostgresBackend : public StoreBackend {
   }
 
   [[nodiscard]] Status CheckLeadership() const override {
+    if (replaced_)
+      return Fail(ErrorCode::kCorrupt,
+                  "PostgreSQL no longer holds this cluster's store: put the database back, or run "
+                  "`warpsmith restore BACKUP --database URL` with an empty database");
     if (deposed_) return Deposed();
     if (lost_commits_)
       return Fail(ErrorCode::kCorrupt,
@@ -77,6 +94,11 @@ class PostgresBackend : public StoreBackend {
   // With the lock back, the old session has ended, so the count of commits is final.
   Status Rejoin() {
     RETURN_IF_ERROR(database_->Reconnect());
+    ASSIGN_OR_RETURN(const auto found, FindPostgresStore(*database_));
+    if (!found || found->identity.cluster != cluster_) {
+      replaced_ = true;
+      return CheckLeadership();
+    }
     ASSIGN_OR_RETURN(const bool locked, TryLeaderLock(*database_));
     if (!locked) return Fail(ErrorCode::kUnavailable, "PostgreSQL: another session has the lock");
     has_lock_ = true;
@@ -111,6 +133,18 @@ class PostgresBackend : public StoreBackend {
     return {};
   }
 
+  // The caller of RaiseEpoch uses the session until Began, without the mutex.
+  void SetKeepAlive(bool enabled) {
+    const std::scoped_lock lock(session_mutex_);
+    keeps_alive_ = enabled;
+  }
+
+  // A proxy or a pooler may close an idle connection, which would release the leader's lock.
+  void KeepSessionAlive() {
+    const std::unique_lock lock(session_mutex_, std::try_to_lock);
+    if (lock && keeps_alive_) (void)database_->Execute("SELECT 1");
+  }
+
   // The heartbeat has its own connection, so that a long transaction does not look like a freeze.
   void Beat(const std::stop_token& stop) {
     std::unique_ptr<PostgresDatabase> database;
@@ -118,6 +152,7 @@ class PostgresBackend : public StoreBackend {
          pause = takeover_ / kHeartbeatsPerTakeover) {
       if (!database || !database->IsConnected())
         database = PostgresDatabase::Open(url_).value_or(nullptr);
+      KeepSessionAlive();
       const TimePoint sent = SystemClock().Now();
       if (database) {
         const auto beat = database->Find(
@@ -133,10 +168,15 @@ class PostgresBackend : public StoreBackend {
   const std::string url_;
   const std::unique_ptr<PostgresDatabase> database_;
   const Duration takeover_;
+  const ExpectedStore expected_;
+  std::string cluster_;
   int64_t epoch_ = 0;
-  int64_t commits_ = 0;  // This many transactions are known to be durable.
+  int64_t commits_ = 0;                 // This many transactions are known to be durable.
+  std::recursive_mutex session_mutex_;  // It guards `database_` and `keeps_alive_`.
+  bool keeps_alive_ = false;
   bool has_lock_ = true;
   bool in_doubt_ = false;
+  std::atomic<bool> replaced_ = false;
   std::atomic<bool> deposed_ = false;
   std::atomic<bool> lost_commits_ = false;
   std::atomic<TimePoint> confirmed_ = SystemClock().Now();  // The last heartbeat was sent then.
@@ -145,18 +185,24 @@ class PostgresBackend : public StoreBackend {
 
 class Standby {
  public:
-  Standby(std::string url, Duration takeover) : url_(std::move(url)), takeover_(takeover) {}
+  Standby(std::string url, const Election& election)
+      : url_(std::move(url)), takeover_(election.takeover), expected_(election.expected) {}
 
   // Returns the connection that holds the lock, or null while another coordinator leads.
   Result<std::unique_ptr<PostgresDatabase>> TryToLead() {
     if (!database_ || !database_->IsConnected()) {
       seen_ = {};
       ASSIGN_OR_RETURN(database_, PostgresDatabase::Open(url_));
+      RETURN_IF_ERROR(AnnounceStandby(*database_));
     }
+    // This check precedes the lock, which a restore into the empty database needs.
+    RETURN_IF_ERROR(expected_.Check(*database_));
     ASSIGN_OR_RETURN(const bool locked, TryLeaderLock(*database_));
     if (!locked) return EvictFrozenLeader().map([] { return std::unique_ptr<PostgresDatabase>(); });
     std::unique_ptr<PostgresDatabase> leader = std::move(database_);
+    RETURN_IF_ERROR(expected_.Check(*leader));
     RETURN_IF_ERROR(PreparePostgresTables(*leader));
+    RETURN_IF_ERROR(expected_.SkipKnownEpochs(*leader));
     return leader;
   }
 
@@ -184,6 +230,7 @@ class Standby {
 
   const std::string url_;
   const Duration takeover_;
+  const ExpectedStore expected_;
   std::unique_ptr<PostgresDatabase> database_;
   Signs seen_;
   TimePoint since_{};  // `seen_` has not changed since this time.
@@ -193,12 +240,12 @@ class Standby {
 
 Result<std::unique_ptr<SqlStore>> OpenPostgresStore(const std::string& url, StoreOptions options,
                                                     const Election& election) {
-  Standby standby(url, election.takeover);
+  Standby standby(url, election);
   for (;; std::this_thread::sleep_for(kElectionPoll)) {
     auto database = standby.TryToLead();
     if (database && *database)
       return std::make_unique<SqlStore>(
-          std::make_unique<PostgresBackend>(url, std::move(*database), election.takeover), options);
+          std::make_unique<PostgresBackend>(url, std::move(*database), election), options);
     if (!database && database.error().code != ErrorCode::kUnavailable &&
         database.error().code != ErrorCode::kExhausted)
       return tl::unexpected(database.error());

@@ -11,6 +11,7 @@
 #include <memory>
 #include <string>
 
+#include "coordinator/shell/postgres_identity.h"
 #include "coordinator/shell/sql_store.h"
 
 namespace warpsmith {
@@ -20,6 +21,7 @@ struct Election {
   // Is called between attempts, with an error if the database does not answer. Returns false to
   // give up.
   std::function<bool(const Status& database)> keep_waiting = [](const Status&) { return true; };
+  ExpectedStore expected = {};
 };
 
 // Blocks until this process leads. Returns null if it has given up.

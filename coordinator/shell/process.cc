@@ -11,6 +11,7 @@
 #include "common/model/device_kind.h"
 #include "common/net/this_host.h"
 #include "common/net/zmq_transport.h"
+#include "common/objects/prefix_owner.h"
 #include "common/packs/packing.h"
 #include "common/queue/redis_queue.h"
 #include "common/runtime/files.h"
@@ -18,6 +19,8 @@
 #include "common/runtime/log.h"
 #include "coordinator/shell/loop.h"
 #include "coordinator/shell/postgres_store.h"
+#include "coordinator/shell/safeguard_monitor.h"
+#include "coordinator/shell/sqlite_histories.h"
 #include "coordinator/shell/sqlite_store.h"
 #include "coordinator/shell/store_uploads.h"
 
@@ -27,8 +30,9 @@ namespace {
 constexpr Duration kLongestWait = std::chrono::seconds(1);
 
 // Returns null if the process is stopped while it stands by.
-Result<std::unique_ptr<SqlStore>> OpenStore(const CoordinatorConfig& config, MetricsServer* server,
-                                            const StopSignals& signals) {
+Result<std::unique_ptr<SqlStore>> OpenStore(const CoordinatorConfig& config,
+                                            const std::optional<ObjectStore>& objects,
+                                            MetricsServer* server, const StopSignals& signals) {
   const std::filesystem::path directory = config.directory;
   const StoreOptions options{
       .keep = {.bytes = config.keep_store_mb << 20, .percent = config.keep_store_percent},
@@ -53,7 +57,21 @@ Result<std::unique_ptr<SqlStore>> OpenStore(const CoordinatorConfig& config, Met
       });
     return !signals.requested();
   };
-  return OpenPostgresStore(config.database, options, {config.takeover, keep_waiting});
+  // A new store would block the restore of the cluster whose state the prefix holds. An outage of
+  // the storage must not block a first installation, and the uploads check the prefix again.
+  std::optional<Status> unused;
+  const auto may_create = [&] {
+    if (!unused) unused.emplace(objects ? CheckPrefixIsUnused(*objects) : Status());
+    return *unused || unused->error().code == ErrorCode::kInvalidInput ? *unused : Status();
+  };
+  return OpenPostgresStore(config.database, options,
+                           {config.takeover, keep_waiting, {directory, may_create}});
+}
+
+Result<std::vector<RunHistory>> RestoredRunsOf(const SqlStore& store, const Snapshot& snapshot) {
+  if (snapshot.lost.learner == 0) return {};
+  ASSIGN_OR_RETURN(const auto database, store.Connect());
+  return ReadConsistently(*database, [&] { return ReadRunHistories(*database); });
 }
 
 }  // namespace
@@ -70,7 +88,7 @@ Status RunCoordinator(const CoordinatorConfig& config, StopSignals& signals) {
   }
   // A standby finds a wrong key now, and not when it must take over.
   ASSIGN_OR_RETURN(const auto keyring, OpenKeyring(config.keys, Role::kCoordinator));
-  ASSIGN_OR_RETURN(auto store, OpenStore(config, server.get(), signals));
+  ASSIGN_OR_RETURN(auto store, OpenStore(config, objects, server.get(), signals));
   if (!store) return {};
   // An address of a life before must not be mistaken for ours.
   std::error_code ignored;
@@ -93,6 +111,7 @@ Status RunCoordinator(const CoordinatorConfig& config, StopSignals& signals) {
   SystemClock clock;
   CoordinatorSettings settings = config.settings;
   settings.open_task_pack = OpenTaskPack;
+  ASSIGN_OR_RETURN(settings.restored_runs, RestoredRunsOf(*store, snapshot));
   settings.started = clock.Now();
   settings.started_wall_ms = WallClockMs();
   const uint64_t epoch = snapshot.epoch;
@@ -102,8 +121,9 @@ Status RunCoordinator(const CoordinatorConfig& config, StopSignals& signals) {
                     settings.started);
   std::optional<StoreUploads> uploads;
   const StoreUploads::Options upload_options{
-      snapshot.cluster, config.database.empty() ? config.directory : config.database,
-      config.backup_every, static_cast<size_t>(config.keep_backups), snapshot.lost.epoch};
+      snapshot.cluster,    config.database.empty() ? config.directory : config.database,
+      config.backup_every, static_cast<size_t>(config.keep_backups),
+      snapshot.lost.epoch, snapshot.highest.learner};
 
   StreamPublisher publisher(std::move(queue), std::move(reader), inbox->ListenToPublisher(),
                             {.prefix = StreamPrefix(snapshot.cluster)});
@@ -112,6 +132,9 @@ Status RunCoordinator(const CoordinatorConfig& config, StopSignals& signals) {
                        {port, *store, publisher, *inbox, clock, metrics ? &*metrics : nullptr});
   store->Start(inbox->ListenToStore());
   if (objects) uploads.emplace(*store, *objects, upload_options);
+  std::optional<SafeguardMonitor> monitor(
+      std::in_place, config, *store, uploads ? &*uploads : nullptr,
+      [inbox](SafeguardHealth health) { inbox->Post(Event(std::move(health))); });
   signals.Watch([inbox] { inbox->Close(); });
 
   RETURN_IF_ERROR(WriteFileAtomically(directory / "address", transport->endpoint()));
@@ -127,6 +150,7 @@ Status RunCoordinator(const CoordinatorConfig& config, StopSignals& signals) {
   inbox->Close();
   port_thread = {};               // The event loop has stopped reading messages.
   if (!leads) transport.reset();  // Peers must not come back while a backup or a commit ends.
+  monitor.reset();
   uploads.reset();
   // The store's last batches become durable here; their acknowledgements are asked for again.
   store.reset();

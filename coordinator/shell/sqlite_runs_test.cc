@@ -6,6 +6,7 @@
 #include "common/wire/codec.h"
 #include "coordinator/core/store_image.h"
 #include "coordinator/core/testing.h"
+#include "coordinator/shell/sqlite_histories.h"
 #include "coordinator/shell/sqlite_queries.h"
 #include "coordinator/shell/testing_sqlite.h"
 #include "coordinator/shell/testing_store.h"
@@ -152,6 +153,12 @@ TEST_F(StoredRunsTest, ARunsDiscardsSurviveARestart) {
   StartAgreesWithTheModel();
 }
 
+TEST_F(StoredRunsTest, ARunsStepsWithoutAGradientSurviveARestart) {
+  PutRun(kFirst, 1);
+  Write({RunChanged{.run = kFirst, .steps_without_gradient = {2, 7, "all advantages are zero"}}});
+  StartAgreesWithTheModel();
+}
+
 TEST_F(StoredRunsTest, ADamagedStepHoldsUpNoLearnerOfRelease01) {
   PutRun(kFirst, 2);
   ASSERT_TRUE(Connect()->Execute("UPDATE records SET payload = '0' WHERE job = 1"));
@@ -275,6 +282,16 @@ TEST_F(StoredRunsTest, ValidationRoundsAreKeptApartFromTheRunsEvaluations) {
   EXPECT_EQ(std::get<StepsPage>(*Ask(AskSteps{id})).steps, steps);
   Write({RunDeleted{kFirst}});
   EXPECT_TRUE(std::get<History>(*Ask(GetHistory{kFirst})).validations.empty());
+}
+
+TEST_F(StoredRunsTest, AHistoryHasEachLearnersLastKnownStep) {
+  PutRun(RunId(1), 3);
+  Write({LineForked{RunId(1), {1, 4}, 2}});
+  PutRun(RunId(2), 2);
+  End(RunId(2));
+  const std::vector<RunHistory> expected = {{RunId(1), {{1, 4}, {2, 4}}, 3, true},
+                                            {RunId(2), {{1, 2}}, 2, false}};
+  EXPECT_EQ(*ReadRunHistories(*Connect()), expected);
 }
 
 }  // namespace

@@ -93,7 +93,8 @@ Result<HighestNumbers> HighestOf(const fs::path& store) {
 }
 
 // Makes a copy the successor of whatever is or was in the folder.
-Result<StoreIdentity> Succeed(const fs::path& copy, const fs::path& directory) {
+Result<StoreIdentity> Succeed(const fs::path& copy, const fs::path& directory,
+                              const HighestNumbers& used) {
   ASSIGN_OR_RETURN(const auto database, Database::Open(copy.string(), false));
   ASSIGN_OR_RETURN(const StoreMeta meta, ReadStoreMeta(*database));
   // Grants of epochs that the backup does not know may still be out there, also of another folder.
@@ -104,9 +105,10 @@ Result<StoreIdentity> Succeed(const fs::path& copy, const fs::path& directory) {
   const StoreIdentity identity{
       meta.identity.cluster,
       std::max({meta.identity.epoch, before.epoch, EpochBeforeTheFirst()}),
-      {std::max({own.run, replaced.run, before.highest.run}) + kLeftOut.run,
-       std::max({own.job, replaced.job, before.highest.job}) + kLeftOut.job,
-       std::max({own.learner, replaced.learner, before.highest.learner}) + kLeftOut.learner}};
+      {std::max({own.run, replaced.run, before.highest.run, used.run}) + kLeftOut.run,
+       std::max({own.job, replaced.job, before.highest.job, used.job}) + kLeftOut.job,
+       std::max({own.learner, replaced.learner, before.highest.learner, used.learner}) +
+           kLeftOut.learner}};
   RETURN_IF_ERROR(database->Run(
       "INSERT OR REPLACE INTO meta VALUES ('epoch', ?1), ('lost_epoch', ?1), ('last_run', ?2), "
       "('last_job', ?3), ('lost_learner', ?4)",
@@ -198,18 +200,29 @@ Status BackUpStore(const std::string& location, const fs::path& to) {
   return CommitFile(copy.path, to);
 }
 
-Result<fs::path> RestoreStore(const fs::path& backup, const fs::path& directory) {
+Result<fs::path> RestoreStore(const fs::path& backup, const fs::path& directory,
+                              const HighestNumbers& used) {
   RETURN_IF_ERROR(CheckStore(backup));
   RETURN_IF_ERROR(MakeDirectories(directory));
   ASSIGN_OR_RETURN(const UniqueFd lock, LockDirectory(directory, "coordinator"));
   const fs::path store = directory / kStore;
   const Unfinished copy{store.string() + ".part"};
   RETURN_IF_ERROR(CopyStore(backup, copy.path));
-  ASSIGN_OR_RETURN(const StoreIdentity identity, Succeed(copy.path, directory));
+  ASSIGN_OR_RETURN(const StoreIdentity identity, Succeed(copy.path, directory, used));
   ASSIGN_OR_RETURN(const fs::path aside, PutAside(store));
   RETURN_IF_ERROR(CommitFile(copy.path, store));
   RETURN_IF_ERROR(WriteStoreIdentity(directory, identity));
   return aside;
+}
+
+Status RestoreStoreToPostgres(const fs::path& backup, const fs::path& directory,
+                              const std::string& url, const HighestNumbers& used) {
+  ASSIGN_OR_RETURN(const TempDirectory scratch, TempDirectory::Make("restore"));
+  if (const auto known = ReadStoreIdentity(directory).value_or(std::nullopt))
+    RETURN_IF_ERROR(WriteStoreIdentity(scratch.path(), *known));
+  RETURN_IF_ERROR(RestoreStore(backup, scratch.path(), used));
+  RETURN_IF_ERROR(MoveStoreToPostgres(scratch.path(), url));
+  return {};
 }
 
 }  // namespace warpsmith

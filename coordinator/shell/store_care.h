@@ -5,6 +5,7 @@
 #include <filesystem>
 
 #include "common/base/result.h"
+#include "coordinator/core/record.h"
 
 namespace warpsmith {
 
@@ -19,8 +20,15 @@ Status BackUpStore(const std::string& location, const std::filesystem::path& to)
 
 // A checked copy takes the store's place, and goes on above its epochs and its numbers of runs and
 // jobs. Gives where that is now which was there: a name beside it that nothing had; empty: nothing
-// was there. kExhausted: a coordinator uses the folder.
+// was there. kExhausted: a coordinator uses the folder. It also skips the numbers up to `used`.
 Result<std::filesystem::path> RestoreStore(const std::filesystem::path& backup,
-                                           const std::filesystem::path& directory);
+                                           const std::filesystem::path& directory,
+                                           const HighestNumbers& used = {});
+
+// Restores a backup into an empty database. It only reads `directory`, for the numbers that were
+// used there.
+[[nodiscard]] Status RestoreStoreToPostgres(const std::filesystem::path& backup,
+                                            const std::filesystem::path& directory,
+                                            const std::string& url, const HighestNumbers& used);
 
 }  // namespace warpsmith

@@ -4,11 +4,15 @@
 #include <fmt/format.h>
 
 #include <chrono>
+#include <ctime>
 #include <fstream>
+#include <map>
 #include <utility>
 
 #include "common/model/outcome.h"
 #include "common/model/validation.h"
+#include "common/objects/backup_pins.h"
+#include "common/objects/prefix_owner.h"
 #include "common/runtime/files.h"
 #include "common/runtime/log.h"
 #include "common/runtime/pause.h"
@@ -16,6 +20,7 @@
 #include "common/wire/json.h"
 #include "coordinator/shell/sqlite_blobs.h"
 #include "coordinator/shell/sqlite_outgoing.h"
+#include "coordinator/shell/sqlite_runs.h"
 #include "coordinator/shell/store_care.h"
 
 namespace warpsmith {
@@ -42,10 +47,11 @@ Result<Steps> ReadStepsOfJob(Database& db, uint64_t job) {
 }
 
 // The row has the columns run, grp, episode, job and task.
-Json ArchivedEpisode(const Row& row, Steps steps) {
+Json ArchivedEpisode(const Row& row, const std::string& tenant, Steps steps) {
   Json episode = {{"run", row.Int(0)},     {"group", row.Int(1)},
                   {"episode", row.Int(2)}, {"job", row.Int(3)},
                   {"task", row.Text(4)},   {"validation", IsValidationGroup(GroupId(row.Id(1)))}};
+  if (!tenant.empty()) episode["tenant"] = tenant;
   for (const char* column : {"candidates", "outcomes", "rewards", "speedups"})
     episode[column] = Json::array();
   for (const TurnView& turn : TurnsOf(steps)) {
@@ -64,6 +70,14 @@ std::string BackupName(const std::string& cluster, std::chrono::system_clock::ti
                      fmt::gmtime(std::chrono::system_clock::to_time_t(time)));
 }
 
+// Returns 0 if BackupName has not made the name.
+int64_t BackupTimeMs(const std::string& name) {
+  std::tm time{};
+  if (strptime(name.substr(name.rfind('-') + 1).c_str(), "%Y%m%dT%H%M%SZ", &time) == nullptr)
+    return 0;
+  return int64_t{timegm(&time)} * 1000;
+}
+
 }  // namespace
 
 Result<std::optional<int64_t>> WriteOutgoingEpisodes(Database& db,
@@ -71,11 +85,16 @@ Result<std::optional<int64_t>> WriteOutgoingEpisodes(Database& db,
   ASSIGN_OR_RETURN(const auto part, OutgoingPart(db));
   if (!part) return part;
   std::ofstream lines(file, std::ios::binary);
+  std::map<uint64_t, std::string> tenants;  // by run
   RETURN_IF_ERROR(db.Each(
       "SELECT run, grp, episode, job, task FROM outgoing CROSS JOIN jobs USING (job) ORDER BY job",
       [&](const Row& row) -> Status {
         ASSIGN_OR_RETURN(Steps steps, ReadStepsOfJob(db, row.Id(3)));
-        lines << JsonLine(ArchivedEpisode(row, std::move(steps))) << '\n';
+        const auto [tenant, is_new] = tenants.try_emplace(row.Id(0));
+        if (is_new) {
+          ASSIGN_OR_RETURN(tenant->second, ReadRunTenant(db, RunId(row.Id(0))));
+        }
+        lines << JsonLine(ArchivedEpisode(row, tenant->second, std::move(steps))) << '\n';
         return {};
       }));
   if (!lines.flush()) return Fail(ErrorCode::kExhausted, "cannot write " + file.string());
@@ -87,9 +106,9 @@ StoreUploads::StoreUploads(SqlStore& store, const ObjectStore& objects, Options 
   archiver_ = std::jthread([this, objects](const std::stop_token& stop) {
     ObjectStoreWatch watch("episodes");
     for (Duration pause{}; Pause(stop, pause);) {
-      const Result<bool> sent = ArchivePart(objects.StoppedBy(stop));
+      const Status sent = ArchivePart(objects.StoppedBy(stop));
       if (stop.stop_requested()) return;
-      if (!sent || *sent) watch.Saw(sent.map([](bool) {}));
+      watch.Saw(sent);
       pause = sent ? kArchivePoll : kUploadRetry;
     }
   });
@@ -105,19 +124,24 @@ StoreUploads::StoreUploads(SqlStore& store, const ObjectStore& objects, Options 
   });
 }
 
-Result<bool> StoreUploads::ArchivePart(const ObjectStore& objects) {
+Status StoreUploads::ArchivePart(const ObjectStore& objects) {
+  if (!has_prefix_) {
+    RETURN_IF_ERROR(ClaimPrefix(objects, options_.cluster, options_.last_learner));
+    has_prefix_ = true;
+    return {};
+  }
   if (!reader_) {
     ASSIGN_OR_RETURN(reader_, store_.Connect());
   }
   ASSIGN_OR_RETURN(const auto waiting,
                    ReadConsistently(*reader_, [&] { return OutgoingPart(*reader_); }));
-  if (!waiting || waiting == uploaded_part_) return false;
+  if (!waiting || waiting == uploaded_part_) return {};
   ASSIGN_OR_RETURN(const TempDirectory scratch, TempDirectory::Make("episodes"));
   const std::filesystem::path file = scratch.path() / "episodes.jsonl";
   ASSIGN_OR_RETURN(const auto part, ReadConsistently(*reader_, [&] {
                      return WriteOutgoingEpisodes(*reader_, file);
                    }));
-  if (!part) return false;
+  if (!part) return {};
   const std::string name = fmt::format("episodes/{}-{}-{:012}.parquet", options_.cluster,
                                        options_.restored_epoch, *part);
   // The file is empty if a user has deleted the part's runs meanwhile.
@@ -127,7 +151,7 @@ Result<bool> StoreUploads::ArchivePart(const ObjectStore& objects) {
   }
   uploaded_part_ = part;
   store_.Archived(*part);
-  return true;
+  return {};
 }
 
 // The stored backups' names hold the schedule, so it survives a restart or a takeover.
@@ -137,19 +161,27 @@ Status StoreUploads::BackUpIfDue(const ObjectStore& objects) {
       options_.cluster,
       now - std::chrono::duration_cast<std::chrono::system_clock::duration>(options_.backup_every));
   if (newest_backup_ > outdated) return {};
+  RETURN_IF_ERROR(ClaimPrefix(objects, options_.cluster, options_.last_learner));
   ASSIGN_OR_RETURN(std::vector<std::string> names, objects.List("backups"));
   std::erase_if(names, [&](const auto& name) { return !name.starts_with(options_.cluster + "-"); });
+  if (!names.empty()) newest_backup_ms_ = BackupTimeMs(names.back());
   if (names.empty() || names.back() <= outdated) {
     ASSIGN_OR_RETURN(const TempDirectory scratch, TempDirectory::Make("backup"));
+    RETURN_IF_ERROR(RemovePinsExcept(objects, names));  // A failed attempt may have left some.
     names.push_back(BackupName(options_.cluster, now));
+    RETURN_IF_ERROR(PinNewestCheckpoints(objects, names.back()));
     RETURN_IF_ERROR(BackUpStore(options_.location, scratch.path() / names.back()));
     RETURN_IF_ERROR(objects.Put(scratch.path() / names.back(), "backups/" + names.back()));
     LogInfo("backup_uploaded", {{"object", "backups/" + names.back()}});
   }
   newest_backup_ = names.back();
-  names.resize(names.size() - std::min(names.size(), options_.keep_backups));
+  newest_backup_ms_ = BackupTimeMs(newest_backup_);
+  const auto expired = names.size() - std::min(names.size(), options_.keep_backups);
+  const std::vector<std::string> kept(names.begin() + static_cast<ptrdiff_t>(expired), names.end());
+  names.resize(expired);
   for (std::string& name : names) name.insert(0, "backups/");
-  return objects.Remove(names);
+  RETURN_IF_ERROR(objects.Remove(names));
+  return RemovePinsExcept(objects, kept);
 }
 
 }  // namespace warpsmith

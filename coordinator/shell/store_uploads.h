@@ -2,6 +2,7 @@
 // of its own. A failed upload is tried again, and never holds up the store.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <filesystem>
 #include <optional>
@@ -26,21 +27,26 @@ class StoreUploads {
     size_t keep_backups = 1;
     // Each restore changes it, so a part that is formed again replaces no earlier object.
     uint64_t restored_epoch = 0;
+    uint64_t last_learner = 0;  // This is the highest incarnation that the store has issued.
   };
 
   // `store` must outlive this object.
   StoreUploads(SqlStore& store, const ObjectStore& objects, Options options);
 
+  // Returns the wall-clock time of the newest stored backup, or 0 if none is known. Thread-safe.
+  [[nodiscard]] int64_t newest_backup_ms() const { return newest_backup_ms_; }
+
  private:
-  // Returns whether there was a part to upload.
-  [[nodiscard]] Result<bool> ArchivePart(const ObjectStore& objects);
+  [[nodiscard]] Status ArchivePart(const ObjectStore& objects);
   [[nodiscard]] Status BackUpIfDue(const ObjectStore& objects);
 
   SqlStore& store_;
   const Options options_;
+  bool has_prefix_ = false;
   std::unique_ptr<Database> reader_;
   std::optional<int64_t> uploaded_part_;
   std::string newest_backup_;
+  std::atomic<int64_t> newest_backup_ms_ = 0;
   std::jthread archiver_;
   std::jthread backups_;
 };

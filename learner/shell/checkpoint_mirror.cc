@@ -2,26 +2,29 @@
 
 #include <algorithm>
 #include <chrono>
+#include <set>
 #include <utility>
 #include <vector>
 
+#include "common/model/run_history.h"
+#include "common/model/trajectory.h"
 #include "common/model/transferred_files.h"
+#include "common/objects/backup_pins.h"
+#include "common/objects/prefix_owner.h"
 #include "common/runtime/files.h"
 #include "common/runtime/log.h"
 #include "common/runtime/pause.h"
 #include "learner/shell/checkpoints.h"
+#include "learner/shell/restored_checkpoints.h"
 
 namespace warpsmith {
 namespace {
 
 constexpr Duration kMirrorPoll = std::chrono::seconds(1);
-constexpr const char* kMirrorPrefix = "learner/";
+// Without uploads, the learner looks this often for checkpoints whose backup has expired.
+constexpr Duration kDeletionInterval = std::chrono::minutes(10);
 // This object follows the last file of an upload of conversations.
 constexpr const char* kCompleteSuffix = ".complete";
-
-bool IsRunFolder(const std::string& name) {
-  return name.starts_with("run-") && name.find_first_not_of("0123456789", 4) == std::string::npos;
-}
 
 std::vector<std::string> EntriesOf(const std::filesystem::path& folder) {
   std::vector<std::string> names;
@@ -38,28 +41,37 @@ Result<std::filesystem::path> EmptyFolder(const std::filesystem::path& path) {
   return path;
 }
 
-// Returns the version of the newest manifest that lies directly in `folder`.
-std::optional<PolicyVersion> NewestStored(const std::set<std::string>& stored,
-                                          const std::string& folder) {
-  std::optional<PolicyVersion> newest;
-  for (auto name = stored.lower_bound(folder + "/");
-       name != stored.end() && name->starts_with(folder + "/"); ++name)
-    if (const std::filesystem::path path(*name);
-        path.extension() == ".json" && path.parent_path() == folder)
-      newest = std::max(newest, ParseVersion(path.stem().string()));
-  return newest;
+std::optional<PolicyVersion> NewestOnDisk(const std::filesystem::path& folder) {
+  const auto files = CheckpointFolder::NewestFiles(folder);
+  return files ? std::optional(files->version) : std::nullopt;
+}
+
+Status DownloadCheckpoint(const ObjectStore& objects, const StoredCheckpoints& stored,
+                          const std::string& folder, const PolicyVersion& version,
+                          const std::filesystem::path& to) {
+  std::set<std::filesystem::path> entries;  // All shards share one entry.
+  for (const auto& file : stored.FilesIn(folder))
+    if (file.version == version)
+      entries.insert(*std::filesystem::path(file.name).lexically_relative(folder).begin());
+  for (const std::filesystem::path& entry : entries)
+    RETURN_IF_ERROR(objects.Get(kLearnerObjects + (folder / entry).string(), to / entry));
+  return {};
 }
 
 }  // namespace
 
-void CheckpointMirror::Start(const std::function<bool()>& stopped) {
-  const bool is_empty = std::ranges::none_of(EntriesOf(directory_), IsRunFolder);
+Status CheckpointMirror::Start(const std::function<bool()>& stopped) {
+  ASSIGN_OR_RETURN(const bool rolled_back, RollBackDirectory(directory_, facts_));
+  const bool needs_storage = rolled_back || RunsOnDisk(directory_).empty();
   ObjectStoreWatch watch("checkpoints");
   for (;; std::this_thread::sleep_for(kMirrorPoll)) {
-    const Status restored = Restore();
+    const auto stored = ClaimAndList(objects_);
+    if (!stored && stored.error().code == ErrorCode::kInvalidInput)
+      return tl::unexpected(stored.error());
+    const Status restored = stored ? Restore(*stored) : tl::unexpected(stored.error());
     watch.Saw(restored);
-    if (restored || !is_empty) break;
-    if (stopped()) return;
+    if (restored || !needs_storage) break;
+    if (stopped()) return {};
   }
   uploader_ = std::jthread([this, watch](const std::stop_token& stop) mutable {
     while (Pause(stop, kMirrorPoll)) {
@@ -68,6 +80,7 @@ void CheckpointMirror::Start(const std::function<bool()>& stopped) {
       if (!stop.stop_requested() && (!sent || *sent)) watch.Saw(sent.map([](bool) {}));
     }
   });
+  return {};
 }
 
 void CheckpointMirror::Finish() {
@@ -76,40 +89,70 @@ void CheckpointMirror::Finish() {
   ObjectStoreWatch("checkpoints").Saw(Upload(objects_).map([](bool) {}));
 }
 
-Status CheckpointMirror::Restore() {
-  ASSIGN_OR_RETURN(const auto listed, objects_.List("learner"));
-  const Names stored(listed.begin(), listed.end());
-  Names wanted;
-  for (const std::string& name : stored) {
-    const std::string first = name.substr(0, name.find('/'));
-    if (IsRunFolder(first) && name.ends_with(".json") && !stored.contains(first + "/finished"))
-      wanted.insert(first);
-    if (first == kUploadsFolder && name.ends_with(kCompleteSuffix) &&
-        std::ranges::count(name, '/') == 1)
-      wanted.insert(name.substr(0, name.rfind('.')));
-  }
-  for (const std::string& name : wanted) {
-    const auto local = CheckpointFolder::NewestFiles(directory_ / name);
-    RETURN_IF_ERROR(Download(name, objects_, local && local->version < NewestStored(stored, name)));
+Result<StoredCheckpoints> CheckpointMirror::ClaimAndList(const ObjectStore& objects) const {
+  // A coordinator of release 0.6 does not name its cluster.
+  if (!facts_.cluster.empty())
+    RETURN_IF_ERROR(ClaimPrefix(objects, facts_.cluster, facts_.last_learner));
+  return StoredCheckpoints::List(objects);
+}
+
+bool CheckpointMirror::IsReopened(RunId run) const {
+  const RunHistory* history = FindRunHistory(facts_, run);
+  return history != nullptr && history->live;
+}
+
+Status CheckpointMirror::Restore(const StoredCheckpoints& stored) {
+  const std::scoped_lock lock(downloading_);
+  const std::set<RunId> on_disk = RunsOnDisk(directory_);
+  for (const RunId run : stored.Runs())
+    if (!stored.HasFinished(run) || IsReopened(run) || on_disk.contains(run))
+      RETURN_IF_ERROR(DownloadRun(objects_, stored, run));
+  for (const std::filesystem::path mark : stored.names) {
+    if (mark.parent_path() != kUploadsFolder || mark.extension() != kCompleteSuffix) continue;
+    const std::string name = mark.parent_path() / mark.stem();
+    if (std::error_code none; std::filesystem::exists(directory_ / name, none)) continue;
+    RETURN_IF_ERROR(ReplaceFolder(name, [&](const std::filesystem::path& incoming) {
+      return objects_.Get(kLearnerObjects + name, incoming);
+    }));
   }
   return {};
 }
 
 Status CheckpointMirror::Fetch(RunId run, const std::stop_token& stop) {
-  const Status fetched =
-      Download(CheckpointFolder::PathOf("", run), objects_.StoppedBy(stop), false);
-  return !fetched && fetched.error().code == ErrorCode::kNotFound ? Status() : fetched;
+  const std::scoped_lock lock(downloading_);
+  if (RunsOnDisk(directory_).contains(run)) return {};
+  const ObjectStore objects = objects_.StoppedBy(stop);
+  ASSIGN_OR_RETURN(const StoredCheckpoints stored, ClaimAndList(objects));
+  return DownloadRun(objects, stored, run);
 }
 
-// A folder appears whole. CheckpointFolder verifies the weights when it opens them.
-Status CheckpointMirror::Download(const std::string& name, const ObjectStore& objects,
-                                  bool is_stale) {
-  const std::scoped_lock lock(downloading_);
+// CheckpointFolder verifies the weights when it opens them.
+Status CheckpointMirror::DownloadRun(const ObjectStore& objects, const StoredCheckpoints& stored,
+                                     RunId run) {
+  const auto folders = FoldersOfRun(run);
+  ASSIGN_OR_RETURN(const auto newest,
+                   NewestUsableCheckpoint(objects, stored, facts_, run, folders[0]));
+  ASSIGN_OR_RETURN(const auto best,
+                   NewestUsableCheckpoint(objects, stored, facts_, run, folders[1]));
+  const auto local = NewestOnDisk(directory_ / folders[0]);
+  if (!newest || local > newest) return {};
+  if (local == newest && NewestOnDisk(directory_ / folders[1]) >= best) return {};
+  return ReplaceFolder(folders[0], [&](const std::filesystem::path& incoming) -> Status {
+    RETURN_IF_ERROR(DownloadCheckpoint(objects, stored, folders[0], *newest, incoming));
+    if (best)
+      RETURN_IF_ERROR(DownloadCheckpoint(objects, stored, folders[1], *best,
+                                         CheckpointFolder::BestOf(incoming)));
+    if (!stored.HasFinished(run) || IsReopened(run)) return {};
+    return WriteFileAtomically(incoming / "finished", "");
+  });
+}
+
+Status CheckpointMirror::ReplaceFolder(
+    const std::string& name, const std::function<Status(const std::filesystem::path&)>& fill) {
   const std::filesystem::path folder = directory_ / name;
-  if (std::error_code none; !is_stale && std::filesystem::exists(folder, none)) return {};
   ASSIGN_OR_RETURN(const auto incoming, EmptyFolder(directory_ / "incoming"));
-  RETURN_IF_ERROR(objects.Get(kMirrorPrefix + name, incoming));
-  if (is_stale) {
+  RETURN_IF_ERROR(fill(incoming));
+  if (std::error_code none; std::filesystem::exists(folder, none)) {
     ASSIGN_OR_RETURN(const auto aside, EmptyFolder(directory_ / "stale" / name));
     RETURN_IF_ERROR(CommitFile(folder, aside));
   }
@@ -122,67 +165,92 @@ Status CheckpointMirror::Download(const std::string& name, const ObjectStore& ob
 Result<bool> CheckpointMirror::Upload(const ObjectStore& objects) {
   bool sent = !stored_;
   if (!stored_) {
-    ASSIGN_OR_RETURN(const auto listed, objects.List("learner"));
-    stored_.emplace(listed.begin(), listed.end());
+    ASSIGN_OR_RETURN(stored_, ClaimAndList(objects));
   }
-  Names& stored = *stored_;
+  StoredCheckpoints& stored = *stored_;
   const auto mark = [&](const std::string& name) -> Status {
-    RETURN_IF_ERROR(objects.Put("/dev/null", kMirrorPrefix + name));
-    stored.insert(name);
+    RETURN_IF_ERROR(objects.Put("/dev/null", kLearnerObjects + name));
+    stored.names.insert(name);
     sent = true;
     return {};
   };
   for (const std::string& upload : EntriesOf(directory_ / kUploadsFolder)) {
     const std::string name = std::string(kUploadsFolder) + "/" + upload;
-    if (name.ends_with(".partial") || stored.contains(name + kCompleteSuffix)) continue;
-    RETURN_IF_ERROR(objects.Put(directory_ / name, kMirrorPrefix + name));
+    if (name.ends_with(".partial") || stored.names.contains(name + kCompleteSuffix)) continue;
+    RETURN_IF_ERROR(objects.Put(directory_ / name, kLearnerObjects + name));
     RETURN_IF_ERROR(mark(name + kCompleteSuffix));
   }
-  for (const std::string& run : EntriesOf(directory_)) {
-    if (!IsRunFolder(run)) continue;
+  for (const RunId run : RunsOnDisk(directory_)) {
     // A run that has finished before its checkpoints are read gets no newer one.
-    const bool finished = CheckpointFolder::HasFinished(directory_ / run);
-    for (const std::string& folder : {run, CheckpointFolder::BestOf(run).string()}) {
-      ASSIGN_OR_RETURN(const bool is_new, UploadNewest(objects, folder, stored));
+    const bool finished = CheckpointFolder::HasFinished(CheckpointFolder::PathOf(directory_, run));
+    const std::string finished_mark = StoredCheckpoints::FinishedMark(run);
+    if (!finished && stored.HasFinished(run) && IsReopened(run)) {
+      RETURN_IF_ERROR(objects.Remove({kLearnerObjects + finished_mark}));
+      stored.names.erase(finished_mark);
+    }
+    for (const std::string& folder : FoldersOfRun(run)) {
+      ASSIGN_OR_RETURN(const bool is_new, UploadNewest(objects, run, folder, stored));
       sent = sent || is_new;
     }
-    if (finished && !stored.contains(run + "/finished")) RETURN_IF_ERROR(mark(run + "/finished"));
+    if (finished && !stored.HasFinished(run)) RETURN_IF_ERROR(mark(finished_mark));
   }
+  if (sent || SystemClock().Now() >= next_deletion_)
+    RETURN_IF_ERROR(DeleteReplaced(objects, stored));
   return sent;
 }
 
-Result<bool> CheckpointMirror::UploadNewest(const ObjectStore& objects, const std::string& folder,
-                                            Names& stored) {
+Result<bool> CheckpointMirror::UploadNewest(const ObjectStore& objects, RunId run,
+                                            const std::string& folder, StoredCheckpoints& stored) {
   const auto newest = CheckpointFolder::NewestFiles(directory_ / folder);
   if (!newest) return false;
+  const auto supersedes = [&](const PolicyVersion& version) {
+    return version == newest->version ||
+           (version > newest->version &&
+            StandingOfCheckpoint(facts_, run, version) == CheckpointStanding::kUsable);
+  };
+  if (std::ranges::any_of(stored.VersionsIn(folder), supersedes)) return false;
   const auto name_of = [&](const auto& path) { return folder + "/" + path.filename().string(); };
   const std::string manifest = name_of(newest->manifest);
   const std::string weights = name_of(newest->weights);
-  if (NewestStored(stored, folder) >= newest->version) return false;
   // The learner prunes checkpoints while it trains, so the upload reads links of its own.
-  ASSIGN_OR_RETURN(const auto pinned, EmptyFolder(directory_ / "outgoing"));
-  RETURN_IF_ERROR(LinkWeights(newest->weights, pinned / "weights"));
-  RETURN_IF_ERROR(LinkWeights(newest->manifest, pinned / "manifest"));
-  RETURN_IF_ERROR(objects.Put(pinned / "weights", kMirrorPrefix + weights));
-  RETURN_IF_ERROR(objects.Put(pinned / "manifest", kMirrorPrefix + manifest));
-  LogInfo("checkpoint_uploaded", {{"object", kMirrorPrefix + manifest}});
+  ASSIGN_OR_RETURN(const auto links, EmptyFolder(directory_ / "outgoing"));
+  RETURN_IF_ERROR(LinkWeights(newest->weights, links / "weights"));
+  RETURN_IF_ERROR(LinkWeights(newest->manifest, links / "manifest"));
+  RETURN_IF_ERROR(objects.Put(links / "weights", kLearnerObjects + weights));
+  RETURN_IF_ERROR(objects.Put(links / "manifest", kLearnerObjects + manifest));
+  LogInfo("checkpoint_uploaded", {{"object", kLearnerObjects + manifest}});
 
-  std::vector<std::string> outdated;
-  for (auto name = stored.lower_bound(folder + "/");
-       name != stored.end() && name->starts_with(folder + "/");) {
-    // A checkpoint's files start with its version, unlike `best` and `finished`.
-    const bool is_old = std::isdigit(static_cast<unsigned char>((*name)[folder.size() + 1])) != 0 &&
-                        *name != weights && !name->starts_with(weights + "/");
-    if (is_old) outdated.push_back(kMirrorPrefix + *name);
-    name = is_old ? stored.erase(name) : std::next(name);
-  }
-  stored.insert(manifest);
-  const std::vector<std::string> shards = EntriesOf(pinned / "weights");
-  if (shards.empty()) stored.insert(weights);
-  for (const std::string& shard : shards) stored.insert(std::filesystem::path(weights) / shard);
-  RETURN_IF_ERROR(EmptyFolder(pinned));
-  RETURN_IF_ERROR(objects.Remove(outdated));
+  stored.names.insert(manifest);
+  const std::vector<std::string> shards = EntriesOf(links / "weights");
+  if (shards.empty()) stored.names.insert(weights);
+  for (const std::string& shard : shards)
+    stored.names.insert(std::filesystem::path(weights) / shard);
+  RETURN_IF_ERROR(EmptyFolder(links));
   return true;
+}
+
+Status CheckpointMirror::DeleteReplaced(const ObjectStore& objects, StoredCheckpoints& stored) {
+  std::vector<std::pair<std::string, StoredCheckpoints::File>> replaced;
+  for (const RunId run : stored.Runs())
+    for (const std::string& folder : FoldersOfRun(run)) {
+      const std::vector<PolicyVersion> versions = stored.VersionsIn(folder);
+      if (versions.empty()) continue;
+      // An operator may undo a restore with another backup, which needs the earlier checkpoints.
+      for (auto& file : stored.FilesIn(folder))
+        if (file.version < versions.back() && file.version.incarnation >= facts_.restored_below)
+          replaced.emplace_back(folder, std::move(file));
+    }
+  next_deletion_ = SystemClock().Now() + kDeletionInterval;
+  if (replaced.empty()) return {};
+  ASSIGN_OR_RETURN(const BackupPins pins, BackupPins::List(objects));
+  if (pins.IsPending()) return {};
+  std::vector<std::string> names;
+  for (const auto& [folder, file] : replaced) {
+    if (pins.Keeps(folder, file.version)) continue;
+    names.push_back(kLearnerObjects + file.name);
+    stored.names.erase(file.name);
+  }
+  return objects.Remove(names);
 }
 
 }  // namespace warpsmith

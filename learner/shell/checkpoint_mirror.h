@@ -1,52 +1,64 @@
 // Keeps each run's newest and best checkpoints, and the uploaded conversations, in object storage.
 //
 // The objects below `learner/` have the layout of the learner's directory. A checkpoint's manifest
-// is uploaded last, and its predecessor is deleted after that. Training never waits for an upload:
-// if uploads are slower than checkpoints, those in between are skipped.
+// is uploaded last. Its predecessor is deleted after that, unless a backup has pinned it or it
+// precedes a restore. Training never waits for an upload: if uploads are slower than checkpoints,
+// those in between are skipped.
 #pragma once
 
 #include <filesystem>
 #include <functional>
 #include <mutex>
 #include <optional>
-#include <set>
 #include <string>
 #include <thread>
 
-#include "common/base/ids.h"
-#include "common/objects/object_store.h"
+#include "common/base/clock.h"
+#include "common/objects/stored_checkpoints.h"
+#include "schema/learner.h"
 
 namespace warpsmith {
 
 class CheckpointMirror {
  public:
-  CheckpointMirror(std::filesystem::path directory, ObjectStore objects)
-      : directory_(std::move(directory)), objects_(std::move(objects)) {}
+  CheckpointMirror(std::filesystem::path directory, ObjectStore objects, ClusterFacts facts)
+      : directory_(std::move(directory)), objects_(std::move(objects)), facts_(std::move(facts)) {}
 
-  // Downloads the unfinished runs and the uploads that the directory lacks, and then starts to
-  // upload. An empty directory waits for the storage until `stopped` returns true, because its runs
-  // would otherwise count as lost.
-  void Start(const std::function<bool()>& stopped);
+  // Rolls the directory back to a restored store, downloads the unfinished runs and the uploads
+  // that it lacks, and then starts to upload. An empty or rolled-back directory waits for the
+  // storage until `stopped` returns true, because its runs would otherwise count as lost. Fails
+  // with kInvalidInput if the prefix is another cluster's.
+  [[nodiscard]] Status Start(const std::function<bool()>& stopped);
   // Downloads a run's checkpoints if only the storage has them. Thread-safe.
   [[nodiscard]] Status Fetch(RunId run, const std::stop_token& stop);
   // Stops the background uploads, and makes one last attempt.
   void Finish();
 
  private:
-  using Names = std::set<std::string>;
-
-  [[nodiscard]] Status Restore();
-  // Replaces an existing folder only if it `is_stale`, and then keeps it in `stale/`.
-  [[nodiscard]] Status Download(const std::string& name, const ObjectStore& objects, bool is_stale);
+  // Lists the checkpoints, after checking that they are this cluster's.
+  [[nodiscard]] Result<StoredCheckpoints> ClaimAndList(const ObjectStore& objects) const;
+  // Returns true only for a run that a restored store has not finished.
+  [[nodiscard]] bool IsReopened(RunId run) const;
+  [[nodiscard]] Status Restore(const StoredCheckpoints& stored);
+  // Downloads the run's usable checkpoints if they are newer than the directory's.
+  [[nodiscard]] Status DownloadRun(const ObjectStore& objects, const StoredCheckpoints& stored,
+                                   RunId run);
+  // Lets `fill` write a folder, which then appears whole. An existing one moves to `stale/`.
+  [[nodiscard]] Status ReplaceFolder(
+      const std::string& name, const std::function<Status(const std::filesystem::path&)>& fill);
   // Returns false if there was nothing to upload.
   [[nodiscard]] Result<bool> Upload(const ObjectStore& objects);
-  [[nodiscard]] Result<bool> UploadNewest(const ObjectStore& objects, const std::string& folder,
-                                          Names& stored);
+  [[nodiscard]] Result<bool> UploadNewest(const ObjectStore& objects, RunId run,
+                                          const std::string& folder, StoredCheckpoints& stored);
+  [[nodiscard]] Status DeleteReplaced(const ObjectStore& objects, StoredCheckpoints& stored);
 
   const std::filesystem::path directory_;
   const ObjectStore objects_;
+  const ClusterFacts facts_;
   std::mutex downloading_;
-  std::optional<Names> stored_;  // The uploader's thread lists them again after a failure.
+  // These two belong to the uploader's thread, which lists the objects again after a failure.
+  std::optional<StoredCheckpoints> stored_;
+  TimePoint next_deletion_{};
   std::jthread uploader_;
 };
 

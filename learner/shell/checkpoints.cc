@@ -7,7 +7,7 @@
 #include <sstream>
 #include <stdexcept>
 
-#include "common/base/parse.h"
+#include "common/model/run_history.h"
 #include "common/model/trajectory.h"
 #include "common/runtime/file_digests.h"
 #include "common/runtime/files.h"
@@ -108,14 +108,6 @@ Result<FileDigests> DigestWeights(const fs::path& path, ReadShards read_shards) 
 }
 
 }  // namespace
-
-std::optional<PolicyVersion> ParseVersion(std::string_view text) {
-  const size_t dot = std::min(text.find('.'), text.size());
-  const auto incarnation = ParseWhole<uint64_t>(text.substr(0, dot));
-  const auto step = ParseWhole<uint64_t>(text.substr(std::min(dot + 1, text.size())));
-  if (!incarnation || !step) return std::nullopt;
-  return PolicyVersion{*incarnation, *step};
-}
 
 Status LinkWeights(const fs::path& from, const fs::path& to) {
   std::error_code error;

@@ -56,9 +56,6 @@ struct Checkpoint {
   std::optional<TrainingPosition> position = {};  // Only a language model's checkpoint has one.
 };
 
-// Reads INCARNATION.STEP, which names a checkpoint's files.
-[[nodiscard]] std::optional<PolicyVersion> ParseVersion(std::string_view text);
-
 // Makes `to` a hard link to a file, or a folder of such links. Copies if there are no links.
 [[nodiscard]] Status LinkWeights(const std::filesystem::path& from,
                                  const std::filesystem::path& to);

@@ -5,6 +5,7 @@
 #include "common/model/run.h"
 #include "common/runtime/log.h"
 #include "common/wire/codec.h"
+#include "learner/shell/cluster_binding.h"
 #include "learner/shell/run_reporter.h"
 
 namespace warpsmith {
@@ -85,6 +86,7 @@ void Learner::TellMetrics() const {
       case Run::State::kUnkept:
       case Run::State::kUnopened:
       case Run::State::kUnsaved:
+      case Run::State::kPaused:
       case Run::State::kFailed: break;
     }
     return "stuck";
@@ -122,7 +124,16 @@ Status Learner::On(RelayedRequest message) {
 
 Status Learner::On(const HeartbeatReply&) { return {}; }
 
+Status Learner::On(const ClusterFacts& /*message*/) { return {}; }
+
 Status Learner::On(const WelcomeLearner& message) {
+  if (!message.cluster.empty() && message.cluster == options_.cluster &&
+      message.restored_below != options_.restored_below)
+    return Fail(ErrorCode::kInvalidInput,
+                "the store was restored from a backup: restart this learner, which then goes back "
+                "to that backup's checkpoints");
+  if (const Status bound = BindToCluster(options_.directory, message.cluster); !bound)
+    LogWarn("cluster_not_recorded", {{"why", bound.error().message}});
   LogInfo("registered", {{"epoch", message.epoch}, {"incarnation", message.incarnation}});
   // A coordinator that lost its store: whatever we hold goes on under the new number.
   if (welcome_ && welcome_->incarnation != message.incarnation) runs_.clear();
@@ -217,6 +228,18 @@ Status Learner::On(const AckCheckpoint& message) {
   return {};
 }
 
+Status Learner::On(const RetryStep& message) {
+  const auto found = runs_.find(message.run);
+  if (found == runs_.end()) return {};
+  Run& run = *found->second;
+  if (run.state != Run::State::kPaused || message.failure != run.failure) return {};
+  run.failure = 0;
+  run.waits.clear();
+  run.next_waits = {};
+  ScoreBatch(run);
+  return {};
+}
+
 Status Learner::On(const ForgetRun& message) {
   weights_.Drop(message.run);
   const auto known = runs_.find(message.run);
@@ -289,7 +312,8 @@ void Learner::Register() {
       .fetches_task_packs = true,
       .validates = true,
       .transfers_files = options_.transfers != nullptr,
-      .awaits_groups = true};
+      .awaits_groups = true,
+      .cluster = options_.cluster.empty() ? BoundCluster(options_.directory) : options_.cluster};
   for (const auto& [id, run] : runs_) {
     if (!run->intake) continue;
     std::erase_if(registration.runs, [own = id](const auto& state) { return state.run == own; });
@@ -307,7 +331,7 @@ void Learner::SayWhatIsDue() {
     return;
   }
   if (now >= next_heartbeat_) {
-    Say(Heartbeat{});
+    Say(Heartbeat{.object_store_error = options_.upload_error()});
     next_heartbeat_ = now + welcome_->heartbeat / 2;
   }
   const RunReporter reporter{.send = [this](const LearnerMessage& message) { return Say(message); },
@@ -409,6 +433,7 @@ void Learner::Advance(Run& run) {
     case Run::State::kKeeping:
     case Run::State::kUnkept:
     case Run::State::kOpening:
+    case Run::State::kPaused:
     case Run::State::kFailed: return;
   }
   const TrainedLine& line = run.intake->line();
@@ -444,7 +469,28 @@ void Learner::FetchSteps(Run& run) {
   for (const AskSteps& ask : run.fetch->Due(clock_.Now())) Say(ask);
   if (!run.fetch->complete()) return;
   run.fetch.reset();
-  StartStep(run);
+  ScoreBatch(run);
+}
+
+void Learner::ScoreBatch(Run& run) {
+  if (run.order.spec.algorithm.reward_function.empty() || run.job->batch.trajectories.empty())
+    return StartStep(run);
+  run.state = Run::State::kTraining;
+  Submit(run, [this, job = std::shared_ptr<const StepJob>(run.job)](RunTrainer& trainer) -> Work {
+    return [this, scores = trainer.Score(*job)](Run& back) {
+      if (scores) {
+        back.job->batch.scores = *scores;
+        ReplaceRewards(*scores, back.job->batch.trajectories);
+        return StartStep(back);
+      }
+      LogError("reward_function_failed",
+               {{"run", back.order.run}, {"why", scores.error().message}});
+      back.state = Run::State::kPaused;
+      back.failure = ++failures_;
+      back.waits = scores.error().message;
+      back.next_waits = {};
+    };
+  });
 }
 
 void Learner::StartStep(Run& run) {

@@ -41,6 +41,11 @@ struct LearnerOptions {
   Duration repeat = std::chrono::seconds(2);  // of what was not answered
   LearnerMetrics* metrics = nullptr;          // null: nobody asks for any
   TransferService* transfers = nullptr;       // Without it, clients can neither upload nor export.
+  // Returns why uploads to object storage fail, or an empty string.
+  std::function<std::string()> upload_error = [] { return std::string(); };
+  // A learner with object storage has chosen its checkpoints for this cluster and this restore.
+  std::string cluster = {};
+  uint64_t restored_below = 0;
 };
 
 using MakeQueue =
@@ -66,6 +71,7 @@ class Learner {
 
   Status Handle(CoordinatorToLearner message);
   Status On(const WelcomeLearner& message);
+  Status On(const ClusterFacts& message);
   Status On(const Refused& message);
   Status On(const Unknown& message);
   Status On(const HeartbeatReply& message);
@@ -73,6 +79,7 @@ class Learner {
   Status On(const CloseRun& message);
   Status On(const GroupsSettled& message);
   Status On(const AckCheckpoint& message);
+  Status On(const RetryStep& message);
   Status On(const ForgetRun& message);
   Status On(StepsPage message);
   Status On(TaskPacksPage message);
@@ -95,6 +102,8 @@ class Learner {
   void Advance(Run& run);
   // Asks for the steps of the batch that are not here, and trains once all are.
   void FetchSteps(Run& run);
+  // Calls the run's reward function, if it has one, and then starts the step.
+  void ScoreBatch(Run& run);
   void StartStep(Run& run);
   void Save(Run& run, RunTrainer::When when);
   void OnOpened(Run& run, Result<OpenedRun> opened);
@@ -127,7 +136,8 @@ class Learner {
   LearnerRuns runs_;
   std::set<RunId> opened_;  // ever, by this process
   uint64_t next_order_ = 1;
-  bool busy_ = false;  // more can be done at once: the next turn does not wait
+  uint32_t failures_ = 0;  // of reward functions
+  bool busy_ = false;      // more can be done at once: the next turn does not wait
   Status fatal_;
 
   struct Finished {

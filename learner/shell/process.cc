@@ -10,6 +10,7 @@
 #include "common/runtime/log.h"
 #include "common/runtime/unsent_log.h"
 #include "learner/shell/checkpoint_mirror.h"
+#include "learner/shell/cluster_binding.h"
 #include "learner/shell/learner.h"
 #include "learner/shell/publisher.h"
 #include "learner/shell/redis_address.h"
@@ -24,6 +25,16 @@ namespace {
 constexpr Duration kTurn = std::chrono::milliseconds(20);
 // Several times what a worker asks for at once.
 constexpr BacklogLimits kChunksUnsent{.of_one = 32 << 20};
+
+Result<ClusterFacts> AwaitClusterFacts(const LearnerConfig& config,
+                                       const std::optional<ClientKeys>& keys,
+                                       const StopSignals& signals) {
+  ASSIGN_OR_RETURN(const auto transport,
+                   DealerTransport::Connect(config.coordinator, MakeRoutingId("learner"), keys));
+  LogInfo("asking_for_cluster", {{"coordinator", config.coordinator}});
+  return AskForClusterFacts(*transport, BoundCluster(config.directory),
+                            [&] { return !signals.requested(); });
+}
 
 }  // namespace
 
@@ -94,11 +105,23 @@ Status RunLearnerProcess(const LearnerConfig& config, StopSignals& signals,
   RETURN_IF_ERROR(MakeDirectories(config.directory));
   ASSIGN_OR_RETURN(const UniqueFd lock, LockDirectory(config.directory, "learner"));
   ASSIGN_OR_RETURN(const auto server, MetricsServer::Start(config.metrics, "learner"));
+  ASSIGN_OR_RETURN(const auto keyring, OpenKeyring(config.keys, Role::kLearner));
+  std::optional<ServerKeys> to_workers;
+  std::optional<ClientKeys> to_coordinator;
+  if (keyring) {
+    to_workers = keyring->Serve({Role::kWorker});
+    ASSIGN_OR_RETURN(to_coordinator, keyring->ConnectTo(Role::kCoordinator));
+  }
+  ClusterFacts facts;
   std::optional<CheckpointMirror> mirror;
   FetchRun fetch;
   if (!config.object_store.empty()) {
     ASSIGN_OR_RETURN(ObjectStore objects, ObjectStore::Open(config.object_store));
-    mirror.emplace(config.directory, std::move(objects)).Start([&] { return signals.requested(); });
+    ASSIGN_OR_RETURN(facts, AwaitClusterFacts(config, to_coordinator, signals));
+    if (signals.requested()) return {};
+    RETURN_IF_ERROR(BindToCluster(config.directory, facts.cluster));
+    mirror.emplace(config.directory, std::move(objects), facts);
+    RETURN_IF_ERROR(mirror->Start([&] { return signals.requested(); }));
     if (signals.requested()) return {};
     fetch = std::bind_front(&CheckpointMirror::Fetch, &*mirror);
     make_trainer = [&config, fetch, make = std::move(make_trainer)](const RunSpec& spec) {
@@ -108,13 +131,6 @@ Status RunLearnerProcess(const LearnerConfig& config, StopSignals& signals,
   }
   std::optional<LearnerMetrics> metrics;
   if (server) metrics.emplace(*server);
-  ASSIGN_OR_RETURN(const auto keyring, OpenKeyring(config.keys, Role::kLearner));
-  std::optional<ServerKeys> to_workers;
-  std::optional<ClientKeys> to_coordinator;
-  if (keyring) {
-    to_workers = keyring->Serve({Role::kWorker});
-    ASSIGN_OR_RETURN(to_coordinator, keyring->ConnectTo(Role::kCoordinator));
-  }
   ASSIGN_OR_RETURN(auto router,
                    RouterTransport::Bind(config.weights_endpoint.empty()
                                              ? DefaultWeightsEndpoint(config.coordinator)
@@ -161,7 +177,10 @@ Status RunLearnerProcess(const LearnerConfig& config, StopSignals& signals,
        .keep = static_cast<size_t>(config.keep),
        .repeat = config.repeat,
        .metrics = metrics ? &*metrics : nullptr,
-       .transfers = &transfers},
+       .transfers = &transfers,
+       .upload_error = [] { return ObjectStoreErrors()["checkpoints"]; },
+       .cluster = facts.cluster,
+       .restored_below = facts.restored_below},
       *transport, clock, weights, make_queue, std::move(make_trainer),
       [&](std::function<void()> work) { training.Run(std::move(work)); },
       [&](std::function<void()> work) { asking.Run(std::move(work)); });

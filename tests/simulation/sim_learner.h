@@ -103,6 +103,8 @@ class SimLearner {
   void On(const TrainRun& message);
   void On(const CloseRun& message);
   void On(const GroupsSettled& message);
+  void On(const RetryStep& /*message*/) {}  // This learner calls no reward function.
+  void On(const ClusterFacts& /*message*/) {}
   void On(const AckCheckpoint& message);
   void On(const ForgetRun& message) { open_.erase(message.run); }
   void On(const StepsPage& message);

@@ -8,7 +8,7 @@ warpsmith_library(cli
        evaluation/record.cc evaluation/replay.cc evaluation/versus.cc evaluation/watched_file.cc
        process/html_page.cc process/programs.cc process/waiting.cc
        tasks/data_sets.cc tasks/references.cc tasks/shipped_files.cc
-       terminal/display.cc terminal/headline.cc terminal/progress.cc terminal/sharing.cc terminal/show.cc terminal/table.cc
+       terminal/display.cc terminal/headline.cc terminal/progress.cc terminal/sample_text.cc terminal/sharing.cc terminal/show.cc terminal/table.cc
        terminal/validation_text.cc
        training/submission.cc training/validation_examples.cc
   DEPS client judgement lint_support lowering model net packs serving_core suite wire runtime warpsmith::cuda_headers nlohmann_json::nlohmann_json fmt::fmt)
@@ -17,7 +17,7 @@ warpsmith_test(cli_test THREADED
        cluster/kept_test.cc
        evaluation/bulk_input_test.cc evaluation/bulk_test.cc evaluation/explain_test.cc evaluation/kernels_test.cc
        evaluation/one_case_test.cc evaluation/versus_test.cc evaluation/watched_file_test.cc
-       terminal/headline_test.cc terminal/sharing_test.cc terminal/show_test.cc terminal/validation_text_test.cc
+       terminal/headline_test.cc terminal/sample_text_test.cc terminal/sharing_test.cc terminal/show_test.cc terminal/validation_text_test.cc
        training/validation_examples_test.cc
   DEPS cli)
 
@@ -37,14 +37,14 @@ warpsmith_program(warpsmith SRCS main.cc DEPS eval_command)
 warpsmith_program(warpsmith-commands
   SRCS all_commands.cc
        cluster/backup.cc cluster/cluster_flags.cc cluster/doctor.cc cluster/embedded_server.cc cluster/keys.cc cluster/operate.cc
-       cluster/node_checks.cc cluster/reference_engine.cc cluster/server_check.cc cluster/status.cc cluster/up.cc cluster/workers.cc
+       cluster/node_checks.cc cluster/reference_engine.cc cluster/restore.cc cluster/server_check.cc cluster/status.cc cluster/up.cc cluster/workers.cc
        evaluation/again.cc evaluation/batch.cc evaluation/kernel_export.cc evaluation/kernel_sources.cc evaluation/record_flags.cc
        process/mcp.cc
        score/command.cc
        tasks/executed_filters.cc tasks/generate.cc tasks/import.cc tasks/lint.cc tasks/optimize.cc
        tasks/synthesize.cc tasks/task_flags.cc
        training/best.cc training/jobs.cc training/language_models.cc training/report.cc training/run.cc
-       training/distill.cc training/engine_module.cc training/run_flags.cc
+       training/distill.cc training/engine_module.cc training/run_flags.cc training/samples.cc
        workspace/attempt.cc workspace/sandbox_settings.cc workspace/workspace.cc workspace/workspace_copy.cc workspace/workspace_record.cc
   DEPS agent_core agent_workspace checkpoints coordinator_store engine_process eval_command graph_tracer lowering model_list objects packs policy_grammar policy_search puller score_command synthesis workspace_flags)
 # The linker keeps the first copy of an inline function. With this folder's unoptimized copies of the standard and

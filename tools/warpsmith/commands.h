@@ -137,6 +137,7 @@ struct BackupOptions {
   std::string directory = "runs/current/coordinator";
   std::string file;  // the copy; of a backup, empty: only check the store
   std::string database;
+  std::string object_store;
 };
 Result<int> RunBackup(const BackupOptions& options);
 Result<int> RunRestore(const BackupOptions& options);
@@ -222,6 +223,7 @@ struct QuotaOptions {
   std::optional<int64_t> minimum;
   std::string cap;          // a number, or "none"
   std::string evaluations;  // likewise
+  std::string max_priority;
   std::string coordinator;
 };
 Result<int> RunQuota(const QuotaOptions& options);

@@ -1,6 +1,7 @@
 #include "worker/core/worker_registration.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace warpsmith {
 namespace {
@@ -16,6 +17,16 @@ void WorkerRegistration::BeginRegistering() {
 }
 
 void WorkerRegistration::On(const WelcomeWorker& welcome) {
+  // Weights are known by their run's number, which another cluster uses for another run.
+  if (!welcome.cluster.empty()) {
+    const std::string before = std::exchange(cluster_, welcome.cluster);
+    if (!before.empty() && before != cluster_ && state_.weights.HasAny()) {
+      outbox_.End(4, "this worker holds weights of cluster " + before +
+                         ", but the coordinator now serves cluster " + cluster_ +
+                         ": start the worker again");
+      return;
+    }
+  }
   const bool was_registering = state_.link.Welcomed(state_.now, welcome);
   state_.TouchAll();
   for (const HeldLease& adopted : welcome.adopted) {

@@ -36,6 +36,7 @@ class WorkerRegistration {
   WorkerTaskCache& tasks_;
   std::set<JobId> offered_;  // The last registration named these jobs.
   std::vector<GpuState> gpus_;
+  std::string cluster_;
 };
 
 }  // namespace warpsmith

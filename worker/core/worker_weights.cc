@@ -33,6 +33,11 @@ WeightsBook::Entry& WeightsBook::Touch(RunId run) {
 
 void WeightsBook::KnowPolicy(RunId run, const PolicySpec& policy) { Touch(run).policy = policy; }
 
+bool WeightsBook::HasAny() const {
+  return std::ranges::any_of(
+      runs_, [](const auto& run) { return run.second.announced.version != PolicyVersion{}; });
+}
+
 bool WeightsBook::Announce(const WeightsAnnouncement& announcement) {
   Entry& entry = Touch(announcement.run);
   // The same version again may name another endpoint: the learner came back.

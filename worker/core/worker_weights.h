@@ -37,6 +37,8 @@ class WeightsBook {
   void Unloaded();
   void Unloaded(RunId run);
 
+  // Returns whether the weights of any run have been announced.
+  [[nodiscard]] bool HasAny() const;
   PolicyVersion loaded(RunId run) const;
   // Whether the policy lacks `wanted`, and a pull of the run has been asked for and not answered.
   bool WaitsForPull(RunId run, PolicyVersion wanted) const;

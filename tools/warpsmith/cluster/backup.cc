@@ -1,4 +1,4 @@
-// warpsmith backup, restore and migrate: copies of a coordinator's store
+// warpsmith backup and migrate: copies of a coordinator's store
 // (coordinator/shell/store_care.h).
 #include <fmt/format.h>
 
@@ -22,14 +22,6 @@ Status BackUpTo(const std::string& location, const std::string& file) {
   ASSIGN_OR_RETURN(const TempDirectory scratch, TempDirectory::Make("backup"));
   RETURN_IF_ERROR(BackUpStore(location, scratch.path() / "store.sqlite"));
   return object.Put(scratch.path() / "store.sqlite", "");
-}
-
-Result<std::filesystem::path> RestoreFrom(const std::string& file, const std::string& directory) {
-  if (!IsObjectUrl(file)) return RestoreStore(file, directory);
-  ASSIGN_OR_RETURN(const ObjectStore object, ObjectStore::Open(file));
-  ASSIGN_OR_RETURN(const TempDirectory scratch, TempDirectory::Make("backup"));
-  RETURN_IF_ERROR(object.Get("", scratch.path() / "store.sqlite"));
-  return RestoreStore(scratch.path() / "store.sqlite", directory);
 }
 
 }  // namespace
@@ -56,14 +48,6 @@ Result<int> RunMigrate(const BackupOptions& options) {
   RETURN_IF_ERROR(WriteStdout(fmt::format(
       "moved {} rows; start the coordinator with --database. The previous store is {}\n", rows,
       (std::filesystem::path(options.directory) / kMovedStore).string())));
-  return 0;
-}
-
-Result<int> RunRestore(const BackupOptions& options) {
-  ASSIGN_OR_RETURN(const std::filesystem::path aside, RestoreFrom(options.file, options.directory));
-  RETURN_IF_ERROR(
-      WriteStdout(fmt::format("{} is the store of {} now{}\n", options.file, options.directory,
-                              aside.empty() ? "" : "; the previous store is " + aside.string())));
   return 0;
 }
 

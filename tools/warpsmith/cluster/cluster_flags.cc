@@ -37,9 +37,18 @@ void AddBackups(CLI::App* app, Invocation* action) {
       ->envname("WARPSMITH_DATABASE");
   auto restore = Add<BackupOptions>(
       app, action, "restore", "replace a stopped coordinator's store with a backup",
-      "warpsmith restore monday.sqlite --directory runs/mine/coordinator", kStatuses, RunRestore);
-  restore.app->add_option("file", restore.options->file, "backup file, or s3://BUCKET/NAME")
+      "warpsmith restore monday.sqlite --directory runs/mine/coordinator\n"
+      "  warpsmith restore s3://kernels/lab --database postgresql://warpsmith@db/warpsmith",
+      kStatuses, RunRestore);
+  restore.app
+      ->add_option("file", restore.options->file,
+                   "backup file, s3://BUCKET/NAME, or a cluster's s3://BUCKET/PREFIX for its "
+                   "newest backup")
       ->required();
+  restore.app->add_option("--database", restore.options->database,
+                          "URL of an empty PostgreSQL database that receives the store");
+  restore.app->add_option("--object-store", restore.options->object_store,
+                          "the cluster's s3://BUCKET/PREFIX, if the backup lies elsewhere");
   auto migrate = Add<BackupOptions>(
       app, action, "migrate",
       "move a stopped coordinator's store into an empty PostgreSQL database",

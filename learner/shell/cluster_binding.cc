@@ -1,0 +1,52 @@
+#include "learner/shell/cluster_binding.h"
+
+#include <chrono>
+#include <utility>
+
+#include "common/runtime/files.h"
+#include "common/wire/codec.h"
+#include "learner/shell/restored_checkpoints.h"
+#include "schema/coordinator.h"
+
+namespace warpsmith {
+namespace {
+
+constexpr const char* kBindingFile = "cluster.identity";
+constexpr Duration kAskClusterAgain = std::chrono::milliseconds(250);
+
+std::string ReadBinding(const std::filesystem::path& directory) {
+  const std::string text = ReadFile(directory / kBindingFile, 4096).value_or("");
+  return text.substr(0, text.find('\n'));
+}
+
+}  // namespace
+
+std::string BoundCluster(const std::filesystem::path& directory) {
+  return RunsOnDisk(directory).empty() ? "" : ReadBinding(directory);
+}
+
+Status BindToCluster(const std::filesystem::path& directory, const std::string& cluster) {
+  if (cluster.empty() || ReadBinding(directory) == cluster) return {};
+  return WriteFileAtomically(directory / kBindingFile, cluster + "\n");
+}
+
+Result<ClusterFacts> AskForClusterFacts(Transport& coordinator, const std::string& cluster,
+                                        const std::function<bool()>& keep_waiting) {
+  const std::string request = Encode(ToCoordinator(LearnerMessage(AskCluster{cluster})));
+  while (keep_waiting()) {
+    (void)coordinator.Send({"", request});  // The next round repeats a request that was not sent.
+    const auto envelope = coordinator.Receive(kAskClusterAgain);
+    if (!envelope) continue;
+    auto message = Decode<FromCoordinator>(envelope->bytes);
+    auto* reply = message ? std::get_if<CoordinatorToLearner>(&*message) : nullptr;
+    if (reply == nullptr) continue;
+    if (auto* facts = std::get_if<ClusterFacts>(reply)) return std::move(*facts);
+    if (const auto* refused = std::get_if<Refused>(reply))
+      return Fail(ErrorCode::kInvalidInput,
+                  "the coordinator refuses this learner: " + refused->why);
+    if (std::holds_alternative<Unknown>(*reply)) break;
+  }
+  return ClusterFacts{};
+}
+
+}  // namespace warpsmith
