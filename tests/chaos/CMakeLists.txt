@@ -18,6 +18,8 @@ if(WARPSMITH_TORCH)
     LABELS "chaos,full" TIMEOUT 2400 RUN_SERIAL TRUE)
   add_test(NAME Chaos.NothingIsLostWithAStandby COMMAND ${run} --standby --faults 30)
   set_tests_properties(Chaos.NothingIsLostWithAStandby PROPERTIES LABELS "chaos,full" TIMEOUT 1200)
+  add_test(NAME Chaos.NothingIsLostInAnOperatorsMistakes COMMAND ${run} --mistakes --faults 30)
+  set_tests_properties(Chaos.NothingIsLostInAnOperatorsMistakes PROPERTIES LABELS "chaos,full" TIMEOUT 2400)
   foreach(device simulated host)
     add_test(NAME Chaos.AKilledUpLeavesNothingBehind.${device}
       COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/killed_up.py
