@@ -162,6 +162,7 @@ struct Nondeterministic {
 
 struct Timeout {
   stage @0 :Stage $Record.init("Stage::kVerify");
+  slow @1 :Bool;  # The candidate was still finishing threads or runs. Otherwise it may hang.
 }
 
 struct DeviceFault {

@@ -194,20 +194,26 @@ bool CandidateProcess::Follow(ProgressWatch& watch, Duration stall_limit, TimePo
   constexpr uint64_t kMaxResidentBlocks = 8192;
   const auto read = [](const uint64_t& word) { return __atomic_load_n(&word, __ATOMIC_RELAXED); };
   uint64_t started = read(control_->blocks_started);
+  uint64_t finished = read(control_->finished);
   TimePoint now = std::chrono::steady_clock::now();
   watch.Advance(now);
+  watch.BeginCommand(now);
   while (now < deadline) {
     pollfd ready{socket_.get(), POLLIN, 0};
-    if (poll(&ready, 1, kSampleMs) > 0) break;
+    const bool answered = poll(&ready, 1, kSampleMs) > 0;
     now = std::chrono::steady_clock::now();
+    const uint64_t finished_before = std::exchange(finished, read(control_->finished));
+    if (answered || finished != finished_before) watch.Finish(now);
+    if (answered) break;
     const uint64_t before = std::exchange(started, read(control_->blocks_started));
     if (started != before) watch.Advance(now);
     const uint64_t awaited = read(control_->blocks_awaited);
-    if (watch.Pause(now) >= stall_limit && awaited > started &&
+    if (std::min(watch.Pause(now), watch.SinceFinish(now)) >= stall_limit && awaited > started &&
         awaited - started < kMaxResidentBlocks)
       death_.starved_blocks = awaited - started;
     death_.too_slow = watch.IsTooSlow(now);
-    if (death_.too_slow || death_.starved_blocks > 0) return false;
+    death_.was_finishing = watch.WasFinishing(now);
+    if (death_.too_slow || death_.was_finishing || death_.starved_blocks > 0) return false;
   }
   return true;
 }

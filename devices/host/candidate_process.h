@@ -20,12 +20,13 @@ namespace warpsmith {
 
 // How a process ended that did not answer.
 struct CandidateDeath {
-  host::Fault fault;       // kNone: it left no report
-  int signal = 0;          // that ended it, or 0
-  int status = 0;          // its exit status otherwise
-  bool timed_out = false;  // killed here, at the limit
-  bool forged = false;     // killed here, for an answer that nobody had asked for
-  bool too_slow = false;   // A ProgressWatch has ended it.
+  host::Fault fault;           // kNone: it left no report
+  int signal = 0;              // that ended it, or 0
+  int status = 0;              // its exit status otherwise
+  bool timed_out = false;      // killed here, at the limit
+  bool forged = false;         // killed here, for an answer that nobody had asked for
+  bool too_slow = false;       // A ProgressWatch has ended it.
+  bool was_finishing = false;  // It was ended at the deadline, with weaker signs of progress.
   // If it is not 0, the running blocks stalled, and kept this many others from starting.
   uint64_t starved_blocks = 0;
 };

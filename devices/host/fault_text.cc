@@ -137,6 +137,7 @@ Outcome DescribeDeath(const CandidateDeath& death, const ResolvedPlan& plan,
         "and the running blocks stalled before {} others had started",
         death.starved_blocks));
   if (death.too_slow) return TooSlowOnHost();
+  if (death.was_finishing) return Timeout{.stage = Stage::kVerify, .slow = true};
   if (death.timed_out || death.signal == SIGXCPU) return Timeout{Stage::kVerify};
   if (death.fault.kind != FaultKind::kNone)
     return DeviceFault{FaultText(death.fault, plan) + PlaceText(death.fault, plan, kernels)};

@@ -175,7 +175,18 @@ TEST(HostFaults, AWaitThatNoBlockCanEndIsATimeout) {
   auto lane = Hundred();
   lane.OracleLimit(std::chrono::milliseconds(200)).RunLimit(std::chrono::milliseconds(400));
   const Outcome outcome = RunBody(lane, "while (*static_cast<volatile float*>(y) != 7) {}");
-  EXPECT_TRUE(std::holds_alternative<Timeout>(outcome)) << Describe(outcome);
+  EXPECT_EQ(outcome, Outcome(Timeout{.slow = false})) << Describe(outcome);
+}
+
+TEST(HostFaults, ASlowBlockWhoseThreadsFinishIsNoHang) {
+  // The block's 1,024 threads take seconds together. The barrier puts them on fibers.
+  const std::string wait = "for (const long long t = clock64(); clock64() - t < 20000000;) {}";
+  for (const std::string start : {"", "__syncthreads();"}) {
+    auto lane = Hundred();
+    lane.OracleLimit(std::chrono::milliseconds(500));
+    const Outcome outcome = RunBody(lane, start + wait, "1024");
+    EXPECT_EQ(outcome, Outcome(Timeout{.slow = true})) << Describe(outcome);
+  }
 }
 
 TEST(HostFaults, AnEndlessLoopIsKilledAtTheLimit) {

@@ -11,7 +11,8 @@ namespace warpsmith {
 class ProgressWatch {
  public:
   // The supervisor kills the runner at `start + limit`.
-  ProgressWatch(TimePoint start, Duration limit) : start_(start), latest_(start), limit_(limit) {}
+  ProgressWatch(TimePoint start, Duration limit)
+      : start_(start), latest_(start), finished_(start), limit_(limit) {}
 
   Duration limit() const { return limit_; }
   // A runner that reports a slow run by this time precedes the supervisor.
@@ -28,6 +29,27 @@ class ProgressWatch {
     return now >= deadline() && Stalled(now) < limit_ / 3;
   }
 
+  // A command to the candidate's process starts. The time before it proves nothing, because a race
+  // check may have hung in it.
+  void BeginCommand(TimePoint now) {
+    has_gap_ = has_gap_ || now - finished_ > limit_ / 6;
+    finished_ = now;
+  }
+  // A thread, a block or a command has finished.
+  void Finish(TimePoint now) {
+    longest_work_ = std::max(longest_work_, now - finished_);
+    finished_ = now;
+  }
+
+  Duration SinceFinish(TimePoint now) const { return now - finished_; }
+
+  // Returns whether the deadline has come while the running work has not taken much longer than
+  // work that has finished. This is weaker evidence than IsTooSlow.
+  [[nodiscard]] bool WasFinishing(TimePoint now) const {
+    return now >= deadline() && !has_gap_ &&
+           SinceFinish(now) <= std::max(2 * longest_work_, limit_ / 6);
+  }
+
  private:
   // Returns the total time of the pauses that have exceeded a sixth of the limit.
   Duration Stalled(TimePoint now) const {
@@ -36,8 +58,11 @@ class ProgressWatch {
 
   TimePoint start_;
   TimePoint latest_;
+  TimePoint finished_;
   Duration limit_;
   Duration stalled_{};
+  Duration longest_work_{};
+  bool has_gap_ = false;
 };
 
 }  // namespace warpsmith

@@ -26,5 +26,22 @@ TEST(ProgressWatch, ARunThatHangsOrHasHungIsLeftToTheTimeout) {
   EXPECT_FALSE(WatchAfter({600, 800, 900}).IsTooSlow(AtMillisecond(950)));
 }
 
+// Returns whether a run with a limit of one second was finishing at its deadline.
+bool WasFinishingAfter(int command_begin, std::initializer_list<int> finishes) {
+  ProgressWatch watch(AtMillisecond(0), std::chrono::seconds(1));
+  watch.BeginCommand(AtMillisecond(command_begin));
+  for (const int ms : finishes) watch.Finish(AtMillisecond(ms));
+  EXPECT_FALSE(watch.WasFinishing(AtMillisecond(899)));
+  return watch.WasFinishing(AtMillisecond(900));
+}
+
+TEST(ProgressWatch, WorkIsFinishingUnlessItTakesMuchLongerThanEarlierWork) {
+  EXPECT_TRUE(WasFinishingAfter(0, {400}));
+  EXPECT_TRUE(WasFinishingAfter(0, {100, 200, 300, 400, 500, 600, 700, 800}));
+  EXPECT_FALSE(WasFinishingAfter(0, {}));
+  EXPECT_FALSE(WasFinishingAfter(0, {100, 200, 300}));
+  EXPECT_FALSE(WasFinishingAfter(800, {850})) << "the time before the command is unexplained";
+}
+
 }  // namespace
 }  // namespace warpsmith

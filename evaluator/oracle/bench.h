@@ -49,6 +49,7 @@ struct Bench {
   std::optional<Trial> trial = {};  // what the candidate is run on now
 
   std::set<std::string> skipped = {};  // The device's memory did not hold these checks.
+  Duration longest_verify_wait = {};   // It counts only the calls that have finished.
 
   bool is_direct() const { return !compiled.direct_source.empty(); }
   const Case& case_at(size_t index) const {

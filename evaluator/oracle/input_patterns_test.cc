@@ -299,6 +299,7 @@ TEST(SlowCandidates, TimeOutInsteadOfPassingWithFewerChecks) {
   oracle.device().time_us = 100;
   ExpectForSeeds(oracle, SoftmaxTask(), SlowKernel(9, 370'000), "timeout(verify)", 1,
                  Depth::kScreen);
+  EXPECT_TRUE(oracle.Get<Timeout>().slow);
 }
 
 }  // namespace

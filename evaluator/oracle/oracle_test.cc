@@ -393,6 +393,7 @@ TEST(Oracle, AHangIsATimeoutAndTheNextCandidateIsUnharmed) {
   FakeBehaviour behaviour = Honest(Softmax);
   behaviour.hangs = IsRun;
   EXPECT_EQ(oracle.Label(behaviour), "timeout(verify)");
+  EXPECT_FALSE(oracle.Get<Timeout>().slow);
   EXPECT_EQ(oracle.discarded().size(), 1u);
   EXPECT_EQ(oracle.Label(Honest(Softmax)), "correct");
 }
@@ -409,6 +410,21 @@ TEST(Oracle, ACandidateThatIsSlowOnEveryContentSoonLeavesTheLane) {
   };
   EXPECT_EQ(oracle.Label(slow), "timeout(verify)");
   EXPECT_LE(runs, 5);
+}
+
+TEST(Oracle, RunsThatFinishButUseUpTheAllowanceAreSlowAndNoHang) {
+  OracleUnderTest oracle;
+  const FakeBehaviour honest = Honest(Softmax);
+  FakeBehaviour slow = honest;
+  slow.kernel = [&](const FakeRun& run) {
+    KernelTakes(milliseconds(700));
+    honest.kernel(run);
+  };
+  Task task = SoftmaxTask();
+  for (int64_t cols = 20; cols < 40; ++cols)
+    task.host_cases.push_back({CaseRole::kEdge, {{"rows", 2}, {"cols", cols}}});
+  ASSERT_EQ(oracle.Label(task, slow), "timeout(verify)");
+  EXPECT_TRUE(oracle.Get<Timeout>().slow);
 }
 
 TEST(Oracle, AHangIsATimeoutEvenIfTheSupervisorSleeps) {

@@ -131,9 +131,9 @@ std::variant<Done, Outcome> RunnerLink::Checked(Stage stage, const ToRunner& mes
   if (auto* failed = std::get_if<Failed>(&answer)) {
     Keep(failed->output);
     // Its own watch ended a run; it does not know the stage.
-    if (std::holds_alternative<Timeout>(failed->outcome)) {
+    if (const auto* timeout = std::get_if<Timeout>(&failed->outcome)) {
       Discard("timeout");
-      return Timeout{stage};
+      return Timeout{.stage = stage, .slow = timeout->slow};
     }
     // A solution that runs directly is built there, and chooses the shapes of its results.
     const bool of_direct = direct_ && (std::holds_alternative<CompileError>(failed->outcome) ||

@@ -435,7 +435,7 @@ Ending CaseTimer::TimeCoarsely() {
     if (auto ending = RunSet(i % sets_.size(), i % 2 == 0, i == 0)) return ending;
     if (TooSlowToCheck(std::min(candidate_runs_[0], bench_.verified_us[case_index_]),
                        free_median_us_))
-      return Timeout{Stage::kVerify};
+      return Timeout{.stage = Stage::kVerify, .slow = true};
     candidate_us_.push_back(candidate_runs_[0]);
     eager_.Count(candidate_runs_[0]);
     for (TimedBaseline& other : others_) other.Count(candidate_runs_[0]);
@@ -454,7 +454,8 @@ Ending CaseTimer::TimeCoarsely() {
 // has had the minimum number, which includes every input pattern. A launch takes about `run_us`.
 Ending CaseTimer::FinishChecks(double run_us) {
   while (blocks_begun_ <= steps_.stopping.min_blocks) {
-    if (TooSlowToCheck(run_us, free_median_us_)) return Timeout{Stage::kVerify};
+    if (TooSlowToCheck(run_us, free_median_us_))
+      return Timeout{.stage = Stage::kVerify, .slow = true};
     if (auto ending = RunBlock(false)) return ending;
     run_us = Median(candidate_runs_);
   }

@@ -115,11 +115,19 @@ Ending Verification::Run(std::vector<uint32_t> sets, const CaseBounds& bounds, s
   const size_t runs = sets.size() * calls;
   const RunPlan run{
       .sets = std::move(sets), .timed = false, .dirty_shared = true, .dirt = bench_.random.Bits()};
-  auto answer =
-      bench_.runner.Call(Stage::kVerify, run, {}, bench_.allowance.Limit(bounds.baseline_us, runs));
-  bench_.allowance.Took(bench_.runner.last_wait(), bounds.baseline_us, runs);
-  if (auto* outcome = std::get_if<Outcome>(&answer)) return std::move(*outcome);
-  return std::nullopt;
+  const Duration limit = bench_.allowance.Limit(bounds.baseline_us, runs);
+  auto answer = bench_.runner.Call(Stage::kVerify, run, {}, limit);
+  const Duration wait = bench_.runner.last_wait();
+  bench_.allowance.Took(wait, bounds.baseline_us, runs);
+  auto* outcome = std::get_if<Outcome>(&answer);
+  if (outcome == nullptr) {
+    bench_.longest_verify_wait = std::max(bench_.longest_verify_wait, wait);
+    return std::nullopt;
+  }
+  // Slow runs use up the allowance, until the limit is too short for one more of them.
+  if (auto* timeout = std::get_if<Timeout>(outcome))
+    timeout->slow = timeout->slow || bench_.longest_verify_wait >= limit * 3 / 4;
+  return std::move(*outcome);
 }
 
 Ending Verification::Judge(std::span<BufferSet* const> sets, const CaseBounds& bounds,

@@ -169,7 +169,7 @@ void Resolve(Warp& warp, const Meeting& meeting) {
 class Block {
  public:
   void Run(const warpsmith_kernel* kernel, void* const* arguments, const unsigned int* size,
-           bool reversed);
+           bool reversed, void (*on_exit)());
   unsigned int Barrier(BarrierKind kind, bool predicate, const void* site);
   uint64_t WarpOperation(WarpKind kind, uint32_t mask, uint64_t value, uint32_t a, uint32_t b,
                          const void* site);
@@ -197,6 +197,7 @@ class Block {
   const warpsmith_kernel* kernel_ = nullptr;
   void* const* arguments_ = nullptr;
   bool reversed_ = false;
+  void (*on_exit_)() = nullptr;
   uint32_t size_[3] = {};
   uint32_t count_ = 0;
   uint32_t started_ = 0;
@@ -229,7 +230,7 @@ class Block {
 thread_local Block* block = nullptr;
 
 void Block::Run(const warpsmith_kernel* kernel, void* const* arguments, const unsigned int* size,
-                bool reversed) {
+                bool reversed, void (*on_exit)()) {
   if (memcmp(size_, size, sizeof(size_)) != 0) {
     memcpy(size_, size, sizeof(size_));
     count_ = size[0] * size[1] * size[2];
@@ -242,6 +243,7 @@ void Block::Run(const warpsmith_kernel* kernel, void* const* arguments, const un
   kernel_ = kernel;
   arguments_ = arguments;
   reversed_ = reversed;
+  on_exit_ = on_exit;
   started_ = exited_ = arrived_ = votes_ = 0;
   for (uint32_t first = 0; first < count_; first += kWarpSize) {
     const uint32_t lanes = count_ - first;
@@ -270,6 +272,7 @@ void Block::RunThreads() {
       if (copies_ != nullptr) copies_[thread].Clear();
       warpsmith_set_thread(t.at[0], t.at[1], t.at[2]);
       kernel_->thread(arguments_);
+      if (on_exit_ != nullptr) on_exit_();
       Exit(running_);
     }
     Fiber* me = current_;
@@ -513,14 +516,14 @@ void Block::ReportDivergence() {
 }  // namespace
 
 void RunWithFibers(const warpsmith_kernel* kernel, void* const* arguments, const unsigned int* size,
-                   bool reversed) {
+                   bool reversed, void (*on_exit)()) {
   if (block == nullptr) {
     void* memory =
         mmap(nullptr, sizeof(Block), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     if (memory == MAP_FAILED) Die(FaultKind::kProtocol, "no memory for a block's state");
     block = new (memory) Block();
   }
-  block->Run(kernel, arguments, size, reversed);
+  block->Run(kernel, arguments, size, reversed, on_exit);
 }
 
 void HoldThread() {

@@ -70,6 +70,30 @@ bool IsCheckedTurn(uint64_t turn) {
   return turn < kFirstTurns || (turn == work.blocks - 1 && Has(kNeverWaits));
 }
 
+// Workers may lose each other's updates, because the runner looks only for a change.
+void ReportFinished() {
+  uint64_t* finished = &GetControl()->finished;
+  __atomic_store_n(finished, __atomic_load_n(finished, __ATOMIC_RELAXED) + 1, __ATOMIC_RELAXED);
+}
+
+// Returns whether a verification's launch has so few threads that reporting each costs little.
+bool ReportsThreads(const Step& launch) {
+  constexpr uint64_t kMaxReportedThreads = 16384;
+  const uint64_t threads = uint64_t{launch.block[0]} * launch.block[1] * launch.block[2];
+  return !work.vectorized && work.blocks <= kMaxReportedThreads / threads;
+}
+
+// Runs a block's threads in the order of the kernel's own loop, and reports each.
+void RunReportingThreads(const unsigned int* size) {
+  const uint32_t count = size[0] * size[1] * size[2];
+  for (uint32_t turn = 0; turn < count; ++turn) {
+    const uint32_t thread = work.reversed ? count - 1 - turn : turn;
+    warpsmith_set_thread(thread % size[0], thread / size[0] % size[1], thread / size[0] / size[1]);
+    work.kernel->thread(work.arguments);
+    ReportFinished();
+  }
+}
+
 void WorkOnLaunch() {
   if (work.dirty_shared != 0) DirtyShared(work.dirty_shared);
   const Step& launch = *work.launch;
@@ -77,6 +101,7 @@ void WorkOnLaunch() {
   // A block may count on it that those before it have begun, if it can wait for them.
   const bool backwards = work.reversed && Has(kNeverWaits);
   VectorLoop vector_loop(work.kernel, work.arguments, launch.block, work.vectorized);
+  const bool reports_threads = ReportsThreads(launch);
   while (!StandInMustStop()) {
     const uint64_t begin = __atomic_fetch_add(&work.next, work.chunk, __ATOMIC_RELAXED);
     if (begin >= work.blocks) return;
@@ -90,9 +115,13 @@ void WorkOnLaunch() {
       SetBlock(backwards ? work.blocks - 1 - turn : turn, launch.grid);
       if (vector_loop.TryBlock()) continue;
       if (work.fibers)
-        RunWithFibers(work.kernel, work.arguments, launch.block, work.reversed);
+        RunWithFibers(work.kernel, work.arguments, launch.block, work.reversed,
+                      reports_threads ? ReportFinished : nullptr);
+      else if (reports_threads)
+        RunReportingThreads(launch.block);
       else
         work.kernel->loop(work.arguments, work.reversed);
+      if (!work.vectorized) ReportFinished();
     }
   }
 }

@@ -144,6 +144,8 @@ struct Control {
   // reaches `blocks_awaited` once all blocks of the launch have started.
   uint64_t blocks_started = 0;
   uint64_t blocks_awaited = 0;
+  // In scalar runs, it changes whenever a block has finished, or a thread of a small launch.
+  uint64_t finished = 0;
   uint32_t output_bytes = 0;  // wanted; may exceed what `output` holds
   char output[kOutputBytes];
 };
