@@ -34,6 +34,12 @@ SAMPLES = make_episodes(6)
 SEQUENCES = merged(SAMPLES)
 
 
+def places_of(chosen: list[bool]) -> list[list[int]]:
+    """Returns the indices of the sequence and the reply for each chosen entry of SAMPLES."""
+    places = [[each.number, i] for each in SEQUENCES for i in range(len(each.replies))]
+    return [place for place, is_chosen in zip(places, chosen, strict=True) if is_chosen]
+
+
 @pytest.fixture
 def client(tiny_base: Path, tmp_path: Path) -> Client:
     client = Client(tiny_base, tmp_path)
@@ -149,9 +155,9 @@ def test_episodes_outside_the_mismatch_bounds_are_rejected(
     episodes[3][0]["log_probs"][0] += 10
     episodes[3][-1]["log_probs"][0] -= 10
     metrics = client.update_merged(samples, **bounds)
-    assert metrics.pop("rejected_sequences", []) == [
-        index for index, each in enumerate(merged(samples)) if each.episode in rejected
-    ]
+    assert metrics.pop("rejected_replies", []) == places_of(
+        [each["episode"] in rejected for each in samples]
+    )
     actual = client.tensors()
     client.load(critic=True)
     kept = [each for each in samples if each["episode"] not in rejected]
@@ -180,7 +186,7 @@ def test_samples_that_do_not_fit_are_skipped_and_counted(
     monkeypatch.setattr(gc, "collect", int)  # A collection after each failure would take seconds.
     metrics = client.update_merged(SAMPLES, critic=True, epochs=2)
     assert metrics["micro_batch_tokens"] > max_tokens // 2
-    assert metrics.pop("skipped_sequences")
+    assert metrics.pop("skipped_replies") == places_of([each not in fit for each in SAMPLES])
     changes = {"skipped_samples": len(SAMPLES) - len(fit), "micro_batch_tokens": 4096}
     assert metrics | {"micro_batch_tokens": 4096} == pytest.approx(
         expected_metrics | changes, abs=1e-5

@@ -72,12 +72,16 @@ Result<json> ListIn(Result<json> reply, const std::string& name, size_t size) {
               fmt::format("the training engine's reply has incomplete {}", name));
 }
 
-// Gives `use` to the sequences whose indices the engine's reply lists under `name`.
+// Gives `use` to the samples that the engine's reply lists under `name`.
 void RecordUnused(const json& reply, const char* name, TurnUse use,
                   std::span<const TokenSequence> sequences, std::span<TrainedEpisode> episodes) {
-  for (const json& index : reply.value(name, json::array()))
-    if (index.is_number_unsigned() && index.get<size_t>() < sequences.size())
-      RecordUse(use, sequences.subspan(index.get<size_t>(), 1), episodes);
+  using Places = std::vector<std::pair<size_t, size_t>>;
+  for (const auto& [sequence, sample] : reply.value(name, Places())) {
+    if (sequence >= sequences.size() || sample >= sequences[sequence].samples.size()) continue;
+    const TokenSequence one{.episode = sequences[sequence].episode,
+                            .samples = {sequences[sequence].samples[sample]}};
+    RecordUse(use, {&one, 1}, episodes);
+  }
 }
 
 void LogTransports(const json& loaded) {
@@ -213,8 +217,8 @@ class EngineTrainer {
                                               {"critic", HasCritic(algorithm_.objective)}},
                                              sequences));
     RecordUse(TurnUse::kTrained, sequences, trained);
-    RecordUnused(done, "skipped_sequences", TurnUse::kTooLong, sequences, trained);
-    RecordUnused(done, "rejected_sequences", TurnUse::kRejected, sequences, trained);
+    RecordUnused(done, "skipped_replies", TurnUse::kTooLong, sequences, trained);
+    RecordUnused(done, "rejected_replies", TurnUse::kRejected, sequences, trained);
     const size_t too_large =
         offered - SampleCount(sequences) + static_cast<size_t>(FigureIn(done, "skipped_samples"));
     const auto rejected = static_cast<size_t>(FigureIn(done, "rejected_samples"));

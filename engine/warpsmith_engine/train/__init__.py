@@ -71,7 +71,8 @@ POST /update {step, settings: {likelihood, learning_rate, critic_learning_rate, 
     Minibatches hold whole episodes, in order. Each sample of a JSON list is an episode.
     `skipped_samples` did not fit in memory, and `rejected_samples` belong to episodes outside the
     `mismatch` bounds (mismatch.py). Neither counts in the policy's loss or in `tokens`. If there
-    are any, `skipped_sequences` and `rejected_sequences` list their sequences' indices.
+    are any, `skipped_replies` and `rejected_replies` list them as pairs of indices: a sequence,
+    and a reply within it.
     With `likelihood`, the cross-entropy of the replies replaces PPO's objective; `log_probs`,
     `advantage` and `fresh` are then not read, and `approx_kl` and `sampler_gap` are 0.
     Metrics are means over the updates that were not skipped; a non-finite metric is reported as 0.

@@ -18,6 +18,8 @@ from warpsmith_engine.train.sequences import TokenSequence
 from warpsmith_engine.train.state import State
 
 Metrics = dict[str, float]
+# Each pair is the index of a sequence, and that of a reply within it.
+Unused = list[list[int]]
 # It accumulates a minibatch's gradients, and returns None if no rank has anything to train on.
 Accumulate = Callable[[list[TokenSequence]], Metrics | None]
 
@@ -30,7 +32,7 @@ class Update:
         self._passes = Passes(group, settings.micro_batch_tokens)
         self._skipped_updates = 0
 
-    def run(self, of_policy: Share, of_critic: Share) -> dict[str, float | list[int]]:
+    def run(self, of_policy: Share, of_critic: Share) -> dict[str, float | Unused]:
         """Returns the metrics of the /update route. The two shares may be the same object.
 
         SamplerGapError leaves the state unchanged.
@@ -105,17 +107,16 @@ class Update:
         shares = self._group.gather(local)[:: self._state.policy.context_ranks]
         return {name: sum(each[name] for each in shares) for name in local}
 
-    def _unused(self, of_policy: Share, of_critic: Share, accepted: Share) -> dict[str, list[int]]:
-        def numbers(share: Share, fitting: bool) -> set[int]:
-            sequences = [*chain(*share)]
-            kept = self._passes.fitting(sequences) if fitting else sequences
-            return {each.number for each in kept}
-
-        given = of_policy or of_critic
-        local = {
-            "skipped_sequences": numbers(given, False) - numbers(given, True),
-            "rejected_sequences": numbers(of_policy, True) - numbers(accepted, True),
-        }
+    def _unused(self, of_policy: Share, of_critic: Share, accepted: Share) -> dict[str, Unused]:
+        given = [*chain(*(of_policy or of_critic))]
+        fitting = {each.number: len(each.replies) for each in self._passes.fitting(given)}
+        kept = {each.number for each in chain(*(accepted if of_policy else of_critic))}
+        local: dict[str, list[tuple[int, int]]] = {"skipped_replies": [], "rejected_replies": []}
+        for each in given:
+            count = fitting.get(each.number, 0)
+            local["skipped_replies"] += [(each.number, i) for i in range(count, len(each.replies))]
+            if each.number not in kept:
+                local["rejected_replies"] += [(each.number, i) for i in range(count)]
         shares = self._group.gather(local)
         found = {name: sorted({each for share in shares for each in share[name]}) for name in local}
-        return {name: each for name, each in found.items() if each}
+        return {name: [*map(list, pairs)] for name, pairs in found.items() if pairs}
