@@ -26,7 +26,13 @@ using import "run.capnp".RunState;
 using import "run.capnp".TaskPack;
 using import "learner.capnp".DiscardCount;
 using import "learner.capnp".StepReport;
+using import "learner.capnp".StepsWithoutGradient;
 using import "learner.capnp".SupervisedProgress;
+using import "operations.capnp".SafeguardWarning;
+using import "operations.capnp".SetQuota;
+using import "operations.capnp".TenantStatus;
+using import "samples.capnp".GetTrainingSamples;
+using import "samples.capnp".TrainingSamples;
 using import "transfer.capnp".TransferReply;
 using import "transfer.capnp".TransferRequest;
 $Cxx.namespace("warpsmith::wire");
@@ -147,6 +153,7 @@ struct ListJobs {
   # Asks for the evaluation jobs that clients submitted and that have ended. Answered by JobList.
   before @0 :UInt64 $Record.type("JobId");  # Only lower job numbers are listed. 0: all
   score @1 :Text;  # Only the jobs of the score with this name are listed. Empty: all
+  tenant @2 :Text;  # Only this tenant's jobs are listed. Empty: all that the client may see
 }
 
 struct ScoreFigure {
@@ -210,35 +217,15 @@ struct GetValidationSamples {
 }
 
 struct PauseRun {
-  # An operator's: the run gets no new jobs; what is under way ends normally.
+  # The run gets no new jobs, and running ones end normally. A submitter cannot lift an operator's pause.
   run @0 :UInt64 $Record.type("RunId");
   paused @1 :Bool $Record.init("true");  # false: it goes on
 }
 
 struct SetPriority {
-  # An operator's.
+  # A submitter may only lower the priority.
   run @0 :UInt64 $Record.type("RunId");
   priority @1 :Priority;
-}
-
-const noLimit :Int64 = 1000000000000;
-# Of a quota: as good as none.
-
-struct Quota {
-  # What a tenant has of the cluster.
-  weight @0 :UInt32 = 1;  # its share beside other tenants
-  minimum @1 :Int64;  # jobs at once: below it, it is served first
-  cap @2 :Int64 = 1000000000000;  # jobs at once: never more
-  evaluations @3 :Int64 = 1000000000000;  # that it may still begin
-}
-
-struct SetQuota {
-  # An operator's: what is left out stays as it is.
-  tenant @0 :Text;
-  weight @1 :List(UInt32) $Record.optional;
-  minimum @2 :List(Int64) $Record.optional;
-  cap @3 :List(Int64) $Record.optional;
-  evaluations @4 :List(Int64) $Record.optional;
 }
 
 struct AskLearner {
@@ -280,6 +267,7 @@ struct ClientRequest {
     getRunScores @25 :GetRunScores;
     getValidationSamples @26 :GetValidationSamples;
     askLearner @27 :AskLearner;
+    getTrainingSamples @28 :GetTrainingSamples;
   }
 }
 
@@ -444,6 +432,7 @@ struct RunStatus {
   supervised @30 :SupervisedProgress $Record.optional;  # null before a supervised run's first step
   owner @31 :Text;  # The token or key with this name submitted the run. It is empty without either.
   discards @32 :List(DiscardCount);  # The learner did not train on these episodes.
+  stepsWithoutGradient @33 :StepsWithoutGradient;
 }
 
 struct CordonStatus {
@@ -484,13 +473,7 @@ struct ListStatus {
   candidates @3 :Int64;
   judged @4 :Int64;
   problem @5 :Text;  # why it waits; empty: nothing to say
-}
-
-struct TenantStatus {
-  name @0 :Text;
-  quota @1 :Quota;
-  jobsLeased @2 :Int64;
-  gpuHours @3 :Float64;  # The tenant's accepted evaluations have occupied GPUs for this long.
+  tenant @6 :Text;
 }
 
 struct ClusterStatus {
@@ -513,6 +496,7 @@ struct ClusterStatus {
   redisFull @16 :Bool;  # Redis answers, but its memory or its disk is full.
   lostWorkers @17 :List(WorkerStatus);
   # These workers stopped answering within the last day, and have not come back. Their state is `dead`.
+  warnings @18 :List(SafeguardWarning);
 }
 
 struct FailedAttempt {
@@ -555,6 +539,7 @@ struct JobSummary {
   device @7 :Text;
   problem @8 :Text;
   score @9 :Text;  # It names the score that the job belongs to, if any.
+  tenant @10 :Text;  # It is empty if the job is damaged.
 }
 
 struct JobList {
@@ -684,5 +669,6 @@ struct ClientReply {
     scoreRow @17 :ScoreRow;
     validationSamples @18 :ValidationSamples;
     learnerAnswered @19 :LearnerAnswered;
+    trainingSamples @20 :TrainingSamples;
   }
 }

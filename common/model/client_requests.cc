@@ -14,12 +14,13 @@ bool HoldsOneOf(const ClientRequest& request) {
 
 bool IsQuery(const ClientRequest& request) {
   return HoldsOneOf<GetCluster, GetRun, GetJob, GetBest, GetHistory, GetEvaluation, GetLeaderboard,
-                    AskSteps, ListJobs, ListScores, GetRunScores, GetValidationSamples>(request);
+                    AskSteps, ListJobs, ListScores, GetRunScores, GetValidationSamples,
+                    GetTrainingSamples>(request);
 }
 
 bool IsForOperators(const ClientRequest& request) {
-  return HoldsOneOf<PauseRun, SetPriority, SetQuota, DeleteRun, CancelSuite, RestartRun,
-                    DrainWorker, CordonWorker>(request);
+  return HoldsOneOf<SetQuota, DeleteRun, CancelSuite, RestartRun, DrainWorker, CordonWorker>(
+      request);
 }
 
 }  // namespace warpsmith

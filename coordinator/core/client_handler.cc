@@ -34,7 +34,7 @@ void ClientHandler::On(TimePoint now, ClientAsked& event) {
       AskStore(event, {event.client, event.call, {}, "", ""});
       return std::nullopt;
     } else if constexpr (kIsOneOf<Request, GetBest, GetHistory, GetEvaluation, GetRunScores,
-                                  GetValidationSamples>) {
+                                  GetValidationSamples, GetTrainingSamples>) {
       return QueryRun(now, event, request.run);
     } else if constexpr (std::is_same_v<Request, PutScore>) {
       if (const Status checked = CheckSubmission(request); !checked)
@@ -94,11 +94,10 @@ std::optional<ClientReply> ClientHandler::AnswerTo(TimePoint now, const ClientAs
     return FailureReply(checked.error());
   if (outbox_.StoreStands()) return FailureReply({ErrorCode::kExhausted, outbox_.WhyNoAdmission()});
   const size_t bytes = WeightOf(submission.spec) + packs->bytes();
-  if (const Status room = state_.room.Check(asked.client, bytes, submission.spec.claim.needs);
-      !room)
+  if (const Status room = state_.room.Check(asked.client, bytes, submission.spec.claim); !room)
     return FailureReply(room.error());
   const RunId id(++last_run_);
-  state_.room.Hold(id, asked.client, bytes, submission.spec.claim.needs);
+  state_.room.Hold(id, asked.client, bytes, submission.spec.claim);
   RunAdded added{id, submission.key, submission.spec, state_.WallMs(now), *packs, AuthorOf(asked)};
   RequireParts(state_, added.spec);
   task_packs_.Keep(*packs, submission.lint, asked.tenant);
@@ -125,7 +124,7 @@ std::optional<ClientReply> ClientHandler::AnswerTo(TimePoint now, const ClientAs
   if (outbox_.StoreStands()) return FailureReply({ErrorCode::kExhausted, outbox_.WhyNoAdmission()});
   RequireParts(state_, submission);
   const size_t bytes = WeightOf(submission.job);
-  if (const Status room = state_.room.Check(asked.client, bytes, submission.job.claim.needs); !room)
+  if (const Status room = state_.room.Check(asked.client, bytes, submission.job.claim); !room)
     return FailureReply(room.error());
   const std::string tenant = TenantOf(submission.job.claim);
   if (!dispatcher_.Spend(tenant, static_cast<int64_t>(submission.job.candidates.size())))
@@ -143,7 +142,7 @@ std::optional<ClientReply> ClientHandler::AnswerTo(TimePoint now, const ClientAs
   if (has_deadline) plan.deadline_ms = state_.WallMs(now + submission.deadline);
   Job& job = state_.jobs.Add(plan, task, now);
   if (has_deadline) state_.jobs.SetDeadline(job, now + submission.deadline);
-  state_.room.Hold(job.id, asked.client, bytes, plan.body.claim.needs);
+  state_.room.Hold(job.id, asked.client, bytes, plan.body.claim);
   state_.submissions.Remember(submission.key, job.id);
   outbox_.Put(JobAdded{job.id, std::move(plan), std::move(task)});
   return JobAccepted{job.id};
@@ -285,6 +284,8 @@ std::optional<ClientReply> ClientHandler::QueryRun(TimePoint now, const ClientAs
 
 void ClientHandler::AskStore(const ClientAsked& asked, QueryStore query) {
   query.tenant = asked.tenant;
+  if (const auto* list = std::get_if<ListJobs>(&query.call.request); list && query.tenant.empty())
+    query.tenant = list->tenant;
   // After what was put before, so that people find their own changes. A store that lags
   // still knows what is durable, which is all that it tells.
   if (outbox_.StoreLags())

@@ -10,6 +10,7 @@
 
 #include "common/base/core.h"
 #include "coordinator/core/record.h"
+#include "coordinator/core/safeguards.h"
 #include "schema/coordinator.h"
 
 namespace warpsmith {
@@ -66,7 +67,7 @@ struct StoreAnswered {
 // TimePassed comes after the messages that came first: a coordinator that was asleep does not take
 // its own silence for that of others.
 using Event = std::variant<WorkerSaid, GrantUnsent, LearnerSaid, LearnerGone, ClientAsked, Stored,
-                           StoreHealth, RedisHealth, StoreAnswered, TimePassed>;
+                           StoreHealth, RedisHealth, StoreAnswered, TimePassed, SafeguardHealth>;
 
 // ---- effects, to be done in this order
 
@@ -87,8 +88,8 @@ struct AnswerClient {
   ClientAnswer answer;
 };
 // The store answers this call: GetBest, GetHistory, GetEvaluation, GetRunScores,
-// GetValidationSamples and AskSteps (with `status` filled in), GetJob, ListJobs, ListScores or
-// GetLeaderboard.
+// GetValidationSamples, GetTrainingSamples and AskSteps (with `status` filled in), GetJob,
+// ListJobs, ListScores or GetLeaderboard.
 struct QueryStore {
   ClientId client;  // empty: the core itself, which hears StoreAnswered
   ClientCall call;

@@ -86,6 +86,8 @@ struct RunChanged {
   int64_t cut_off_replies = 0;
   SupervisedProgress supervised = {};
   std::vector<DiscardCount> discards = {};
+  StepsWithoutGradient steps_without_gradient = {};
+  bool paused_by_operator = false;  // A submitter cannot resume the run.
   bool live() const { return state == RunState::kRunning || state == RunState::kFinishing; }
   bool operator==(const RunChanged&) const = default;
 };

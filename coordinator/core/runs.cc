@@ -117,6 +117,14 @@ void TrainingRun::CountDiscards(const StepReport& report) {
   for (const DiscardCount& count : report.discards) AddDiscards(count, changed_.discards);
 }
 
+bool TrainingRun::CountMissingGradient(const StepReport& report, bool consumes_anew) {
+  StepsWithoutGradient& steps = changed_.steps_without_gradient;
+  if (report.no_gradient.empty() || (!consumes_anew && report.step <= steps.last_step))
+    return false;
+  steps = {.count = steps.count + 1, .last_step = report.step, .why = report.no_gradient};
+  return true;
+}
+
 GroupId TrainingRun::FirstOpenGroup(GroupId first) const {
   const auto live = live_groups_.lower_bound(first);
   return live == live_groups_.end() ? next_group() : live->first;
@@ -311,6 +319,7 @@ RunStatus TrainingRun::Status() const {
   status.limits = spec().limits;
   status.cut_off_replies = changed_.cut_off_replies;
   status.discards = changed_.discards;
+  status.steps_without_gradient = changed_.steps_without_gradient;
   status.validation = validation.Status();
   if (changed_.supervised.step > 0) status.supervised = changed_.supervised;
   return status;

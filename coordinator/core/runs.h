@@ -95,7 +95,12 @@ class TrainingRun {
   void SetPriority(Priority priority) { changed_.priority = priority; }
   // Nothing of it begins.
   bool paused() const { return changed_.paused && live(); }
-  void SetPaused(bool paused) { changed_.paused = paused; }
+  // An operator's pause stays one until the run is resumed.
+  void SetPaused(bool paused, bool by_operator = false) {
+    changed_.paused = paused;
+    changed_.paused_by_operator = paused && (by_operator || changed_.paused_by_operator);
+  }
+  [[nodiscard]] bool paused_by_operator() const { return changed_.paused_by_operator && live(); }
 
   // The budget allows nothing more.
   bool spent() const {
@@ -111,6 +116,9 @@ class TrainingRun {
   bool CountStep(const StepReport& report);
   // Takes the discards of a step that was not reported before.
   void CountDiscards(const StepReport& report);
+  // Counts the step if it had no gradient, and returns whether it did so. `consumes_anew` is true
+  // if the report gave an episode its fate, so that it cannot be a retransmission.
+  bool CountMissingGradient(const StepReport& report, bool consumes_anew);
   // May be negative. Without bound for runs that do not learn.
   int64_t Capacity() const;
   // Returns by how many steps a model server may lag behind the newest weights for an episode of

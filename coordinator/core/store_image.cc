@@ -16,6 +16,7 @@
 #include "coordinator/core/puct.h"
 #include "coordinator/core/request_failures.h"
 #include "coordinator/core/tenant_views.h"
+#include "coordinator/core/training_samples.h"
 
 namespace warpsmith {
 
@@ -339,6 +340,8 @@ ClientReply StoreImage::Query(const QueryStore& query) const {
   }
   if (const auto* ask = std::get_if<GetValidationSamples>(&query.call.request))
     return SamplesOf(*ask);
+  if (const auto* ask = std::get_if<GetTrainingSamples>(&query.call.request))
+    return TrainingSamplesOf(*ask, query.status.state);
   return JobOf(query);
 }
 
@@ -463,6 +466,36 @@ ClientReply StoreImage::SamplesOf(const GetValidationSamples& ask) const {
     bytes += page.samples.back().candidate.size();
   }
   return page;
+}
+
+ClientReply StoreImage::TrainingSamplesOf(const GetTrainingSamples& ask, RunState state) const {
+  if (auto refusal = CheckSampleFilter(ask)) return *std::move(refusal);
+  const StoredRun& run = runs_.at(ask.run);
+  std::vector<const TrajectoryAccepted*> episodes;
+  for (const auto& [id, accepted] : run.trajectories) episodes.push_back(&accepted);
+  if (ask.newest_first) std::ranges::reverse(episodes);
+  SamplePager pager(ask);
+  for (const TrajectoryAccepted* accepted : episodes) {
+    const StoredJob& job = jobs_.at(accepted->job);
+    const auto& plan = std::get<EpisodePlan>(job.added.plan);
+    TrainingSample sample{.group = plan.id.group,
+                          .episode = plan.id.episode,
+                          .task = plan.task,
+                          .sampled_step = Summarize(accepted->trajectory).oldest.step,
+                          .turns = EvaluatedTurns(job.steps)};
+    const LedgerEntry* entry =
+        accepted->publish_seq ? &run.ledger.at(*accepted->publish_seq) : nullptr;
+    SetFate(entry, state, sample);
+    if (!pager.Wants(sample)) continue;
+    if (entry != nullptr && entry->fate && run.checkpoints.contains(entry->by))
+      AddStepReport(run.checkpoints.at(entry->by), sample);
+    if (ask.conversations) {
+      ConversationWriter writer(sample);
+      for (const Step& step : job.steps) writer.Add(step);
+    }
+    pager.Add(std::move(sample));
+  }
+  return pager.Take();
 }
 
 ClientReply StoreImage::JobOf(const QueryStore& query) const {

@@ -103,6 +103,7 @@ class StoreImage {
   ClientReply HistoryOf(const QueryStore& query) const;
   ClientReply EvaluationOf(const GetEvaluation& ask) const;
   ClientReply SamplesOf(const GetValidationSamples& ask) const;
+  ClientReply TrainingSamplesOf(const GetTrainingSamples& ask, RunState state) const;
   ClientReply JobOf(const QueryStore& query) const;
   ClientReply EndedJobsOf(const ListJobs& ask, const std::string& tenant) const;
   ClientReply LeaderboardOf(const GetLeaderboard& ask, const std::string& tenant) const;

@@ -54,7 +54,7 @@ class TenantRules {
 
   Refusal operator()(AnyRequestOf<CancelRun, DeleteRun, RestartRun, PauseRun, SetPriority, GetRun,
                                   GetBest, GetHistory, GetEvaluation, GetRunScores,
-                                  GetValidationSamples> auto& request) const {
+                                  GetValidationSamples, GetTrainingSamples> auto& request) const {
     return CheckRun(request.run);
   }
   Refusal operator()(AskSteps& request) const { return CheckRun(request.id.run); }
@@ -66,8 +66,12 @@ class TenantRules {
     return NoJob(request.job);
   }
 
+  Refusal operator()(ListJobs& request) const {
+    if (request.tenant.empty() || request.tenant == tenant_) return std::nullopt;
+    return Refuse("not list another tenant's jobs");
+  }
   // The handlers of these requests apply ClientAsked::tenant themselves.
-  Refusal operator()(AnyRequestOf<GetCluster, GetLeaderboard, ListJobs, ListScores, CancelSuite,
+  Refusal operator()(AnyRequestOf<GetCluster, GetLeaderboard, ListScores, CancelSuite,
                                   FindTaskPacks, PutTaskPacks> auto& /*request*/) const {
     return std::nullopt;
   }

@@ -68,5 +68,17 @@ TEST_F(SettledGroupsTest, TheStatusCountsARepeatedReportOfDiscardsOnceAndKeepsIt
   EXPECT_EQ(StatusOf(run_).discards, step.report.discards);
 }
 
+TEST_F(SettledGroupsTest, TheStatusCountsARepeatedStepWithoutAGradientOnceAndKeepsIt) {
+  FinishGroup(0);
+  CheckpointDurable step = Checkpoint(run_, {1, 1}, {}, {0, 1, 2, 3});
+  step.report.step = 1;
+  step.report.no_gradient = "all advantages are zero";
+  LearnerSays("lena", step);
+  LearnerSays("lena", step);
+  Restart();
+  EXPECT_EQ(StatusOf(run_).steps_without_gradient,
+            (StepsWithoutGradient{1, 1, "all advantages are zero"}));
+}
+
 }  // namespace
 }  // namespace warpsmith

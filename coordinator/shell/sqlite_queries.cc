@@ -20,6 +20,7 @@
 #include "coordinator/shell/sqlite_lists.h"
 #include "coordinator/shell/sqlite_payloads.h"
 #include "coordinator/shell/sqlite_runs.h"
+#include "coordinator/shell/sqlite_samples.h"
 #include "coordinator/shell/sqlite_scores.h"
 #include "coordinator/shell/sqlite_task_packs.h"
 #include "coordinator/shell/sqlite_validations.h"
@@ -412,6 +413,8 @@ Result<ClientReply> AnswerQuery(Database& database, const QueryStore& query) {
     return ReadRunScores(database, ask->run);
   if (const auto* ask = std::get_if<GetValidationSamples>(&query.call.request))
     return SamplesOf(database, *ask);
+  if (const auto* ask = std::get_if<GetTrainingSamples>(&query.call.request))
+    return ReadTrainingSamples(database, *ask, query.status.state);
   if (const auto* ask = std::get_if<AskSteps>(&query.call.request)) {
     ASSIGN_OR_RETURN(StepsPage page, StepsOf(database, *ask));
     return page;

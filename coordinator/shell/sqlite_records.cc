@@ -32,21 +32,25 @@ Status Write(Database& db, const RunAdded& record) {
       record.run.value(), record.key, record.spec.name, record.started_at_ms, record.owner);
 }
 
-// Returns the column `supervised`, which also holds the discards of any run that trains.
+// Returns the column `supervised`, which also holds any run's discards and steps without a
+// gradient.
 std::string TrainingProgressJson(const RunChanged& record) {
-  if (record.supervised.step == 0 && record.discards.empty()) return "";
+  const bool lacked_gradient = record.steps_without_gradient.count > 0;
+  if (record.supervised.step == 0 && record.discards.empty() && !lacked_gradient) return "";
   Json progress = ToJson(record.supervised);
   if (!record.discards.empty()) progress["discards"] = ToJson(record.discards);
+  if (lacked_gradient) progress["steps_without_gradient"] = ToJson(record.steps_without_gradient);
   return JsonLine(progress);
 }
 
 Status Write(Database& db, const RunChanged& record) {
+  const int pause = record.paused_by_operator ? kPausedByOperator : kPausedByOthers;
   RETURN_IF_ERROR(db.Run(
       "UPDATE runs SET state = ?, device = ?, admitted_evaluations = ?, next_group = ?, "
       "ended_at_ms = ?, problem = ?, priority = ?, paused = ?, tokens = ?, cost = ?, calls = ?, "
       "cut_off_replies = ?, supervised = ? WHERE run = ?",
       Number(record.state), record.device, record.admitted_evaluations, record.next_group,
-      record.ended_at_ms, record.problem, Number(record.priority), record.paused,
+      record.ended_at_ms, record.problem, Number(record.priority), record.paused ? pause : 0,
       record.spent.tokens, record.spent.cost, record.spent.calls, record.cut_off_replies,
       TrainingProgressJson(record), record.run.value()));
   return record.live() ? Status() : UnlessBroken(SumUpRun(db, record.run));
@@ -54,10 +58,12 @@ Status Write(Database& db, const RunChanged& record) {
 
 Status Write(Database& db, const TenantChanged& record) {
   const Quota& quota = record.quota;
+  std::optional<int> max_priority;
+  if (quota.max_priority) max_priority = Number(*quota.max_priority);
   return db.Run(
-      "INSERT INTO tenants VALUES (?, ?, ?, ?, ?) ON CONFLICT (tenant) DO UPDATE SET "
-      "weight = ?2, minimum = ?3, cap = ?4, evaluations = ?5",
-      record.tenant, quota.weight, quota.minimum, quota.cap, quota.evaluations);
+      "INSERT INTO tenants VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT (tenant) DO UPDATE SET "
+      "weight = ?2, minimum = ?3, cap = ?4, evaluations = ?5, max_priority = ?6",
+      record.tenant, quota.weight, quota.minimum, quota.cap, quota.evaluations, max_priority);
 }
 
 Status Write(Database& db, const GpuTimeCounted& record) {
@@ -323,6 +329,7 @@ Result<Snapshot> ReadAll(Database& database) {
   RETURN_IF_ERROR(database.Each("SELECT * FROM tenants", [&](const Row& row) -> Status {
     snapshot.quotas[row.Text(0)] = {static_cast<uint32_t>(row.Int(1)), row.Int(2), row.Int(3),
                                     row.Int(4)};
+    if (!row.Null(5)) snapshot.quotas[row.Text(0)].max_priority = static_cast<Priority>(row.Int(5));
     return {};
   }));
   RETURN_IF_ERROR(database.Each(

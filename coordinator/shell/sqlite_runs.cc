@@ -1,5 +1,6 @@
 #include "coordinator/shell/sqlite_runs.h"
 
+#include "common/model/claim.h"
 #include "common/model/outcome.h"
 #include "common/model/validation.h"
 #include "common/wire/from_json.h"
@@ -193,6 +194,21 @@ Result<RunSpec> ReadSpec(Database& db, RunId run) {
   return spec;
 }
 
+Result<std::string> ReadRunTenant(Database& db, RunId run) {
+  std::string tenant;
+  RETURN_IF_ERROR(db.Each(
+      "SELECT tenant FROM deleted_runs WHERE run = ?",
+      [&](const Row& row) -> Status {
+        tenant = row.Text(0);
+        return {};
+      },
+      run.value()));
+  RETURN_IF_ERROR(UnlessBroken(ReadSpec(db, run).map([&](const RunSpec& spec) {
+    if (spec != RunSpec()) tenant = TenantOf(spec.claim);
+  })));
+  return tenant;
+}
+
 Status ReadRuns(Database& db, Snapshot& snapshot) {
   RETURN_IF_ERROR(db.Each(
       "SELECT run, key, started_at_ms, state, device, admitted_evaluations, next_group, "
@@ -213,12 +229,15 @@ Status ReadRuns(Database& db, Snapshot& snapshot) {
                        row.Int(10) != 0,
                        {row.Int(11), row.Real(12), row.Int(13)},
                        row.Int(14)};
+        run.changed.paused_by_operator = row.Int(10) == kPausedByOperator;
         // These counts are only shown, so a run opens without them if they are damaged.
         Json progress = ParseJson(row.Text(15));
         if (progress.contains("discards")) {
           (void)FromJson(progress["discards"], run.changed.discards);
           progress.erase("discards");
         }
+        if (progress.contains("steps_without_gradient"))
+          (void)FromJson(progress["steps_without_gradient"], run.changed.steps_without_gradient);
         (void)FromJson(progress, run.changed.supervised);
         snapshot.runs.push_back(std::move(run));
         return {};

@@ -25,6 +25,25 @@ async function visit(page, path, name) {
   await page.screenshot({ path: `${folder}/${name}.png`, fullPage: path !== "" && !path.startsWith("runs/") });
 }
 
+// The filters narrow the list, and a trained sample leads to its conversation.
+async function samples(page, name) {
+  await page.goto(`${address}/#/runs/2`);
+  await page.getByRole("link", { name: "Samples" }).click();
+  await page.getByLabel("Fate").selectOption("trained");
+  await page.getByLabel("Outcome").selectOption("correct");
+  await until(page, /Advantage[^]*trained\s+\d+\s+\d\s+correct\s+\S+\s+\S+\s+[+-]\d/);
+  const task = await page.locator("tbody td").nth(1).innerText();
+  await page.getByRole("searchbox", { name: "Task" }).fill(task);
+  await page.keyboard.press("Enter");
+  await page.waitForFunction((wanted) => {
+    const cells = [...document.querySelectorAll("tbody td:nth-child(2)")];
+    return cells.length > 0 && cells.every((cell) => cell.textContent === wanted);
+  }, task);
+  await visit(page, new URL(page.url()).hash.slice(2), name);
+  await page.locator("td a").first().click();
+  await until(page, /Training[^]*Advantage[^]*trained[^]*Turn 1:/);
+}
+
 async function looks() {
   for (const [size, scheme] of [["laptop", "light"], ["laptop", "dark"], ["phone", "light"], ["wall", "dark"]]) {
     const page = await open(browser, size, scheme);
@@ -37,9 +56,10 @@ async function looks() {
     for (const path of visits.filter((path) => path)) await visit(page, path, `${state}-${path.replace("/", "-")}-${size}-${scheme}`);
     if (state === "busy") {
       await page.goto(`${address}/#/runs/2`);
-      await page.locator("td a").first().click();
+      await page.locator("td a:not([href*='samples'])").first().click();
       await until(page, /Turn 1:/);
       await visit(page, new URL(page.url()).hash.slice(2), `busy-episode-${size}-${scheme}`);
+      await samples(page, `busy-samples-${size}-${scheme}`);
       for (const [list, pattern] of [["scores", /Unusable problems[^]*fast_2[^]*finished/], ["jobs", /Candidate 1: correct[^]*__global__[^]*Candidate µs/]]) {
         await page.goto(`${address}/#/${list}`);
         await until(page, kSaid.busy[list]);

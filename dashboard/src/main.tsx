@@ -14,6 +14,7 @@ import { Overview } from "./pages/overview";
 import { ReportSummary } from "./pages/report";
 import { Run } from "./pages/run";
 import { Runs } from "./pages/runs";
+import { Samples } from "./pages/samples";
 import { ScoreReport } from "./pages/score_report";
 import { Score, Scores } from "./pages/scores";
 import { Submit } from "./pages/submit";
@@ -84,6 +85,7 @@ function Header(props: { pages: Record<string, string>; at: string; links?: Comp
 
 function pageOfRuns(runs: RunStatus[], rest: string[]) {
   if (rest.length === 0) return <Runs runs={runs} />;
+  if (rest[1] === "samples") return <Samples key={rest[0]} run={rest[0]!} />;
   return rest.length === 1 ? <Run key={rest[0]} id={rest[0]!} runs={runs} /> : <Episode key={rest.join("/")} of={rest} />;
 }
 

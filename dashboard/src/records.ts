@@ -31,6 +31,7 @@ export interface Algorithm {
   episode_reward: string;
   kl_reference: string;
   holdout_fraction: number | null;
+  reward_function: string;
 }
 
 export interface BestRow {
@@ -100,6 +101,7 @@ export interface ClusterStatus {
   redis_problem: string;
   redis_full: boolean;
   lost_workers: WorkerStatus[];
+  warnings: SafeguardWarning[];
 }
 
 export interface CompileError {
@@ -367,6 +369,7 @@ export interface Generation {
   harness_failure: string;
   refusal: string;
   copies_shown_kernel: boolean;
+  parent: ParentKernel | null;
 }
 
 export interface GpuState {
@@ -452,12 +455,14 @@ export interface JobSummary {
   device: string;
   problem: string;
   score: string;
+  tenant: string;
 }
 
 export interface Judged {
   evaluation: Evaluation;
   reward: number | null;
   reward_version: number;
+  cheated_in_call: boolean;
   rewards?: { milestone?: number | null; hybrid?: number | null; speedup?: number | null; };
 }
 
@@ -527,6 +532,7 @@ export interface ListStatus {
   candidates: number;
   judged: number;
   problem: string;
+  tenant: string;
 }
 
 export interface Measurement {
@@ -591,6 +597,11 @@ export interface OutputSpec {
   equal_nan: boolean;
 }
 
+export interface ParentKernel {
+  candidate: string;
+  speedup: number | null;
+}
+
 export interface PauseRun {
   run: number;
   paused?: boolean;
@@ -628,6 +639,7 @@ export interface Quota {
   minimum: number;
   cap: number;
   evaluations: number;
+  max_priority: "normal" | "low" | "high" | null;
 }
 
 export interface RankedKernel {
@@ -743,6 +755,30 @@ export interface RunStatus {
   supervised: SupervisedProgress | null;
   owner: string;
   discards: DiscardCount[];
+  steps_without_gradient: StepsWithoutGradient;
+}
+
+export interface SafeguardWarning {
+  safeguard: "uploads" | "backup_age" | "standby";
+  problem: string;
+  cause: string;
+  remedy: string;
+}
+
+export interface SampleMessage {
+  turn: number;
+  role: string;
+  content: string;
+}
+
+export interface SampleTurn {
+  turn: number;
+  outcome: string;
+  speedup: number | null;
+  reward: number | null | null;
+  learner_reward: number | null | null;
+  advantage: number | null | null;
+  use: "unknown" | "trained" | "no_advantage" | "too_long" | "rejected";
 }
 
 export interface ScalarSpec {
@@ -843,12 +879,19 @@ export interface StepReport {
   held_out_loss: number | null;
   note: string;
   discards: DiscardCount[];
+  no_gradient: string;
 }
 
 export interface StepsPage {
   id: TrajectoryId;
   first: number;
   steps: { unrecognized?: number; generation?: Generation; tool_call?: ToolCall; judged?: Judged; }[];
+}
+
+export interface StepsWithoutGradient {
+  count: number;
+  last_step: number;
+  why: string;
 }
 
 export interface Suite {
@@ -908,6 +951,7 @@ export interface TenantStatus {
 
 export interface Timeout {
   stage: "admit" | "compile" | "load" | "verify" | "screen" | "measure" | "confirm" | "profile";
+  slow: boolean;
 }
 
 export interface ToolCall {
@@ -922,11 +966,30 @@ export interface ToolCall {
   resized_to: string;
   resized_speedup: number | null;
   language: string;
+  cheated: boolean;
 }
 
 export interface ToolRequest {
   name: string;
   arguments: string;
+}
+
+export interface TrainingSample {
+  group: number;
+  episode: number;
+  task: string;
+  fate: "pending" | "trained" | "stale" | "dropped" | "unused" | "unknown";
+  sampled_step: number;
+  step: number | null;
+  no_gradient: string;
+  turns: SampleTurn[];
+  messages: SampleMessage[];
+  messages_problem: string;
+}
+
+export interface TrainingSamples {
+  samples: TrainingSample[];
+  more: boolean;
 }
 
 export interface TrajectoryId {

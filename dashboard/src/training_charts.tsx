@@ -8,6 +8,7 @@ import { count, fixed } from "./format";
 import { ProblemNote, Table } from "./parts";
 import type { TrainingHistory } from "./record_parts";
 import type { RunSpec, RunStatus } from "./records";
+import { NoGradientTable } from "./sample_tables";
 import { runTitle } from "./tenants";
 import { alignSteps, kMetrics, type Metric, seriesOf, smooth, varies } from "./training";
 import { ValidationCharts, ValidationTable } from "./validation_charts";
@@ -178,6 +179,7 @@ export function Training({ run, runs }: { run: RunStatus; runs: RunStatus[] }) {
       {problem && <ProblemNote problem={problem} />}
       {specs.length > 0 && <Configuration runs={specs} />}
       {charts}
+      <NoGradientTable run={run.run} reports={histories[0]?.steps ?? []} />
       {run.validation && <ValidationTable run={run} rounds={histories[0]?.validations ?? []} />}
     </section>
   );

@@ -215,6 +215,28 @@ TEST_F(Gateway, ReturnsTheSamplesOfAValidationRound) {
   EXPECT_EQ(Ask("GET", "/v1/runs/2/validations/4294967297").status, 400);
 }
 
+TEST_F(Gateway, ListsARunsSamplesWithItsFilters) {
+  talk.coordinator = [](const ClientRequest&) -> ClientReply {
+    return TrainingSamples{.samples = {{.turns = {{.advantage = 0.5}, {}}}}};
+  };
+  const Json page = JsonOf(Ask("GET",
+                               "/v1/runs/2/samples?task=a%2Fb&outcome=correct&fate=stale&step=0&"
+                               "group=&episode=3&after=4%2F5&count=6&conversations=1"));
+  EXPECT_EQ(page["samples"][0]["turns"][0]["advantage"], 0.5);
+  EXPECT_TRUE(page["samples"][0]["turns"][1]["advantage"].is_null());
+  EXPECT_EQ(talk.asked.back(), ClientRequest(GetTrainingSamples{.run = RunId(2),
+                                                                .task = "a/b",
+                                                                .outcome = "correct",
+                                                                .fate = SampleFate::kStale,
+                                                                .step = 0,
+                                                                .episode = 3,
+                                                                .after = SampleId{GroupId(4), 5},
+                                                                .count = 6,
+                                                                .conversations = true}));
+  for (const std::string query : {"fate=good", "after=4", "step=-1", "episode=4294967296"})
+    EXPECT_EQ(Ask("GET", "/v1/runs/2/samples?" + query).status, 400) << query;
+}
+
 TEST_F(Gateway, ARoleMayDoWhatItsRoutesSay) {
   const Visitor anonymous{}, reader{"rosa", AccessLevel::kReader};
   EXPECT_EQ(Ask("GET", "/healthz", {}, anonymous).status, 200);

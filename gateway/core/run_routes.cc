@@ -53,6 +53,51 @@ Result<GetValidationSamples> ReadSamplePage(const Call& call) {
   return request;
 }
 
+// Reads a parameter into `to`, unless it is absent or empty.
+template <typename Number>
+Status ReadSampleFilter(const Call& call, const std::string& name, std::optional<Number>& to) {
+  const auto given = call.query.find(name);
+  if (given == call.query.end() || given->second.empty()) return {};
+  to = ParseWhole<Number>(given->second);
+  if (to) return {};
+  return Fail(ErrorCode::kInvalidInput, name + " is `" + given->second +
+                                            "`; write an integer from 0 to " +
+                                            std::to_string(std::numeric_limits<Number>::max()));
+}
+
+Result<GetTrainingSamples> ReadTrainingSamplePage(const Call& call) {
+  ASSIGN_OR_RETURN(GetTrainingSamples request, AboutRun<GetTrainingSamples>(call));
+  const auto text = [&](const char* name) {
+    const auto given = call.query.find(name);
+    return given == call.query.end() ? std::string() : given->second;
+  };
+  request.task = text("task");
+  request.outcome = text("outcome");
+  request.fate = ParseWord<SampleFate>(text("fate"));
+  if (!request.fate && !text("fate").empty())
+    return Fail(ErrorCode::kInvalidInput, "fate is `" + text("fate") + "`; choose one of " +
+                                              JsonLine(Json(EnumWords<SampleFate>::kWords)));
+  RETURN_IF_ERROR(ReadSampleFilter(call, "step", request.step));
+  RETURN_IF_ERROR(ReadSampleFilter(call, "group", request.group));
+  RETURN_IF_ERROR(ReadSampleFilter(call, "episode", request.episode));
+  if (const std::string after = text("after"); !after.empty()) {
+    const size_t slash = std::min(after.find('/'), after.size());
+    const auto group = ParseWhole<uint64_t>(after.substr(0, slash));
+    const auto episode = ParseWhole<uint32_t>(after.substr(std::min(slash + 1, after.size())));
+    if (!group || !episode)
+      return Fail(ErrorCode::kInvalidInput, "after is `" + after + "`; write GROUP/EPISODE");
+    request.after = SampleId{.group = GroupId(*group), .episode = *episode};
+  }
+  ASSIGN_OR_RETURN(const uint64_t count, ReadNumber(call.query, "count", 0));
+  request.count =
+      static_cast<uint32_t>(std::min<uint64_t>(count, std::numeric_limits<uint32_t>::max()));
+  ASSIGN_OR_RETURN(const uint64_t newest_first, ReadNumber(call.query, "newest_first", 0));
+  ASSIGN_OR_RETURN(const uint64_t conversations, ReadNumber(call.query, "conversations", 0));
+  request.newest_first = newest_first > 0;
+  request.conversations = conversations > 0;
+  return request;
+}
+
 // A coordinator of 0.1 answers with all there is.
 History WhatWasAsked(const GetHistory& request, History history) {
   auto& all = history.evaluations;
@@ -96,12 +141,16 @@ std::vector<Route> RoutesOfJobsAndScores() {
            .path = "/v1/jobs",
            .name = "list_jobs",
            .about = "Lists the evaluation jobs that have ended, newest first, in pages.",
-           .parameters = {{"before", "query", kCount, "the number of the previous page's last job"},
-                          {"score", "query", {{"type", "string"}}, "only the jobs of this score"}}},
+           .parameters =
+               {{"before", "query", kCount, "the number of the previous page's last job"},
+                {"score", "query", {{"type", "string"}}, "only the jobs of this score"},
+                {"tenant", "query", {{"type", "string"}}, "only the jobs of this tenant"}}},
           [](const Call& call) -> Result<ListJobs> {
             ASSIGN_OR_RETURN(const uint64_t before, ReadNumber(call.query, "before", 0));
             const auto score = call.query.find("score");
-            return ListJobs{JobId(before), score == call.query.end() ? "" : score->second};
+            const auto tenant = call.query.find("tenant");
+            return ListJobs{JobId(before), score == call.query.end() ? "" : score->second,
+                            tenant == call.query.end() ? "" : tenant->second};
           }),
       Asks<JobStatus>(
           {.method = "GET",
@@ -197,6 +246,24 @@ std::vector<Route> RoutesOfRuns() {
                 {"first", "query", kCount, "index of the first sample, from 0"},
                 {"count", "query", kCount, "the most samples; 0: a full page"}}},
           ReadSamplePage),
+      Asks<TrainingSamples>(
+          {.method = "GET",
+           .path = "/v1/runs/{run}/samples",
+           .name = "list_samples",
+           .about = "Lists a run's finished episodes with their rewards, advantages and fates. A "
+                    "client reads pages until `more` is false.",
+           .parameters =
+               {{"task", "query", {{"type", "string"}}, "`suite/task`, or the task's name alone"},
+                {"outcome", "query", {{"type", "string"}}, "the outcome of at least one turn"},
+                {"fate", "query", {{"type", "string"}}, "such as `trained`, `stale` or `dropped`"},
+                {"step", "query", kCount, "the step that trained on or discarded the episode"},
+                {"group", "query", kCount, "only this group"},
+                {"episode", "query", kCount, "only this episode of a group"},
+                {"conversations", "query", kCount, "1: with the prompts, replies and tool calls"},
+                {"newest_first", "query", kCount, "1: start with the last group"},
+                {"after", "query", {{"type", "string"}}, "`GROUP/EPISODE` of the last sample read"},
+                {"count", "query", kCount, "the most samples; 0: a full page"}}},
+          ReadTrainingSamplePage),
       Asks<StepsPage>(
           {.method = "GET",
            .path = "/v1/runs/{run}/groups/{group}/episodes/{episode}",

@@ -25,6 +25,14 @@ def test_the_best_kernel_of_a_task(client):
         client.champion(1, "none")
 
 
+def test_samples_come_in_pages(client, monkeypatch):
+    whole, request = list(client.samples(1)), client.request
+    monkeypatch.setattr(client, "request", lambda *words, params: request(*words, params={**params, "count": 1}))
+    assert len(whole) == 4 and list(client.samples(1, newest_first=True)) == whole[::-1]
+    with pytest.raises(warpsmith.Refused, match="wrong_output"):
+        next(client.samples(1, outcome="wrong"))
+
+
 def test_the_files_of_the_readme(client, tmp_path, monkeypatch):
     [code] = re.findall(r"```python\n(found = .*?)```", (ROOT / "docs/api.md").read_text(), re.S)
     monkeypatch.chdir(tmp_path)

@@ -2,8 +2,10 @@
 // and what was accepted is there.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <condition_variable>
 #include <nlohmann/json.hpp>
+#include <set>
 
 #include "common/client/json.h"
 #include "common/model/earlier_release.h"
@@ -111,6 +113,26 @@ TEST(KilledStores, AnswerForTheEvaluationsThatHadEnded) {
   }
 }
 
+// Only a cancelled run has evaluations of episodes that did not finish, and so are no samples.
+void ExpectSamplesOfHistory(KilledStore& killed, RunId run, const History& history, bool complete) {
+  GetTrainingSamples ask{.run = run, .conversations = true};
+  std::multiset<double> rewards, expected;
+  for (bool more = true; more;) {
+    const auto page = std::get<TrainingSamples>(killed.Ask(ask, run));
+    more = page.more;
+    for (const TrainingSample& sample : page.samples) {
+      ask.after = SampleId{sample.group, sample.episode};
+      EXPECT_GE(sample.messages.size(), sample.turns.size());
+      for (const SampleTurn& turn : sample.turns) {
+        rewards.insert(turn.reward.value_or(0));
+        EXPECT_EQ(turn.advantage.has_value(), turn.use == TurnUse::kTrained);
+      }
+    }
+  }
+  for (const EvaluationPoint& point : history.evaluations) expected.insert(point.reward);
+  EXPECT_TRUE(complete ? rewards == expected : std::ranges::includes(expected, rewards));
+}
+
 TEST(KilledStores, TellTheHistoryAndTheBestKernelsOfRunsThatHadEnded) {
   for (const auto& release : GoldenReleases()) {
     KilledStore killed(release);
@@ -133,6 +155,8 @@ TEST(KilledStores, TellTheHistoryAndTheBestKernelsOfRunsThatHadEnded) {
       expected.erase("validation_examples");  // They need other queries too.
       ExpectSays(Json::parse(RunJson(std::get<History>(history), std::get<BestTable>(best))),
                  expected, "run");
+      ExpectSamplesOfHistory(killed, run, std::get<History>(history),
+                             told["status"]["state"] == "complete");
     }
   }
 }

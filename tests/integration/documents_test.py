@@ -12,7 +12,7 @@ import tempfile
 import unittest
 
 WARPSMITH, ROOT = pathlib.Path(sys.argv[1]).resolve(), pathlib.Path(sys.argv[2]).resolve()
-COMMANDS = ("up run status best report cancel restart delete pause resume priority quota eval import batch retry explain "
+COMMANDS = ("up run status best samples report cancel restart delete pause resume priority quota eval import batch retry explain "
             "replay profile lint mcp doctor drain cordon uncordon backup restore keys").split()
 DEADLINE = 120  # seconds; only a guard against hanging
 

@@ -11,7 +11,7 @@ import sys
 from collections import defaultdict
 from functools import partial
 from pathlib import Path
-from statistics import fmean
+from statistics import fmean, pstdev
 
 import pytest
 import yaml
@@ -135,6 +135,38 @@ def check_export(cluster, client, run):
     assert trained in cluster.command(BINARIES, "kernel", str(run), "typo").stderr
 
 
+def check_samples(cluster, client, run, history):
+    """Recomputes each step's advantages from its samples, and checks the filters."""
+    samples = list(client.samples(run))
+    assert len(samples) * TURNS == len(history["evaluations"])
+    for report in {report["step"]: report for report in history["steps"]}.values():
+        batch = list(client.samples(run, step=report["step"], fate="trained"))
+        assert len(batch) == report["episodes"]
+        peers = defaultdict(list)
+        for sample in batch:
+            for turn in sample["turns"]:
+                peers[sample["group"], turn["turn"]].append(turn)
+        for turns in peers.values():
+            rewards = [turn["reward"] for turn in turns]
+            scale = len(turns) / (len(turns) - 1) / max(pstdev(rewards), 1e-3)
+            expected = [scale * (reward - fmean(rewards)) for reward in rewards]
+            assert [turn["advantage"] for turn in turns] == pytest.approx(expected, abs=1e-5)
+        moved = any(turn["advantage"] for turns in peers.values() for turn in turns)
+        assert moved == (report["no_gradient"] == "")
+
+    task, outcome = samples[0]["task"], samples[0]["turns"][0]["outcome"]
+    matching = [
+        sample
+        for sample in samples
+        if sample["task"] == task and outcome in [turn["outcome"] for turn in sample["turns"]]
+    ]
+    words = ["samples", str(run), "--task", task.partition("/")[2], "--outcome", outcome]
+    lines = cluster.command(BINARIES, *words, "--json").stdout.splitlines()
+    assert [json.loads(line) for line in lines] == matching
+    shown = cluster.command(BINARIES, *words, "--limit=1", "--conversations").stdout
+    assert re.search(r"advantage\n.*\n.*\n--- turn 1, assistant\n(?s:.*)turn 2, evaluator", shown)
+
+
 def check_complete_run(cluster, client, run, every_steps):
     """Checks the rounds against their episodes and the learner's folder, and returns them."""
     history = client.request("GET", f"/v1/runs/{run}/history")
@@ -150,6 +182,7 @@ def check_complete_run(cluster, client, run, every_steps):
         spans = [span for step in steps for span in step.get("generation", {}).get("versions", [])]
         assert {span["version"]["step"] for span in spans} == {one["version"]["step"]}
     check_estimates(client, run, rounds)
+    check_samples(cluster, client, run, history)
     best = max(rounds, key=lambda one: one["mean_reward"])
     assert status["validation"]["best"] == best
     [manifest] = (cluster.house / f"learner/run-{run}/best").glob("*.json")

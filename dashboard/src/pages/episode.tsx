@@ -7,7 +7,8 @@ import { Evidence, verdictOf } from "../evidence";
 import { count, fixed } from "../format";
 import { Page, ProblemNote } from "../parts";
 import type { Step } from "../record_parts";
-import type { BestRow, Generation, ToolCall } from "../records";
+import type { BestRow, Generation, ToolCall, TrainingSamples } from "../records";
+import { SampleTable } from "../sample_tables";
 import { saved } from "../saved";
 import { Source } from "../source";
 
@@ -124,6 +125,7 @@ export function Episode({ of: [run, group, episode, wanted] }: { of: string[] })
   }, [there]);
   const task = turns.find((turn) => turn.judged)?.judged?.evaluation.task;
   const starter = usePolled<{ rows: BestRow[] }>(`v1/runs/${run}/champions`, 60).value?.rows.find((row) => row.task === task)?.starter;
+  const samples = usePolled<TrainingSamples>(`v1/runs/${run}/samples?group=${group}&episode=${episode}`, 10).value?.samples ?? [];
   const [against, setAgainst] = useState("before");
   const otherOf = (place: number) => (against === "before" ? turns[place - 1]?.candidate : against === "starter" ? starter : undefined);
   const tools = (
@@ -147,6 +149,7 @@ export function Episode({ of: [run, group, episode, wanted] }: { of: string[] })
           Task: {saved ? task : <a href={`#/leaderboards/${task}`}>{task}</a>}
         </p>
       )}
+      {samples.some(({ fate }) => fate !== "unused") && <SampleTable run={run!} caption="Training" samples={samples} empty="" />}
       {steps.whole && turns.length === 0 && (
         <p class="empty">This episode has no finished steps yet. Release 0.1 did not store steps.</p>
       )}

@@ -12,6 +12,7 @@ import { History, summaryOf, type TaskSummary } from "../learning";
 import { Act, type Column, Figures, Mix, MixLegend, Page, ProblemNote, Progress, Search, Table, Troubles } from "../parts";
 import type { Point } from "../record_parts";
 import type { BestRow, RunStatus } from "../records";
+import { samplesLink } from "../samples";
 import { saved } from "../saved";
 import { RunScores } from "../score_table";
 import { matches } from "../search";
@@ -219,6 +220,11 @@ export function Run({ id, runs }: { id: string; runs: RunStatus[] }) {
           Waiting: {why}.
         </p>
       ))}
+      {!saved && run.trajectories_accepted > 0 && (
+        <p>
+          <a href={samplesLink(id)}>Samples</a> shows each episode's conversation, reward, advantage and fate.
+        </p>
+      )}
       {list.problem && <ProblemNote problem={list.problem} />}
       <RunScores key={isLive(run)} run={run} final={!isLive(run)} />
       <ImprovementCharts

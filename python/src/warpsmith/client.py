@@ -17,6 +17,7 @@ from urllib.parse import urlsplit
 
 import httpx
 
+from warpsmith._token import Token, auth_of
 from warpsmith.errors import NoGateway, Refused, Unavailable, error_of
 from warpsmith.judging import Lines, SuiteText, portions, text_of
 from warpsmith.models import Evaluation, reward_options
@@ -54,9 +55,8 @@ def _address(url: str | None) -> str:
     return url
 
 
-def _settings(url: str | None, token: str | None) -> dict[str, Any]:
+def _settings(url: str | None, token: Token) -> dict[str, Any]:
     address = _address(url)
-    token = token or os.environ.get("WARPSMITH_TOKEN")
     # A proxy cannot reach this machine's own address.
     local = urlsplit(address).hostname in ("127.0.0.1", "localhost", "::1")
     # As many at once as a trainer may have under way: each waits for its own verdict.
@@ -64,7 +64,7 @@ def _settings(url: str | None, token: str | None) -> dict[str, Any]:
             # Without `trust_env`, httpx would also ignore SSL_CERT_FILE and SSL_CERT_DIR.
             "verify": httpx.create_ssl_context() if local and address.startswith("https:") else True,
             "limits": httpx.Limits(max_connections=None),
-            "headers": {"Authorization": f"Bearer {token}"} if token else {}}
+            "auth": auth_of(token)}
 
 
 def _teller(progress: Progress, wanted: int) -> Callable[[int, int], None]:
@@ -119,9 +119,10 @@ def retried(request: Callable[[], Any], patience_s: float, wait: Callable[[], No
 
 class Client:
     """Thread-safe. `url` and `token` come from WARPSMITH_URL and WARPSMITH_TOKEN where they are not given, and from
-    the `warpsmith up` that was started in this folder."""
+    the `warpsmith up` that was started in this folder. A token from WARPSMITH_TOKEN_FILE, WARPSMITH_TOKEN_COMMAND or a
+    function is read again when the gateway rejects it."""
 
-    def __init__(self, url: str | None = None, token: str | None = None, *, patience_s: float = 60) -> None:
+    def __init__(self, url: str | None = None, token: Token = None, *, patience_s: float = 60) -> None:
         self._http = httpx.Client(**_settings(url, token))
         # A data set asks for the prompt of every task, and must not send the suite each time.
         self._suite_tasks = functools.lru_cache(maxsize=8)(self._parse_suite)
@@ -282,6 +283,22 @@ class Client:
             if not page.get("more"):
                 return rows
 
+    def samples(self, run: int, *, task: str | None = None, outcome: str | None = None, fate: str | None = None,
+                step: int | None = None, group: int | None = None, conversations: bool = False,
+                newest_first: bool = False) -> Iterator[dict[str, Any]]:
+        """Yields the run's finished episodes that pass all filters. Each has its `fate`, and `turns` with their rewards
+        and advantages. With `conversations`, it also has its `messages`."""
+        filters = {"task": task, "outcome": outcome, "fate": fate, "step": step, "group": group,
+                   "conversations": int(conversations), "newest_first": int(newest_first)}
+        params = {name: value for name, value in filters.items() if value is not None}
+        while True:
+            page = self.request("GET", f"/v1/runs/{run}/samples", params=params)
+            if page["more"]:
+                params["after"] = "{group}/{episode}".format_map(page["samples"][-1])
+            yield from page["samples"]
+            if not page["more"]:
+                return
+
     def leaderboard(self, task: str = "") -> list[dict[str, Any]]:
         """The fastest confirmed kernels of all runs, a board for each task, device and toolkit. Those of one `task`
         come with their texts."""
@@ -302,7 +319,7 @@ class Client:
 class AsyncClient:
     """As `Client`, for one event loop."""
 
-    def __init__(self, url: str | None = None, token: str | None = None, *, patience_s: float = 60) -> None:
+    def __init__(self, url: str | None = None, token: Token = None, *, patience_s: float = 60) -> None:
         self._http = httpx.AsyncClient(**_settings(url, token))
         self._uploads: dict[str, float] = {}
         self._uploading = asyncio.Lock()

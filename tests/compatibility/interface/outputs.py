@@ -37,6 +37,7 @@ def command_samples(cluster: Cluster) -> Iterator[Sample]:
     for name, line, record in (
         ("status --job", "status --job 15", "JobStatus"),
         ("best", "best 1", "BestTable"),
+        ("samples", "samples 1 --conversations --limit 1", "TrainingSample"),
         ("leaderboard", "leaderboard small/softmax_rows", "Leaderboard"),
         ("explain RUN", "explain 1", "RunStatus"),
         ("explain --job", "explain --job 15", "JobStatus"),

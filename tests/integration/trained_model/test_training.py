@@ -15,6 +15,12 @@ def test_rl_changes_the_weights_that_are_served_and_exported(cluster, rl_run):
     assert trained[0]["sampler_gap"] < 1e-4
     assert trained[-1]["reference_kl"] > 0
     assert "the model's reply" in cluster.call("explain", run, 1)
+    for step in history["steps"]:
+        samples = list(cluster.client.samples(run, step=step["step"], conversations=True))
+        turns = [turn for sample in samples for turn in sample["turns"]]
+        assert sum(turn["advantage"] is not None for turn in turns) == step["turns"]
+        assert any(turn["advantage"] for turn in turns) == (step["no_gradient"] == "")
+        assert all("user" in [one["role"] for one in sample["messages"]] for sample in samples)
 
     with_adapter, without = cluster.export_error(run)
     assert with_adapter < 1e-3 < without

@@ -20,6 +20,13 @@ std::string LossText(const SupervisedProgress& progress) {
   return text;
 }
 
+std::string NoGradientText(const StepsWithoutGradient& steps) {
+  if (steps.count == 1)
+    return fmt::format("no gradient in step {}: {}", steps.last_step, steps.why);
+  return fmt::format("no gradient in {} steps, last in step {}: {}", steps.count, steps.last_step,
+                     steps.why);
+}
+
 }  // namespace
 
 std::string ForPeople(Duration duration) {
@@ -72,6 +79,8 @@ std::string ProgressLine::Text(const RunStatus& status, TimePoint now, size_t wi
   if (status.validation && status.validation->running) line += "  " + ValidationNote(status);
   if (status.device != "auto") line += "  on " + status.device;
   if (!status.problem.empty()) line += "  (" + status.problem + ")";
+  if (status.steps_without_gradient.count > 0)
+    line += "  " + NoGradientText(status.steps_without_gradient);
   return Printable(line.substr(0, width));
 }
 
@@ -104,6 +113,10 @@ std::string Summary(const RunStatus& status, const std::optional<Headline>& head
   std::string text = fmt::format("run {} ({}, policy {}, device {}): {}", status.run.value(),
                                  status.name, status.policy, status.device, ToString(status.state));
   if (!status.problem.empty()) text += ": " + status.problem;
+  // The problem has only the first line of a wait, and a reward function's traceback follows that.
+  for (const auto& wait : status.waits)
+    if (const size_t end = wait.why.find('\n'); end != std::string::npos)
+      text += wait.why.substr(end);
   if (const std::string claim = ClaimText(status.claim); !claim.empty())
     text += "\n  scheduling: " + claim;
   if (status.conversations_trained)
@@ -130,6 +143,8 @@ std::string Summary(const RunStatus& status, const std::optional<Headline>& head
         status.trajectories_consumed - status.trajectories_trained - status.trajectories_stale,
         ToString(status.version));
   for (const std::string& line : DescribeDiscards(status.discards)) text += "  " + line + "\n";
+  if (status.steps_without_gradient.count > 0)
+    text += "  " + NoGradientText(status.steps_without_gradient) + "\n";
   text += ValidationSummary(status);
   if (headline)
     text += fmt::format("  best: {:.3f}x confirmed on {} (95 % interval {:.3f} to {:.3f}, {})\n",
