@@ -16,6 +16,7 @@ struct ClientCall {
   id @0 :UInt64;
   request @1 :ClientRequest;
   author @2 :Text;  # A gateway names the identity for which it sends the request.
+  asSubmitter @3 :Bool;  # That identity is no operator, even if the gateway's key is one.
 }
 
 struct TenantCall {

@@ -59,7 +59,7 @@ bool Eligibility::HasRoom(const Worker& worker, Credit credit) const {
 }
 
 bool Eligibility::HasUrgentRoom(const Worker& worker, const Job& job) const {
-  return job.evaluation() && state_.ClaimOf(job).priority == Priority::kHigh &&
+  return job.evaluation() && state_.shares.PriorityOf(state_.ClaimOf(job)) == Priority::kHigh &&
          HasRoom(worker, Credit::kUrgent);
 }
 

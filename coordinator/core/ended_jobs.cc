@@ -26,6 +26,7 @@ JobSummary SummaryOfJob(const JobStatus& status) {
   if (status.list) {
     summary.task = status.list->task.id;
     summary.depth = status.list->depth;
+    summary.tenant = TenantOf(status.list->claim);
   }
   std::map<std::string, int64_t> outcomes;
   for (const auto& result : status.results) {

@@ -29,6 +29,23 @@ bool WasResized(const Task& task, DeviceKind kind, const Correct& correct) {
          });
 }
 
+std::vector<size_t> LeavingTenantsBoard(const std::vector<RankedKernel>& in_order) {
+  const size_t last = in_order.size() - 1;
+  const bool failed = !(in_order[last].speedup > 0);
+  for (size_t i = 0; i < last; ++i)
+    if (in_order[i].candidate == in_order[last].candidate) {
+      if (failed) return {i, last};
+      return {in_order[last].speedup_high < in_order[i].speedup_low ? i : last};
+    }
+  if (failed) return {last};
+  const std::vector<bool> records = Records(in_order);
+  std::vector<size_t> beaten;
+  for (size_t i = 0; i <= last; ++i)
+    if (!records[i]) beaten.push_back(i);
+  if (beaten.size() <= kMostBeaten) return {};
+  return {*std::ranges::min_element(beaten, {}, [&](size_t i) { return in_order[i].speedup; })};
+}
+
 }  // namespace
 
 std::optional<Board> BoardOf(const Task& task, const EvaluationJob& list, uint32_t index,
@@ -59,21 +76,16 @@ Board KeyOf(const Board& board) {
 }
 
 std::vector<size_t> LeavingBoard(const std::vector<RankedKernel>& in_order) {
-  const size_t last = in_order.size() - 1;
-  const bool failed = !(in_order[last].speedup > 0);
-  for (size_t i = 0; i < last; ++i)
-    if (in_order[i].candidate == in_order[last].candidate &&
-        in_order[i].tenant == in_order[last].tenant) {
-      if (failed) return {i, last};
-      return {in_order[last].speedup_high < in_order[i].speedup_low ? i : last};
-    }
-  if (failed) return {last};
-  const std::vector<bool> records = Records(in_order);
-  std::vector<size_t> beaten;
-  for (size_t i = 0; i <= last; ++i)
-    if (!records[i]) beaten.push_back(i);
-  if (beaten.size() <= kMostBeaten) return {};
-  return {*std::ranges::min_element(beaten, {}, [&](size_t i) { return in_order[i].speedup; })};
+  std::vector<size_t> places;
+  std::vector<RankedKernel> own;
+  for (size_t i = 0; i < in_order.size(); ++i) {
+    if (in_order[i].tenant != in_order.back().tenant) continue;
+    places.push_back(i);
+    own.push_back(in_order[i]);
+  }
+  std::vector<size_t> leaving = LeavingTenantsBoard(own);
+  for (size_t& index : leaving) index = places[index];
+  return leaving;
 }
 
 void Rank(Board& board, bool brief) {

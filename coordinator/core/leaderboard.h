@@ -28,7 +28,7 @@ Board KeyOf(const Board& board);
 // Places of those that leave a board when the last one has come, ascending. Only texts and
 // speed-ups are looked at. A text keeps the figure of its first confirmation, however often it is
 // judged, unless a later one lies wholly below, and goes when it fails one. Records stay, and of
-// the others the 10 fastest. Equal texts of two tenants are different kernels.
+// the others the 10 fastest. These rules apply to each tenant's kernels separately.
 std::vector<size_t> LeavingBoard(const std::vector<RankedKernel>& in_order);
 
 // Of kernels in the order in which they came: fills in rank and record, and puts the fastest

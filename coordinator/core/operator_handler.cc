@@ -5,10 +5,30 @@
 #include <algorithm>
 
 #include "common/model/known.h"
+#include "coordinator/core/audit.h"
 #include "coordinator/core/request_failures.h"
 #include "coordinator/core/tenant_views.h"
 
 namespace warpsmith {
+
+std::optional<RequestFailed> OperatorHandler::CheckSubmitter(const ClientAsked& asked,
+                                                             RunId id) const {
+  const TrainingRun* run = state_.FindRun(id);
+  if (!asked.call.as_submitter || run == nullptr) return std::nullopt;
+  const auto refuse = [&](const std::string& action) {
+    return FailureReply({ErrorCode::kInvalidInput, "only an operator may " + action});
+  };
+  // ConfineRequest has checked that the run belongs to a bound client's tenant.
+  if (asked.tenant.empty() && run->Status().owner != AuthorOf(asked))
+    return refuse("change a run that another client has submitted");
+  if (const auto* pause = std::get_if<PauseRun>(&asked.call.request);
+      pause != nullptr && !pause->paused && run->paused_by_operator())
+    return refuse("resume this run, because an operator has paused it");
+  if (const auto* change = std::get_if<SetPriority>(&asked.call.request);
+      change != nullptr && Outranks(change->priority, run->claim().priority))
+    return refuse("raise a run's priority");
+  return std::nullopt;
+}
 
 std::optional<ClientReply> OperatorHandler::ChangeRun(
     TimePoint now, RunId id, const std::function<void(TrainingRun&)>& change) {
@@ -22,10 +42,11 @@ std::optional<ClientReply> OperatorHandler::ChangeRun(
   return reporter_.StatusOf(now, *run);
 }
 
-std::optional<ClientReply> OperatorHandler::AnswerTo(TimePoint now, const ClientAsked&,
+std::optional<ClientReply> OperatorHandler::AnswerTo(TimePoint now, const ClientAsked& asked,
                                                      const PauseRun& request) {
+  if (const auto refusal = CheckSubmitter(asked, request.run)) return *refusal;
   return ChangeRun(now, request.run, [&](TrainingRun& run) {
-    run.SetPaused(request.paused);
+    run.SetPaused(request.paused, !asked.call.as_submitter);
     outbox_.Say(request.paused ? "run_paused" : "run_goes_on",
                 {{"run", std::to_string(run.id().value())}});
     if (request.paused) return;
@@ -37,9 +58,10 @@ std::optional<ClientReply> OperatorHandler::AnswerTo(TimePoint now, const Client
   });
 }
 
-std::optional<ClientReply> OperatorHandler::AnswerTo(TimePoint now, const ClientAsked&,
+std::optional<ClientReply> OperatorHandler::AnswerTo(TimePoint now, const ClientAsked& asked,
                                                      const SetPriority& request) {
   if (const Status known = CheckKnown(request); !known) return FailureReply(known.error());
+  if (const auto refusal = CheckSubmitter(asked, request.run)) return *refusal;
   return ChangeRun(now, request.run, [&](TrainingRun& run) {
     run.SetPriority(request.priority);
     outbox_.Say("run_priority", {{"run", std::to_string(run.id().value())},
@@ -55,6 +77,9 @@ std::optional<ClientReply> OperatorHandler::AnswerTo(TimePoint, const ClientAske
   quota.minimum = request.minimum.value_or(quota.minimum);
   quota.cap = request.cap.value_or(quota.cap);
   quota.evaluations = request.evaluations.value_or(quota.evaluations);
+  if (request.max_priority) quota.max_priority = request.max_priority;
+  if (quota.max_priority == Priority::kHigh) quota.max_priority.reset();
+  if (const Status known = CheckKnown(request); !known) return FailureReply(known.error());
   if (const Status checked = CheckTenant(tenant); !checked) return FailureReply(checked.error());
   if (const Status checked = CheckClaim({.weight = quota.weight}); !checked)
     return FailureReply(checked.error());
@@ -68,11 +93,13 @@ std::optional<ClientReply> OperatorHandler::AnswerTo(TimePoint, const ClientAske
     state_.shares.SetQuota(tenant, quota);
     outbox_.Put(TenantChanged{tenant, quota});
     state_.TouchAll();
-    outbox_.Say("quota_changed", {{"tenant", tenant},
-                                  {"weight", std::to_string(quota.weight)},
-                                  {"minimum", std::to_string(quota.minimum)},
-                                  {"cap", std::to_string(quota.cap)},
-                                  {"evaluations", std::to_string(quota.evaluations)}});
+    outbox_.Say("quota_changed",
+                {{"tenant", tenant},
+                 {"weight", std::to_string(quota.weight)},
+                 {"minimum", std::to_string(quota.minimum)},
+                 {"cap", std::to_string(quota.cap)},
+                 {"evaluations", std::to_string(quota.evaluations)},
+                 {"max_priority", ToString(quota.max_priority.value_or(Priority::kHigh))}});
   }
   return TenantStatus{tenant, quota, state_.shares.LeasedOf(tenant)};
 }

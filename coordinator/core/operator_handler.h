@@ -23,6 +23,9 @@ class OperatorHandler {
   std::optional<ClientReply> AnswerTo(TimePoint now, const ClientAsked& asked, const CancelSuite&);
 
  private:
+  // Returns a refusal if a submitter may not make this change to an existing run.
+  [[nodiscard]] std::optional<RequestFailed> CheckSubmitter(const ClientAsked& asked,
+                                                            RunId id) const;
   // Applies `change` if the run is live, and returns its status in either case.
   std::optional<ClientReply> ChangeRun(TimePoint now, RunId id,
                                        const std::function<void(TrainingRun&)>& change);

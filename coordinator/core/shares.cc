@@ -42,6 +42,13 @@ class Merged {
 
 }  // namespace
 
+bool Outranks(Priority first, Priority second) { return RankOf(first) < RankOf(second); }
+
+Priority CappedPriority(Priority priority, const Quota& quota) {
+  const Priority highest = quota.max_priority.value_or(Priority::kHigh);
+  return Outranks(priority, highest) ? highest : priority;
+}
+
 Shares::Place Shares::PlaceOf(uint64_t number, const Entry& entry) {
   return {Share(entry.queue.leased, entry.queue.claim.weight), entry.served, number};
 }
@@ -59,7 +66,8 @@ void Shares::Changed(Tenant& tenant) {
 void Shares::Insert(uint64_t number, Entry& entry) {
   entry.tenant = &TenantNamed(TenantOf(entry.queue.claim));
   Changed(*entry.tenant);
-  entry.level = &entry.tenant->levels[RankOf(entry.queue.claim.priority)];
+  const Priority priority = CappedPriority(entry.queue.claim.priority, entry.tenant->quota);
+  entry.level = &entry.tenant->levels[RankOf(priority)];
   entry.tenant->leased += entry.queue.leased;
   entry.level->leased += entry.queue.leased;
   ++entry.tenant->queues;
@@ -97,8 +105,15 @@ void Shares::Forget(uint64_t number) {
 
 void Shares::SetQuota(const std::string& name, const Quota& quota) {
   Tenant& tenant = TenantNamed(name);
+  const bool changes_classes = tenant.quota.max_priority != quota.max_priority;
   tenant.quota = quota;
   Changed(tenant);
+  if (!changes_classes) return;
+  for (auto& [number, entry] : queues_) {
+    if (entry.tenant != &tenant) continue;
+    Remove(number, entry);
+    Insert(number, entry);
+  }
 }
 
 Quota Shares::QuotaOf(const std::string& tenant) const {

@@ -40,6 +40,11 @@ struct Needs {
   auto operator<=>(const Needs&) const = default;
 };
 
+// Returns whether work of the first class is served before work of the second.
+[[nodiscard]] bool Outranks(Priority first, Priority second);
+// Returns the class in which a tenant with this quota is served.
+[[nodiscard]] Priority CappedPriority(Priority priority, const Quota& quota);
+
 // Pure; not shared among threads.
 class Shares {
  public:
@@ -58,6 +63,9 @@ class Shares {
 
   void SetQuota(const std::string& tenant, const Quota& quota);
   Quota QuotaOf(const std::string& tenant) const;
+  [[nodiscard]] Priority PriorityOf(const Claim& claim) const {
+    return CappedPriority(claim.priority, QuotaOf(TenantOf(claim)));
+  }
   int64_t LeasedOf(const std::string& tenant) const;
   bool AtCap(const std::string& tenant) const { return LeasedOf(tenant) >= QuotaOf(tenant).cap; }
   // Whether its cap lets it use urgent credits.

@@ -203,5 +203,16 @@ TEST_F(SharesTest, NobodyStarves) {
   }
 }
 
+TEST_F(SharesTest, APriorityLimitAppliesToQueuedWorkUntilItIsLifted) {
+  Opens(1, {.priority = Priority::kHigh, .tenant = "vision"});
+  Opens(2, {.tenant = "speech"});
+  shares.SetQuota("vision", {.max_priority = Priority::kNormal});
+  EXPECT_FALSE(shares.HasWork(Credit::kUrgent));
+  EXPECT_EQ(Spread(10)[2], 5);
+  shares.SetQuota("vision", {});
+  EXPECT_TRUE(shares.HasWork(Credit::kUrgent));
+  EXPECT_EQ(Spread(4)[1], 4);
+}
+
 }  // namespace
 }  // namespace warpsmith

@@ -23,6 +23,7 @@ RunStatus StatusReporter::StatusOf(TimePoint now, const TrainingRun& run) const 
   status.jobs_queued = state_.jobs.QueuedOf(run.id());
   status.jobs_leased = state_.jobs.LeasedOf(run.id());
   if (!run.live()) return status;
+  status.claim.priority = state_.shares.PriorityOf(status.claim);
   status.waits = waits_.WaitsOf(now, run);
   if (std::string why = ProblemOf(status.waits, status.jobs_leased > 0); !why.empty())
     status.problem = std::move(why);
@@ -56,7 +57,8 @@ void StatusReporter::TellLists(TimePoint now, const std::string& tenant,
                    .state = ToString(job.state),
                    .candidates = static_cast<int64_t>(job.judged.size()),
                    .judged = static_cast<int64_t>(job.judged.size()) - job.missing,
-                   .problem = ProblemOf(waits_.WaitsOf(now, job), true)};
+                   .problem = ProblemOf(waits_.WaitsOf(now, job), true),
+                   .tenant = TenantOf(state_.ClaimOf(job))};
     if (row.problem.empty()) row.problem = job.problem;
     status.lists.push_back(std::move(row));
   }
@@ -90,6 +92,10 @@ ClusterStatus StatusReporter::Cluster(TimePoint now, const std::string& tenant) 
   status.jobs_cancelled = counts.cancelled;
   status.conservation_error = conservation_error();
   status.problem = outbox_.WhyNoAdmission();
+  status.warnings = SafeguardWarningsOf(state_.safeguards,
+                                        status.learner_alive ? state_.learner_upload_error : "");
+  if (!tenant.empty())
+    for (SafeguardWarning& warning : status.warnings) warning.cause.clear();
   status.tenants = state_.shares.Tenants();
   state_.gpu_time.AddTo(status.tenants);
   std::erase_if(status.tenants,

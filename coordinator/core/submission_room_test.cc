@@ -20,14 +20,14 @@ TEST(SubmissionRoom, OneClientGetsHalfOfItUnderWhateverAddress) {
   EXPECT_EQ(refused.error().code, ErrorCode::kExhausted);
   EXPECT_THAT(refused.error().message, HasSubstr("4.0 MB of alice's submissions"));
   EXPECT_THAT(refused.error().message, HasSubstr("submit it again when some have ended"));
-  EXPECT_TRUE(room.Check(kBob, 4 * kMegabyte));
+  EXPECT_TRUE(room.Check(kBob, 2 * kMegabyte));
 }
 
 TEST(SubmissionRoom, AllTogetherGetAllOfIt) {
   SubmissionRoom room(10 * kMegabyte);
   room.Hold(RunId(1), kHere, 7 * kMegabyte);  // without keys all are of this machine
   room.Hold(JobId(1), kAlice, 2 * kMegabyte);
-  EXPECT_THAT(room.Check(kBob, kMegabyte).error().message, HasSubstr("9.0 MB of submissions"));
+  EXPECT_THAT(room.Check(kHere, kMegabyte).error().message, HasSubstr("9.0 MB of submissions"));
 }
 
 TEST(SubmissionRoom, WhatHasEndedTakesNothing) {
@@ -47,6 +47,30 @@ TEST(SubmissionRoom, ManySmallOnesAreMuch) {
   uint64_t count = 0;
   while (room.Check(kHere, 0)) room.Hold(JobId(++count), kHere, 0);
   EXPECT_EQ(count, 1024u);
+}
+
+TEST(SubmissionRoom, TenantsBehindOneKeyLeaveRoomForANewcomer) {
+  SubmissionRoom room(1024 * kMegabyte);
+  uint64_t jobs = 0;
+  for (const char* tenant : {"a", "b", "c", "d", "e"}) {
+    const Claim claim{.tenant = tenant};
+    ASSERT_TRUE(room.Check(kAlice, 8 * kMegabyte, claim)) << tenant;
+    while (room.Check(kAlice, kMegabyte, claim)) room.Hold(JobId(++jobs), kAlice, kMegabyte, claim);
+  }
+  EXPECT_THAT(room.Check(kAlice, kMegabyte, {.tenant = "a"}).error().message,
+              HasSubstr("of tenant a's submissions"));
+  EXPECT_LT(room.bytes(), 1024 * kMegabyte);
+}
+
+TEST(SubmissionRoom, OneTenantCannotTakeAllSetsOfDeviceNeeds) {
+  SubmissionRoom room(10 * kMegabyte);
+  Claim claim{.tenant = "vision", .needs = {.memory_gb = 1}};
+  for (; room.Check(kAlice, 0, claim); ++claim.needs.memory_gb)
+    room.Hold(JobId(claim.needs.memory_gb), kAlice, 0, claim);
+  EXPECT_THAT(room.Check(kAlice, 0, claim).error().message,
+              HasSubstr("32 different sets of device needs are in use"));
+  claim.tenant = "speech";
+  EXPECT_TRUE(room.Check(kAlice, 0, claim));
 }
 
 }  // namespace

@@ -162,15 +162,23 @@ void Submissions::Remember(const std::string& key, JobId job) {
 }
 
 void Submissions::Ended(JobId list) {
-  if (const auto live = live_.extract(list)) ended_.push_back(live.mapped());
+  const auto live = live_.extract(list);
+  if (!live) return;
+  ended_[QualifierOf(live.mapped()->first)].push_back(live.mapped());
+  ++ended_count_;
 }
 
 std::vector<JobId> Submissions::ForgetOldLists(size_t keep) {
   std::vector<JobId> old;
-  if (ended_.size() < keep + kListsAtOnce) return old;
-  for (; ended_.size() > keep && old.size() < 2 * kListsAtOnce; ended_.pop_front()) {
-    old.push_back(ended_.front()->second);
-    jobs_.erase(jobs_.find(ended_.front()->first));
+  if (ended_count_ < keep + kListsAtOnce) return old;
+  for (; ended_count_ > keep && old.size() < 2 * kListsAtOnce; --ended_count_) {
+    const auto largest =
+        std::ranges::max_element(ended_, {}, [](const auto& one) { return one.second.size(); });
+    std::deque<const List*>& lists = largest->second;
+    old.push_back(lists.front()->second);
+    jobs_.erase(jobs_.find(lists.front()->first));
+    lists.pop_front();
+    if (lists.empty()) ended_.erase(largest);
   }
   return old;
 }

@@ -39,7 +39,8 @@ class Submissions {
   void Forget(const std::string& run_key) { runs_.erase(run_key); }
   // Nothing more comes of it. Finalists, which nobody submitted, are not counted.
   void Ended(JobId list);
-  // The lists that ended first, beyond the newest `keep` that have; from now on they are not known.
+  // Forgets and returns the ended jobs beyond `keep`. Each is the oldest of the tenant that has the
+  // most, and unbound clients count as one tenant.
   // Nothing while they are too few to be worth a write.
   std::vector<JobId> ForgetOldLists(size_t keep);
 
@@ -49,7 +50,8 @@ class Submissions {
   std::map<std::string, RunId> runs_;
   std::unordered_map<std::string, JobId> jobs_;
   std::map<JobId, const List*> live_;
-  std::deque<const List*> ended_;
+  std::map<std::string, std::deque<const List*>> ended_;  // No tenant's queue is empty.
+  size_t ended_count_ = 0;
 };
 
 }  // namespace warpsmith

@@ -116,5 +116,17 @@ TEST(Submissions, OldListsGoAsFastAsNewOnesEnd) {
   EXPECT_EQ(ended - forgotten, 100u);
 }
 
+TEST(Submissions, RetentionTakesTheJobsOfTheTenantThatHasTheMost) {
+  Submissions submissions;
+  for (uint64_t job = 1; job <= 400; ++job) {
+    submissions.Remember((job <= 10 ? "speech\n" : "vision\n") + std::to_string(job), JobId(job));
+    submissions.Ended(JobId(job));
+  }
+  EXPECT_EQ(submissions.ForgetOldLists(100).size(), 300U);
+  EXPECT_TRUE(submissions.FindJob("speech\n1"));
+  EXPECT_FALSE(submissions.FindJob("vision\n310"));
+  EXPECT_TRUE(submissions.FindJob("vision\n311"));
+}
+
 }  // namespace
 }  // namespace warpsmith

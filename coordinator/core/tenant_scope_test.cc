@@ -17,9 +17,13 @@ using testing::Pair;
 // Everything of the tenant `secret` has that word in it, and has the number 1 or is a job.
 class TenantScope : public CoordinatorTest {
  protected:
-  ClientReply AskAs(const std::string& tenant, ClientRequest request) {
+  ClientReply AskAs(const std::string& tenant, ClientRequest request,
+                    const std::string& author = "alice", bool as_submitter = false) {
     done.clear();
-    Do(ClientAsked{ClientId("client"), {++calls, std::move(request), "alice"}, tenant, "gateway"});
+    Do(ClientAsked{ClientId("client"),
+                   {++calls, std::move(request), author, as_submitter},
+                   tenant,
+                   "gateway"});
     for (const Effect& effect : done) {
       if (const auto* answer = std::get_if<AnswerClient>(&effect)) return answer->answer.reply;
       if (const auto* query = std::get_if<QueryStore>(&effect)) return image.Query(*query);
@@ -174,6 +178,69 @@ TEST_F(TenantScope, EachChangeIsLoggedWithItsAuthor) {
                          !std::holds_alternative<Unrecognized>(request);
     EXPECT_EQ(wrote_audit, changes) << JsonLine(ToJson(request));
   }
+}
+
+TEST_F(TenantScope, ASubmitterPausesAndResumesOnlyItsOwnRuns) {
+  const RunId run = std::get<RunAccepted>(AskAs("vision", SubmitRun{"key", RandomSpec()})).run;
+  EXPECT_THAT(std::get<RequestFailed>(AskAs("", PauseRun{run}, "bob", true)).why,
+              HasSubstr("another client"));
+  EXPECT_TRUE(std::get<RunStatus>(AskAs("", PauseRun{run}, "alice", true)).paused);
+  Restart();
+  EXPECT_FALSE(std::get<RunStatus>(AskAs("vision", PauseRun{run, false}, "bob", true)).paused);
+}
+
+TEST_F(TenantScope, ASubmitterCannotLiftAnOperatorsPause) {
+  const RunId run = std::get<RunAccepted>(AskAs("vision", SubmitRun{"key", RandomSpec()})).run;
+  AskAs("", PauseRun{run}, "olga");
+  AskAs("vision", PauseRun{run}, "alice", true);
+  Restart();
+  EXPECT_THAT(std::get<RequestFailed>(AskAs("vision", PauseRun{run, false}, "alice", true)).why,
+              HasSubstr("an operator has paused it"));
+  EXPECT_FALSE(std::get<RunStatus>(AskAs("", PauseRun{run, false}, "olga")).paused);
+}
+
+TEST_F(TenantScope, ASubmitterLowersAPriorityButCannotRaiseIt) {
+  const RunId run = std::get<RunAccepted>(AskAs("vision", SubmitRun{"key", RandomSpec()})).run;
+  AskAs("vision", SetPriority{run, Priority::kLow}, "alice", true);
+  const ClientReply raised = AskAs("vision", SetPriority{run, Priority::kNormal}, "alice", true);
+  EXPECT_THAT(std::get<RequestFailed>(raised).why, HasSubstr("only an operator may raise"));
+  EXPECT_EQ(StatusOf(run).claim.priority, Priority::kLow);
+}
+
+TEST_F(TenantScope, APriorityLimitIsDurableAndShownInTheStatus) {
+  AskAs("", SetQuota{.tenant = "vision", .max_priority = Priority::kLow});
+  RunSpec spec = RandomSpec();
+  spec.claim.priority = Priority::kHigh;
+  const RunId run = std::get<RunAccepted>(AskAs("vision", SubmitRun{"key", spec})).run;
+  Restart();
+  EXPECT_EQ(StatusOf(run).claim.priority, Priority::kLow);
+  const ClientReply lifted =
+      AskAs("", SetQuota{.tenant = "vision", .max_priority = Priority::kHigh});
+  EXPECT_EQ(std::get<TenantStatus>(lifted).quota, Quota{});
+  EXPECT_EQ(StatusOf(run).claim.priority, Priority::kHigh);
+}
+
+TEST_F(TenantScope, ABacklogBlocksNoOtherTenantAndStillCountsAfterARestart) {
+  settings.max_submitted_bytes = 7 << 20;
+  Restart();
+  const auto accepts = [&](const std::string& tenant) {
+    SubmitEvaluation job = SecretJob(std::to_string(calls));
+    job.job.candidates = {std::string(1 << 20, 'x')};
+    return std::holds_alternative<JobAccepted>(AskAs(tenant, job));
+  };
+  ASSERT_TRUE(accepts("vision"));
+  for (int more = 0; accepts("vision"); ++more) ASSERT_LT(more, 3);
+  EXPECT_TRUE(accepts("speech"));
+  Restart();
+  EXPECT_FALSE(accepts("vision"));
+}
+
+TEST_F(TenantScope, JobListsNameTheirTenantAndCanBeFilteredByIt) {
+  MakeSecretWork();
+  EXPECT_EQ(std::get<ClusterStatus>(AskAs("", GetCluster{})).lists.at(0).tenant, "secret");
+  EXPECT_EQ(std::get<JobList>(AskAs("", ListJobs{.tenant = "secret"})).jobs.at(0).tenant, "secret");
+  EXPECT_TRUE(std::get<JobList>(AskAs("", ListJobs{.tenant = "other"})).jobs.empty());
+  EXPECT_TRUE(std::holds_alternative<RequestFailed>(AskAs("other", ListJobs{.tenant = "secret"})));
 }
 
 }  // namespace

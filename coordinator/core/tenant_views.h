@@ -23,6 +23,12 @@ namespace warpsmith {
   return name.substr(name.find('\n') + 1);
 }
 
+// Returns the tenant of a qualified name, or an empty string if an unbound client chose the name.
+[[nodiscard]] inline std::string QualifierOf(const std::string& name) {
+  const size_t end = name.find('\n');
+  return end == std::string::npos ? "" : name.substr(0, end);
+}
+
 // Keeps the newest scores that the tenant sees.
 [[nodiscard]] inline ScoreList ScoresFor(const std::string& tenant, ScoreList list) {
   std::erase_if(list.scores,

@@ -133,8 +133,7 @@ TEST_F(LoopTest, OnlyAnOperatorChangesTheWorkOfOthers) {
   };
   const PeerIdentity client{Role::kClient, "alice"}, chief{Role::kOperator, "olga"};
   for (const ClientRequest& request :
-       {ClientRequest(PauseRun{RunId(1)}), ClientRequest(SetPriority{RunId(1), Priority::kHigh}),
-        ClientRequest(CancelSuite{"s"}), ClientRequest(SetQuota{.tenant = "vision", .cap = 4})}) {
+       {ClientRequest(CancelSuite{"s"}), ClientRequest(SetQuota{.tenant = "vision", .cap = 4})}) {
     const auto refused = answer(client, request);
     ASSERT_TRUE(std::holds_alternative<RequestFailed>(refused));
     EXPECT_NE(std::get<RequestFailed>(refused).why.find("only an operator"), std::string::npos);

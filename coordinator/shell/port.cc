@@ -166,6 +166,7 @@ void CoordinatorPort::Hear(ClientAsked asked, const std::optional<PeerIdentity>&
     if (!sender->tenant.empty() && asked.tenant != sender->tenant)
       return refuse("the key " + sender->name + " is bound to another tenant than the token");
     asked.key = sender->name;
+    if (sender->role != Role::kOperator) asked.call.as_submitter = true;
   }
   round_.emplace_back(std::move(asked));
 }

@@ -98,20 +98,20 @@ Result<std::vector<ArchivedKernel>> ArchiveOf(Database& database, const ArchiveQ
   return ArchiveFrom(std::move(pool), query);
 }
 
-Result<bool> FeedsUnfinishedGroup(Database& database, JobId episode, bool continues,
-                                  uint64_t parents) {
+Result<bool> FeedsUnfinishedGroup(Database& database, JobId episode, const ArchiveQuery& reader) {
   std::optional<ArchiveQuery> query;
   RETURN_IF_ERROR(database.Each(
-      "SELECT live.run, live.task, live.grp FROM jobs AS old "
+      "SELECT live.task, live.grp FROM jobs AS old "
       "CROSS JOIN jobs AS live INDEXED BY jobs_unfinished "
-      "WHERE old.job = ? AND live.state < 2 AND live.run = old.run AND live.task = old.task "
+      "WHERE old.job = ? AND live.state < 2 AND live.run = ? AND live.task = old.task "
       "LIMIT 1",
       [&](const Row& row) -> Status {
-        query = {RunId(row.Id(0)), TaskId(row.Text(1)), GroupId(row.Id(2)), 0, continues};
-        query->parents = parents;
+        query = reader;
+        query->task = TaskId(row.Text(0));
+        query->group = GroupId(row.Id(1));
         return {};
       },
-      episode.value()));
+      episode.value(), reader.run.value()));
   if (!query) return false;
   ASSIGN_OR_RETURN(const std::vector<JudgedStep> pool, ReadArchivePool(database, *query));
   return std::ranges::count(pool, episode, &JudgedStep::job) > 0;

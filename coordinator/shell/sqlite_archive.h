@@ -13,8 +13,9 @@ namespace warpsmith {
                                                             const ArchiveQuery& query);
 
 // Returns whether deleting an episode's steps could change the archive of an unfinished group. The
-// episode's run must have an archive. `continues` and `parents` are as in ArchiveQuery.
-[[nodiscard]] Result<bool> FeedsUnfinishedGroup(Database& database, JobId episode, bool continues,
-                                                uint64_t parents);
+// group is one of `reader.run`, which must have an archive. The task and the group of `reader` are
+// ignored.
+[[nodiscard]] Result<bool> FeedsUnfinishedGroup(Database& database, JobId episode,
+                                                const ArchiveQuery& reader);
 
 }  // namespace warpsmith

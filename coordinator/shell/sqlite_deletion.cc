@@ -7,6 +7,7 @@
 
 #include "coordinator/shell/sqlite_blobs.h"
 #include "coordinator/shell/sqlite_outgoing.h"
+#include "coordinator/shell/sqlite_runs.h"
 
 namespace warpsmith {
 namespace {
@@ -26,6 +27,7 @@ constexpr const char* kPieces[] = {
     "(SELECT grp FROM validation_samples WHERE run = ?1 LIMIT 256) RETURNING 1",
     "DELETE FROM forks WHERE run = ? RETURNING 1",
     "DELETE FROM checkpoints WHERE run = ? RETURNING 1",
+    "DELETE FROM deleted_runs WHERE run = ? RETURNING 1",
 };
 
 // Of those that no other list has.
@@ -62,6 +64,8 @@ Status DeleteRunRow(Database& db, uint64_t run, bool expired) {
   RETURN_IF_ERROR(KeepHighest(db, "last_job", static_cast<uint64_t>(*last_job)));
   RETURN_IF_ERROR(db.Run("INSERT INTO meta VALUES (?, ?)",
                          (expired ? "expired_run_" : "deleted_run_") + std::to_string(run), run));
+  ASSIGN_OR_RETURN(const std::string tenant, ReadRunTenant(db, RunId(run)));
+  RETURN_IF_ERROR(db.Run("INSERT INTO deleted_runs VALUES (?, ?)", run, tenant));
   return db.Run("DELETE FROM runs WHERE run = ?", run);
 }
 

@@ -22,13 +22,14 @@ Status WriteKernel(Database& db, const Board& board) {
   std::vector<RankedKernel> kernels;
   std::vector<int64_t> rows;
   RETURN_IF_ERROR(db.Each(
-      "SELECT kernel, candidate, speedup, low, high FROM kernels WHERE board = ? "
+      "SELECT kernel, candidate, speedup, low, high, tenant FROM kernels WHERE board = ? "
       "ORDER BY kernel",
       [&](const Row& row) -> Status {
         rows.push_back(row.Int(0));
         kernels.push_back({.speedup = row.Real(2),
                            .speedup_low = row.Real(3),
                            .speedup_high = row.Real(4),
+                           .tenant = row.Text(5),
                            .candidate = row.Text(1)});
         return {};
       },
@@ -36,12 +37,17 @@ Status WriteKernel(Database& db, const Board& board) {
   RankedKernel newest = board.kernels.at(0);
   newest.candidate = Sha256Hex(newest.candidate);
   for (size_t i = 0; i < rows.size(); ++i) {
-    if (kernels[i].candidate != newest.candidate) continue;
-    // A damaged record counts as this tenant's, so that the new one can replace it.
+    if (!kernels[i].tenant.empty()) continue;
+    // A row from before format 15 has its tenant only in the record. A damaged record counts as
+    // this tenant's, so that the new one can replace it.
     const auto stored = ReadRecord(db, kNoJob, rows[i]).and_then([](const std::string& bytes) {
       return Decode<Board>(bytes);
     });
+    if (!stored && stored.error().code == ErrorCode::kUnavailable)
+      return tl::unexpected(stored.error());
     kernels[i].tenant = stored ? stored->kernels.at(0).tenant : newest.tenant;
+    RETURN_IF_ERROR(
+        db.Run("UPDATE kernels SET tenant = ? WHERE kernel = ?", kernels[i].tenant, rows[i]));
   }
   kernels.push_back(newest);
   bool stays = true;
@@ -56,14 +62,14 @@ Status WriteKernel(Database& db, const Board& board) {
   if (!stays) return {};
   int64_t row = 0;
   RETURN_IF_ERROR(db.Each(
-      "INSERT INTO kernels (task, board, candidate, speedup, low, high) "
-      "VALUES (?, ?, ?, ?, ?, ?) RETURNING kernel",
+      "INSERT INTO kernels (task, board, candidate, speedup, low, high, tenant) "
+      "VALUES (?, ?, ?, ?, ?, ?, ?) RETURNING kernel",
       [&](const Row& made) -> Status {
         row = made.Int(0);
         return {};
       },
       board.task.id.value(), key, newest.candidate, newest.speedup, newest.speedup_low,
-      newest.speedup_high));
+      newest.speedup_high, newest.tenant));
   return WriteRecord(db, kNoJob, row, Encode(board));
 }
 

@@ -6,6 +6,7 @@
 #include "coordinator/core/testing.h"
 #include "coordinator/shell/sqlite_queries.h"
 #include "coordinator/shell/sqlite_records.h"
+#include "coordinator/shell/sqlite_runs.h"
 #include "coordinator/shell/testing_store.h"
 
 namespace warpsmith {
@@ -53,7 +54,8 @@ TEST_F(StoreListingsTest, ListsOnlySubmittedJobsThatHaveEnded) {
                             .candidates = 4,
                             .outcomes = {{"compile_error", 1}, {"correct", 2}},
                             .best_speedup = 3,
-                            .device = "H200"};
+                            .device = "H200",
+                            .tenant = "default"};
   EXPECT_EQ(Ask<JobList>(ListJobs{}), JobList{.jobs = {expected}});
 }
 
@@ -101,6 +103,7 @@ TEST_F(StoreListingsTest, ShowsATenantOnlyItsOwnJobsAndScores) {
     return reply;
   };
   EXPECT_EQ(std::get<JobList>(ask(ListJobs{})).jobs.size(), 1U);
+  EXPECT_EQ(std::get<JobList>(ask(ListJobs{})).jobs.at(0).tenant, "vision");
   EXPECT_EQ(std::get<JobStatus>(ask(GetJob{JobId(1)})).job, JobId(1));
   EXPECT_EQ(std::get<RequestFailed>(ask(GetJob{JobId(2)})).code, "not_found");
   EXPECT_EQ(std::get<ScoreList>(ask(ListScores{})).scores,
@@ -118,6 +121,14 @@ TEST_F(StoreListingsTest, ARunsConfirmationBelongsToTheRunsTenant) {
     EXPECT_EQ(reply, image.Query(query));
     EXPECT_EQ(std::holds_alternative<JobStatus>(reply), tenant == "vision");
   }
+}
+
+TEST_F(StoreListingsTest, AnExpiredRunKeepsItsTenantForTheArchive) {
+  RunSpec spec = RandomSpec();
+  spec.claim.tenant = "vision";
+  Put({RunAdded{RunId(1), "key", spec}, RunChanged{RunId(1), RunState::kCancelled}});
+  Put({RunDeleted{RunId(1), /*expired=*/true}});
+  EXPECT_EQ(ReadRunTenant(*db, RunId(1)).value(), "vision");
 }
 
 TEST_F(StoreListingsTest, ATenantNeitherSeesNorRemovesAnothersEntryOnASharedBoard) {
@@ -141,6 +152,28 @@ TEST_F(StoreListingsTest, ATenantNeitherSeesNorRemovesAnothersEntryOnASharedBoar
     const Board& board = std::get<Leaderboard>(reply).boards.at(0);
     EXPECT_EQ(board.task.starter, tenant);
     EXPECT_EQ(board.kernels.size(), 1U);
+  }
+}
+
+TEST_F(StoreListingsTest, ATenantsFasterKernelsDoNotDisplaceThoseOfAnother) {
+  const auto confirm = [&](const std::string& tenant, int speedup) {
+    Board board{.task = task->task};
+    board.kernels = {{.speedup = 1.0 * speedup,
+                      .speedup_low = 1.0 * speedup,
+                      .speedup_high = 1.0 * speedup,
+                      .tenant = tenant,
+                      .candidate = std::to_string(speedup)}};
+    Put({KernelConfirmed{board}});
+  };
+  confirm("vision", 100);
+  confirm("speech", 1);
+  ASSERT_TRUE(db->Execute("UPDATE kernels SET tenant = ''")) << "as after the migration";
+  for (int speedup = 2; speedup < 20; ++speedup) confirm("vision", speedup);
+  for (const auto& [tenant, count] : {std::pair("speech", 1U), std::pair("vision", 11U)}) {
+    const QueryStore query{.call = {.request = GetLeaderboard{}}, .tenant = tenant};
+    const ClientReply reply = AnswerQuery(*db, query).value();
+    EXPECT_EQ(reply, image.Query(query));
+    EXPECT_EQ(std::get<Leaderboard>(reply).boards.at(0).kernels.size(), count);
   }
 }
 

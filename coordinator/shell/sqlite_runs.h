@@ -7,6 +7,14 @@
 
 namespace warpsmith {
 
+// These are the values of the column `paused`. Before format 15, only operators paused runs.
+constexpr int kPausedByOperator = 1;
+constexpr int kPausedByOthers = 2;
+
+// Returns the tenant of a run that exists or whose deletion is in progress. It is empty if the spec
+// is damaged, or if an earlier release deleted the run.
+[[nodiscard]] Result<std::string> ReadRunTenant(Database& db, RunId run);
+
 // With its suites. Empty: there is no such run.
 Result<RunSpec> ReadSpec(Database& database, RunId run);
 

@@ -8,7 +8,7 @@ namespace warpsmith {
 
 // Raised with every change of a table. A file of an earlier format is brought to this one when it
 // is opened (kMigrations), one of a later format is refused; neither is ever misread.
-constexpr int kSchemaVersion = 14;
+constexpr int kSchemaVersion = 15;
 
 // Ids and places are 64-bit integers; states and fates are the numbers of their enums; payload
 // and evaluation are wire-encoded records. `ord` is the order of acceptance.
@@ -132,7 +132,7 @@ ALTER TABLE jobs ADD COLUMN finalist_of INTEGER;
 CREATE INDEX jobs_of_finalists ON jobs (finalist_of) WHERE finalist_of IS NOT NULL;
 )sql";
 
-// Quotas of tenants, as schema/client.capnp has them. Part of the schema, and of a migration.
+// Quotas of tenants, as schema/operations.capnp has them. Part of the schema, and of a migration.
 constexpr const char* kTenantTable = R"sql(
 CREATE TABLE tenants (
   tenant TEXT PRIMARY KEY, weight INTEGER NOT NULL, minimum INTEGER NOT NULL, cap INTEGER NOT NULL,
@@ -271,6 +271,14 @@ CREATE TABLE gpu_time (tenant TEXT PRIMARY KEY, seconds REAL NOT NULL) WITHOUT R
 CREATE TABLE outgoing (job INTEGER PRIMARY KEY);
 )sql";
 
+// `max_priority` is NULL without a limit. A deleted run stays in `deleted_runs` while its episodes
+// do, because an archive names their tenant. Likewise.
+constexpr const char* kTenantColumns = R"sql(
+ALTER TABLE tenants ADD COLUMN max_priority INTEGER;
+ALTER TABLE kernels ADD COLUMN tenant TEXT NOT NULL DEFAULT '';
+CREATE TABLE deleted_runs (run INTEGER PRIMARY KEY, tenant TEXT NOT NULL);
+)sql";
+
 // These statements make a new store.
 constexpr std::initializer_list<const char*> kAllTables = {kSchema,
                                                            kRecordTables,
@@ -285,7 +293,8 @@ constexpr std::initializer_list<const char*> kAllTables = {kSchema,
                                                            kModelPinTable,
                                                            kValidationTable,
                                                            kValidationSampleTables,
-                                                           kOwnerTables};
+                                                           kOwnerTables,
+                                                           kTenantColumns};
 
 constexpr const char* kClaimColumns = R"sql(
 ALTER TABLE runs ADD COLUMN priority INTEGER NOT NULL DEFAULT 0;
@@ -339,6 +348,7 @@ constexpr std::initializer_list<const char*> kMigrations[] = {
     {"ALTER TABLE evaluations ADD COLUMN speedup_compile REAL NOT NULL DEFAULT 0",
      "ALTER TABLE runs ADD COLUMN supervised TEXT NOT NULL DEFAULT ''", kValidationSampleTables},
     {kOwnerTables},
+    {kTenantColumns},
 };
 static_assert(std::size(kMigrations) == kSchemaVersion - 1);
 

@@ -125,7 +125,7 @@ class SqliteStoreTest : public testing::Test {
     Put({RunAdded{RunId(1), "key", GrammarSpec(), 17}});
     Put({RunChanged{RunId(1), RunState::kRunning, "host", 16, 2, 0, "", Priority::kHigh, true}});
     Put({TenantChanged{"vision", {3, 1, 8, 1000}}, TenantChanged{"default", {}},
-         TenantChanged{"vision", {3, 1, 8, 992}}});
+         TenantChanged{"vision", {3, 1, 8, 992, Priority::kNormal}}});
     for (uint32_t episode : {0, 1, 2}) PutJob(episode + 1, Id(episode));
     for (uint32_t episode : {1, 0}) {
       PutSteps(episode + 1, Id(episode), MakeTurns(TaskId("small/add"), 0, 1, {1, episode}));

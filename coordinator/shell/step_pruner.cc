@@ -7,7 +7,9 @@
 #include <vector>
 
 #include "common/model/policy_kind.h"
+#include "common/model/validation.h"
 #include "common/runtime/log.h"
+#include "coordinator/core/runs.h"
 #include "coordinator/shell/sqlite_archive.h"
 #include "coordinator/shell/sqlite_blobs.h"
 #include "coordinator/shell/sqlite_runs.h"
@@ -41,38 +43,63 @@ SELECT 1 FROM evaluations AS own WHERE own.job = ? AND own.place IS NOT NULL AND
       AND speedup >= own.speedup AND ord < own.ord LIMIT 1 OFFSET 2)
 )sql";
 
+constexpr const char* kLaterUnendedRuns = R"sql(
+SELECT run FROM runs WHERE run > ? AND NOT EXISTS (SELECT 1 FROM summaries WHERE run = runs.run)
+)sql";
+
 }  // namespace
 
-Result<bool> StepPruner::IsExpendable(Database& db, uint64_t job) {
-  std::optional<uint64_t> run;
-  RETURN_IF_ERROR(db.Each(
-      kExpendableEpisode,
-      [&](const Row& row) -> Status {
-        run = row.Id(0);
-        return {};
-      },
-      job));
-  if (!run) return false;
+Result<bool> StepPruner::IsExpendable(Database& db, uint64_t run, uint64_t job) {
   ASSIGN_OR_RETURN(const bool is_reported, HasReportedValidationKernel(db, JobId(job)));
   if (is_reported) return false;
-  if (!policies_.contains(*run)) {
-    const Result<RunSpec> spec = ReadSpec(db, RunId(*run));
-    RETURN_IF_ERROR(UnlessBroken(spec.map([](const RunSpec&) {})));
-    policies_[*run] = spec ? PolicyOf(*spec) : PolicySpec();
-  }
-  const PolicySpec& policy = policies_[*run];
-  if (ArchiveSizeOf(policy) == 0) return true;
+  ASSIGN_OR_RETURN(const ArchiveSettings settings, SettingsOf(db, RunId(run)));
   bool improves = false;
   const auto found = [&](const Row&) -> Status {
     improves = true;
     return {};
   };
-  if (ContinuesFromArchive(policy)) RETURN_IF_ERROR(db.Each(kImprovingEpisode, found, job));
+  if (ArchiveSizeOf(settings.policy) > 0 && ContinuesFromArchive(settings.policy))
+    RETURN_IF_ERROR(db.Each(kImprovingEpisode, found, job));
   if (improves) return false;
-  ASSIGN_OR_RETURN(
-      const bool is_needed,
-      FeedsUnfinishedGroup(db, JobId(job), ContinuesFromArchive(policy), ArchiveParentsOf(policy)));
+  ASSIGN_OR_RETURN(const bool is_needed, IsInUsedArchive(db, RunId(run), JobId(job)));
   return !is_needed;
+}
+
+Result<bool> StepPruner::IsInUsedArchive(Database& db, RunId run, JobId episode) {
+  std::vector<RunId> readers = {run};
+  RETURN_IF_ERROR(db.Each(
+      kLaterUnendedRuns,
+      [&](const Row& row) -> Status {
+        readers.emplace_back(row.Id(0));
+        return {};
+      },
+      run.value()));
+  for (const RunId reader : readers) {
+    ASSIGN_OR_RETURN(ArchiveSettings settings, SettingsOf(db, reader));
+    if (ArchiveSizeOf(settings.policy) == 0) continue;
+    ArchiveQuery query{.run = reader,
+                       .task = {},
+                       .group = {},
+                       .continues = ContinuesFromArchive(settings.policy),
+                       .parents = ArchiveParentsOf(settings.policy)};
+    for (RunId later = reader; settings.continued != RunId() && settings.continued < later;) {
+      later = query.earlier_runs.emplace_back(settings.continued);
+      ASSIGN_OR_RETURN(settings, SettingsOf(db, later));
+    }
+    if (reader != run && std::ranges::count(query.earlier_runs, run) == 0) continue;
+    ASSIGN_OR_RETURN(const bool feeds, FeedsUnfinishedGroup(db, episode, query));
+    if (feeds) return true;
+  }
+  return false;
+}
+
+Result<StepPruner::ArchiveSettings> StepPruner::SettingsOf(Database& db, RunId run) {
+  if (const auto known = settings_.find(run); known != settings_.end()) return known->second;
+  const Result<RunSpec> spec = ReadSpec(db, run);
+  RETURN_IF_ERROR(UnlessBroken(spec.map([](const RunSpec&) {})));
+  ArchiveSettings& settings = settings_[run];
+  if (spec) settings = {PolicyOf(*spec), ContinuesStartRun(*spec) ? StartRunOf(*spec) : RunId()};
+  return settings;
 }
 
 Result<int64_t> StepPruner::PruneSlice(Database& db, int64_t after, int64_t limit_bytes) {
@@ -84,11 +111,20 @@ Result<int64_t> StepPruner::PruneSlice(Database& db, int64_t after, int64_t limi
         return {};
       },
       after, kRecordsPerSlice));
+  const double kept_fraction = static_cast<double>(limit_bytes) / static_cast<double>(used_bytes_);
   std::set<uint64_t> visited;
   for (const auto& [record, job] : records) {
     if (!visited.insert(job).second) continue;
-    ASSIGN_OR_RETURN(const bool expendable, IsExpendable(db, job));
+    ASSIGN_OR_RETURN(const auto found, db.Find(kExpendableEpisode, job));
+    if (!found) continue;
+    const auto run = static_cast<uint64_t>(*found);
+    if (spares_tenants_ && usage_.IsBelowShare(run, kept_fraction)) {
+      has_spared_ = true;
+      continue;
+    }
+    ASSIGN_OR_RETURN(const bool expendable, IsExpendable(db, run, job));
     if (!expendable) continue;
+    RETURN_IF_ERROR(usage_.Subtract(db, run, job));
     if (archives_) {
       RETURN_IF_ERROR(outgoing_.Add(db, job));
       if (IsPartFull(limit_bytes)) return record;
@@ -125,17 +161,25 @@ Result<bool> StepPruner::Prune(Database& database, int64_t limit_bytes) {
     ASSIGN_OR_RETURN(const auto waiting, OutgoingPart(database));
     if (waiting) return false;
   }
+  ASSIGN_OR_RETURN(const bool is_counted, usage_.CatchUp(database));
+  if (!is_counted) return true;
   outgoing_ = {};
   if (received_bytes_ >= limit_bytes / 10) {
     last_record_ = 0;
     received_bytes_ = 0;
-    exhausted_ = false;
-    policies_.clear();
+    exhausted_ = has_spared_ = false;
+    spares_tenants_ = true;
+    settings_.clear();
   }
   for (int slice = 0; slice < kSlicesPerCall && !exhausted_ && used_bytes_ > limit_bytes; ++slice) {
     ASSIGN_OR_RETURN(const int64_t last, PruneSlice(database, last_record_, limit_bytes));
     ASSIGN_OR_RETURN(used_bytes_, database.UsedBytes());
     exhausted_ = last == std::exchange(last_record_, last);
+    if (exhausted_ && has_spared_) {
+      exhausted_ = has_spared_ = spares_tenants_ = false;
+      last_record_ = 0;
+      if (outgoing_.bytes() > 0) return false;
+    }
     if (outgoing_.bytes() > 0 && (exhausted_ || IsPartFull(limit_bytes))) return false;
     if (exhausted_)
       LogWarn("store_over_limit", {{"bytes", used_bytes_}, {"limit_bytes", limit_bytes}});

@@ -5,6 +5,9 @@
 // the validation episodes that a report shows, the episodes from which an unfinished group draws
 // its archive, and every row that counters, charts and the training ledger are computed from. A
 // restart therefore reads the same snapshot as without pruning.
+//
+// A sweep spares the tenants that hold less than an equal share (tenant_usage.h). If the others
+// cannot free enough, a second sweep spares none, because a full disk would stop all tenants.
 #pragma once
 
 #include <cstdint>
@@ -13,6 +16,7 @@
 
 #include "coordinator/shell/database.h"
 #include "coordinator/shell/sqlite_outgoing.h"
+#include "coordinator/shell/tenant_usage.h"
 #include "schema/run.h"
 
 namespace warpsmith {
@@ -37,21 +41,32 @@ class StepPruner {
   [[nodiscard]] Result<bool> Prune(Database& database, int64_t limit_bytes);
 
  private:
+  struct ArchiveSettings {
+    PolicySpec policy = {};
+    RunId continued = {};  // It is 0 unless the run continues another.
+  };
+
   // Prunes the episodes that own the next records after `after`, until the store is within the
   // limit. Returns the last record that it visited, which is `after` if there is none.
   Result<int64_t> PruneSlice(Database& db, int64_t after, int64_t limit_bytes);
-  Result<bool> IsExpendable(Database& db, uint64_t job);
+  Result<bool> IsExpendable(Database& db, uint64_t run, uint64_t job);
+  // Returns whether a group of `run`, or of a run that continues it, needs the episode's kernel.
+  Result<bool> IsInUsedArchive(Database& db, RunId run, JobId episode);
+  Result<ArchiveSettings> SettingsOf(Database& db, RunId run);
   [[nodiscard]] bool IsPartFull(int64_t limit_bytes) const;
 
   bool archives_;
-  OutgoingEpisodes outgoing_;                // of the current call
-  std::map<uint64_t, PolicySpec> policies_;  // by run, for this sweep, because a spec is large
+  OutgoingEpisodes outgoing_;                  // of the current call
+  std::map<RunId, ArchiveSettings> settings_;  // by run, for this sweep, because a spec is large
   // A sweep visits the records in the order of writing. A new sweep starts after the store has
   // received a tenth of its limit, because episodes that were skipped may be expendable by then.
   int64_t last_record_ = 0;
   int64_t received_bytes_ = 0;  // since the sweep started
   int64_t used_bytes_ = 0;      // at the end of the previous call
   bool exhausted_ = false;      // whether the sweep has reached the newest record
+  TenantUsage usage_;
+  bool spares_tenants_ = true;  // whether this sweep does
+  bool has_spared_ = false;
 };
 
 }  // namespace warpsmith

@@ -85,7 +85,7 @@ class StepPrunerTest : public testing::Test {
     return AnswerQuery(*Connect(), {ClientId("c"), {1, std::move(request)}, {.run = run_}});
   }
 
-  const RunId run_{1};
+  RunId run_{1};
   TempDirectory home_ = *TempDirectory::Make("step_pruner");
   StoreImage image_{"model"};
   int64_t limit_bytes_ = kLimitBytes;
@@ -111,6 +111,33 @@ TEST_F(StepPrunerTest, BoundsTheFileOfARunningRunAndKeepsItsCounters) {
 
   const Snapshot snapshot = *(*OpenTestStore(home_.path(), {}))->BeginEpoch();
   EXPECT_EQ(snapshot.runs, image_.BeginEpoch().runs);
+}
+
+// Run 1 belongs to an unbound client, and run 2 to the tenant `vision`.
+class TenantPruningTest : public StepPrunerTest {
+ protected:
+  TenantPruningTest() {
+    AddEpisodes(5, Progress::kConsumed);
+    run_ = RunId(2);
+    published_ = 0;
+    Write({RunAdded{run_, "vision\nkey", GrammarSpec(), 17}, LineForked{run_, {}, 1}});
+  }
+  // The first three episodes have the best kernels, which are kept anyway.
+  [[nodiscard]] bool FirstRunHasAllSteps() const {
+    return !StepsOf(*Connect(), {{RunId(1), GroupId(3), 0}, 0})->steps.empty();
+  }
+};
+
+TEST_F(TenantPruningTest, SparesTheOlderEpisodesOfATenantBelowItsShare) {
+  Overflow();
+  EXPECT_LT(StoreBytes(), kLimitBytes * 3 / 2);
+  EXPECT_FALSE(HasSteps(10));
+  EXPECT_TRUE(FirstRunHasAllSteps());
+}
+
+TEST_F(TenantPruningTest, SparesNoTenantIfNothingElseCanBeDeleted) {
+  AddEpisodes(24, Progress::kUnconsumed);
+  EXPECT_FALSE(FirstRunHasAllSteps());
 }
 
 class ArchivePruningTest : public StepPrunerTest {
@@ -154,6 +181,23 @@ TEST_F(ArchivePruningTest, AContinuedRunSeesTheGroupsThatItHasNotRepeated) {
     EXPECT_THAT(kernels,
                 testing::UnorderedElementsAre("candidate 0", "candidate 1", "candidate 7"));
   }
+}
+
+TEST_F(ArchivePruningTest, KeepsTheArchiveThatAContinuedRunDrawsFrom) {
+  for (int i = 0; i < 8; ++i) AddEpisodes(1, Progress::kConsumed, 2 + i);
+  const RunId later(run_.value() + 1);
+  const TaskId task("small/add");
+  const RunSpec spec{
+      .policy = "trained_llm",
+      .policy_settings = {{"archive", "8"}, {"start_run", "1"}, {"start_state", "all"}}};
+  Write({RunAdded{later, "later", spec, 18},
+         JobAdded{JobId(1000), EpisodePlan{{later, GroupId(8), 0}, task, 1}}});
+  const ArchiveQuery query{later, task, GroupId(8), 8, false, {run_}};
+  const std::vector<ArchivedKernel> archive = *ArchiveOf(*Connect(), query);
+  ASSERT_EQ(archive.size(), 8U);
+  Overflow();
+  EXPECT_FALSE(HasSteps(20));
+  EXPECT_EQ(*ArchiveOf(*Connect(), query), archive);
 }
 
 class PuctPruningTest : public StepPrunerTest {

@@ -44,11 +44,11 @@ async function skipsTheCheck(page) {
   await photograph(page, "check-waits");
   await click(page, "Skip the check and submit");
   await until(page, /Run 3: first, tenant vision/);
-  await visit(page, "jobs", /example\/scaled_tanh\s+cancelled/);
+  await visit(page, "jobs", /example\/scaled_tanh\s+vision\s+cancelled/);
 }
 
 async function offersOnlyPermittedActions(page) {
-  const expected = { vision: ["Cancel run", "Submit"], lead: ["Pause", "Cancel run", "Submit"], reader: [], operator: ["Pause", "Cancel run", "Submit", "Cordon", "Drain"] };
+  const expected = { vision: ["Pause", "Cancel run", "Submit"], lead: ["Pause", "Cancel run", "Submit"], reader: [], operator: ["Pause", "Cancel run", "Submit", "Cordon", "Drain"] };
   for (const [word, actions] of Object.entries(expected)) {
     await click(page, "Sign out");
     await signIn(page, word);

@@ -8,7 +8,7 @@ const allowed = (identity?: Identity) => kActions.filter((action) => may(identit
 test("each role has the actions that the gateway permits", () => {
   assert.deepEqual(allowed(undefined), []);
   assert.deepEqual(allowed({ name: "a", role: "reader", tenant: "" }), []);
-  assert.deepEqual(allowed({ name: "a", role: "submitter", tenant: "" }), ["submit", "cancel"]);
+  assert.deepEqual(allowed({ name: "a", role: "submitter", tenant: "" }), ["submit", "cancel", "pause"]);
   assert.deepEqual(allowed({ name: "a", role: "operator", tenant: "" }), kActions);
 });
 

@@ -12,6 +12,5 @@ export type Action = "submit" | "cancel" | "pause" | "change_workers";
 export function may(identity: Identity | undefined, action: Action): boolean {
   const isOperator = identity?.role === "operator";
   if (action === "change_workers") return isOperator && !identity.tenant;
-  if (action === "pause") return isOperator;
   return isOperator || identity?.role === "submitter";
 }

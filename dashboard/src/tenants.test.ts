@@ -10,7 +10,7 @@ const board = (...tenants: string[]) => ({ task: { id: "s/a" }, device: "H100", 
 const titles = (...boards: Board[]) => boards.map((one) => boardTitle(one, boards));
 
 test("a quota lists only its limits", () => {
-  const none = { weight: 1, minimum: 0, cap: 1e12, evaluations: 1e12 };
+  const none = { max_priority: null, weight: 1, minimum: 0, cap: 1e12, evaluations: 1e12 };
   assert.equal(quotaText(undefined), "no quota limit");
   assert.equal(quotaText(none), "no quota limit");
   assert.equal(quotaText({ ...none, evaluations: 0 }), "0 evaluations left");

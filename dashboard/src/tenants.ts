@@ -3,7 +3,7 @@ import { count } from "./format";
 import type { Board, Claim, Quota, RunStatus, ScoreSummary } from "./records";
 
 const kDefaultTenant = "default";
-const kNoLimit = 1e12; // This is `noLimit` in schema/client.capnp.
+const kNoLimit = 1e12; // This is `noLimit` in schema/operations.capnp.
 
 export const tenantOf = ({ claim }: { claim?: Claim }): string => claim?.tenant || kDefaultTenant;
 

@@ -43,8 +43,9 @@ std::vector<Route> RoutesOfOperators() {
       Passes<PauseRun, RunStatus>({.method = "POST",
                                    .path = "/v1/runs/pause",
                                    .name = "pause_run",
-                                   .access = AccessLevel::kOperator,
-                                   .about = "Pauses or resumes a run."},
+                                   .access = AccessLevel::kSubmitter,
+                                   .about = "Pauses or resumes a run. A submitter may change only "
+                                            "its own runs, and cannot lift an operator's pause."},
                                   {"run"})};
 }
 

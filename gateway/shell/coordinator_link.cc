@@ -64,7 +64,8 @@ void GatewayLink::Begin(Asked asked) {
   if (talk->missing == 0) return talk->done({});
   for (size_t i = 0; i < asked.questions.size(); ++i) {
     const uint64_t id = next_id_++;
-    ClientCall call{id, std::move(asked.questions[i]), asked.author.name};
+    ClientCall call{id, std::move(asked.questions[i]), asked.author.name,
+                    asked.author.access < AccessLevel::kOperator};
     const std::string& tenant = asked.author.tenant;
     Question question{
         .bytes = Encode(tenant.empty() ? ToCoordinator(std::move(call))

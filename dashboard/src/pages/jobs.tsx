@@ -7,9 +7,11 @@ import { summaryOf } from "../learning";
 import { type Column, Figures, Mix, MixLegend, Page, ProblemNote, Progress, Table } from "../parts";
 import type { ClusterStatus, Evaluation, JobStatus, JobSummary } from "../records";
 import { Source } from "../source";
-import { tenantOf, withTenant } from "../tenants";
+import { isNamedTenant, tenantOf, withTenant } from "../tenants";
 
 const jobLink = ({ job }: { job: number }) => <a href={`#/jobs/${job}`}>{job}</a>;
+
+const kTenantColumn: Column<{ tenant: string }> = { head: "Tenant", cell: (job) => job.tenant, shown: (job) => isNamedTenant(job.tenant) };
 
 export function ActiveJobs({ cluster }: { cluster: ClusterStatus }) {
   return (
@@ -19,6 +21,7 @@ export function ActiveJobs({ cluster }: { cluster: ClusterStatus }) {
         columns={[
           { head: "Job", number: true, cell: jobLink },
           { head: "Task", cell: (job) => job.task },
+          kTenantColumn,
           { head: "Progress", cell: (job) => <Progress done={job.judged} all={job.candidates} name={`Job ${job.job}`} /> },
           { head: "Candidates", number: true, cell: (job) => count(job.candidates) },
           { head: "Wait reason", wraps: true, cell: (job) => job.problem },
@@ -39,6 +42,7 @@ export function ActiveJobs({ cluster }: { cluster: ClusterStatus }) {
 const kEndedColumns: Column<JobSummary>[] = [
   { head: "Job", number: true, cell: jobLink },
   { head: "Task", wraps: true, cell: (job) => job.task },
+  kTenantColumn,
   { head: "State", cell: (job) => job.state },
   { head: "Depth", cell: (job) => job.depth },
   { head: "Outcomes", cell: (job) => job.outcomes.length > 0 && <Mix of={summaryOf(job).mix} /> },
@@ -49,10 +53,10 @@ const kEndedColumns: Column<JobSummary>[] = [
   { head: "Note", wraps: true, cell: (job) => job.problem, shown: (job) => job.problem },
 ];
 
-// With `score`, only the jobs of that score are listed.
-export function EndedJobs({ score = "" }: { score?: string }) {
+// With `score`, only the jobs of that score are listed, and with `tenant` only those of that tenant.
+export function EndedJobs({ score = "", tenant = "" }: { score?: string; tenant?: string }) {
   const [cursors, setCursors] = useState<number[]>([]); // It holds the last job of each newer page.
-  const path = `v1/jobs?before=${cursors.at(-1) ?? 0}&score=${encodeURIComponent(score)}`;
+  const path = `v1/jobs?before=${cursors.at(-1) ?? 0}&score=${encodeURIComponent(score)}&tenant=${encodeURIComponent(tenant)}`;
   const { value, problem } = usePolled<{ jobs: JobSummary[]; more: boolean }>(path, 5);
   const jobs = value?.jobs ?? [];
   const last = value?.more ? jobs.at(-1) : undefined;

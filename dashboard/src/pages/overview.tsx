@@ -77,6 +77,7 @@ export function Overview({ cluster, samples }: { cluster: ClusterStatus; samples
           { head: "Guaranteed jobs", number: true, cell: ({ quota }) => count(quota.minimum) },
           { head: "Job limit", number: true, cell: ({ quota }) => limitText(quota.cap) },
           { head: "Weight", number: true, cell: ({ quota }) => count(quota.weight) },
+          { head: "Highest priority", cell: ({ quota }) => quota.max_priority ?? "high", shown: ({ quota }) => quota.max_priority },
           { head: "Evaluations left", number: true, cell: ({ quota }) => limitText(quota.evaluations) },
           { head: "GPU hours", number: true, cell: (tenant) => figure(tenant.gpu_hours, 3) },
         ]}

@@ -81,8 +81,7 @@ export function Score({ name, tenant, runs }: { name: string; tenant: string | n
       {matching.length > 1 && <ScoreList caption="Scores with this name" scores={matching} />}
       {value && matching.length === 0 && <p class="empty">No finished score has this name.</p>}
       {own.length > 0 && <Table caption="Runs that sampled the model" columns={kRunColumns} rows={own} keyOf={(run) => run.run} empty="" />}
-      {namesakes.length > 1 && <p class="note">Several tenants have a score with this name, and the list below has the jobs of all of them. A job's page names its tenant.</p>}
-      <EndedJobs score={name} />
+      <EndedJobs key={tenant} score={name} tenant={tenant ?? ""} />
     </Page>
   );
 }

@@ -16,6 +16,7 @@ _TOKENS = "".join(
     f"operator {name} {name * 16} {binding}\n"
     for name, binding in {"alice": "tenant=red", "eve": "tenant=blue", "root": ""}.items()
 )
+_TOKENS += f"submitter sam {'sam' * 16} tenant=green\n"
 _MARK = "confidential"  # Every name and source of the victim has this word.
 _SUITE = SUITE.replace("double", f"{_MARK}_task").replace("suite: s", f"suite: {_MARK}")
 _KERNEL = f"{FAST}// {_MARK}\n"
@@ -116,6 +117,20 @@ def test_the_command_works_with_a_bound_token_and_changes_have_an_author(lab):
     assert "cancel" in audit[-1].lower()
 
 
+@pytest.mark.usefixtures("victim")
+def test_a_submitter_pauses_its_own_run_but_cannot_lift_an_operators_pause(lab):
+    sam = client(lab.url, "sam" * 16)
+    lab.call("quota", "green", "--max-priority=low", "--cap=0")
+    run = sam.post("/v1/runs", json={"file": run_file(8, "random", "starter")}).json()["run"]
+    assert sam.get(f"/v1/runs/{run}").json()["claim"]["priority"] == "low"
+    for paused in (True, False):
+        reply = sam.post("/v1/runs/pause", json={"run": run, "paused": paused})
+        assert reply.json()["paused"] == paused
+    lab.call("pause", str(run))
+    refused = sam.post("/v1/runs/pause", json={"run": run, "paused": False})
+    assert "an operator has paused it" in refused.text
+
+
 def test_a_bound_key_sees_only_its_tenants_runs(tmp_path):
     def call(name, *words):
         variables = os.environ | {"WARPSMITH_KEYS": f"keys/{name}.key"}
@@ -135,5 +150,7 @@ def test_a_bound_key_sees_only_its_tenants_runs(tmp_path):
             for name in ("alice", "eve", "client")
         }
         assert owners == {"alice": ["alice"], "eve": [], "client": ["alice"]}
+        assert call("alice", "priority", "1", "low").returncode == 0
+        assert b"only an operator" in call("alice", "priority", "1", "high").stderr
         assert call("eve", "cancel", "1").returncode != 0
         assert call("alice", "cancel", "1").returncode == 0

@@ -50,6 +50,7 @@ Result<int> RunQuota(const QuotaOptions& options) {
   SetQuota change{.tenant = options.tenant, .weight = options.weight, .minimum = options.minimum};
   ASSIGN_OR_RETURN(change.cap, Limit("--cap", options.cap));
   ASSIGN_OR_RETURN(change.evaluations, Limit("--evaluations", options.evaluations));
+  change.max_priority = ParseWord<Priority>(options.max_priority);
   const bool changes = change != SetQuota{.tenant = options.tenant};
   if (changes && options.tenant.empty())
     return Fail(ErrorCode::kInvalidInput, "name the tenant whose quota to set");

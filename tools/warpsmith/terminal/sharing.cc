@@ -70,7 +70,11 @@ std::string ShowTenants(const std::vector<TenantStatus>& tenants) {
     table.Add({tenant.name, std::to_string(tenant.jobs_leased), std::to_string(tenant.quota.weight),
                std::to_string(tenant.quota.minimum), Limit(tenant.quota.cap),
                Limit(tenant.quota.evaluations)});
-  return Printable(table.ToString());
+  std::string text = table.ToString();
+  for (const TenantStatus& tenant : tenants)
+    if (const auto highest = tenant.quota.max_priority)
+      text += fmt::format("{}: priority at most {}\n", tenant.name, ToString(*highest));
+  return Printable(std::move(text));
 }
 
 }  // namespace warpsmith

@@ -43,6 +43,10 @@ void AddOperating(CLI::App* app, Invocation* action) {
                    "guaranteed concurrent jobs; a tenant below this is served first")
       ->check(CLI::NonNegativeNumber);
   quota.app->add_option("--cap", o.cap, "limit of concurrent jobs, or `none`");
+  quota.app
+      ->add_option("--max-priority", o.max_priority,
+                   "highest class in which the tenant's work is served")
+      ->check(CLI::IsMember({"low", "normal", "high"}));
   quota.app->add_option("--weight", o.weight, "fair-share weight among tenants, 1 to 100")
       ->check(CLI::Range(1, 100));
   quota.app->add_option("--evaluations", o.evaluations,
