@@ -44,12 +44,28 @@ std::string FlagOf(const std::string& name) {
   return flag;
 }
 
+// Hides the password of a URL, which stands before its last `@` or in a query parameter.
+std::string WithoutPasswords(std::string text) {
+  constexpr std::string_view kHidden = "***";
+  constexpr std::string_view kParameter = "password=";
+  const size_t scheme = text.find("://");
+  if (scheme == std::string::npos) return text;
+  for (size_t at = scheme; (at = text.find(kParameter, at)) != std::string::npos;) {
+    at += kParameter.size();
+    text.replace(at, text.find('&', at) - at, kHidden);
+  }
+  const size_t colon = text.find(':', scheme + 1);
+  if (const size_t end = text.rfind('@'); end != std::string::npos && colon < end)
+    text.replace(colon + 1, end - colon - 1, kHidden);
+  return text;
+}
+
 std::string ValueText(const std::string& name, const ConfigTable::Target& target) {
   return std::visit(
       [&](const auto* value) -> std::string {
         using T = std::decay_t<decltype(*value)>;
         if constexpr (std::is_same_v<T, std::string>)
-          return (std::ostringstream() << toml::value<std::string>(*value)).str();
+          return (std::ostringstream() << toml::value<std::string>(WithoutPasswords(*value))).str();
         else if constexpr (std::is_same_v<T, Duration>)
           return fmt::format("{:.15g}", static_cast<double>(value->count()) / UnitOf(name));
         else

@@ -148,6 +148,17 @@ TEST_F(ConfigTest, WhatIsPrintedGivesTheSameConfigurationAgainWithoutSecrets) {
   EXPECT_EQ(table_.Print(), printed);
 }
 
+TEST_F(ConfigTest, PrintsNoPasswordOfAUrl) {
+  for (const auto& [url, shown] : std::map<std::string, std::string>{
+           {"postgresql://lab:hu/s@h@db:5432/a", "postgresql://lab:***@db:5432/a"},
+           {"postgresql://db/a?password=hush&user=lab", "db/a?password=***&user=lab"},
+           {"postgresql://db:1/a?sslpassword=hu@sh", "db:1/a?sslpassword=***"},
+           {"postgresql://lab@db:5432/a", "postgresql://lab@db:5432/a"}}) {
+    coordinator_ = url;
+    EXPECT_THAT(table_.Print(), AllOf(HasSubstr(shown), Not(HasSubstr("***sh"))));
+  }
+}
+
 TEST_F(ConfigTest, HelpNamesEveryFlagWithPurposeAndDefault) {
   EXPECT_THAT(table_.Help(),
               AllOf(HasSubstr("--heartbeat-ms VALUE"), HasSubstr("time between signs"),

@@ -21,8 +21,7 @@ void RestoreRuns(CoreParts& parts, Snapshot& snapshot) {
     }
     state.live[id] = &known;
     state.jobs.Touch(id);
-    state.room.Hold(id, {}, WeightOf(known.spec()) + known.packs().bytes(),
-                    known.spec().claim.needs);
+    state.room.Hold(id, {}, WeightOf(known.spec()) + known.packs().bytes(), known.spec().claim);
     parts.client_handler.KeepPacksOf(known);
   }
 }
@@ -52,7 +51,7 @@ void RestoreJobs(CoreParts& parts, Snapshot& snapshot, TimePoint now) {
       if (!task) task = state.tasks.Put(stored.added.task->task);
       Job& job = state.jobs.Restore(std::move(stored), task, now);
       const EvaluationPlan& list = *job.evaluation();
-      state.room.Hold(job.id, {}, WeightOf(list.body), list.body.claim.needs);
+      state.room.Hold(job.id, {}, WeightOf(list.body), list.body.claim);
       if (job.finalist_of() != RunId{}) {
         state.runs.at(job.finalist_of()).finals.jobs.insert(job.id);
         state.jobs.SetDeadline(job, now + state.settings.group_deadline);
@@ -102,6 +101,7 @@ struct EventRouter {
   void operator()(LearnerGone& event) { parts.learner_handler.On(now, event); }
   void operator()(ClientAsked& event) { parts.client_handler.On(now, event); }
   void operator()(StoreHealth& event) { parts.outbox.On(event); }
+  void operator()(SafeguardHealth& event) { parts.state.safeguards = std::move(event); }
 
   void operator()(Stored& event) {
     for (AfterStored& action : parts.outbox.On(event)) Perform(parts, now, std::move(action));

@@ -31,6 +31,11 @@ Result<ConfigAction> LoadCoordinatorConfig(int argc, const char* const* argv,
   table.Add("takeover_ms", &config->takeover,
             {.purpose = "time without the leader's heartbeat after which a standby takes over",
              .least = 500});
+  table.Add("standbys", &config->standbys,
+            {.purpose = "number of standby coordinators below which the status and an alert warn; "
+                        "0: warn only if all that had connected are gone",
+             .environment = "WARPSMITH_STANDBYS",
+             .least = 0});
   table.Add("object_store", &config->object_store,
             ObjectStoreNotes("backups and the episodes that retention deletes"));
   table.Add("backup_every_s", &config->backup_every,
@@ -128,6 +133,8 @@ Result<ConfigAction> LoadCoordinatorConfig(int argc, const char* const* argv,
   if (!config->database.empty() && config->keep_store_percent > 0)
     return Fail(ErrorCode::kInvalidInput,
                 "keep_store_percent needs SQLite: set keep_store_mb for a `database`");
+  if (config->database.empty() && config->standbys > 0)
+    return Fail(ErrorCode::kInvalidInput, "standbys needs a `database`");
   if (config->object_store.empty() && config->backup_every > Duration{})
     return Fail(ErrorCode::kInvalidInput, "backup_every_s needs an object_store");
   settings.max_failures = static_cast<uint32_t>(max_failures);

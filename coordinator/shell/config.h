@@ -13,6 +13,7 @@ struct CoordinatorConfig {
   std::string directory = "coordinator";
   std::string database;
   Duration takeover = std::chrono::seconds(5);
+  int64_t standbys = 0;
   std::string object_store;
   Duration backup_every{};
   int64_t keep_backups = 7;

@@ -32,6 +32,7 @@ void TellRuns(const Coordinator& core, MetricSheet& sheet) {
           std::pair("correct", status.correct_evaluations),
           std::pair("infrastructure", status.infrastructure_evaluations)})
       sheet.Add("warpsmith_run_evaluations", count, {{"run", name}, {"state", state}});
+    sheet.Add("warpsmith_run_info", 1, {{"run", name}, {"tenant", TenantOf(status.claim)}});
     sheet.Add("warpsmith_run_best_speedup", status.best_speedup, {{"run", name}});
     if (!run.learns()) continue;
     uint64_t oldest = status.version.step;
@@ -56,11 +57,13 @@ void TellFaultyGpus(const Coordinator& core, MetricSheet& sheet) {
 
 CoordinatorMetrics::CoordinatorMetrics(MetricsServer& server, const Snapshot& known,
                                        std::filesystem::path store, TimePoint now)
-    : server_(server), store_(std::move(store)) {
+    : server_(server), store_(std::move(store)), gpu_seconds_(known.gpu_seconds) {
   // A counter that begins at 0 shows its first event.
   for (const char* kind : EnumWords<InfrastructureKind>::kWords)
     if (kind) failures_[kind] = 0;
   fates_ = {{"accepted", 0}, {"trained", 0}, {"stale", 0}, {"dropped", 0}};
+  for (const RunSnapshot& run : known.runs)
+    if (run.changed.live()) On(now, run.added);
   // Those that were leased are so again once their workers come back.
   for (const JobSnapshot& job : known.jobs) On(now, job.added);
   for (const RunSnapshot& run : known.runs)
@@ -78,6 +81,11 @@ void CoordinatorMetrics::See(TimePoint now, const Event& event) {
   } else if (const auto* redis = std::get_if<RedisHealth>(&event)) {
     redis_health_ = *redis;
     redis_told_ = now;
+  } else if (const auto* safeguards = std::get_if<SafeguardHealth>(&event)) {
+    safeguards_ = *safeguards;
+  } else if (const auto* learner = std::get_if<LearnerSaid>(&event)) {
+    if (const auto* heartbeat = std::get_if<Heartbeat>(&learner->message))
+      learner_upload_error_ = heartbeat->object_store_error;
   }
 }
 
@@ -96,6 +104,43 @@ void CoordinatorMetrics::See(TimePoint now, const Effect& effect) {
   }
 }
 
+void CoordinatorMetrics::On(TimePoint, const RunAdded& record) {
+  run_tenants_[record.run] = TenantOf(record.spec.claim);
+}
+
+CoordinatorMetrics::TenantCounts& CoordinatorMetrics::CountsOf(const JobAdded& record) {
+  const auto* list = std::get_if<EvaluationPlan>(&record.plan);
+  const auto run = run_tenants_.find(list != nullptr ? list->body.finalist_of
+                                                     : std::get<EpisodePlan>(record.plan).id.run);
+  std::string tenant = list != nullptr ? TenantOf(list->body.claim) : kDefaultTenant;
+  if (run != run_tenants_.end()) tenant = run->second;
+  if (!tenants_.contains(tenant) && tenants_.size() + 1 >= kMostLabelValues) tenant = "other";
+  return tenants_[tenant];
+}
+
+void CoordinatorMetrics::AddSafeguards(bool learner_alive, MetricSheet& sheet) const {
+  const auto warnings =
+      SafeguardWarningsOf(safeguards_, learner_alive ? learner_upload_error_ : "");
+  for (const Safeguard one : {Safeguard::kUploads, Safeguard::kBackupAge, Safeguard::kStandby})
+    sheet.Add("warpsmith_safeguard_failing",
+              std::ranges::count(warnings, one, &SafeguardWarning::safeguard) > 0,
+              {{"safeguard", ToString(one)}});
+  if (safeguards_.knows_backup)
+    sheet.Add("warpsmith_backup_age_seconds", Seconds(safeguards_.backup_age));
+}
+
+void CoordinatorMetrics::AddTenants(MetricSheet& sheet) const {
+  for (const auto& [tenant, counts] : tenants_) {
+    for (const auto& [state, count] : counts.jobs)
+      sheet.Add("warpsmith_tenant_jobs", count, {{"tenant", tenant}, {"state", ToString(state)}});
+    for (const auto& [outcome, count] : counts.evaluations)
+      sheet.Add("warpsmith_tenant_evaluations_total", count,
+                {{"tenant", tenant}, {"outcome", std::string(outcome)}});
+    if (const auto seconds = gpu_seconds_.find(tenant); seconds != gpu_seconds_.end())
+      sheet.Add("warpsmith_tenant_gpu_seconds_total", seconds->second, {{"tenant", tenant}});
+  }
+}
+
 void CoordinatorMetrics::On(TimePoint now, const JobAdded& record) {
   std::string suite = SuiteOf(record);
   if (!suites_.contains(suite) && suites_.size() + 1 >= kMostLabelValues) {
@@ -107,7 +152,9 @@ void CoordinatorMetrics::On(TimePoint now, const JobAdded& record) {
   auto& counts = suites_[suite];
   ++counts[JobState::kQueued];
   ++transitions_[{ToString(JobState::kQueued), "submitted"}];
-  jobs_[record.job] = {&counts, JobState::kQueued, now};
+  TenantCounts& tenant = CountsOf(record);
+  ++tenant.jobs[JobState::kQueued];
+  jobs_[record.job] = {&tenant, &counts, JobState::kQueued, now};
 }
 
 void CoordinatorMetrics::On(TimePoint now, const JobChanged& record) {
@@ -122,12 +169,14 @@ void CoordinatorMetrics::On(TimePoint now, const JobChanged& record) {
   ++transitions_[{ToString(record.state), reason}];
   if (record.state == JobState::kLeased) waits_.Observe(now - job.since);
   --(*job.suite)[job.state];
+  --job.tenant->jobs[job.state];
   if (record.state == JobState::kFinished || record.state == JobState::kCancelled) {
     jobs_.erase(found);
     return;
   }
   ++(*job.suite)[record.state];
-  job = {job.suite, record.state, now};
+  ++job.tenant->jobs[record.state];
+  job = {job.tenant, job.suite, record.state, now};
 }
 
 void CoordinatorMetrics::On(TimePoint, const AttemptFailed& record) {
@@ -137,10 +186,12 @@ void CoordinatorMetrics::On(TimePoint, const AttemptFailed& record) {
 
 void CoordinatorMetrics::On(TimePoint, const StepsAccepted& record) {
   for (const Step& step : record.steps)
-    if (const auto* judged = std::get_if<Judged>(&step)) Count(judged->evaluation);
+    if (const auto* judged = std::get_if<Judged>(&step)) Count(record.job, judged->evaluation);
 }
 
-void CoordinatorMetrics::Count(const Evaluation& evaluation) {
+void CoordinatorMetrics::Count(JobId job, const Evaluation& evaluation) {
+  if (const auto found = jobs_.find(job); found != jobs_.end())
+    ++found->second.tenant->evaluations[OutcomeName(evaluation.outcome)];
   ++evaluations_[{OutcomeName(evaluation.outcome), ToString(evaluation.device.kind)}];
 }
 
@@ -161,6 +212,7 @@ void CoordinatorMetrics::On(TimePoint now, const ConsumptionUndone& record) {
 
 void CoordinatorMetrics::On(TimePoint, const RunChanged& record) {
   if (record.ended_at_ms == 0) return;
+  run_tenants_.erase(record.run);
   unconsumed_.erase(unconsumed_.lower_bound({record.run, 0}),
                     unconsumed_.upper_bound({record.run, UINT64_MAX}));
 }
@@ -252,6 +304,8 @@ std::string CoordinatorMetrics::Tell(TimePoint now, const Coordinator& core,
   sheet.Add("warpsmith_trajectories_unpublished_oldest_seconds", Seconds(now - oldest));
   sheet.Add("warpsmith_conservation_error", core.conservation_error());
   TellRuns(core, sheet);
+  AddTenants(sheet);
+  AddSafeguards(core.learner_alive(now), sheet);
   TellFaultyGpus(core, sheet);
   return store_health_.ok ? "" : "the store cannot be written: " + store_health_.problem;
 }

@@ -32,7 +32,12 @@ class CoordinatorMetrics {
               const std::function<PortCounters()>& ask_port);
 
  private:
+  struct TenantCounts {
+    std::map<JobState, int64_t> jobs;
+    std::map<std::string_view, int64_t> evaluations;  // by outcome
+  };
   struct Job {
+    TenantCounts* tenant = nullptr;
     std::map<JobState, int64_t>* suite = nullptr;  // its suite's counts
     JobState state = JobState::kQueued;
     TimePoint since{};
@@ -46,13 +51,18 @@ class CoordinatorMetrics {
   void On(TimePoint now, const JobChanged& record);
   void On(TimePoint now, const AttemptFailed& record);
   void On(TimePoint now, const StepsAccepted& record);
-  void On(TimePoint, const EvaluationAccepted& record) { Count(record.evaluation); }
+  void On(TimePoint, const EvaluationAccepted& record) { Count(record.job, record.evaluation); }
+  void On(TimePoint now, const RunAdded& record);
+  void On(TimePoint, const GpuTimeCounted& record) { gpu_seconds_[record.tenant] = record.seconds; }
   void On(TimePoint now, const TrajectoryAccepted& record);
   void On(TimePoint now, const TrajectoryConsumed& record);
   void On(TimePoint now, const ConsumptionUndone& record);
   void On(TimePoint now, const RunChanged& record);
   void On(TimePoint, const auto&) {}
-  void Count(const Evaluation& evaluation);
+  void Count(JobId job, const Evaluation& evaluation);
+  [[nodiscard]] TenantCounts& CountsOf(const JobAdded& record);
+  void AddTenants(MetricSheet& sheet) const;
+  void AddSafeguards(bool learner_alive, MetricSheet& sheet) const;
   std::string Tell(TimePoint now, const Coordinator& core, MetricSheet& sheet) const;
 
   MetricsServer& server_;
@@ -61,11 +71,16 @@ class CoordinatorMetrics {
   std::map<std::string, std::map<JobState, int64_t>> suites_;  // of those
   std::map<Trajectory, TimePoint> unconsumed_;                 // when each was accepted
   std::deque<std::pair<uint64_t, TimePoint>> unstored_;        // batches, and when each was made
+  std::map<RunId, std::string> run_tenants_;                   // of live runs
+  std::map<std::string, TenantCounts> tenants_;
+  std::map<std::string, double> gpu_seconds_;
   Counts transitions_, evaluations_;
   std::map<std::string_view, int64_t> failures_, fates_;
   Timings waits_, dispatch_, commits_;
   StoreHealth store_health_;
   RedisHealth redis_health_;
+  SafeguardHealth safeguards_;
+  std::string learner_upload_error_;
   TimePoint redis_told_{};
   int64_t workers_lost_ = 0;
 };

@@ -51,6 +51,18 @@ TEST_F(CoordinatorMetricsTest, AStoreThatCannotBeWrittenIsToldWithItsReason) {
   EXPECT_THAT(Told(), HasSubstr("\nwarpsmith_store_up 0\n"));
 }
 
+TEST_F(CoordinatorMetricsTest, EachSafeguardHasASeriesThatShowsItsFailure) {
+  metrics.See(clock.Now(), Event(SafeguardHealth{.backup_interval = seconds(1),
+                                                 .knows_backup = true,
+                                                 .backup_age = seconds(9),
+                                                 .expected_standbys = 1}));
+  const std::string told = Told();
+  EXPECT_THAT(told, HasSubstr("safeguard_failing{safeguard=\"uploads\"} 0\n"));
+  EXPECT_THAT(told, HasSubstr("safeguard_failing{safeguard=\"backup_age\"} 1\n"));
+  EXPECT_THAT(told, HasSubstr("safeguard_failing{safeguard=\"standby\"} 1\n"));
+  EXPECT_THAT(told, HasSubstr("\nwarpsmith_backup_age_seconds 9\n"));
+}
+
 TEST_F(CoordinatorMetricsTest, AnAutoscalerFindsItsNumberBeforeThereIsAnyWork) {
   EXPECT_THAT(Told(), HasSubstr("\nwarpsmith_demand_jobs{device=\"cuda\"} 0\n"));
 }
@@ -67,6 +79,21 @@ TEST_F(CoordinatorMetricsTest, AJobThatFailedAndOneThatWasHandedBackWaitAgainFor
   EXPECT_THAT(told, HasSubstr("transitions_total{to=\"queued\",reason=\"handed_back\"} 1\n"));
   EXPECT_THAT(told, HasSubstr("attempts_failed_total{reason=\"worker_lost\"} 1\n"));
   EXPECT_THAT(told, HasSubstr("warpsmith_jobs{state=\"queued\",suite=\"s\"} 2\n"));
+}
+
+TEST_F(CoordinatorMetricsTest, JobsEvaluationsAndGpuTimeAreCountedByTenant) {
+  RunAdded run{.run = RunId(1)};
+  run.spec.claim.tenant = "vision";
+  Stores(run);
+  Stores(JobAdded{JobId(1), EpisodePlan{.id = {.run = RunId(1)}}});
+  Becomes(1, JobState::kLeased);
+  Stores(StepsAccepted{.job = JobId(1), .steps = {Judged{.evaluation = {.outcome = Correct{}}}}});
+  Stores(GpuTimeCounted{"vision", 7});
+  const std::string told = Told();
+  EXPECT_THAT(told, HasSubstr("tenant_jobs{tenant=\"vision\",state=\"queued\"} 0\n"));
+  EXPECT_THAT(told, HasSubstr("tenant_jobs{tenant=\"vision\",state=\"leased\"} 1\n"));
+  EXPECT_THAT(told, HasSubstr("evaluations_total{tenant=\"vision\",outcome=\"correct\"} 1\n"));
+  EXPECT_THAT(told, HasSubstr("tenant_gpu_seconds_total{tenant=\"vision\"} 7\n"));
 }
 
 TEST_F(CoordinatorMetricsTest, OfManySuitesThoseThatHaveEndedMakeRoom) {

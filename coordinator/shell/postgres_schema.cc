@@ -10,6 +10,7 @@ namespace warpsmith {
 namespace {
 
 constexpr int64_t kLeaderLockClass = 0x57534d31;  // "WSM1"
+constexpr int64_t kStandbyLockClass = kLeaderLockClass + 1;
 
 // This trigger keeps the count that PostgresDatabase::UsedBytes reads.
 constexpr const char* kFreedBytesTrigger = R"sql(
@@ -39,6 +40,25 @@ Result<std::optional<int64_t>> LeaderLockHolder(Database& db) {
       "AND objid = (SELECT oid FROM pg_namespace WHERE nspname = current_schema()) "
       "AND database = (SELECT oid FROM pg_database WHERE datname = current_database())",
       kLeaderLockClass);
+}
+
+Status AnnounceStandby(Database& db) {
+  return db.Run(
+      "SELECT pg_try_advisory_lock_shared(?::int, oid::int) "
+      "FROM pg_namespace WHERE nspname = current_schema()",
+      kStandbyLockClass);
+}
+
+Result<int64_t> CountStandbys(Database& db) {
+  ASSIGN_OR_RETURN(const auto leader, LeaderLockHolder(db));
+  ASSIGN_OR_RETURN(
+      const auto count,
+      db.Find("SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND classid = ?::oid "
+              "AND objid = (SELECT oid FROM pg_namespace WHERE nspname = current_schema()) "
+              "AND database = (SELECT oid FROM pg_database WHERE datname = current_database()) "
+              "AND pid != ?",
+              kStandbyLockClass, leader.value_or(0)));
+  return count.value_or(0);
 }
 
 Result<std::optional<int64_t>> PostgresFormat(Database& db) {

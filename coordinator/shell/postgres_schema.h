@@ -13,6 +13,9 @@ namespace warpsmith {
 [[nodiscard]] Result<bool> TryLeaderLock(Database& db);
 // Returns the server process that holds the lock, if any.
 [[nodiscard]] Result<std::optional<int64_t>> LeaderLockHolder(Database& db);
+// Takes a shared lock, which lets the leader count this session as a standby until it leads.
+[[nodiscard]] Status AnnounceStandby(Database& db);
+[[nodiscard]] Result<int64_t> CountStandbys(Database& db);
 
 // Returns nothing if the schema holds no store.
 [[nodiscard]] Result<std::optional<int64_t>> PostgresFormat(Database& db);

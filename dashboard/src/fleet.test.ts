@@ -7,7 +7,7 @@ const worker = (id: string, results: number, more = {}) => ({ id, place: id, res
 const run = (episodes: number, evaluations: number, more = {}) =>
   ({ run: 1, name: "first", state: "running", trajectories_accepted: episodes, finished_evaluations: evaluations, waits: [], ...more }) as unknown as RunStatus;
 const cluster = (workers: WorkerStatus[], runs: RunStatus[], more = {}) =>
-  ({ workers, runs, lists: [], lost_workers: [], redis_alive: true, conservation_error: 0, problem: "", jobs_leased: 3, jobs_queued: 5, ...more }) as unknown as ClusterStatus;
+  ({ workers, runs, lists: [], lost_workers: [], warnings: [], redis_alive: true, conservation_error: 0, problem: "", jobs_leased: 3, jobs_queued: 5, ...more }) as unknown as ClusterStatus;
 
 test("evaluations of episodes and of lists count once each", () => {
   // Three results: two episodes with eight evaluations, and a single candidate.
@@ -60,4 +60,10 @@ test("heat and broken memory are trouble, and a GPU at its power limit is at wor
 test("workers with trouble come first, then each by its number", () => {
   const list = inOrder([worker("h-10", 0), worker("h-2", 0), worker("h-30", 0, { state: "torpid" }), worker("h-4", 0, { cordons: [{}] })]);
   assert.deepEqual(list.map(({ id }) => id), ["h-4", "h-30", "h-2", "h-10"]);
+});
+
+test("a failing safeguard is shown with its cause and remedy", () => {
+  const warnings = [{ safeguard: "uploads", problem: "uploads fail", cause: "access denied", remedy: "check the key" }];
+  const [found] = troubles(cluster([worker("a", 1)], [], { warnings }));
+  assert.deepEqual([found?.what, found?.why, found?.remedy], ["Object storage", "uploads fail: access denied", "check the key"]);
 });

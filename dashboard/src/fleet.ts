@@ -52,6 +52,8 @@ function byCause(all: Trouble[], things: string, link: string): Trouble[] {
   return [...groups.values()].map((group) => (group.length === 1 ? group[0]! : { ...group[0]!, what: `${group.length} ${things}`, link }));
 }
 
+const kSafeguardNames: Record<string, string> = { uploads: "Object storage", backup_age: "Backup", standby: "Standby" };
+
 // What somebody should see to, the worst first.
 export function troubles(cluster: ClusterStatus): Trouble[] {
   const found: Trouble[] = [];
@@ -59,6 +61,8 @@ export function troubles(cluster: ClusterStatus): Trouble[] {
   if (cluster.problem) say("Coordinator", cluster.problem);
   if (cluster.conservation_error !== 0)
     say("Coordinator", `job accounting is off by ${cluster.conservation_error}`, "report this bug with the coordinator's log");
+  for (const { safeguard, problem, cause, remedy } of cluster.warnings)
+    say(kSafeguardNames[safeguard] ?? "Coordinator", cause ? `${problem}: ${cause}` : problem, remedy);
   const live = cluster.runs.filter((run) => run.state === "running" || run.state === "finishing");
   if (cluster.redis_full) say("Redis", "full", "training runs wait until the learner catches up, or until Redis gets more memory");
   else if (!cluster.redis_alive) say("Redis", cluster.redis_problem || "unreachable", "training runs start no new episodes until it recovers");

@@ -205,3 +205,24 @@ tests:
     promql_expr_test:
       - {expr: 'count(ALERTS{alertname="WarpsmithMiscounted",alertstate="firing"})', eval_time: 10m}
       - {expr: 'count(ALERTS{alertname="WarpsmithMiscounted",alertstate="firing"})', eval_time: 12m, exp_samples: [{labels: '{}', value: 1}]}
+  - name: WarpsmithUploadsFail
+    interval: 1m
+    input_series:
+      - {series: 'warpsmith_safeguard_failing{safeguard="uploads"}', values: 0x10 1x20}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="WarpsmithUploadsFail",alertstate="firing"})', eval_time: 15m}
+      - {expr: 'count(ALERTS{alertname="WarpsmithUploadsFail",alertstate="firing"})', eval_time: 25m, exp_samples: [{labels: '{}', value: 1}]}
+  - name: WarpsmithBackupOld
+    interval: 1m
+    input_series:
+      - {series: 'warpsmith_safeguard_failing{safeguard="backup_age"}', values: 0x10 1x20}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="WarpsmithBackupOld",alertstate="firing"})', eval_time: 15m}
+      - {expr: 'count(ALERTS{alertname="WarpsmithBackupOld",alertstate="firing"})', eval_time: 25m, exp_samples: [{labels: '{}', value: 1}]}
+  - name: WarpsmithStandbyMissing
+    interval: 1m
+    input_series:
+      - {series: 'warpsmith_safeguard_failing{safeguard="standby"}', values: 0x10 1x20}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="WarpsmithStandbyMissing",alertstate="firing"})', eval_time: 15m}
+      - {expr: 'count(ALERTS{alertname="WarpsmithStandbyMissing",alertstate="firing"})', eval_time: 25m, exp_samples: [{labels: '{}', value: 1}]}

@@ -24,6 +24,38 @@ groups:
           summary: The coordinator is down.
           description: Workers finish their jobs and buffer the results. No jobs are assigned, and commands fail.
 
+      # Backups, archived episodes or checkpoints do not reach [object storage](docs/deploy.md#object-storage). Work
+      # goes on, but a lost disk now loses more, and the store grows because retention keeps unsent episodes.
+      #
+      # `warpsmith status` names the program and the storage's error. Check the credentials, the bucket's policy and the
+      # network policies. Uploads resume by themselves, but a program reads a new access key only when it starts.
+      - alert: WarpsmithUploadsFail
+        expr: warpsmith_safeguard_failing{safeguard="uploads"} > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Uploads to object storage are failing.
+
+      # Two intervals of `backup_every_s` have passed without a backup. Take one
+      # [by hand](docs/operations.md#back-up-and-restore). Then check whether [uploads fail](#warpsmithuploadsfail), and
+      # whether a backup takes longer than its interval.
+      - alert: WarpsmithBackupOld
+        expr: warpsmith_safeguard_failing{safeguard="backup_age"} > 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: The newest backup is older than two backup intervals.
+
+      # Fewer [standby coordinators](docs/deploy.md#postgresql-and-a-standby) than expected are connected to the database,
+      # so the leader's failure could stop the cluster. Read the standby's log, and start it again. If you removed it on
+      # purpose, restart the leader with a lower `standbys`.
+      - alert: WarpsmithStandbyMissing
+        expr: warpsmith_safeguard_failing{safeguard="standby"} > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: A standby coordinator is missing.
+
       # Jobs exist, but no evaluation has been accepted for half an hour. `warpsmith status` lists why each job waits.
       #
       # - If `warpsmith_workers` shows no live worker, find out [why they exited](#warpsmithworkerslost) and start new

@@ -96,6 +96,7 @@ containers:
       - {name: WARPSMITH_METRICS, value: "{{ include "warpsmith.anyAddress" $ }}:9464"}
       {{- if $database.address }}
       - {name: WARPSMITH_DATABASE, value: {{ quote $database.address }}}
+      - {name: WARPSMITH_STANDBYS, value: {{ max 0 (sub (int .Values.coordinator.replicas) 1) | quote }}}
       {{- with $database.passwordSecret }}
       - {name: PGPASSWORD, valueFrom: {secretKeyRef: {name: {{ quote . }}, key: password}}}
       {{- end }}

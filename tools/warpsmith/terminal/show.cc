@@ -218,6 +218,9 @@ std::string ShowCluster(const ClusterStatus& cluster, const std::map<RunId, Head
                                  : cluster.redis_alive ? "alive"
                                                        : "down");
   if (!cluster.problem.empty()) text += "problem: " + cluster.problem + "\n";
+  for (const SafeguardWarning& warning : cluster.warnings)
+    text += fmt::format("warning: {}{}{}\n  remedy: {}\n", warning.problem,
+                        warning.cause.empty() ? "" : ": ", warning.cause, warning.remedy);
   text += fmt::format("jobs: {} submitted = {} queued + {} leased + {} finished + {} cancelled{}\n",
                       cluster.jobs_submitted, cluster.jobs_queued, cluster.jobs_leased,
                       cluster.jobs_finished, cluster.jobs_cancelled,
