@@ -76,9 +76,8 @@ Result<std::unique_ptr<Transport>> DialCoordinator(const std::string& address,
 Result<Client> Client::Connect(const std::string& flag) {
   ASSIGN_OR_RETURN(std::string address, CoordinatorAddress(flag));
   if (IsGatewayAddress(address)) {
-    const char* token = std::getenv("WARPSMITH_TOKEN");
     Client client(nullptr, address);
-    ASSIGN_OR_RETURN(client.gateway_, GatewayConnection::Open(address, token ? token : ""));
+    ASSIGN_OR_RETURN(client.gateway_, GatewayConnection::Open(address));
     return client;
   }
   const char* key_file = std::getenv("WARPSMITH_KEYS");

@@ -3,13 +3,13 @@
 #include <curl/curl.h>
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <array>
 #include <chrono>
 #include <cstdlib>
 #include <thread>
 #include <utility>
 
+#include "common/client/token_source.h"
 #include "common/net/zmq_transport.h"
 #include "common/wire/codec.h"
 #include "common/wire/gateway_route.h"
@@ -44,7 +44,8 @@ Error ErrorOfStatus(long status, const std::string& body) {
   const std::string detail = DetailOfProblem(status, body);
   if (status == 401)
     return {ErrorCode::kInvalidInput,
-            "it rejects the token: set WARPSMITH_TOKEN to one of its own"};
+            "it rejects the token: set WARPSMITH_TOKEN to one of its own, or WARPSMITH_TOKEN_FILE "
+            "or WARPSMITH_TOKEN_COMMAND for one that expires"};
   if (status == 404 || status == 405 || (status >= 300 && status < 400))
     return {ErrorCode::kInvalidInput,
             fmt::format("it answers HTTP {}: check the address, and that it is a gateway of "
@@ -62,9 +63,30 @@ struct GatewayConnection::Session {
   std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> easy{nullptr, curl_easy_cleanup};
   std::array<char, CURL_ERROR_SIZE> error{};
   bool has_responded = false;
+  std::string token;
+  long status = 0;  // of the last response
+
+  // Returns whether the token has changed.
+  [[nodiscard]] Result<bool> RenewToken() {
+    ASSIGN_OR_RETURN(const std::string renewed, ReadGatewayToken());
+    curl_slist* lines = curl_slist_append(nullptr, "Expect:");
+    curl_slist_append(lines, fmt::format("Content-Type: {}", kEncodedMessageType).c_str());
+    if (!renewed.empty()) curl_slist_append(lines, ("Authorization: Bearer " + renewed).c_str());
+    curl_easy_setopt(easy.get(), CURLOPT_HTTPHEADER, lines);
+    headers.reset(lines);
+    return std::exchange(token, renewed) != renewed;
+  }
+
+  [[nodiscard]] Result<ClientReply> PostWithValidToken(const std::string& body) {
+    Result<ClientReply> reply = Post(body);
+    if (status != 401) return reply;
+    ASSIGN_OR_RETURN(const bool changed, RenewToken());
+    return changed ? Post(body) : reply;
+  }
 
   [[nodiscard]] Result<ClientReply> Post(const std::string& body) {
     std::string response;
+    status = 0;
     curl_easy_setopt(easy.get(), CURLOPT_POSTFIELDS, body.data());
     curl_easy_setopt(easy.get(), CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(body.size()));
     curl_easy_setopt(easy.get(), CURLOPT_WRITEDATA, &response);
@@ -75,7 +97,6 @@ struct GatewayConnection::Session {
     if (code != CURLE_OK)
       return Fail(ErrorCode::kUnavailable, error[0] != 0 ? error.data() : curl_easy_strerror(code));
     has_responded = true;
-    long status = 0;
     curl_easy_getinfo(easy.get(), CURLINFO_RESPONSE_CODE, &status);
     if (status != 200) return tl::unexpected(ErrorOfStatus(status, response));
     auto message = Decode<FromCoordinator>(response);
@@ -91,23 +112,14 @@ GatewayConnection::GatewayConnection(std::unique_ptr<Session> session)
 
 GatewayConnection::~GatewayConnection() = default;
 
-Result<std::unique_ptr<GatewayConnection>> GatewayConnection::Open(const std::string& url,
-                                                                   std::string token) {
-  token.erase(token.find_last_not_of(" \t\r\n") + 1);
-  if (!std::ranges::all_of(token, [](char c) { return c > ' ' && c <= '~'; }))
-    return Fail(ErrorCode::kInvalidInput,
-                "WARPSMITH_TOKEN must hold only the secret, the last word of a token's line");
+Result<std::unique_ptr<GatewayConnection>> GatewayConnection::Open(const std::string& url) {
   auto session = std::make_unique<Session>();
   session->url = url.substr(0, url.find_last_not_of('/') + 1);
   session->easy.reset(curl_easy_init());
   CURL* easy = session->easy.get();
   if (easy == nullptr) return Fail(ErrorCode::kInternal, "libcurl does not start");
-  curl_slist* headers = curl_slist_append(nullptr, "Expect:");
-  session->headers.reset(headers);
-  curl_slist_append(headers, fmt::format("Content-Type: {}", kEncodedMessageType).c_str());
-  if (!token.empty()) curl_slist_append(headers, ("Authorization: Bearer " + token).c_str());
+  RETURN_IF_ERROR(session->RenewToken());
   curl_easy_setopt(easy, CURLOPT_URL, (session->url + kGatewayCallPath).c_str());
-  curl_easy_setopt(easy, CURLOPT_HTTPHEADER, headers);
   curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, AppendResponse);
   curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, session->error.data());
   curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
@@ -131,7 +143,7 @@ Result<ClientReply> GatewayConnection::Call(const ClientRequest& request, Durati
   const std::string body = Encode(ToCoordinator{ClientCall{0, request}});
   const TimePoint deadline = SystemClock().Now() + timeout;
   for (;; std::this_thread::sleep_for(kGatewayRetryPause)) {
-    Result<ClientReply> reply = session_->Post(body);
+    Result<ClientReply> reply = session_->PostWithValidToken(body);
     if (reply) return reply;
     if (reply.error().code != ErrorCode::kUnavailable || !session_->has_responded ||
         SystemClock().Now() >= deadline)

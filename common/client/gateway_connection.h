@@ -19,9 +19,8 @@ namespace warpsmith {
 // in SSL_CERT_FILE or SSL_CERT_DIR in place of the system's.
 class GatewayConnection {
  public:
-  // `token` may be empty for a gateway on this machine.
-  [[nodiscard]] static Result<std::unique_ptr<GatewayConnection>> Open(const std::string& url,
-                                                                       std::string token);
+  // The token comes from ReadGatewayToken, at the start and whenever the gateway rejects it.
+  [[nodiscard]] static Result<std::unique_ptr<GatewayConnection>> Open(const std::string& url);
   ~GatewayConnection();
 
   // Returns the coordinator's reply, which may be a RequestFailed. It retries for `timeout` while

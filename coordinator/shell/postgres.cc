@@ -22,10 +22,14 @@ constexpr size_t kMaxPendingBytes = 16 << 20;
 
 // The server must notice a vanished client, whose session holds the leader's lock. The statements
 // are written for indexes, and a plan that was made for an empty table would scan a large one.
+// A role's timeouts would end that session while it is idle, or cut a backup short. Each server
+// version has only some of them.
 constexpr const char* kSessionSettings = R"sql(
 SET tcp_keepalives_idle = 5; SET tcp_keepalives_interval = 2; SET tcp_keepalives_count = 3;
 SET tcp_user_timeout = 10000; SET client_min_messages = error;
 SET enable_seqscan = off; SET jit = off; SET default_transaction_isolation = 'read committed';
+SELECT set_config(name, '0', false) FROM pg_settings WHERE name IN ('idle_session_timeout',
+  'idle_in_transaction_session_timeout', 'statement_timeout', 'transaction_timeout');
 SELECT set_config('synchronous_commit', 'on', false)
   WHERE current_setting('synchronous_commit') = 'off'
 )sql";
@@ -134,6 +138,40 @@ Result<std::unique_ptr<PostgresDatabase>> PostgresDatabase::Open(const std::stri
 }
 
 Status PostgresDatabase::Reconnect() {
+  RETURN_IF_ERROR(Connect());
+  Status ready = CheckOwnsSession();
+  if (ready) ready = Execute(kSessionSettings);
+  if (!ready) Disconnect();
+  return ready;
+}
+
+Result<std::string> PostgresDatabase::BackendPid() {
+  const Rows rows(PQexec(connection_.get(), "SELECT pg_backend_pid()"));
+  if (PQresultStatus(rows.get()) != PGRES_TUPLES_OK) return Failure(rows.get());
+  return std::string(PQgetvalue(rows.get(), 0, 0));
+}
+
+// A pooler announces a process id of its own. In transaction mode it then gives two clients the
+// same server process, or one client different ones. The probe leaves no state in the pool.
+Status PostgresDatabase::CheckOwnsSession() {
+  constexpr int kProbes = 3;
+  ASSIGN_OR_RETURN(const std::string own, BackendPid());
+  if (own == std::to_string(PQbackendPID(connection_.get()))) return {};
+  PostgresDatabase second(url_);
+  RETURN_IF_ERROR(second.Connect());
+  for (int probe = 0; probe < kProbes; ++probe) {
+    ASSIGN_OR_RETURN(const std::string seconds, second.BackendPid());
+    ASSIGN_OR_RETURN(const std::string again, BackendPid());
+    if (seconds == own || again != own)
+      return Fail(ErrorCode::kInvalidInput,
+                  "PostgreSQL: the address is a connection pooler in transaction mode, such as "
+                  "PgBouncer, which cannot hold the leader's session lock: connect to the database "
+                  "directly, or use a pool in session mode");
+  }
+  return {};
+}
+
+Status PostgresDatabase::Connect() {
   // The URL comes last, so that it overrides these defaults.
   const std::array<const char*, 8> keys = {"connect_timeout",
                                            "keepalives_idle",
@@ -152,7 +190,7 @@ Status PostgresDatabase::Reconnect() {
   if (!IsConnected()) return Failure();
   PQsetNoticeProcessor(
       connection_.get(), [](void*, const char*) {}, nullptr);
-  return Execute(kSessionSettings);
+  return {};
 }
 
 bool PostgresDatabase::IsConnected() const { return PQstatus(connection_.get()) == CONNECTION_OK; }

@@ -49,6 +49,10 @@ class PostgresDatabase : public Database {
   using Rows = std::unique_ptr<pg_result, Release>;
 
   explicit PostgresDatabase(std::string url) : url_(std::move(url)) {}
+  [[nodiscard]] Status Connect();
+  [[nodiscard]] Result<std::string> BackendPid();
+  // Fails with kInvalidInput behind a pooler that shares sessions among its clients.
+  [[nodiscard]] Status CheckOwnsSession();
   [[nodiscard]] Status Send(const char* sql, Parameters parameters);
   // Waits for all statements in the pipeline, and returns the last one's rows or the first error.
   [[nodiscard]] Result<Rows> Receive();

@@ -1,6 +1,7 @@
 #include "gateway/core/access.h"
 
 #include <algorithm>
+#include <cctype>
 #include <sstream>
 
 #include "common/model/claim.h"
@@ -25,6 +26,21 @@ bool MeansThisMachine(std::string_view host) {
           host.find_first_not_of("0123456789.") == std::string_view::npos);
 }
 
+// Reads a word in which double quotes protect spaces, as in groups="ML Platform". Returns an empty
+// word if a quote is not closed.
+std::string ReadQuotedWord(std::istream& words) {
+  std::string word;
+  bool quoted = false;
+  words >> std::ws;
+  for (char next = 0; words.get(next) && (quoted || std::isspace(next & 0xff) == 0);) {
+    if (next == '"')
+      quoted = !quoted;
+    else
+      word += next;
+  }
+  return quoted ? "" : word;
+}
+
 }  // namespace
 
 const char* ToString(AccessLevel access) {
@@ -44,9 +60,14 @@ Result<Tokens> Tokens::Parse(std::string_view text) {
   for (int number = 1; std::getline(lines, line); ++number) {
     std::istringstream words(line);
     std::string first, second, third, binding, more;
-    words >> first >> second >> third >> binding >> more;
+    words >> first >> second;
     if (first.empty() || first.starts_with('#')) continue;
     const bool is_rule = first == "oidc";
+    if (is_rule)
+      third = ReadQuotedWord(words);
+    else
+      words >> third;
+    words >> binding >> more;
     const auto access = std::ranges::find_if(kRolesOfTokens, [&](AccessLevel one) {
       return (is_rule ? second : first) == ToString(one);
     });
@@ -60,7 +81,8 @@ Result<Tokens> Tokens::Parse(std::string_view text) {
         !more.empty())
       return Fail(ErrorCode::kInvalidInput,
                   "line " + std::to_string(number) + " of the token file is invalid; write " +
-                      (is_rule ? "`oidc submitter CLAIM=VALUE` (or reader, operator)"
+                      (is_rule ? "`oidc submitter CLAIM=VALUE` (or reader, operator), with double "
+                                 "quotes around a value that has spaces"
                                : "`submitter NAME SECRET` (or reader, operator), with a secret "
                                  "from `openssl rand -hex 32`") +
                       ", and optionally `tenant=NAME` after it");

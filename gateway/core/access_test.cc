@@ -38,6 +38,19 @@ TEST(Tokens, ALineThatIsNoneHidesNoOther) {
   EXPECT_TRUE(tokens.Find(kBob));
 }
 
+TEST(Tokens, ARuleMayQuoteAValueWithSpaces) {
+  const auto tokens = Tokens::Parse("oidc submitter groups=\"ML Platform\" tenant=ml\n");
+  ASSERT_TRUE(tokens.has_value());
+  const auto find = [&](const char* group) {
+    Json claims;
+    claims["groups"].push_back(group);
+    return tokens->Find(SignOn{"ada", claims});
+  };
+  EXPECT_EQ(find("ML Platform"), (Visitor{"oidc:ada", AccessLevel::kSubmitter, "ml"}));
+  EXPECT_FALSE(find("ML"));
+  EXPECT_FALSE(Tokens::Parse("oidc submitter groups=\"ML tenant=ml\n").has_value());
+}
+
 TEST(Access, AGatewayWithAKeyHasNoOperatorWithoutAToken) {
   EXPECT_EQ(std::get<Visitor>(Recognize({}, nullptr, false)).access, AccessLevel::kOperator);
   EXPECT_EQ(std::get<Visitor>(Recognize({}, nullptr, true)).access, AccessLevel::kSubmitter);

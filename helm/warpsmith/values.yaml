@@ -33,7 +33,8 @@ objectStore:
   # The server's URL. Empty means Amazon S3.
   endpoint: ""
   region: ""
-  # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Empty means the pod's own identity.
+  # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Empty means the pod's own identity,
+  # for which the network policies open the ports 80 and 443.
   credentialsSecret: ""
   # A Secret with the `ca.crt` that signed the server's certificate. It replaces the system's certificate authorities in the
   # coordinator and the learner, so append those if the learner downloads a model.
@@ -244,6 +245,11 @@ training:
   # Further settings of the model list, such as {micro_batch_tokens: 16384}. If `prompts` lies in the shared cache, workers
   # mount it read-only. A change restarts the learner and the workers, and the runs continue.
   settings: {}
+  # Entries of Python reward functions (docs/rewards.md), such as {short: {function: "mine.py:short"}}. A change restarts
+  # the learner and the workers.
+  rewardFunctions: {}
+  # The sources of their files by name, such as {mine.py: "..."}. A change reaches the running learner within a minute or two.
+  rewardFiles: {}
   # The number of pods that run ranks, including the learner's. All of them take `learner.resources` and `learner.pod`.
   # An agent in each further pod starts its ranks, without ssh or an API token. Runs wait until all of these pods run.
   nodes: 1

@@ -138,7 +138,7 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
   set(path python/src engine tests/support tests/compatibility tests/chaos tests/k8s)
   list(TRANSFORM path PREPEND ${PROJECT_SOURCE_DIR}/)
   list(JOIN path : path)
-  foreach(part tenants sign_on postgres object_store networks)
+  foreach(part tenants managed_services sign_on postgres object_store networks)
     add_test(NAME SharedCluster.${part}
       COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/shared_cluster/test_${part}.py -k "not test_full_")
     list(APPEND shared_cluster SharedCluster.${part})
@@ -168,6 +168,10 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
   set_tests_properties(Documents.WorkAsWritten Manual.ExamplesRun PROPERTIES
     LABELS integration TIMEOUT 1200 ${cache})
   set_tests_properties(Manual.ExamplesRun PROPERTIES COST 190)
+  add_test(NAME Manual.SlowReadmeExamplesRun
+    COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/manual_examples_test.py
+            $<TARGET_FILE:warpsmith> --slow README.md)
+  set_tests_properties(Manual.SlowReadmeExamplesRun PROPERTIES LABELS "integration,full" TIMEOUT 1200 ${cache})
 endif()
 
 # From a learner's files to a policy's tensors.

@@ -93,6 +93,14 @@ def test_a_gateway_serves_until_its_successor_does_and_while_the_coordinator_res
     assert container["readinessProbe"]["httpGet"]["path"] == "/healthz"
 
 
+@pytest.mark.parametrize("secret", ["", "keys"])
+def test_only_pods_without_an_access_key_may_reach_the_credential_endpoints(secret: str) -> None:
+    objects = render({"objectStore": {"url": "s3://a", "credentialsSecret": secret}})
+    for name in ("coordinator", "learner"):
+        egress = objects["NetworkPolicy", name]["spec"]["egress"]
+        assert ({"ports": [{"port": 80}, {"port": 443}]} in egress) == (not secret)
+
+
 def test_values_reach_the_service_the_policies_and_the_object_stores_clients() -> None:
     storage, issuer = {"ports": [{"port": 8333}]}, {"ports": [{"port": 8443}]}
     objects = render(

@@ -62,6 +62,10 @@
 {{- if .url }}
 {{- $endpoint := .endpoint | default "https://s3" }}
 {{- include "warpsmith.to-url" (list $ $endpoint (hasPrefix "http:" $endpoint | ternary 80 443)) }}
+{{- if not .credentialsSecret }}
+{{- /* STS answers on port 443. EKS Pod Identity and an instance's role answer on port 80. */}}
+- ports: [{port: 80}, {port: 443}]
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end }}
