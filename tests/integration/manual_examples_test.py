@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 """Runs the code blocks of all Markdown pages in one directory, starting with the README's.
 
-    manual_examples_test.py WARPSMITH [PAGE...]
+    manual_examples_test.py WARPSMITH [--slow] [PAGE...]
 
 A block that names a file is saved, and a block that starts with `# Needs` is skipped. Shell blocks
 must exit with status 0, or with the status in a comment such as `# exit status 1`. `warpsmith up`
 runs in the background until the next such block. A page's Python blocks run as one script.
+With --slow, the blocks that need only a few minutes run too.
 """
 
 import functools
@@ -29,6 +30,7 @@ from processes import await_, die_with_parent  # noqa: E402
 TIMEOUT_S = 600  # This only guards against hangs.
 # tests/full/newcomer runs the block that starts with this command on a fresh system.
 INSTALLATION = "./tools/quickstart"
+SLOW = "a few minutes"
 MODEL_URL = "http://127.0.0.1:8080/v1"  # A scripted server replaces this address.
 
 
@@ -88,9 +90,10 @@ class Reader:
             self.cluster.send_signal(signal.SIGINT)
             self.cluster.wait(TIMEOUT_S)
 
-    def follow(self, page: str) -> str:
+    def follow(self, page: str, slow: bool) -> str:
         """Executes the blocks of a page and returns what they printed."""
-        blocks = [block for block in manual.blocks(manual.read(page)) if not block.needs]
+        met = (None, SLOW) if slow else (None,)
+        blocks = [block for block in manual.blocks(manual.read(page)) if block.needs in met]
         python = [block for block in blocks if block.language == "python" and not block.file]
         output = ""
         for block in blocks:
@@ -141,14 +144,16 @@ def help_of(reader: Reader, command: str) -> str:
 
 
 def main() -> None:
-    pages = [page for page in sys.argv[2:] or manual.pages() if page != "README.md"]
+    slow = "--slow" in sys.argv
+    named = [argument for argument in sys.argv[2:] if argument != "--slow"]
+    pages = [page for page in named or manual.pages() if page != "README.md"]
     with tempfile.TemporaryDirectory() as folder:
         reader = Reader(pathlib.Path(sys.argv[1]).resolve(), pathlib.Path(folder))
         try:
             for page in ["README.md", *pages]:
                 began = time.monotonic()
                 check_mentions(reader, page)
-                output = reader.follow(page)
+                output = reader.follow(page, slow)
                 if page == "README.md":
                     check_readme(output)
                 if page == "docs/api.md":

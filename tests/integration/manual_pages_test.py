@@ -68,6 +68,11 @@ class Pages(unittest.TestCase):
         unlinked = [p for p in written_pages() if p.startswith("docs/") and f"({p})" not in readme]
         self.assertEqual(unlinked, [])
 
+    def test_index_links_every_page_of_the_manual(self):
+        index = manual.read("docs/README.md")
+        pages = [p.removeprefix("docs/") for p in written_pages() if p.startswith("docs/")]
+        self.assertEqual([p for p in pages if f"({p})" not in index], ["README.md"])
+
     def test_readme_figures_come_from_the_performance_page(self):
         headlines = manual.sections("README.md")["headline-figures"]
         results = re.findall(r"(?m)^\|[^|]*\|[^|\d]*(\d[\d.,]*(?: of \d+)?)", headlines)
