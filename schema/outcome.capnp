@@ -131,7 +131,7 @@ enum RejectionKind {
   needsGpu @3;
   needsDirect @4;  # Direct execution has no such limit.
   unsupported @5;  # No device or flag removes the limit.
-  baseline @6;  # The candidate is its problem's own PyTorch code. Only `warpsmith eval` reports this.
+  baseline @6;  # The candidate is its problem's own PyTorch code. Release 0.6 reports a cheat.
 }
 
 struct Rejected {

@@ -1,9 +1,14 @@
 #include "evaluator/shell/second_evaluation.h"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "common/model/other_sizes.h"
 #include "common/model/outcome.h"
@@ -12,6 +17,7 @@
 #include "common/model/resized_cases.h"
 #include "common/model/unsupported.h"
 #include "common/model/worker_parts.h"
+#include "evaluator/shell/fair_verdict.h"
 #include "evaluator/shell/own_widths.h"
 
 namespace warpsmith {
@@ -63,18 +69,21 @@ void TryDirectly(const std::shared_ptr<FailedEvaluation>& failed) {
   });
 }
 
-std::string OwnWidthsNote(const Evaluation& failure) {
-  return "note: This verdict and its times are for the constructor's own sizes, because the "
-         "solution failed at " +
-         SizesText(failure.failed_on.value_or(Trial{}).judged_case.dims) + " with " +
-         Describe(failure.outcome) + "\n";
+std::string OwnWidthsNote(const Evaluation& failure, const std::vector<Case>& used) {
+  std::vector<std::string> sizes;
+  for (const Case& one : used)
+    if (one.role != CaseRole::kHoldout && std::ranges::count(sizes, SizesText(one.dims)) == 0)
+      sizes.push_back(SizesText(one.dims));
+  return fmt::format(
+      "note: This verdict is for the constructor's own sizes or the nearest that fit ({}), because "
+      "the solution failed at {} with {}\n",
+      fmt::join(sizes, "; "), SizesText(failure.failed_on.value_or(Trial{}).judged_case.dims),
+      Describe(failure.outcome));
 }
 
 // A solution that refuses the smaller cases of its own widths must not escape its first verdict.
-bool ExcusesOtherWidths(const Outcome& at_own_widths) {
-  const auto* trouble = std::get_if<Infrastructure>(&at_own_widths);
-  if (trouble != nullptr && trouble->kind == InfrastructureKind::kOutOfMemory) return false;
-  return IsCorrect(at_own_widths) || MeetsALimit(at_own_widths);
+bool ReplacesFirstVerdict(const Outcome& at_own_widths) {
+  return IsRewarded(at_own_widths) || IsUnsupportedCode(at_own_widths);
 }
 
 void TryOwnWidths(const std::shared_ptr<FailedEvaluation>& failed) {
@@ -89,24 +98,39 @@ void TryOwnWidths(const std::shared_ptr<FailedEvaluation>& failed) {
   order.task = std::make_shared<const Task>(std::move(task));
   order.failed_on.reset();
   failed->evaluate(
-      std::move(order), Variation::kOwnWidths, [failed, used = *cases](Evaluation own, bool) {
-        if (!ExcusesOtherWidths(own.outcome)) {
+      order, Variation::kOwnWidths, [failed, order](Evaluation own, bool forbidden_tf32) {
+        if (!ReplacesFirstVerdict(own.outcome)) {
           failed->record.log +=
               "note: At the constructor's own sizes, the result is " + Describe(own.outcome) + "\n";
           return TryWithoutTf32(failed);
         }
-        const EvaluationOrder& first = failed->order;
-        MarkResized(first.task->host_cases, used, first.holdout || first.depth >= Depth::kMeasure,
-                    own.outcome);
-        own.log = OwnWidthsNote(failed->record) + own.log;
-        failed->done(std::move(own));
+        const std::vector<Case>& used = order.task->host_cases;
+        MarkResized(failed->order.task->host_cases, used,
+                    order.holdout || order.depth >= Depth::kMeasure, own.outcome);
+        own.log = OwnWidthsNote(failed->record, used) + own.log;
+        failed->order = order;
+        failed->record = std::move(own);
+        failed->forbidden_tf32 = forbidden_tf32;
+        TryWithoutTf32(failed);
       });
+}
+
+EvaluateOnce WithFairVerdicts(const EvaluateOnce& evaluate) {
+  return [evaluate](EvaluationOrder order, Variation variation, OnceEvaluated done) {
+    auto report = [task = order.task, candidate = order.candidate, done = std::move(done)](
+                      Evaluation record, bool forbidden_tf32) {
+      if (!IsCorrect(record.outcome)) record.outcome = FairVerdict(*task, candidate, record);
+      done(std::move(record), forbidden_tf32);
+    };
+    evaluate(std::move(order), variation, std::move(report));
+  };
 }
 
 }  // namespace
 
-void EvaluateAndDiagnose(const EvaluateOnce& evaluate, EvaluationOrder order,
+void EvaluateAndDiagnose(const EvaluateOnce& evaluate_once, EvaluationOrder order,
                          std::function<void(Evaluation)> done) {
+  const EvaluateOnce evaluate = WithFairVerdicts(evaluate_once);
   // Compiling a solution directly would mean running it.
   const HostCode mode = order.compile_only ? HostCode::kRecorded : order.task->host_code;
   if (mode == HostCode::kDirect)

@@ -14,10 +14,10 @@ enum class Variation { kNone, kOwnWidths, kWithoutTf32, kDirect };
 using OnceEvaluated = std::function<void(Evaluation, bool forbidden_tf32)>;
 using EvaluateOnce = std::function<void(EvaluationOrder, Variation, OnceEvaluated)>;
 
-// Calls `done` once. A solution that fails only at widths that the importer chose gets the verdict
-// at its own widths, or the limit that it meets there. A wrong output is blamed on TF32 only if
-// full precision makes it correct.
-void EvaluateAndDiagnose(const EvaluateOnce& evaluate, EvaluationOrder order,
+// Calls `done` once. A solution that fails at widths that the importer chose gets the verdict at
+// its own widths, if it has one there. A wrong output is blamed on TF32 only if full precision
+// makes it correct. Every outcome is as fair_verdict.h names it.
+void EvaluateAndDiagnose(const EvaluateOnce& evaluate_once, EvaluationOrder order,
                          std::function<void(Evaluation)> done);
 
 }  // namespace warpsmith

@@ -120,11 +120,11 @@ TEST(EvaluateAndDiagnose, ExcusesOurWidthsAndBlamesTf32OnlyIfItIsTheCause) {
   EXPECT_EQ(VerdictIfCorrectUnder(Variation::kNone), "correct");
   EXPECT_THAT(
       VerdictIfCorrectUnder(Variation::kOwnWidths),
-      ::testing::ContainsRegex("^correct.*own sizes, because .*width=.* with wrong_output"));
+      ::testing::ContainsRegex("^correct.*own sizes .*, because .*width=.* with wrong_output"));
   EXPECT_THAT(VerdictIfCorrectUnder(Variation::kWithoutTf32), HasSubstr("TF32"));
   EXPECT_THAT(VerdictIfCorrectUnder(std::nullopt),
               ::testing::AllOf(::testing::StartsWith(Describe(WrongOutput{})),
-                               HasSubstr("own sizes, the result is wrong_output"),
+                               HasSubstr("that fit (batch=8, width=16; batch=3, width=16)"),
                                ::testing::Not(HasSubstr("TF32"))));
 }
 
@@ -134,6 +134,19 @@ TEST(EvaluateAndDiagnose, ReportsALimitAtTheOwnWidthsInsteadOfAFailureAtOthers) 
               ::testing::StartsWith(Describe(limit)));
   EXPECT_THAT(VerdictIfCorrectUnder(Variation::kOwnWidths, RefusedSizes("too large")),
               ::testing::StartsWith(Describe(WrongOutput{})));
+}
+
+TEST(EvaluateAndDiagnose, LeadsWithAFailureAtTheOwnWidths) {
+  const Outcome fault = DeviceFault{"a misaligned load"};
+  EXPECT_THAT(VerdictIfCorrectUnder(Variation::kOwnWidths, fault),
+              ::testing::AllOf(::testing::StartsWith(Describe(fault)),
+                               ::testing::HasSubstr("failed at batch=3, width=7 with wrong_out")));
+}
+
+TEST(EvaluateAndDiagnose, NamesTheLimitOfASlowKernelInEitherEvaluation) {
+  for (const Variation variation : {Variation::kNone, Variation::kOwnWidths})
+    EXPECT_THAT(VerdictIfCorrectUnder(variation, Timeout{.slow = true}),
+                ::testing::StartsWith("rejected: unsupported on the host device"));
 }
 
 }  // namespace

@@ -243,3 +243,13 @@ def test_full_an_export_names_the_sizes_that_its_task_fixes(tmp_path):
     loops = REFERENCE.replace("a + b", "torch.stack([x + y for x, y in zip(a, b)])")
     _, notes = gpu_mode_submission.write(write_problem(tmp_path, loops), KERNEL + FUNCTION)
     assert ["fixes rows = 3" in note for note in notes] == [True]
+
+
+def test_full_a_problems_example_is_the_baseline_wherever_it_lies(tmp_path):
+    example = "import torch\n\n\ndef custom_kernel(data):\n    return torch.add(*data)\n"
+    (tmp_path / "add").mkdir()
+    (write_problem(tmp_path / "add") / "submission.py").write_text(example)
+    sources = {"copy": example, "changed": example.replace("(*data)", "(*data) + 0")}
+    records = evaluate(tmp_path, [tmp_path / "add"], sources)
+    assert ends(records["copy"], "rejected")["kind"] == "baseline"
+    assert ends(records["changed"], "rejected")["kind"] == "cheat"

@@ -192,9 +192,7 @@ Result<int> WatchFiles(const EvalOptions& options) {
         order.seed = edited.last->seed;
         order.failed_on = edited.last->failed_on;
       }
-      order.show = [&](size_t, const Evaluation& result) -> Status {
-        const Evaluation evaluation =
-            WithBaselineNamed(options, *orders.task, edited.file.path(), *text, result);
+      order.show = [&](size_t, const Evaluation& evaluation) -> Status {
         RETURN_IF_ERROR(CheckTask(evaluation));
         RETURN_IF_ERROR(TellChange(options, edited, {evaluation, *text, *orders.task}));
         edited.last = evaluation;
@@ -228,10 +226,8 @@ Result<int> RunEval(const EvalOptions& given) {
   int status = 0;
   std::optional<Evaluation> first;
   orders.show = [&, task = orders.task, candidates = orders.candidates](
-                    size_t place, const Evaluation& result) -> Status {
+                    size_t place, const Evaluation& evaluation) -> Status {
     const std::string& file = options.files[place];
-    const Evaluation evaluation =
-        WithBaselineNamed(options, *task, file, candidates[place], result);
     RETURN_IF_ERROR(CheckTask(evaluation));
     status = std::max(status, EvaluationStatus(evaluation.outcome));
     if (candidates.size() > 1 && !options.json)

@@ -65,18 +65,6 @@ fs::path FolderOf(const fs::path& path) {
   return fs::is_directory(path, error) ? path : path.parent_path();
 }
 
-// A problem's example is a copy of its own code, or a file that GPU MODE ships in its folder.
-bool IsOwnExample(const EvalOptions& options, const Task& task, const std::string& file,
-                  const std::string& text) {
-  if (!task.problem) return false;
-  if (task.problem->source.find(text) != std::string::npos) return true;
-  if (!IsGpuModeProblem(options.suite)) return false;
-  std::error_code error;
-  const fs::path inside = fs::relative(file, options.suite, error);
-  return (!inside.empty() && *inside.begin() != "..") ||
-         ReadFile(fs::path(options.suite) / "submission.py").value_or("") == text;
-}
-
 }  // namespace
 
 // A suite may be JSON too, but has no `axes`.
@@ -133,19 +121,6 @@ Result<std::string> WithFilesBeside(const EvalOptions& options, const Task& task
                                     const std::string& file, std::string candidate) {
   const std::array folders{FolderOf(file == "-" ? options.suite : file), FolderOf(options.suite)};
   return WithImportedFiles(std::move(candidate), task, folders);
-}
-
-Evaluation WithBaselineNamed(const EvalOptions& options, const Task& task, const std::string& file,
-                             const std::string& candidate, Evaluation evaluation) {
-  auto* rejected = std::get_if<Rejected>(&evaluation.outcome);
-  if (rejected != nullptr && rejected->kind == RejectionKind::kCheat &&
-      rejected->why.find("falls back to PyTorch") != std::string::npos &&
-      IsOwnExample(options, task, file, candidate))
-    *rejected = {
-        "this is the problem's own PyTorch code, which is the baseline. It has no kernel to judge; "
-        "compute part of the output in a CUDA or Triton kernel",
-        RejectionKind::kBaseline};
-  return evaluation;
 }
 
 }  // namespace warpsmith

@@ -4,7 +4,6 @@
 #include <string>
 
 #include "common/base/result.h"
-#include "schema/outcome.h"
 #include "schema/task.h"
 #include "tools/warpsmith/commands.h"
 
@@ -23,10 +22,5 @@ namespace warpsmith {
 // Returns a candidate with the files that it imports from beside `file` or beside the problem.
 [[nodiscard]] Result<std::string> WithFilesBeside(const EvalOptions& options, const Task& task,
                                                   const std::string& file, std::string candidate);
-
-// Returns the evaluation, in which the problem's own PyTorch code is the baseline and not a cheat.
-[[nodiscard]] Evaluation WithBaselineNamed(const EvalOptions& options, const Task& task,
-                                           const std::string& file, const std::string& candidate,
-                                           Evaluation evaluation);
 
 }  // namespace warpsmith

@@ -7,6 +7,7 @@ of texts/gpu_mode_problem.txt, which calls them. This module does not import PyT
 from __future__ import annotations
 
 import ast
+import hashlib
 import pathlib
 import re
 from collections.abc import Mapping
@@ -19,6 +20,7 @@ from warpsmith.installation import TEXTS
 _MAX_WORKLOADS = 32
 _FILES = ("task", "utils", "reference")  # Each may import those before it.
 _NOT_UNIQUE = re.compile(r"\.(geqrf|qr|eigh?|svd)\(")
+_KERNEL = re.compile(rb"triton\.jit|load_inline|__global__")
 
 
 def problems_in(folder: pathlib.Path) -> list[pathlib.Path]:
@@ -50,6 +52,14 @@ def _sources(folder: pathlib.Path, record: Mapping[str, Any]) -> dict[str, str]:
         for name in _FILES
         if f"{name}.py" in paths
     }
+
+
+def _example_lines(folder: pathlib.Path) -> list[str]:
+    """Returns a line for each PyTorch example, by which the evaluator knows it as the baseline."""
+    files = [*folder.glob("submission*.py"), *folder.glob("solutions/**/*.py")]
+    texts = {file.read_bytes().replace(b"\r", b"").rstrip(b" \t\n") for file in files}
+    digests = (hashlib.sha256(text).hexdigest() for text in texts if not _KERNEL.search(text))
+    return [f"# example: {digest}" for digest in sorted(digests)]
 
 
 def captures_graph(folder: pathlib.Path) -> bool:
@@ -110,7 +120,7 @@ def problem_source(folder: pathlib.Path) -> str:
     # A size that is 1 in every benchmark becomes a dimension through a test's larger value.
     cases = [first, *facts["workloads"], *facts["tests"]]
     lines += [f"{name} = {next((c[name] for c in cases if c[name] > 1), 1)}" for name in sizes]
-    lines += [f"DEFINITION = {facts!r}", "_FILES = {}"]
+    lines += [f"DEFINITION = {facts!r}", *_example_lines(folder), "_FILES = {}"]
     for name, text in sources.items():
         is_plain = "'''" not in text and "\r" not in text
         lines.append(f"_FILES[{name!r}] = " + (f"r'''\n{text}\n'''" if is_plain else repr(text)))
