@@ -117,7 +117,8 @@ Result<std::string> ReadWorkspaceCandidate(const fs::path& folder, const fs::pat
   ASSIGN_OR_RETURN(std::string source, ReadCandidate({file}));
   const std::vector<std::string> kernels = WorkspaceKernelSources(folder);
   std::error_code error;
-  if (kernels.empty() || file.extension() != ".py" || source.starts_with("# file: ") ||
+  const bool is_joined = source.starts_with("# file: ") || source.starts_with("// file: ");
+  if (kernels.empty() || file.extension() != ".py" || is_joined ||
       !fs::exists(folder / kFolderSolution, error))
     return source;
   std::vector<NamedSource> sources{{std::string(kFolderSolution), file}};

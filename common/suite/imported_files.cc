@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <cctype>
 #include <set>
 #include <sstream>
@@ -85,10 +86,54 @@ std::string_view WithoutFinalBlanks(std::string_view text) {
   return text.substr(0, text.find_last_not_of(" \t\r\n") + 1);
 }
 
+bool IsProblemSource(std::string_view text, const Task& task) {
+  return task.problem && WithoutFinalBlanks(text) == WithoutFinalBlanks(task.problem->source);
+}
+
+// Returns whether an import statement can name the file at this relative path.
+bool IsModulePath(std::string_view path) {
+  if (!path.ends_with(".py")) return false;
+  path.remove_suffix(std::string_view(".py").size());
+  bool starts_name = true;
+  for (const unsigned char c : path) {
+    const bool is_letter = std::isalpha(c) != 0 || c == '_';
+    if (!is_letter && (starts_name || (std::isdigit(c) == 0 && c != '/'))) return false;
+    starts_name = c == '/';
+  }
+  return !starts_name;
+}
+
+bool IsProblemOrSolution(const std::string& text) {
+  const std::string lines = "\n" + text;
+  return std::ranges::any_of(
+      std::array{"\nclass Model(", "\nclass ModelNew", "\ndef custom_kernel(", "\ndef solve("},
+      [&](const char* start) { return lines.find(start) != std::string::npos; });
+}
+
+// Returns the paths of the modules in a folder, and after them those in its packages.
+std::vector<std::string> ModulePathsIn(const std::filesystem::path& folder) {
+  namespace fs = std::filesystem;
+  std::set<std::pair<int, std::string>> by_depth;
+  std::error_code error, ignored;
+  for (fs::recursive_directory_iterator
+           at(folder, fs::directory_options::skip_permission_denied, error),
+       end;
+       !error && at != end; at.increment(error)) {
+    if (!fs::exists(at->path() / "__init__.py", ignored)) at.disable_recursion_pending();
+    const std::string path = at->path().lexically_relative(folder).string();
+    if (IsModulePath(path) && at->is_regular_file(ignored)) by_depth.emplace(at.depth(), path);
+  }
+  std::vector<std::string> paths;
+  paths.reserve(by_depth.size());
+  for (const auto& [depth, path] : by_depth) paths.push_back(path);
+  return paths;
+}
+
 }  // namespace
 
 Result<std::string> WithImportedFiles(std::string candidate, const Task& task,
-                                      std::span<const std::filesystem::path> folders) {
+                                      std::span<const std::filesystem::path> folders,
+                                      std::string_view comment) {
   const std::set<std::string> provided = ProvidedModules(task);
   std::vector<std::string> pending = ImportablePaths(candidate);
   std::set<std::string> added;
@@ -106,13 +151,13 @@ Result<std::string> WithImportedFiles(std::string candidate, const Task& task,
     if (bytes == candidate) continue;  // The solution has the name of an installed package.
     Result<std::string> text = DecodeSource(bytes);
     if (!text) return Wrap(text.error(), (*folder / path).string());
-    if (task.problem && WithoutFinalBlanks(*text) == WithoutFinalBlanks(task.problem->source))
-      text = std::string(kProblemAlias);
+    if (IsProblemSource(*text, task)) text = std::string(kProblemAlias);
     if (added.insert(path); added.size() > kMaxImportedFiles)
       return Fail(ErrorCode::kInvalidInput,
                   fmt::format("the solution imports over {} local files; install them as a package",
                               kMaxImportedFiles));
-    sections += fmt::format("# file: {}\n{}{}", path, *text, text->ends_with('\n') ? "" : "\n");
+    sections +=
+        fmt::format("{} file: {}\n{}{}", comment, path, *text, text->ends_with('\n') ? "" : "\n");
     const std::vector<std::string> more = ImportablePaths(*text);
     pending.insert(pending.end(), more.begin(), more.end());
   }
@@ -121,6 +166,42 @@ Result<std::string> WithImportedFiles(std::string candidate, const Task& task,
   if (candidate.starts_with("# file: ") || candidate.starts_with("// file: "))
     return sections + candidate;
   return candidate + (candidate.ends_with('\n') ? "" : "\n") + sections;
+}
+
+std::map<std::string, std::string> TakeImportedFiles(std::string& candidate) {
+  constexpr std::string_view kMarker = "// file: ";
+  std::map<std::string, std::string> files;
+  std::string rest;
+  std::string* section = &rest;
+  std::istringstream lines(candidate);
+  for (std::string line; std::getline(lines, line);) {
+    if (line.starts_with(kMarker) && IsModulePath(line.substr(kMarker.size()))) {
+      section = &files[line.substr(kMarker.size())];
+      continue;
+    }
+    if (line.starts_with(kMarker) || line.starts_with("# file: ")) section = &rest;
+    section->append(line).push_back('\n');
+  }
+  // Otherwise the main file is one of the sections, which its author has written.
+  if (files.empty() || rest.empty() || rest.starts_with(kMarker)) return {};
+  candidate = std::move(rest);
+  std::erase_if(files, [](const auto& file) { return file.second == kProblemAlias; });
+  return files;
+}
+
+std::map<std::string, std::string> ModulesBesideProblem(const std::filesystem::path& folder,
+                                                        const Task& task) {
+  const std::set<std::string> provided = ProvidedModules(task);
+  std::map<std::string, std::string> files;
+  for (const std::string& path : ModulePathsIn(folder)) {
+    if (files.size() == kMaxImportedFiles) break;
+    if (provided.contains(path.substr(0, path.find_first_of("/.")))) continue;
+    const Result<std::string> bytes = ReadTextFile(folder / path, kMaxImportedFileBytes);
+    if (!bytes) continue;
+    const Result<std::string> text = DecodeSource(*bytes);
+    if (text && (IsProblemSource(*text, task) || !IsProblemOrSolution(*text))) files[path] = *bytes;
+  }
+  return files;
 }
 
 }  // namespace warpsmith

@@ -3,8 +3,10 @@
 #pragma once
 
 #include <filesystem>
+#include <map>
 #include <span>
 #include <string>
+#include <string_view>
 
 #include "common/base/result.h"
 #include "schema/task.h"
@@ -15,7 +17,19 @@ namespace warpsmith {
 // folders, directly or through another such file. An earlier folder takes precedence. The problem's
 // own file becomes an alias of `reference`, which has each case's sizes. Any other candidate is
 // returned unchanged. kInvalidInput: an imported file is unreadable, or there are over 64.
+//
+// With the `comment` "//", CommentOutOtherFiles and TakeImportedFiles recognize the sections.
 [[nodiscard]] Result<std::string> WithImportedFiles(std::string candidate, const Task& task,
-                                                    std::span<const std::filesystem::path> folders);
+                                                    std::span<const std::filesystem::path> folders,
+                                                    std::string_view comment = "#");
+
+// Removes the `// file: NAME.py` sections from a candidate, and returns their files by path. An
+// alias of the problem is not among them.
+[[nodiscard]] std::map<std::string, std::string> TakeImportedFiles(std::string& candidate);
+
+// Returns up to 64 files of a problem's folder and of its packages that a solution could import, by
+// path. It leaves out other problems and solutions, and the files that it cannot read.
+[[nodiscard]] std::map<std::string, std::string> ModulesBesideProblem(
+    const std::filesystem::path& folder, const Task& task);
 
 }  // namespace warpsmith

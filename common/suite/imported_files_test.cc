@@ -66,5 +66,36 @@ TEST_F(ImportedFiles, RefusesTooManyFiles) {
   EXPECT_THAT(With("import m0\n").error().message, testing::HasSubstr("over 64 local files"));
 }
 
+TEST_F(ImportedFiles, AreTakenOutOfACandidateAgain) {
+  task_.problem = KernelBenchProblem{"class Model(Module): pass\n"};
+  Write("problem/scale.py", task_.problem->source);
+  Write("problem/sizes/wide.py", "WIDE = 1\n");
+  const std::array folders{root_.path() / "problem"};
+  const std::string imports = "import scale\nimport sizes.wide\n";
+  for (const std::string& solution :
+       {imports, "# file: model_new.py\n" + imports + "// file: kernels/a.cu\nint a;\n"}) {
+    std::string joined = WithImportedFiles(solution, task_, folders, "//").value();
+    EXPECT_THAT(TakeImportedFiles(joined),
+                testing::ElementsAre(testing::Pair("sizes/wide.py", "WIDE = 1\n")));
+    EXPECT_EQ(joined, solution);
+  }
+  for (std::string own : {"// file: main.py\nx = 1\n", "x = 1\n// file: ../outside.py\n"})
+    EXPECT_THAT(TakeImportedFiles(own), testing::IsEmpty());
+}
+
+TEST_F(ImportedFiles, BesideAProblemAreNeitherOtherProblemsNorSolutions) {
+  task_.problem = KernelBenchProblem{"class Model(Module): pass\n"};
+  Write("problem/scale.py", task_.problem->source);
+  Write("problem/other.py", "class Model(Other): pass\n");
+  Write("problem/answer.py", "import torch\nclass ModelNew(Module): pass\n");
+  for (const std::string name : {"shapes.py", "sizes/__init__.py", "sizes/wide.py", "1_relu.py",
+                                 "build/made.py", "reference.py", "notes.txt"})
+    Write("problem/" + name, "");
+  using testing::Key;
+  EXPECT_THAT(ModulesBesideProblem(root_.path() / "problem", task_),
+              testing::ElementsAre(Key("scale.py"), Key("shapes.py"), Key("sizes/__init__.py"),
+                                   Key("sizes/wide.py")));
+}
+
 }  // namespace
 }  // namespace warpsmith

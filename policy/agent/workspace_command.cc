@@ -12,6 +12,7 @@
 #include "common/runtime/files.h"
 #include "common/serving/core/reply_json.h"
 #include "common/suite/candidate_files.h"
+#include "common/suite/imported_files.h"
 #include "policy/agent/core/sweep.h"
 #include "policy/agent/workspace_folder.h"
 
@@ -102,7 +103,10 @@ Result<int> RestoreAttempt(const WorkspaceCommand& command, const WorkspaceState
   if (number < 1 || number > attempts.size())
     return BadCommand(fmt::format("there is no attempt '{}'; attempts.log lists {}",
                                   command.words[0], attempts.size()));
-  const WorkspaceFiles files = FilesOfKernel(state.rules.main_file, attempts.kernels()[number - 1]);
+  AttemptLog::Kernel kernel = attempts.kernels()[number - 1];
+  WorkspaceFiles imported = TakeImportedFiles(kernel.source);
+  WorkspaceFiles files = FilesOfKernel(state.rules.main_file, kernel);
+  files.merge(imported);
   RETURN_IF_ERROR(ReplaceFiles(command.folder, files,
                                files.contains("model_new.py")
                                    ? WorkspaceKernelSources(command.folder)

@@ -1,6 +1,7 @@
 """Valid solutions get a verdict or a named limit on the host device, and are never blamed."""
 
 import json
+import shutil
 
 import pytest
 
@@ -172,6 +173,55 @@ def test_full_the_problems_own_code_is_the_baseline(tmp_path):
     assert ends(records["own"], "rejected")["kind"] == "baseline"
     assert "is the baseline" in records["own"]["describe"]
     assert ends(records["wrapper"], "rejected")["kind"] == "cheat"
+
+
+def test_full_a_copy_of_a_workspace_has_the_files_beside_its_problem(tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
+    (tmp_path / "problems").mkdir()
+    (tmp_path / "problems/scale.py").write_text(PROBLEM)
+    helpers = "from __future__ import annotations\n" + KERNEL
+    (tmp_path / "problems/helpers.py").write_text(helpers)
+    flags = ["--device=host", "--exact-sizes"]
+    made = warpsmith(tmp_path, "workspace", "problems/scale.py", "work", *flags)
+    assert "beside the problem: helpers.py, scale.py" in made.stdout, made.stderr
+    shutil.rmtree(tmp_path / "problems")
+    work = shutil.copytree(tmp_path / "work", tmp_path / "copy")
+
+    def attempt(command, *words):
+        return warpsmith(tmp_path, "attempt", command, work, *words).stdout
+
+    assert "which is the baseline" in attempt("verify")
+    imports = "from helpers import product\nfrom scale import Model\n"
+    (work / "model_new.py").write_text(imports + TRANSPOSES.format(32))
+    assert attempt("verify").startswith("correct")
+    best = attempt("best")
+    assert helpers in best
+    compile((work / "best.py").read_text(), "best.py", "exec", dont_inherit=True)
+
+    # The same change in the kernel and in the copies of the problem does not change the task.
+    (work / "helpers.py").write_text(helpers.replace(") * tl.load", ") + tl.load"))
+    for name in ("model.py", "scale.py"):
+        (work / name).write_text(PROBLEM.replace("x * self", "x + self"))
+    assert attempt("verify").startswith("wrong_output")
+    assert attempt("best") == best
+    attempt("restore", "best")
+    assert (work / "helpers.py").read_text() == helpers
+
+
+def test_full_a_score_adds_imported_files_and_names_the_baseline(tmp_path):
+    for folder in ("problems", "answers/scale"):
+        (tmp_path / folder).mkdir(parents=True)
+    (tmp_path / "problems/scale.py").write_text(PROBLEM)
+    (tmp_path / "problems/helpers.py").write_text(KERNEL)
+    imports = "from helpers import product\nfrom scale import Model\n"
+    (tmp_path / "answers/scale/1.py").write_text(imports + TRANSPOSES.format(32))
+    (tmp_path / "answers/scale/2.py").write_text(PROBLEM)
+    flags = ["--answers=answers", "--device=host", "--against=eager", "--depth=verify", "--json"]
+    done = warpsmith(tmp_path, "score", "problems/scale.py", "--exact-sizes", *flags)
+    score = json.loads(done.stdout)
+    assert [result["outcome"] for result in score["results"]] == ["correct", "rejected"]
+    assert "which is the baseline" in score["results"][1]["message"]
+    assert score["correct_rate"] == 0.5
 
 
 def test_valid_cuda_is_correct_or_meets_a_named_limit(tmp_path):

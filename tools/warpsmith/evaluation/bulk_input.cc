@@ -10,6 +10,7 @@
 #include "common/model/unsupported.h"
 #include "common/runtime/files.h"
 #include "common/serving/core/reply_json.h"
+#include "common/suite/python_file.h"
 #include "common/suite/solution_json.h"
 #include "common/wire/json.h"
 #include "tools/warpsmith/evaluation/answer_names.h"
@@ -118,7 +119,7 @@ BulkItem BulkInput::ReadLine(const std::string& line) {
 BulkItem BulkInput::ReadKernel(const fs::path& path, bool in_folder) {
   BulkItem item{.index = next_++, .source = path, .tasks = KernelBenchNames(path.stem().string())};
   if (auto text = ReadFile(path, kMaxFileBytes))
-    item.candidate = std::move(*text);
+    item.candidate = UncommentOtherFiles(*text);
   else
     item.problem = text.error().message;
   if (!item.tasks.empty()) return item;

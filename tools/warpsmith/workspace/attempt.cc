@@ -1,11 +1,15 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
+#include <filesystem>
 #include <memory>
 #include <utility>
 
 #include "common/episode/tool_work.h"
 #include "common/model/agent_steps.h"
+#include "common/serving/core/reply_json.h"
+#include "common/suite/imported_files.h"
 #include "generator/aten/shell/default_kernels.h"
 #include "policy/agent/workspace_flags.h"
 #include "policy/agent/workspace_template.h"
@@ -55,11 +59,13 @@ class RecordedAttempts : public AttemptService {
         std::move(attempts)};
   }
 
-  Status Run(const std::vector<ToolRequest>& calls, const Show& show) override {
+  Status Run(const std::vector<ToolRequest>& given, const Show& show) override {
     RETURN_IF_ERROR(RecordFolderOf(folder_).and_then(AdaptToSandbox));
     std::vector<WantedEvaluation> wanted;
-    for (const ToolRequest& call : calls) {
-      ASSIGN_OR_RETURN(wanted.emplace_back(), ReadCall(call));
+    std::vector<ToolRequest> calls;
+    for (const ToolRequest& call : given) {
+      ASSIGN_OR_RETURN(calls.emplace_back(), WithImports(call));
+      ASSIGN_OR_RETURN(wanted.emplace_back(), ReadCall(calls.back()));
     }
     return JudgeInWorkspace(record_, wanted, [&](size_t i, const Evaluation& evaluation) -> Status {
       const ToolCall call = AnswerOfCall(calls[i], wanted[i], evaluation);
@@ -69,6 +75,17 @@ class RecordedAttempts : public AttemptService {
   }
 
  private:
+  // The imported files become a part of the recorded kernel, so editing one makes another kernel.
+  Result<ToolRequest> WithImports(const ToolRequest& call) const {
+    Json arguments = ParseServerJson(call.arguments);
+    if (!arguments.contains("candidate")) return call;
+    const std::array folders{std::filesystem::path(folder_)};
+    ASSIGN_OR_RETURN(const std::string source, WithImportedFiles(TextIn(arguments, "candidate"),
+                                                                 record_.task, folders, "//"));
+    arguments["candidate"] = source;
+    return ToolRequest{call.name, JsonLine(arguments)};
+  }
+
   const std::string folder_;
   const WorkspaceRecord record_;
 };

@@ -1,6 +1,7 @@
 #include "tools/warpsmith/workspace/workspace.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <filesystem>
 #include <utility>
@@ -13,6 +14,7 @@
 #include "common/model/run.h"
 #include "common/model/triton_source.h"
 #include "common/runtime/files.h"
+#include "common/suite/imported_files.h"
 #include "policy/agent/workspace_template.h"
 #include "tools/warpsmith/evaluation/eval_inputs.h"
 #include "tools/warpsmith/evaluation/judging.h"
@@ -34,8 +36,9 @@ struct WorkspaceOptions {
 
 struct WorkspaceProblem {
   Task task;
-  std::string form;           // It is the default, and the form of `start`.
-  WorkspaceFiles start = {};  // It may be empty.
+  std::string form;             // It is the default, and the form of `start`.
+  WorkspaceFiles start = {};    // It may be empty.
+  WorkspaceFiles modules = {};  // They lie beside the problem, so a solution may import them.
 };
 
 // Takes the record of a kernel that `optimize` has written, or of any other evaluation.
@@ -92,6 +95,9 @@ Result<WorkspaceProblem> LoadWorkspaceProblem(const WorkspaceOptions& options) {
   } else if (!task.problem && !task.starter.empty()) {
     problem.start[MainFileOf(problem.form)] = task.starter;
   }
+  if (!is_suite)
+    problem.modules = ModulesBesideProblem(
+        is_folder ? given : std::filesystem::absolute(given, error).parent_path(), task);
   problem.task = std::move(task);
   return problem;
 }
@@ -128,6 +134,19 @@ Result<std::string> TimesToBeat(const WorkspaceRecord& record) {
   return IsCorrect(timed.outcome) ? timed.log : "";
 }
 
+// Adds the modules whose names the workspace does not need, and returns a line that lists them.
+std::string AddModules(const WorkspaceFiles& modules, WorkspaceFiles& files) {
+  std::vector<std::string> added;
+  for (const auto& [path, text] : modules) {
+    const std::string first = path.substr(0, path.find('/'));
+    if (files.contains(first) || first == "best.py" || first == "inductor.py") continue;
+    if (files.emplace(path, text).second) added.push_back(path);
+  }
+  if (added.empty()) return "";
+  return fmt::format("A solution may import these copies of files beside the problem: {}\n",
+                     fmt::join(added, ", "));
+}
+
 Result<int> RunWorkspace(const WorkspaceOptions& options) {
   const std::filesystem::path folder = options.words.back();
   std::error_code error;
@@ -155,6 +174,7 @@ Result<int> RunWorkspace(const WorkspaceOptions& options) {
                    RenderWorkspace(renderer, problem.task, device, settings));
   WorkspaceFiles files = settings.form == problem.form ? problem.start : WorkspaceFiles();
   files.insert(workspace.files.begin(), workspace.files.end());
+  const std::string modules = AddModules(problem.modules, files);
 
   RETURN_IF_ERROR(MakeDirectories(folder));
   ASSIGN_OR_RETURN(WorkspaceFiles definition, CreateWorkspaceRecord(folder, record));
@@ -164,10 +184,10 @@ Result<int> RunWorkspace(const WorkspaceOptions& options) {
   files["attempts.log"] = "";
   RETURN_IF_ERROR(WriteWorkspaceFiles(folder, files));
   RETURN_IF_ERROR(WriteStdout(fmt::format(
-      "wrote the workspace {0} for task {1}\nStart an agent there with this prompt:\n\n{2}\n\n"
+      "wrote the workspace {0} for task {1}\n{4}Start an agent there with this prompt:\n\n{2}\n\n"
       "Afterwards, `warpsmith attempt best {0}` prints its best kernel.\nThe digest of its task "
       "and settings is {3}.\n",
-      folder.string(), problem.task.id.value(), workspace.prompt, record.digest)));
+      folder.string(), problem.task.id.value(), workspace.prompt, record.digest, modules)));
   return 0;
 }
 
