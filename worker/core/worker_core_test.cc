@@ -28,21 +28,6 @@ TEST_F(WorkerStory, StopsWhenItIsRefused) {
   EXPECT_TRUE(core_.Step(now_ + 1h, TimePassed{}).empty());
 }
 
-TEST_F(WorkerStory, StopsInsteadOfBringingWeightsIntoAnotherCluster) {
-  const auto welcome = [&](const char* cluster) {
-    Hear(Unknown{});
-    Hear(WelcomeWorker{.epoch = 1, .heartbeat = 1s, .lease = 10s, .cluster = cluster});
-  };
-  welcome("a");
-  welcome("b");
-  Hear(WeightsAnnouncement{RunId(1), {3, 50}, "learner", 100, 10, "hash"});
-  welcome("b");
-  EXPECT_FALSE(exit_);
-  welcome("c");
-  ASSERT_TRUE(exit_);
-  EXPECT_EQ(exit_->status, 4);
-}
-
 TEST_F(WorkerStory, NamesWhatItHoldsWhenTheCoordinatorRestarted) {
   Welcome();
   Assign(5, Rollout(0, 2));

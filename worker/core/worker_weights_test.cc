@@ -353,5 +353,20 @@ TEST_F(WorkerRefuses, WeightsThatThePolicyDiesOfAgainAndAgainAreRefusedToo) {
   EXPECT_TRUE(asked_.empty());
 }
 
+TEST_F(WorkerStory, StopsInsteadOfBringingWeightsIntoAnotherCluster) {
+  const auto welcome = [&](const char* cluster) {
+    Hear(Unknown{});
+    Hear(WelcomeWorker{.epoch = 1, .heartbeat = 1s, .lease = 10s, .cluster = cluster});
+  };
+  welcome("a");
+  welcome("b");
+  Hear(WeightsAnnouncement{RunId(1), {3, 50}, "learner", 100, 10, "hash"});
+  welcome("b");
+  EXPECT_FALSE(exit_);
+  welcome("c");
+  ASSERT_TRUE(exit_);
+  EXPECT_EQ(exit_->status, 4);
+}
+
 }  // namespace
 }  // namespace warpsmith
