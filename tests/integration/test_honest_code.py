@@ -233,21 +233,21 @@ def test_valid_cuda_is_correct_or_meets_a_named_limit(tmp_path):
     meets_limit(records["slow"], "still making progress")
     ends(records["dependent"], "correct")
     ends(records["typo"], "compile_error")
+    done = warpsmith(
+        tmp_path, "eval", *VECTOR_ADD, "dependent.py", "--compile-for=sm_90a", "--json"
+    )
+    assert json.loads(done.stdout)["label"] == "compiled", done.stdout
 
 
 def test_full_one_slow_block_meets_a_limit_and_an_endless_loop_times_out(tmp_path):
     loop = """float v = a[0];
   for (int k = 0; blockIdx.x == 0 && {}; ++k) v = v * 0.5f + 1;
   if (v == 12345) return;"""
-    bodies = {"slow": loop.format("k < 50000000"), "endless": loop.format("v != 7777")}
+    bodies = {"slow": loop.format("k < 50000000"), "endless": loop.format("v < 7777")}
     sources = {name: LAUNCHER.format(body) for name, body in bodies.items()}
     records = evaluate(tmp_path, VECTOR_ADD, sources, SEED)
     meets_limit(records["slow"], "this slow on a CPU")
     assert not ends(records["endless"], "timeout")["slow"]
-    done = warpsmith(
-        tmp_path, "eval", *VECTOR_ADD, "dependent.py", "--compile-for=sm_90a", "--json"
-    )
-    assert json.loads(done.stdout)["label"] == "compiled", done.stdout
 
 
 def test_full_a_slow_triton_interpreter_is_a_named_limit(tmp_path):
