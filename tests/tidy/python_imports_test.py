@@ -40,7 +40,8 @@ ARROWS: dict[str, Arrows] = {
         "prompts": ["installation"],
         "judging": ["errors", "importer.python_references", "models"],
         "sent_suites": ["errors", "importer.python_references", "judging"],
-        "client": ["errors", "judging", "models", "prompts", "sent_suites"],
+        "_token": ["errors"],
+        "client": ["_token", "errors", "judging", "models", "prompts", "sent_suites"],
         # The trainer adapters and the MCP server build on the client.
         "areal": ["client"],
         "openenv": ["client", "models", "prompts"],
