@@ -72,7 +72,8 @@ def backend(
     baseline = "compile" if compile else "eager"
 
     def usable_entries() -> list[Entry]:
-        return [e for e in store.entries() if own["keep_slower"] or baseline in e.faster_than]
+        enabled = [entry for entry in store.entries() if not entry.disabled]
+        return [e for e in enabled if own["keep_slower"] or baseline in e.faster_than]
 
     if own["evaluations"] or usable_entries():
         internals.fix_steady_floats(module)

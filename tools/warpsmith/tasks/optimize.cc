@@ -27,14 +27,17 @@ std::vector<std::string> OptimizerArguments(const CLI::App& command) {
     }
     for (const std::string& value : option->results()) words.push_back((name + "=").append(value));
   }
-  words.insert(words.end(), {"--", command.get_option("file")->as<std::string>()});
+  words.emplace_back("--");
+  for (const CLI::Option* option : command.get_options())
+    if (option->get_positional())
+      words.insert(words.end(), option->results().begin(), option->results().end());
   return words;
 }
 
 // Python takes this process's place, so that it receives Ctrl-C and can clean up.
-Result<int> ExecOptimizer(std::vector<std::string> words) {
+Result<int> ExecOptimizer(const char* script, std::vector<std::string> words) {
   ASSIGN_OR_RETURN(const std::string python, PythonWithTorch());
-  words.insert(words.begin(), {python, ShareDirectory() / "python/optimize_command.py"});
+  words.insert(words.begin(), {python, ShareDirectory() / "python" / script});
   ::setenv("WARPSMITH_BIN", ProgramDirectory().c_str(), 1);
   std::vector<char*> argv;
   argv.reserve(words.size() + 1);
@@ -53,7 +56,8 @@ void AddOptimize(CLI::App* app, std::function<Result<int>()>* action) {
       "Example:\n  warpsmith optimize problem.py --minutes 5\n  warpsmith optimize model.py:Block "
       "--init 1024 --input 'torch.randn(4096, 1024)'\n\nThe command executes the file's Python "
       "code. See docs/optimize.md.\n\nExit status: 0 a correct kernel was found, even a slower "
-      "one, or a region was skipped;\n1 none was found; 2 bad input; 3 missing dependency;\n4 the "
+      "one, or a region was skipped;\n1 none was found, or a --kernel is wrong; 2 bad input; 3 "
+      "missing dependency;\n4 the "
       "cluster or the "
       "model's server is down;\n5 "
       "out of disk or memory; 70 internal error; 130 interrupted.");
@@ -102,6 +106,8 @@ void AddOptimize(CLI::App* app, std::function<Result<int>()>* action) {
   add_repeated("--init", "EXPRESSION", "an argument of the constructor; may be repeated");
   add_repeated("--input", "EXPRESSION", "an argument of forward; may be repeated");
   add_repeated("--also", "NAME=N,...", "the sizes of a further example call; may be repeated");
+  add_repeated("--kernel", "PATH",
+               "a workspace, record or source file to try instead of the search; may be repeated");
   command->add_flag("--train")->description("optimize the forward and the backward pass");
   command->add_flag("--eval")->description("put the module in eval mode");
   command->add_flag("--no-compile")
@@ -110,7 +116,36 @@ void AddOptimize(CLI::App* app, std::function<Result<int>()>* action) {
       ->description("use every verified kernel, even if the call gets slower");
   command->add_flag("--json")->description("print JSON");
   command->callback([command, action] {
-    *action = [words = OptimizerArguments(*command)] { return ExecOptimizer(words); };
+    *action = [words = OptimizerArguments(*command)] {
+      return ExecOptimizer("optimize_command.py", words);
+    };
+  });
+}
+
+void AddKernelStore(CLI::App* app, std::function<Result<int>()>* action) {
+  CLI::App* command =
+      app->add_subcommand("kernel-store", "list, disable or remove the kernels of optimize");
+  command->footer(
+      "Example:\n  warpsmith kernel-store list\n  warpsmith kernel-store disable 3fa81c07\n\nSee "
+      "docs/optimize.md#the-kernel-store.\n\nExit status: 0 success; 2 bad input; 3 missing "
+      "dependency.");
+  command->add_option("action")
+      ->description("what to do with the kernels")
+      ->required()
+      ->check(CLI::IsMember({"list", "disable", "enable", "remove"}));
+  command->add_option("name")
+      ->description("a kernel's name, or a unique prefix of it")
+      ->expected(1, -1)
+      ->allow_extra_args()
+      ->take_all();
+  command->add_option("--store")
+      ->description("kernel store (default: that of torch.compile's back end)")
+      ->type_name("DIR");
+  command->add_flag("--json")->description("print JSON");
+  command->callback([command, action] {
+    *action = [words = OptimizerArguments(*command)] {
+      return ExecOptimizer("kernel_store_command.py", words);
+    };
   });
 }
 

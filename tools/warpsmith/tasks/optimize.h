@@ -15,5 +15,7 @@ namespace warpsmith {
 // Adds the subcommand to `app`. Parsing its command line sets `*action`, which replaces this
 // process with Python and returns only an error.
 void AddOptimize(CLI::App* app, std::function<Result<int>()>* action);
+// Adds `warpsmith kernel-store` in the same way.
+void AddKernelStore(CLI::App* app, std::function<Result<int>()>* action);
 
 }  // namespace warpsmith

@@ -44,6 +44,7 @@ class Entry:
     | `limits`      | The `index`, `low`, `high` and perhaps `also` of inputs with checked values. |
     | `faster_than` | Those of "compile" and "eager" against which the whole call got faster.     |
     | `budget`      | The number of evaluations of the optimization that found the kernel.        |
+    | `disabled`    | Whether the user has forbidden its use.                                     |
     """
 
     region: Region
@@ -55,6 +56,7 @@ class Entry:
     faster_than: Sequence[str] = ()
     budget: int = 1
     policy: str = "search"
+    disabled: bool = False
 
     def __post_init__(self) -> None:
         if self.ranges.keys() != set(self.region.dims):
@@ -179,6 +181,11 @@ class Store:
             partial.replace(folder / f"{entry.region.key}-{entry.name}.json")
         finally:
             partial.unlink(missing_ok=True)
+
+    def remove(self, entry: Entry) -> None:
+        """Raises OSError on failure."""
+        for path in self.path.glob(f"*/{entry.region.key}-{entry.name}.json"):
+            path.unlink(missing_ok=True)
 
     def entries(self) -> list[Entry]:
         """Returns the usable entries for all devices."""

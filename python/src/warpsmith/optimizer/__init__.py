@@ -7,21 +7,24 @@
 | `examples`, `problem_file` | Turn the user's examples into calls of the module. |
 | `ranges`, `region_task`, `input_values` | Write each region as a task per range of sizes. |
 | `prospects` | Bound the gain, and skip the regions for which no kernel could be kept. |
-| `search`, `budget`, `cluster` | Find verified kernels. |
+| `search`, `budget`, `cluster`, `given_kernels` | Find verified kernels. |
 | `screening` | Check each kernel on real values, and time it alone. |
 | `selection`, `whole_calls` | Keep the kernels that make whole calls faster and leave them right. |
 | `observation`, `timing` | Compare the results and the times of two calls. |
 | `region_search` | Runs the steps from the ranges to the selection. |
 | `report`, `output` | Describe and write the result. |
 | `search_process`, `search_server`, `graph_calls` | Search the back end's graphs in a process. |
+| `store_command` | Lists, disables and removes stored kernels. |
 """
 
 from __future__ import annotations
 
 import os
 import pathlib
+from collections.abc import Sequence
 from typing import Any
 
+from warpsmith.optimizer import given_kernels
 from warpsmith.optimizer.options import Options
 
 
@@ -44,6 +47,7 @@ def optimize(
     cluster: str | None = None,
     agent: str | None = None,
     discover: bool = False,
+    kernels: Sequence[str | os.PathLike[str]] = (),
 ) -> Any:
     """Returns a copy of a module or function that runs the kernels that make its examples faster.
 
@@ -52,12 +56,15 @@ def optimize(
     leaves unchanged. Its `warpsmith_report` holds the figures. The kernels are also added to
     `store`. The other arguments are the flags of `warpsmith optimize` (docs/optimize.md).
 
-    Raises ValueError if an example fails, FileNotFoundError if Warpsmith's programs are missing,
-    and RuntimeError if one of them fails, or if the cluster or the model's server is down.
+    Raises ValueError if an example fails or one of `kernels` is wrong, FileNotFoundError if
+    Warpsmith's programs are missing, and RuntimeError if one of them fails, or if the cluster or
+    the model's server is down.
     """
     from warpsmith.optimizer import model_server, pipeline, report
     from warpsmith.optimizer.progress import Progress
 
+    if isinstance(kernels, (str, os.PathLike)):
+        raise ValueError("`kernels` must be a list of paths")
     options = Options(
         device=device,
         evaluations=evaluations,
@@ -73,6 +80,7 @@ def optimize(
         cluster=cluster,
         agent=agent,
         discover=discover,
+        kernels=tuple(given_kernels.read(pathlib.Path(path)) for path in kernels),
     )
     model_server.require(options.local_model)
     shown = Progress(enabled=progress)

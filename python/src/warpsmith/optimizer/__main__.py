@@ -14,7 +14,7 @@ import warnings
 from typing import Any
 
 from warpsmith._collector import collect_rarely
-from warpsmith.optimizer import model_server
+from warpsmith.optimizer import given_kernels, model_server
 from warpsmith.optimizer.options import Options
 from warpsmith.optimizer.progress import Progress
 from warpsmith.optimizer.workspace import BAD_INPUT, MISSING, ProgramFailed
@@ -34,7 +34,7 @@ def _parse() -> argparse.Namespace:
     parser.add_argument("--out", type=pathlib.Path, default=pathlib.Path("optimized"))
     parser.add_argument("--store", type=pathlib.Path)
     parser.add_argument("--cluster")
-    for flag in ("--size", "--init", "--input", "--also"):
+    for flag in ("--size", "--init", "--input", "--also", "--kernel"):
         parser.add_argument(flag, action="append", default=[])
     for flag in (
         "--eval",
@@ -76,6 +76,7 @@ def _optimize(given: argparse.Namespace, progress: Progress) -> dict[str, Any]:
         cluster=given.cluster,
         agent=given.agent,
         discover=given.discover,
+        kernels=tuple(given_kernels.read(pathlib.Path(path)) for path in given.kernel),
     )
     if options.needs_problem and (given.train or given.also):
         raise ValueError(f"the form {options.form} excludes --train and --also")
@@ -105,6 +106,8 @@ def _optimize(given: argparse.Namespace, progress: Progress) -> dict[str, Any]:
 
 
 def _status_of(error: Exception) -> int:
+    if isinstance(error, given_kernels.WrongKernel):
+        return _NO_KERNEL
     if isinstance(error, ProgramFailed):
         return error.status
     if isinstance(error, (FileNotFoundError, ImportError)):

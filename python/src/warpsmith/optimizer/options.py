@@ -8,6 +8,8 @@ import pathlib
 import re
 from dataclasses import dataclass
 
+from warpsmith.optimizer.given_kernels import GivenKernel
+
 DEFAULT_EVALUATIONS = 64
 MAX_EVALUATIONS = 1_000_000
 _FORMS = ("plan", "launcher", "model_new", "triton", "triton_model_new")
@@ -31,6 +33,7 @@ class Options:
     cluster: str | None = None
     agent: str | None = None
     discover: bool = False
+    kernels: tuple[GivenKernel, ...] = ()
 
     def __post_init__(self) -> None:
         if self.device not in ("auto", "cuda", "host"):
@@ -67,6 +70,12 @@ class Options:
     def author(self) -> str | None:
         """Returns the name of the agent or the model that improves the search's kernels."""
         return self.agent or self.model
+
+    @property
+    def budget(self) -> int:
+        """Returns the number of evaluations. Given kernels replace the default search."""
+        is_searching = self.minutes or self.author or not self.kernels
+        return self.evaluations or (DEFAULT_EVALUATIONS if is_searching else 1)
 
     @property
     def local_model(self) -> str | None:

@@ -145,6 +145,7 @@ def optimize(
         inductor_fails=calls.eager_reason == "wrong",
         model=options.model,
         agent=options.agent,
+        given_kernels=list(map(optimization.fate_of, options.kernels)),
         notes=[*notes, *store_notes, *optimization.notes, *dict.fromkeys(calls.notes)],
         store=str(store.path),
         out=None,

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 from collections.abc import Mapping
+from typing import Any
 
 import torch
 
@@ -11,6 +12,7 @@ from warpsmith.backend.capture import Capture
 from warpsmith.backend.store import Store
 from warpsmith.optimizer import prospects, screening, selection
 from warpsmith.optimizer.cluster import RunResult
+from warpsmith.optimizer.given_kernels import GivenKernel, WrongKernel
 from warpsmith.optimizer.options import Options
 from warpsmith.optimizer.progress import Progress
 from warpsmith.optimizer.ranges import ranges_of
@@ -18,6 +20,8 @@ from warpsmith.optimizer.region_task import RegionTask
 from warpsmith.optimizer.search import Search, device_kind
 from warpsmith.optimizer.target import Target
 from warpsmith.optimizer.whole_calls import WholeCalls
+
+_DISABLED = "the kernel is disabled in the kernel store"
 
 
 def _expected_gain(target: Target) -> float:
@@ -72,6 +76,8 @@ class RegionSearch:
             self.targets = search.run(self.targets)
         self.notes += search.notes
         self.model_runs = search.model_runs
+        self._drop_disabled()
+        holders = {given: self._holders(given) for given in options.kernels}
         verified = [target for target in self.targets if target.kernels]
         if verified:
             self._progress.say(f"timing the kernels of {len(verified)} regions")
@@ -81,6 +87,29 @@ class RegionSearch:
             # An interruption of the trials must not lose what the search has found.
             for kernel in target.kernels:
                 store.add(kernel.entry)
+        for given, before in holders.items():
+            if before and not self._holders(given):
+                # A rejection is a note only if its region has another kernel.
+                raise WrongKernel(given, self.notes[-1] if before[0].kernels else before[0].reason)
+
+    def _drop_disabled(self) -> None:
+        """The search needs the disabled kernels, so that it does not find them again."""
+        for target in self.targets:
+            if disabled := [kernel for kernel in target.kernels if kernel.entry.disabled]:
+                target.kernels = [kernel for kernel in target.kernels if kernel not in disabled]
+                target.reason = _DISABLED
+
+    def _holders(self, given: GivenKernel) -> list[Target]:
+        return [one for one in self.targets if any(given in k.given for k in one.kernels)]
+
+    def fate_of(self, given: GivenKernel) -> dict[str, Any]:
+        """Returns whether the selection has kept a given kernel, and otherwise why not."""
+        reasons = [
+            one.reason if given in one.kernels[0].given else "its region has a faster kernel"
+            for one in self._holders(given)
+        ]
+        reason = min(reasons, key=bool, default=_DISABLED)
+        return {"path": str(given.path), "used": not reason, "reason": reason}
 
     def select(self, calls: WholeCalls, store: Store) -> list[Target]:
         """Returns the targets to replace, and records in the store which kernels were faster."""

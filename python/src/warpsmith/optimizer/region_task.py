@@ -163,6 +163,11 @@ class RegionTask:
     def outputs(self) -> list[dict[str, Any]]:
         return list(self._task["outputs"].values())
 
+    @property
+    def signature(self) -> frozenset[tuple[str, str]]:
+        specs = self._task["inputs"] | self._task["outputs"]
+        return frozenset((name, spec["dtype"]) for name, spec in specs.items())
+
     def is_task_of(self, entry: Entry) -> bool:
         """Returns whether a stored kernel names and orders its inputs and sizes as this task."""
         names = [spec["name"] for spec in entry.record["judged"]["task"]["inputs"]]

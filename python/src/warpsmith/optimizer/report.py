@@ -217,6 +217,9 @@ def table(report: Mapping[str, Any]) -> str:
     lines += _call_lines(report["calls"])
     if faster := report["speedup_faster"]:
         lines.append(f"Over the faster of the two, the speed-up is {faster:.2f}x.")
+    for given in report.get("given_kernels", ()):
+        fate = "is used" if given["used"] else f"is correct, but not used: {given['reason']}"
+        lines.append(f"The kernel of {given['path']} {fate}.")
     lines += [*report["notes"], _verdict(report)]
     if report["noisy"]:
         lines.append("The machine was too noisy to decide every comparison. Repeat on idle cores.")

@@ -1,4 +1,4 @@
-"""Finds verified kernels for regions: in the store, from the generator, or from a policy."""
+"""Finds verified kernels for regions: in the store, from the generator, a policy or the user."""
 
 from __future__ import annotations
 
@@ -20,7 +20,8 @@ from warpsmith.execution.recorded_plan import unsupported_feature
 from warpsmith.importer.problem import Unusable
 from warpsmith.optimizer import budget, model_server
 from warpsmith.optimizer.cluster import Cluster, Record, Run, RunResult, local_cluster, own_cluster
-from warpsmith.optimizer.options import DEFAULT_EVALUATIONS, MAX_EVALUATIONS, Options
+from warpsmith.optimizer.given_kernels import GivenKernel, WrongKernel
+from warpsmith.optimizer.options import MAX_EVALUATIONS, Options
 from warpsmith.optimizer.progress import Progress
 from warpsmith.optimizer.ranges import SizeRange
 from warpsmith.optimizer.region_task import SUITE, RegionTask, suite_of
@@ -34,7 +35,7 @@ _ARCHIVE_TURNS, _ARCHIVE_KERNELS = 2, 3
 _DISCOVERY_GROUPS, _MAX_DISCOVERY_GROUP, _DISCOVERY_RATE = 4, 16, 4e-5
 _MAX_AGENT_EVALUATIONS, _DAY_S = 150, 86400
 _KERNELS_PER_RUN = 2
-_MAX_STATIC_SIZES = 3
+_MAX_STATIC_SIZES = _SHOWN_FAILURES = 3
 _SEARCH_TURNS = 64
 _SUITE_FILE = "suite.yaml"
 # The user did not write the tasks, so messages omit their names and the places in their suite.
@@ -72,7 +73,7 @@ class Search:
         self._name, self._device, self._kind = name, device, device_kind(device)
         self._options, self._store, self._progress = options, store, progress
         self._prepare, self._scratch = prepare, scratch
-        self._budget = options.evaluations or DEFAULT_EVALUATIONS
+        self._budget = options.budget
         self._stack, self._tasks = contextlib.ExitStack(), 0
         self.notes: list[str] = []
         self.model_runs: list[RunResult] = []
@@ -108,6 +109,8 @@ class Search:
         self._verify_defaults(static)
         targets = [one for one in targets if one not in failed] + static
         targets.sort(key=lambda target: -target.seconds)
+        for kernel in self._options.kernels:
+            self._verify_given(kernel, targets)
         start, parts = time.monotonic(), 2 if self._options.author else 1
         seconds = self._options.minutes and 60 * self._options.minutes
         self._search(targets, self._budget // parts, seconds and seconds / parts)
@@ -150,10 +153,11 @@ class Search:
             targets.append(self._with_task(static))
         return targets
 
-    def _add(self, target: Target, task: RegionTask, record: Record, policy: str) -> None:
+    def _add(self, target: Target, task: RegionTask, record: Record, policy: str) -> Kernel:
         source = record["judged"]["candidate"].strip()
-        if any(k.entry.record["judged"]["candidate"].strip() == source for k in target.kernels):
-            return
+        for known in target.kernels:
+            if known.entry.record["judged"]["candidate"].strip() == source:
+                return known
         # The recorded steps of host code hold for one size only.
         sizes = SizeRange.around(task.sizes.samples[:1]) if "program" in record else task.sizes
         # The generator's arithmetic holds for all integers, but a model may assume their range.
@@ -167,7 +171,10 @@ class Search:
             limits=tuple(task.limits) if is_limited else (),
             policy=policy,
         )
-        target.kernels.append(Kernel(entry, task))
+        stored = self._store.find(target.region, sizes.samples[0].dims, self._device)
+        is_disabled = any(one.disabled and one.name == entry.name for one in stored)
+        target.kernels.append(Kernel(replace(entry, disabled=is_disabled), task))
+        return target.kernels[-1]
 
     def _generate(self, tasks: Sequence[RegionTask]) -> dict[str, Any]:
         """Returns the `source` or `refusal` of each task, by name. One process traces them all."""
@@ -211,6 +218,41 @@ class Search:
                 target.reason = f"its kernel failed verification: {_plain(result)}"
             else:
                 self._add(target, task, result, "search")
+
+    def _verify_given(self, kernel: GivenKernel, targets: Sequence[Target]) -> None:
+        """Adds the user's kernel to each target for which it is correct, or raises WrongKernel.
+
+        A kernel that fails within a target's range gets another try at the examples' own sizes.
+        """
+        pending = [(one, one.task) for one in targets if one.task]
+        pending = [pair for pair in pending if kernel.signature in (None, pair[1].signature)]
+        if not pending:
+            raise WrongKernel(kernel, "none has the inputs and outputs of its task")
+        failures: dict[Target, str] = {}
+
+        def verify(attempts: Sequence[tuple[Target, RegionTask]]) -> None:
+            results = self._cluster.verify([(task.suite(), kernel.source) for _, task in attempts])
+            for (target, task), result in zip(attempts, results, strict=True):
+                target.evaluations += 1
+                if isinstance(result, str):
+                    failures[target] = _plain(result)
+                elif self._can_replay(target, task, result):
+                    # Like a model's kernel, it may assume the range of integers or use TF32.
+                    self._add(target, task, result, "model").given.append(kernel)
+                    target.is_skipped = False
+                    failures.pop(target, None)
+                else:
+                    failures[target] = self.notes.pop()
+
+        verify(pending)
+        narrow = [(one, self._task(one, SizeRange.around(one.sizes.samples))) for one in failures]
+        for target, task in narrow:
+            self._prepare(target, task)
+        if narrow:
+            verify(narrow)
+        if len(failures) == len(pending):
+            shown = itertools.islice(failures.items(), _SHOWN_FAILURES)
+            raise WrongKernel(kernel, "".join(f"\n  {one.title}: {why}" for one, why in shown))
 
     def _run_policy(
         self,

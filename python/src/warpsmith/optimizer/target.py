@@ -8,6 +8,7 @@ from typing import Any
 
 from warpsmith.backend.region import Region
 from warpsmith.backend.store import Entry
+from warpsmith.optimizer.given_kernels import GivenKernel
 from warpsmith.optimizer.ranges import SizeRange
 from warpsmith.optimizer.region_task import RegionTask
 from warpsmith.optimizer.timing import Comparison
@@ -22,6 +23,7 @@ class Kernel:
     entry: Entry
     task: RegionTask
     timings: dict[str, Comparison] = field(default_factory=dict)
+    given: list[GivenKernel] = field(default_factory=list)  # These have the same source.
 
 
 @dataclass(eq=False)
