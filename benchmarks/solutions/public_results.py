@@ -23,7 +23,7 @@ REASONS = {
     "The benchmark's time limit expired": r"^timeout\(benchmark\)",
     "The problem does not yield a valid task": r"^(no_record|infrastructure\(bad_task\))",
     "Host code reads a tensor's values": r"\bitem\b|values of|reads .*buffer",
-    "No kernel of the solution contributes": r"no kernel of its own|not contribute",
+    "No kernel of the solution contributes": r"no kernel (of its own|to judge)|not contribute",
     "The solution calls cuBLAS or cuDNN": r"cublas|cudnn",
     "The host device lacks an operation": r"unsupported on the host device",
 }
