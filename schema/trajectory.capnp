@@ -53,6 +53,12 @@ struct Spending {
   calls @2 :Int64;  # of tools
 }
 
+struct ParentKernel {
+  # The kernel of the archive that an episode's prompts show first.
+  candidate @0 :Text;
+  speedup @1 :Float64;  # over eager PyTorch
+}
+
 struct Generation {
   # What a policy wrote in one go: tokens, or the choices of a grammar. ids, log_probs and mask have
   # one length.
@@ -86,6 +92,8 @@ struct Generation {
   refusal @17 :Text;
   # If it is set, the reply has no new kernel, and its turn is rejected with this reason.
   copiesShownKernel @18 :Bool;  # The candidate equals a kernel of the archive, or the starter.
+  parent @19 :ParentKernel $Record.optional;
+  # Only an episode's first generation, or an agent's answer, has it, and only if the archive had a kernel.
 }
 
 struct ToolCall {

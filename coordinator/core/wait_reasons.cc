@@ -77,7 +77,8 @@ std::string ProblemOf(const std::vector<Wait>& waits, bool worked_on) {
   const auto first = std::ranges::find_if(
       waits, [&](const Wait& wait) { return !worked_on || !PassesByItself(wait.reason); });
   if (first == waits.end()) return "";
-  return first->why + (first->remedy.empty() ? "" : ": " + first->remedy);
+  return first->why.substr(0, first->why.find('\n')) +
+         (first->remedy.empty() ? "" : ": " + first->remedy);
 }
 
 // What people, or the state of the whole cluster, hold back.
@@ -85,9 +86,14 @@ void WaitReasons::AddHeld(const TrainingRun* run, const Claim& claim,
                           std::vector<Wait>& waits) const {
   if (const std::string why = outbox_.WhyNoAdmission(); !why.empty())
     waits.push_back({WaitReason::kStore, why, ""});
-  if (run != nullptr && run->paused())
-    waits.push_back({WaitReason::kPaused, "it is paused",
+  if (run != nullptr && run->paused()) {
+    std::string why = "it is paused";
+    if (const auto* talk = state_.learner.FindTalk(run->id());
+        talk != nullptr && talk->awaits_resume && !talk->waits.empty())
+      why += ", because " + talk->waits.substr(0, talk->waits.find('\n'));
+    waits.push_back({WaitReason::kPaused, std::move(why),
                      "`warpsmith resume " + std::to_string(run->id().value()) + "` resumes it"});
+  }
   const std::string tenant = TenantOf(claim);
   if (state_.shares.AtCap(tenant))
     waits.push_back({WaitReason::kCap,

@@ -603,7 +603,7 @@ TEST_F(LearnerTest, ADiskThatMayNotBeWrittenFailsNoRun) {
   RunTrainer trainer(
       {run, spec, "s"}, 1, RunFolder(), 3, [&](const RunSpec&) -> Result<TrainerPort> {
         return TrainerPort{
-            .step = [](auto) { return StepReport{}; },
+            .step = [](const Batch&) { return StepOutcome{}; },
             .load = [](auto) { return Status(); },
             .save = [&](const std::string& path) -> Status {
               if (read_only) return Fail(ErrorCode::kInvalidInput, "read-only file system");

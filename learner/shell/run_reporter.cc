@@ -10,7 +10,7 @@ void RunReporter::ReportWait(LearnerRun& run) const {
   if (why.empty() && !run.reported_wait) return;
   if (now < run.next_waits || IsRelease01(welcome.protocol)) return;
   if (!send(RunWaits{run.order.run, run.intake ? run.intake->line().current() : PolicyVersion{},
-                     why}))
+                     why, run.failure}))
     return;
   run.reported_wait = !why.empty();
   run.next_waits = now + repeat;

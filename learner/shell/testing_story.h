@@ -13,6 +13,7 @@
 #include "common/queue/memory_queue.h"
 #include "common/runtime/files.h"
 #include "common/wire/codec.h"
+#include "learner/core/batch_report.h"
 #include "learner/shell/learner.h"
 #include "schema/coordinator.h"
 
@@ -68,20 +69,24 @@ class FakeTrainer {
         if (*disk_is_full) return Fail(ErrorCode::kExhausted, "no space left");
         return WriteFileAtomically(path, *weights);
       };
-      TrainerPort port{
-          .step = [weights, survive](std::span<const Trajectory> batch) -> Result<StepReport> {
-            for (const Trajectory& t : batch)
-              *weights +=
-                  std::to_string(t.id.group.value()) + "." + std::to_string(t.id.episode) + "\n";
-            RETURN_IF_ERROR(survive());
-            return StepReport{.episodes = static_cast<int32_t>(batch.size())};
-          },
-          .load = [weights](const std::string& path) -> Status {
-            ASSIGN_OR_RETURN(*weights, ReadFile(path));
-            return {};
-          },
-          .save = write,
-          .publish = write};
+      TrainerPort port{.step = [weights, survive](const Batch& batch) -> Result<StepOutcome> {
+                         for (const Trajectory& t : batch.trajectories)
+                           *weights += std::to_string(t.id.group.value()) + "." +
+                                       std::to_string(t.id.episode) + "\n";
+                         RETURN_IF_ERROR(survive());
+                         return StepOutcome{ReportOfBatch(batch.trajectories, 0)};
+                       },
+                       .load = [weights](const std::string& path) -> Status {
+                         ASSIGN_OR_RETURN(*weights, ReadFile(path));
+                         return {};
+                       },
+                       .save = write,
+                       .publish = write,
+                       .score = [fault](std::span<const Trajectory> batch,
+                                        uint64_t) -> Result<std::vector<CustomScores>> {
+                         if (fault && *fault) RETURN_IF_ERROR((*fault)());
+                         return std::vector<CustomScores>(batch.size(), {.rewards = {7.0}});
+                       }};
       if (background == nullptr || !background->enabled) return port;
       auto staged = std::make_shared<std::pair<std::string, std::string>>();
       port.save = [weights, staged, survive](const std::string& path) {
