@@ -45,7 +45,7 @@ void AddRecords(CLI::App* app, Invocation* action) {
 
 void AddProfile(CLI::App* app, Invocation* action) {
   auto profile = Add<ProfileOptions>(
-      app, action, "profile", "re-evaluate a kernel with GPU performance counters",
+      app, action, "profile", "re-evaluate a kernel and show what limits its speed",
       "warpsmith profile kernels/starter-softmax_rows.cu\n  warpsmith profile record.json\n"
       "  warpsmith profile 1 27",
       "0 correct; 1 the candidate failed; 2 bad input, or no such evaluation;\n3 missing GPU, "
