@@ -201,7 +201,7 @@ def describe(
     tensors. The graphs are Inductor's if `compile` is set. No operation runs.
     """
     graphs: list[Graph] = []
-    values = []
+    values: list[Any] = []
     for aten in aten_graphs.trace(module, inputs, compile, settings):
         known = _known_values(aten, [] if graphs else aten_graphs.real_inputs(module, inputs))
         graphs.append(_graph(aten, graphs[0] if graphs else None))
