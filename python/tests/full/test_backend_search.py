@@ -1,5 +1,6 @@
 """The back end's search process finds kernels, serves a whole program, and cleans up."""
 
+import functools
 import os
 import pathlib
 import select
@@ -57,7 +58,11 @@ def test_one_process_serves_all_graphs_until_it_ends(tmp_path):
     assert not second.is_running() and not folder.exists()
 
 
-def test_the_trials_record_which_kernels_are_faster(tmp_path):
+def test_the_trials_record_which_kernels_are_faster(tmp_path, request):
+    # On busy cores, a kernel's threads would wait for each other.
+    request.addfinalizer(functools.partial(torch.set_num_threads, torch.get_num_threads()))
+    torch.set_num_threads(1)
+
     def chain(x):
         for _ in range(20):
             x = x * 0.5 + 1
