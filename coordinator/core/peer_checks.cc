@@ -69,7 +69,8 @@ Status PeerChecks::CheckRegistration(const RegisterLearner& message) const {
                     std::to_string(state.run.value()) +
                     " is ahead of this coordinator's store: it belongs to another cluster, or is "
                     "newer than a restored backup; restore the checkpoints of that backup, or move "
-                    "the run's folder away to start over");
+                    "the run's folder away to start over; with object storage, only restart the "
+                    "learner");
   }
   return {};
 }

@@ -10,14 +10,16 @@ namespace warpsmith {
 namespace {
 
 // A restore elsewhere cannot know this directory's epoch, so such a store may have a lower one.
-bool IsNewlyRestored(const StoreMeta& meta) { return meta.identity.epoch == meta.lost.epoch; }
+bool IsRestoredSince(const StoreMeta& meta, const StoreIdentity& known) {
+  return meta.identity.epoch == meta.lost.epoch || meta.lost.learner > known.highest.learner;
+}
 
 // Returns an empty text if the store is the known one.
 std::string MismatchOf(const std::optional<StoreMeta>& found, const StoreIdentity& known) {
   if (!found) return "is empty";
   if (found->identity.cluster != known.cluster)
     return "holds the store of cluster " + found->identity.cluster;
-  if (found->identity.epoch < known.epoch && !IsNewlyRestored(*found))
+  if (found->identity.epoch < known.epoch && !IsRestoredSince(*found, known))
     return "holds an older copy of the store, which `warpsmith backup FILE --database URL` can "
            "save";
   return "";
@@ -36,7 +38,9 @@ Status ExpectedStore::Check(Database& db) const {
   if (directory.empty()) return {};
   ASSIGN_OR_RETURN(const auto known, ReadStoreIdentity(directory));
   ASSIGN_OR_RETURN(const auto found, FindPostgresStore(db));
-  if (!known && found) return Remember(found->identity);
+  if (!known && found)
+    return Remember(
+        {found->identity.cluster, found->identity.epoch, {.learner = found->lost.learner}});
   if (!known) {
     const Status allowed = may_create();
     // Another coordinator of a first installation may have created the store meanwhile.

@@ -138,6 +138,8 @@ def test_no_coordinator_takes_an_empty_a_foreign_or_an_older_database(database, 
         name, epoch, *numbers = identity.read_text().split()
         identity.write_text(" ".join([name, str(int(epoch) + 1000), *numbers]))
         call("restore", "monday.sqlite", "--database", url("lab"))
+        serve("coordinator-b", "lab")
+        cluster.kill("coordinator-b")
         serve("coordinator-a", "lab")
         status = cluster.status(BIN)
         assert status["epoch"] > int(epoch) + 1000
