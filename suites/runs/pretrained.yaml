@@ -5,7 +5,7 @@
 run: pretrained
 suites: [../pretrained/train.yaml]
 policy: {kind: trained_llm, model: smol, max_tokens: 140, context_tokens: 2048}
-algorithm: {turns: 1, checkpoint_steps: 100}
+algorithm: {turns: 1, checkpoint_steps: 2}
 budget: {evaluations: 128}
 seed: 1
 stages:
