@@ -54,14 +54,19 @@ endif()
 
 warpsmith_program(compile_for_gpus
   SRCS optimize/compile_for_gpus.cc DEPS cuda_compiler graph_tracer lowering generator_fusion suite wire fmt::fmt)
-warpsmith_program(count_traffic SRCS optimize/count_traffic.cc DEPS graph_tracer lowering generator_fusion wire fmt::fmt)
+warpsmith_program(count_traffic
+  SRCS optimize/count_traffic.cc DEPS cuda_compiler graph_tracer lowering generator_fusion suite runtime wire fmt::fmt)
 if(WARPSMITH_TORCH)
+  add_test(NAME benchmark.traffic_model
+           COMMAND ${WARPSMITH_VENV}/bin/python3 -B -m pytest -q -p no:cacheprovider
+                   ${CMAKE_CURRENT_SOURCE_DIR}/optimize/traffic_test.py)
+  set_tests_properties(benchmark.traffic_model PROPERTIES LABELS benchmark)
   add_test(NAME benchmark.optimize
            COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/optimize/run --quick
                    --bin $<TARGET_FILE_DIR:warpsmith>)
   add_test(NAME benchmark.traffic
            COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/optimize/traffic --sets operators
-                   --bin $<TARGET_FILE_DIR:warpsmith>)
+                   --cache ${CMAKE_CURRENT_BINARY_DIR}/traffic_cache --bin $<TARGET_FILE_DIR:warpsmith>)
   add_test(NAME benchmark.search
            COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/search/run --set operators --tasks 2
                    --evaluations 4 --seeds 1 --bin $<TARGET_FILE_DIR:warpsmith>)

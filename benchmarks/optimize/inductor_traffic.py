@@ -1,11 +1,13 @@
-"""Counts the bytes and the arithmetic of Inductor's code for an H200, without a GPU.
+"""Counts the bytes, arithmetic and instructions of Inductor's code for an H200, without a GPU.
 
 The counter follows Inductor's code generator, by the rules of generator/fusion/traffic.h. Each
-loop of a reduction kernel is a pass. A persistent reduction has one pass.
+loop of a reduction kernel is a pass. A persistent reduction has one pass. A Triton kernel runs in
+the configuration that is fastest by the model, as if the autotuner had chosen it.
 """
 
 import collections
 import contextlib
+import dataclasses
 import math
 import os
 import sys
@@ -16,9 +18,13 @@ from pathlib import Path
 from typing import Any
 from unittest import mock
 
+import instructions
+import triton_kernels
+from result_cache import ResultCache
 from roofline import Launch
 from torch._inductor import config, ir
 from torch._inductor.codegen.triton import TritonKernel
+from torch._inductor.utils import Placeholder
 from torch._inductor.virtualized import V
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "tests" / "gpu"))
@@ -119,8 +125,16 @@ def _library_launch(node: Any) -> Launch:
     )
 
 
+def _triton_kernel(kernel: Any, name: str) -> dict[str, Any]:
+    source = next(key for key, own in V.graph.wrapper_code.src_to_kernel.items() if own == name)
+    for placeholder in (Placeholder.DESCRIPTIVE_NAME, Placeholder.KERNEL_NAME):
+        source = source.replace(str(placeholder), name)
+    sizes = {f"{prefix}numel": int(count) for prefix, count in kernel.numels.items()}
+    return {"source": source, "symbol": name, "sizes": sizes}
+
+
 @contextlib.contextmanager
-def _recording(launches: list[Launch]) -> Iterator[None]:
+def _recording(launches: list[Launch], sources: dict[str, Any]) -> Iterator[None]:
     kernels: dict[Any, _KernelAccesses] = collections.defaultdict(_KernelAccesses)
 
     def on_access(kind: str) -> Callable[..., None]:
@@ -140,6 +154,7 @@ def _recording(launches: list[Launch]) -> Iterator[None]:
 
     def on_call(kernel: Any, name: str, *_: Any, **__: Any) -> None:
         launches.extend(_kernel_launches(kernel, name, kernels[kernel]))
+        sources[name] = _triton_kernel(kernel, name)
 
     def on_graph(graph: Any) -> list[str]:
         launches.extend(
@@ -169,23 +184,41 @@ def _recording(launches: list[Launch]) -> Iterator[None]:
         yield
 
 
+def _autotuned(cache: ResultCache, launch: Launch, kernel: Any, order: dict[str, Any]) -> Launch:
+    tried = []
+    for cubin, call in triton_kernels.configurations(cache, kernel):
+        issued = instructions.count(cache, cubin, call)
+        tried.append(dataclasses.replace(launch, instructions=issued))
+        if tried[-1].bound(order) != "issue":
+            break  # No other configuration can be faster.
+    return min(tried, key=lambda one: one.seconds(order))
+
+
 @contextlib.contextmanager
-def counter() -> Iterator[Callable[[dict[str, Any]], list[Launch]]]:
+def counter(cache: ResultCache) -> Iterator[Callable[[dict[str, Any]], list[Launch]]]:
     """Yields a function that counts the launches of a baseline. It takes the package's order."""
     compiler = same_kernels.load_compiler()
+    scripts = [Path(__file__), Path(mock_gpu.__file__), same_kernels.SCRIPT]
 
-    def count(order: dict[str, Any]) -> list[Launch]:
+    def generate(order: dict[str, Any]) -> list[tuple[dict[str, Any], Any]]:
         launches: list[Launch] = []
-        with _recording(launches), warnings.catch_warnings():
+        sources: dict[str, Any] = {}
+        with _recording(launches, sources), warnings.catch_warnings():
             warnings.simplefilter("ignore", FutureWarning)  # torch.export warns in every call.
             same_kernels.baseline_kernels(compiler, order)
-        return launches
+        return [(dataclasses.asdict(one), sources.get(one.name)) for one in launches]
+
+    def count(order: dict[str, Any]) -> list[Launch]:
+        return [
+            _autotuned(cache, Launch(**counts), kernel, order) if kernel else Launch(**counts)
+            for counts, kernel in cache.get(lambda: generate(order), order, *scripts)
+        ]
 
     with (
-        tempfile.TemporaryDirectory() as cache,
-        mock.patch.dict(os.environ, TORCHINDUCTOR_CACHE_DIR=cache, TRITON_CACHE_DIR=cache),
+        tempfile.TemporaryDirectory() as scratch,
+        mock.patch.dict(os.environ, TORCHINDUCTOR_CACHE_DIR=scratch, TRITON_CACHE_DIR=scratch),
         # Inductor pads a product only if that was faster on the GPU.
-        config.patch(compile_threads=1, shape_padding=False),
+        config.patch(compile_threads=1, use_static_cuda_launcher=False, shape_padding=False),
         mock_gpu.like_an_h200(),
     ):
         yield count

@@ -70,6 +70,11 @@ def members(name: str, kernelbench: Path | None) -> list[Any]:
     raise ProgramFailed(f"{folder} has no problems", BAD_INPUT)
 
 
+def name_of(member: Any) -> str:
+    """Returns a task's id, or the name of a problem's file without its suffix."""
+    return member.stem if isinstance(member, Path) else str(member["id"])
+
+
 def draw(sets: dict[str, list[Any]], count: int, *seeds: int) -> dict[str, list[Any]]:
     """Draws `count` members per seed from all sets together, and none of them twice."""
     pool = [(name, member) for name, own in sets.items() for member in own]
