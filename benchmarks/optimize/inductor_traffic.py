@@ -19,6 +19,7 @@ from typing import Any
 from unittest import mock
 
 import instructions
+import torch
 import triton_kernels
 from result_cache import ResultCache
 from roofline import Launch
@@ -106,6 +107,9 @@ def _product_flops(node: Any) -> int:
         return int(2 * math.prod(multiplied) * math.prod(weight[1:]))
     if name.split(".")[1:2] in (["mm"], ["bmm"], ["addmm"], ["baddbmm"]):
         return int(2 * math.prod(call.get_size()) * call.inputs[-2].get_size()[-1])
+    if "attention" in name:
+        query, key, value = (one.get_size() for one in call.inputs[:3])
+        return int(2 * math.prod(query[:-1]) * key[-2] * (query[-1] + value[-1]))
     return int(node.estimate_flops() or 0)
 
 
@@ -184,6 +188,43 @@ def _recording(launches: list[Launch], sources: dict[str, Any]) -> Iterator[None
         yield
 
 
+def _attention(
+    query: Any,
+    key: Any,
+    value: Any,
+    attn_mask: Any = None,
+    dropout_p: float = 0,
+    is_causal: bool = False,
+    *,
+    scale: float | None = None,
+    enable_gqa: bool = False,
+) -> Any:
+    """Calls the fused attention that PyTorch selects only if it finds a real GPU."""
+    aten, operands, settings = torch.ops.aten, (query, key, value), (dropout_p, is_causal)
+    if query.dim() == 4 and query.dtype != torch.float64:
+        if query.dtype.itemsize == 2 and attn_mask is None and query.size(-1) <= 256:
+            return aten._scaled_dot_product_flash_attention(*operands, *settings, scale=scale)[0]
+        if not enable_gqa:
+            return aten._scaled_dot_product_efficient_attention(
+                *operands, attn_mask, False, *settings, scale=scale
+            )[0]
+    return aten.scaled_dot_product_attention(
+        *operands, attn_mask, *settings, scale=scale, enable_gqa=enable_gqa
+    )
+
+
+def _with_fused_attention(record: Callable[..., Any]) -> Callable[..., Any]:
+    def record_fused(*arguments: Any) -> Any:
+        module, tensors = record(*arguments)
+        for node in module.graph.nodes:
+            if node.target is torch.ops.aten.scaled_dot_product_attention.default:
+                node.target = _attention
+        module.recompile()
+        return module, tensors
+
+    return record_fused
+
+
 def _autotuned(cache: ResultCache, launch: Launch, kernel: Any, order: dict[str, Any]) -> Launch:
     tried = []
     for cubin, call in triton_kernels.configurations(cache, kernel):
@@ -198,6 +239,7 @@ def _autotuned(cache: ResultCache, launch: Launch, kernel: Any, order: dict[str,
 def counter(cache: ResultCache) -> Iterator[Callable[[dict[str, Any]], list[Launch]]]:
     """Yields a function that counts the launches of a baseline. It takes the package's order."""
     compiler = same_kernels.load_compiler()
+    compiler.record = _with_fused_attention(compiler.record)
     scripts = [Path(__file__), Path(mock_gpu.__file__), same_kernels.SCRIPT]
 
     def generate(order: dict[str, Any]) -> list[tuple[dict[str, Any], Any]]:

@@ -9,6 +9,7 @@ The count has these limits:
 - Other blocks are assumed to cost the sample's mean.
 - Global memory holds the synthetic data of `machine.py`, so a branch on data may be taken more or
   less often than with a task's inputs. Stores to global memory have no effect.
+- A block that reads the shared memory of another block of its cluster gets its own.
 - Special functions are exact, and tensor-core products and fp8 conversions give arbitrary numbers.
 - An instruction that is not implemented raises `Unsupported` when a thread reaches it.
 """

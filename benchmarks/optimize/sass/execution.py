@@ -11,7 +11,8 @@ from sass.machine import WARP, Call, Machine, Values
 _RULES = integers.RULES | floats.RULES | transfers.RULES
 _RULES |= {f"U{opcode}": rule for opcode, rule in _RULES.items()}
 _WITHOUT_EFFECT = {"NOP", "YIELD", "DEPBAR", "LDGDEPBAR", "MEMBAR", "ERRBAR", "CCTL", "REDG"}
-_CONTROL = {"BRA", "CALL", "RET", "EXIT", "BSYNC", "WARPSYNC", "BAR"}
+_WITHOUT_EFFECT |= {"CGAERRBAR", "UCGABAR_ARV"}
+_CONTROL = {"BRA", "CALL", "RET", "EXIT", "BSYNC", "WARPSYNC", "BAR", "UCGABAR_WAIT"}
 _SAMPLED_THREADS = 1024
 _LEAST_BLOCKS, _MOST_BLOCKS = 2, 16
 _MOST_STEPS = 2_000_000
@@ -124,7 +125,7 @@ class _Execution:
                 _join(self._ready, int(target), threads & (targets == target))
         elif opcode in ("BSYNC", "WARPSYNC"):
             _join(self._reconverging, position, threads)
-        elif opcode == "BAR" and "SYNC" in instruction.modifiers:
+        elif opcode == "UCGABAR_WAIT" or (opcode == "BAR" and "SYNC" in instruction.modifiers):
             _join(self._at_barrier, position + 1, threads)
         elif opcode != "EXIT":
             raise Unsupported(f"cannot execute {instruction.text}")

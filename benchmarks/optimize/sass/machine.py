@@ -23,7 +23,8 @@ BUFFER_BITS = 40  # The buffer of argument i starts at the address (i + 1) << BU
 _DATA_BYTES = 16 * 65521  # The data repeats with this period, which no row length shares.
 _SHARED_BYTES = 1 << 18
 _LOCAL_BYTES = 1 << 14
-_STACK_POINTER_AT, _PARAMETERS_AT = 0x28, 0x210  # These are offsets in constant bank 0.
+# These are offsets in constant bank 0. Only a kernel with cluster barriers reads the flag.
+_STACK_POINTER_AT, _CLUSTER_FLAG_AT, _PARAMETERS_AT = 0x28, 0x140, 0x210
 
 
 @dataclass(frozen=True)
@@ -54,6 +55,7 @@ def _constant_bank(call: Call) -> Values:
     bank = bytearray(_PARAMETERS_AT)
     struct.pack_into("<6I", bank, 0, *call.block, *call.grid)
     struct.pack_into("<I", bank, _STACK_POINTER_AT, _LOCAL_BYTES)
+    struct.pack_into("<I", bank, _CLUSTER_FLAG_AT, 1)
     for i, argument in enumerate(call.arguments):
         value = struct.pack("<Q", i + 1 << BUFFER_BITS) if isinstance(argument, str) else argument
         bank += bytes(-len(bank) % len(value)) + value
@@ -173,6 +175,8 @@ class Machine:
 
     def load(self, space: str, operand: Operand, size: int) -> list[Values]:
         """Returns the words of an access of `size` bytes."""
+        if space == "generic":  # The window of shared memory lies below all buffers.
+            space = "global" if self.address(space, operand).max() >> BUFFER_BITS else "shared"
         if space != "global":
             return _gather(self._memories[space], self._offsets(space, operand), size)
         address = self.address(space, operand)

@@ -7,7 +7,7 @@ from sass.listing import Instruction, Operand
 from sass.machine import WARP, Machine, Values
 
 _SIZES = {"U8": 1, "S8": 1, "U16": 2, "S16": 2, "64": 8, "128": 16}
-_SPACES = {"G": "global", "S": "shared", "L": "local", "C": "constant"}
+_SPACES = {"G": "global", "S": "shared", "L": "local", "C": "constant", "D": "generic"}
 _REDUCTIONS = {"MAX": np.maximum, "MIN": np.minimum, "SUM": np.add, "OR": np.bitwise_or}
 
 
@@ -108,7 +108,7 @@ def _reduce(machine: Machine, instruction: Instruction) -> None:
 
 
 RULES: dict[str, Rule] = {
-    **dict.fromkeys(["LDG", "LDS", "LDL", "LDC"], _load),
+    **dict.fromkeys(["LD", "LDG", "LDS", "LDL", "LDC"], _load),
     **dict.fromkeys(["STG", "STS", "STL"], _store),
     **dict.fromkeys(["LDSM", "STSM"], _move_matrices),
     **dict.fromkeys(["VOTE", "VOTEU"], _vote),
