@@ -125,6 +125,13 @@ def differences(seed, store, rank=0):
     x = start.block.inner.example() + rank / 4
     options = {"store": store, "evaluations": 1, "keep_slower": True, "compile": setting.inductor}
     expected = results(start, x, setting, lambda same: same)
+    accepted = {name: [want] for name, want in expected.items()}
+    if setting.checkpoint and not setting.compiles_block:
+        # An eager checkpoint updates buffers again when it recomputes, and a compiled one does not.
+        plain = copy.deepcopy(start)
+        plain.checkpoint = ""
+        for name, want in results(plain, x, setting, lambda same: same).items():
+            accepted[name] += [want] if "buffers" in name else []
     torch.compiler.reset()
     before = kernel_calls()
     with (
@@ -140,8 +147,8 @@ def differences(seed, store, rank=0):
     title = f"seed {seed}, {start.block.inner.names}, {setting}"
     if kernel_calls() == before:
         yield f"{title}: no kernel ran"
-    for name, want in expected.items():
-        error = float((found[name] - want).norm() / want.norm())
+    for name, wanted in accepted.items():
+        error = min(float((found[name] - want).norm() / want.norm()) for want in wanted)
         if not error <= (0.05 if setting.autocast else 1e-3):
             yield f"{title}: {name} have a relative error of {error:.2g}"
 
