@@ -7,10 +7,14 @@ export interface Identity {
   tenant: string; // It is empty unless the identity is bound to a tenant.
 }
 
-export type Action = "submit" | "cancel" | "pause" | "change_workers";
+export type Action = "submit" | "cancel" | "change_workers";
 
 export function may(identity: Identity | undefined, action: Action): boolean {
   const isOperator = identity?.role === "operator";
   if (action === "change_workers") return isOperator && !identity.tenant;
   return isOperator || identity?.role === "submitter";
 }
+
+// A bound identity owns all runs that it sees.
+export const mayPause = (identity: Identity | undefined, owner: string): boolean =>
+  identity?.role === "operator" || (identity?.role === "submitter" && (identity.tenant !== "" || identity.name === owner));

@@ -14,6 +14,7 @@ test("a quota lists only its limits", () => {
   assert.equal(quotaText(undefined), "no quota limit");
   assert.equal(quotaText(none), "no quota limit");
   assert.equal(quotaText({ ...none, evaluations: 0 }), "0 evaluations left");
+  assert.equal(quotaText({ ...none, max_priority: "low" }), "at most low priority");
   assert.equal(quotaText({ ...none, cap: 1, evaluations: 1200 }), "1,200 evaluations left, at most 1 concurrent job");
 });
 

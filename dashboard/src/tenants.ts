@@ -13,10 +13,11 @@ export const isNamedTenant = (tenant: string): boolean => tenant !== "" && tenan
 export const limitText = (limit: number): string => (limit < kNoLimit ? count(limit) : "no limit");
 
 export function quotaText(quota: Quota | undefined): string {
-  const { evaluations = kNoLimit, cap = kNoLimit } = quota ?? {};
+  const { evaluations = kNoLimit, cap = kNoLimit, max_priority } = quota ?? {};
   const limits = [
     evaluations < kNoLimit && `${count(evaluations)} ${evaluations === 1 ? "evaluation" : "evaluations"} left`,
     cap < kNoLimit && `at most ${count(cap)} concurrent ${cap === 1 ? "job" : "jobs"}`,
+    max_priority && `at most ${max_priority} priority`,
   ];
   return limits.filter(Boolean).join(", ") || "no quota limit";
 }

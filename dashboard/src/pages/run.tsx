@@ -1,12 +1,13 @@
 // One run: how it learns, what it found for each task, and each of its evaluations.
-import { useMemo, useState } from "preact/hooks";
-import { useMay } from "../account";
+import { useContext, useMemo, useState } from "preact/hooks";
+import { SignedIn, useMay } from "../account";
 import { type Growing, type Look, useGrowing, usePolled } from "../api";
 import { Chart, Sparkline } from "../chart";
 import { DiscardTables } from "../discard_tables";
 import { count, duration, figure, fixed, moment, percent, speedup, words } from "../format";
 import { isUsual } from "../fleet";
 import { headlineOf } from "../headline";
+import { mayPause } from "../identity";
 import { ImprovementCharts } from "../improvement_charts";
 import { History, summaryOf, type TaskSummary } from "../learning";
 import { Act, type Column, Figures, Mix, MixLegend, Page, ProblemNote, Progress, Search, Table, Troubles } from "../parts";
@@ -167,7 +168,7 @@ export function Run({ id, runs }: { id: string; runs: RunStatus[] }) {
     kAtOnce,
   );
   const best = usePolled<{ rows: BestRow[] }>(`v1/runs/${id}/champions`, 5);
-  const mayPause = useMay("pause");
+  const identity = useContext(SignedIn);
   const mayCancel = useMay("cancel");
   const run = runs.find((one) => String(one.run) === id);
   if (!run)
@@ -184,7 +185,7 @@ export function Run({ id, runs }: { id: string; runs: RunStatus[] }) {
   const end = run.ended_at_ms || (saved ? NaN : Date.now());
   const tools = mayCancel && isLive(run) && (
     <div class="tools">
-      {mayPause && (
+      {mayPause(identity, run.owner) && (
         <Act
           label={run.paused ? "Resume" : "Pause"}
           question={run.paused ? "The run starts new jobs again." : "The run starts no new jobs. Running jobs finish normally."}

@@ -56,7 +56,7 @@ export function Samples({ run }: { run: string }) {
       <section>
         <div class="tools">
           <label>
-            Task <input ref={task} type="search" onChange={change("task")} />
+            Task <input ref={task} type="search" size={30} onChange={change("task")} />
           </label>
           {choice("Outcome", "outcome", kOutcomes.flatMap(({ of }) => of))}
           {choice("Fate", "fate", kFates)}
